@@ -335,6 +335,10 @@ struct Options {
   int64_t min_replicas_to_write = 0;
   int64_t min_replicas_max_lag = 0;  // seconds
   PropagationError propagation_error_behavior{};
+  int64_t target_sync_replicas = 0;  // -1: all that are eligible
+  int64_t min_sync_replicas = 0;
+  bool sync_eligible = false;
+  int64_t durability_max_lag = 0;  // seconds
 
   // Cluster
   bool cluster_enabled = false;
@@ -354,6 +358,7 @@ struct Options {
   bool cluster_allow_reads_when_down = false;
   bool cluster_allow_pubsubshard_when_down = false;
   bool cluster_replica_no_failover = false;
+  bool cluster_witness = false;
   uint64_t cluster_link_sendbuf_limit = 0;
   uint64_t cluster_blacklist_ttl = 0;
   bool cluster_slot_stats_enabled = false;
@@ -393,6 +398,15 @@ struct Options {
   bool bf_bloom_use_random_seed = false;
   bool bf_bloom_redis_format = false;
   bool bf_bloom_defrag_enabled = false;
+
+  // Search
+  int64_t search_default_timeout_ms = 0;
+  bool search_enable_partial_results = false;
+  int64_t search_max_indexes = 0;
+  int64_t search_max_vector_knn = 0;
+  int64_t search_max_results = 0;
+  int64_t search_query_string_bytes = 0;
+  int64_t search_max_term_expansions = 0;
 
   ModuleReplies module_replies{};
 };
