@@ -41,6 +41,7 @@ void SetHandler(int signal, void (*handler)(int)) {
 
 void IgnoreNuisanceSignals() {
   SetHandler(SIGPIPE, SIG_IGN);
+  SetHandler(SIGXFSZ, SIG_IGN);  // a limit on file sizes then fails a write, as a full disk does
   SetHandler(SIGHUP, SIG_IGN);
 }
 

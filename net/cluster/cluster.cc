@@ -656,7 +656,7 @@ uint64_t Cluster::ScanFingerprint() { return HashBytes("clusterscan", state().ke
 bool Cluster::TakesWrites() {
   const cluster::SlotRoutes& routes = state().routes;
   const bool leads = routes.is_primary && routes.self != cluster::kNoRoute;
-  return !leads || Now() < state().fence.until;
+  return routes.state.ok && (!leads || Now() < state().fence.until);
 }
 
 std::optional<std::vector<Cluster::SlotUsage>> Cluster::SlotUsages() {
