@@ -467,17 +467,24 @@ SlotService Observer::ServiceOf(SlotId slot) const {
     service.node = *owner;
     return service;
   }
-  if (Runs(*owner)) {
-    // Those who hear it do not replace it.
-    const cluster::Electorate& electorate = hosts_[*owner]->view()->electorate();
-    if (electorate.size < VotesInReach(*owner) + electorate.quorum()) return service;
-  }
+  // Voters that hear the owner do not replace it: a candidate needs a quorum of the others within its own reach.
+  const auto outvotes_owner = [&](NodeNumber candidate) {
+    const NodeView& view = *hosts_[candidate]->view();
+    uint32_t votes = 0;
+    for (const auto& [id, node] : view.nodes()) {
+      const std::optional<NodeNumber> voter = NumberOf(id);
+      if (!voter || Reaches(*owner, *voter, Duration::Seconds(1))) continue;
+      if (Reaches(candidate, *voter, Duration::Seconds(1))) votes += view.VotesOf(node);
+    }
+    return votes >= view.electorate().quorum();
+  };
   for (NodeNumber i = 0; i < seen_.size(); ++i) {
     if (!Runs(i) || seen_[i].primary_with_slots || !(seen_[i].shard == seen_[*owner].shard)) {
       continue;
     }
     const cluster::ClusterNode& self = hosts_[i]->view()->self();
     if (!self.history.has_data || !self.hears_quorum || !ReachesQuorum(i)) continue;
+    if (Runs(*owner) && !outvotes_owner(i)) continue;
     const bool old = IsOldData(*hosts_[i]->view());
     if (service.able && old) continue;
     service.able = true;
