@@ -1,14 +1,15 @@
 #pragma once
-// Values as bytes for recordings, and back: one list of fields serves both directions, so that neither can forget one.
+// Values as bytes for recordings, and back: one function serves both directions, so that neither can forget a field.
+//
+// A struct is stored as the number of its members and their values, in the order of their declaration. A later release may append
+// members, and must not reorder them: what an earlier one wrote leaves the new ones as they were constructed. Numbers are varints, low
+// bits first. A struct that is not stored whole has a function in this namespace:
 //
 //   template <typename Codec>
-//   void Fields(Codec& codec, Step& step) {
-//     auto& [data, now, wall] = step;  // names all fields, or it does not compile
-//     codec(data, now, wall);
+//   void Fields(Codec& codec, Message& in) {
+//     auto& [link, bytes, decoded] = in;  // names all members, or it does not compile
+//     codec(link, bytes);
 //   }
-//
-// Fields are found by the codec's namespace. A struct is stored as the number of its fields and their values, so that a later release
-// may append some: what an earlier one wrote leaves them as they were constructed. Numbers are varints, low bits first.
 //
 // Pure; the reader believes no length before it was compared with what is there.
 
@@ -29,6 +30,7 @@
 #include <vector>
 
 #include "engine/base/time.h"
+#include "engine/cluster/flight/aggregate.h"
 
 namespace norn::cluster::flight {
 
@@ -297,7 +299,13 @@ void Code(Codec& codec, std::variant<T...>& value) {
 }
 
 template <typename Codec, typename T>
-requires std::is_class_v<T> && requires(Codec& codec, T& value) { Fields(codec, value); }
-void Code(Codec& codec, T& value) { Fields(codec, value); }
+requires std::is_class_v<T>
+void Code(Codec& codec, T& value) {
+  if constexpr (requires { Fields(codec, value); }) {
+    Fields(codec, value);
+  } else {
+    VisitMembers(value, codec);
+  }
+}
 
 }  // namespace norn::cluster::flight

@@ -1,7 +1,5 @@
 #pragma once
-// The fields of what a member is told and remembers, where that is plain data. What classes hide: state_fields.h.
-//
-// To add a field to one of these structs: name it here, last, and pass it last to the codec.
+// The values and structs that are not stored as all their members (codec.h). What classes hide: state_fields.h.
 
 #include <array>
 #include <bit>
@@ -81,83 +79,6 @@ void Code(Codec& codec, LinkId& link) {
   Code(codec, link.value);
 }
 
-// ---- options ----
-
-template <typename Codec>
-void Fields(Codec& codec, NodeEndpoint& endpoint) {
-  auto& [ip, port, tls_port, bus_port] = endpoint;
-  codec(ip, port, tls_port, bus_port);
-}
-template <typename Codec>
-void Fields(Codec& codec, TopologyOptions& options) {
-  auto& [node_timeout, allow_replica_migration, require_full_coverage, forget_ttl, ping_interval,
-         members_vote] = options;
-  codec(node_timeout, allow_replica_migration, require_full_coverage, forget_ttl, ping_interval,
-        members_vote);
-}
-template <typename Codec>
-void Fields(Codec& codec, ElectionOptions& options) {
-  auto& [node_timeout, max_drift_ppm, validity_factor, replica_ping_period, manual_timeout,
-         legacy_vote_spacing_timeouts, old_data_patience] = options;
-  codec(node_timeout, max_drift_ppm, validity_factor, replica_ping_period, manual_timeout,
-        legacy_vote_spacing_timeouts, old_data_patience);
-}
-template <typename Codec>
-void Fields(Codec& codec, MemberOptions& options) {
-  auto& [topology, election, no_failover, old_bus, allow_replica_migration, migration_barrier,
-         announced, hostname, human_name, client_ipv4, client_ipv6, tls, preferred_endpoint] =
-      options;
-  codec(topology, election, no_failover, old_bus, allow_replica_migration, migration_barrier,
-        announced, hostname, human_name, client_ipv4, client_ipv6, tls, preferred_endpoint);
-}
-
-// ---- what a member is told ----
-
-template <typename Codec>
-void Fields(Codec& codec, LinkFacts& facts) {
-  auto& [peer_ip, local_ip] = facts;
-  codec(peer_ip, local_ip);
-}
-template <typename Codec>
-void Fields(Codec& codec, DataFacts& facts) {
-  auto& [has_data, offset, data_age, synced_since, link_up, survives_restart] = facts;
-  codec(has_data, offset, data_age, synced_since, link_up, survives_restart);
-}
-
-// ---- nodes.conf ----
-
-template <typename Codec>
-void Fields(Codec& codec, OpenSlot& open) {
-  auto& [slot, way, other] = open;
-  codec(slot, way, other);
-}
-template <typename Codec>
-void Fields(Codec& codec, NodeLine& line) {
-  auto& [id, ip, tcp_port, tls_port, bus_port, hostname, human_nodename, client_ipv4, client_ipv6,
-         shard_id, other_facts, flags, replica_of, ping_sent_ms, pong_received_ms, config_epoch,
-         connected, slots, open_slots] = line;
-  codec(id, ip, tcp_port, tls_port, bus_port, hostname, human_nodename, client_ipv4, client_ipv6,
-        shard_id, other_facts, flags, replica_of, ping_sent_ms, pong_received_ms, config_epoch,
-        connected, slots, open_slots);
-}
-template <typename Codec>
-void Fields(Codec& codec, NodesFile& file) {
-  auto& [nodes, current_epoch, last_vote_epoch, norn] = file;
-  codec(nodes, current_epoch, last_vote_epoch, norn);
-}
-
-// ---- what a member believes ----
-
-template <typename Codec>
-void Fields(Codec& codec, History& history) {
-  auto& [has_data, reign, offset] = history;
-  codec(has_data, reign, offset);
-}
-template <typename Codec>
-void Fields(Codec& codec, NodeDescription& told) {
-  auto& [norn_level, no_failover, hostname, human_name] = told;
-  codec(norn_level, no_failover, hostname, human_name);
-}
 template <typename Codec>
 void Fields(Codec& codec, ClusterNode& node) {
   auto& [id, seat, place, health, votes, hears_quorum, history, offset, offset_at, told, shard,
@@ -168,84 +89,7 @@ void Fields(Codec& codec, ClusterNode& node) {
         config_epoch, slots_epoch, slots, slot_count, endpoint, has_spare_claim, address_lost,
         failed_at);
 }
-template <typename Codec>
-void Fields(Codec& codec, Electorate& electorate) {
-  auto& [norn_rules, size, table, most] = electorate;
-  codec(norn_rules, size, table, most);
-}
-template <typename Codec>
-void Fields(Codec& codec, ClusterState& state) {
-  auto& [ok, reason] = state;
-  codec(ok, reason);
-}
-template <typename Codec>
-void Fields(Codec& codec, Handshake& handshake) {
-  auto& [ip, port, bus_port, owes_meet, connecting, link, began, retry_at] = handshake;
-  codec(ip, port, bus_port, owes_meet, connecting, link, began, retry_at);
-}
-template <typename Codec>
-void Fields(Codec& codec, ToldClaim& told) {
-  auto& [primary, config_epoch, slots_version, shard, flags, ok, paused, forgets] = told;
-  codec(primary, config_epoch, slots_version, shard, flags, ok, paused, forgets);
-}
-template <typename Codec>
-void Fields(Codec& codec, ClientAddresses& addresses) {
-  auto& [ipv4, ipv6] = addresses;
-  codec(ipv4, ipv6);
-}
-template <typename Codec>
-void Fields(Codec& codec, FileVersions& file) {
-  auto& [now, durable, saved, save_took, epoch] = file;
-  codec(now, durable, saved, save_took, epoch);
-}
-template <typename Codec>
-void Fields(Codec& codec, DataLineage::Past& past) {
-  auto& [reign, of_shard] = past;
-  codec(reign, of_shard);
-}
 
-// ---- elections ----
-
-template <typename Codec>
-void Fields(Codec& codec, LeaseStamp& stamp) {
-  auto& [boot, number] = stamp;
-  codec(boot, number);
-}
-template <typename Codec>
-void Fields(Codec& codec, BallotRequest& request) {
-  auto& [candidate, shard, ballot, config_epoch, history, manual, released, table] = request;
-  codec(candidate, shard, ballot, config_epoch, history, manual, released, table);
-}
-template <typename Codec>
-void Fields(Codec& codec, VoterTable::Entry& entry) {
-  auto& [node, votes] = entry;
-  codec(node, votes);
-}
-template <typename Codec>
-void Fields(Codec& codec, VoterTable& table) {
-  auto& [version, entries] = table;
-  codec(version, entries);
-}
-template <typename Codec>
-void Fields(Codec& codec, ProposalNumber& number) {
-  auto& [round, proposer] = number;
-  codec(round, proposer);
-}
-template <typename Codec>
-void Fields(Codec& codec, TableRecord& record) {
-  auto& [table, promised, accepted, successor, recent] = record;
-  codec(table, promised, accepted, successor, recent);
-}
-template <typename Codec>
-void Fields(Codec& codec, ShardPromise& promise) {
-  auto& [ballot, candidate] = promise;
-  codec(ballot, candidate);
-}
-template <typename Codec>
-void Fields(Codec& codec, TermFacts& facts) {
-  auto& [reigns, leaders] = facts;
-  codec(reigns, leaders);
-}
 // The language names no fields of a struct with a base: its size stands in for their number.
 template <typename Codec>
 void Fields(Codec& codec, ElectionRecord& record) {

@@ -9,64 +9,15 @@
 #include "engine/base/hash.h"
 #include "engine/cluster/bus/bus_codec.h"
 #include "engine/cluster/bus/bus_wire.h"
-#include "engine/cluster/flight/input_fields.h"
+#include "engine/cluster/flight/fields.h"
 
 namespace norn::cluster::flight {
 
-// ---- fields of decisions ----
-
+// `message` is decoded again from `bytes`.
 template <typename Codec>
-void Fields(Codec& codec, Sent& sent) {
-  auto& [link, type, size_bytes, checksum, turn] = sent;
-  codec(link, type, size_bytes, checksum, turn);
-}
-template <typename Codec>
-void Fields(Codec& codec, member_action::Save& save) {
-  auto& [version, durable] = save;
-  codec(version, durable);
-}
-template <typename Codec>
-void Fields(Codec& codec, member_action::Connect& connect) {
-  auto& [node, ip, bus_port] = connect;
-  codec(node, ip, bus_port);
-}
-template <typename Codec>
-void Fields(Codec& codec, member_action::Close& close) {
-  auto& [link] = close;
-  codec(link);
-}
-template <typename Codec>
-void Fields(Codec& codec, member_action::Follow& follow) {
-  auto& [ip, port, tls_port, same_shard] = follow;
-  codec(ip, port, tls_port, same_shard);
-}
-template <typename Codec>
-void Fields(Codec& codec, member_action::BecomePrimary& become) {
-  auto& [elected] = become;
-  codec(elected);
-}
-template <typename Codec>
-void Fields(Codec& codec, member_action::PauseWrites& pause) {
-  auto& [until] = pause;
-  codec(until);
-}
-template <typename Codec>
-void Fields(Codec& codec, member_action::ResumeWrites&) {
-  codec();
-}
-template <typename Codec>
-void Fields(Codec& codec, member_action::DropSlots& drop) {
-  auto& [slots] = drop;
-  codec(slots);
-}
-template <typename Codec>
-void Fields(Codec& codec, member_action::DropAllKeys&) {
-  codec();
-}
-template <typename Codec>
-void Fields(Codec& codec, member_action::Log& log) {
-  auto& [level, line] = log;
-  codec(level, line);
+void Fields(Codec& codec, input::Message& in) {
+  auto& [link, bytes, now, wall, message] = in;
+  codec(link, bytes, now, wall);
 }
 
 namespace {

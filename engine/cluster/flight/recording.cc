@@ -10,17 +10,6 @@
 
 namespace norn::cluster::flight {
 
-template <typename Codec>
-void Fields(Codec& codec, Clocks& clocks) {
-  auto& [now, wall] = clocks;
-  codec(now, wall);
-}
-template <typename Codec>
-void Fields(Codec& codec, FileHeader& header) {
-  auto& [release, sources, node, boot, number, follows, clocks] = header;
-  codec(release, sources, node, boot, number, follows, clocks);
-}
-
 namespace {
 
 constexpr size_t kFrameHeadBytes = 13;

@@ -278,6 +278,6 @@ namespace norn::cluster::flight {
 
 template <typename Codec, typename T>
 requires requires(Codec& codec, T& value) { StateFields::Of(codec, value); }
-void Code(Codec& codec, T& value) { StateFields::Of(codec, value); }
+void Fields(Codec& codec, T& value) { StateFields::Of(codec, value); }
 
 }  // namespace norn::cluster::flight
