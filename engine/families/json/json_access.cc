@@ -95,16 +95,22 @@ void ReplyEach(CommandContext& c, const Found& found, const Wanted& wanted,
   for (const Value value : found.values) wanted.is(value) ? reply(value) : c.reply.Null();
 }
 
-void AnswerEach(CommandContext& c, const Wanted& wanted,
-                absl::FunctionRef<void(const Document& document, Value value)> reply) {
-  if (c.count() > 3) return ReplyWrongArity(c);
-  const std::optional<DocumentKey> key = FindDocument(c, 1);
+void WithValues(CommandContext& c, size_t at,
+                absl::FunctionRef<void(const Document& document, const Found& found)> answer) {
+  if (c.count() > at + 2) return ReplyWrongArity(c);
+  const std::optional<DocumentKey> key = FindDocument(c, at);
   if (!key) return;
   if (key->document == nullptr) return c.reply.Null();
   const std::optional<Found> found =
-      FindValues(c, *key->document, c.count() == 3 ? c.word(2) : ".");
-  if (!found) return;
-  ReplyEach(c, *found, wanted, [&](Value value) { reply(*key->document, value); });
+      FindValues(c, *key->document, c.count() == at + 2 ? c.word(at + 1) : ".");
+  if (found) answer(*key->document, *found);
+}
+
+void AnswerEach(CommandContext& c, const Wanted& wanted,
+                absl::FunctionRef<void(const Document& document, Value value)> reply) {
+  WithValues(c, 1, [&](const Document& document, const Found& found) {
+    ReplyEach(c, found, wanted, [&](Value value) { reply(document, value); });
+  });
 }
 
 std::optional<Targets> FindTargets(CommandContext& c, std::string_view text, const Wanted& wanted) {

@@ -58,6 +58,7 @@ struct Wanted {
   // Valkey: JSON.TOGGLE alone changes nothing where JSONPath leads nowhere; for the other commands some of that is an error.
   bool may_be_nowhere = false;
 };
+inline constexpr Wanted kWantedAny = {[](Value) { return true; }, kNoError};
 inline constexpr Wanted kWantedArray = {[](Value value) { return value.kind() == Kind::kArray; },
                                         kElementNotArray};
 inline constexpr Wanted kWantedObject = {[](Value value) { return value.kind() == Kind::kObject; },
@@ -72,6 +73,10 @@ inline constexpr Wanted kWantedBool = {[](Value value) { return value.IsBool(); 
 // Replies for each value that is wanted, null for others; in the legacy dialect for the first that is.
 void ReplyEach(CommandContext& c, const Found& found, const Wanted& wanted,
                absl::FunctionRef<void(Value value)> reply);
+// Runs `answer` with the document of the key in word `at` and its values at the path in the next word, which is the last and may be
+// absent. Replies an error instead, or null for a missing key.
+void WithValues(CommandContext& c, size_t at,
+                absl::FunctionRef<void(const Document& document, const Found& found)> answer);
 // A command that only asks something of the values at the path in word 2, which may be absent. A missing key is null.
 void AnswerEach(CommandContext& c, const Wanted& wanted,
                 absl::FunctionRef<void(const Document& document, Value value)> reply);

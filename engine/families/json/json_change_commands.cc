@@ -154,8 +154,6 @@ std::string Cleared(Value value) {
   return packed;
 }
 
-constexpr Wanted kWantedAny = {[](Value) { return true; }, kNoError};
-
 }  // namespace
 
 namespace handlers {

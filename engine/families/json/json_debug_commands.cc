@@ -11,21 +11,11 @@ namespace {
 // An integer for each value at the path in word 3, the first one's in the legacy dialect.
 void ReplyMeasured(CommandContext& c,
                    absl::FunctionRef<size_t(const Document& document, Value value)> measure) {
-  if (c.count() > 4) return ReplyWrongArity(c);
-  const std::optional<DocumentKey> key = FindDocument(c, 2);
-  if (!key) return;
-  if (key->document == nullptr) return c.reply.Null();
-  const std::optional<Found> found =
-      FindValues(c, *key->document, c.count() == 4 ? c.word(3) : ".");
-  if (!found) return;
-  const auto reply = [&](Value value) {
-    c.reply.Integer(static_cast<int64_t>(measure(*key->document, value)));
-  };
-  if (found->legacy) {
-    return found->values.empty() ? c.reply.Error(kPathNotThere) : reply(found->values[0]);
-  }
-  c.reply.Array(found->values.size());
-  for (const Value value : found->values) reply(value);
+  WithValues(c, 2, [&](const Document& document, const Found& found) {
+    ReplyEach(c, found, kWantedAny, [&](Value value) {
+      c.reply.Integer(static_cast<int64_t>(measure(document, value)));
+    });
+  });
 }
 
 // The key of the document with the greatest measure, and that; of equal ones any.

@@ -158,17 +158,8 @@ void MGet(CommandContext& c) {
 }
 
 void Resp(CommandContext& c) {
-  if (c.count() > 3) return ReplyWrongArity(c);
-  const std::optional<DocumentKey> key = FindDocument(c, 1);
-  if (!key) return;
-  if (key->document == nullptr) return c.reply.Null();
-  const std::optional<Found> found =
-      FindValues(c, *key->document, c.count() == 3 ? c.word(2) : ".");
-  if (!found) return;
-  if (found->legacy && found->values.empty()) return c.reply.Error(kPathNotThere);
-  if (found->legacy) return ReplyWhole(c, *key->document, found->values[0]);
-  c.reply.Array(found->values.size());
-  for (const Value value : found->values) ReplyWhole(c, *key->document, value);
+  AnswerEach(c, kWantedAny,
+             [&c](const Document& document, Value value) { ReplyWhole(c, document, value); });
 }
 
 }  // namespace handlers
