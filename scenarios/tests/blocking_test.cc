@@ -8,22 +8,17 @@
 #include <fmt/format.h>
 
 #include <map>
-#include <memory>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "engine/base/number.h"
 #include "scenarios/clients/wire.h"
-#include "scenarios/nodes/norn_server.h"
-#include "scenarios/nodes/server_host.h"
-#include "sim/world.h"
+#include "scenarios/tests/server_testing.h"
 
 namespace norn::scenarios {
 namespace {
 
-constexpr Duration kTimeout = Duration::Seconds(5);
-constexpr Duration kPatience = Duration::Seconds(60);
 constexpr int kQueues = 4;
 constexpr int kProducers = 3;
 constexpr int kConsumers = 6;
@@ -31,39 +26,8 @@ constexpr int kPushes = 150;  // of each producer
 
 std::string QueueName(uint64_t i) { return fmt::format("queue:{}", i % kQueues); }
 
-class Blocking : public ::testing::TestWithParam<uint64_t> {
+class Blocking : public OneServerTest {
  protected:
-  Blocking() : world_(Options(GetParam())), factory_(NornServerFactory()) {
-    sim::NodeOptions node;
-    node.name = "node";
-    node.executors.executors = 1 + GetParam() % 4;
-    host_ = std::make_unique<ServerHost>(world_, world_.AddNode(node), factory_, ServerOptions{});
-    host_->Start();
-    CHECK(world_.RunUntil([this] { return host_->serving(); }, world_.now() + kPatience));
-  }
-  ~Blocking() override {
-    for (const auto& node : world_.nodes()) {
-      if (node->state() != sim::NodeState::kDown) world_.Stop(node.get());
-    }
-  }
-  static sim::WorldOptions Options(uint64_t seed) {
-    sim::WorldOptions options;
-    options.seed = seed;
-    return options;
-  }
-
-  void StartClient(const std::string& name, std::function<void(env::Env&, Wire&, Prng&)> body) {
-    sim::NodeOptions options;
-    options.name = name;
-    const std::string address = fmt::format("{}:{}", host_->node()->ip(), kServerPort);
-    auto prng = std::make_shared<Prng>(world_.PrngOf(name));
-    world_.Start(world_.AddNode(options), [=, body = std::move(body)](env::Env& env) {
-      Wire wire(address);
-      CHECK(wire.Connect(env, kTimeout));
-      body(env, wire, *prng);
-    });
-  }
-
   void Produce(int me) {
     StartClient(fmt::format("producer{}", me), [this, me](env::Env& env, Wire& wire, Prng& prng) {
       for (int n = 0; n < kPushes;) {
@@ -146,9 +110,6 @@ class Blocking : public ::testing::TestWithParam<uint64_t> {
     last->second = number;
   }
 
-  sim::World world_;
-  const ServerFactory factory_;
-  std::unique_ptr<ServerHost> host_;
   uint64_t pushed_ = 0;
   int producers_done_ = 0;
   int waits_done_ = 0;
@@ -160,8 +121,7 @@ class Blocking : public ::testing::TestWithParam<uint64_t> {
 TEST_P(Blocking, EachElementIsTakenOnceAndInOrder) {
   for (int i = 0; i < kConsumers; ++i) Consume(i);
   for (int i = 0; i < kProducers; ++i) Produce(i);
-  EXPECT_TRUE(
-      world_.RunUntil([this] { return producers_done_ == kProducers; }, world_.now() + kPatience));
+  EXPECT_TRUE(Await([this] { return producers_done_ == kProducers; }));
   // All that is left is taken at once: nobody waits beside an element, whatever his timeout.
   world_.RunFor(Duration::Millis(100));
   EXPECT_EQ(taken_.size(), pushed_);
@@ -194,8 +154,7 @@ TEST_P(Blocking, AWaitThatWasToldOfAnElementEndsAfterIt) {
       }
     });
   }
-  EXPECT_TRUE(
-      world_.RunUntil([this] { return waits_done_ == kConsumers; }, world_.now() + kPatience));
+  EXPECT_TRUE(Await([this] { return waits_done_ == kConsumers; }));
 }
 
 // A move waits for a list and needs another, in a shard of its own. It is part of the push that it waits for: the pusher's next
@@ -225,7 +184,7 @@ TEST_P(Blocking, AMoveThatWaitsComesBeforeThePushersNextCommand) {
     }
     ++waits_done_;
   });
-  EXPECT_TRUE(world_.RunUntil([this] { return waits_done_ == 1; }, world_.now() + kPatience));
+  EXPECT_TRUE(Await([this] { return waits_done_ == 1; }));
   EXPECT_THAT(complaints_, ::testing::IsEmpty());
 }
 

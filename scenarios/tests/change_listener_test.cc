@@ -13,6 +13,7 @@
 #include "engine/base/words.h"
 #include "net/node_host.h"
 #include "scenarios/clients/wire.h"
+#include "scenarios/tests/server_testing.h"
 #include "sim/world.h"
 
 namespace norn::scenarios {
@@ -73,11 +74,7 @@ class ListenersInACluster : public ::testing::Test {
       });
     }
   }
-  ~ListenersInACluster() override {
-    for (const auto& node : world_.nodes()) {
-      if (node->state() != sim::NodeState::kDown) world_.Stop(node.get());
-    }
-  }
+  ~ListenersInACluster() override { scenarios::StopNodes(world_); }
 
   // As a client's fiber, to its end.
   void Run(const std::function<void(env::Env&)>& body) {

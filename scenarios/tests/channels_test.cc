@@ -23,14 +23,13 @@
 #include "scenarios/nodes/layout.h"
 #include "scenarios/nodes/norn_server.h"
 #include "scenarios/nodes/server_host.h"
-#include "sim/world.h"
+#include "scenarios/tests/server_testing.h"
 
 namespace norn::scenarios {
 namespace {
 
 constexpr ClusterLayout kLayout{.shards = 3, .replicas = 1};
 constexpr Duration kTimeout = Duration::Seconds(1);
-constexpr Duration kPatience = Duration::Seconds(60);
 
 // What one connection of a listener heard, by publisher.
 struct Heard {
@@ -58,20 +57,16 @@ struct Heard {
   }
 };
 
-class Channels : public ::testing::TestWithParam<uint64_t> {
+class Channels : public SeededWorldTest {
  protected:
-  Channels() : world_(Options(GetParam())), factory_(NornServerFactory()) {
+  Channels() {
     std::vector<std::string> ips;
     for (size_t i = 0; i < kLayout.nodes(); ++i) {
-      sim::NodeOptions node;
-      node.name = fmt::format("node{}", i);
-      node.executors.executors = 1 + i % 3;
-      hosts_.push_back(std::make_unique<ServerHost>(
-          world_, world_.AddNode(node), factory_,
-          ServerOptions{{"cluster-enabled", "yes"},
-                        {"cluster-node-timeout", "1000"},
-                        {"repl-diskless-sync-delay", "0"}}));  // without a copy nobody is elected
-      ips.push_back(hosts_.back()->node()->ip());
+      const ServerOptions options{
+          {"cluster-enabled", "yes"},
+          {"cluster-node-timeout", "1000"},
+          {"repl-diskless-sync-delay", "0"}};  // without a copy nobody is elected
+      ips.push_back(AddServer(fmt::format("node{}", i), 1 + i % 3, options).node()->ip());
     }
     const SeededConfig config(kLayout, ips, {}, world_.PrngOf("cluster names"));
     for (NodeNumber i = 0; i < hosts_.size(); ++i) {
@@ -88,23 +83,7 @@ class Channels : public ::testing::TestWithParam<uint64_t> {
       return true;
     }));
   }
-  ~Channels() override {
-    for (const auto& node : world_.nodes()) {
-      if (node->state() != sim::NodeState::kDown) world_.Stop(node.get());
-    }
-  }
 
-  static sim::WorldOptions Options(uint64_t seed) {
-    sim::WorldOptions options;
-    options.seed = seed;
-    return options;
-  }
-  bool Await(const std::function<bool()>& done) {
-    return world_.RunUntil(done, world_.now() + kPatience);
-  }
-  std::string Address(NodeNumber node) const {
-    return fmt::format("{}:{}", hosts_[node]->node()->ip(), kServerPort);
-  }
   sim::Node* NewClient(const std::string& name) {
     sim::NodeOptions options;
     options.name = name;
@@ -189,9 +168,6 @@ class Channels : public ::testing::TestWithParam<uint64_t> {
     return view != nullptr && view->self().is_primary() && view->self().owns_slots();
   }
 
-  sim::World world_;
-  const ServerFactory factory_;
-  std::vector<std::unique_ptr<ServerHost>> hosts_;
   int askers_ = 0;
 };
 

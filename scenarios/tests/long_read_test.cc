@@ -7,20 +7,15 @@
 #include <fmt/format.h>
 
 #include <functional>
-#include <memory>
 #include <string>
 #include <vector>
 
 #include "scenarios/clients/wire.h"
-#include "scenarios/nodes/norn_server.h"
-#include "scenarios/nodes/server_host.h"
-#include "sim/world.h"
+#include "scenarios/tests/server_testing.h"
 
 namespace norn::scenarios {
 namespace {
 
-constexpr Duration kTimeout = Duration::Seconds(5);
-constexpr Duration kPatience = Duration::Seconds(60);
 // Twice as many as there are pairs: `i` and `i + kPairs` always hold the same.
 constexpr int kPairs = 7000;
 constexpr int kReads = 12;
@@ -28,46 +23,24 @@ constexpr int kReads = 12;
 std::string Value(uint64_t version) { return fmt::format("{:060}", version); }
 std::string Text(int i) { return fmt::format("text:{}", i); }
 
-class LongRead : public ::testing::TestWithParam<uint64_t> {
+class LongRead : public OneServerTest {
  protected:
-  LongRead() : world_(Options(GetParam())), factory_(NornServerFactory()) {
-    sim::NodeOptions node;
-    node.name = "node";
-    node.executors.executors = 1 + GetParam() % 3;
-    host_ = std::make_unique<ServerHost>(world_, world_.AddNode(node), factory_, ServerOptions{});
-    host_->Start();
-    CHECK(world_.RunUntil([this] { return host_->serving(); }, world_.now() + kPatience));
-  }
-  ~LongRead() override {
-    for (const auto& node : world_.nodes()) {
-      if (node->state() != sim::NodeState::kDown) world_.Stop(node.get());
-    }
-  }
-  static sim::WorldOptions Options(uint64_t seed) {
-    sim::WorldOptions options;
-    options.seed = seed;
-    return options;
-  }
+  LongRead() : OneServerTest(3) {}
 
   using Ask = std::function<net::Reply(const Words& words)>;
 
   void StartClient(const std::string& name, std::function<void(const Ask& ask, Prng& prng)> body) {
-    sim::NodeOptions options;
-    options.name = name;
-    const std::string address = fmt::format("{}:{}", host_->node()->ip(), kServerPort);
-    auto prng = std::make_shared<Prng>(world_.PrngOf(name));
-    world_.Start(world_.AddNode(options), [=, body = std::move(body)](env::Env& env) {
-      Wire wire(address);
-      CHECK(wire.Connect(env, kTimeout));
-      body(
-          [&](const Words& words) {
-            auto replies = wire.Call(env, {words}, kTimeout);
-            CHECK(replies);
-            CHECK(!(*replies)[0].IsError());
-            return std::move((*replies)[0]);
-          },
-          *prng);
-    });
+    OneServerTest::StartClient(name,
+                               [body = std::move(body)](env::Env& env, Wire& wire, Prng& prng) {
+                                 body(
+                                     [&](const Words& words) {
+                                       auto replies = wire.Call(env, {words}, kTimeout);
+                                       CHECK(replies);
+                                       CHECK(!(*replies)[0].IsError());
+                                       return std::move((*replies)[0]);
+                                     },
+                                     prng);
+                               });
   }
 
   // A command with `head` and for each pair what `words` adds.
@@ -92,7 +65,7 @@ class LongRead : public ::testing::TestWithParam<uint64_t> {
       ask(Line({"RPUSH", "list"}, [](Words* line, int) { line->push_back(Value(0)); }));
       filled = true;
     });
-    CHECK(world_.RunUntil([&] { return filled; }, world_.now() + kPatience));
+    CHECK(Await([&] { return filled; }));
   }
 
   // Until all have read.
@@ -148,9 +121,6 @@ class LongRead : public ::testing::TestWithParam<uint64_t> {
     }
   }
 
-  sim::World world_;
-  const ServerFactory factory_;
-  std::unique_ptr<ServerHost> host_;
   uint64_t version_ = 0;
   uint64_t writes_ = 0;
   int readers_done_ = 0;
@@ -168,7 +138,7 @@ TEST_P(LongRead, RepliesWhatItsKeysHeldAtOneMoment) {
   Read("hash", fields, 1, in_order);
   Read("texts", texts, 1, in_order);
   Read("list", {"LRANGE", "list", "0", "-1"}, 1, in_order);
-  EXPECT_TRUE(world_.RunUntil([this] { return readers_done_ == 3; }, world_.now() + kPatience));
+  EXPECT_TRUE(Await([this] { return readers_done_ == 3; }));
   EXPECT_THAT(complaints_, ::testing::IsEmpty());
   EXPECT_GT(whole_reads_, 2 * kReads);
   EXPECT_GT(writes_, static_cast<uint64_t>(kReads));

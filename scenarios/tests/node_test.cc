@@ -10,9 +10,8 @@
 
 #include "engine/base/words.h"
 #include "engine/fiber/spawn.h"
-#include "net/node_host.h"
 #include "net/wire/reply_parser.h"
-#include "sim/world.h"
+#include "scenarios/tests/server_testing.h"
 
 namespace norn {
 namespace {
@@ -93,35 +92,9 @@ class NodeInSimulation : public ::testing::TestWithParam<size_t> {
   // Runs each body as a fiber of its own on the client's host, until all have ended.
   void Run(const std::vector<std::function<void(env::Env&)>>& clients, uint64_t seed = 1,
            const std::function<void(config::Options&)>& configure = {}) {
-    sim::World world({.seed = seed, .fabric = {}, .log_sink = {}});
-    sim::Node* server = world.AddNode({.name = "server", .executors = {.executors = GetParam()}});
-    sim::Node* client_host = world.AddNode({.name = "clients"});
-    server->sim_disk().SlowDown(disk_delay);
-    std::unique_ptr<net::NodeHost> host;
-    bool ready = false;
-    world.Start(server, [&](env::Env& env) {
-      config::Config config;
-      config.options.protected_mode = false;
-      if (configure) configure(config.options);
-      host = std::make_unique<net::NodeHost>(env, config);
-      const absl::Status status = host->Start();
-      EXPECT_TRUE(status.ok()) << status;
-      ready = true;
-    });
-    ASSERT_TRUE(world.RunUntil([&] { return ready; }, Instant{Duration::Seconds(5).ns}));
-    size_t ended = 0;
-    world.Start(client_host, [&](env::Env& env) {
-      for (const auto& body : clients) {
-        SpawnFiber(env.executor(), [&env, &ended, body] {
-          body(env);
-          ++ended;
-        });
-      }
-    });
-    EXPECT_TRUE(world.RunUntil([&] { return ended == clients.size(); },
-                               world.now() + Duration::Seconds(600)));
-    world.Stop(client_host);
-    world.Stop(server);
+    scenarios::RunClients(
+        {.seed = seed, .threads = GetParam(), .disk_delay = disk_delay, .configure = configure},
+        clients);
   }
 
   Duration disk_delay{0};  // of each call

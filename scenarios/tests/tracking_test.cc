@@ -14,9 +14,8 @@
 #include "engine/base/prng.h"
 #include "engine/base/words.h"
 #include "engine/fiber/spawn.h"
-#include "net/node_host.h"
 #include "net/wire/reply_parser.h"
-#include "sim/world.h"
+#include "scenarios/tests/server_testing.h"
 
 namespace norn {
 namespace {
@@ -99,37 +98,6 @@ class CachingClient {
   std::vector<std::string> heard_;  // keys
 };
 
-// One node with `threads`, and the bodies as fibers of one client machine, until all have ended.
-void Play(uint64_t seed, size_t threads,
-          const std::vector<std::function<void(env::Env&)>>& clients) {
-  sim::World world({.seed = seed, .fabric = {}, .log_sink = {}});
-  sim::Node* server = world.AddNode({.name = "server", .executors = {.executors = threads}});
-  sim::Node* client_host = world.AddNode({.name = "clients"});
-  std::unique_ptr<net::NodeHost> host;
-  bool ready = false;
-  world.Start(server, [&](env::Env& env) {
-    config::Config config;
-    config.options.protected_mode = false;
-    host = std::make_unique<net::NodeHost>(env, config);
-    EXPECT_TRUE(host->Start().ok());
-    ready = true;
-  });
-  ASSERT_TRUE(world.RunUntil([&] { return ready; }, Instant{Duration::Seconds(5).ns}));
-  size_t ended = 0;
-  world.Start(client_host, [&](env::Env& env) {
-    for (const auto& body : clients) {
-      SpawnFiber(env.executor(), [&env, &ended, body] {
-        body(env);
-        ++ended;
-      });
-    }
-  });
-  EXPECT_TRUE(world.RunUntil([&] { return ended == clients.size(); },
-                             world.now() + Duration::Seconds(600)));
-  world.Stop(client_host);
-  world.Stop(server);
-}
-
 constexpr int kReaders = 4;
 constexpr int kSteps = 300;
 
@@ -188,7 +156,7 @@ void CheckCachesOfSeed(uint64_t seed, size_t threads) {
     CachingClient client(env);
     while (reading > 0) Change(client, prng);
   });
-  Play(seed, threads, clients);
+  scenarios::RunClients({.seed = seed, .threads = threads}, clients);
 }
 
 TEST(ClientTracking, NoCacheIsStaleOnceAllIsTold) {
@@ -200,51 +168,51 @@ TEST(ClientTracking, NoCacheIsStaleOnceAllIsTold) {
 }
 
 TEST(ClientTracking, ModesDecideWhatIsHeard) {
-  Play(1, 2, {[](env::Env& env) {
-         CachingClient opt_in(env);
-         CachingClient no_loop(env);
-         CachingClient writer(env);
-         opt_in.Call("HELLO 3");
-         no_loop.Call("HELLO 3");
-         EXPECT_EQ(opt_in.Call("CLIENT TRACKING on OPTIN").text, "OK");
-         EXPECT_EQ(no_loop.Call("CLIENT TRACKING on NOLOOP").text, "OK");
-         opt_in.Get("a");
-         opt_in.Call("CLIENT CACHING yes");
-         opt_in.Get("b");
-         opt_in.Get("c");
-         no_loop.Get("a");
-         no_loop.Get("b");
-         no_loop.Call("SET a 1");
-         writer.Call("MSET a 2 b 2 c 2");
-         opt_in.Listen();
-         no_loop.Listen();
-         EXPECT_THAT(opt_in.heard(), ElementsAre("b"));
-         EXPECT_THAT(no_loop.heard(), ElementsAre("b"));
-         no_loop.Get("b");
-         EXPECT_EQ(no_loop.Call("CLIENT TRACKING off").text, "OK");
-         writer.Call("SET b 3");
-         no_loop.Listen();
-         EXPECT_THAT(no_loop.heard(), ElementsAre("b"));
-       }});
+  scenarios::RunClients({.threads = 2}, {[](env::Env& env) {
+                          CachingClient opt_in(env);
+                          CachingClient no_loop(env);
+                          CachingClient writer(env);
+                          opt_in.Call("HELLO 3");
+                          no_loop.Call("HELLO 3");
+                          EXPECT_EQ(opt_in.Call("CLIENT TRACKING on OPTIN").text, "OK");
+                          EXPECT_EQ(no_loop.Call("CLIENT TRACKING on NOLOOP").text, "OK");
+                          opt_in.Get("a");
+                          opt_in.Call("CLIENT CACHING yes");
+                          opt_in.Get("b");
+                          opt_in.Get("c");
+                          no_loop.Get("a");
+                          no_loop.Get("b");
+                          no_loop.Call("SET a 1");
+                          writer.Call("MSET a 2 b 2 c 2");
+                          opt_in.Listen();
+                          no_loop.Listen();
+                          EXPECT_THAT(opt_in.heard(), ElementsAre("b"));
+                          EXPECT_THAT(no_loop.heard(), ElementsAre("b"));
+                          no_loop.Get("b");
+                          EXPECT_EQ(no_loop.Call("CLIENT TRACKING off").text, "OK");
+                          writer.Call("SET b 3");
+                          no_loop.Listen();
+                          EXPECT_THAT(no_loop.heard(), ElementsAre("b"));
+                        }});
 }
 
 TEST(ClientTracking, AnotherClientMayHearInItsPlace) {
-  Play(1, 3, {[](env::Env& env) {
-         CachingClient reader(env);
-         CachingClient listener(env);
-         CachingClient writer(env);
-         listener.Call("HELLO 3");
-         const std::string id = listener.Call("CLIENT ID").text;
-         EXPECT_EQ(reader.Call("CLIENT TRACKING on REDIRECT 99999").text,
-                   "ERR The client ID you want redirect to does not exist");
-         EXPECT_EQ(reader.Call("CLIENT TRACKING on REDIRECT " + id).text, "OK");
-         EXPECT_EQ(reader.Call("CLIENT GETREDIR").text, id);
-         reader.Get("a");
-         writer.Call("SET a 1");
-         listener.Listen();
-         EXPECT_THAT(listener.heard(), ElementsAre("a"));
-         EXPECT_THAT(reader.heard(), IsEmpty());
-       }});
+  scenarios::RunClients({.threads = 3}, {[](env::Env& env) {
+                          CachingClient reader(env);
+                          CachingClient listener(env);
+                          CachingClient writer(env);
+                          listener.Call("HELLO 3");
+                          const std::string id = listener.Call("CLIENT ID").text;
+                          EXPECT_EQ(reader.Call("CLIENT TRACKING on REDIRECT 99999").text,
+                                    "ERR The client ID you want redirect to does not exist");
+                          EXPECT_EQ(reader.Call("CLIENT TRACKING on REDIRECT " + id).text, "OK");
+                          EXPECT_EQ(reader.Call("CLIENT GETREDIR").text, id);
+                          reader.Get("a");
+                          writer.Call("SET a 1");
+                          listener.Listen();
+                          EXPECT_THAT(listener.heard(), ElementsAre("a"));
+                          EXPECT_THAT(reader.heard(), IsEmpty());
+                        }});
 }
 
 }  // namespace

@@ -7,20 +7,15 @@
 
 #include <fmt/format.h>
 
-#include <memory>
 #include <string>
 #include <vector>
 
 #include "scenarios/clients/wire.h"
-#include "scenarios/nodes/norn_server.h"
-#include "scenarios/nodes/server_host.h"
-#include "sim/world.h"
+#include "scenarios/tests/server_testing.h"
 
 namespace norn::scenarios {
 namespace {
 
-constexpr Duration kTimeout = Duration::Seconds(5);
-constexpr Duration kPatience = Duration::Seconds(60);
 constexpr int kUsers = 3;
 constexpr int kWritersOfEach = 2;
 constexpr int kKeys = 6;  // of each user, in several shards
@@ -28,7 +23,7 @@ constexpr int kRounds = 60;
 
 std::string KeyOf(int user, uint64_t i) { return fmt::format("u{}:{}", user, i % kKeys); }
 
-class RightsUnderLoad : public ::testing::TestWithParam<uint64_t> {
+class RightsUnderLoad : public OneServerTest {
  protected:
   // Since when a user's rights are as they are, as the administrator knows it: from the answer to one change until the next is asked
   // for. In between nobody can say.
@@ -44,36 +39,6 @@ class RightsUnderLoad : public ::testing::TestWithParam<uint64_t> {
     bool written = false;
     bool refused = false;
   };
-
-  RightsUnderLoad() : world_(Options(GetParam())), factory_(NornServerFactory()) {
-    sim::NodeOptions node;
-    node.name = "node";
-    node.executors.executors = 1 + GetParam() % 4;
-    host_ = std::make_unique<ServerHost>(world_, world_.AddNode(node), factory_, ServerOptions{});
-    host_->Start();
-    CHECK(world_.RunUntil([this] { return host_->serving(); }, world_.now() + kPatience));
-  }
-  ~RightsUnderLoad() override {
-    for (const auto& node : world_.nodes()) {
-      if (node->state() != sim::NodeState::kDown) world_.Stop(node.get());
-    }
-  }
-  static sim::WorldOptions Options(uint64_t seed) {
-    sim::WorldOptions options;
-    options.seed = seed;
-    return options;
-  }
-
-  void StartClient(const std::string& name, std::function<void(env::Env&, Wire&, Prng&)> body) {
-    sim::NodeOptions options;
-    options.name = name;
-    const std::string address = fmt::format("{}:{}", host_->node()->ip(), kServerPort);
-    auto prng = std::make_shared<Prng>(world_.PrngOf(name));
-    world_.Start(world_.AddNode(options), [=, body = std::move(body)](env::Env& env) {
-      Wire wire(address);
-      body(env, wire, *prng);
-    });
-  }
 
   // ---- the administrator ----
 
@@ -105,7 +70,6 @@ class RightsUnderLoad : public ::testing::TestWithParam<uint64_t> {
 
   void Administer() {
     StartClient("administrator", [this](env::Env& env, Wire& wire, Prng& prng) {
-      CHECK(wire.Connect(env, kTimeout));
       for (int user = 0; user < kUsers; ++user) Allow(env, wire, user);
       for (int round = 0; round < kRounds; ++round) {
         const int user = static_cast<int>(prng.Below(kUsers));
@@ -192,9 +156,6 @@ class RightsUnderLoad : public ::testing::TestWithParam<uint64_t> {
     }
   }
 
-  sim::World world_;
-  const ServerFactory factory_;
-  std::unique_ptr<ServerHost> host_;
   std::vector<Phase> phases_[kUsers] = {{Phase()}, {Phase()}, {Phase()}};
   std::vector<Outcome> outcomes_;
   std::vector<std::string> complaints_;
@@ -208,7 +169,7 @@ TEST_P(RightsUnderLoad, HoldAtEveryMoment) {
   for (int user = 0; user < kUsers; ++user) {
     for (int me = 0; me < kWritersOfEach; ++me) Write(user, me);
   }
-  EXPECT_TRUE(world_.RunUntil([this] { return done_; }, world_.now() + kPatience));
+  EXPECT_TRUE(Await([this] { return done_; }));
   JudgeAll();
   EXPECT_THAT(complaints_, ::testing::IsEmpty());
   EXPECT_GT(judged_allowed_, 100);
