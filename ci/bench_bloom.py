@@ -44,7 +44,7 @@ def _used_bytes(server: Any, key: str) -> int:
 def _found(server: Any, key: str, first: int, last: int) -> int:
     """How many of these ids the filter says it has."""
     with server.connect() as conn:
-        return sum(sum(conn.integers("BF.MEXISTS", key, *ids)) for ids in _ids(first, last))
+        return sum(sum(conn.command("BF.MEXISTS", key, *ids)) for ids in _ids(first, last))
 
 
 def _reserve(server: Any, key: str, capacity: int) -> None:

@@ -3,110 +3,47 @@
 import glob
 import os
 import re
-import shutil
 import socket
 import subprocess
-import tempfile
+import sys
 import time
 
-HOST = "127.0.0.1"
+import tree
+
+sys.path.insert(0, os.path.join(tree.ROOT, "ci", "process"))
+import harness  # noqa: E402
+from wire import ErrorReply, Wire  # noqa: E402
+
+HOST = harness.HOST
 CHUNK = 4096
 
 
-def free_port(start=26000, end=26999):
-    for port in range(start + os.getpid() % 400, end):
-        with socket.socket() as probe:
-            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            try:
-                probe.bind((HOST, port))
-                return port
-            except OSError:
-                continue
-    raise SystemExit(f"no free port in {start}..{end}")
-
-
-class Connection:
-    """Commands, one at a time, with their replies as text (bulk and simple strings, integers, errors)."""
-
-    def __init__(self, port):
-        self._socket = socket.create_connection((HOST, port), 60)
-        self._file = self._socket.makefile("rb")
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self._file.close()
-        self._socket.close()
+class Connection(Wire):
+    """A connection on which an error reply ends the benchmark."""
 
     def command(self, *words):
-        self._socket.sendall(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w.encode()) for w in words))
-        line = self._file.readline().decode().rstrip("\r\n")
-        if line.startswith("$") and line != "$-1":
-            return self._file.read(int(line[1:]) + 2)[:-2].decode()
-        if line.startswith("-"):
-            raise SystemExit(f"{' '.join(words)}: {line}")
-        return line[1:]
-
-    def integers(self, *words):
-        """The elements of an array of integers."""
-        count = int(self.command(*words))
-        return [int(self._file.readline()[1:]) for _ in range(count)]
+        reply = self.run(*words)
+        if isinstance(reply, ErrorReply):
+            raise SystemExit(f"{' '.join(words)}: {reply}")
+        return reply
 
     def info(self, section):
-        lines = self.command("INFO", section).splitlines()
-        return dict(line.split(":", 1) for line in lines if ":" in line)
+        return harness.info_fields(self.command("INFO", section))
 
 
-class Server:
+class Server(harness.Server):
     """One server process with an empty keyspace. kind: its name in the tables."""
 
     def __init__(self, path, kind, cores, threads=1, tls=None):
         """tls: certificates.Certificates with one for `bench`; then benchmark() speaks TLS."""
-        self.kind, self.port, self._tls = kind, free_port(), tls
-        self._dir = tempfile.mkdtemp(prefix="norn-bench-")
-        flags = ["--threads" if os.path.basename(path) == "norn-server" else "--io-threads", str(threads)]
+        self.kind, self._tls = kind, tls
+        flags = {"save": "", "appendonly": "no", "maxclients": "11000", "repl-diskless-sync-delay": "0"}
+        if not harness.is_norn(path):
+            flags["io-threads"] = str(threads)
         if tls:
-            self._tls_port = free_port(self.port + 1)
-            flags += [word for name, value in tls.flags("bench", self._tls_port).items() for word in ("--" + name, value)]
-        argv = [path, "--port", str(self.port), "--bind", HOST, "--save", "", "--appendonly", "no", "--loglevel", "warning",
-                "--maxclients", "11000", "--repl-diskless-sync-delay", "0", "--dir", self._dir] + flags
-        with open(os.path.join(self._dir, "log"), "wb") as log:
-            self._process = subprocess.Popen(argv, stdout=log, stderr=log, stdin=subprocess.DEVNULL,
-                                             preexec_fn=lambda: os.sched_setaffinity(0, cores))
-        self.pid = self._process.pid
-        self._wait_ready()
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.stop()
-
-    def stop(self):
-        self._process.terminate()
-        try:
-            self._process.wait(20)
-        except subprocess.TimeoutExpired:
-            self._process.kill()
-            self._process.wait()
-        shutil.rmtree(self._dir, ignore_errors=True)
-
-    def _wait_ready(self):
-        deadline = time.monotonic() + 20
-        while time.monotonic() < deadline:
-            try:
-                with socket.create_connection((HOST, self.port), 1) as conn:
-                    conn.sendall(b"PING\r\n")
-                    if conn.recv(64).startswith(b"+PONG"):
-                        return
-            except OSError:
-                pass
-            if self._process.poll() is not None:
-                break
-            time.sleep(0.02)
-        with open(os.path.join(self._dir, "log"), encoding="utf-8", errors="replace") as log:
-            raise SystemExit(f"{self.kind} server did not start:\n{log.read()}")
+            self._tls_port = harness.free_port()
+            flags.update(tls.flags("bench", self._tls_port))
+        super().__init__(flags, path=path, threads=threads, cores=cores)
 
     def cpu_ns(self):
         """Time on a core of all live threads, to the nanosecond."""
@@ -121,10 +58,6 @@ class Server:
         with open(f"/proc/{self.pid}/stat", encoding="ascii") as stat:
             return int(stat.read().rpartition(")")[2].split()[11]) * 1_000_000_000 // os.sysconf("SC_CLK_TCK")
 
-    def rss_bytes(self):
-        with open(f"/proc/{self.pid}/status", encoding="ascii") as status:
-            return int(re.search(r"VmRSS:\s+(\d+) kB", status.read()).group(1)) * 1024
-
     def resident_bytes(self):
         """Of the server and, where it forked, its child: pages that they share count once."""
         with open(f"/proc/{self.pid}/task/{self.pid}/children", encoding="ascii") as children:
@@ -135,7 +68,7 @@ class Server:
             return self.rss_bytes()
 
     def connect(self):
-        return Connection(self.port)
+        return Connection((HOST, self.port), 60)
 
     def follow(self, primary, limit_s=120):
         """Becomes a replica; returns once the copy is loaded."""

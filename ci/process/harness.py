@@ -62,13 +62,19 @@ def wait_for(condition, what, limit_s=30):
     raise AssertionError(f"not within {limit_s} s: {what}")
 
 
+def info_fields(reply):
+    """Returns the reply to INFO as {field: text}."""
+    return dict(line.split(":", 1) for line in reply.decode().split("\r\n") if ":" in line)
+
+
 class Server:
     """flags: {"maxclients": "10"} or a list of words; config: text of a configuration file; file: the path of one that is there.
 
     folder: where its files lie, when they shall outlive it; without one it has a folder that goes when it stops.
+    cores: the processors that it may use; None: all.
     """
 
-    def __init__(self, flags=None, path=NORN, config=None, threads=2, wait=True, folder=None, port=None, file=None):
+    def __init__(self, flags=None, path=NORN, config=None, threads=2, wait=True, folder=None, port=None, file=None, cores=None):
         self.path, self.port, self.threads = path, port or free_port(), threads
         self.folder, self._lent = folder or tempfile.mkdtemp(prefix="norn-process-"), folder is not None
         argv = [path]
@@ -88,7 +94,8 @@ class Server:
         self.argv = argv
         self._log = open(os.path.join(self.folder, "stdout"), "wb")
         self.process = subprocess.Popen(argv, stdout=self._log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL,
-                                        cwd=self.folder, env={**os.environ, "ASAN_OPTIONS": ASAN_OPTIONS})
+                                        cwd=self.folder, env={**os.environ, "ASAN_OPTIONS": ASAN_OPTIONS},
+                                        preexec_fn=cores and (lambda: os.sched_setaffinity(0, cores)))
         self.pid, self.last_words = self.process.pid, ""
         if wait:
             self.wait_ready()
@@ -149,9 +156,7 @@ class Server:
 
     def info(self, section):
         """A section of INFO: {field: text}."""
-        with self.wire() as wire:
-            lines = wire.run("INFO", section).decode().split("\r\n")
-        return dict(line.split(":", 1) for line in lines if ":" in line)
+        return info_fields(self.ask("INFO", section))
 
     def ask(self, *args):
         """One command on a connection of its own."""
