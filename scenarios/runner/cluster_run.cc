@@ -18,6 +18,7 @@
 #include "scenarios/nodes/layout.h"
 #include "scenarios/nodes/tls_room.h"
 #include "scenarios/runner/closing.h"
+#include "scenarios/runner/fault_targets.h"
 #include "scenarios/runner/operator.h"
 #include "scenarios/runner/resharder.h"
 #include "scenarios/runner/upgrader.h"
@@ -251,21 +252,21 @@ class ClusterRun final : private WorldRun {
   }
 
   faults::Targets FaultTargets() {
-    faults::Targets targets;
-    targets.world = &world_;
+    faults::Targets targets = TargetsOf(
+        world_, scenario_, hosts_,
+        {.kill = [this](size_t i,
+                        const sim::CrashOptions& how) { Kill(static_cast<NodeNumber>(i), how); },
+         .restart = [this](size_t i) { Restart(static_cast<NodeNumber>(i)); },
+         .stop =
+             [this](size_t i, std::function<void(bool)> done) {
+               EndInOrder(static_cast<NodeNumber>(i), std::move(done));
+             }});
     for (NodeNumber i = 0; i < hosts_.size(); ++i) {
       ServerHost* const host = hosts_[i].get();
-      faults::Machine machine;
-      machine.node = host->node();
-      machine.serving = [host] { return host->serving(); };
-      machine.crash = [this, i](const sim::CrashOptions& how) { Kill(i, how); };
-      machine.restart = [this, i] { Restart(i); };
-      machine.stop = [this, i](std::function<void(bool)> done) { EndInOrder(i, std::move(done)); };
-      machine.zone = i % static_cast<size_t>(scenario_.node.zones);
+      faults::Machine& machine = targets.machines[i];
       machine.is_primary = [this, i] { return observer_->IsPrimary(i); };
       machine.follows = [this, host] { return Follows(*host); };
       machine.release = [host] { return host->release(); };
-      targets.machines.push_back(std::move(machine));
     }
     for (size_t i = 0; i < clients_.size(); ++i) {
       ClusterClient* const client = clients_[i].get();
@@ -274,7 +275,6 @@ class ClusterRun final : private WorldRun {
                                  [client] { return client->router().waiting(); }});
     }
     targets.clients_reach_all = true;
-    targets.client_patience = Duration::Nanos(scenario_.clients.timeout_ns.high);
     targets.bus_port = kBusPort;
     // What has no checksum of its own is spared; TLS has one for whatever it carries.
     if (tls() && world_.PrngOf("corrupted port").OneIn(2)) targets.bus_port = kServerPort;

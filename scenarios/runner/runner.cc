@@ -16,6 +16,7 @@
 #include "scenarios/clients/sim_client.h"
 #include "scenarios/runner/cluster_run.h"
 #include "scenarios/runner/director.h"
+#include "scenarios/runner/fault_targets.h"
 #include "scenarios/runner/world_run.h"
 #include "scenarios/trace/run_onlooker.h"
 
@@ -133,26 +134,19 @@ class Run final : private WorldRun {
   }
 
   faults::Targets FaultTargets() {
-    faults::Targets targets;
-    targets.world = &world_;
-    for (const auto& each : hosts_) {
-      ServerHost* const host = each.get();
-      targets.machines.push_back({host->node(), [host] { return host->serving(); },
-                                  [this, host](const sim::CrashOptions& how) { Kill(*host, how); },
-                                  [this, host] { Restart(*host); }});
-      targets.machines.back().stop = [this, host](std::function<void(bool)> done) {
-        EndInOrder(*host, std::move(done));
-      };
-      const auto zones = static_cast<size_t>(scenario_.node.zones);
-      targets.machines.back().zone = (targets.machines.size() - 1) % zones;
-    }
+    faults::Targets targets = TargetsOf(
+        world_, scenario_, hosts_,
+        {.kill = [this](size_t i, const sim::CrashOptions& how) { Kill(*hosts_[i], how); },
+         .restart = [this](size_t i) { Restart(*hosts_[i]); },
+         .stop = [this](
+                     size_t i,
+                     std::function<void(bool)> done) { EndInOrder(*hosts_[i], std::move(done)); }});
     for (size_t i = 0; i < drawn_.clients; ++i) {
       const SimClient* const client = sim_clients_[i].get();
       targets.clients.push_back({client_nodes_[i], [client] { return client->pipelines(); },
                                  [client] { return client->connections_lost(); },
                                  [client] { return client->waiting(); }});
     }
-    targets.client_patience = Duration::Nanos(scenario_.clients.timeout_ns.high);
     if (director_ != nullptr) {
       targets.command = [this](FaultKind kind, Prng& prng, std::function<void()> effect) {
         return director_->Ask(kind, prng, std::move(effect));

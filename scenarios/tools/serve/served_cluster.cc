@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "scenarios/page/run_page.h"
+#include "scenarios/runner/fault_targets.h"
 
 namespace norn::scenarios {
 namespace {
@@ -162,26 +163,20 @@ bool ServedCluster::ShowsReplicas() const {
 // ---- faults of the scenario ----
 
 faults::Targets ServedCluster::FaultTargets() {
-  faults::Targets targets;
-  targets.world = &world_;
+  faults::Targets targets = TargetsOf(
+      world_, scenario_, hosts_,
+      {.kill = [this](size_t i, const sim::CrashOptions& how) { Kill(i, how); },
+       .restart = [this](size_t i) { Restart(i); },
+       .stop = [this](size_t i,
+                      std::function<void(bool)> done) { hosts_[i]->Stop(std::move(done)); }});
   for (size_t i = 0; i < hosts_.size(); ++i) {
-    ServerHost* const host = hosts_[i].get();
-    faults::Machine machine;
-    machine.node = host->node();
-    machine.serving = [host] { return host->serving(); };
-    machine.crash = [this, i](const sim::CrashOptions& how) { Kill(i, how); };
-    machine.restart = [this, i] { Restart(i); };
-    machine.stop = [host](std::function<void(bool)> done) { host->Stop(std::move(done)); };
-    machine.zone = i % static_cast<size_t>(scenario_.node.zones);
-    machine.is_primary = [this, i] { return IsPrimary(i); };
-    machine.follows = [this, i] { return PrimaryOf(i); };
-    targets.machines.push_back(std::move(machine));
+    targets.machines[i].is_primary = [this, i] { return IsPrimary(i); };
+    targets.machines[i].follows = [this, i] { return PrimaryOf(i); };
   }
   targets.clients.push_back({tunnels_->host(), [this] { return tunnels_->answers(); },
                              [this] { return tunnels_->lost(); },
                              [this] { return tunnels_->waiting(); }});
   targets.clients_reach_all = true;
-  targets.client_patience = Duration::Nanos(scenario_.clients.timeout_ns.high);
   targets.bus_port = kBusPort;
   return targets;
 }
