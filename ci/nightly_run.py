@@ -148,6 +148,7 @@ def checks(night):
         ("lint", lambda: night.step("check lint", ["python3", "ci/check_lint.py"], limit_s=7200)),
         ("reached", lambda: night.step("scenarios/reached.tsv is as measured", ["python3", "ci/reached.py", "--check"], limit_s=3600)),
         ("processes", processes),
+        ("threads", lambda: run_tests.stage_tsan(night.run)),
     ], SHARES["checks"])
 
 
@@ -270,7 +271,7 @@ def main():
         "campaign": lambda _: campaign(night, arguments.out, arguments.require_cover, arguments.fresh),
     }
     chosen = [name for name in parts if name in (arguments.only or parts)]
-    docs = {"checks": "linters on every file, tables as measured, real processes without a second try",
+    docs = {"checks": "linters on every file, tables as measured, real processes without a second try, the thread sanitizer",
             "plants": "the simulator finds every planted mistake", "properties": f"property tests with {PROPERTY_CASES} cases each",
             "fuzz": "each fuzz target from its saved corpus", "campaign": "every story, seed after seed, for the rest of the time"}
     for number, name in enumerate(chosen, 1):

@@ -159,7 +159,7 @@ def stage_process(run):
     """the release server as a real process under real clients and tools, and beside redis-server; debug compiles meanwhile"""
     if build(run, "release", "norn-server"):
         # These tests mostly wait. What they leave of the cores goes to the builds that later stages need.
-        ahead = {"debug": [], "tsan": tsan_targets()}
+        ahead = {"debug": [], "tsan": tsan_targets(run.long)}
         builds = [shlex.join(["ninja", "-C", preset_dir(preset), f"-j{run.jobs}", *targets]) for preset, targets in ahead.items()
                   if preset in run.names and configure(run, preset)]
         with steps.meanwhile(["sh", "-c", " && ".join(builds) or "true"], "build/ci/ahead.log"):
@@ -188,15 +188,16 @@ def stage_determinism(run):
         run.check("the plan of a seed is its run", replay.plans_replay)
 
 
-def tsan_targets():
-    tested = [rung for rung in TSAN_RUNGS if glob.glob(f"{rung}/**/*_test.cc", recursive=True)]
+def tsan_targets(long):
+    tested = [rung for rung in TSAN_RUNGS if long and glob.glob(f"{rung}/**/*_test.cc", recursive=True)]
     return ["norn-server", *[rung.replace("/", "_") + "_test" for rung in tested]]
 
 
 def stage_tsan(run):
-    """thread sanitizer: unit tests of the rungs where threads meet, a mixed load, listeners and commands of every type on 4 threads"""
-    if build(run, "tsan", *tsan_targets()):
-        unit_tests(run, "tsan", TSAN_RUNGS)
+    """thread sanitizer: a mixed load, listeners and commands of every type on 4 threads; --long: unit tests of the rungs where threads meet"""
+    if build(run, "tsan", *tsan_targets(run.long)):
+        if run.long:
+            unit_tests(run, "tsan", TSAN_RUNGS)
         process_tests(run, "tsan", "mixed_load_test.py", NORN_LOAD_S="60" if run.long else "12")
         process_tests(run, "tsan", "pubsub_test.py", NORN_LOAD_S="60" if run.long else "6")
         if build(run, "release", "norn-sim"):  # which draws the commands
