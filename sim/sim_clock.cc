@@ -29,8 +29,9 @@ Instant SimClock::Local() const {
   if (frozen_) return base_local_;
   const int64_t passed = (scheduler_.now() - base_world_).ns;
   if (drift_ppm_ == 0) return Instant{base_local_.ns + passed};
-  const __int128 scaled = static_cast<__int128>(passed) * (kMillion + drift_ppm_) / kMillion;
-  return Instant{base_local_.ns + static_cast<int64_t>(scaled)};
+  // passed * rate / kMillion, in two parts: a division of 128 bits would be a call.
+  const int64_t rate = kMillion + drift_ppm_;
+  return Instant{base_local_.ns + passed / kMillion * rate + passed % kMillion * rate / kMillion};
 }
 
 WallTime SimClock::Wall() {

@@ -270,6 +270,7 @@ constexpr Row kTable[] = {
     {"enable-module-command", "", kFixed | kUnused, Enum<&O::enable_module_command>(kProtections, ProtectedAction::kNo), E::kNone, G::kSecurity, "Who may use MODULE: no, yes, or local (clients of this machine)."},
 
     {"threads", "io-threads", kFixed | kOldName, Int(&O::threads, 0, 0, 256), E::kNone, G::kThreads, "Threads that serve clients, each with its share of the keys; 0: one for each core (norn's own; io-threads is the same)."},
+    {"shards-per-thread", "", kFixed | kHidden, Int(&O::shards_per_thread, 64, 1, 64), E::kNone, G::kThreads, "Parts of the keyspace for each of several threads: with more, threads seldom want the same one; with fewer, what visits all of them is quicker (norn's own)."},
     {"fiber-stack-size", "", kFixed, Bytes(&O::fiber_stack_size, 64 * kKb, 32 * kKb, kGb), E::kNone, G::kThreads, "Stack of one connection's fiber (norn's own)."},
     {"prefetch-batch-max-size", "", kUnused, Int(&O::prefetch_batch_max_size, 16, 0, 128), E::kNone, G::kThreads, "Commands whose keys are prefetched together."},
     {"events-per-io-thread", "", kHidden | kUnused, Int(&O::events_per_io_thread, 2, 0, kIntMax), E::kNone, G::kThreads, "Ready clients per I/O thread before another thread is used."},

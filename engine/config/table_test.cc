@@ -16,7 +16,7 @@ namespace {
 // cluster-config-save-behavior and cluster-announce-client-(tls-)port, Redis' cluster-bus-port-protected-mode, and norn's own threads,
 // fiber-stack-size, client-output-buffer-ceiling, rdb-write-version, bf.bloom-redis-format, module-replies, metrics-port and metrics-bind.
 constexpr size_t kVisibleNames = 259;
-constexpr size_t kHiddenNames = 18;
+constexpr size_t kHiddenNames = 19;
 
 // The words of a file for what CONFIG GET prints.
 std::vector<std::string> FileWords(const Row& row, const std::string& value) {

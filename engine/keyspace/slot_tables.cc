@@ -209,6 +209,7 @@ void SlotTables::CompactSome(size_t segments) {
     if (++compact_place_ >= places()) {
       FreePageIfEmpty(pages_.size() - 1);
       compact_place_ = 0;
+      return;  // a shard with few tables would go round them again and again
     }
   }
 }

@@ -26,9 +26,6 @@
 namespace norn {
 namespace {
 
-// So many that threads seldom want the same one. What takes all of them takes longer with more.
-constexpr uint32_t kShardsPerExecutor = 64;
-
 // What a node holds before it has data counts up to here, which is what Valkey holds. More threads hold more, and that does not count:
 // a limit of 2 MB has room for the same keys with any number of threads.
 constexpr uint64_t kStartupBytesMax = 1 << 20;
@@ -143,7 +140,8 @@ void Node::MakeExecutors(const config::Config& config, const KeyMap& key_map) {
 
 KeyMap Node::MakeShards(const config::Options& options) {
   const auto executors = static_cast<uint32_t>(env_.executor().Count());
-  const uint32_t count = executors == 1 ? 1 : executors * kShardsPerExecutor;
+  const uint32_t count =
+      executors == 1 ? 1 : executors * static_cast<uint32_t>(options.shards_per_thread);
   const uint64_t drawn_seed = env_.entropy().Next();
   const KeyMap key_map{
       .hash_seed = options.hash_seed.empty() ? drawn_seed : HashBytes(options.hash_seed, 0),

@@ -41,7 +41,10 @@ inline absl::Status SetSimulatedDefaults(config::Options& options) {
   for (const auto& [name, value] : kAlways) {
     if (absl::Status s = SetOption(name, value, options); !s.ok()) return s;
   }
-  return absl::OkStatus();
+  // Threads meet at few shards more often than at many, and a seed spends less on visiting them. Releases up to 0.2.0 lack the option.
+  constexpr const char* kShards = "shards-per-thread";
+  return config::FindOption(kShards) != nullptr ? SetOption(kShards, "4", options)
+                                                : absl::OkStatus();
 }
 
 // After them.

@@ -33,12 +33,20 @@ RouterSettings RouterOf(const ClosingSettings& settings) {
           .give_up_at = settings.healed_at + settings.serve_within};
 }
 
-// A key of that slot.
+// Returns a key of that slot: the first of probe:0, probe:1 ... One search serves all slots and all seeds of a process.
 std::string NameIn(SlotId slot) {
-  for (uint32_t i = 0;; ++i) {
-    std::string name = fmt::format("probe:{}", i);
-    if (KeySlot(name) == slot) return name;
-  }
+  const auto name = [](uint32_t number) { return fmt::format("probe:{}", number); };
+  static const std::vector<uint32_t> kFirst = [&name] {
+    std::vector<uint32_t> first(kSlotCount, UINT32_MAX);
+    for (uint32_t number = 0, missing = kSlotCount; missing > 0; ++number) {
+      uint32_t& found = first[KeySlot(name(number)).value];
+      if (found != UINT32_MAX) continue;
+      found = number;
+      --missing;
+    }
+    return first;
+  }();
+  return name(kFirst[slot.value]);
 }
 
 }  // namespace

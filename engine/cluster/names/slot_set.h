@@ -65,8 +65,15 @@ class SlotSet {
   }
   void SetRange(SlotRange range) {
     CHECK(range.first <= range.last);
-    for (uint32_t slot = range.first.value; slot <= range.last.value; ++slot) {
-      Set(SlotId{static_cast<uint16_t>(slot)});
+    CHECK(range.last.value < kSlotCount);
+    const size_t first = range.first.value / kWordBits;
+    const size_t last = range.last.value / kWordBits;
+    for (size_t i = first; i <= last; ++i) {
+      uint64_t added = ~words_[i];
+      if (i == first) added &= ~(BitOf(range.first) - 1);
+      if (i == last) added &= BitOf(range.last) | (BitOf(range.last) - 1);
+      words_[i] |= added;
+      count_ += static_cast<uint32_t>(std::popcount(added));
     }
   }
   void ClearAll() { *this = SlotSet(); }

@@ -64,6 +64,18 @@ RC_GTEST_PROP(SlotSetProperty, RangesAreTheLongestRuns, ()) {
   RC_ASSERT(again == set);
 }
 
+RC_GTEST_PROP(SlotSetProperty, ARangeAddsItsSlotsToThoseThatAreThere, ()) {
+  Model model = Slots();
+  SlotSet set = SetOf(model);
+  const auto first = *rc::gen::resize(100, rc::gen::inRange<uint16_t>(0, kSlotCount));
+  const int length = *rc::gen::inRange(0, 200);
+  const auto last = static_cast<uint16_t>(std::min<int>(first + length, kSlotCount - 1));
+  set.SetRange({SlotId{first}, SlotId{last}});
+  for (uint16_t slot = first; slot <= last; ++slot) model.insert(slot);
+  RC_ASSERT(set.count() == model.size());
+  RC_ASSERT(ModelOf(set) == model);
+}
+
 RC_GTEST_PROP(SlotSetProperty, TheWireFormIsOneBitASlotLowestFirst, ()) {
   const Model model = Slots();
   std::vector<char> bytes(SlotSet::kWireBytes, 'x');
