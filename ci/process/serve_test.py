@@ -129,6 +129,11 @@ class Serve(unittest.TestCase):
         said = self.run_example("node", "--test", "checkout.test.js", NODE_PATH=os.path.join(NODE, "node_modules"))
         self.assertIn("# pass 1", said)
 
+    def test_example_for_node_redis(self) -> None:
+        install_client()
+        said = self.run_example("node", "--test", "checkout_node_redis.test.js", NODE_PATH=os.path.join(NODE, "node_modules"))
+        self.assertIn("# pass 1", said)
+
 
 if __name__ == "__main__":
     unittest.main()

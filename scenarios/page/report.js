@@ -6,7 +6,9 @@ window.addEventListener('error', event => { document.body.dataset.error = event.
 
 const data = JSON.parse(document.getElementById('data').textContent);
 const SPAN = { lane: 0, track: 1, from: 2, to: 3, value: 4, shard: 5, epoch: 6, words: 7 };
-const GUTTER = 128, RIGHT = 20, STRIP = 15, FAULT_ROW = 13, FAULT_ROWS = 5;
+const isIncident = data.telling !== undefined;
+const GUTTER = Math.min(300, Math.max(128, 24 + 7 * d3.max(data.lanes, name => name.length) || 0));
+const RIGHT = 20, STRIP = 15, FAULT_ROW = 13, FAULT_ROWS = 5;
 const ARROWS_MAX = 4000, ENTRIES_MAX = 400;
 const SHARD_COLOURS = ['#3b6fb6', '#c4722e', '#3f8f5a', '#8a5fb0', '#b0515f', '#2f8f99', '#8d7a2b', '#6b7280', '#a4508b', '#4f7f2f'];
 const KINDS = [
@@ -14,15 +16,16 @@ const KINDS = [
   { id: 'grant', colour: '#2e9b57', label: 'vote given' },
   { id: 'denial', colour: '#d23f3f', label: 'vote denied' },
   { id: 'fail', colour: '#9a7ab8', label: 'verdict of failure' },
-  { id: 'manual', colour: '#c08a1e', label: 'failover by hand' },
+  { id: 'manual', colour: '#c08a1e', label: 'manual failover' },
   { id: 'fault', colour: '#e8833a', label: 'fault' },
   { id: 'role', colour: '#56616e', label: 'role' },
-  { id: 'life', colour: '#20262d', label: 'life' },
+  { id: 'life', colour: '#20262d', label: isIncident ? 'up or down' : 'life' },
   { id: 'reach', colour: '#d9a400', label: 'reach' },
   { id: 'log', colour: '#9fb0c2', label: 'log' },
   { id: 'check', colour: '#c62828', label: 'failing check' },
 ];
 const colourOf = Object.fromEntries(KINDS.map(kind => [kind.id, kind.colour]));
+const labelOf = Object.fromEntries(KINDS.map(kind => [kind.id, kind.label]));
 const byId = id => document.getElementById(id);
 // Of an incident, data.clock is the time of day at which it begins, in seconds: people compare with their logs.
 const timeOfDay = (t, digits) => {
@@ -70,7 +73,10 @@ const firstShard = data.lanes.map((_, lane) => {
 // Without a cluster there are roles only.
 const hasEpochs = data.spans.some(span => span[1] === 1 && span[6] > 0);
 // Logs do not tell the epochs before the first election.
-const epochText = span => data.telling !== undefined && span[SPAN.epoch] === 0 ? '' : 'e' + span[SPAN.epoch];
+const epochText = span => isIncident && span[SPAN.epoch] === 0 ? '' : 'e' + span[SPAN.epoch];
+const OUTAGE_WORDS = { outage: 'no primary', unknown: 'not known whether there is a primary', served: 'served again' };
+const roleText = ([, , , , value, shard, epoch]) => isIncident ? value + (epoch ? `, epoch ${epoch}` : '') :
+  !hasEpochs ? value : `${value}${shard >= 0 ? ' of shard ' + shard : ''}, epoch ${epoch}`;
 const shows = kind => !view.hidden.has(kind);
 const showsLane = lane => view.nodes.has(lane);
 
@@ -79,15 +85,16 @@ function allEntries() {
   const entries = [];
   const add = (at, lane, kind, words, to = null) => entries.push({ at, lane, kind, words, to });
   for (const span of data.spans) {
-    const [lane, track, from, , value, shard, epoch, words] = span;
+    const [lane, track, from, , value, , , words] = span;
     const more = words ? ', ' + words : '';
-    if (track === 0) add(from, lane, 'life', value);
-    if (track === 1) add(from, lane, 'role', !hasEpochs ? value : `${value}${shard >= 0 ? ' of shard ' + shard : ''}, epoch ${epoch}${more}`);
+    if (track === 0 && !(isIncident && from === 0 && value === 'up')) add(from, lane, 'life', OUTAGE_WORDS[value] || value);
+    if (track === 1) add(from, lane, 'role', roleText(span) + (hasEpochs || isIncident ? more : ''));
     if (track === 2) add(from, lane, 'role', value === 'ok' ? 'the cluster is up for it' : 'the cluster is down for it');
     if (track === 3 && (value !== 'all' || from > 0)) add(from, lane, 'reach', value === 'all' ? 'reaches everybody' : words);
   }
   for (const [kind, from, to, sent, arrived, words] of data.arrows) {
-    const way = arrived === null ? ', which never came' : `, ${((arrived - sent) * 1000).toFixed(3)} ms on its way`;
+    // Logs do not say how long a message took.
+    const way = isIncident ? '' : arrived === null ? ', which never came' : `, ${((arrived - sent) * 1000).toFixed(3)} ms on its way`;
     add(sent, from, kind, `to ${data.lanes[to]}: ${words}${way}`, to);
   }
   for (const [at, lane, kind, words] of data.events) add(at, kind === 'check' ? null : lane, kind, words);
@@ -136,7 +143,7 @@ function lay() {
   chart = d3.select('#chart').append('svg').attr('width', width).attr('height', height);
   const defs = chart.append('defs');
   defs.append('clipPath').attr('id', 'plot').append('rect').attr('x', GUTTER).attr('y', 0).attr('width', width - GUTTER - RIGHT + 1).attr('height', height);
-  hatch(defs, 'down', '#fff', '#aab2bb'); hatch(defs, 'paused', '#fdf3d7', '#e0b64a');
+  hatch(defs, 'down', '#fff', '#aab2bb'); hatch(defs, 'paused', '#fdf3d7', '#e0b64a'); hatch(defs, 'unknown', '#fff', '#eeb4b4');
   for (const kind of KINDS) {
     defs.append('marker').attr('id', 'head-' + kind.id).attr('viewBox', '0 -4 8 8').attr('refX', 8).attr('markerWidth', 7).attr('markerHeight', 7)
       .attr('orient', 'auto').append('path').attr('d', 'M0,-4L8,0L0,4').attr('fill', kind.colour);
@@ -217,7 +224,7 @@ function drawWindow() {
   axisSvg.call(d3.axisTop(x).ticks(ticks).tickFormat(t => seconds(t, digits)));
   put('grid', 'line', x.ticks(ticks), { x1: x, x2: x, y1: 0, y2: layers.height });
   drawStrips(); drawFaults(); drawLanes(); drawLogs(); drawArrows(); drawChecks();
-  byId('window').textContent = `${seconds(view.zoom[0], digits + 1)} to ${seconds(view.zoom[1], digits + 1)} of ${seconds(data.end, 1)}`;
+  byId('window').textContent = `${seconds(view.zoom[0], digits + 1)} to ${seconds(view.zoom[1], digits + 1)}` + (isIncident ? '' : ` of ${seconds(data.end, 1)}`);
   listEntries(); writeFragment();
 }
 
@@ -273,7 +280,7 @@ function drawLanes() {
   const fill = span => span[SPAN.value] === 'primary' ? shardColour(span[SPAN.shard]) : span[SPAN.value] === 'replica' ? pale(shardColour(span[SPAN.shard])) : '#d5dae0';
   const dead = visible.filter(span => span[SPAN.track] === 0 && span[SPAN.value] !== 'up');
   const failed = visible.filter(span => span[SPAN.track] === 2 && span[SPAN.value] === 'fail');
-  const dress = { down: 'url(#down)', paused: 'url(#paused)', starting: '#e6eaee' };
+  const dress = { down: 'url(#down)', paused: 'url(#paused)', starting: '#e6eaee', outage: '#c62828', unknown: 'url(#unknown)', served: '#b9dfc4' };
   const boxes = [...roles.map(span => ({ span, fill: fill(span), y: top, height: high })),
     ...failed.map(span => ({ span, fill: '#1d2733', y: top, height: 4 }))];
   const corpses = dead.map(span => ({ span, fill: dress[span[SPAN.value]] || '#e6eaee', y: top, height: high }));
@@ -282,8 +289,11 @@ function drawLanes() {
   const wide = roles.filter(span => boxWidth(span[SPAN.from], span[SPAN.to], 0) > 26);
   put('epochs', 'text', wide, { class: span => 'epoch' + (span[SPAN.value] === 'primary' ? '' : ' pale'), x: span => boxX(span[SPAN.from]) + 5,
     y: span => tops.get(span[SPAN.lane]) + top + high / 2 + 4 })
-    .text(span => !hasEpochs ? span[SPAN.value] : [boxWidth(span[SPAN.from], span[SPAN.to], 0) > 90 && span[SPAN.shard] >= 0 ? `shard ${span[SPAN.shard]}` : '', epochText(span)]
+    .text(span => isIncident ? (boxWidth(span[SPAN.from], span[SPAN.to], 0) > 55 ? span[SPAN.value] : '') : !hasEpochs ? span[SPAN.value] : [boxWidth(span[SPAN.from], span[SPAN.to], 0) > 90 && span[SPAN.shard] >= 0 ? `shard ${span[SPAN.shard]}` : '', epochText(span)]
       .filter(part => part !== '').join(' \u00b7 '));
+  const outages = dead.filter(span => span[SPAN.value] === 'outage' && boxWidth(span[SPAN.from], span[SPAN.to], 0) > 44);
+  put('dead', 'text', outages, { class: 'epoch', x: span => boxX(span[SPAN.from]) + 5, y: span => tops.get(span[SPAN.lane]) + top + high / 2 + 4 })
+    .raise().text(span => `${(span[SPAN.to] - span[SPAN.from]).toFixed(1)} s`);
   const reach = shows('reach') ? visible.filter(span => span[SPAN.track] === 3 && span[SPAN.value] !== 'all') : [];
   const reachColour = { none: '#c62828', some: '#e0a100', slow: '#b9a97a' };
   tipOf(put('reach', 'rect', reach, { x: span => boxX(span[SPAN.from]), y: span => tops.get(span[SPAN.lane]) + laneHeight - 9, height: 5, class: span => span[SPAN.value],
@@ -292,8 +302,8 @@ function drawLanes() {
 }
 
 function spanWords(span) {
-  const [lane, track, from, to, value, shard, epoch, words] = span;
-  const what = track === 1 && !hasEpochs ? value : track === 1 ? `${value}${shard >= 0 ? ' of shard ' + shard : ''}, config epoch ${epoch}` : track === 2 ? 'the cluster is down for it' : track === 3 ? 'reach' : value;
+  const [lane, track, from, to, value, , , words] = span;
+  const what = track === 1 ? roleText(span) : track === 2 ? 'the cluster is down for it' : track === 3 ? 'reach' : OUTAGE_WORDS[value] || value;
   return `${data.lanes[lane]}: ${what}${words ? '\n' + words : ''}\n${seconds(from)} to ${seconds(to)}`;
 }
 
@@ -317,8 +327,8 @@ function drawArrows() {
   tipOf(put('arrows', 'path', shown, { d: path, fill: 'none', stroke: ([kind]) => colourOf[kind], 'stroke-width': ([kind]) => kind === 'fail' ? (tops.size > 12 ? 0.6 : 0.9) : 1.4,
     'stroke-dasharray': arrow => arrow[4] === null ? '3,3' : null, class: ([kind]) => kind,
     'stroke-opacity': ([kind]) => kind === 'fail' ? (tops.size > 12 ? 0.35 : 0.55) : 0.9, 'marker-end': arrow => arrow[4] === null ? null : `url(#head-${arrow[0]})` }),
-    ([, from, to, sent, arrived, words]) => `${data.lanes[from]} to ${data.lanes[to]}: ${words}\nsent ${seconds(sent)}` +
-      (arrived === null ? ', never arrived' : `, arrived ${seconds(arrived)}`));
+    ([, from, to, sent, arrived, words]) => `${data.lanes[from]} to ${data.lanes[to]}: ${words}\n${isIncident ? 'logged ' + seconds(arrived) : 'sent ' + seconds(sent)}` +
+      (isIncident ? '' : arrived === null ? ', never arrived' : `, arrived ${seconds(arrived)}`));
 }
 
 function drawChecks() {
@@ -343,7 +353,7 @@ function listEntries() {
   body.textContent = '';
   for (const entry of matches.slice(0, ENTRIES_MAX)) {
     const who = entry.lane === null ? '' : [].concat(entry.lane).map(lane => data.lanes[lane]).join(', ');
-    row(body, [seconds(entry.at), who, entry.kind, entry.words], () => goTo(entry.at)).classList.toggle('failed', entry.kind === 'check');
+    row(body, [seconds(entry.at), who, isIncident ? labelOf[entry.kind] : entry.kind, entry.words], () => goTo(entry.at)).classList.toggle('failed', entry.kind === 'check');
   }
   byId('found').textContent = matches.length > ENTRIES_MAX ? `${matches.length} entries, the first ${ENTRIES_MAX} are shown` : `${matches.length} entries`;
 }
@@ -434,11 +444,15 @@ function fillLegend() {
     item.appendChild(document.createTextNode(label));
   };
   const stripes = (paper, ink) => ({ background: `repeating-linear-gradient(45deg, ${ink} 0 3px, ${paper} 3px 6px)` });
+  if (isIncident) {
+    add(OUTAGE_WORDS.outage, { background: '#c62828' }); add('not known', stripes('#fff', '#eeb4b4')); add(OUTAGE_WORDS.served, { background: '#b9dfc4' });
+  }
   add('primary (a colour a shard)', { background: SHARD_COLOURS[0] });
   add('replica of that shard', { background: pale(SHARD_COLOURS[0]) });
-  add('without shard or slots', { background: '#d5dae0' });
+  if (!isIncident) add('without shard or slots', { background: '#d5dae0' });
   add('down', stripes('#fff', '#aab2bb')); add('stands still', stripes('#fdf3d7', '#e0b64a'));
   add('cluster down for it', { background: '#1d2733', height: '4px' });
+  if (isIncident) return;
   add('cut off from some', { background: '#e0a100', height: '5px' }); add('cut off from all', { background: '#c62828', height: '5px' });
   add('slow', { background: '#b9a97a', height: '5px' });
   add('clients answered', { background: '#2e8b57' }); add('many wait', { background: '#e8943f' }); add('nobody answered', { background: '#c62828' });
@@ -448,12 +462,14 @@ function fillLegend() {
 function fillIncident() {
   document.title = data.story;
   byId('story').textContent = data.story;
-  byId('telling').textContent = data.telling; byId('telling').hidden = false;
+  // The answers stand above the picture; the story is in the table below it.
+  byId('telling').textContent = data.telling.split('\nWhat happened\n')[0].trimEnd(); byId('telling').hidden = false;
+  byId('zoom-all').textContent = 'all';
   for (const part of document.querySelectorAll('.of-run')) part.hidden = true;
 }
 
 function fillHeader() {
-  if (data.telling !== undefined) return fillIncident();
+  if (isIncident) return fillIncident();
   document.title = `${data.story} ${data.seed}: ${data.passed ? 'passed' : data.check}`;
   byId('story').textContent = data.story; byId('seed').textContent = 'seed ' + data.seed;
   byId('verdict').textContent = data.passed ? 'passed' : 'fails ' + data.check;

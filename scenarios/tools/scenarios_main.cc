@@ -38,6 +38,7 @@
 #include "scenarios/tools/campaign/campaign_words.h"
 #include "scenarios/tools/drawn_lines.h"
 #include "scenarios/tools/explain/explain_command.h"
+#include "scenarios/tools/explain/truth_command.h"
 #include "scenarios/tools/failover/failover_command.h"
 #include "scenarios/tools/failover/failover_words.h"
 #include "scenarios/tools/minimise/minimise_command.h"
@@ -681,6 +682,13 @@ int PlayFailover(const FailoverWords& words, const Arguments& arguments) {
   return passed ? kPassed : kFailed;
 }
 
+int CheckExplain(const TruthCommand& command, const Arguments& arguments) {
+  const std::optional<SeedRange> seeds = ParseSeeds(arguments);
+  if (!seeds) return Usage("--seeds takes FIRST..LAST");
+  const auto load = [](const std::string& path) { return LoadScenario(path); };
+  return command.Run(load, seeds->first, seeds->last);
+}
+
 CLI::App* AddPlan(CLI::App& app, Arguments& arguments) {
   CLI::App* plan = app.add_subcommand(
       "plan", "print the scenario with the faults that a seed draws, to read, edit and run");
@@ -732,6 +740,8 @@ int Main(int argc, char** argv) {
   CLI::App* replay = again.AddTo(app);
   ExplainCommand explain;
   CLI::App* explained = explain.AddTo(app);
+  TruthCommand truth;
+  CLI::App* checked = truth.AddTo(app, arguments.seeds);
   CLI::App* help =
       app.add_subcommand("help", "the verbs, one of them, or the keys of scenario files");
   help->add_option("TOPIC", topic, "a verb, or: scenario");
@@ -754,6 +764,7 @@ int Main(int argc, char** argv) {
   if (lines->parsed()) return drawn.Print();
   if (replay->parsed()) return again.Run();
   if (explained->parsed()) return explain.Run();
+  if (checked->parsed()) return CheckExplain(truth, arguments);
   if (served->parsed())
     return serve.Run([](const std::string& path) { return LoadScenario(path); });
   return HelpCommand(app, topic);

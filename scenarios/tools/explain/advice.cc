@@ -81,8 +81,13 @@ class Adviser {
     if (primary == Incident::kNoNode) return;
     const Incident::Node& node = incident_.nodes[primary];
     advice_.push_back(fmt::format(
-        "Start {}{} again, if it is still down. Price: none, it has all data.", node.name,
-        node.address.empty() || node.address == node.name ? "" : " (" + node.address + ")"));
+        "Start {}{} again, if it is still down. Condition: it has its data on disk (an append-only "
+        "file or a recent snapshot). Price: its replicas copy what it loads, so if it starts "
+        "empty, "
+        "their data is deleted too; save theirs first: {}",
+        node.name,
+        node.address.empty() || node.address == node.name ? "" : " (" + node.address + ")",
+        Command(failover_.replicas.front(), "BGSAVE") + ", and copy the file."));
   }
 
   void AddOldSlots() {
@@ -116,7 +121,7 @@ class Adviser {
     const std::string& name = incident_.nodes[replica].name;
     const bool too_old = Has(Reason::kDataTooOld);
     const bool no_votes = Has(Reason::kNoMajority) || Has(Reason::kExpired);
-    if (failover_.primary == Incident::kNoNode || (!too_old && !no_votes)) return;
+    if (!too_old && !no_votes) return;
     const bool proved = failover_.replicas.size() == 1 && incident_.all_nodes &&
                         IsGone(failover_.primary) && !Has(Reason::kNoData);
     if (!proved) return AddQuestion();
@@ -124,17 +129,17 @@ class Adviser {
         "If {} cannot be started again: {}. Price: the writes that {} had not received{}.",
         incident_.nodes[failover_.primary].name,
         Command(replica, too_old ? "CLUSTER FAILOVER FORCE" : "CLUSTER FAILOVER TAKEOVER"), name,
-        too_old ? ""
-                : "; nobody votes, so the old primary must stay down until it can see the others"));
+        too_old
+            ? ""
+            : "; there is no vote, so the old primary must stay down until it can see the others"));
   }
 
   void AddQuestion() {
-    advice_.push_back(
-        fmt::format("To promote a replica without an election can lose writes, and these logs do "
-                    "not prove that it is safe. What the "
-                    "cluster thinks now (it changes nothing): {}. With its answer in a file beside "
-                    "the logs this says more.",
-                    Command(failover_.replicas.front(), "CLUSTER NODES")));
+    advice_.push_back(fmt::format(
+        "Promoting a replica manually can lose writes, and these logs do not prove that it is "
+        "safe. Find out the present state first (it changes nothing): {}. Then run explain "
+        "again with that output beside the logs.",
+        Command(failover_.replicas.front(), "CLUSTER NODES")));
   }
 
   const Incident& incident_;

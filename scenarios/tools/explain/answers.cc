@@ -34,7 +34,7 @@ class Investigation {
       const bool won = replica == failover_.winner;
       answer_ = {QuestionOf(replica), {}, {}};
       if (won) {
-        AddAttempts(replica);
+        if (failover_.outcome != Outcome::kProbably) AddAttempts(replica);
       } else {
         AddWhyNot(replica);
       }
@@ -78,17 +78,41 @@ class Investigation {
     const bool replaced = IsKnownNot(replica) && failover_.winner != Incident::kNoNode;
     if (failover_.manual && replaced) return;
     if (WasAway(replica)) return;
+    AddManualTimeout(replica);
     AddOwnReasons(replica);
     AddAttempts(replica);
     if (replaced && failover_.outcome == Outcome::kReturned) {
-      Say(fmt::format("{} came back before.", Name(failover_.winner)));
+      Say(fmt::format("{} came back first.", Name(failover_.winner)));
     } else if (replaced) {
       Say(fmt::format("{} was faster{}.", Name(failover_.winner), PlansOf(replica)));
     } else if (!IsKnownNot(replica)) {
-      Say(HasLog(replica) ? "Not known from these logs: its own log ends too early."
+      Say(HasLog(replica) ? "Not known from these logs: more lines of its own log would settle it."
                           : "Not known from these logs: its own log would settle it.");
     }
     if (answer_.reasons.empty()) AddGuess();
+  }
+
+  void AddManualTimeout(size_t replica) {
+    const Event* timeout = nullptr;
+    bool has_data = false;
+    for (const Event& event : incident_.events) {
+      if (event.node != replica || event.at_ns < Known() || event.at_ns > End()) continue;
+      has_data |= event.kind == Kind::kHasAllData;
+      if (event.kind != Kind::kHandoverTimedOut) continue;
+      timeout = &event;
+      break;
+    }
+    if (timeout == nullptr) return;
+    const bool asked = std::ranges::find(failover_.attempts, replica, &Attempt::candidate) !=
+                       failover_.attempts.end();
+    Say(fmt::format(
+        "The manual failover timed out at {}{}.", ClockText(incident_, timeout->at_ns),
+        asked ? ""
+        : has_data
+            ? ", and no request for votes is logged: a replica waits four node timeouts after an "
+              "election that it lost"
+            : ", and it does not log that it had caught up with its primary: the primary did not "
+              "answer, or the replica was too far behind"));
   }
 
   // The replica was not there itself, as far as its log shows.
@@ -103,11 +127,13 @@ class Investigation {
     for (const Event& event : incident_.events) {
       if (event.node == replica && event.at_ns <= Known()) last = &event;
     }
-    const bool gone =
-        last != nullptr && (last->kind == Kind::kStopped || last->kind == Kind::kCrashed ||
-                            last->kind == Kind::kLastSign);
+    const bool gone = last != nullptr &&
+                      (last->kind == Kind::kStopped || last->kind == Kind::kCrashed ||
+                       last->kind == Kind::kLastSign) &&
+                      std::ranges::find(failover_.attempts, replica, &Attempt::candidate) ==
+                          failover_.attempts.end();
     if (gone) {
-      Say(fmt::format("Its log ends before, at {}: it was down, or logs only warnings.",
+      Say(fmt::format("Its log has no line after {}: it was down, or that part is missing.",
                       ClockText(incident_, last->at_ns)));
     }
     return gone;
@@ -138,6 +164,25 @@ class Investigation {
                       In(event.reason), ClockText(incident_, event.at_ns)));
     }
     if (!said.contains(Reason::kDataTooOld)) AddEarlierLoss(replica);
+    AddRestart(replica);
+  }
+
+  // To Redis and Valkey, a replica that has not reached its primary since it started has been disconnected for ever.
+  void AddRestart(size_t replica) {
+    const Event* start = nullptr;
+    for (const Event& event : incident_.events) {
+      if (event.node != replica || event.at_ns > End()) continue;
+      if (event.kind == Kind::kStarted) start = &event;
+      if (event.kind == Kind::kHasCopied || event.kind == Kind::kResumes ||
+          event.kind == Kind::kLosesPrimary || event.kind == Kind::kCallsElection) {
+        start = nullptr;
+      }
+    }
+    if (start == nullptr || start->line.empty() || start->line.starts_with("norn")) return;
+    Say(fmt::format(
+        "It started at {}, and no connection with its primary is logged since: such a replica asks "
+        "for votes only with cluster-replica-validity-factor 0{}.",
+        ClockText(incident_, start->at_ns), In(Reason::kDataTooOld)));
   }
 
   // Redis and Valkey name this reason only node timeout + 5 s after the failure, if the log goes on for so long.
@@ -170,6 +215,7 @@ class Investigation {
           lost && failover_.outcome != Outcome::kProbably ? ", and did not get enough" : "",
           votes.empty() ? "" : ": " + ListText(votes)));
       AddCount(attempt);
+      if (attempt.denied.empty()) AddOwnVerdict(attempt);
       AddLateNews(attempt);
     }
   }
@@ -185,6 +231,18 @@ class Investigation {
     if (last == nullptr) return;
     Say(fmt::format("The last count was {} of the {} votes that it needed.", last->amount,
                     last->of));
+  }
+
+  // Without the voters' logs, the candidate's own says how the attempt ended.
+  void AddOwnVerdict(const Attempt& attempt) {
+    for (const Event& event : incident_.events) {
+      if (event.node != attempt.candidate || event.at_ns < attempt.asked_ns) continue;
+      if (event.kind == Kind::kCallsElection && event.epoch != attempt.epoch) return;
+      const bool ends = event.reason == Reason::kExpired || event.reason == Reason::kOvertaken;
+      if (event.kind != Kind::kCannotElect || !ends) continue;
+      return Say(fmt::format("It gave up that attempt at {}{}.", ClockText(incident_, event.at_ns),
+                             In(event.reason)));
+    }
   }
 
   // A voter that said "its primary is up" and declared it failed a moment later was only asked too early.
@@ -237,7 +295,7 @@ class Investigation {
       parts.push_back(NamesText(incident_, voters) + " denied it" + In(reason));
     }
     const std::vector<size_t> silent = SilentOf(attempt);
-    if (!silent.empty()) {
+    if (!silent.empty() && attempt.denied.empty()) {
       parts.push_back("no vote of " + NamesText(incident_, silent) + " is logged" +
                       In(Reason::kNoMajority));
     }
@@ -361,34 +419,62 @@ std::string ManualText(const Incident& incident, const Failover& failover,
       primary, MissingText(incident, failover));
 }
 
-}  // namespace
-
-namespace {
-
 // A lost connection alone does not prove a failure.
-std::string FailedText(const Incident& incident, const Failover& failover,
-                       const std::string& primary) {
-  const bool proved = failover.declared_ns != Failover::kNever || failover.attempts.size() > 0 ||
-                      failover.outcome == Outcome::kTookOver ||
-                      std::ranges::any_of(incident.events, [&failover](const Event& event) {
-                        return event.node == failover.primary &&
-                               (event.kind == Kind::kStopped || event.kind == Kind::kCrashed);
-                      });
-  if (!proved && !failover.replicas.empty()) {
-    return fmt::format("{} lost {}", NamesText(incident, failover.replicas),
-                       failover.primary == Incident::kNoNode ? "its primary" : primary);
+std::string FailedText(const Incident& incident, const Failover& failover) {
+  const std::string primary = OldPrimaryText(incident, failover);
+  if (failover.failed) {
+    return primary.empty() ? "A primary failed (these logs do not name it)" : primary + " failed";
   }
-  return failover.primary == Incident::kNoNode ? "A primary failed, which one these logs do not say"
-                                               : primary + " failed";
+  const std::string replicas = NamesText(incident, failover.replicas);
+  const bool lost = std::ranges::any_of(incident.events, [&failover](const Event& event) {
+    return event.at_ns == failover.lost_ns &&
+           (event.kind == Kind::kLosesPrimary || event.kind == Kind::kCannotReachPrimary);
+  });
+  return fmt::format("{} {} {}", replicas, lost ? "lost the connection with" : "tried to replace",
+                     primary.empty() ? "its primary" : primary);
+}
+
+// Tells of a takeover where no line says that the primary had failed: it may have been a handover.
+std::string UnexplainedText(const Incident& incident, const Failover& failover) {
+  const std::string primary = OldPrimaryText(incident, failover);
+  return fmt::format(
+      "{} took over from {}{} {} {}. These logs do not say whether that was after a failure or on "
+      "request.",
+      incident.nodes[failover.winner].name, failover.guessed ? "most likely " : "",
+      primary.empty() ? "its primary" : primary, failover.end_known ? "at" : "by",
+      ClockText(incident, failover.served_ns));
+}
+
+std::string NotKnownText(const Incident& incident, const Failover& failover) {
+  if (failover.seen_again_ns == Failover::kNever) {
+    return fmt::format("{} Whether a replica took over is not known from these logs: {}.",
+                       failover.attempts.empty() ? " No request for votes is logged." : "",
+                       MissingText(incident, failover));
+  }
+  return fmt::format(
+      " It was reachable again at {}{}: {}.", ClockText(incident, failover.seen_again_ns),
+      failover.lost_slots
+          ? ", without slots. Which node has them, if it had any, is not known from these logs"
+          : ". Whether a replica had taken over is not known from these logs",
+      MissingText(incident, failover));
 }
 
 }  // namespace
 
+std::string OldPrimaryText(const Incident& incident, const Failover& failover) {
+  return failover.primary == Incident::kNoNode ? failover.address
+                                               : incident.nodes[failover.primary].name;
+}
+
 std::string HeadlineOf(const Incident& incident, const Failover& failover) {
-  const bool named = failover.primary != Incident::kNoNode;
-  const std::string primary = named ? incident.nodes[failover.primary].name : "A primary";
-  if (failover.manual) return ManualText(incident, failover, named ? primary : "its primary");
-  const std::string failed = FailedText(incident, failover, primary);
+  const std::string primary = OldPrimaryText(incident, failover);
+  if (failover.manual)
+    return ManualText(incident, failover, primary.empty() ? "its primary" : primary);
+  if (!failover.failed && failover.outcome == Outcome::kTookOver &&
+      failover.lost_ns + kEarlierNs > failover.served_ns) {
+    return UnexplainedText(incident, failover);
+  }
+  const std::string failed = FailedText(incident, failover);
   const std::string winner =
       failover.winner == Incident::kNoNode ? "" : incident.nodes[failover.winner].name;
   switch (failover.outcome) {
@@ -398,12 +484,12 @@ std::string HeadlineOf(const Incident& incident, const Failover& failover) {
                          OutageText(incident, failover));
     case Outcome::kProbably:
       return fmt::format(
-          "{}, and {} most likely took over: a voter voted for it, and the cluster was up for that "
-          "voter again by {}. The "
-          "log of {} would settle it.",
+          "{}, and {} most likely took over: it got a vote, and the voter logged the cluster as up "
+          "again at {}. The log of {} would settle it.",
           failed, winner, ClockText(incident, failover.served_ns), winner);
     case Outcome::kReturned:
-      return fmt::format("{}, and came back{}: no replica took over{}.", failed,
+      return fmt::format("{}, and {}came back{}: no replica took over{}.", failed,
+                         failover.failed ? "" : primary + " ",
                          failover.end_known ? "" : " by " + ClockText(incident, failover.served_ns),
                          failover.end_known && incident.has_times
                              ? fmt::format(", and its slots were not served for {}{}",
@@ -416,19 +502,20 @@ std::string HeadlineOf(const Incident& incident, const Failover& failover) {
           NamesText(incident, failover.replicas), ClockText(incident, failover.until_ns),
           failover.replicas.size() == 1 ? "its log" : "their logs",
           failover.replicas.size() == 1 ? "s" : "",
-          incident.all_nodes ? "" : " Whether it has other replicas is not known from these logs.");
+          incident.all_nodes
+              ? ""
+              : " Whether the shard has other replicas is not known from these logs.");
     case Outcome::kNotKnown:
       break;
   }
-  return fmt::format("{}.{} Whether a replica took over is not known from these logs: {}.", failed,
-                     failover.attempts.empty() ? " No request for votes is logged." : "",
-                     MissingText(incident, failover));
+  return failed + "." + NotKnownText(incident, failover);
 }
 
 std::string StateOf(const Incident& incident, const Failover& failover) {
-  const bool named = failover.primary != Incident::kNoNode;
-  std::string slots = named ? "The slots of " + incident.nodes[failover.primary].name
-                            : "The slots of a primary that is not named";
+  const std::string primary = OldPrimaryText(incident, failover);
+  std::string slots = "The slots of " + primary;
+  if (primary.empty())
+    slots = "The slots of the shard of " + NamesText(incident, failover.replicas);
   for (const size_t node : {failover.primary, failover.winner}) {
     if (node != Incident::kNoNode && !incident.nodes[node].slots.empty()) {
       slots = "Slots " + incident.nodes[node].slots;
@@ -451,8 +538,8 @@ std::string StateOf(const Incident& incident, const Failover& failover) {
                          incident.nodes[failover.winner].name);
     case Outcome::kNobody:
       if (failover.manual) break;
-      return fmt::format("{}: no primary is known since {}; the logs of {} end at {}.", slots,
-                         ClockText(incident, failover.from_ns()),
+      return fmt::format("{}: without a primary since {}, as far as {} logged it (until {}).",
+                         slots, ClockText(incident, failover.from_ns()),
                          NamesText(incident, failover.replicas),
                          ClockText(incident, failover.until_ns));
     case Outcome::kNotKnown:

@@ -16,6 +16,8 @@ struct Answer {
   std::set<Reason> named;            // those
 };
 
+// Returns the name of the old primary, its address, or "".
+std::string OldPrimaryText(const Incident& incident, const Failover& failover);
 // One sentence: who was replaced by whom, and how long it took.
 std::string HeadlineOf(const Incident& incident, const Failover& failover);
 // What has become of its slots: "Slots 0-5460: served again since 23:14:18.001, by 7106."

@@ -218,7 +218,9 @@ int ExplainCommand::Run() const {
   for (const std::string& path : unread) {
     Complain(path + ": no line in it is one of a norn, Valkey or Redis log");
   }
-  if (incident.events.empty()) return Complain("there is nothing to tell");
+  if (incident.events.empty()) {
+    return Complain("there is nothing to tell: give the log file of at least one node or Sentinel");
+  }
   recorded.AddMessages(incident);
   AlignClocks(incident);
   recorded.AddLosses(incident);

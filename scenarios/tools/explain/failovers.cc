@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "scenarios/tools/explain/failover_cases.h"
 #include "scenarios/tools/explain/role_book.h"
 
 namespace norn::scenarios {
@@ -19,8 +20,6 @@ constexpr int64_t kSecondNs = 1'000'000'000;
 constexpr int64_t kTogetherNs = 120 * kSecondNs;
 // A replica that is connected again after less was not without its primary.
 constexpr int64_t kSoonNs = 3 * kSecondNs;
-// What a replica says of elections so long after the last one is about another.
-constexpr int64_t kLaterNs = 60 * kSecondNs;
 // Clocks of nodes agree within this, once they are aligned.
 constexpr int64_t kClockNs = kSecondNs / 5;
 
@@ -28,370 +27,140 @@ bool Contains(const std::vector<size_t>& nodes, size_t node) {
   return std::ranges::find(nodes, node) != nodes.end();
 }
 
-bool Asked(const Failover& failover, size_t node) {
-  return Contains(failover.replicas, node) ||
-         std::ranges::any_of(failover.attempts,
-                             [node](const Attempt& one) { return one.candidate == node; });
+bool IsConnection(const Event& event) {
+  return event.kind == Kind::kHasCopied || event.kind == Kind::kResumes;
 }
 
-bool IsOver(const Failover& failover) { return failover.winner != Incident::kNoNode; }
-
+// Completes the cases with what only the whole of the logs says.
 class Finder {
  public:
-  explicit Finder(const Incident& incident) : incident_(incident), roles_(incident) {}
+  explicit Finder(const Incident& incident)
+      : incident_(incident), roles_(incident), found_(SortIntoCases(incident, roles_)) {}
 
   std::vector<Failover> Find() {
-    for (size_t i = 0; i < incident_.events.size(); ++i) Take(i);
+    std::erase_if(found_, [](const FailoverCase& one) { return one.closed_ns == INT64_MIN; });
     JoinStrangers();
     AddUndeclared();
-    for (Failover& failover : found_) Complete(failover);
-    std::erase_if(found_, [this](const Failover& failover) { return !Matters(failover); });
-    std::ranges::stable_sort(found_, {}, &Failover::from_ns);
-    return std::move(found_);
+    std::vector<Failover> failovers;
+    for (FailoverCase& one : found_) {
+      if (one.of_replica && one.replicas.empty() && !one.is_over()) continue;
+      Complete(one);
+      failovers.push_back(one);
+    }
+    std::ranges::stable_sort(failovers, {}, &Failover::from_ns);
+    return failovers;
   }
 
  private:
-  void Take(size_t index) {
-    const Event& event = incident_.events[index];
-    switch (event.kind) {
-      case Kind::kDeclaresFailed:
-      case Kind::kHearsFailed:
-        return Declared(event);
-      case Kind::kSeesAgain:
-        failed_.erase(event.about);
-        if (event.amount == 1) Returned(event.about, event.at_ns, false);
-        return;
-      case Kind::kServesSlots:
-      case Kind::kConfirmed:
-        return Returned(event.node, event.at_ns, true);
-      case Kind::kAskedToTakeOver:
-      case Kind::kHasAllData:
-        return AskedByUser(event);
-      case Kind::kPlansElection:
-      case Kind::kCannotElect:
-        Of(event.node, event.at_ns);
-        return;
-      case Kind::kCallsElection:
-        return Called(event);
-      case Kind::kGrantsVote:
-        AttemptOf(event.about, event.epoch, event.at_ns).granted.push_back(index);
-        return;
-      case Kind::kDeniesVote:
-        AttemptOf(event.about, event.epoch, event.at_ns).denied.push_back(index);
-        return;
-      case Kind::kWinsElection:
-        return Won(event.node, event.epoch, event.at_ns, true);
-      case Kind::kIsPrimary:
-        return Leads(event);
-      case Kind::kSeesTakeover:
-        return SeenTakeover(event);
-      case Kind::kFollows:
-        return Followed(event);
-      default:
-        return;
-    }
-  }
-
-  // The last one of that primary that is not over; nullptr: there is none.
-  Failover* OpenOf(size_t primary) {
-    for (auto one = found_.rbegin(); one != found_.rend(); ++one) {
-      if (one->primary == primary && !IsOver(*one)) return &*one;
-    }
-    return nullptr;
-  }
-
-  void Declared(const Event& event) {
-    if (!failed_.insert(event.about).second) return;
-    Failover* const open = OpenOf(event.about);
-    if (open != nullptr && !open->manual && open->declared_ns == Failover::kNever) {
-      open->declared_ns = event.at_ns;
-      return;
-    }
-    found_.push_back({.primary = event.about, .declared_ns = event.at_ns});
-  }
-
-  // A primary that a majority had given up leads its shard again.
-  void Returned(size_t primary, int64_t at_ns, bool exact) {
-    Failover* const open = OpenOf(primary);
-    if (open == nullptr || open->manual) return;
-    open->winner = primary;
-    open->outcome = Outcome::kReturned;
-    open->served_ns = at_ns;
-    open->end_known = exact;
-    failed_.erase(primary);
-  }
-
-  void AskedByUser(const Event& event) {
-    const size_t primary = roles_.PrimaryOf(event.node, event.at_ns);
-    for (auto one = found_.rbegin(); one != found_.rend(); ++one) {
-      const bool same =
-          primary == Incident::kNoNode ? Asked(*one, event.node) : one->primary == primary;
-      // One that is under way already, or an outage that a person wants to end.
-      if (same && !IsOver(*one)) {
-        if (event.details == "TAKEOVER") Won(event.node, 0, event.at_ns, true);
-        return;
+  // Returns the failures that were declared and not over when the election began.
+  std::vector<size_t> FailuresBefore(const FailoverCase& stranger) const {
+    std::vector<size_t> failures;
+    for (size_t i = 0; i < found_.size(); ++i) {
+      const FailoverCase& one = found_[i];
+      if (one.primary == Incident::kNoNode || one.declared_ns == Failover::kNever ||
+          one.of_replica || one.declared_ns > stranger.lost_ns + kSecondNs ||
+          one.last_ns + kTogetherNs < stranger.lost_ns || one.declared_ns < stranger.after_ns ||
+          std::min({one.back_ns, one.closed_ns, one.served_ns}) < stranger.lost_ns - kClockNs ||
+          stranger.HasCandidate(one.primary)) {
+        continue;
       }
+      failures.push_back(i);
     }
-    // With a primary that is gone it is no handover.
-    const bool outage = HasLost(event.node, event.at_ns);
-    found_.push_back({.primary = primary,
-                      .manual = !outage,
-                      .lost_ns = event.at_ns,
-                      .begin_known = true,
-                      .replicas = {event.node}});
-    if (event.details == "TAKEOVER") Won(event.node, 0, event.at_ns, true);
+    return failures;
   }
 
-  // The last that a replica said of its primary is that it is gone.
-  bool HasLost(size_t replica, int64_t at_ns) const {
-    bool lost = false;
-    for (const Event& event : incident_.events) {
-      if (event.at_ns > at_ns) break;
-      if (event.node != replica) continue;
-      if (event.kind == Kind::kLosesPrimary) lost = true;
-      if (event.kind == Kind::kHasCopied || event.kind == Kind::kResumes) lost = false;
-    }
-    return lost;
-  }
-
-  // That a replica tries to end. Two shards are two, though their primaries are not known.
-  Failover& Of(size_t replica, int64_t at_ns) {
-    const size_t primary = roles_.PrimaryOf(replica, at_ns - 1);
-    for (auto one = found_.rbegin(); one != found_.rend(); ++one) {
-      // Another one of the same shard, later.
-      if (IsOver(*one) && at_ns > one->served_ns + kLaterNs) continue;
-      if (primary == Incident::kNoNode ? Asked(*one, replica) : one->primary == primary)
-        return *one;
-    }
-    found_.push_back({.primary = primary, .lost_ns = at_ns, .replicas = {replica}});
-    return found_.back();
-  }
-
-  Attempt& AttemptOf(size_t candidate, uint64_t epoch, int64_t at_ns) {
-    // A denial does not always name the epoch: then it is about the last attempt.
-    for (auto one = found_.rbegin(); one != found_.rend(); ++one) {
-      for (auto attempt = one->attempts.rbegin(); attempt != one->attempts.rend(); ++attempt) {
-        if (attempt->candidate == candidate && (epoch == 0 || attempt->epoch == epoch)) {
-          return *attempt;
-        }
-      }
-    }
-    Failover& failover = Of(candidate, at_ns);
-    failover.attempts.push_back({.candidate = candidate, .epoch = epoch, .asked_ns = at_ns});
-    return failover.attempts.back();
-  }
-
-  void Called(const Event& event) {
-    Attempt& attempt = AttemptOf(event.node, event.epoch, event.at_ns);
-    if (!attempt.told) attempt.asked_ns = event.at_ns;
-    attempt.told = true;
-    attempt.config_epoch = static_cast<uint64_t>(event.amount);
-  }
-
-  // `exact`: its own log says when.
-  void Won(size_t winner, uint64_t epoch, int64_t at_ns, bool exact) {
-    Failover* failover = nullptr;
-    for (auto one = found_.rbegin(); one != found_.rend() && failover == nullptr; ++one) {
-      const bool tried = std::ranges::any_of(one->attempts, [&](const Attempt& attempt) {
-        return attempt.candidate == winner && (epoch == 0 || attempt.epoch == epoch);
-      });
-      if (tried) failover = &*one;
-    }
-    if (failover == nullptr) failover = &Of(winner, at_ns);
-    if (failover->winner != Incident::kNoNode && failover->winner != winner) return;
-    if (failover->winner == winner && (failover->end_known || !exact)) return;
-    failover->winner = winner;
-    failover->outcome = Outcome::kTookOver;
-    failover->served_ns = at_ns;
-    failover->end_known = exact;
-    for (auto attempt = failover->attempts.rbegin(); attempt != failover->attempts.rend();
-         ++attempt) {
-      if (attempt->candidate != winner || (epoch != 0 && attempt->epoch != epoch)) continue;
-      attempt->won = true;
-      return;
-    }
-  }
-
-  // The lines of the victory are missing, but its later lines are a primary's. A node that starts is one for a moment, too.
-  void Leads(const Event& event) {
-    for (const Event& next : incident_.events) {
-      if (next.node != event.node || next.at_ns < event.at_ns) continue;
-      if (next.kind == Kind::kIsReplica && next.at_ns < event.at_ns + kSoonNs) return;
-    }
-    for (const Failover& one : found_) {
-      const bool tried = std::ranges::any_of(
-          one.attempts, [&](const Attempt& attempt) { return attempt.candidate == event.node; });
-      if (!tried || IsOver(one)) continue;
-      return Won(event.node, 0, event.at_ns, false);
-    }
-  }
-
-  // A survivor names both.
-  void SeenTakeover(const Event& event) {
-    JoinCandidate(event.from, event.about);
-    for (auto one = found_.rbegin(); one != found_.rend(); ++one) {
-      const bool same = one->primary == event.from ||
-                        (one->primary == Incident::kNoNode && Asked(*one, event.about));
-      if (!same) continue;
-      if (IsOver(*one) && one->winner != event.about) break;
-      one->primary = event.from;
-      const bool was_over = IsOver(*one);
-      one->winner = event.about;
-      one->outcome = Outcome::kTookOver;
-      if (!was_over) one->served_ns = event.at_ns;
-      one->end_known = true;
-      MarkWon(*one, event.about, event.epoch);
-      return;
-    }
-    if (event.amount == 0 && event.line.find("lost 0 slot") != std::string::npos) return;
-    found_.push_back({.primary = event.from,
-                      .lost_ns = event.at_ns,
-                      .served_ns = event.at_ns,
-                      .end_known = true,
-                      .outcome = Outcome::kTookOver,
-                      .winner = event.about});
-  }
-
-  // What is known of the election of `replica` belongs to that failure.
-  void JoinCandidate(size_t primary, size_t replica) {
-    Failover* const known = OpenOf(primary);
-    if (known == nullptr) return;
-    const auto stranger = std::ranges::find_if(found_, [&](const Failover& one) {
-      return one.primary == Incident::kNoNode && !one.manual && !IsOver(one) && Asked(one, replica);
-    });
-    if (stranger == found_.end()) return;
-    Join(*known, *stranger, false);
-    found_.erase(stranger);
-  }
-
-  static void MarkWon(Failover& failover, size_t winner, uint64_t epoch) {
-    for (Attempt& attempt : failover.attempts) {
-      if (attempt.candidate == winner && attempt.epoch == epoch) attempt.won = true;
-    }
-  }
-
-  // A winner without a log is known by the old primary or a sibling that follows it.
-  void Followed(const Event& event) {
-    if (event.line.starts_with("Migrating")) return;
-    const bool slots_moved = event.line.starts_with("Configuration change detected");
-    const size_t before = roles_.PrimaryOf(event.node, event.at_ns - 1);
-    for (auto one = found_.rbegin(); one != found_.rend(); ++one) {
-      if (IsOver(*one) || event.about == one->primary) continue;
-      const bool replaced = one->primary == event.node;
-      const bool sibling = one->primary != Incident::kNoNode && before == one->primary;
-      const bool tried = std::ranges::any_of(
-          one->attempts, [&](const Attempt& attempt) { return attempt.candidate == event.about; });
-      const bool proves = (replaced && (slots_moved || tried)) ||
-                          (sibling && (slots_moved || tried)) ||
-                          (tried && one->primary == Incident::kNoNode && slots_moved);
-      if (!proves) continue;
-      one->winner = event.about;
-      one->outcome = Outcome::kTookOver;
-      one->served_ns = event.at_ns;
-      one->end_known = sibling;
-      return;
-    }
-  }
-
-  // ---- once all events are known ----
-
-  // Elections of replicas whose primary no line names. If one node alone had failed, it was that one.
+  // Joins the elections of replicas whose primary no line names. If one node alone had failed, it was most likely that one.
   void JoinStrangers() {
-    std::set<size_t> strangers, winners;
+    std::map<size_t, std::vector<size_t>> strangers;  // by failure
+    std::set<size_t> named;
     for (size_t i = 0; i < found_.size(); ++i) {
-      if (found_[i].primary != Incident::kNoNode || found_[i].manual) continue;
-      strangers.insert(i);
-      if (IsOver(found_[i])) winners.insert(found_[i].winner);
-    }
-    if (strangers.empty()) return;
-    const bool several =
-        winners.size() > 1 || VotesForSeveral(strangers) || HasSeveralEpochs(strangers);
-    std::set<size_t> joined;
-    for (const size_t i : strangers) {
-      Failover& stranger = found_[i];
-      std::vector<size_t> failed;
-      size_t named = SIZE_MAX;
-      for (size_t k = 0; k < found_.size(); ++k) {
-        const Failover& one = found_[k];
-        if (one.primary == Incident::kNoNode || one.manual || one.declared_ns == Failover::kNever) {
-          continue;
-        }
-        if (one.declared_ns > stranger.lost_ns + kSecondNs) continue;
-        if (one.declared_ns + kTogetherNs < stranger.lost_ns) continue;
-        failed.push_back(k);
-        const size_t later = incident_.nodes[one.primary].later_primary;
-        if (later != Incident::kNoNode && later == stranger.winner) named = k;
+      const FailoverCase& stranger = found_[i];
+      if (stranger.primary != Incident::kNoNode || stranger.manual) continue;
+      std::vector<size_t> failures = FailuresBefore(stranger);
+      const auto follows_it_now = [&](size_t failure) {
+        return stranger.is_over() &&
+               incident_.nodes[found_[failure].primary].later_primary == stranger.winner;
+      };
+      if (std::ranges::count_if(failures, follows_it_now) == 1) {
+        failures = {*std::ranges::find_if(failures, follows_it_now)};
+        named.insert(i);
       }
-      const bool alone = failed.size() == 1 && !several && incident_.nodes.size() < kManyNodes;
-      if (named == SIZE_MAX && !alone) continue;
-      Failover& known = found_[named != SIZE_MAX ? named : failed[0]];
-      if (IsOver(known) && IsOver(stranger)) continue;
-      Join(known, stranger, named == SIZE_MAX);
-      joined.insert(i);
+      if (failures.size() == 1) strangers[failures[0]].push_back(i);
     }
-    std::vector<Failover> rest;
-    for (size_t i = 0; i < found_.size(); ++i) {
-      if (!joined.contains(i)) rest.push_back(std::move(found_[i]));
+    for (const auto& [failure, elections] : strangers) {
+      if (AreOfSeveralShards(elections)) continue;
+      for (const size_t i : elections) {
+        if (found_[failure].is_over() && found_[i].is_over()) continue;
+        Join(found_[failure], found_[i], !named.contains(i));
+        found_[i].closed_ns = INT64_MIN;
+      }
     }
-    found_ = std::move(rest);
+    std::erase_if(found_, [](const FailoverCase& one) { return one.closed_ns == INT64_MIN; });
   }
 
-  static void Join(Failover& known, const Failover& stranger, bool guessed) {
-    known.guessed = guessed;
+  static void Join(FailoverCase& known, const FailoverCase& stranger, bool guessed) {
+    if (!known.is_over()) known.guessed |= guessed;
     known.attempts.insert(known.attempts.end(), stranger.attempts.begin(), stranger.attempts.end());
     known.replicas.insert(known.replicas.end(), stranger.replicas.begin(), stranger.replicas.end());
     std::ranges::stable_sort(known.attempts, {}, &Attempt::asked_ns);
-    if (!IsOver(stranger)) return;
+    known.after_ns = std::max(known.after_ns, stranger.after_ns);
+    if (known.address.empty()) known.address = stranger.address;
+    if (!stranger.is_over()) return;
+    // The primary was reachable in between: the time before that is another outage.
+    if (known.back_ns < stranger.served_ns - kSecondNs && stranger.end_known) {
+      known.after_ns = std::max(known.after_ns, known.back_ns);
+      known.declared_ns = Failover::kNever;
+      known.lost_ns = std::max(stranger.lost_ns, known.back_ns);
+    }
     known.winner = stranger.winner;
     known.outcome = stranger.outcome;
     known.served_ns = stranger.served_ns;
     known.end_known = stranger.end_known;
   }
 
-  // Replicas of one shard have one config epoch.
-  bool HasSeveralEpochs(const std::set<size_t>& strangers) const {
+  // Replicas of one shard have one primary, one config epoch and one winner, and a voter does not vote for two of them at once.
+  bool AreOfSeveralShards(const std::vector<size_t>& elections) const {
     std::set<uint64_t> epochs;
-    for (const size_t i : strangers) {
+    std::set<size_t> winners;
+    std::set<std::string> addresses;
+    std::vector<const Event*> votes;
+    for (const size_t i : elections) {
+      if (found_[i].is_over()) winners.insert(found_[i].winner);
+      if (!found_[i].address.empty()) addresses.insert(found_[i].address);
       for (const Attempt& attempt : found_[i].attempts) {
         if (attempt.config_epoch != 0) epochs.insert(attempt.config_epoch);
-      }
-    }
-    return epochs.size() > 1;
-  }
-
-  // A voter that gives votes to several candidates within a moment gives them to several shards.
-  bool VotesForSeveral(const std::set<size_t>& strangers) const {
-    std::map<size_t, std::pair<size_t, int64_t>> last;  // by voter
-    std::vector<const Event*> votes;
-    for (const size_t i : strangers) {
-      for (const Attempt& attempt : found_[i].attempts) {
         for (const size_t vote : attempt.granted) votes.push_back(&incident_.events[vote]);
       }
     }
+    if (epochs.size() > 1 || winners.size() > 1 || addresses.size() > 1) return true;
     std::ranges::stable_sort(votes, {}, &Event::at_ns);
+    std::map<size_t, const Event*> last;  // by voter
     for (const Event* vote : votes) {
-      const auto [before, fresh] = last.try_emplace(vote->node, vote->about, vote->at_ns);
-      if (!fresh && before->second.first != vote->about &&
-          vote->at_ns - before->second.second < kSecondNs) {
+      const Event* const before = std::exchange(last[vote->node], vote);
+      if (before != nullptr && before->about != vote->about &&
+          vote->at_ns - before->at_ns < kSecondNs) {
         return true;
       }
-      before->second = {vote->about, vote->at_ns};
     }
     return false;
   }
 
-  // A primary is gone for its replica, and no majority says so.
+  // Adds the primaries that are gone for a replica while no majority says so.
   void AddUndeclared() {
     for (size_t i = 0; i < incident_.events.size(); ++i) {
       const Event& event = incident_.events[i];
       if (event.kind != Kind::kLosesPrimary) continue;
       const size_t primary = roles_.PrimaryOf(event.node, event.at_ns);
-      const bool known =
-          std::ranges::any_of(found_, [&](const Failover& one) { return one.primary == primary; });
-      if (primary == Incident::kNoNode || known || HasItAgain(i) || LivesOn(primary, event.at_ns)) {
-        continue;
-      }
-      found_.push_back({.primary = primary, .lost_ns = event.at_ns});
+      if (primary == Incident::kNoNode) continue;
+      const bool known = std::ranges::any_of(found_, [&](const FailoverCase& one) {
+        return (one.primary == primary || one.HasCandidate(event.node)) &&
+               std::min(one.served_ns, one.closed_ns) > event.at_ns - kSecondNs;
+      });
+      if (known || !StaysLost(i) || LivesOn(primary, event.at_ns)) continue;
+      FailoverCase& one = found_.emplace_back();
+      one.primary = primary;
+      one.lost_ns = one.last_ns = event.at_ns;
+      one.after_ns = event.at_ns - kSoonNs;
     }
   }
 
@@ -402,170 +171,184 @@ class Finder {
     });
   }
 
-  // The replica was connected again soon, or was about to stop.
-  bool HasItAgain(size_t lost) const {
+  // The logs go on, and the replica neither has a primary again, nor is one, nor was about to stop.
+  bool StaysLost(size_t lost) const {
     const Event& event = incident_.events[lost];
     for (size_t i = lost; i < incident_.events.size(); ++i) {
       const Event& next = incident_.events[i];
-      if (next.at_ns - event.at_ns > kSoonNs) return false;
-      const bool ends = next.kind == Kind::kHasCopied || next.kind == Kind::kResumes ||
-                        next.kind == Kind::kStopping || next.kind == Kind::kStopped;
-      if (ends && next.node == event.node) return true;
-    }
-    return true;  // the logs end here
-  }
-
-  void Complete(Failover& failover) {
-    const int64_t known_ns = failover.from_ns();
-    for (size_t i = 0; i < incident_.nodes.size(); ++i) {
-      if (roles_.PrimaryOf(i, known_ns) == failover.primary && i != failover.primary &&
-          failover.primary != Incident::kNoNode && !Contains(failover.replicas, i)) {
-        failover.replicas.push_back(i);
+      if (next.node != event.node) continue;
+      const bool stops = next.kind == Kind::kStopping || next.kind == Kind::kStopped;
+      if (IsConnection(next) || next.kind == Kind::kIsPrimary ||
+          (stops && next.at_ns - event.at_ns <= kSoonNs)) {
+        return false;
       }
     }
-    for (const Attempt& attempt : failover.attempts) {
-      if (!Contains(failover.replicas, attempt.candidate)) {
-        failover.replicas.push_back(attempt.candidate);
-      }
-    }
-    std::ranges::sort(failover.replicas);
-    failover.replicas.erase(std::unique(failover.replicas.begin(), failover.replicas.end()),
-                            failover.replicas.end());
-    if (!failover.manual) FindFirstSign(failover, known_ns);
-    if (!IsOver(failover)) FindReturn(failover);
-    if (!IsOver(failover)) FindLikely(failover);
-    if (!IsOver(failover)) FindNobody(failover);
+    return incident_.end_ns - event.at_ns > kSoonNs;
   }
 
-  // The replica has the primary again that it had lost, as far as that was before `until_ns`.
+  void Complete(FailoverCase& one) const {
+    const int64_t known_ns = one.from_ns();
+    for (size_t i = 0; i < incident_.nodes.size() && one.primary != Incident::kNoNode; ++i) {
+      if (i != one.primary && roles_.PrimaryOf(i, known_ns) == one.primary &&
+          roles_.RoleOf(i, known_ns) == RoleBook::Role::kReplica) {
+        one.replicas.push_back(i);
+      }
+    }
+    for (const Attempt& attempt : one.attempts) one.replicas.push_back(attempt.candidate);
+    std::ranges::sort(one.replicas);
+    one.replicas.erase(std::unique(one.replicas.begin(), one.replicas.end()), one.replicas.end());
+    if (!one.manual) FindFirstSign(one, known_ns);
+    if (!one.is_over()) FindReturn(one);
+    if (!one.is_over()) FindLikely(one);
+    if (!one.is_over()) FindNobody(one);
+  }
+
+  static bool IsEnd(const Event& event) {
+    return event.kind == Kind::kStopped || event.kind == Kind::kCrashed ||
+           event.kind == Kind::kStoodStill;
+  }
+
+  // Finds the last sign that the primary was there, and the first one after it that it was gone.
+  void FindFirstSign(FailoverCase& one, int64_t known_ns) const {
+    int64_t from_ns = std::max(one.after_ns, known_ns - kTogetherNs);
+    for (const Event& event : incident_.events) {
+      if (event.at_ns > known_ns) break;
+      const bool own = event.node == one.primary && !IsEnd(event);
+      const bool answers =
+          (event.kind == Kind::kIsRefused || IsConnection(event)) && IsReplicaOf(event, one);
+      if (own || answers) one.alive_ns = std::max({one.alive_ns, event.at_ns, event.until_ns});
+      // A primary that starts again serves nothing for a while: its outage goes on.
+      const bool restarts = own && one.after_ns <= event.at_ns && IsRestart(event, known_ns);
+      if ((own && !restarts) || answers) from_ns = std::max(from_ns, one.alive_ns - kClockNs);
+    }
+    one.lost_ns = known_ns;
+    one.begin_known = false;
+    for (const Event& event : incident_.events) {
+      if (event.at_ns > known_ns) break;
+      // Not the last line of its log: a healthy node may say nothing for days.
+      const bool own = event.node == one.primary && IsEnd(event) && !one.guessed;
+      const bool loses = event.kind == Kind::kLosesPrimary;
+      const bool lost = (loses || event.kind == Kind::kCannotReachPrimary) &&
+                        IsReplicaOf(event, one) && !IsVoid(event, known_ns);
+      const bool suspected = event.kind == Kind::kSuspects && event.about == one.primary;
+      const bool over = event.kind == Kind::kStoodStill &&
+                        event.at_ns + event.amount * 1'000'000 + kSecondNs < known_ns;
+      if (event.at_ns < from_ns || (!own && !lost && !suspected) || over) continue;
+      one.failed |= own;
+      if (event.at_ns >= one.lost_ns) continue;
+      one.lost_ns = event.at_ns;
+      one.begin_known = own || (lost && loses && !IsLate(event, one));
+    }
+  }
+
+  // Tells whether the node logged the event in a life that began a moment ago and has not served yet.
+  bool IsRestart(const Event& event, int64_t until_ns) const {
+    bool starts = false;
+    for (const Event& other : incident_.events) {
+      if (other.at_ns > until_ns) break;
+      if (other.node != event.node) continue;
+      if (other.kind == Kind::kStarted)
+        starts = other.at_ns <= event.at_ns && event.at_ns < other.at_ns + kSoonNs &&
+                 until_ns < other.at_ns + kSoonNs;
+      if (other.kind == Kind::kClusterUp || other.kind == Kind::kServesSlots) starts = false;
+    }
+    return starts;
+  }
+
+  // The replica had its primary again before `until_ns`, or lost it once more, which says the same.
   bool IsVoid(const Event& lost, int64_t until_ns) const {
     return std::ranges::any_of(incident_.events, [&](const Event& event) {
       return event.node == lost.node && event.at_ns > lost.at_ns && event.at_ns < until_ns &&
-             (event.kind == Kind::kHasCopied || event.kind == Kind::kResumes);
+             (IsConnection(event) || event.kind == Kind::kCopiesAll ||
+              event.kind == Kind::kIsPrimary ||
+              (event.kind == Kind::kLosesPrimary && event.at_ns > lost.at_ns + kClockNs));
     });
   }
 
-  void FindFirstSign(Failover& failover, int64_t known_ns) const {
-    if (failover.primary == Incident::kNoNode) {
-      failover.lost_ns = known_ns;
-      return FindOwnLoss(failover, known_ns);
-    }
-    for (const Event& event : incident_.events) {
-      if (event.at_ns > known_ns) break;
-      const bool ended = event.kind == Kind::kStopped || event.kind == Kind::kCrashed ||
-                         event.kind == Kind::kStoodStill;
-      const bool refused = event.kind == Kind::kIsRefused &&
-                           roles_.PrimaryOf(event.node, event.at_ns) == failover.primary;
-      if ((event.node == failover.primary && !ended) || refused) {
-        failover.alive_ns = std::max({failover.alive_ns, event.at_ns, event.until_ns});
-      }
-    }
-    const int64_t from_ns =
-        std::max(failover.alive_ns == INT64_MIN ? INT64_MIN : failover.alive_ns - kClockNs,
-                 known_ns - kTogetherNs);
-    failover.lost_ns = known_ns;
-    for (const Event& event : incident_.events) {
-      if (event.at_ns > known_ns || event.at_ns < from_ns) continue;
-      // Not the last line of its log: a healthy node may say nothing for days.
-      const bool own = event.node == failover.primary &&
-                       (event.kind == Kind::kStopped || event.kind == Kind::kCrashed ||
-                        event.kind == Kind::kStoodStill);
-      const bool loses = event.kind == Kind::kLosesPrimary;
-      const bool lost = (loses || event.kind == Kind::kCannotReachPrimary) &&
-                        IsReplicaOf(event, failover) && !IsVoid(event, known_ns);
-      const bool suspected = event.kind == Kind::kSuspects && event.about == failover.primary;
-      if (!own && !lost && !suspected) continue;
-      if (event.at_ns < failover.lost_ns) {
-        failover.lost_ns = event.at_ns;
-        failover.begin_known = own || (lost && loses && !IsLate(event));
-      }
-    }
-  }
-
   // Which primary a replica follows is not always logged; that it asked for votes to replace this one is enough.
-  bool IsReplicaOf(const Event& event, const Failover& failover) const {
+  bool IsReplicaOf(const Event& event, const FailoverCase& one) const {
     const size_t primary = roles_.PrimaryOf(event.node, event.at_ns);
-    return primary == failover.primary ||
-           (primary == Incident::kNoNode && Contains(failover.replicas, event.node));
-  }
-
-  // A connection that ended because nothing came any more ended long after its primary.
-  static bool IsLate(const Event& event) {
-    return event.line.find("timeout") != std::string::npos ||
-           event.line.find("timed out") != std::string::npos ||
-           event.line.find("no data") != std::string::npos;
-  }
-
-  // Of a primary that no line names: when its replicas lost the connection.
-  void FindOwnLoss(Failover& failover, int64_t known_ns) const {
-    for (const Event& event : incident_.events) {
-      const bool near = event.at_ns <= known_ns && event.at_ns > known_ns - kTogetherNs;
-      if (!near || event.kind != Kind::kLosesPrimary || event.at_ns >= failover.lost_ns) continue;
-      if (!Contains(failover.replicas, event.node) || IsVoid(event, known_ns)) continue;
-      failover.lost_ns = event.at_ns;
-      failover.begin_known = !IsLate(event);
+    if (primary != Incident::kNoNode && one.primary != Incident::kNoNode) {
+      return primary == one.primary;
     }
+    return Contains(one.replicas, event.node);
   }
 
-  // A replica has its old primary again, or that one's own log goes on as a primary's.
-  void FindReturn(Failover& failover) const {
-    if (failover.primary == Incident::kNoNode || failover.manual) return;
-    const int64_t from_ns = failover.from_ns();
-    const int64_t last_ns = LastOf(failover.primary);
-    const bool leads_again = !incident_.nodes[failover.primary].sources.empty() &&
-                             roles_.RoleOf(failover.primary, last_ns) == RoleBook::Role::kPrimary;
+  // A connection ends long after its primary if nothing came any more, if the replica stood still itself, or if only the primary's
+  // restart reset it.
+  bool IsLate(const Event& lost, const FailoverCase& one) const {
+    for (const std::string_view mark : {"timeout", "timed out", "no data"}) {
+      if (lost.line.find(mark) != std::string::npos) return true;
+    }
+    return std::ranges::any_of(incident_.events, [&](const Event& event) {
+      const bool near = event.at_ns > lost.at_ns - kSoonNs && event.at_ns < lost.at_ns + kSecondNs;
+      return near && event.kind == Kind::kStarted && event.node == one.primary;
+    });
+  }
+
+  // Tells whether the node's own log shows it as a primary from before `from_ns` until after `to_ns`.
+  bool StaysPrimary(size_t node, int64_t from_ns, int64_t to_ns) const {
+    if (roles_.RoleOf(node, from_ns) != RoleBook::Role::kPrimary) return false;
     for (const Event& event : incident_.events) {
-      if (event.at_ns <= from_ns) continue;
-      // A replaced primary follows the new one soon after the others see it again.
-      const bool seen = event.kind == Kind::kSeesAgain && event.about == failover.primary &&
-                        leads_again && last_ns > event.at_ns + kSoonNs;
-      if (seen) {
-        failover.winner = failover.primary;
-        failover.outcome = Outcome::kReturned;
-        failover.served_ns = event.at_ns;
-        return;
+      if (event.node != node || event.at_ns < from_ns) continue;
+      if (event.kind == Kind::kIsReplica || event.kind == Kind::kFollows ||
+          event.kind == Kind::kWinsElection) {
+        return false;
       }
-      const bool has_it = leads_again && last_ns >= event.at_ns &&
-                          (event.kind == Kind::kHasCopied || event.kind == Kind::kResumes) &&
-                          roles_.PrimaryOf(event.node, event.at_ns) == failover.primary;
-      const bool leads = event.kind == Kind::kServesSlots && event.node == failover.primary;
-      if (!has_it && !leads) continue;
-      failover.winner = failover.primary;
-      failover.outcome = Outcome::kReturned;
-      failover.served_ns = event.at_ns;
-      failover.end_known = leads;
+      if (event.at_ns >= to_ns && event.kind == Kind::kClusterUp) return true;
+      if (event.at_ns >= to_ns + kSoonNs) return true;
+    }
+    return false;
+  }
+
+  // A replica has its old primary again, or the others see that one again and its own log goes on as a primary's.
+  void FindReturn(FailoverCase& one) const {
+    if (one.primary == Incident::kNoNode || one.manual || one.lost_slots) return;
+    for (const Event& event : incident_.events) {
+      if (event.at_ns <= std::min(one.declared_ns, one.last_ns)) continue;
+      if (event.at_ns > one.closed_ns) return;
+      const bool seen = event.kind == Kind::kSeesAgain && event.about == one.primary;
+      const bool has_it =
+          IsConnection(event) && roles_.PrimaryOf(event.node, event.at_ns) == one.primary;
+      if ((!seen && !has_it) || !StaysPrimary(one.primary, one.from_ns(), event.at_ns)) continue;
+      one.winner = one.primary;
+      one.outcome = Outcome::kReturned;
+      one.served_ns = event.at_ns;
       return;
     }
   }
 
   // A voter gave its vote, and the cluster was up for it a moment later.
-  void FindLikely(Failover& failover) const {
+  void FindLikely(FailoverCase& one) const {
     constexpr int64_t kMomentNs = 5 * kSecondNs;
-    for (const Attempt& attempt : failover.attempts) {
-      const size_t candidate = attempt.candidate;
+    for (auto attempt = one.attempts.rbegin(); attempt != one.attempts.rend(); ++attempt) {
+      const size_t candidate = attempt->candidate;
       // Its own log would show it as a primary.
       if (!incident_.nodes[candidate].sources.empty() &&
-          LastOf(candidate) > attempt.asked_ns + kSecondNs) {
+          LastOf(candidate) > attempt->asked_ns + kSecondNs) {
         continue;
       }
-      for (const size_t vote : attempt.granted) {
+      for (const size_t vote : attempt->granted) {
         const Event& granted = incident_.events[vote];
         bool down = false;
         for (const Event& event : incident_.events) {
-          if (event.node != granted.node || event.at_ns + kMomentNs < failover.from_ns()) continue;
-          if (event.kind == Kind::kClusterDown) down = true;
-          if (event.kind != Kind::kClusterUp || event.at_ns < granted.at_ns || !down) continue;
+          if (event.node != granted.node) continue;
           if (event.at_ns > granted.at_ns + kMomentNs) break;
-          failover.winner = attempt.candidate;
-          failover.outcome = Outcome::kProbably;
-          failover.served_ns = event.at_ns;
+          const bool was_down = down;
+          if (event.kind == Kind::kClusterDown) down = true;
+          if (event.kind != Kind::kClusterUp) continue;
+          down = false;
+          if (event.at_ns < granted.at_ns || !was_down) continue;
+          one.winner = candidate;
+          one.outcome = Outcome::kProbably;
+          one.served_ns = event.at_ns;
           return;
         }
       }
     }
   }
 
-  // Where the log of a node ends.
+  // Returns where the log of a node ends.
   int64_t LastOf(size_t node) const {
     int64_t last_ns = INT64_MIN;
     for (const Event& event : incident_.events) {
@@ -576,50 +359,75 @@ class Finder {
     return last_ns == INT64_MIN ? incident_.end_ns : last_ns;
   }
 
-  // The logs of its replicas go on, and none of them leads by their end.
-  void FindNobody(Failover& failover) const {
-    if (failover.replicas.empty()) return;
-    int64_t until_ns = incident_.end_ns;
-    for (const size_t replica : failover.replicas) {
-      if (incident_.nodes[replica].sources.empty()) return;
-      const int64_t last_ns = LastOf(replica);
-      if (roles_.RoleOf(replica, last_ns) == RoleBook::Role::kPrimary) return;
-      until_ns = std::min(until_ns, last_ns);
+  // Tells whether the replica's log covers the case, and shows no other role and no other primary after its beginning.
+  bool StaysReplica(size_t replica, const FailoverCase& one) const {
+    bool covers = false;
+    for (const Event& event : incident_.events) {
+      if (event.node != replica) continue;
+      covers |= event.at_ns <= one.last_ns + kSecondNs;
+      if (event.at_ns < one.from_ns()) continue;
+      const bool leads =
+          event.kind == Kind::kWinsElection ||
+          (event.kind == Kind::kIsPrimary &&
+           roles_.RoleOf(replica, event.at_ns + kSoonNs) != RoleBook::Role::kReplica);
+      const bool moves = event.kind == Kind::kFollows && event.at_ns > one.last_ns &&
+                         (event.about != one.primary || event.about == Incident::kNoNode) &&
+                         !one.address.empty() && event.details != one.address;
+      if (leads || moves || (IsConnection(event) && event.at_ns > one.last_ns && !one.manual))
+        return false;
     }
-    if (until_ns < failover.from_ns() + kSecondNs) return;
-    failover.outcome = Outcome::kNobody;
-    failover.until_ns = until_ns;
+    return covers && roles_.RoleOf(replica, LastOf(replica)) != RoleBook::Role::kPrimary;
   }
 
-  // A replica that failed leaves no slots without a primary.
-  bool Matters(const Failover& failover) const {
-    if (failover.manual || !failover.attempts.empty() || !failover.replicas.empty()) return true;
-    if (failover.primary == Incident::kNoNode || IsOver(failover)) return IsOver(failover);
-    return roles_.RoleOf(failover.primary, failover.from_ns()) != RoleBook::Role::kReplica;
+  // The logs of its replicas go on, and none of them leads by their end.
+  void FindNobody(FailoverCase& one) const {
+    if (one.replicas.empty() || one.back_ns != Failover::kNever ||
+        (one.closed_ns != Failover::kNever && !one.manual)) {
+      return;
+    }
+    int64_t until_ns = std::min(incident_.end_ns, one.closed_ns);
+    for (const size_t replica : one.replicas) {
+      if (incident_.nodes[replica].sources.empty() || !StaysReplica(replica, one)) return;
+      until_ns = std::min(until_ns, LastOf(replica));
+    }
+    if (until_ns < one.from_ns() + kSecondNs) return;
+    one.outcome = Outcome::kNobody;
+    one.until_ns = until_ns;
   }
-
-  // In larger clusters a single known failure is seldom the only one.
-  static constexpr size_t kManyNodes = 100;
 
   const Incident& incident_;
   const RoleBook roles_;
-  std::vector<Failover> found_;
-  std::set<size_t> failed_;
+  std::vector<FailoverCase> found_;
 };
+
+// Tells whether both are known to be about the same slots.
+bool IsSameShard(const Failover& before, const Failover& later) {
+  for (const size_t node : {before.primary, before.winner}) {
+    if (node != Incident::kNoNode && (node == later.primary || node == later.winner)) return true;
+  }
+  return later.winner != Incident::kNoNode && Contains(before.replicas, later.winner);
+}
 
 }  // namespace
 
 std::vector<Failover> FindFailovers(const Incident& incident) { return Finder(incident).Find(); }
 
-std::vector<Failover> LastOfShards(const std::vector<Failover>& failovers) {
+std::vector<Failover> LastOfShards(const Incident& incident,
+                                   const std::vector<Failover>& failovers) {
   std::vector<Failover> last;
   for (const Failover& failover : failovers) {
-    std::erase_if(last, [&failover](const Failover& before) {
-      if (failover.primary == Incident::kNoNode) return false;
-      return before.primary == failover.primary || before.winner == failover.primary;
-    });
+    // A handover that did not come about changes nothing.
+    if (failover.manual && failover.outcome != Outcome::kTookOver) continue;
+    std::erase_if(last, [&](const Failover& before) { return IsSameShard(before, failover); });
     last.push_back(failover);
   }
+  // A later failover is missing in these logs.
+  const RoleBook roles(incident);
+  std::erase_if(last, [&](const Failover& one) {
+    return one.winner != Incident::kNoNode && !incident.nodes[one.winner].sources.empty() &&
+           roles.RoleOf(one.winner, INT64_MAX) == RoleBook::Role::kReplica &&
+           roles.RoleOf(one.winner, one.served_ns) == RoleBook::Role::kPrimary;
+  });
   return last;
 }
 

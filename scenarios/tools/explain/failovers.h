@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "scenarios/tools/explain/incident.h"
@@ -35,8 +36,10 @@ struct Failover {
   };
 
   size_t primary = Incident::kNoNode;  // the old one; kNoNode: not known
+  std::string address = {};            // of the old one, as its replicas log it; "": not known
   bool guessed = false;          // `primary` is the only one that is known to have failed then
   bool manual = false;           // a person asked for it
+  bool failed = false;           // a line proves that it failed; a lost connection does not
   int64_t alive_ns = INT64_MIN;  // the last sign that it was there
   int64_t lost_ns = kNever;      // the first sign that it was gone
   bool begin_known = false;      // that sign is the beginning itself
@@ -46,6 +49,8 @@ struct Failover {
   Outcome outcome = Outcome::kNotKnown;
   size_t winner = Incident::kNoNode;  // of kReturned: the old primary
   int64_t until_ns = kNever;
+  int64_t seen_again_ns = kNever;     // the others reached the old primary again
+  bool lost_slots = false;            // and it had no slots then
   std::vector<size_t> replicas = {};  // that followed it then, as far as known
   std::vector<Attempt> attempts = {};
 
@@ -56,6 +61,7 @@ struct Failover {
 std::vector<Failover> FindFailovers(const Incident& incident);
 
 // Of each shard the last one: what has become of its slots.
-std::vector<Failover> LastOfShards(const std::vector<Failover>& failovers);
+std::vector<Failover> LastOfShards(const Incident& incident,
+                                   const std::vector<Failover>& failovers);
 
 }  // namespace norn::scenarios

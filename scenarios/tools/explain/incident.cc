@@ -12,4 +12,11 @@ void Incident::Order() {
   end_ns = events.back().at_ns;
 }
 
+bool Incident::IsOfCluster() const {
+  return std::ranges::any_of(nodes, [](const Node& node) { return !node.id.empty(); }) ||
+         std::ranges::any_of(events, [](const Event& event) {
+           return event.kind >= Kind::kClusterUp && event.kind <= Kind::kHandoverTimedOut;
+         });
+}
+
 }  // namespace norn::scenarios

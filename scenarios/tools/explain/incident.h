@@ -16,6 +16,10 @@ namespace norn::scenarios {
 
 struct Incident {
   static constexpr size_t kNoNode = SIZE_MAX;
+  // What a node was when it was reachable again: the amount of kSeesAgain. 0: the line does not say.
+  static constexpr int64_t kSeenWithSlots = 1;
+  static constexpr int64_t kSeenWithoutSlots = 2;
+  static constexpr int64_t kSeenAsReplica = 3;
 
   struct Node {
     std::string name;                       // for people, unique
@@ -42,7 +46,7 @@ struct Incident {
     // What it is.
     kIsPrimary,
     kIsReplica,
-    kFollows,   // about: its primary from now on
+    kFollows,   // about: its primary from now on, if known; details: its address, if known
     kReplaces,  // about: the primary whose slots it takes over
     kClusterUp,
     kClusterDown,  // it refuses commands with CLUSTERDOWN
@@ -50,8 +54,9 @@ struct Incident {
     kSuspects,        // about: has not answered for the node timeout
     kDeclaresFailed,  // about: a majority suspects it
     kHearsFailed,     // about; from: that declared it, if known
-    kSeesAgain,       // about: no longer failed; amount 1: no other node had taken its slots
+    kSeesAgain,       // about: no longer failed; amount: kSeenWithSlots and the like
     kSeesTakeover,    // about: the new primary; from: the old one; epoch; amount: slots
+    kSeesReplica,     // about: follows `from`
     // Elections.
     kPlansElection,    // amount: ms until it begins; details: its rank and offset
     kCallsElection,    // epoch
@@ -79,7 +84,8 @@ struct Incident {
     // Trouble of its machine.
     kOutOfMemory,  // details
     kSlowDisk,
-    kDiskFails,  // details
+    kSlowScript,  // amount: ms so far
+    kDiskFails,   // details
     // Without a cluster.
     kToldToFollow,  // REPLICAOF; details: the address
     kToldToLead,    // REPLICAOF NO ONE
@@ -110,12 +116,15 @@ struct Incident {
   int64_t end_ns = 0;
   size_t skipped_lines = 0;  // that were of no log
   bool has_times = true;     // false: the lines came without; at_ns says their order only
+  bool has_dates = true;     // false: they came with the time of day only
   bool all_nodes = false;    // the whole cluster is known, also nodes that did and said nothing
   // Times are shown so much later than UTC. nullopt: at_ns is local time, of a zone that the sources do not name.
   std::optional<int64_t> zone_s;
 
   // Events in the order of their times, `begin_ns` and `end_ns` as they say.
   void Order();
+  // Tells whether any line is one that only nodes of a cluster write.
+  bool IsOfCluster() const;
 };
 
 }  // namespace norn::scenarios

@@ -65,26 +65,38 @@ class Drawing {
 
   // A bar for each shard whose slots had no primary: on top, as that is what clients felt.
   void AddOutages() {
-    std::map<size_t, size_t> lanes;  // by the first primary that failed
+    std::map<size_t, size_t> lanes;  // by the nodes of each shard
     for (const Failover& failover : failovers_) {
-      if (failover.manual || failover.primary == Incident::kNoNode) continue;
-      const auto before = lanes.find(failover.primary);
-      const bool fresh = before == lanes.end();
+      if (failover.manual) continue;
+      std::vector<size_t> members = failover.replicas;
+      members.insert(members.begin(), {failover.primary, failover.winner});
+      std::erase(members, Incident::kNoNode);
+      if (members.empty()) continue;
+      const auto known =
+          std::ranges::find_if(members, [&](size_t node) { return lanes.contains(node); });
+      const std::string primary = OldPrimaryText(incident_, failover);
       const size_t lane =
-          fresh ? timeline_.AddLane("slots of " + incident_.nodes[failover.primary].name)
-                : before->second;
-      lanes[failover.primary] = lane;
-      // The next failure of this shard is its new primary's.
-      if (failover.winner != Incident::kNoNode) lanes[failover.winner] = lane;
-      if (fresh) changes_.push_back({0, lane, Track::kLife, {.value = "up"}});
-      changes_.push_back({Since(failover.from_ns()),
+          known != members.end()
+              ? lanes[*known]
+              : timeline_.AddLane(primary.empty() ? "shard of " + incident_.nodes[members[0]].name
+                                                  : "slots of " + primary);
+      for (const size_t node : members) lanes[node] = lane;
+      AddOutage(failover, lane);
+    }
+  }
+
+  // Only an outage whose end is logged is drawn as one to its end.
+  void AddOutage(const Failover& failover, size_t lane) {
+    const auto change = [&](int64_t at_ns, const char* value) {
+      changes_.push_back({Since(at_ns),
                           lane,
                           Track::kLife,
-                          {.value = "down", .words = HeadlineOf(incident_, failover)}});
-      if (failover.served_ns != Failover::kNever) {
-        changes_.push_back({Since(failover.served_ns), lane, Track::kLife, {.value = "up"}});
-      }
-    }
+                          {.value = value, .words = HeadlineOf(incident_, failover)}});
+    };
+    const bool nobody = failover.outcome == Failover::Outcome::kNobody;
+    change(failover.from_ns(), failover.end_known || nobody ? "outage" : "unknown");
+    if (nobody) change(failover.until_ns, "unknown");
+    if (failover.served_ns != Failover::kNever) change(failover.served_ns, "served");
   }
 
   // Nodes of which there is nothing to draw are left out.

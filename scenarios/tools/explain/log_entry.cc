@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <utility>
 
 #include "scenarios/tools/explain/calendar.h"
@@ -188,6 +189,17 @@ std::string SternStream(std::string_view prefix) {
   return std::string(number ? prefix : pod);
 }
 
+// "MASTER2 - ", "replica-1: ", "[node-a] ": one word with which a person or a script marked the line.
+std::string LabelStream(std::string_view prefix) {
+  const size_t end = prefix.find_last_not_of(" -:]>\t");
+  if (end == std::string_view::npos || prefix.find_first_of("-:]>", end + 1) == prefix.npos)
+    return "";
+  const std::string_view label = prefix.substr(0, end + 1).substr(prefix.starts_with('[') ? 1 : 0);
+  const bool is_name = !label.empty() && std::isalpha(static_cast<unsigned char>(label[0])) != 0 &&
+                       label.find_first_of(" \t:\"{") == std::string_view::npos;
+  return is_name ? std::string(label) : "";
+}
+
 // "redis-1  | " of docker compose, "[pod/redis-0/redis] " of kubectl, "Nov 20 10:12:14 host redis[4711]: " of syslog and journald.
 std::string StreamOf(std::string_view prefix) {
   const size_t bar = prefix.find('|');
@@ -201,8 +213,10 @@ std::string StreamOf(std::string_view prefix) {
   }
   const size_t end = prefix.rfind("]: ");
   if (end == std::string_view::npos) {
-    const std::string grep = GrepStream(prefix);
-    return grep.empty() ? SternStream(prefix) : grep;
+    for (const auto find : {GrepStream, SternStream, LabelStream}) {
+      if (std::string stream = find(prefix); !stream.empty()) return stream;
+    }
+    return "";
   }
   const size_t program = prefix.rfind(' ', end) + 1;
   const size_t host_end = program == 0 ? 0 : program - 1;
@@ -213,6 +227,36 @@ std::string StreamOf(std::string_view prefix) {
 }
 
 // ---- the forms ----
+
+// " * ": the level. Markdown puts a backslash before it, and a terminal or a table more spaces around it.
+bool TakeMark(std::string_view& text) {
+  const size_t mark = text.find_first_not_of(" \t\\");
+  if (mark == 0 || mark == std::string_view::npos || mark + 1 == text.size() ||
+      std::string_view(".-*#").find(text[mark]) == std::string_view::npos ||
+      (text[mark + 1] != ' ' && text[mark + 1] != '\t')) {
+    return false;
+  }
+  text.remove_prefix(mark + 2);
+  return true;
+}
+
+// "[4711] 20 Nov 10:12:14.123 * Ready": Redis for Windows, and before 3.0.
+std::optional<LogEntry> Bracketed(std::string_view line) {
+  for (size_t at = line.find('['); at != std::string_view::npos; at = line.find('[', at + 1)) {
+    std::string_view rest = line.substr(at + 1);
+    const std::optional<int64_t> pid = TakeNumber(rest);
+    if (!pid || !Take(rest, "] ")) continue;
+    const std::optional<LogTime> time = TakeLogTime(rest);
+    if (!time || !TakeMark(rest)) continue;
+    return LogEntry{.stream = StreamOf(line.substr(0, at)),
+                    .pid = *pid,
+                    .at_ns = time->at_ns,
+                    .zone_s = time->zone_s,
+                    .no_year = time->no_year,
+                    .message = std::string(rest)};
+  }
+  return std::nullopt;
+}
 
 // `at`: of the colon behind the process id.
 std::optional<LogEntry> LegacyAt(std::string_view line, size_t at) {
@@ -240,14 +284,11 @@ std::optional<LogEntry> LegacyAt(std::string_view line, size_t at) {
   entry.role = rest[0];
   rest.remove_prefix(2);
   const std::optional<LogTime> time = TakeLogTime(rest);
-  if (!time || rest.size() < 3 || rest[0] != ' ' || rest[2] != ' ' ||
-      std::string_view(".-*#").find(rest[1]) == std::string_view::npos) {
-    return std::nullopt;
-  }
+  if (!time || !TakeMark(rest)) return std::nullopt;
   entry.at_ns = time->at_ns;
   entry.zone_s = time->zone_s;
   entry.no_year = time->no_year;
-  entry.message = std::string(rest.substr(3));
+  entry.message = std::string(rest);
   return entry;
 }
 
@@ -416,8 +457,37 @@ std::optional<LogEntry> ParseLogLine(std::string_view line) {
   // An object may hold a legacy line whose escapes have to go first.
   if (std::optional<LogEntry> entry = Json(line)) return entry;
   if (std::optional<LogEntry> entry = Legacy(line)) return entry;
+  if (std::optional<LogEntry> entry = Bracketed(line)) return entry;
   if (std::optional<LogEntry> entry = Timeless(line)) return entry;
   return Syslog(line);
+}
+
+LogEntry EntryOfParts(std::string_view prefix, std::string_view message) {
+  LogEntry entry;
+  entry.message = std::string(message);
+  TakeTimeOf(prefix, entry);
+  // Without the node's own part, only a bar sets a name apart from what is left of it.
+  if (prefix.find('|') == std::string_view::npos) entry.stream.clear();
+  for (size_t at = 0; at < prefix.size(); ++at) {
+    if (at > 0 && prefix[at - 1] != ' ' && prefix[at - 1] != '[') continue;
+    std::string_view rest = prefix.substr(at);
+    const std::optional<int64_t> time = entry.no_time ? TakeTimeOfDay(rest) : std::nullopt;
+    if (time) {
+      entry.at_ns = SecondsOf({.year = kNoYear, .month = 1, .day = 1}) * kSecondNs + *time;
+      entry.no_time = false;
+      entry.no_date = entry.no_year = true;
+    }
+    rest = prefix.substr(at);
+    const std::optional<int64_t> pid = TakeNumber(rest);
+    if (pid && at > 0 && rest.starts_with(']')) entry.pid = *pid;
+    if (!pid || rest.size() < 3 || rest[0] != ':' || rest[2] != ' ' ||
+        std::string_view("MSX").find(rest[1]) == std::string_view::npos) {
+      continue;
+    }
+    entry.pid = *pid;
+    entry.role = rest[1];
+  }
+  return entry;
 }
 
 std::string WithoutColours(std::string_view line) {

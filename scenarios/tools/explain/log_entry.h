@@ -5,6 +5,7 @@
 //   4711:M 20 Nov 2026 10:12:14.123 * Ready to accept connections          legacy, of Redis since 5.0, Valkey and norn
 //   4711:M 20 Nov 10:12:14.123 * Ready to accept connections               Redis 3 and 4
 //   I1120 10:12:14.123456  1 *142] 4711:M Ready to accept connections      a wrapper took the time away and left its own
+//   [4711] 20 Nov 10:12:14.123 * Ready to accept connections               Redis for Windows
 //   Nov 20 10:12:14 db1 redis[4711]: Ready to accept connections           syslog-enabled
 //   pid=4711 role=primary timestamp="20 Nov 2026 10:12:14.123" level=notice message="Ready ..."       logfmt, Valkey 8.1 and norn
 //   {"pid":4711,"role":"primary","timestamp":"...","level":"notice","message":"Ready ..."}            json, norn
@@ -29,6 +30,7 @@ struct LogEntry {
       zone_s;  // how much local time is ahead of UTC; nullopt: at_ns is local time of an unknown zone
   bool whole_seconds = false;  // a signal handler has no finer clock
   bool no_year = false;        // at_ns is in kNoYear (calendar.h)
+  bool no_date = false;        // at_ns is on the first day of kNoYear
   bool no_time = false;        // at_ns is not known
   std::string message;
   bool operator==(const LogEntry&) const = default;
@@ -36,6 +38,9 @@ struct LogEntry {
 
 // nullopt: it is no such line.
 std::optional<LogEntry> ParseLogLine(std::string_view line);
+
+// Reads a line whose beginning was cut or rewritten: `prefix` is what stands before the message, perhaps with a time and a process id.
+LogEntry EntryOfParts(std::string_view prefix, std::string_view message);
 
 // "20 Nov 2026 10:12:14.123", "2026-11-20T10:12:14.123+01:00", "1795169534123" at the beginning of the text, taken off it.
 struct LogTime {

@@ -90,17 +90,34 @@ class Assembly {
     std::vector<size_t> owners;
     for (const LogSource& source : sources) owners.push_back(NodeOf(source));
     AddNodeLines(nodes, WonEpochs(sources), incident_, book_);
+    for (size_t i = 0; i < incident_.nodes.size(); ++i) from_nodes_.insert(i);
     for (size_t i = 0; i < sources.size(); ++i) {
       if (sources[i].primary.empty()) continue;
+      from_nodes_.erase(owners[i]);
       incident_.nodes[owners[i]].primary = book_.OfId(sources[i].primary);
     }
+    for (const LogSource& source : sources) LearnAddresses(source);
     for (size_t i = 0; i < sources.size(); ++i) AddLines(sources[i], owners[i]);
     DropRetoldVotes(incident_);
     book_.MakeNamesUnique();
     incident_.Order();
+    DoubtFirstPrimaries();
   }
 
  private:
+  // CLUSTER NODES tells of one moment, mostly after the incident. For a node whose role changes in the logs it tells the last one.
+  void DoubtFirstPrimaries() {
+    for (const Incident::Event& event : incident_.events) {
+      Incident::Node& node = incident_.nodes[event.node];
+      const bool moved = event.kind == Kind::kFollows && event.about != node.primary &&
+                         event.about != Incident::kNoNode;
+      const bool named = event.kind == Kind::kFollows && event.line.starts_with("Configuration");
+      if (!from_nodes_.contains(event.node) || (!moved && !named)) continue;
+      if (node.primary != Incident::kNoNode) node.later_primary = node.primary;
+      node.primary = Incident::kNoNode;
+    }
+  }
+
   size_t NodeOf(const LogSource& source) {
     const bool known = !source.id.empty() && book_.Knows(source.id);
     const size_t index = known ? book_.OfId(source.id) : book_.Add(source.name, source.id);
@@ -115,6 +132,29 @@ class Assembly {
     const size_t node = book_.OfId(named.id);
     book_.Call(node, named.name);
     return node;
+  }
+
+  // Learns addresses from lines about other nodes. A node connects to its new primary as soon as it has named it.
+  void LearnAddresses(const LogSource& source) {
+    constexpr int64_t kAtOnceNs = 1'100'000'000;
+    const LogSource::Line* follows = nullptr;
+    for (const LogSource::Line& line : source.lines) {
+      if (!line.meaning) continue;
+      const LogMeaning& said = *line.meaning;
+      if (said.fact == LogMeaning::Fact::kAddressOfOther) {
+        incident_.nodes[Find(said.about)].address = said.details;
+      } else if (said.fact == LogMeaning::Fact::kEvent && said.kind == Kind::kFollows) {
+        follows = &line;
+      } else if (said.fact == LogMeaning::Fact::kPrimaryAddress && follows != nullptr) {
+        const LogSource::Line& named = *std::exchange(follows, nullptr);
+        const size_t primary = Find(named.meaning->about);
+        if (line.at_ns - named.at_ns > kAtOnceNs ||
+            book_.OfAddress(said.details) != Incident::kNoNode)
+          continue;
+        std::string& address = incident_.nodes[primary].address;
+        if (address.empty() || address.starts_with(':')) address = said.details;
+      }
+    }
   }
 
   void Add(size_t node, int64_t at_ns, Kind kind, std::string line = "") {
@@ -142,16 +182,15 @@ class Assembly {
   }
 
   void AddMeaning(const LogMeaning& said, const LogSource::Line& line, size_t node) {
+    if (said.fact == LogMeaning::Fact::kAddressOfOther) return;
     if (said.fact == LogMeaning::Fact::kPrimaryAddress) {
       const size_t primary = book_.OfAddress(said.details);
-      if (primary == Incident::kNoNode || primary == node) return;
-      const auto [follows, fresh] = follows_.try_emplace(node, primary);
-      if (!fresh && follows->second == primary) return;
-      follows->second = primary;
+      if (std::exchange(follows_[node], said.details) == said.details) return;
       incident_.events.push_back({.at_ns = line.at_ns,
                                   .node = node,
                                   .kind = Kind::kFollows,
-                                  .about = primary,
+                                  .about = primary == node ? Incident::kNoNode : primary,
+                                  .details = said.details,
                                   .line = line.text});
       return;
     }
@@ -170,7 +209,10 @@ class Assembly {
     // A line before it may be missing, or the election was none ("manual failover can start").
     if (event.kind == Kind::kTakesEpoch && !CompletesVictory(event))
       event.kind = Kind::kWinsElection;
-    if (said.kind == Kind::kFollows) follows_[node] = event.about;
+    if (said.kind == Kind::kFollows) {
+      event.details = incident_.nodes[event.about].address;
+      follows_[node] = event.details;
+    }
     if (event.kind == Kind::kTakesEpoch || Repeats(event)) return;
     incident_.events.push_back(std::move(event));
   }
@@ -186,7 +228,10 @@ class Assembly {
 
   // A replica without a primary says so once a second, for days.
   bool Repeats(const Incident::Event& event) {
-    if (incident_.events.empty()) return false;
+    const bool lasts = event.kind == Kind::kCannotReachPrimary || event.kind == Kind::kIsRefused ||
+                       event.kind == Kind::kCannotElect || event.kind == Kind::kDeniesVote ||
+                       event.kind >= Kind::kOutOfMemory;
+    if (!lasts || incident_.events.empty()) return false;
     Incident::Event& before = incident_.events.back();
     const bool same = before.node == event.node && before.kind == event.kind &&
                       before.about == event.about && before.epoch == event.epoch &&
@@ -199,7 +244,8 @@ class Assembly {
 
   Incident& incident_;
   NodeBook book_;
-  std::map<size_t, size_t> follows_;
+  std::set<size_t> from_nodes_;            // whose first primary only CLUSTER NODES says
+  std::map<size_t, std::string> follows_;  // the address of each node's primary
 };
 
 }  // namespace
@@ -220,6 +266,7 @@ Incident IncidentFromLogs(const std::vector<LogFile>& files, std::vector<std::st
   incident.all_nodes = !nodes.empty();
   incident.has_times = std::ranges::any_of(
       sources, [](const LogSource& source) { return source.last_ns > kFirstDayNs; });
+  incident.has_dates = !std::ranges::any_of(sources, &LogSource::no_date);
   if (!sources.empty()) incident.zone_s = sources[0].zone_s;
   Assembly(incident).AddSources(std::move(sources), nodes);
   return incident;

@@ -1,6 +1,7 @@
 #include "scenarios/tools/explain/log_lines.h"
 
 #include <algorithm>
+#include <cctype>
 #include <iterator>
 #include <utility>
 
@@ -23,10 +24,17 @@ struct Row {
   Kind kind;
   Reason reason = Reason::kNone;
   Fact fact = Fact::kEvent;
+  std::string_view details = {};  // where the pattern has no place for them
+  int64_t amount = 0;
 };
 
 constexpr Row Own(std::string_view pattern, std::string_view releases, Fact fact) {
   return {pattern, releases, {}, {}, fact};
+}
+
+constexpr Row With(std::string_view pattern, std::string_view releases, Kind kind,
+                   std::string_view details, int64_t amount = 0) {
+  return {pattern, releases, kind, {}, Fact::kEvent, details, amount};
 }
 
 // norn has Valkey's words for most of them.
@@ -36,9 +44,11 @@ constexpr std::string_view kNorn = "norn 0.1 and later";
 constexpr Row kRows[] = {
     Own("Node configuration loaded, I'm @", kAll, Fact::kOwnId),
     Own("No cluster configuration found, I'm @", kAll, Fact::kOwnId),
-    Own("Node hard reset, now I'm @", "Redis 3.2, Valkey 7.2, norn 0.1 and later", Fact::kOwnId),
+    Own("Node hard reset, now I'm @", kAll, Fact::kOwnId),
     Own("Running mode=cluster, port=*, threads", kNorn, Fact::kOwnPort),
     Own("Running mode=~, port=*.", "Redis 4.0, Valkey 7.2 and later", Fact::kOwnPort),
+    Own("Redis ~ mode, port *, pid", "Redis 3.0 and 3.2", Fact::kOwnPort),
+    Own("Address updated for node @, now *", kAll, Fact::kAddressOfOther),
     Own("IP address for this node updated to *", kAll, Fact::kOwnIp),
     Own("Connecting to $ *", kAll, Fact::kPrimaryAddress),
     Own("Reconnecting to $ * after failure", "Redis 6.2, Valkey 7.2 and later",
@@ -50,15 +60,23 @@ constexpr Row kRows[] = {
     {"Marking node @ as failing (quorum reached)", kAll, Kind::kDeclaresFailed},
     {"FAIL message received from & about @", kAll, Kind::kHearsFailed},
     {"FAIL message received about @", kNorn, Kind::kHearsFailed},
-    // The next two have nothing between colon and text where older releases have a space.
-    {"Clear FAIL state for node @: is reachable again and nobody is serving", kAll,
-     Kind::kSeesAgain},
-    {"Clear FAIL state for node @:~is reachable again", kAll, Kind::kSeesAgain},
+    With("Clear FAIL state for node @: is reachable again and nobody is serving", kAll,
+         Kind::kSeesAgain, "", Incident::kSeenWithSlots),
+    // Redis since 7.2 has no space after the colon.
+    With("Clear FAIL state for node @:~without slots is reachable again", kAll, Kind::kSeesAgain,
+         "", Incident::kSeenWithoutSlots),
+    With("Clear FAIL state for node @:~replica is reachable again",
+         "Redis 5.0, Valkey 7.2 and later", Kind::kSeesAgain, "", Incident::kSeenAsReplica),
+    With("Clear FAIL state for node @: slave is reachable again", "Redis 3.0 to 4.0",
+         Kind::kSeesAgain, "", Incident::kSeenAsReplica),
+    {"Clear FAIL state for node @:~is reachable again", kNorn, Kind::kSeesAgain},
     // Elections, the candidate.
     {"Start of election delayed for % milliseconds (*).", kAll, Kind::kPlansElection},
     {"Slave rank updated to *, added % milliseconds of delay", "Redis 3.0 to 4.0",
      Kind::kPlansElection},
     {"Replica rank updated to *, added % milliseconds of delay", "Redis 5.0, Valkey 7.2 and later",
+     Kind::kPlansElection},
+    {"Failed primary rank updated to *, added % milliseconds of delay", "Valkey 8.1 and later",
      Kind::kPlansElection},
     {"Starting a failover election for epoch #, node config epoch is %", "Valkey 8.0.5 and later",
      Kind::kCallsElection},
@@ -105,7 +123,7 @@ constexpr Row kRows[] = {
     {"Manual failover user request accepted", kAll, Kind::kAskedToTakeOver},
     {"Forced failover user request accepted", kAll, Kind::kAskedToTakeOver},
     {"Forced failover $ request accepted", "Valkey 9.0 and later", Kind::kAskedToTakeOver},
-    {"Taking over the $ (user request", kAll, Kind::kAskedToTakeOver},
+    With("Taking over the $ (user request", kAll, Kind::kAskedToTakeOver, "TAKEOVER"),
     {"All $ replication stream processed, manual failover can start", kAll, Kind::kHasAllData},
     {"Manual failover requested by slave @.", "Redis 3.0 to 4.0", Kind::kHandsOver},
     {"Manual failover requested by replica @.", "Redis 5.0, Valkey 7.2, norn 0.1 and later",
@@ -114,25 +132,32 @@ constexpr Row kRows[] = {
     // Who follows whom.
     {"A failover occurred in shard ~; node & lost % slot(s) to node @ with a config epoch of #",
      "Redis 7.4 and later", Kind::kSeesTakeover},
+    {"A failover occurred in shard ~; node & lost % slot(s) and failed over to node @ with a "
+     "config epoch of #",
+     "Valkey 9.0 and later", Kind::kSeesTakeover},
     {"A failover occurred in shard ~; node & failed over to node @ with a config epoch of #",
      "Valkey 8.0 and 8.1", Kind::kSeesTakeover},
-    {"A failover occurred in shard ~; node & lost % slot(s) and failed over to node @ with a "
-     "config "
-     "epoch of #",
-     "Valkey 9.0 and later", Kind::kSeesTakeover},
     {"Configuration change detected. Reconfiguring myself as a replica of node @ in shard",
      "Valkey 8.0 and later", Kind::kFollows},
-    {"Configuration change detected. Reconfiguring myself as a replica of @", kAll, Kind::kFollows},
+    {"Configuration change detected. Reconfiguring myself as a replica of @",
+     "Redis 3.0 and later, Valkey 7.2", Kind::kFollows},
+    {"Lost my last slot during slot migration. Reconfiguring myself as a replica of @ in shard",
+     "Valkey 8.0 and later", Kind::kFollows},
+    {"Node @ is now a replica of node & in shard", "Valkey 8.0 and later", Kind::kSeesReplica},
     {"I'm a sub-replica! Reconfiguring myself as a replica of grand~ @",
      "Redis 7.0 and later, Valkey 7.2", Kind::kFollows},
     {"I'm a sub-replica! Reconfiguring myself as a replica of @ from", "Valkey 8.0 and later",
      Kind::kFollows},
-    {"Migrating to orphaned $ @", kAll, Kind::kFollows},
+    {"Migrating to orphaned $ @ in shard", "Valkey 8.0 and later", Kind::kFollows},
+    {"Migrating to orphaned $ @", "Redis 3.0 and later, Valkey 7.2, norn 0.1 and later",
+     Kind::kFollows},
     {"Setting myself to $ in shard ~ after failover; my old $ is @", "Valkey 8.1 and later",
      Kind::kReplaces},
     // Also where the end of a line was cut off.
     {"Cluster state changed: o", kAll, Kind::kClusterUp},
     {"Cluster state changed: f", kAll, Kind::kClusterDown},
+    With("Cluster is currently down: I am part of a minority", "Valkey 8.1 and later",
+         Kind::kClusterDown, "it reached no majority of the primaries"),
     // Replication.
     {"Connection with $ lost: *", kNorn, Kind::kLosesPrimary},
     {"Connection with $ lost", kAll, Kind::kLosesPrimary},
@@ -140,7 +165,22 @@ constexpr Row kRows[] = {
     {"Error condition on socket for SYNC: *", kAll, Kind::kCannotReachPrimary},
     {"Error condition on connection to $ ~: *", kNorn, Kind::kCannotReachPrimary},
     {"Unable to connect to $: *", "Redis 3.0, Valkey 7.2 and later", Kind::kCannotReachPrimary},
-    {"Timeout connecting to the $", kAll, Kind::kCannotReachPrimary},
+    With("Timeout connecting to the $", kAll, Kind::kCannotReachPrimary, "timeout"),
+    With("Timeout receiving bulk data from $", kAll, Kind::kCannotReachPrimary,
+         "the full resync timed out"),
+    {"I/O error trying to sync with $: *", "Redis 3.0 and later, Valkey 7.2 to 8.1",
+     Kind::kCannotReachPrimary},
+    {"Replica bio thread: I/O error trying to sync with $: *", "Valkey 9.0 and later",
+     Kind::kCannotReachPrimary},
+    {"I/O error reading bulk count from $: *", kAll, Kind::kCannotReachPrimary},
+    With("$ did not respond to command during SYNC handshake",
+         "Redis 7.0.1 and later, Valkey 7.2 to 8.1", Kind::kCannotReachPrimary, "no answer"),
+    {"Failed to read response from the server: *", "Redis 7.0.1, Valkey 7.2 and later",
+     Kind::kCannotReachPrimary},
+    {"Error reply to PING from $: *", kAll, Kind::kIsRefused},
+    {"Unexpected reply to PSYNC from $: *", kAll, Kind::kIsRefused},
+    {"$ is currently unable to PSYNC but should be in the future: *",
+     "Redis 4.0, Valkey 7.2, norn 0.1 and later", Kind::kIsRefused},
     {"Unable to AUTH to $: *", kAll, Kind::kIsRefused},
     {"$ aborted replication with an error: *", kAll, Kind::kIsRefused},
     {"Full resync from $", kAll, Kind::kCopiesAll},
@@ -169,13 +209,21 @@ constexpr Row kRows[] = {
     {"Can't save in background: fork: *", kAll, Kind::kOutOfMemory},
     {"Asynchronous AOF fsync is taking too long", kAll, Kind::kSlowDisk},
     {"Error writing to the AOF file: *", kAll, Kind::kDiskFails},
-    {"Fail to fsync the AOF file: *", kAll, Kind::kDiskFails},
-    {"Can't persist AOF for ~ error", kAll, Kind::kDiskFails},
+    {"Fail to fsync the AOF file: *", "Redis 6.2, Valkey 7.2 and later", Kind::kDiskFails},
+    {"Can't persist AOF for ~ error", "Redis 6.2, Valkey 7.2 and later", Kind::kDiskFails},
+    {"Can't recover from AOF write error", kAll, Kind::kDiskFails},
+    {"Lua slow script detected: still in execution after % milliseconds", "Redis 3.0 to 6.2",
+     Kind::kSlowScript},
+    {"Slow script detected: still in execution after % milliseconds",
+     "Redis 7.0, Valkey 7.2 and later", Kind::kSlowScript},
     {"Write error ~ on disk~: *", kAll, Kind::kDiskFails},
     {"Error saving the snapshot: *", kNorn, Kind::kDiskFails},
     {"Background saving error", kAll, Kind::kDiskFails},
     {"Fatal: can't update cluster config file", kAll, Kind::kDiskFails},
     {"~ crashed by signal: *", kAll, Kind::kCrashed},
+    {"=== ~ASSERTION FAILED", kAll, Kind::kCrashed},
+    {"Guru Meditation", kAll, Kind::kCrashed},
+    {"Received shutdown signal", kAll, Kind::kStopping},
     {"Received SIG~ scheduling shutdown", kAll, Kind::kStopping},
     {"User requested shutdown", kAll, Kind::kStopping},
     {"~ is now ready to exit, bye bye", kAll, Kind::kStopped},
@@ -223,10 +271,14 @@ NamedNode NodeOf(std::string_view text, LogMeaning& meaning) {
   return node;
 }
 
-// An id is hexadecimal; anything else there is another message.
+// An id is hexadecimal. People shorten ids, or put "M1" in their place; "xxx" may stand for several nodes, and is none.
 bool IsNode(std::string_view text) {
-  const size_t size = text.substr(0, text.find(' ')).size();
-  return size == 40 && text.find_first_not_of("0123456789abcdef") >= size;
+  const std::string_view id = text.substr(0, text.find(' '));
+  if (id.size() >= 8 && id.find_first_not_of("0123456789abcdef") == id.npos) return id.size() <= 40;
+  return id.size() < 40 && id.find_first_of("0123456789") != id.npos &&
+         std::ranges::all_of(id, [](unsigned char c) {
+           return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.';
+         });
 }
 
 bool Put(char place, std::string_view value, LogMeaning& meaning) {
@@ -313,14 +365,17 @@ std::optional<LogMeaning> MeaningOf(std::string_view message) {
     return LogMeaning{.kind = Kind::kSentinel, .details = std::string(message)};
   }
   for (const Row& row : kRows) {
-    LogMeaning meaning{.fact = row.fact, .kind = row.kind, .reason = row.reason};
+    LogMeaning meaning{
+        .fact = row.fact, .kind = row.kind, .amount = row.amount, .reason = row.reason};
     if (!Matches(row.pattern, message, meaning)) continue;
+    if (!row.details.empty()) meaning.details = row.details;
     // "Needed quorum: 2. Number of votes received so far: 1"
     if (row.kind == Kind::kCountsVotes) std::swap(meaning.amount, meaning.of);
-    if (row.kind == Kind::kSeesAgain) meaning.amount = row.pattern.ends_with("serving") ? 1 : 0;
-    if (row.pattern.starts_with("Taking over")) meaning.details = "TAKEOVER";
     return meaning;
   }
+  // Valkey after 9.1, written by the candidate.
+  LogMeaning granted{.kind = Kind::kGrantsVote, .said_by_about = true};
+  if (Matches("Failover auth ACK from @ (ACKs", message, granted)) return granted;
   if (std::optional<LogMeaning> denied = DeniedVote(message)) return denied;
   return DeniedBallot(message);
 }

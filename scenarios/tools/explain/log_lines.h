@@ -19,8 +19,8 @@ struct NamedNode {
 };
 
 struct LogMeaning {
-  // kEvent: `kind` and what follows. The others say what the node that wrote the line is.
-  enum class Fact : uint8_t { kEvent, kOwnId, kOwnPort, kOwnIp, kPrimaryAddress };
+  // kEvent: `kind` and what follows. The others say what the node that wrote the line is, or where `about` is.
+  enum class Fact : uint8_t { kEvent, kOwnId, kOwnPort, kOwnIp, kPrimaryAddress, kAddressOfOther };
   Fact fact = Fact::kEvent;
   Incident::Kind kind{};
   NamedNode about = {};

@@ -19,6 +19,7 @@ using Fact = LogMeaning::Fact;
 constexpr int64_t kSecondNs = 1'000'000'000;
 // Clocks are set back by less.
 constexpr int64_t kBackNs = kSecondNs;
+constexpr int64_t kDayNs = 86'400 * kSecondNs;
 constexpr int64_t kHalfYearNs = 183 * 86'400 * kSecondNs;
 constexpr int64_t kYearNs = 366 * 86'400 * kSecondNs;
 
@@ -74,6 +75,7 @@ bool LearnOwn(const LogMeaning& meaning, LogSource& source) {
       source.address = meaning.details + port;
       return true;
     case Fact::kPrimaryAddress:
+    case Fact::kAddressOfOther:
     case Fact::kEvent:
       return false;
   }
@@ -133,66 +135,176 @@ void AddYears(std::vector<LogSource>& sources) {
   }
 }
 
+// Puts logs that have times of day only on the day of the others.
+void AddDates(std::vector<LogSource>& sources) {
+  const auto dated = std::ranges::find_if(
+      sources, [](const LogSource& source) { return !source.no_date && source.last_ns > kDayNs; });
+  if (dated == sources.end()) return;
+  for (LogSource& source : sources) {
+    if (!source.no_date) continue;
+    const int64_t days = (dated->last_ns - source.last_ns + kDayNs / 2 + kYearNs) / kDayNs;
+    const int64_t shift_ns = days * kDayNs - kYearNs;
+    for (LogSource::Line& line : source.lines) {
+      line.at_ns += shift_ns;
+      if (line.before_ns != LogSource::kNeverNs) line.before_ns += shift_ns;
+    }
+    source.last_ns += shift_ns;
+    source.no_date = false;
+    source.no_year = dated->no_year;
+  }
+}
+
+std::string Replaced(std::string_view text, std::string_view from, std::string_view to) {
+  std::string result;
+  for (size_t at = text.find(from); at != std::string_view::npos; at = text.find(from)) {
+    result.append(text.substr(0, at)).append(to);
+    text.remove_prefix(at + from.size());
+  }
+  return result.append(text);
+}
+
+// Returns the line without what a browser, a chat or a table export adds.
+std::string Cleaned(std::string_view raw) {
+  std::string line = WithoutColours(raw);
+  constexpr std::pair<std::string_view, std::string_view> kReplaced[] = {
+      {"\xc2\xa0", " "}, {"\xe2\x80\x99", "'"}, {"&lt;", "<"}, {"&gt;", ">"}, {"&#39;", "'"}};
+  for (const auto& [from, to] : kReplaced) {
+    if (line.find(from) != std::string::npos) line = Replaced(line, from, to);
+  }
+  line.erase(line.find_last_not_of(" \t,`") + 1);
+  return line;
+}
+
+// Finds a known message in a line whose beginning is cut or rewritten: "06:14:31.284 # Starting a failover election".
+std::optional<LogEntry> CutEntry(std::string_view line) {
+  constexpr size_t kPrefixMax = 160;
+  for (size_t at = 1; at < std::min(line.size(), kPrefixMax); ++at) {
+    // After a level, a colon, a bar or a time; a sentence that quotes a message is a remark.
+    const size_t before = line.find_last_not_of(" \t", at - 1);
+    if (line[at] == ' ' || before == at - 1 ||
+        (before != line.npos &&
+         std::string_view("#*-:|]>0123456789").find(line[before]) == line.npos)) {
+      continue;
+    }
+    const std::optional<LogMeaning> meaning = MeaningOf(line.substr(at));
+    if (!meaning) continue;
+    LogEntry entry = EntryOfParts(line.substr(0, at), line.substr(at));
+    if (!entry.no_time || !MeaningOf(line)) return entry;
+  }
+  if (!MeaningOf(line)) return std::nullopt;
+  return EntryOfParts("", line);
+}
+
+// Returns "sentinel-2" of "# sentinel-2" and "replica" of "replica log:". "": the remark is no name.
+std::string HeadingOf(std::string_view remark) {
+  constexpr size_t kHeadingMax = 32;
+  constexpr std::string_view kMarks = " #*-=:`[]";
+  remark.remove_prefix(std::min(remark.find_first_not_of(kMarks), remark.size()));
+  for (const std::string_view end : {"", " logs", " log"}) {
+    if (remark.ends_with(end)) remark.remove_suffix(end.size());
+    remark = remark.substr(0, remark.find_last_not_of(kMarks) + 1);
+  }
+  const bool is_name = remark.size() <= kHeadingMax && std::ranges::count(remark, ' ') <= 1;
+  return is_name ? std::string(remark) : "";
+}
+
 }  // namespace
 
-bool LogSources::Read(std::string_view path, std::string_view text) {
-  bool any = false;
-  std::string section(LogNameOf(path));
-  remark_ = false;
+std::vector<LogSources::Pasted> LogSources::Parse(std::string_view path, std::string_view text) {
+  std::vector<Pasted> lines;
+  std::string section(LogNameOf(path)), heading;
+  bool remark = false;
   for (size_t at = 0; at < text.size();) {
     const size_t end = std::min(text.find('\n', at), text.size());
-    const std::string line = WithoutColours(text.substr(at, end - at));
+    const std::string line = Cleaned(text.substr(at, end - at));
     at = end + 1;
     if (std::optional<cluster::NodeLine> node = NodeLineOf(line)) {
       nodes_.push_back(*std::move(node));
-      any = remark_ = true;
+      remark = true;
       continue;
     }
     std::optional<LogEntry> entry = ParseLogLine(line);
-    // Only the text of a line was copied.
-    if (!entry && MeaningOf(line)) {
-      entry.emplace();
-      entry->no_time = true;
-      entry->message = line;
-    }
+    if (!entry) entry = CutEntry(line);
     if (entry) {
-      Take(path, entry->stream.empty() ? section : entry->stream, *entry);
-      any = true;
-      remark_ = false;
+      std::string key = entry->stream.empty() ? section : entry->stream;
+      lines.push_back({*std::move(entry), std::move(key), std::exchange(remark, false),
+                       std::exchange(heading, "")});
       continue;
     }
     if (IsOrnament(line)) continue;
-    remark_ = true;
+    remark = true;
     if (const std::optional<std::string> name = SectionOf(line)) {
       if (!name->empty()) section = *name;
     } else if (!line.starts_with("vars ")) {  // the end of nodes.conf
       ++skipped_;
+      heading = HeadingOf(line);
     }
   }
-  return any;
+  return lines;
 }
 
-LogSources::Growing& LogSources::PartOf(Parts& parts, const LogEntry& entry,
-                                        const std::optional<LogMeaning>& meaning) {
-  if (parts.empty()) return parts.emplace_back(Growing{.source = {}, .pid = entry.pid});
-  const auto follows = [&entry](const Growing& part) {
-    return entry.no_time || entry.at_ns + kBackNs >= part.source.last_ns;
-  };
-  for (auto part = parts.rbegin(); part != parts.rend(); ++part) {
-    // In containers every process has the id 1.
-    if (part->pid == entry.pid && (entry.pid > 1 || !remark_ || follows(*part))) return *part;
+bool LogSources::Read(std::string_view path, std::string_view text) {
+  const size_t nodes = nodes_.size();
+  std::vector<Pasted> lines = Parse(path, text);
+  // Log viewers show the newest line first.
+  size_t later = 0, earlier = 0;
+  for (size_t i = 1; i < lines.size(); ++i) {
+    const LogEntry& before = lines[i - 1].entry;
+    const LogEntry& entry = lines[i].entry;
+    if (lines[i].after_remark || lines[i].key != lines[i - 1].key || before.no_time ||
+        entry.no_time || before.whole_seconds || entry.whole_seconds) {
+      continue;
+    }
+    later += entry.at_ns > before.at_ns ? 1 : 0;
+    earlier += entry.at_ns < before.at_ns ? 1 : 0;
   }
-  Growing& last = parts.back();
+  if (earlier > 2 * later + 1) std::ranges::reverse(lines);
+  lines_left_.clear();
+  for (const Pasted& line : lines) ++lines_left_[{line.key, line.entry.pid}];
+  for (const Pasted& line : lines) {
+    --lines_left_[{line.key, line.entry.pid}];
+    Take(path, line);
+  }
+  return !lines.empty() || nodes_.size() > nodes;
+}
+
+LogSources::Growing& LogSources::PartOf(Parts& parts, const Pasted& pasted,
+                                        const std::optional<LogMeaning>& meaning) {
+  const LogEntry& entry = pasted.entry;
+  const bool sentinel = entry.role == 'X';
+  const auto begin_part = [&]() -> Growing& {
+    return parts.emplace_back(
+        Growing{.source = {}, .pid = entry.pid, .sentinel = sentinel, .heading = pasted.heading});
+  };
   const bool starts =
       meaning && meaning->fact == Fact::kEvent && meaning->kind == Incident::Kind::kStarted;
+  const auto follows = [&entry](const Growing& part) {
+    return entry.no_time || entry.whole_seconds || entry.at_ns + kBackNs >= part.source.last_ns;
+  };
+  const auto fits = [&](const Growing& part) {
+    return entry.role == '?' || part.sentinel == sentinel;
+  };
+  for (auto part = parts.rbegin(); part != parts.rend(); ++part) {
+    if (part->pid != entry.pid || !fits(*part)) continue;
+    // In containers every process has the id 1.
+    const bool other_role = (entry.role == 'M' || entry.role == 'S') && part->role != '?' &&
+                            entry.role != part->role && !starts;
+    if (entry.pid > 1 || !pasted.after_remark || (follows(*part) && !other_role)) return *part;
+    return begin_part();
+  }
+  if (parts.empty() || !fits(parts.back())) return begin_part();
+  Growing& last = parts.back();
   // A child that saves has an id of its own, and a line without a prefix has none.
   if ((entry.role == 'C' && !starts) || entry.pid == 0 || last.pid == 0) return last;
-  if (follows(last) && (starts || !remark_)) {
-    last.pid = entry.pid;
-    last.life = last.source.lines.size();
-    return last;
-  }
-  return parts.emplace_back(Growing{.source = {}, .pid = entry.pid});
+  const bool ended = lines_left_[{pasted.key, last.pid}] == 0;
+  // Without a start, a process that logs in the same second as the last one is another node.
+  const bool restarted =
+      starts || (!pasted.after_remark &&
+                 (last.role == '?' || entry.at_ns >= last.source.last_ns + kSecondNs));
+  if (!follows(last) || !restarted || (!ended && !starts)) return begin_part();
+  last.pid = entry.pid;
+  last.life = last.source.lines.size();
+  return last;
 }
 
 LogSources::Growing& LogSources::Split(Parts& parts, Growing& growing) {
@@ -211,10 +323,12 @@ LogSources::Growing& LogSources::Split(Parts& parts, Growing& growing) {
   return parts.emplace_back(std::move(other));
 }
 
-void LogSources::Take(std::string_view path, const std::string& key, const LogEntry& entry) {
+void LogSources::Take(std::string_view path, const Pasted& pasted) {
+  const std::string& key = pasted.key;
+  const LogEntry& entry = pasted.entry;
   std::optional<LogMeaning> meaning = MeaningOf(entry.message);
   Parts& parts = sources_[key];
-  Growing* part = &PartOf(parts, entry, meaning);
+  Growing* part = &PartOf(parts, pasted, meaning);
   const bool other_id = meaning && meaning->fact == Fact::kOwnId && !part->source.id.empty() &&
                         part->source.id != meaning->about.id;
   if (other_id && !entry.message.starts_with("Node hard reset")) part = &Split(parts, *part);
@@ -226,10 +340,14 @@ void LogSources::Take(std::string_view path, const std::string& key, const LogEn
   // A child that saves has the role C, and says nothing of its parent's.
   const bool new_role = (entry.role == 'M' || entry.role == 'S') && entry.role != growing.role;
   if (new_role) growing.role = entry.role;
+  if (meaning && meaning->fact == Fact::kEvent && meaning->kind == Incident::Kind::kStarted) {
+    growing.life = source.lines.size();
+  }
   const int64_t before_ns = source.last_ns;
   int64_t at_ns = entry.at_ns;
   if (entry.no_time) {
-    at_ns = source.last_ns == LogSource::kNeverNs ? 0 : source.last_ns;
+    // One after the other, so that their order counts.
+    at_ns = source.last_ns == LogSource::kNeverNs ? 0 : source.last_ns + 1;
     source.last_ns = at_ns;
   } else if (entry.whole_seconds) {  // what comes next was logged within a tenth of a second
     at_ns = source.last_ns == LogSource::kNeverNs ? at_ns : source.last_ns;
@@ -240,8 +358,13 @@ void LogSources::Take(std::string_view path, const std::string& key, const LogEn
         source.lines[source.lines.size() - growing.unsure].at_ns = at_ns;
       }
     }
-    source.zone_s = entry.zone_s;
-    source.no_year = entry.no_year;
+    if (entry.no_date && source.last_ns > kDayNs) {
+      at_ns += (source.last_ns - at_ns + kDayNs / 2) / kDayNs * kDayNs;
+    } else {
+      source.zone_s = entry.zone_s;
+      source.no_year = entry.no_year;
+      source.no_date = entry.no_date;
+    }
     // New Year's Eve.
     if (entry.no_year && source.last_ns != LogSource::kNeverNs &&
         source.last_ns - at_ns > kHalfYearNs)
@@ -263,13 +386,16 @@ std::vector<LogSource> LogSources::Finish() {
       // Pastes overlap.
       std::set<std::pair<int64_t, std::string>> known;
       std::erase_if(source.lines, [&known](const LogSource::Line& line) {
-        return !known.emplace(line.at_ns, line.text).second;
+        return line.at_ns > kDayNs && !known.emplace(line.at_ns, line.text).second;
       });
       if (parts.size() > 1 && growing.pid > 1) source.name = fmt::format("pid {}", growing.pid);
+      if (parts.size() > 1 && growing.pid <= 1 && !growing.heading.empty())
+        source.name = growing.heading;
       sources.push_back(std::move(source));
     }
   }
   sources_.clear();
+  AddDates(sources);
   AddYears(sources);
   NameSources(sources);
   return sources;

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "engine/cluster/file/node_line.h"
@@ -35,14 +36,15 @@ struct LogSource {
   std::optional<int64_t> zone_s;
   int64_t last_ns = kNeverNs;
   bool no_year = false;  // times are in kNoYear (calendar.h)
+  bool no_date = false;  // and begin on its first day
 };
 
 // What people paste: lines of one node or of several, told apart by
 //   - the file, or what grep, tail, ansible, a shell's prompt or a collector put before the line or above it
-//   - the process id: another one is another node, unless it begins with a start where the last one ended
+//   - the process id: another one is another node, unless the last one has ended before, as at a restart
 //   - "I'm ID"
-//   - times that jump back behind a remark, where all process ids are 1
-// Between them may be CLUSTER NODES, and remarks, which are counted.
+//   - times that jump back or another role after a remark, where all process ids are 1
+// Between them may be CLUSTER NODES, and remarks, which are counted. The newest line may come first.
 class LogSources {
  public:
   // False: not one line of the text is of a node. Parts of one log come in the order of their times.
@@ -61,18 +63,29 @@ class LogSources {
     char role = '?';
     size_t unsure = 0;  // lines at the end whose time is only known to the second
     size_t life = 0;    // its first line of this process
+    bool sentinel = false;
+    std::string heading = {};  // the remark above its first line, if that is a name
   };
   using Parts = std::vector<Growing>;
+  // A line of a node in the text that is being read.
+  struct Pasted {
+    LogEntry entry;
+    std::string key;
+    bool after_remark = false;
+    std::string heading = {};
+  };
+  std::vector<Pasted> Parse(std::string_view path, std::string_view text);
 
-  void Take(std::string_view path, const std::string& key, const LogEntry& entry);
-  Growing& PartOf(Parts& parts, const LogEntry& entry, const std::optional<LogMeaning>& meaning);
+  void Take(std::string_view path, const Pasted& pasted);
+  Growing& PartOf(Parts& parts, const Pasted& pasted, const std::optional<LogMeaning>& meaning);
   // The process that just began is another node than the one before it.
   Growing& Split(Parts& parts, Growing& growing);
 
   std::map<std::string, Parts> sources_;
   std::vector<cluster::NodeLine> nodes_;
   size_t skipped_ = 0;
-  bool remark_ = false;  // since the last line of a node there was something else
+  std::map<std::pair<std::string, int64_t>, size_t>
+      lines_left_;  // of this text, by key and process id
 };
 
 }  // namespace norn::scenarios

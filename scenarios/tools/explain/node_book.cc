@@ -36,7 +36,10 @@ size_t NodeBook::OfAddress(std::string_view address) const {
   for (size_t i = 0; i < incident_.nodes.size(); ++i) {
     const std::string& known = incident_.nodes[i].address;
     if (known == address) return i;
-    if (!known.starts_with(':') || PortOf(known) != PortOf(address)) continue;
+    // A file that is named by the address of its host.
+    const std::string port = known.empty() ? ":6379" : known;
+    if (incident_.nodes[i].name + port == address) return i;
+    if (!known.starts_with(':') || PortOf(known) != PortOf(address) || known == ":6379") continue;
     by_port = i;
     ++ports;
   }

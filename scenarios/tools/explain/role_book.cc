@@ -1,6 +1,7 @@
 #include "scenarios/tools/explain/role_book.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace norn::scenarios {
 
@@ -13,21 +14,27 @@ RoleBook::RoleBook(const Incident& incident) {
         {{.role = follows ? Role::kReplica : Role::kUnknown, .primary = node.primary}});
   }
   for (const Incident::Event& event : incident.events) {
-    std::vector<Since>& known = nodes_[event.node];
-    Since now = known.back();
-    now.at_ns = event.at_ns;
-    if (event.kind == Kind::kIsPrimary || event.kind == Kind::kWinsElection) {
-      now.role = Role::kPrimary;
-      now.primary = Incident::kNoNode;
-    } else if (event.kind == Kind::kIsReplica) {
-      now.role = Role::kReplica;
-    } else if (event.kind == Kind::kFollows) {
-      now.role = Role::kReplica;
-      now.primary = event.about;
-    } else {
+    const bool hearsay = event.kind == Kind::kSeesReplica;
+    if (!hearsay && event.kind != Kind::kIsPrimary && event.kind != Kind::kWinsElection &&
+        event.kind != Kind::kIsReplica && event.kind != Kind::kFollows) {
       continue;
     }
-    known.push_back(now);
+    const size_t node = hearsay ? event.about : event.node;
+    Since now = nodes_[node].back();
+    now.at_ns = event.at_ns;
+    if (hearsay) {
+      // Its own log knows better.
+      const bool open = now.role != Role::kPrimary && now.primary == Incident::kNoNode;
+      if (!open && !incident.nodes[node].sources.empty()) continue;
+      now = {event.at_ns, Role::kReplica, event.from, "", event.at_ns};
+    } else if (event.kind == Kind::kFollows) {
+      now = {event.at_ns, Role::kReplica, event.about, event.details, event.at_ns};
+    } else if (event.kind == Kind::kIsReplica) {
+      now.role = Role::kReplica;
+    } else {
+      now = {.at_ns = event.at_ns, .role = Role::kPrimary};
+    }
+    nodes_[node].push_back(std::move(now));
   }
 }
 
@@ -42,5 +49,13 @@ const RoleBook::Since& RoleBook::At(size_t node, int64_t at_ns) const {
 RoleBook::Role RoleBook::RoleOf(size_t node, int64_t at_ns) const { return At(node, at_ns).role; }
 
 size_t RoleBook::PrimaryOf(size_t node, int64_t at_ns) const { return At(node, at_ns).primary; }
+
+const std::string& RoleBook::AddressOf(size_t node, int64_t at_ns) const {
+  return At(node, at_ns).address;
+}
+
+int64_t RoleBook::FollowsSince(size_t node, int64_t at_ns) const {
+  return At(node, at_ns).named_ns;
+}
 
 }  // namespace norn::scenarios

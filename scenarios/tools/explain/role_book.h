@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "scenarios/tools/explain/incident.h"
@@ -19,12 +20,18 @@ class RoleBook {
   Role RoleOf(size_t node, int64_t at_ns) const;
   // Incident::kNoNode: none, or not known.
   size_t PrimaryOf(size_t node, int64_t at_ns) const;
+  // Returns the address of that primary, or "".
+  const std::string& AddressOf(size_t node, int64_t at_ns) const;
+  // Returns the time of the last line that named that primary.
+  int64_t FollowsSince(size_t node, int64_t at_ns) const;
 
  private:
   struct Since {
     int64_t at_ns = INT64_MIN;
     Role role = Role::kUnknown;
     size_t primary = Incident::kNoNode;
+    std::string address = {};
+    int64_t named_ns = INT64_MIN;
   };
   const Since& At(size_t node, int64_t at_ns) const;
 

@@ -39,11 +39,15 @@ std::string Failure(const Incident& incident, const Event& event, const std::str
                  : fmt::format("{} heard from {} that {} had failed", who,
                                NameOf(incident, event.from), about);
     case Kind::kSeesTakeover:
-      return fmt::format("{} saw {} take over the slots of {}{}", who, about,
+      return fmt::format("{} learned that {} had taken over the slots of {}{}", who, about,
                          NameOf(incident, event.from), EpochText(event.epoch));
     default:
-      return fmt::format("{} saw {} again{}", who, about,
-                         event.amount == 1 ? ": no other node had taken its slots" : "");
+      return fmt::format("{} reached {} again{}", who, about,
+                         event.amount == Incident::kSeenWithSlots
+                             ? ": no other node had taken its slots"
+                         : event.amount == Incident::kSeenWithoutSlots ? ", a primary without slots"
+                         : event.amount == Incident::kSeenAsReplica    ? ", a replica"
+                                                                       : "");
   }
 }
 
@@ -79,7 +83,7 @@ std::string Election(const Incident& incident, const Event& event, const std::st
   const std::string epoch = EpochText(event.epoch);
   switch (event.kind) {
     case Kind::kPlansElection:
-      return fmt::format("{} would ask for votes in {:.1f} s{}", who,
+      return fmt::format("{} planned to ask for votes in {:.1f} s{}", who,
                          static_cast<double>(event.amount) / 1e3, InBrackets(event.details));
     case Kind::kCallsElection:
       return fmt::format("{} asked for votes{}", who, epoch);
@@ -117,24 +121,27 @@ std::string Replication(const Incident& incident, const RoleBook& roles, const E
                         const std::string& who) {
   const bool leads = roles.RoleOf(event.node, event.at_ns) == RoleBook::Role::kPrimary;
   if (event.kind == Kind::kLosesPrimary && leads) return "";  // it has none any more
-  const std::string primary = NameOf(incident, roles.PrimaryOf(event.node, event.at_ns));
+  const std::string primary = PrimaryText(incident, roles, event.node, event.at_ns);
   switch (event.kind) {
     case Kind::kLosesPrimary:
       return fmt::format("{} lost the connection with {}{}", who, primary, Behind(event.details));
     case Kind::kCannotReachPrimary:
-      return fmt::format("{} could not follow {}{}", who, primary, Behind(event.details));
+      return fmt::format("{} could not replicate from {}{}", who, primary, Behind(event.details));
     case Kind::kIsRefused:
       return fmt::format("{} refused to let {} follow{}", primary, who, Behind(event.details));
     case Kind::kCopiesAll:
       return fmt::format("{} began a full resync from {}", who, primary);
     case Kind::kHasCopied:
-      return fmt::format("{} had a copy of all data of {}", who, primary);
+      return fmt::format("{} completed the full resync from {}", who, primary);
     case Kind::kResumes:
       return fmt::format("{} resumed replication from {} where it had stopped", who, primary);
     case Kind::kDropsReplica:
       return fmt::format("{} disconnected a replica that did not keep up", who);
     default:
-      return fmt::format("{} became a replica of {}", who, NameOf(incident, event.about));
+      return fmt::format(event.line.find("onnecting to") == std::string::npos
+                             ? fmt::runtime("{} became a replica of {}")
+                             : fmt::runtime("{} tried to connect to its primary, {}"),
+                         who, primary);
   }
 }
 
@@ -147,7 +154,9 @@ std::string Life(const Event& event, const std::string& who) {
     case Kind::kStopped:
       return fmt::format("{} shut down", who);
     case Kind::kCrashed:
-      return fmt::format("{} crashed, signal {}", who, event.details);
+      return fmt::format(
+          "{} crashed{}", who,
+          event.details.empty() ? ": an assertion failed" : ", signal " + event.details);
     case Kind::kLastSign:
       return fmt::format("nothing more came from {}, and no shutdown was logged", who);
     case Kind::kStoodStill:
@@ -156,11 +165,15 @@ std::string Life(const Event& event, const std::string& who) {
     case Kind::kClusterUp:
       return fmt::format("the cluster was up for {}", who);
     case Kind::kClusterDown:
-      return fmt::format("the cluster was down for {}: commands got CLUSTERDOWN", who);
+      return fmt::format("the cluster was down for {}: {}", who,
+                         event.details.empty() ? "commands got CLUSTERDOWN" : event.details);
     case Kind::kOutOfMemory:
       return fmt::format("{} had no memory left{}", who, Behind(event.details));
     case Kind::kSlowDisk:
       return fmt::format("{} waited for a slow disk (fsync of the append-only file)", who);
+    case Kind::kSlowScript:
+      return fmt::format("{} had been running a script for {}", who,
+                         SpanText(event.amount * 1'000'000));
     case Kind::kToldToFollow:
       return fmt::format("{} was told to follow {}", who, event.details);
     case Kind::kToldToLead:
@@ -201,20 +214,26 @@ std::string ClockText(const Incident& incident, int64_t at_ns) {
   return TimeOfDayText(at_ns + incident.zone_s.value_or(0) * kSecondNs);
 }
 
+std::string PrimaryText(const Incident& incident, const RoleBook& roles, size_t node,
+                        int64_t at_ns) {
+  const size_t primary = roles.PrimaryOf(node, at_ns);
+  const std::string& address = roles.AddressOf(node, at_ns);
+  return primary == Incident::kNoNode && !address.empty() ? address : NameOf(incident, primary);
+}
+
 std::string SentenceOf(const Incident& incident, const RoleBook& roles, const Event& event,
                        const std::vector<size_t>& nodes) {
   const std::string who = NamesText(incident, nodes);
-  const bool cluster = std::ranges::any_of(
-      incident.nodes, [](const Incident::Node& node) { return !node.id.empty(); });
   switch (event.kind) {
     case Kind::kToldToFollow:
     case Kind::kToldToLead:
       // In a cluster other lines say why.
-      return cluster ? "" : Life(event, who);
+      return incident.IsOfCluster() ? "" : Life(event, who);
     case Kind::kIsPrimary:
     case Kind::kIsReplica:
     case Kind::kReplaces:
     case Kind::kTakesEpoch:
+    case Kind::kSeesReplica:
       return "";
     case Kind::kSuspects:
     case Kind::kDeclaresFailed:

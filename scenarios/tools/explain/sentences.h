@@ -17,6 +17,10 @@ std::string SpanText(int64_t ns);
 // In the zone of the sources: "23:12:37.084".
 std::string ClockText(const Incident& incident, int64_t at_ns);
 
+// Returns the name of the primary that the node follows at that time, its address, or "its primary".
+std::string PrimaryText(const Incident& incident, const RoleBook& roles, size_t node,
+                        int64_t at_ns);
+
 // Of all `nodes` together, which did the same. "": the event tells people nothing new.
 std::string SentenceOf(const Incident& incident, const RoleBook& roles,
                        const Incident::Event& event, const std::vector<size_t>& nodes);

@@ -7,9 +7,9 @@
 #include <map>
 #include <optional>
 #include <set>
-#include <tuple>
 #include <utility>
 
+#include "scenarios/tools/explain/role_book.h"
 #include "scenarios/tools/explain/sentences.h"
 
 namespace norn::scenarios {
@@ -21,8 +21,9 @@ using Kind = Incident::Kind;
 // All Sentinels report one replacement within this time.
 constexpr int64_t kSameNs = 60'000'000'000;
 
-constexpr std::string_view kEvents[] = {"+sdown master ",
-                                        "-sdown master ",
+// Every Sentinel since Redis 3.0 writes these alike.
+constexpr std::string_view kEvents[] = {"+sdown ",
+                                        "-sdown ",
                                         "+odown master ",
                                         "-odown master ",
                                         "+try-failover master ",
@@ -33,9 +34,15 @@ constexpr std::string_view kEvents[] = {"+sdown master ",
                                         "+convert-to-slave ",
                                         "-failover-abort-",
                                         "+failover-end ",
+                                        "+failover-end-for-timeout ",
+                                        "+monitor master ",
+                                        "-monitor master ",
+                                        "+reset-master master ",
+                                        "+reboot ",
                                         "+tilt",
                                         "-tilt",
-                                        "Executing user requested FAILOVER of "};
+                                        "Executing user requested FAILOVER of ",
+                                        "Failed to resolve hostname "};  // since Redis 6.2
 
 struct Abort {
   std::string_view event;
@@ -44,18 +51,21 @@ struct Abort {
 };
 constexpr Abort kAborts[] = {
     {"-failover-abort-not-elected",
-     "no Sentinel was elected to lead the failover: fewer than half of all known Sentinels voted "
-     "for one, and dead ones count",
-     "Start the Sentinels that are down; SENTINEL SENTINELS {} on any of them lists all that it "
-     "knows. Price: none. They try again after twice the failover-timeout."},
+     "this Sentinel was not elected to lead the failover. That takes the votes of more than half "
+     "of "
+     "all known Sentinels, dead ones included, and of the quorum; votes may also be split",
+     "SENTINEL CKQUORUM {0} on a Sentinel says whether enough are reachable, and SENTINEL "
+     "SENTINELS "
+     "{0} lists them. Start those that are down. Price: none. They try again after twice the "
+     "failover-timeout."},
     {"-failover-abort-no-good-slave",
-     "there was no replica fit to take over: all are down, have replica-priority 0, or were "
-     "without the primary for too long",
-     "SENTINEL REPLICAS {} shows which. Start one that is down, or send one with priority 0 CONFIG "
-     "SET replica-priority 100. Price: none."},
+     "no replica was fit to take over: each one is down, unknown to the Sentinel, has "
+     "replica-priority 0, or was without the primary for too long",
+     "SENTINEL REPLICAS {} on a Sentinel shows which. Start one that is down, or send CONFIG SET "
+     "replica-priority 100 to one with priority 0. Price: the writes that this replica lacks."},
     {"-failover-abort-slave-timeout",
      "the chosen replica did not become a primary in time: it died, or refuses the Sentinels' "
-     "commands (password, ACL)",
+     "commands (password, ACL, rename-command)",
      "Look at the log of that replica, and at auth-pass and auth-user of {} in the Sentinels' "
      "configuration. They try again after twice the failover-timeout."},
     {"-failover-abort-master-timeout",
@@ -95,24 +105,33 @@ std::optional<Watched> WatchedOf(const std::vector<std::string_view>& words) {
 
 class Watching {
  public:
-  explicit Watching(const Incident& incident) : incident_(incident) {}
-
-  std::vector<SentinelAnswer> Answers() {
+  explicit Watching(const Incident& incident) : incident_(incident) {
     for (const Event& event : incident_.events) {
       if (event.kind == Kind::kSentinel) Take(event);
       if (event.kind == Kind::kToldToFollow || event.kind == Kind::kToldToLead) Told(event);
     }
-    for (auto& [name, state] : states_) Leave(name, state);
+    for (const auto& [name, state] : states_) Leave(name, state);
+    if (answers_.empty()) TellTrouble();
     std::ranges::stable_sort(answers_, {}, &SentinelAnswer::at_ns);
-    return std::move(answers_);
   }
 
+  const std::vector<SentinelAnswer>& answers() const { return answers_; }
+  const std::map<std::string, std::string>& ends() const { return ends_; }
+
  private:
+  static constexpr int64_t kNever = INT64_MAX;
+
+  // What is known of one watched primary since it was last replaced or reachable.
   struct State {
     std::string address;
-    int64_t down_ns = INT64_MAX;    // the first Sentinel misses it
-    int64_t agreed_ns = INT64_MAX;  // enough do
-    int64_t back_ns = INT64_MAX;
+    int64_t first_ns = kNever;   // of any sign of trouble
+    int64_t down_ns = kNever;    // the first Sentinel misses it
+    int64_t agreed_ns = kNever;  // enough do
+    int64_t back_ns = kNever;
+    int64_t reset_ns = kNever;  // a Sentinel was told to forget what it knew
+    int64_t promoted_ns = kNever;
+    std::string promoted;           // the replica's address
+    std::set<size_t> missing = {};  // the Sentinels that miss it now
     std::vector<std::pair<int64_t, const Abort*>> aborts;
     bool forced = false;
   };
@@ -122,6 +141,7 @@ class Watching {
   void Take(const Event& event) {
     const std::vector<std::string_view> words = Words(event.details);
     if (words[0] == "+switch-master" && words.size() >= 6) return Switched(event, words);
+    if (words[0] == "+tilt" || words[0] == "Failed") return trouble_.push_back(&event);
     if (words[0] == "Executing") {
       const size_t quote = event.details.find('\'');
       const size_t end = event.details.rfind('\'');
@@ -130,90 +150,193 @@ class Watching {
     }
     const std::optional<Watched> watched = WatchedOf(words);
     if (!watched) return;
+    if (words[1] != "master" && words[0].ends_with("sdown")) {
+      auto& down = others_down_[{watched->name, std::string(words[1])}];
+      if (words[0] == "+sdown") {
+        down.insert(Address(words[3], words[4]));
+      } else {
+        down.erase(Address(words[3], words[4]));
+      }
+      return;
+    }
     // One Sentinel may hear of a replacement later than the others.
-    const auto now = primaries_.find(watched->name);
-    if (now != primaries_.end() && now->second != watched->address) return;
-    State& state = states_[watched->name];
-    if (words[0] == "+sdown" || words[0] == "+odown") {
-      if (state.back_ns != INT64_MAX) state = {};
-      state.address = watched->address;
+    const auto replaced = replaced_.find({watched->name, watched->address});
+    if (replaced != replaced_.end() && event.at_ns - replaced->second < kSameNs) return;
+    Note(event, words, *watched);
+  }
+
+  void Note(const Event& event, const std::vector<std::string_view>& words,
+            const Watched& watched) {
+    State& state = states_[watched.name];
+    const std::string_view what = words[0];
+    const auto abort = std::ranges::find(kAborts, what, &Abort::event);
+    const bool misses = what == "+sdown" || what == "+odown";
+    if (misses || abort != std::end(kAborts) || what == "+try-failover" ||
+        what == "+promoted-slave") {
+      const bool another = state.first_ns != kNever && state.address != watched.address;
+      if (another || (misses && state.back_ns != kNever))
+        Leave(watched.name, std::exchange(state, {}));
+      state.address = watched.address;
+      state.first_ns = std::min(state.first_ns, event.at_ns);
+    }
+    if (state.address != watched.address) return;
+    if (misses) {
       state.down_ns = std::min(state.down_ns, event.at_ns);
-      if (words[0] == "+odown") state.agreed_ns = std::min(state.agreed_ns, event.at_ns);
-    } else if (words[0] == "-odown" || words[0] == "-sdown") {
-      if (state.down_ns != INT64_MAX) state.back_ns = event.at_ns;
+      state.missing.insert(event.node);
     }
-    for (const Abort& abort : kAborts) {
-      if (words[0] != abort.event) continue;
-      state.address = watched->address;
-      state.aborts.emplace_back(event.at_ns, &abort);
+    if (what == "+odown" || (what == "+try-failover" && !state.forced)) {
+      state.agreed_ns = std::min(state.agreed_ns, event.at_ns);
     }
+    // -odown says only that too few Sentinels agree now.
+    if (what == "-sdown" && state.down_ns != kNever) {
+      state.missing.erase(event.node);
+      if (state.missing.empty()) state.back_ns = event.at_ns;
+    }
+    if (what == "+reset-master" || what == "-monitor") state.reset_ns = event.at_ns;
+    if (what == "+promoted-slave" && words.size() > 4) {
+      state.promoted = Address(words[3], words[4]);
+      state.promoted_ns = event.at_ns;
+    }
+    if (abort != std::end(kAborts)) state.aborts.emplace_back(event.at_ns, &*abort);
   }
 
   void Switched(const Event& event, const std::vector<std::string_view>& words) {
     const std::string name(words[1]);
     const std::string from = Address(words[2], words[3]), to = Address(words[4], words[5]);
-    primaries_[name] = to;
-    const auto [last, fresh] = switched_.try_emplace({name, from, to}, event.at_ns);
-    if (!fresh && event.at_ns - last->second < kSameNs) {
-      states_.erase(name);
-      return;
-    }
+    const auto [last, fresh] = replaced_.try_emplace({name, from}, event.at_ns);
+    if (!fresh && event.at_ns - last->second < kSameNs) return;
     last->second = event.at_ns;
-    const auto found = states_.find(name);
-    const State state = found == states_.end() ? State{} : found->second;
-    std::string after;
-    if (state.down_ns <= event.at_ns) {
-      after = fmt::format(", {} after a Sentinel first missed it",
-                          SpanText(event.at_ns - state.down_ns));
+    replaced_.erase({name, to});
+    State state = std::exchange(states_[name], {});
+    // What is known is of an earlier failure.
+    if (state.first_ns != kNever &&
+        (state.address != from ||
+         (state.back_ns != kNever && state.back_ns + kSameNs < event.at_ns))) {
+      Leave(name, std::exchange(state, {}));
     }
-    SentinelAnswer answer{
-        .at_ns = event.at_ns,
-        .headline = fmt::format("{}: {} replaced {} as its primary{}{}.", name, to, from,
-                                state.forced ? " at a user's request" : "", after)};
-    AddAborts(name, state, answer);
-    answers_.push_back(std::move(answer));
-    states_.erase(name);
+    state.address = from;
+    if (state.promoted != to) state.promoted_ns = event.at_ns;
+    state.promoted = to;
+    TellReplacement(name, state);
   }
 
-  void AddAborts(const std::string& name, const State& state, SentinelAnswer& answer) const {
+  void TellReplacement(const std::string& name, const State& state) {
+    std::string after;
+    if (state.down_ns <= state.promoted_ns && incident_.has_times) {
+      after = fmt::format(
+          ", {} after a Sentinel first missed it. The outage began down-after-milliseconds before "
+          "that",
+          SpanText(state.promoted_ns - state.down_ns));
+    }
+    SentinelAnswer answer{
+        .at_ns = state.promoted_ns,
+        .headline = fmt::format("{}: {} replaced {} as its primary{}{}.", name, state.promoted,
+                                state.address, state.forced ? " at a user's request" : "", after)};
+    AddAborts(name, state, false, answer);
+    answers_.push_back(std::move(answer));
+    ends_[name] = fmt::format("{}: its primary is {}, since {}.", name, state.promoted,
+                              Clock(state.promoted_ns));
+  }
+
+  // `open`: the outage lasts, so it says what helps.
+  void AddAborts(const std::string& name, const State& state, bool open, SentinelAnswer& answer) {
     std::set<const Abort*> said;
     for (const auto& [at_ns, abort] : state.aborts) {
       if (!said.insert(abort).second) continue;
       answer.reasons.push_back(fmt::format("An attempt failed at {} ({}): {}.", Clock(at_ns),
                                            abort->event,
                                            fmt::format(fmt::runtime(abort->why), name)));
+      if (!open) continue;
+      AddOthersDown(name, abort->event.ends_with("elected") ? "sentinel" : "slave", answer);
       answer.reasons.push_back(fmt::format(fmt::runtime(abort->helps), name));
     }
   }
 
-  // Of which no replacement is logged.
-  void Leave(const std::string& name, const State& state) {
-    if (state.down_ns == INT64_MAX && state.aborts.empty()) return;
-    const int64_t at_ns = state.down_ns == INT64_MAX ? state.aborts.front().first : state.down_ns;
-    SentinelAnswer answer{.at_ns = at_ns};
-    if (state.back_ns != INT64_MAX) {
-      answer.headline =
-          fmt::format("{}: {} was missed, and was there again at {}; no replacement is logged.",
-                      name, state.address, Clock(state.back_ns));
-    } else if (state.down_ns == INT64_MAX) {
-      answer.headline = fmt::format("{}: {} was not replaced in these logs.", name, state.address);
-    } else {
-      answer.headline = fmt::format(
-          "{}: {} is missed since then, and no replacement is logged by {}.{}", name, state.address,
-          Clock(incident_.end_ns),
-          state.agreed_ns == INT64_MAX ? " Only single Sentinels miss it (+sdown): no quorum "
-                                         "agreed (+odown), so none may begin a failover."
-                                       : "");
+  void AddOthersDown(const std::string& name, const std::string& kind, SentinelAnswer& answer) {
+    const std::set<std::string>& down = others_down_[{name, kind}];
+    if (down.empty()) return;
+    answer.reasons.push_back(fmt::format("{} that a Sentinel could not reach (+sdown): {}.",
+                                         kind == "slave" ? "Replicas" : "Other Sentinels",
+                                         ListText({down.begin(), down.end()})));
+  }
+
+  // Names what keeps a Sentinel from acting, whichever primary it watches.
+  void AddTrouble(int64_t from_ns, SentinelAnswer& answer) const {
+    std::set<std::string> said;
+    for (const Event* event : trouble_) {
+      const bool tilt = event->details.starts_with("+tilt");
+      if (std::max(event->at_ns, event->until_ns) < from_ns ||
+          !said.insert(tilt ? "" : event->details).second) {
+        continue;
+      }
+      const std::string& name = incident_.nodes[event->node].name;
+      answer.reasons.push_back(
+          tilt
+              ? fmt::format("{} entered TILT mode at {}: it was blocked for over 2 s, or its clock "
+                            "jumped. It starts no failover until 30 s after the last +tilt.",
+                            name, Clock(event->at_ns))
+              : fmt::format("{} could not resolve {} at {}. Slow lookups block a Sentinel, and the "
+                            "name of a stopped container may no longer exist: use IP addresses, or "
+                            "names that stay.",
+                            name, event->details.substr(event->details.rfind(' ') + 1),
+                            Clock(event->at_ns)));
     }
-    AddAborts(name, state, answer);
+  }
+
+  void TellTrouble() {
+    if (trouble_.empty()) return;
+    SentinelAnswer answer{
+        .at_ns = trouble_.front()->at_ns,
+        .headline = "No Sentinel logs a primary as down (+sdown master), or a failover."};
+    AddTrouble(INT64_MIN, answer);
+    answers_.push_back(std::move(answer));
+  }
+
+  // Tells of a failure that ends without +switch-master.
+  void Leave(const std::string& name, const State& state) {
+    if (state.first_ns == kNever) return;
+    if (state.promoted_ns != kNever) return TellReplacement(name, state);
+    SentinelAnswer answer{.at_ns = state.first_ns};
+    const bool back = state.back_ns != kNever;
+    if (back) {
+      answer.headline =
+          fmt::format("{}: {} did not answer, and answered again at {}; no replacement is logged.",
+                      name, state.address, Clock(state.back_ns));
+      ends_[name] = fmt::format("{}: its primary is still {}, reachable again since {}.", name,
+                                state.address, Clock(state.back_ns));
+    } else {
+      answer.headline =
+          fmt::format("{}: {} {}, and no replacement is logged by {}.", name, state.address,
+                      state.down_ns == kNever ? "was to be replaced" : "did not answer",
+                      Clock(incident_.end_ns));
+      ends_[name] =
+          fmt::format("{}: no new primary is logged in place of {}.", name, state.address);
+    }
+    if (state.agreed_ns == kNever && state.aborts.empty() && !state.forced) {
+      answer.reasons.push_back(fmt::format(
+          "No quorum of Sentinels is logged to agree (+odown), and without it none may begin a "
+          "failover. SENTINEL CKQUORUM {} says whether enough of them reach each other.",
+          name));
+      AddOthersDown(name, "sentinel", answer);
+    } else if (state.aborts.empty() && !back) {
+      answer.reasons.push_back(
+          "How the failover ended is not known from these logs: the log of the Sentinel that was "
+          "elected (+elected-leader) would settle it.");
+    }
+    AddAborts(name, state, !back, answer);
+    if (state.reset_ns != kNever) {
+      answer.reasons.push_back(fmt::format(
+          "A Sentinel was reset at {} (SENTINEL RESET or REMOVE). It forgot all replicas, and "
+          "learns them again only from a primary that answers.",
+          Clock(state.reset_ns)));
+    }
+    if (!back) AddTrouble(state.first_ns - kSameNs, answer);
     answers_.push_back(std::move(answer));
   }
 
   // The log of a node without a cluster.
   void Told(const Event& event) {
-    const bool cluster = std::ranges::any_of(
-        incident_.nodes, [](const Incident::Node& node) { return !node.id.empty(); });
-    if (cluster) return;
+    if (of_cluster_) return;
     const bool by_sentinel = event.line.find("name=sentinel-") != std::string::npos;
     const std::string who = by_sentinel ? "A Sentinel" : "A user or a program";
     const std::string& name = incident_.nodes[event.node].name;
@@ -225,8 +348,11 @@ class Watching {
           fmt::format("{} told {} to follow another primary, {}.", who, name, event.details);
       AddRefusals(event, answer);
     }
-    if (by_sentinel)
-      answer.reasons.push_back("Why, the log of that Sentinel says (+switch-master).");
+    const bool has_its_log = std::ranges::find(incident_.events, Kind::kSentinel, &Event::kind) !=
+                             incident_.events.end();
+    if (by_sentinel && !has_its_log) {
+      answer.reasons.push_back("The log of that Sentinel says why (+switch-master).");
+    }
     answers_.push_back(std::move(answer));
   }
 
@@ -234,21 +360,26 @@ class Watching {
     for (const Event& event : incident_.events) {
       if (event.node != told.node || event.at_ns < told.at_ns) continue;
       if (event.kind == Kind::kHasCopied || event.kind == Kind::kResumes) {
-        answer.reasons.push_back(fmt::format("It followed it from {}.", Clock(event.at_ns)));
+        answer.reasons.push_back(
+            fmt::format("It was in sync with that primary at {}.", Clock(event.at_ns)));
         return;
       }
       if (event.kind != Kind::kIsRefused && event.kind != Kind::kCannotReachPrimary) continue;
-      answer.reasons.push_back(fmt::format("It could not, at {}: {}.", Clock(event.at_ns),
+      answer.reasons.push_back(fmt::format("That failed at {}: {}.", Clock(event.at_ns),
                                            event.details.empty() ? event.line : event.details));
       return;
     }
-    answer.reasons.push_back("Whether it could is not known from these logs.");
+    answer.reasons.push_back("Whether that succeeded is not known from these logs.");
   }
 
   const Incident& incident_;
   std::map<std::string, State> states_;
-  std::map<std::string, std::string> primaries_;  // since the last replacement
-  std::map<std::tuple<std::string, std::string, std::string>, int64_t> switched_;
+  const bool of_cluster_ = incident_.IsOfCluster();
+  std::map<std::pair<std::string, std::string>, int64_t> replaced_;  // by name and old address
+  // Addresses, by name and "slave" or "sentinel".
+  std::map<std::pair<std::string, std::string>, std::set<std::string>> others_down_;
+  std::vector<const Event*> trouble_;
+  std::map<std::string, std::string> ends_;  // by name
   std::vector<SentinelAnswer> answers_;
 };
 
@@ -260,7 +391,50 @@ bool IsSentinelEvent(std::string_view message) {
 }
 
 std::vector<SentinelAnswer> SentinelAnswers(const Incident& incident) {
-  return Watching(incident).Answers();
+  return Watching(incident).answers();
+}
+
+std::vector<std::string> SentinelStates(const Incident& incident) {
+  const Watching watching(incident);
+  std::vector<std::string> states;
+  for (const auto& [name, state] : watching.ends()) states.push_back(state);
+  return states;
+}
+
+std::vector<SentinelAnswer> LostPrimaries(const Incident& incident) {
+  std::map<size_t, std::pair<const Event*, const Event*>>
+      losses;  // by replica: the first sign, the last
+  for (const Event& event : incident.events) {
+    if (event.kind == Kind::kHasCopied || event.kind == Kind::kResumes ||
+        event.kind == Kind::kIsPrimary) {
+      losses.erase(event.node);
+    } else if (event.kind >= Kind::kLosesPrimary && event.kind <= Kind::kIsRefused) {
+      losses.try_emplace(event.node, &event, &event).first->second.second = &event;
+    }
+  }
+  const RoleBook roles(incident);
+  std::vector<SentinelAnswer> answers;
+  for (const auto& [replica, signs] : losses) {
+    const Event& last = *signs.second;
+    const std::string primary = PrimaryText(incident, roles, replica, last.at_ns);
+    SentinelAnswer& answer = answers.emplace_back();
+    answer.at_ns = signs.first->at_ns;
+    answer.headline =
+        fmt::format("{} was cut off from {}{}, and logs no takeover and no new connection.",
+                    incident.nodes[replica].name, primary,
+                    last.details.empty() ? "" : " (" + last.details + ")");
+    answer.reasons.push_back(
+        last.kind == Kind::kIsRefused
+            ? "The primary answered, so it was alive: no replica takes over from it."
+            : "A replica does not take over only because it lost its primary. In a cluster a "
+              "majority "
+              "of the primaries must first declare that one failed; without a cluster a Sentinel "
+              "or a "
+              "user must promote the replica. Neither is in these lines: the logs of the other "
+              "primaries, or of the Sentinels, would say why.");
+  }
+  std::ranges::stable_sort(answers, {}, &SentinelAnswer::at_ns);
+  return answers;
 }
 
 }  // namespace norn::scenarios

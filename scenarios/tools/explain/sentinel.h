@@ -25,4 +25,10 @@ struct SentinelAnswer {
 };
 std::vector<SentinelAnswer> SentinelAnswers(const Incident& incident);
 
+// Returns a sentence for each watched primary that failed or was replaced: what it is at the end of the logs.
+std::vector<std::string> SentinelStates(const Incident& incident);
+
+// Returns an answer for each replica that is without its primary at the end of its log. For logs that tell of no failover.
+std::vector<SentinelAnswer> LostPrimaries(const Incident& incident);
+
 }  // namespace norn::scenarios

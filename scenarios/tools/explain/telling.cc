@@ -48,6 +48,10 @@ std::string Fold(const std::string& lead, const std::string& text, size_t width)
   return folded;
 }
 
+std::string TimeLead(const Incident& incident, int64_t at_ns) {
+  return incident.has_times ? ClockText(incident, at_ns) + "  " : "";
+}
+
 struct Told {
   const Event* event;
   std::vector<size_t> nodes;
@@ -77,8 +81,8 @@ class Gathering {
   bool IsSame(const Event& a, const Event& b) const {
     return a.kind == b.kind && a.about == b.about && a.from == b.from && a.epoch == b.epoch &&
            a.reason == b.reason && a.details == b.details && a.amount == b.amount &&
-           (!NamesPrimary(a.kind) ||
-            roles_.PrimaryOf(a.node, a.at_ns) == roles_.PrimaryOf(b.node, b.at_ns));
+           (!NamesPrimary(a.kind) || PrimaryText(incident_, roles_, a.node, a.at_ns) ==
+                                         PrimaryText(incident_, roles_, b.node, b.at_ns));
   }
 
   // The log of a healthy node breaks off, too, where it was copied: worth a word only if others miss the node, or it starts again.
@@ -125,15 +129,15 @@ std::string StoryText(const Incident& incident, const TellingOptions& options) {
     const std::string sentence = SentenceOf(incident, roles, event, told.nodes);
     if (sentence.empty() || event.at_ns < options.from_ns || event.at_ns > options.to_ns) continue;
     const std::string today = ShownDateText(event.at_ns + incident.zone_s.value_or(0) * kSecondNs);
-    if (today != date) {
+    if (today != date && incident.has_dates && incident.has_times) {
       text += fmt::format("{}{}\n", date.empty() ? "" : "\n", today);
       date = today;
     } else if (event.at_ns - before_ns > kPauseNs) {
       text += "\n";
     }
     before_ns = event.at_ns;
-    text += Fold("  " + ClockText(incident, event.at_ns) + "  ",
-                 sentence + RepeatText(incident, event), options.width);
+    text += Fold("  " + TimeLead(incident, event.at_ns), sentence + RepeatText(incident, event),
+                 options.width);
   }
   return text;
 }
@@ -171,7 +175,7 @@ std::string SourcesText(const Incident& incident, size_t width) {
   std::string text = fmt::format("Told from the {} of {}.", KindsText(incident), ListText(with));
   if (!without.empty()) text += fmt::format(" There is no log of {}.", ListText(without));
   if (incident.skipped_lines > 0) {
-    text += fmt::format(" Skipped: {} line{} that {} of no log.", incident.skipped_lines,
+    text += fmt::format(" Skipped: {} line{} that {} not from a log.", incident.skipped_lines,
                         incident.skipped_lines == 1 ? "" : "s",
                         incident.skipped_lines == 1 ? "is" : "are");
   }
@@ -192,12 +196,15 @@ std::string ReasonsText(const std::set<Reason>& named, size_t width) {
 std::string EndText(const Incident& incident, const std::vector<Failover>& failovers,
                     size_t width) {
   std::string text;
+  for (const std::string& state : SentinelStates(incident)) text += Fold("  ", state, width);
   std::vector<size_t> open;
-  for (const Failover& failover : LastOfShards(failovers)) {
+  for (const Failover& failover : LastOfShards(incident, failovers)) {
     const bool known = failover.outcome != Failover::Outcome::kNotKnown;
-    if (known && (!failover.manual || failover.outcome == Failover::Outcome::kTookOver)) {
+    if (known) {
       text += Fold("  ", StateOf(incident, failover), width);
-    } else if (!failover.manual && failover.primary != Incident::kNoNode) {
+    } else if (failover.primary == Incident::kNoNode) {
+      text += Fold("  ", StateOf(incident, failover), width);
+    } else if (failover.seen_again_ns == Failover::kNever) {
       open.push_back(failover.primary);
     }
   }
@@ -221,7 +228,7 @@ std::string EndText(const Incident& incident, const std::vector<Failover>& failo
   }
   if (!down.empty()) {
     text += Fold("  ",
-                 fmt::format("The last that {} logged of the cluster's state: down, from {} on "
+                 fmt::format("The last cluster state that {} logged is down, from {} on "
                              "(commands get CLUSTERDOWN).",
                              NamesText(incident, down), ClockText(incident, since_ns)),
                  width);
@@ -236,16 +243,18 @@ std::string TellIncident(const Incident& incident, const TellingOptions& options
   std::erase_if(failovers, [&options](const Failover& failover) {
     return failover.from_ns() > options.to_ns || failover.served_ns < options.from_ns;
   });
-  const std::vector<SentinelAnswer> sentinels = SentinelAnswers(incident);
+  std::vector<SentinelAnswer> sentinels = SentinelAnswers(incident);
+  if (failovers.empty() && sentinels.empty()) sentinels = LostPrimaries(incident);
   std::string text = SourcesText(incident, options.width) + ClocksText(incident, options.width);
   text += EndText(incident, failovers, options.width) + "\n";
   if (failovers.empty() && sentinels.empty()) {
-    text += Fold("", "These logs tell of no primary that failed or was replaced.", options.width);
+    text +=
+        Fold("", "These logs do not show a primary that failed or was replaced.", options.width);
   }
   std::set<Reason> named;
   for (const Failover& failover : failovers) {
-    text += Fold(ClockText(incident, failover.from_ns()) + "  ", HeadlineOf(incident, failover),
-                 options.width);
+    text +=
+        Fold(TimeLead(incident, failover.from_ns()), HeadlineOf(incident, failover), options.width);
     for (const Answer& answer : AnswersOf(incident, failover)) {
       text += Fold("  ", answer.question, options.width);
       named.insert(answer.named.begin(), answer.named.end());
@@ -258,7 +267,7 @@ std::string TellIncident(const Incident& incident, const TellingOptions& options
     for (const std::string& line : advice) text += Fold("  - ", line, options.width);
   }
   for (const SentinelAnswer& answer : sentinels) {
-    text += Fold(ClockText(incident, answer.at_ns) + "  ", answer.headline, options.width);
+    text += Fold(TimeLead(incident, answer.at_ns), answer.headline, options.width);
     for (const std::string& reason : answer.reasons) text += Fold("  - ", reason, options.width);
   }
   text += ReasonsText(named, options.width);

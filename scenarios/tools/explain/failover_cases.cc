@@ -1,0 +1,491 @@
+#include "scenarios/tools/explain/failover_cases.h"
+
+#include <algorithm>
+#include <deque>
+#include <map>
+#include <utility>
+
+namespace norn::scenarios {
+namespace {
+
+class CaseSorter {
+ public:
+  CaseSorter(const Incident& incident, const RoleBook& roles)
+      : incident_(incident), roles_(roles), nodes_(incident.nodes.size()) {}
+
+  std::vector<FailoverCase> Sort() {
+    for (size_t i = 0; i < incident_.events.size(); ++i) Take(i);
+    return {cases_.begin(), cases_.end()};
+  }
+
+ private:
+  using Kind = Incident::Kind;
+  using Event = Incident::Event;
+  using Outcome = Failover::Outcome;
+  static constexpr size_t kNoNode = Incident::kNoNode;
+  static constexpr int64_t kNever = Failover::kNever;
+  // News of an election reaches all nodes within this time.
+  static constexpr int64_t kNewsNs = 1'000'000'000;
+  // A candidate asks again within four node timeouts; after this long it is another failure.
+  static constexpr int64_t kIdleNs = 300'000'000'000;
+  // A manual failover is given up long before.
+  static constexpr int64_t kManualNs = 30'000'000'000;
+
+  struct NodeState {
+    int64_t back_ns = INT64_MIN;      // the last sign that it led its shard, or was reachable again
+    int64_t replaced_ns = INT64_MIN;  // a replica took over from it
+    int64_t promoted_ns = INT64_MIN;
+    int64_t started_ns = INT64_MIN;
+    bool lost_primary = false;
+    bool cluster_down = false;
+  };
+
+  void Take(size_t index) {
+    const Event& event = incident_.events[index];
+    NodeState& state = nodes_[event.node];
+    switch (event.kind) {
+      case Kind::kStarted:
+        state.started_ns = event.at_ns;
+        for (FailoverCase& one : cases_) one.accusers.erase(event.node);
+        return;
+      case Kind::kDeclaresFailed:
+      case Kind::kHearsFailed:
+        return Declared(event);
+      case Kind::kSeesAgain:
+        return SeenAgain(event);
+      case Kind::kServesSlots:
+      case Kind::kConfirmed:
+        return Returned(event.node, event.at_ns, true);
+      case Kind::kLosesPrimary:
+      case Kind::kCannotReachPrimary:
+        state.lost_primary = true;
+        return;
+      case Kind::kHasCopied:
+      case Kind::kResumes:
+        return Connected(event);
+      case Kind::kClusterDown:
+        state.cluster_down = true;
+        return;
+      case Kind::kClusterUp:
+        return ClusterUp(event);
+      default:
+        return TakeElection(index);
+    }
+  }
+
+  void TakeElection(size_t index) {
+    const Event& event = incident_.events[index];
+    switch (event.kind) {
+      case Kind::kAskedToTakeOver:
+      case Kind::kHasAllData:
+        AskedByUser(event.node, PrimaryOf(event.node, event.at_ns), event);
+        if (event.details == "TAKEOVER") Won(event.node, 0, event.at_ns);
+        return;
+      case Kind::kHandsOver:
+        return AskedByUser(event.about, event.node, event);
+      case Kind::kPlansElection:
+        // A manual failover has no delay.
+        return Tries(event, event.amount > 0);
+      case Kind::kCannotElect:
+        if (event.reason != Reason::kForeignData) Tries(event, event.reason == Reason::kDataTooOld);
+        return;
+      case Kind::kCallsElection:
+        return Called(event);
+      case Kind::kGrantsVote:
+        return AttemptOf(event.about, event.epoch, event.at_ns).granted.push_back(index);
+      case Kind::kDeniesVote:
+        return AttemptOf(event.about, event.epoch, event.at_ns).denied.push_back(index);
+      case Kind::kWinsElection:
+        return Won(event.node, event.epoch, event.at_ns);
+      case Kind::kReplaces:
+        Won(event.node, 0, event.at_ns);
+        return SeenTakeover(event.about, event.node, 0, event.at_ns);
+      case Kind::kIsPrimary:
+        return Leads(event);
+      case Kind::kSeesTakeover:
+        return SeenTakeover(event.from, event.about, event.epoch, event.at_ns);
+      case Kind::kFollows:
+        return Followed(event);
+      default:
+        return;
+    }
+  }
+
+  // ---- finding cases ----
+
+  template <typename Fits>
+  FailoverCase* Last(Fits fits) {
+    const auto found = std::find_if(cases_.rbegin(), cases_.rend(), fits);
+    return found == cases_.rend() ? nullptr : &*found;
+  }
+  static bool IsOpen(const FailoverCase& one) { return !one.is_over() && one.closed_ns == kNever; }
+  FailoverCase* OpenOf(size_t primary) {
+    if (primary == kNoNode) return nullptr;
+    return Last(
+        [primary](const FailoverCase& one) { return one.primary == primary && IsOpen(one); });
+  }
+
+  FailoverCase& Open(size_t primary, int64_t at_ns) {
+    FailoverCase& one = cases_.emplace_back();
+    one.primary = primary;
+    one.lost_ns = one.last_ns = at_ns;
+    if (primary == kNoNode) return one;
+    const NodeState& state = nodes_[primary];
+    one.after_ns = std::max({state.back_ns, state.replaced_ns, state.promoted_ns});
+    return one;
+  }
+
+  bool IsReplaced(size_t node) const { return nodes_[node].replaced_ns > nodes_[node].promoted_ns; }
+
+  // Returns kNoNode also where the line that named its new primary must be missing.
+  size_t PrimaryOf(size_t replica, int64_t at_ns) const {
+    const size_t primary = roles_.PrimaryOf(replica, at_ns - 1);
+    if (primary == kNoNode) return kNoNode;
+    const int64_t since_ns = roles_.FollowsSince(replica, at_ns - 1);
+    const NodeState& state = nodes_[primary];
+    const bool outdated = (state.replaced_ns > since_ns && state.replaced_ns + kNewsNs < at_ns) ||
+                          nodes_[replica].promoted_ns > since_ns;
+    return outdated ? kNoNode : primary;
+  }
+
+  // Tells whether an event at that time cannot belong to the case any more.
+  static bool IsPast(const FailoverCase& one, int64_t at_ns) {
+    if (one.back_ns != kNever && one.back_ns + kNewsNs < at_ns) return true;
+    if (one.manual) return one.lost_ns + kManualNs < at_ns;
+    return one.primary == kNoNode && one.last_ns + kIdleNs < at_ns;
+  }
+
+  // Returns the case that a replica tries to end. Two shards are two, though their primaries are not known.
+  FailoverCase& CaseOf(size_t replica, size_t primary, int64_t at_ns) {
+    const std::string& address = roles_.AddressOf(replica, at_ns - 1);
+    FailoverCase* found = OpenOf(primary);
+    if (found == nullptr) {
+      found = Last([&](const FailoverCase& one) {
+        if (!IsOpen(one) || (one.primary != kNoNode && primary != kNoNode)) return false;
+        if (!address.empty() && !one.address.empty()) return address == one.address;
+        return one.HasCandidate(replica);
+      });
+    }
+    int64_t after_ns = nodes_[replica].promoted_ns;
+    if (found != nullptr && IsPast(*found, at_ns)) {
+      found->closed_ns = at_ns;
+      after_ns = std::max(after_ns, found->back_ns == kNever ? found->last_ns : found->back_ns);
+      found = nullptr;
+    }
+    if (found == nullptr) {
+      found = &Open(primary, at_ns);
+      found->after_ns = std::max(found->after_ns, after_ns);
+    }
+    if (found->primary == kNoNode) found->primary = primary;
+    if (found->address.empty()) found->address = address;
+    if (!found->HasCandidate(replica)) found->replicas.push_back(replica);
+    found->last_ns = at_ns;
+    return *found;
+  }
+
+  // As CaseOf; a replica that has not heard yet that another one won still takes part in that case.
+  FailoverCase& ElectionOf(size_t replica, int64_t at_ns) {
+    const size_t primary = PrimaryOf(replica, at_ns);
+    FailoverCase* const late = Last([&](const FailoverCase& one) {
+      return one.outcome == Outcome::kTookOver && at_ns < one.served_ns + kNewsNs &&
+             (primary == kNoNode ? one.HasCandidate(replica) : one.primary == primary);
+    });
+    return late != nullptr ? *late : CaseOf(replica, primary, at_ns);
+  }
+
+  // ---- failures and returns ----
+
+  void Declared(const Event& event) {
+    FailoverCase* open = OpenOf(event.about);
+    // A node logs one verdict for each failure.
+    if (open != nullptr &&
+        (open->manual || open->back_ns != kNever || open->accusers.contains(event.node))) {
+      open->closed_ns = event.at_ns;
+      NodeState& state = nodes_[event.about];
+      state.back_ns = std::max(state.back_ns, open->manual ? open->lost_ns : open->last_ns + 1);
+      open = nullptr;
+    }
+    if (open == nullptr) {
+      open = &Open(event.about, event.at_ns);
+      open->of_replica = IsReplaced(event.about) ||
+                         roles_.RoleOf(event.about, event.at_ns) == RoleBook::Role::kReplica;
+    }
+    open->declared_ns = std::min(open->declared_ns, event.at_ns);
+    open->last_ns = event.at_ns;
+    open->failed = true;
+    open->accusers.insert(event.node);
+  }
+
+  void MayBeBack(size_t primary, int64_t at_ns) {
+    nodes_[primary].back_ns = at_ns;
+    FailoverCase* const open = OpenOf(primary);
+    if (open != nullptr && !open->manual) open->back_ns = std::min(open->back_ns, at_ns);
+  }
+
+  void SeenAgain(const Event& event) {
+    if (event.amount == Incident::kSeenWithSlots) return Returned(event.about, event.at_ns, false);
+    MayBeBack(event.about, event.at_ns);
+    FailoverCase* const open = OpenOf(event.about);
+    if (open == nullptr || open->seen_again_ns != kNever) return;
+    open->seen_again_ns = event.at_ns;
+    open->of_replica |= event.amount == Incident::kSeenAsReplica && !open->took_cluster_down;
+    open->lost_slots = event.amount != 0;
+  }
+
+  // Ends the case of a primary that leads its shard again.
+  void Returned(size_t primary, int64_t at_ns, bool exact) {
+    nodes_[primary].back_ns = at_ns;
+    FailoverCase* const open = OpenOf(primary);
+    if (open == nullptr || open->manual || open->of_replica || open->lost_slots) return;
+    open->winner = primary;
+    open->outcome = Outcome::kReturned;
+    open->served_ns = at_ns;
+    open->end_known = exact && !IsPast(*open, at_ns);
+  }
+
+  void Connected(const Event& event) {
+    nodes_[event.node].lost_primary = false;
+    const size_t primary = PrimaryOf(event.node, event.at_ns + 1);
+    if (primary != kNoNode) MayBeBack(primary, event.at_ns);
+    for (FailoverCase& one : cases_) {
+      if (!IsOpen(one) || one.manual || !one.HasCandidate(event.node)) continue;
+      one.back_ns = std::min(one.back_ns, event.at_ns);
+    }
+  }
+
+  // To a node that had seen the failure, all slots are served again.
+  void ClusterUp(const Event& event) {
+    const bool was_down = std::exchange(nodes_[event.node].cluster_down, false);
+    if (roles_.RoleOf(event.node, event.at_ns) == RoleBook::Role::kPrimary) {
+      MayBeBack(event.node, event.at_ns);
+    }
+    for (FailoverCase& one : cases_) {
+      if (!IsOpen(one) || one.manual ||
+          !(one.accusers.contains(event.node) || HasVoted(one, event.node))) {
+        continue;
+      }
+      one.took_cluster_down |= was_down;
+      one.back_ns = std::min(one.back_ns, event.at_ns);
+    }
+  }
+
+  bool HasVoted(const FailoverCase& one, size_t voter) const {
+    return std::ranges::any_of(one.attempts, [&](const Attempt& attempt) {
+      return std::ranges::any_of(attempt.granted,
+                                 [&](size_t vote) { return incident_.events[vote].node == voter; });
+    });
+  }
+
+  // ---- elections ----
+
+  void AskedByUser(size_t replica, size_t primary, const Event& event) {
+    // With a primary that is gone it is no handover.
+    const bool handover = event.kind != Kind::kAskedToTakeOver || !nodes_[replica].lost_primary;
+    FailoverCase* const before = OpenOf(primary);
+    if (before != nullptr && !before->manual &&
+        (before->back_ns != kNever || event.kind != Kind::kAskedToTakeOver)) {
+      before->closed_ns = event.at_ns;
+    }
+    // Another request, after one that came to nothing.
+    FailoverCase* const earlier = Last([&](const FailoverCase& one) {
+      return one.manual && IsOpen(one) && one.last_ns + kNewsNs < event.at_ns &&
+             (one.HasCandidate(replica) || (primary != kNoNode && one.primary == primary));
+    });
+    if (earlier != nullptr && event.kind != Kind::kHasAllData) earlier->closed_ns = event.at_ns;
+    const size_t count = cases_.size();
+    FailoverCase& one = CaseOf(replica, primary, event.at_ns);
+    if (cases_.size() == count) return;
+    one.manual = one.begin_known = handover;
+  }
+
+  void Tries(const Event& event, bool proves_failure) {
+    FailoverCase& one = ElectionOf(event.node, event.at_ns);
+    one.failed |= proves_failure && !one.manual;
+  }
+
+  Attempt& AttemptOf(size_t candidate, uint64_t epoch, int64_t at_ns) {
+    for (auto one = cases_.rbegin(); one != cases_.rend(); ++one) {
+      for (auto attempt = one->attempts.rbegin(); attempt != one->attempts.rend(); ++attempt) {
+        if (attempt->candidate != candidate) continue;
+        // A denial does not always name the epoch: then it answers the last request.
+        const bool recent = at_ns < attempt->asked_ns + kNewsNs;
+        if (epoch == 0 || attempt->epoch == 0 ? !recent : attempt->epoch != epoch) continue;
+        attempt->epoch = std::max(attempt->epoch, epoch);
+        return *attempt;
+      }
+    }
+    FailoverCase* const won = Last([&](const FailoverCase& one) {
+      return one.winner == candidate && epoch != 0 && one.epoch == epoch;
+    });
+    FailoverCase& one = won != nullptr ? *won : ElectionOf(candidate, at_ns);
+    one.attempts.push_back(
+        {.candidate = candidate, .epoch = epoch, .asked_ns = at_ns, .won = won != nullptr});
+    return one.attempts.back();
+  }
+
+  void Called(const Event& event) {
+    Attempt& attempt = AttemptOf(event.node, event.epoch, event.at_ns);
+    if (!attempt.told) attempt.asked_ns = event.at_ns;
+    attempt.told = true;
+    attempt.config_epoch = static_cast<uint64_t>(event.amount);
+  }
+
+  // `exact`: it took over at that time; otherwise by then.
+  void End(FailoverCase& one, size_t winner, uint64_t epoch, int64_t at_ns, bool exact) {
+    one.winner = winner;
+    one.outcome = Outcome::kTookOver;
+    one.served_ns = at_ns;
+    one.end_known = exact;
+    one.epoch = epoch;
+    nodes_[winner].promoted_ns = at_ns;
+    nodes_[winner].lost_primary = false;
+    if (one.primary != kNoNode) nodes_[one.primary].replaced_ns = at_ns;
+    if (FailoverCase* const own = OpenOf(winner)) own->closed_ns = at_ns;
+    MarkWon(one);
+  }
+
+  void MarkWon(FailoverCase& one) const {
+    for (auto attempt = one.attempts.rbegin(); attempt != one.attempts.rend(); ++attempt) {
+      if (attempt->candidate != one.winner || (one.epoch != 0 && attempt->epoch != one.epoch)) {
+        continue;
+      }
+      attempt->won = true;
+      // Votes come at once or never, so a vote and the news of the victory enclose it.
+      one.end_known |= !attempt->granted.empty() && one.served_ns < attempt->asked_ns + kNewsNs;
+      return;
+    }
+  }
+
+  // Its own log says when.
+  void Won(size_t winner, uint64_t epoch, int64_t at_ns) {
+    FailoverCase* const known = Last([&](const FailoverCase& one) {
+      return one.winner == winner && one.outcome == Outcome::kTookOver &&
+             at_ns < one.served_ns + kNewsNs &&
+             (one.epoch == 0 || epoch == 0 || one.epoch == epoch);
+    });
+    if (known == nullptr) {
+      return End(CaseOf(winner, PrimaryOf(winner, at_ns), at_ns), winner, epoch, at_ns, true);
+    }
+    if (!known->end_known || known->epoch == 0) known->served_ns = at_ns;
+    known->end_known = true;
+    known->epoch = std::max(known->epoch, epoch);
+    MarkWon(*known);
+  }
+
+  // The lines of the victory are missing, but its later lines are a primary's. A node that starts is one for a moment, too.
+  void Leads(const Event& event) {
+    FailoverCase* const tried =
+        Last([&](const FailoverCase& one) { return IsOpen(one) && one.HasCandidate(event.node); });
+    if (tried == nullptr || nodes_[event.node].started_ns >= tried->lost_ns ||
+        roles_.RoleOf(event.node, event.at_ns - 1) != RoleBook::Role::kReplica ||
+        roles_.RoleOf(event.node, event.at_ns + kNewsNs) != RoleBook::Role::kPrimary) {
+      return;
+    }
+    const auto later = std::ranges::lower_bound(incident_.events, event.at_ns, {}, &Event::at_ns);
+    for (auto next = later; next != incident_.events.end() && next->at_ns <= event.at_ns + kNewsNs;
+         ++next) {
+      const bool tells = next->kind == Kind::kStarted || next->kind == Kind::kWinsElection;
+      if (tells && next->node == event.node) return;
+    }
+    tried->guessed |= IsPast(*tried, event.at_ns);
+    End(*tried, event.node, 0, event.at_ns, false);
+  }
+
+  // A survivor names both. It may do so only when the old primary returns, long after the election.
+  void SeenTakeover(size_t primary, size_t winner, uint64_t epoch, int64_t at_ns) {
+    FailoverCase* one = Last([&](const FailoverCase& known) {
+      return known.winner == winner && known.outcome == Outcome::kTookOver &&
+             (known.epoch == 0 || epoch == 0 || known.epoch == epoch);
+    });
+    if (one == nullptr)
+      one = Last([&](const FailoverCase& tried) {
+        return !tried.is_over() && std::ranges::any_of(tried.attempts, [&](const Attempt& attempt) {
+          return attempt.candidate == winner && attempt.epoch == epoch;
+        });
+      });
+    FailoverCase* const declared = OpenOf(primary);
+    if (one == nullptr) one = declared != nullptr ? declared : &Open(primary, at_ns);
+    if (one->primary == kNoNode) {
+      one->primary = primary;
+      one->guessed = false;
+      if (declared != nullptr && declared != one && declared->from_ns() <= one->last_ns) {
+        Absorb(*one, *declared);
+      }
+    }
+    if (one->is_over()) {
+      nodes_[primary].replaced_ns = std::max(nodes_[primary].replaced_ns, one->served_ns);
+      return;
+    }
+    End(*one, winner, epoch, std::min(at_ns, UpAfterVote(*one)), false);
+  }
+
+  // Returns when the cluster was up again for a voter, if that was just after its vote.
+  static int64_t UpAfterVote(const FailoverCase& one) {
+    const bool at_once = !one.attempts.empty() && one.back_ns != kNever &&
+                         one.back_ns >= one.attempts.back().asked_ns &&
+                         one.back_ns < one.attempts.back().asked_ns + kNewsNs;
+    return at_once && one.took_cluster_down ? one.back_ns : kNever;
+  }
+
+  // Moves what is known of the failure to the case of its election.
+  static void Absorb(FailoverCase& election, FailoverCase& failure) {
+    election.declared_ns = failure.declared_ns;
+    election.after_ns = std::max(election.after_ns, failure.after_ns);
+    election.failed |= failure.failed;
+    election.attempts.insert(election.attempts.begin(), failure.attempts.begin(),
+                             failure.attempts.end());
+    election.replicas.insert(election.replicas.end(), failure.replicas.begin(),
+                             failure.replicas.end());
+    failure = FailoverCase();
+    failure.closed_ns = INT64_MIN;
+  }
+
+  // A winner without a log is known by the old primary or another replica that follows it.
+  void Followed(const Event& event) {
+    if (event.about == kNoNode || event.line.starts_with("Migrating")) return;
+    const size_t winner = event.about;
+    if (nodes_[winner].promoted_ns > nodes_[winner].replaced_ns) return;
+    const bool slots_moved = event.line.starts_with("Configuration change detected");
+    const bool led = roles_.RoleOf(event.node, event.at_ns - 1) != RoleBook::Role::kReplica;
+    const size_t before = led ? event.node : PrimaryOf(event.node, event.at_ns);
+    if (before == winner) return;
+    FailoverCase* const failure = OpenOf(before);
+    FailoverCase* const tried = Last([&](const FailoverCase& one) {
+      return IsOpen(one) && std::ranges::any_of(one.attempts, [&](const Attempt& attempt) {
+               return attempt.candidate == winner && !attempt.granted.empty();
+             });
+    });
+    if (tried != nullptr && (slots_moved || tried == failure)) {
+      const bool same = tried->primary == kNoNode && failure != nullptr && !failure->of_replica &&
+                        failure->from_ns() <= tried->last_ns;
+      if (same) {
+        tried->primary = before;
+        tried->guessed = IsPast(*failure, tried->last_ns);
+        Absorb(*tried, *failure);
+      }
+      return End(*tried, winner, 0, std::min(event.at_ns, UpAfterVote(*tried)), false);
+    }
+    if (!slots_moved || failure == nullptr || failure->of_replica) return;
+    // Other failovers may lie between the failure and this line.
+    failure->guessed = event.at_ns > failure->last_ns + 2 * kNewsNs;
+    End(*failure, winner, 0, event.at_ns, false);
+  }
+
+  const Incident& incident_;
+  const RoleBook& roles_;
+  std::vector<NodeState> nodes_;
+  std::deque<FailoverCase> cases_;  // references stay valid while it grows
+};
+
+}  // namespace
+
+bool FailoverCase::HasCandidate(size_t node) const {
+  return std::ranges::find(replicas, node) != replicas.end() ||
+         std::ranges::find(attempts, node, &Attempt::candidate) != attempts.end();
+}
+
+std::vector<FailoverCase> SortIntoCases(const Incident& incident, const RoleBook& roles) {
+  return CaseSorter(incident, roles).Sort();
+}
+
+}  // namespace norn::scenarios

@@ -1,0 +1,117 @@
+#include "scenarios/tools/explain/true_run.h"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <utility>
+
+#include "engine/base/check.h"
+#include "scenarios/runner/runner.h"
+#include "sim/node.h"
+
+namespace norn::scenarios {
+namespace {
+
+constexpr std::string_view kOwnIdMark = "I'm ";
+
+// A server whose recordings are copied from the disk at the end of each life.
+class CopiedServer final : public Server {
+ public:
+  CopiedServer(std::unique_ptr<Server> server, sim::Node& machine, TrueRun::Node& node)
+      : server_(std::move(server)), machine_(machine), node_(node) {}
+  ~CopiedServer() override {
+    node_.recordings.clear();
+    for (const std::string& path : machine_.sim_disk().FilesIn("flight")) {
+      node_.recordings.push_back({.path = path, .bytes = machine_.sim_disk().Contents(path)});
+    }
+  }
+
+  absl::Status Start() override { return server_->Start(); }
+  void Stop(std::function<void()> refused) override { server_->Stop(std::move(refused)); }
+  bool keeps_all_at_end() const override { return server_->keeps_all_at_end(); }
+  std::string_view release() const override { return server_->release(); }
+  const NodeView* view() override { return server_->view(); }
+  DataPlace data() override { return server_->data(); }
+
+ private:
+  const std::unique_ptr<Server> server_;
+  sim::Node& machine_;
+  TrueRun::Node& node_;
+};
+
+bool ChangesAClock(const Timeline::Fault& fault) {
+  constexpr FaultKind kKinds[] = {FaultKind::kClockOffset, FaultKind::kClockStep,
+                                  FaultKind::kClockJump, FaultKind::kClockDrift,
+                                  FaultKind::kClockFreeze};
+  return fault.fate == Timeline::Fault::Fate::kStruck &&
+         std::ranges::find(kKinds, fault.planned.kind) != std::end(kKinds);
+}
+
+}  // namespace
+
+const Timeline::State& TrueRun::StateOf(size_t node, Timeline::Track track, int64_t at_ns) const {
+  static const Timeline::State kNothing;
+  const Timeline::State* state = &kNothing;
+  for (const Timeline::Span& span : nodes[node].spans) {
+    if (span.from_ns > at_ns) break;
+    if (span.track == track) state = &span.state;
+  }
+  return *state;
+}
+
+size_t TrueRun::PrimaryOf(size_t node, int64_t at_ns) const {
+  const std::string& words = StateOf(node, Timeline::Track::kRole, at_ns).words;
+  constexpr std::string_view kFollows = "follows ";
+  if (!words.starts_with(kFollows)) return kNoNode;
+  const std::string_view name = std::string_view(words).substr(kFollows.size());
+  const auto primary = std::ranges::find(nodes, name, &Node::name);
+  return primary == nodes.end() ? NodeOfId(name) : static_cast<size_t>(primary - nodes.begin());
+}
+
+std::string TrueRun::IdOf(size_t node, int64_t at_ns) const {
+  std::string id;
+  for (const Line& line : nodes[node].log) {
+    if (line.at_ns > at_ns && !id.empty()) break;
+    const size_t mark = line.text.find(kOwnIdMark);
+    if (mark != std::string::npos) id = line.text.substr(mark + kOwnIdMark.size());
+  }
+  return id;
+}
+
+size_t TrueRun::NodeOfId(std::string_view id) const {
+  if (id.empty()) return kNoNode;
+  const std::string own = std::string(kOwnIdMark).append(id);
+  for (size_t node = 0; node < nodes.size(); ++node) {
+    for (const Line& line : nodes[node].log) {
+      if (line.text.find(own) != std::string::npos) return node;
+    }
+  }
+  return kNoNode;
+}
+
+TrueRun PlayTrueRun(const Scenario& scenario, const ServerFactory& servers, uint64_t seed) {
+  CHECK(scenario.cluster.enabled());
+  std::map<size_t, TrueRun::Node> nodes;
+  const ServerFactory copied = [&](env::Env& env, const ServerOptions& options) {
+    auto& machine = static_cast<sim::Node&>(env);
+    TrueRun::Node& node = nodes[machine.index().value];
+    node.ip = machine.ip();
+    return std::make_unique<CopiedServer>(servers(env, options), machine, node);
+  };
+  Timeline timeline;
+  RunScenario(scenario, copied, {.seed = seed, .timeline = &timeline});
+  TrueRun run;
+  for (size_t lane = 0; lane < timeline.lanes().size(); ++lane) {
+    run.nodes.push_back(std::move(nodes[lane]));
+    run.nodes.back().name = timeline.lanes()[lane];
+  }
+  for (const Timeline::Span& span : timeline.spans()) run.nodes[span.lane].spans.push_back(span);
+  for (const Timeline::Event& event : timeline.events()) {
+    if (event.kind == "log") run.nodes[event.lane].log.push_back({event.at_ns, event.words});
+  }
+  run.end_ns = timeline.end_ns();
+  run.wrong_clocks = std::ranges::any_of(timeline.faults(), ChangesAClock);
+  return run;
+}
+
+}  // namespace norn::scenarios

@@ -1,0 +1,297 @@
+#include "scenarios/tools/explain/truth_judge.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+#include "scenarios/tools/explain/calendar.h"
+#include "scenarios/tools/explain/clocks.h"
+#include "scenarios/tools/explain/recorded_incident.h"
+#include "scenarios/tools/explain/run_logs.h"
+#include "scenarios/tools/explain/sentences.h"
+
+namespace norn::scenarios {
+namespace {
+
+class TruthJudge {
+ public:
+  using Outcome = Failover::Outcome;
+  using Track = Timeline::Track;
+
+  TruthJudge(const TrueRun& run, const Incident& incident, TruthVerdict& verdict)
+      : run_(run), incident_(incident), verdict_(verdict) {
+    for (const Incident::Node& node : incident.nodes) numbers_.push_back(NumberOf(node));
+    for (size_t node = 0; node < run.nodes.size(); ++node) {
+      for (const Timeline::Span& span : run.nodes[node].spans) {
+        if (span.track != Track::kRole || span.state.value != "primary" ||
+            run.StateOf(node, Track::kRole, span.from_ns - 1).value != "replica") {
+          continue;
+        }
+        promotions_.push_back(
+            {node, run.PrimaryOf(node, span.from_ns - 1), span.from_ns, span.state.epoch});
+      }
+    }
+    std::ranges::stable_sort(promotions_, {}, &Promotion::at_ns);
+  }
+
+  void JudgeNodes() {
+    for (size_t i = 0; i < incident_.nodes.size(); ++i) {
+      const Incident::Node& node = incident_.nodes[i];
+      const size_t owner = run_.NodeOfId(node.id);
+      if (owner != TrueRun::kNoNode && owner != numbers_[i]) {
+        False("identity", fmt::format("{} is given the id of {}", node.name, NameOf(owner)));
+      }
+      if (std::llabs(node.clock_ahead_ns) > kToleranceNs / 2) {
+        False("clock", fmt::format("the clock of {} is corrected by {}", node.name,
+                                   SpanText(node.clock_ahead_ns)));
+      }
+    }
+  }
+
+  void Judge(const Failover& said) {
+    ++verdict_.told;
+    switch (said.outcome) {
+      case Outcome::kTookOver:
+        return JudgeTakeover(said);
+      case Outcome::kReturned:
+        return JudgeReturn(said);
+      case Outcome::kNobody:
+        return JudgeNoTakeover(said);
+      case Outcome::kProbably:
+      case Outcome::kNotKnown:
+        ++verdict_.not_known;
+        return;
+    }
+  }
+
+  // Requires: each failover was judged.
+  void JudgeOmissions() {
+    for (const Promotion& promotion : promotions_) {
+      // What a process did in its last second is not recorded.
+      const bool survived =
+          run_.StateOf(promotion.winner, Track::kLife, promotion.at_ns + kToleranceNs).value ==
+              "up" &&
+          promotion.at_ns + kToleranceNs < run_.end_ns;
+      if (promotion.told || !survived) continue;
+      False("omitted", fmt::format("{} took over at {}, which is not told",
+                                   NameOf(promotion.winner), Clock(promotion.at_ns)));
+    }
+  }
+
+  // Judges what is said of a shard at the end of whole logs.
+  void JudgeEnd(const Failover& said) {
+    const size_t primary = Number(said.primary);
+    if (said.outcome == Outcome::kNobody && primary != TrueRun::kNoNode &&
+        Serves(primary, run_.end_ns - kToleranceNs)) {
+      False("end", said, "it serves at the end");
+    }
+    if (said.outcome != Outcome::kTookOver && said.outcome != Outcome::kReturned) return;
+    const size_t winner = Number(said.winner);
+    if (winner == TrueRun::kNoNode || IsGone(winner, run_.end_ns)) return;
+    if (run_.StateOf(winner, Track::kRole, run_.end_ns).value != "replica") return;
+    False("end", said, NameOf(winner) + " is a replica at the end");
+  }
+
+ private:
+  // Between what happens and the line that says so.
+  static constexpr int64_t kToleranceNs = 1'200'000'000;
+  static constexpr int64_t kSampleNs = 50'000'000;
+
+  struct Promotion {
+    size_t winner;
+    size_t primary;
+    int64_t at_ns;
+    uint64_t epoch;
+    bool told = false;
+  };
+
+  size_t NumberOf(const Incident::Node& node) const {
+    for (size_t number = 0; number < run_.nodes.size(); ++number) {
+      const std::string& ip = run_.nodes[number].ip;
+      const bool same = node.sources.empty() ? node.id.empty() && node.address == ip + ":6379"
+                                             : node.sources[0].starts_with(ip + ".log") ||
+                                                   node.sources[0].starts_with(ip + "/");
+      if (same) return number;
+    }
+    return run_.NodeOfId(node.id);
+  }
+  size_t Number(size_t node) const {
+    return node == Incident::kNoNode ? TrueRun::kNoNode : numbers_[node];
+  }
+  std::string NameOf(size_t number) const {
+    return number == TrueRun::kNoNode ? "?" : run_.nodes[number].ip;
+  }
+  // Logs without a year are in kNoYear, and every run ends on the day on which it begins.
+  static int64_t World(int64_t at_ns) {
+    constexpr int64_t kDayNs = 86'400'000'000'000;
+    return at_ns % kDayNs - TrueRun::kWallNs % kDayNs;
+  }
+  static std::string Clock(int64_t world_ns) { return TimeOfDayText(TrueRun::kWallNs + world_ns); }
+
+  void False(std::string_view kind, const std::string& text) {
+    verdict_.false_statements.push_back(fmt::format("{}: {}", kind, text));
+  }
+  void False(std::string_view kind, const Failover& said, const std::string& truth) {
+    False(kind, fmt::format("the failover of {} at {}: {}", NameOf(Number(said.primary)),
+                            Clock(World(said.from_ns())), truth));
+  }
+
+  bool IsGone(size_t node, int64_t at_ns) const {
+    return run_.StateOf(node, Track::kLife, at_ns).value != "up";
+  }
+  // Tells whether it leads a shard, is up for clients, and reaches all other nodes.
+  bool Serves(size_t node, int64_t at_ns) const {
+    const Timeline::State& reach = run_.StateOf(node, Track::kReach, at_ns);
+    return !IsGone(node, at_ns) && run_.StateOf(node, Track::kRole, at_ns).value == "primary" &&
+           run_.StateOf(node, Track::kService, at_ns).value == "ok" && reach.epoch == 0;
+  }
+
+  void JudgeTakeover(const Failover& said) {
+    const size_t winner = Number(said.winner);
+    const int64_t served_ns = World(said.served_ns);
+    Promotion* truth = nullptr;
+    for (Promotion& one : promotions_) {
+      if (one.winner != winner || one.at_ns > served_ns + kToleranceNs) continue;
+      if (truth == nullptr ||
+          std::llabs(one.at_ns - served_ns) < std::llabs(truth->at_ns - served_ns)) {
+        truth = &one;
+      }
+    }
+    if (truth == nullptr || (said.end_known && truth->at_ns + kToleranceNs < served_ns)) {
+      return False("winner", said,
+                   fmt::format("{} did not take over at {}", NameOf(winner), Clock(served_ns)));
+    }
+    truth->told = true;
+    const size_t primary = Number(said.primary);
+    if (primary != TrueRun::kNoNode && !said.guessed && !Replaced(*truth, primary, said)) {
+      return False("primary", said,
+                   fmt::format("{} replaced {}", NameOf(winner), NameOf(truth->primary)));
+    }
+    for (const Attempt& attempt : said.attempts) {
+      if (attempt.won || attempt.epoch != truth->epoch || Number(attempt.candidate) != winner) {
+        continue;
+      }
+      False("votes", said, fmt::format("{} won epoch {}", NameOf(winner), attempt.epoch));
+    }
+    if (!said.manual && said.end_known) JudgeOutage(said, truth->primary);
+  }
+
+  // A replica may take over before it has heard of its predecessor's successor: both were the shard's primary then.
+  bool Replaced(const Promotion& promotion, size_t primary, const Failover& said) const {
+    if (promotion.primary == primary) return true;
+    const Timeline::State& role = run_.StateOf(primary, Track::kRole, promotion.at_ns - 1);
+    return role.value == "primary" && World(said.from_ns()) <= promotion.at_ns &&
+           role.shard == run_.StateOf(promotion.winner, Track::kRole, promotion.at_ns).shard;
+  }
+
+  void JudgeOutage(const Failover& said, size_t primary) {
+    if (primary == TrueRun::kNoNode) return;
+    const int64_t from_ns = World(said.from_ns());
+    int64_t served_ns = 0;
+    for (int64_t at_ns = from_ns; at_ns < World(said.served_ns); at_ns += kSampleNs) {
+      if (Serves(primary, at_ns)) served_ns += kSampleNs;
+    }
+    if (served_ns > kToleranceNs) {
+      False("too long", said, fmt::format("it served for {} of the outage", SpanText(served_ns)));
+    }
+    int64_t gone_ns = from_ns;
+    while (gone_ns > 0 && IsGone(primary, gone_ns - kSampleNs)) gone_ns -= kSampleNs;
+    if (said.begin_known && gone_ns + kToleranceNs < from_ns) {
+      False("too short", said, "the outage began at " + Clock(gone_ns));
+    }
+  }
+
+  void JudgeReturn(const Failover& said) {
+    const size_t primary = Number(said.primary);
+    if (primary == TrueRun::kNoNode) return;
+    const int64_t served_ns = World(said.served_ns);
+    if (run_.StateOf(primary, Track::kRole, served_ns).value != "primary") {
+      return False("return", said, "it was no primary at " + Clock(served_ns));
+    }
+    for (const Promotion& one : promotions_) {
+      if (one.primary != primary || one.at_ns < World(said.from_ns()) || one.at_ns > served_ns) {
+        continue;
+      }
+      return False("return", said, NameOf(one.winner) + " took over at " + Clock(one.at_ns));
+    }
+    if (said.end_known) JudgeOutage(said, primary);
+  }
+
+  void JudgeNoTakeover(const Failover& said) {
+    for (const size_t replica : said.replicas) {
+      for (const Promotion& one : promotions_) {
+        if (one.winner != Number(replica) || one.at_ns < World(said.from_ns()) ||
+            one.at_ns + kToleranceNs > World(said.until_ns)) {
+          continue;
+        }
+        return False("no takeover", said, NameOf(one.winner) + " took over at " + Clock(one.at_ns));
+      }
+    }
+  }
+
+  const TrueRun& run_;
+  const Incident& incident_;
+  TruthVerdict& verdict_;
+  std::vector<size_t> numbers_;  // of the run's nodes, by the incident's
+  std::vector<Promotion> promotions_;
+};
+
+TruthVerdict JudgeLogs(const TrueRun& run, const LogVariant& variant, Prng& random) {
+  TruthVerdict verdict{.variant = variant.Name(), .files = LogFilesOf(run, variant, random)};
+  std::vector<std::string> unread;
+  Incident incident = IncidentFromLogs(verdict.files, &unread);
+  AlignClocks(incident);
+  JudgeFailovers(run, incident, FindFailovers(incident),
+                 variant.missing == LogVariant::Missing::kNothing, verdict);
+  return verdict;
+}
+
+TruthVerdict JudgeRecorded(const TrueRun& run, bool whole, Prng& random) {
+  TruthVerdict verdict{.variant = whole ? "recordings-whole" : "recordings-some-nodes"};
+  RecordedIncident recorded;
+  for (const TrueRun::Node& node : run.nodes) {
+    if (!whole && random.OneIn(2)) continue;
+    std::vector<RecordedFile> files = node.recordings;
+    for (RecordedFile& file : files) file.path = node.ip + "/" + file.path;
+    recorded.Add(node.ip, files);
+  }
+  Incident incident = IncidentFromLogs({}, nullptr, recorded.TakeSources());
+  recorded.AddMessages(incident);
+  AlignClocks(incident);
+  // A crash or a lost disk takes recordings with it, so no set of them has to tell each promotion.
+  JudgeFailovers(run, incident, FindFailovers(incident), false, verdict);
+  return verdict;
+}
+
+}  // namespace
+
+void JudgeFailovers(const TrueRun& run, const Incident& incident,
+                    const std::vector<Failover>& failovers, bool whole, TruthVerdict& verdict) {
+  TruthJudge judge(run, incident, verdict);
+  judge.JudgeNodes();
+  for (const Failover& failover : failovers) judge.Judge(failover);
+  if (!whole) return;
+  judge.JudgeOmissions();
+  for (const Failover& last : LastOfShards(incident, failovers)) judge.JudgeEnd(last);
+}
+
+std::vector<TruthVerdict> JudgeExplanations(const TrueRun& run, uint64_t seed) {
+  using Missing = LogVariant::Missing;
+  using Release = LogVariant::Release;
+  Prng random(seed);
+  std::vector<TruthVerdict> verdicts;
+  for (const Release release : {Release::kNorn, Release::kRedis4, Release::kValkey8}) {
+    for (const Missing missing : {Missing::kNothing, Missing::kNodes, Missing::kBeginnings,
+                                  Missing::kEnds, Missing::kLines}) {
+      const LogVariant variant{release, missing, random.OneIn(2)};
+      verdicts.push_back(JudgeLogs(run, variant, random));
+    }
+  }
+  if (run.wrong_clocks) return verdicts;
+  for (const bool whole : {true, false}) verdicts.push_back(JudgeRecorded(run, whole, random));
+  return verdicts;
+}
+
+}  // namespace norn::scenarios

@@ -1,0 +1,31 @@
+#pragma once
+// Compares what explain says of a simulated run with what happened in it. "Not known" is always allowed; a false statement never is.
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "scenarios/tools/explain/failovers.h"
+#include "scenarios/tools/explain/incident.h"
+#include "scenarios/tools/explain/log_incident.h"
+#include "scenarios/tools/explain/true_run.h"
+
+namespace norn::scenarios {
+
+struct TruthVerdict {
+  std::string variant;
+  std::vector<LogFile> files = {};  // that were explained; none of recordings
+  size_t told = 0;                  // failovers
+  size_t not_known = 0;             // of these: "not known" or "most likely"
+  std::vector<std::string> false_statements = {};
+};
+
+// Judges the failovers of an incident. `whole`: nothing is missing in its sources, so each promotion must be told.
+void JudgeFailovers(const TrueRun& run, const Incident& incident,
+                    const std::vector<Failover>& failovers, bool whole, TruthVerdict& verdict);
+
+// Explains the run's logs in each variant (run_logs.h), and its recordings. The seed decides what is missing.
+std::vector<TruthVerdict> JudgeExplanations(const TrueRun& run, uint64_t seed);
+
+}  // namespace norn::scenarios

@@ -1,0 +1,102 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <filesystem>
+#include <fstream>
+#include <map>
+
+#include "scenarios/nodes/load_engine.h"
+#include "scenarios/tools/explain/truth_command.h"
+#include "scenarios/tools/explain/truth_judge.h"
+
+namespace norn::scenarios {
+namespace {
+
+struct TruthTally {
+  size_t told = 0;
+  size_t not_known = 0;
+  size_t false_statements = 0;
+
+  void Add(const TruthVerdict& verdict) {
+    told += verdict.told;
+    not_known += verdict.not_known;
+    false_statements += verdict.false_statements.size();
+  }
+  void Print(std::string_view name) const {
+    fmt::print("{:<24} {:>9} {:>9}% {:>6}\n", name, told,
+               100 * not_known / std::max<size_t>(told, 1), false_statements);
+  }
+};
+
+bool KeepLogs(const std::filesystem::path& folder, const std::vector<LogFile>& files) {
+  std::error_code ignored;
+  std::filesystem::create_directories(folder, ignored);
+  return std::ranges::all_of(files, [&folder](const LogFile& file) {
+    std::ofstream out(folder / file.path, std::ios::binary);
+    out << file.text;
+    out.close();
+    return !out.fail();
+  });
+}
+
+// Returns "whole" of "redis4-whole-cluster-nodes", and names of recordings as they are.
+std::string RowOfVariant(std::string variant) {
+  if (variant.starts_with("recordings")) return variant;
+  variant = variant.substr(0, variant.find("-cluster-nodes"));
+  return "logs" + variant.substr(variant.find('-'));
+}
+
+}  // namespace
+
+CLI::App* TruthCommand::AddTo(CLI::App& app, std::string& seeds) {
+  CLI::App* verb = app.add_subcommand(
+      "explain-check",
+      "play cluster stories, and compare what explain says of their logs and recordings with "
+      "what happened");
+  verb->add_option("FILE", paths_, "scenario files with a cluster")->required();
+  verb->add_option("--seeds", seeds, "play seeds FIRST..LAST of each (default 1..1)");
+  verb->add_option("--keep", keep_,
+                   "write the logs that led to a false statement into this folder");
+  return verb;
+}
+
+int TruthCommand::Run(const Load& load, uint64_t first_seed, uint64_t last_seed) const {
+  std::vector<Scenario> scenarios;
+  for (const std::string& path : paths_) {
+    std::optional<Scenario> scenario = load(path);
+    if (!scenario) return 2;
+    if (!scenario->cluster.enabled()) {
+      fmt::print(stderr, "norn-sim: explain-check: {}: has no [cluster]\n", path);
+      return 2;
+    }
+    scenarios.push_back(*std::move(scenario));
+  }
+  std::map<std::string, TruthTally> rows;
+  TruthTally all;
+  for (size_t i = 0; i < scenarios.size(); ++i) {
+    const std::string story = std::filesystem::path(paths_[i]).stem().string();
+    for (uint64_t seed = first_seed; seed <= last_seed; ++seed) {
+      const TrueRun run = PlayTrueRun(scenarios[i], ServersOfAllReleases(), seed);
+      for (const TruthVerdict& verdict : JudgeExplanations(run, seed)) {
+        rows[RowOfVariant(verdict.variant)].Add(verdict);
+        all.Add(verdict);
+        const std::string name = fmt::format("{}-{}-{}", story, seed, verdict.variant);
+        for (const std::string& text : verdict.false_statements) {
+          fmt::print("FALSE {}: {}\n", name, text);
+        }
+        if (keep_.empty() || verdict.false_statements.empty() || verdict.files.empty()) continue;
+        if (KeepLogs(std::filesystem::path(keep_) / name, verdict.files)) continue;
+        fmt::print(stderr, "norn-sim: explain-check: {}: cannot be written\n", keep_);
+        return 2;
+      }
+      std::fflush(stdout);
+    }
+  }
+  fmt::print("{:<24} {:>9} {:>10} {:>6}\n", "sources", "failovers", "not known", "false");
+  for (const auto& [name, tally] : rows) tally.Print(name);
+  all.Print("all");
+  return all.false_statements == 0 ? 0 : 1;
+}
+
+}  // namespace norn::scenarios
