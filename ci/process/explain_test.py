@@ -98,6 +98,87 @@ class Pastes(unittest.TestCase):
         self.assertIn("(-failover-abort-not-elected): no Sentinel was elected", story)
 
 
+A, B, C = "a1" * 20, "b2" * 20, "c3" * 20
+
+
+def paste(*lines: str) -> str:
+    return told("-", text="\n".join(lines) + "\n")
+
+
+class Fragments(unittest.TestCase):
+    """Lines as they stand in issues and chats."""
+
+    def test_times_of_day_only_under_headings(self) -> None:
+        story = paste("voter:", "06:13:48.808 * Marking node M1 as failing (quorum reached).", "* S1",
+                      "06:13:31.000 # Connection with master lost.", "06:13:49.284 # Starting a failover election for epoch 6.",
+                      "06:13:59.229 # Currently unable to failover: Failover attempt expired.")
+        self.assertIn("M1 failed, and S1 did not take over by 06:13:59.229", story)
+        self.assertNotIn("Jan", story)
+
+    def test_labels_and_a_primary_that_fails_twice(self) -> None:
+        story = paste(f"one - 11:M 17 Nov 21:22:08.747 * FAIL message received from {B} about {A}",
+                      f"two - 12:M 17 Nov 21:22:20.123 * Clear FAIL state for node {A}: is reachable again and nobody is serving its slots",
+                      f"one - 11:M 17 Nov 21:22:30.717 * FAIL message received from {B} about {A}")
+        self.assertIn("Told from the logs of one and two.", story)
+        self.assertIn("21:22:08.747 a1a1a1a1 failed, and came back by 21:22:20.123: no replica took over.", story)
+        self.assertIn("21:22:30.717 a1a1a1a1 failed.", story)
+
+    def test_a_replica_that_fails_is_no_outage(self) -> None:
+        story = paste(f"1:M 15 Nov 2022 00:51:26.317 * FAIL message received from {B} about {A}",
+                      f"1:M 15 Nov 2022 00:51:37.741 * Clear FAIL state for node {A}: replica is reachable again.")
+        self.assertIn("do not show a primary that failed", story)
+
+    def test_a_takeover_alone_is_no_failure(self) -> None:
+        story = paste("18:06:38.742 warning redis[6033]: Failover election won: I'm the new master.",
+                      "18:06:38.778 warning redis[6026]: Failover election won: I'm the new master.")
+        self.assertIn("pid 6026 took over from its primary at 18:06:38.778. These logs do not say whether", story)
+        self.assertIn("pid 6033 took over", story)
+
+    def test_a_late_report_of_the_winner_does_not_lengthen_the_outage(self) -> None:
+        story = paste(f"8:M 24 Oct 2026 06:39:46.900 * FAIL message received from {C} () about {A} ()",
+                      f"8:M 24 Oct 2026 06:52:00.000 * A failover occurred in shard {C}; node {A} () failed over to node {B} () "
+                      "with a config epoch of 8")
+        self.assertIn("b2b2b2b2 took over by 06:52:00.000; when exactly is not known", story)
+
+    def test_a_replica_that_only_loses_its_primary(self) -> None:
+        story = paste("[12] 25 Apr 15:02:30.462 \\* Connecting to MASTER 192.0.2.4:6379",
+                      "[12] 25 Apr 15:02:30.463 # Error condition on socket for SYNC: Connection refused")
+        self.assertIn("was cut off from 192.0.2.4:6379 (error: Connection refused), and logs no takeover", story)
+
+    def test_sentinels_newest_line_first(self) -> None:
+        primary = "mymaster 192.0.2.1 6379"
+        lines = [f"1:X 20 Apr 2021 21:52:1{second}.000 # {event}" for second, event in enumerate([
+            f"+sdown slave 192.0.2.2:6379 192.0.2.2 6379 @ {primary}", f"+sdown master {primary}", f"+odown master {primary} #quorum 2/2",
+            f"-failover-abort-no-good-slave master {primary}", f"-odown master {primary}", "+tilt #tilt mode entered"])]
+        story = paste(*lines)
+        self.assertEqual(paste(*reversed(lines)), story)
+        for part in ("mymaster: no new primary is logged in place of 192.0.2.1:6379.", "could not reach (+sdown): 192.0.2.2:6379.",
+                     "entered TILT mode at 21:52:15.000"):
+            self.assertIn(part, story)
+
+    def test_a_promotion_without_switch_master(self) -> None:
+        self.assertIn("mymaster: 192.0.2.2:6379 replaced 192.0.2.1:6379",
+                      paste("1:X 20 Apr 2021 21:52:17.000 # +promoted-slave slave 192.0.2.2:6379 192.0.2.2 6379 @ mymaster 192.0.2.1 6379"))
+
+
+class Truth(unittest.TestCase):
+    """`norn-sim explain-check`; more seeds and stories by the same command."""
+
+    def check(self, *words: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run([NORN_SIM, "explain-check", *words], capture_output=True, text=True, timeout=600, check=False, cwd=ROOT)
+
+    def test_nothing_false_is_said_of_cluster_stories(self) -> None:
+        stories = ("k_of_n", "paused_primary", "rolling_partitions", "manual_failover")
+        done = self.check(*(f"scenarios/cluster/{story}.toml" for story in stories), "--seeds", "1..1")
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertRegex(done.stdout, r"\nall +[1-9]\d\d+ +[0-4]?\d% +0\n")
+
+    def test_a_story_without_a_cluster_is_refused(self) -> None:
+        done = self.check("scenarios/smoke.toml")
+        self.assertEqual(done.returncode, 2)
+        self.assertIn("has no [cluster]", done.stderr)
+
+
 class Forms(unittest.TestCase):
     """The same logs, saved by others, tell the same."""
 

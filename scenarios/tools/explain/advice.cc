@@ -50,8 +50,9 @@ class Adviser {
     const std::string& address = incident_.nodes[node].address;
     const size_t colon = address.rfind(':');
     if (address.empty() || colon == std::string::npos) {
-      return fmt::format("{} on {} (these logs do not say its address)", command,
-                         incident_.nodes[node].name);
+      return fmt::format(
+          "redis-cli -h HOST -p PORT {} (with the address of {}, which these logs do not say)",
+          command, incident_.nodes[node].name);
     }
     const std::string host = address.substr(0, colon);
     return fmt::format("redis-cli {}-p {} {}", host.empty() ? "" : "-h " + host + " ",
@@ -83,8 +84,7 @@ class Adviser {
     advice_.push_back(fmt::format(
         "Start {}{} again, if it is still down. Condition: it has its data on disk (an append-only "
         "file or a recent snapshot). Price: its replicas copy what it loads, so if it starts "
-        "empty, "
-        "their data is deleted too; save theirs first: {}",
+        "empty, their data is deleted too. Save theirs first: {}",
         node.name,
         node.address.empty() || node.address == node.name ? "" : " (" + node.address + ")",
         Command(failover_.replicas.front(), "BGSAVE") + ", and copy the file."));

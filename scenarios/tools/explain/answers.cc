@@ -117,6 +117,22 @@ class Investigation {
 
   // The replica was not there itself, as far as its log shows.
   bool WasAway(size_t replica) {
+    const Event* verdict = nullptr;
+    for (const Event& event : incident_.events) {
+      if (event.at_ns > std::min(failover_.declared_ns, End())) break;
+      const bool says = event.kind == Kind::kDeclaresFailed || event.kind == Kind::kHearsFailed;
+      if (says && event.about == replica && verdict == nullptr) verdict = &event;
+      const bool lives =
+          event.node == replica || (event.kind == Kind::kSeesAgain && event.about == replica);
+      if (lives) verdict = nullptr;
+    }
+    if (verdict != nullptr && IsKnownNot(replica) &&
+        std::ranges::find(failover_.attempts, replica, &Attempt::candidate) ==
+            failover_.attempts.end()) {
+      Say(fmt::format("It had been declared failed itself, at {}.",
+                      ClockText(incident_, verdict->at_ns)));
+      return true;
+    }
     if (!HasLog(replica)) {
       if (IsKnownNot(replica)) {
         Say("There is no log of it; what it did is only known from the others.");
@@ -215,7 +231,8 @@ class Investigation {
           lost && failover_.outcome != Outcome::kProbably ? ", and did not get enough" : "",
           votes.empty() ? "" : ": " + ListText(votes)));
       AddCount(attempt);
-      if (attempt.denied.empty()) AddOwnVerdict(attempt);
+      AddRivals(attempt);
+      AddOwnVerdict(attempt);
       AddLateNews(attempt);
     }
   }
@@ -233,12 +250,26 @@ class Investigation {
                     last->of));
   }
 
+  void AddRivals(const Attempt& attempt) {
+    std::set<size_t> rivals;
+    for (const Event& event : incident_.events) {
+      if (event.kind == Kind::kCallsElection && event.epoch == attempt.epoch &&
+          !event.line.empty() && event.node != attempt.candidate) {
+        rivals.insert(event.node);
+      }
+    }
+    if (rivals.empty()) return;
+    Say(fmt::format("{} asked in the same epoch, and a primary has one vote in each epoch.",
+                    NamesText(incident_, {rivals.begin(), rivals.end()})));
+  }
+
   // Without the voters' logs, the candidate's own says how the attempt ended.
   void AddOwnVerdict(const Attempt& attempt) {
     for (const Event& event : incident_.events) {
       if (event.node != attempt.candidate || event.at_ns < attempt.asked_ns) continue;
       if (event.kind == Kind::kCallsElection && event.epoch != attempt.epoch) return;
-      const bool ends = event.reason == Reason::kExpired || event.reason == Reason::kOvertaken;
+      const bool ends = event.reason == Reason::kHopeless || event.reason == Reason::kOvertaken ||
+                        (event.reason == Reason::kExpired && attempt.denied.empty());
       if (event.kind != Kind::kCannotElect || !ends) continue;
       return Say(fmt::format("It gave up that attempt at {}{}.", ClockText(incident_, event.at_ns),
                              In(event.reason)));
@@ -369,7 +400,7 @@ std::string PartsOf(const Failover& failover) {
   }
   return fmt::format(": {}{} until votes were asked for{}, {} until they were there", parts,
                      SpanText(won->asked_ns - failover.declared_ns),
-                     failover.attempts.size() > 1 ? " with success" : "",
+                     failover.attempts.size() > 1 ? " in the attempt that won" : "",
                      SpanText(failover.served_ns - won->asked_ns));
 }
 
@@ -402,11 +433,12 @@ std::string OutageText(const Incident& incident, const Failover& failover) {
 std::string ManualText(const Incident& incident, const Failover& failover,
                        const std::string& primary) {
   if (failover.outcome == Outcome::kTookOver) {
-    return fmt::format("{} took over from {} at a user's request{}.",
-                       incident.nodes[failover.winner].name, primary,
-                       failover.end_known && incident.has_times
-                           ? ", in " + SpanText(failover.served_ns - failover.from_ns())
-                           : "");
+    return fmt::format(
+        "{} took over{} from {} at a user's request{}.", incident.nodes[failover.winner].name,
+        failover.guessed && failover.primary != Incident::kNoNode ? ", most likely" : "", primary,
+        failover.end_known && incident.has_times
+            ? ", in " + SpanText(failover.served_ns - failover.from_ns())
+            : "");
   }
   const std::string replica =
       failover.replicas.empty() ? "a replica" : NamesText(incident, failover.replicas);
@@ -438,17 +470,31 @@ std::string FailedText(const Incident& incident, const Failover& failover) {
 std::string UnexplainedText(const Incident& incident, const Failover& failover) {
   const std::string primary = OldPrimaryText(incident, failover);
   return fmt::format(
-      "{} took over from {}{} {} {}. These logs do not say whether that was after a failure or on "
+      "{} took over{} from {} {} {}. These logs do not say whether that was after a failure or on "
       "request.",
-      incident.nodes[failover.winner].name, failover.guessed ? "most likely " : "",
+      incident.nodes[failover.winner].name,
+      failover.guessed && !primary.empty() ? ", most likely" : "",
       primary.empty() ? "its primary" : primary, failover.end_known ? "at" : "by",
       ClockText(incident, failover.served_ns));
 }
 
+// Returns ", and 7104" before what the nodes did, or " and" where the sentence began with them.
+std::string AndText(const Incident& incident, const Failover& failover,
+                    const std::vector<size_t>& nodes) {
+  return !failover.failed && nodes == failover.replicas ? " and"
+                                                        : ", and " + NamesText(incident, nodes);
+}
+
 std::string NotKnownText(const Incident& incident, const Failover& failover) {
   if (failover.seen_again_ns == Failover::kNever) {
+    // Also by a replica whose primary no line names.
+    const bool asked =
+        !failover.attempts.empty() || std::ranges::any_of(incident.events, [&](const Event& event) {
+          return event.at_ns >= failover.from_ns() && event.kind >= Kind::kCallsElection &&
+                 event.kind <= Kind::kDeniesVote;
+        });
     return fmt::format("{} Whether a replica took over is not known from these logs: {}.",
-                       failover.attempts.empty() ? " No request for votes is logged." : "",
+                       asked ? "" : " No request for votes is logged.",
                        MissingText(incident, failover));
   }
   return fmt::format(
@@ -470,8 +516,7 @@ std::string HeadlineOf(const Incident& incident, const Failover& failover) {
   const std::string primary = OldPrimaryText(incident, failover);
   if (failover.manual)
     return ManualText(incident, failover, primary.empty() ? "its primary" : primary);
-  if (!failover.failed && failover.outcome == Outcome::kTookOver &&
-      failover.lost_ns + kEarlierNs > failover.served_ns) {
+  if (failover.outcome == Outcome::kTookOver && !failover.has_outage()) {
     return UnexplainedText(incident, failover);
   }
   const std::string failed = FailedText(incident, failover);
@@ -479,8 +524,9 @@ std::string HeadlineOf(const Incident& incident, const Failover& failover) {
       failover.winner == Incident::kNoNode ? "" : incident.nodes[failover.winner].name;
   switch (failover.outcome) {
     case Outcome::kTookOver:
-      return fmt::format("{}, and {} took over{}{}.", failed, winner,
-                         failover.guessed ? ", most likely in its place" : "",
+      return fmt::format("{}{} took over{}{}.", failed,
+                         AndText(incident, failover, {failover.winner}),
+                         failover.guessed && !primary.empty() ? ", most likely in its place" : "",
                          OutageText(incident, failover));
     case Outcome::kProbably:
       return fmt::format(
@@ -498,8 +544,8 @@ std::string HeadlineOf(const Incident& incident, const Failover& failover) {
                              : "");
     case Outcome::kNobody:
       return fmt::format(
-          "{}, and {} did not take over by {}, where {} end{}.{}", failed,
-          NamesText(incident, failover.replicas), ClockText(incident, failover.until_ns),
+          "{}{} did not take over by {}, where {} end{}.{}", failed,
+          AndText(incident, failover, failover.replicas), ClockText(incident, failover.until_ns),
           failover.replicas.size() == 1 ? "its log" : "their logs",
           failover.replicas.size() == 1 ? "s" : "",
           incident.all_nodes
@@ -514,8 +560,7 @@ std::string HeadlineOf(const Incident& incident, const Failover& failover) {
 std::string StateOf(const Incident& incident, const Failover& failover) {
   const std::string primary = OldPrimaryText(incident, failover);
   std::string slots = "The slots of " + primary;
-  if (primary.empty())
-    slots = "The slots of the shard of " + NamesText(incident, failover.replicas);
+  if (primary.empty()) slots = "The shard of " + NamesText(incident, failover.replicas);
   for (const size_t node : {failover.primary, failover.winner}) {
     if (node != Incident::kNoNode && !incident.nodes[node].slots.empty()) {
       slots = "Slots " + incident.nodes[node].slots;
@@ -531,21 +576,23 @@ std::string StateOf(const Incident& incident, const Failover& failover) {
     case Outcome::kTookOver:
     case Outcome::kReturned:
       return fmt::format("{}: served {} {}, by {}.", slots,
-                         failover.end_known ? "again since" : "again, at the latest since", since,
-                         incident.nodes[failover.winner].name);
+                         !failover.has_outage() ? "since"
+                         : failover.end_known   ? "again since"
+                                                : "again, at the latest since",
+                         since, incident.nodes[failover.winner].name);
     case Outcome::kProbably:
       return fmt::format("{}: most likely served again since {}, by {}.", slots, since,
                          incident.nodes[failover.winner].name);
     case Outcome::kNobody:
       if (failover.manual) break;
-      return fmt::format("{}: without a primary since {}, as far as {} logged it (until {}).",
-                         slots, ClockText(incident, failover.from_ns()),
+      return fmt::format("{}: no primary is known since {}; the last line of {} is from {}.", slots,
+                         ClockText(incident, failover.from_ns()),
                          NamesText(incident, failover.replicas),
                          ClockText(incident, failover.until_ns));
     case Outcome::kNotKnown:
       break;
   }
-  return fmt::format("{}: not known whether they have a primary.", slots);
+  return fmt::format("{}: not known whether there is a primary.", slots);
 }
 
 std::vector<Answer> AnswersOf(const Incident& incident, const Failover& failover) {

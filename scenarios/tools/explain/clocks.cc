@@ -27,26 +27,24 @@ struct Evidence {
   Leads sightings;
 };
 
-// What may be the cause of which effect.
+// What may be the cause of which effect. A vote and a victory are no such pair: a vote may come after the victory.
 struct Link {
   Kind cause;
   Kind effect;
 };
 constexpr Link kLinks[] = {{Kind::kCallsElection, Kind::kGrantsVote},
-                           {Kind::kGrantsVote, Kind::kWinsElection},
-                           {Kind::kDeclaresFailed, Kind::kHearsFailed},
-                           {Kind::kAskedToTakeOver, Kind::kHandsOver}};
+
+                           {Kind::kDeclaresFailed, Kind::kHearsFailed}};
 
 bool Fits(const Event& cause, const Event& effect) {
   switch (effect.kind) {
     case Kind::kGrantsVote:
       return effect.about == cause.node && effect.epoch == cause.epoch;
-    case Kind::kWinsElection:
-      return cause.about == effect.node && effect.epoch == cause.epoch;
+
     case Kind::kHearsFailed:
       return effect.from == cause.node && effect.about == cause.about;
     default:
-      return effect.about == cause.node;
+      return false;
   }
 }
 
@@ -99,6 +97,14 @@ Leads SightingsOf(const Incident& incident) {
   return sightings;
 }
 
+// Tells whether two times differ by quarters of an hour, as zones do.
+bool IsZone(int64_t ns) {
+  constexpr int64_t kQuarterNs = 900 * kMessageNs;
+  constexpr int64_t kDriftNs = 5 * kMessageNs;
+  const int64_t shifted_ns = std::llabs(ns) + kDriftNs;
+  return shifted_ns >= kQuarterNs && shifted_ns % kQuarterNs <= 2 * kDriftNs;
+}
+
 // How far the clock of `other` is ahead of that of `known`; nullopt: nothing connects them.
 std::optional<int64_t> Ahead(const Evidence& evidence, size_t known, size_t other) {
   const auto most = evidence.bounds.find({known, other});
@@ -110,11 +116,13 @@ std::optional<int64_t> Ahead(const Evidence& evidence, size_t known, size_t othe
     return (most->second - least->second) / 2;
   }
   if (seen != evidence.sightings.end() && std::llabs(seen->second) <= kMessageNs) return 0;
-  // From one side only: a message takes hardly any time.
-  const auto exact = [](int64_t ns) { return ns >= 0 && ns <= kMessageNs ? 0 : ns; };
-  if (has_most) return exact(most->second);
-  if (has_least) return -exact(least->second);
-  if (seen != evidence.sightings.end()) return seen->second;
+  // From one side only. An effect before its cause proves another clock. A late one may be a node that stood still or was cut off,
+  // unless it is late by a time zone.
+  if (has_most && (most->second < 0 || IsZone(most->second))) return most->second;
+  if (has_least && (least->second < 0 || IsZone(least->second))) return -least->second;
+  if (seen != evidence.sightings.end() && IsZone(seen->second)) return seen->second;
+  if (has_most && most->second <= kMessageNs) return 0;
+  if (has_least && least->second <= kMessageNs) return 0;
   return std::nullopt;
 }
 

@@ -68,6 +68,15 @@ TEST(Clocks, AVoteThatCameLateIsNoOtherClock) {
   for (const Incident::Node& node : incident.nodes) EXPECT_EQ(node.clock_ahead_ns, 0) << node.name;
 }
 
+TEST(Clocks, AVoterThatStoodStillHasNoOtherClock) {
+  Incident incident = Failover(0, 0);
+  for (Incident::Event& event : incident.events) {
+    if (event.node == kOther) event.at_ns += 1500 * kMs;
+  }
+  AlignClocks(incident);
+  for (const Incident::Node& node : incident.nodes) EXPECT_EQ(node.clock_ahead_ns, 0) << node.name;
+}
+
 TEST(Clocks, WithoutEventsInCommonAreNotKnown) {
   Incident incident;
   incident.nodes = {{.name = "a"}, {.name = "b"}};

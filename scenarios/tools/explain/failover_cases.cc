@@ -58,7 +58,7 @@ class CaseSorter {
         return Returned(event.node, event.at_ns, true);
       case Kind::kLosesPrimary:
       case Kind::kCannotReachPrimary:
-        state.lost_primary = true;
+        state.lost_primary |= roles_.HasOwnPrimary(event.node, event.at_ns);
         return;
       case Kind::kHasCopied:
       case Kind::kResumes:
@@ -79,7 +79,7 @@ class CaseSorter {
       case Kind::kAskedToTakeOver:
       case Kind::kHasAllData:
         AskedByUser(event.node, PrimaryOf(event.node, event.at_ns), event);
-        if (event.details == "TAKEOVER") Won(event.node, 0, event.at_ns);
+        if (event.details == "TAKEOVER") TookOverAlone(event);
         return;
       case Kind::kHandsOver:
         return AskedByUser(event.about, event.node, event);
@@ -87,7 +87,8 @@ class CaseSorter {
         // A manual failover has no delay.
         return Tries(event, event.amount > 0);
       case Kind::kCannotElect:
-        if (event.reason != Reason::kForeignData) Tries(event, event.reason == Reason::kDataTooOld);
+        if (event.reason != Reason::kForeignData)
+          Tries(event, event.reason == Reason::kDataTooOld || event.reason == Reason::kExpired);
         return;
       case Kind::kCallsElection:
         return Called(event);
@@ -151,6 +152,10 @@ class CaseSorter {
   // Tells whether an event at that time cannot belong to the case any more.
   static bool IsPast(const FailoverCase& one, int64_t at_ns) {
     if (one.back_ns != kNever && one.back_ns + kNewsNs < at_ns) return true;
+    // A candidate whose own lines are missing may have won with these votes.
+    const bool may_have_won = !one.failed && !one.attempts.empty() && !one.attempts.back().told &&
+                              !one.attempts.back().granted.empty();
+    if (may_have_won && one.last_ns + kNewsNs < at_ns) return true;
     if (one.manual) return one.lost_ns + kManualNs < at_ns;
     return one.primary == kNoNode && one.last_ns + kIdleNs < at_ns;
   }
@@ -199,7 +204,8 @@ class CaseSorter {
     FailoverCase* open = OpenOf(event.about);
     // A node logs one verdict for each failure.
     if (open != nullptr &&
-        (open->manual || open->back_ns != kNever || open->accusers.contains(event.node))) {
+        (open->manual || open->back_ns != kNever ||
+         (open->accusers.contains(event.node) && event.at_ns > open->last_ns + kNewsNs / 10))) {
       open->closed_ns = event.at_ns;
       NodeState& state = nodes_[event.about];
       state.back_ns = std::max(state.back_ns, open->manual ? open->lost_ns : open->last_ns + 1);
@@ -236,7 +242,8 @@ class CaseSorter {
   void Returned(size_t primary, int64_t at_ns, bool exact) {
     nodes_[primary].back_ns = at_ns;
     FailoverCase* const open = OpenOf(primary);
-    if (open == nullptr || open->manual || open->of_replica || open->lost_slots) return;
+    if (open == nullptr || open->manual || open->of_replica || open->lost_slots || !open->failed)
+      return;
     open->winner = primary;
     open->outcome = Outcome::kReturned;
     open->served_ns = at_ns;
@@ -294,6 +301,7 @@ class CaseSorter {
     if (earlier != nullptr && event.kind != Kind::kHasAllData) earlier->closed_ns = event.at_ns;
     const size_t count = cases_.size();
     FailoverCase& one = CaseOf(replica, primary, event.at_ns);
+    one.requested = true;
     if (cases_.size() == count) return;
     one.manual = one.begin_known = handover;
   }
@@ -315,7 +323,8 @@ class CaseSorter {
       }
     }
     FailoverCase* const won = Last([&](const FailoverCase& one) {
-      return one.winner == candidate && epoch != 0 && one.epoch == epoch;
+      if (one.winner != candidate || one.outcome != Outcome::kTookOver) return false;
+      return one.epoch != 0 ? one.epoch == epoch : at_ns < one.served_ns + kNewsNs;
     });
     FailoverCase& one = won != nullptr ? *won : ElectionOf(candidate, at_ns);
     one.attempts.push_back(
@@ -339,7 +348,13 @@ class CaseSorter {
     one.epoch = epoch;
     nodes_[winner].promoted_ns = at_ns;
     nodes_[winner].lost_primary = false;
-    if (one.primary != kNoNode) nodes_[one.primary].replaced_ns = at_ns;
+    one.manual |= one.requested && !one.failed;
+    // While a shard changes hands, the last line that names a primary may be outdated.
+    one.guessed |=
+        roles_.FollowsSince(winner, at_ns - 1) > at_ns - kNewsNs && one.declared_ns == kNever;
+    if (one.primary != kNoNode) {
+      one.guessed |= std::exchange(nodes_[one.primary].replaced_ns, at_ns) > at_ns - kNewsNs;
+    }
     if (FailoverCase* const own = OpenOf(winner)) own->closed_ns = at_ns;
     MarkWon(one);
   }
@@ -352,7 +367,8 @@ class CaseSorter {
       attempt->won = true;
       // Votes come at once or never, so a vote and the news of the victory enclose it.
       one.end_known |= !attempt->granted.empty() && one.served_ns < attempt->asked_ns + kNewsNs;
-      return;
+      // Without its time and epoch, any attempt may have been the one.
+      if (one.end_known || one.epoch != 0) return;
     }
   }
 
@@ -370,6 +386,14 @@ class CaseSorter {
     known->end_known = true;
     known->epoch = std::max(known->epoch, epoch);
     MarkWon(*known);
+  }
+
+  // No other node has a say in CLUSTER FAILOVER TAKEOVER, so none confirms which primary it had.
+  void TookOverAlone(const Event& event) {
+    Won(event.node, 0, event.at_ns);
+    FailoverCase* const won =
+        Last([&](const FailoverCase& one) { return one.winner == event.node; });
+    won->guessed |= won->declared_ns == kNever;
   }
 
   // The lines of the victory are missing, but its later lines are a primary's. A node that starts is one for a moment, too.
@@ -413,6 +437,8 @@ class CaseSorter {
       }
     }
     if (one->is_over()) {
+      if (one->primary == primary && at_ns < one->served_ns + kNewsNs && epoch == 0)
+        one->guessed = false;
       nodes_[primary].replaced_ns = std::max(nodes_[primary].replaced_ns, one->served_ns);
       return;
     }

@@ -104,13 +104,17 @@ class Finder {
     known.replicas.insert(known.replicas.end(), stranger.replicas.begin(), stranger.replicas.end());
     std::ranges::stable_sort(known.attempts, {}, &Attempt::asked_ns);
     known.after_ns = std::max(known.after_ns, stranger.after_ns);
+    known.last_ns = std::max(known.last_ns, stranger.last_ns);
+    if (!stranger.is_over()) known.back_ns = std::min(known.back_ns, stranger.back_ns);
     if (known.address.empty()) known.address = stranger.address;
     if (!stranger.is_over()) return;
     // The primary was reachable in between: the time before that is another outage.
-    if (known.back_ns < stranger.served_ns - kSecondNs && stranger.end_known) {
-      known.after_ns = std::max(known.after_ns, known.back_ns);
+    const int64_t back_ns = std::min(known.back_ns, known.closed_ns);
+    if (back_ns < stranger.served_ns - kSecondNs && stranger.end_known) {
+      known.after_ns = std::max(known.after_ns, back_ns);
+      known.failed = false;
       known.declared_ns = Failover::kNever;
-      known.lost_ns = std::max(stranger.lost_ns, known.back_ns);
+      known.lost_ns = std::max(stranger.lost_ns, back_ns);
     }
     known.winner = stranger.winner;
     known.outcome = stranger.outcome;
@@ -149,7 +153,8 @@ class Finder {
   void AddUndeclared() {
     for (size_t i = 0; i < incident_.events.size(); ++i) {
       const Event& event = incident_.events[i];
-      if (event.kind != Kind::kLosesPrimary) continue;
+      if (event.kind != Kind::kLosesPrimary || !roles_.HasOwnPrimary(event.node, event.at_ns))
+        continue;
       const size_t primary = roles_.PrimaryOf(event.node, event.at_ns);
       if (primary == Incident::kNoNode) continue;
       const bool known = std::ranges::any_of(found_, [&](const FailoverCase& one) {
@@ -197,6 +202,13 @@ class Finder {
     for (const Attempt& attempt : one.attempts) one.replicas.push_back(attempt.candidate);
     std::ranges::sort(one.replicas);
     one.replicas.erase(std::unique(one.replicas.begin(), one.replicas.end()), one.replicas.end());
+    if (one.outcome == Outcome::kTookOver && incident_.nodes[one.winner].id.empty()) {
+      // A candidate that only the voters name may be the winner itself.
+      const auto has_no_log = [this](size_t node) { return incident_.nodes[node].sources.empty(); };
+      std::erase_if(one.replicas, has_no_log);
+      std::erase_if(one.attempts,
+                    [&](const Attempt& attempt) { return has_no_log(attempt.candidate); });
+    }
     if (!one.manual) FindFirstSign(one, known_ns);
     if (!one.is_over()) FindReturn(one);
     if (!one.is_over()) FindLikely(one);
@@ -218,22 +230,25 @@ class Finder {
           (event.kind == Kind::kIsRefused || IsConnection(event)) && IsReplicaOf(event, one);
       if (own || answers) one.alive_ns = std::max({one.alive_ns, event.at_ns, event.until_ns});
       // A primary that starts again serves nothing for a while: its outage goes on.
-      const bool restarts = own && one.after_ns <= event.at_ns && IsRestart(event, known_ns);
+      const bool restarts = own && one.after_ns <= event.at_ns &&
+                            event.at_ns + kSoonNs > known_ns && IsRestart(event, known_ns);
       if ((own && !restarts) || answers) from_ns = std::max(from_ns, one.alive_ns - kClockNs);
     }
     one.lost_ns = known_ns;
     one.begin_known = false;
     for (const Event& event : incident_.events) {
       if (event.at_ns > known_ns) break;
+      if (event.at_ns < from_ns) continue;
       // Not the last line of its log: a healthy node may say nothing for days.
       const bool own = event.node == one.primary && IsEnd(event) && !one.guessed;
       const bool loses = event.kind == Kind::kLosesPrimary;
       const bool lost = (loses || event.kind == Kind::kCannotReachPrimary) &&
-                        IsReplicaOf(event, one) && !IsVoid(event, known_ns);
+                        IsReplicaOf(event, one) && roles_.HasOwnPrimary(event.node, event.at_ns) &&
+                        !IsVoid(event, known_ns);
       const bool suspected = event.kind == Kind::kSuspects && event.about == one.primary;
       const bool over = event.kind == Kind::kStoodStill &&
                         event.at_ns + event.amount * 1'000'000 + kSecondNs < known_ns;
-      if (event.at_ns < from_ns || (!own && !lost && !suspected) || over) continue;
+      if ((!own && !lost && !suspected) || over) continue;
       one.failed |= own;
       if (event.at_ns >= one.lost_ns) continue;
       one.lost_ns = event.at_ns;
@@ -303,7 +318,9 @@ class Finder {
 
   // A replica has its old primary again, or the others see that one again and its own log goes on as a primary's.
   void FindReturn(FailoverCase& one) const {
-    if (one.primary == Incident::kNoNode || one.manual || one.lost_slots) return;
+    if (one.primary == Incident::kNoNode || one.manual || one.lost_slots ||
+        (!one.failed && !one.attempts.empty()))
+      return;
     for (const Event& event : incident_.events) {
       if (event.at_ns <= std::min(one.declared_ns, one.last_ns)) continue;
       if (event.at_ns > one.closed_ns) return;
@@ -359,6 +376,14 @@ class Finder {
     return last_ns == INT64_MIN ? incident_.end_ns : last_ns;
   }
 
+  // A process is a primary until it has read its configuration.
+  bool StartsAt(size_t node, int64_t at_ns) const {
+    return std::ranges::any_of(incident_.events, [&](const Event& event) {
+      return event.kind == Kind::kStarted && event.node == node && event.at_ns > at_ns - kSoonNs &&
+             event.at_ns < at_ns + kSecondNs;
+    });
+  }
+
   // Tells whether the replica's log covers the case, and shows no other role and no other primary after its beginning.
   bool StaysReplica(size_t replica, const FailoverCase& one) const {
     bool covers = false;
@@ -366,10 +391,8 @@ class Finder {
       if (event.node != replica) continue;
       covers |= event.at_ns <= one.last_ns + kSecondNs;
       if (event.at_ns < one.from_ns()) continue;
-      const bool leads =
-          event.kind == Kind::kWinsElection ||
-          (event.kind == Kind::kIsPrimary &&
-           roles_.RoleOf(replica, event.at_ns + kSoonNs) != RoleBook::Role::kReplica);
+      const bool leads = event.kind == Kind::kWinsElection ||
+                         (event.kind == Kind::kIsPrimary && !StartsAt(replica, event.at_ns));
       const bool moves = event.kind == Kind::kFollows && event.at_ns > one.last_ns &&
                          (event.about != one.primary || event.about == Incident::kNoNode) &&
                          !one.address.empty() && event.details != one.address;

@@ -54,6 +54,8 @@ struct Failover {
   std::vector<size_t> replicas = {};  // that followed it then, as far as known
   std::vector<Attempt> attempts = {};
 
+  // Tells whether the lines show an outage. A takeover alone may have been a handover.
+  bool has_outage() const { return !manual && failed; }
   int64_t from_ns() const { return lost_ns < declared_ns ? lost_ns : declared_ns; }
 };
 

@@ -130,9 +130,9 @@ TEST(LogIncident, WhatANodeRepeatsIsOneEvent) {
             Line(i, 'S', "Error condition on socket for SYNC: Connection refused");
   }
   const Incident incident = Read({{"a", text}});
-  EXPECT_THAT(Kinds(incident, 0),
-              ElementsAre(Kind::kIsReplica, Kind::kCannotReachPrimary, Kind::kLastSign));
-  EXPECT_EQ(incident.events[1].times, 50u);
+  EXPECT_THAT(Kinds(incident, 0), ElementsAre(Kind::kIsReplica, Kind::kFollows,
+                                              Kind::kCannotReachPrimary, Kind::kLastSign));
+  EXPECT_EQ(incident.events[2].times, 50u);
 }
 
 TEST(LogIncident, AKilledNodeLeavesALastSign) {

@@ -28,7 +28,10 @@ const Sample kSamples[] = {
     // Redis 6.2 and 7.0.
     {"*** NODE A possibly failing", Kind::kSuspects},
     {"Marking node A as failing (quorum reached).", Kind::kDeclaresFailed},
-    {"Clear FAIL state for node A: master without slots is reachable again.", Kind::kSeesAgain},
+    {"Clear FAIL state for node A: master without slots is reachable again.", Kind::kSeesAgain,
+     Reason::kNone, 0, Incident::kSeenWithoutSlots},
+    {"Clear FAIL state for node A: slave is reachable again.", Kind::kSeesAgain, Reason::kNone, 0,
+     Incident::kSeenAsReplica},
     {"Start of election delayed for 639 milliseconds (rank #0, offset 321).", Kind::kPlansElection,
      Reason::kNone, 0, 639},
     {"Starting a failover election for epoch 7.", Kind::kCallsElection, Reason::kNone, 7},
@@ -71,7 +74,20 @@ const Sample kSamples[] = {
     {"Starting a failover election for epoch 9, node config epoch is 4", Kind::kCallsElection,
      Reason::kNone, 9, 4},
     {"All master replication stream processed, manual failover can start.", Kind::kHasAllData},
-    {"Clear FAIL state for node A ():master without slots is reachable again.", Kind::kSeesAgain},
+    {"Clear FAIL state for node A ():master without slots is reachable again.", Kind::kSeesAgain,
+     Reason::kNone, 0, Incident::kSeenWithoutSlots},
+    {"Clear FAIL state for node A (redis-0): replica is reachable again.", Kind::kSeesAgain,
+     Reason::kNone, 0, Incident::kSeenAsReplica},
+    {"Failover auth ACK from A (redis-0) for epoch 11 (ACKs 1, quorum 2)", Kind::kGrantsVote,
+     Reason::kNone, 11},
+    {"Failed primary rank updated to #1, added 500 milliseconds of delay.", Kind::kPlansElection,
+     Reason::kNone, 0, 500},
+    {"Migrating to orphaned primary A (redis-0) in shard 0123", Kind::kFollows},
+    {"Cluster is currently down: I am part of a minority partition.", Kind::kClusterDown},
+    {"Error reply to PING from primary: '-NOAUTH'", Kind::kIsRefused},
+    {"Slow script detected: still in execution after 5001 milliseconds.", Kind::kSlowScript,
+     Reason::kNone, 0, 5001},
+    {"=== RECURSIVE ASSERTION FAILED ===", Kind::kCrashed},
     {"Clear FAIL state for node A: is reachable again and nobody is serving its slots after some "
      "time.",
      Kind::kSeesAgain, Reason::kNone, 0, 1},
@@ -129,6 +145,7 @@ TEST(LogLines, SurvivorsNameTheWinnerInEachRelease) {
     ASSERT_TRUE(meaning.has_value()) << words;
     EXPECT_EQ(meaning->kind, Kind::kSeesTakeover);
     EXPECT_EQ(meaning->from.id, kA);
+    EXPECT_EQ(meaning->from.name, "");
     EXPECT_EQ(meaning->about.id, kB);
     EXPECT_EQ(meaning->epoch, 8u);
   }

@@ -298,9 +298,8 @@ LogSources::Growing& LogSources::PartOf(Parts& parts, const Pasted& pasted,
   if ((entry.role == 'C' && !starts) || entry.pid == 0 || last.pid == 0) return last;
   const bool ended = lines_left_[{pasted.key, last.pid}] == 0;
   // Without a start, a process that logs in the same second as the last one is another node.
-  const bool restarted =
-      starts || (!pasted.after_remark &&
-                 (last.role == '?' || entry.at_ns >= last.source.last_ns + kSecondNs));
+  const bool restarted = starts || (!pasted.after_remark && parts.size() == 1 &&
+                                    entry.at_ns >= last.source.last_ns + kSecondNs);
   if (!follows(last) || !restarted || (!ended && !starts)) return begin_part();
   last.pid = entry.pid;
   last.life = last.source.lines.size();

@@ -15,7 +15,7 @@ namespace {
 using Kind = Incident::Kind;
 
 // After a victory the others follow the winner within this time.
-constexpr int64_t kSoonNs = 10'000'000'000;
+constexpr int64_t kSoonNs = 2'000'000'000;
 
 // Voters answer a request within this time.
 constexpr int64_t kAtOnceNs = 1'000'000'000;
@@ -79,11 +79,17 @@ std::map<std::string, size_t> ScoresOf(const LogSource& source, const Clues& clu
     if (!others.contains(id) && !clues.taken.contains(id)) scores[id] += points;
   };
   for (const std::string& id : clues.mentioned) add(id, 0);
+  // An epoch that a node took without votes may be that of another node too.
+  const bool took_over = std::ranges::any_of(source.lines, [](const LogSource::Line& line) {
+    return line.meaning && line.meaning->details == "TAKEOVER";
+  });
   for (const LogSource::Line& line : source.lines) {
     if (!line.meaning) continue;
     const LogMeaning& said = *line.meaning;
     const auto votes = clues.voted_for.find(said.epoch);
-    if (said.kind == Kind::kCallsElection && votes != clues.voted_for.end()) {
+    const bool won =
+        !took_over && (said.kind == Kind::kTakesEpoch || said.kind == Kind::kWinsElection);
+    if ((said.kind == Kind::kCallsElection || won) && votes != clues.voted_for.end()) {
       for (const auto& [id, count] : votes->second) add(id, 2 * count);
     }
     if (said.kind == Kind::kCallsElection) {
@@ -94,7 +100,6 @@ std::map<std::string, size_t> ScoresOf(const LogSource& source, const Clues& clu
         if (at_once) add(id, 1);
       }
     }
-    const bool won = said.kind == Kind::kTakesEpoch || said.kind == Kind::kWinsElection;
     const auto winner = clues.winners.find(said.epoch);
     if (won && said.epoch != 0 && winner != clues.winners.end()) add(winner->second, 5);
     if (won) {
@@ -113,18 +118,16 @@ std::map<std::string, size_t> ScoresOf(const LogSource& source, const Clues& clu
   return scores;
 }
 
-// The one with the most points, or the only one. "": several may be it.
+// Returns the id that has over three times the points of any other, or the only one. "": several may be it.
 std::string BestOf(const std::map<std::string, size_t>& scores, bool is_last) {
-  const std::pair<const std::string, size_t>* best = nullptr;
-  bool tie = false;
-  for (const auto& score : scores) {
-    tie = best != nullptr && score.second == best->second  ? true
-          : best != nullptr && score.second < best->second ? tie
-                                                           : false;
-    if (best == nullptr || score.second > best->second) best = &score;
+  if (is_last && scores.size() == 1) return scores.begin()->first;
+  for (const auto& best : scores) {
+    const auto is_rival = [&best](const auto& other) {
+      return &other != &best && 3 * other.second >= best.second;
+    };
+    if (best.second > 0 && std::ranges::none_of(scores, is_rival)) return best.first;
   }
-  if (best == nullptr || tie || (best->second == 0 && !(is_last && scores.size() == 1))) return "";
-  return best->first;
+  return "";
 }
 
 }  // namespace

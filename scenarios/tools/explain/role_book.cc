@@ -54,6 +54,14 @@ const std::string& RoleBook::AddressOf(size_t node, int64_t at_ns) const {
   return At(node, at_ns).address;
 }
 
+bool RoleBook::HasOwnPrimary(size_t node, int64_t at_ns) const {
+  constexpr int64_t kChangeNs = 100'000'000;
+  const Since& before = At(node, at_ns - kChangeNs);
+  const Since& now = At(node, at_ns);
+  const bool moved = !before.address.empty() && before.address != now.address;
+  return now.role != Role::kPrimary && before.role != Role::kPrimary && !moved;
+}
+
 int64_t RoleBook::FollowsSince(size_t node, int64_t at_ns) const {
   return At(node, at_ns).named_ns;
 }

@@ -22,6 +22,9 @@ class RoleBook {
   size_t PrimaryOf(size_t node, int64_t at_ns) const;
   // Returns the address of that primary, or "".
   const std::string& AddressOf(size_t node, int64_t at_ns) const;
+  // Tells whether a connection that the node loses at that time was one with its present primary. A node that takes over, or changes
+  // its primary, closes the old connection itself.
+  bool HasOwnPrimary(size_t node, int64_t at_ns) const;
   // Returns the time of the last line that named that primary.
   int64_t FollowsSince(size_t node, int64_t at_ns) const;
 

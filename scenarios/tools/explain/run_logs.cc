@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -60,7 +61,31 @@ class LogWriter {
           {span.from_ns, "Configuration change detected. Reconfiguring myself as a replica of " +
                              Named(run_.IdOf(primary, span.from_ns))});
     }
+    if (release_ != Release::kNorn) AddRequests(lines);
+    std::ranges::stable_sort(lines, {}, &TrueRun::Line::at_ns);
     return lines;
+  }
+
+  // Adds a request for votes before the first vote of each epoch.
+  void AddRequests(std::vector<TrueRun::Line>& lines) const {
+    std::map<uint64_t, int64_t> first_votes;
+    for (const TrueRun::Node& voter : run_.nodes) {
+      for (const TrueRun::Line& line : voter.log) {
+        if (!line.text.starts_with("Failover auth granted")) continue;
+        const std::optional<LogMeaning> vote = MeaningOf(line.text);
+        if (!vote || vote->about.id != run_.IdOf(node_, line.at_ns)) continue;
+        int64_t& first_ns = first_votes.try_emplace(vote->epoch, line.at_ns).first->second;
+        first_ns = std::min(first_ns, line.at_ns);
+      }
+    }
+    for (const auto& [epoch, at_ns] : first_votes) {
+      if (run_.StateOf(node_, Track::kLife, at_ns).value != "up" ||
+          run_.StateOf(node_, Track::kRole, at_ns - 1000).value != "replica") {
+        continue;
+      }
+      lines.push_back(
+          {at_ns - 1000, fmt::format("Starting a failover election for epoch {}.", epoch)});
+    }
   }
 
   std::string Named(const std::string& id) const {
@@ -76,7 +101,7 @@ class LogWriter {
       case Kind::kStarted:
         return Write("oO0OoO0OoO0Oo Redis is starting oO0OoO0OoO0Oo");
       case Kind::kWinsElection:
-        Write(fmt::format("Starting a failover election for epoch {}.", said->epoch), 'S');
+
         Write("Failover election won: I'm the new primary.", 'S');
         return Write(fmt::format("configEpoch set to {} after successful failover", said->epoch),
                      'S');

@@ -338,7 +338,8 @@ class Watching {
   void Told(const Event& event) {
     if (of_cluster_) return;
     const bool by_sentinel = event.line.find("name=sentinel-") != std::string::npos;
-    const std::string who = by_sentinel ? "A Sentinel" : "A user or a program";
+    const std::string who =
+        by_sentinel ? "A Sentinel" : "A client (a user, a program or a Sentinel)";
     const std::string& name = incident_.nodes[event.node].name;
     SentinelAnswer answer{.at_ns = event.at_ns};
     if (event.kind == Kind::kToldToLead) {
@@ -422,7 +423,7 @@ std::vector<SentinelAnswer> LostPrimaries(const Incident& incident) {
     answer.headline =
         fmt::format("{} was cut off from {}{}, and logs no takeover and no new connection.",
                     incident.nodes[replica].name, primary,
-                    last.details.empty() ? "" : " (" + last.details + ")");
+                    last.details.empty() ? "" : " (error: " + last.details + ")");
     answer.reasons.push_back(
         last.kind == Kind::kIsRefused
             ? "The primary answered, so it was alive: no replica takes over from it."

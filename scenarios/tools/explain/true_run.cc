@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/base/number.h"
 #include "scenarios/runner/runner.h"
 #include "sim/node.h"
 
@@ -99,16 +100,29 @@ TrueRun PlayTrueRun(const Scenario& scenario, const ServerFactory& servers, uint
     return std::make_unique<CopiedServer>(servers(env, options), machine, node);
   };
   Timeline timeline;
-  RunScenario(scenario, copied, {.seed = seed, .timeline = &timeline});
+  // The timeline has the lines too, but with names in place of ids and addresses.
+  std::map<std::string, std::vector<TrueRun::Line>, std::less<>> logs;
+  const auto hear = [&logs](std::string_view line) {  // "12.000345 node1 text"
+    const size_t name = line.find(' ') + 1;
+    const size_t text = line.find(' ', name) + 1;
+    std::string digits(line.substr(0, name - 1));
+    std::erase(digits, '.');
+    const auto at_us = static_cast<int64_t>(
+        ParseUint64(digits.substr(std::min(digits.find_first_not_of('0'), digits.size() - 1)))
+            .value_or(0));
+    // Rounded up, so that a line is never earlier than what it tells of.
+    logs[std::string(line.substr(name, text - name - 1))].push_back(
+        {(at_us + 1) * 1000, std::string(line.substr(text))});
+  };
+  RunScenario(scenario, copied, {.seed = seed, .log = hear, .timeline = &timeline});
   TrueRun run;
   for (size_t lane = 0; lane < timeline.lanes().size(); ++lane) {
     run.nodes.push_back(std::move(nodes[lane]));
     run.nodes.back().name = timeline.lanes()[lane];
+    run.nodes.back().log = std::move(logs[timeline.lanes()[lane]]);
   }
   for (const Timeline::Span& span : timeline.spans()) run.nodes[span.lane].spans.push_back(span);
-  for (const Timeline::Event& event : timeline.events()) {
-    if (event.kind == "log") run.nodes[event.lane].log.push_back({event.at_ns, event.words});
-  }
+
   run.end_ns = timeline.end_ns();
   run.wrong_clocks = std::ranges::any_of(timeline.faults(), ChangesAClock);
   return run;

@@ -175,7 +175,7 @@ class TruthJudge {
       }
       False("votes", said, fmt::format("{} won epoch {}", NameOf(winner), attempt.epoch));
     }
-    if (!said.manual && said.end_known) JudgeOutage(said, truth->primary);
+    if (said.has_outage() && said.end_known) JudgeOutage(said, truth->primary);
   }
 
   // A replica may take over before it has heard of its predecessor's successor: both were the shard's primary then.
