@@ -682,11 +682,12 @@ int PlayFailover(const FailoverWords& words, const Arguments& arguments) {
   return passed ? kPassed : kFailed;
 }
 
+std::optional<Scenario> LoadToPlay(const std::string& path) { return LoadScenario(path); }
+
 int CheckExplain(const TruthCommand& command, const Arguments& arguments) {
   const std::optional<SeedRange> seeds = ParseSeeds(arguments);
   if (!seeds) return Usage("--seeds takes FIRST..LAST");
-  const auto load = [](const std::string& path) { return LoadScenario(path); };
-  return command.Run(load, seeds->first, seeds->last);
+  return command.Run(LoadToPlay, seeds->first, seeds->last);
 }
 
 CLI::App* AddPlan(CLI::App& app, Arguments& arguments) {
@@ -742,8 +743,7 @@ int Main(int argc, char** argv) {
   CLI::App* explained = explain.AddTo(app);
   TruthCommand truth;
   CLI::App* checked = truth.AddTo(app, arguments.seeds);
-  CLI::App* help =
-      app.add_subcommand("help", "the verbs, one of them, or the keys of scenario files");
+  auto* help = app.add_subcommand("help", "the verbs, one of them, or the keys of scenario files");
   help->add_option("TOPIC", topic, "a verb, or: scenario");
   try {
     app.parse(argc, argv);
@@ -765,8 +765,7 @@ int Main(int argc, char** argv) {
   if (replay->parsed()) return again.Run();
   if (explained->parsed()) return explain.Run();
   if (checked->parsed()) return CheckExplain(truth, arguments);
-  if (served->parsed())
-    return serve.Run([](const std::string& path) { return LoadScenario(path); });
+  if (served->parsed()) return serve.Run(LoadToPlay);
   return HelpCommand(app, topic);
 }
 

@@ -271,7 +271,7 @@ NamedNode NodeOf(std::string_view text, LogMeaning& meaning) {
   return node;
 }
 
-// An id is hexadecimal. People shorten ids, or put "M1" in their place; "xxx" may stand for several nodes, and is none.
+// An id is hexadecimal. People shorten ids, or put "node1" in their place; "xxx" may stand for several nodes, and is none.
 bool IsNode(std::string_view text) {
   const std::string_view id = text.substr(0, text.find(' '));
   if (id.size() >= 8 && id.find_first_not_of("0123456789abcdef") == id.npos) return id.size() <= 40;
