@@ -71,7 +71,7 @@ class Pastes(unittest.TestCase):
 
     def test_the_only_copy_of_the_data_is_not_given_away(self) -> None:
         story = self.tell("old_slots")
-        self.assertIn("replica did not take over", story)
+        self.assertIn("replica lost the connection with its primary and did not take over", story)
         self.assertIn("redis-cli -h 192.0.2.32 -p 6380 CLUSTER NODES", story)
         self.assertIn("replica holds the only copy of the data: never send it CLUSTER REPLICATE", story)
 
@@ -95,7 +95,7 @@ class Pastes(unittest.TestCase):
     def test_sentinel(self) -> None:
         story = self.tell("sentinel")
         self.assertIn("mymaster: 192.0.2.52:6379 replaced 192.0.2.51:6379 as its primary, 6 min 1 s after a Sentinel first missed it.", story)
-        self.assertIn("(-failover-abort-not-elected): no Sentinel was elected", story)
+        self.assertIn("(-failover-abort-not-elected): this Sentinel was not elected", story)
 
 
 A, B, C = "a1" * 20, "b2" * 20, "c3" * 20
@@ -238,7 +238,7 @@ class Forms(unittest.TestCase):
 
 class Usage(unittest.TestCase):
     def test_what_cannot_be_read_is_said(self) -> None:
-        for words, why in ((("/no/such",), "cannot be read"), ((__file__,), "no line in it is one of a norn, Valkey or Redis log"),
+        for words, why in ((("/no/such",), "cannot be read"), ((os.path.join(ROOT, "ci", "process", "harness.py"),), "no line in it is one of a norn, Valkey or Redis log"),
                            ((*logs("norn"), "--from", "noon"), "is no time")):
             done = explain(*words)
             self.assertEqual(done.returncode, 2, done.stdout)

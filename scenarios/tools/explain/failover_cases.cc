@@ -36,6 +36,7 @@ class CaseSorter {
     int64_t replaced_ns = INT64_MIN;  // a replica took over from it
     int64_t promoted_ns = INT64_MIN;
     int64_t started_ns = INT64_MIN;
+    int64_t handover_ns = INT64_MIN;  // its primary paused writes for it
     bool lost_primary = false;
     bool cluster_down = false;
   };
@@ -79,7 +80,7 @@ class CaseSorter {
       case Kind::kAskedToTakeOver:
       case Kind::kHasAllData:
         AskedByUser(event.node, PrimaryOf(event.node, event.at_ns), event);
-        if (event.details == "TAKEOVER") TookOverAlone(event);
+        if (event.details == "TAKEOVER") Won(event.node, 0, event.at_ns);
         return;
       case Kind::kHandsOver:
         return AskedByUser(event.about, event.node, event);
@@ -288,6 +289,7 @@ class CaseSorter {
   void AskedByUser(size_t replica, size_t primary, const Event& event) {
     // With a primary that is gone it is no handover.
     const bool handover = event.kind != Kind::kAskedToTakeOver || !nodes_[replica].lost_primary;
+    if (event.kind != Kind::kAskedToTakeOver) nodes_[replica].handover_ns = event.at_ns;
     FailoverCase* const before = OpenOf(primary);
     if (before != nullptr && !before->manual &&
         (before->back_ns != kNever || event.kind != Kind::kAskedToTakeOver)) {
@@ -349,6 +351,8 @@ class CaseSorter {
     nodes_[winner].promoted_ns = at_ns;
     nodes_[winner].lost_primary = false;
     one.manual |= one.requested && !one.failed;
+    // Neither a verdict nor a handover confirms which primary it had.
+    one.guessed |= !one.failed && nodes_[winner].handover_ns < at_ns - kManualNs;
     // While a shard changes hands, the last line that names a primary may be outdated.
     one.guessed |=
         roles_.FollowsSince(winner, at_ns - 1) > at_ns - kNewsNs && one.declared_ns == kNever;
@@ -386,14 +390,6 @@ class CaseSorter {
     known->end_known = true;
     known->epoch = std::max(known->epoch, epoch);
     MarkWon(*known);
-  }
-
-  // No other node has a say in CLUSTER FAILOVER TAKEOVER, so none confirms which primary it had.
-  void TookOverAlone(const Event& event) {
-    Won(event.node, 0, event.at_ns);
-    FailoverCase* const won =
-        Last([&](const FailoverCase& one) { return one.winner == event.node; });
-    won->guessed |= won->declared_ns == kNever;
   }
 
   // The lines of the victory are missing, but its later lines are a primary's. A node that starts is one for a moment, too.

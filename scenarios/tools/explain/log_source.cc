@@ -212,7 +212,7 @@ std::string HeadingOf(std::string_view remark) {
 
 std::vector<LogSources::Pasted> LogSources::Parse(std::string_view path, std::string_view text) {
   std::vector<Pasted> lines;
-  std::string section(LogNameOf(path)), heading;
+  std::string section(path == "-" ? "stdin" : LogNameOf(path)), heading;
   bool remark = false;
   for (size_t at = 0; at < text.size();) {
     const size_t end = std::min(text.find('\n', at), text.size());

@@ -83,9 +83,11 @@ std::map<std::string, size_t> ScoresOf(const LogSource& source, const Clues& clu
   const bool took_over = std::ranges::any_of(source.lines, [](const LogSource::Line& line) {
     return line.meaning && line.meaning->details == "TAKEOVER";
   });
+  bool asked = false;
   for (const LogSource::Line& line : source.lines) {
     if (!line.meaning) continue;
     const LogMeaning& said = *line.meaning;
+    asked |= said.kind == Kind::kCallsElection;
     const auto votes = clues.voted_for.find(said.epoch);
     const bool won =
         !took_over && (said.kind == Kind::kTakesEpoch || said.kind == Kind::kWinsElection);
@@ -102,7 +104,7 @@ std::map<std::string, size_t> ScoresOf(const LogSource& source, const Clues& clu
     }
     const auto winner = clues.winners.find(said.epoch);
     if (won && said.epoch != 0 && winner != clues.winners.end()) add(winner->second, 5);
-    if (won) {
+    if (won && asked) {
       for (const auto& [id, times] : clues.followed) {
         const bool soon = std::ranges::any_of(times, [&line](int64_t at_ns) {
           return at_ns >= line.at_ns && at_ns < line.at_ns + kSoonNs;
@@ -118,7 +120,8 @@ std::map<std::string, size_t> ScoresOf(const LogSource& source, const Clues& clu
   return scores;
 }
 
-// Returns the id that has over three times the points of any other, or the only one. "": several may be it.
+// Returns the id that has over three times the points of any other; "": several may be it.
+// `is_last`: all ids of the cluster are known, and all other logs have theirs.
 std::string BestOf(const std::map<std::string, size_t>& scores, bool is_last) {
   if (is_last && scores.size() == 1) return scores.begin()->first;
   for (const auto& best : scores) {
@@ -146,7 +149,7 @@ void FindOwnIds(std::vector<LogSource>& sources, const std::vector<cluster::Node
     for (const LogSource& source : sources) unnamed += source.id.empty() ? 1 : 0;
     for (LogSource& source : sources) {
       if (!source.id.empty()) continue;
-      source.id = BestOf(ScoresOf(source, clues), unnamed == 1);
+      source.id = BestOf(ScoresOf(source, clues), unnamed == 1 && !nodes.empty());
       if (source.id.empty()) continue;
       found = true;
       clues.taken.insert(source.id);
