@@ -28,8 +28,8 @@ class Investigation {
   Investigation(const Incident& incident, const Failover& failover)
       : incident_(incident), failover_(failover), roles_(incident) {}
 
-  std::vector<Answer> Answers() {
-    std::vector<Answer> answers;
+  std::vector<ReplicaAnswer> Answers() {
+    std::vector<ReplicaAnswer> answers;
     for (const size_t replica : failover_.replicas) {
       const bool won = replica == failover_.winner;
       answer_ = {QuestionOf(replica), {}, {}};
@@ -384,7 +384,7 @@ class Investigation {
   const Incident& incident_;
   const Failover& failover_;
   const RoleBook roles_;
-  Answer answer_;  // that grows
+  ReplicaAnswer answer_;  // that grows
 };
 
 // ": 5.3 s until a majority declared it failed, 0.7 s until the votes were asked for, 0.011 s for the votes"
@@ -595,7 +595,7 @@ std::string StateOf(const Incident& incident, const Failover& failover) {
   return fmt::format("{}: not known whether there is a primary.", slots);
 }
 
-std::vector<Answer> AnswersOf(const Incident& incident, const Failover& failover) {
+std::vector<ReplicaAnswer> AnswersOf(const Incident& incident, const Failover& failover) {
   return Investigation(incident, failover).Answers();
 }
 

@@ -10,7 +10,7 @@
 
 namespace norn::scenarios {
 
-struct Answer {
+struct ReplicaAnswer {
   std::string question;              // "Why did 7104 not take over?"; "": a remark on the failover
   std::vector<std::string> reasons;  // sentences, with names of reasons in brackets
   std::set<Reason> named;            // those
@@ -22,6 +22,6 @@ std::string OldPrimaryText(const Incident& incident, const Failover& failover);
 std::string HeadlineOf(const Incident& incident, const Failover& failover);
 // What has become of its slots: "Slots 0-5460: served again since 23:14:18.001, by 7106."
 std::string StateOf(const Incident& incident, const Failover& failover);
-std::vector<Answer> AnswersOf(const Incident& incident, const Failover& failover);
+std::vector<ReplicaAnswer> AnswersOf(const Incident& incident, const Failover& failover);
 
 }  // namespace norn::scenarios

@@ -123,11 +123,30 @@ class Drawing {
     });
   }
 
-  // It was alive when others had given it up: cut off, or it stood still.
-  bool SpeaksAfter(size_t node, int64_t at_ns) const {
-    return std::ranges::any_of(incident_.events, [&](const Event& event) {
-      return event.node == node && event.at_ns > at_ns;
-    });
+  // Draws a node that was declared failed as down until its own next line. If that comes at once, it was only cut off.
+  void AddVerdict(const Event& verdict) {
+    int64_t from_ns = verdict.at_ns;
+    for (const Failover& failover : failovers_) {
+      if (failover.primary == verdict.about && failover.declared_ns == verdict.at_ns &&
+          !failover.guessed) {
+        from_ns = failover.from_ns();
+      }
+    }
+    for (const Event& own : incident_.events) {
+      if (own.node != verdict.about) continue;
+      const bool paused = own.kind == Kind::kStoodStill && own.at_ns <= verdict.at_ns &&
+                          own.at_ns + own.amount * 1'000'000 >= verdict.at_ns;
+      if (paused) return;
+      if (own.at_ns <= verdict.at_ns) {
+        from_ns = std::max(from_ns, own.at_ns);
+        continue;
+      }
+      if (own.at_ns < verdict.at_ns + kSecondNs) return;
+      if (own.kind == Kind::kLastSign) continue;
+      Note(verdict.about, Track::kLife, own.at_ns, {.value = "up"});
+      break;
+    }
+    Note(verdict.about, Track::kLife, from_ns, {.value = "down"});
   }
 
   void AddLives() {
@@ -145,8 +164,8 @@ class Drawing {
       } else if (event.kind == Kind::kStoodStill) {
         Note(event.node, Track::kLife, event.at_ns, {.value = "paused"});
         Note(event.node, Track::kLife, event.at_ns + event.amount * 1'000'000, {.value = "up"});
-      } else if (verdict && !SpeaksAfter(event.about, event.at_ns)) {
-        Note(event.about, Track::kLife, event.at_ns, {.value = "down"});
+      } else if (verdict) {
+        AddVerdict(event);
       } else if (event.kind == Kind::kStarted) {
         Note(event.node, Track::kLife, event.at_ns, {.value = "up"});
       } else if (event.kind == Kind::kSeesAgain) {

@@ -255,7 +255,7 @@ std::string TellIncident(const Incident& incident, const TellingOptions& options
   for (const Failover& failover : failovers) {
     text +=
         Fold(TimeLead(incident, failover.from_ns()), HeadlineOf(incident, failover), options.width);
-    for (const Answer& answer : AnswersOf(incident, failover)) {
+    for (const ReplicaAnswer& answer : AnswersOf(incident, failover)) {
       text += Fold("  ", answer.question, options.width);
       named.insert(answer.named.begin(), answer.named.end());
       for (const std::string& reason : answer.reasons) {
