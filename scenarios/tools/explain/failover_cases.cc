@@ -241,6 +241,8 @@ class CaseSorter {
 
   // Ends the case of a primary that leads its shard again.
   void Returned(size_t primary, int64_t at_ns, bool exact) {
+    // A primary that starts again believes in its slots until it hears of its successor.
+    if (roles_.RoleOf(primary, at_ns + kNewsNs) == RoleBook::Role::kReplica) return;
     nodes_[primary].back_ns = at_ns;
     FailoverCase* const open = OpenOf(primary);
     if (open == nullptr || open->manual || open->of_replica || open->lost_slots || !open->failed)
@@ -487,7 +489,8 @@ class CaseSorter {
       }
       return End(*tried, winner, 0, std::min(event.at_ns, UpAfterVote(*tried)), false);
     }
-    if (!slots_moved || failure == nullptr || failure->of_replica) return;
+    // Without a vote, only the old primary proves it: a replica may also have moved to another shard.
+    if (!slots_moved || !led || failure == nullptr || failure->of_replica) return;
     // Other failovers may lie between the failure and this line.
     failure->guessed = event.at_ns > failure->last_ns + 2 * kNewsNs;
     End(*failure, winner, 0, event.at_ns, false);

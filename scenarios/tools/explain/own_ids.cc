@@ -121,9 +121,7 @@ std::map<std::string, size_t> ScoresOf(const LogSource& source, const Clues& clu
 }
 
 // Returns the id that has over three times the points of any other; "": several may be it.
-// `is_last`: all ids of the cluster are known, and all other logs have theirs.
-std::string BestOf(const std::map<std::string, size_t>& scores, bool is_last) {
-  if (is_last && scores.size() == 1) return scores.begin()->first;
+std::string BestOf(const std::map<std::string, size_t>& scores) {
   for (const auto& best : scores) {
     const auto is_rival = [&best](const auto& other) {
       return &other != &best && 3 * other.second >= best.second;
@@ -145,15 +143,13 @@ void FindOwnIds(std::vector<LogSource>& sources, const std::vector<cluster::Node
   for (bool found = true; found;) {
     found = false;
     Clues clues = CluesOf(sources, nodes);
-    size_t unnamed = 0;
-    for (const LogSource& source : sources) unnamed += source.id.empty() ? 1 : 0;
+
     for (LogSource& source : sources) {
       if (!source.id.empty()) continue;
-      source.id = BestOf(ScoresOf(source, clues), unnamed == 1 && !nodes.empty());
+      source.id = BestOf(ScoresOf(source, clues));
       if (source.id.empty()) continue;
       found = true;
       clues.taken.insert(source.id);
-      --unnamed;
     }
   }
 }
