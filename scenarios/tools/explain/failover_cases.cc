@@ -55,6 +55,12 @@ class CaseSorter {
       case Kind::kSeesAgain:
         return SeenAgain(event);
       case Kind::kServesSlots:
+        // It may not have heard yet that a candidate has won.
+        if (const FailoverCase* open = OpenOf(event.node);
+            open != nullptr && !open->attempts.empty()) {
+          return MayBeBack(event.node, event.at_ns);
+        }
+        return Returned(event.node, event.at_ns, true);
       case Kind::kConfirmed:
         return Returned(event.node, event.at_ns, true);
       case Kind::kLosesPrimary:

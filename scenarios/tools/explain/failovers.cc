@@ -319,7 +319,8 @@ class Finder {
   // A replica has its old primary again, or the others see that one again and its own log goes on as a primary's.
   void FindReturn(FailoverCase& one) const {
     if (one.primary == Incident::kNoNode || one.manual || one.lost_slots ||
-        (!one.failed && !one.attempts.empty()))
+        std::ranges::any_of(one.attempts,
+                            [](const Attempt& attempt) { return !attempt.granted.empty(); }))
       return;
     for (const Event& event : incident_.events) {
       if (event.at_ns <= std::min(one.declared_ns, one.last_ns)) continue;
