@@ -38,6 +38,7 @@
 #include "scenarios/tools/campaign/campaign_words.h"
 #include "scenarios/tools/drawn_lines.h"
 #include "scenarios/tools/explain/explain_command.h"
+#include "scenarios/tools/explain/truth_command.h"
 #include "scenarios/tools/failover/failover_command.h"
 #include "scenarios/tools/failover/failover_words.h"
 #include "scenarios/tools/minimise/minimise_command.h"
@@ -681,6 +682,14 @@ int PlayFailover(const FailoverWords& words, const Arguments& arguments) {
   return passed ? kPassed : kFailed;
 }
 
+std::optional<Scenario> LoadToPlay(const std::string& path) { return LoadScenario(path); }
+
+int CheckExplain(const TruthCommand& command, const Arguments& arguments) {
+  const std::optional<SeedRange> seeds = ParseSeeds(arguments);
+  if (!seeds) return Usage("--seeds takes FIRST..LAST");
+  return command.Run(LoadToPlay, seeds->first, seeds->last);
+}
+
 CLI::App* AddPlan(CLI::App& app, Arguments& arguments) {
   CLI::App* plan = app.add_subcommand(
       "plan", "print the scenario with the faults that a seed draws, to read, edit and run");
@@ -732,8 +741,9 @@ int Main(int argc, char** argv) {
   CLI::App* replay = again.AddTo(app);
   ExplainCommand explain;
   CLI::App* explained = explain.AddTo(app);
-  CLI::App* help =
-      app.add_subcommand("help", "the verbs, one of them, or the keys of scenario files");
+  TruthCommand truth;
+  CLI::App* checked = truth.AddTo(app, arguments.seeds);
+  auto* help = app.add_subcommand("help", "the verbs, one of them, or the keys of scenario files");
   help->add_option("TOPIC", topic, "a verb, or: scenario");
   try {
     app.parse(argc, argv);
@@ -754,8 +764,8 @@ int Main(int argc, char** argv) {
   if (lines->parsed()) return drawn.Print();
   if (replay->parsed()) return again.Run();
   if (explained->parsed()) return explain.Run();
-  if (served->parsed())
-    return serve.Run([](const std::string& path) { return LoadScenario(path); });
+  if (checked->parsed()) return CheckExplain(truth, arguments);
+  if (served->parsed()) return serve.Run(LoadToPlay);
   return HelpCommand(app, topic);
 }
 

@@ -28,13 +28,13 @@ class Investigation {
   Investigation(const Incident& incident, const Failover& failover)
       : incident_(incident), failover_(failover), roles_(incident) {}
 
-  std::vector<Answer> Answers() {
-    std::vector<Answer> answers;
+  std::vector<ReplicaAnswer> Answers() {
+    std::vector<ReplicaAnswer> answers;
     for (const size_t replica : failover_.replicas) {
       const bool won = replica == failover_.winner;
       answer_ = {QuestionOf(replica), {}, {}};
       if (won) {
-        AddAttempts(replica);
+        if (failover_.outcome != Outcome::kProbably) AddAttempts(replica);
       } else {
         AddWhyNot(replica);
       }
@@ -78,21 +78,61 @@ class Investigation {
     const bool replaced = IsKnownNot(replica) && failover_.winner != Incident::kNoNode;
     if (failover_.manual && replaced) return;
     if (WasAway(replica)) return;
+    AddManualTimeout(replica);
     AddOwnReasons(replica);
     AddAttempts(replica);
     if (replaced && failover_.outcome == Outcome::kReturned) {
-      Say(fmt::format("{} came back before.", Name(failover_.winner)));
+      Say(fmt::format("{} came back first.", Name(failover_.winner)));
     } else if (replaced) {
       Say(fmt::format("{} was faster{}.", Name(failover_.winner), PlansOf(replica)));
     } else if (!IsKnownNot(replica)) {
-      Say(HasLog(replica) ? "Not known from these logs: its own log ends too early."
+      Say(HasLog(replica) ? "Not known from these logs: more lines of its own log would settle it."
                           : "Not known from these logs: its own log would settle it.");
     }
     if (answer_.reasons.empty()) AddGuess();
   }
 
+  void AddManualTimeout(size_t replica) {
+    const Event* timeout = nullptr;
+    bool has_data = false;
+    for (const Event& event : incident_.events) {
+      if (event.node != replica || event.at_ns < Known() || event.at_ns > End()) continue;
+      has_data |= event.kind == Kind::kHasAllData;
+      if (event.kind != Kind::kHandoverTimedOut) continue;
+      timeout = &event;
+      break;
+    }
+    if (timeout == nullptr) return;
+    const bool asked = std::ranges::find(failover_.attempts, replica, &Attempt::candidate) !=
+                       failover_.attempts.end();
+    Say(fmt::format(
+        "The manual failover timed out at {}{}.", ClockText(incident_, timeout->at_ns),
+        asked ? ""
+        : has_data
+            ? ", and no request for votes is logged: a replica waits four node timeouts after an "
+              "election that it lost"
+            : ", and it does not log that it had caught up with its primary: the primary did not "
+              "answer, or the replica was too far behind"));
+  }
+
   // The replica was not there itself, as far as its log shows.
   bool WasAway(size_t replica) {
+    const Event* verdict = nullptr;
+    for (const Event& event : incident_.events) {
+      if (event.at_ns > std::min(failover_.declared_ns, End())) break;
+      const bool says = event.kind == Kind::kDeclaresFailed || event.kind == Kind::kHearsFailed;
+      if (says && event.about == replica && verdict == nullptr) verdict = &event;
+      const bool lives =
+          event.node == replica || (event.kind == Kind::kSeesAgain && event.about == replica);
+      if (lives) verdict = nullptr;
+    }
+    if (verdict != nullptr && IsKnownNot(replica) &&
+        std::ranges::find(failover_.attempts, replica, &Attempt::candidate) ==
+            failover_.attempts.end()) {
+      Say(fmt::format("It had been declared failed itself, at {}.",
+                      ClockText(incident_, verdict->at_ns)));
+      return true;
+    }
     if (!HasLog(replica)) {
       if (IsKnownNot(replica)) {
         Say("There is no log of it; what it did is only known from the others.");
@@ -103,11 +143,13 @@ class Investigation {
     for (const Event& event : incident_.events) {
       if (event.node == replica && event.at_ns <= Known()) last = &event;
     }
-    const bool gone =
-        last != nullptr && (last->kind == Kind::kStopped || last->kind == Kind::kCrashed ||
-                            last->kind == Kind::kLastSign);
+    const bool gone = last != nullptr &&
+                      (last->kind == Kind::kStopped || last->kind == Kind::kCrashed ||
+                       last->kind == Kind::kLastSign) &&
+                      std::ranges::find(failover_.attempts, replica, &Attempt::candidate) ==
+                          failover_.attempts.end();
     if (gone) {
-      Say(fmt::format("Its log ends before, at {}: it was down, or logs only warnings.",
+      Say(fmt::format("Its log has no line after {}: it was down, or that part is missing.",
                       ClockText(incident_, last->at_ns)));
     }
     return gone;
@@ -138,6 +180,25 @@ class Investigation {
                       In(event.reason), ClockText(incident_, event.at_ns)));
     }
     if (!said.contains(Reason::kDataTooOld)) AddEarlierLoss(replica);
+    AddRestart(replica);
+  }
+
+  // To Redis and Valkey, a replica that has not reached its primary since it started has been disconnected for ever.
+  void AddRestart(size_t replica) {
+    const Event* start = nullptr;
+    for (const Event& event : incident_.events) {
+      if (event.node != replica || event.at_ns > End()) continue;
+      if (event.kind == Kind::kStarted) start = &event;
+      if (event.kind == Kind::kHasCopied || event.kind == Kind::kResumes ||
+          event.kind == Kind::kLosesPrimary || event.kind == Kind::kCallsElection) {
+        start = nullptr;
+      }
+    }
+    if (start == nullptr || start->line.empty() || start->line.starts_with("norn")) return;
+    Say(fmt::format(
+        "It started at {}, and no connection with its primary is logged since: such a replica asks "
+        "for votes only with cluster-replica-validity-factor 0{}.",
+        ClockText(incident_, start->at_ns), In(Reason::kDataTooOld)));
   }
 
   // Redis and Valkey name this reason only node timeout + 5 s after the failure, if the log goes on for so long.
@@ -170,6 +231,8 @@ class Investigation {
           lost && failover_.outcome != Outcome::kProbably ? ", and did not get enough" : "",
           votes.empty() ? "" : ": " + ListText(votes)));
       AddCount(attempt);
+      AddRivals(attempt);
+      AddOwnVerdict(attempt);
       AddLateNews(attempt);
     }
   }
@@ -185,6 +248,32 @@ class Investigation {
     if (last == nullptr) return;
     Say(fmt::format("The last count was {} of the {} votes that it needed.", last->amount,
                     last->of));
+  }
+
+  void AddRivals(const Attempt& attempt) {
+    std::set<size_t> rivals;
+    for (const Event& event : incident_.events) {
+      if (event.kind == Kind::kCallsElection && event.epoch == attempt.epoch &&
+          !event.line.empty() && event.node != attempt.candidate) {
+        rivals.insert(event.node);
+      }
+    }
+    if (rivals.empty()) return;
+    Say(fmt::format("{} asked in the same epoch, and a primary has one vote in each epoch.",
+                    NamesText(incident_, {rivals.begin(), rivals.end()})));
+  }
+
+  // Without the voters' logs, the candidate's own says how the attempt ended.
+  void AddOwnVerdict(const Attempt& attempt) {
+    for (const Event& event : incident_.events) {
+      if (event.node != attempt.candidate || event.at_ns < attempt.asked_ns) continue;
+      if (event.kind == Kind::kCallsElection && event.epoch != attempt.epoch) return;
+      const bool ends = event.reason == Reason::kHopeless || event.reason == Reason::kOvertaken ||
+                        (event.reason == Reason::kExpired && attempt.denied.empty());
+      if (event.kind != Kind::kCannotElect || !ends) continue;
+      return Say(fmt::format("It gave up that attempt at {}{}.", ClockText(incident_, event.at_ns),
+                             In(event.reason)));
+    }
   }
 
   // A voter that said "its primary is up" and declared it failed a moment later was only asked too early.
@@ -237,7 +326,7 @@ class Investigation {
       parts.push_back(NamesText(incident_, voters) + " denied it" + In(reason));
     }
     const std::vector<size_t> silent = SilentOf(attempt);
-    if (!silent.empty()) {
+    if (!silent.empty() && attempt.denied.empty()) {
       parts.push_back("no vote of " + NamesText(incident_, silent) + " is logged" +
                       In(Reason::kNoMajority));
     }
@@ -295,7 +384,7 @@ class Investigation {
   const Incident& incident_;
   const Failover& failover_;
   const RoleBook roles_;
-  Answer answer_;  // that grows
+  ReplicaAnswer answer_;  // that grows
 };
 
 // ": 5.3 s until a majority declared it failed, 0.7 s until the votes were asked for, 0.011 s for the votes"
@@ -311,7 +400,7 @@ std::string PartsOf(const Failover& failover) {
   }
   return fmt::format(": {}{} until votes were asked for{}, {} until they were there", parts,
                      SpanText(won->asked_ns - failover.declared_ns),
-                     failover.attempts.size() > 1 ? " with success" : "",
+                     failover.attempts.size() > 1 ? " in the attempt that won" : "",
                      SpanText(failover.served_ns - won->asked_ns));
 }
 
@@ -344,11 +433,12 @@ std::string OutageText(const Incident& incident, const Failover& failover) {
 std::string ManualText(const Incident& incident, const Failover& failover,
                        const std::string& primary) {
   if (failover.outcome == Outcome::kTookOver) {
-    return fmt::format("{} took over from {} at a user's request{}.",
-                       incident.nodes[failover.winner].name, primary,
-                       failover.end_known && incident.has_times
-                           ? ", in " + SpanText(failover.served_ns - failover.from_ns())
-                           : "");
+    return fmt::format(
+        "{} took over{} from {} at a user's request{}.", incident.nodes[failover.winner].name,
+        failover.guessed && failover.primary != Incident::kNoNode ? ", most likely" : "", primary,
+        failover.end_known && incident.has_times
+            ? ", in " + SpanText(failover.served_ns - failover.from_ns())
+            : "");
   }
   const std::string replica =
       failover.replicas.empty() ? "a replica" : NamesText(incident, failover.replicas);
@@ -361,49 +451,91 @@ std::string ManualText(const Incident& incident, const Failover& failover,
       primary, MissingText(incident, failover));
 }
 
-}  // namespace
-
-namespace {
-
 // A lost connection alone does not prove a failure.
-std::string FailedText(const Incident& incident, const Failover& failover,
-                       const std::string& primary) {
-  const bool proved = failover.declared_ns != Failover::kNever || failover.attempts.size() > 0 ||
-                      failover.outcome == Outcome::kTookOver ||
-                      std::ranges::any_of(incident.events, [&failover](const Event& event) {
-                        return event.node == failover.primary &&
-                               (event.kind == Kind::kStopped || event.kind == Kind::kCrashed);
-                      });
-  if (!proved && !failover.replicas.empty()) {
-    return fmt::format("{} lost {}", NamesText(incident, failover.replicas),
-                       failover.primary == Incident::kNoNode ? "its primary" : primary);
+std::string FailedText(const Incident& incident, const Failover& failover) {
+  const std::string primary = OldPrimaryText(incident, failover);
+  if (failover.failed) {
+    return primary.empty() ? "A primary failed (these logs do not name it)" : primary + " failed";
   }
-  return failover.primary == Incident::kNoNode ? "A primary failed, which one these logs do not say"
-                                               : primary + " failed";
+  const std::string replicas = NamesText(incident, failover.replicas);
+  const bool lost = std::ranges::any_of(incident.events, [&failover](const Event& event) {
+    return event.at_ns == failover.lost_ns &&
+           (event.kind == Kind::kLosesPrimary || event.kind == Kind::kCannotReachPrimary);
+  });
+  return fmt::format("{} {} {}", replicas, lost ? "lost the connection with" : "tried to replace",
+                     primary.empty() ? "its primary" : primary);
+}
+
+// Tells of a takeover where no line says that the primary had failed: it may have been a handover.
+std::string UnexplainedText(const Incident& incident, const Failover& failover) {
+  const std::string primary = OldPrimaryText(incident, failover);
+  return fmt::format(
+      "{} took over{} from {} {} {}. These logs do not say whether that was after a failure or on "
+      "request.",
+      incident.nodes[failover.winner].name,
+      failover.guessed && !primary.empty() ? ", most likely" : "",
+      primary.empty() ? "its primary" : primary, failover.end_known ? "at" : "by",
+      ClockText(incident, failover.served_ns));
+}
+
+// Returns ", and 7104" before what the nodes did, or " and" where the sentence began with them.
+std::string AndText(const Incident& incident, const Failover& failover,
+                    const std::vector<size_t>& nodes) {
+  return !failover.failed && nodes == failover.replicas ? " and"
+                                                        : ", and " + NamesText(incident, nodes);
+}
+
+std::string NotKnownText(const Incident& incident, const Failover& failover) {
+  if (failover.seen_again_ns == Failover::kNever) {
+    // Also by a replica whose primary no line names.
+    const bool asked =
+        !failover.attempts.empty() || std::ranges::any_of(incident.events, [&](const Event& event) {
+          return event.at_ns >= failover.from_ns() && event.kind >= Kind::kCallsElection &&
+                 event.kind <= Kind::kDeniesVote;
+        });
+    return fmt::format("{} Whether a replica took over is not known from these logs: {}.",
+                       asked ? "" : " No request for votes is logged.",
+                       MissingText(incident, failover));
+  }
+  return fmt::format(
+      " It was reachable again at {}{}: {}.", ClockText(incident, failover.seen_again_ns),
+      failover.lost_slots
+          ? ", without slots. Which node has them, if it had any, is not known from these logs"
+          : ". Whether a replica had taken over is not known from these logs",
+      MissingText(incident, failover));
 }
 
 }  // namespace
 
+std::string OldPrimaryText(const Incident& incident, const Failover& failover) {
+  return failover.primary == Incident::kNoNode ? failover.address
+                                               : incident.nodes[failover.primary].name;
+}
+
 std::string HeadlineOf(const Incident& incident, const Failover& failover) {
-  const bool named = failover.primary != Incident::kNoNode;
-  const std::string primary = named ? incident.nodes[failover.primary].name : "A primary";
-  if (failover.manual) return ManualText(incident, failover, named ? primary : "its primary");
-  const std::string failed = FailedText(incident, failover, primary);
+  const std::string primary = OldPrimaryText(incident, failover);
+  if (failover.manual)
+    return ManualText(incident, failover, primary.empty() ? "its primary" : primary);
+  if (failover.outcome == Outcome::kTookOver && !failover.has_outage()) {
+    return UnexplainedText(incident, failover);
+  }
+  const std::string failed = FailedText(incident, failover);
   const std::string winner =
       failover.winner == Incident::kNoNode ? "" : incident.nodes[failover.winner].name;
   switch (failover.outcome) {
     case Outcome::kTookOver:
-      return fmt::format("{}, and {} took over{}{}.", failed, winner,
-                         failover.guessed ? ", most likely in its place" : "",
+      return fmt::format("{}{} took over{}{}.", failed,
+                         AndText(incident, failover, {failover.winner}),
+                         failover.guessed && !primary.empty() ? ", most likely in its place" : "",
                          OutageText(incident, failover));
     case Outcome::kProbably:
       return fmt::format(
-          "{}, and {} most likely took over: a voter voted for it, and the cluster was up for that "
-          "voter again by {}. The "
-          "log of {} would settle it.",
+          "{}, and {} most likely took over: it got a vote, and the voter logged the cluster as up "
+          "again at {}. The log of {} would settle it.",
           failed, winner, ClockText(incident, failover.served_ns), winner);
     case Outcome::kReturned:
-      return fmt::format("{}, and came back{}: no replica took over{}.", failed,
+      return fmt::format("{}, and {}came back{}: no replica took over{}.", failed,
+                         failover.failed ? "" : primary + " ",
                          failover.end_known ? "" : " by " + ClockText(incident, failover.served_ns),
                          failover.end_known && incident.has_times
                              ? fmt::format(", and its slots were not served for {}{}",
@@ -412,23 +544,23 @@ std::string HeadlineOf(const Incident& incident, const Failover& failover) {
                              : "");
     case Outcome::kNobody:
       return fmt::format(
-          "{}, and {} did not take over by {}, where {} end{}.{}", failed,
-          NamesText(incident, failover.replicas), ClockText(incident, failover.until_ns),
+          "{}{} did not take over by {}, where {} end{}.{}", failed,
+          AndText(incident, failover, failover.replicas), ClockText(incident, failover.until_ns),
           failover.replicas.size() == 1 ? "its log" : "their logs",
           failover.replicas.size() == 1 ? "s" : "",
-          incident.all_nodes ? "" : " Whether it has other replicas is not known from these logs.");
+          incident.all_nodes
+              ? ""
+              : " Whether the shard has other replicas is not known from these logs.");
     case Outcome::kNotKnown:
       break;
   }
-  return fmt::format("{}.{} Whether a replica took over is not known from these logs: {}.", failed,
-                     failover.attempts.empty() ? " No request for votes is logged." : "",
-                     MissingText(incident, failover));
+  return failed + "." + NotKnownText(incident, failover);
 }
 
 std::string StateOf(const Incident& incident, const Failover& failover) {
-  const bool named = failover.primary != Incident::kNoNode;
-  std::string slots = named ? "The slots of " + incident.nodes[failover.primary].name
-                            : "The slots of a primary that is not named";
+  const std::string primary = OldPrimaryText(incident, failover);
+  std::string slots = "The slots of " + primary;
+  if (primary.empty()) slots = "The shard of " + NamesText(incident, failover.replicas);
   for (const size_t node : {failover.primary, failover.winner}) {
     if (node != Incident::kNoNode && !incident.nodes[node].slots.empty()) {
       slots = "Slots " + incident.nodes[node].slots;
@@ -444,24 +576,26 @@ std::string StateOf(const Incident& incident, const Failover& failover) {
     case Outcome::kTookOver:
     case Outcome::kReturned:
       return fmt::format("{}: served {} {}, by {}.", slots,
-                         failover.end_known ? "again since" : "again, at the latest since", since,
-                         incident.nodes[failover.winner].name);
+                         !failover.has_outage() ? "since"
+                         : failover.end_known   ? "again since"
+                                                : "again, at the latest since",
+                         since, incident.nodes[failover.winner].name);
     case Outcome::kProbably:
       return fmt::format("{}: most likely served again since {}, by {}.", slots, since,
                          incident.nodes[failover.winner].name);
     case Outcome::kNobody:
       if (failover.manual) break;
-      return fmt::format("{}: no primary is known since {}; the logs of {} end at {}.", slots,
+      return fmt::format("{}: no primary is known since {}; the last line of {} is from {}.", slots,
                          ClockText(incident, failover.from_ns()),
                          NamesText(incident, failover.replicas),
                          ClockText(incident, failover.until_ns));
     case Outcome::kNotKnown:
       break;
   }
-  return fmt::format("{}: not known whether they have a primary.", slots);
+  return fmt::format("{}: not known whether there is a primary.", slots);
 }
 
-std::vector<Answer> AnswersOf(const Incident& incident, const Failover& failover) {
+std::vector<ReplicaAnswer> AnswersOf(const Incident& incident, const Failover& failover) {
   return Investigation(incident, failover).Answers();
 }
 

@@ -15,7 +15,7 @@ namespace {
 using Kind = Incident::Kind;
 
 // After a victory the others follow the winner within this time.
-constexpr int64_t kSoonNs = 10'000'000'000;
+constexpr int64_t kSoonNs = 2'000'000'000;
 
 // Voters answer a request within this time.
 constexpr int64_t kAtOnceNs = 1'000'000'000;
@@ -79,11 +79,19 @@ std::map<std::string, size_t> ScoresOf(const LogSource& source, const Clues& clu
     if (!others.contains(id) && !clues.taken.contains(id)) scores[id] += points;
   };
   for (const std::string& id : clues.mentioned) add(id, 0);
+  // An epoch that a node took without votes may be that of another node too.
+  const bool took_over = std::ranges::any_of(source.lines, [](const LogSource::Line& line) {
+    return line.meaning && line.meaning->details == "TAKEOVER";
+  });
+  bool asked = false;
   for (const LogSource::Line& line : source.lines) {
     if (!line.meaning) continue;
     const LogMeaning& said = *line.meaning;
+    asked |= said.kind == Kind::kCallsElection;
     const auto votes = clues.voted_for.find(said.epoch);
-    if (said.kind == Kind::kCallsElection && votes != clues.voted_for.end()) {
+    const bool won =
+        !took_over && (said.kind == Kind::kTakesEpoch || said.kind == Kind::kWinsElection);
+    if ((said.kind == Kind::kCallsElection || won) && votes != clues.voted_for.end()) {
       for (const auto& [id, count] : votes->second) add(id, 2 * count);
     }
     if (said.kind == Kind::kCallsElection) {
@@ -94,10 +102,9 @@ std::map<std::string, size_t> ScoresOf(const LogSource& source, const Clues& clu
         if (at_once) add(id, 1);
       }
     }
-    const bool won = said.kind == Kind::kTakesEpoch || said.kind == Kind::kWinsElection;
     const auto winner = clues.winners.find(said.epoch);
     if (won && said.epoch != 0 && winner != clues.winners.end()) add(winner->second, 5);
-    if (won) {
+    if (won && asked) {
       for (const auto& [id, times] : clues.followed) {
         const bool soon = std::ranges::any_of(times, [&line](int64_t at_ns) {
           return at_ns >= line.at_ns && at_ns < line.at_ns + kSoonNs;
@@ -113,18 +120,15 @@ std::map<std::string, size_t> ScoresOf(const LogSource& source, const Clues& clu
   return scores;
 }
 
-// The one with the most points, or the only one. "": several may be it.
-std::string BestOf(const std::map<std::string, size_t>& scores, bool is_last) {
-  const std::pair<const std::string, size_t>* best = nullptr;
-  bool tie = false;
-  for (const auto& score : scores) {
-    tie = best != nullptr && score.second == best->second  ? true
-          : best != nullptr && score.second < best->second ? tie
-                                                           : false;
-    if (best == nullptr || score.second > best->second) best = &score;
+// Returns the id that has over three times the points of any other; "": several may be it.
+std::string BestOf(const std::map<std::string, size_t>& scores) {
+  for (const auto& best : scores) {
+    const auto is_rival = [&best](const auto& other) {
+      return &other != &best && 3 * other.second >= best.second;
+    };
+    if (best.second > 0 && std::ranges::none_of(scores, is_rival)) return best.first;
   }
-  if (best == nullptr || tie || (best->second == 0 && !(is_last && scores.size() == 1))) return "";
-  return best->first;
+  return "";
 }
 
 }  // namespace
@@ -139,15 +143,13 @@ void FindOwnIds(std::vector<LogSource>& sources, const std::vector<cluster::Node
   for (bool found = true; found;) {
     found = false;
     Clues clues = CluesOf(sources, nodes);
-    size_t unnamed = 0;
-    for (const LogSource& source : sources) unnamed += source.id.empty() ? 1 : 0;
+
     for (LogSource& source : sources) {
       if (!source.id.empty()) continue;
-      source.id = BestOf(ScoresOf(source, clues), unnamed == 1);
+      source.id = BestOf(ScoresOf(source, clues));
       if (source.id.empty()) continue;
       found = true;
       clues.taken.insert(source.id);
-      --unnamed;
     }
   }
 }
