@@ -1,9 +1,12 @@
 #include "sim/executor_set.h"
 
 #include <algorithm>
+#include <exception>
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/fiber/no_park.h"
+#include "engine/fiber/sanitizer.h"
 #include "sim/seed.h"
 
 namespace norn::sim {
@@ -12,6 +15,9 @@ namespace {
 // Event::arg: incarnation 32 | what 4 | x 14 | y 14.
 constexpr int kFieldBits = 14;
 constexpr uint64_t kFieldMask = (uint64_t{1} << kFieldBits) - 1;
+
+// Enough for a post to be answered over three executors, and for a command that waited to run and reply.
+constexpr uint64_t kOvertakingStepsMax = 16;
 
 }  // namespace
 
@@ -93,6 +99,7 @@ void ExecutorSet::Post(size_t to, env::Task* task) {
   trace_.Add(TraceKind::kPost, node_, static_cast<uint16_t>(from), to,
              static_cast<uint64_t>(latency.ns));
   scheduler_.At(inbound.last_arrival, this, Pack(What::kArrive, to, 0));
+  MeetOthers();
 }
 
 void ExecutorSet::Spawn(void (*body)(void*), void (*drop)(void*), void* argument) {
@@ -107,7 +114,10 @@ env::FiberId ExecutorSet::Self() const {
 
 env::ParkResult ExecutorSet::Park(Instant deadline) { return CurrentLane().fibers->Park(deadline); }
 
-void ExecutorSet::Wake(env::FiberId fiber) { CurrentLane().fibers->Wake(fiber); }
+void ExecutorSet::Wake(env::FiberId fiber) {
+  CurrentLane().fibers->Wake(fiber);
+  MeetOthers();
+}
 
 void ExecutorSet::Yield() {
   Lane& lane = CurrentLane();
@@ -128,7 +138,65 @@ uint64_t ExecutorSet::CompareAndSwap(env::SharedWord* word, uint64_t expected, u
       lane.fibers->Yield();
     }
   }
-  return word->Exchange(expected, desired);
+  if (expected != 0) MeetOthers();
+  const uint64_t found = word->Exchange(expected, desired);
+  if (found == expected && desired != expected) MeetOthers();
+  return found;
+}
+
+// ---- overtaking ----
+
+void ExecutorSet::MeetOthers() {
+  const uint64_t every = options_.meetings_per_overtaking;
+  if (every == 0 || current_ == kNone || killing_ || overtaking_) return;
+  bool others_have_work = false;
+  for (size_t i = 0; i < lanes_.size() && !others_have_work; ++i) {
+    others_have_work = i != current_ && (lanes_[i].Runnable() || !lanes_[i].inbound.tasks.empty());
+  }
+  if (!others_have_work || preempt_prng_.Below(every) != 0) return;
+  // The exceptions in flight are the thread's: other executors would take them for their own.
+  if (std::uncaught_exceptions() == 0) Overtake();
+}
+
+void ExecutorSet::Overtake() {
+  const size_t overtaken = current_;
+  const NoPark::OnOtherExecutor no_promise;
+#ifdef NORN_ASAN
+  SanitizerContext* const side_stack = std::exchange(SanitizerSideStack::innermost, nullptr);
+#endif
+  overtaking_ = true;
+  const uint64_t steps = 1 + preempt_prng_.Below(kOvertakingStepsMax);
+  trace_.Add(TraceKind::kPreempt, node_, static_cast<uint16_t>(overtaken), steps, 0);
+  for (uint64_t step = 0; step < steps && !stop_requested_; ++step) {
+    const size_t index = ChooseOvertaker(overtaken);
+    if (index == kNone) break;
+    lanes_[index].waiting = false;
+    RunOne(index);
+    ArmAlarm(index);
+  }
+  for (size_t i = 0; i < lanes_.size(); ++i) {
+    if (i != overtaken && lanes_[i].Runnable()) BecameRunnable(i);  // X2
+  }
+  overtaking_ = false;
+  current_ = overtaken;
+#ifdef NORN_ASAN
+  SanitizerSideStack::innermost = side_stack;
+#endif
+}
+
+// Delivers the posts that are under way to the other executors; returns one of these that can run, or kNone.
+size_t ExecutorSet::ChooseOvertaker(size_t overtaken) {
+  size_t chosen = kNone;
+  uint64_t runnable = 0;
+  for (size_t i = 0; i < lanes_.size(); ++i) {
+    if (i == overtaken) continue;
+    Lane& lane = lanes_[i];
+    for (; !lane.inbound.tasks.empty(); ++lane.inbound.early, ++lane.tasks_in) {
+      lane.inbox.Push(lane.inbound.tasks.Pop());
+    }
+    if (lane.Runnable() && preempt_prng_.Below(++runnable) == 0) chosen = i;
+  }
+  return chosen;
 }
 
 // ---- an incarnation ----
@@ -186,6 +254,7 @@ void ExecutorSet::DropTasks() {
     drop_all(lanes_[i].inbox);
     drop_all(lanes_[i].inbound.tasks);
     lanes_[i].inbound.last_arrival = Instant::Past();
+    lanes_[i].inbound.early = 0;
     lanes_[i].tasks_out = lanes_[i].tasks_in;  // or a Yield of the next life waits for them
   }
 }
@@ -245,6 +314,10 @@ void ExecutorSet::Fire(uint64_t arg) {
 
 void ExecutorSet::Arrive(size_t to) {
   Lane& lane = lanes_[to];
+  if (lane.inbound.early > 0) {
+    --lane.inbound.early;
+    return;
+  }
   CHECK(!lane.inbound.tasks.empty());
   lane.inbox.Push(lane.inbound.tasks.Pop());
   ++lane.tasks_in;
@@ -306,7 +379,9 @@ void ExecutorSet::ScheduleStep(size_t index) {
 
 void ExecutorSet::Step(size_t index) {
   Core& core = cores_[index];
-  if (paused_) {
+  // An executor that overtook may have done already what this step was scheduled for.
+  const auto runnable = [this](size_t lane) { return lanes_[lane].Runnable(); };
+  if (paused_ || std::ranges::none_of(core.lanes, runnable)) {
     core.scheduled = false;
     return;
   }

@@ -11,6 +11,10 @@
 // A fiber that takes something shared may be made to stand there while other executors go on, as a thread might; nothing else runs on
 // its own executor until it has gone on.
 //
+// Threads also meet where one gives something back, posts or wakes. There the other executors may overtake: within that call they
+// receive what was posted to them and take some steps, at the same instant. The caller does not park for it, so this works in tasks
+// and destructors too, and neither a crash nor a check sees the node half way through a step.
+//
 //   X1  A core has at most one step scheduled or running.
 //   X2  A running node's core with a runnable executor has a step scheduled, or is in one.
 //   X3  An executor whose fibers have a deadline has an alarm at or before it.
@@ -41,6 +45,8 @@ struct ExecutorOptions {
   Delay post_latency{Duration::Nanos(100), Duration::Micros(10), 3};
   // Of so many takings of something shared, one lets other executors go first. 0: none does.
   uint64_t takings_per_preemption = 32;
+  // Of so many meeting points at which another executor has work, one lets the others overtake. 0: none does.
+  uint64_t meetings_per_overtaking = 0;
   // kPct: in every horizon of that many steps new priorities, and that many points at which the
   // executor about to run falls behind all others.
   uint64_t pct_horizon_steps = 20000;
@@ -116,6 +122,7 @@ class ExecutorSet final : public env::Executor, private EventTarget {
   struct Inbound {
     TaskQueue tasks;
     Instant last_arrival = Instant::Past();
+    uint64_t early = 0;  // tasks that arrived by overtaking, before their events
   };
   struct Lane {
     std::unique_ptr<FiberSet> fibers;
@@ -150,6 +157,10 @@ class ExecutorSet final : public env::Executor, private EventTarget {
   void Alarm(size_t lane);
   void Wakeup(size_t slot);
 
+  void MeetOthers();
+  void Overtake();
+  size_t ChooseOvertaker(size_t overtaken);
+
   void Step(size_t core);
   Duration RunOne(size_t lane);
   size_t Choose(const Core& core);
@@ -181,6 +192,7 @@ class ExecutorSet final : public env::Executor, private EventTarget {
   bool paused_ = false;
   bool killing_ = false;
   bool stop_requested_ = false;
+  bool overtaking_ = false;
   uint64_t pct_step_ = 0;
   std::vector<uint64_t> pct_change_at_;  // within the horizon, last first
   int64_t pct_lowest_ = 0;

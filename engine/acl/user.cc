@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/plant.h"
 #include "engine/base/sha256.h"
 #include "engine/config/words.h"
 
@@ -100,7 +101,7 @@ Verdict User::Check(const Access& access) const {
   Verdict told;
   for (const Selector& selector : selectors_) {
     const Verdict verdict = selector.Check(access);
-    if (verdict.allowed()) return verdict;
+    if (verdict.allowed() || NORN_PLANTED("first-selector")) return verdict;
     if (verdict.denial > told.denial ||
         (verdict.denial == told.denial && verdict.word > told.word)) {
       told = verdict;

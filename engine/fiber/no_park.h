@@ -15,6 +15,18 @@ class NoPark {
   // Returns whether the calling thread's fiber has promised not to park.
   static bool IsPromised() { return depth_ > 0; }
 
+  // Sets the promise aside while the simulator runs another executor on the calling thread.
+  class OnOtherExecutor {
+   public:
+    OnOtherExecutor() : saved_(depth_) { depth_ = 0; }
+    ~OnOtherExecutor() { depth_ = saved_; }
+    OnOtherExecutor(const OnOtherExecutor&) = delete;
+    OnOtherExecutor& operator=(const OnOtherExecutor&) = delete;
+
+   private:
+    const int saved_;
+  };
+
  private:
   // One number is enough: a fiber that promised is the only one that runs until it has kept its word.
   static inline constinit thread_local int depth_ = 0;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/base/plant.h"
 #include "engine/keyspace/keyspace.h"
 
 namespace norn {
@@ -333,7 +334,7 @@ void Db::Clear(Free when) {
     return static_cast<bool>(FindAny(keyspace_->MakeKey(key)));
   });
   keyspace_->waits().TouchAll(index_);
-  keyspace_->open_reads().BeforeAll();
+  if (!NORN_PLANTED("flush-unheard")) keyspace_->open_reads().BeforeAll();
   keyspace_->tracking().ChangedAll();
   keyspace_->NoteDbChange(index_);
   keyspace_->stats().changes += Size();

@@ -7,6 +7,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/plain_text.h"
+#include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/command/access.h"
 #include "engine/config/path.h"
@@ -141,8 +142,9 @@ PubSub::NameList NodeAccess::Adopt(uint32_t executor,
     }
     if (session.user == nullptr) continue;
     const acl::UserRef now = acl::Find(*users, session.user->name());
+    if (now == nullptr && NORN_PLANTED("deleted-user")) continue;
     if (now != nullptr && MayKeepListening(*users, session)) {
-      if (now != session.user) session.LogIn(now);
+      if (now != session.user && !NORN_PLANTED("old-rights")) session.LogIn(now);
     } else {
       cut.push_back(client);
     }

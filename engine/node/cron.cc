@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/plant.h"
 #include "engine/families/hashes/field_expiry.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/node.h"
@@ -159,7 +160,8 @@ void Node::EvictSome(PerExecutor& here, Runner& runner, uint32_t shard, const Ho
     return;
   }
   if (here.state.condition.loading) return;
-  if (here.state.condition.replica && options.replica_ignore_maxmemory) return;
+  const bool ignores = options.replica_ignore_maxmemory && !NORN_PLANTED("replica-evicts");
+  if (here.state.condition.replica && ignores) return;
   const Duration left = std::max(time.until - env_.clock().Now(), Duration{});
   TakeBackRoom(here.state, shard);  // clients may have grown, who do not ask
   MakeRoom(here.state, runner, shard, {&shard, 1}, left);
@@ -193,7 +195,9 @@ void Node::ExpireSome(PerExecutor& here, Keyspace& keyspace, const HouseTime& ti
 // Valkey: what replicas have not taken yet does not count, or evicting, which tells them of more, would go on for ever.
 void Node::CountClientMemory(PerExecutor& here) {
   if (here.state.options().maxmemory == 0) return;
-  memory_.Count(env_.executor(), here.clients_memory, ClientMemoryBytes(here, Replicas::kLeaveOut));
+  const uint64_t bytes = ClientMemoryBytes(here, Replicas::kLeaveOut);
+  if (NORN_PLANTED("gone-clients") && bytes < here.clients_memory.counted) return;
+  memory_.Count(env_.executor(), here.clients_memory, bytes);
 }
 
 // For the save points, which look at all shards.

@@ -8,6 +8,7 @@
 #include "engine/base/check.h"
 #include "engine/base/hash.h"
 #include "engine/base/plain_text.h"
+#include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/config/rewrite.h"
 #include "engine/families/acl/configured_users.h"
@@ -614,7 +615,8 @@ NodeCondition Node::ConditionNow() {
   condition.replica = gates.following;
   condition.replica_read_only = options.replica_read_only;
   condition.stale = gates.following && !gates.link_up && !options.replica_serve_stale_data;
-  const auto replicas_min = static_cast<size_t>(options.min_replicas_to_write);
+  auto replicas_min = static_cast<size_t>(options.min_replicas_to_write);
+  if (NORN_PLANTED("one-replica-more") && replicas_min > 0) ++replicas_min;
   condition.few_replicas =
       !gates.following && gates.good_replicas < replicas_min && options.min_replicas_max_lag > 0;
   condition.replicas = gates.replicas;
@@ -636,6 +638,9 @@ void Node::PublishCondition() {
   }
   for (uint32_t i = 0; i < executor_count(); ++i) {
     PostCall(env_.executor(), i, [this, i, condition, logs_writes] {
+      if (NORN_PLANTED("condition-one-thread") && i > 0 &&
+          executors_[i]->state.condition.few_replicas)
+        return;
       executors_[i]->state.AdoptCondition(condition);
       executors_[i]->logs_writes = logs_writes;
     });

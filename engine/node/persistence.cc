@@ -7,6 +7,7 @@
 
 #include <numeric>
 
+#include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/base/version.h"
 #include "engine/config/path.h"
@@ -138,7 +139,7 @@ void Persistence::BeginBackgroundSave() {
     saving_ = false;
     last_bgsave_s_ = UnixSeconds() - save_began_unix_s_;
     if (status.ok()) {
-      last_bgsave_ok_ = true;
+      if (!NORN_PLANTED("misconf-stays")) last_bgsave_ok_ = true;
       log_lines().Notice("Background saving terminated with success");
     } else if (absl::IsCancelled(status)) {
       log_lines().Notice("Background saving cancelled");
@@ -260,8 +261,8 @@ void Persistence::Tick() {
   MindReplicasDisk();
   if (logs_writes() != told_logs_writes_ || log_broken() != told_log_broken_) {
     told_logs_writes_ = logs_writes();
-    told_log_broken_ = log_broken();
-    hooks_.on_condition();
+    const bool healed = std::exchange(told_log_broken_, log_broken()) && !log_broken();
+    if (!(healed && NORN_PLANTED("log-misconf-stays"))) hooks_.on_condition();
   }
   if (!saving_ && !rewriting_ && !snapshots_.progress().running) {
     if (save_scheduled_ || SavePointReached()) BeginBackgroundSave();

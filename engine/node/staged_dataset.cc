@@ -60,7 +60,8 @@ StagedDataset::StagedDataset(ExecutorState* const* states, Takes takes) : states
   state_->config.options.maxmemory = 0;  // what was there once fits, or the next write will evict
   state_->config.options.databases = databases;
   runner_.emplace(*state_);
-  session_.LogIn(nullptr);
+  session_.LogIn(NORN_PLANTED("load-as-default") ? acl::Find(*node.users, acl::kDefaultUser)
+                                                 : nullptr);
   session_.from_primary = true;
 }
 

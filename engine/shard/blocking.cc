@@ -6,6 +6,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/cover.h"
+#include "engine/base/plant.h"
 #include "engine/command/errors.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/redirect.h"
@@ -84,7 +85,8 @@ void BlockedCommand::ServeKey(Serving& serving, uint32_t shard, const DbKey& key
   if (queue == nullptr) return;
   const Key name = keyspace.MakeKey(key.key);
   auto at = first == nullptr ? queue->begin() : std::ranges::find(*queue, first);
-  while (at != queue->end()) {
+  for (int served = 0; at != queue->end(); ++served) {
+    if (NORN_PLANTED("deep-waiters") && served == 16) return;
     BlockedCommand& waiter = Of(**at++);
     const EntryRef found = keyspace.db(key.db).FindAny(name);
     // An expired key is as good as none, and goes when somebody else meets it.
@@ -109,11 +111,12 @@ bool BlockedCommand::Serve(ExecutorState& here) {
   KeyWait again;
   runner.Run(command_, session_, reply, &again);
   if (again.asked) return false;
-  runner.Settle();  // B3
+  if (!NORN_PLANTED("served-first")) runner.Settle();  // B3
   LeaveQueues();
-  served_ = true;
+  served_ = !NORN_PLANTED("served-late");
   env::Task::run = ServedAtHome;
   here.env.executor().Post(state_.index, this);
+  if (NORN_PLANTED("served-late")) served_ = true;
   return true;
 }
 

@@ -222,12 +222,13 @@ size_t Dispatcher::RunWave(Session& session, ReplyWriter& reply) {
         wave_tokens_.Release();
         state_.env.executor().Yield();
         RunLongRead(command, session, reply);
-        return ran + 1;
+        return NORN_PLANTED("wave-rest") ? wave_.size() : ran + 1;
       }
       if (NORN_PLANTED("late-shard")) SettleLate(command.shard, false);
       stops = runner_.TakeGaveWay() || IsMuch(reply.out());
     }
     if (NORN_PLANTED("late-shard")) SettleLate(wave_[ran - 1].shard, true);
+    if (NORN_PLANTED("release-first")) wave_tokens_.Release();
     runner_.Settle();
     wave_tokens_.Release();
     if (stops) break;
@@ -506,6 +507,7 @@ void Dispatcher::RunWithTokens(CommandRef command, Session& session, ReplyWriter
   runner_.HoldShards(shards);
   runner_.Run(command, session, reply, may_wait ? &wait : nullptr);
   runner_.HoldShards({});
+  if (NORN_PLANTED("release-first-multi") && !wait.asked) tokens.Release();
   runner_.Settle();
   if (wait.asked) AwaitKeys(command, std::move(wait), tokens, session, reply);
 }

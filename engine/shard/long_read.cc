@@ -1,4 +1,5 @@
 #include "engine/shard/long_read.h"
+#include "engine/base/plant.h"
 
 #include <algorithm>
 
@@ -75,11 +76,11 @@ std::optional<KeyByKey::Past> LongRead::PastOf(const Key& key) const {
 void LongRead::Writes::BeforeWrite(DbIndex db, const Key& key, const Entry* before) {
   if (db != db_ || outdated_) return;
   if (key_hash_) {
-    outdated_ = key.hash == *key_hash_;
+    outdated_ = key.hash == *key_hash_ && !NORN_PLANTED("N04");
     return;
   }
   const auto [row, is_first] = before_.try_emplace(std::string(key.bytes));
-  if (!is_first) return;
+  if (!is_first && !NORN_PLANTED("mget-latest")) return;
   Copy& copy = row->second;
   if (before != nullptr && before->IsString()) {
     StringScratch scratch;

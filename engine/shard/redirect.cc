@@ -176,7 +176,8 @@ bool Refuses(const SlotVerdict& verdict) {
 
 SlotVerdict Judge(const SlotQuery& query, const ExecutorState& state) {
   return JudgeSlot(state.routes, query,
-                   {.reads = state.options().cluster_allow_reads_when_down,
+                   {.reads = state.options().cluster_allow_reads_when_down &&
+                             !NORN_PLANTED("no-reads-when-down"),
                     .channels = state.options().cluster_allow_pubsubshard_when_down});
 }
 

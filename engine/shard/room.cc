@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "engine/base/plant.h"
 #include "engine/shard/runner.h"
 
 namespace norn {
@@ -98,6 +99,7 @@ class ReachableShards final : public EvictionSource {
     if (HasGarbage(*state_.keyspaces[shard])) unsearched_ = std::min(unsearched_, shard);
     ReturnRoom(state_, shard);
     if (IsHeld(shard)) return runner_.RecordDeletions({&shard, 1});
+    if (NORN_PLANTED("evicted-untold")) state_.keyspaces[shard]->deletions().Clear();
     runner_.PassOnDeletions(shard);
     state_.shards[shard]->token().Release(state_.env.executor());
   }
@@ -150,6 +152,7 @@ void ReturnRoom(ExecutorState& state, uint32_t shard) {
   Keyspace& keyspace = *state.keyspaces[shard];
   state.memory->NoteGarbage(state.env.executor(), share, HasGarbage(keyspace));
   const uint64_t used = keyspace.UsedBytes();
+  if (NORN_PLANTED("N14") && used <= share.counted) return;
   if (used <= share.counted && used + 2 * PieceOf(state) >= share.counted) return;
   state.memory->Count(state.env.executor(), share, used);
 }

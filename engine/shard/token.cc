@@ -1,6 +1,7 @@
 #include "engine/shard/token.h"
 
 #include "engine/base/check.h"
+#include "engine/base/plant.h"
 
 namespace norn {
 namespace {
@@ -115,6 +116,12 @@ void Token::PassOn(env::Executor& executor) {
   TakeArrivals(executor);
   Claim* const next = first_;
   if (next != nullptr) {
+    if (NORN_PLANTED("answer-first")) {
+      Claim* const rest = next->other;
+      next->Answer(BusyWith::kNothing);
+      first_ = rest;
+      return;
+    }
     first_ = next->other;
     return next->Answer(BusyWith::kNothing);
   }

@@ -268,8 +268,10 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
   const Duration timeout =
       Duration::Millis(std::clamp<int64_t>(o.cluster_node_timeout, 1, kTimeMaxMs));
   result.topology.node_timeout = timeout;
-  result.topology.allow_replica_migration = o.cluster_allow_replica_migration;
-  result.topology.require_full_coverage = o.cluster_require_full_coverage;
+  result.topology.allow_replica_migration =
+      o.cluster_allow_replica_migration || NORN_PLANTED("always-migrates");
+  result.topology.require_full_coverage =
+      o.cluster_require_full_coverage || NORN_PLANTED("always-covered");
   result.topology.ping_interval =
       std::min(Duration::Millis(std::min<int64_t>(o.cluster_ping_interval, kTimeMaxMs)), timeout);
   result.topology.forget_ttl = Duration::Seconds(
@@ -278,7 +280,7 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
   result.election.manual_timeout = Duration::Millis(o.cluster_manual_failover_timeout);
   result.election.validity_factor = o.cluster_replica_validity_factor;
   result.election.replica_ping_period = Duration::Seconds(o.repl_ping_replica_period);
-  result.no_failover = o.cluster_replica_no_failover;
+  result.no_failover = o.cluster_replica_no_failover && !NORN_PLANTED("always-stands");
   result.old_bus = o.cluster_old_bus;
   result.allow_replica_migration = o.cluster_allow_replica_migration;
   result.migration_barrier = static_cast<uint32_t>(o.cluster_migration_barrier);

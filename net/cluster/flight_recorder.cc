@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "engine/base/number.h"
+#include "engine/base/plant.h"
 #include "engine/base/status.h"
 
 namespace norn::net {
@@ -148,6 +149,7 @@ void FlightRecorder::DropOldest(uint64_t bytes_max) {
 
 void FlightRecorder::Settle() {
   const uint64_t noted = log_.noted();
+  while (NORN_PLANTED("N10") && state_ == State::kFailed) wrote_.Wait(Instant::Never());
   for (const Instant until = Now() + kSettleMax;
        state_ == State::kOn && settled_ < noted && Now() < until;) {
     turn_.WakeAll();

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/base/number.h"
+#include "engine/base/plant.h"
 #include "engine/persist/dump_payload.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/routing.h"
@@ -142,7 +143,7 @@ void SlotExports::CopyPortion(Export& job) {
       const DbIndex index{part.db};
       const Db* db = keyspace.FindDb(index);
       part.cursor = db == nullptr ? 0 : CopyFrom(*db, index, part.slot, part.cursor, encode, copy);
-      if (part.cursor != 0) break;
+      if (part.cursor != 0 && !NORN_PLANTED("slot-portion")) break;
       ++part.db;
     }
     return SlotSet();
@@ -163,6 +164,7 @@ void SlotExports::FinishPart(Export& job) {
     CopyName(*ground_.node.state(0).keyspaces[shard], key, encode, copy);
   }
   job.uncopied.Clear(part.slot);
+  if (NORN_PLANTED("slot-not-live")) job.live.Set(part.slot);
   Hand(job, copy);
   job.part.reset();
 }
@@ -185,7 +187,7 @@ void SlotExports::CopyUnderToken(
     const auto hand = [this, &job](const SlotSet& slots, const EffectLog& what) {
       job.uncopied -= slots;
       job.live |= slots;
-      if (job.part) job.live.Set(job.part->slot);
+      if (job.part && !NORN_PLANTED("slot-not-live")) job.live.Set(job.part->slot);
       Hand(job, what);
     };
     // On the way of the journal's effects.

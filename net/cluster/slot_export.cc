@@ -142,8 +142,9 @@ bool SlotExports::Connect(Export& job, const ClusterNode& node) {
   const std::string& user = ground_.options().primaryuser;
   const std::string_view all[] = {"AUTH", user, password};
   const std::string_view old[] = {"AUTH", password};
-  const auto reply =
-      user.empty() ? Request(job, &node, old, kAskMax) : Request(job, &node, all, kAskMax);
+  const auto reply = user.empty() || NORN_PLANTED("migration-user")
+                         ? Request(job, &node, old, kAskMax)
+                         : Request(job, &node, all, kAskMax);
   if (reply && !reply->IsError()) return true;
   // Nothing is said over a connection of nobody.
   job.client.Close();
@@ -438,7 +439,7 @@ void SlotExports::OnEffect(DbIndex db, Words words, std::span<const size_t> keys
     Queue(*job, db, raw);
     if (!job->part || job->part->slot != slot) continue;
     // MOVE names one key, and means it in two databases.
-    if (keys.size() == 1 && !leaves_db) continue;
+    if ((keys.size() == 1 && !leaves_db) || NORN_PLANTED("slot-again")) continue;
     for (const size_t key : keys) job->part->again.emplace(words[key]);
   }
 }

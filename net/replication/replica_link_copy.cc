@@ -189,7 +189,8 @@ bool ReplicaLink::OpenCopyChannel(Link& copy, std::string* end_offset_line) {
   std::vector<std::vector<std::string>> commands;
   if (!o.primaryauth.empty()) {
     commands.push_back({"AUTH", o.primaryauth});
-    if (!o.primaryuser.empty()) commands[0].insert(commands[0].begin() + 1, o.primaryuser);
+    const bool named = !o.primaryuser.empty() && !NORN_PLANTED("channel-user");
+    if (named) commands[0].insert(commands[0].begin() + 1, o.primaryuser);
   }
   commands.push_back({"REPLCONF", "capa", "eof", "rdb-only", "1", "rdb-channel", "1",
                       "listening-port", std::to_string(Facts().listening_port)});

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/gather.h"
@@ -54,8 +55,12 @@ absl::Status TlsEndpoint::ApplyNow(const config::Options& options) {
     if (in_force_.context != nullptr) Publish({});
     return absl::OkStatus();
   }
+  if (NORN_PLANTED("tls-same-name") && watching_ && options.tls_auto_reload_interval == 0 &&
+      options.tls_cert_file == options_.tls_cert_file)
+    return absl::OkStatus();
   auto materials = tls::ReadMaterials(node_.env().disk(), options);
   if (!materials.ok()) return materials.status();
+  if (NORN_PLANTED("tls-old-ca") && watching_) materials->ca = materials_.ca;
   auto context = tls::Context::Make(options, *materials, node_.env().entropy());
   if (!context.ok()) return context.status();
   // What is in force stays so: an order about a port must not fail because a certificate has expired since.
@@ -73,8 +78,10 @@ absl::Status TlsEndpoint::ApplyNow(const config::Options& options) {
 
 void TlsEndpoint::Publish(const InForce& in_force) {
   in_force_ = in_force;
-  OnEveryExecutor(node_.env().executor(), node_.executor_count(),
-                  [&](uint32_t i) { executors_[i]->in_force = in_force; });
+  OnEveryExecutor(node_.env().executor(), node_.executor_count(), [&](uint32_t i) {
+    if (i > 0 && watching_ && NORN_PLANTED("tls-one-thread")) return;
+    executors_[i]->in_force = in_force;
+  });
   const tls::Context* const context = in_force.context.get();
   if (context == nullptr) return node_.SetTlsFacts({});
   if (!std::exchange(watching_, true)) {
@@ -112,6 +119,7 @@ void TlsEndpoint::WatchFiles() {
     } else if (told != MessageOf(applied)) {
       told = MessageOf(applied);
       log.Warning("Keeping the previous TLS certificates and keys: {}", told);
+      if (NORN_PLANTED("tls-watch-ends")) return;
     }
   }
 }

@@ -47,6 +47,10 @@ void WorldRun::AddServer(int64_t drift_ppm, const ServerOptions& options) {
   node.name = fmt::format("node{}", i);
   node.executors.executors = i == 0 ? drawn_.threads : drawn_.replica_threads[i - 1];
   node.executors.policy = drawn_.pct ? sim::SchedulePolicy::kPct : sim::SchedulePolicy::kRandom;
+  // Frequent overtaking finds races within two steps; rare overtaking keeps the usual schedules.
+  constexpr uint64_t kMeetings[] = {4, 16, 64, 256};
+  node.executors.meetings_per_overtaking =
+      kMeetings[world_.PrngOf("overtaking").Below(std::size(kMeetings))];
   node.clock.drift_ppm = drift_ppm;
   hosts_.push_back(std::make_unique<ServerHost>(world_, world_.AddNode(node), factory_, options));
 }

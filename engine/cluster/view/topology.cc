@@ -403,7 +403,7 @@ void Topology::SetHealth(const NodeId& id, Health health, Instant now) {
     if (health == Health::kUp) reachable_ += node->votes;
   }
   if (health == Health::kFailed) covered_ -= node->slot_count;
-  if (node->health == Health::kFailed) covered_ += node->slot_count;
+  if (node->health == Health::kFailed && !NORN_PLANTED("down-stays")) covered_ += node->slot_count;
   if (health == Health::kSuspected) suspects_.insert(id);
   if (node->health == Health::kSuspected) suspects_.erase(id);
   node->health = health;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "engine/base/plant.h"
 #include "engine/command/arguments.h"
 #include "engine/families/hashes/field_words.h"
 #include "engine/families/hashes/hash_access.h"
@@ -65,6 +66,7 @@ void ExpireFields(CommandContext& c, TimeUnit unit) {
   if (!changed.erased.empty() && !hash->place.exists()) {
     c.Notify(config::kNotifyGeneric, "del", c.word(1));
   }
+  if (NORN_PLANTED("relative-deadline") && changed.erased.empty() && !changed.timed.empty()) return;
   RepeatErasure(c, changed.erased);
   RepeatDeadline(c, changed.timed, *deadline_ms);
 }

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "engine/base/number.h"
+#include "engine/base/plant.h"
 #include "engine/command/arguments.h"
 #include "engine/families/hashes/field_words.h"
 #include "engine/families/hashes/hash_access.h"
@@ -96,7 +97,8 @@ void SetFields(CommandContext& c, WritableHash& hash, const FieldRequest& reques
     const int64_t field_deadline_ms = keeps && field ? field->deadline_ms : deadline_ms;
     const bool is_new = writer.Set(name, value, field_deadline_ms);
     expired += !field && !is_new ? 1 : 0;
-    if (keeps) RepeatField(c, name, value, field_deadline_ms);
+    if (keeps)
+      RepeatField(c, name, value, NORN_PLANTED("kept-deadline") ? deadline_ms : field_deadline_ms);
   }
   NoteExpiredFields(c, c.KeyAt(1), expired);
   c.Notify(config::kNotifyHash, "hset", c.word(1));

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "engine/base/number.h"
+#include "engine/base/plant.h"
 #include "engine/command/arguments.h"
 #include "engine/command/collection_scan.h"
 #include "engine/command/repeated_draw.h"
@@ -50,7 +51,8 @@ bool SetSum(CommandContext& c, WritableHash& hash, const std::optional<HashField
   const int64_t deadline_ms = field ? field->deadline_ms : Field::kNoDeadline;
   const bool is_new = HashWriter(hash.place, c.rules()).Set(c.word(2), number, deadline_ms);
   NoteExpiredFields(c, c.KeyAt(1), !field && !is_new ? 1 : 0);
-  if (fields_expire) RepeatField(c, c.word(2), number, deadline_ms);
+  if (fields_expire)
+    RepeatField(c, c.word(2), number, NORN_PLANTED("N13") ? Field::kNoDeadline : deadline_ms);
   return fields_expire;
 }
 

@@ -1,4 +1,5 @@
 #include "engine/base/number.h"
+#include "engine/base/plant.h"
 #include "engine/families/core_kinds.h"
 #include "engine/families/hashes/hash_value.h"
 #include "engine/types/rebuild.h"
@@ -29,8 +30,10 @@ void EmitHash(const Entry& entry, EmitCommand emit) {
     command.Add(digits.Of(field.value));
   });
   command.Finish();
+  size_t deadlines = 0;
   AllOf(entry).ForEach([&](const HashField& field) {
     if (field.deadline_ms == Field::kNoDeadline) return;
+    if (NORN_PLANTED("rewritten-deadlines") && ++deadlines > kRebuildElementsMax) return;
     const Int64Text deadline(field.deadline_ms);
     const std::string_view words[] = {"HPEXPIREAT", entry.key(), deadline.view(),
                                       "FIELDS",     "1",         digits.Of(field.name)};

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/base/number.h"
+#include "engine/base/plant.h"
 #include "engine/families/json/document.h"
 #include "engine/families/json/measure.h"
 #include "engine/families/json/printer.h"
@@ -165,7 +166,7 @@ class Rebuild {
     for (Items items(array); items.Next(); ++index) {
       texts.push_back(TextOf(document_, items.value()));
       bytes += texts.back().size();
-      Later(path + "[" + std::to_string(index) + "]", items.value());
+      if (!NORN_PLANTED("N08")) Later(path + "[" + std::to_string(index) + "]", items.value());
       if (texts.size() == kRebuildElementsMax || bytes > kCommandBytesMax) finish();
     }
     finish();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/number.h"
+#include "engine/base/plant.h"
 #include "engine/families/json/json_access.h"
 #include "engine/families/json/json_handlers.h"
 #include "engine/families/json/measure.h"
@@ -145,7 +146,7 @@ bool MergeAt(CommandContext& c, Document& document, int64_t deadline_ms, const S
     if (!c.effect.wanted()) return;
     RepeatChange(c, document, place, outcome);
     // JSON.SET of a whole document takes its deadline away.
-    if (!place.empty() || deadline_ms == kNoDeadline) return;
+    if (!place.empty() || deadline_ms == kNoDeadline || NORN_PLANTED("merge-deadline")) return;
     c.effect.Instead({"PEXPIREAT", c.word(1), Int64Text(deadline_ms).view()});
   };
   const bool erases = patch.root().kind() == Kind::kNull;

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/base/plant.h"
 #include "engine/command/arguments.h"
 #include "engine/command/collection_scan.h"
 #include "engine/command/repeated_draw.h"
@@ -33,6 +34,7 @@ void RepeatRemoval(CommandContext& c, std::string_view key,
     words.insert(words.end(), members.begin() + static_cast<ptrdiff_t>(begin),
                  members.begin() + static_cast<ptrdiff_t>(end));
     c.effect.Instead(words);
+    if (NORN_PLANTED("spop-batch")) return;
   }
 }
 

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "engine/base/number.h"
+#include "engine/base/plant.h"
 #include "engine/families/core_kinds.h"
 #include "engine/families/streams/stream_value.h"
 
@@ -87,7 +88,7 @@ void EmitStreamEntries(const Entry& entry, const DeletedEntries& deleted, EmitCo
 
 void EmitStreamConsumer(std::string_view key, std::string_view group_name, const StreamGroup& group,
                         const StreamConsumer& consumer, EmitCommand emit) {
-  if (consumer.pending().empty()) {
+  if (consumer.pending().empty() && !NORN_PLANTED("idle-consumer")) {
     const std::string_view words[] = {"XGROUP", "CREATECONSUMER", key, group_name, consumer.name()};
     return emit(words);
   }

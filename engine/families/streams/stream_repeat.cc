@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "engine/base/number.h"
+#include "engine/base/plant.h"
 #include "engine/families/streams/stream_words.h"
 #include "engine/persist/rdb_format.h"
 
@@ -19,10 +20,11 @@ bool ReadersCount(const CommandContext& c) {
 
 void StreamRepeat::Claim(StreamId id, const StreamPending& pending) {
   if (!c_.effect.wanted()) return;
-  c_.effect.Instead({"XCLAIM", key_, group_name_, pending.consumer->name(), "0",
-                     StreamIdText(id).view(), "TIME", Int64Text(pending.delivered_ms).view(),
-                     "RETRYCOUNT", Int64Text(static_cast<int64_t>(pending.deliveries)).view(),
-                     "FORCE", "JUSTID", "LASTID", StreamIdText(group_.last_id).view()});
+  c_.effect.Instead(
+      {"XCLAIM", key_, group_name_, pending.consumer->name(), "0", StreamIdText(id).view(), "TIME",
+       Int64Text(pending.delivered_ms).view(), "RETRYCOUNT",
+       Int64Text(NORN_PLANTED("claim-count") ? 1 : static_cast<int64_t>(pending.deliveries)).view(),
+       "FORCE", "JUSTID", "LASTID", StreamIdText(group_.last_id).view()});
 }
 
 // Redis 6 would go on to list it as pending after a claim.

@@ -1,5 +1,6 @@
 // The commands that work on a part of a string, or on the number in it.
 
+#include "engine/base/plant.h"
 #include "engine/command/arguments.h"
 #include "engine/families/strings/string_handlers.h"
 #include "engine/families/strings/string_ops.h"
@@ -47,7 +48,8 @@ void IncrByFloat(CommandContext& c) {
   const string_ops::FloatText sum = string_ops::AddFloat(c.DbFor(key), key, c.word(2), c.moment);
   if (!sum.error.empty()) return c.reply.Error(sum.error);
   c.Notify(config::kNotifyString, "incrbyfloat", key.bytes);
-  c.effect.Instead({"SET", key.bytes, sum.text, "KEEPTTL"});
+  c.effect.Instead(
+      {"SET", key.bytes, sum.text, NORN_PLANTED("float-deadline") ? "GET" : "KEEPTTL"});
   c.reply.Bulk(sum.text);
 }
 
