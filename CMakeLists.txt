@@ -105,7 +105,7 @@ set(NORN_PARTS_engine_env engine/env/abi)
 set(NORN_PARTS_engine_persist engine/persist/load)
 set(NORN_PARTS_net net/cluster net/replication net/wire)
 set(NORN_PARTS_scenarios scenarios/spec scenarios/history scenarios/recordings scenarios/clients scenarios/nodes
-    scenarios/trace scenarios/checks scenarios/runner scenarios/page scenarios/tests scenarios/tools
+    scenarios/trace scenarios/checks scenarios/drills scenarios/runner scenarios/page scenarios/tests scenarios/tools
     scenarios/tools/campaign scenarios/tools/explain scenarios/tools/failover scenarios/tools/minimise
     scenarios/tools/processes scenarios/tools/replay scenarios/tools/serve)
 # Which types and commands there are: lower rungs ask, and the list of all families knows. These objects go into each program that has

@@ -30,8 +30,8 @@ for _index, _rung in enumerate(LADDER):
 ORDER = {
     "engine/cluster": ["names", "view", "slots", "vote", "bus", "file", "member", "flight", "commands"],
     "net": ["wire", "replication", "cluster", "", "module"],
-    "scenarios": ["spec", "history", "recordings", "clients", "nodes", "trace", "checks", "runner", "page", "tools/processes",
-                  "tools/failover", "tools/minimise", "tools/campaign", "tools/serve", "tools/explain", "tools/replay", "tools"],
+    "scenarios": ["spec", "history", "recordings", "clients", "nodes", "trace", "checks", "drills", "runner", "page",
+                  "tools/processes", "tools/failover", "tools/minimise", "tools/campaign", "tools/serve", "tools/explain", "tools/replay", "tools"],
 }
 
 # Families stand beside each other: one may look at values of another's type, and at nothing else of it.

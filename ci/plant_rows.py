@@ -15,6 +15,10 @@ import tree
 
 _LINE = re.compile(r"^seed=(\d+) .* result=(pass|FAIL check=(\S+))$")
 
+# One of each kind of mistake, each found within a few cheap seeds and without the engines of earlier releases.
+SAMPLE = ("B41", "B63", "past-deadline", "N04", "N08", "N10", "N13", "N14", "slot-portion", "old-rights", "tls-one-thread", "misconf-stays",
+          "always-covered", "release-first")
+
 
 class Story:
     """A line of `norn-sim plants`."""
@@ -81,13 +85,15 @@ def parse_arguments():
     parser.add_argument("--all", action="store_true", help="begin with seed 1, and not where the row says")
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)), help="parallel jobs (default: the cores)")
     parser.add_argument("--only", action="append", metavar="ID", help="try this mistake (repeatable)")
+    parser.add_argument("--sample", dest="only", action="store_const", const=list(SAMPLE), help="try one cheap mistake of each kind")
+    parser.add_argument("--simulator", metavar="PATH", help="a norn-sim with planted mistakes (default: build the preset plants)")
     return parser.parse_args()
 
 
 def main():
     arguments = parse_arguments()
     os.chdir(tree.ROOT)
-    simulator = simulator_of(arguments.jobs)
+    simulator = arguments.simulator or simulator_of(arguments.jobs)
     listing = subprocess.run([simulator, "plants"], capture_output=True, text=True, check=True).stdout
     stories = [Story(line) for line in listing.splitlines()]
     unknown = set(arguments.only or []) - {story.plant for story in stories}
@@ -96,7 +102,7 @@ def main():
     stories = [story for story in stories if not arguments.only or story.plant in arguments.only]
     for story in stories:
         if not story.scenario:
-            print(f"{story.plant:<11} no scenario tells its story yet", flush=True)
+            print(f"{story.plant:<20} no scenario tells its story yet", flush=True)
     stories = [story for story in stories if story.scenario]
     found = 0
     for story in stories:
@@ -107,7 +113,7 @@ def main():
             return play(simulator, story.scenario, f"{first}..{last}", arguments.jobs, plant)
         verdict = judge(story, player, arguments.seeds)
         found += verdict.found
-        print(f"{story.plant:<11} {verdict.text}", flush=True)
+        print(f"{story.plant:<20} {verdict.text}", flush=True)
     print(f"{found}/{len(stories)} found", flush=True)
     sys.exit(0 if found == len(stories) else 1)
 

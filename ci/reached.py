@@ -5,11 +5,12 @@ Measured, not guessed: one seed of each story is played by the release build und
 files of engine/ and net/ that its debug information names. Those of a line are taken away when the first is hit, so a run costs little
 more than without.
 
-Usage: reached.py [--build DIR] [--check | --names] [STORY ...]
+Usage: reached.py [--build DIR] [--check | --names | --missed [--seeds N]] [STORY ...]
 
 Without --check the table is written anew (with stories: only their columns). With --check it is compared: exit 1 when a story or a
 source file is missing, or runs a file that the table says it does not, or the other way round. With --names nothing is played: a
-story or source file that the table lacks or has too many is a warning.
+story or source file that the table lacks or has too many is a warning. With --missed the table is left alone: it prints the lines
+of each file that no story runs, and the share that some story runs of each folder.
 """
 
 import argparse
@@ -85,9 +86,9 @@ def base_of(pid: int) -> int:
     raise RuntimeError("the program is not in its own memory")
 
 
-def play(program: str, story: str, probes: Probes) -> set[Place]:
+def play(program: str, story: str, probes: Probes, seed: int = 1) -> set[Place]:
     """The places that one seed of the story passes."""
-    argv = [program, "run", story, "--seed", "1"]
+    argv = [program, "run", story, "--seed", str(seed)]
     with subprocess.Popen(argv, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
                           preexec_fn=lambda: _libc.ptrace(_TRACEME, 0, None, None)) as process:  # one thread here: safe
         pid, hit = process.pid, set()
@@ -187,6 +188,33 @@ def measure(program: str, stories: list[str], jobs: int) -> Table:
     return table
 
 
+def unreached(program: str, stories: list[str], seeds: int) -> tuple[set[Place], set[Place]]:
+    """Returns all places, and those that none of the first seeds of any story passes. A place that was passed gets no further breakpoint."""
+    probes = Probes(program)
+    every = set(probes.addresses)
+    left = set(every)
+    for story in stories:
+        for seed in range(1, seeds + 1):
+            left -= play(program, story, probes, seed)
+            for addresses in probes.pages.values():
+                addresses[:] = [address for address in addresses if probes.places[address] in left]
+    return every, left
+
+
+def missed_text(every: set[Place], left: set[Place]) -> str:
+    """Returns a row for each file with the lines that were missed, and then the share that was run of each folder."""
+    lines, missed = counts_of(every), collections.defaultdict(list)
+    for file, line in sorted(left):
+        missed[file].append(str(line))
+    rows = [f"{file}\t{len(numbers)} of {lines[file]} missed\t{' '.join(numbers)}" for file, numbers in missed.items()]
+    for folder in sorted({os.path.dirname(file) for file in lines}):
+        files = [file for file in lines if os.path.dirname(file) == folder]
+        total = sum(lines[file] for file in files)
+        run = total - sum(len(missed.get(file, [])) for file in files)
+        rows.append(f"{folder}/\t{run} of {total} run\t{100 * run // total}%")
+    return "\n".join([*rows, f"all\t{len(every) - len(left)} of {len(every)} run\t{100 * (len(every) - len(left)) // len(every)}%"])
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(prog="ci/reached.py", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -194,6 +222,8 @@ def main() -> None:
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)), help="stories at once (default: the cores)")
     parser.add_argument("--check", action="store_true", help="compare, do not write")
     parser.add_argument("--names", action="store_true", help="compare names only")
+    parser.add_argument("--missed", action="store_true", help="print the lines that no story runs, do not write")
+    parser.add_argument("--seeds", type=int, default=1, help="with --missed: seeds of each story (default 1)")
     parser.add_argument("stories", nargs="*", metavar="STORY", help="scenario files (default: all)")
     arguments = parser.parse_args()
     os.chdir(tree.ROOT)
@@ -201,6 +231,9 @@ def main() -> None:
     if arguments.names:
         problems = unnamed(Table.parse(tree.read(tree.ROOT, TABLE)), tree.ROOT, stories)
         print(f"WARNING: {len(problems)} names, run ci/reached.py: {'; '.join(problems[:5])}" if problems else f"{len(stories)} stories")
+        return
+    if arguments.missed:
+        print(missed_text(*unreached(os.path.join(arguments.build, "norn-sim"), stories, arguments.seeds)))
         return
     measured = measure(os.path.join(arguments.build, "norn-sim"), stories, arguments.jobs)
     there = os.path.exists(TABLE)

@@ -56,6 +56,40 @@ TEST(ExecutorSet, ExecutorsOnOneCoreTakeTurnsAtRandom) {
   EXPECT_GT(Orders(options).size(), 50u);
 }
 
+// Returns how many of 40 seeds let executor 1 see a value before executor 0, which has just posted to it from a task, writes it.
+int RacesSeen(uint64_t meetings_per_overtaking) {
+  int races = 0;
+  for (uint64_t seed = 0; seed < 40; ++seed) {
+    World world({.seed = seed});
+    ExecutorOptions options;
+    options.executors = 2;
+    options.meetings_per_overtaking = meetings_per_overtaking;
+    bool written = false;
+    int runs = 0;
+    world.Start(world.AddNode({.executors = options}), [&](env::Env& env) {
+      PostCall(env.executor(), 0, [&] {
+        PostCall(env.executor(), 1, [&] {
+          EXPECT_EQ(env.executor().Current(), 1u);
+          races += written ? 0 : 1;
+          ++runs;
+        });
+        EXPECT_EQ(env.executor().Current(), 0u);
+        written = true;
+      });
+    });
+    world.RunFor(Duration::Seconds(1));
+    EXPECT_EQ(runs, 1);
+  }
+  return races;
+}
+
+TEST(ExecutorSet, APostedTaskMayOvertakeItsPoster) {
+  EXPECT_EQ(RacesSeen(0), 0);
+  EXPECT_EQ(RacesSeen(1), 40);
+  EXPECT_GT(RacesSeen(4), 0);
+  EXPECT_LT(RacesSeen(4), 40);
+}
+
 TEST(ExecutorSet, OneCoreTakesAsLongAsAllItsStepsTogether) {
   ExecutorOptions options;
   options.executors = 4;

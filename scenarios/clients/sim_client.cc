@@ -180,6 +180,9 @@ bool SimClient::TakeReplies() {
     }
     Sent& sent = sent_[answered_];
     sent.operation.reply += parser_.bytes();
+    if (parser_.bytes().starts_with('-') && record_.on_error) {
+      record_.on_error(server_, parser_.bytes().substr(1));
+    }
     ++record_.commands;
     if (--sent.replies_left == 0) Complete(sent);
   }

@@ -6,6 +6,7 @@
 // (no_extra_reply). What replies mean is for the checks that read the history.
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -32,6 +33,8 @@ struct RunRecord {
   bool writes_paused = false;
   // Where clients go, once the primary may change; "": to their own server.
   std::string primary;
+  // Hears every error reply, without its dash, and the address that it came from.
+  std::function<void(std::string_view server, std::string_view error)> on_error;
   CheckTallies checks;
   uint64_t commands = 0;  // answered
   uint64_t operations = 0;

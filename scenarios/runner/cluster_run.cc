@@ -242,6 +242,7 @@ class ClusterRun final : private WorldRun {
     router.give_up_at = stop_at_;
     router.refused = [this](const std::string& address, const std::string& error) {
       observer_->Refused(record_.number_of(address), error);
+      JudgeRefusal(address, error, record_.checks);
     };
     clients_.push_back(
         std::make_unique<ClusterClient>(settings, std::move(router), world_, record_));

@@ -16,6 +16,7 @@
 #include "scenarios/clients/sim_client.h"
 #include "scenarios/runner/cluster_run.h"
 #include "scenarios/runner/director.h"
+#include "scenarios/runner/drill_run.h"
 #include "scenarios/runner/world_run.h"
 #include "scenarios/trace/run_onlooker.h"
 
@@ -46,6 +47,9 @@ class Run final : private WorldRun {
   Run(const Scenario& scenario, const ServerFactory& factory, const RunOptions& options)
       : WorldRun(scenario, factory, options) {
     record_.history.lone_client = drawn_.clients <= 1;
+    record_.on_error = [this](std::string_view server, std::string_view error) {
+      JudgeRefusal(server, error, record_.checks);
+    };
   }
   ~Run() {
     EndNodes();
@@ -455,8 +459,9 @@ RunResult RunScenario(const Scenario& scenario, const ServerFactory& server,
   RunOnlooker onlooker;
   ServerFactory watched = server;
   watched.onlooker = &onlooker;
-  RunResult result = scenario.cluster.enabled() ? RunCluster(scenario, watched, options)
-                                                : Run(scenario, watched, options).Play();
+  RunResult result = scenario.drill.enabled()     ? RunDrill(scenario, watched, options)
+                     : scenario.cluster.enabled() ? RunCluster(scenario, watched, options)
+                                                  : Run(scenario, watched, options).Play();
   for (size_t i = 0; i < kCovers.size(); ++i) result.covers[i] = CoverHits()[i] - before[i];
   result.interruptions = onlooker.interruptions();
   const auto named = [&onlooker](std::string& text) { text = onlooker.names().In(text); };

@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
+
+#include "scenarios/checks/error_judge.h"
 
 namespace norn::scenarios {
 
@@ -72,6 +75,41 @@ ServerHost* WorldRun::Failed() const {
     if (host->failed()) return host.get();
   }
   return nullptr;
+}
+
+// Says whether the story, its options or a fault so far can have given the server a cause. Drills know more: when a cause ends.
+bool WorldRun::MayHaveCause(size_t server, std::string_view code) const {
+  const auto has_option = [this](std::string_view part) {
+    return std::ranges::any_of(drawn_.replica_options, [part](const auto& option) {
+      return option.first.find(part) != std::string::npos;
+    });
+  };
+  const sim::DiskCounters& disk = hosts_[server]->disk().counters();
+  const ClusterSection& cluster = scenario_.cluster;
+  if (code == "OOM")
+    return has_option("maxmemory") || scenario_.HasFault(FaultKind::kMemoryPressure);
+  if (code == "MISCONF") return disk.errors + disk.full + disk.slowed > 0;
+  if (code == "NOREPLICAS") return has_option("-to-write") || has_option("-sync-replicas");
+  if (code == "MASTERDOWN") return has_option("serve-stale-data");
+  if (code == "NOPERM" || code == "NOAUTH" || code == "WRONGPASS") {
+    return has_option("requirepass") || has_option("aclfile");
+  }
+  if (code == "BUSY") return scenario_.weights[static_cast<size_t>(Family::kScript)] > 0;
+  if (code == "READONLY") return hosts_.size() > 1;
+  if (code == "LOADING") return hosts_.size() > 1 || hosts_[server]->deaths() > 0;
+  return cluster.enabled();  // when it may be down is for bounded_outage and none_refused to say
+}
+
+void WorldRun::JudgeRefusal(std::string_view address, std::string_view error,
+                            CheckTallies& checks) const {
+  const std::string_view code = ErrorCode(error);
+  if (!IsRefusalCode(code)) return;
+  for (size_t server = 0; server < hosts_.size(); ++server) {
+    if (address.substr(0, address.rfind(':')) != hosts_[server]->node()->ip()) continue;
+    ErrorJudge judge(At(checks, CheckId::kErrorsJustified));
+    judge.SetCause(server, code, MayHaveCause(server, code));
+    judge.Judge(server, error.substr(0, error.find('\r')), world_.now().ns);
+  }
 }
 
 void WorldRun::Fail(std::string check, std::string message) {

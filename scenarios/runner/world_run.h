@@ -37,6 +37,9 @@ class WorldRun {
   // A server whose life ended by itself, or null.
   ServerHost* Failed() const;
 
+  // Judges an error reply of the server at `address` by errors_justified, if it is a refusal.
+  void JudgeRefusal(std::string_view address, std::string_view error, CheckTallies& checks) const;
+
   // The first failure is the run's.
   void Fail(std::string check, std::string message);
   // What every result tells.
@@ -55,6 +58,7 @@ class WorldRun {
 
  private:
   sim::WorldOptions MakeWorld();
+  bool MayHaveCause(size_t server, std::string_view code) const;
 };
 
 }  // namespace norn::scenarios

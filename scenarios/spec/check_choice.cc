@@ -53,12 +53,15 @@ bool HasOccasionAmongNodes(CheckId check, const Scenario& scenario) {
 }  // namespace
 
 bool CanJudge(CheckId check, const Scenario& scenario) {
+  if (scenario.drill.enabled()) return true;  // or refused, where it is not of that drill
   if (!scenario.cluster.enabled()) return CanJudgeNodes(check, scenario);
   return check != CheckId::kServiceLevel || scenario.ending.kind == Ending::kSlo;
 }
 
 bool HasOccasion(CheckId check, const Scenario& scenario) {
   const ClusterSection& cluster = scenario.cluster;
+  if (check == CheckId::kErrorsJustified) return false;  // a run without errors is a good one
+  if (scenario.drill.enabled()) return true;
   if (!cluster.enabled()) return HasOccasionAmongNodes(check, scenario);
   const bool hands_over = cluster.failover_every_ns.high > 0;
   const bool primaries_die = scenario.HasFault(FaultKind::kKPrimaries);

@@ -51,8 +51,12 @@ enum class CheckId : uint8_t {
   kVerdictsTold,
   kServiceLevel,
   kDecisionsReplay,
+  kErrorsJustified,
+  kRepliesTrue,
+  kCopiesEqual,
+  kOptionsHold,
 };
-inline constexpr size_t kCheckCount = 41;
+inline constexpr size_t kCheckCount = 45;
 
 struct CheckRow {
   CheckId id;
@@ -156,6 +160,18 @@ inline constexpr std::array<CheckRow, kCheckCount> kChecks = {{
      "faults or not"},
     {CheckId::kDecisionsReplay, "decisions_replay",
      "cluster: a node's recorded inputs, replayed, lead to the same decisions"},
+    {CheckId::kErrorsJustified, "errors_justified",
+     "a node refuses a command (OOM, MISCONF, NOPERM, CLUSTERDOWN ...) only for a cause that is "
+     "there"},
+    {CheckId::kRepliesTrue, "replies_true",
+     "drill: every reply shows what the keys held at one moment, and no element is lost or "
+     "repeated"},
+    {CheckId::kCopiesEqual, "copies_equal",
+     "drill: replicas, files and copies of a key hold the same values, deadlines and stream groups "
+     "as the original"},
+    {CheckId::kOptionsHold, "options_hold",
+     "drill: limits, ACL rules, certificates and cluster options have the effect that they "
+     "promise"},
 }};
 
 // What one check did in one run.

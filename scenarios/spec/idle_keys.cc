@@ -161,6 +161,9 @@ class Finder {
       if (!cluster && key.starts_with("cluster.") && key != "cluster.shards") {
         Note(line, key, "there is no cluster without cluster.shards");
       }
+      if (!scenario_.drill.enabled() && key.starts_with("drill.")) {
+        Note(line, key, "there is no drill without drill.kind");
+      }
       if (!cluster && key.starts_with("ending.")) Note(line, key, "is for a cluster");
       if (!cluster && scenario_.node.replicas.high == 0 && key.starts_with("replication.")) {
         Note(line, key, "there are no replicas without node.replicas");

@@ -115,6 +115,14 @@ struct UpgradeSection {
   bool enabled() const { return !from.empty(); }
 };
 
+// A scripted exercise instead of clients with a workload and drawn faults (scenarios/drills); `kind` empty: none.
+struct DrillSection {
+  std::string kind;
+  int64_t rounds = 3;
+  int64_t users_percent = 0;  // runs in which the default user is off, and clients and nodes log in
+  bool enabled() const { return !kind.empty(); }
+};
+
 // How a cluster's run ends.
 enum class Ending : uint8_t {
   kHealAll,
@@ -177,6 +185,7 @@ struct Scenario {
   ClusterSection cluster;
   UpgradeSection upgrade;
   EndingSection ending;
+  DrillSection drill;
   int64_t weights[kFamilies] = {};
   faults::FaultRules faults{};
   faults::Budget budget;  // of what is drawn by those rules

@@ -21,6 +21,7 @@ constexpr void RequireOfToml(bool condition) {
 #include "engine/base/status.h"
 #include "scenarios/spec/check_choice.h"
 #include "scenarios/spec/checks.h"
+#include "scenarios/spec/drill_rows.h"
 #include "scenarios/spec/idle_keys.h"
 #include "scenarios/spec/names.h"
 #include "scenarios/spec/vocabulary.h"
@@ -376,6 +377,9 @@ std::string ClusterContradiction(const Scenario& scenario) {
     if (!scenario.Checks(std::string(row.name))) continue;
     const bool shared =
         std::find(std::begin(kShared), std::end(kShared), row.id) != std::end(kShared);
+    if (row.doc.starts_with("drill: "))
+      return fmt::format("checks: {} is only for a drill", row.name);
+    if (row.id == CheckId::kErrorsJustified) continue;
     const bool of_cluster = row.doc.starts_with("cluster: ");
     if (shared || of_cluster == scenario.cluster.enabled()) continue;
     return fmt::format("checks: {} is {} a cluster", row.name, of_cluster ? "only for" : "not for");
@@ -448,6 +452,7 @@ std::string ReplicationContradiction(const Scenario& scenario) {
 // What no single key can say.
 std::string Contradiction(const Scenario& scenario) {
   if (scenario.name.empty()) return "name: is missing";
+  if (scenario.drill.enabled()) return DrillContradiction(scenario);
   const bool any_weight = std::any_of(std::begin(scenario.weights), std::end(scenario.weights),
                                       [](int64_t weight) { return weight > 0; });
   if (scenario.clients.count.high > 0 && !any_weight) {

@@ -122,18 +122,33 @@ TEST(ScenarioFile, AllChecksAreThoseThatCanJudgeIt) {
   };
   const std::string work = "[workload]\nread=1\n";
   EXPECT_THAT(checks(work), ElementsAre("no_extra_reply", "reply_order", "connection",
-                                        "linearizability", "model_equality"));
+                                        "linearizability", "model_equality", "errors_justified"));
   EXPECT_THAT(checks("[workload]\nledger=1\n[faults.kill]\nevery=\"1s\"\n"),
-              ElementsAre("no_extra_reply", "reply_order", "start_or_reason", "durable_prefix"));
-  EXPECT_THAT(
-      checks("[node]\nreplicas=1\n" + work),
-      ElementsAre("no_extra_reply", "reply_order", "start_or_reason", "same_history_same_data",
-                  "continue_along_history", "bounded_full_syncs", "replicas_converge"));
+              ElementsAre("no_extra_reply", "reply_order", "start_or_reason", "durable_prefix",
+                          "errors_justified"));
+  EXPECT_THAT(checks("[node]\nreplicas=1\n" + work),
+              ElementsAre("no_extra_reply", "reply_order", "start_or_reason",
+                          "same_history_same_data", "continue_along_history", "bounded_full_syncs",
+                          "replicas_converge", "errors_justified"));
+  EXPECT_THAT(checks("[drill]\nkind=\"long_reads\"\n"),
+              ElementsAre("connection", "errors_justified", "replies_true"));
   const std::string cluster = "[cluster]\nshards=3\n[workload]\nread=1\n";
   EXPECT_THAT(checks(cluster), Contains("views_converge"));
   EXPECT_THAT(checks(cluster), Not(Contains("service_level")));
   EXPECT_THAT(checks(cluster + "[ending]\nkind=\"slo\"\n"), Contains("service_level"));
   EXPECT_THAT(checks(cluster + "[ending]\nkind=\"slo\"\n"), Not(Contains("views_converge")));
+}
+
+TEST(ScenarioFile, ADrillNeedsItsNodesAndNothingElse) {
+  const std::string drill = "name=\"x\"\nchecks=\"all\"\n[drill]\nkind=";
+  EXPECT_THAT(ErrorOf(drill + "\"fire\"\n"),
+              HasSubstr("no such drill: fire; there are long_reads"));
+  EXPECT_THAT(ErrorOf(drill + "\"memory\"\n"), HasSubstr("needs node.replicas of at least 1"));
+  EXPECT_THAT(ErrorOf(drill + "\"big_slots\"\n"), HasSubstr("needs cluster.shards of at least 2"));
+  EXPECT_THAT(ErrorOf(drill + "\"long_reads\"\n[faults.kill]\nevery=\"1s\"\n"),
+              HasSubstr("a drill causes its own"));
+  EXPECT_THAT(ErrorOf("name=\"x\"\nchecks=[\"copies_equal\"]\n[workload]\nread=1\n"),
+              HasSubstr("only for a drill"));
 }
 
 TEST(ScenarioFile, ExceptionsHaveReasons) {

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "scenarios/spec/drill_rows.h"
 #include "scenarios/spec/names.h"
 
 namespace norn::scenarios {
@@ -327,6 +328,22 @@ void AddEndingRows(std::vector<Row>& rows) {
                            [](S s) -> int64_t& { return s.ending.answered_within_ns; }));
 }
 
+void AddDrillRows(std::vector<Row>& rows) {
+  using S = Scenario&;
+  std::string kinds;
+  for (const DrillRow& row : kDrillRows)
+    kinds += (kinds.empty() ? "" : ", ") + std::string(row.name);
+  rows.push_back(PlainRow("drill", "kind", Form::kText,
+                          "an exercise with its own clients and faults: " + kinds, &Value::text,
+                          [](S s) -> std::string& { return s.drill.kind; }));
+  rows.push_back(NumberRow("drill", "rounds", Form::kNumber, {1, 10'000},
+                           "how often it is repeated; it takes as long as it needs",
+                           [](S s) -> int64_t& { return s.drill.rounds; }));
+  rows.push_back(NumberRow("drill", "users_percent", Form::kNumber, {0, 100},
+                           "runs in which the default user is off, and clients and nodes log in",
+                           [](S s) -> int64_t& { return s.drill.users_percent; }));
+}
+
 void AddFamilyRows(std::vector<Row>& rows) {
   for (const FamilyRow& family : kFamilyRows) {
     const size_t i = static_cast<size_t>(family.family);
@@ -372,6 +389,7 @@ std::vector<Row> Vocabulary() {
   AddClusterRows(rows);
   AddUpgradeRows(rows);
   AddEndingRows(rows);
+  AddDrillRows(rows);
   AddFamilyRows(rows);
   AddBudgetRows(rows);
   AddFaultRows(rows);

@@ -1,0 +1,157 @@
+// A slot with thousands of keys or with megabytes moves back and forth (CLUSTER MIGRATESLOTS) while clients write to it. Such a slot is
+// copied in portions, between which its keys change. Each client has keys of its own, so it knows what each must hold.
+
+#include <map>
+
+#include "engine/base/key_slot.h"
+#include "scenarios/drills/copies.h"
+#include "scenarios/drills/drills.h"
+
+namespace norn::scenarios::drills {
+namespace {
+
+constexpr size_t kSlotWriters = 3;
+
+class BigSlotDrill {
+ public:
+  explicit BigSlotDrill(Site& site)
+      : site_(site),
+        tag_(site.TagOf(0)),
+        keys_each_(site.Pick<size_t>({15, 400, 800})),
+        value_bytes_(site.Pick<size_t>({100'000, 1'500'000, 2'500'000}) / kSlotWriters /
+                     keys_each_) {
+    Link link(site, 0);
+    for (size_t writer = 0; writer < kSlotWriters; ++writer) {
+      Words command = {"MSET"};
+      for (size_t i = 0; i < keys_each_; ++i) {
+        const std::string key = KeyName(writer, i);
+        model_[key] = NextText().append(value_bytes_, 'v');
+        command.insert(command.end(), {key, model_[key]});
+      }
+      link.Call(command);
+    }
+  }
+
+  void Move() {
+    const size_t source = owner_;
+    const size_t target = 1 - source;
+    AwaitReplicas();
+    deadline_ = site_.Now() + Duration::Seconds(5);
+    const Words order = Args("CLUSTER MIGRATESLOTS SLOTSRANGE {0} {0} NODE {1}",
+                             KeySlot(tag_).value, Link(site_, target).Call("CLUSTER MYID").text);
+    Link(site_, source).Call(order);
+    site_.Together(kSlotWriters, [&](size_t writer) { WriteUntilMoved(writer, source); });
+    owner_ = target;
+    JudgeKeys();
+    Link former(site_, source);
+    site_.Await(CheckId::kCopiesEqual, Duration::Seconds(5), [&] {
+      return former.Call("DBSIZE").text == "0" ? "" : "the source keeps keys of the slot";
+    });
+    site_.Sleep(Duration::Millis(500));  // all nodes have heard of the new owner
+    const ClusterLayout& layout = site_.settings().layout;
+    for (auto node = static_cast<NodeNumber>(layout.shards); node < site_.nodes(); ++node) {
+      CompareReplica(site_, layout.ShardOf(node), node);
+    }
+  }
+
+ private:
+  std::string KeyName(size_t writer, size_t i) const {
+    return fmt::format("{}{}:{}", tag_, writer, i);
+  }
+  std::string NextText() { return fmt::format("<{}>", ++texts_); }
+
+  void AwaitReplicas() {
+    const ClusterLayout& layout = site_.settings().layout;
+    for (auto node = static_cast<NodeNumber>(layout.shards); node < site_.nodes(); ++node) {
+      AwaitReplica(site_, layout.ShardOf(node), node);
+    }
+  }
+
+  Words DrawWrite(size_t writer) {
+    const size_t first = site_.prng().Below(keys_each_);
+    const size_t second = (first + 1 + site_.prng().Below(keys_each_ - 1)) % keys_each_;
+    const std::string key = KeyName(writer, first);
+    const std::string other = KeyName(writer, second);
+    switch (site_.prng().Below(6)) {
+      case 0:
+        return {"SET", key, NextText()};
+      case 1:
+        return {"DEL", key};
+      case 2:
+        return {"COPY", key, other, "REPLACE"};
+      case 3:
+        return {"RENAME", key, other};
+      case 4:
+        return {"MSETNX", key, "first", other, "second"};
+      default:
+        return {"APPEND", key, NextText()};
+    }
+  }
+
+  void Apply(const Words& write) {
+    const std::string& name = write[0];
+    const bool exists = model_.contains(write[1]);
+    if (name == "SET") model_[write[1]] = write[2];
+    if (name == "APPEND") model_[write[1]] += write[2];
+    if ((name == "COPY" || name == "RENAME") && exists) model_[write[2]] = model_[write[1]];
+    if (name == "DEL" || name == "RENAME") model_.erase(write[1]);
+    if (name == "MSETNX" && !exists && !model_.contains(write[3])) {
+      model_[write[1]] = write[2];
+      model_[write[3]] = write[4];
+    }
+  }
+
+  void WriteUntilMoved(size_t writer, size_t source) {
+    Link link(site_, source, Link::Errors::kOfDataPass);
+    const Instant began = site_.Now();
+    for (bool moved = false; !moved;) {
+      if (site_.Now() > deadline_) {
+        site_.Abort(CheckId::kErrorsJustified,
+                    "the slot does not move: " + site_.host(source).LastWords());
+      }
+      Commands writes;
+      while (writes.size() < 4) writes.push_back(DrawWrite(writer));
+      const std::vector<Reply> replies = link.Pipeline(writes);
+      for (size_t i = 0; i < writes.size(); ++i) {
+        const bool redirected = replies[i].IsError() && ErrorCode(replies[i].text) == "MOVED";
+        moved |= redirected;
+        if (!redirected) Apply(writes[i]);
+      }
+      // Dense at first, while portions are copied; a move that takes long costs few commands.
+      site_.Sleep(Duration::Nanos((site_.Now() - began).ns / 50));
+    }
+  }
+
+  void JudgeKeys() {
+    Link link(site_, owner_);
+    Words read = {"MGET"};
+    for (Reply& key : link.Call("KEYS *").elements) read.push_back(std::move(key.text));
+    Contents found;
+    if (read.size() > 1) {
+      Reply values = link.Call(read);
+      for (size_t i = 0; i < values.elements.size(); ++i) {
+        found[read[i + 1]] = std::move(values.elements[i].text);
+      }
+    }
+    const std::string difference = Difference(model_, found);
+    site_.Judge(CheckId::kRepliesTrue, difference.empty() ? "" : "after the move " + difference);
+  }
+
+  Site& site_;
+  const std::string tag_;
+  const size_t keys_each_;  // writer
+  const size_t value_bytes_;
+  Contents model_;
+  size_t owner_ = 0;
+  Instant deadline_;
+  uint64_t texts_ = 0;
+};
+
+}  // namespace
+
+void BigSlots(Site& site) {
+  BigSlotDrill drill(site);
+  for (int64_t round = 0; round < site.settings().rounds; ++round) drill.Move();
+}
+
+}  // namespace norn::scenarios::drills

@@ -1,0 +1,164 @@
+#include "scenarios/drills/site.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "engine/base/check.h"
+#include "engine/base/key_slot.h"
+#include "engine/fiber/spawn.h"
+
+namespace norn::scenarios::drills {
+namespace {
+
+constexpr Duration kStartWithin = Duration::Seconds(10);
+// shutdown-timeout for replicas that lag, and as much again for a disk that fails.
+constexpr Duration kEndWithin = Duration::Seconds(20);
+
+}  // namespace
+
+Site::Site(SiteSettings settings, const Scenario& scenario, sim::World& world, env::Env& env,
+           CheckTallies& checks)
+    : settings_(std::move(settings)),
+      scenario_(scenario),
+      world_(world),
+      env_(env),
+      checks_(checks),
+      errors_(At(checks, CheckId::kErrorsJustified)),
+      prng_(world.PrngOf("drill")) {}
+
+std::string Site::Option(std::string_view name, std::string_view otherwise) const {
+  for (const auto& option : settings_.options) {
+    if (option.first == name) return option.second;
+  }
+  return std::string(otherwise);
+}
+
+std::string Site::TagOf(size_t shard) const {
+  if (!is_cluster()) return "{t}";
+  const cluster::SlotRange slots = settings_.layout.SlotsOf(shard);
+  for (int i = 0;; ++i) {
+    std::string tag = fmt::format("{{t{}}}", i);
+    const uint16_t slot = KeySlot(tag).value;
+    if (slot >= slots.first.value && slot <= slots.last.value) return tag;
+  }
+}
+
+// ---- time ----
+
+void Site::Sleep(Duration span) {
+  const Instant until = Now() + span;
+  while (Now() < until) env_.executor().Park(until);
+}
+
+void Site::Together(size_t count, const std::function<void(size_t)>& body) {
+  env::Executor& executor = env_.executor();
+  const env::FiberId self = executor.Self();
+  size_t running = count;
+  for (size_t i = 0; i < count; ++i) {
+    SpawnFiber(executor, [&, i] {
+      body(i);
+      if (--running == 0) executor.Wake(self);
+    });
+  }
+  while (running > 0) executor.Park(Instant::Never());
+}
+
+void Site::Await(CheckId check, Duration within, const std::function<std::string()>& obstacle) {
+  const Instant deadline = Now() + within;
+  Duration pause = Duration::Micros(200);
+  for (std::string why = obstacle(); !why.empty(); why = obstacle()) {
+    if (Now() >= deadline) Abort(check, fmt::format("after {} s: {}", within.seconds(), why));
+    Sleep(pause);
+    pause = std::min(pause * 2, Duration::Millis(200));
+  }
+  ++At(checks_, check).examined;
+}
+
+// ---- machines ----
+
+void Site::Outside(const std::function<void()>& call) {
+  bool done = false;
+  world_.After(Duration(), [&] {
+    call();
+    done = true;
+  });
+  while (!done) Sleep(Duration::Micros(1));
+}
+
+void Site::Kill(size_t node) {
+  Outside([&] { host(node).Crash({.host_alive = true, .unsynced = sim::UnsyncedFate::kAll}); });
+}
+
+void Site::CutPower(size_t node) {
+  Outside([&] { host(node).Crash({.host_alive = true, .unsynced = sim::UnsyncedFate::kNone}); });
+}
+
+bool Site::Terminate(size_t node) {
+  const auto ended = std::make_shared<std::optional<bool>>();
+  Outside([&] { host(node).Stop([ended](bool done) { *ended = done; }); });
+  Await(CheckId::kConnection, kEndWithin, [&] {
+    if (ended->has_value()) return std::string();
+    return fmt::format("node{} neither ends nor refuses to: {}", node, host(node).LastWords());
+  });
+  return **ended;
+}
+
+void Site::Start(size_t node) {
+  Outside([&] { host(node).Start(); });
+  Await(CheckId::kConnection, kStartWithin,
+        [&] { return host(node).serving() ? "" : fmt::format("node{} does not start", node); });
+}
+
+void Site::WriteFile(size_t node, const std::string& path, const std::string& text) {
+  const auto written = std::make_shared<bool>(false);
+  env::Env& there = host(node).node()->env();
+  Outside([&] {
+    PostCall(there.executor(), 0, [&there, written, path, text] {
+      SpawnFiber(there.executor(), [&there, written, path, text] {
+        CHECK(there.disk().Replace(path, text).ok());
+        *written = true;
+      });
+    });
+  });
+  while (!*written) Sleep(Duration::Millis(1));
+}
+
+void Site::SetDiskFull(size_t node, bool full) {
+  Outside([&] { host(node).disk().SetCapacity(full ? 0 : sim::SimDisk::kUnlimited); });
+}
+
+// ---- verdicts ----
+
+void Site::JudgeError(size_t node, std::string_view error) {
+  errors_.Judge(node, error, world_.now().ns);
+  StopIfFailed(CheckId::kErrorsJustified);
+}
+
+void Site::Judge(CheckId check, const std::string& wrong) {
+  CheckTally& tally = At(checks_, check);
+  ++tally.examined;
+  if (wrong.empty()) return;
+  tally.Fail(fmt::format("at {:.6f} s {}", static_cast<double>(world_.now().ns) / 1e9, wrong));
+  StopIfFailed(check);
+}
+
+void Site::Abort(CheckId check, const std::string& why) {
+  Judge(check, why);
+  Stop();
+}
+
+void Site::StopIfFailed(CheckId check) {
+  if (At(checks_, check).failures == 0) return;
+  if (scenario_.Checks(std::string(kChecks[static_cast<size_t>(check)].name))) Stop();
+}
+
+void Site::Stop() {
+  stopped_ = true;
+  for (;;) env_.executor().Park(Instant::Never());
+}
+
+}  // namespace norn::scenarios::drills

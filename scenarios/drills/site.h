@@ -1,0 +1,115 @@
+#pragma once
+// What a drill works with: the servers, their machines, time, and the checks. A drill runs in fibers of one client machine, and every
+// function here that waits parks the calling fiber.
+//
+// The first check that fails ends the drill: the call that noticed it never returns.
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <initializer_list>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/base/prng.h"
+#include "engine/env/env.h"
+#include "scenarios/checks/error_judge.h"
+#include "scenarios/nodes/layout.h"
+#include "scenarios/nodes/server_host.h"
+#include "scenarios/spec/checks.h"
+#include "scenarios/spec/scenario.h"
+
+namespace norn::scenarios::drills {
+
+// Where the nodes have users: the ACL file that they start with, and the user that drills log in as.
+inline constexpr std::string_view kAclFile = "users.acl";
+inline constexpr std::string_view kAclText =
+    "user default off\n"
+    "user admin on >admin-password ~* &* +@all\n"
+    "user link on >link-password +psync +sync +replconf +ping +cluster\n";
+
+struct SiteSettings {
+  std::vector<ServerHost*> hosts;  // without a cluster, the first is the primary of all others
+  ServerOptions options;           // of the first
+  ClusterLayout layout;            // no shards: no cluster
+  Duration node_timeout;
+  int64_t rounds = 0;
+  bool users = false;
+};
+
+class Site {
+ public:
+  // `checks` and `scenario` outlive it. Only the checks that `scenario` asks for end the drill.
+  Site(SiteSettings settings, const Scenario& scenario, sim::World& world, env::Env& env,
+       CheckTallies& checks);
+
+  const SiteSettings& settings() const { return settings_; }
+  size_t nodes() const { return settings_.hosts.size(); }
+  bool is_cluster() const { return settings_.layout.shards > 0; }
+  ServerHost& host(size_t node) const { return *settings_.hosts[node]; }
+  env::Env& env() { return env_; }
+  Prng& prng() { return prng_; }
+  // Returns the value that the scenario gave the option, else `otherwise`.
+  std::string Option(std::string_view name, std::string_view otherwise) const;
+  // Returns a hash tag whose slot that shard has at the start.
+  std::string TagOf(size_t shard) const;
+  template <typename T>
+  T Pick(std::initializer_list<T> among) {
+    return among.begin()[prng_.Below(among.size())];
+  }
+
+  // ---- time ----
+  Instant Now() { return env_.clock().Now(); }
+  void Sleep(Duration span);
+  // Runs `body(0)` to `body(count - 1)` side by side, each in its own fiber, and waits for all.
+  void Together(size_t count, const std::function<void(size_t)>& body);
+  // Calls `obstacle` again and again until it returns "". If it still names one after `within`, `check` fails.
+  void Await(CheckId check, Duration within, const std::function<std::string()>& obstacle);
+
+  // ---- machines ----
+  // Kills the process; what it wrote to its disk stays.
+  void Kill(size_t node);
+  // Cuts the power; only what was synced stays.
+  void CutPower(size_t node);
+  // Sends SIGTERM. Returns whether the process ended; false: it refused. One that does neither fails `connection`.
+  bool Terminate(size_t node);
+  // Starts a node that is down, and waits until it serves.
+  void Start(size_t node);
+  // Writes a file on a node that runs.
+  void WriteFile(size_t node, const std::string& path, const std::string& text);
+  void SetDiskFull(size_t node, bool full);
+
+  // ---- verdicts ----
+  // Says whether `node` has a cause to reply errors with this code from now on.
+  void SetCause(size_t node, std::string_view code, bool is_there) {
+    errors_.SetCause(node, code, is_there);
+  }
+  void JudgeError(size_t node, std::string_view error);
+  // Counts one examination, which failed unless `wrong` is empty.
+  void Judge(CheckId check, const std::string& wrong);
+  // Fails a check after which the drill cannot go on.
+  [[noreturn]] void Abort(CheckId check, const std::string& why);
+  void CountCommand() { ++commands_; }
+  uint64_t commands() const { return commands_; }
+  // The drill has stopped at a failure.
+  bool stopped() const { return stopped_; }
+
+ private:
+  // Runs `call` between two steps of the world, as its hooks require.
+  void Outside(const std::function<void()>& call);
+  void StopIfFailed(CheckId check);
+  [[noreturn]] void Stop();
+
+  const SiteSettings settings_;
+  const Scenario& scenario_;
+  sim::World& world_;
+  env::Env& env_;
+  CheckTallies& checks_;
+  ErrorJudge errors_;
+  Prng prng_;
+  uint64_t commands_ = 0;  // answered
+  bool stopped_ = false;
+};
+
+}  // namespace norn::scenarios::drills

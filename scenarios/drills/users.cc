@@ -1,0 +1,203 @@
+// Users whose rules change while their clients stay connected. A small model of ACL rules says what each may do: a refusal of what the
+// model allows fails errors_justified, and running what it forbids fails options_hold.
+
+#include <algorithm>
+#include <array>
+
+#include "scenarios/drills/copies.h"
+#include "scenarios/drills/drills.h"
+
+namespace norn::scenarios::drills {
+namespace {
+
+constexpr std::array<std::string_view, 3> kPrefixes = {"a", "b", "c"};
+enum Right : uint8_t { kRead = 1, kWrite = 2, kChannel = 4 };
+
+// In `pattern`, # is a key or channel with a drawn prefix.
+struct GuardedCommand {
+  std::string_view name;
+  std::string_view pattern;
+  uint8_t needs;
+};
+constexpr std::array<GuardedCommand, 6> kGuarded = {{{"get", "GET #", kRead},
+                                                     {"mget", "MGET # #", kRead},
+                                                     {"set", "SET # 1", kWrite},
+                                                     {"mset", "MSET # 2 # 3", kWrite},
+                                                     {"incr", "INCR #", kRead | kWrite},
+                                                     {"publish", "PUBLISH # m", kChannel}}};
+
+struct Attempt {
+  size_t command = 0;  // in kGuarded
+  std::vector<size_t> prefixes;
+  Words args;
+};
+
+struct SelectorModel {
+  std::array<bool, kGuarded.size()> commands{};
+  std::array<uint8_t, kPrefixes.size()> rights{};
+
+  bool Allows(const Attempt& attempt) const {
+    const uint8_t needs = kGuarded[attempt.command].needs;
+    return commands[attempt.command] && std::ranges::all_of(attempt.prefixes, [&](size_t prefix) {
+             return (rights[prefix] & needs) == needs;
+           });
+  }
+
+  std::string Rules() const {
+    constexpr std::string_view kKeyRules[] = {"", "%R~", "%W~", "~"};
+    std::string rules = "resetchannels";
+    for (size_t i = 0; i < commands.size(); ++i) {
+      if (commands[i]) rules += fmt::format(" +{}", kGuarded[i].name);
+    }
+    for (size_t i = 0; i < rights.size(); ++i) {
+      const std::string_view keys = kKeyRules[rights[i] & (kRead | kWrite)];
+      if (!keys.empty()) rules += fmt::format(" {}{}:*", keys, kPrefixes[i]);
+      if ((rights[i] & kChannel) != 0) rules += fmt::format(" &{}:*", kPrefixes[i]);
+    }
+    return rules;
+  }
+};
+
+struct UserModel {
+  bool exists = false;
+  bool on = false;
+  std::string password;
+  std::vector<SelectorModel> selectors;
+};
+
+class UsersDrill {
+ public:
+  explicit UsersDrill(Site& site) : site_(site), admins_(LinksToEveryThread(site, 0)) {}
+
+  void Round() {
+    const uint64_t event = site_.prng().Below(12);
+    if (event == 0) {
+      DeleteUser();
+    } else if (event == 1) {
+      Admin().Call("ACL SAVE");
+      saved_ = user_;
+    } else if (event == 2 && saved_.exists) {
+      Admin().Call("ACL LOAD");
+      user_ = saved_;
+    } else if (event == 3) {
+      CompareAfterRestart(site_);
+      clients_.clear();
+      user_ = saved_;
+    } else {
+      ChangeUser();
+    }
+    LogIn();
+    for (Link& client : clients_) {
+      for (int i = 0; i < 3; ++i) Try(client);
+    }
+  }
+
+ private:
+  Link& Admin() { return admins_[site_.prng().Below(admins_.size())]; }
+
+  void ChangeUser() {
+    Prng& prng = site_.prng();
+    user_.exists = true;
+    user_.on = !prng.OneIn(5);
+    user_.password = fmt::format("p{}", prng.Below(3));
+    user_.selectors.assign(1 + prng.Below(2), {});
+    Words command = Args("ACL SETUSER tenant reset {} >{} +multi +exec +eval +ping",
+                         user_.on ? "on" : "off", user_.password);
+    for (SelectorModel& selector : user_.selectors) {
+      for (bool& allowed : selector.commands) allowed = !prng.OneIn(4);
+      for (uint8_t& rights : selector.rights) rights = static_cast<uint8_t>(prng.Below(8));
+      if (&selector != user_.selectors.data()) {
+        command.push_back("(" + selector.Rules() + ")");
+        continue;
+      }
+      for (std::string& rule : SplitArgs(selector.Rules())) command.push_back(std::move(rule));
+    }
+    Admin().Call(command);
+  }
+
+  void DeleteUser() {
+    Admin().Call("ACL DELUSER tenant");
+    user_ = {};
+    for (Link& client : clients_) {
+      const bool served = client.TryCall({"PING"}).has_value();
+      site_.Judge(CheckId::kOptionsHold, served ? "a client of a deleted user is served" : "");
+    }
+    clients_.clear();
+  }
+
+  void LogIn() {
+    constexpr size_t kClientsMax = 6;
+    Link client(site_, 0, Link::Errors::kAllPass);
+    client.StayAnonymous();
+    Judge(false, client.Call("GET a:1"), "GET before AUTH");
+    const std::string password = site_.prng().OneIn(4) ? "p0" : user_.password;
+    const bool may = user_.on && password == user_.password;
+    Judge(may, client.Call(Words{"AUTH", "tenant", password}), "AUTH");
+    if (!may) return;
+    if (clients_.size() == kClientsMax) clients_.erase(clients_.begin());
+    clients_.push_back(std::move(client));
+  }
+
+  Attempt DrawAttempt() {
+    Attempt attempt;
+    attempt.command = site_.prng().Below(kGuarded.size());
+    attempt.args = SplitArgs(kGuarded[attempt.command].pattern);
+    for (std::string& arg : attempt.args) {
+      if (arg != "#") continue;
+      attempt.prefixes.push_back(site_.prng().Below(kPrefixes.size()));
+      arg = fmt::format("{}:{}", kPrefixes[attempt.prefixes.back()], site_.prng().Below(4));
+    }
+    return attempt;
+  }
+
+  bool May(const Attempt& attempt) const {
+    return std::ranges::any_of(user_.selectors, [&](const auto& s) { return s.Allows(attempt); });
+  }
+
+  // Tries a command by itself, in a script, or in a transaction during which the rules may change.
+  void Try(Link& client) {
+    const Attempt attempt = DrawAttempt();
+    const std::string shown = Shown(attempt.args);
+    const uint64_t way = site_.prng().Below(4);
+    if (way == 0) {
+      Words script = SplitArgs("EVAL return(redis.call(unpack(ARGV))) 0");
+      script.insert(script.end(), attempt.args.begin(), attempt.args.end());
+      return Judge(May(attempt), client.Call(script), shown + " in a script");
+    }
+    if (way != 1) return Judge(May(attempt), client.Call(attempt.args), shown);
+    const bool queued = May(attempt);
+    Judge(queued, client.Pipeline({{"MULTI"}, attempt.args})[1], shown + " after MULTI");
+    if (site_.prng().OneIn(3)) ChangeUser();
+    const Reply result = client.Call("EXEC");
+    Judge(queued && May(attempt), result.elements.empty() ? result : result.elements[0],
+          shown + " in EXEC");
+  }
+
+  void Judge(bool may, const Reply& reply, const std::string& what) {
+    if (reply.IsError() != may) {
+      return site_.Judge(may ? CheckId::kOptionsHold : CheckId::kErrorsJustified, "");
+    }
+    std::string rules = user_.on ? "on" : "off";
+    for (const SelectorModel& selector : user_.selectors) rules += " (" + selector.Rules() + ")";
+    site_.Judge(may ? CheckId::kErrorsJustified : CheckId::kOptionsHold,
+                fmt::format("{} replied {:?} under the rules {}", what, reply.text, rules));
+  }
+
+  Site& site_;
+  std::vector<Link> admins_;
+  std::vector<Link> clients_;  // logged in as the user
+  UserModel user_;
+  UserModel saved_;  // in the ACL file
+};
+
+}  // namespace
+
+void Users(Site& site) {
+  AwaitReplica(site, 0, 1);
+  UsersDrill drill(site);
+  for (int64_t round = 0; round < site.settings().rounds; ++round) drill.Round();
+  CompareReplicas(site);
+  CompareAfterRestart(site);
+}
+
+}  // namespace norn::scenarios::drills

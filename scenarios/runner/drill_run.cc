@@ -1,0 +1,150 @@
+#include "scenarios/runner/drill_run.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+
+#include "engine/base/check.h"
+#include "scenarios/drills/drills.h"
+#include "scenarios/drills/link.h"
+#include "scenarios/runner/world_run.h"
+#include "scenarios/spec/drill_rows.h"
+
+namespace norn::scenarios {
+namespace {
+
+// Every wait of a drill has a shorter bound of its own.
+constexpr Duration kDrillMax = Duration::Seconds(86400);
+
+// In the order of kDrillRows.
+constexpr std::array<void (*)(drills::Site&), kDrillRows.size()> kDrills = {
+    drills::LongReads,  drills::BigValues,     drills::BigSlots, drills::Propagation,
+    drills::Contention, drills::Memory,        drills::Users,    drills::Certificates,
+    drills::Refusals,   drills::ClusterOptions};
+
+class DrillRun final : private WorldRun {
+ public:
+  DrillRun(const Scenario& scenario, const ServerFactory& factory, const RunOptions& options)
+      : WorldRun(scenario, factory, options), layout_{drawn_.shards, drawn_.shard_replicas} {
+    users_ = scenario.drill.kind == "users" ||
+             world_.PrngOf("users").Between(0, 99) < scenario.drill.users_percent;
+    if (users_) result_.drawn += " users";
+  }
+  ~DrillRun() {
+    EndNodes();
+    hosts_.clear();
+  }
+
+  RunResult Play() {
+    const std::string contradiction =
+        DrillContradiction(scenario_);  // of one that was made smaller
+    if (contradiction.empty()) {
+      AddServers();
+      StartOnNode("drill", [this](env::Env& env) { Drill(env); });
+      Watch();
+    } else {
+      Fail("start", contradiction);
+    }
+    result_.commands = result_.operations = site_ ? site_->commands() : 0;
+    Summarise(checks_);
+    return std::move(result_);
+  }
+
+ private:
+  ServerOptions OptionsOf(size_t node) const {
+    const bool cluster = layout_.shards > 0;
+    ServerOptions options = node == 0 || cluster ? drawn_.options : drawn_.replica_options;
+    if (cluster) {
+      options.emplace_back("cluster-enabled", "yes");
+      options.emplace_back("cluster-node-timeout", std::to_string(drawn_.node_timeout.millis()));
+    } else if (node > 0) {
+      options.emplace_back("replicaof", fmt::format("{} {}", hosts_[0]->node()->ip(), kServerPort));
+    }
+    if (users_) {
+      options.emplace_back("aclfile", drills::kAclFile);
+      options.emplace_back("primaryuser", "link");
+      options.emplace_back("primaryauth", "link-password");
+    }
+    return options;
+  }
+
+  void AddServers() {
+    std::vector<std::string> ips;
+    for (size_t node = 0; node <= drawn_.replicas; ++node) {
+      AddServer(drawn_.drift_ppm, OptionsOf(node));
+      ips.push_back(hosts_.back()->node()->ip());
+    }
+    const SeededConfig config(layout_, ips, {}, world_.PrngOf("cluster names"));
+    for (NodeNumber node = 0; node < hosts_.size(); ++node) {
+      const std::string nodes_conf =
+          layout_.shards == 0 ? "" : cluster::NodesFileText(config.FileOf(node));
+      hosts_[node]->PrepareWith([this, nodes_conf](env::Env& env) {
+        if (users_) CHECK(env.disk().Replace(drills::kAclFile, drills::kAclText).ok());
+        if (nodes_conf.empty()) return;
+        CHECK(
+            cluster::SaveNodesFile(env.disk(), {"nodes.conf", "nodes.conf.tmp"}, nodes_conf).ok());
+      });
+    }
+    if (options_.timeline == nullptr) return;
+    recorder_ =
+        std::make_unique<Recorder>(scenario_, world_, *options_.timeline, Servers(), checks_,
+                                   [](size_t) { return std::optional<Timeline::State>(); });
+  }
+
+  void Drill(env::Env& env) {
+    drills::Site& site = site_.emplace(drills::SiteSettings{.hosts = Servers(),
+                                                            .options = drawn_.options,
+                                                            .layout = layout_,
+                                                            .node_timeout = drawn_.node_timeout,
+                                                            .rounds = scenario_.drill.rounds,
+                                                            .users = users_},
+                                       scenario_, world_, env, checks_);
+    for (size_t node = 0; node < site.nodes(); ++node) site.Start(node);
+    for (size_t shard = 0; shard < layout_.shards; ++shard) {
+      drills::Link link(site, shard, drills::Link::Errors::kAllPass);
+      site.Await(CheckId::kErrorsJustified, Duration::Seconds(20), [&] {
+        const drills::Reply reply = link.Call(Words{"DEL", site.TagOf(shard)});
+        return reply.IsError() ? "a new cluster replies " + reply.text : "";
+      });
+    }
+    const auto* const row = std::ranges::find(kDrillRows, scenario_.drill.kind, &DrillRow::name);
+    kDrills[static_cast<size_t>(row - kDrillRows.begin())](site);
+    done_ = true;
+  }
+
+  void Watch() {
+    const auto over = [this] {
+      if (recorder_ != nullptr) recorder_->Look();
+      return done_ || (site_ && site_->stopped()) || Failed() != nullptr;
+    };
+    world_.RunUntil(over, world_.now() + kDrillMax);
+    if (const ServerHost* const failed = Failed()) {
+      Fail(failed->node()->exit_code() ? "exit" : "start",
+           fmt::format("{}: {}", failed->node()->name(), failed->LastWords()));
+    }
+    std::string unasked = "the drill hangs";
+    for (const CheckRow& row : kChecks) {
+      const CheckTally& tally = At(checks_, row.id);
+      if (tally.failures == 0) continue;
+      if (scenario_.Checks(std::string(row.name))) Fail(std::string(row.name), tally.message);
+      unasked = tally.message;
+    }
+    if (!done_) Fail("finish", unasked);
+  }
+
+  const ClusterLayout layout_;
+  bool users_ = false;
+  bool done_ = false;
+  CheckTallies checks_;
+  std::optional<drills::Site> site_;
+};
+
+}  // namespace
+
+RunResult RunDrill(const Scenario& scenario, const ServerFactory& server,
+                   const RunOptions& options) {
+  return DrillRun(scenario, server, options).Play();
+}
+
+}  // namespace norn::scenarios

@@ -1,0 +1,62 @@
+#include "scenarios/spec/drill_rows.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace norn::scenarios {
+namespace {
+
+const DrillRow* FindDrillRow(std::string_view name) {
+  const auto* const row = std::ranges::find(kDrillRows, name, &DrillRow::name);
+  return row == kDrillRows.end() ? nullptr : row;
+}
+
+std::string MissingNodes(const DrillRow& row, const Scenario& scenario) {
+  const bool cluster = scenario.cluster.enabled();
+  if (cluster && row.shards_min == 0) return "is not for a cluster";
+  if ((cluster || row.needs_cluster) && scenario.cluster.shards.low < row.shards_min) {
+    return fmt::format("needs cluster.shards of at least {}", row.shards_min);
+  }
+  const Range& replicas = cluster ? scenario.cluster.replicas : scenario.node.replicas;
+  if (replicas.low >= row.replicas_min) return "";
+  return fmt::format("needs {}.replicas of at least {}", cluster ? "cluster" : "node",
+                     row.replicas_min);
+}
+
+}  // namespace
+
+bool JudgesDrill(CheckId check, const Scenario& scenario) {
+  if (check == CheckId::kConnection || check == CheckId::kErrorsJustified) return true;
+  const DrillRow* const row = FindDrillRow(scenario.drill.kind);
+  const std::string_view name = kChecks[static_cast<size_t>(check)].name;
+  return row != nullptr && row->checks.find(name) != std::string_view::npos;
+}
+
+std::string DrillContradiction(const Scenario& scenario) {
+  const DrillRow* const row = FindDrillRow(scenario.drill.kind);
+  if (row == nullptr) {
+    std::string names;
+    for (const DrillRow& known : kDrillRows) {
+      names += fmt::format("{}{}", names.empty() ? "" : ", ", known.name);
+    }
+    return fmt::format("drill.kind: no such drill: {}; there are {}", scenario.drill.kind, names);
+  }
+  const std::string missing = MissingNodes(*row, scenario);
+  if (!missing.empty()) return fmt::format("drill: {} {}", row->name, missing);
+  for (const FaultRow& fault : kFaultRows) {
+    if (scenario.HasFault(fault.kind))
+      return "faults: a drill causes its own, and allows no others";
+  }
+  if (std::ranges::any_of(scenario.weights, [](int64_t weight) { return weight > 0; })) {
+    return "workload: a drill has its own clients";
+  }
+  if (scenario.upgrade.enabled()) return "upgrade: is not for a drill";
+  for (const CheckRow& check : kChecks) {
+    if (!scenario.Checks(std::string(check.name)) || JudgesDrill(check.id, scenario)) continue;
+    return fmt::format("checks: {} does not judge the drill {}", check.name, row->name);
+  }
+  return "";
+}
+
+}  // namespace norn::scenarios
