@@ -60,7 +60,7 @@ class BlockedCommand::Serving {
         }
       }
       for (const auto& [shard, key] : ready) ServeKey(*this, shard, key);
-    } while (!ready.empty());
+    } while (!ready.empty() && !NORN_PLANTED("deep-waiters"));
     Runner(state_).Settle();
     taken_.Release();
   }
@@ -112,11 +112,11 @@ bool BlockedCommand::Serve(ExecutorState& here) {
   runner.Run(command_, session_, reply, &again);
   if (again.asked) return false;
   if (!NORN_PLANTED("served-first")) runner.Settle();  // B3
-  LeaveQueues();
-  served_ = !NORN_PLANTED("served-late");
   env::Task::run = ServedAtHome;
-  here.env.executor().Post(state_.index, this);
-  if (NORN_PLANTED("served-late")) served_ = true;
+  if (NORN_PLANTED("served-late")) here.env.executor().Post(state_.index, this);
+  LeaveQueues();
+  served_ = true;
+  if (!NORN_PLANTED("served-late")) here.env.executor().Post(state_.index, this);
   return true;
 }
 

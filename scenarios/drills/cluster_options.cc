@@ -46,9 +46,15 @@ class ClusterOptionsDrill {
   // Moves all slots of the first shard away; its primary becomes a replica only where replicas may migrate.
   void DrainShard() {
     const cluster::SlotRange slots = layout_.SlotsOf(0);
-    const std::string target = Link(site_, 1).Call("CLUSTER MYID").text;
-    Link(site_, 0).Call(Args("CLUSTER MIGRATESLOTS SLOTSRANGE {} {} NODE {}", slots.first.value,
-                             slots.last.value, target));
+    const std::string range = fmt::format("{} {}", slots.first.value, slots.last.value);
+    Link target(site_, 1);
+    if (site_.prng().OneIn(2)) {
+      const std::string id = target.Call("CLUSTER MYID").text;
+      Link(site_, 0).Call(Args("CLUSTER MIGRATESLOTS SLOTSRANGE {} NODE {}", range, id));
+    } else {  // the former owner learns it from the bus
+      target.Pipeline({Args("CLUSTER DELSLOTSRANGE {}", range),
+                       Args("CLUSTER ADDSLOTSRANGE {}", range), Args("CLUSTER BUMPEPOCH")});
+    }
     site_.Sleep(Duration::Seconds(3));
     ExpectRole(0, migrates_ ? "slave" : "master", "cluster-allow-replica-migration");
     AwaitService();
@@ -123,10 +129,10 @@ class ClusterOptionsDrill {
 // Roles are no longer those of the layout after a loss, so there is one loss whatever the rounds.
 void ClusterOptions(Site& site) {
   ClusterOptionsDrill drill(site);
-  const uint64_t event = site.prng().Below(5);
+  const uint64_t event = site.prng().Below(6);
   if (event < 3) drill.LoseShard();
-  if (event == 3) drill.DrainShard();
-  if (event == 4) drill.OrphanPrimary();
+  if (event == 3 || event == 4) drill.DrainShard();
+  if (event == 5) drill.OrphanPrimary();
 }
 
 }  // namespace norn::scenarios::drills

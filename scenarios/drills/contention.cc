@@ -60,7 +60,9 @@ class ContentionDrill {
       waiters.emplace_back(site_, 0).Send({pop});
       AwaitBlocked(waiters.size());
     }
-    links_[0].Call(push);
+    const Reply left = links_[0].Pipeline({push, SplitArgs("LLEN deep")})[1];
+    site_.Judge(CheckId::kRepliesTrue,
+                left.text == "0" ? "" : "elements are left in a list for which clients wait");
     for (size_t i = 0; i < waiters.size(); ++i) {
       const Reply reply = waiters[i].Read(pop);
       const bool in_turn = reply.elements.size() == 2 && reply.elements[1].text == push[2 + i];

@@ -131,6 +131,8 @@ class RefusalsDrill {
 }  // namespace
 
 void Refusals(Site& site) {
+  // A node that cannot save a change of its voters stops serving, as it must. So a new cluster settles first.
+  if (site.is_cluster()) site.Sleep(site.settings().node_timeout * 2 + kNoticedWithin);
   RefusalsDrill drill(site);
   for (int64_t round = 0; round < site.settings().rounds; ++round) drill.Round();
   drill.ShutDownWithFullDisk();

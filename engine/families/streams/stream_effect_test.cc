@@ -44,7 +44,8 @@ TEST_F(EffectTest, WhatStreamsHandOut) {
       "XCLAIM s g a 0 1-1 TIME {now+0} RETRYCOUNT 1 FORCE JUSTID LASTID 1-1";
   Repeat({{"XREADGROUP GROUP g a COUNT 1 STREAMS s >",
            "MULTI; " + std::string(claim) + "; XGROUP SETID s g 1-1 ENTRIESREAD 1; EXEC"},
-          {"XREADGROUP GROUP g a STREAMS s 0", ""},
+          {"XREADGROUP GROUP g a STREAMS s 0",
+           "XCLAIM s g a 0 1-1 TIME {now+0} RETRYCOUNT 2 FORCE JUSTID LASTID 1-1"},
           {"XREADGROUP GROUP g b NOACK COUNT 1 STREAMS s >",
            "MULTI; XGROUP CREATECONSUMER s g b; XGROUP SETID s g 2-1 ENTRIESREAD 2; EXEC"},
           {"XREADGROUP GROUP g c STREAMS s 0", "XGROUP CREATECONSUMER s g c"},

@@ -247,6 +247,8 @@ class GroupRead {
         StreamPending& pending = *group_.FindPending(*at);
         pending.delivered_ms = c_.moment.now_ms;
         ++pending.deliveries;
+        // Valkey: does not propagate this, so a failover or restart resets the delivery count.
+        repeat_.Claim(*at, pending);
       } else {
         c_.reply.Array(2);
         ReplyStreamId(c_, *at);
