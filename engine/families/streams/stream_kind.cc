@@ -44,12 +44,22 @@ DeletedEntries FindPendingDeleted(const Stream& stream) {
   return {ids.begin(), ids.end()};
 }
 
-void EmitDeletion(std::string_view key, const DeletedEntries& deleted, EmitCommand emit) {
+// Trims the entries that were trimmed: XDEL would raise max-deleted-entry-id, which XSETID cannot set back to 0-0.
+void EmitDeletion(std::string_view key, const Stream& stream, const DeletedEntries& deleted,
+                  EmitCommand emit) {
+  bool trims = false;
   for (const StreamId id : deleted) {
+    if (stream.max_deleted_id() < id && (stream.size() == 0 || id < stream.log().first_id())) {
+      trims = true;
+      continue;
+    }
     const StreamIdText text(id);
     const std::string_view words[] = {"XDEL", key, text.view()};
     emit(words);
   }
+  const Int64Text length(static_cast<int64_t>(stream.size()));
+  const std::string_view trim[] = {"XTRIM", key, "MAXLEN", length.view()};
+  if (trims) emit(trim);
 }
 
 void EmitStreamEntries(const Entry& entry, const DeletedEntries& deleted, EmitCommand emit) {
@@ -125,7 +135,7 @@ void EmitStream(const Entry& entry, EmitCommand emit) {
     }
   }
   if (pending_deleted.empty()) return;
-  EmitDeletion(entry.key(), pending_deleted, emit);
+  EmitDeletion(entry.key(), stream, pending_deleted, emit);
   emit(set_ids);
 }
 
