@@ -219,6 +219,7 @@ bool Connection::RunBatch(WorkArea& area) {
         {&area.batch.words[parsed.first_word], parsed.word_count, parsed.request_bytes});
   }
   // Before the replies: who asks PING has then heard of every change that was there before.
+  if (HeldReplies* held = held_replies(); held != nullptr) held->Keep(pushes_.view());
   TakePushes(area.replies);
   LimitReplies(area);
   ReplyWriter reply(area.replies, session_.resp);
@@ -261,12 +262,37 @@ bool Connection::WithinQueryLimit(const WorkArea& area) {
   return false;
 }
 
+HeldReplies* Connection::held_replies() {
+  if (state_.options().target_sync_replicas == 0 && held_ == nullptr) return nullptr;
+  const bool waits = durability_ == Durability::kSync ||
+                     (durability_ == Durability::kDefault && state_.waits_for_commits());
+  // Replies behind one that is held are noted too: they leave together.
+  if (!waits && (held_ == nullptr || !held_->replies.waits())) return nullptr;
+  if (held_ == nullptr) held_ = std::make_unique<Held>();
+  if (!held_->replies.waits()) held_->generation = replication_.sync().gate().generation();
+  return &held_->replies;
+}
+
+void Connection::AwaitCommit() {
+  HeldReplies& held = held_->replies;
+  CommitGate& gate = replication_.sync().gate();
+  if (held.waits()) {
+    const CommitGate::Request request{.slots = held.slots(),
+                                      .whole_keyspace = held.whole_keyspace(),
+                                      .generation = held_->generation};
+    if (gate.Await(request) != CommitGate::Outcome::kCommitted) held.Refuse(area_->replies);
+  }
+  held.Clear();
+  held_->generation = gate.generation();
+}
+
 bool Connection::Drain() {
   if (session_.wrote) {
     session_.wrote = false;
     session_.wrote_before = true;
     node_.AwaitAnswerable();
   }
+  if (held_ != nullptr) AwaitCommit();
   TakePushes(area_->replies);
   if (area_->replies.exceeded()) {
     CloseOverLimit();

@@ -12,6 +12,7 @@
 #include "engine/env/quiet_stream.h"
 #include "engine/node/node.h"
 #include "engine/session/client_registry.h"
+#include "engine/shard/held_replies.h"
 #include "net/replication/replication.h"
 #include "net/wire/output.h"
 #include "net/wire/resp_parser.h"
@@ -87,6 +88,10 @@ class Connection : public ClientHandle, private ReplySink {
   bool Drain() override;
   bool Gone() const override { return closing_; }
   void OnHttp() override;
+  HeldReplies* held_replies() override;
+  void SetDurability(Durability durability) override { durability_ = durability; }
+  // Parks until the replies may leave, or replaces them with errors.
+  void AwaitCommit();
   bool SendNow(ByteBuffer& bytes);
   size_t UnsentBytes() const { return output_.pending_bytes() + pushes_.size(); }
   bool IsOverLimit();
@@ -125,6 +130,12 @@ class Connection : public ClientHandle, private ReplySink {
   bool unattended_ = false;         // ... and there was no memory for one
   bool was_authenticated_ = false;  // once at least
   bool closing_ = false;
+  Durability durability_ = Durability::kDefault;
+  struct Held {
+    HeldReplies replies;
+    uint64_t generation = 0;  // CommitGate's, before the first of them was made
+  };
+  std::unique_ptr<Held> held_;  // since its replies first waited for a commit
 };
 
 }  // namespace norn::net

@@ -107,6 +107,7 @@ NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
 NodeHost::~NodeHost() = default;
 
 absl::Status NodeHost::Start() {
+  if (absl::Status sync = CheckSyncOptions(node_.config().options); !sync.ok()) return sync;
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     OnExecutor(env_.executor(), i, [this, i] {
       SpawnFiber(env_.executor(), [this, i] { executors_[i]->attendance.KeepUntilTheEnd(); });
@@ -133,6 +134,9 @@ absl::Status NodeHost::Start() {
     if (absl::Status remembered = cluster_->Remember(); !remembered.ok()) return remembered;
   }
   if (absl::Status started = node_.Start(); !started.ok()) return started;
+  if (cluster_ != nullptr) {
+    if (absl::Status sync = cluster_->PrepareSync(); !sync.ok()) return sync;
+  }
   replication_->Start();
   if (cluster_ != nullptr) {
     if (absl::Status started = cluster_->Start(); !started.ok()) return started;
@@ -304,6 +308,7 @@ void NodeHost::StopListening() {
   if (process_.on_end) process_.on_end();
   PostCall(env_.executor(), 0, [this] { metrics_.Stop(); });
   if (cluster_ != nullptr) {
+    replication_->sync().Seal();
     cluster_->SettleFile();
     PostCall(env_.executor(), 0, [this] { cluster_->Stop(); });
   }
@@ -332,6 +337,12 @@ absl::Status NodeHost::ApplyEffect(config::Effect effect, const config::Config& 
   if (effect == config::Effect::kMetrics) return metrics_.Listen(after.options);
   if (effect == config::Effect::kReplBacklog) {
     replication_->OnBacklogSize(static_cast<size_t>(after.options.repl_backlog_size));
+  }
+  if (effect == config::Effect::kCluster) {
+    if (absl::Status s = CheckSyncOptions(after.options); !s.ok()) return s;
+    if (cluster_ != nullptr) {
+      if (absl::Status s = cluster_->SwitchSync(after.options); !s.ok()) return s;
+    }
   }
   const bool announced = effect == config::Effect::kCluster || effect == config::Effect::kTls ||
                          effect == config::Effect::kListeners;

@@ -18,7 +18,7 @@ struct PlantRow {
   std::string_view summary;
 };
 
-inline constexpr std::array<PlantRow, 46> kPlants = {{
+inline constexpr std::array<PlantRow, 57> kPlants = {{
     {"B01", "a replica that follows another shard's primary goes on to count its old data"},
     {"B03", "two primaries of a shard with one epoch: the smaller id moves on, whatever its data"},
     {"B06", "who lost an election to another shard's winner waits for its next turn"},
@@ -53,6 +53,20 @@ inline constexpr std::array<PlantRow, 46> kPlants = {{
     {"replicas-outvote", "each member of a shard has one vote, and the dead count for ever"},
     {"hasty-tables",
      "whoever is taken for failed loses its votes at once, though it may be back in a moment"},
+    {"sync-outsider", "a node outside the in-sync set is elected, and serves"},
+    {"sync-unread",
+     "a new primary trusts its own copy of the in-sync set, and does not read the voters'"},
+    {"sync-early-removal",
+     "a replica no longer counts once its removal is proposed, before that is agreed"},
+    {"sync-late-addition", "a replica counts only once its addition is agreed"},
+    {"sync-lagging-joins", "a replica joins the in-sync set before it holds what is committed"},
+    {"sync-short-log",
+     "a replica joins at the new primary's commit point, below the inherited log"},
+    {"sync-table-forgets", "a new voter table does not inherit the in-sync sets"},
+    {"sync-kept-id", "a node keeps its data id although its files may lack what it acknowledged"},
+    {"sync-unheld-write", "a write is answered before it is committed"},
+    {"sync-dirty-read", "a read is answered before what it saw is committed"},
+    {"sync-unfenced-read", "a primary answers reads after its lease is over"},
     {"any-replica", "candidates and voters do not compare how much data a shard's replicas have"},
     {"stop-early", "a planned shutdown does not wait for replicas that lag"},
     {"torn-transaction",

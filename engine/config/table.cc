@@ -391,6 +391,10 @@ constexpr Row kTable[] = {
     {"dual-channel-replication-enabled", "", kMutable, Bool(&O::dual_channel_replication_enabled, false), E::kNone, G::kReplication, "Send a full copy and the writes meanwhile over two connections."},
     {"min-replicas-to-write", "min-slaves-to-write", kMutable, Int(&O::min_replicas_to_write, 0, 0, kIntMax), E::kReplicas, G::kReplication, "Refuse writes with fewer good replicas than this; 0: never."},
     {"min-replicas-max-lag", "min-slaves-max-lag", kMutable, Int(&O::min_replicas_max_lag, 10, 0, kIntMax), E::kReplicas, G::kReplication, "Seconds since its last acknowledgement up to which a replica is good."},
+    {"target-sync-replicas", "", kMutable, Int(&O::target_sync_replicas, 0, -1, kIntMax), E::kCluster, G::kReplication, "In a cluster, answer a write only when this many replicas have it; 0: off, -1: all that are eligible. Set it on every node."},
+    {"min-sync-replicas", "", kMutable, Int(&O::min_sync_replicas, 0, 0, kIntMax), E::kCluster, G::kReplication, "Refuse writes with fewer synchronous replicas than this; 0: a primary may go on alone."},
+    {"sync-eligible", "", kMutable, Bool(&O::sync_eligible, true), E::kNone, G::kReplication, "This replica may join the in-sync set; no: it never slows a write, and is not elected."},
+    {"durability-max-lag", "", kMutable, Int(&O::durability_max_lag, 0, 0, 86400), E::kCluster, G::kReplication, "Answer writes at once, and refuse them while the in-sync set lacks one that is this many seconds old; 0: every reply waits."},
     {"propagation-error-behavior", "", kMutable, Enum<&O::propagation_error_behavior>(kPropagationErrors, PropagationError::kIgnore), E::kNone, G::kReplication, "When a write of the primary cannot be done here: ignore fetches a new copy, or lets the link stay down until REPLICAOF is sent again (INFO has master_link_error); panic and panic-on-replicas end the process."},
 
     {"cluster-enabled", "", kFixed, Bool(&O::cluster_enabled, false), E::kNone, G::kCluster, "Be a node of a cluster."},
@@ -410,6 +414,7 @@ constexpr Row kTable[] = {
     {"cluster-allow-reads-when-down", "", kMutable, Bool(&O::cluster_allow_reads_when_down, false), E::kNone, G::kCluster, "Serve reads while the cluster is down."},
     {"cluster-allow-pubsubshard-when-down", "", kMutable, Bool(&O::cluster_allow_pubsubshard_when_down, true), E::kNone, G::kCluster, "Serve shard channels while the cluster is down."},
     {"cluster-replica-no-failover", "cluster-slave-no-failover", kMutable, Bool(&O::cluster_replica_no_failover, false), E::kCluster, G::kCluster, "This replica never stands for election by itself."},
+    {"cluster-witness", "", kFixed, Bool(&O::cluster_witness, false), E::kNone, G::kCluster, "This node votes although it has no slots, so that a primary with one replica can fail over."},
     {"cluster-link-sendbuf-limit", "", kMutable, Uint(&O::cluster_link_sendbuf_limit, 0, Unit::kBytes), E::kNone, G::kCluster, "Unsent bytes at which a bus link is dropped; 0: no limit."},
     {"cluster-blacklist-ttl", "", kMutable, Uint(&O::cluster_blacklist_ttl, 60, Unit::kNone), E::kCluster, G::kCluster, "Seconds for which a forgotten node is not met again."},
     {"cluster-slot-stats-enabled", "", kMutable, Bool(&O::cluster_slot_stats_enabled, false), E::kNone, G::kCluster, "Count CPU and network use by slot."},

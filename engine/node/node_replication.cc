@@ -76,6 +76,14 @@ StreamOffset NodeReplication::LogSyncedOffset() {
   return synced_stream_;
 }
 
+bool NodeReplication::SyncLog(Instant deadline) {
+  journal_.Settle();
+  if (!LogIsOn()) return false;
+  persist::AofLog& log = persistence_.log();
+  const uint64_t end = log.appended();
+  return log.Flush(deadline).ok() && LogIsOn() && log.synced() >= end;
+}
+
 void NodeReplication::OnLogSynced() {
   if (on_log_synced_) on_log_synced_();
 }

@@ -65,6 +65,10 @@ class NodeReplication : public ReplicationHost,
   bool DataIsKept() const { return persistence_.data_is_kept(); }
   // The data comes from a file that says where in which history it stood.
   void OnLoaded(const persist::RdbInfo& info);
+  // A start would load the append-only log, which holds this data.
+  bool LogIsOn() { return persistence_.log().state() == persist::AofLog::State::kOn; }
+  // Parks until all that ran so far is synced to the log, whatever appendfsync says. False: the log is not on, or not in time.
+  bool SyncLog(Instant deadline);
   // The log may have been synced further. Never parks.
   void OnLogSynced();
 

@@ -60,6 +60,10 @@ bool IsGetAck(std::span<const std::string_view> words) {
 std::string AckCommand(const Ack& ack) {
   std::vector<std::string> words = {"REPLCONF", "ACK", std::to_string(ack.applied)};
   if (ack.on_disk >= 0) words.insert(words.end(), {"FACK", std::to_string(ack.on_disk)});
+  if (!ack.node.empty()) {
+    words.insert(words.end(),
+                 {"SYNC", ack.node, std::to_string(ack.data_id), std::to_string(ack.safe)});
+  }
   return RespCommand(words);
 }
 
@@ -71,7 +75,18 @@ std::optional<Ack> ReadAck(std::span<const std::string_view> words) {
   if (words.size() > 4 && WordIs(words[3], "fack")) {
     ack.on_disk = ParseInt64(words[4]).value_or(-1);
   }
+  if (words.size() >= 7 && WordIs(words[words.size() - 4], "sync")) {
+    const std::span<const std::string_view> sync = words.last(3);
+    ack.node = sync[0];
+    ack.data_id = ParseUint64(sync[1]).value_or(0);
+    ack.safe = ParseInt64(sync[2]).value_or(-1);
+  }
   return ack;
+}
+
+std::optional<StreamOffset> ReadCommit(std::span<const std::string_view> words) {
+  if (words.size() != 3 || !IsReplConf(words, "commit")) return std::nullopt;
+  return ParseInt64(words[2]);
 }
 
 std::string LinkStatus::InfoLines(StreamOffset offset, Instant now) const {

@@ -47,10 +47,17 @@ class StreamProgress {
 // "REPLCONF GETACK *", which wants an acknowledgement at once.
 bool IsGetAck(std::span<const std::string_view> words);
 
-// REPLCONF ACK <applied> [FACK <on disk>]
+// Returns the offset of "REPLCONF COMMIT <offset>"; nullopt: the words are something else.
+std::optional<StreamOffset> ReadCommit(std::span<const std::string_view> words);
+
+// REPLCONF ACK <applied> [FACK <on disk>] [SYNC <node> <data id> <safe>]
 struct Ack {
   StreamOffset applied = 0;
   StreamOffset on_disk = -1;  // -1: no log to sync
+  // For synchronous replication (net/replication/sync_replication.h).
+  std::string node = {};  // empty: it takes no part
+  uint64_t data_id = 0;   // 0: it is not eligible
+  StreamOffset safe = -1;
   bool operator==(const Ack&) const = default;
 };
 std::string AckCommand(const Ack& ack);

@@ -14,6 +14,7 @@
 #include "engine/shard/command_group.h"
 #include "engine/shard/debug_session.h"
 #include "engine/shard/gates.h"
+#include "engine/shard/held_replies.h"
 #include "engine/shard/key_prefetch.h"
 #include "engine/shard/long_read.h"
 #include "engine/shard/redirect.h"
@@ -85,6 +86,10 @@ bool MayGoOn(const CommandRef& command) {
          (command.word_count > 2 && command.words[2].starts_with('-'));
 }
 
+bool FailsOver(const ExecutorState& state) {
+  return (state.write_holds & static_cast<uint8_t>(WriteHold::kFailover)) != 0;
+}
+
 bool MayPark(const CommandRef& command) {
   return MayGoOn(command) || (command.spec->Has(kBlocking) && MayWaitForKeys(command));
 }
@@ -98,13 +103,14 @@ Dispatcher::Dispatcher(ExecutorState& state) : state_(state), runner_(state), wa
 void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
                      ReplySink& sink) {
   sink_ = &sink;
+  held_ = sink.held_replies();
   const PacedReplies paced(reply.out(), runner_);
   size_t at = 0;
   while (at < commands.size() && !session.close_after_reply) {
     const size_t begin = at;
     at = CollectWave(commands, begin, session);
     if (!wave_.empty()) {
-      const size_t ran = RunWave(session, reply);
+      const size_t ran = held_ == nullptr ? RunWave(session, reply) : RunHeldWave(session, reply);
       if (IsMuch(reply.out()) && !sink.Drain()) return;
       if (ran < wave_.size()) {
         at = begin + ran;
@@ -116,6 +122,8 @@ void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, Rep
     has_next_ = false;
     behind_ = commands.subspan(at + 1);
     RunSingle(next_, session, reply);
+    if (held_ != nullptr) NoteSingle(next_, session, reply);
+    if (durability_change_ && !ChangeDurability()) return;
     ++at;
     if (IsMuch(reply.out()) && !sink.Drain()) return;
   }
@@ -174,6 +182,7 @@ void Dispatcher::Ask(const Session& session, Prepared* out) {
     out->refusal = ConditionText(spec, session, state_.condition);
   }
   if (out->refusal.empty()) out->refusal = HealthText(spec, session, state_);
+  if (out->refusal.empty() && state_.fence.reads) out->refusal = EarlyFenceText(out->ref, session);
   out->refused = !out->refusal.empty();
 }
 
@@ -309,6 +318,60 @@ void Dispatcher::RunSingle(Prepared& prepared, Session& session, ReplyWriter& re
   }
 }
 
+// ---- synchronous replication ----
+
+size_t Dispatcher::RunHeldWave(Session& session, ReplyWriter& reply) {
+  // PUBLISH touches no data. It runs alone, so that its reply can be told from the others.
+  const bool keeps = !TouchesData(wave_[0]);
+  const size_t whole = wave_.size();
+  const auto end = std::find_if_not(wave_.begin(), wave_.end(), TouchesData);
+  const std::vector<CommandRef> rest(keeps ? end + 1 : end, wave_.end());
+  wave_.resize(whole - rest.size());
+  const size_t begin = reply.out().size();
+  const size_t ran = RunWave(session, reply);
+  if (keeps && !reply.out().exceeded()) held_->Keep(reply.out().view().substr(begin));
+  for (size_t i = 0; i < ran && !keeps; ++i) held_->Hold(wave_[i]);
+  wave_.insert(wave_.end(), rest.begin(), rest.end());
+  return ran;
+}
+
+void Dispatcher::NoteSingle(const Prepared& prepared, const Session& session, ReplyWriter& reply) {
+  const ByteBuffer& out = reply.out();
+  if (out.size() <= reply_begin_) return;  // CLIENT REPLY OFF
+  const bool ran = !prepared.refused && !session.transaction.open;
+  if (ran && TouchesData(prepared.ref)) return held_->Hold(prepared.ref);
+  held_->Keep(out.view().substr(reply_begin_));
+}
+
+std::string Dispatcher::EarlyFenceText(const CommandRef& command, const Session& session) const {
+  if (session.from_primary || !TouchesData(command)) return {};
+  if (FailsOver(state_) || IsHeld(command, session)) return {};  // it waits, and is asked again
+  const uint64_t flags = FlagsWithQueue(*command.spec, session);
+  return FenceText((flags & kWrite) != 0, state_, state_.env.clock().Now());
+}
+
+void Dispatcher::RunClientDurability(const CommandRef& command, ReplyWriter& reply) {
+  const std::string_view mode = command.words[2];
+  const bool sync = WordIs(mode, "sync");
+  if (!sync && !WordIs(mode, "async")) return runner_.Fail(*command.spec, kSyntaxError, reply);
+  if (sync && state_.options().target_sync_replicas == 0) {
+    return runner_.Fail(*command.spec,
+                        "ERR Synchronous replication is off: see target-sync-replicas", reply);
+  }
+  ++state_.stats.commands[command.spec->id].calls;
+  ++state_.stats.commands_processed;
+  reply.Ok();
+  durability_change_ = sync ? Durability::kSync : Durability::kAsync;
+}
+
+// The replies so far leave under the old setting.
+bool Dispatcher::ChangeDurability() {
+  const bool alive = state_.options().target_sync_replicas == 0 || sink_->Drain();
+  sink_->SetDurability(*std::exchange(durability_change_, std::nullopt));
+  held_ = sink_->held_replies();
+  return alive;
+}
+
 void Dispatcher::RefuseSingle(Prepared& prepared, Session& session, ReplyWriter& reply) {
   const CommandSpec* spec = prepared.ref.spec;
   BreakTransaction(session);
@@ -371,6 +434,7 @@ void Dispatcher::RunSingleNow(Prepared& prepared, Session& session, ReplyWriter&
     if (prepared.refused) return RefuseSingle(prepared, session, reply);
   }
   if (spec.placement == Placement::kDispatcher) {
+    if (spec.parent != nullptr) return RunClientDurability(command, reply);
     return RunTransactionCommand(command, session, state_, runner_, reply);
   }
   if (spec.placement == Placement::kScript) return RunScript(command, session, reply);
@@ -382,6 +446,9 @@ void Dispatcher::RunSingleNow(Prepared& prepared, Session& session, ReplyWriter&
     }
     runner_.Run(command, session, reply);
     reply.set_resp(session.resp);
+    if (spec.Has(kEverywhere) && spec.full_name == "reset") {
+      durability_change_ = Durability::kDefault;
+    }
     return;
   }
   if (MayGoOn(command)) return RunInSteps(command, session, reply);
@@ -555,9 +622,13 @@ bool Dispatcher::AwaitsRole(const CommandSpec& spec) const {
 }
 
 bool Dispatcher::AwaitsLease(const CommandRef& command) const {
-  if (state_.fence.awaited_until == Instant::Past() || command.spec->Has(kReadonly)) return false;
-  const bool mine = state_.routes.is_primary && state_.routes.ShardServes(SlotId{command.slot});
-  return mine && state_.fence.Awaits(state_.env.clock().Now());
+  const cluster::WriteFence& fence = state_.fence;
+  if (fence.awaited_until == Instant::Past()) return false;
+  if (command.spec->Has(kReadonly) && !fence.reads) return false;
+  const SlotId slot{command.slot};
+  const bool mine =
+      state_.routes.ShardServes(slot) || (fence.reads && state_.routes.importing.contains(slot));
+  return state_.routes.is_primary && mine && state_.fence.Awaits(state_.env.clock().Now());
 }
 
 // Then it is asked anew where the command belongs.
@@ -571,6 +642,8 @@ void Dispatcher::AwaitSlot(Prepared& prepared, const Session& session) {
 }
 
 uint64_t Dispatcher::FlagsOf(const CommandRef& command, const Session& session) const {
+  // A failover takes the lease away, which reads need too under synchronous replication.
+  if (state_.fence.reads && FailsOver(state_) && TouchesData(command)) return kMayReplicate;
   if (command.spec->placement == Placement::kScript) return FlagsOfScript(command, state_);
   return FlagsWithQueue(*command.spec, session);
 }

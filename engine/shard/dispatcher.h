@@ -24,7 +24,11 @@
 namespace norn {
 
 class CommandGroup;
+class HeldReplies;
 class ScriptCall;
+
+// CLIENT DURABILITY: whether the replies of a connection wait for the in-sync set.
+enum class Durability : uint8_t { kDefault, kSync, kAsync };
 
 // What the dispatcher asks of the connection while it runs.
 class ReplySink {
@@ -37,6 +41,9 @@ class ReplySink {
   virtual bool Gone() const { return false; }
   // The client says what only a browser says (IsHttp): it is to be closed now, without a reply. Never parks.
   virtual void OnHttp() {}
+  // Returns where to note what the next replies depend on; null: they do not wait for a commit.
+  virtual HeldReplies* held_replies() { return nullptr; }
+  virtual void SetDurability(Durability) {}
 };
 
 // A command as parsed.
@@ -85,6 +92,14 @@ class Dispatcher {
   void RunLongRead(CommandRef command, Session& session, ReplyWriter& reply);
   void SettleLate(uint32_t shard, bool last);
   void RunSingle(Prepared& prepared, Session& session, ReplyWriter& reply);
+  // As RunWave and after RunSingle, these two note what the replies depend on. They require held_.
+  size_t RunHeldWave(Session& session, ReplyWriter& reply);
+  void NoteSingle(const Prepared& prepared, const Session& session, ReplyWriter& reply);
+  void RunClientDurability(const CommandRef& command, ReplyWriter& reply);
+  // Returns false if the client is gone. Parks.
+  bool ChangeDurability();
+  // Returns the fence's error before the command runs, so that the reply is known to depend on no data.
+  std::string EarlyFenceText(const CommandRef& command, const Session& session) const;
   void RefuseSingle(Prepared& prepared, Session& session, ReplyWriter& reply);
   // False, with the error written and the transaction broken, when the keys of an open slot are elsewhere, or memory is full.
   bool MayQueue(const CommandRef& command, Session& session, ReplyWriter& reply);
@@ -118,11 +133,13 @@ class Dispatcher {
   std::vector<CommandRef> wave_;
   WaveTokens wave_tokens_;
   ReplySink* sink_ = nullptr;           // of the pipeline that runs
+  HeldReplies* held_ = nullptr;         // likewise
   std::span<const RawCommand> behind_;  // the single command that runs, in its pipeline
   size_t reply_begin_ = 0;              // of the single command that runs
   EffectLog late_;                      // for SettleLate only
   Prepared next_;
   bool has_next_ = false;
+  std::optional<Durability> durability_change_;  // by the single command that just ran
 };
 
 }  // namespace norn

@@ -40,6 +40,14 @@ class EffectSink {
   virtual void Accept(EffectLog& effects) = 0;
 };
 
+// Where keyspace notifications wait until their writes are committed (synchronous replication).
+class EventHold {
+ public:
+  virtual ~EventHold() = default;
+  // Takes events of `shard`, whose token is held. Never parks.
+  virtual void Hold(uint32_t shard, std::vector<KeyEvent> events) = 0;
+};
+
 // What the node as a whole is in, as far as it decides which commands may run.
 struct NodeCondition {
   bool replica = false;
@@ -89,6 +97,10 @@ struct ExecutorState {
   void PassEventStop() {
     while (__builtin_expect(events_stopped, 0)) paused_fibers.Wait(Instant::Never());
   }
+  // Replies and notifications wait for the in-sync set, unless a connection says otherwise.
+  bool waits_for_commits() const {
+    return options().target_sync_replicas != 0 && options().durability_max_lag == 0;
+  }
   // After config changed.
   void AdoptLogLevel();
   // Of cluster mode: a new view of who owns what. Commands that wait for keys served elsewhere now end.
@@ -123,6 +135,7 @@ struct ExecutorState {
   cluster::SlotSet stable_slots;  // of routes: what this primary serves without a second look
   cluster::WriteFence fence;      // by AdoptFence
   EffectSink* effect_sink = nullptr;  // null: nobody listens
+  EventHold* event_hold = nullptr;    // null until synchronous replication is first switched on
   EffectLog effects;                  // of commands run here, until Settle
   EffectLog effect_scratch;
   KeyEvents key_events;  // of the command that runs here, as its handler tells them

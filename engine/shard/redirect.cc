@@ -252,6 +252,25 @@ std::string RedirectBeforeTokens(CommandRef& command, const Session& session,
   return {};
 }
 
+std::string FenceText(bool write, const ExecutorState& state, Instant now) {
+  using Refusal = cluster::WriteFence::Refusal;
+  const cluster::WriteFence& fence = state.fence;
+  if (!fence.reads || !state.routes.is_primary) return {};
+  if (fence.refusal == Refusal::kOldNodes) {
+    return "CLUSTERDOWN Synchronous replication needs every node to be norn 0.3.0 or later";
+  }
+  if (fence.refusal == Refusal::kUnfit) {
+    return "CLUSTERDOWN This primary may lack acknowledged writes: see its log";
+  }
+  if (now >= fence.until && (write || !NORN_PLANTED("sync-unfenced-read"))) {
+    return "CLUSTERDOWN The cluster is down";
+  }
+  if (!write || fence.refusal == Refusal::kNone) return {};
+  return fence.refusal == Refusal::kLagging
+             ? "CLUSTERDOWN The in-sync set lags by more than durability-max-lag"
+             : "CLUSTERDOWN Fewer synchronous replicas than min-sync-replicas";
+}
+
 bool HasOpenSlot(const CommandRef& command, const ExecutorState& state) {
   if (!command.has_slot()) return false;
   const SlotId slot{command.slot};
@@ -260,6 +279,8 @@ bool HasOpenSlot(const CommandRef& command, const ExecutorState& state) {
 }
 
 namespace {
+
+bool OnlyChannels(const SlotQuery& query) { return query.channels && !query.write; }
 
 SlotVerdict JudgeUnderTokens(const Surveyed& surveyed, ExecutorState& state, Moment moment,
                              Instant now) {
@@ -270,6 +291,9 @@ SlotVerdict JudgeUnderTokens(const Surveyed& surveyed, ExecutorState& state, Mom
     verdict = Judge(query, state);
   }
   if (!Refuses(verdict) && query.write && state.routes.is_primary && now >= state.fence.until) {
+    verdict.answer = SlotAnswer::kDown;
+  }
+  if (!Refuses(verdict) && !OnlyChannels(query) && !FenceText(query.write, state, now).empty()) {
     verdict.answer = SlotAnswer::kDown;
   }
   return verdict;
@@ -307,6 +331,10 @@ std::string RedirectUnderTokensSlow(const CommandRef& command, const Session& se
   if (!surveyed) return {};
   const SlotVerdict verdict = JudgeUnderTokens(*surveyed, state, moment, now);
   if (!Refuses(verdict)) return {};
+  if (verdict.answer == SlotAnswer::kDown) {
+    std::string text = FenceText(surveyed->query.write, state, now);
+    if (!text.empty()) return text;
+  }
   return VerdictText(verdict, surveyed->query.slot, state.routes, session);
 }
 

@@ -79,6 +79,9 @@ std::string VerdictText(const SlotVerdict& verdict, SlotId slot, const cluster::
 std::string RedirectBeforeTokens(CommandRef& command, const Session& session,
                                  const ExecutorState& state);
 
+// Returns the error with which the fence of synchronous replication refuses a command that touches data; empty: it may run.
+std::string FenceText(bool write, const ExecutorState& state, Instant now);
+
 // Whether the keys decide, by their presence: a command that is only queued must be asked under its tokens all the same.
 bool HasOpenSlot(const CommandRef& command, const ExecutorState& state);
 
@@ -89,7 +92,8 @@ std::string RedirectUnderTokensSlow(const CommandRef& command, const Session& se
 // The glance under tokens that nearly every command passes: a stable slot of this primary, which may write.
 inline bool ServesAtAGlance(const CommandRef& command, const ExecutorState& state, Instant now) {
   return !command.has_slot() ||
-         (state.stable_slots.Contains(SlotId{command.slot}) && now < state.fence.until);
+         (state.stable_slots.Contains(SlotId{command.slot}) && now < state.fence.until &&
+          state.fence.refusal == cluster::WriteFence::Refusal::kNone);
 }
 inline std::string RedirectUnderTokens(const CommandRef& command, const Session& session,
                                        ExecutorState& state, Moment moment, Instant now) {

@@ -281,13 +281,14 @@ void Runner::TellEvents(std::span<const uint32_t> shards) {
     state_.key_events.Take();
     return;
   }
-  for (const uint32_t shard : shards) {
-    KeyEvents& events = state_.keyspaces[shard]->events();
-    if (!events.empty()) pubsub.TellEvents(shard, events.Take(), wanted);
-  }
-  if (!state_.key_events.empty() && !shards.empty()) {
-    pubsub.TellEvents(shards[0], state_.key_events.Take(), wanted);
-  }
+  const bool held = state_.event_hold != nullptr && state_.waits_for_commits();
+  const auto tell = [&](uint32_t shard, KeyEvents& events) {
+    if (events.empty()) return;
+    if (held) return state_.event_hold->Hold(shard, events.Take());
+    pubsub.TellEvents(shard, events.Take(), wanted);
+  };
+  for (const uint32_t shard : shards) tell(shard, state_.keyspaces[shard]->events());
+  if (!shards.empty()) tell(shards[0], state_.key_events);
 }
 
 std::span<const uint32_t> Runner::HeldBy(const CommandRef& command) const {

@@ -196,6 +196,7 @@ absl::Status Cluster::Start() {
   follows_by_tls_ = options().tls_replication;
   replication_.SetAdmission([this] { return member_ != nullptr && Leads(); });
   replication_.SetKinship([this](const ReplicaFacts& replica) { return IsNornMember(replica); });
+  replication_.SetCopyPermission([this] { return member_ != nullptr && MayGiveCopy(); });
   GiveWay();
   if (absl::Status listening = Listen(); !listening.ok()) return listening;
   env::Entropy& entropy = node_.env().entropy();
@@ -220,6 +221,7 @@ absl::Status Cluster::Start() {
   node_.replication_host().SetDataOrigin([this] {
     return DataOrigin{.shard = member_->DataShard().str(), .reign = member_->DataReign()};
   });
+  JoinSync();
   env::Executor& executor = node_.env().executor();
   SpawnFiber(executor, [this] { RunSaver(); });
   SpawnFiber(executor, [this] { RunNotes(); });
@@ -278,10 +280,13 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
   result.election.manual_timeout = Duration::Millis(o.cluster_manual_failover_timeout);
   result.election.validity_factor = o.cluster_replica_validity_factor;
   result.election.replica_ping_period = Duration::Seconds(o.repl_ping_replica_period);
+  result.election.sync = {.target = o.target_sync_replicas, .minimum = o.min_sync_replicas};
+  result.witness = o.cluster_witness;
   result.no_failover = o.cluster_replica_no_failover;
   result.old_bus = o.cluster_old_bus;
   result.allow_replica_migration = o.cluster_allow_replica_migration;
-  result.migration_barrier = static_cast<uint32_t>(o.cluster_migration_barrier);
+  result.migration_barrier =
+      static_cast<uint32_t>(std::max(o.cluster_migration_barrier, o.min_sync_replicas));
   const auto port = [](int64_t announced, int64_t real) {
     return static_cast<uint16_t>(announced != 0 ? announced : real);
   };
@@ -305,6 +310,9 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
 void Cluster::OnOptions(const config::Options& options) {
   if (member_ == nullptr) return;  // it will begin with them
   member_.Do(input::Options{.options = OptionsFrom(options), .now = Now()});
+  if (replication_.sync().enabled()) {
+    member_.Do(input::Step{.data = Data(), .now = Now(), .wall = Wall()});
+  }
   flight_.OnOptions();
   Pump();
 }
@@ -324,14 +332,15 @@ cluster::DataFacts Cluster::Data() {
           .data_age = data.age,
           .synced_since = data.synced && !turns,
           .link_up = data.link_up && !turns,
-          .survives_restart = node_.replication_host().DataIsKept()};
+          .survives_restart = node_.replication_host().DataIsKept(),
+          .sync = SyncData()};
 }
 
 void Cluster::RunClock() {
   Instant next = Now();
   while (!ended_) {
     const Instant now = Now();
-    if (now >= next || now >= member_->next_at()) {
+    if (std::exchange(step_due_, false) || now >= next || now >= member_->next_at()) {
       member_.Do(input::Step{.data = Data(), .now = now, .wall = Wall()});
       Pump();
       FollowAtOtherPort();
@@ -340,7 +349,8 @@ void Cluster::RunClock() {
       next = now + kTick;
     }
     // A deadline that has passed already must not make this spin.
-    clock_.Wait(std::max(std::min(next, member_->next_at()), now + Duration::Millis(1)));
+    clock_.Wait(
+        std::max(step_due_ ? now : std::min(next, member_->next_at()), now + Duration::Millis(1)));
   }
 }
 
@@ -517,6 +527,7 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
              .answer = answer});
     Pump();
     if (member_->routes_version() != routes_before) RouteByNow();
+    if (order == ClusterOrder::kReset) JoinSync();  // it may have another name
     if (order == ClusterOrder::kReset) CarryOut();  // a replica's keys are gone when it answers
     if (answer == cluster::AnswerWhen::kSaved) {
       AwaitSaved(member_->file_versions().durable);
@@ -716,7 +727,9 @@ void Cluster::DropSlots(const cluster::SlotSet& slots, Spare spare) {
 void Cluster::DropAllKeys() {
   const std::string_view words[] = {"FLUSHALL"};
   const StreamCommand flush{.words = words};
+  replication_.sync().data_id().Discard();
   replication_.RunAsOrder({&flush, 1});
+  replication_.sync().data_id().Renew();
 }
 
 // ---- what executors know ----
@@ -755,7 +768,8 @@ void Cluster::CarryOut() {
 // A lease that was given up for a failover by hand is taken back only once all writes are held: they wait, and are not refused.
 // What a replica thinks of leases is no matter: its routes refuse.
 void Cluster::PublishFence() {
-  const cluster::WriteFence fence = member_->Fence();
+  cluster::WriteFence fence = member_->Fence();
+  if (replication_.sync().enabled()) PublishCommitRule(fence);
   if (fence == fence_ || !member_->view().self().is_primary()) return;
   if (fence.until < fence_.until && member_->about_to_hold_writes()) return;
   fence_ = fence;

@@ -36,6 +36,11 @@ class Cluster : public ClusterControl,
   // Reads the file of an earlier life, if there was one. Errors: it is damaged, or another server's. Before the data is loaded: a replica says so to
   // replication. Requires: a fiber. Parks.
   absl::Status Remember();
+  // Enables synchronous replication if this node needs it. Requires: a fiber; the data is loaded, and replication has not started.
+  // Parks.
+  absl::Status PrepareSync();
+  // The same for CONFIG SET; the error says why it cannot be switched on. Parks.
+  absl::Status SwitchSync(const config::Options& after);
   // Goes on with that life, or begins a new one, listens and keeps time. Errors: the port is taken. Requires: a fiber; Remember
   // returned Ok; the data is loaded. Parks.
   absl::Status Start();
@@ -84,6 +89,18 @@ class Cluster : public ClusterControl,
   }
   uint64_t links_over_limit() override { return bus_.links_dropped_by_limit(); }
   bool TakesWrites() override;
+  bool MayJoinSyncSet() override;
+
+  // ---- synchronous replication (cluster_sync.cc) ----
+  void JoinSync();
+  bool Imports();
+  std::optional<cluster::SyncFacts> SyncData();
+  bool PromisesCommits();
+  // Gives the data path the member's rule, and adds the data path's own refusal to `fence`.
+  void PublishCommitRule(cluster::WriteFence& fence);
+  bool MayGiveCopy();
+  std::string_view SyncState();
+  std::string SyncInfo();
 
   // A replica that is a norn node of this cluster.
   bool IsNornMember(const ReplicaFacts& replica) const;
@@ -159,6 +176,7 @@ class Cluster : public ClusterControl,
   bool turning_ = false;                    // to another primary
   bool ended_ = false;
   bool follows_by_tls_ = false;
+  bool step_due_ = false;  // replication has news for the member
   uint64_t wanted_version_ = 0;
   uint64_t urgent_version_ = 0;  // somebody waits for it
   uint64_t saved_version_ = 0;

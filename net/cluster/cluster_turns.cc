@@ -16,6 +16,7 @@ namespace input = cluster::input;
 
 // So long such an action is waited for in its place, as if it took no time.
 constexpr Duration kShortEvent = Duration::Millis(10);
+constexpr Duration kLastCommit = Duration::Seconds(1);
 
 void Cluster::DoParking(const cluster::MemberAction& next) {
   const auto turn = [&] {
@@ -55,9 +56,12 @@ void Cluster::RunTurns() {
 void Cluster::PauseWrites() {
   replication_.HoldWrites(true);
   const uint64_t pause = ++pauses_;
-  if (replication_.AwaitWrites(Now() + kShortEvent)) return TellWritesHeld();
+  const bool commits = replication_.sync().enabled();
+  if (!commits && replication_.AwaitWrites(Now() + kShortEvent)) return TellWritesHeld();
   SpawnFiber(node_.env().executor(), [this, pause] {
     replication_.AwaitWrites(Instant::Never());
+    // Replies that are still held leave before the successor drops its link.
+    replication_.sync().AwaitCommitted(Now() + kLastCommit);
     if (pause != pauses_ || ended_) return;
     TellWritesHeld();
     Pump();
@@ -86,7 +90,10 @@ void Cluster::DoInTurn(const cluster::MemberAction& next) {
 void Cluster::Follow(const action::Follow& follow) {
   const bool tls = options().tls_replication;
   turning_ = true;
+  // S6 of sync_keeper.h: another shard's data will replace this node's.
+  if (!follow.same_shard) replication_.sync().data_id().Discard();
   replication_.FollowOfShard(follow.ip, tls ? follow.tls_port : follow.port);
+  if (!follow.same_shard) replication_.sync().data_id().Renew();
   turning_ = false;
 }
 

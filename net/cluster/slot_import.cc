@@ -143,6 +143,8 @@ void SlotImports::OnEstablish(const ClusterCall& call) {
                        cluster::RangesText(*slots), source->view());
   ground_.list.WatchJournal();
   HideKeys();
+  if (ground_.replication.sync().enabled())
+    ground_.host.Pump();           // from now on writes need a commit
   ground_.host.DropSlots(*slots);  // what an attempt before left
   job.heard = ground_.Now();
   call.reply.Ok();

@@ -61,7 +61,8 @@ void ReplicaFeed::FeedUntilEnd() {
     if (pull.gone || closing_) return;
     if (pull.bytes > 0) {
       if (!WriteAll({piece.get(), pull.bytes})) return;
-      small = pull.bytes < kPieceBytes;
+      // Clients wait for the acknowledgement of a synchronous replica.
+      small = pull.bytes < kPieceBytes && state_.options().target_sync_replicas == 0;
       sent = state_.env.clock().Now();
       continue;
     }
@@ -103,9 +104,8 @@ void ReplicaFeed::OnCommand(const CommandBatch& batch, const ParsedCommand& comm
   const std::optional<Ack> ack = ReadAck(words);
   if (!ack) return;
   const ClientId id = session_.id;
-  PostCall(state_.env.executor(), 0, [&replication = replication_, id, ack = *ack] {
-    replication.OnAck(id, ack.applied, ack.on_disk);
-  });
+  PostCall(state_.env.executor(), 0,
+           [&replication = replication_, id, ack = *ack] { replication.OnAck(id, ack); });
 }
 
 bool ReplicaFeed::WriteAll(std::string_view bytes) {

@@ -13,11 +13,12 @@
 #include "net/wire/address_text.h"
 
 namespace norn::net {
-ReplicaLink::ReplicaLink(Node& node, ReplicationHost& host, PrimaryStream& stream, TlsEndpoint& tls,
-                         LinkOwner& owner)
+ReplicaLink::ReplicaLink(Node& node, ReplicationHost& host, PrimaryStream& stream,
+                         SyncReplication& sync, TlsEndpoint& tls, LinkOwner& owner)
     : node_(node),
       host_(host),
       stream_(stream),
+      sync_(sync),
       tls_(tls),
       owner_(owner),
       pause_(node.env().executor()),
@@ -220,7 +221,9 @@ void ReplicaLink::ApplyStream(Link& link, Course* course) {
   owner_.OnLinkUp(true);
   ++streams_;
   logged_offset_ = stream_.offset();
+  safe_offset_ = -1;
   SendAck(link);
+  if (sync_.on()) Acknowledge();
   RespParser parser;
   CommandBatch batch;
   ByteBuffer& input = link.reader.input();
@@ -230,7 +233,7 @@ void ReplicaLink::ApplyStream(Link& link, Course* course) {
     batch.Clear();
     size_t consumed = 0;
     const auto outcome = parser.Parse(input.view(), limits, kCommandsAtOnce, batch, &consumed);
-    if (!batch.commands.empty() && !ApplyBatch(batch, input.view().substr(0, consumed))) {
+    if (!batch.commands.empty() && !ApplyAroundCommits(batch, input.view().substr(0, consumed))) {
       return;
     }
     if (batch.commands.empty() && consumed > 0) return LeaveDamagedStream("empty commands");
@@ -260,13 +263,37 @@ void ReplicaLink::LeaveHistory() {
   owner_.OnDataMissed();
 }
 
-bool ReplicaLink::ApplyBatch(const CommandBatch& batch, std::string_view raw) {
+bool ReplicaLink::ApplyAroundCommits(const CommandBatch& batch, std::string_view raw) {
+  std::span<const ParsedCommand> rest = batch.commands;
+  size_t bytes = 0;
+  for (size_t at = 0; sync_.enabled() && at < rest.size();) {
+    const ParsedCommand& parsed = rest[at];
+    const std::optional<StreamOffset> commit =
+        ReadCommit({&batch.words[parsed.first_word], parsed.word_count});
+    if (!commit) {
+      bytes += parsed.request_bytes;
+      ++at;
+      continue;
+    }
+    if (at > 0 && !ApplyBatch(batch, rest.first(at), raw.substr(0, bytes))) return false;
+    sync_.OnCommit(*commit);
+    status_.read_offset -= static_cast<StreamOffset>(parsed.request_bytes);
+    raw.remove_prefix(bytes + parsed.request_bytes);
+    rest = rest.subspan(at + 1);
+    at = bytes = 0;
+  }
+  return raw.empty() || ApplyBatch(batch, rest, raw);
+}
+
+bool ReplicaLink::ApplyBatch(const CommandBatch& batch, std::span<const ParsedCommand> part,
+                             std::string_view raw) {
   std::vector<StreamCommand> commands;
-  commands.reserve(batch.commands.size());
+  commands.reserve(part.size());
   size_t counted = 0;
   bool wants_ack = false;
   std::optional<MissedWrite> missed;
-  for (const ParsedCommand& parsed : batch.commands) {
+  const StreamOffset begin = stream_.offset() + static_cast<StreamOffset>(uncounted_.size());
+  for (const ParsedCommand& parsed : part) {
     const std::span<const std::string_view> words(&batch.words[parsed.first_word],
                                                   parsed.word_count);
     MissedWrite why;
@@ -281,6 +308,7 @@ bool ReplicaLink::ApplyBatch(const CommandBatch& batch, std::string_view raw) {
       wants_ack = true;
     } else if (known) {
       commands.push_back({words, parsed.request_bytes});
+      if (sync_.enabled()) sync_.Mark(words, begin + static_cast<StreamOffset>(counted));
     }
   }
   if (!missed && counted != raw.size()) {
@@ -305,7 +333,7 @@ bool ReplicaLink::ApplyBatch(const CommandBatch& batch, std::string_view raw) {
     Miss(*missed);
     return false;
   }
-  if (wants_ack) Acknowledge();
+  if (wants_ack || sync_.on()) Acknowledge();
   return true;
 }
 
@@ -366,9 +394,11 @@ void ReplicaLink::Acknowledge() {
       const uint64_t stream = streams_;
       const StreamOffset offset = stream_.offset();
       node_.AwaitAnswerable();
+      const bool safe = sync_.on() && sync_.data_id().AwaitSafe();
       if (link_ == nullptr || status_.state != LinkState::kConnected || streams_ != stream)
         continue;
       logged_offset_ = offset;
+      if (safe) safe_offset_ = offset;
       SendAck(*link_);
     }
     acknowledging_ = false;
@@ -376,7 +406,9 @@ void ReplicaLink::Acknowledge() {
 }
 
 void ReplicaLink::SendAck(Link& link) {
-  Send(link, AckCommand({logged_offset_, host_.LogSyncedOffset()}));
+  Ack ack{.applied = logged_offset_, .on_disk = host_.LogSyncedOffset()};
+  sync_.Sign(ack, safe_offset_);
+  Send(link, AckCommand(ack));
 }
 
 bool ReplicaLink::Send(Link& link, std::string_view bytes) {

@@ -16,6 +16,7 @@
 #include "engine/replication/primary.h"
 #include "engine/replication/replica.h"
 #include "net/replication/link_reader.h"
+#include "net/replication/sync_replication.h"
 #include "net/wire/output.h"
 #include "net/wire/resp_parser.h"
 #include "net/wire/tls_endpoint.h"
@@ -38,8 +39,8 @@ class LinkOwner {
 
 class ReplicaLink {
  public:
-  ReplicaLink(Node& node, ReplicationHost& host, PrimaryStream& stream, TlsEndpoint& tls,
-              LinkOwner& owner);
+  ReplicaLink(Node& node, ReplicationHost& host, PrimaryStream& stream, SyncReplication& sync,
+              TlsEndpoint& tls, LinkOwner& owner);
 
   // Begins. `failover`: asks the target to take over. Requires: not following.
   void Follow(std::string host, int64_t port, bool failover);
@@ -99,7 +100,10 @@ class ReplicaLink {
   void LeaveDamagedStream(std::string_view why);
   // The data here is no longer a state of the primary's, and only a full copy makes it one again.
   void LeaveHistory();
-  bool ApplyBatch(const CommandBatch& batch, std::string_view raw);
+  // Applies the commands between the COMMITs, which are not part of the stream.
+  bool ApplyAroundCommits(const CommandBatch& batch, std::string_view raw);
+  bool ApplyBatch(const CommandBatch& batch, std::span<const ParsedCommand> part,
+                  std::string_view raw);
   // Whether this node can run a command of the stream; else `missed` says why not.
   bool Judge(std::span<const std::string_view> words, MissedWrite* missed);
   void Miss(const MissedWrite& missed);
@@ -115,6 +119,7 @@ class ReplicaLink {
   Node& node_;
   ReplicationHost& host_;
   PrimaryStream& stream_;
+  SyncReplication& sync_;
   TlsEndpoint& tls_;
   LinkOwner& owner_;
   LinkStatus status_;
@@ -131,6 +136,7 @@ class ReplicaLink {
   StreamProgress progress_{DbIndex{0}};
   uint64_t streams_ = 0;  // begun
   StreamOffset logged_offset_ = 0;
+  StreamOffset safe_offset_ = -1;  // for the in-sync set (D1 of data_id.h)
   bool ack_due_ = false;
   bool acknowledging_ = false;  // a fiber waits for the log
   ByteBuffer uncounted_;        // bytes of the stream behind the last point that counts

@@ -87,6 +87,7 @@ bool ReplicaLink::LoadFrom(Link& link, const std::string& primary_id, StreamOffs
       return stream_.AdoptFullCopy(stream_.lineage().id(), stream_.offset(), selected);
     }
     stream_.AdoptFullCopy(primary_id, offset, selected);
+    sync_.OnOtherData();
   };
   if (NORN_PLANTED("emptied-early")) {
     const std::string_view words[] = {"FLUSHALL"};

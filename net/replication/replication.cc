@@ -57,7 +57,8 @@ Replication::Replication(Node& node, ReplicationHost& host, TlsEndpoint& tls)
               Prng(node.env().entropy().Next())),
       feeds_(node, host, stream_),
       waits_(node.env().executor(), stream_),
-      link_(node, host, stream_, tls, *this),
+      sync_(node, stream_, [this] { feeds_.WakeStreams(); }),
+      link_(node, host, stream_, sync_, tls, *this),
       following_(node.executor_count(), 0),
       role_turn_(node.env().executor()),
       acked_(node.env().executor()) {
@@ -114,11 +115,34 @@ Admission Replication::Admit(ClientId id, const ReplicaFacts& facts, const SyncR
   if (primary_host_.empty() && leads_ && !leads_()) {
     return {false, "-NOMASTERLINK Can't SYNC while leading no shard\r\n"};
   }
+  const bool allowed = may_copy_ == nullptr || may_copy_() ||
+                       stream_.Answer(request, facts).kind == SyncAnswer::Kind::kContinue;
+  if (!allowed) {
+    return {false, "-NOMASTERLINK Can't SYNC while this node may lack acknowledged writes\r\n"};
+  }
   return feeds_.Admit(id, facts, request, port);
 }
 
-void Replication::OnAck(ClientId id, StreamOffset acked, StreamOffset on_disk) {
-  feeds_.OnAck(id, acked, on_disk);
+FeedPull Replication::Pull(ClientId id, std::span<char> out) {
+  FeedPull pull = feeds_.Pull(id, out);
+  if (sync_.enabled() && !pull.gone) pull.bytes += sync_.PullCommit(id, out.subspan(pull.bytes));
+  return pull;
+}
+
+void Replication::Leave(ClientId id) {
+  feeds_.Leave(id);
+  sync_.OnLeave(id);
+}
+
+void Replication::OnDataMissed() {
+  has_copy_ = synced_ = false;
+  sync_.data_id().Renew();
+  sync_.OnOtherData();
+}
+
+void Replication::OnAck(ClientId id, const Ack& ack) {
+  feeds_.OnAck(id, ack.applied, ack.on_disk);
+  sync_.OnAck(id, ack);
   waits_.Check(host_.LogSyncedOffset());
   acked_.WakeAll();
 }
@@ -144,6 +168,7 @@ void Replication::RunCron() {
 
 void Replication::Tick(Instant now) {
   feeds_.Tick(now);
+  sync_.Tick(now);
   if (!state().options().appendonly) waits_.EndThoseForLog();
   StepFailover(now);
   if (now < next_second_) return;
@@ -161,7 +186,7 @@ void Replication::EverySecond(Instant now) {
   if (pinging && seconds_ % options.repl_ping_replica_period == 0) stream_.AppendPing();
   RefreshGates();
   const Duration ttl = Duration::Seconds(options.repl_backlog_ttl);
-  if (!primary_host_.empty() || !stream_.BacklogExpired(ttl, now)) return;
+  if (!primary_host_.empty() || sync_.enabled() || !stream_.BacklogExpired(ttl, now)) return;
   stream_.Deactivate();
   host_.SetJournaling(false);
   state().log.Notice("Replication backlog freed after {} seconds without connected replicas.",
@@ -221,6 +246,14 @@ std::set<uint64_t> Replication::OnlineReplicas() const {
 
 Replication::Told Replication::TellReplicas(std::span<const std::string_view> words,
                                             Duration timeout) {
+  const Instant deadline = timeout == Duration() ? Instant::Never() : Now() + timeout;
+  const Told told = TellOnline(words, timeout);
+  if (!primary_host_.empty() || told == Told::kTooLate) return told;
+  return sync_.AwaitCommitted(deadline) ? told : Told::kTooLate;
+}
+
+Replication::Told Replication::TellOnline(std::span<const std::string_view> words,
+                                          Duration timeout) {
   // Redis and Valkey 7 would refuse it.
   std::set<uint64_t> told = OnlineReplicas();
   if (!primary_host_.empty()) return Told::kNobodyThere;
@@ -316,6 +349,7 @@ ReplicationView Replication::ViewHere() {
   view.info += fmt::format("replicas_waiting_psync:{}\r\nmaster_failover_state:{}\r\n",
                            feeds_.waiting_for_main_channel(), FailoverName());
   view.info += stream_.InfoLines();
+  view.info += sync_.InfoLines();
   return view;
 }
 
@@ -373,6 +407,10 @@ AckCounts Replication::AwaitAcks(Session& session, const AckWait& wait) {
 }
 
 void Replication::FinishFeeds() {
+  if (sync_.on() && primary_host_.empty()) {
+    sync_.AwaitCommitted(Now() + kFarewell);
+    node_.env().executor().Park(Now() + Duration::Millis(2));  // the held replies leave
+  }
   const Instant latest = Now() + kFarewell;
   Instant deadline = Now() + kFarewellStuck;
   for (uint64_t sent = 0; !feeds_.AllSent() && Now() < std::min(latest, deadline);) {

@@ -19,6 +19,7 @@
 #include "net/replication/ack_waits.h"
 #include "net/replication/feed_directory.h"
 #include "net/replication/replica_link.h"
+#include "net/replication/sync_replication.h"
 
 namespace norn::net {
 
@@ -32,6 +33,7 @@ class Replication : public ReplicationControl, private LinkOwner {
   void Start();
   // The journal's effects go here.
   PrimaryStream& stream() { return stream_; }
+  SyncReplication& sync() { return sync_; }
   // The own append log was synced further (ReplicationHost::LogSyncedOffset).
   void OnLogSynced();
   // Option repl-backlog-size changed.
@@ -40,10 +42,10 @@ class Replication : public ReplicationControl, private LinkOwner {
   // ---- for feeds, on executor 0 ----
   Admission Admit(ClientId id, const ReplicaFacts& facts, const SyncRequest& request,
                   FeedPort* port);
-  FeedPull Pull(ClientId id, std::span<char> out) { return feeds_.Pull(id, out); }
-  void Leave(ClientId id) { feeds_.Leave(id); }
+  FeedPull Pull(ClientId id, std::span<char> out);
+  void Leave(ClientId id);
   void OnAlive(ClientId id) { feeds_.OnAlive(id); }
-  void OnAck(ClientId id, StreamOffset acked, StreamOffset on_disk);
+  void OnAck(ClientId id, const Ack& ack);
   // PSYNC ... FAILOVER: becomes a primary when `id` is the own history. The refusal, or nothing. Parks.
   std::string TakeOver(const std::string& id);
 
@@ -68,6 +70,8 @@ class Replication : public ReplicationControl, private LinkOwner {
   }
   // Asked for each replica that comes: whether this node has data to give. Once, before the first.
   void SetAdmission(std::function<bool()> leads) { leads_ = std::move(leads); }
+  // Asked for each replica that needs a full copy: whether that may replace its data.
+  void SetCopyPermission(std::function<bool()> may_copy) { may_copy_ = std::move(may_copy); }
   // FeedDirectory::SetKinship.
   void SetKinship(std::function<bool(const ReplicaFacts&)> is_norn) {
     feeds_.SetKinship(std::move(is_norn));
@@ -75,7 +79,7 @@ class Replication : public ReplicationControl, private LinkOwner {
   void HoldWrites(bool on) { host_.HoldWrites(on); }
   bool AwaitWrites(Instant deadline) { return host_.AwaitWrites(deadline); }
   // Puts a command that changes no keys into the stream, for replicas of Valkey 8's level or later, and parks until each of
-  // those that are online now has it. `timeout` zero: however long that takes.
+  // those that are online now has it. `timeout` zero: however long that takes. With synchronous replication it is also committed.
   enum class Told : uint8_t { kAll, kNobodyThere, kTooLate };
   Told TellReplicas(std::span<const std::string_view> words, Duration timeout);
   // The same without waiting.
@@ -104,7 +108,7 @@ class Replication : public ReplicationControl, private LinkOwner {
   // ---- LinkOwner ----
   void OnLinkUp(bool up) override;
   void OnHistoryChanged() override { feeds_.DropAll(); }
-  void OnDataMissed() override { has_copy_ = synced_ = false; }
+  void OnDataMissed() override;
   void OnFailoverAnswer(std::string_view refusal) override;
 
   void RunCron();
@@ -112,6 +116,7 @@ class Replication : public ReplicationControl, private LinkOwner {
   void EverySecond(Instant now);
   void WakeFeedsSoon();
   void RequestAcks();
+  Told TellOnline(std::span<const std::string_view> words, Duration timeout);
   void RefreshGates();
   std::string RedirectTarget();
   // Role changes, one at a time. Park.
@@ -131,6 +136,7 @@ class Replication : public ReplicationControl, private LinkOwner {
   PrimaryStream stream_;
   FeedDirectory feeds_;
   AckWaits waits_;
+  SyncReplication sync_;
   ReplicaLink link_;
   config::ReplicaOf first_primary_;
   std::string primary_host_;  // empty: this node is a primary
@@ -142,7 +148,8 @@ class Replication : public ReplicationControl, private LinkOwner {
   bool setting_gates_ = false;
   std::vector<char> following_;  // by executor, each touched there
   bool changing_role_ = false;
-  std::function<bool()> leads_;  // null: it does
+  std::function<bool()> leads_;     // null: it does
+  std::function<bool()> may_copy_;  // null: it may
   WaitQueue role_turn_;
   WaitQueue acked_;
   StreamOffset acks_requested_at_ = -1;

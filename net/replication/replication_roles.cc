@@ -77,6 +77,7 @@ void Replication::BecomePrimary() {
   primary_port_ = 0;
   link_up_ = false;
   stream_.Promote();
+  sync_.OnPromoted();
   host_.SetJournaling(true);
   // They may resume, and learn the new id by it.
   feeds_.DropAll();

@@ -133,6 +133,12 @@ Router::Turn Router::AskOnce(env::Env& env, const std::vector<Words>& commands, 
   }
   counts_.commands += replies->size();
   const std::string error = ErrorOf(*replies);
+  if (error.starts_with("UNCOMMITTED ")) {
+    if (settings_.refused) settings_.refused(target.address, error);
+    stale_ = true;
+    answer.outcome = Outcome::kUnknown;
+    return Turn::kDone;
+  }
   const bool answers = errors_ == Errors::kAnswer && IsOfData(error);
   if (!error.empty() && !answers) return Judge(error, target, answer);
   if (target.asking) replies->erase(replies->begin());  // ASKING's own

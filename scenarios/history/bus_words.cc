@@ -13,7 +13,7 @@ namespace {
 
 constexpr uint16_t kLightBit = 0x8000;
 
-constexpr std::array<std::string_view, 9> kDenialWords = {
+constexpr std::array<std::string_view, 10> kDenialWords = {
     "not ready to judge",
     "not a member of that shard",
     "an old ballot",
@@ -23,6 +23,7 @@ constexpr std::array<std::string_view, 9> kDenialWords = {
     "another replica has more data",
     "no data",
     "later data may come back",
+    "not in the in-sync set",
 };
 // By VoteDenial::Reason.
 constexpr std::array<std::string_view, 8> kLegacyDenialWords = {

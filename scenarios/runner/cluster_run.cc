@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "scenarios/checks/agreement.h"
+#include "scenarios/checks/commit_judge.h"
 #include "scenarios/checks/observer.h"
 #include "scenarios/checks/replay_judge.h"
 #include "scenarios/checks/service_level.h"
@@ -543,6 +544,9 @@ class ClusterRun final : private WorldRun {
           JudgeWrites(record_.history, observer_->reigns(), judge, record_.checks);
       result_.writes_survived = fate.survived;
       result_.writes_lost = fate.lost;
+      if (HoldsReplies() && !MayForce()) {
+        JudgeCommits(record_.history, At(record_.checks, CheckId::kLossModel));
+      }
     }
     // Nodes that disagree are the cause of what their data shows.
     for (const bool of_cluster : {true, false}) {
@@ -579,6 +583,24 @@ class ClusterRun final : private WorldRun {
     // A hang is less telling than what a check says.
     if (result_.failed_check == "finish") result_.failed_check.clear();
     Fail(std::string(row.name), tally.message);
+  }
+
+  // Whether the operator may accept a loss, by FORCE or TAKEOVER.
+  bool MayForce() const {
+    return scenario_.cluster.takeover_percent > 0 ||
+           std::ranges::any_of(drawn_.plan, [](const faults::PlannedFault& fault) {
+             return fault.kind == FaultKind::kPromote && fault.other;
+           });
+  }
+
+  // Whether replies wait for the in-sync set.
+  bool HoldsReplies() const {
+    const auto is_set = [this](std::string_view name) {
+      return std::ranges::any_of(drawn_.options, [&](const auto& option) {
+        return option.first == name && option.second != "0";
+      });
+    };
+    return is_set("target-sync-replicas") && !is_set("durability-max-lag");
   }
 
   // Whether a node has what it acknowledged on disk.

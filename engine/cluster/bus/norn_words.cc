@@ -60,6 +60,27 @@ class Writer {
       Number(entry.votes);
     }
   }
+  void Set(const SyncSet& set) {
+    Number(set.term);
+    Number(set.version);
+    Number(set.members.size());
+    for (const SyncMember& member : set.members) {
+      Name(member.node);
+      Number(member.data_id);
+    }
+  }
+  // These two write the last field of a message, and nothing where no shard has a set.
+  void LastSet(const SyncSet& set) {
+    if (set.version != 0) Set(set);
+  }
+  void LastSets(const TermFacts& facts) {
+    if (facts.sets.empty()) return;
+    Number(facts.sets.size());
+    for (const auto& [shard, set] : facts.sets) {
+      Name(shard);
+      Set(set);
+    }
+  }
   void Terms(const TermFacts& facts) {
     Number(facts.reigns.size());
     for (const auto& [shard, reign] : facts.reigns) {
@@ -133,6 +154,25 @@ class Reader {
     }
     return entries;
   }
+  SyncSet LastSet() { return AtEnd() ? SyncSet() : Set(); }
+  SyncSet Set() {
+    SyncSet set;
+    set.term = Number();
+    set.version = Number();
+    for (uint64_t left = Number(); left > 0 && ok_; --left) {
+      SyncMember& member = set.members.emplace_back();
+      Name(member.node);
+      member.data_id = Number();
+    }
+    return set.version == 0 ? SyncSet() : set;
+  }
+  void LastSets(TermFacts& facts) {
+    for (uint64_t left = AtEnd() ? 0 : Number(); left > 0 && ok_; --left) {
+      ClusterShardId shard;
+      Name(shard);
+      facts.sets[shard] = Set();
+    }
+  }
   TermFacts Terms() {
     TermFacts facts;
     for (uint64_t left = Number(); left > 0 && ok_; --left) {
@@ -164,6 +204,10 @@ struct MessageWriter {
     out.Byte(request.manual ? 1 : 0);
     out.Stamp(request.released);
     out.Number(request.table);
+    if (request.data_id == 0 && !request.accepts_loss && request.set.version == 0) return;
+    out.Number(request.data_id);
+    out.Byte(request.accepts_loss ? 1 : 0);
+    out.LastSet(request.set);
   }
   void operator()(const BallotVote& vote) {
     out.Byte(static_cast<uint8_t>(Kind::kBallotVote));
@@ -171,6 +215,7 @@ struct MessageWriter {
     out.Name(vote.candidate);
     out.Name(vote.shard);
     out.Number(vote.ballot);
+    out.LastSet(vote.set);
   }
   void operator()(const BallotDenial& denial) {
     out.Byte(static_cast<uint8_t>(Kind::kBallotDenial));
@@ -189,6 +234,7 @@ struct MessageWriter {
     out.Number(request.reign);
     out.Stamp(request.stamp);
     out.Number(request.table);
+    out.LastSet(request.set);
   }
   void operator()(const LeaseGrant& grant) {
     out.Byte(static_cast<uint8_t>(Kind::kLeaseGrant));
@@ -197,6 +243,7 @@ struct MessageWriter {
     out.Stamp(grant.stamp);
     out.Byte(grant.granted ? 1 : 0);
     out.Number(grant.seen);
+    out.LastSet(grant.set);
   }
   void operator()(const TablePrepare& request) {
     out.Byte(static_cast<uint8_t>(Kind::kTablePrepare));
@@ -224,6 +271,7 @@ struct MessageWriter {
     out.Entries(answer.entries);
     out.Terms(answer.facts);
     out.Number(answer.current_epoch);
+    out.LastSets(answer.facts);
   }
   void operator()(const TableNews& news) {
     out.Byte(static_cast<uint8_t>(Kind::kTableNews));
@@ -232,6 +280,7 @@ struct MessageWriter {
     out.Entries(news.table.entries);
     out.Terms(news.facts);
     out.Number(news.current_epoch);
+    out.LastSets(news.facts);
   }
   template <typename Other>
   void operator()(const Other&) {
@@ -249,6 +298,10 @@ BallotRequest ReadBallotRequest(Reader& in) {
   request.manual = in.Byte() != 0;
   request.released = in.Stamp();
   if (!in.AtEnd()) request.table = in.Number();
+  if (in.AtEnd()) return request;
+  request.data_id = in.Number();
+  request.accepts_loss = in.Byte() != 0;
+  request.set = in.LastSet();
   return request;
 }
 
@@ -258,6 +311,7 @@ BallotVote ReadBallotVote(Reader& in) {
   in.Name(vote.candidate);
   in.Name(vote.shard);
   vote.ballot = in.Number();
+  vote.set = in.LastSet();
   return vote;
 }
 
@@ -269,7 +323,8 @@ BallotDenial ReadBallotDenial(Reader& in) {
   denial.ballot = in.Number();
   // A reason of a later version is one that passes.
   const uint8_t reason = in.Byte();
-  denial.reason = reason <= static_cast<uint8_t>(DenialReason::kNoData)
+  denial.reason = reason <= static_cast<uint8_t>(DenialReason::kNoData) ||
+                          reason == static_cast<uint8_t>(DenialReason::kNotInSync)
                       ? static_cast<DenialReason>(reason)
                       : DenialReason::kNotReady;
   denial.seen = in.Number();
@@ -284,6 +339,7 @@ LeaseRequest ReadLeaseRequest(Reader& in) {
   request.reign = in.Number();
   request.stamp = in.Stamp();
   if (!in.AtEnd()) request.table = in.Number();
+  request.set = in.LastSet();
   return request;
 }
 
@@ -294,6 +350,7 @@ LeaseGrant ReadLeaseGrant(Reader& in) {
   grant.stamp = in.Stamp();
   grant.granted = in.Byte() != 0;
   grant.seen = in.Number();
+  grant.set = in.LastSet();
   return grant;
 }
 
@@ -327,6 +384,7 @@ TableAnswer ReadTableAnswer(Reader& in) {
   answer.entries = in.Entries();
   answer.facts = in.Terms();
   answer.current_epoch = in.Number();
+  in.LastSets(answer.facts);
   return answer;
 }
 
@@ -337,6 +395,7 @@ TableNews ReadTableNews(Reader& in) {
   news.table.entries = in.Entries();
   news.facts = in.Terms();
   news.current_epoch = in.Number();
+  in.LastSets(news.facts);
   return news;
 }
 
@@ -438,6 +497,7 @@ constexpr char kLevelPart = 'k';
 constexpr char kPromisePart = 'p';  // p<shard>:<ballot>:<candidate>
 constexpr char kGrantedPart = 'g';  // g<shard>:<reign>
 constexpr char kLeaderPart = 'l';   // l<shard>:<node>
+constexpr char kSyncSetPart = 's';  // ReadSyncSet
 // The voter table; what is promised and accepted for the next one (rounds with their proposers), and the entries accepted.
 constexpr char kTablePart = 't';     // t<version>
 constexpr char kRecentPart = 'j';    // alone, or not at all
@@ -496,6 +556,28 @@ bool ReadLeader(std::string_view text, ElectionRecord& record) {
   return shard && leader;
 }
 
+// Reads "<shard>:<term>:<version>", then ":<node>:<data id>" for each member.
+bool ReadSyncSet(std::string_view text, ElectionRecord& record) {
+  const auto next = [&text] {
+    const std::string_view field = text.substr(0, text.find(':'));
+    text.remove_prefix(std::min(field.size() + 1, text.size()));
+    return field;
+  };
+  const std::optional<ClusterShardId> shard = ClusterShardId::Parse(next());
+  const std::optional<uint64_t> term = ParseUint64(next());
+  const std::optional<uint64_t> version = ParseUint64(next());
+  if (!shard || !term || !version) return false;
+  SyncSet set{.term = *term, .version = *version};
+  while (!text.empty()) {
+    const std::optional<NodeId> node = NodeId::Parse(next());
+    const std::optional<uint64_t> data_id = ParseUint64(next());
+    if (!node || !data_id) return false;
+    set.members.push_back({*node, *data_id});
+  }
+  record.sets[*shard] = std::move(set);
+  return true;
+}
+
 // nullopt: not one of the voter table's.
 std::optional<bool> ReadTablePart(char kind, std::string_view value, TableRecord& voters) {
   switch (kind) {
@@ -544,6 +626,7 @@ bool ReadPart(std::string_view part, NornMemory& memory) {
   if (part[0] == kLeaderPart) return ReadLeader(value, memory.record);
   if (NORN_PLANTED("file-letter") && ReadLeader(value, memory.record)) return true;
   if (part[0] == kPromisePart) return ReadPromise(value, memory.record);
+  if (part[0] == kSyncSetPart) return ReadSyncSet(value, memory.record);
   if (part[0] == kGrantedPart) return ReadGranted(value, memory.record);
   if (part[0] == kNodePart) {
     const std::optional<NodeId> id = NodeId::Parse(value);
@@ -630,6 +713,7 @@ std::string EncodeHeartbeatFacts(const HeartbeatFacts& facts) {
   out.Data(facts.history);
   out.Byte(facts.hears_quorum ? 1 : 0);
   out.Stamp(facts.released);
+  if (facts.witness) out.Byte(1);
   return payload;
 }
 
@@ -639,6 +723,7 @@ std::optional<HeartbeatFacts> DecodeHeartbeatFacts(std::string_view payload) {
   facts.history = in.Data();
   facts.hears_quorum = in.Byte() != 0;
   facts.released = in.Stamp();
+  if (!in.AtEnd()) facts.witness = in.Byte() == 1;
   if (!in.ok()) return std::nullopt;
   return facts;
 }
@@ -658,6 +743,13 @@ std::string NornMemoryText(const NornMemory& memory) {
   for (const auto& [shard, leader] : memory.record.leaders) {
     const char part = NORN_PLANTED("file-letter") ? kPromisePart : kLeaderPart;
     fmt::format_to(std::back_inserter(text), ",{}{}:{}", part, shard.view(), leader.view());
+  }
+  for (const auto& [shard, set] : memory.record.sets) {
+    fmt::format_to(std::back_inserter(text), ",{}{}:{}:{}", kSyncSetPart, shard.view(), set.term,
+                   set.version);
+    for (const SyncMember& member : set.members) {
+      fmt::format_to(std::back_inserter(text), ":{}:{}", member.node.view(), member.data_id);
+    }
   }
   WriteTable(memory.record.voters, text);
   for (const NodeId& id : memory.norn_nodes) {

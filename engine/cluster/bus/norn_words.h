@@ -26,6 +26,7 @@ struct HeartbeatFacts {
   History history;
   bool hears_quorum = false;
   LeaseStamp released;  // with message_flag::kPaused
+  bool witness = false;
   bool operator==(const HeartbeatFacts&) const = default;
 };
 std::string EncodeHeartbeatFacts(const HeartbeatFacts& facts);

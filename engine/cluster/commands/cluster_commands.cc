@@ -126,6 +126,14 @@ void Failover(const ClusterCall& call) {
     }
   }
   const ClusterNode& self = call.member->view().self();
+  const Election& election = call.member->election();
+  const auto start = [&] {
+    const bool lossy = election.MayLackWrites(mode);
+    call.member.Do(input::Failover{.mode = mode, .now = call.now});
+    call.reply.Simple(lossy ? "OK This node may lack acknowledged writes: those will be lost"
+                            : "OK");
+  };
+  if (election.unfit() && mode != ManualMode::kNormal) return start();
   if (self.is_primary()) {
     return call.reply.Error("ERR You should send CLUSTER FAILOVER to a replica");
   }
@@ -142,8 +150,12 @@ void Failover(const ClusterCall& call) {
   if (mode == ManualMode::kNormal && !self.history.has_data) {
     return call.reply.Error("ERR This replica has no copy of its master's data yet");
   }
-  call.member.Do(input::Failover{.mode = mode, .now = call.now});
-  call.reply.Ok();
+  if (mode == ManualMode::kNormal && election.known_set().live() && !call.host.MayJoinSyncSet()) {
+    return call.reply.Error(
+        "ERR This replica cannot join the in-sync set: set target-sync-replicas and sync-eligible "
+        "on it");
+  }
+  start();
 }
 
 void Forget(const ClusterCall& call) {

@@ -66,6 +66,8 @@ class ClusterHost {
   // Whether clients may write to the slots that they are served here now. The member's view may be ahead of that: what it asked for waits
   // while the disk cannot save the cluster's file.
   virtual bool TakesWrites() = 0;
+  // As a replica it acknowledges for the in-sync set.
+  virtual bool MayJoinSyncSet() { return false; }
 };
 
 struct ClusterCall {

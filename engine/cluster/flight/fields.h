@@ -81,6 +81,44 @@ void Code(Codec& codec, LinkId& link) {
   Code(codec, link.value);
 }
 
+// ---- synchronous replication ----
+
+template <typename Codec>
+void Fields(Codec& codec, SyncMember& member) {
+  auto& [node, data_id] = member;
+  codec(node, data_id);
+}
+
+template <typename Codec>
+void Fields(Codec& codec, SyncSet& set) {
+  auto& [term, version, members] = set;
+  codec(term, version, members);
+}
+
+template <typename Codec>
+void Fields(Codec& codec, SyncAck& ack) {
+  auto& [member, offset] = ack;
+  codec(member, offset);
+}
+
+template <typename Codec>
+void Fields(Codec& codec, CommitRule& rule) {
+  auto& [commits, counted] = rule;
+  codec(commits, counted);
+}
+
+template <typename Codec>
+void Fields(Codec& codec, SyncOptions& options) {
+  auto& [target, minimum] = options;
+  codec(target, minimum);
+}
+
+template <typename Codec>
+void Fields(Codec& codec, SyncFacts& facts) {
+  auto& [data_id, leads, imports, offset, committed, acks] = facts;
+  codec(data_id, leads, imports, offset, committed, acks);
+}
+
 // ---- options ----
 
 template <typename Codec>
@@ -98,17 +136,18 @@ void Fields(Codec& codec, TopologyOptions& options) {
 template <typename Codec>
 void Fields(Codec& codec, ElectionOptions& options) {
   auto& [node_timeout, max_drift_ppm, validity_factor, replica_ping_period, manual_timeout,
-         legacy_vote_spacing_timeouts, old_data_patience] = options;
+         legacy_vote_spacing_timeouts, old_data_patience, sync] = options;
   codec(node_timeout, max_drift_ppm, validity_factor, replica_ping_period, manual_timeout,
-        legacy_vote_spacing_timeouts, old_data_patience);
+        legacy_vote_spacing_timeouts, old_data_patience, sync);
 }
 template <typename Codec>
 void Fields(Codec& codec, MemberOptions& options) {
   auto& [topology, election, no_failover, old_bus, allow_replica_migration, migration_barrier,
-         announced, hostname, human_name, client_ipv4, client_ipv6, tls, preferred_endpoint] =
-      options;
+         announced, hostname, human_name, client_ipv4, client_ipv6, tls, preferred_endpoint,
+         witness] = options;
   codec(topology, election, no_failover, old_bus, allow_replica_migration, migration_barrier,
-        announced, hostname, human_name, client_ipv4, client_ipv6, tls, preferred_endpoint);
+        announced, hostname, human_name, client_ipv4, client_ipv6, tls, preferred_endpoint,
+        witness);
 }
 
 // ---- what a member is told ----
@@ -120,8 +159,8 @@ void Fields(Codec& codec, LinkFacts& facts) {
 }
 template <typename Codec>
 void Fields(Codec& codec, DataFacts& facts) {
-  auto& [has_data, offset, data_age, synced_since, link_up, survives_restart] = facts;
-  codec(has_data, offset, data_age, synced_since, link_up, survives_restart);
+  auto& [has_data, offset, data_age, synced_since, link_up, survives_restart, sync] = facts;
+  codec(has_data, offset, data_age, synced_since, link_up, survives_restart, sync);
 }
 
 // ---- nodes.conf ----
@@ -155,8 +194,8 @@ void Fields(Codec& codec, History& history) {
 }
 template <typename Codec>
 void Fields(Codec& codec, NodeDescription& told) {
-  auto& [norn_level, no_failover, hostname, human_name] = told;
-  codec(norn_level, no_failover, hostname, human_name);
+  auto& [norn_level, no_failover, hostname, human_name, witness] = told;
+  codec(norn_level, no_failover, hostname, human_name, witness);
 }
 template <typename Codec>
 void Fields(Codec& codec, ClusterNode& node) {
@@ -213,8 +252,10 @@ void Fields(Codec& codec, LeaseStamp& stamp) {
 }
 template <typename Codec>
 void Fields(Codec& codec, BallotRequest& request) {
-  auto& [candidate, shard, ballot, config_epoch, history, manual, released, table] = request;
-  codec(candidate, shard, ballot, config_epoch, history, manual, released, table);
+  auto& [candidate, shard, ballot, config_epoch, history, manual, released, table, data_id, set,
+         accepts_loss] = request;
+  codec(candidate, shard, ballot, config_epoch, history, manual, released, table, data_id, set,
+        accepts_loss);
 }
 template <typename Codec>
 void Fields(Codec& codec, VoterTable::Entry& entry) {
@@ -243,8 +284,8 @@ void Fields(Codec& codec, ShardPromise& promise) {
 }
 template <typename Codec>
 void Fields(Codec& codec, TermFacts& facts) {
-  auto& [reigns, leaders] = facts;
-  codec(reigns, leaders);
+  auto& [reigns, leaders, sets] = facts;
+  codec(reigns, leaders, sets);
 }
 // The language names no fields of a struct with a base: its size stands in for their number.
 template <typename Codec>

@@ -71,11 +71,29 @@ struct StateFields {
           repeat_at, best_accepted, proposed, heard);
   }
   template <typename Codec>
+  static void Of(Codec& codec, SyncKeeper::Progress& progress) {
+    auto& [acked, at, linked, lost] = progress;
+    codec(acked, at, linked, lost);
+  }
+
+  template <typename Codec>
+  static void Of(Codec& codec, SyncKeeper& keeper) {
+    auto& [phase, self, term, accepts_loss, began_at, heard, objection, proposal, agreed, rule,
+           progress, inherited_end, offset_before, minimum, too_few] = keeper;
+    codec(phase, self, term, accepts_loss, began_at, heard, objection, proposal, agreed, rule,
+          progress, inherited_end, offset_before, minimum, too_few);
+  }
+
+  template <typename Codec>
   static void Of(Codec& codec, Election& election) {
     auto& [view, options, record, won, change, voter, candidate, legacy, manual, lease, released,
-           holds_writes, needs_term, stood_for_term, stepped_at, outdated_since] = election;
+           holds_writes, needs_term, stood_for_term, stepped_at, outdated_since, keeper, data_id,
+           imports, old_nodes, accepts_loss, denied_as_outsider, told_unfit, set_asked_at,
+           successor, successor_asked_at] = election;
     codec(options, record, won, change, voter, candidate, legacy, manual, lease, released,
-          holds_writes, needs_term, stood_for_term, stepped_at, outdated_since);
+          holds_writes, needs_term, stood_for_term, stepped_at, outdated_since, keeper, data_id,
+          imports, old_nodes, accepts_loss, denied_as_outsider, told_unfit, set_asked_at, successor,
+          successor_asked_at);
   }
   template <typename Codec>
   static void Of(Codec& codec, DataLineage& lineage) {

@@ -71,7 +71,8 @@ PingExtensions Composer::ExtensionsFor(bool to_norn) {
   if (to_norn) {
     extensions.norn = EncodeHeartbeatFacts({.history = ground_.OwnHistory(),
                                             .hears_quorum = ground_.self().hears_quorum,
-                                            .released = ground_.election->released()});
+                                            .released = ground_.election->released(),
+                                            .witness = ground_.options.witness});
   }
   return extensions;
 }

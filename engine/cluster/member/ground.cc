@@ -23,7 +23,8 @@ bool MemberGround::IsNorn(const NodeId& id) const {
 
 History MemberGround::OwnHistory() const {
   if (self().is_primary()) {
-    return {.has_data = true, .reign = election->record().reign, .offset = data.offset};
+    return {
+        .has_data = !election->unfit(), .reign = election->record().reign, .offset = data.offset};
   }
   const DataLineage::Past& past = lineage.now();
   return {.has_data = past.of_shard && data.has_data, .reign = past.reign, .offset = data.offset};
@@ -45,7 +46,8 @@ void MemberGround::DescribeSelf(Instant now) {
   view->DescribeSelf({.norn_level = options.old_bus ? uint16_t{0} : kNornLevel,
                       .no_failover = options.no_failover,
                       .hostname = options.hostname,
-                      .human_name = options.human_name},
+                      .human_name = options.human_name,
+                      .witness = options.witness},
                      OwnHistory(), detector->HearsQuorum(now), now);
 }
 

@@ -32,6 +32,8 @@ std::string_view NameOf(DenialReason reason) {
       return "this node has no data";
     case DenialReason::kOldData:
       return "later data may come back yet";
+    case DenialReason::kNotInSync:
+      return "this node is not in the in-sync set";
   }
   return "an unknown reason";  // of a later release
 }

@@ -169,6 +169,7 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
   }
   claim.history = known.history;
   claim.hears_quorum = known.hears_quorum;
+  claim.description.witness = known.told.witness;
   const std::optional<HeartbeatFacts> facts = DecodeHeartbeatFacts(beat.extensions.norn);
   // Who leads this node's shard is decided by histories (T6 of topology.h): one that was not told must not be taken for none.
   const bool untold = norn_level > 0 && !facts;
@@ -176,6 +177,7 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
   if (norn_level > 0 && facts) {
     claim.history = facts->history;
     claim.hears_quorum = facts->hears_quorum;
+    claim.description.witness = facts->witness;
   } else if (norn_level == 0) {
     claim.history = {.has_data = true, .reign = 0, .offset = header.replication_offset};
   }

@@ -163,7 +163,8 @@ void Member::Step(const DataFacts& data, Instant now, WallTime wall) {
                         .hears_quorum = ground_.self().hears_quorum,
                         .synced = data.synced_since,
                         .saving = ground_.IsSaving(),
-                        .save_took = ground_.file.save_took};
+                        .save_took = ground_.file.save_took,
+                        .sync = data.sync.value_or(SyncFacts())};
   reactions_.Apply(ground_.election->Step(facts, now), now);
   slots_.Step(now);
   MigrateReplica(now);
@@ -287,6 +288,15 @@ void Member::Replicate(const NodeId& primary, Instant now) {
 }
 
 void Member::Failover(ManualMode mode, Instant now) {
+  if (ground_.election->MayLackWrites(mode)) {
+    ground_.Note(Log::Level::kWarning,
+                 "Failover by user request to a node that may lack acknowledged writes: those that "
+                 "it lacks will be lost.");
+  }
+  if (ground_.self().is_primary()) {
+    ground_.election->AcceptLoss();
+    return reactions_.Hurry();
+  }
   ground_.Note(Log::Level::kNotice,
                mode == ManualMode::kTakeover ? "Taking over the primary (user request)."
                : mode == ManualMode::kForce  ? "Forced failover user request accepted."

@@ -97,7 +97,7 @@ class Member {
   void Forget(const NodeId& id, Instant now);
   // A known primary, not self; this node owns no slots.
   void Replicate(const NodeId& primary, Instant now);
-  // Requires: a replica with a known primary.
+  // Requires: a replica with a known primary, or an unfit primary (sync_keeper.h), which then leads with the data that it has.
   void Failover(ManualMode mode, Instant now);
   // Forgets everybody and everything but, when soft, its name and epochs.
   void Reset(bool hard, const NodeId& fresh_id, const ClusterShardId& fresh_shard, Instant now);

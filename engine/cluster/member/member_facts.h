@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -36,6 +37,7 @@ struct MemberOptions {
   bool tls = false;
   enum class Endpoint : uint8_t { kIp, kHostname, kUnknown };
   Endpoint preferred_endpoint = Endpoint::kIp;
+  bool witness = false;  // votes without slots
 };
 
 // What replication tells the member about this node, before each event (cheap to make).
@@ -48,6 +50,7 @@ struct DataFacts {
   bool link_up = false;       // it is up now
   // A restart would load this data or an earlier state of it, or a snapshot that says whose it is; not what was here before a copy.
   bool survives_restart = true;
+  std::optional<SyncFacts> sync = {};  // once this node has a data id
 };
 
 // A row of CLUSTER LINKS.

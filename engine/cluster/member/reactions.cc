@@ -103,6 +103,8 @@ void Reactions::Apply(const ElectionActions& asked, Instant now) {
       TellOffset(offset->to, now);
     } else if (const auto* config = std::get_if<election_action::TellConfig>(&action)) {
       speaker_.SendUpdate(config->to, config->about);
+    } else if (const auto* tell = std::get_if<election_action::Tell>(&action)) {
+      ground_.Note(tell->warning ? Log::Level::kWarning : Log::Level::kNotice, tell->line);
     }
   }
 }

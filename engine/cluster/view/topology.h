@@ -71,6 +71,7 @@ struct NodeDescription {
   bool no_failover = false;  // does not stand for election
   std::string hostname = {};
   std::string human_name = {};
+  bool witness = false;  // votes although its shard owns no slots
   bool operator==(const NodeDescription&) const = default;
 };
 

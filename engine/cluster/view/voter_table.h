@@ -7,7 +7,7 @@
 // primaries may be lost at once: 1 primary and 3 replicas hold 5 of 9 votes.
 //
 // A single shard cannot have both. With two replicas or more each member has one vote, or the primary could not be replaced; beside
-// one replica the primary is a majority.
+// one replica the primary is a majority. A witness (cluster-witness) has no slots and counts as a replica.
 //
 // Plain data.
 

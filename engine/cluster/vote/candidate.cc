@@ -97,7 +97,10 @@ ElectionActions Candidate::Begin(Mission mission, const SelfFacts& facts, LeaseS
               .history = facts.history,
               .manual = mission == Mission::kReplaceByHand,
               .released = released,
-              .table = view_.electorate().table};
+              .table = view_.electorate().table,
+              .data_id = request_.data_id,
+              .set = request_.set,
+              .accepts_loss = request_.accepts_loss};
   asked_at_ = now;
   ElectionActions actions{Persist{}};  // C1
   Ask(actions, now);
@@ -177,9 +180,11 @@ void Candidate::OnDenial(const BallotDenial& denial, Instant) {
   if (denial.candidate != view_.self().id || denial.shard != view_.self().shard) return;
   seen_ = std::max(seen_, denial.seen);
   if (phase_ != Phase::kAsking || denial.ballot != ballot_) return;
-  old_data_ |= denial.reason == DenialReason::kOldData;
+  const bool by_data =
+      denial.reason == DenialReason::kOldData || denial.reason == DenialReason::kNotInSync;
+  old_data_ |= by_data;
   if (denial.reason == DenialReason::kOldBallot || denial.reason == DenialReason::kStaleConfig ||
-      denial.reason == DenialReason::kOldData) {
+      by_data) {
     refused_.insert(denial.voter);
   }
 }

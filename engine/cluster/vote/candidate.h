@@ -40,6 +40,12 @@ class Candidate {
   // Why this node stands. kReplaceByHand: the primary, paused at `released`, agreed.
   enum class Mission : uint8_t { kNone, kReplaceFailed, kReplaceByHand, kRenew };
 
+  // Sets what the next ballots say for V7 of voter.h.
+  void ShowSet(uint64_t data_id, const SyncSet& set, bool accepts_loss) {
+    request_.data_id = data_id;
+    request_.set = set;
+    request_.accepts_loss = accepts_loss;
+  }
   // Every 10 to 100 ms, and after a change. `seen`: the greatest ballot known to be promised in this shard.
   ElectionActions Step(Mission mission, const SelfFacts& facts, LeaseStamp released, uint64_t seen,
                        Instant now);

@@ -74,7 +74,7 @@ Candidate::Mission Election::Mission(const SelfFacts& facts, Instant now) const 
   if (self.is_primary()) {
     const bool lost = lease_.overtaken_by() > record_.reign && !lease_.IsHeld(now);
     const bool hears = facts.hears_quorum || view_.IsDecisive() || candidate_.asks();
-    const bool able = self.owns_slots() && hears && !manual_.paused();
+    const bool able = self.owns_slots() && hears && !manual_.paused() && !unfit();
     if (needs_term_ && voter_.IsYoung(self.id, now)) return Candidate::Mission::kNone;
     return (lost || needs_term_) && able ? Candidate::Mission::kRenew : Candidate::Mission::kNone;
   }
@@ -82,8 +82,9 @@ Candidate::Mission Election::Mission(const SelfFacts& facts, Instant now) const 
   if (primary == nullptr || !primary->owns_slots()) return Candidate::Mission::kNone;
   if (manual_.MayStand(facts.history)) return Candidate::Mission::kReplaceByHand;
   const bool able = facts.history.has_data && facts.hears_quorum && !facts.no_failover;
-  const bool failed =
-      primary->health == Health::kFailed && DataIsFresh(facts, primary->failed_at, now);
+  // A member of the in-sync set holds every acknowledged write, however long ago it heard of its primary.
+  const bool failed = primary->health == Health::kFailed &&
+                      (known_set().Has(OwnMember()) || DataIsFresh(facts, primary->failed_at, now));
   const bool outdated = outdated_since_ && now - *outdated_since_ > kOutdatedPatience;
   return able && (failed || outdated) ? Candidate::Mission::kReplaceFailed
                                       : Candidate::Mission::kNone;
@@ -91,7 +92,8 @@ Candidate::Mission Election::Mission(const SelfFacts& facts, Instant now) const 
 
 void Election::NoteOutdated(const SelfFacts& facts, Instant now) {
   const ClusterNode* primary = view_.Find(view_.self().primary);
-  if (primary == nullptr || !view_.IsOutdated(*primary, facts.history)) {
+  const bool unfit_primary = primary != nullptr && data_id_ != 0 && ShowsUnfit(*primary);
+  if (primary == nullptr || !(unfit_primary || view_.IsOutdated(*primary, facts.history))) {
     outdated_since_.reset();
   } else if (!outdated_since_) {
     outdated_since_ = now;
@@ -108,6 +110,7 @@ ElectionActions Election::StepNorn(const SelfFacts& facts, Instant now) {
   const bool stands = needs_term_ && mission == Candidate::Mission::kRenew;
   if (stands) CountStanding(now);
   stepped_at_ = stands ? now : Instant::Past();
+  candidate_.ShowSet(data_id_, known_set(), accepts_loss_);
   ElectionActions actions =
       candidate_.Step(mission, facts, manual_.released(), PromisedHere(), now);
   return actions;
@@ -131,6 +134,7 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
   const ClusterNode& self = view_.self();
   const bool norn_rules = view_.electorate().norn_rules;
   needs_term_ &= view_.UsesTables() && self.is_primary() && self.owns_slots();
+  StepSet(facts.sync, actions, now);
   if (norn_rules) {
     Append(actions, change_.Step(facts.hears_quorum, now));
     if (voter_.SettleTable(now)) actions.push_back(Persist{});
@@ -141,9 +145,9 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
     const bool stands = by_hand || mission == Candidate::Mission::kReplaceFailed;
     Append(actions, legacy_.Step(stands, by_hand, facts.history, now));
   }
-  if (!self.is_primary() || !self.owns_slots()) {
+  if (!Leads()) {
     lease_.Reset();
-  } else if (!needs_term_ && self.told.norn_level > 0 && lease_.IsDue(now)) {
+  } else if (!needs_term_ && !unfit() && self.told.norn_level > 0 && lease_.IsDue(now)) {
     AskForLease(actions, now);
   }
   return DeliverOwn(std::move(actions), now);
@@ -167,14 +171,18 @@ void Election::Win(uint64_t epoch, ElectionActions& actions, Instant now) {
   }
   actions.push_back(Persist{});
   actions.push_back(Promoted{.epoch = epoch, .led_before = led_before});
+  denied_as_outsider_ = false;
+  BeginSet(now);
   AskForLease(actions, now);
 }
 
 // Where all are asked, also those who do not vote yet, and under legacy rules too: when they do, and when the rules change, their
 // grants are there.
 void Election::AskForLease(ElectionActions& actions, Instant now) {
-  const bool few = lease_.SparesVoters();
-  const LeaseRequest request = lease_.Ask(record_.reign, now);
+  const bool few = !keeper_.asks() && lease_.SparesVoters();
+  LeaseRequest request = lease_.Ask(record_.reign, now);
+  request.set = known_set();
+  if (keeper_.asks()) set_asked_at_ = now;
   if (few) {
     actions.push_back(SendQuorum{request});
   } else {
@@ -186,19 +194,29 @@ void Election::AskForLease(ElectionActions& actions, Instant now) {
 ElectionActions Election::AnswerOfTables(const ElectionMessage& message, Instant now) {
   const uint64_t version = record_.voters.table.version;
   const Instant held_until = lease_.HeldUntil();
+  // S7 of sync_keeper.h
+  ElectionActions learned;
+  const auto learn = [&](const TermFacts& facts) {
+    if (NORN_PLANTED("sync-table-forgets")) return;
+    for (const auto& [shard, set] : facts.sets) LearnSet(shard, set, learned);
+  };
   ElectionActions actions;
   if (const auto* prepare = std::get_if<TablePrepare>(&message)) {
     actions = change_.OnPrepare(*prepare, now);
   } else if (const auto* accept = std::get_if<TableAccept>(&message)) {
     actions = change_.OnAccept(*accept, now);
   } else if (const auto* answer = std::get_if<TableAnswer>(&message)) {
+    learn(answer->facts);
     actions = change_.OnAnswer(*answer, now);
   } else if (const auto* news = std::get_if<TableNews>(&message)) {
+    learn(news->facts);
     actions = change_.OnNews(*news, now);
   }
+  if (!learned.empty()) actions.insert(actions.begin(), Persist{});
   if (record_.voters.table.version == version) return actions;
   voter_.OnNewTable(now);
   lease_.OnNewTable(held_until);
+  keeper_.OnNewTable();
   candidate_.Stop();  // a ballot is counted by one table
   return actions;
 }
@@ -206,7 +224,8 @@ ElectionActions Election::AnswerOfTables(const ElectionMessage& message, Instant
 ElectionActions Election::OnSlotsGiven(Instant now) {
   ElectionActions actions;
   const ClusterNode& self = view_.self();
-  const bool needs_lease = self.is_primary() && self.owns_slots() && !needs_term_;
+  const bool needs_lease = self.is_primary() && self.owns_slots() && !needs_term_ && !unfit();
+  if (keeper_.phase() == SyncKeeper::Phase::kIdle) BeginSet(now);
   if (!needs_lease || self.told.norn_level == 0 || !lease_.IsDue(now)) return actions;
   AskForLease(actions, now);
   return DeliverOwn(std::move(actions), now);
@@ -228,14 +247,16 @@ ElectionActions Election::Answer(const ElectionMessage& message, Instant now) {
     return change_.Compare(request->candidate, request->table, now);
   }
   if (const auto* vote = std::get_if<BallotVote>(&message)) {
+    LearnSet(vote->shard, vote->set, actions);
     if (candidate_.OnVote(*vote)) Win(candidate_.ballot(), actions, now);
   } else if (const auto* denial = std::get_if<BallotDenial>(&message)) {
     candidate_.OnDenial(*denial, now);
+    if (denial->reason == DenialReason::kNotInSync) OnOutsiderDenied(actions);
   } else if (const auto* lease = std::get_if<LeaseRequest>(&message)) {
     if (change_.AgreesBy(lease->table)) return voter_.OnLeaseRequest(*lease, now);
     return change_.Compare(lease->primary, lease->table, now);
   } else if (const auto* grant = std::get_if<LeaseGrant>(&message)) {
-    lease_.OnGrant(*grant);
+    if (lease_.OnGrant(*grant)) OnSetGranted(*grant, actions, now);
   } else if (const auto* legacy = std::get_if<LegacyVoteRequest>(&message)) {
     view_.ObserveEpoch(legacy->current_epoch);
     return voter_.OnLegacyRequest(*legacy, now);
@@ -243,16 +264,27 @@ ElectionActions Election::Answer(const ElectionMessage& message, Instant now) {
     view_.ObserveEpoch(legacy_vote->current_epoch);
     if (legacy_.OnVote(*legacy_vote, now)) Win(legacy_.epoch(), actions, now);
   } else if (const auto* start = std::get_if<ManualStart>(&message)) {
-    const ClusterNode* replica = view_.Find(start->replica);
-    if (replica == nullptr || replica->primary != view_.self().id) return actions;
-    const Instant until = manual_.Pause(now);
-    holds_writes_ = true;
-    actions.push_back(PauseWrites{until});
-    actions.push_back(TellOffset{start->replica});
+    OnManualStart(start->replica, actions, now);
   } else {
     return AnswerOfTables(message, now);
   }
   return actions;
+}
+
+void Election::OnManualStart(const NodeId& replica, ElectionActions& actions, Instant now) {
+  const ClusterNode* node = view_.Find(replica);
+  if (node == nullptr || node->primary != view_.self().id) return;
+  if (!keeper_.serves() || manual_.paused()) return PauseFor(replica, actions, now);
+  successor_ = replica;
+  successor_asked_at_ = now;
+  StepSuccessor(actions, now);
+}
+
+void Election::PauseFor(const NodeId& replica, ElectionActions& actions, Instant now) {
+  const Instant until = manual_.Pause(now);
+  holds_writes_ = true;
+  actions.push_back(PauseWrites{until});
+  actions.push_back(TellOffset{replica});
 }
 
 ElectionActions Election::DeliverOwn(ElectionActions actions, Instant now) {
@@ -281,6 +313,7 @@ void Election::OnOvertaken(uint64_t epoch) {
 ElectionActions Election::StartManual(ManualMode mode, Instant now) {
   CHECK(view_.Find(view_.self().primary) != nullptr);
   ElectionActions actions;
+  accepts_loss_ = MayLackWrites(mode);
   if (mode == ManualMode::kTakeover) {
     Win(std::max(view_.GreatestEpoch(), PromisedHere()) + 1, actions, now);
     return DeliverOwn(std::move(actions), now);
@@ -305,15 +338,24 @@ void Election::OnPrimaryPaused(StreamOffset offset, LeaseStamp released) {
 Instant Election::WritableUntil() const {
   const ClusterNode& self = view_.self();
   if (!self.is_primary()) return Instant::Past();
+  if (KeepsSet() && Leads()) {  // S3 of sync_keeper.h
+    const bool serves = keeper_.serves() && view_.electorate().norn_rules;
+    return serves ? lease_.HeldUntil() : Instant::Past();
+  }
   if (!view_.electorate().norn_rules || !self.owns_slots()) return Instant::Never();
   return lease_.HeldUntil();
 }
 
 WriteFence Election::Fence() const {
   const bool fenced = view_.self().is_primary() && view_.electorate().norn_rules;
-  return {WritableUntil(), fenced ? lease_.AwaitedUntil() : Instant::Past()};
+  const WriteFence fence{WritableUntil(), fenced ? lease_.AwaitedUntil() : Instant::Past()};
+  return KeepsSet() && Leads() ? SetFence(fence) : fence;
 }
 
-Instant Election::next_at() const { return candidate_.next_at(); }
+Instant Election::next_at() const {
+  // The first set of a term is proposed as soon as the voters are read.
+  if (keeper_.phase() == SyncKeeper::Phase::kRead && !needs_term_) return set_asked_at_;
+  return candidate_.next_at();
+}
 
 }  // namespace norn::cluster

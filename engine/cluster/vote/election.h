@@ -1,7 +1,7 @@
 #pragma once
 // Elections of one node, whole: the voter, the candidate, the lease and the failover by hand, put together so that a node has
 // one thing to feed with messages and steps and one list of actions to carry out. The rules are explained where they live:
-// voter.h, candidate.h, lease.h, voter_change.h, legacy_candidate.h, manual_failover.h.
+// voter.h, candidate.h, lease.h, voter_change.h, sync_keeper.h, legacy_candidate.h, manual_failover.h.
 //
 // Which rules apply is the electorate's matter (topology.h) at each moment: legacy elections among Valkey voters, ballots and
 // leases among norn voters. A node that changes over keeps its record: votes of both kinds are never given twice.
@@ -43,6 +43,7 @@
 #include "engine/cluster/vote/lease.h"
 #include "engine/cluster/vote/legacy_candidate.h"
 #include "engine/cluster/vote/manual_failover.h"
+#include "engine/cluster/vote/sync_keeper.h"
 #include "engine/cluster/vote/voter.h"
 #include "engine/cluster/vote/voter_change.h"
 #include "engine/cluster/vote/write_fence.h"
@@ -100,6 +101,23 @@ class Election {
   const ElectionRecord& record() const { return record_; }
   Instant next_at() const;
 
+  // ---- synchronous replication (election_sync.cc) ----
+
+  const SyncKeeper& keeper() const { return keeper_; }
+  // The latest in-sync set of this node's shard that it has stored.
+  const SyncSet& known_set() const;
+  // The option is on, or the shard has a set that is not ended yet.
+  bool KeepsSet() const;
+  // As far as this node knows, it is a member with its present data.
+  bool InSet() const;
+  bool unfit() const { return keeper_.phase() == SyncKeeper::Phase::kUnfit; }
+  // Tells whether that failover of this node may lose acknowledged writes. StartManual then accepts the loss.
+  bool MayLackWrites(ManualMode mode) const;
+  // Lets an unfit primary lead with the data that it has.
+  void AcceptLoss();
+  // Every node of a shard with slots can store in-sync sets.
+  bool AllKnowSets() const;
+
  private:
   friend struct StateFields;
   Candidate::Mission Mission(const SelfFacts& facts, Instant now) const;
@@ -114,6 +132,21 @@ class Election {
   ElectionActions DeliverOwn(ElectionActions actions, Instant now);
   ElectionActions Answer(const ElectionMessage& message, Instant now);
   ElectionActions AnswerOfTables(const ElectionMessage& message, Instant now);
+  void OnManualStart(const NodeId& replica, ElectionActions& actions, Instant now);
+  void PauseFor(const NodeId& replica, ElectionActions& actions, Instant now);
+  // A primary that needs a lease: it owns slots, or imports some under synchronous replication.
+  bool Leads() const;
+
+  SyncMember OwnMember() const { return {view_.self().id, data_id_}; }
+  bool IsSetQuorum(const std::set<NodeId>& voters) const;
+  void BeginSet(Instant now);
+  void StepSet(const SyncFacts& facts, ElectionActions& actions, Instant now);
+  void StepKeeper(const SyncFacts& facts, ElectionActions& actions, Instant now);
+  void StepSuccessor(ElectionActions& actions, Instant now);
+  void OnSetGranted(const LeaseGrant& grant, ElectionActions& actions, Instant now);
+  void LearnSet(const ClusterShardId& shard, const SyncSet& set, ElectionActions& actions);
+  void OnOutsiderDenied(ElectionActions& actions);
+  WriteFence SetFence(WriteFence fence) const;
 
   Topology& view_;
   ElectionOptions options_;
@@ -131,6 +164,16 @@ class Election {
   Duration stood_for_term_;
   Instant stepped_at_ = Instant::Past();
   std::optional<Instant> outdated_since_;  // this replica's primary (Topology::IsOutdated)
+  SyncKeeper keeper_;
+  uint64_t data_id_ = 0;
+  bool imports_ = false;
+  bool old_nodes_ = false;     // not AllKnowSets, as of the last step
+  bool accepts_loss_ = false;  // until the first set of the term is proposed
+  bool denied_as_outsider_ = false;
+  bool told_unfit_ = false;
+  Instant set_asked_at_ = Instant::Past();
+  NodeId successor_;                              // asked for a manual failover
+  Instant successor_asked_at_ = Instant::Past();  // Past(): writes are paused for it
 };
 
 }  // namespace norn::cluster

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <string>
 #include <variant>
 #include <vector>
 
@@ -11,6 +12,7 @@
 #include "engine/cluster/names/history.h"
 #include "engine/cluster/names/node_id.h"
 #include "engine/cluster/names/slot_set.h"
+#include "engine/cluster/names/sync_set.h"
 #include "engine/cluster/view/voter_table.h"
 
 namespace norn::cluster {
@@ -39,6 +41,10 @@ struct BallotRequest {
   // Manual, from a primary that paused: it uses no grant up to this one any more. {0, 0}: none.
   LeaseStamp released;
   uint64_t table = 0;  // Electorate::table: by which votes are counted
+  // For V7 of voter.h: the candidate's data id and latest in-sync set, and whether an operator overrides the rule.
+  uint64_t data_id = 0;
+  SyncSet set = {};
+  bool accepts_loss = false;
 };
 
 struct BallotVote {
@@ -46,6 +52,7 @@ struct BallotVote {
   NodeId candidate;
   ClusterShardId shard;
   uint64_t ballot = 0;
+  SyncSet set = {};  // the voter's latest
 };
 
 enum class DenialReason : uint8_t {
@@ -58,6 +65,7 @@ enum class DenialReason : uint8_t {
   kBetterReplica,
   kNoData,
   kOldData,  // a later reign's data may come back yet
+  kNotInSync,
 };
 
 struct BallotDenial {
@@ -75,6 +83,7 @@ struct LeaseRequest {
   uint64_t reign = 0;
   LeaseStamp stamp;
   uint64_t table = 0;  // as in BallotRequest
+  SyncSet set = {};    // the primary's latest
 };
 
 struct LeaseGrant {
@@ -84,6 +93,7 @@ struct LeaseGrant {
   bool granted = false;
   // The ballot that was promised in this shard; when this primary's own number was promised to another, one more.
   uint64_t seen = 0;
+  SyncSet set = {};  // the voter's latest, if granted
 };
 
 // ---- between norn nodes: the next voter table (voter_change.h) ----
@@ -93,6 +103,14 @@ struct LeaseGrant {
 struct TermFacts {
   std::map<ClusterShardId, uint64_t> reigns;
   std::map<ClusterShardId, NodeId> leaders;
+  std::map<ClusterShardId, SyncSet> sets = {};  // the latest in-sync sets
+
+  // Returns a set of version 0 if none is stored.
+  const SyncSet& SetOf(const ClusterShardId& shard) const {
+    static const SyncSet kNone;
+    const auto found = sets.find(shard);
+    return found == sets.end() ? kNone : found->second;
+  }
   bool operator==(const TermFacts&) const = default;
 };
 
@@ -224,13 +242,19 @@ struct TellConfig {
   NodeId to;
   NodeId about;
 };
+// A line for the log.
+struct Tell {
+  bool warning = false;
+  std::string line;
+};
+
 }  // namespace election_action
 
 using ElectionAction =
     std::variant<election_action::Persist, election_action::Send, election_action::SendAll,
                  election_action::SendQuorum, election_action::Promoted,
                  election_action::PauseWrites, election_action::ResumeWrites,
-                 election_action::TellOffset, election_action::TellConfig>;
+                 election_action::TellOffset, election_action::TellConfig, election_action::Tell>;
 using ElectionActions = std::vector<ElectionAction>;
 
 struct ElectionOptions {
@@ -244,6 +268,7 @@ struct ElectionOptions {
   int64_t legacy_vote_spacing_timeouts = 0;
   // How long data of an earlier reign waits for a later one's to come back (the essay of election.h), two timeouts at least.
   Duration old_data_patience = Duration::Seconds(10);
+  SyncOptions sync = {};
 
   Duration old_data_wait() const { return std::max(old_data_patience, node_timeout * 2); }
   // How long a grant lets a primary write, from the sending of the request, on its clock. Shorter than the node timeout, so that
@@ -272,6 +297,7 @@ struct SelfFacts {
   bool synced = true;       // a replica: its primary's stream comes in
   bool saving = false;      // what is said now waits for a save
   Duration save_took = {};  // the last one of what must be durable before it is said
+  SyncFacts sync = {};
 };
 
 }  // namespace norn::cluster

@@ -36,12 +36,14 @@ uint32_t VotesOfPrimary(uint32_t primaries, uint32_t replicas) {
   return 1 + replicas / primaries;
 }
 
-// By id; all members of shards that own slots.
+// By id; all members of shards that own slots, and witnesses.
 std::vector<Member> MembersOf(const Topology& view, Instant now) {
   const Duration gone_after = GoneAfter(view.options().node_timeout);
   std::vector<Member> members;
   for (const auto& [id, node] : view.nodes()) {
-    if (std::ranges::none_of(view.MembersOf(node.shard), &ClusterNode::owns_slots)) continue;
+    const bool has_slots =
+        std::ranges::any_of(view.MembersOf(node.shard), &ClusterNode::owns_slots);
+    if (!has_slots && !node.told.witness) continue;
     Presence presence = Presence::kUp;
     if (node.health == Health::kFailed) {
       presence = now - node.failed_at < gone_after ? Presence::kLately : Presence::kGone;

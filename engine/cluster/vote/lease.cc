@@ -66,19 +66,20 @@ bool Lease::SparesVoters() const {
          HeldUntil() == *last_asked_ + options_.lease();
 }
 
-void Lease::OnGrant(const LeaseGrant& grant) {
-  if (grant.stamp.boot != stamp_.boot || grant.shard != view_.self().shard) return;
+bool Lease::OnGrant(const LeaseGrant& grant) {
+  if (grant.stamp.boot != stamp_.boot || grant.shard != view_.self().shard) return false;
   const auto sent = sent_.find(grant.stamp.number);
-  if (sent == sent_.end()) return;  // older than a release, a reset, or the last kSentKept
+  if (sent == sent_.end()) return false;  // older than a release, a reset, or the last kSentKept
   if (!grant.granted) {
     if (grant.seen > reign_) overtaken_by_ = std::max(overtaken_by_, grant.seen);
-    return;
+    return false;
   }
   Instant& latest = granted_.try_emplace(grant.voter, Instant::Past()).first->second;
-  if (sent->second <= latest) return;
+  if (sent->second <= latest) return true;
   latest = sent->second;
   const ClusterNode* voter = view_.Find(grant.voter);
   if (latest > counts_from_ && voter != nullptr) newer_ += view_.VotesOf(*voter);
+  return true;
 }
 
 Instant Lease::VotedUntil() const {

@@ -71,7 +71,8 @@ class Lease {
   bool SparesVoters() const;
   bool IsDue(Instant now) const;
 
-  void OnGrant(const LeaseGrant& grant);
+  // Returns true if it grants a request of this term and voter table.
+  bool OnGrant(const LeaseGrant& grant);
   void OnLinkDown(const NodeId& voter) { stale_ |= granted_.erase(voter) > 0; }
 
   // Instant::Past(): not held. May be published to all executors, which compare it with their own clock reading.

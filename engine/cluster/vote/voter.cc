@@ -43,6 +43,7 @@ void Mark(DenialReason reason) {
     // the links that its requests take later (Topology::FollowPrimary).
     case DenialReason::kNotACandidate:
     case DenialReason::kNoData:
+    case DenialReason::kNotInSync:
       return;
   }
 }
@@ -126,7 +127,7 @@ bool Voter::ShowsInFile(const LeaseRequest& request) const {
 
 ElectionActions Voter::OnLeaseRequest(const LeaseRequest& request, Instant now) {
   ElectionActions actions;
-  const LeaseGrant answer = Grant(request, now);
+  LeaseGrant answer = Grant(request, now);
   const auto latest = record_.reigns.find(request.shard);
   const uint64_t known = latest == record_.reigns.end() ? 0 : latest->second;
   if (answer.granted && request.reign > known) {
@@ -134,6 +135,11 @@ ElectionActions Voter::OnLeaseRequest(const LeaseRequest& request, Instant now) 
     record_.leaders[request.shard] = request.primary;
     if (!ShowsInFile(request)) actions.push_back(Persist{});  // V6
   }
+  if (answer.granted && request.set.IsAfter(record_.SetOf(request.shard))) {  // S1 of sync_keeper.h
+    record_.sets[request.shard] = request.set;
+    if (actions.empty()) actions.push_back(Persist{});
+  }
+  if (answer.granted) answer.set = record_.SetOf(request.shard);
   actions.push_back(Send{request.primary, answer});
   return actions;
 }
@@ -248,13 +254,20 @@ std::optional<DenialReason> Voter::WhyNot(const BallotRequest& request, Instant 
   if (primary != nullptr && primary != candidate) {
     if (primary->config_epoch > request.config_epoch) return DenialReason::kStaleConfig;  // V5
     const bool down = primary->health == Health::kFailed || detector_.IsGone(primary->id) ||
-                      view_.IsOutdated(*primary, request.history);
+                      view_.IsOutdated(*primary, request.history) ||
+                      (request.data_id != 0 && ShowsUnfit(*primary));
     if (!down && !request.manual) return DenialReason::kPrimaryUp;
   }
   if (IsBound(request.shard, request.candidate, now) && !WasReleased(request)) {
     return DenialReason::kLeaseHeld;  // V2
   }
-  if (!request.manual && !request.history.has_data) return DenialReason::kNoData;     // V4
+  if (!request.manual && !request.history.has_data) return DenialReason::kNoData;  // V4
+  const SyncSet& stored = record_.SetOf(request.shard);
+  const SyncSet& set = request.set.IsAfter(stored) ? request.set : stored;
+  if (set.live() && !NORN_PLANTED("sync-outsider")) {  // V7
+    if (request.accepts_loss || set.Has({request.candidate, request.data_id})) return std::nullopt;
+    return DenialReason::kNotInSync;
+  }
   if (!request.manual && MayBeOutlived(request, now)) return DenialReason::kOldData;  // V6
   if (!request.manual && KnowsBetter(request, now)) return DenialReason::kBetterReplica;
   return std::nullopt;
@@ -291,7 +304,8 @@ ElectionActions Voter::OnBallotRequest(const BallotRequest& request, Instant now
   actions.push_back(Send{request.candidate, BallotVote{.voter = view_.self().id,
                                                        .candidate = request.candidate,
                                                        .shard = request.shard,
-                                                       .ballot = request.ballot}});
+                                                       .ballot = request.ballot,
+                                                       .set = record_.SetOf(request.shard)}});
   return actions;
 }
 

@@ -13,6 +13,8 @@
 //   V6  no vote for data of an earlier reign than the latest that this node granted a lease to, until that reign was not heard of
 //       for old_data_wait(), unless a person insists. The latest is durable before the first grant leaves (election.h):
 //       by a note of its own, or by the promise to a candidate who is a primary in the file.
+//   V7  where the shard has an in-sync set (sync_keeper.h), a vote goes only to a member, unless an operator accepts the loss. Every
+//       member holds all acknowledged writes, so V4 and V6 do not compare members.
 //
 // Pure: the record changes in memory, `persist` says when it must be stored.
 
@@ -27,6 +29,11 @@
 #include "engine/cluster/vote/election_types.h"
 
 namespace norn::cluster {
+
+// Tells whether a primary has said that it is unfit (S2 of sync_keeper.h): other primaries always show data.
+inline bool ShowsUnfit(const ClusterNode& primary) {
+  return primary.is_primary() && !primary.history.has_data && primary.offset_at != Instant::Past();
+}
 
 class Voter {
  public:

@@ -261,6 +261,8 @@ void ClientHelp(CommandContext& c) {
                    "    The tracking state of this connection.",
                    "NO-EVICT (ON|OFF)",
                    "    Keep this connection when clients are evicted for memory.",
+                   "DURABILITY (SYNC|ASYNC)",
+                   "    Control whether the replies of this connection wait for the in-sync set.",
                    "NO-TOUCH (ON|OFF)",
                    "    Commands of this connection leave the LRU and LFU clocks of keys alone.",
                    "IMPORT-SOURCE (ON|OFF)",

@@ -1,0 +1,121 @@
+"""Synchronous replication with real processes, as server/manual/durability.md describes it."""
+
+import signal
+import unittest
+
+from cluster import ClusterCase, me, nodes_of
+from harness import HOST, wait_for
+from wire import encode, parse
+
+FLAGS = {"cluster-node-timeout": "1000", "target-sync-replicas": "1"}
+
+
+def sync(server, field):
+    return server.info("replication").get(f"sync_{field}")
+
+
+class SyncReplication(ClusterCase):
+    def shard(self, more=None, witness=False):
+        """A primary of all slots with a replica in its set."""
+        self.flags = {**FLAGS, **(more or {})}
+        primary, replica = self.node(flags=self.flags), self.node(flags=self.flags)
+        others = [replica, *([self.node(flags={"cluster-node-timeout": "1000", "cluster-witness": "yes"})] if witness else [])]
+        primary.ask("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+        for other in others:
+            primary.ask("CLUSTER", "MEET", HOST, str(other.port))
+        wait_for(lambda: replica.ask("CLUSTER", "REPLICATE", me(primary).id) == "OK", "the replica knows its primary")
+        wait_for(lambda: sync(replica, "member") == "1" and sync(primary, "replicas") == "1" and sync(primary, "state") == "ok",
+                 "the replica is in the set")
+        wait_for(lambda: all(len(nodes_of(other)) == len(others) + 1 for other in others), "all know each other")
+        return primary, *others
+
+    def pause(self, server):
+        server.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(server.process.send_signal, signal.SIGCONT)
+
+    def assert_error(self, reply, code):
+        self.assertTrue(str(reply).startswith(code), reply)
+
+    def test_a_witness_lets_the_replica_take_over_with_every_write(self):
+        primary, replica, witness = self.shard({"min-sync-replicas": "1"}, witness=True)
+
+        def votes():
+            with open(f"{replica.folder}/nodes.conf", encoding="utf-8") as file:
+                return f",v{me(witness).id}:1" in file.read()
+        wait_for(votes, "the witness is in the voter table")
+        with primary.wire() as wire:
+            acknowledged = [wire.run("INCR", "n") for _ in range(200)]
+        primary.kill()
+        wait_for(lambda: me(replica).is_primary() and sync(replica, "state") == "too-few-replicas", "the replica leads")
+        self.assert_error(replica.ask("INCR", "n"), "CLUSTERDOWN")
+        self.assertEqual(replica.ask("CONFIG", "SET", "min-sync-replicas", "0"), "OK")
+        wait_for(lambda: sync(replica, "state") == "ok", "it may write alone")
+        self.assertEqual(replica.ask("INCR", "n"), acknowledged[-1] + 1)
+
+    def test_nothing_shows_a_write_that_the_replica_lacks(self):
+        primary, replica = self.shard({"min-sync-replicas": "1", "notify-keyspace-events": "E$"})
+        self.assertEqual(primary.ask("SET", "other", "1"), "OK")
+        with primary.wire() as writer, primary.wire() as cache, primary.wire(0.2) as subscriber:
+            subscriber.run("SUBSCRIBE", "__keyevent@0__:set")
+            self.assertEqual(cache.run("CLIENT", "DURABILITY", "ASYNC"), "OK")
+            self.pause(replica)
+            writer.send(encode(["PING"]) + encode(["SET", "k", "new"]) + encode(["ECHO", "after"]))
+            wait_for(lambda: cache.run("GET", "k") == b"new", "the exempt connection sees the write")
+            self.assertEqual(primary.ask("GET", "other"), b"1")
+            self.assert_error(primary.ask("GET", "k"), ("UNCOMMITTED", "CLUSTERDOWN"))
+            replies = [parse(writer.read_raw()) for _ in range(3)]
+            self.assertEqual((replies[0], replies[2]), ("PONG", b"after"))
+            self.assert_error(replies[1], "UNCOMMITTED")
+            wait_for(lambda: sync(primary, "state") == "too-few-replicas", "the replica no longer counts")
+            self.assert_error(primary.ask("SET", "k", "refused"), "CLUSTERDOWN")
+            self.assertRaises(TimeoutError, subscriber.read_raw)
+            replica.process.send_signal(signal.SIGCONT)
+            wait_for(lambda: primary.ask("GET", "k") == b"new", "the write is committed")
+            self.assertEqual(parse(subscriber.read_raw())[2], b"k")
+
+    def test_a_clean_stop_returns_by_itself_and_a_crash_waits_for_the_operator(self):
+        primary, replica = self.shard({"save": "3600 1"})
+        self.assertEqual(primary.ask("SET", "k", "saved"), "OK")
+        self.ends_well(replica)
+        self.ends_well(primary)
+        primary = self.again(primary, self.flags)
+        wait_for(lambda: primary.ask("GET", "k") == b"saved", "it serves again")
+        self.assertEqual(primary.ask("SET", "k", "lost"), "OK")
+        primary.kill()
+        primary = self.again(primary, self.flags)
+        wait_for(lambda: sync(primary, "state") == "may-lack-writes", "it knows that its file is old")
+        self.assert_error(primary.ask("GET", "k"), "CLUSTERDOWN")
+        self.assertIn("CLUSTER FAILOVER FORCE", primary.log())
+        self.assertIn("may lack acknowledged writes", primary.ask("CLUSTER", "FAILOVER", "FORCE"))
+        wait_for(lambda: primary.ask("GET", "k") == b"saved", "it serves what it has")
+
+    def test_writes_are_refused_once_the_lag_is_too_great(self):
+        primary, replica = self.shard({"min-sync-replicas": "1", "durability-max-lag": "2"})
+        replica.kill()
+        self.assertEqual(primary.ask("SET", "k", "at risk"), "OK")
+        wait_for(lambda: "durability-max-lag" in str(primary.ask("SET", "k", "more")), "writes are refused")
+        self.assertEqual(sync(primary, "state"), "lagging")
+        self.again(replica, self.flags)
+        wait_for(lambda: primary.ask("SET", "k", "again") == "OK", "the replica has caught up")
+
+    def test_it_is_switched_on_and_off_in_a_running_cluster(self):
+        primary, replica = self.shard()
+        for value, members in (("0", None), ("1", "1")):
+            for server in (primary, replica):
+                self.assertEqual(server.ask("CONFIG", "SET", "target-sync-replicas", value), "OK")
+            self.assertEqual(primary.ask("SET", "k", value), "OK")
+            wait_for(lambda members=members: sync(primary, "replicas") == members, "the set follows the option")
+        self.assertIn("Synchronous replication of this shard has ended", primary.log())
+
+    def test_the_option_is_refused_where_it_cannot_be_kept(self):
+        self.assertIn("cluster-enabled", str(self.start().ask("CONFIG", "SET", "target-sync-replicas", "1")))
+        norn, old = self.node(), self.node(flags={"cluster-old-bus": "yes"})
+        self.assertIn("needs target-sync-replicas", str(norn.ask("CONFIG", "SET", "min-sync-replicas", "1")))
+        old.ask("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+        norn.ask("CLUSTER", "MEET", HOST, str(old.port))
+        wait_for(lambda: any(node.slots for node in nodes_of(norn)), "it knows the other node")
+        self.assertIn("0.3.0 or later", str(norn.ask("CONFIG", "SET", "target-sync-replicas", "1")))
+
+
+if __name__ == "__main__":
+    unittest.main()

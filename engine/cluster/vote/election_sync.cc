@@ -1,0 +1,225 @@
+// Election, second part: carries the in-sync set (sync_keeper.h) between the keeper, the voters and the record.
+
+#include "engine/base/plant.h"
+#include "engine/cluster/vote/election.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace norn::cluster {
+namespace {
+
+using SyncPhase = SyncKeeper::Phase;
+
+constexpr Duration kSyncRepeat = Duration::Millis(100);
+// Commands wait this long for the first set of a term: two rounds of messages, each with a sync.
+constexpr Duration kOpeningPatience = Duration::Seconds(1);
+// A replica that asked for a failover has this long to join the set before writes are paused all the same.
+constexpr Duration kSuccessorPatience = Duration::Seconds(1);
+
+election_action::Tell SyncWarning(std::string line) {
+  return {.warning = true, .line = std::move(line)};
+}
+
+}  // namespace
+
+const SyncSet& Election::known_set() const { return record_.SetOf(view_.self().shard); }
+
+bool Election::KeepsSet() const {
+  return options_.sync.on() || known_set().live() || keeper_.asks();
+}
+
+bool Election::Leads() const {
+  const ClusterNode& self = view_.self();
+  return self.is_primary() && (self.owns_slots() || imports_);
+}
+
+bool Election::InSet() const { return known_set().Has(OwnMember()) && !denied_as_outsider_; }
+
+bool Election::MayLackWrites(ManualMode mode) const {
+  if (!KeepsSet()) return false;
+  return mode == ManualMode::kTakeover || (mode == ManualMode::kForce && !InSet());
+}
+
+void Election::AcceptLoss() {
+  accepts_loss_ = true;
+  keeper_.Stop();
+}
+
+bool Election::AllKnowSets() const {
+  return std::ranges::all_of(view_.nodes(), [this](const auto& entry) {
+    const ClusterNode& node = entry.second;
+    return node.told.norn_level >= LevelOf(Feature::kSyncSets) ||
+           std::ranges::none_of(view_.MembersOf(node.shard), &ClusterNode::owns_slots);
+  });
+}
+
+// Before the first voter table, views may differ on who votes. A decisive node (L6 of lease.h) is in every quorum, so it is one by
+// itself, unless another node of its shard could say the same.
+bool Election::IsSetQuorum(const std::set<NodeId>& voters) const {
+  const Electorate& electorate = view_.electorate();
+  const ClusterNode& self = view_.self();
+  if (!voters.contains(self.id)) return false;
+  if (electorate.table == 0) return view_.nodes().size() == 1;
+  if (view_.VotesOf(voters) >= electorate.quorum()) return true;
+  return view_.IsDecisive() &&
+         std::ranges::none_of(view_.MembersOf(self.shard), [&](const ClusterNode* other) {
+           return other != &self && view_.VotesOf(*other) + electorate.quorum() > electorate.size;
+         });
+}
+
+void Election::BeginSet(Instant now) {
+  keeper_.Stop();
+  if (!KeepsSet() || !Leads() || old_nodes_) return;
+  keeper_.Begin(OwnMember(), record_.reign, accepts_loss_, now);
+  // A set of its own term is this node's own proposal: it restarted with another data id, and need not bind the voters to learn that.
+  const bool lost_data = known_set().term == record_.reign && !known_set().Admits(OwnMember());
+  if (lost_data && !accepts_loss_ && !NORN_PLANTED("sync-outsider")) keeper_.GiveUp();
+}
+
+void Election::StepSet(const SyncFacts& facts, ElectionActions& actions, Instant now) {
+  data_id_ = facts.data_id;
+  imports_ = facts.imports && options_.sync.on();
+  if (!view_.self().is_primary() && !manual_.running()) accepts_loss_ = false;
+  if (!KeepsSet() || !Leads()) {
+    old_nodes_ = false;
+    successor_ = NodeId();
+    return keeper_.Stop();
+  }
+  if (std::exchange(old_nodes_, !AllKnowSets()) != old_nodes_ && old_nodes_) {
+    actions.push_back(SyncWarning(
+        "Synchronous replication needs every node of the cluster to be norn 0.3.0 or later: this "
+        "shard serves nothing until the others are upgraded or removed, or target-sync-replicas is "
+        "0."));
+  }
+  const SyncPhase before = keeper_.phase();
+  const bool stale = keeper_.self() != OwnMember() || keeper_.term() != record_.reign;
+  if (before == SyncPhase::kIdle || stale || old_nodes_) BeginSet(now);
+  if (!old_nodes_ && !lease_.released()) StepKeeper(facts, actions, now);
+  if (unfit() && !std::exchange(told_unfit_, true)) {
+    actions.push_back(SyncWarning(fmt::format(
+        "This primary may lack acknowledged writes: its data is not that of a member of the "
+        "in-sync "
+        "set ({}). It serves nothing until a member takes over. If no member can return with its "
+        "data, run CLUSTER FAILOVER FORCE on the node with the most data: writes that its files "
+        "lack "
+        "are then lost.",
+        NodesText(known_set()))));
+  }
+  told_unfit_ = unfit();
+  StepSuccessor(actions, now);
+}
+
+void Election::StepKeeper(const SyncFacts& facts, ElectionActions& actions, Instant now) {
+  const ClusterNode& self = view_.self();
+  SyncFacts of_shard = facts;
+  std::erase_if(of_shard.acks, [&](const SyncAck& ack) {
+    const ClusterNode* node = view_.Find(ack.member.node);
+    return node == nullptr || node == &self || node->shard != self.shard;
+  });
+  std::set<NodeId> down;
+  for (const ClusterNode* node : view_.MembersOf(self.shard)) {
+    if (node->health == Health::kFailed) down.insert(node->id);
+  }
+  SyncSet known = known_set();
+  const bool opens = keeper_.phase() == SyncPhase::kRead;
+  const bool outsider = !known.Admits(OwnMember());
+  if (opens && known.term > record_.reign) {
+    view_.ObserveEpoch(known.term);
+    needs_term_ = true;
+  }
+  const SyncKeeper::Inputs inputs{.options = options_.sync,
+                                  .facts = of_shard,
+                                  .down = down,
+                                  .successor = successor_,
+                                  .patience = std::max(options_.node_timeout, SyncKeeper::kStall)};
+  const bool changed = keeper_.Step(inputs, known, now);
+  if (changed) {
+    record_.sets[self.shard] = known;
+    actions.push_back(election_action::Persist{});  // S1
+  }
+  if (opens && changed) {
+    accepts_loss_ = false;
+    if (outsider) {
+      actions.push_back(SyncWarning(
+          "This node leads by an operator's order without being in the in-sync set: acknowledged "
+          "writes that it lacks are lost."));
+    }
+  }
+  const bool due = changed || now >= set_asked_at_ + kSyncRepeat;
+  if (keeper_.asks() && due && !needs_term_) AskForLease(actions, now);
+}
+
+// CLUSTER FAILOVER of a replica outside the set: writes are paused once it has joined.
+void Election::StepSuccessor(ElectionActions& actions, Instant now) {
+  if (successor_.empty()) return;
+  if (successor_asked_at_ == Instant::Past()) {  // paused for it
+    if (!manual_.paused()) successor_ = NodeId();
+    return;
+  }
+  const bool joined = !keeper_.asks() && std::ranges::any_of(keeper_.agreed().members,
+                                                             [this](const SyncMember& member) {
+                                                               return member.node == successor_;
+                                                             });
+  if (!joined && now - successor_asked_at_ < kSuccessorPatience) return;
+  successor_asked_at_ = Instant::Past();
+  PauseFor(successor_, actions, now);
+}
+
+void Election::OnSetGranted(const LeaseGrant& grant, ElectionActions& actions, Instant now) {
+  if (keeper_.phase() == SyncPhase::kIdle) {
+    // The option is off here, and this node must end a set that it did not know of.
+    if (grant.set.IsAfter(known_set()) && grant.set.live()) {
+      LearnSet(view_.self().shard, grant.set, actions);
+      BeginSet(now);
+    }
+    return;
+  }
+  SyncSet known = known_set();
+  if (keeper_.OnGrant(grant.voter, grant.set, known)) LearnSet(view_.self().shard, known, actions);
+  if (!keeper_.asks() || !IsSetQuorum(keeper_.heard())) return;
+  keeper_.OnQuorum();
+  if (!keeper_.serves()) return;
+  const SyncSet& agreed = keeper_.agreed();
+  if (!agreed.live()) {
+    actions.push_back(SyncWarning(
+        "Synchronous replication of this shard has ended (target-sync-replicas is 0 on its "
+        "primary): a failover may lose acknowledged writes from now on."));
+    return;
+  }
+  actions.push_back(
+      election_action::Tell{.line = fmt::format("In-sync set {} of term {} is agreed: {}",
+                                                agreed.version, agreed.term, NodesText(agreed))});
+}
+
+void Election::LearnSet(const ClusterShardId& shard, const SyncSet& set, ElectionActions& actions) {
+  if (!set.IsAfter(record_.SetOf(shard))) return;
+  record_.sets[shard] = set;
+  if (shard == view_.self().shard) denied_as_outsider_ = false;
+  actions.push_back(election_action::Persist{});
+}
+
+void Election::OnOutsiderDenied(ElectionActions& actions) {
+  if (view_.self().is_primary() || std::exchange(denied_as_outsider_, true)) return;
+  actions.push_back(SyncWarning(
+      "A voter denied this replica's election: it is not in the in-sync set, and may lack "
+      "acknowledged writes. If no member of the set can return with its data, run CLUSTER FAILOVER "
+      "FORCE on the node with the most data: writes that it lacks are then lost."));
+}
+
+WriteFence Election::SetFence(WriteFence fence) const {
+  using Refusal = WriteFence::Refusal;
+  fence.reads = true;
+  if (old_nodes_ || unfit()) {
+    fence.refusal = old_nodes_ ? Refusal::kOldNodes : Refusal::kUnfit;
+    fence.awaited_until = Instant::Past();
+  } else if (!keeper_.serves()) {
+    fence.awaited_until = keeper_.began_at() + kOpeningPatience;
+  } else if (keeper_.too_few()) {
+    fence.refusal = Refusal::kFewReplicas;
+  }
+  return fence;
+}
+
+}  // namespace norn::cluster

@@ -1,0 +1,207 @@
+// The primary's side of the in-sync set.
+
+#include "engine/cluster/vote/sync_keeper.h"
+
+#include "engine/base/plant.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace norn::cluster {
+namespace {
+
+// A removal that only a minority stored does not bind, so a primary waits this long for a quorum without those voters.
+constexpr Duration kObjectionPatience = Duration::Seconds(1);
+
+bool IsAmong(const std::vector<SyncMember>& members, const SyncMember& member) {
+  return std::find(members.begin(), members.end(), member) != members.end();
+}
+
+}  // namespace
+
+void SyncKeeper::Begin(const SyncMember& self, uint64_t term, bool accepts_loss, Instant now) {
+  SyncKeeper fresh;
+  fresh.phase_ = Phase::kReading;
+  fresh.self_ = self;
+  fresh.term_ = term;
+  fresh.accepts_loss_ = accepts_loss;
+  fresh.began_at_ = now;
+  *this = std::move(fresh);
+}
+
+bool SyncKeeper::asks() const {
+  if (phase_ == Phase::kReading || phase_ == Phase::kOpening) return true;
+  return phase_ == Phase::kServing && proposal_ != agreed_;
+}
+
+// ---- voters ----
+
+bool SyncKeeper::OnGrant(const NodeId& voter, const SyncSet& stored, SyncSet& known) {
+  if (!asks()) return false;
+  if (phase_ != Phase::kReading) {
+    if (stored == proposal_) heard_.insert(voter);  // S3
+    return false;
+  }
+  const bool later = stored.IsAfter(known) && !NORN_PLANTED("sync-unread");
+  if (later && !stored.Admits(self_) && !accepts_loss_) {  // S2
+    if (stored.IsAfter(objection_)) objection_ = stored;
+    return false;
+  }
+  heard_.insert(voter);
+  if (later) known = stored;
+  return later;
+}
+
+void SyncKeeper::OnQuorum() {
+  if (!asks()) return;
+  heard_.clear();
+  if (phase_ == Phase::kReading) {
+    phase_ = Phase::kRead;
+    return;
+  }
+  phase_ = Phase::kServing;
+  agreed_ = proposal_;
+  rule_.counted = Replicas();  // S4
+  rule_.commits = std::ssize(rule_.counted) >= minimum_;
+  std::erase_if(progress_, [this](const auto& entry) { return !agreed_.Has(entry.first); });
+}
+
+// ---- steps ----
+
+bool SyncKeeper::Step(const Inputs& in, SyncSet& known, Instant now) {
+  minimum_ = in.options.on() ? in.options.minimum : 0;
+  if (phase_ == Phase::kReading) {
+    if (!objection_.IsAfter(known) || now - began_at_ < kObjectionPatience) return false;
+    known = objection_;
+    GiveUp();
+    return true;
+  }
+  if (phase_ == Phase::kRead) return Open(in, known, now);
+  if (phase_ != Phase::kOpening && phase_ != Phase::kServing) return false;
+  if (known != proposal_) {  // another primary has proposed
+    Begin(self_, term_, false, now);
+    return false;
+  }
+  Watch(in, now);
+  if (asks()) return false;
+  rule_.commits = std::ssize(Replicas()) >= minimum_;
+  std::vector<SyncMember> wanted = Wanted(in, now);
+  offset_before_ = in.facts.offset;
+  if (wanted == proposal_.members) return false;
+  Propose(std::move(wanted), known);
+  return true;
+}
+
+// Proposes the first set of the term: the inherited one, so that no member loses its right to follow this node.
+bool SyncKeeper::Open(const Inputs& in, SyncSet& known, Instant now) {
+  if (!known.Admits(self_) && !accepts_loss_ && !NORN_PLANTED("sync-outsider")) {  // S2
+    GiveUp();
+    return false;
+  }
+  if (!in.facts.leads || known.term > term_) return false;
+  phase_ = Phase::kOpening;
+  inherited_end_ = offset_before_ = in.facts.offset;
+  if (known.Has(self_)) proposal_ = known;
+  for (const SyncMember& member : Replicas()) Count(member);
+  Watch(in, now);
+  std::vector<SyncMember> wanted = Wanted(in, now);
+  // S3: what was inherited and is not proposed never counts.
+  rule_.counted.clear();
+  Propose(std::move(wanted), known);
+  return true;
+}
+
+void SyncKeeper::Propose(std::vector<SyncMember> members, SyncSet& known) {
+  known = {.term = term_, .version = known.version + 1, .members = std::move(members)};
+  proposal_ = known;
+  heard_.clear();
+  if (NORN_PLANTED("sync-early-removal")) rule_.counted.clear();
+  if (NORN_PLANTED("sync-late-addition")) return;
+  for (const SyncMember& member : Replicas()) Count(member);  // S4
+}
+
+void SyncKeeper::Count(const SyncMember& member) {
+  if (!IsAmong(rule_.counted, member)) rule_.counted.push_back(member);
+}
+
+// ---- replicas ----
+
+std::vector<SyncMember> SyncKeeper::Replicas() const {
+  std::vector<SyncMember> replicas = proposal_.members;
+  std::erase(replicas, self_);
+  return replicas;
+}
+
+void SyncKeeper::Watch(const Inputs& in, Instant now) {
+  for (const SyncMember& member : rule_.counted) {
+    Progress& progress = progress_.try_emplace(member, Progress{.at = now}).first->second;
+    const SyncAck* ack = FindAck(in.facts.acks, member);
+    progress.lost = ack == nullptr && (progress.linked || in.down.contains(member.node));
+    if (ack == nullptr) continue;
+    if (ack->offset > progress.acked || ack->offset >= in.facts.offset) progress.at = now;
+    progress.acked = ack->offset;
+    progress.linked = true;
+  }
+  const auto answers = [&](const SyncMember& member) { return Answers(member, in.patience, now); };
+  too_few_ = std::ranges::count_if(Replicas(), answers) < minimum_;
+}
+
+bool SyncKeeper::Answers(const SyncMember& member, Duration patience, Instant now) const {
+  const auto found = progress_.find(member);
+  if (found == progress_.end()) return true;  // added at this step
+  const Progress& progress = found->second;
+  return !progress.lost && now - progress.at <= (progress.linked ? patience : kStall);
+}
+
+// Returns the members that fit the options now. The set does not shrink below the minimum: nothing is committed then, so a member
+// that is away still holds every committed write, and may be elected when it returns.
+std::vector<SyncMember> SyncKeeper::Wanted(const Inputs& in, Instant now) {
+  if (!in.options.on()) return {};
+  std::vector<SyncMember> replicas = Replicas();
+  AddCaughtUp(in, replicas, now);
+  for (const SyncMember& member : Replicas()) {
+    if (std::ssize(replicas) > minimum_ && !Answers(member, kStall, now)) {
+      std::erase(replicas, member);
+    }
+  }
+  for (const SyncMember& member : Replicas()) {
+    // After a failover the old primary needs a moment to connect: until then it is not clear which member to spare.
+    const bool surplus = in.options.target > 0 && std::ssize(replicas) > in.options.target &&
+                         in.successor.empty() && now - began_at_ > kStall * 2;
+    if (surplus) std::erase(replicas, member);
+  }
+  replicas.push_back(self_);
+  std::sort(replicas.begin(), replicas.end());
+  return replicas;
+}
+
+// Adds the replicas that S5 allows. Under load a replica never reaches a commit point that moves without it, so one that is close
+// is counted first, and added at a later step.
+void SyncKeeper::AddCaughtUp(const Inputs& in, std::vector<SyncMember>& replicas, Instant now) {
+  const auto answers = [&](const SyncMember& member) { return Answers(member, kStall, now); };
+  int64_t healthy = std::ranges::count_if(replicas, answers);
+  const StreamOffset inherited = NORN_PLANTED("sync-short-log") ? -1 : inherited_end_;
+  const StreamOffset needed = std::max({in.facts.committed, inherited, StreamOffset{0}});
+  std::vector<SyncMember> counted = replicas;
+  for (const SyncAck& ack : in.facts.acks) {
+    const bool room = in.options.target < 0 || healthy < in.options.target;
+    if (IsAmong(replicas, ack.member) || (!room && ack.member.node != in.successor)) continue;
+    const bool close = ack.offset >= offset_before_ && !IsAmong(rule_.counted, ack.member);
+    if (ack.offset >= needed || NORN_PLANTED("sync-lagging-joins")) {  // S5
+      std::erase_if(replicas, [&](const SyncMember& old) { return old.node == ack.member.node; });
+      replicas.push_back(ack.member);
+    } else if (!close && !(IsAmong(rule_.counted, ack.member) && answers(ack.member))) {
+      continue;
+    } else {
+      counted.push_back(ack.member);
+    }
+    ++healthy;
+  }
+  // S4: no proposal is under way, so only the agreed members must stay counted.
+  rule_.counted = std::move(counted);
+  std::erase_if(progress_,
+                [this](const auto& entry) { return !IsAmong(rule_.counted, entry.first); });
+}
+
+}  // namespace norn::cluster

@@ -1,0 +1,56 @@
+#include "engine/shard/held_replies.h"
+
+#include "engine/base/plant.h"
+
+namespace norn {
+namespace {
+
+// Scripts and transactions may reach keys that they do not name.
+bool ReachesAnyKey(const CommandSpec& spec) {
+  return spec.placement == Placement::kScript || spec.Has(kRunsMulti);
+}
+
+}  // namespace
+
+bool TouchesData(const CommandRef& command) {
+  const CommandSpec& spec = *command.spec;
+  if (spec.Has(kWrite) || ReachesAnyKey(spec)) return true;
+  if (spec.Has(kPubSub) || spec.placement == Placement::kDispatcher) return false;
+  return command.has_slot() || (spec.Has(kReadonly) && spec.placement != Placement::kHome);
+}
+
+void HeldReplies::Hold(const CommandRef& command) {
+  const bool writes = command.spec->Has(kWrite) || ReachesAnyKey(*command.spec);
+  if (writes ? NORN_PLANTED("sync-unheld-write") : NORN_PLANTED("sync-dirty-read")) {
+    return held_at_.push_back(kept_.size());
+  }
+  held_at_.push_back(kept_.size());
+  if (!command.has_slot() || ReachesAnyKey(*command.spec)) {
+    whole_keyspace_ = true;
+  } else if (slots_.empty() || slots_.back() != command.slot) {
+    slots_.push_back(command.slot);
+  }
+}
+
+void HeldReplies::Refuse(ByteBuffer& replies) const {
+  replies.Clear();
+  const std::string_view kept = kept_;
+  size_t done = 0;
+  for (const size_t at : held_at_) {
+    replies.Append(kept.substr(done, at - done));
+    replies.Append(kUncommitted);
+    done = at;
+  }
+  replies.Append(kept.substr(done));
+}
+
+void HeldReplies::Clear() {
+  constexpr size_t kKeptBytesMax = 4096;
+  slots_.clear();
+  whole_keyspace_ = false;
+  held_at_.clear();
+  kept_.clear();
+  if (kept_.capacity() > kKeptBytesMax) kept_.shrink_to_fit();
+}
+
+}  // namespace norn

@@ -1,0 +1,120 @@
+// Synchronous replication: carries the member's decisions about the in-sync set to the data path, and back.
+
+#include "engine/cluster/bus/norn_words.h"
+#include "net/cluster/cluster.h"
+
+#include <fmt/format.h>
+
+namespace norn::net {
+namespace {
+
+using FenceRefusal = cluster::WriteFence::Refusal;
+
+bool HasLiveSet(const cluster::NodesFile& file) {
+  const std::optional<cluster::NornMemory> memory = cluster::ParseNornMemory(file.norn);
+  return memory && memory->record.SetOf(file.Myself().shard_id).live();
+}
+
+}  // namespace
+
+absl::Status Cluster::PrepareSync() {
+  // With the option off, a node still needs its data id to end the set that its shard has.
+  const bool needed = options().target_sync_replicas != 0 || (file_ && HasLiveSet(*file_));
+  return needed ? replication_.sync().Enable(/*at_start=*/true) : absl::OkStatus();
+}
+
+void Cluster::JoinSync() {
+  replication_.sync().Join(member_->view().self().id, [this] {
+    step_due_ = true;
+    clock_.WakeAll();
+  });
+  replication_.sync().SetInfoSource([this] { return SyncInfo(); });
+}
+
+absl::Status Cluster::SwitchSync(const config::Options& after) {
+  if (after.target_sync_replicas == 0 || options().target_sync_replicas != 0) {
+    return absl::OkStatus();
+  }
+  if (member_ == nullptr) return absl::UnavailableError("the node is still starting");
+  if (!member_->election().AllKnowSets()) {
+    return absl::FailedPreconditionError(
+        "synchronous replication needs every node of the cluster to be norn 0.3.0 or later");
+  }
+  return replication_.sync().Enable(/*at_start=*/false);
+}
+
+bool Cluster::Imports() {
+  return !member_->slots().importing().empty() || !migrations_.imports().importing().empty();
+}
+
+std::optional<cluster::SyncFacts> Cluster::SyncData() {
+  if (!replication_.sync().enabled()) return std::nullopt;
+  cluster::SyncFacts facts = replication_.sync().Facts();
+  facts.imports = !member_->view().self().owns_slots() && Imports();
+  return facts;
+}
+
+// A shard without slots has no data to promise anything about.
+bool Cluster::PromisesCommits() {
+  const cluster::Topology& view = member_->view();
+  if (!member_->election().KeepsSet()) return false;
+  return std::ranges::any_of(view.MembersOf(view.self().shard),
+                             &cluster::ClusterNode::owns_slots) ||
+         Imports();
+}
+
+void Cluster::PublishCommitRule(cluster::WriteFence& fence) {
+  SyncReplication& sync = replication_.sync();
+  const bool promises = PromisesCommits();
+  const CommitGate::Mode mode = !promises                              ? CommitGate::Mode::kPasses
+                                : fence.refusal == FenceRefusal::kNone ? CommitGate::Mode::kHolds
+                                                                       : CommitGate::Mode::kRefuses;
+  sync.SetRule(member_->election().keeper().rule(), mode);
+  if (options().durability_max_lag == 0 || !promises) return;
+  if (fence.refusal == FenceRefusal::kFewReplicas) fence.refusal = FenceRefusal::kNone;
+  if (fence.refusal == FenceRefusal::kNone && sync.lagging())
+    fence.refusal = FenceRefusal::kLagging;
+}
+
+// S6 of sync_keeper.h
+bool Cluster::MayGiveCopy() {
+  const cluster::WriteFence fence = member_->Fence();
+  const bool replaced = member_->election().KeepsSet() && !member_->view().self().is_primary();
+  return !replaced && (!fence.reads || Now() < fence.until);
+}
+
+bool Cluster::MayJoinSyncSet() { return replication_.sync().on() && options().sync_eligible; }
+
+std::string_view Cluster::SyncState() {
+  if (!PromisesCommits()) return "no-slots";
+  if (!member_->view().self().is_primary()) return "replica";
+  switch (fence_.refusal) {
+    case FenceRefusal::kOldNodes:
+      return "old-nodes";
+    case FenceRefusal::kUnfit:
+      return "may-lack-writes";
+    case FenceRefusal::kFewReplicas:
+      return "too-few-replicas";
+    case FenceRefusal::kLagging:
+      return "lagging";
+    case FenceRefusal::kNone:
+      break;
+  }
+  return Now() < fence_.until ? "ok" : "no-quorum";
+}
+
+std::string Cluster::SyncInfo() {
+  const cluster::Election& election = member_->election();
+  const cluster::SyncSet& set =
+      election.keeper().serves() ? election.keeper().agreed() : election.known_set();
+  const cluster::SyncMember self{member_->view().self().id, replication_.sync().data_id().value()};
+  const std::string_view state = SyncState();
+  const bool primary = member_->view().self().is_primary() && state != "no-slots";
+  return fmt::format(
+      "sync_state:{}\r\nsync_writes_refused:{}\r\nsync_member:{}\r\nsync_replicas:{}\r\n"
+      "sync_set_version:{}\r\nsync_set:{}\r\n",
+      state, primary && state != "ok" ? 1 : 0, set.Has(self) ? 1 : 0,
+      set.live() ? set.members.size() - 1 : 0, set.version, cluster::NodesText(set));
+}
+
+}  // namespace norn::net

@@ -1,0 +1,64 @@
+#include "net/replication/held_events.h"
+
+#include "engine/fiber/spawn.h"
+#include "engine/shard/token_set.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace norn::net {
+
+HeldEvents::HeldEvents(Node& node, CommitGate& gate)
+    : node_(node), gate_(gate), arrived_(node.env().executor()) {}
+
+void HeldEvents::Start() {
+  SpawnFiber(node_.env().executor(), [this] { Run(); });
+}
+
+void HeldEvents::Hold(uint32_t shard, std::vector<KeyEvent> events) {
+  Batch batch{.shard = shard, .generation = gate_.generation(), .events = std::move(events)};
+  PostCall(node_.env().executor(), 0, [this, batch = std::move(batch)]() mutable {
+    batches_.push_back(std::move(batch));
+    arrived_.WakeAll();
+  });
+}
+
+// Returns false if the writes were taken back.
+bool HeldEvents::AwaitCommit(uint64_t generation) {
+  constexpr Duration kRetry = Duration::Millis(100);
+  for (;;) {
+    const CommitGate::Outcome outcome =
+        gate_.Await({.whole_keyspace = true, .generation = generation});
+    if (outcome != CommitGate::Outcome::kUnconfirmed) {
+      return outcome == CommitGate::Outcome::kCommitted;
+    }
+    node_.env().executor().Park(node_.env().clock().Now() + kRetry);
+  }
+}
+
+void HeldEvents::Run() {
+  ExecutorState& state = node_.state(0);
+  for (;;) {
+    while (batches_.empty()) arrived_.Wait(Instant::Never());
+    const std::vector<Batch> batches = std::exchange(batches_, {});
+    std::vector<uint32_t> shards;
+    for (const Batch& batch : batches) shards.push_back(batch.shard);
+    std::sort(shards.begin(), shards.end());
+    shards.erase(std::unique(shards.begin(), shards.end()), shards.end());
+    EventBarrier::Pass(state, shards);
+    const Batch* judged = nullptr;
+    bool committed = false;
+    for (const Batch& batch : batches) {
+      if (judged == nullptr || judged->generation != batch.generation) {
+        committed = AwaitCommit(batch.generation);
+        judged = &batch;
+      }
+      if (!committed) continue;
+      TokenSet token(state.env.executor(), state.shards);
+      token.Collect({batch.shard});
+      node_.pubsub().TellEvents(batch.shard, batch.events, state.options().notify_keyspace_events);
+    }
+  }
+}
+
+}  // namespace norn::net

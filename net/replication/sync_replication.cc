@@ -1,0 +1,317 @@
+#include "net/replication/sync_replication.h"
+
+#include "engine/base/plant.h"
+#include "engine/base/status.h"
+#include "engine/cluster/names/key_slot.h"
+#include "engine/command/table.h"
+#include "engine/fiber/spawn.h"
+#include "engine/shard/gather.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+namespace norn::net {
+namespace {
+
+// A commit is told with the next write, or by itself after this long.
+constexpr Duration kCommitNewsDelay = Duration::Millis(1);
+// A reply is held for a node timeout, and at least this long.
+constexpr Duration kHoldMin = Duration::Seconds(2);
+constexpr Duration kSyncRetry = Duration::Millis(10);
+// The fence follows the lag within two ticks.
+constexpr Duration kLagMargin = Duration::Millis(200);
+
+}  // namespace
+
+absl::Status CheckSyncOptions(const config::Options& o) {
+  const auto refuse = [](const char* why) { return absl::InvalidArgumentError(why); };
+  if (o.cluster_witness && !o.cluster_enabled)
+    return refuse("cluster-witness needs cluster-enabled");
+  if (o.target_sync_replicas == 0) {
+    if (o.min_sync_replicas > 0) return refuse("min-sync-replicas needs target-sync-replicas");
+    if (o.durability_max_lag > 0) return refuse("durability-max-lag needs target-sync-replicas");
+    return absl::OkStatus();
+  }
+  if (!o.cluster_enabled || o.cluster_old_bus) {
+    return refuse(
+        "target-sync-replicas needs a cluster of norn nodes (cluster-enabled yes), whose voters "
+        "agree on the in-sync set");
+  }
+  if (o.target_sync_replicas > 0 && o.min_sync_replicas > o.target_sync_replicas) {
+    return refuse("min-sync-replicas is greater than target-sync-replicas");
+  }
+  if (o.durability_max_lag > 0 && o.min_sync_replicas == 0) {
+    return refuse(
+        "durability-max-lag needs min-sync-replicas of 1 or more: otherwise a lagging replica is "
+        "removed from the in-sync set, and nothing bounds the loss");
+  }
+  return absl::OkStatus();
+}
+
+SyncReplication::SyncReplication(Node& node, PrimaryStream& stream,
+                                 std::function<void()> wake_feeds)
+    : node_(node),
+      stream_(stream),
+      wake_feeds_(std::move(wake_feeds)),
+      gate_(node.env()),
+      data_id_(node, stream),
+      events_(node, gate_),
+      written_(node.env().executor()),
+      committed_(node.env().executor()) {}
+
+absl::Status SyncReplication::Enable(bool at_start) {
+  if (enabled_) return absl::OkStatus();
+  if (absl::Status loaded = data_id_.Load(at_start); !loaded.ok()) {
+    return absl::UnavailableError(fmt::format(
+        "Can't use the data id file of synchronous replication: {}", MessageOf(loaded)));
+  }
+  if (!stream_.active()) stream_.Activate();
+  node_.replication_host().SetJournaling(true);
+  enabled_ = true;
+  ticked_at_ = node_.env().clock().Now();
+  gate_.Restart(stream_.offset());
+  node_.ListenToJournal(this);
+  env::Executor& executor = node_.env().executor();
+  events_.Start();
+  SpawnFiber(executor, [this] { RunOwnSyncs(); });
+  SpawnFiber(executor, [this] { RunCommitNews(); });
+  OnEveryExecutor(executor, node_.executor_count(),
+                  [this](uint32_t i) { node_.state(i).event_hold = &events_; });
+  // At the start that waits for Join, so that a start that fails leaves the file as it is.
+  if (!self_.empty()) data_id_.Maintain();
+  return absl::OkStatus();
+}
+
+// ---- the cluster ----
+
+void SyncReplication::Join(const cluster::NodeId& self, std::function<void()> on_news) {
+  self_ = self;
+  on_news_ = std::move(on_news);
+  if (enabled_) data_id_.Maintain();
+}
+
+void SyncReplication::TellNews() const {
+  if (on_news_) on_news_();
+}
+
+cluster::SyncFacts SyncReplication::Facts() const {
+  cluster::SyncFacts facts{.data_id = data_id_.value(),
+                           .leads = !stream_.following(),
+                           .offset = stream_.offset(),
+                           .committed = gate_.committed(),
+                           .acks = acks_};
+  std::erase_if(facts.acks, [](const cluster::SyncAck& ack) { return ack.member.data_id == 0; });
+  return facts;
+}
+
+void SyncReplication::SetRule(const cluster::CommitRule& rule, CommitGate::Mode mode) {
+  rule_ = rule;
+  Advance();
+  if (mode == gate_.mode()) return;
+  gate_.SetMode(mode);
+  committed_.WakeAll();
+}
+
+bool SyncReplication::AwaitCommitted(Instant deadline) {
+  if (!enabled_) return true;
+  const StreamOffset end = stream_.offset();
+  const uint64_t generation = gate_.generation();
+  Advance();
+  while (gate_.mode() != CommitGate::Mode::kPasses && gate_.committed() < end) {
+    const bool leads = !stream_.following() && gate_.mode() == CommitGate::Mode::kHolds;
+    if (!leads || node_.env().clock().Now() >= deadline) return false;
+    committed_.Wait(std::min(deadline, node_.env().clock().Now() + kSyncRetry));
+    if (gate_.generation() != generation) return false;
+  }
+  return true;
+}
+
+void SyncReplication::Seal() {
+  if (!enabled_) return;
+  sealed_ = true;
+  data_id_.Seal(std::min(gate_.latest(), stream_.offset()));
+}
+
+// ---- writes ----
+
+void SyncReplication::OnEffects(DbIndex, std::string_view resp) {
+  if (stream_.following()) return;
+  constexpr ParseLimits kLimits{.bulk_bytes_max = int64_t{1} << 40, .arrays_only = true};
+  RespParser parser;
+  batch_.Clear();
+  size_t consumed = 0;
+  parser.Parse(resp, kLimits, SIZE_MAX, batch_, &consumed);
+  if (consumed != resp.size()) gate_.MarkAll(stream_.offset());
+  for (const ParsedCommand& command : batch_.commands) {
+    Mark({&batch_.words[command.first_word], command.word_count}, stream_.offset());
+  }
+  if (rule_.counted.empty() || data_id_.needs_sync()) Advance();
+}
+
+// In a cluster all keys of a command are in one slot.
+void SyncReplication::Mark(std::span<const std::string_view> words, StreamOffset end) {
+  const CommandSpec* spec = names_.Find(words[0]);
+  if (spec == nullptr) {
+    spec = ResolveCommand(words).spec;
+    if (spec == nullptr) return gate_.MarkAll(end);
+    if (spec->parent == nullptr && spec->subcommands.empty()) names_.Remember(words[0], spec);
+  }
+  const bool writes = spec->Has(kWrite) || spec->placement == Placement::kScript;
+  if (spec->Has(kPubSub) || (!writes && spec->key_spec_count == 0)) return;
+  const auto first = static_cast<size_t>(spec->first_key);
+  if (spec->simple_keys && first > 0 && first < words.size()) {
+    return gate_.MarkSlot(KeySlot(words[first]).value, end);
+  }
+  const auto keys = FindKeys(*spec, words);
+  if (!keys || keys->empty()) return gate_.MarkAll(end);
+  for (const KeyPosition& key : *keys) gate_.MarkSlot(KeySlot(words[key.word]).value, end);
+}
+
+// ---- the commit point of a primary ----
+
+// S4 of sync_keeper.h
+void SyncReplication::Advance() {
+  if (stream_.following() || sealed_) return;
+  const StreamOffset own = data_id_.needs_sync() ? own_synced_ : stream_.offset();
+  if (own < stream_.offset()) written_.WakeAll();
+  if (gate_.Commit(rule_.CommitPoint(own, acks_))) committed_.WakeAll();
+}
+
+void SyncReplication::RunOwnSyncs() {
+  for (;;) {
+    const StreamOffset end = stream_.offset();
+    const uint64_t generation = gate_.generation();
+    if (stream_.following() || !data_id_.needs_sync() || own_synced_ >= end) {
+      written_.Wait(Instant::Never());
+    } else if (!data_id_.AwaitSafe()) {
+      node_.env().executor().Park(node_.env().clock().Now() + kSyncRetry);
+    } else if (generation == gate_.generation()) {
+      own_synced_ = end;
+      Advance();
+    }
+  }
+}
+
+void SyncReplication::OnAck(ClientId id, const Ack& ack) {
+  const std::optional<cluster::NodeId> node = cluster::NodeId::Parse(ack.node);
+  if (!enabled_ || stream_.replicas().Find(id) == nullptr) return;
+  if (!node || ack.safe > stream_.offset()) return OnLeave(id);
+  const auto of_node = [&](const cluster::SyncAck& known) { return known.member.node == *node; };
+  const auto at = static_cast<size_t>(std::ranges::find_if(acks_, of_node) - acks_.begin());
+  if (at == acks_.size()) {
+    feeds_.push_back({.id = id});
+    acks_.emplace_back();
+  }
+  // A connection that the replica has given up may linger here.
+  if (id.value < feeds_[at].id.value) return;
+  if (id.value > feeds_[at].id.value) feeds_[at] = {.id = id};
+  const cluster::SyncAck heard{.member = {*node, ack.data_id}, .offset = ack.safe};
+  const cluster::SyncAck before = std::exchange(acks_[at], heard);
+  Advance();
+  if (feeds_[at].told < 0) committed_.WakeAll();
+  if (before.member != heard.member || (before.offset < 0 && heard.offset >= 0)) TellNews();
+}
+
+void SyncReplication::OnLeave(ClientId id) {
+  const auto at = std::ranges::find_if(feeds_, [id](const Feed& feed) { return feed.id == id; });
+  if (at == feeds_.end()) return;
+  acks_.erase(acks_.begin() + (at - feeds_.begin()));
+  feeds_.erase(at);
+  TellNews();
+}
+
+void SyncReplication::OnPromoted() {
+  if (!enabled_) return;
+  gate_.CutAt(stream_.offset());
+  TellNews();
+}
+
+void SyncReplication::RunCommitNews() {
+  const auto is_owed = [this](const Feed& feed) { return feed.told < gate_.committed(); };
+  for (;;) {
+    committed_.Wait(Instant::Never());
+    node_.env().executor().Park(node_.env().clock().Now() + kCommitNewsDelay);
+    if (std::ranges::any_of(feeds_, is_owed)) wake_feeds_();
+  }
+}
+
+size_t SyncReplication::PullCommit(ClientId id, std::span<char> out) {
+  const auto feed = std::ranges::find_if(feeds_, [id](const Feed& one) { return one.id == id; });
+  if (feed == feeds_.end() || feed->told >= gate_.committed()) return 0;
+  const Replica* replica = stream_.replicas().Find(id);
+  const bool online = replica != nullptr && replica->state == ReplicaState::kOnline;
+  if (!online || stream_.Unread(id) > 0) return 0;
+  const fmt::format_int offset(gate_.committed());
+  const size_t bytes =
+      fmt::format_to_n(out.data(), out.size(),
+                       "*3\r\n$8\r\nREPLCONF\r\n$6\r\nCOMMIT\r\n${}\r\n{}\r\n", offset.size(),
+                       std::string_view(offset.data(), offset.size()))
+          .size;
+  if (bytes > out.size()) return 0;
+  feed->told = gate_.committed();
+  return bytes;
+}
+
+// ---- a replica ----
+
+void SyncReplication::Sign(Ack& ack, StreamOffset safe_offset) const {
+  if (!on() || sealed_ || self_.empty()) return;
+  ack.node = self_.str();
+  ack.data_id = node_.state(0).options().sync_eligible ? data_id_.value() : 0;
+  ack.safe = safe_offset;
+}
+
+void SyncReplication::OnCommit(StreamOffset offset) {
+  if (enabled_ && gate_.Commit(std::min(offset, stream_.offset()))) committed_.WakeAll();
+}
+
+void SyncReplication::OnOtherData() {
+  if (!enabled_) return;
+  gate_.Restart(stream_.offset());
+  own_synced_ = -1;
+  feeds_.clear();
+  acks_.clear();
+  lag_.clear();
+}
+
+// ---- time ----
+
+void SyncReplication::Tick(Instant now) {
+  if (!enabled_) return;
+  Advance();
+  const int64_t timeout_ms =
+      std::min<int64_t>(node_.state(0).options().cluster_node_timeout, 1 << 30);
+  gate_.Expire(std::max(kHoldMin, Duration::Millis(timeout_ms)));
+  while (!lag_.empty() && lag_.front().end <= gate_.committed()) lag_.pop_front();
+  const StreamOffset sampled = lag_.empty() ? gate_.committed() : lag_.back().end;
+  const bool promised = gate_.mode() != CommitGate::Mode::kPasses;
+  if (!promised) lag_.clear();
+  if (promised && gate_.latest() > sampled) lag_.push_back({gate_.latest(), ticked_at_});
+  ticked_at_ = now;
+}
+
+Duration SyncReplication::Lag() const {
+  for (const LagSample& sample : lag_) {
+    if (sample.end > gate_.committed()) return node_.env().clock().Now() - sample.since;
+  }
+  return {};
+}
+
+bool SyncReplication::lagging() const {
+  const int64_t max_lag_s = node_.state(0).options().durability_max_lag;
+  return max_lag_s > 0 && Lag() + kLagMargin >= Duration::Seconds(max_lag_s);
+}
+
+std::string SyncReplication::InfoLines() const {
+  if (!on()) return "";
+  return fmt::format(
+      "{}sync_committed_offset:{}\r\nsync_lag_milliseconds:{}\r\nsync_clients_waiting:{}\r\n"
+      "sync_uncommitted_errors:{}\r\n",
+      info_source_ ? info_source_() : "", gate_.committed(), Lag().millis(), gate_.waiting(),
+      gate_.failed());
+}
+
+}  // namespace norn::net

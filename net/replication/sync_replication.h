@@ -1,0 +1,128 @@
+#pragma once
+// The data path of synchronous replication (engine/cluster/vote/sync_keeper.h): marks writes, collects acknowledgements, moves the
+// commit point by the rule that the cluster gives, and tells it to replicas.
+//
+//   replica -> primary   REPLCONF ACK <offset> [FACK <offset>] SYNC <node> <data id> <offset>, after each batch that it applied
+//   primary -> replica   REPLCONF COMMIT <offset>, between commands, only to a replica that sent SYNC. It is not part of the stream:
+//                        it takes no offsets, so it can be sent while a failover holds the stream still.
+//
+// Executor 0, except where a function says otherwise.
+
+#include "absl/status/status.h"
+#include "engine/cluster/names/sync_set.h"
+#include "engine/fiber/wait_queue.h"
+#include "engine/node/node.h"
+#include "engine/replication/replica.h"
+#include "engine/shard/name_cache.h"
+#include "net/replication/commit_gate.h"
+#include "net/replication/data_id.h"
+#include "net/replication/held_events.h"
+#include "net/wire/resp_parser.h"
+
+#include <deque>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace norn::net {
+
+// Returns why the options of synchronous replication cannot be kept.
+absl::Status CheckSyncOptions(const config::Options& options);
+
+class SyncReplication : private JournalListener {
+ public:
+  // `wake_feeds`: has the feeds of replicas ask for more.
+  SyncReplication(Node& node, PrimaryStream& stream, std::function<void()> wake_feeds);
+
+  // Begins to track writes, if it has not yet. `at_start`: the data was just loaded. Parks.
+  absl::Status Enable(bool at_start);
+  // It stays enabled when the option is switched off.
+  bool enabled() const { return enabled_; }
+  // The option is on.
+  bool on() const { return enabled_ && node_.state(0).options().target_sync_replicas != 0; }
+  // Await and generation may be called on any executor.
+  CommitGate& gate() { return gate_; }
+  DataId& data_id() { return data_id_; }
+
+  // ---- for the cluster ----
+
+  // `on_news`: Facts changed in a way that should not wait for the next tick.
+  void Join(const cluster::NodeId& self, std::function<void()> on_news);
+  cluster::SyncFacts Facts() const;
+  void SetRule(const cluster::CommitRule& rule, CommitGate::Mode mode);
+  void SetInfoSource(std::function<std::string()> source) { info_source_ = std::move(source); }
+  // The oldest uncommitted write is as old as durability-max-lag allows.
+  bool lagging() const;
+  // Parks until all that is in the stream now is committed. False: not by the deadline, or it cannot be now. True at once where
+  // nothing is promised.
+  bool AwaitCommitted(Instant deadline);
+  // At the end of the process: commits and acknowledges nothing more, and leaves the data id for the next start. Parks.
+  void Seal();
+
+  // ---- as a primary ----
+
+  void OnAck(ClientId id, const Ack& ack);
+  void OnLeave(ClientId id);
+  // Writes a COMMIT into `out` if the replica is owed one and has read the whole stream. Returns its size.
+  size_t PullCommit(ClientId id, std::span<char> out);
+  void OnPromoted();
+
+  // ---- as a replica ----
+
+  // Fills in what identifies this node, if it takes part.
+  void Sign(Ack& ack, StreamOffset safe_offset) const;
+  // Notes a command of the stream that ends at `end`, before it runs.
+  void Mark(std::span<const std::string_view> words, StreamOffset end);
+  void OnCommit(StreamOffset offset);
+  // The dataset was replaced, or no longer is a state of the primary's.
+  void OnOtherData();
+
+  // Ten times a second.
+  void Tick(Instant now);
+  std::string InfoLines() const;
+
+ private:
+  struct Feed {
+    ClientId id;
+    StreamOffset told = -1;
+  };
+  // The writes that end at or before `end` and after the previous sample began no earlier than `since`.
+  struct LagSample {
+    StreamOffset end = 0;
+    Instant since;
+  };
+
+  void OnEffects(DbIndex db, std::string_view resp) override;
+  bool repeats_messages() const override { return false; }
+  void Advance();
+  void RunOwnSyncs();
+  void RunCommitNews();
+  Duration Lag() const;
+  void TellNews() const;
+
+  Node& node_;
+  PrimaryStream& stream_;
+  const std::function<void()> wake_feeds_;
+  CommitGate gate_;
+  DataId data_id_;
+  HeldEvents events_;
+  bool enabled_ = false;
+  bool sealed_ = false;
+  cluster::NodeId self_;
+  std::function<void()> on_news_;
+  std::function<std::string()> info_source_;
+  cluster::CommitRule rule_;
+  std::vector<Feed> feeds_;
+  std::vector<cluster::SyncAck> acks_;  // of feeds_, by index
+  StreamOffset own_synced_ = -1;        // D1 of data_id.h
+  std::deque<LagSample> lag_;
+  Instant ticked_at_;
+  NameCache names_;
+  CommandBatch batch_;
+  WaitQueue written_;
+  WaitQueue committed_;
+};
+
+}  // namespace norn::net
