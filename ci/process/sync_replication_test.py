@@ -27,6 +27,7 @@ class SyncReplication(ClusterCase):
         wait_for(lambda: sync(replica, "member") == "1" and sync(primary, "replicas") == "1" and sync(primary, "state") == "ok",
                  "the replica is in the set")
         wait_for(lambda: all(len(nodes_of(other)) == len(others) + 1 for other in others), "all know each other")
+        self.await_ok([primary, *others])
         return primary, *others
 
     def pause(self, server):

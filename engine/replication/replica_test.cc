@@ -45,6 +45,15 @@ TEST(ReplicaTest, Acknowledges) {
             "*5\r\n$8\r\nREPLCONF\r\n$3\r\nACK\r\n$2\r\n12\r\n$4\r\nFACK\r\n$1\r\n7\r\n");
 }
 
+TEST(ReplicaTest, SynchronousReplicasNameThemselvesAndHearOfCommits) {
+  EXPECT_EQ(ReadAck(Words{"REPLCONF", "ACK", "12", "SYNC", "n", "5", "-1"}),
+            (Ack{12, -1, "n", 5, -1}));
+  EXPECT_EQ(ReadAck(Words{"REPLCONF", "ACK", "12", "FACK", "7", "SYNC", "n", "5", "7"}),
+            (Ack{12, 7, "n", 5, 7}));
+  EXPECT_EQ(ReadCommit(Words{"REPLCONF", "COMMIT", "12"}), 12);
+  EXPECT_EQ(ReadCommit(Words{"SET", "COMMIT", "12"}), std::nullopt);
+}
+
 TEST(ReplicaTest, AcknowledgementsAreReadAsWritten) {
   EXPECT_EQ(ReadAck(Words{"replconf", "ack", "12"}), (Ack{12, -1}));
   EXPECT_EQ(ReadAck(Words{"REPLCONF", "ACK", "12", "FACK", "7"}), (Ack{12, 7}));

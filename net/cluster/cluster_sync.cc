@@ -57,7 +57,9 @@ std::optional<cluster::SyncFacts> Cluster::SyncData() {
 // A shard without slots has no data to promise anything about.
 bool Cluster::PromisesCommits() {
   const cluster::Topology& view = member_->view();
-  if (!member_->election().KeepsSet()) return false;
+  const cluster::SyncSet& set = member_->election().known_set();
+  const bool ended_by_primary = !view.self().is_primary() && set.version != 0 && !set.live();
+  if (!member_->election().KeepsSet() || ended_by_primary) return false;
   return std::ranges::any_of(view.MembersOf(view.self().shard),
                              &cluster::ClusterNode::owns_slots) ||
          Imports();

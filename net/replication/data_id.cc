@@ -103,7 +103,7 @@ void DataId::Run() {
 }
 
 void DataId::Renew() {
-  if (!maintained_) return;
+  if (id_ == 0 && !maintained_) return;  // synchronous replication was never on
   id_ = node_.env().entropy().Next() | 1;
   changed_.WakeAll();
 }

@@ -30,6 +30,9 @@ enum class Kind : uint8_t {
   kGivenSlots = 13,
 };
 
+// Precedes the fields of synchronous replication, which a message has only where a shard uses it.
+constexpr uint8_t kSyncFields = 1;
+
 class Writer {
  public:
   explicit Writer(std::string& out) : out_(out) {}
@@ -71,10 +74,13 @@ class Writer {
   }
   // These two write the last field of a message, and nothing where no shard has a set.
   void LastSet(const SyncSet& set) {
-    if (set.version != 0) Set(set);
+    if (set.version == 0) return;
+    Byte(kSyncFields);
+    Set(set);
   }
   void LastSets(const TermFacts& facts) {
     if (facts.sets.empty()) return;
+    Byte(kSyncFields);
     Number(facts.sets.size());
     for (const auto& [shard, set] : facts.sets) {
       Name(shard);
@@ -154,7 +160,8 @@ class Reader {
     }
     return entries;
   }
-  SyncSet LastSet() { return AtEnd() ? SyncSet() : Set(); }
+  bool HasSyncFields() { return !AtEnd() && Byte() == kSyncFields; }
+  SyncSet LastSet() { return HasSyncFields() ? Set() : SyncSet(); }
   SyncSet Set() {
     SyncSet set;
     set.term = Number();
@@ -167,7 +174,7 @@ class Reader {
     return set.version == 0 ? SyncSet() : set;
   }
   void LastSets(TermFacts& facts) {
-    for (uint64_t left = AtEnd() ? 0 : Number(); left > 0 && ok_; --left) {
+    for (uint64_t left = HasSyncFields() ? Number() : 0; left > 0 && ok_; --left) {
       ClusterShardId shard;
       Name(shard);
       facts.sets[shard] = Set();
@@ -205,9 +212,10 @@ struct MessageWriter {
     out.Stamp(request.released);
     out.Number(request.table);
     if (request.data_id == 0 && !request.accepts_loss && request.set.version == 0) return;
+    out.Byte(kSyncFields);
     out.Number(request.data_id);
     out.Byte(request.accepts_loss ? 1 : 0);
-    out.LastSet(request.set);
+    out.Set(request.set);
   }
   void operator()(const BallotVote& vote) {
     out.Byte(static_cast<uint8_t>(Kind::kBallotVote));
@@ -298,10 +306,10 @@ BallotRequest ReadBallotRequest(Reader& in) {
   request.manual = in.Byte() != 0;
   request.released = in.Stamp();
   if (!in.AtEnd()) request.table = in.Number();
-  if (in.AtEnd()) return request;
+  if (!in.HasSyncFields()) return request;
   request.data_id = in.Number();
   request.accepts_loss = in.Byte() != 0;
-  request.set = in.LastSet();
+  request.set = in.Set();
   return request;
 }
 

@@ -42,6 +42,30 @@ TEST(NornWords, WhatALaterVersionAppendsIsSkipped) {
   EXPECT_TRUE(ParseNornMemory("r1,d2,zlater"));
 }
 
+TEST(NornWords, InSyncSetsTravelAndAreRemembered) {
+  const SyncSet set{.term = 3, .version = 9, .members = {{Node(1), 11}, {Node(2), UINT64_MAX}}};
+  const auto again = [](const auto& message) {
+    using Message = std::decay_t<decltype(message)>;
+    return std::get<Message>(DecodeElectionMessage(EncodeElectionMessage(message)).value());
+  };
+  BallotRequest request = ARequest();
+  request.data_id = 11;
+  request.set = set;
+  request.accepts_loss = true;
+  EXPECT_EQ(again(request).set, set);
+  EXPECT_EQ(again(request).data_id, 11u);
+  EXPECT_TRUE(again(request).accepts_loss);
+  EXPECT_EQ(again(BallotVote{Node(1), Node(2), Shard(1), 4, set}).set, set);
+  EXPECT_EQ(again(LeaseRequest{Node(1), Shard(1), 3, {}, 0, set}).set, set);
+  EXPECT_EQ(again(LeaseGrant{Node(1), Shard(1), {}, true, 0, set}).set, set);
+
+  NornMemory memory;
+  memory.record.sets = {{Shard(1), set}, {Shard(2), SyncSet{.term = 1, .version = 2}}};
+  EXPECT_EQ(ParseNornMemory(NornMemoryText(memory)), memory);
+  EXPECT_EQ(again(TableNews{Node(1), {}, memory.record, 0}).facts.sets, memory.record.sets);
+  EXPECT_FALSE(ParseNornMemory("s" + Shard(1).str() + ":1:2:" + Node(1).str()));
+}
+
 TEST(NornWords, AnUnknownKindIsNotAMessage) {
   std::string message = EncodeElectionMessage(ARequest());
   message[0] = 99;

@@ -73,8 +73,9 @@ void Election::BeginSet(Instant now) {
   keeper_.Stop();
   if (!KeepsSet() || !Leads() || old_nodes_) return;
   keeper_.Begin(OwnMember(), record_.reign, accepts_loss_, now);
-  // A set of its own term is this node's own proposal: it restarted with another data id, and need not bind the voters to learn that.
-  const bool lost_data = known_set().term == record_.reign && !known_set().Admits(OwnMember());
+  // A primary that restarted with another data id need not bind the voters to learn that it is unfit.
+  const bool lost_data =
+      (needs_term_ || known_set().term == record_.reign) && !known_set().Admits(OwnMember());
   if (lost_data && !accepts_loss_ && !NORN_PLANTED("sync-outsider")) keeper_.GiveUp();
 }
 
