@@ -28,6 +28,7 @@ class SetWorld {
  public:
   static constexpr size_t kNodes = 3;
   static constexpr size_t kVoters = 3;
+  static constexpr size_t kLettersMax = 8;
 
   SetWorld(uint64_t seed, SetMistake mistake) : random_(seed), mistake_(mistake) {
     options_ = {.target = random_.OneIn(2) ? 1 : -1, .minimum = random_.OneIn(4) ? 1 : 0};
@@ -83,15 +84,16 @@ class SetWorld {
 
   void Event() {
     const size_t at = random_.Below(kNodes);
-    const uint64_t draw = random_.Below(200);
-    if (draw < 80) return Deliver();
-    if (draw < 115) return Step(at);
-    if (draw < 150) return Replicate(at);
-    if (draw < 170) return Write(at);
-    if (draw < 186) return Connect(at, random_.Below(kNodes));
-    if (draw < 192) return nodes_[at].link.reset();
-    if (draw < 197) return Lead(at);
-    if (draw < 199) return Restart(at);
+    const size_t leader = random_.OneIn(4) ? random_.Below(kNodes) : last_leader_;
+    const uint64_t draw = random_.Below(400);
+    if (draw < 150) return Deliver();
+    if (draw < 200) return Step(leader);
+    if (draw < 290) return Replicate(at);
+    if (draw < 330) return Write(leader);
+    if (draw < 385) return Connect(at, leader);
+    if (draw < 390) return nodes_[at].link.reset();
+    if (draw < 397) return Lead(at);
+    if (draw < 398) return Restart(at);
     ChangeTable();
   }
 
@@ -105,6 +107,7 @@ class SetWorld {
 
   void Lead(size_t at) {
     StepDown(at);
+    last_leader_ = at;
     nodes_[at].committed = -1;
     nodes_[at].keeper.Begin(nodes_[at].self, ++terms_, false, now_);
   }
@@ -175,6 +178,7 @@ class SetWorld {
   // Letters are lost, repeated and reordered.
   void Deliver() {
     if (letters_.empty()) return;
+    while (letters_.size() > kLettersMax) letters_.erase(letters_.begin());
     const size_t at = random_.Below(letters_.size());
     Letter letter = letters_[at];
     if (!random_.OneIn(8)) letters_.erase(letters_.begin() + static_cast<ptrdiff_t>(at));
@@ -236,6 +240,7 @@ class SetWorld {
   std::array<Node, kNodes> nodes_;
   std::array<Stored, kVoters> voters_;
   std::vector<Letter> letters_;
+  size_t last_leader_ = 0;
   uint64_t table_ = 0;
   uint64_t terms_ = 0;
   uint64_t granted_term_ = 0;  // the latest that a quorum granted: leases of earlier ones are over
