@@ -531,6 +531,10 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
     if (order == ClusterOrder::kReset) CarryOut();  // a replica's keys are gone when it answers
     if (answer == cluster::AnswerWhen::kSaved) {
       AwaitSaved(member_->file_versions().durable);
+    } else if (member_->file_versions().now != before &&
+               replication_.sync().data_id().needs_sync()) {
+      AwaitSaved(
+          member_->file_versions().now);  // its data id outlives a power failure, so the order must
     } else if (member_->file_versions().now != before) {
       // A primary waits for its replica here, which need not outlive its process for the order to last: the primary's notes do.
       const bool from_primary = session.from_primary;
@@ -585,6 +589,7 @@ void Cluster::TellOpenSlots() {
   };
   for (const auto& [slot, to] : member_->slots().migrating()) tell(slot, "MIGRATING", to);
   for (const auto& [slot, from] : member_->slots().importing()) tell(slot, "IMPORTING", from);
+  open_slots_told_at_ = replication_.stream().offset();
 }
 
 ClusterLinks Cluster::Links() {

@@ -193,6 +193,7 @@ class Cluster : public ClusterControl,
   WaitQueue saver_;
   WaitQueue noter_;
   WaitQueue saved_;
+  StreamOffset open_slots_told_at_ = -1;  // the end of the orders to told_replicas_
 };
 
 }  // namespace norn::net

@@ -51,6 +51,12 @@ std::optional<cluster::SyncFacts> Cluster::SyncData() {
   if (!replication_.sync().enabled()) return std::nullopt;
   cluster::SyncFacts facts = replication_.sync().Facts();
   facts.imports = !member_->view().self().owns_slots() && Imports();
+  // A replica joins only when it knows of the open slots: elected without that, it would delete the imported keys.
+  const bool open = !member_->slots().importing().empty() || !member_->slots().migrating().empty();
+  if (open && facts.leads) {
+    const bool told = std::ranges::includes(told_replicas_, replication_.OnlineReplicas());
+    facts.committed = told ? std::max(facts.committed, open_slots_told_at_) : INT64_MAX;
+  }
   return facts;
 }
 
@@ -78,11 +84,10 @@ void Cluster::PublishCommitRule(cluster::WriteFence& fence) {
     fence.refusal = FenceRefusal::kLagging;
 }
 
-// S6 of sync_keeper.h
+// S6 of sync_keeper.h. A copy that is admitted still waits for the lease (FeedDirectory::CopyIsDue).
 bool Cluster::MayGiveCopy() {
-  const cluster::WriteFence fence = member_->Fence();
-  const bool replaced = member_->election().KeepsSet() && !member_->view().self().is_primary();
-  return !replaced && (!fence.reads || Now() < fence.until);
+  const cluster::Election& election = member_->election();
+  return !election.KeepsSet() || (member_->view().self().is_primary() && !election.unfit());
 }
 
 bool Cluster::MayJoinSyncSet() { return replication_.sync().on() && options().sync_eligible; }

@@ -90,6 +90,7 @@ void Cluster::DoInTurn(const cluster::MemberAction& next) {
 void Cluster::Follow(const action::Follow& follow) {
   const bool tls = options().tls_replication;
   turning_ = true;
+  open_slots_told_at_ = -1;
   // S6 of sync_keeper.h: another shard's data will replace this node's.
   if (!follow.same_shard) replication_.sync().data_id().Discard();
   replication_.FollowOfShard(follow.ip, tls ? follow.tls_port : follow.port);
