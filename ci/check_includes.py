@@ -11,7 +11,7 @@ import tree
 
 # The ladder inside engine: a rung may include itself and the rungs before it.
 LADDER = ["base", "env", "fiber", "config", "acl", "tls", "structs", "keyspace", "types", "session", "script", "pubsub", "persist",
-          "command", "families", "metrics", "replication", "cluster", "shard", "node"]
+          "command", "search", "families", "metrics", "replication", "cluster", "shard", "node"]
 
 _ENGINE = ["engine/" + rung for rung in LADDER]
 

@@ -223,7 +223,7 @@ constexpr Row kTable[] = {
     {"client-output-buffer-ceiling", "", kMutable, Bytes(&O::client_output_buffer_ceiling, kGb, kMb, kLongMax), E::kNone, G::kClients, "Unsent replies at which any client is closed, even where its class has no limit (norn's own)."},
     {"maxmemory-clients", "", kMutable, Int(&O::maxmemory_clients, 0, -100, kLongMax, Unit::kBytesOrPercent), E::kClientMemory, G::kClients, "Memory of all client buffers together, as bytes or as a percentage of maxmemory, above which the largest clients are closed; 0: no limit."},
     {"tracking-table-max-keys", "", kMutable, Int(&O::tracking_table_max_keys, 1000000, 0, kLongMax), E::kNone, G::kClients, "Keys remembered for client-side caching before old ones are invalidated; 0: no limit."},
-    {"module-replies", "", kMutable, Enum<&O::module_replies>(kModuleReplies, ModuleReplies::kAuto), E::kNone, G::kClients, "Whose modules BF.* and JSON.* reply like, where those of Redis and Valkey differ: redis, valkey, or as the client's library expects."},
+    {"module-replies", "", kMutable, Enum<&O::module_replies>(kModuleReplies, ModuleReplies::kAuto), E::kNone, G::kClients, "Whose modules BF.*, JSON.* and FT.* reply like, where those of Redis and Valkey differ: redis, valkey, or as the client's library expects."},
 
     {"daemonize", "", kFixed, Bool(&O::daemonize, false), E::kNone, G::kProcess, "Run in the background."},
     {"pidfile", "", kFixed, Unset(&O::pidfile), E::kNone, G::kProcess, "File that holds the process id while the server runs."},
@@ -303,6 +303,12 @@ constexpr Row kTable[] = {
     {"lazyfree-lazy-user-flush", "", kMutable, Bool(&O::lazyfree_lazy_user_flush, true), E::kNone, G::kKeys, "FLUSHDB and FLUSHALL without a mode work in the background."},
     {"import-mode", "", 0, Bool(&O::import_mode, false), E::kNone, G::kKeys, "Expire nothing while an import fills this server."},
     {"hash-seed", "", kFixed, Text(&O::hash_seed, ""), E::kNone, G::kKeys, "Any text: SCAN has the same order on all nodes with this text, and after a restart; empty: a random order."},
+    {"search.default-timeout-ms", "", kMutable, Int(&O::search_default_timeout_ms, 50000, 0, kIntMax), E::kNone, G::kKeys, "Time after which a search query without TIMEOUT ends; 0: no limit."},
+    {"search.enable-partial-results", "", kMutable, Bool(&O::search_enable_partial_results, false), E::kNone, G::kKeys, "FT.SEARCH replies what it has found when its time is up, instead of an error."},
+    {"search.max-indexes", "", kMutable, Int(&O::search_max_indexes, 1000, 0, kIntMax), E::kNone, G::kKeys, "Search indexes that clients may create, in all databases together."},
+    {"search.max-vector-knn", "", kMutable, Int(&O::search_max_vector_knn, 10000, 1, kIntMax), E::kNone, G::kKeys, "Neighbours that a KNN query may ask for."},
+    {"search.max-results", "", kMutable, Int(&O::search_max_results, 1000000, 1, kIntMax), E::kNone, G::kKeys, "Rows that a search query may reply, skip, sort or keep as groups."},
+    {"search.query-string-bytes", "", kMutable, Int(&O::search_query_string_bytes, 10240, 1, kIntMax), E::kNone, G::kKeys, "Length of a search query's text, without its parameters."},
 
     {"hash-max-listpack-entries", "hash-max-ziplist-entries", kMutable, Int(&O::hash_max_listpack_entries, 512, 0, kLongMax), E::kNone, G::kEncodings, "Fields up to which a hash stays compact."},
     {"hash-max-listpack-value", "hash-max-ziplist-value", kMutable, Bytes(&O::hash_max_listpack_value, 64, 0, kLongMax), E::kNone, G::kEncodings, "Longest field or value of a compact hash."},

@@ -16,6 +16,7 @@
 #include "engine/families/lists/list_rows.h"
 #include "engine/families/pubsub/pubsub_rows.h"
 #include "engine/families/scripting/scripting_rows.h"
+#include "engine/families/search/search_rows.h"
 #include "engine/families/server/server_rows.h"
 #include "engine/families/sets/set_rows.h"
 #include "engine/families/sort/sort_rows.h"
@@ -33,11 +34,11 @@
 namespace norn {
 
 inline constexpr const Family* kFamilies[] = {
-    &kAclFamily,      &kBitmapFamily, &kBloomFamily,       &kClusterFamily, &kConnectionFamily,
-    &kCountMinFamily, &kCuckooFamily, &kGeoFamily,         &kHashFamily,    &kHyperLogLogFamily,
-    &kJsonFamily,     &kKeyFamily,    &kListFamily,        &kPubSubFamily,  &kScriptingFamily,
-    &kServerFamily,   &kSetFamily,    &kSortFamily,        &kStreamFamily,  &kStringFamily,
-    &kTDigestFamily,  &kTopKFamily,   &kTransactionFamily, &kZsetFamily,
+    &kAclFamily,      &kBitmapFamily,  &kBloomFamily, &kClusterFamily,     &kConnectionFamily,
+    &kCountMinFamily, &kCuckooFamily,  &kGeoFamily,   &kHashFamily,        &kHyperLogLogFamily,
+    &kJsonFamily,     &kKeyFamily,     &kListFamily,  &kPubSubFamily,      &kScriptingFamily,
+    &kSearchFamily,   &kServerFamily,  &kSetFamily,   &kSortFamily,        &kStreamFamily,
+    &kStringFamily,   &kTDigestFamily, &kTopKFamily,  &kTransactionFamily, &kZsetFamily,
 #ifdef NORN_EXAMPLE
     &kCounterFamily,
 #endif

@@ -369,7 +369,8 @@ TEST_F(EffectTest, EveryWriteCommandIsTested) {
       with_types;  // families that bring types of their own test them in their folders
   for (const Family* family : Families()) {
     for (const CommandSpec& spec : family->commands) {
-      if (!family->types.empty()) with_types.insert(spec.name);
+      // Search indexes need a whole node: ci/process/search_test.py.
+      if (!family->types.empty() || family->name == "search") with_types.insert(spec.name);
     }
   }
   for (const CommandSpec& spec : AllCommands()) {

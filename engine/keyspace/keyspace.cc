@@ -68,15 +68,13 @@ void Keyspace::Adopt(Keyspace& staged) {
   CHECK(staged.slot_share_ == slot_share_);
   CHECK(!staged.snapshot_running());
   const uint64_t changes = stats_.changes;
-  ChangeListener* const listener = std::exchange(change_listener_, nullptr);  // told below
-  Flush(Db::Free::kLater);
-  change_listener_ = listener;
+  Flush(Db::Free::kLater);  // which tells the listener of the databases that are there
   stats_.changes = changes;
   tracking_.ChangedAll();
   for (uint32_t i = 0; i < dbs_.size(); ++i) {
     watch_.BumpIf(DbIndex{i}, [](std::string_view) { return true; });
     waits_.TouchAll(DbIndex{i});
-    if (dbs_[i] != nullptr || staged.dbs_[i] != nullptr) NoteDbChange(DbIndex{i});
+    if (dbs_[i] == nullptr && staged.dbs_[i] != nullptr) NoteDbChange(DbIndex{i});
     if (staged.dbs_[i] == nullptr) continue;
     dbs_[i] = std::move(staged.dbs_[i]);
     dbs_[i]->keyspace_ = this;

@@ -16,6 +16,7 @@
 #include "engine/node/config_files.h"
 #include "engine/persist/file_source.h"
 #include "engine/shard/gather.h"
+#include "engine/shard/index_service.h"
 #include "engine/shard/room.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/script_home.h"
@@ -74,6 +75,8 @@ Node::Node(env::Env& env, config::Config config, HostFacts host)
   const KeyMap key_map = MakeShards(config.options);
   MakeChannels(key_map);
   MakeExecutors(config, key_map);
+  indexes_ = std::make_unique<IndexService>(*states_[0]);
+  for (ExecutorState* state : states_) state->indexes = indexes_.get();
   for (Keyspace* keyspace : keyspace_pointers_) ApplyToKeyspace(*keyspace, config.options);
   access_ = std::make_unique<NodeAccess>(*this);
   JoinScriptHomes();
@@ -478,7 +481,7 @@ void Node::DescribeShard(uint32_t shard, NodeStats* out) {
   out->pubsub_patterns = pubsub_->CountAt(shard, ChannelKind::kPattern);
   out->pubsub_shard_channels = pubsub_->CountAt(shard, ChannelKind::kShardChannel);
   out->keyspace = keyspace.stats();
-  out->used_memory_bytes = keyspace.UsedBytes();
+  out->used_memory_bytes = keyspace.UsedBytes() + (shard == 0 ? indexes_->UsedBytes() : 0);
   out->watched_keys = keyspace.watch().size();
   out->tracked_keys = keyspace.tracking().keys();
   out->unfreed_objects = keyspace.reclaimer().PendingCount();

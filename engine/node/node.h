@@ -223,6 +223,7 @@ class Node : public NodeControl {
   std::unique_ptr<NodeAccess> access_;
   std::vector<std::unique_ptr<PerExecutor>> executors_;
   std::vector<ExecutorState*> states_;
+  std::unique_ptr<IndexService> indexes_;
   ClientMemory client_memory_;
   TrackingLimit tracking_limit_;
   std::unique_ptr<NodeClients> clients_;

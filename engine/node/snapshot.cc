@@ -8,6 +8,7 @@
 #include "engine/families/hashes/field_expiry.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/event_barrier.h"
+#include "engine/node/index_records.h"
 #include "engine/persist/rdb_stream.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/script_home.h"
@@ -159,6 +160,13 @@ absl::Status SnapshotWriter::BeginParts(const std::shared_ptr<Run>& run,
   for (const auto& [key, value] : request.at_cut()) encoder.Aux(key, value, *head);
   if (request.content != CopyContent::kNothing && !request.without_functions) {
     AddLibraries(*run, request.format, head);
+  }
+  if (request.content == CopyContent::kAll) {
+    const bool rdb = request.format == SnapshotFormat::kRdb;
+    for (const IndexService::Command& command : states_[0]->indexes->DefiningCommands()) {
+      if (rdb) encoder.Aux(kIndexRecordName, IndexRecord(command), *head);
+      if (!rdb) AppendIndexCommand(command, &run->parts[0]->buffer);
+    }
   }
   if (request.content == CopyContent::kAll) Describe(*run, head);
   for (uint32_t i = 0; i < shards_; ++i) {

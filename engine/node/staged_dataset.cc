@@ -5,6 +5,7 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/command/table.h"
+#include "engine/node/index_records.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/room.h"
 #include "engine/shard/routing.h"
@@ -37,6 +38,13 @@ class YieldingSource : public persist::ByteSource {
   env::Executor& executor_;
 };
 
+absl::Status IndexOutsideDatabases(DbIndex db, uint32_t count) {
+  return absl::FailedPreconditionError(
+      fmt::format("the data has a search index in database {}, this server has {} databases; "
+                  "raise the option `databases`",
+                  db.value, count));
+}
+
 }  // namespace
 
 StagedDataset::StagedDataset(ExecutorState* const* states, Takes takes) : states_(states) {
@@ -59,6 +67,7 @@ StagedDataset::StagedDataset(ExecutorState* const* states, Takes takes) : states
                                            pointers_.data(), node.key_map);
   state_->config.options.maxmemory = 0;  // what was there once fits, or the next write will evict
   state_->config.options.databases = databases;
+  indexes_.emplace(*state_);
   runner_.emplace(*state_);
   session_.LogIn(nullptr);
   session_.from_primary = true;
@@ -78,13 +87,16 @@ absl::StatusOr<StagedDataset::Loaded> StagedDataset::ReadSnapshot(
   persist::RdbLoadOptions with_functions = load;
   with_functions.on_function = [this](std::string_view code) { return LoadLibrary(code); };
   with_functions.executor = &state_->env.executor();
-  persist::RdbLoader loader(pointers_, with_functions);
+  IndexRecordLoader loader(pointers_, with_functions);
   persist::RdbReadOptions options = read;
   options.rules.hash_seed = pointers_[0]->hash_seed();
   persist::RdbReader reader(yielding, options);
   if (absl::Status status = reader.Read(loader); !status.ok()) {
     loader.Settle();
     return status;
+  }
+  for (const std::string& record : loader.records()) {
+    if (absl::Status status = DefineIndex(record); !status.ok()) return status;
   }
   return Loaded{.info = loader.info(),
                 .keys = loader.keys_loaded(),
@@ -106,6 +118,18 @@ absl::Status StagedDataset::LoadLibrary(std::string_view code) {
   return absl::OkStatus();
 }
 
+absl::Status StagedDataset::DefineIndex(std::string_view record) {
+  const absl::StatusOr<IndexService::Command> command = ParseIndexRecord(record);
+  if (!command.ok()) return command.status();
+  const uint32_t count = pointers_[0]->database_count();
+  if (command->db.value >= count) return IndexOutsideDatabases(command->db, count);
+  const DbIndex selected = std::exchange(session_.db, command->db);
+  const absl::Status status =
+      Apply(std::vector<std::string_view>(command->args.begin(), command->args.end()));
+  session_.db = selected;
+  return status;
+}
+
 // Logs of servers up to Redis 6 repeat scripts, and not what they did.
 void StagedDataset::RunScript(const CommandRef& command, ReplyWriter& reply) {
   TokenSet none(state_->env.executor(), nullptr);
@@ -124,6 +148,9 @@ Resolved StagedDataset::Resolve(std::span<const std::string_view> words) const {
 
 absl::Status StagedDataset::CheckDatabases() const {
   const auto count = static_cast<uint32_t>(states_[0]->options().databases);
+  for (const IndexService::Command& command : indexes_->DefiningCommands()) {
+    if (command.db.value >= count) return IndexOutsideDatabases(command.db, count);
+  }
   for (const Keyspace* keyspace : pointers_) {
     for (uint32_t at = count; at < keyspace->database_count(); ++at) {
       const Db* db = keyspace->FindDb(DbIndex{at});
@@ -201,6 +228,7 @@ void StagedDataset::Adopt(const std::function<void()>& at_swap) {
   tokens.Collect(EveryShard(static_cast<uint32_t>(pointers_.size())));
   for (size_t i = 0; i < pointers_.size(); ++i) states_[0]->keyspaces[i]->Adopt(*pointers_[i]);
   states_[0]->scripts->PublishLibraries(state_->scripts->libraries());
+  states_[0]->indexes->Adopt(*indexes_);
   CountAnew(*states_[0]);
   at_swap();
 }

@@ -63,11 +63,13 @@ class StagedDataset {
   std::vector<Keyspace*> pointers_;
   // An executor's state of its own, so that commands run on these keyspaces and count nowhere.
   std::unique_ptr<ExecutorState> state_;
+  std::optional<IndexService> indexes_;
   std::optional<Runner> runner_;
   Session session_;
   ByteBuffer replies_;
   Resolved Resolve(std::span<const std::string_view> words) const;
   absl::Status LoadLibrary(std::string_view code);
+  absl::Status DefineIndex(std::string_view record);
   void RunScript(const CommandRef& command, ReplyWriter& reply);
   void ReusePlace(CommandRef& command);
 

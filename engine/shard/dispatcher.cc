@@ -119,6 +119,7 @@ void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, Rep
     ++at;
     if (IsMuch(reply.out()) && !sink.Drain()) return;
   }
+  runner_.AwaitIndexes();
 }
 
 void Dispatcher::Prepare(const RawCommand& raw, const Session& session, Prepared* out) {
@@ -385,6 +386,10 @@ void Dispatcher::RunSingleNow(Prepared& prepared, Session& session, ReplyWriter&
     return;
   }
   if (MayGoOn(command)) return RunInSteps(command, session, reply);
+  if (TakesOwnTokens(spec)) {
+    NextStep without_tokens;
+    return runner_.Run(command, session, reply, nullptr, &without_tokens);
+  }
   RunWithTokens(command, session, reply);
 }
 

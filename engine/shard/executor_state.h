@@ -60,6 +60,7 @@ struct NodeCondition {
 env::LogLevel LogMinimum(const config::Options& options);
 
 class BlockedCommand;
+class IndexService;
 class ScriptHome;
 
 struct ExecutorState {
@@ -138,6 +139,7 @@ struct ExecutorState {
   EvictionPool eviction_pool;
   MemoryAccount own_memory;
   MemoryAccount* memory = &own_memory;  // the node's, where this state is one of a node
+  IndexService* indexes = nullptr;      // the node's search indexes
 };
 
 // One reading of both clocks; later moments are derived from the monotonic one, so that a batch reads a clock once a

@@ -59,7 +59,7 @@ void Runner::Run(const CommandRef& command, Session& session, ReplyWriter& reply
   const bool tells_time = stopped_ && command.spec->placement == Placement::kHome;
   const WallTime wall = tells_time ? told_ : this->wall();
   const bool listened = state_.effect_sink != nullptr &&
-                        command.spec->placement != Placement::kHome &&
+                        command.spec->placement != Placement::kHome && !HeldBy(command).empty() &&
                         (!command.spec->Has(kAdmin) || command.spec->Has(kWrite));  // PFDEBUG
   const bool told = state_.options().notify_keyspace_events != 0;
   const DbIndex db = session.db;
@@ -292,6 +292,7 @@ void Runner::TellEvents(std::span<const uint32_t> shards) {
 
 std::span<const uint32_t> Runner::HeldBy(const CommandRef& command) const {
   if (!held_.empty() || command.spec->placement == Placement::kHome) return held_;
+  if (__builtin_expect(TakesOwnTokens(*command.spec), 0)) return {};
   return {&command.shard, 1};
 }
 

@@ -8,6 +8,7 @@
 #include "engine/command/command.h"
 #include "engine/shard/command_ref.h"
 #include "engine/shard/executor_state.h"
+#include "engine/shard/index_service.h"
 
 namespace norn {
 
@@ -114,11 +115,19 @@ class Runner final : private ReplyPace {
   void RecordDeletions(std::span<const uint32_t> shards);
   // Those of a shard whose token goes now, whatever is being recorded.
   void PassOnDeletions(uint32_t shard);
-  // What clients cached of `shards` and has changed, to these clients. `cause`: the client that changed it.
+  // What clients cached of `shards` and has changed, to these clients and to search indexes. `cause`: the client that
+  // changed it.
   void TellTrackers(std::span<const uint32_t> shards, ClientId cause) {
     bool any = false;
     for (const uint32_t shard : shards) any |= state_.keyspaces[shard]->tracking().has_changes();
     if (__builtin_expect(any, 0)) PassOnChanges(shards, cause);
+    if (shards.empty() || state_.indexes == nullptr) return;
+    if (__builtin_expect(state_.indexes->active(), 0))
+      published_ |= state_.indexes->Publish(shards);
+  }
+  // Lets search indexes take what this runner's commands wrote. Requires no token. Parks only if there is any.
+  void AwaitIndexes() {
+    if (__builtin_expect(std::exchange(published_, false), 0)) state_.indexes->CatchUp();
   }
   // For clients in MONITOR mode. Run does it by itself.
   void TellMonitors(const CommandRef& command, const Session& session, DbIndex db);
@@ -213,6 +222,7 @@ class Runner final : private ReplyPace {
   ReadPause* read_pause_ = nullptr;
   bool long_reads_apart_ = false;
   bool gave_way_ = false;
+  bool published_ = false;
   bool silent_ = false;
   bool unmonitored_ = false;
   bool in_script_ = false;

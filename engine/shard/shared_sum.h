@@ -19,6 +19,9 @@ class SharedSum {
       found = before;
     }
   }
+  uint64_t Load(env::Executor& executor) {
+    return executor.CompareAndSwap(&sum_, UINT64_MAX, UINT64_MAX);
+  }
 
  private:
   alignas(64) env::SharedWord sum_;

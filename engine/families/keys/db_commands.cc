@@ -3,6 +3,7 @@
 #include "engine/command/arguments.h"
 #include "engine/command/node_control.h"
 #include "engine/families/keys/key_handlers.h"
+#include "engine/families/search_control.h"
 
 namespace norn::handlers {
 namespace {
@@ -41,6 +42,7 @@ void DbSize(CommandContext& c) {
 void FlushDb(CommandContext& c) {
   const std::optional<Db::Free> when = ReadFree(c);
   if (!when) return;
+  DropIndexesOf(c, c.session.db);
   for (uint32_t shard = 0; shard < c.keys.shard_count(); ++shard) {
     c.keys.shard(shard).db(c.session.db).Clear(*when);
   }
@@ -51,6 +53,7 @@ void FlushDb(CommandContext& c) {
 void FlushAll(CommandContext& c) {
   const std::optional<Db::Free> when = ReadFree(c);
   if (!when) return;
+  DropIndexesOf(c, std::nullopt);
   for (uint32_t shard = 0; shard < c.keys.shard_count(); ++shard) {
     c.keys.shard(shard).Flush(*when);
   }
@@ -70,6 +73,7 @@ void SwapDb(CommandContext& c) {
   if (!second) return;
   const auto outside = [&](int64_t db) { return db < 0 || db >= c.options.databases; };
   if (outside(*first) || outside(*second)) return c.reply.Error(kDbOutOfRange);
+  SwapIndexesOf(c, DbIndex{static_cast<uint32_t>(*first)}, DbIndex{static_cast<uint32_t>(*second)});
   for (uint32_t shard = 0; shard < c.keys.shard_count(); ++shard) {
     c.keys.shard(shard).SwapDb(DbIndex{static_cast<uint32_t>(*first)},
                                DbIndex{static_cast<uint32_t>(*second)}, c.moment);

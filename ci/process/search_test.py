@@ -1,0 +1,208 @@
+"""FT.* on real servers: the manual's lines, client libraries, rights, memory, restarts and replicas."""
+
+import codecs
+import os
+import shlex
+import struct
+import subprocess
+import unittest
+
+import redis
+from harness import HOST, ROOT, ServerCase, wait_for
+from node_client_test import NODE, install_client
+from redis.commands.search import reducers
+from redis.commands.search.aggregation import AggregateRequest
+from redis.commands.search.field import NumericField, TagField, VectorField
+from redis.commands.search.query import Query
+from replication import ReplicationCase
+from wire import encode
+
+LIMIT_S = 180
+CREATE = "FT.CREATE idx PREFIX 1 d: SCHEMA n NUMERIC t TAG"
+
+
+def ask(where, line):
+    return (where.ask if hasattr(where, "ask") else where.run)(*shlex.split(line))
+
+
+def keys(where, query="*", index="idx"):
+    reply = ask(where, f"FT.SEARCH {index} '{query}' NOCONTENT LIMIT 0 100")
+    return sorted(key.decode() for key in reply[1:])
+
+
+def info(server, index="idx"):
+    reply = server.ask("FT.INFO", index)
+    return dict(zip(reply[::2], reply[1::2]))
+
+
+def pipeline(server, commands):
+    with server.wire(LIMIT_S) as wire:
+        wire.send(b"".join(map(encode, commands)))
+        return [wire.read_raw() for _ in commands]
+
+
+def fill(server, count):
+    return pipeline(server, [("HSET", f"d:{i}", "n", i, "t", f"t{i % 7}") for i in range(count)])
+
+
+def flat(reply):
+    if isinstance(reply, list):
+        return " ".join(map(flat, reply))
+    return reply.decode() if isinstance(reply, bytes) else str(reply)
+
+
+class Search(ServerCase):
+    def refused(self, where, line, text):
+        self.assertIn(text, str(ask(where, line)))
+
+    def test_the_lines_of_the_manual(self):
+        with open(os.path.join(ROOT, "server", "manual", "search.md"), encoding="utf-8") as file:
+            lines = [line.strip() for line in file if line.startswith("    ")]
+        self.assertGreater(len(lines), 10)
+        for line, after in zip(lines, [*lines[1:], ""]):
+            if not line.startswith("#"):
+                reply = self.server.ask(*[codecs.decode(word, "unicode_escape") for word in shlex.split(line)])
+                self.assertEqual(flat(reply), after[2:] if after.startswith("#") else "OK", line)
+        self.assertEqual(self.server.ask("DBSIZE"), 0)
+
+    def test_clients_of_node(self):
+        install_client()
+        result = subprocess.run(["node", os.path.join(NODE, "search.js"), str(self.server.port)], capture_output=True, text=True,
+                                timeout=LIMIT_S, check=False, stdin=subprocess.DEVNULL, env={**os.environ, "NORN_HOST": HOST})
+        self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
+
+    def test_the_python_client(self):
+        with redis.Redis(HOST, self.server.port) as client:
+            index = client.ft("idx")
+            index.create_index([TagField("t"), NumericField("n", sortable=True),
+                                VectorField("v", "FLAT", {"TYPE": "FLOAT32", "DIM": 1, "DISTANCE_METRIC": "L2"})])
+            for n in range(5):
+                client.hset(f"d:{n}", mapping={"t": "ab"[n % 2], "n": n, "v": struct.pack("f", n)})
+            found = index.search(Query("@t:{a}=>[KNN 2 @v $q AS d]").return_fields("d").dialect(2), {"q": struct.pack("f", 5)})
+            self.assertEqual([(doc.id, doc.d) for doc in found.docs], [("d:4", "1"), ("d:2", "9")])
+            rows = index.aggregate(AggregateRequest("*").group_by("@t", reducers.max("@n").alias("m"))).rows
+            self.assertEqual(rows, [[b"t", b"a", b"m", b"4"], [b"t", b"b", b"m", b"3"]])
+            self.assertEqual(int(index.info()["num_docs"]), 5)
+
+    def test_keys_come_and_go_by_every_way(self):
+        with self.server.wire() as wire:
+            ask(wire, "FT.CREATE idx PREFIX 1 d: FILTER '@n<100' SCHEMA n NUMERIC t TAG")
+            for line, found in (("HSET d:1 n 1 t a", ["d:1"]), ("COPY d:1 d:2", ["d:1", "d:2"]), ("RENAME d:1 other", ["d:2"]),
+                                ("HINCRBY d:2 n 100", []), ("HINCRBY d:2 n -100", ["d:2"]), ("MOVE d:2 1", []),
+                                ("EVAL \"return redis.call('hset', KEYS[1], 'n', 1, 't', 'A')\" 1 d:3", ["d:3"]), ("SET d:3 text", []),
+                                ("HSET d:4 n 1 t a", ["d:4"]), ("HPEXPIRE d:4 1 FIELDS 1 t", None)):
+                ask(wire, line)
+                if found is not None:
+                    self.assertEqual(keys(wire, "@t:{a}"), found, line)
+            wait_for(lambda: not keys(wire, "@t:{a}"), "the field has expired")
+            script = "redis.call('hset', KEYS[1], 'n', 5) return redis.call('ft.search', 'idx', '@n:[5]', 'nocontent')"
+            self.assertEqual(wire.run("EVAL", script, 1, "d:5"), [1, b"d:5"])
+            ask(wire, "SWAPDB 0 1")
+            self.assertEqual(ask(wire, "FT._LIST"), [])
+            ask(wire, "SELECT 1")
+            self.assertEqual(keys(wire), ["d:4", "d:5"])
+            ask(wire, "FLUSHDB")
+            self.refused(wire, "FT.SEARCH idx *", "Unknown index name")
+
+    def test_json_arrays_and_wrong_values(self):
+        ask(self.server, "FT.CREATE idx ON JSON SCHEMA $.a[*].n AS n NUMERIC $.t AS t TAG $.g AS g GEO")
+        self.server.ask("JSON.SET", "good", "$", '{"a":[{"n":1},{"n":7}],"t":["x,y",true,null],"g":"10.75,59.91"}')
+        self.server.ask("JSON.SET", "bad", "$", '{"a":[{"n":"one"}]}')
+        for query in ("*", "@n:[7 7] @n:[1 1]", "@t:{x\\,y} @t:{true}", "@g:[10.7 59.9 5 km] -@g:[10.7 59.9 1 km]"):
+            self.assertEqual(keys(self.server, query), ["good"], query)
+        self.assertEqual(info(self.server)["Index Errors"][1::2], [1, b"Field 'n' is not a valid NUMERIC", b"bad"])
+        self.assertEqual(flat(ask(self.server, "FT.SEARCH idx * RETURN 1 n DIALECT 3")), "1 good n [1,7]")
+        self.refused(self.server, "FT.CREATE other ON JSON SCHEMA $[ AS n NUMERIC", "Invalid JSONPath")
+
+    def test_existing_keys_are_indexed_in_the_background(self):
+        fill(self.server, 5000)
+        with self.server.wire() as wire:
+            for line in ("MULTI", "FT.CREATE idx SCHEMA n NUMERIC", "FT.INFO idx"):
+                ask(wire, line)
+            begun = ask(wire, "EXEC")[1]
+        self.assertEqual(begun[begun.index("indexing") + 1], 1)
+        self.assertTrue(0 < float(begun[begun.index("percent_indexed") + 1]) < 1)
+        ask(self.server, "FT.ALTER idx SCHEMA ADD t TAG")
+        wait_for(lambda: info(self.server)["indexing"] == 0, "the backfill is over")
+        self.assertEqual(ask(self.server, "FT.SEARCH idx @t:{t0} LIMIT 0 0"), [715])
+        ask(self.server, "FT.CREATE later SKIPINITIALSCAN SCHEMA n NUMERIC")
+        self.assertEqual(keys(self.server, index="later"), [])
+        slow = "FT.AGGREGATE idx * TIMEOUT 1 " + "APPLY 'timefmt(@n)' AS a " * 200
+        self.refused(self.server, slow, "timeout")
+
+    def test_a_user_needs_the_rights_to_all_prefixes(self):
+        ask(self.server, CREATE)
+        ask(self.server, "FT.CREATE all SCHEMA n NUMERIC")
+        fill(self.server, 3)
+        self.addCleanup(self.server.ask, "ACL", "DELUSER", "u")
+        for rules, reads, writes in (("~d:*", True, True), ("%R~d*", True, False), ("%W~d:*", False, True), ("~d:1*", False, False),
+                                     ("~d: ~d:?", False, False), ("'(~d:* +get)'", False, False), ("'(%R~d:* +@search)'", True, False)):
+            ask(self.server, f"ACL SETUSER u reset on nopass +@search {rules}")
+            with self.server.wire() as wire:
+                ask(wire, "AUTH u any")
+                self.assertEqual(ask(wire, "FT._LIST"), [b"idx"] if reads else [], rules)
+                for line in ("FT.SEARCH idx *", "FT.AGGREGATE idx *", "FT.TAGVALS idx t", "FT.INFO idx"):
+                    self.assertEqual("NOPERM" not in str(ask(wire, line)), reads, (rules, line))
+                self.assertEqual("NOPERM" not in str(ask(wire, "FT.ALIASUPDATE a idx")), writes, rules)
+                for line in ("FT.SEARCH all *", "FT.DROPINDEX all DD", "FT.CREATE mine SCHEMA n NUMERIC"):
+                    self.refused(wire, line, "NOPERM")
+
+    def test_a_cursor_ends_when_it_is_deleted(self):
+        ask(self.server, CREATE)
+        fill(self.server, 5)
+        cursor = ask(self.server, "FT.AGGREGATE idx * SORTBY 1 @n WITHCURSOR COUNT 2")[1]
+        self.assertEqual(ask(self.server, f"FT.CURSOR READ idx {cursor} COUNT 1"), [[1, [b"n", b"2"]], cursor])
+        self.assertEqual(ask(self.server, f"FT.CURSOR DEL idx {cursor}"), "OK")
+        self.refused(self.server, f"FT.CURSOR READ idx {cursor}", "Cursor not found")
+
+
+class SearchAcrossLives(ReplicationCase):
+    def define(self, server):
+        for line in (CREATE, "FT.ALIASADD a idx", "FT.ALTER idx SCHEMA ADD 'odd \"name\n' AS o TAG", "FT.CREATE gone PREFIX 1 g: SCHEMA n TAG",
+                     "HSET g:1 n 1", "FT.DROPINDEX gone DD"):
+            self.assertIn(ask(server, line), ("OK", 1), line)
+        fill(server, 3000)
+
+    def assert_defined(self, server):
+        self.assertEqual(ask(server, "FT.SEARCH a -@o:{x} LIMIT 0 0"), [3000])
+        self.assertEqual((ask(server, "FT._LIST"), server.ask("DBSIZE")), ([b"idx"], 3000))
+
+    def test_indexes_survive_a_restart(self):
+        for name, flags in (("snapshot", {"save": "3600 1"}), ("log", {"appendonly": "yes"})):
+            server = self.serve(flags, name=name)
+            self.define(server)
+            server.stop()
+            self.assert_defined(self.serve(flags, name=name, threads=1))
+
+    def test_replicas_get_them_by_the_stream_and_by_a_copy(self):
+        primary, early = self.pair()
+        self.define(primary)
+        late = self.serve()
+        ask(late, "FT.CREATE own SCHEMA n NUMERIC")
+        self.attach(late, primary.port)
+        self.assert_same(primary, early, late)
+        for replica in (early, late):
+            self.assert_defined(replica)
+            self.assertIn("READONLY", str(ask(replica, "FT.DROPINDEX idx")))
+
+    def test_index_memory_counts_and_comes_back(self):
+        server = self.serve()
+        vectors = [("HSET", f"d:{i}", "v", struct.pack("f", i) * 1024) for i in range(1000)]
+        create = "FT.CREATE idx SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 1024 DISTANCE_METRIC L2"
+        ask(server, create)
+        server.ask("CONFIG", "SET", "maxmemory", "6mb")
+        taken = sum(reply == b":1\r\n" for at in range(0, 1000, 10) for reply in pipeline(server, vectors[at:at + 10]))
+        self.assertTrue(300 < taken < 750, taken)  # a vector has 4 KB in its key, and 4 KB in the index
+        self.assertEqual(info(server)["num_docs"], taken)
+        ask(server, "FT.DROPINDEX idx")
+        wait_for(lambda: server.ask(*vectors[-1]) == 1, "the index's memory is free")
+        self.assertEqual(ask(server, create.replace("idx", "second")), "OK")
+        server.ask("CONFIG", "SET", "maxmemory-policy", "allkeys-random", "maxmemory", "4mb")
+        wait_for(lambda: info(server, "second")["num_docs"] == server.ask("DBSIZE") < taken, "evicted keys leave the index")
+
+    def test_a_node_of_a_cluster_refuses(self):
+        self.assertIn("not supported in cluster mode", str(ask(self.serve({"cluster-enabled": "yes"}), CREATE)))
+
+
+if __name__ == "__main__":
+    unittest.main()

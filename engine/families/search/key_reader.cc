@@ -1,0 +1,150 @@
+#include "engine/families/search/key_reader.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+#include <vector>
+
+#include "engine/base/number.h"
+#include "engine/search/args.h"
+
+namespace norn::search {
+namespace {
+
+bool AddJsonScalar(const Field& field, json::Value value, FieldValues* values) {
+  if (value.kind() == json::Kind::kNull) return true;
+  if (field.type == FieldType::kNumeric) {
+    if (!value.IsNumber()) return false;
+    values->present = true;
+    values->numbers.push_back(value.Double());
+    return true;
+  }
+  if (value.kind() == json::Kind::kString) return AddText(field, value.String(), values);
+  if (field.type != FieldType::kTag || value.IsContainer()) return false;
+  if (value.IsBool())
+    return AddText(field, value.kind() == json::Kind::kTrue ? "true" : "false", values);
+  json::NumberScratch scratch;
+  return AddText(field, value.NumberText(scratch), values);
+}
+
+bool AddJsonVector(const Field& field, json::Value value, FieldValues* values) {
+  if (value.kind() == json::Kind::kNull) return true;
+  if (value.kind() != json::Kind::kArray || values->present) return false;
+  std::vector<double> numbers;
+  numbers.reserve(field.vector.dimensions);
+  for (json::Items items(value); items.Next();) {
+    if (!items.value().IsNumber() || numbers.size() == field.vector.dimensions) return false;
+    numbers.push_back(items.value().Double());
+  }
+  values->present = true;
+  values->bytes = field.vector.space().FromNumbers(numbers).value_or("");
+  return !values->bytes.empty();
+}
+
+absl::Status WrongValue(const Field& field) {
+  std::string expected(kFieldTypeNames[static_cast<size_t>(field.type)]);
+  if (field.type == FieldType::kVector) {
+    expected += fmt::format(" of {} finite {} elements", field.vector.dimensions,
+                            kElementNames[static_cast<size_t>(field.vector.element)]);
+  }
+  return absl::InvalidArgumentError(
+      fmt::format("Field {} is not a valid {}", Quoted(field.name), expected));
+}
+
+}  // namespace
+
+KeyReader::KeyReader(const Definition& definition, const Entry& entry, int64_t expired_up_to_ms)
+    : definition_(definition), entry_(entry) {
+  if (definition.json) {
+    json_ = json::DocumentOf(entry);
+  } else if (entry.type() == ValueType::kHash) {
+    hash_.emplace(entry, expired_up_to_ms);
+  }
+}
+
+bool KeyReader::IsMember() const {
+  if (json_ == nullptr && !hash_) return false;
+  if (!definition_.filter) return true;
+  std::vector<Value> row;
+  for (const std::string& name : definition_.filter_properties) {
+    Source source{.name = {}, .identifier = name};
+    if (const std::optional<size_t> field = definition_.FindField(name)) {
+      source.identifier = definition_.fields[*field].identifier;
+      source.numeric = definition_.fields[*field].type == FieldType::kNumeric;
+    }
+    row.push_back(name == "__key" ? Value::Text(std::string(entry_.key())) : Load(source, false));
+  }
+  return definition_.filter->Evaluate(row).IsTrue();
+}
+
+bool KeyReader::ReadHashField(const Field& field, FieldValues* values) const {
+  const std::optional<HashField> found = hash_->Find(field.identifier);
+  PackedScratch scratch;
+  return !found || AddText(field, found->value.View(scratch), values);
+}
+
+bool KeyReader::ReadJsonField(const Field& field, FieldValues* values) const {
+  for (const json::Value value : json::ValuesAt(*json_, field.identifier)) {
+    if (field.type == FieldType::kVector) {
+      if (!AddJsonVector(field, value, values)) return false;
+    } else if (value.kind() != json::Kind::kArray) {
+      if (!AddJsonScalar(field, value, values)) return false;
+    } else {
+      for (json::Items items(value); items.Next();) {
+        if (!AddJsonScalar(field, items.value(), values)) return false;
+      }
+    }
+  }
+  return true;
+}
+
+absl::StatusOr<Document> KeyReader::Read() const {
+  Document document;
+  if (entry_.has_deadline()) document.deadline_ms = entry_.deadline_ms();
+  document.fields.resize(definition_.fields.size());
+  for (size_t i = 0; i < document.fields.size(); ++i) {
+    const Field& field = definition_.fields[i];
+    FieldValues* const values = &document.fields[i];
+    if (!(hash_ ? ReadHashField(field, values) : ReadJsonField(field, values))) {
+      return WrongValue(field);
+    }
+  }
+  return document;
+}
+
+Value KeyReader::Load(const Source& source, bool all_values) const {
+  if (hash_) {
+    const std::optional<HashField> found = hash_->Find(source.identifier);
+    if (!found) return {};
+    std::string text = found->value.ToString();
+    const std::optional<double> number = source.numeric ? ParseDouble(text) : std::nullopt;
+    return number ? Value::Number(*number, std::move(text)) : Value::Text(std::move(text));
+  }
+  const std::vector<json::Value> values = json::ValuesAt(*json_, source.identifier);
+  if (values.empty()) return {};
+  if (all_values) {
+    std::string text;
+    for (const json::Value value : values) {
+      text += (text.empty() ? "[" : ",") + json::TextOf(*json_, value);
+    }
+    return Value::Text(text + "]");
+  }
+  const json::Value first = values[0];
+  if (first.kind() == json::Kind::kNull) return Value::Null();
+  if (first.kind() == json::Kind::kString) return Value::Text(std::string(first.String()));
+  std::string text = json::TextOf(*json_, first);
+  return first.IsNumber() ? Value::Number(first.Double(), std::move(text))
+                          : Value::Text(std::move(text));
+}
+
+void KeyReader::LoadAll(bool all_values, NamedValues* out) const {
+  if (!hash_) {
+    out->emplace_back("$", Load({.name = {}, .identifier = "$"}, all_values));
+    return;
+  }
+  hash_->ForEach([&](const HashField& field) {
+    out->emplace_back(field.name.ToString(), Value::Text(field.value.ToString()));
+  });
+}
+
+}  // namespace norn::search

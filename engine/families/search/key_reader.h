@@ -1,0 +1,44 @@
+#pragma once
+// KeyReader: a hash or a JSON document as an index sees it. Lives under the token of the key's shard, and changes nothing.
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "engine/families/hashes/hash_value.h"
+#include "engine/families/json/path_value.h"
+#include "engine/search/document.h"
+#include "engine/search/request.h"
+
+namespace norn::search {
+
+class KeyReader {
+ public:
+  // A hash's fields with a deadline up to `expired_up_to_ms` are not there.
+  KeyReader(const Definition& definition, const Entry& entry, int64_t expired_up_to_ms);
+
+  // Whether the key has the index's type and passes its FILTER. The other calls require that.
+  bool IsMember() const;
+  // Whether its values can change without a write.
+  bool has_field_deadlines() const { return hash_ && hash_->has_deadlines(); }
+
+  // InvalidArgument: a field has a value of the wrong kind, which keeps the key out of the index.
+  absl::StatusOr<Document> Read() const;
+
+  // Loads a source of kind kDocument. Of a JSON path it takes the first value, or with `all_values` all of them as an array's text.
+  Value Load(const Source& source, bool all_values) const;
+  // Appends every field of a hash, or the whole JSON document as "$".
+  void LoadAll(bool all_values, NamedValues* out) const;
+
+ private:
+  bool ReadHashField(const Field& field, FieldValues* values) const;
+  bool ReadJsonField(const Field& field, FieldValues* values) const;
+
+  const Definition& definition_;
+  const Entry& entry_;
+  std::optional<HashReader> hash_;
+  const json::Document* json_ = nullptr;
+};
+
+}  // namespace norn::search

@@ -1,0 +1,83 @@
+#pragma once
+// What commands ask of the node's search indexes. Implemented by engine/shard/index_service.h, and reached through the change listener
+// of the keyspaces, so that data which is being loaded has indexes of its own.
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "engine/command/command.h"
+#include "engine/search/catalog.h"
+
+namespace norn {
+
+namespace search {
+class Cursors;
+class Index;
+class Pace;
+struct WalkScratch;
+}  // namespace search
+
+// Outside of transactions and scripts, the dispatcher gives these commands no token; they take one at a time.
+inline bool TakesOwnTokens(const CommandSpec& spec) {
+  return spec.placement == Placement::kAllShards && spec.Has(kReadonly) && spec.group == "search";
+}
+
+// Which tokens a caller holds.
+enum class HeldTokens : uint8_t { kNone, kAll };
+
+class SearchControl {
+ public:
+  // Parks unless every token is held.
+  virtual std::shared_ptr<const search::Catalog> CurrentCatalog(HeldTokens held) = 0;
+  // Makes the indexes that are new in `catalog`, extends those with a new definition and drops those that it lacks. Requires every
+  // token. Never parks.
+  virtual void ReplaceCatalog(search::Catalog catalog) = 0;
+
+  struct View {
+    const search::Index& index;
+    search::WalkScratch& scratch;
+    uint64_t mark;   // for VisitShard
+    double scanned;  // the share of the keys that the backfill has read
+    bool backfilling;
+    bool paused;        // for lack of memory
+    uint64_t failures;  // keys left out for a wrong value
+    const std::string& last_failure;
+    const std::string& last_failed_key;
+  };
+  // Calls `read` while the index holds every write that was complete before, and does not change. `read` must not wait for a token.
+  // NotFound: the index was dropped. Parks.
+  virtual absl::Status Read(const search::CatalogEntry& entry, HeldTokens held,
+                            absl::FunctionRef<void(const View&)> read) = 0;
+  // Helps to rebuild an index that was loaded with the data, until it is complete or the pace stops. Parks.
+  virtual void AwaitRebuild(const search::CatalogEntry& entry, HeldTokens held,
+                            search::Pace& pace) = 0;
+
+  // Calls `visit` under the shard's token. `unchanged`: no indexed key of the shard has changed since the View with this mark. Parks.
+  virtual void VisitShard(uint32_t shard, HeldTokens held, uint64_t mark,
+                          absl::FunctionRef<void(bool unchanged)> visit) = 0;
+
+  // Calls `use`, which must not park, with the node's cursors. Parks.
+  virtual void UseCursors(absl::FunctionRef<void(search::Cursors&)> use) = 0;
+
+ protected:
+  ~SearchControl() = default;
+};
+
+class SearchListener : public ChangeListener {
+ public:
+  virtual SearchControl& control() = 0;
+};
+
+// Returns null where keyspaces belong to no node. Needs no token: the listener does not change while a node runs.
+SearchControl* SearchOf(const CommandContext& c);
+
+// Indexes go with their keys. Both require every token, and precede the change of the keys.
+// Drops the indexes of one database, or of all.
+void DropIndexesOf(const CommandContext& c, std::optional<DbIndex> db);
+void SwapIndexesOf(const CommandContext& c, DbIndex a, DbIndex b);
+
+}  // namespace norn

@@ -1,0 +1,38 @@
+#include "engine/node/index_records.h"
+
+#include "engine/base/number.h"
+#include "engine/base/words.h"
+#include "engine/keyspace/effect_log.h"
+
+namespace norn {
+
+std::string IndexRecord(const IndexService::Command& command) {
+  std::string record(Int64Text(command.db.value).view());
+  for (const std::string& arg : command.args) record += " " + QuoteWord(arg);
+  return record;
+}
+
+absl::StatusOr<IndexService::Command> ParseIndexRecord(std::string_view record) {
+  std::vector<std::string> args;
+  const bool defines = SplitWords(record, &args) && args.size() > 2 &&
+                       (args[1] == "FT.CREATE" || args[1] == "FT.ALIASADD");
+  const std::optional<uint64_t> db = defines ? ParseUint64(args[0]) : std::nullopt;
+  if (!db || *db > INT32_MAX) {
+    return absl::InvalidArgumentError("the definition of a search index is damaged");
+  }
+  args.erase(args.begin());
+  return IndexService::Command{DbIndex{static_cast<uint32_t>(*db)}, std::move(args)};
+}
+
+void AppendIndexCommand(const IndexService::Command& command, ByteBuffer* out) {
+  const Int64Text db(command.db.value);
+  AppendCommand(out, std::vector<std::string_view>{"SELECT", db.view()});
+  AppendCommand(out, std::vector<std::string_view>(command.args.begin(), command.args.end()));
+}
+
+absl::Status IndexRecordLoader::OnAux(std::string_view key, std::string_view value) {
+  if (key == kIndexRecordName) records_.emplace_back(value);
+  return RdbLoader::OnAux(key, value);
+}
+
+}  // namespace norn

@@ -1,0 +1,36 @@
+#pragma once
+// The definitions of search indexes in snapshots. Each is an aux field, which servers that do not know it skip: the database, then
+// FT.CREATE or FT.ALIASADD with its arguments, quoted as in a config file. The contents of an index are rebuilt from the keys.
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "engine/base/byte_buffer.h"
+#include "engine/persist/rdb_loader.h"
+#include "engine/shard/index_service.h"
+
+namespace norn {
+
+inline constexpr std::string_view kIndexRecordName = "norn-search";
+
+std::string IndexRecord(const IndexService::Command& command);
+absl::StatusOr<IndexService::Command> ParseIndexRecord(std::string_view record);
+
+// Appends SELECT and the command, for a log's base that is made of commands.
+void AppendIndexCommand(const IndexService::Command& command, ByteBuffer* out);
+
+// Loads a snapshot and keeps its index records.
+class IndexRecordLoader final : public persist::RdbLoader {
+ public:
+  using RdbLoader::RdbLoader;
+
+  absl::Status OnAux(std::string_view key, std::string_view value) override;
+  const std::vector<std::string>& records() const { return records_; }
+
+ private:
+  std::vector<std::string> records_;
+};
+
+}  // namespace norn

@@ -1,0 +1,220 @@
+#include "engine/search/definition.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "engine/base/words.h"
+#include "engine/search/args.h"
+
+namespace norn::search {
+namespace {
+
+constexpr size_t kFieldsMax = 1024;
+constexpr size_t kPrefixesMax = 256;
+constexpr int64_t kDimensionsMax = 32768;
+constexpr int64_t kLinksMax = 512;
+constexpr int64_t kEfConstructionMax = 4096;
+constexpr int64_t kEfRuntimeMax = 1'000'000;
+
+template <typename Enum>
+Enum ParseChoice(Args& args, std::string_view what, std::span<const std::string_view> names) {
+  const std::string_view given = args.Text(what);
+  for (size_t i = 0; i < names.size(); ++i) {
+    if (WordIs(given, Lower(names[i]))) return static_cast<Enum>(i);
+  }
+  args.Fail(
+      fmt::format("{} must be one of {}, not {}", what, fmt::join(names, ", "), Quoted(given)));
+  return Enum();
+}
+
+VectorOptions ParseVectorOptions(Args& outer) {
+  constexpr std::string_view kAlgorithms[] = {"FLAT", "HNSW"};
+  VectorOptions options;
+  options.hnsw = ParseChoice<bool>(outer, "The vector algorithm", kAlgorithms);
+  Args args(outer.Counted("VECTOR"));
+  bool has_type = false;
+  bool has_metric = false;
+  while (!args.done()) {
+    if (args.Accept("type")) {
+      options.element = ParseChoice<Element>(args, "TYPE", kElementNames);
+      has_type = true;
+    } else if (args.Accept("distance_metric")) {
+      options.metric = ParseChoice<Metric>(args, "DISTANCE_METRIC", kMetricNames);
+      has_metric = true;
+    } else if (args.Accept("dim")) {
+      options.dimensions = static_cast<uint32_t>(args.Integer("DIM", 1, kDimensionsMax));
+    } else if (args.Accept("initial_cap") || args.Accept("block_size")) {
+      args.Integer("INITIAL_CAP or BLOCK_SIZE", 0, INT64_MAX);  // the store grows in small chunks
+    } else if (args.Accept("m")) {
+      options.m = static_cast<uint32_t>(args.Integer("M", 2, kLinksMax));
+    } else if (args.Accept("ef_construction")) {
+      options.ef_construction =
+          static_cast<uint32_t>(args.Integer("EF_CONSTRUCTION", 1, kEfConstructionMax));
+    } else if (args.Accept("ef_runtime")) {
+      options.ef_runtime = static_cast<uint32_t>(args.Integer("EF_RUNTIME", 1, kEfRuntimeMax));
+    } else if (args.Accept("epsilon")) {
+      options.epsilon = args.Number("EPSILON");
+      if (options.epsilon < 0) args.Fail("EPSILON must not be negative");
+    } else {
+      args.FailUnknown();
+    }
+  }
+  if (!has_type || !has_metric || options.dimensions == 0) {
+    args.Fail("A vector field needs TYPE, DIM and DISTANCE_METRIC");
+  }
+  outer.Merge(args);
+  return options;
+}
+
+// Returns false if the next argument is no option of this field.
+bool ParseFieldOption(Args& args, Field& field) {
+  const bool tag = field.type == FieldType::kTag;
+  const bool text = field.type == FieldType::kText;
+  const auto flag = [&](std::string_view keyword, bool& value) {
+    const bool given = args.Accept(keyword);
+    value |= given;
+    return given;
+  };
+  if (tag && args.Accept("separator")) {
+    const std::string_view separator = args.Text("SEPARATOR");
+    if (separator.size() != 1) args.Fail("SEPARATOR must be one character");
+    field.separator = separator.empty() ? ',' : separator[0];
+    return true;
+  }
+  if (text && args.Accept("weight")) {
+    field.weight = args.Number("WEIGHT");
+    return true;
+  }
+  if (text && args.Accept("phonetic")) return !args.Text("PHONETIC").empty();
+  return flag("sortable", field.sortable) || flag("unf", field.unnormalized) ||
+         flag("noindex", field.no_index) || flag("indexmissing", field.index_missing) ||
+         (tag && flag("casesensitive", field.case_sensitive)) ||
+         (text && (flag("nostem", field.no_stem) || args.Accept("nosuffixtrie"))) ||
+         ((tag || text) &&
+          (flag("indexempty", field.index_empty) || flag("withsuffixtrie", field.suffix_trie)));
+}
+
+void ParseField(Args& args, Definition& definition) {
+  Field field;
+  field.identifier = args.Text("the field");
+  field.name = args.Accept("as") ? std::string(args.Text("AS")) : field.identifier;
+  field.type =
+      ParseChoice<FieldType>(args, "The type of field " + Quoted(field.name), kFieldTypeNames);
+  if (field.type == FieldType::kVector) field.vector = ParseVectorOptions(args);
+  if (field.type == FieldType::kTag && !definition.json) field.separator = ',';
+  while (ParseFieldOption(args, field)) {
+  }
+  if (definition.FindField(field.name)) args.Fail("Duplicate field in schema - " + field.name);
+  if (definition.fields.size() == kFieldsMax) {
+    args.Fail(fmt::format("An index has at most {} fields", kFieldsMax));
+  }
+  definition.fields.push_back(std::move(field));
+}
+
+// Accepts the options that only matter to full-text search. They stay in Definition::args.
+bool ParseTextOption(Args& args, Definition& definition) {
+  if (args.Accept("language")) {
+    definition.language = Lower(args.Text("LANGUAGE"));
+  } else if (args.Accept("stopwords")) {
+    const std::span<const std::string_view> words = args.Counted("STOPWORDS");
+    definition.stop_words.emplace(words.begin(), words.end());
+  } else if (args.Accept("nostopwords")) {
+    definition.stop_words.emplace();
+  } else if (args.Accept("minstemsize")) {
+    args.Integer("MINSTEMSIZE", 0, INT32_MAX);
+  } else if (args.Accept("punctuation") || args.Accept("language_field")) {
+    args.Text("PUNCTUATION or LANGUAGE_FIELD");
+  } else {
+    return args.Accept("nooffsets") || args.Accept("withoffsets") || args.Accept("nohl") ||
+           args.Accept("nofields") || args.Accept("nofreqs") || args.Accept("maxtextfields") ||
+           args.Accept("nostem");
+  }
+  return true;
+}
+
+void ParseIndexOption(Args& args, Definition& definition) {
+  constexpr std::string_view kKeyTypes[] = {"HASH", "JSON"};
+  if (args.Accept("on")) {
+    definition.json = ParseChoice<bool>(args, "ON", kKeyTypes);
+  } else if (args.Accept("prefix")) {
+    for (const std::string_view prefix : args.Counted("PREFIX")) {
+      definition.prefixes.emplace_back(prefix);
+    }
+    if (definition.prefixes.size() > kPrefixesMax) {
+      args.Fail(fmt::format("An index has at most {} prefixes", kPrefixesMax));
+    }
+  } else if (args.Accept("filter")) {
+    definition.filter_text = args.Text("FILTER");
+  } else if (args.Accept("score")) {
+    definition.score = args.Number("SCORE");
+  } else if (args.Accept("skipinitialscan")) {
+    definition.skip_initial_scan = true;
+  } else if (args.Accept("temporary") || args.Accept("score_field") ||
+             args.Accept("payload_field")) {
+    args.Fail("TEMPORARY, SCORE_FIELD and PAYLOAD_FIELD are not supported");
+  } else if (!ParseTextOption(args, definition)) {
+    args.FailUnknown();
+  }
+}
+
+absl::Status CompileFilter(Definition& definition) {
+  if (definition.filter_text.empty()) return absl::OkStatus();
+  absl::StatusOr<Expression> filter =
+      Expression::Parse(definition.filter_text, {}, [&](std::string_view name) {
+        definition.filter_properties.emplace_back(name);
+        return std::optional(definition.filter_properties.size() - 1);
+      });
+  if (!filter.ok()) return filter.status();
+  definition.filter = *std::move(filter);
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+bool Definition::Covers(std::string_view key) const {
+  return std::any_of(prefixes.begin(), prefixes.end(),
+                     [&](const std::string& prefix) { return key.starts_with(prefix); });
+}
+
+std::optional<size_t> Definition::FindField(std::string_view field_name) const {
+  for (size_t i = 0; i < fields.size(); ++i) {
+    if (fields[i].name == field_name) return i;
+  }
+  return std::nullopt;
+}
+
+absl::StatusOr<Definition> ParseDefinition(std::span<const std::string_view> all) {
+  Args args(all);
+  Definition definition;
+  definition.name = args.Text("the index name");
+  while (!args.done() && !args.Accept("schema")) ParseIndexOption(args, definition);
+  if (args.done()) args.Fail("An index needs SCHEMA and at least one field");
+  while (!args.done()) ParseField(args, definition);
+  if (!args.status().ok()) return args.status();
+  if (absl::Status status = CompileFilter(definition); !status.ok()) return status;
+  if (definition.prefixes.empty()) definition.prefixes.emplace_back();
+  definition.args.assign(all.begin(), all.end());
+  return definition;
+}
+
+absl::StatusOr<Definition> WithFields(const Definition& definition,
+                                      std::span<const std::string_view> added) {
+  Definition alone = definition;
+  for (Args args(added); !args.done();) {
+    ParseField(args, alone);
+    if (!args.status().ok()) return args.status();
+  }
+  // A restart parses all arguments in one go, where a field named like an option would change the field before it.
+  std::vector<std::string_view> all(definition.args.begin(), definition.args.end());
+  all.insert(all.end(), added.begin(), added.end());
+  absl::StatusOr<Definition> joined = ParseDefinition(all);
+  const size_t first = definition.fields.size();
+  if (joined.ok() && joined->fields.size() == alone.fields.size() && first < alone.fields.size() &&
+      joined->fields[first].identifier == alone.fields[first].identifier) {
+    return joined;
+  }
+  return absl::InvalidArgumentError("SCHEMA ADD needs a field whose name is not that of an option");
+}
+
+}  // namespace norn::search

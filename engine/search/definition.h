@@ -1,0 +1,64 @@
+#pragma once
+// Definition: what FT.CREATE says about an index.
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "engine/search/expression.h"
+#include "engine/search/vector_index.h"
+
+namespace norn::search {
+
+// A TEXT field can be returned, loaded and sorted by. Queries cannot search it yet.
+enum class FieldType : uint8_t { kTag, kNumeric, kGeo, kVector, kText };
+inline constexpr std::string_view kFieldTypeNames[] = {"TAG", "NUMERIC", "GEO", "VECTOR", "TEXT"};
+
+struct Field {
+  std::string identifier;  // a hash's field, or a JSON path
+  std::string name;        // in queries
+  FieldType type = FieldType::kTag;
+  bool sortable = false;
+  bool unnormalized = false;  // UNF: sorts with its letter case
+  bool no_index = false;
+  bool index_empty = false;
+  bool index_missing = false;
+  bool case_sensitive = false;
+  bool suffix_trie = false;
+  bool no_stem = false;
+  double weight = 1;
+  std::optional<char> separator;
+  VectorOptions vector;
+};
+
+struct Definition {
+  std::string name;
+  bool json = false;
+  std::vector<std::string> prefixes;  // at least one; "" covers all keys
+  std::string filter_text;
+  std::optional<Expression> filter;
+  std::vector<std::string> filter_properties;  // what the filter's row holds
+  double score = 1;
+  bool skip_initial_scan = false;
+  std::string language = "english";
+  std::optional<std::vector<std::string>> stop_words;
+  std::vector<Field> fields;
+  // The arguments of an FT.CREATE that makes this definition, from the name on. Snapshots store them.
+  std::vector<std::string> args;
+
+  bool Covers(std::string_view key) const;
+  std::optional<size_t> FindField(std::string_view field_name) const;
+};
+
+// Parses the arguments of FT.CREATE, from the name on.
+absl::StatusOr<Definition> ParseDefinition(std::span<const std::string_view> args);
+// Returns the definition with the fields that `args` describe appended.
+absl::StatusOr<Definition> WithFields(const Definition& definition,
+                                      std::span<const std::string_view> args);
+
+}  // namespace norn::search

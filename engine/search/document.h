@@ -1,0 +1,33 @@
+#pragma once
+// Document: what an index keeps of one key.
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/search/definition.h"
+
+namespace norn::search {
+
+struct FieldValues {
+  bool present = false;
+  std::vector<double> numbers;    // NUMERIC; GEO: latitude and longitude of each point
+  std::vector<std::string> tags;  // TAG
+  std::string bytes;  // VECTOR: the stored form; SORTABLE TAG and TEXT: what it sorts by
+};
+
+struct Document {
+  static constexpr int64_t kNeverExpires = INT64_MAX;
+
+  std::vector<FieldValues> fields;  // in the order of the definition
+  int64_t deadline_ms = kNeverExpires;
+
+  // Returns a hash of the fields, by which a reader tells whether the index has their current values.
+  uint64_t Fingerprint() const;
+};
+
+// Adds a hash's value, or a JSON string. Returns false if it is no value of the field's type.
+bool AddText(const Field& field, std::string_view text, FieldValues* values);
+
+}  // namespace norn::search

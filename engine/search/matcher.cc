@@ -1,0 +1,164 @@
+#include "engine/search/matcher.h"
+
+#include <algorithm>
+#include <bit>
+
+#include "engine/base/check.h"
+
+namespace norn::search {
+namespace {
+
+// If more than one document in so many may match, testing all of them is faster than listing candidates.
+constexpr size_t kListingShare = 4;
+// Up to so many candidates are sorted; more go through a bitmap.
+constexpr size_t kSortedCandidatesMax = 1024;
+
+bool InRanges(const std::vector<Range>& ranges, double number) {
+  const auto range = std::partition_point(ranges.begin(), ranges.end(),
+                                          [&](const Range& some) { return some.max < number; });
+  return range != ranges.end() && range->min <= number;
+}
+
+void SortDistinct(std::vector<DocId>* docs, DocId limit, Pace& pace) {
+  if (docs->size() <= kSortedCandidatesMax) {
+    std::sort(docs->begin(), docs->end());
+    docs->erase(std::unique(docs->begin(), docs->end()), docs->end());
+    return;
+  }
+  std::vector<uint64_t> bits(limit / 64 + 1);
+  for (const DocId doc : *docs) bits[doc / 64] |= uint64_t{1} << doc % 64;
+  docs->clear();
+  for (size_t at = 0; at < bits.size() && pace.Step(); ++at) {
+    for (uint64_t word = bits[at]; word != 0; word &= word - 1) {
+      docs->push_back(static_cast<DocId>(at * 64 + static_cast<size_t>(std::countr_zero(word))));
+    }
+  }
+}
+
+}  // namespace
+
+Matcher::Matcher(const Index& index, const Query& query, int64_t now_ms, WalkScratch& scratch,
+                 Pace& pace)
+    : index_(index), query_(query), now_ms_(now_ms), scratch_(scratch), pace_(pace) {
+  root_ = Bind(query.filter);
+}
+
+Matcher::Node Matcher::Bind(const Condition& condition) {
+  using Kind = Condition::Kind;
+  ++node_count_;
+  Node node{.condition = &condition, .estimate = index_.size()};
+  for (const Condition& child : condition.children) node.children.push_back(Bind(child));
+  if (condition.kind == Kind::kAnd) {
+    std::stable_sort(node.children.begin(), node.children.end(),
+                     [](const Node& a, const Node& b) { return a.estimate < b.estimate; });
+    node.estimate = node.children[0].estimate;
+  } else if (condition.kind == Kind::kOr) {
+    node.estimate = 0;
+    for (const Node& child : node.children) node.estimate += child.estimate;
+  } else if (condition.kind == Kind::kNear) {
+    BindNear(&node);
+  } else if (condition.kind == Kind::kRange || condition.kind == Kind::kTags ||
+             condition.kind == Kind::kCircle) {
+    BindRanges(&node);
+  }
+  return node;
+}
+
+void Matcher::BindRanges(Node* node) {
+  const Condition& condition = *node->condition;
+  const Index::Column& column = index_.column(condition.field);
+  std::vector<Range>& ranges = node->ranges;
+  node->numbers = &column.numbers;
+  if (condition.kind == Condition::Kind::kRange) {
+    ranges = {condition.range};
+  } else if (condition.kind == Condition::Kind::kCircle) {
+    ranges = {LatitudesAround(condition.center, condition.radius_m)};
+  } else {
+    node->numbers = &column.tags.ids();
+    std::vector<DocId> ids;
+    for (const TagPattern& tag : condition.tags) {
+      column.tags.Find(tag, &ids, pace_);
+      if (ids.size() > 2 * size_t{column.tags.id_limit()}) {
+        SortDistinct(&ids, column.tags.id_limit(), pace_);
+      }
+    }
+    SortDistinct(&ids, column.tags.id_limit(), pace_);
+    for (const DocId id : ids) {
+      const auto number = static_cast<double>(id);
+      if (ranges.empty() || ranges.back().max + 1 < number) ranges.push_back({number, number});
+      ranges.back().max = number;
+    }
+  }
+  node->estimate = 0;
+  for (size_t i = 0; i < ranges.size() && pace_.Step(); ++i) {
+    node->estimate += node->numbers->Count(ranges[i]);
+  }
+}
+
+void Matcher::BindNear(Node* node) {
+  const VectorClause& clause = query_.vectors[node->condition->clause];
+  const VectorIndex& vectors = *index_.column(clause.field).vectors;
+  const VectorIndex::Probe probe{vectors.space().Ref(clause.vector), 0, nullptr, scratch_, pace_};
+  node->docs = vectors.Within(probe, clause.radius, clause.epsilon);
+  SortDistinct(&node->docs, index_.doc_limit(), pace_);
+  node->estimate = node->docs.size();
+}
+
+bool Matcher::Holds(const Node& node, DocId doc) const {
+  using Kind = Condition::Kind;
+  const Condition& condition = *node.condition;
+  const auto holds = [&](const Node& child) { return Holds(child, doc); };
+  switch (condition.kind) {
+    case Kind::kAll:
+      return true;
+    case Kind::kAnd:
+      return std::all_of(node.children.begin(), node.children.end(), holds);
+    case Kind::kOr:
+      return std::any_of(node.children.begin(), node.children.end(), holds);
+    case Kind::kNot:
+      return !holds(node.children[0]);
+    case Kind::kNear:
+      return std::binary_search(node.docs.begin(), node.docs.end(), doc);
+    case Kind::kMissing:
+      return !index_.column(condition.field).Has(doc);
+    case Kind::kRange:
+    case Kind::kTags:
+    case Kind::kCircle:
+      break;
+  }
+  const std::span<const double> numbers = node.numbers->Of(doc);
+  const bool circle = condition.kind == Kind::kCircle;
+  for (size_t at = 0; at < numbers.size(); at += circle ? 2 : 1) {
+    if (!InRanges(node.ranges, numbers[at])) continue;
+    if (!circle) return true;
+    const Point point{.longitude = numbers[at + 1], .latitude = numbers[at]};
+    if (MetersBetween(condition.center, point) <= condition.radius_m) return true;
+  }
+  return false;
+}
+
+// Requires an estimate below the size of the index, which rules out the conditions that cannot list.
+void Matcher::ListCandidates(const Node& node, std::vector<DocId>* docs) const {
+  CHECK(node.estimate < index_.size());
+  if (node.condition->kind == Condition::Kind::kAnd) return ListCandidates(node.children[0], docs);
+  for (const Node& child : node.children) ListCandidates(child, docs);
+  for (const Range& range : node.ranges) node.numbers->List(range, docs, pace_);
+  docs->insert(docs->end(), node.docs.begin(), node.docs.end());
+}
+
+void Matcher::ForEach(absl::FunctionRef<bool(DocId)> visit) const {
+  if (estimate() * kListingShare >= index_.size()) {
+    for (DocId doc = 0; doc < index_.doc_limit() && pace_.Step(node_count_); ++doc) {
+      if (Matches(doc) && !visit(doc)) return;
+    }
+    return;
+  }
+  std::vector<DocId> docs;
+  ListCandidates(root_, &docs);
+  SortDistinct(&docs, index_.doc_limit(), pace_);
+  for (const DocId doc : docs) {
+    if (!pace_.Step(node_count_) || (Matches(doc) && !visit(doc))) return;
+  }
+}
+
+}  // namespace norn::search

@@ -1,0 +1,127 @@
+#include "engine/search/pipeline.h"
+
+#include <algorithm>
+
+namespace norn::search {
+namespace {
+
+constexpr size_t kStepsPerStage = 4;
+
+auto RowOrder(const Stage& stage) {
+  return [&stage](const auto& a, const auto& b) {
+    for (const SortKey& key : stage.keys) {
+      const int order =
+          CompareForSort(a.row.values[key.column], b.row.values[key.column], key.descending);
+      if (order != 0) return order < 0;
+    }
+    return a.arrival < b.arrival;
+  };
+}
+
+}  // namespace
+
+Pipeline::Pipeline(const std::vector<Stage>& stages, size_t rows_max, Pace& pace)
+    : stages_(stages), rows_max_(rows_max), pace_(pace), states_(stages.size()) {}
+
+bool Pipeline::Fits(size_t rows) {
+  too_many_ |= rows > rows_max_;
+  return !too_many_;
+}
+
+bool Pipeline::PushFrom(size_t first, Row row) {
+  for (size_t at = first; at < stages_.size(); ++at) {
+    const Stage& stage = stages_[at];
+    const size_t steps = stage.expression ? stage.expression->size() : stage.reducers.size();
+    if (!pace_.Step(kStepsPerStage + steps)) return false;
+    const size_t seen = states_[at].seen++;
+    switch (stage.kind) {
+      case Stage::Kind::kApply: {
+        Value value = stage.expression->Evaluate(row.values);
+        row.values[stage.target] = value.is_nil() ? Value::Null() : std::move(value);
+        break;
+      }
+      case Stage::Kind::kFilter:
+        if (!stage.expression->Evaluate(row.values).IsTrue()) return true;
+        break;
+      case Stage::Kind::kLimit:
+        if (seen < stage.offset) return true;
+        if (seen - stage.offset >= stage.count) return false;
+        break;
+      case Stage::Kind::kSort:
+        return Sort(at, std::move(row));
+      case Stage::Kind::kGroup:
+        return Group(at, row);
+    }
+  }
+  result_.push_back(std::move(row));
+  return Fits(result_.size());
+}
+
+bool Pipeline::Sort(size_t at, Row row) {
+  std::vector<Arrived>& heap = states_[at].heap;
+  heap.push_back({std::move(row), states_[at].seen});
+  std::push_heap(heap.begin(), heap.end(), RowOrder(stages_[at]));
+  if (heap.size() > stages_[at].count) {
+    std::pop_heap(heap.begin(), heap.end(), RowOrder(stages_[at]));
+    heap.pop_back();
+  }
+  return Fits(heap.size());
+}
+
+// A row with a list for a key belongs to the group of each of its items.
+bool Pipeline::Group(size_t at, const Row& row) {
+  const Stage& stage = stages_[at];
+  std::vector<size_t> items(stage.keys.size());
+  for (bool more = true; more;) {
+    Value key = Value::List({});
+    bool carry = true;
+    for (size_t i = 0; i < items.size(); ++i) {
+      const Value& value = row.values[stage.keys[i].column];
+      const Value& item = value.list.empty() ? value : value.list[items[i]];
+      key.list.push_back(item.is_nil() ? Value::Null() : item);
+      if (carry) items[i] = items[i] + 1 < value.list.size() ? items[i] + 1 : 0;
+      carry &= items[i] == 0;
+    }
+    more = !carry;
+    std::vector<Reduction>& group =
+        states_[at].groups.try_emplace(std::move(key), stage.reducers.size()).first->second;
+    for (size_t i = 0; i < group.size(); ++i) group[i].Add(stage.reducers[i], row.values);
+    if (!Fits(states_[at].groups.size()) || !pace_.Step(kStepsPerStage)) return false;
+  }
+  return true;
+}
+
+void Pipeline::FinishSort(size_t at) {
+  std::vector<Arrived> heap = std::move(states_[at].heap);
+  for (auto end = heap.end(); end != heap.begin(); --end) {
+    if (!pace_.Step(kStepsPerStage)) return;
+    std::pop_heap(heap.begin(), end, RowOrder(stages_[at]));
+  }
+  for (Arrived& arrived : heap) {
+    if (!PushFrom(at + 1, std::move(arrived.row))) return;
+  }
+}
+
+void Pipeline::FinishGroup(size_t at) {
+  const Stage& stage = stages_[at];
+  auto& groups = states_[at].groups;
+  while (!groups.empty() && pace_.Step(kStepsPerStage)) {
+    auto group = groups.extract(groups.begin());
+    Row row{std::move(group.key().list)};
+    for (size_t i = 0; i < stage.reducers.size(); ++i) {
+      row.values.push_back(group.mapped()[i].Finish(stage.reducers[i]));
+    }
+    row.values.resize(stage.width);
+    if (!PushFrom(at + 1, std::move(row))) return;
+  }
+}
+
+std::vector<Row> Pipeline::Finish() {
+  for (size_t at = 0; at < stages_.size() && !too_many_; ++at) {
+    if (stages_[at].kind == Stage::Kind::kSort) FinishSort(at);
+    if (stages_[at].kind == Stage::Kind::kGroup) FinishGroup(at);
+  }
+  return std::move(result_);
+}
+
+}  // namespace norn::search

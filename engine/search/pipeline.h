@@ -1,0 +1,82 @@
+#pragma once
+// Pipeline: the stages of FT.AGGREGATE. Rows pass through one at a time; only GROUPBY and SORTBY keep any.
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "engine/search/expression.h"
+#include "engine/search/pace.h"
+#include "engine/search/reducers.h"
+
+namespace norn::search {
+
+using NamedValues = std::vector<std::pair<std::string, Value>>;
+
+struct Row {
+  std::vector<Value> values;  // by column
+  NamedValues others = {};    // what LOAD * adds
+};
+
+struct SortKey {
+  size_t column = 0;
+  bool descending = false;
+};
+
+// Uses the members that its kind needs.
+struct Stage {
+  enum class Kind : uint8_t { kApply, kFilter, kLimit, kSort, kGroup };
+
+  Kind kind = Kind::kLimit;
+  std::optional<Expression> expression = {};
+  size_t target = 0;  // the column of APPLY's result
+  size_t offset = 0;
+  size_t count = 0;  // rows that LIMIT and SORTBY pass on
+  std::vector<SortKey> keys = {};
+  // GROUPBY makes rows of `width` columns: its keys, its reducers, then those of later stages.
+  std::vector<Reducer> reducers = {};
+  size_t width = 0;
+};
+
+class Pipeline {
+ public:
+  // `stages` outlive it. No stage keeps more than `rows_max` rows, nor does the result.
+  Pipeline(const std::vector<Stage>& stages, size_t rows_max, Pace& pace);
+
+  // Returns false if further rows cannot change the result.
+  bool Push(Row row) { return PushFrom(0, std::move(row)); }
+  // Returns the result. It is incomplete if the pace stopped or there were too many rows.
+  std::vector<Row> Finish();
+  bool has_too_many_rows() const { return too_many_; }
+
+ private:
+  struct Arrived {
+    Row row;
+    size_t arrival;
+  };
+  struct State {
+    size_t seen = 0;
+    std::vector<Arrived> heap;  // the last in order at its front
+    std::map<Value, std::vector<Reduction>, ValueLess> groups;
+  };
+
+  bool PushFrom(size_t first, Row row);
+  bool Fits(size_t rows);
+  bool Sort(size_t at, Row row);
+  bool Group(size_t at, const Row& row);
+  void FinishSort(size_t at);
+  void FinishGroup(size_t at);
+
+  const std::vector<Stage>& stages_;
+  const size_t rows_max_;
+  Pace& pace_;
+  std::vector<State> states_;
+  std::vector<Row> result_;
+  bool too_many_ = false;
+};
+
+}  // namespace norn::search

@@ -1,0 +1,425 @@
+#include "engine/search/query.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+#include <limits>
+#include <utility>
+
+#include "engine/base/number.h"
+#include "engine/base/words.h"
+#include "engine/search/args.h"
+#include "engine/search/letters.h"
+
+namespace norn::search {
+namespace {
+
+constexpr double kInfinity = std::numeric_limits<double>::infinity();
+constexpr size_t kVectorClausesMax = 16;
+
+// Moves a bound that does not belong to its range inwards. Nothing lies beyond infinity.
+Range RangeOf(double min, bool min_open, double max, bool max_open) {
+  if ((min_open && min == kInfinity) || (max_open && max == -kInfinity)) return {1, 0};
+  return {min_open ? std::nextafter(min, kInfinity) : min,
+          max_open ? std::nextafter(max, -kInfinity) : max};
+}
+
+Condition Negated(Condition condition) {
+  Condition negation{.kind = Condition::Kind::kNot};
+  negation.children.push_back(std::move(condition));
+  return negation;
+}
+
+class QueryParser {
+ public:
+  QueryParser(std::string_view text, const Definition& definition, const Params& params)
+      : in_(text, params), definition_(definition) {}
+
+  absl::StatusOr<Query> Parse() {
+    query_.filter = Or();
+    if (in_.Accept("=>")) Knn();
+    if (!in_.AtEnd()) in_.Fail("unexpected " + Quoted(in_.rest().substr(0, 1)));
+    if (!in_.status().ok()) return in_.status();
+    return std::move(query_);
+  }
+
+ private:
+  using Kind = Condition::Kind;
+
+  static Condition Simplified(Condition list) {
+    if (list.children.size() != 1) return list;
+    return std::move(list.children[0]);
+  }
+
+  void Refuse(const std::string& message) { in_.Fail(absl::InvalidArgumentError(message)); }
+
+  Condition RefuseText() {
+    in_.Fail(absl::UnimplementedError(
+        "Full-text search is not supported yet: query TAG, NUMERIC, GEO and VECTOR fields"));
+    return {};
+  }
+
+  Condition Or() {
+    Condition any{.kind = Kind::kOr};
+    do {
+      any.children.push_back(And());
+    } while (in_.Accept("|"));
+    return Simplified(std::move(any));
+  }
+
+  Condition And() {
+    Condition all{.kind = Kind::kAnd};
+    do {
+      // Clients write AND between conditions, where other servers drop it as a stop word.
+      if (!all.children.empty()) in_.AcceptKeyword("and");
+      all.children.push_back(Not());
+    } while (!in_.AtEnd() && !in_.Sees("|") && !in_.Sees(")") && !in_.Sees("=>"));
+    return Simplified(std::move(all));
+  }
+
+  Condition Not() {
+    if (depth_ == kNestingMax) {
+      in_.Fail("the query is nested too deeply");
+      return {};
+    }
+    ++depth_;
+    Condition condition;
+    if (in_.Accept("-")) {
+      condition = Negated(Not());
+    } else if (in_.Accept("~")) {
+      Not();  // an optional condition only changes text scores
+    } else {
+      condition = Atom();
+      Attributes(condition.kind == Kind::kNear ? &query_.vectors[condition.clause] : nullptr);
+    }
+    --depth_;
+    return condition;
+  }
+
+  Condition Atom() {
+    if (in_.Accept("(")) {
+      Condition inner = Or();
+      in_.Expect(")");
+      return inner;
+    }
+    if (in_.Sees("@")) return FieldCondition();
+    if (in_.AcceptKeyword("ismissing")) {
+      in_.Expect("(");
+      Condition missing{.kind = Kind::kMissing, .field = FieldName()};
+      in_.Expect(")");
+      if (!definition_.fields[missing.field].index_missing) {
+        Refuse("ismissing needs a field that is defined with INDEXMISSING");
+      }
+      return missing;
+    }
+    const bool star = in_.Accept("*");
+    const std::string_view rest = in_.rest();
+    if (!rest.empty() && (IsNameByte(rest[0]) || rest.find_first_of("\"'%$\\") == 0)) {
+      return RefuseText();
+    }
+    if (!star) in_.Fail("expected a condition");
+    return {};
+  }
+
+  // Returns field 0 after an error.
+  size_t FieldName() {
+    in_.Expect("@");
+    const std::string name = in_.Name();
+    const std::optional<size_t> field = definition_.FindField(name);
+    if (!field) Refuse("Unknown field " + Quoted(name));
+    if (field && definition_.fields[*field].no_index) {
+      Refuse(fmt::format("Field {} is defined with NOINDEX", Quoted(name)));
+    }
+    return field.value_or(0);
+  }
+
+  Condition FieldCondition() {
+    const size_t field = FieldName();
+    const FieldType type = definition_.fields[field].type;
+    if (type == FieldType::kText) return RefuseText();
+    if (type == FieldType::kNumeric && !in_.Sees(":")) return Comparison(field);
+    in_.Expect(":");
+    const bool negated = in_.Accept("-");
+    if (!in_.Accept(type == FieldType::kTag ? "{" : "[")) {
+      in_.Fail(fmt::format("expected '{}' for a {} field", type == FieldType::kTag ? '{' : '[',
+                           kFieldTypeNames[static_cast<size_t>(type)]));
+      return {};
+    }
+    Condition condition = type == FieldType::kTag       ? Tags(field)
+                          : type == FieldType::kNumeric ? Between(field)
+                          : type == FieldType::kGeo     ? Circle(field)
+                                                        : Near(field);
+    in_.Expect(type == FieldType::kTag ? "}" : "]");
+    if (negated) return Negated(std::move(condition));
+    return condition;
+  }
+
+  // Reads a parameter, or what stands before the next blank or delimiter.
+  std::string_view Word() {
+    if (in_.Sees("$")) return in_.Param();
+    const std::string_view word = in_.rest().substr(0, in_.rest().find_first_of(" \t\r\n,;|)]}"));
+    in_.Skip(word.size());
+    return word;
+  }
+
+  double ToNumber(std::string_view word) {
+    const std::optional<double> number = ParseDouble(word);
+    if (!number) in_.Fail("expected a number, not " + Quoted(word));
+    return number.value_or(0);
+  }
+
+  double Number() {
+    const bool negated = in_.Sees("-$") && in_.Accept("-");
+    if (in_.Sees("+$")) in_.Skip(1);
+    const double number = ToNumber(Word());
+    in_.Accept(",");
+    return negated ? -number : number;
+  }
+
+  size_t ToCount(std::string_view word, std::string_view what) {
+    const std::optional<uint64_t> count = ParseUint64(word);
+    if (count && *count <= UINT32_MAX) return *count;
+    in_.Fail(fmt::format("{} must be a count, not {}", what, Quoted(word)));
+    return 0;
+  }
+
+  Condition Between(size_t field) {
+    const bool min_open = in_.Accept("(");
+    const double min = Number();
+    if (!min_open && in_.Sees("]"))
+      return {.kind = Kind::kRange, .field = field, .range = {min, min}};
+    const bool max_open = in_.Accept("(");
+    const double max = Number();
+    return {.kind = Kind::kRange, .field = field, .range = RangeOf(min, min_open, max, max_open)};
+  }
+
+  Condition Comparison(size_t field) {
+    for (const std::string_view sign : {"==", "!=", "<=", ">=", "<", ">"}) {
+      if (!in_.Accept(sign)) continue;
+      const double number = Number();
+      const Range range = RangeOf(sign[0] == '<' ? -kInfinity : number, sign == ">",
+                                  sign[0] == '>' ? kInfinity : number, sign == "<");
+      const Condition condition{.kind = Kind::kRange, .field = field, .range = range};
+      return sign == "!=" ? Negated(condition) : condition;
+    }
+    in_.Expect(":");
+    return {};
+  }
+
+  Condition Circle(size_t field) {
+    Condition circle{.kind = Kind::kCircle, .field = field};
+    circle.center.longitude = Number();
+    circle.center.latitude = Number();
+    const double radius = Number();
+    const std::optional<double> unit = MetersPer(Word());
+    if (!unit) in_.Fail("expected the unit m, km, mi or ft");
+    if (!circle.center.IsValid() || radius < 0) Refuse("Invalid longitude, latitude or radius");
+    circle.radius_m = radius * unit.value_or(0);
+    return circle;
+  }
+
+  Condition Tags(size_t field) {
+    Condition condition{.kind = Kind::kTags, .field = field};
+    do {
+      TagPattern& tag = condition.tags.emplace_back(Tag());
+      if (!definition_.fields[field].case_sensitive) tag.text = ToLower(tag.text);
+      if (tag.text.empty() && !definition_.fields[field].index_empty) {
+        Refuse("An empty tag needs a field that is defined with INDEXEMPTY");
+      }
+    } while (in_.Accept("|"));
+    return condition;
+  }
+
+  TagPattern Tag() {
+    using Match = TagPattern::Kind;
+    const bool any_before = in_.Accept("*");
+    TagPattern tag;
+    if (in_.Sees("$")) {
+      tag.text = in_.Param();
+    } else if (in_.Sees("\"") || in_.Sees("'")) {
+      tag.text = in_.QuotedText();
+    } else if (in_.Sees("w'")) {
+      Refuse("Wildcard patterns are not supported yet: use a*, *a or *a*");
+    } else {
+      tag.text = BareTag();
+    }
+    const bool any_after = in_.Accept("*");
+    if (any_before) tag.kind = any_after ? Match::kInfix : Match::kSuffix;
+    if (!any_before && any_after) tag.kind = Match::kPrefix;
+    return tag;
+  }
+
+  // Reads up to '|', '}' or '*'. Blanks at the end count only if they are escaped.
+  std::string BareTag() {
+    const std::string_view rest = in_.rest();
+    std::string text;
+    size_t kept = 0;
+    size_t at = 0;
+    for (; at < rest.size() && rest[at] != '|' && rest[at] != '}' && rest[at] != '*'; ++at) {
+      const bool escaped = rest[at] == '\\' && at + 1 < rest.size();
+      if (escaped) ++at;
+      text += rest[at];
+      if (escaped || !IsBlank(rest[at])) kept = text.size();
+    }
+    in_.Skip(at);
+    if (kept == 0) in_.Fail("expected a tag");
+    text.resize(kept);
+    return text;
+  }
+
+  // Adds a clause with the vector that comes next.
+  VectorClause& AddClause(size_t field) {
+    const VectorOptions& options = definition_.fields[field].vector;
+    if (query_.vectors.size() == kVectorClausesMax) in_.Fail("the query has too many vectors");
+    VectorClause& clause = query_.vectors.emplace_back();
+    clause = {.field = field, .ef = options.ef_runtime, .epsilon = options.epsilon};
+    const std::string_view blob = in_.Param();
+    const VectorSpace space = options.space();
+    if (std::optional<std::string> stored = space.FromBlob(blob)) {
+      clause.vector = *std::move(stored);
+    } else if (blob.size() == space.blob_bytes()) {
+      Refuse("The query vector has an element that is not a finite number");
+    } else {
+      Refuse(
+          fmt::format("Error parsing vector similarity query: query vector blob size ({}) does "
+                      "not match index's expected size ({}).",
+                      blob.size(), space.blob_bytes()));
+    }
+    return clause;
+  }
+
+  Condition Near(size_t field) {
+    if (!in_.AcceptKeyword("vector_range")) in_.Fail("expected VECTOR_RANGE");
+    const double radius = Number();
+    AddClause(field).radius = radius;
+    return {.kind = Kind::kNear, .field = field, .clause = query_.vectors.size() - 1};
+  }
+
+  void Knn() {
+    in_.Expect("[");
+    if (!in_.AcceptKeyword("knn")) in_.Fail("expected KNN");
+    const size_t k = ToCount(Word(), "K");
+    const size_t field = FieldName();
+    const Field& named = definition_.fields[field];
+    if (named.type != FieldType::kVector) return Refuse("KNN needs a VECTOR field");
+    VectorClause& clause = AddClause(field);
+    clause.k = k;
+    clause.alias = "__" + named.name + "_score";
+    query_.knn = true;
+    while (!in_.AtEnd() && !in_.Sees("]")) {
+      const std::string option = in_.Name();
+      SetOption(option, Word(), &clause);
+    }
+    in_.Expect("]");
+    Attributes(&clause);
+  }
+
+  void Attributes(VectorClause* clause) {
+    if (!in_.Sees("=>") || !Trimmed(in_.rest().substr(2)).starts_with('{')) return;
+    in_.Expect("=>");
+    in_.Expect("{");
+    while (in_.Accept("$")) {
+      const std::string option = in_.Name();
+      in_.Expect(":");
+      SetOption(option, Word(), clause);
+      in_.Accept(";");
+    }
+    in_.Expect("}");
+  }
+
+  void SetOption(const std::string& option, std::string_view value, VectorClause* clause) {
+    if (value.empty()) return in_.Fail("expected an option and its value");
+    if (WordIs(option, "weight")) return;  // of text scores
+    if (clause == nullptr) return in_.Fail("unknown attribute " + Quoted(option));
+    if (WordIs(option, "as") || WordIs(option, "yield_distance_as")) {
+      if (definition_.FindField(value))
+        Refuse("Property " + Quoted(value) + " already exists in schema");
+      clause->alias = value;
+    } else if (WordIs(option, "ef_runtime")) {
+      clause->ef = ToCount(value, "EF_RUNTIME");
+    } else if (WordIs(option, "epsilon")) {
+      clause->epsilon = std::max(ToNumber(value), 0.0);
+    } else if (WordIs(option, "hybrid_policy")) {
+      clause->exact = WordIs(value, "adhoc_bf");
+      if (!clause->exact && !WordIs(value, "batches")) in_.Fail("expected ADHOC_BF or BATCHES");
+    } else if (!WordIs(option, "batch_size") && !WordIs(option, "shard_k_ratio")) {
+      in_.Fail("unknown option " + Quoted(option));
+    }
+  }
+
+  Scanner in_;
+  const Definition& definition_;
+  Query query_;
+  int depth_ = 0;
+};
+
+std::string Described(const Condition& condition, const Query& query,
+                      const Definition& definition) {
+  using Kind = Condition::Kind;
+  const std::string& field = definition.fields[condition.field].name;
+  switch (condition.kind) {
+    case Kind::kAll:
+      return "<WILDCARD>";
+    case Kind::kAnd:
+      return "INTERSECT {";
+    case Kind::kOr:
+      return "UNION {";
+    case Kind::kNot:
+      return "NOT {";
+    case Kind::kRange:
+      return fmt::format("NUMERIC {{{} <= @{} <= {}}}", condition.range.min, field,
+                         condition.range.max);
+    case Kind::kCircle:
+      return fmt::format("GEO @{} {{{},{} --> {} m}}", field, condition.center.longitude,
+                         condition.center.latitude, condition.radius_m);
+    case Kind::kNear:
+      return fmt::format("VECTOR_RANGE @{} {{{}}}", field, query.vectors[condition.clause].radius);
+    case Kind::kMissing:
+      return fmt::format("ISMISSING {{@{}}}", field);
+    case Kind::kTags:
+      break;
+  }
+  std::vector<std::string> tags;
+  for (const TagPattern& tag : condition.tags) {
+    using Match = TagPattern::Kind;
+    const bool before = tag.kind == Match::kSuffix || tag.kind == Match::kInfix;
+    const bool after = tag.kind == Match::kPrefix || tag.kind == Match::kInfix;
+    tags.push_back(fmt::format("{}{}{}", before ? "*" : "", tag.text, after ? "*" : ""));
+  }
+  return fmt::format("TAG @{} {{{}}}", field, fmt::join(tags, " | "));
+}
+
+void AppendLines(const Condition& condition, const Query& query, const Definition& definition,
+                 size_t indent, std::string* out) {
+  *out += std::string(indent, ' ') + Described(condition, query, definition) + "\n";
+  for (const Condition& child : condition.children) {
+    AppendLines(child, query, definition, indent + 2, out);
+  }
+  if (!condition.children.empty()) *out += std::string(indent, ' ') + "}\n";
+}
+
+}  // namespace
+
+std::optional<size_t> Query::FindAlias(std::string_view name) const {
+  for (size_t i = vectors.size(); i-- > 0;) {
+    if (!name.empty() && vectors[i].alias == name) return i;
+  }
+  return std::nullopt;
+}
+
+absl::StatusOr<Query> ParseQuery(std::string_view text, const Definition& definition,
+                                 const Params& params) {
+  return QueryParser(text, definition, params).Parse();
+}
+
+std::string Explain(const Query& query, const Definition& definition) {
+  std::string lines;
+  AppendLines(query.filter, query, definition, query.knn ? 2 : 0, &lines);
+  if (!query.knn) return lines;
+  const VectorClause& knn = query.vectors.back();
+  return fmt::format("KNN {} @{} AS {} {{\n{}}}\n", knn.k, definition.fields[knn.field].name,
+                     knn.alias, lines);
+}
+
+}  // namespace norn::search

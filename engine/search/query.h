@@ -1,0 +1,66 @@
+#pragma once
+// Query: a parsed query string of dialect 2.
+//
+//   query  = or [ "=>" "[" "KNN" k "@" field "$" vector { option value } "]" [ attributes ] ]
+//   or     = and { "|" and }              and = not { not }              not = { "-" | "~" } atom [ attributes ]
+//   atom   = "*" | "(" or ")" | "ismissing(@" field ")" | "@" field comparison number
+//          | "@" field ":" ( "{" tag { "|" tag } "}" | "[" range | circle | "VECTOR_RANGE" radius "$" vector "]" )
+//   attributes = "=>" "{" { "$" name ":" value ";" } "}"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "engine/search/definition.h"
+#include "engine/search/point.h"
+#include "engine/search/scanner.h"
+#include "engine/search/tag_index.h"
+
+namespace norn::search {
+
+// A vector of the query, for KNN or VECTOR_RANGE.
+struct VectorClause {
+  size_t field = 0;
+  std::string vector = {};  // in its stored form
+  std::string alias = {};   // under which results have their distance; "": they do not
+  size_t k = 0;
+  size_t ef = 0;
+  bool exact = false;
+  double radius = 0;
+  double epsilon = 0;
+};
+
+struct Condition {
+  enum class Kind : uint8_t { kAll, kAnd, kOr, kNot, kRange, kTags, kCircle, kNear, kMissing };
+
+  Kind kind = Kind::kAll;
+  size_t field = 0;
+  std::vector<Condition> children = {};
+  Range range = {};
+  std::vector<TagPattern> tags = {};
+  Point center = {};
+  double radius_m = 0;
+  size_t clause = 0;  // of kNear, in Query::vectors
+};
+
+struct Query {
+  Condition filter;
+  std::vector<VectorClause> vectors;
+  bool knn = false;  // then the last of `vectors` is its clause
+
+  // Returns the clause whose distance has this name.
+  std::optional<size_t> FindAlias(std::string_view name) const;
+};
+
+// InvalidArgument: the text is wrong, or does not fit the definition. Unimplemented: it searches text.
+absl::StatusOr<Query> ParseQuery(std::string_view text, const Definition& definition,
+                                 const Params& params);
+
+// Describes the query, one condition a line.
+std::string Explain(const Query& query, const Definition& definition);
+
+}  // namespace norn::search

@@ -1,0 +1,58 @@
+#pragma once
+// The reducers of GROUPBY. All skip nil, except COUNT and FIRST_VALUE.
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "engine/search/value.h"
+
+namespace norn::search {
+
+struct Reducer {
+  enum class Kind : uint8_t {
+    kCount,
+    kCountDistinct,
+    kSum,
+    kMin,
+    kMax,
+    kAverage,
+    kDeviation,
+    kQuantile,
+    kToList,
+    kFirstValue,
+    kSample,
+  };
+  static std::optional<Kind> KindOf(std::string_view name);
+
+  Kind kind = Kind::kCount;
+  size_t source = 0;              // a place in the row
+  double parameter = 0;           // QUANTILE's share, RANDOM_SAMPLE's size
+  std::optional<size_t> by = {};  // FIRST_VALUE's order
+  bool descending = false;
+};
+
+// The state of one reducer in one group.
+class Reduction {
+ public:
+  void Add(const Reducer& reducer, std::span<const Value> row);
+  Value Finish(const Reducer& reducer);
+
+ private:
+  void AddNumber(Reducer::Kind kind, double number);
+  void AddSample(const Value& value, size_t size);
+  void AddFirst(const Reducer& reducer, std::span<const Value> row);
+
+  uint64_t count_ = 0;
+  double number_ = 0;   // the sum, the extreme or the mean
+  double squares_ = 0;  // of the differences from the mean
+  std::vector<double> numbers_;
+  std::vector<Value> values_;  // the sample; or the first value and what it is ordered by
+  std::set<Value, ValueLess> distinct_;
+};
+
+}  // namespace norn::search

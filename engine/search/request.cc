@@ -1,0 +1,459 @@
+#include "engine/search/request.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/number.h"
+#include "engine/base/words.h"
+#include "engine/search/args.h"
+
+namespace norn::search {
+namespace {
+
+using ArgSpan = std::span<const std::string_view>;
+
+constexpr size_t kDefaultPageRows = 10;
+constexpr size_t kColumnsMax = 1024;
+constexpr size_t kStagesMax = 256;
+constexpr int64_t kSampleSizeMax = 1000;
+constexpr int64_t kCursorIdleMsMax = 3'600'000;
+
+std::string_view WithoutAt(std::string_view name) {
+  return name.starts_with('@') ? name.substr(1) : name;
+}
+
+// Reads an option that both commands have. Returns false if the next argument is none.
+bool ParseSharedOption(Args& args, Request& request, Params& params) {
+  if (args.Accept("params")) {
+    const ArgSpan pairs = args.Counted("PARAMS");
+    if (pairs.size() % 2 != 0) args.Fail("PARAMS needs pairs of a name and a value");
+    for (size_t at = 0; at + 1 < pairs.size(); at += 2) {
+      if (!params.emplace(pairs[at], pairs[at + 1]).second) {
+        args.Fail("Duplicate parameter " + Quoted(pairs[at]));
+      }
+    }
+  } else if (args.Accept("dialect")) {
+    request.dialect = args.Integer("DIALECT", 1, 4);
+  } else if (args.Accept("timeout")) {
+    request.timeout_ms = args.Integer("TIMEOUT", 0, INT32_MAX);
+  } else if (args.Accept("someshards")) {
+    request.partial = true;
+  } else if (args.Accept("allshards")) {
+    request.partial = false;
+  } else if (args.Accept("slop") || args.Accept("language") || args.Accept("scorer") ||
+             args.Accept("expander")) {
+    args.Text("SLOP, LANGUAGE, SCORER or EXPANDER");  // these and the next only matter to text
+  } else {
+    return args.Accept("verbatim") || args.Accept("inorder") || args.Accept("nostopwords") ||
+           args.Accept("consistent") || args.Accept("inconsistent") || args.Accept("localonly") ||
+           args.Accept("withcount") || args.Accept("withoutcount");
+  }
+  return true;
+}
+
+absl::StatusOr<Query> ParseLimitedQuery(std::string_view text, const Definition& definition,
+                                        const Params& params, const RequestLimits& limits) {
+  if (text.size() > limits.query_bytes_max) {
+    return absl::InvalidArgumentError(fmt::format(
+        "The query is longer than {} bytes (search.query-string-bytes)", limits.query_bytes_max));
+  }
+  absl::StatusOr<Query> query = ParseQuery(text, definition, params);
+  if (query.ok() && query->knn && query->vectors.back().k > limits.neighbors_max) {
+    return absl::InvalidArgumentError(fmt::format(
+        "KNN may ask for at most {} neighbours (search.max-vector-knn)", limits.neighbors_max));
+  }
+  return query;
+}
+
+// Takes a name for a distance, the key, the score or a field of the schema, and any other for a part of the document.
+Source SourceOf(std::string_view name, const Definition& definition, const Query& query) {
+  Source source{
+      .name = std::string(name), .kind = Source::Kind::kDocument, .identifier = std::string(name)};
+  if (const std::optional<size_t> clause = query.FindAlias(name)) {
+    source.kind = Source::Kind::kDistance;
+    source.clause = *clause;
+  } else if (const std::optional<size_t> field = definition.FindField(name)) {
+    source.identifier = definition.fields[*field].identifier;
+    source.numeric = definition.fields[*field].type == FieldType::kNumeric;
+  } else if (name == "__key") {
+    source.kind = Source::Kind::kKey;
+  } else if (name == "__score") {
+    source.kind = Source::Kind::kScore;
+  }
+  return source;
+}
+
+void AddDistances(Request& request, const Definition& definition) {
+  const Query& query = request.selection.query;
+  for (size_t i = 0; i < query.vectors.size(); ++i) {
+    if (query.FindAlias(query.vectors[i].alias) != i) continue;
+    request.sources.push_back(SourceOf(query.vectors[i].alias, definition, query));
+  }
+}
+
+class SearchParser {
+ public:
+  SearchParser(ArgSpan args, const Definition& definition, const RequestLimits& limits)
+      : args_(args), definition_(definition), limits_(limits) {}
+
+  absl::StatusOr<SearchRequest> Parse() {
+    const std::string_view text = args_.Text("the query");
+    request_.selection.count = kDefaultPageRows;
+    while (!args_.done()) Option();
+    if (!args_.status().ok()) return args_.status();
+    absl::StatusOr<Query> query = ParseLimitedQuery(text, definition_, params_, limits_);
+    if (!query.ok()) return query.status();
+    request_.selection.query = *std::move(query);
+    for (const std::string& filter : filters_) AddFilter(filter);
+    if (sort_by_) SetOrder(*sort_by_);
+    if (request_.content) SetSources();
+    if (!args_.status().ok()) return args_.status();
+    return std::move(request_);
+  }
+
+ private:
+  void Option() {
+    Selection& selection = request_.selection;
+    if (args_.Accept("nocontent")) {
+      request_.content = false;
+    } else if (args_.Accept("withscores")) {
+      request_.with_scores = true;
+    } else if (args_.Accept("withsortkeys")) {
+      request_.with_sort_keys = true;
+    } else if (args_.Accept("return")) {
+      returned_ = args_.Counted("RETURN");
+      request_.content &= !returned_->empty();
+    } else if (args_.Accept("limit")) {
+      selection.offset = static_cast<size_t>(args_.Integer("LIMIT's offset", 0, INT64_MAX));
+      selection.count = static_cast<size_t>(args_.Integer("LIMIT's count", 0, INT64_MAX));
+      if (selection.offset + selection.count > limits_.rows_max) {
+        args_.Fail(
+            fmt::format("LIMIT exceeds maximum of {} (search.max-results)", limits_.rows_max));
+      }
+    } else if (args_.Accept("sortby")) {
+      sort_by_ = WithoutAt(args_.Text("SORTBY"));
+      descending_ = !args_.Accept("asc") && args_.Accept("desc");
+    } else if (args_.Accept("inkeys")) {
+      const ArgSpan keys = args_.Counted("INKEYS");
+      selection.only_keys.emplace(keys.begin(), keys.end());
+    } else if (args_.Accept("filter")) {
+      Filter("FILTER", 2);
+    } else if (args_.Accept("geofilter")) {
+      Filter("GEOFILTER", 4);
+    } else if (args_.Accept("summarize") || args_.Accept("highlight") || args_.Accept("infields") ||
+               args_.Accept("explainscore")) {
+      args_.Fail(
+          "SUMMARIZE, HIGHLIGHT, INFIELDS and EXPLAINSCORE need full-text search, which is not "
+          "supported yet");
+    } else if (!ParseSharedOption(args_, request_, params_)) {
+      args_.FailUnknown();
+    }
+  }
+
+  // Rewrites an old form of a condition as query text.
+  void Filter(std::string_view option, int values) {
+    std::string text = "@";
+    for (const char c : args_.Text(option)) text += std::string{'\\', c};
+    text += ":[";
+    for (int i = 0; i < values; ++i) text += std::string(args_.Text(option)) + " ";
+    filters_.push_back(text + "]");
+  }
+
+  void AddFilter(const std::string& text) {
+    absl::StatusOr<Query> filter = ParseLimitedQuery(text, definition_, {}, limits_);
+    if (!filter.ok()) return args_.Fail(std::string(filter.status().message()));
+    Condition& root = request_.selection.query.filter;
+    if (root.kind != Condition::Kind::kAnd)
+      root = {.kind = Condition::Kind::kAnd, .children = {root}};
+    root.children.push_back(std::move(filter->filter));
+  }
+
+  void SetOrder(std::string_view name) {
+    const std::optional<size_t> clause = request_.selection.query.FindAlias(name);
+    const std::optional<size_t> place = clause ? clause : definition_.FindField(name);
+    if (!place) return args_.Fail("Property " + Quoted(name) + " not loaded nor in schema");
+    request_.selection.order = SortOrder{clause.has_value(), *place, descending_};
+    if (clause) return;
+    const Field& field = definition_.fields[*place];
+    if (field.type == FieldType::kVector || field.type == FieldType::kGeo) {
+      args_.Fail("SORTBY needs a NUMERIC, TAG or TEXT field, or a distance");
+    } else if (field.type == FieldType::kText && !field.sortable) {
+      args_.Fail("SORTBY on a TEXT field needs SORTABLE in its definition");
+    }
+  }
+
+  void SetSources() {
+    const Query& query = request_.selection.query;
+    if (!returned_) {
+      request_.whole_document = true;
+      AddDistances(request_, definition_);
+      if (sort_by_ && !query.FindAlias(*sort_by_)) {
+        request_.sources.push_back(SourceOf(*sort_by_, definition_, query));
+      }
+      return;
+    }
+    if (returned_->size() > 3 * kColumnsMax) return args_.Fail("RETURN names too many fields");
+    Args names(*returned_);
+    while (!names.done()) {
+      Source source = SourceOf(names.Text("RETURN"), definition_, query);
+      if (names.Accept("as")) source.name = names.Text("AS");
+      const auto same = [&](const Source& other) { return other.name == source.name; };
+      if (std::none_of(request_.sources.begin(), request_.sources.end(), same)) {
+        request_.sources.push_back(std::move(source));
+      }
+    }
+    args_.Merge(names);
+  }
+
+  Args args_;
+  const Definition& definition_;
+  const RequestLimits& limits_;
+  SearchRequest request_;
+  Params params_;
+  std::optional<ArgSpan> returned_;
+  std::optional<std::string_view> sort_by_;
+  bool descending_ = false;
+  std::vector<std::string> filters_;
+};
+
+// Reads the arguments twice, because stages need the query and PARAMS, which may come last.
+class AggregateParser {
+ public:
+  AggregateParser(ArgSpan args, const Definition& definition, const RequestLimits& limits)
+      : args_(args), definition_(definition), limits_(limits) {}
+
+  absl::StatusOr<AggregateRequest> Parse() {
+    const std::string_view text = args_.Text("the query");
+    while (!args_.done()) Option();
+    if (!args_.status().ok()) return args_.status();
+    absl::StatusOr<Query> query = ParseLimitedQuery(text, definition_, params_, limits_);
+    if (!query.ok()) return query.status();
+    request_.selection.query = *std::move(query);
+    request_.selection.count = SIZE_MAX;
+    AddDistances(request_, definition_);
+    request_.columns = std::move(request_.sources);
+    if (add_scores_) Place("__score");
+    for (const Written& stage : written_) AddStage(stage);
+    EndColumns();
+    BoundSorts();
+    if (!args_.status().ok()) return args_.status();
+    return std::move(request_);
+  }
+
+ private:
+  struct Reduce {
+    std::string_view function;
+    ArgSpan args;
+    std::string_view alias;
+  };
+  // A stage as it was written. Without a kind it is LOAD.
+  struct Written {
+    std::optional<Stage::Kind> kind = {};
+    ArgSpan names = {};
+    std::string_view expression = {};
+    std::string_view alias = {};
+    size_t offset = 0;
+    size_t count = 0;
+    std::vector<Reduce> reducers = {};
+  };
+
+  size_t Count(std::string_view what) {
+    return static_cast<size_t>(args_.Integer(what, 0, INT64_MAX));
+  }
+
+  void Option() {
+    using Kind = Stage::Kind;
+    if (written_.size() == kStagesMax) return args_.Fail("The aggregation has too many stages");
+    if (args_.Accept("load")) {
+      const bool all = args_.Accept("*");
+      request_.whole_document |= all;
+      if (!all) written_.push_back({.names = args_.Counted("LOAD")});
+    } else if (args_.Accept("apply")) {
+      const std::string_view text = args_.Text("APPLY");
+      const std::string_view alias = args_.Accept("as") ? args_.Text("AS") : text;
+      written_.push_back({.kind = Kind::kApply, .expression = text, .alias = alias});
+    } else if (args_.Accept("filter")) {
+      written_.push_back({.kind = Kind::kFilter, .expression = args_.Text("FILTER")});
+    } else if (args_.Accept("limit")) {
+      const size_t offset = Count("LIMIT's offset");
+      written_.push_back({.kind = Kind::kLimit, .offset = offset, .count = Count("LIMIT's count")});
+    } else if (args_.Accept("sortby")) {
+      written_.push_back({.kind = Kind::kSort, .names = args_.Counted("SORTBY")});
+      if (args_.Accept("max")) written_.back().count = Count("MAX");
+    } else if (args_.Accept("groupby")) {
+      written_.push_back({.kind = Kind::kGroup, .names = args_.Counted("GROUPBY")});
+      while (args_.Accept("reduce")) {
+        Reduce& reduce = written_.back().reducers.emplace_back();
+        reduce.function = args_.Text("REDUCE");
+        reduce.args = args_.Counted("REDUCE");
+        if (args_.Accept("as")) reduce.alias = args_.Text("AS");
+      }
+    } else if (args_.Accept("addscores")) {
+      add_scores_ = true;
+    } else if (args_.Accept("withcursor")) {
+      request_.with_cursor = true;
+    } else if (request_.with_cursor && args_.Accept("count")) {
+      request_.cursor_count = static_cast<size_t>(args_.Integer("COUNT", 1, INT64_MAX));
+    } else if (request_.with_cursor && args_.Accept("maxidle")) {
+      request_.cursor_idle_ms = std::min(args_.Integer("MAXIDLE", 1, INT64_MAX), kCursorIdleMsMax);
+    } else if (!ParseSharedOption(args_, request_, params_)) {
+      args_.FailUnknown();
+    }
+  }
+
+  // Finds the last column of that name.
+  std::optional<size_t> FindColumn(std::string_view name) const {
+    for (size_t i = request_.columns.size(); i-- > 0;) {
+      if (request_.columns[i].name == name) return i;
+    }
+    return std::nullopt;
+  }
+
+  size_t AddColumn(Source source) {
+    if (request_.columns.size() >= kColumnsMax) {
+      args_.Fail("The aggregation has too many properties");
+      return 0;
+    }
+    if (const std::optional<size_t> hidden = FindColumn(source.name)) {
+      request_.columns[*hidden].shown = false;
+    }
+    request_.columns.push_back(std::move(source));
+    return request_.columns.size() - 1;
+  }
+
+  // Loads a field of the schema when a stage first names it.
+  std::optional<size_t> Resolve(std::string_view name) {
+    if (const std::optional<size_t> column = FindColumn(name)) return column;
+    Source source = SourceOf(name, definition_, request_.selection.query);
+    const bool known = source.kind != Source::Kind::kDocument || definition_.FindField(name) ||
+                       (request_.whole_document && !definition_.json);
+    if (last_group_ || !known) return std::nullopt;
+    return AddColumn(std::move(source));
+  }
+
+  size_t Place(std::string_view name) {
+    const std::optional<size_t> column = Resolve(WithoutAt(name));
+    if (!column) args_.Fail("Property " + Quoted(WithoutAt(name)) + " not loaded nor in schema");
+    return column.value_or(0);
+  }
+
+  void AddLoads(ArgSpan written) {
+    if (last_group_) return args_.Fail("LOAD cannot follow GROUPBY");
+    Args names(written);
+    while (!names.done()) {
+      Source source =
+          SourceOf(WithoutAt(names.Text("LOAD")), definition_, request_.selection.query);
+      if (names.Accept("as")) source.name = names.Text("AS");
+      if (!FindColumn(source.name)) AddColumn(std::move(source));
+    }
+    args_.Merge(names);
+  }
+
+  void AddStage(const Written& written) {
+    if (!args_.status().ok()) return;
+    if (!written.kind) return AddLoads(written.names);
+    Stage stage{.kind = *written.kind, .offset = written.offset, .count = written.count};
+    if (stage.kind == Stage::Kind::kGroup) return AddGroup(written, std::move(stage));
+    if (stage.kind == Stage::Kind::kApply || stage.kind == Stage::Kind::kFilter) {
+      absl::StatusOr<Expression> expression = Expression::Parse(
+          written.expression, params_, [this](std::string_view name) { return Resolve(name); });
+      if (!expression.ok()) return args_.Fail(std::string(expression.status().message()));
+      stage.expression = *std::move(expression);
+    }
+    if (stage.kind == Stage::Kind::kApply) stage.target = AddColumn({std::string(written.alias)});
+    for (Args names(written.names); !names.done();) {
+      const size_t column = Place(names.Text("SORTBY"));
+      stage.keys.push_back({column, !names.Accept("asc") && names.Accept("desc")});
+    }
+    request_.stages.push_back(std::move(stage));
+  }
+
+  Reducer ReducerOf(const Reduce& written) {
+    using Kind = Reducer::Kind;
+    const std::optional<Kind> kind = Reducer::KindOf(written.function);
+    if (!kind) args_.Fail("No such reducer " + Quoted(written.function));
+    Reducer reducer{.kind = kind.value_or(Kind::kCount)};
+    Args args(written.args);
+    if (reducer.kind != Kind::kCount) reducer.source = Place(args.Text(written.function));
+    if (reducer.kind == Kind::kQuantile) {
+      reducer.parameter = args.Number("The quantile");
+      if (reducer.parameter < 0 || reducer.parameter > 1)
+        args.Fail("The quantile must be from 0 to 1");
+    } else if (reducer.kind == Kind::kSample) {
+      reducer.parameter = static_cast<double>(args.Integer("The sample's size", 0, kSampleSizeMax));
+    } else if (reducer.kind == Kind::kFirstValue && args.Accept("by")) {
+      reducer.by = Place(args.Text("BY"));
+      reducer.descending = !args.Accept("asc") && args.Accept("desc");
+    }
+    if (!args.done()) args.FailUnknown();
+    args_.Merge(args);
+    return reducer;
+  }
+
+  static std::string NameOf(const Reduce& reduce) {
+    if (!reduce.alias.empty()) return std::string(reduce.alias);
+    std::vector<std::string_view> args;
+    for (const std::string_view arg : reduce.args) args.push_back(WithoutAt(arg));
+    return Lower(fmt::format("__generated_alias{}{}", reduce.function, fmt::join(args, ",")));
+  }
+
+  void AddGroup(const Written& written, Stage stage) {
+    for (const std::string_view name : written.names) stage.keys.push_back({Place(name)});
+    for (const Reduce& reduce : written.reducers) stage.reducers.push_back(ReducerOf(reduce));
+    EndColumns();
+    request_.columns.clear();
+    last_group_ = request_.stages.size();
+    request_.stages.push_back(std::move(stage));
+    for (const std::string_view name : written.names) AddColumn({std::string(WithoutAt(name))});
+    for (const Reduce& reduce : written.reducers) AddColumn({NameOf(reduce)});
+  }
+
+  // Tells whatever makes the current rows which columns they have.
+  void EndColumns() {
+    if (last_group_) {
+      request_.stages[*last_group_].width = request_.columns.size();
+    } else {
+      request_.sources = request_.columns;
+    }
+  }
+
+  // Lets a SORTBY without MAX keep as many rows as the next LIMIT needs, or one page if there is neither that nor a cursor.
+  void BoundSorts() {
+    std::vector<Stage>& stages = request_.stages;
+    for (size_t at = 0; at < stages.size(); ++at) {
+      if (stages[at].kind != Stage::Kind::kSort || stages[at].count != 0) continue;
+      size_t next = at + 1;
+      while (next < stages.size() && stages[next].kind == Stage::Kind::kApply) ++next;
+      const bool limited = next < stages.size() && stages[next].kind == Stage::Kind::kLimit;
+      const bool paged = at > 0 && stages[at - 1].kind == Stage::Kind::kLimit;
+      stages[at].count = limited ? stages[next].offset + stages[next].count
+                         : next < stages.size() || paged || request_.with_cursor ? SIZE_MAX
+                                                                                 : kDefaultPageRows;
+    }
+  }
+
+  Args args_;
+  const Definition& definition_;
+  const RequestLimits& limits_;
+  AggregateRequest request_;
+  Params params_;
+  std::vector<Written> written_;
+  std::optional<size_t> last_group_;  // in the request's stages
+  bool add_scores_ = false;
+};
+
+}  // namespace
+
+absl::StatusOr<SearchRequest> ParseSearch(ArgSpan args, const Definition& definition,
+                                          const RequestLimits& limits) {
+  return SearchParser(args, definition, limits).Parse();
+}
+
+absl::StatusOr<AggregateRequest> ParseAggregate(ArgSpan args, const Definition& definition,
+                                                const RequestLimits& limits) {
+  return AggregateParser(args, definition, limits).Parse();
+}
+
+}  // namespace norn::search

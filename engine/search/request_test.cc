@@ -1,0 +1,135 @@
+#include "engine/search/request.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "engine/search/letters.h"
+#include "engine/search/testing.h"
+
+namespace norn::search {
+namespace {
+
+using ::testing::HasSubstr;
+
+std::string Shown(const Value& value) {
+  if (value.kind != Value::Kind::kList) return value.is_nil() ? "nil" : value.ToText();
+  std::string text = "[";
+  for (const Value& item : value.list) text += Shown(item) + ",";
+  return text + "]";
+}
+
+std::string Evaluated(std::string_view text) {
+  const auto none = [](std::string_view) { return std::optional<size_t>(); };
+  const absl::StatusOr<Expression> expression = Expression::Parse(text, {{"p", "7"}}, none);
+  return expression.ok() ? Shown(expression->Evaluate({}))
+                         : std::string(expression.status().message());
+}
+
+TEST(Expressions, Evaluate) {
+  // clang-format off
+  const std::pair<std::string_view, std::string_view> cases[] = {
+      {"1+2*3-4/8", "6.5"}, {"2-3-4", "-5"}, {"1<2 && 2<1 || !0", "1"}, {"7%4", "3"}, {"1/0", "nan"}, {"$p*-1e2", "-700"},
+      {"'a'+1", "nil"}, {"'10'>9", "1"}, {"'10'>'9'", "0"}, {"'a'==1", "0"}, {"'a'!=1", "1"}, {"1/3", "0.333333333333"},
+      {"substr('hello',-4,-1)", "ell"}, {"contains('aaa','aa')", "2"}, {"upper('café')", "CAFÉ"},
+      {"format('%s%%-%s',1,NULL)", "1%-(null)"}, {"format('%d',1)", "nil"}, {"split('a, b,,')", "[a,b,]"},
+      {"case(exists(NULL),1,2)", "2"}, {"geodistance('0,0',0,1)", "111226.3"},
+      {"timefmt(1709210096)", "2024-02-29T12:34:56Z"}, {"timefmt(1709210096,'%a %e %B %j')", "Thu 29 February 060"},
+      {"parsetime('29 feb 24 12:34','%d %b %y %R')", "1709210040"}, {"parsetime('13','%m')", "nil"},
+      {"month(1709210096)", "1706745600"}, {"dayofweek(1709210096)", "4"}, {"year(-1)", "nil"}};
+  // clang-format on
+  for (const auto& [text, result] : cases) EXPECT_EQ(Evaluated(text), result) << text;
+}
+
+TEST(Expressions, ErrorsSayWhatIsWrong) {
+  EXPECT_EQ(Evaluated("1+"), "Syntax error at offset 2: expected a value");
+  EXPECT_THAT(Evaluated("nope(1)"), HasSubstr("unknown function 'nope'"));
+  EXPECT_THAT(Evaluated("abs(1,2)"), HasSubstr("wrong number of arguments"));
+  EXPECT_THAT(Evaluated("@x"), HasSubstr("Property 'x' not loaded"));
+  EXPECT_THAT(Evaluated(std::string(100'000, '(')), HasSubstr("nested too deeply"));
+}
+
+TEST(Letters, ChangeCaseBeyondAscii) {
+  EXPECT_EQ(ToLower("ÀŁŸ ΆΩ ЁЯ Ա Ế 中 \xff×"), "àłÿ άω ёя ա ế 中 \xff×");
+  EXPECT_EQ(ToUpper("àłÿ άω ёя ա ế 中 \xff÷"), "ÀŁŸ ΆΩ ЁЯ Ա Ế 中 \xff÷");
+}
+
+TEST(Requests, ErrorsSayWhatIsWrong) {
+  // clang-format off
+  const std::pair<std::string, std::string_view> cases[] = {
+      {"hello", "Full-text search is not supported yet"}, {"@x:hello", "Full-text search"}, {"*ello", "Full-text search"},
+      {"@nope:{a}", "Unknown field 'nope'"}, {"@n:{a}", "expected '[' for a NUMERIC field"}, {"'@n:[1 x]'", "expected a number"},
+      {"'@t:{a} |'", "Syntax error at offset 8"}, {"@t:{}", "expected a tag"}, {"@t:{$p}", "No such parameter 'p'"},
+      {"ismissing(@t)", "INDEXMISSING"}, {"'@g:[200 0 1 km]'", "Invalid longitude"},
+      {"'*=>[KNN 1 @v $q]' PARAMS 2 q abc", "blob size (3) does not match index's expected size (2)"},
+      {"'*=>[KNN 101 @v $q]' PARAMS 2 q ab", "search.max-vector-knn"}, {"'*=>[KNN 1 @v $q AS n]' PARAMS 2 q ab", "already exists"},
+      {std::string(900, '('), "nested too deeply"}, {std::string(1001, '('), "search.query-string-bytes"},
+      {"* LIMIT 91 10", "search.max-results"}, {"* SORTBY x", "SORTABLE"}, {"* RETURN 2 n", "RETURN needs a count"},
+      {"* NOPE", "Unknown argument 'NOPE'"}};
+  // clang-format on
+  for (const auto& [text, error] : cases) {
+    const Line line(text);
+    const absl::Status status =
+        ParseSearch(line.args(), SampleDefinition(), {1000, 100, 100}).status();
+    EXPECT_THAT(std::string(status.message()), HasSubstr(std::string(error))) << text;
+  }
+}
+
+TEST(Requests, AndBindsTighterThanOr) {
+  const Definition definition = SampleDefinition();
+  const Query query = ParseQuery("-@t:{a\\ b} AND @n:[1] | @t:{*C}", definition, {}).value();
+  EXPECT_EQ(Explain(query, definition),
+            "UNION {\n  INTERSECT {\n    NOT {\n      TAG @t {a b}\n    }\n"
+            "    NUMERIC {1 <= @n <= 1}\n  }\n  TAG @t {*c}\n}\n");
+}
+
+TEST(Definitions, AnAddedFieldMustNotReadAsAnOptionOfTheLastOne) {
+  EXPECT_EQ(WithFields(SampleDefinition(), Line("y TAG").args())->fields.size(), 6u);
+  EXPECT_FALSE(WithFields(SampleDefinition(), Line("sortable TAG").args()).ok());
+  EXPECT_FALSE(WithFields(SampleDefinition(), Line("n TAG").args()).ok());
+}
+
+// Runs the stages over 20 rows: n counts from 0, and t is "even" or "odd".
+std::string Aggregated(const std::string& stages, size_t rows_max = 100) {
+  const Line line("* " + stages);
+  const auto request = ParseAggregate(line.args(), SampleDefinition(), {});
+  if (!request.ok()) return std::string(request.status().message());
+  Pace pace;
+  Pipeline pipeline(request->stages, rows_max, pace);
+  for (int n = 0; n < 20; ++n) {
+    Row row;
+    for (const Source& source : request->sources) {
+      row.values.push_back(source.identifier == "n"   ? Value::Number(n)
+                           : source.identifier == "t" ? Value::Text(n % 2 == 0 ? "even" : "odd")
+                                                      : Value());
+    }
+    if (!pipeline.Push(std::move(row))) break;
+  }
+  std::string text;
+  for (const Row& row : pipeline.Finish()) text += Shown(Value::List(row.values));
+  return pipeline.has_too_many_rows() ? "too many" : text;
+}
+
+TEST(Aggregations, StagesRunInTheirOrder) {
+  EXPECT_EQ(Aggregated("FILTER @n>16 APPLY @n*2 AS d"), "[17,34,][18,36,][19,38,]");
+  EXPECT_EQ(Aggregated("SORTBY 4 @t DESC @n DESC LIMIT 9 2"), "[odd,1,][even,18,]");
+  EXPECT_EQ(Aggregated("LIMIT 2 2 SORTBY 2 @n DESC"), "[3,][2,]");
+  EXPECT_EQ(Aggregated("SORTBY 1 @n MAX 2"), "[0,][1,]");
+  EXPECT_EQ(
+      Aggregated("GROUPBY 1 @t REDUCE SUM 1 @n AS s APPLY @s/10 AS a GROUPBY 0 REDUCE TOLIST 1 @a"),
+      "[[9,10,],]");
+  EXPECT_EQ(Aggregated("APPLY \"split('a,b')\" AS l GROUPBY 2 @l @x REDUCE COUNT 0"),
+            "[a,nil,20,][b,nil,20,]");
+  EXPECT_EQ(Aggregated("GROUPBY 1 @n", 19), "too many");
+  EXPECT_THAT(Aggregated("GROUPBY 1 @t FILTER @n"), HasSubstr("Property 'n' not loaded"));
+}
+
+TEST(Aggregations, Reducers) {
+  EXPECT_EQ(
+      Aggregated("GROUPBY 0 REDUCE MIN 1 @n REDUCE MAX 1 @n REDUCE AVG 1 @n REDUCE STDDEV 1 @n "
+                 "REDUCE QUANTILE 2 @n 0.5 REDUCE COUNT_DISTINCT 1 @t "
+                 "REDUCE FIRST_VALUE 4 @t BY @n DESC REDUCE AVG 1 @x"),
+      "[0,19,9.5,5.9160797831,9,2,odd,nil,]");
+}
+
+}  // namespace
+}  // namespace norn::search

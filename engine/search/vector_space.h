@@ -1,0 +1,73 @@
+#pragma once
+// VectorSpace: how the vectors of one field are stored and compared.
+//
+// A graph depends on the last bit of every distance, so all instruction sets add in one order: element i goes to partial sum i % 32,
+// products are rounded before they are added, and the sums are folded in halves (16, 8, 4, 2, 1).
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace norn::search {
+
+// kL2 is the sum of squares, without the root. The others are 1 minus the (normalized) inner product.
+enum class Metric : uint8_t { kL2, kIp, kCosine };
+inline constexpr std::string_view kMetricNames[] = {"L2", "IP", "COSINE"};
+
+// kFloat64 is stored and compared as kFloat32.
+enum class Element : uint8_t { kFloat32, kFloat64, kFloat16, kBFloat16, kInt8, kUint8 };
+inline constexpr std::string_view kElementNames[] = {"FLOAT32",  "FLOAT64", "FLOAT16",
+                                                     "BFLOAT16", "INT8",    "UINT8"};
+
+// kBaseline is SSE2 on x86-64, and what the compiler has elsewhere.
+enum class Simd : uint8_t { kScalar, kBaseline, kAvx2, kAvx512 };
+// Returns those that this processor has, the fastest last.
+std::vector<Simd> AvailableSimd();
+
+// A stored vector: its elements, padded with zeros to a multiple of 16, and the factor that normalizes it.
+struct VectorRef {
+  const char* elements = nullptr;
+  float inverse_norm = 1;
+};
+
+class VectorSpace {
+ public:
+  VectorSpace(Element element, uint32_t dimensions, Metric metric);
+  VectorSpace(Element element, uint32_t dimensions, Metric metric, Simd simd);
+
+  // The size of a vector as clients send it, and as it is stored.
+  size_t blob_bytes() const;
+  size_t stored_bytes() const { return stored_bytes_; }
+  Metric metric() const { return metric_; }
+
+  // Both return the stored form; nullopt if the length is wrong, or an element is not finite or out of the type's range.
+  std::optional<std::string> FromBlob(std::string_view blob) const;
+  std::optional<std::string> FromNumbers(std::span<const double> numbers) const;
+
+  // `stored` must outlive the result.
+  VectorRef Ref(std::string_view stored) const;
+
+  // Never NaN: a sum that overflows in both directions is infinitely far.
+  float Distance(VectorRef a, VectorRef b) const {
+    const float sum = kernel_(a.elements, b.elements, padded_);
+    const float distance =
+        metric_ == Metric::kL2 ? sum : 1 - sum * (a.inverse_norm * b.inverse_norm);
+    return distance == distance ? distance : __builtin_inff();
+  }
+
+ private:
+  using Kernel = float (*)(const char* a, const char* b, size_t elements);
+
+  Element element_;
+  Metric metric_;
+  uint32_t dimensions_;
+  size_t padded_;
+  size_t stored_bytes_;
+  Kernel kernel_;
+};
+
+}  // namespace norn::search

@@ -1,0 +1,59 @@
+#include "engine/search/vector_store.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "engine/base/check.h"
+
+namespace norn::search {
+namespace {
+
+constexpr size_t kChunkBytes = 64 * 1024;
+constexpr size_t kRecordAlignment = 32;
+constexpr size_t kChunksFreedAtOnce = 16;
+
+}  // namespace
+
+VectorStore::VectorStore(const VectorSpace& space, size_t links_max)
+    : space_(space),
+      normalizes_(space.metric() == Metric::kCosine),
+      record_bytes_((space.stored_bytes() + sizeof(Header) + (1 + links_max) * sizeof(uint32_t) +
+                     kRecordAlignment - 1) /
+                    kRecordAlignment * kRecordAlignment),
+      per_chunk_(std::max<size_t>(1, kChunkBytes / record_bytes_)) {}
+
+char* VectorStore::Add(DocId doc, std::string_view stored, uint32_t level) {
+  CHECK(Find(doc) == nullptr);
+  if (size_ == chunks_.size() * per_chunk_) {
+    const size_t lines = (per_chunk_ * record_bytes_ + sizeof(Line) - 1) / sizeof(Line);
+    chunks_.push_back(std::make_unique_for_overwrite<Line[]>(lines));
+  }
+  if (doc >= records_.size()) records_.resize(size_t{doc} + 1);
+  char* const record = records_[doc] = At(size_++);
+  const float inverse_norm = space_.Ref(stored).inverse_norm;
+  std::memcpy(record, stored.data(), stored.size());
+  HeaderOf(record) = {inverse_norm, doc, level};
+  *LinksOf(record) = 0;
+  return record;
+}
+
+void VectorStore::Erase(DocId doc) {
+  char* const hole = Find(doc);
+  CHECK(hole != nullptr);
+  char* const last = At(--size_);
+  if (last != hole) {  // I1
+    std::memcpy(hole, last, record_bytes_);
+    records_[HeaderOf(hole).doc] = hole;
+  }
+  records_[doc] = nullptr;
+  if (size_ % per_chunk_ == 0) chunks_.pop_back();
+}
+
+bool VectorStore::FreeSome() {
+  records_.clear();
+  size_ = 0;
+  chunks_.resize(chunks_.size() - std::min(chunks_.size(), kChunksFreedAtOnce));
+  return chunks_.empty();
+}
+
+}  // namespace norn::search

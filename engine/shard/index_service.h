@@ -1,0 +1,108 @@
+#pragma once
+// IndexService: keeps a node's search indexes in step with its keys.
+//
+// The problem. An index spans all shards, because a query over a graph for each shard would cost as many times more. But a write holds
+// one shard's token and may not park, and a query must not keep tokens while it walks.
+//
+// The design. A write only hands its documents over; the index takes them later, under a lock of its own (live_index.h).
+//
+//   a key changes      the shard's feed notes its name                                 under the token
+//   the command ends   Publish reads the keys and queues their documents               under the token
+//   before the reply   CatchUp applies the queue, so a writer cannot outrun an index   no token; the index's lock
+//   a query            applies the queue, reads the index, then visits each result's shard and checks the key again
+//
+//   X1  The updates of one key reach an index in the order of its writes: they are queued under its token.
+//   X2  A query sees every command that ended before it began.
+//   X3  The holder of an index's lock waits for no token, so a transaction may wait for the lock.
+//   X4  A node without indexes runs no fiber and touches no shared word for them.
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "engine/families/search_control.h"
+#include "engine/shard/memory_account.h"
+#include "engine/shard/token.h"
+
+namespace norn {
+
+struct ExecutorState;
+
+class IndexService final : public SearchControl {
+ public:
+  // Listens to the keyspaces of `first`, the state of executor 0, which outlives it. If that state has no shards, the data is being
+  // loaded: the service then keeps definitions only.
+  explicit IndexService(ExecutorState& first);
+  ~IndexService();
+
+  // ---- under the tokens of the shards; never park ----
+  bool active() const { return active_; }
+  // Queues what has changed. Requires that no command is half done there. Returns whether it queued anything.
+  bool Publish(std::span<const uint32_t> shards);
+  uint64_t UsedBytes();
+
+  // Applies what this executor has queued. Requires no token. Parks.
+  void CatchUp();
+
+  // ---- under every token; never park ----
+  // Replaces all indexes by those that were loaded with the data, and begins to rebuild them.
+  void Adopt(const IndexService& loaded);
+  struct Command {
+    DbIndex db;
+    std::vector<std::string> args;
+  };
+  // Returns the commands that define the indexes and their aliases.
+  std::vector<Command> DefiningCommands() const;
+
+  // ---- SearchControl ----
+  std::shared_ptr<const search::Catalog> CurrentCatalog(HeldTokens held) override;
+  void ReplaceCatalog(search::Catalog catalog) override { Install(std::move(catalog), false); }
+  absl::Status Read(const search::CatalogEntry& entry, HeldTokens held,
+                    absl::FunctionRef<void(const View&)> read) override;
+  void AwaitRebuild(const search::CatalogEntry& entry, HeldTokens held,
+                    search::Pace& pace) override;
+  void VisitShard(uint32_t shard, HeldTokens held, uint64_t mark,
+                  absl::FunctionRef<void(bool unchanged)> visit) override;
+  void UseCursors(absl::FunctionRef<void(search::Cursors&)> use) override;
+
+ private:
+  class Feed;
+  struct Local;
+
+  Local& Here();
+  void WithToken(uint32_t shard, HeldTokens held, absl::FunctionRef<void()> work);
+  void Install(search::Catalog catalog, bool rebuilds);
+  void Begin(search::CatalogEntry& entry, bool rebuilds);
+  void ScanSome(const search::CatalogEntry& entry, uint32_t shard);
+  bool BackfillSome(LiveIndex& live, HeldTokens held);
+  bool IsOutOfMemory();
+  void WakeWorker(std::vector<std::shared_ptr<LiveIndex>> dropped);
+  void Work();
+
+  ExecutorState& first_;
+  env::Executor& executor_;
+  std::vector<std::unique_ptr<Feed>> feeds_;    // by shard
+  std::vector<std::unique_ptr<Local>> locals_;  // by executor
+
+  // ---- change under every token, and are read under any ----
+  std::shared_ptr<const search::Catalog> catalog_;
+  bool active_ = false;
+
+  SharedSum catalog_version_;
+  SharedSum publications_;
+  SharedSum used_bytes_;
+
+  Token cursors_token_;
+  std::unique_ptr<search::Cursors> cursors_;
+  MemoryShare cursors_memory_;
+
+  // ---- executor 0's ----
+  std::vector<std::shared_ptr<LiveIndex>> dropped_;  // still to be freed
+  bool working_ = false;
+  bool woken_ = false;
+  env::FiberId worker_;
+};
+
+}  // namespace norn

@@ -1,0 +1,113 @@
+#pragma once
+// LiveIndex: one search index as all executors share it: a queue that writers fill without waiting, and a lock for readers and for
+// the fiber that applies the queue.
+//
+// The lock is a token for each executor. Readers share their own executor's, so queries on different threads write no common cache
+// line; applying takes all of them in ascending order. A reader applies the queue before it enters, so readers cannot starve a writer.
+//
+//   L1  Updates are applied in the order in which they were queued, and a reader sees a batch whole or not at all.
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "engine/search/index.h"
+#include "engine/shard/memory_account.h"
+#include "engine/shard/token.h"
+
+namespace norn {
+
+class LiveIndex {
+ public:
+  struct Update {
+    std::string key;
+    std::optional<search::Document> document = {};  // nullopt: the key leaves the index
+    std::string failure = {};                       // why, if it has a wrong value
+  };
+  struct Progress {
+    uint64_t keys_total = 0;  // of the database, when the backfill began
+    uint64_t keys_seen = 0;
+    bool done = true;
+  };
+  struct Batch {
+    std::shared_ptr<const search::Definition> definition;  // by which its documents were read
+    std::vector<Update> updates = {};
+    std::optional<Progress> progress = {};  // of the backfill, after this batch
+    Batch* older = nullptr;
+  };
+  struct State {
+    search::Index index;
+    Progress progress = {};
+    uint64_t failures = 0;
+    std::string last_failure = {};
+    std::string last_failed_key = {};
+  };
+
+  // The index counts in both sums. All references outlive it.
+  LiveIndex(env::Executor& executor, MemoryAccount& node_memory, SharedSum& index_bytes,
+            const search::Definition& definition);
+  ~LiveIndex();
+  LiveIndex(const LiveIndex&) = delete;
+  LiveIndex& operator=(const LiveIndex&) = delete;
+
+  // Never parks.
+  void Queue(Batch batch);
+  // Applies all that was queued before. Parks.
+  void CatchUp();
+  // Catches up and calls `read`, which may park. Returns false, without a call, once FreeSome has begun.
+  bool Read(absl::FunctionRef<void(const State&)> read);
+  // Frees a part of a dropped index. Returns true when nothing is left. Parks.
+  bool FreeSome();
+
+  // The scan of the keys that were there before the index, shard by shard.
+  struct Backfill {
+    env::SharedWord shard;  // at which it stands; the number of shards when it is done
+    // Under that shard's token.
+    uint64_t cursor = 0;
+    Progress progress;
+    // Flags.
+    env::SharedWord paused;    // for lack of memory
+    env::SharedWord rebuilds;  // an index that was loaded with the data
+  };
+  Backfill& backfill() { return backfill_; }
+
+ private:
+  struct alignas(64) Gate {
+    Token token;
+    size_t readers = 0;  // of its executor, which hold the token together
+  };
+
+  void Exclusively(absl::FunctionRef<void()> change);
+  std::vector<std::unique_ptr<Batch>> TakeQueue();
+  void Apply(const Batch& batch, search::Pace& pace);
+
+  env::Executor& executor_;
+  MemoryAccount& node_memory_;
+  SharedSum& index_bytes_;
+  std::vector<Gate> gates_;  // by executor
+  env::SharedWord newest_;   // a Batch*
+  SharedSum unapplied_;      // batches
+  Backfill backfill_;
+
+  // ---- under the lock ----
+  std::unique_ptr<State> state_;
+  bool dropped_ = false;
+  MemoryShare share_;
+};
+
+// Reads a word that never holds all ones.
+inline uint64_t LoadWord(env::Executor& executor, env::SharedWord* word) {
+  return executor.CompareAndSwap(word, UINT64_MAX, UINT64_MAX);
+}
+
+inline void StoreWord(env::Executor& executor, env::SharedWord* word, uint64_t value) {
+  for (uint64_t found = UINT64_MAX, before;
+       (before = executor.CompareAndSwap(word, found, value)) != found;) {
+    found = before;
+  }
+}
+
+}  // namespace norn
