@@ -158,7 +158,7 @@ class QueryParser {
   // Reads a parameter, or what stands before the next blank or delimiter.
   std::string_view Word() {
     if (in_.Sees("$")) return in_.Param();
-    const std::string_view word = in_.rest().substr(0, in_.rest().find_first_of(" \t\r\n,;|)]}"));
+    const std::string_view word = in_.rest().substr(0, in_.rest().find_first_of(" \t\r\n,;|)]}="));
     in_.Skip(word.size());
     return word;
   }

@@ -1,8 +1,8 @@
 // The graph beside hnswlib (Debian's libhnswlib-dev) on Fashion-MNIST (dataset-fashion-mnist): build time, and time per query at equal
-// recall@10. One thread, CPU time, the two in turn. hnswlib chooses its instructions when it is compiled, so for a fair run:
+// recall@10. One thread, CPU time, the two in turn. hnswlib chooses its instructions when it is compiled, so build this file
+// with -march=native for a fair run.
 //
-//   g++ -std=c++20 -O3 -march=native -I. engine/search/vector_index_bench.cc build/dev/libengine_{search,base}.a $(pkg-config --libs absl_flat_hash_map fmt) -o bench
-//   zcat /usr/share/datasets/fashion-mnist/train-images-idx3-ubyte.gz | ./bench [VECTORS]
+//   zcat /usr/share/datasets/fashion-mnist/train-images-idx3-ubyte.gz | vector_index_bench [VECTORS]
 
 #include <fmt/format.h>
 

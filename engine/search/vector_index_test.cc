@@ -76,7 +76,7 @@ TEST(VectorIndex, TheSameCallsBuildTheSameGraphInEveryBuild) {
   for (size_t doc = 0; doc < 500; doc += 3) graph.Erase(doc);
   for (size_t doc = 0; doc < 500; doc += 4) graph.Put(doc, 1000 + doc);
   const uint64_t digest = graph.index().GraphDigest();
-  EXPECT_EQ(digest, 0u);
+  EXPECT_EQ(digest, 727598612935698607u);
   graph.Put(1, 1);  // the same vector again
   EXPECT_EQ(graph.index().GraphDigest(), digest);
 }

@@ -221,7 +221,13 @@ void IndexService::Begin(search::CatalogEntry& entry, bool rebuilds) {
   }
 }
 
-void IndexService::Adopt(const IndexService& loaded) { Install(*loaded.catalog_, true); }
+void IndexService::Adopt(const IndexService& loaded) {
+  Install(*loaded.catalog_, /*rebuilds=*/true);
+  for (const search::CatalogEntry& entry : catalog_->entries) {
+    first_.log.Notice("Rebuilding the search index {} of database {}; FT.INFO shows the progress",
+                      QuoteWord(entry.name), entry.db.value);
+  }
+}
 
 std::vector<IndexService::Command> IndexService::DefiningCommands() const {
   std::vector<Command> commands;
