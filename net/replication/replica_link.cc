@@ -400,6 +400,11 @@ void ReplicaLink::Acknowledge() {
       logged_offset_ = offset;
       if (safe) safe_offset_ = offset;
       SendAck(*link_);
+      if (safe || !sync_.on()) continue;
+      // The log is being rewritten after a copy, and the in-sync set waits for that.
+      constexpr Duration kLogLook = Duration::Millis(50);
+      node_.env().executor().Park(Now() + kLogLook);
+      ack_due_ = true;
     }
     acknowledging_ = false;
   });

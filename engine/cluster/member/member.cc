@@ -200,6 +200,9 @@ Instant Member::next_at() const {
 bool Member::serves() const {
   const ClusterNode& self = ground_.self();
   const bool leads = self.is_primary() && self.owns_slots();
+  // An in-sync set that has never reached its minimum commits nothing, so not even reads are answered.
+  const SyncKeeper& keeper = ground_.election->keeper();
+  if (keeper.serves() && !keeper.rule().commits) return false;
   return ground_.view->state().ok &&
          (!leads || ground_.last_step < ground_.election->Fence().until);
 }
