@@ -3,7 +3,7 @@
 import signal
 import unittest
 
-from cluster import ClusterCase, me, nodes_of
+from cluster import ClusterCase, me, nodes_of, slot_of
 from harness import HOST, wait_for
 from wire import encode, parse
 
@@ -98,6 +98,26 @@ class SyncReplication(ClusterCase):
         self.assertEqual(sync(primary, "state"), "lagging")
         self.again(replica, self.flags)
         wait_for(lambda: primary.ask("SET", "k", "again") == "OK", "the replica has caught up")
+
+    def test_slots_move_to_a_new_shard_and_roles_change_without_an_error(self):
+        primary, replica = self.shard({"min-sync-replicas": "1"})
+        target, follower = self.node(flags=self.flags), self.node(flags=self.flags)
+        servers = [primary, replica, target, follower]
+        for server in (target, follower):
+            primary.ask("CLUSTER", "MEET", HOST, str(server.port))
+        wait_for(lambda: follower.ask("CLUSTER", "REPLICATE", me(target).id) == "OK", "the replica knows its primary")
+        self.await_agreement(servers)
+        self.await_replicas(servers)
+        self.await_ok(servers)
+        key = next(key for key in map(str, range(99999)) if slot_of(key) == 0)
+        self.assertEqual(primary.ask("RPUSH", key, "a", "b"), 2)
+        self.cli("reshard", f"{HOST}:{primary.port}", "--cluster-from", me(primary).id, "--cluster-to", me(target).id,
+                 "--cluster-slots", "1", "--cluster-yes")
+        self.await_agreement(servers)
+        self.assertEqual(target.ask("BLPOP", key, "1"), [key.encode(), b"a"])
+        self.assertEqual(follower.ask("CLUSTER", "FAILOVER"), "OK")
+        wait_for(lambda: me(follower).is_primary(), "the replica leads")
+        self.assertEqual(follower.ask("LRANGE", key, "0", "-1"), [b"b"])
 
     def test_it_is_switched_on_and_off_in_a_running_cluster(self):
         primary, replica = self.shard()

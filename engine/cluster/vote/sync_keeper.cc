@@ -90,6 +90,7 @@ bool SyncKeeper::Step(const Inputs& in, SyncSet& known, Instant now) {
   offset_before_ = in.facts.offset;
   if (wanted == proposal_.members) return false;
   Propose(std::move(wanted), known);
+  Watch(in, now);
   return true;
 }
 
@@ -109,6 +110,7 @@ bool SyncKeeper::Open(const Inputs& in, SyncSet& known, Instant now) {
   // S3: what was inherited and is not proposed never counts.
   rule_.counted.clear();
   Propose(std::move(wanted), known);
+  Watch(in, now);
   return true;
 }
 
@@ -144,7 +146,9 @@ void SyncKeeper::Watch(const Inputs& in, Instant now) {
     progress.linked = true;
   }
   const auto answers = [&](const SyncMember& member) { return Answers(member, in.patience, now); };
-  too_few_ = std::ranges::count_if(Replicas(), answers) < minimum_;
+  // Replicas that are connected when a term begins are about to join: writes wait for them.
+  const bool expected = now - began_at_ <= kStall && std::ssize(in.facts.acks) >= minimum_;
+  too_few_ = !expected && std::ranges::count_if(Replicas(), answers) < minimum_;
 }
 
 bool SyncKeeper::Answers(const SyncMember& member, Duration patience, Instant now) const {
