@@ -1,17 +1,12 @@
 // An operator replaces the certificate of a node that serves: renewed, from another CA, expired, or with a key that does not fit. After
 // each change every thread must show the last valid certificate, and admit exactly the clients whose certificates are valid by its CA.
 
-#include <openssl/evp.h>
-#include <openssl/pem.h>
-#include <openssl/x509v3.h>
-
-#include <array>
 #include <memory>
 
 #include "engine/base/check.h"
 #include "engine/config/config.h"
 #include "engine/replication/handshake.h"
-#include "engine/tls/random_source.h"
+#include "engine/tls/issuer.h"
 #include "engine/tls/stream.h"
 #include "scenarios/drills/drills.h"
 #include "scenarios/drills/link.h"
@@ -22,26 +17,7 @@ namespace {
 constexpr int kTlsPort = 6380;
 constexpr int64_t kYearS = 365 * 86400;
 
-struct Credential {
-  std::string name;
-  std::shared_ptr<EVP_PKEY> key;
-  std::string key_pem;
-  std::string certificate_pem;
-};
-
-template <typename Write>
-std::string PemOf(Write write) {
-  const std::unique_ptr<BIO, decltype(&BIO_free)> bio(BIO_new(BIO_s_mem()), BIO_free);
-  CHECK(write(bio.get()) == 1);
-  char* data = nullptr;
-  const auto bytes = static_cast<size_t>(BIO_get_mem_data(bio.get(), &data));
-  return {data, bytes};
-}
-
-void SetCommonName(X509_NAME* name, const std::string& text) {
-  X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_ASC,
-                             reinterpret_cast<const unsigned char*>(text.c_str()), -1, -1, 0);
-}
+using tls::Credential;
 
 class CertificatesDrill {
  public:
@@ -76,39 +52,10 @@ class CertificatesDrill {
   }
 
  private:
-  // Makes a certificate that expires in `life_s`; without `ca`, that of a CA. Ed25519 signatures draw nothing.
+  // Makes a certificate that expires in `life_s`; without `ca`, that of a CA.
   Credential Issue(const Credential* ca, int64_t life_s) {
-    const tls::RandomScope random(site_.env().entropy());
-    std::array<unsigned char, 32> secret{};
-    for (unsigned char& byte : secret) byte = static_cast<unsigned char>(site_.prng().Next());
-    Credential made;
-    made.name = fmt::format("certificate{}", ++issued_);
-    made.key.reset(EVP_PKEY_new_raw_private_key_ex(tls::Library(), "ED25519", nullptr,
-                                                   secret.data(), secret.size()),
-                   EVP_PKEY_free);
-    const Credential& issuer = ca != nullptr ? *ca : made;
-    const std::unique_ptr<X509, decltype(&X509_free)> owner(X509_new_ex(tls::Library(), nullptr),
-                                                            X509_free);
-    X509* const x509 = owner.get();
     const int64_t now_s = site_.env().clock().Wall().unix_s();
-    X509_set_version(x509, X509_VERSION_3);
-    ASN1_INTEGER_set_int64(X509_get_serialNumber(x509), issued_);
-    ASN1_TIME_set(X509_getm_notBefore(x509), now_s - kYearS);
-    ASN1_TIME_set(X509_getm_notAfter(x509), now_s + life_s);
-    SetCommonName(X509_get_subject_name(x509), made.name);
-    SetCommonName(X509_get_issuer_name(x509), issuer.name);
-    X509_set_pubkey(x509, made.key.get());
-    X509_EXTENSION* const role = X509V3_EXT_conf_nid(nullptr, nullptr, NID_basic_constraints,
-                                                     ca == nullptr ? "CA:TRUE" : "CA:FALSE");
-    X509_add_ext(x509, role, -1);
-    X509_EXTENSION_free(role);
-    CHECK(X509_sign(x509, issuer.key.get(), nullptr) > 0);
-    made.certificate_pem = PemOf([&](BIO* bio) { return PEM_write_bio_X509(bio, x509); });
-    made.key_pem = PemOf([&](BIO* bio) {
-      return PEM_write_bio_PrivateKey_ex(bio, made.key.get(), nullptr, nullptr, 0, nullptr, nullptr,
-                                         tls::Library(), nullptr);
-    });
-    return made;
+    return tls::Issue(ca, ++issued_, {now_s - kYearS, now_s + life_s}, site_.env().entropy());
   }
 
   // The key comes first, so that a reload between two writes finds none that fits, or all files new.

@@ -132,9 +132,10 @@ void AwaitReplica(Site& site, size_t primary, size_t replica) {
       return ParseInt64(link.Info("replication", "master_repl_offset")).value_or(-1);
     };
     const int64_t written = offset(above);
-    const bool has_all =
-        below.Info("replication", "master_link_status") == "up" && offset(below) >= written &&
-        below.Info("replication", "master_replid") == above.Info("replication", "master_replid");
+    const std::string history = above.Info("replication", "master_replid");
+    const bool has_all = below.Info("replication", "master_link_status") == "up" &&
+                         offset(below) >= written &&
+                         below.Info("replication", "master_replid") == history;
     if (has_all) return std::string();
     return fmt::format("node{} has not caught up: {}", replica, site.host(replica).LastWords());
   });

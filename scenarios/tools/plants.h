@@ -19,6 +19,7 @@ struct PlantStory {
   uint64_t first_seed = 1;
 };
 
+// clang-format off
 inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"B01", "scenarios/cluster/reparented.toml", "copied_promotions"},
     {"B03", "scenarios/cluster/takeover_ties.toml", "ties_go_to_data"},
@@ -117,5 +118,6 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"served-first", "scenarios/production/contention.toml", "copies_equal"},
     {"served-late", "scenarios/production/contention.toml", "crash or connection or replies_true"},
 }};
+// clang-format on
 
 }  // namespace norn::scenarios
