@@ -112,17 +112,10 @@ class Storm {
     rebuilt.session().from_primary = true;
     rebuilt.LowerLimits();
     Run(primary_.Rebuild(), rebuilt);
-    RC_ASSERT(WithoutForcedDeletions(primary_.Texts()) == WithoutForcedDeletions(rebuilt.Texts()));
+    RC_ASSERT(primary_.Texts() == rebuilt.Texts());
   }
 
  private:
-  // Entries that are pending and were trimmed come back by a deletion, which counts as one.
-  static std::vector<std::string> WithoutForcedDeletions(std::vector<std::string> texts) {
-    for (std::string& text : texts) {
-      if (text.find("; XDEL ") != std::string::npos) text.resize(text.rfind(" MAXDELETEDID "));
-    }
-    return texts;
-  }
   static void Repeat(Server& from, Server& to) { Run(from.TakeRepeated(), to); }
   static void Run(const std::vector<Server::Repeated>& commands, Server& to) {
     for (const Server::Repeated& command : commands) {
