@@ -155,6 +155,20 @@ class Search(ServerCase):
         self.assertEqual(ask(self.server, f"FT.CURSOR DEL idx {cursor}"), "OK")
         self.refused(self.server, f"FT.CURSOR READ idx {cursor}", "Cursor not found")
 
+    def test_limits_refuse_and_what_is_below_them_works(self):
+        ask(self.server, CREATE)
+        fill(self.server, 5000)
+        self.assertEqual(keys(self.server, "(@t:{t1} " * 63 + "@n:[1]" + ")" * 63), ["d:1"])
+        self.assertEqual(flat(ask(self.server, f"FT.AGGREGATE idx @n:[1] APPLY {'abs(1+' * 63}0{')' * 63} AS a")), "1 a 63")
+        deep = "(" * 63 + "@n:[1]" + ")" * 63
+        self.assertEqual(self.server.ask("EVAL", "return redis.call('ft.search', 'idx', ARGV[1], 'nocontent')", 0, deep), [1, b"d:1"])
+        self.assertEqual(ask(self.server, f"FT.CREATE deep FILTER {'(' * 63}1{')' * 63} SCHEMA n NUMERIC"), "OK")
+        self.refused(self.server, f"FT.SEARCH idx {'(' * 65}*{')' * 65}", "nested too deeply")
+        self.refused(self.server, "FT.SEARCH idx @t:{" + "$p|" * 3000 + "a} PARAMS 2 p " + "x" * 1000, "more than 1 MB")
+        self.addCleanup(self.server.ask, "CONFIG", "SET", "maxmemory", "0")
+        self.server.ask("CONFIG", "SET", "maxmemory", "8mb")
+        self.refused(self.server, "FT.AGGREGATE idx * LOAD * WITHCURSOR COUNT 1", "tenth of 'maxmemory'")
+
 
 class SearchAcrossLives(ReplicationCase):
     def define(self, server):

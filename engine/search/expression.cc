@@ -22,6 +22,7 @@ constexpr Operator kOperators[] = {{"||", 0}, {"&&", 1}, {"<=", 2}, {">=", 2}, {
                                    {"*", 4},  {"/", 4},  {"%", 4},  {"^", 4}};
 
 constexpr size_t kExpressionStepsMax = 4096;
+constexpr size_t kConstantBytesMax = 1 << 20;
 
 }  // namespace
 
@@ -39,7 +40,10 @@ class Expression::Parser {
 
  private:
   void Add(Step step) {
-    if (expression_.size() >= kExpressionStepsMax) return in_.Fail("the expression is too long");
+    constant_bytes_ += step.constant.text.size();
+    if (expression_.size() >= kExpressionStepsMax || constant_bytes_ > kConstantBytesMax) {
+      return in_.Fail("the expression is too long");
+    }
     expression_.steps_.push_back(std::move(step));
   }
 
@@ -127,6 +131,7 @@ class Expression::Parser {
   Scanner in_;
   const Resolver resolve_;
   Expression expression_;
+  size_t constant_bytes_ = 0;
   int depth_ = 0;
 };
 

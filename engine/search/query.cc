@@ -17,6 +17,8 @@ namespace {
 
 constexpr double kInfinity = std::numeric_limits<double>::infinity();
 constexpr size_t kVectorClausesMax = 16;
+// Of all tags together: a short query can name a long parameter many times.
+constexpr size_t kTagBytesMax = 1 << 20;
 
 // Moves a bound that does not belong to its range inwards. Nothing lies beyond infinity.
 Range RangeOf(double min, bool min_open, double max, bool max_open) {
@@ -223,6 +225,8 @@ class QueryParser {
     Condition condition{.kind = Kind::kTags, .field = field};
     do {
       TagPattern& tag = condition.tags.emplace_back(Tag());
+      tag_bytes_ += tag.text.size();
+      if (tag_bytes_ > kTagBytesMax) Refuse("The tags of the query have more than 1 MB");
       if (!definition_.fields[field].case_sensitive) tag.text = ToLower(tag.text);
       if (tag.text.empty() && !definition_.fields[field].index_empty) {
         Refuse("An empty tag needs a field that is defined with INDEXEMPTY");
@@ -351,6 +355,7 @@ class QueryParser {
   Scanner in_;
   const Definition& definition_;
   Query query_;
+  size_t tag_bytes_ = 0;
   int depth_ = 0;
 };
 

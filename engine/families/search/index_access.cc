@@ -8,10 +8,14 @@
 #include "engine/base/glob.h"
 #include "engine/command/access_control.h"
 #include "engine/command/node_control.h"
+#include "engine/fiber/side_stack.h"
 #include "engine/search/args.h"
 
 namespace norn::search {
 namespace {
+
+constexpr size_t kLargeStackBytes = 2 << 20;
+constexpr ptrdiff_t kShallowLevelsMax = 4;
 
 // A pattern matches all keys with a prefix if it matches the prefix and ends in a star that stands for any text.
 bool CoversPrefix(std::string_view pattern, std::string_view prefix) {
@@ -101,6 +105,28 @@ std::optional<OpenIndex> Open(CommandContext& c, std::string_view name, KeyRight
   }
   if (!NeedRight(c, *entry->definition, right)) return std::nullopt;
   return OpenIndex{*search, std::move(catalog), *entry};
+}
+
+void RunOnLargeStack(CommandContext& c, Handler handler) {
+  SideStack stack(kLargeStackBytes);
+  stack.Run([&] { handler(c); });
+}
+
+void RunWithRoomToNest(CommandContext& c, Handler handler) {
+  const auto may_nest = [](char sign) {
+    return sign == '(' || sign == '-' || sign == '~' || sign == '!' || sign == '+';
+  };
+  for (size_t at = 2; at < c.count(); ++at) {
+    const bool parsed = at == 2 || WordIs(c.word(at - 1), "apply");
+    // In FT.SEARCH these two become query text with all their values.
+    const bool rewritten = WordIs(c.word(at), "geofilter") || WordIs(c.word(at), "filter");
+    const std::string_view text = c.word(at);
+    if (rewritten ||
+        (parsed && std::count_if(text.begin(), text.end(), may_nest) > kShallowLevelsMax)) {
+      return RunOnLargeStack(c, handler);
+    }
+  }
+  handler(c);
 }
 
 void ReplyError(CommandContext& c, const absl::Status& status) {

@@ -39,6 +39,12 @@ struct OpenIndex {
 // Finds an index by its name or alias. Returns nullopt with the error replied.
 std::optional<OpenIndex> Open(CommandContext& c, std::string_view name, KeyRight right);
 
+// Queries and expressions are parsed and run recursively, and a connection's stack has room for a few levels only.
+// Runs the handler on a larger stack.
+void RunOnLargeStack(CommandContext& c, Handler handler);
+// The same, but only if the query in argument 2 or an expression may be nested deeply.
+void RunWithRoomToNest(CommandContext& c, Handler handler);
+
 void ReplyError(CommandContext& c, const absl::Status& status);
 void ReplyError(CommandContext& c, std::string_view message);
 

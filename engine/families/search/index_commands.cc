@@ -74,9 +74,7 @@ void SetAlias(CommandContext& c, bool may_move) {
   CommitCatalog(c, index->control, std::move(catalog));
 }
 
-}  // namespace
-
-void FtCreate(CommandContext& c) {
+void CreateIndex(CommandContext& c) {
   SearchControl* const control = search::NeedSearch(c);
   if (control == nullptr || search::RefusesInCluster(c)) return;
   absl::StatusOr<search::Definition> definition = search::ParseDefinition(c.words.subspan(1));
@@ -96,7 +94,7 @@ void FtCreate(CommandContext& c) {
   CommitCatalog(c, *control, std::move(catalog));
 }
 
-void FtAlter(CommandContext& c) {
+void AlterIndex(CommandContext& c) {
   const auto index = search::Open(c, c.word(1), KeyRight::kWrite);
   if (!index) return;
   search::Args args(c.words.subspan(2));
@@ -113,6 +111,12 @@ void FtAlter(CommandContext& c) {
       std::make_shared<const search::Definition>(*std::move(definition));
   CommitCatalog(c, index->control, std::move(catalog));
 }
+
+}  // namespace
+
+void FtCreate(CommandContext& c) { search::RunOnLargeStack(c, CreateIndex); }
+
+void FtAlter(CommandContext& c) { search::RunOnLargeStack(c, AlterIndex); }
 
 void FtDropIndex(CommandContext& c) {
   // Some clients send an empty argument in the place of DD.

@@ -138,9 +138,14 @@ void OpenCursor(CommandContext& c, const search::OpenIndex& index,
       .used = c.node.env().clock().Now()};
   rows.erase(cut, rows.end());
   std::optional<uint64_t> id;
+  bool fits = true;
   index.control.UseCursors([&](search::Cursors& cursors) {
     id = cursors.Open(std::move(cursor), c.node.env().entropy().Next());
+    // Cursors count for maxmemory, and a read must not evict the data.
+    fits = c.options.maxmemory == 0 || cursors.UsedBytes() <= c.options.maxmemory / 10;
+    if (id && !fits) cursors.Close(*id, CursorOwner(c, index));
   });
+  if (!fits) return c.reply.Error("OOM open cursors would use more than a tenth of 'maxmemory'");
   if (id) return ReplyCursorRows(c, rows, *id);
   search::ReplyError(c, fmt::format("Too many cursors are open: {}", search::Cursors::kCountMax));
 }
@@ -156,9 +161,7 @@ std::optional<std::string> Explained(CommandContext& c) {
   return std::nullopt;
 }
 
-}  // namespace
-
-void FtSearch(CommandContext& c) {
+void SearchIndex(CommandContext& c) {
   const auto index = OpenForQuery(c, 1);
   if (!index) return;
   const auto request =
@@ -198,7 +201,7 @@ void FtSearch(CommandContext& c) {
   }
 }
 
-void FtAggregate(CommandContext& c) {
+void AggregateIndex(CommandContext& c) {
   const auto index = OpenForQuery(c, 1);
   if (!index) return;
   const search::RequestLimits limits = SearchLimitsOf(c);
@@ -226,6 +229,25 @@ void FtAggregate(CommandContext& c) {
   if (request->with_cursor) return OpenCursor(c, *index, *request, std::move(rows));
   ReplyRows(c, rows);
 }
+
+void ExplainQuery(CommandContext& c) {
+  if (const std::optional<std::string> text = Explained(c)) c.reply.Bulk(*text);
+}
+
+void ExplainQueryByLine(CommandContext& c) {
+  const std::optional<std::string> text = Explained(c);
+  if (!text) return;
+  c.reply.Array(static_cast<size_t>(std::count(text->begin(), text->end(), '\n')));
+  for (std::string_view rest = *text; !rest.empty(); rest.remove_prefix(rest.find('\n') + 1)) {
+    c.reply.Bulk(rest.substr(0, rest.find('\n')));
+  }
+}
+
+}  // namespace
+
+void FtSearch(CommandContext& c) { search::RunWithRoomToNest(c, SearchIndex); }
+
+void FtAggregate(CommandContext& c) { search::RunWithRoomToNest(c, AggregateIndex); }
 
 void FtCursor(CommandContext& c) {
   search::Args args(c.words.subspan(1));
@@ -270,17 +292,8 @@ void FtTagVals(CommandContext& c) {
   for (const std::string& tag : tags) c.reply.Bulk(tag);
 }
 
-void FtExplain(CommandContext& c) {
-  if (const std::optional<std::string> text = Explained(c)) c.reply.Bulk(*text);
-}
+void FtExplain(CommandContext& c) { search::RunWithRoomToNest(c, ExplainQuery); }
 
-void FtExplainCli(CommandContext& c) {
-  const std::optional<std::string> text = Explained(c);
-  if (!text) return;
-  c.reply.Array(static_cast<size_t>(std::count(text->begin(), text->end(), '\n')));
-  for (std::string_view rest = *text; !rest.empty(); rest.remove_prefix(rest.find('\n') + 1)) {
-    c.reply.Bulk(rest.substr(0, rest.find('\n')));
-  }
-}
+void FtExplainCli(CommandContext& c) { search::RunWithRoomToNest(c, ExplainQueryByLine); }
 
 }  // namespace norn::handlers
