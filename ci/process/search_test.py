@@ -125,6 +125,7 @@ class Search(ServerCase):
         ask(self.server, "FT.ALTER idx SCHEMA ADD t TAG")
         wait_for(lambda: info(self.server)["indexing"] == 0, "the backfill is over")
         self.assertEqual(ask(self.server, "FT.SEARCH idx @t:{t0} LIMIT 0 0"), [715])
+        self.assertEqual(ask(self.server, "FT.SEARCH idx '@n:[100 699] | @n:[600 1199]' LIMIT 0 0"), [1100])
         ask(self.server, "FT.CREATE later SKIPINITIALSCAN SCHEMA n NUMERIC")
         self.assertEqual(keys(self.server, index="later"), [])
         slow = "FT.AGGREGATE idx * TIMEOUT 1 " + "APPLY 'timefmt(@n)' AS a " * 200

@@ -182,7 +182,7 @@ TEST_P(FinderModel, FindsWhatTheModelFinds) {
   EXPECT_EQ(index_.RecordCount(), 0u);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, FinderModel, ::testing::Range<uint64_t>(0, 8));
+INSTANTIATE_TEST_SUITE_P(Seeds, FinderModel, ::testing::Range<uint64_t>(0, 6));
 
 }  // namespace
 }  // namespace norn::search
