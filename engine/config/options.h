@@ -406,7 +406,6 @@ struct Options {
   int64_t search_max_vector_knn = 0;
   int64_t search_max_results = 0;
   int64_t search_query_string_bytes = 0;
-  int64_t search_max_term_expansions = 0;
 
   ModuleReplies module_replies{};
 };
