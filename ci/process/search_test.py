@@ -125,6 +125,7 @@ class Search(ServerCase):
         ask(self.server, "FT.ALTER idx SCHEMA ADD t TAG")
         wait_for(lambda: info(self.server)["indexing"] == 0, "the backfill is over")
         self.assertEqual(ask(self.server, "FT.SEARCH idx @t:{t0} LIMIT 0 0"), [715])
+        self.assertEqual(ask(self.server, "FT.SEARCH idx '@n:[100 699] | @n:[600 1199]' LIMIT 0 0"), [1100])
         ask(self.server, "FT.CREATE later SKIPINITIALSCAN SCHEMA n NUMERIC")
         self.assertEqual(keys(self.server, index="later"), [])
         slow = "FT.AGGREGATE idx * TIMEOUT 1 " + "APPLY 'timefmt(@n)' AS a " * 200
@@ -154,6 +155,20 @@ class Search(ServerCase):
         self.assertEqual(ask(self.server, f"FT.CURSOR READ idx {cursor} COUNT 1"), [[1, [b"n", b"2"]], cursor])
         self.assertEqual(ask(self.server, f"FT.CURSOR DEL idx {cursor}"), "OK")
         self.refused(self.server, f"FT.CURSOR READ idx {cursor}", "Cursor not found")
+
+    def test_limits_refuse_and_what_is_below_them_works(self):
+        ask(self.server, CREATE)
+        fill(self.server, 5000)
+        self.assertEqual(keys(self.server, "(@t:{t1} " * 63 + "@n:[1]" + ")" * 63), ["d:1"])
+        self.assertEqual(flat(ask(self.server, f"FT.AGGREGATE idx @n:[1] APPLY {'abs(1+' * 63}0{')' * 63} AS a")), "1 a 63")
+        deep = "(" * 63 + "@n:[1]" + ")" * 63
+        self.assertEqual(self.server.ask("EVAL", "return redis.call('ft.search', 'idx', ARGV[1], 'nocontent')", 0, deep), [1, b"d:1"])
+        self.assertEqual(ask(self.server, f"FT.CREATE deep FILTER {'(' * 63}1{')' * 63} SCHEMA n NUMERIC"), "OK")
+        self.refused(self.server, f"FT.SEARCH idx {'(' * 65}*{')' * 65}", "nested too deeply")
+        self.refused(self.server, "FT.SEARCH idx @t:{" + "$p|" * 3000 + "a} PARAMS 2 p " + "x" * 1000, "more than 1 MB")
+        self.addCleanup(self.server.ask, "CONFIG", "SET", "maxmemory", "0")
+        self.server.ask("CONFIG", "SET", "maxmemory", "8mb")
+        self.refused(self.server, "FT.AGGREGATE idx * LOAD * WITHCURSOR COUNT 1", "tenth of 'maxmemory'")
 
 
 class SearchAcrossLives(ReplicationCase):
