@@ -18,12 +18,10 @@ namespace norn {
 
 namespace whole_text_detail {
 
-// When and how often an entry of a stream was handed out is left away: a consumer that reads it again by its id changes that, and
-// it is not propagated.
+// Leaves out when an entry of a stream was delivered: a replica whose clock is behind takes no time of its future.
 inline std::string LineOf(std::span<const std::string_view> words) {
-  const bool claims = words[0] == "XCLAIM";
-  const std::vector<std::string_view> told(words.begin(),
-                                           words.begin() + (claims ? 6 : words.size()));
+  std::vector<std::string_view> told(words.begin(), words.end());
+  if (words[0] == "XCLAIM") told.erase(told.begin() + 6, told.begin() + 8);
   return fmt::format("{}", fmt::join(told, " "));
 }
 
