@@ -55,12 +55,19 @@ class MemoryDrill {
   Link& AnyLink() { return links_[site_.prng().Below(links_.size())]; }
   int64_t CountKeys() { return ParseInt64(AnyLink().Call("DBSIZE").text).value_or(0); }
 
+  // Returns random letters: a node keeps some values compressed, and would hold fewer bytes than were written.
+  std::string NextValue() {
+    std::string value(static_cast<size_t>(value_bytes_), 'v');
+    for (char& c : value) c = static_cast<char>('0' + site_.prng().Below(64));
+    return value;
+  }
+
   // Returns whether the write was accepted. In `pattern`, # is a new number, % one of three, and $ the value.
   bool Write(std::string_view pattern) {
     Words command = SplitArgs(pattern);
     ++writes_;
     for (std::string& arg : command) {
-      if (arg == "$") arg.assign(static_cast<size_t>(value_bytes_), 'v');
+      if (arg == "$") arg = NextValue();
       if (arg.ends_with('#')) arg = fmt::format("{}{}", arg[0], writes_);
       if (arg.ends_with('%')) arg = fmt::format("{}{}", arg[0], writes_ % 3);
     }
