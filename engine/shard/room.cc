@@ -86,8 +86,10 @@ class ReachableShards final : public EvictionSource {
       const size_t before = reclaimer.PendingCount();
       const bool more = !reclaimer.ReclaimSome(kReclaimEffort);
       const bool freed = more || reclaimer.PendingCount() < before;  // a snapshot may need the rest
+      // Housekeeping has freed it, and the node's sum learns that only now.
+      const bool was_freed = before == 0 && state_.shards[shard]->memory().has_garbage;
       Leave(shard);
-      if (freed) return true;
+      if (freed || was_freed) return true;
     }
     return false;
   }
