@@ -14,8 +14,9 @@ namespace {
 // As norn defines them: the 226 names of Valkey 8.1 that CONFIG GET * lists there, Valkey 9's
 // rdb-version-check, cluster-databases, tls-auth-clients-user, tls-auto-reload-interval, mptcp, repl-mptcp, hash-seed,
 // cluster-config-save-behavior and cluster-announce-client-(tls-)port, Redis' cluster-bus-port-protected-mode, and norn's own threads,
-// fiber-stack-size, client-output-buffer-ceiling, rdb-write-version, bf.bloom-redis-format, module-replies, metrics-port and metrics-bind.
-constexpr size_t kVisibleNames = 259;
+// fiber-stack-size, client-output-buffer-ceiling, rdb-write-version, bf.bloom-redis-format, module-replies, metrics-port, metrics-bind,
+// five of synchronous replication and six of search.
+constexpr size_t kVisibleNames = 270;
 constexpr size_t kHiddenNames = 19;
 
 // The words of a file for what CONFIG GET prints.
