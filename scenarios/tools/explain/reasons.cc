@@ -61,6 +61,9 @@ constexpr ReasonRow kReasons[] = {
      "The replica's data predates the last failover of the shard, and a node with newer data may "
      "return (norn).",
      "Start the node with the newer data.", "later data may come back yet"},
+    {Reason::kNotInSync, "not in sync",
+     "The replica is not in the shard's in-sync set, so it may lack acknowledged writes (norn).",
+     "Start a member of the set with its data.", "this node is not in the in-sync set"},
     {Reason::kDataTooOld, "data too old",
      "Before the primary failed, the replica had been without it for longer than "
      "cluster-replica-validity-factor x cluster-node-timeout + repl-ping-replica-period (160 s by "

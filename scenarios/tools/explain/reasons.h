@@ -24,6 +24,7 @@ enum class Reason : uint8_t {
   kLessData,
   kNoData,
   kOldData,
+  kNotInSync,
   // Of the replica itself.
   kDataTooOld,
   kWaiting,

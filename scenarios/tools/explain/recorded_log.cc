@@ -21,10 +21,10 @@ using Kind = Incident::Kind;
 constexpr size_t kRangesShown = 4;
 
 // By DenialReason.
-constexpr std::array<Reason, 9> kBallotReasons = {
-    Reason::kNotReady, Reason::kNotAMember, Reason::kAlreadyVoted,
-    Reason::kOldSlots, Reason::kPrimaryUp,  Reason::kLeaseHeld,
-    Reason::kLessData, Reason::kNoData,     Reason::kOldData,
+constexpr std::array<Reason, 10> kBallotReasons = {
+    Reason::kNotReady,  Reason::kNotAMember, Reason::kAlreadyVoted, Reason::kOldSlots,
+    Reason::kPrimaryUp, Reason::kLeaseHeld,  Reason::kLessData,     Reason::kNoData,
+    Reason::kOldData,   Reason::kNotInSync,
 };
 // By VoteDenial::Reason, to nodes that are not norn's.
 constexpr std::array<Reason, 8> kVoteReasons = {
