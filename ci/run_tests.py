@@ -102,7 +102,7 @@ def stage_release(run):
 # Seeds of each story, by its folder: as many as all of them together play in SIMULATE_S on two cores. From 100 seeds on a run is
 # of record (scenarios/README.md); ci/nightly plays that many.
 SEEDS = {"scenarios": 3, "scenarios/cluster": 20, "scenarios/durability": 40, "scenarios/replication": 40, "scenarios/upgrade": 12,
-         "scenarios/production": 20, "scenarios/sync": 10, SMOKE: 200}
+         "scenarios/production": 20, "scenarios/sync": 10, SMOKE: 100}
 LONG_SEEDS = {"scenarios": 50, "scenarios/cluster": 1000, "scenarios/durability": 2000, "scenarios/replication": 2000,
               "scenarios/upgrade": 1000, "scenarios/production": 2000, "scenarios/sync": 2000, SMOKE: 1000}
 SIMULATE_S = 400

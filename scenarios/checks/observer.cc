@@ -586,6 +586,8 @@ void Observer::CheckTold(NodeNumber by, const cluster::NodeId& of) {
     return seen_[node].died_ns >= first.at_ns || !Runs(node);
   };
   if (died_since(by) || died_since(first.by) || !first.told.contains(seen_[by].id)) return;
+  // The line about a verdict waits behind saves of nodes.conf, so on a slow disk it does not tell when the verdict fell.
+  if (hosts_[by]->disk().counters().slowed > 0) return;
   if (data_.LastApartNs(by, first.by) >= first.at_ns - kNewLinkNs) return;
   Fail(CheckId::kVerdictsTold, by,
        fmt::format("finds {} failed {:.0f} ms after node {} did", of.short_name(),

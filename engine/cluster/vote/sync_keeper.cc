@@ -191,12 +191,14 @@ void SyncKeeper::AddCaughtUp(const Inputs& in, std::vector<SyncMember>& replicas
   for (const SyncAck& ack : in.facts.acks) {
     const bool room = in.options.target < 0 || healthy < in.options.target;
     if (IsAmong(replicas, ack.member) || (!room && ack.member.node != in.successor)) continue;
-    const bool close = ack.offset >= offset_before_ && !IsAmong(rule_.counted, ack.member);
-    if (ack.offset >= needed || NORN_PLANTED("sync-lagging-joins")) {  // S5
+    // A silent replica holds all that is committed for as long as another silent one keeps the commit point still.
+    const bool keeps_up =
+        IsAmong(rule_.counted, ack.member) ? answers(ack.member) : ack.offset >= offset_before_;
+    const bool planted = NORN_PLANTED("sync-lagging-joins");
+    if (!keeps_up && !planted) continue;
+    if (ack.offset >= needed || planted) {  // S5
       std::erase_if(replicas, [&](const SyncMember& old) { return old.node == ack.member.node; });
       replicas.push_back(ack.member);
-    } else if (!close && !(IsAmong(rule_.counted, ack.member) && answers(ack.member))) {
-      continue;
     } else {
       counted.push_back(ack.member);
     }
