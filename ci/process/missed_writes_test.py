@@ -19,6 +19,7 @@ class ScriptedPrimary:
 
     def __init__(self):
         self.copies, self.stream, self._replicas = 0, b"", []
+        self._lock = threading.Lock()  # a replica gets its copy and its place in the list in one step
         self._listener = socket.create_server((HOST, 0))
         self.port = self._listener.getsockname()[1]
         threading.Thread(target=self._accept, daemon=True).start()
@@ -28,8 +29,10 @@ class ScriptedPrimary:
 
     def send(self, *commands):
         data = b"".join(encode(words) for words in commands)
-        self.stream += data
-        for replica in self._replicas:
+        with self._lock:
+            self.stream += data
+            replicas = list(self._replicas)
+        for replica in replicas:
             try:
                 replica.sendall(data)
             except OSError:
@@ -37,7 +40,8 @@ class ScriptedPrimary:
 
     def damage(self, data):
         """Sends bytes that no copy will have."""
-        replicas, self._replicas = self._replicas, []
+        with self._lock:
+            replicas, self._replicas = self._replicas, []
         for replica in replicas:
             replica.sendall(data)
 
@@ -57,9 +61,10 @@ class ScriptedPrimary:
                     continue
                 words = [lines.read(int(lines.readline()[1:]) + 2)[:-2].upper() for _ in range(int(line[1:]))]
                 if words[0] == b"PSYNC":
-                    self.copies += 1
-                    replica.sendall(b"+FULLRESYNC " + b"%040x" % self.copies + b" 0\r\n$%d\r\n" % len(EMPTY) + EMPTY + self.stream)
-                    self._replicas.append(replica)
+                    with self._lock:
+                        self.copies += 1
+                        replica.sendall(b"+FULLRESYNC " + b"%040x" % self.copies + b" 0\r\n$%d\r\n" % len(EMPTY) + EMPTY + self.stream)
+                        self._replicas.append(replica)
                 elif words[:2] != [b"REPLCONF", b"ACK"]:
                     replica.sendall(b"+PONG\r\n" if words[0] == b"PING" else b"+OK\r\n")
         except (OSError, ValueError):
