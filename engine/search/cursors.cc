@@ -6,7 +6,7 @@ namespace norn::search {
 namespace {
 
 size_t BytesOfRow(const NamedValues& row) {
-  size_t bytes = sizeof(row);
+  size_t bytes = sizeof(NamedValues);
   for (const auto& [name, value] : row)
     bytes += sizeof(std::string) + name.size() + value.UsedBytes();
   return bytes;

@@ -8,6 +8,7 @@
 #include <iterator>
 #include <utility>
 
+#include "engine/acl/user.h"
 #include "engine/command/module_replies.h"
 #include "engine/command/node_control.h"
 #include "engine/families/search/query_run.h"
@@ -176,8 +177,11 @@ void SearchIndex(CommandContext& c) {
   for (search::Hit& hit : page->hits) {
     if (run.pace().stopped() && !may_be_partial) break;
     std::optional<search::Row> row = run.Load(hit);
-    if (row) found.push_back({std::move(hit), Named(*std::move(row), request->sources)});
-    if (!row) --page->total;
+    if (row) {
+      found.push_back({std::move(hit), Named(*std::move(row), request->sources)});
+    } else {
+      --page->total;
+    }
   }
   if (run.pace().stopped() && !may_be_partial) return search::ReplyError(c, run.TimeoutText());
   const auto before = [&](const FoundDocument& a, const FoundDocument& b) {
