@@ -360,7 +360,9 @@ std::string RedirectInScript(const CommandRef& command, const Session& session,
 }
 
 bool AwaitLeaveToWrite(ExecutorState& state) {
-  if (!state.cluster_mode || !state.routes.is_primary) return true;
+  if (!state.cluster_mode) return true;
+  // Routes change at once and the role only when events are over: where they differ, the node was replaced while this one ran.
+  if (!state.routes.is_primary) return state.condition.replica;
   while (state.env.clock().Now() >= state.fence.until) {
     state.held_fibers.Wait(Instant::Never());
     if (!state.routes.is_primary) return false;
