@@ -159,7 +159,7 @@ def stage_process(run):
     """the release server as a real process under real clients and tools, and beside redis-server; debug compiles meanwhile"""
     if build(run, "release", "norn-server"):
         # These tests mostly wait. What they leave of the cores goes to the builds that later stages need.
-        ahead = {"debug": [], "tsan": tsan_targets(run.long)}
+        ahead = {"debug": [], "tsan": tsan_targets()}
         builds = [shlex.join(["ninja", "-C", preset_dir(preset), f"-j{run.jobs}", *targets]) for preset, targets in ahead.items()
                   if preset in run.names and configure(run, preset)]
         with steps.meanwhile(["sh", "-c", " && ".join(builds) or "true"], "build/ci/ahead.log"):
@@ -188,16 +188,15 @@ def stage_determinism(run):
         run.check("the plan of a seed is its run", replay.plans_replay)
 
 
-def tsan_targets(long):
-    tested = [rung for rung in TSAN_RUNGS if long and glob.glob(f"{rung}/**/*_test.cc", recursive=True)]
+def tsan_targets():
+    tested = [rung for rung in TSAN_RUNGS if glob.glob(f"{rung}/**/*_test.cc", recursive=True)]
     return ["norn-server", *[rung.replace("/", "_") + "_test" for rung in tested]]
 
 
 def stage_tsan(run):
-    """thread sanitizer: a mixed load, listeners and commands of every type on 4 threads; --long: unit tests of the rungs where threads meet"""
-    if build(run, "tsan", *tsan_targets(run.long)):
-        if run.long:
-            unit_tests(run, "tsan", TSAN_RUNGS)
+    """thread sanitizer: unit tests of the rungs where threads meet, a mixed load, listeners and commands of every type on 4 threads"""
+    if build(run, "tsan", *tsan_targets()):
+        unit_tests(run, "tsan", TSAN_RUNGS)
         process_tests(run, "tsan", "mixed_load_test.py", NORN_LOAD_S="60" if run.long else "12")
         process_tests(run, "tsan", "pubsub_test.py", NORN_LOAD_S="60" if run.long else "6")
         if build(run, "release", "norn-sim"):  # which draws the commands
@@ -236,8 +235,9 @@ def fuzz(run, target, seconds):
 
 
 STAGES = {name[len("stage_"):]: function for name, function in list(globals().items()) if name.startswith("stage_")}
-# They judge the tests and the text, not the product, and a cold run has no time for them: ci/nightly, --long and --only run them.
-NIGHTLY = ("lint", "plants")
+# A cold run has no time for them: ci/nightly, --long and --only run them. The first two judge the tests and the text, not the product;
+# the third needs a build of its own.
+NIGHTLY = ("lint", "plants", "tsan")
 
 
 def parse_arguments():
