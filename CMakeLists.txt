@@ -55,11 +55,6 @@ if(PROJECT_IS_TOP_LEVEL)  # links norn-sim in 0.5 s, others in 2 s, and test pro
     add_link_options(-fuse-ld=mold)
   endif()
 endif()
-# Under sanitizers, optimising the tests takes longer than running them unoptimised.
-set(NORN_TEST_OPTIONS "")
-if(NORN_SANITIZE)
-  set(NORN_TEST_OPTIONS -O0)
-endif()
 
 include_directories(${PROJECT_SOURCE_DIR})
 find_package(absl REQUIRED)
@@ -83,8 +78,7 @@ include(ci/together.cmake)
 if(NORN_PCH)
   norn_precompiled(common "${COMMON_HEADERS}" "")
   norn_precompiled(fuzzed "${COMMON_HEADERS}" -fsanitize=fuzzer-no-link)
-  norn_precompiled(testing "${COMMON_HEADERS};gtest/gtest.h;gmock/gmock.h;rapidcheck.h;rapidcheck/gtest.h"
-                   "-DGTEST_HAS_PTHREAD=1;${NORN_TEST_OPTIONS}")
+  norn_precompiled(testing "${COMMON_HEADERS};gtest/gtest.h;gmock/gmock.h;rapidcheck.h;rapidcheck/gtest.h" -DGTEST_HAS_PTHREAD=1)
 endif()
 
 # Of each property; ci/nightly draws more.
@@ -159,7 +153,6 @@ function(norn_rung FOLDER)
     norn_together(TESTS 4 ${TESTS})
     norn_use_precompiled(testing ${TESTS})
     add_executable(${NAME}_test ${TESTS})
-    target_compile_options(${NAME}_test PRIVATE ${NORN_TEST_OPTIONS})
     target_link_libraries(${NAME}_test PRIVATE ${NAME} rapidcheck GTest::gmock GTest::gtest_main
                           ${NORN_TEST_LIBS_${NAME}})
     # Whole programs: ci/unit_tests.py reads from ctest what there is, and runs them in parts. Property tests draw the same cases
