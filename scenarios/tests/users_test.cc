@@ -117,6 +117,7 @@ class RightsUnderLoad : public OneServerTest {
     StartClient(fmt::format("writer{}.{}", user, me),
                 [this, user](env::Env& env, Wire& wire, Prng& prng) {
                   const Words login = {"AUTH", fmt::format("u{}", user), "pw"};
+                  wire.Close();  // each connection begins with the login
                   for (;;) {
                     if (!wire.connected()) {
                       CHECK(wire.Connect(env, kTimeout));
