@@ -297,6 +297,16 @@ class KeyJudge {
     }
   }
 
+  // Tells whether the write got no reply from a primary in whose reign nobody saw the key: its list is not in `line_`.
+  bool MayBeOfUnseenReign(const ListWrite& write) const {
+    return write.outcome == Outcome::kUnknown &&
+           std::ranges::any_of(reigns_.Succession(key_.slot), [&](ReignNumber number) {
+             const Reign& reign = reigns_.all()[number];
+             return reign.node == write.node && write.invoke_ns <= reign.end_ns &&
+                    !seen_.contains(number);
+           });
+  }
+
   // What a replica shows was some primary's list once.
   void CheckCopy(const ListRead& copy) {
     ++Tally(CheckId::kOneOrder).examined;
@@ -308,6 +318,10 @@ class KeyJudge {
           std::all_of(copy.list.begin() + static_cast<std::ptrdiff_t>(common), copy.list.end(),
                       [&](WriteId id) { return history_.Write(id).outcome != Outcome::kRefused; });
       if (!known_differ && rest_unseen) return;
+      if (std::all_of(copy.list.begin() + static_cast<std::ptrdiff_t>(common), copy.list.end(),
+                      [this](WriteId id) { return MayBeOfUnseenReign(history_.Write(id)); })) {
+        return;
+      }
     }
     if (line_.empty()) return;
     std::string list;

@@ -93,6 +93,16 @@ class WriteJudge : public ::testing::Test {
   int64_t now_ns_ = 0;
 };
 
+TEST_F(WriteJudge, AReplacedPrimaryMayShowTheOnlyWriteOfItsReignThatItNeverAnswered) {
+  const WriteId unanswered = Write(kOld, 0, Outcome::kUnknown);
+  FailsOver();
+  Write(kNew, 1);
+  Read(kOld, {unanswered}, true);
+  EXPECT_EQ(Verdict(), "");
+  Read(kOld, {Write(kNew, 0, Outcome::kUnknown)}, true);
+  EXPECT_EQ(Verdict(), "one_order ");
+}
+
 TEST_F(WriteJudge, AHistoryWithoutLossPasses) {
   const WriteId a = Write(kOld, 1);
   const WriteId b = Write(kOld, 2);
