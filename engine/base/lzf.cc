@@ -1,6 +1,7 @@
 #include "engine/base/lzf.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
 
 namespace norn {
@@ -62,9 +63,20 @@ class TokenWriter {
   bool fits_ = true;
 };
 
+uint64_t WordAt(const char* at) {
+  static_assert(std::endian::native == std::endian::little);
+  uint64_t word = 0;
+  std::memcpy(&word, at, sizeof(word));
+  return word;
+}
+
 size_t MatchLength(std::string_view input, size_t at, size_t earlier) {
   const size_t bound = std::min(kCopyMax, input.size() - at);
   size_t length = 0;
+  for (; length + sizeof(uint64_t) <= bound; length += sizeof(uint64_t)) {
+    const uint64_t differing = WordAt(&input[at + length]) ^ WordAt(&input[earlier + length]);
+    if (differing != 0) return length + static_cast<size_t>(std::countr_zero(differing)) / 8;
+  }
   while (length < bound && input[at + length] == input[earlier + length]) ++length;
   return length;
 }

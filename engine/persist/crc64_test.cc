@@ -18,6 +18,16 @@ TEST(Crc64, IsTheSameInAnyPieces) {
   }
 }
 
+TEST(Crc64, OfLongInputIsThatOfItsSingleBytes) {
+  std::string text;
+  uint64_t by_bytes = 77;
+  for (int i = 0; i < 1000; ++i) {
+    text += static_cast<char>(i * i + i / 7);
+    by_bytes = Crc64(by_bytes, {&text.back(), 1});
+    ASSERT_EQ(Crc64(77, text), by_bytes) << text.size();
+  }
+}
+
 TEST(Crc64, OfNothingIsWhatItWas) { EXPECT_EQ(Crc64(77, {}), 77u); }
 
 }  // namespace
