@@ -14,6 +14,8 @@ namespace {
 constexpr unsigned kTableCursorBits = hash_layout::kCursorBits;
 // Tables or pages that CompactSome looks at for what shrinking a segment costs.
 constexpr size_t kLooksPerSegment = 8;
+// The round of CompactSome that is under way, and a whole one.
+constexpr uint8_t kRoundsToSettle = 2;
 
 size_t PagesFor(size_t places, size_t page_tables) {
   return (places + page_tables - 1) / page_tables;
@@ -57,6 +59,7 @@ void SlotTables::Account(size_t place, const Sums& before, const Sums& after) {
   if (before.keys != after.keys) keys_.Add(page, after.keys - before.keys);
   if (before.marked != after.marked) marked_.Add(page, after.marked - before.marked);
   table_bytes_ += after.bytes - before.bytes;
+  if (after.keys < before.keys || after.bytes != before.bytes) compact_rounds_ = kRoundsToSettle;
 }
 
 // Requires the page.
@@ -191,6 +194,8 @@ void SlotTables::CompactSlot(SlotId slot, size_t segments) {
 }
 
 void SlotTables::CompactSome(size_t segments) {
+  if (compact_rounds_ == 0) return;
+  const size_t end = places();
   for (size_t work = segments * kLooksPerSegment; work > 0 && segments > 0; --work) {
     const EntryTable* table = FindTableAt(compact_place_);
     if (table == nullptr) {
@@ -198,6 +203,7 @@ void SlotTables::CompactSome(size_t segments) {
     } else if (table->size() > 0) {
       const uint64_t before_bytes = table_bytes_;
       Apply(compact_place_, [](EntryTable& sparse) { sparse.CompactSome(1); });
+      if (table->shrinking()) compact_rounds_ = kRoundsToSettle;
       if (table_bytes_ != before_bytes) {
         --segments;
         continue;  // it may have more to give
@@ -206,9 +212,10 @@ void SlotTables::CompactSome(size_t segments) {
     if (compact_place_ % kPageTables == kPageTables - 1) {
       FreePageIfEmpty(compact_place_ / kPageTables);
     }
-    if (++compact_place_ >= places()) {
+    if (++compact_place_ >= end) {
       FreePageIfEmpty(pages_.size() - 1);
       compact_place_ = 0;
+      --compact_rounds_;
       return;  // a shard with few tables would go round them again and again
     }
   }

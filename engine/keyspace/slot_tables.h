@@ -196,6 +196,7 @@ class SlotTables {
   std::deque<EntryTable> cleared_;
   uint64_t cleared_bytes_ = 0;
   size_t compact_place_ = 0;
+  uint8_t compact_rounds_ = 0;  // that may still find a sparse table or an empty page
   std::unique_ptr<Snapshot> snapshot_;
 };
 

@@ -1,5 +1,6 @@
 #include "engine/shard/executor_state.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "engine/command/table.h"
@@ -64,8 +65,12 @@ void ExecutorState::AdoptRoutes(cluster::SlotRoutes adopted) {
   held_fibers.WakeAll();
   for (BlockedCommand* blocked : blocked_commands) blocked->AskForRedirect();
   if (!routes.state.ok || !routes.is_primary || routes.self == cluster::kNoRoute) return;
-  for (uint16_t slot = 0; slot < routes.owners.size(); ++slot) {
-    if (routes.owners[slot] == routes.self) stable_slots.Set(SlotId{slot});
+  const auto begin = routes.owners.begin(), end = routes.owners.end();
+  const auto slot_at = [begin](auto at) { return SlotId{static_cast<uint16_t>(at - begin)}; };
+  for (auto first = std::find(begin, end, routes.self); first != end;) {
+    const auto gap = std::find_if(first, end, [this](auto owner) { return owner != routes.self; });
+    stable_slots.SetRange({slot_at(first), slot_at(gap - 1)});
+    first = std::find(gap, end, routes.self);
   }
   for (const auto& [slot, to] : routes.migrating) stable_slots.Clear(slot);
   for (const auto& [slot, from] : routes.importing) stable_slots.Clear(slot);

@@ -150,6 +150,7 @@ class HashTable : private HashTableCore {
   // for when erasing has ended, or was EraseKeepingSize.
   using HashTableCore::CompactSome;
   using HashTableCore::Reserve;
+  using HashTableCore::shrinking;
 
   // ---- snapshot, one at a time (I5) ----
 

@@ -109,6 +109,8 @@ class HashTableCore {
   size_t WalkMarked(uint64_t* point, size_t lines, VisitAt visit);
   // Goes on shrinking, if the table is or should be (I6), by `segments` segments.
   void CompactSome(size_t segments);
+  // Tells whether CompactSome has stopped in the middle of the segments.
+  bool shrinking() const { return sweep_ == Sweep::kShrink; }
 
   void BeginSnapshot(SnapshotVisit visit);
   bool SaveSome(size_t lines);

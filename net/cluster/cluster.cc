@@ -753,14 +753,14 @@ void Cluster::PublishRoutes() {
   routes_posted_ = true;
   routes_version_ = member_->routes_version();
   migrations_.imports().OnRoutes();
-  const cluster::SlotRoutes routes = member_->report().Routes();
+  cluster::SlotRoutes routes = member_->report().Routes();
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     if (i == 0) {
       state().AdoptRoutes(routes);
       EndLostShardChannels(state());
     } else {
-      PostCall(node_.env().executor(), i, [this, i, routes] {
-        node_.state(i).AdoptRoutes(routes);
+      PostCall(node_.env().executor(), i, [this, i, routes]() mutable {
+        node_.state(i).AdoptRoutes(std::move(routes));
         EndLostShardChannels(node_.state(i));
       });
     }

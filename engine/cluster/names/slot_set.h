@@ -73,7 +73,7 @@ class SlotSet {
       if (i == first) added &= ~(BitOf(range.first) - 1);
       if (i == last) added &= BitOf(range.last) | (BitOf(range.last) - 1);
       words_[i] |= added;
-      count_ += static_cast<uint32_t>(std::popcount(added));
+      count_ += CountOf(added);
     }
   }
   void ClearAll() { *this = SlotSet(); }
@@ -130,7 +130,9 @@ class SlotSet {
     Iterator(const SlotSet& set, uint32_t from) : set_(&set) { MoveTo(from); }
     SlotId operator*() const { return SlotId{static_cast<uint16_t>(at_)}; }
     Iterator& operator++() {
-      MoveTo(at_ + 1);
+      later_ >>= 1;
+      ++at_;
+      if ((later_ & 1) == 0) MoveTo(at_);
       return *this;
     }
     bool operator==(const Iterator& other) const { return at_ == other.at_; }
@@ -139,9 +141,11 @@ class SlotSet {
     void MoveTo(uint32_t from) {
       const std::optional<SlotId> next = set_->NextFrom(from);
       at_ = next ? next->value : kSlotCount;
+      later_ = next ? set_->WordOf(*next) >> (at_ % kWordBits) : 0;
     }
     const SlotSet* set_;
     uint32_t at_ = 0;
+    uint64_t later_ = 0;  // the bits of its word from `at_` on
   };
   Iterator begin() const { return Iterator(*this, 0); }
   Iterator end() const { return Iterator(*this, kSlotCount); }
@@ -152,6 +156,12 @@ class SlotSet {
   static_assert(std::endian::native == std::endian::little, "the wire form is the words' bytes");
 
   static uint64_t BitOf(SlotId slot) { return uint64_t{1} << (slot.value % kWordBits); }
+  // Slots come in ranges, so most words are empty or full; counting the bits of another is a call.
+  static uint32_t CountOf(uint64_t word) {
+    if (word == 0) return 0;
+    if (word == ~uint64_t{0}) return kWordBits;
+    return static_cast<uint32_t>(std::popcount(word));
+  }
   uint64_t WordOf(SlotId slot) const {
     CHECK(slot.value < kSlotCount);
     return words_[slot.value / kWordBits];
@@ -168,11 +178,9 @@ class SlotSet {
     return std::nullopt;
   }
   void Recount() {
-    count_ = 0;
-    for (const uint64_t word : words_) {
-      if (word != 0)
-        count_ += static_cast<uint32_t>(std::popcount(word));  // most are, in a big cluster
-    }
+    uint32_t count = 0;
+    for (const uint64_t word : words_) count += CountOf(word);
+    count_ = count;
   }
 
   std::array<uint64_t, kWords> words_{};

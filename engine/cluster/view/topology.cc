@@ -22,22 +22,9 @@ constexpr Duration kRejoinMax = Duration::Seconds(5);
 }  // namespace
 
 SlotSet ToSet(const std::vector<SlotRange>& ranges) {
-  // By whole bytes: every message that leaves makes one of these.
-  std::array<char, SlotSet::kWireBytes> bytes{};
-  for (const auto& [first, last] : ranges) {
-    CHECK(first <= last && last.value < kSlotCount);
-    for (uint32_t slot = first.value; slot <= last.value;) {
-      if (slot % 8 == 0 && slot + 7u <= last.value) {
-        const uint32_t full = (last.value + 1u - slot) / 8;
-        std::fill_n(bytes.begin() + slot / 8, full, static_cast<char>(0xff));
-        slot += full * 8;
-      } else {
-        bytes[slot / 8] = static_cast<char>(bytes[slot / 8] | (1 << (slot % 8)));
-        ++slot;
-      }
-    }
-  }
-  return SlotSet::FromWire(bytes);
+  SlotSet slots;
+  for (const SlotRange range : ranges) slots.SetRange(range);
+  return slots;
 }
 
 Topology::Topology(NodeId self, ClusterShardId shard, TopologyOptions options)

@@ -233,12 +233,14 @@ void Topology::ApplySlots(ClusterNode& claimant, ClaimEpochs epochs, const SlotS
   SlotSet heard = slots;
   SlotSet from_self;
   bool lost_mine = false;
-  for (const SlotId slot : slots) {
+  SlotSet kept = ToSet(claimant.slots);
+  SlotSet confirmed = slots;
+  confirmed &= kept;
+  promised_ -= confirmed;
+  SlotSet others = slots;
+  others -= kept;
+  for (const SlotId slot : others) {
     const ClusterNode* const owner = owners_[slot.value];
-    if (owner == &claimant) {
-      promised_.Clear(slot);
-      continue;
-    }
     // Whom this node was told to hold for the owner (SETSLOT), and who does not say so himself, has no claim to compare with.
     const bool claimed = owner != nullptr && !unclaimed_by_owner_.Contains(slot);
     if (claimed && owner->config_epoch >= epochs.now) continue;
@@ -254,7 +256,6 @@ void Topology::ApplySlots(ClusterNode& claimant, ClaimEpochs epochs, const SlotS
     if (owner == self_) from_self.Set(slot);
     lost_mine |= owner->id == mine;
   }
-  SlotSet kept = ToSet(claimant.slots);
   NoteClaimed(heard);
   kept -= slots;
   for (const SlotId slot : kept) {
@@ -292,12 +293,15 @@ void Topology::AfterLosingSlots(ClusterNode& claimant, uint64_t epoch, bool lost
 // Every later owner of what the sender claims. Valkey: only the first one found.
 void Topology::CorrectStaleOwner(const ClusterNode& sender, const Claim& claim,
                                  TopologyEffects& effects) {
-  const ClusterNode* last = nullptr;
+  const ClusterNode* last = &sender;  // of whom no further slot can tell anything
   for (const SlotId slot : claim.slots) {
     const ClusterNode* const owner = owners_[slot.value];
-    if (owner == nullptr || owner == &sender || owner == last) continue;
-    if (owner->config_epoch <= claim.config_epoch || unclaimed_by_owner_.Contains(slot)) continue;
-    if (promised_.Contains(slot)) continue;
+    if (owner == last || owner == nullptr) continue;
+    if (owner == &sender || owner->config_epoch <= claim.config_epoch) {
+      last = owner;
+      continue;
+    }
+    if (unclaimed_by_owner_.Contains(slot) || promised_.Contains(slot)) continue;
     last = owner;
     NORN_COVER("claim_stale_owner");
     const bool listed = std::ranges::any_of(
