@@ -36,7 +36,10 @@ void Injector::ScheduleNext() {
     const PlannedFault& fault = plan_[next_++];
     aimed_at_.clear();
     const bool fired = Fire(fault);
-    if (fired) ++counts_[static_cast<size_t>(fault.kind)].fired;
+    if (fired) {
+      ++counts_[static_cast<size_t>(fault.kind)].fired;
+      ++fired_;
+    }
     if (targets_.told) targets_.told(next_ - 1, fired, aimed_at_);
     ScheduleNext();
   });
@@ -262,12 +265,6 @@ bool Injector::quiet() const {
   return lasting_.empty() && ill_links_.empty() &&
          std::none_of(patients_.begin(), patients_.end(),
                       [](const Patient& patient) { return patient.tough(); });
-}
-
-uint64_t Injector::fired() const {
-  uint64_t fired = 0;
-  for (const FaultCount& count : counts_) fired += count.fired;
-  return fired;
 }
 
 void Injector::Heal() {

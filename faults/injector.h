@@ -89,7 +89,7 @@ class Injector {
   bool any_armed() const;
   // Nothing that lasts is on, and nobody is down or paused by it.
   bool quiet() const;
-  uint64_t fired() const;  // of all kinds
+  uint64_t fired() const { return fired_; }  // of all kinds
 
  private:
   // Between a client and a server, or two servers.
@@ -208,6 +208,7 @@ class Injector {
   size_t next_ = 0;  // of the plan
   Instant begun_;
   FaultCounts counts_{};
+  uint64_t fired_ = 0;
   Wires wires_;
   struct IllLink {
     Link link;

@@ -63,11 +63,6 @@ Node::~Node() {
   if (executors_.running()) End(Fabric::Down::kExit, UnsyncedFate::kAll);
 }
 
-NodeState Node::state() const {
-  if (!executors_.running()) return NodeState::kDown;
-  return executors_.paused() ? NodeState::kPaused : NodeState::kRunning;
-}
-
 void Node::Start(NodeBody body) {
   CHECK(!executors_.running());
   ++starts_;

@@ -46,7 +46,10 @@ class Node final : public env::Env, private StopHandler {
   NodeIndex index() const { return index_; }
   const std::string& name() const { return name_; }
   const std::string& ip() const { return ip_; }
-  NodeState state() const;
+  NodeState state() const {
+    if (!executors_.running()) return NodeState::kDown;
+    return executors_.paused() ? NodeState::kPaused : NodeState::kRunning;
+  }
   uint32_t incarnation() const { return starts_; }
   // Of the last incarnation that called Exit.
   std::optional<int> exit_code() const { return exit_code_; }

@@ -46,9 +46,11 @@ void Observer::Fail(CheckId check, NodeNumber node, const std::string& what) {
 void Observer::Look() {
   bool changed = false;
   for (NodeNumber i = 0; i < hosts_.size(); ++i) {
+    Seen& seen = seen_[i];
+    const uint64_t steps = hosts_[i]->node()->executors().steps();
+    if (std::exchange(seen.steps, steps) == steps && seen.view != nullptr) continue;
     const NodeView* const view = hosts_[i]->view();
     if (view == nullptr) continue;
-    Seen& seen = seen_[i];
     while (!seen.unsaved.empty() && seen.unsaved.front().first <= view->saved_version()) {
       seen.unsaved.erase(seen.unsaved.begin());
     }
@@ -76,7 +78,9 @@ void Observer::Look() {
   if (serves_ && world_.now().ns >= service_.next_ns()) WatchService();
   if (world_.now().ns < suspicions_at_ns_ && verdicts_.empty()) return;
   suspicions_at_ns_ = world_.now().ns + kSuspicionsEveryNs;
-  for (NodeNumber by = 0; by < hosts_.size(); ++by) NoteSuspicions(by);
+  for (NodeNumber by = 0; by < hosts_.size(); ++by) {
+    if (seen_[by].trusted_all_at_step != seen_[by].steps) NoteSuspicions(by);
+  }
   for (const auto& [by, of] : std::exchange(verdicts_, {})) CheckVerdict(by, of);
 }
 
@@ -615,8 +619,12 @@ void Observer::CheckTold(NodeNumber by, const cluster::NodeId& of) {
 void Observer::NoteSuspicions(NodeNumber by) {
   const NodeView* const view = hosts_[by]->view();
   if (view == nullptr) return;
+  Seen& seen = seen_[by];
+  seen.trusted_all_at_step = seen.steps;
   for (const auto& [id, node] : view->nodes()) {
-    if (node.health != cluster::Health::kUp) suspected_ns_[{by, id}] = world_.now().ns;
+    if (node.health == cluster::Health::kUp) continue;
+    suspected_ns_[{by, id}] = world_.now().ns;
+    seen.trusted_all_at_step = UINT64_MAX;
   }
 }
 

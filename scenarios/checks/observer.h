@@ -84,6 +84,8 @@ class Observer {
  private:
   struct Seen {
     const NodeView* view = nullptr;  // of the present life; only compared
+    uint64_t steps = 0;              // of its executors, at the last look
+    uint64_t trusted_all_at_step = UINT64_MAX;
     uint64_t file_version = UINT64_MAX;
     uint64_t routes_version = UINT64_MAX;
     cluster::NodeId id;

@@ -93,10 +93,8 @@ void ServerHost::NoteDeath(sim::UnsyncedFate fate, const sim::DiskCounters& befo
 
 bool ServerHost::serving() const { return started_ && node_->state() != sim::NodeState::kDown; }
 
-bool ServerHost::failed() const {
-  if (!start_error_.empty()) return true;
-  if (told_ == Told::kToEnd && node_->exit_code() == 0) return false;
-  return server_ != nullptr && node_->state() == sim::NodeState::kDown;
+bool ServerHost::EndedUntold() const {
+  return server_ != nullptr && (told_ != Told::kToEnd || node_->exit_code() != 0);
 }
 
 bool ServerHost::Unreliable() const {

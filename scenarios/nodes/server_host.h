@@ -47,7 +47,9 @@ class ServerHost {
   // Requires: view() is there.
   DataPlace data() const { return server_->data(); }
   // This life ended by itself without being told to, or its Start failed; Bury it.
-  bool failed() const;
+  bool failed() const {
+    return !start_error_.empty() || (node_->state() == sim::NodeState::kDown && EndedUntold());
+  }
   Instant now() const { return world_.now(); }  // the world's
   uint32_t deaths() const { return deaths_; }
   uint32_t release_changes() const { return release_changes_; }
@@ -67,6 +69,8 @@ class ServerHost {
   bool Unreliable() const;
 
  private:
+  // Requires: the node is down.
+  bool EndedUntold() const;
   void AwaitEnd(std::function<void(bool ended)> done);
   void NoteDeath(sim::UnsyncedFate fate, const sim::DiskCounters& before);
 
