@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "engine/base/number.h"
+#include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/keyspace/effect_log.h"
 #include "net/wire/address_text.h"
@@ -197,6 +198,7 @@ class PrometheusStorage::Exchange {
     for (size_t i = 0; i < replies.size(); ++i) {
       const std::string& text = replies[i].text;
       if (text.starts_with("MOVED ") || text.starts_with("ASK ")) {
+        if (forwarded && NORN_PLANTED("forwarded-once")) continue;
         std::vector<RemoteCommand>& batch = redirected_[text.substr(text.rfind(' ') + 1)];
         if (text.starts_with("ASK ")) batch.push_back({"ASKING"});
         batch.push_back(std::move(commands[i]));

@@ -2,6 +2,7 @@
 """Slots move in one piece (CLUSTER MIGRATESLOTS) between real processes, under load."""
 
 import os
+import random
 import shutil
 import signal
 import threading
@@ -40,12 +41,24 @@ def load(servers, keys):
 class SlotMigration(ClusterCase):
     def setUp(self):
         super().setUp()
-        self.servers = [self.node(flags={"appendonly": "yes"}) for _ in range(3)]
+        self.servers = [self.node(flags={"appendonly": "yes", "cluster-databases": "2"}) for _ in range(3)]
         self.create(self.servers, 0)
         self.source, self.target = self.servers[:2]
 
     def migrate(self, first, last, to):
         return self.source.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", str(first), str(last), "NODE", me(to).id)
+
+    def test_a_database_behind_one_that_fills_a_portion_moves_too(self):
+        with self.source.wire() as wire:
+            wire.run("SET", "{b}large", random.Random(1).randbytes(2_000_000))
+            wire.run("SELECT", "1")
+            wire.run("SET", "{b}small", "v")
+        self.assertEqual(self.migrate(slot_of("b"), slot_of("b"), self.target), "OK")
+        wait_for(lambda: migrations(self.source)[0]["state"] == "success", "the migration ends", 60)
+        with self.target.wire() as wire:
+            self.assertEqual(wire.run("STRLEN", "{b}large"), 2_000_000)
+            wire.run("SELECT", "1")
+            self.assertEqual(wire.run("GET", "{b}small"), b"v")
 
     def test_slots_move_under_load_and_no_write_is_refused(self):
         load(self.servers, KEYS)

@@ -177,5 +177,13 @@ TEST_F(DbSlots, EmptiedTablesCostNothingOnceCompacted) {
   EXPECT_EQ(db_.OverheadBytes(), 0u);
 }
 
+TEST_F(DbSlots, CompactingBeginsAgainWhenKeysGo) {
+  for (int i = 0; i < 5000; ++i) Set("key" + std::to_string(i));
+  for (int i = 0; i < 1000; ++i) db_.CompactSome(16);
+  for (int i = 0; i < 5000; ++i) db_.Erase(K("key" + std::to_string(i)), now_);
+  for (int i = 0; i < 200; ++i) db_.CompactSome(16);
+  EXPECT_EQ(db_.OverheadBytes(), 0u);
+}
+
 }  // namespace
 }  // namespace norn

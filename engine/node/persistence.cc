@@ -267,6 +267,7 @@ void Persistence::Tick() {
   if (!saving_ && !rewriting_ && !snapshots_.progress().running) {
     if (save_scheduled_ || SavePointReached()) BeginBackgroundSave();
   }
+  if (NORN_PLANTED("log-without-base") && first_log_pending()) return;
   // Who switches the log on begins its first rewrite, once effects are recorded.
   if (!saving_ && !rewriting_ && !switching_ && log_->RewriteDue()) BeginBackgroundRewrite();
 }

@@ -81,14 +81,16 @@ uint64_t CopyFrom(const Db& db, DbIndex index, SlotId slot, uint64_t cursor,
   const uint64_t begin = uint64_t{slot.value} << Db::kScanCursorBits;
   uint64_t next = begin + cursor;
   size_t keys = 0;
-  while (keys < kCopyKeys && log.bytes() < kCopyBytes) {
+  // One step even if `log` is full: a cursor that is still 0 would mean the end.
+  do {
+    if (log.bytes() >= kCopyBytes && NORN_PLANTED("slot-skips-db")) break;
     next = db.Scan(next, 1, [&](const Entry& entry) {
       if (KeySlot(entry.key()) != slot) return;  // it has gone on into the next one
       CopyKey(index, entry, encode, log);
       ++keys;
     });
     if (next >> Db::kScanCursorBits != slot.value || next == begin) return 0;
-  }
+  } while (keys < kCopyKeys && log.bytes() < kCopyBytes);
   return next - begin;
 }
 

@@ -439,7 +439,8 @@ void SlotExports::OnEffect(DbIndex db, Words words, std::span<const size_t> keys
     Queue(*job, db, raw);
     if (!job->part || job->part->slot != slot) continue;
     // MOVE names one key, and means it in two databases.
-    if ((keys.size() == 1 && !leaves_db) || NORN_PLANTED("slot-again")) continue;
+    const bool two_places = keys.size() > 1 || (leaves_db && !NORN_PLANTED("slot-other-db"));
+    if (!two_places || NORN_PLANTED("slot-again")) continue;
     for (const size_t key : keys) job->part->again.emplace(words[key]);
   }
 }

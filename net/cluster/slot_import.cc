@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/base/number.h"
+#include "engine/base/plant.h"
 #include "engine/fiber/spawn.h"
 #include "engine/replication/reply_errors.h"
 #include "engine/shard/routing.h"
@@ -274,7 +275,9 @@ void SlotImports::CleanUp(Import& job) {
                        job.machine.row().message);
   // Commands that were under way when it failed.
   while (running_) ground_.turn.Wait(Instant::Never());
-  if (ground_.Leads()) ground_.host.DropSlots(job.machine.row().slots);
+  if (ground_.Leads() && !NORN_PLANTED("import-stays")) {
+    ground_.host.DropSlots(job.machine.row().slots);
+  }
   job.hidden = false;
   HideKeys();
   ground_.list.WatchJournal();

@@ -127,6 +127,12 @@ void Site::WriteFile(size_t node, const std::string& path, const std::string& te
   while (!*written) Sleep(Duration::Millis(1));
 }
 
+void Site::Block(size_t from, size_t to, bool blocked) {
+  Outside([&] {
+    world_.fabric().SetBlocked(host(from).node()->index(), host(to).node()->index(), blocked);
+  });
+}
+
 void Site::SetDiskFull(size_t node, bool full) {
   Outside([&] { host(node).disk().SetCapacity(full ? 0 : sim::SimDisk::kUnlimited); });
 }

@@ -28,7 +28,7 @@ inline constexpr std::string_view kAclText =
     "user default off\n"
     "user admin on >admin-password ~* &* +@all\n"
     "user link on >link-password +psync +sync +replconf +ping +cluster "
-    "+ft._part +ft._define +ft._purge +ts._part\n";
+    "+ft._part +ft._define +ft._purge +ts._part (+ts._put +asking ~*prom:*)\n";
 
 struct SiteSettings {
   std::vector<ServerHost*> hosts;  // without a cluster, the first is the primary of all others
@@ -82,6 +82,8 @@ class Site {
   void Start(size_t node);
   // Writes a file on a node that runs.
   void WriteFile(size_t node, const std::string& path, const std::string& text);
+  // Blocks or opens the link in that direction.
+  void Block(size_t from, size_t to, bool blocked);
   void SetDiskFull(size_t node, bool full);
 
   // ---- verdicts ----

@@ -1,9 +1,11 @@
 // A slot with thousands of keys or with megabytes moves back and forth (CLUSTER MIGRATESLOTS) while clients write to it. Such a slot is
-// copied in portions, between which its keys change. Each client has keys of its own, so it knows what each must hold.
+// copied in portions, between which its keys change, also from one database to another. The target's last answer may be lost.
+// Each client has keys of its own, so it knows what each must hold.
 
 #include <map>
 
 #include "engine/base/key_slot.h"
+#include "engine/cluster/view/topology.h"
 #include "scenarios/drills/copies.h"
 #include "scenarios/drills/drills.h"
 
@@ -11,6 +13,7 @@ namespace norn::scenarios::drills {
 namespace {
 
 constexpr size_t kSlotWriters = 3;
+constexpr Duration kLongSilence = Duration::Seconds(6);  // a source waits 5 s for its target
 
 class BigSlotDrill {
  public:
@@ -29,6 +32,10 @@ class BigSlotDrill {
         command.insert(command.end(), {key, model_[key]});
       }
       link.Call(command);
+      Commands moves;
+      for (size_t i = 0; i < keys_each_; i += 2) moves.push_back({"MOVE", KeyName(writer, i), "1"});
+      link.Pipeline(moves);
+      for (const Words& move : moves) Apply(move);
     }
   }
 
@@ -59,11 +66,16 @@ class BigSlotDrill {
     const size_t source = owner_;
     const size_t target = 1 - source;
     AwaitReplicas();
-    deadline_ = site_.Now() + Duration::Seconds(5);
+    const Duration silence = site_.prng().OneIn(4) ? kLongSilence : Duration{};
+    deadline_ = site_.Now() + silence + Duration::Seconds(5);
     Link(site_, source).Call(Order());
-    site_.Together(kSlotWriters, [&](size_t writer) { WriteUntilMoved(writer, source); });
+    site_.Together(kSlotWriters + 1, [&](size_t writer) {
+      if (writer < kSlotWriters) return WriteUntilMoved(writer, source);
+      if (silence > Duration{}) LoseAnswer(source, target);
+    });
     owner_ = target;
-    JudgeKeys();
+    JudgeKeys(0, model_);
+    JudgeKeys(1, second_model_);
     Link former(site_, source);
     site_.Await(CheckId::kCopiesEqual, Duration::Seconds(5), [&] {
       return former.Call("DBSIZE").text == "0" ? "" : "the source keeps keys of the slot";
@@ -93,12 +105,28 @@ class BigSlotDrill {
     }
   }
 
+  // Cuts the target off from the source as it takes the slot over, and writes to it meanwhile.
+  void LoseAnswer(size_t source, size_t target) {
+    const auto has_slot = [&] {
+      return cluster::ToSet(site_.host(target).view()->self().slots).Contains(KeySlot(tag_));
+    };
+    for (const Instant began = site_.Now(); !has_slot() && site_.Now() < deadline_;) {
+      site_.Sleep(Duration::Nanos((site_.Now() - began).ns / 100 + 1000));
+    }
+    site_.Block(target, source, true);
+    const Words write = {"SET", KeyName(kSlotWriters, 0), NextText()};
+    Link(site_, target).Call(write);
+    Apply(write);
+    site_.Sleep(kLongSilence);
+    site_.Block(target, source, false);
+  }
+
   Words DrawWrite(size_t writer) {
     const size_t first = site_.prng().Below(keys_each_);
     const size_t second = (first + 1 + site_.prng().Below(keys_each_ - 1)) % keys_each_;
     const std::string key = KeyName(writer, first);
     const std::string other = KeyName(writer, second);
-    switch (site_.prng().Below(6)) {
+    switch (site_.prng().Below(8)) {
       case 0:
         return {"SET", key, NextText()};
       case 1:
@@ -109,13 +137,23 @@ class BigSlotDrill {
         return {"RENAME", key, other};
       case 4:
         return {"MSETNX", key, "first", other, "second"};
+      case 5:
+        return {"MOVE", key, "1"};
+      case 6:
+        return {"EVAL", "redis.call('SELECT', 1) return redis.call('MOVE', KEYS[1], 0)", "1", key};
       default:
         return {"APPEND", key, NextText()};
     }
   }
 
+  static void MoveKey(const std::string& key, Contents& from, Contents& to) {
+    if (!to.contains(key)) to.insert(from.extract(key));
+  }
+
   void Apply(const Words& write) {
     const std::string& name = write[0];
+    if (name == "MOVE") return MoveKey(write[1], model_, second_model_);
+    if (name == "EVAL") return MoveKey(write[3], second_model_, model_);
     const bool exists = model_.contains(write[1]);
     if (name == "SET") model_[write[1]] = write[2];
     if (name == "APPEND") model_[write[1]] += write[2];
@@ -148,8 +186,9 @@ class BigSlotDrill {
     }
   }
 
-  void JudgeKeys() {
+  void JudgeKeys(int db, const Contents& model) {
     Link link(site_, owner_);
+    link.Call(Args("SELECT {}", db));
     Words read = {"MGET"};
     for (Reply& key : link.Call("KEYS *").elements) read.push_back(std::move(key.text));
     Contents found;
@@ -159,7 +198,7 @@ class BigSlotDrill {
         found[read[i + 1]] = std::move(values.elements[i].text);
       }
     }
-    const std::string difference = Difference(model_, found);
+    const std::string difference = Difference(model, found);
     site_.Judge(CheckId::kRepliesTrue, difference.empty() ? "" : "after the move " + difference);
   }
 
@@ -168,6 +207,7 @@ class BigSlotDrill {
   const size_t keys_each_;  // writer
   const size_t value_bytes_;
   Contents model_;
+  Contents second_model_;  // of database 1
   size_t owner_ = 0;
   Instant deadline_;
   uint64_t texts_ = 0;

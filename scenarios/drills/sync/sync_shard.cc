@@ -96,13 +96,6 @@ void SyncShard::HandOver(size_t node) {
 
 // ---- links ----
 
-void SyncShard::Block(size_t from, size_t to, bool blocked) {
-  site_.Outside([&] {
-    site_.world().fabric().SetBlocked(site_.host(from).node()->index(),
-                                      site_.host(to).node()->index(), blocked);
-  });
-}
-
 void SyncShard::Cut(size_t a, size_t b, bool cut) {
   Block(a, b, cut);
   Block(b, a, cut);

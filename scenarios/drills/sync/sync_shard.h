@@ -43,7 +43,7 @@ class SyncShard {
   void HandOver(size_t node);
 
   // ---- links; what a blocked link holds arrives when it opens ----
-  void Block(size_t from, size_t to, bool blocked = true);
+  void Block(size_t from, size_t to, bool blocked = true) { site_.Block(from, to, blocked); }
   void Cut(size_t a, size_t b, bool cut = true);
   void Isolate(size_t node, bool cut = true);
   void Throttle(size_t from, size_t to, uint64_t bytes_per_second);
