@@ -39,19 +39,27 @@ size_t MovingCluster::NodeAt(std::string_view redirect) const {
   return node;
 }
 
-Reply MovingCluster::Call(Links& links, size_t tag, const Words& command) {
+void MovingCluster::BetweenKills(const std::function<void()>& write) {
   while (killing_) site_.Sleep(Duration::Millis(20));
   ++calls_;
+  write();
+  --calls_;
+}
+
+Reply MovingCluster::Call(Links& links, size_t tag, const Words& command) {
+  Reply reply;
+  BetweenKills([&] { reply = FollowRedirections(links, tag, command); });
+  return reply;
+}
+
+Reply MovingCluster::FollowRedirections(Links& links, size_t tag, const Words& command) {
   size_t node = PrimaryOf(tag);
   const Instant deadline = site_.Now() + kMovedWithin;
   for (bool asking = false;;) {
     Reply reply =
         asking ? links[node].Pipeline({{"ASKING"}, command})[1] : links[node].Call(command);
     const std::string_view code = reply.IsError() ? ErrorCode(reply.text) : "";
-    if (code.empty() || code == "ERR") {
-      --calls_;
-      return reply;
-    }
+    if (code.empty() || code == "ERR") return reply;
     if (site_.Now() > deadline) site_.Abort(CheckId::kErrorsJustified, reply.text);
     asking = code == "ASK";
     node = asking || code == "MOVED" ? NodeAt(reply.text) : PrimaryOf(tag);

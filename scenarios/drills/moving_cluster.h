@@ -26,6 +26,8 @@ class MovingCluster {
 
   // Runs a command on keys of one tag, and follows redirections. It waits while a primary is killed, so no write is lost.
   Reply Call(Links& links, size_t tag, const Words& command);
+  // Runs `write` while no primary is killed, so that what it was acknowledged reaches the replicas.
+  void BetweenKills(const std::function<void()>& write);
   // Sends a command without keys to any node. Returns nullopt if it failed during a failover.
   std::optional<Reply> AskAnyNode(Links& links, const Words& command);
 
@@ -36,6 +38,8 @@ class MovingCluster {
   void AwaitReplicas();
 
  private:
+  Reply FollowRedirections(Links& links, size_t tag, const Words& command);
+
   struct ShardNodes {
     size_t primary;
     size_t replica;

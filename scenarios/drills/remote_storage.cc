@@ -9,12 +9,13 @@
 namespace norn::scenarios::drills {
 namespace {
 
-// Returns the body of the response.
-std::string PostToNode(Site& site, const std::string& target, const std::string& message) {
+// Returns the body of the response. nullopt: the node is down, or asks for the request again later.
+std::optional<std::string> PostToNode(Site& site, const std::string& target,
+                                      const std::string& message) {
   const Instant deadline = site.Now() + Duration::Seconds(10);
   auto stream = site.env().network().Connect(
       fmt::format("{}:{}", site.host(0).node()->ip(), site.Option("metrics-port", "")), deadline);
-  if (!stream.ok()) site.Abort(CheckId::kConnection, "metrics-port accepts no connection");
+  if (!stream.ok()) return std::nullopt;
   std::string body;
   snappy::Compress(message.data(), message.size(), &body);
   constexpr std::string_view kAsAdmin = "Authorization: Basic YWRtaW46YWRtaW4tcGFzc3dvcmQ=\r\n";
@@ -29,6 +30,7 @@ std::string PostToNode(Site& site, const std::string& target, const std::string&
     if (!read.ok()) break;
     response.append(bytes, read.bytes);
   }
+  if (response.empty() || response.starts_with("HTTP/1.1 503")) return std::nullopt;
   const size_t head_bytes = response.find("\r\n\r\n");
   if (!response.starts_with("HTTP/1.1 200") || head_bytes == std::string::npos) {
     site.Abort(CheckId::kRepliesTrue, fmt::format("{} got: {}", target, response));
@@ -60,7 +62,7 @@ std::string FirstQueryResult(std::string_view response) {
 
 }  // namespace
 
-void RemoteWrite(Site& site, const std::string& prefix, const SamplesByJob& series) {
+bool RemoteWrite(Site& site, const std::string& prefix, const SamplesByJob& series) {
   std::vector<net::PrometheusSeries> all;
   for (const auto& [job, samples] : series) {
     all.push_back({{{"__name__", "load"}, {"job", job}}, {}});
@@ -68,7 +70,7 @@ void RemoteWrite(Site& site, const std::string& prefix, const SamplesByJob& seri
   }
   std::string response;
   net::AppendQueryResult(all, &response);
-  PostToNode(site, "write?prefix=" + prefix, FirstQueryResult(response));
+  return PostToNode(site, "write?prefix=" + prefix, FirstQueryResult(response)).has_value();
 }
 
 SamplesByJob RemoteRead(Site& site, const std::string& prefix, const std::string& pattern,
@@ -79,9 +81,10 @@ SamplesByJob RemoteRead(Site& site, const std::string& prefix, const std::string
       NumberField(1, kMatchesPattern) + BytesField(2, "job") + BytesField(3, pattern);
   const std::string query = NumberField(1, from_ms) + NumberField(2, to_ms) +
                             BytesField(3, by_name) + BytesField(3, by_job);
-  const std::string body = PostToNode(site, "read?prefix=" + prefix, BytesField(1, query));
+  const auto body = PostToNode(site, "read?prefix=" + prefix, BytesField(1, query));
+  if (!body) site.Abort(CheckId::kConnection, "a remote read is not served");
   std::string response;
-  const bool whole = snappy::Uncompress(body.data(), body.size(), &response);
+  const bool whole = snappy::Uncompress(body->data(), body->size(), &response);
   const std::string result = FirstQueryResult(response);
   const auto all = net::ParseWriteRequest(result);
   if (!whole || !all) site.Abort(CheckId::kRepliesTrue, "the response of a remote read is damaged");

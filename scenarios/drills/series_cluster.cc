@@ -6,6 +6,8 @@
 //   kept   the same writes, under a retention that changes
 //   rest   never changes; queries by label at every node must find all of them
 //
+// A Prometheus writes to one node, which forwards to the others; no sample that it has sent with success may be missing.
+//
 // The model is a map for each series, and computes `max` from all of `raw`. At the end each replica must hold the same bytes.
 
 #include <algorithm>
@@ -14,6 +16,7 @@
 #include "engine/base/number.h"
 #include "scenarios/drills/drills.h"
 #include "scenarios/drills/moving_cluster.h"
+#include "scenarios/drills/remote_storage.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -80,8 +83,9 @@ class SeriesClusterDrill {
   }
 
   void Play() {
-    site_.Together(1 + kSeriesTags + kSeriesReaders, [this](size_t role) {
+    site_.Together(2 + kSeriesTags + kSeriesReaders, [this](size_t role) {
       if (role == 0) return Disturb();
+      if (role > kSeriesTags + kSeriesReaders) return WriteAsPrometheus();
       Links links = cluster_.NewLinks();
       while (!over_) {
         role <= kSeriesTags ? Change(links, role - 1) : Query(links);
@@ -93,6 +97,7 @@ class SeriesClusterDrill {
     Links links = cluster_.NewLinks();
     for (size_t tag = 0; tag < kSeriesTags; ++tag) CompareWithModel(links, tag);
     CompareCopies(links);
+    for (size_t tag = 0; tag < kSeriesTags; ++tag) CompareRemoteSamples(tag);
   }
 
  private:
@@ -193,7 +198,28 @@ class SeriesClusterDrill {
     Expect(links, tag, Args("TS.RANGE {} - +", KeyOf(tag, "kept")), TextOfSamples(model.kept));
   }
 
+  void WriteAsPrometheus() {
+    for (int64_t time_ms = 1; !over_; ++time_ms) {
+      const size_t tag = site_.prng().Below(kSeriesTags);
+      const double value = DrawValue();
+      cluster_.BetweenKills([&] {
+        if (!RemoteWrite(site_, RemotePrefix(tag), {{"web", {{time_ms, value}}}})) return;
+        remote_[tag][time_ms] = value;
+      });
+      site_.Sleep(Duration::Nanos((site_.Now() - began_).ns / 3 + 1000));
+    }
+  }
+
+  static std::string RemotePrefix(size_t tag) { return MovingCluster::Tag(tag).append("prom:"); }
+
   // ---- readers ----
+
+  void CompareRemoteSamples(size_t tag) {
+    const SamplesByTime read = RemoteRead(site_, RemotePrefix(tag), "web", 0, INT32_MAX)["web"];
+    site_.Judge(CheckId::kRepliesTrue, std::ranges::includes(read, remote_[tag])
+                                           ? ""
+                                           : "a remote read lacks samples that were written");
+  }
 
   void Query(Links& links) {
     std::string keys, last_samples;
@@ -255,6 +281,7 @@ class SeriesClusterDrill {
   MovingCluster cluster_;
   SeriesModel models_[kSeriesTags];
   size_t migration_edges_ = 0;  // odd while a slot moves
+  SamplesByTime remote_[kSeriesTags];
   size_t answered_ = 0;
   Instant began_ = site_.Now();
   bool over_ = false;

@@ -219,7 +219,8 @@ class SeriesQueriesDrill {
       const double value = prng().OneIn(9) ? HUGE_VAL : DrawValue(0);
       written[job][time_ms] = remote_[prefix][job][time_ms] = value;
     }
-    RemoteWrite(site_, prefix, written);
+    site_.Judge(CheckId::kRepliesTrue,
+                RemoteWrite(site_, prefix, written) ? "" : "a remote write is not taken");
     SamplesByJob expected;
     for (const auto& [job, samples] : remote_[prefix]) {
       const SamplesByTime inside(samples.lower_bound(20), samples.upper_bound(80));

@@ -111,4 +111,40 @@ GET <tag1>k ~> -MOVED <slot1> <ip1>:6379
 2: CLUSTER SLOT-STATS ORDERBY key-count ASC DESC => -ERR Multiple filters of the same type are disallowed.
 2: CLUSTER SLOT-STATS ORDERBY key-count LIMIT 0 => -ERR Limit has to lie in between 1 and 16384...
 2: DEL <tag2>a <tag2>l => :2
+== indexes and series of a cluster
+FT.CREATE i PREFIX 1 "{" SCHEMA t TEXT g TAG v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2 => +OK
+HSET <tag0>d t apple g a v "\x00\x00\x00\x00" => :3
+1: HSET <tag1>d t wine g b v "\x00\x00\x80\x3f" => :3
+2: HSET <tag2>d t wine g a v "\x00\x00\x80\x40" => :3
+1: FT.TAGVALS i g => [a b]
+2: FT.INFO i => [...num_docs ...3...]
+FT.SEARCH i * NOCONTENT LOCALONLY => [:1 <tag0>d]
+FT.HYBRID i SEARCH apple VSIM @v "\x00\x00\x00\x00" KNN 2 K 1 => [+total_results :1 +results [[__key <tag0>d ...]]...]
+MULTI => +OK
+FT.DROPINDEX i => +QUEUED
+EXEC => [-...cannot run in a transaction or script]
+FT._PART junk => -...The request is damaged...
+1: FT.DROPINDEX i DD => +OK
+2: EXISTS <tag2>d => :0
+EXISTS <tag0>d => :0
+1: EXISTS <tag1>d => :0
+== roles in orders about slots
+CLUSTER SETSLOT <slot0> MIGRATING <id3> => -ERR Target node is not a master
+CLUSTER BOGUS => -ERR unknown subcommand...
+CLUSTER MEET 192.0.2.9 6379 => +OK
+CLUSTER NODES => ... 192.0.2.9:6379@16379 handshake ...
+CLUSTER LINKS => [[direction ... send-buffer-allocated :... send-buffer-used :...]...]
+5: CLUSTER COUNTKEYSINSLOT <slot0> => :0
+CLUSTER SLOT-STATS ORDERBY bogus => -ERR Unrecognized sort metric for ORDERBY.
+CLUSTER SLOT-STATS ORDERBY key-count BOGUS => -ERR syntax error
+5: READONLY => +OK
+5: EVAL "return redis.call('SET', KEYS[1], 1)" 1 <tag0>k => -READONLY ...
+5: EVAL_RO "return redis.call('GET', '<tag1>k')" 0 => -ERR Script attempted to access a non local key...
+== names and IPv6 addresses for clients survive a restart
+1: CONFIG SET cluster-announce-human-nodename one cluster-announce-client-ipv6 2001:db8::1 flight-recorder-size 1mb => +OK
+!sleep 3000
+4: CLUSTER SAVECONFIG => +OK
+!restart 4
+4: GET <tag1>k ~> -MOVED <slot1> <ip1>:6379
+1: CONFIG SET cluster-announce-human-nodename "" cluster-announce-client-ipv6 "" => +OK
 )transcripts"

@@ -113,4 +113,10 @@ FUNCTION FLUSH => +OK
 FUNCTION RESTORE <dump> APPEND => +OK
 FCALL_RO get 1 k => v
 FUNCTION FLUSH => +OK
+== rare ways of scripts to fail
+EVAL "return redis.pcall()" 0 => -ERR Please specify at least one argument for this ...
+EVAL "return redis.pcall('GET', {})" 0 => -ERR ...must be strings or integers...
+EVAL "return string.find(string.rep('a', 20000), string.rep('a?', 20000))" 0 => -ERR ...pattern too complex...
+EVAL "local j = cjson.new() j.encode_invalid_numbers('null') return j.encode({0/0})" 0 => [null]
+EVAL "local n = 0 for i = 1, 300 do n = n + #(string.rep('x', 100000) .. i) end return n" 0 => :30000792
 )transcripts"

@@ -326,6 +326,10 @@ SCRIPT FLUSH BOGUS => -ERR SCRIPT FLUSH only support SYNC|ASYNC option
 EVALSHA_RO <sha> 0 => kept
 SCRIPT KILL => -NOTBUSY No scripts in execution right now.
 FUNCTION KILL => -NOTBUSY No scripts in execution right now.
+== functions that reach beyond the sandbox need an option
+EVAL "return newproxy" 0 => -ERR ...nonexistent global variable 'newproxy'...
+CONFIG SET lua-enable-insecure-api yes => +OK
+EVAL "return type(getmetatable(newproxy(newproxy(true))))" 0 => table
 == a script that does not end
 CONFIG SET busy-reply-threshold 1 => +OK
 DEBUG SET-DISABLE-DENY-SCRIPTS 1 => +OK
@@ -454,4 +458,114 @@ CONFIG SET port 6379 => +OK
 CONFIG REWRITE => -ERR The server is running without a config file
 CONFIG RESETSTAT => +OK
 0c: GET k => v
+== rights to indexes and to series
+FT.CREATE i PREFIX 1 doc: SCHEMA t TEXT => +OK
+HSET doc:1 t secret => :1
+FT.DICTADD words word => :1
+ACL SETUSER u on nopass +@all ~doc:1* "~doc:\\*" "~doc:[*" ~doc: %W~doc* => +OK
+0b: AUTH u any => +OK
+0b: FT.SEARCH i * => -NOPERM ...
+0b: FT.AGGREGATE i * LOAD * => -NOPERM ...
+0b: FT.SPELLCHECK i secre => -NOPERM ...
+ACL LOG 1 => [[count :3 reason key context toplevel object i username u ...]]
+ACL SETUSER u resetkeys (+ft.search %R~d[a-z]c*) => +OK
+0b: FT.SEARCH i * NOCONTENT => [:1 doc:1]
+0b: FT.AGGREGATE i * => -NOPERM ...
+ACL SETUSER u %R~doc:* => +OK
+0b: FT.SPELLCHECK i wort TERMS INCLUDE words => -NOPERM ...
+0b: FT.DROPINDEX i DD => -NOPERM ...
+0b: FT.CREATE all SCHEMA t TEXT => -NOPERM ...
+TS.CREATE doc:s LABELS room a => +OK
+TS.CREATE private LABELS room a wall north => +OK
+0b: TS.MGET FILTER room=a => [[doc:s [] []]]
+0b: TS.QUERYLABELS LABELS => [room]
+FT.DROPINDEX i => +OK
+EXISTS doc:1 => :1
+== limits of search, and cursors
+FT.CREATE i SCHEMA n NUMERIC SORTABLE => +OK
+EVAL "for n = 1, 5 do redis.call('HSET', 'k' .. n, 'n', n) end" 0 => nil
+FT.CONFIG SET BOGUS 1 => -...Invalid option...
+FT.CONFIG SET DEFAULT_DIALECT 1 => -...DEFAULT_DIALECT is always 2
+FT.CONFIG SET ON_TIMEOUT maybe => -...ON_TIMEOUT must be RETURN or FAIL
+FT.CONFIG SET ON_TIMEOUT RETURN => +OK
+FT.CONFIG HELP * => -...FT.CONFIG needs GET...
+CONFIG GET search.enable-partial-results => [search.enable-partial-results yes]
+FT.CONFIG SET MAXAGGREGATERESULTS 3 => +OK
+FT.AGGREGATE i * LOAD 1 n => -...The aggregation has more than 3 rows...
+CONFIG SET search.max-results 100 search.max-indexes 1 search.query-string-bytes 8 => +OK
+FT.CREATE second SCHEMA n NUMERIC => -...search.max-indexes...
+FT.SEARCH i "@n:[1 10000]" => -...search.query-string-bytes...
+FT.AGGREGATE i * SORTBY 2 @n ASC WITHCURSOR COUNT 2 => <cursor>
+FT.CURSOR READ i <cursor> COUNT 1 => [[:... [n 3]] :<cursor>]
+FT.CURSOR DEL i <cursor> => +OK
+FT.CURSOR READ i <cursor> => -...Cursor not found...
+FT.CURSOR BOGUS i 1 => -ERR Unknown argument 'BOGUS'
+CONFIG SET search.max-indexes 2 => +OK
+FT.CREATE second SKIPINITIALSCAN SCHEMA n NUMERIC => +OK
+FT.SEARCH second * => [:0]
+FT.DROPINDEX second => +OK
+FT.DROPINDEX i => +OK
+== the first sample of a series makes the configured rules
+TS.ADD s 1 3 LABELS room a => :1
+TS.ADD s 1 4 => :1
+TS.ADD s 2000 1 => :2000
+TS.MGET FILTER room=a aggregation=MAX => [[s_MAX_10 [] [:0 +7]]]
+1: TS.RANGE s_SUM_1000_5 - + ~> [[:0 +7]]
+== a client that waits for keys of many shards
+0b: BLPOP a b c d e f g h 0 &
+INFO clients ~> ...blocked_clients:1...
+EVAL "redis.call('RPUSH', KEYS[1], 1) redis.call('RPUSH', KEYS[2], 2)" 2 h c => nil
+0b: => [... ...]
+DBSIZE => :1
+0b: BLMOVE source target LEFT LEFT 0 &
+0c: BLMOVE source other LEFT LEFT 0 &
+INFO clients ~> ...blocked_clients:2...
+LPUSH source 1 2 => :2
+0b: => 2
+0c: => 1
+== what replicas say of themselves
+REPLCONF VERSION next => -ERR Unrecognized version format: next
+REPLCONF RDB-FILTER-ONLY keys => -ERR Unsupported rdb-filter-only option: keys
+REPLCONF RDB-FILTER-ONLY functions => +OK
+REPLCONF SET-RDB-CLIENT-ID 99999 => -ERR Unrecognized RDB client id 99999
+REPLCONF BOGUS 1 => -ERR Unrecognized REPLCONF option: BOGUS
+!bytes 0b "PING\r\nSYNC\r\n"
+0b: => +PONG
+FAILOVER TO 192.0.2.1 6379 => -ERR FAILOVER target HOST and PORT is not a replica.
+== a backlog is given up when no replica returns
+CONFIG SET repl-backlog-ttl 1 => +OK
+SET k 1 => +OK
+1: REPLICAOF <ip0> 1 => +OK
+INFO replication ~> ...repl_backlog_active:0...
+SET k 2 => +OK
+1: REPLICAOF <ip0> 6379 => +OK
+1: GET k ~> 2
+== a replica of an old release cannot read deadlines of fields
+1: REPLICAOF <ip0> 1 => +OK
+HSETEX h EX 1000 FIELDS 1 f v => :1
+0b: REPLCONF VERSION 7.2.0 => +OK
+0b: PSYNC ? -1 => -ERR the hash "h" has fields with deadlines, which this replica cannot read...
+DEL h => :1
+1: REPLICAOF <ip0> 6379 => +OK
+== scripts that were only evaluated make room for later ones
+SCRIPT LOAD "return 'loaded'" => <kept>
+EVAL "return 'evaluated'" 0 => evaluated
+EVAL "return redis.sha1hex(\"return 'evaluated'\")" 0 => <gone>
+!repeat 500 EVAL "return <n>" 0
+SCRIPT EXISTS <kept> <gone> => [:1 :0]
+== rows of the tracking table make room for later ones
+CONFIG SET tracking-table-max-keys 1 => +OK
+HELLO 3
+CLIENT TRACKING on => +OK
+MGET a b => [nil nil]
+=> >[invalidate [...]]
+== a save waits for the first rewrite of the log
+CONFIG SET appendonly yes => +OK
+0b: BGSAVE SCHEDULE
+INFO persistence ~> ...rdb_bgsave_in_progress:0...aof_rewrite_in_progress:0...aof_rewrite_scheduled:0...
+MODULE LIST => [...name bf ...]
+INFO bf => # bf_...
+CONFIG SET latency-monitor-threshold 1 maxmemory 1gb maxmemory-clients 10% => +OK
+DEBUG SLEEP 0.01 => +OK
+LATENCY HISTORY command => [[:... :1...]]
 )transcripts"

@@ -14,6 +14,18 @@ std::string_view ScriptTranscripts() {
       ;
 }
 
+std::string_view SearchTranscripts() {
+  return
+#include "scenarios/drills/transcripts/search.inc"
+      ;
+}
+
+std::string_view SeriesTranscripts() {
+  return
+#include "scenarios/drills/transcripts/series.inc"
+      ;
+}
+
 std::string_view ServerTranscripts() {
   return
 #include "scenarios/drills/transcripts/server.inc"

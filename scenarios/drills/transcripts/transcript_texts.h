@@ -7,6 +7,8 @@ namespace norn::scenarios::drills {
 
 std::string_view ValueTranscripts();
 std::string_view ScriptTranscripts();
+std::string_view SearchTranscripts();
+std::string_view SeriesTranscripts();
 std::string_view ServerTranscripts();
 std::string_view ClusterTranscripts();
 

@@ -175,8 +175,20 @@ class TranscriptPlayer {
   void Obey(const Words& order) {
     if (order[0] == "!sleep") return site_.Sleep(Duration::Millis(std::stol(order[1])));
     if (order[0] == "!restart") return Restart(std::stoul(order[1]));
+    if (order[0] == "!repeat")
+      return Repeat(std::stoul(order[1]), {order.begin() + 2, order.end()});
     CHECK_MSG(order[0] == "!bytes", order[0]);
     ClientNamed(order[1]).SendBytes(order[2]);
+  }
+
+  void Repeat(size_t times, const Words& command) {
+    Commands commands(times, command);
+    for (size_t n = 0; n < times; ++n) {
+      names_["<n>"] = std::to_string(n);
+      for (std::string& arg : commands[n]) arg = WithNames(std::move(arg));
+    }
+    names_.erase("<n>");
+    Link(site_, 0).Pipeline(commands);
   }
 
   Link& ClientNamed(const std::string& name) {
@@ -221,7 +233,7 @@ class TranscriptPlayer {
   void Compare(const TranscriptLine& line, const Reply& reply, std::string_view where) {
     const std::string expected(line.expected.value_or(""));
     if (expected.starts_with('<') && !reply.IsError()) {
-      names_.try_emplace(expected, reply.text);
+      names_.try_emplace(expected, (reply.elements.empty() ? reply : reply.elements.back()).text);
       return;
     }
     site_.Judge(CheckId::kRepliesTrue, Mismatch(line, reply, where));
@@ -249,7 +261,8 @@ class TranscriptPlayer {
 }  // namespace
 
 void DataTranscripts(Site& site) {
-  for (const std::string_view text : {ValueTranscripts(), ScriptTranscripts()}) {
+  for (const std::string_view text :
+       {ValueTranscripts(), ScriptTranscripts(), SearchTranscripts(), SeriesTranscripts()}) {
     for (const Transcript& transcript : DrawTranscripts(text, site.prng())) {
       Link(site, 0).Call("FLUSHALL");
       TranscriptPlayer(site, transcript).PlayDisturbed();

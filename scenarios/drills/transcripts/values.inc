@@ -307,6 +307,9 @@ BF.INFO b => [+Capacity :50 +Size :... +Number of filters :2 +Number of items in
 BF.MEXISTS b 1 12 13 => [:1 :1 :0]
 BF.RESERVE full 0.001 2 NONSCALING => +OK
 BF.MADD full a b c => [:1 :1 -ERR non scaling filter is full]
+BF.DEBUG b => [size:12 bytes:...capacity:10 size:10 ... bytes:...capacity:40 size:2 ...]
+BF.SCANDUMP b x => -Second argument must be numeric
+BF.SCANDUMP b 0 => <header>
 BF.LOADCHUNK y 1 junk => -ERR received bad data
 UNLINK b => :1
 == cuckoo filters
@@ -322,6 +325,14 @@ CF.INFO c => [+Size :60 +Number of buckets :2 +Number of filters :1 +Number of i
 CF.LOADCHUNK c 1 junk => -ERR item exists
 CF.LOADCHUNK d 1 junk => -Invalid header
 CF.SCANDUMP c -1 => -Invalid position
+CF.DEBUG c => bktsize:2 buckets:2 items:1 deletes:1 filters:1 ...
+CF.SCANDUMP c 0 => <header>
+CF.SCANDUMP c 1 => <buckets>
+CF.SCANDUMP c 5 => [:0 nil]
+CF.LOADCHUNK d 1 <header> => +OK
+CF.LOADCHUNK d 9 <buckets> => -Couldn't load chunk!
+CF.LOADCHUNK d 5 <buckets> => +OK
+CF.MEXISTS d a b => [:1 :0]
 == count-min sketches, top-k lists and t-digests
 CMS.INITBYPROB m 2 0.1 => -CMS: invalid overestimation value
 CMS.INITBYDIM m 100 3 => +OK
@@ -355,4 +366,31 @@ TDIGEST.MERGE e 0 d => -ERR T-Digest: numkeys needs to be a positive integer
 TDIGEST.MERGE e 1 d BOGUS => -ERR T-Digest: wrong keyword
 TDIGEST.MERGE t 1 d => -WRONGTYPE ...
 TDIGEST.INFO d => [+Compression :20 ... +Observations :1000 ...]
+== paths of JSON that are written in rare ways, or wrong
+JSON.SET j $ '{"a/b": 1, "t~": 2, "list": [1, 2], "o": [{"s": "x\ty", "n": 1}, {"s": "\u00e9", "n": 2}]}' => +OK
+JSON.GET j "$.o[?(@.s == \"x\\ty\")].n" => [1]
+JSON.GET j "$.o[?(@.s == \"\\u00e9\")].n" => [2]
+JSON.GET j "$.o[?(@.n > 1].n" => -SYNTAXERR Invalid JSON path
+JSON.GET j "$.o[?@.n]" => -SYNTAXERR Invalid JSON path
+JSON.GET j "$.list[0" => -SYNTAXERR Invalid JSON path
+JSON.GET j "$.list[0:1" => -SYNTAXERR Invalid JSON path
+JSON.GET j "$.o[?(@.n > x)]" => -SYNTAXERR Invalid number
+JSON.GET j "$.list[0,9]" => [1]
+JSON.SET j $.new "{" => -SYNTAXERR Failed to parse JSON string...
+JSON.SET twice $ '{"a": 1, "a": 2}' => +OK
+JSON.GET twice => {"a":2}
+JSON.MSET j $.a.b.c 1 twice $.a 3 => -NONEXISTENT JSON path does not exist
+JSON.GET twice => {"a":2}
+JSON.DEBUG FIELDS j => :12
+JSON.DEBUG DEPTH j => :3
+== the clock, and what a key costs
+TIME => [17... ...]
+LASTSAVE => :17...
+MEMORY USAGE nosuch => nil
+SET k v => +OK
+MEMORY USAGE k SAMPLES -1 => -ERR syntax error
+MEMORY USAGE k SAMPLES 5 => :...
+OBJECT ENCODING k => embstr
+SADD s 1 => :1
+OBJECT ENCODING s => intset
 )transcripts"
