@@ -438,7 +438,7 @@ std::string PartsOf(const Failover& failover) {
   const auto won = std::ranges::find_if(
       failover.attempts, [](const Attempt& attempt) { return attempt.won && attempt.told; });
   if (won == failover.attempts.end() || failover.declared_ns == Failover::kNever) return "";
-  if (won->asked_ns < failover.declared_ns) return "";
+  if (won->asked_ns < failover.declared_ns || failover.outage_ns() != failover.from_ns()) return "";
   std::string parts;
   if (failover.lost_ns < failover.declared_ns) {
     parts = fmt::format("{} until it was declared failed, ",
@@ -484,7 +484,7 @@ std::string OutageText(const Incident& incident, const Failover& failover) {
   }
   return fmt::format(": its slots had no primary for {}{}{}",
                      failover.begin_known ? "" : "at least ",
-                     SpanText(failover.served_ns - failover.from_ns()), PartsOf(failover));
+                     SpanText(failover.served_ns - failover.outage_ns()), PartsOf(failover));
 }
 
 std::string ManualText(const Incident& incident, const Failover& failover,
@@ -671,7 +671,7 @@ std::string HeadlineOf(const Incident& incident, const Failover& failover) {
                          failover.end_known && incident.has_times
                              ? fmt::format(", and its slots were not served for {}{}",
                                            failover.begin_known ? "" : "at least ",
-                                           SpanText(failover.served_ns - failover.from_ns()))
+                                           SpanText(failover.served_ns - failover.outage_ns()))
                              : "");
     case Outcome::kNobody:
       return fmt::format(
@@ -752,8 +752,12 @@ std::vector<std::string> RemarksOn(const Incident& incident, const Failover& fai
     return event.at_ns == failover.from_ns() && event.about == failover.primary &&
            event.kind >= Kind::kSuspects && event.kind <= Kind::kHearsFailed;
   });
-  if (failover.has_outage() && failover.end_known && !failover.begin_known && from_timeout &&
-      incident.has_times) {
+  const bool has_length = failover.has_outage() && failover.end_known && incident.has_times;
+  if (has_length && failover.outage_ns() != failover.from_ns()) {
+    remarks.push_back(
+        fmt::format("Not all nodes held it to be failed: it may have served until {}.",
+                    ClockText(incident, failover.outage_ns())));
+  } else if (has_length && !failover.begin_known && from_timeout) {
     remarks.emplace_back(
         "The outage began before this first sign: a node that stands still or is cut off is "
         "suspected only after cluster-node-timeout (15 s by default) without an answer.");

@@ -41,6 +41,8 @@ class CaseSorter {
     int64_t back_ns = INT64_MIN;      // the last sign that it led its shard, or was reachable again
     int64_t replaced_ns = INT64_MIN;  // a replica took over from it
     int64_t promoted_ns = INT64_MIN;
+    int64_t reached_ns = INT64_MIN;   // it last cleared the verdict on another node
+    int64_t slotless_ns = INT64_MIN;  // another node last saw it as a replica, or without slots
     int64_t followed_ns = INT64_MIN;  // it last named a primary
     int64_t started_ns = INT64_MIN;
     int64_t logged_start_ns = INT64_MIN;  // not of a recording, which tells each change of primary
@@ -65,6 +67,7 @@ class CaseSorter {
       case Kind::kStarted:
         state.started_ns = event.at_ns;
         if (!event.line.empty()) state.logged_start_ns = event.at_ns;
+        state.cluster_down = false;
         for (FailoverCase& one : cases_) one.accusers.erase(event.node);
         return;
       case Kind::kDeclaresFailed:
@@ -124,6 +127,7 @@ class CaseSorter {
       case Kind::kCallsElection:
         return Called(event);
       case Kind::kGrantsVote:
+        if (OpenOf(event.about) != nullptr) MayBeBack(event.about, event.at_ns);
         return AttemptOf(event.about, event.epoch, event.at_ns).granted.push_back(index);
       case Kind::kDeniesVote:
         return AttemptOf(event.about, event.epoch, event.at_ns).denied.push_back(index);
@@ -259,6 +263,12 @@ class CaseSorter {
       open->of_replica = IsReplaced(event.about) ||
                          roles_.RoleOf(event.about, event.at_ns) == RoleBook::Role::kReplica;
     }
+    if (std::exchange(open->hearsay, false) && open->attempts.empty() &&
+        open->last_ns + kNewsNs < event.at_ns) {
+      open->after_ns = open->last_ns + 1;
+      open->lost_ns = open->declared_ns = event.at_ns;
+    }
+    open->hearsay = event.kind == Kind::kHearsFailed && open->declared_ns == kNever;
     open->declared_ns = std::min(open->declared_ns, event.at_ns);
     open->last_ns = event.at_ns;
     open->failed = true;
@@ -272,15 +282,17 @@ class CaseSorter {
   }
 
   void SeenAgain(const Event& event) {
+    nodes_[event.node].reached_ns = event.at_ns;
     for (NodeState& state : nodes_) {
       if (state.doubted_primary == event.about) state.doubted_primary = kNoNode;
     }
     if (event.amount == Incident::kSeenWithSlots) return Returned(event.about, event.at_ns, false);
+    if (event.amount != 0) nodes_[event.about].slotless_ns = event.at_ns;
     MayBeBack(event.about, event.at_ns);
     FailoverCase* const open = OpenOf(event.about);
     if (open == nullptr || open->seen_again_ns != kNever) return;
     open->seen_again_ns = event.at_ns;
-    open->of_replica |= event.amount == Incident::kSeenAsReplica && !open->took_cluster_down;
+    open->of_replica |= event.amount == Incident::kSeenAsReplica && !open->took_cluster_down();
     open->lost_slots = event.amount != 0;
   }
 
@@ -326,7 +338,10 @@ class CaseSorter {
       const bool ran_through = one.declared_ns != kNever &&
                                one.declared_ns + kNewsNs / 4 < event.at_ns &&
                                nodes_[event.node].started_ns + kNewsNs * 3 < one.declared_ns;
-      one.took_cluster_down |= was_down && saw_it;
+      if (was_down && saw_it && one.up_ns == kNever) {
+        one.up_ns = event.at_ns;
+        one.up_by_return = nodes_[event.node].reached_ns + kNewsNs / 10 > event.at_ns;
+      }
       if (saw_it || (ran_through && was_down)) one.back_ns = std::min(one.back_ns, event.at_ns);
     }
   }
@@ -454,6 +469,7 @@ class CaseSorter {
                    }) != nullptr;
     if (one.primary != kNoNode) {
       one.guessed |= state.doubted_primary == one.primary;
+      one.guessed |= nodes_[one.primary].slotless_ns > named_ns;
       one.guessed |= std::exchange(nodes_[one.primary].replaced_ns, at_ns) > at_ns - kNewsNs;
     }
     if (FailoverCase* const own = OpenOf(winner)) own->closed_ns = at_ns;
@@ -567,7 +583,7 @@ class CaseSorter {
 
   // Returns when the cluster was up again for a voter, if that was just after its vote, and no other candidate got one meanwhile.
   int64_t UpAfterVote(const FailoverCase& one) const {
-    if (one.attempts.empty() || !one.took_cluster_down) return kNever;
+    if (one.attempts.empty() || one.up_ns != one.back_ns || one.up_by_return) return kNever;
     const Attempt& last = one.attempts.back();
     if (one.back_ns < last.asked_ns || one.back_ns >= last.asked_ns + kNewsNs) return kNever;
     return OtherGotVotes(last.candidate, last.asked_ns - kNewsNs, one.back_ns) ? kNever
@@ -584,8 +600,13 @@ class CaseSorter {
     });
   }
 
-  // Moves what is known of the failure to the case of its election.
+  // Moves what is known of the failure to the case of its election, unless the failure was over before.
   static void Absorb(FailoverCase& election, FailoverCase& failure) {
+    if (IsPast(failure, election.lost_ns)) {
+      failure.closed_ns = election.lost_ns;
+      election.after_ns = std::max(election.after_ns, std::min(failure.back_ns, election.lost_ns));
+      return;
+    }
     election.declared_ns = failure.declared_ns;
     election.after_ns = std::max(election.after_ns, failure.after_ns);
     election.failed |= failure.failed;
@@ -601,7 +622,6 @@ class CaseSorter {
   void Followed(const Event& event) {
     if (event.about == kNoNode || event.line.starts_with("Migrating")) return;
     const size_t winner = event.about;
-    if (nodes_[winner].promoted_ns > nodes_[winner].replaced_ns) return;
     const bool slots_moved = event.line.starts_with("Configuration change detected");
     const bool led = roles_.RoleOf(event.node, event.at_ns - 1) != RoleBook::Role::kReplica;
     const size_t before = led ? event.node : PrimaryOf(event.node, event.at_ns);
@@ -616,6 +636,11 @@ class CaseSorter {
                return attempt.candidate == winner && !attempt.granted.empty() && !lost;
              });
     });
+    // It leads already, unless it has just been elected again.
+    if (nodes_[winner].promoted_ns > nodes_[winner].replaced_ns &&
+        (tried == nullptr || tried->last_ns + kNewsNs < event.at_ns || !slots_moved)) {
+      return;
+    }
     if (tried != nullptr && (slots_moved || tried == failure)) {
       const bool same = tried->primary == kNoNode && failure != nullptr && !failure->of_replica &&
                         failure->from_ns() <= tried->last_ns;
@@ -628,6 +653,8 @@ class CaseSorter {
             (led && roles_.RoleOf(before, failure->from_ns()) != RoleBook::Role::kPrimary);
         Absorb(*tried, *failure);
       }
+      // The node that it has replaced by now may be a later one.
+      tried->guessed |= led && tried->primary != before && UpAfterVote(*tried) == kNever;
       End(*tried, winner, 0, std::min(event.at_ns, UpAfterVote(*tried)), false);
       // A node that starts hears of a takeover of any time.
       tried->end_known &=

@@ -14,18 +14,21 @@
 namespace norn::scenarios {
 
 struct FailoverCase : Failover {
-  int64_t after_ns = INT64_MIN;    // signs before this time belong to an earlier case
-  int64_t last_ns = INT64_MIN;     // of its last event
-  int64_t back_ns = kNever;        // the first sign that the shard may have a primary again
-  int64_t closed_ns = kNever;      // later events belong to another case
-  uint64_t epoch = 0;              // of the winner; 0: not known
-  bool named = false;              // one line names both the winner and the old primary
-  bool unreachable = false;        // the replica that a user asked could not reach its primary
+  int64_t after_ns = INT64_MIN;  // signs before this time belong to an earlier case
+  int64_t last_ns = INT64_MIN;   // of its last event
+  int64_t back_ns = kNever;      // the first sign that the shard may have a primary again
+  int64_t up_ns = kNever;        // a node for which it had taken the cluster down has it up again
+  int64_t closed_ns = kNever;    // later events belong to another case
+  uint64_t epoch = 0;            // of the winner; 0: not known
+  bool named = false;            // one line names both the winner and the old primary
+  bool unreachable = false;      // the replica that a user asked could not reach its primary
+  bool hearsay = false;  // one node alone heard the verdict, which a partition may have held up
+  bool up_by_return = false;       // at `up_ns` that node had just reached a failed one again
   bool of_replica = false;         // the node that failed was known to be a replica
-  bool took_cluster_down = false;  // a node that saw it logged the cluster as down, and up again
   std::set<size_t> accusers = {};  // the nodes that logged the verdict in their present life
 
   bool is_over() const { return winner != Incident::kNoNode; }
+  bool took_cluster_down() const { return up_ns != kNever; }
   bool HasCandidate(size_t node) const;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -287,8 +288,36 @@ class Finder {
            std::ranges::none_of(incident_.events, is_own_line);
   }
 
+  // Tells whether the only verdict arrived as a partition healed, and no replica acted on it: it may be of any age.
+  bool HasLateVerdict(const FailoverCase& one) const {
+    if (!one.hearsay || one.lost_ns < one.declared_ns || one.attempts.empty() ||
+        one.attempts.front().asked_ns < one.declared_ns + kSecondNs) {
+      return false;
+    }
+    return std::ranges::any_of(incident_.events, [&one](const Event& event) {
+      return event.kind == Kind::kSeesAgain && one.accusers.contains(event.node) &&
+             std::llabs(event.at_ns - one.declared_ns) < kClockNs;
+    });
+  }
+
+  // Notes a sign that the primary may have served at that time, and so until the next request for votes.
+  static void Doubt(FailoverCase& one, int64_t at_ns) {
+    if (one.begin_known || at_ns < one.from_ns() + kSecondNs || at_ns > one.served_ns) return;
+    const auto next = std::ranges::find_if(
+        one.attempts, [at_ns](const Attempt& attempt) { return attempt.asked_ns >= at_ns; });
+    if (next != one.attempts.end()) at_ns = std::min(next->asked_ns, one.served_ns);
+    one.doubted_ns = std::max(one.doubted_ns, at_ns);
+  }
+
   void Complete(FailoverCase& one) const {
-    if (OutlivedAttempt(one)) one.lost_ns = one.declared_ns;
+    const auto late_ns =
+        HasLateVerdict(one) ? std::optional(one.attempts.front().asked_ns) : std::nullopt;
+    if (OutlivedAttempt(one)) {
+      one.lost_ns = one.declared_ns;
+      std::erase_if(one.attempts, [&one](const Attempt& attempt) {
+        return attempt.granted.empty() && attempt.asked_ns + kSecondNs < one.lost_ns;
+      });
+    }
     if (MayHaveWonBefore(one)) one.end_known = false;
     const int64_t known_ns = one.from_ns();
     for (size_t i = 0; i < incident_.nodes.size() && one.primary != Incident::kNoNode; ++i) {
@@ -312,6 +341,13 @@ class Finder {
     if (!one.is_over()) FindReturn(one);
     if (!one.is_over()) FindLikely(one);
     if (!one.is_over()) FindNobody(one);
+    if (late_ns) Doubt(one, *late_ns);
+    for (const Attempt& attempt : one.attempts) {
+      for (const size_t denial : attempt.denied) {
+        const Event& event = incident_.events[denial];
+        if (event.reason == Reason::kPrimaryUp) Doubt(one, event.at_ns);
+      }
+    }
     for (Attempt& attempt : one.attempts) attempt.lost = !attempt.won && IsLost(attempt);
   }
 
@@ -556,7 +592,7 @@ class Finder {
   void FindReturn(FailoverCase& one) const {
     if (one.primary == Incident::kNoNode || one.manual || one.lost_slots ||
         // No line shows that it had slots.
-        (one.replicas.empty() && !one.took_cluster_down) ||
+        (one.replicas.empty() && !one.took_cluster_down()) ||
         std::ranges::any_of(one.attempts,
                             [](const Attempt& attempt) { return !attempt.granted.empty(); }))
       return;

@@ -44,12 +44,13 @@ struct Failover {
   bool manual = false;     // and its primary was not known to be gone then
   bool by_role = false;    // only the role of the winner's later lines shows that it took over
   bool failed = false;     // a line proves that it failed; a lost connection does not
-  int64_t alive_ns = INT64_MIN;  // the last sign that it was there
-  int64_t lost_ns = kNever;      // the first sign that it was gone
-  bool begin_known = false;      // that sign is the beginning itself
-  int64_t declared_ns = kNever;  // a majority says that it has failed
-  int64_t served_ns = kNever;    // its slots have a primary again
-  bool end_known = false;        // at that time; otherwise by then
+  int64_t alive_ns = INT64_MIN;    // the last sign that it was there
+  int64_t lost_ns = kNever;        // the first sign that it was gone
+  bool begin_known = false;        // that sign is the beginning itself
+  int64_t declared_ns = kNever;    // a majority says that it has failed
+  int64_t doubted_ns = INT64_MIN;  // until then it may have served in spite of these signs
+  int64_t served_ns = kNever;      // its slots have a primary again
+  bool end_known = false;          // at that time; otherwise by then
   Outcome outcome = Outcome::kNotKnown;
   size_t winner = Incident::kNoNode;  // of kReturned: the old primary
   int64_t until_ns = kNever;
@@ -61,6 +62,8 @@ struct Failover {
   // Tells whether the lines show an outage. A takeover alone may have been a handover.
   bool has_outage() const { return !manual && failed; }
   int64_t from_ns() const { return lost_ns < declared_ns ? lost_ns : declared_ns; }
+  // Returns since when its slots had no primary, at the latest.
+  int64_t outage_ns() const { return from_ns() < doubted_ns ? doubted_ns : from_ns(); }
 };
 
 // In the order of their times.

@@ -94,7 +94,8 @@ class Drawing {
                           {.value = value, .words = HeadlineOf(incident_, failover)}});
     };
     const bool nobody = failover.outcome == Failover::Outcome::kNobody;
-    change(failover.from_ns(),
+    if (failover.outage_ns() != failover.from_ns()) change(failover.from_ns(), "unknown");
+    change(failover.outage_ns(),
            (failover.end_known && failover.has_outage()) || nobody ? "outage" : "unknown");
     if (nobody) change(failover.until_ns, "unknown");
     if (failover.served_ns != Failover::kNever) change(failover.served_ns, "served");

@@ -58,20 +58,18 @@ class TruthJudge {
 
   void Judge(const Failover& said) {
     ++verdict_.told;
-    Locate(World(said.served_ns == Failover::kNever ? said.from_ns() : said.served_ns));
-    JudgeLosers(said);
-    switch (said.outcome) {
-      case Outcome::kTookOver:
-        return JudgeTakeover(said);
-      case Outcome::kReturned:
-        return JudgeReturn(said);
-      case Outcome::kNobody:
-        return JudgeNoTakeover(said);
-      case Outcome::kProbably:
-      case Outcome::kNotKnown:
-        ++verdict_.not_known;
-        return;
+    if (said.outcome == Outcome::kProbably || said.outcome == Outcome::kNotKnown) {
+      ++verdict_.not_known;
     }
+    std::vector<std::string>& false_statements = verdict_.false_statements;
+    const size_t before = false_statements.size();
+    JudgeOutcome(said);
+    if (false_statements.size() == before) return;
+    // The text calls a node by its log. Where disks were swapped, it is also true if it is true of that log's machine.
+    false_statements.resize(before);
+    by_machine_ = true;
+    JudgeOutcome(said);
+    by_machine_ = false;
   }
 
   // Requires: each failover was judged.
@@ -116,6 +114,14 @@ class TruthJudge {
     bool told = false;
   };
 
+  void JudgeOutcome(const Failover& said) {
+    Locate(World(said.served_ns == Failover::kNever ? said.from_ns() : said.served_ns));
+    JudgeLosers(said);
+    if (said.outcome == Outcome::kTookOver) JudgeTakeover(said);
+    if (said.outcome == Outcome::kReturned) JudgeReturn(said);
+    if (said.outcome == Outcome::kNobody) JudgeNoTakeover(said);
+  }
+
   size_t NumberOf(const Incident::Node& node) const {
     for (size_t number = 0; number < run_.nodes.size(); ++number) {
       const std::string& ip = run_.nodes[number].ip;
@@ -131,6 +137,10 @@ class TruthJudge {
     for (size_t node = 0; node < numbers_.size(); ++node) {
       const std::string& id = incident_.nodes[node].id;
       if (owners_[node].size() < 2) continue;
+      if (by_machine_ && !incident_.nodes[node].sources.empty()) {
+        numbers_[node] = NumberOf(incident_.nodes[node]);
+        continue;
+      }
       for (const size_t number : owners_[node]) {
         if (run_.IdOf(number, at_ns) == id) numbers_[node] = number;
       }
@@ -270,7 +280,7 @@ class TruthJudge {
 
   void JudgeOutage(const Failover& said, size_t primary) {
     if (primary == TrueRun::kNoNode) return;
-    const int64_t from_ns = World(said.from_ns());
+    const int64_t from_ns = World(said.outage_ns());
     int64_t served_ns = 0;
     for (int64_t at_ns = from_ns; at_ns < World(said.served_ns); at_ns += kSampleNs) {
       if (Serves(primary, at_ns)) served_ns += kSampleNs;
@@ -293,7 +303,8 @@ class TruthJudge {
       return False("return", said, "it was no primary at " + Clock(served_ns));
     }
     for (const Promotion& one : promotions_) {
-      if (one.primary != primary || one.at_ns < World(said.from_ns()) || one.at_ns > served_ns) {
+      if (one.primary != primary || one.at_ns < World(said.from_ns()) || one.at_ns > served_ns ||
+          DiedUnlogged(one)) {
         continue;
       }
       return False("return", said, NameOf(one.winner) + " took over at " + Clock(one.at_ns));
@@ -305,7 +316,7 @@ class TruthJudge {
     for (const size_t replica : said.replicas) {
       for (const Promotion& one : promotions_) {
         if (one.winner != Number(replica) || one.at_ns < World(said.from_ns()) ||
-            one.at_ns + kToleranceNs > World(said.until_ns)) {
+            one.at_ns + kToleranceNs > World(said.until_ns) || DiedUnlogged(one)) {
           continue;
         }
         return False("no takeover", said, NameOf(one.winner) + " took over at " + Clock(one.at_ns));
@@ -319,6 +330,7 @@ class TruthJudge {
   std::vector<size_t> numbers_;              // of the run's nodes, by the incident's
   std::vector<std::vector<size_t>> owners_;  // the machines that had each node's id
   std::vector<Promotion> promotions_;
+  bool by_machine_ = false;
 };
 
 TruthVerdict JudgeLogs(const TrueRun& run, const LogVariant& variant, Prng& random) {
