@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstdlib>
 #include <map>
-#include <optional>
 #include <set>
 #include <utility>
 
@@ -310,8 +309,7 @@ class Finder {
   }
 
   void Complete(FailoverCase& one) const {
-    const auto late_ns =
-        HasLateVerdict(one) ? std::optional(one.attempts.front().asked_ns) : std::nullopt;
+    const int64_t late_ns = HasLateVerdict(one) ? one.attempts.front().asked_ns : INT64_MIN;
     if (OutlivedAttempt(one)) {
       one.lost_ns = one.declared_ns;
       std::erase_if(one.attempts, [&one](const Attempt& attempt) {
@@ -341,7 +339,7 @@ class Finder {
     if (!one.is_over()) FindReturn(one);
     if (!one.is_over()) FindLikely(one);
     if (!one.is_over()) FindNobody(one);
-    if (late_ns) Doubt(one, *late_ns);
+    Doubt(one, late_ns);
     for (const Attempt& attempt : one.attempts) {
       for (const size_t denial : attempt.denied) {
         const Event& event = incident_.events[denial];
