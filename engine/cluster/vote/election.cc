@@ -218,6 +218,9 @@ ElectionActions Election::AnswerOfTables(const ElectionMessage& message, Instant
   lease_.OnNewTable(held_until);
   keeper_.OnNewTable();
   candidate_.Stop();  // a ballot is counted by one table
+  // Voters answered no request while the table changed (W2), and clients wait.
+  const bool writes = Leads() && !needs_term_ && !unfit() && lease_.IsDue(now);
+  if (writes && !lease_.IsHeld(now)) AskForLease(actions, now);
   return actions;
 }
 

@@ -182,6 +182,25 @@ TEST(Elections, ByHandThePrimaryStopsBeforeTheReplicaWrites) {
   EXPECT_EQ(world.violation(), std::nullopt);
 }
 
+TEST(Elections, APrimaryWithoutALeaseAsksAtOnceByANewTable) {
+  ElectionWorld world(6, 3, 1, Mistake::kNone);
+  world.Run(Duration::Seconds(3));
+  world.CutOff(1);
+  world.Run(ElectionWorld::kTimeout + Duration::Millis(100));
+  ASSERT_FALSE(world.IsWriter(1));
+  TableNews news{.voter = world.View(2).self().id,
+                 .table = world.ElectionOf(1).record().voters.table,
+                 .facts = {}};
+  ++news.table.version;
+  int requests = 0;
+  for (const ElectionAction& action : world.ElectionOf(1).OnMessage(news, world.Local(1))) {
+    const auto* const send = std::get_if<election_action::SendAll>(&action);
+    const auto* const request = send ? std::get_if<LeaseRequest>(&send->message) : nullptr;
+    if (request != nullptr && request->table == news.table.version) ++requests;
+  }
+  EXPECT_EQ(requests, 1);
+}
+
 TEST(Elections, AFailoverByHandThatFailsGivesThePrimaryBack) {
   ElectionWorld world(6, 3, 1, Mistake::kNone);
   world.Run(Duration::Seconds(3));
