@@ -13,6 +13,8 @@ void DataBook::See(NodeNumber node, const DataPlace& data, const Standing& stand
     place.vague = data.offset <= reign->second.offset;
   } else if (standing.copies) {
     place.vague = standing.reign == 0;
+  } else if (!seen.lately.empty() && data.offset < seen.lately.back().place.offset) {
+    place.vague = true;  // it has just copied a primary that started again, and counts anew
   } else if (!seen.lately.empty()) {
     // A new primary renames its history before it is seen to lead: the data is the same.
     place.reign = seen.lately.back().place.reign;

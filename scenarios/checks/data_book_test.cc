@@ -39,6 +39,13 @@ TEST_F(Data, APrimarysNewHistoryIsItsOldDataUntilItWasSeenToLead) {
   EXPECT_EQ(book_.PlaceOf(kFirstNode).reign, 0u);
 }
 
+TEST_F(Data, ACopyOfARestartedPrimaryIsNotComparedByItsOffset) {
+  book_.See(kFirstNode, {"old", 900}, kAble, 0);
+  book_.See(kSecondNode, {"old", 900}, kAble, 0);
+  book_.See(kFirstNode, {"unheard of", 0}, {}, kMsOfData);
+  EXPECT_FALSE(book_.PlaceOf(kSecondNode).IsMoreThan(book_.PlaceOf(kFirstNode)));
+}
+
 // Its offset says nothing, as a log does not say where in which history it stood.
 TEST_F(Data, WhatALogKeptIsOfTheReignThatTheNodeKnows) {
   book_.See(kFirstNode, {"made at its start", 0}, {.reign = 7, .able = true}, 0);

@@ -220,7 +220,6 @@ void Observer::CheckClaim(NodeNumber node) {
 // Its claim and the word that it follows another may both come in one read, as after a pause: the claim left its epoch.
 void Observer::CheckOwners(NodeNumber node, const NodeView& view) {
   Seen& seen = seen_[node];
-  if (seen.first_look) seen.owned.clear();
   for (const auto& [id, other] : view.nodes()) {
     const Seen::Owned now{other.slot_count, other.config_epoch, other.is_primary()};
     const Seen::Owned before = std::exchange(seen.owned[id], now);
@@ -310,6 +309,12 @@ bool Observer::IsInEffect(const std::map<NodeNumber, std::vector<int64_t>>& orde
   };
   return std::ranges::any_of(
       orders_ns, [&](const auto& orders) { return std::ranges::any_of(orders.second, in_effect); });
+}
+
+bool Observer::WasEmptiedWithin(int64_t from_ns, int64_t to_ns) const {
+  const auto within = [&](int64_t order_ns) { return from_ns <= order_ns && order_ns <= to_ns; };
+  return std::ranges::any_of(
+      emptied_ns_, [&](const auto& orders) { return std::ranges::any_of(orders.second, within); });
 }
 
 // What siblings had a moment ago all knew. A primary that holds its writes back has nothing that is still on its way.

@@ -52,6 +52,7 @@ class Observer {
   bool WasForced(int64_t at_ns) const { return IsInEffect(forced_ns_, at_ns); }
   // ... to one that had no copy of its shard's data: then all of it is lost.
   bool WasEmptied(int64_t at_ns) const { return IsInEffect(emptied_ns_, at_ns); }
+  bool WasEmptiedWithin(int64_t from_ns, int64_t to_ns) const;
   // It was told to meet that one.
   void MayMeet(NodeNumber node, const cluster::NodeId& id) { forgotten_.MayMeet(node, id); }
   // The cluster is whole: from now on it has to serve.

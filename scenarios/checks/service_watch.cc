@@ -63,7 +63,9 @@ void ServiceWatch::LookAt(size_t index, const SlotService& service, int64_t now_
     return;
   }
   const bool waits_anew = std::exchange(slot.wait, service.wait) != service.wait;
-  if (slot.able_since_ns < 0 || waits_anew) slot.able_since_ns = now_ns;
+  if (slot.able_since_ns < 0 || waits_anew) slot.able_since_ns = latest_wait_ns_ = now_ns;
+  // A primary that runs waits for the slots of all others, and so for the last that was hurt.
+  if (service.wait == SlotService::Wait::kComeback) slot.able_since_ns = latest_wait_ns_;
   const int64_t lasted_ns = now_ns - slot.able_since_ns;
   if (lasted_ns <= BoundOf(service.wait)) return;
   NoteOverdue(index, service, now_ns);

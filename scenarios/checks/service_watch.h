@@ -82,6 +82,7 @@ class ServiceWatch {
   std::optional<Overdue> overdue_;  // until it ends
   int64_t trouble_ns_ = INT64_MIN / 2;
   int64_t next_ns_ = 0;
+  int64_t latest_wait_ns_ = 0;  // when the wait of any slot last began
   int64_t longest_pause_ns_ = 0;
 };
 

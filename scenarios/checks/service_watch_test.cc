@@ -77,6 +77,16 @@ TEST_F(ServiceWatchTest, APrimaryThatComesBackHasTimeForIt) {
   EXPECT_EQ(Failures(CheckId::kBoundedOutage), 1u);
 }
 
+TEST_F(ServiceWatchTest, APrimaryThatRunsWaitsForTheLastShardThatWasHurt) {
+  constexpr SlotService kBack{.able = true, .wait = SlotService::Wait::kComeback};
+  for (int64_t ms = 0; ms <= 6900; ms += 5) {
+    watch_.Look({kBack, ms < 3000 ? kServed : kBack}, ms * kMs);
+  }
+  EXPECT_EQ(Failures(CheckId::kBoundedOutage), 0u);
+  watch_.Look({kBack, kServed}, 7005 * kMs);
+  EXPECT_EQ(Failures(CheckId::kBoundedOutage), 1u);
+}
+
 TEST_F(ServiceWatchTest, OldDataMayWaitForLater) {
   constexpr SlotService kOld{.able = true, .wait = SlotService::Wait::kLaterData};
   See(kOld, 0, 11000);

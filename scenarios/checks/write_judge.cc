@@ -168,7 +168,11 @@ class KeyJudge {
     const KeyReign& after = line_[index];
     ++Tally(CheckId::kLossModel).examined;
     ++Tally(CheckId::kNoResurrection).examined;
+    const bool forced =
+        options_.old_data_forced && options_.old_data_forced(reigns_.all()[before.reign].begin_ns,
+                                                             reigns_.all()[after.reign].begin_ns);
     if (NodeOf(before) != NodeOf(after)) TakeBack(after);
+    if (forced) lost_.clear();
     for (const WriteId id : after.list) {
       if (id == 0 || !lost_.contains(id)) continue;
       Fail(CheckId::kNoResurrection, fmt::format("was lost, and came back: {}\n  in the {}",
@@ -405,13 +409,14 @@ struct Span {
 };
 
 void JudgeTurns(const ClusterHistory& history, const Reigns& reigns, CheckTallies& tallies) {
-  std::map<uint16_t, std::map<ReignNumber, Span>> slots;
+  // A primary that wins a tie of epochs leads again by a new one, after its rival.
+  std::map<uint16_t, std::map<std::pair<ReignNumber, uint64_t>, Span>> slots;
   for (const ListWrite& write : history.writes) {
     if (write.outcome != Outcome::kAcked) continue;
     const SlotId slot = history.keys[write.key].slot;
     const auto reign = reigns.Of(write.node, slot, write.invoke_ns, write.complete_ns);
     if (!reign) continue;
-    Span& span = slots[slot.value][*reign];
+    Span& span = slots[slot.value][{*reign, reigns.EpochOf(write.node, write.complete_ns)}];
     span.from_ns = std::min(span.from_ns, write.complete_ns);
     span.to_ns = std::max(span.to_ns, write.invoke_ns);
   }
@@ -422,13 +427,14 @@ void JudgeTurns(const ClusterHistory& history, const Reigns& reigns, CheckTallie
         ++tally.examined;
         const int64_t from_ns = std::max(a->second.from_ns, b->second.from_ns);
         const int64_t to_ns = std::min(a->second.to_ns, b->second.to_ns);
-        const Reign& one = reigns.all()[a->first];
-        const Reign& two = reigns.all()[b->first];
+        const Reign& one = reigns.all()[a->first.first];
+        const Reign& two = reigns.all()[b->first.first];
         if (from_ns >= to_ns || one.node == two.node) continue;
         tally.Fail(fmt::format(
             "slot {}: nodes {} (epoch {}) and {} (epoch {}) both took writes from {:.6f} to {:.6f} "
             "s",
-            slot, one.node, one.epoch, two.node, two.epoch, Seconds(from_ns), Seconds(to_ns)));
+            slot, one.node, a->first.second, two.node, b->first.second, Seconds(from_ns),
+            Seconds(to_ns)));
       }
     }
   }

@@ -234,6 +234,8 @@ TEST_F(WriteJudge, WhatWasLostStaysLost) {
   Rules(kOld, 3);
   Read(kOld, {a, b});
   EXPECT_EQ(Verdict(), "no_resurrection ");
+  options_.old_data_forced = [](int64_t, int64_t) { return true; };
+  EXPECT_EQ(Verdict(), "");
 }
 
 TEST_F(WriteJudge, WhatARestartLostMayComeBackWithTheReplica) {
@@ -380,6 +382,20 @@ TEST_F(WriteJudge, TwoNodesDoNotTakeWritesByTurns) {
   Write(kNew, 1);
   Write(kOld, 2);
   Write(kNew, 2);
+  EXPECT_THAT(Verdict(), ::testing::HasSubstr("one_writer"));
+}
+
+TEST_F(WriteJudge, WhoWinsATieOfEpochsWritesAgainAfterItsRival) {
+  Rules(kNew, 1);
+  Write(kOld, 1);
+  Write(kNew, 1);
+  Write(kNew, 2);
+  Rules(kOld, 2);
+  Write(kOld, 2);
+  EXPECT_THAT(Verdict(), ::testing::Not(::testing::HasSubstr("one_writer")));
+  Write(kOld, 3);
+  Write(kNew, 3);
+  Write(kOld, 4);
   EXPECT_THAT(Verdict(), ::testing::HasSubstr("one_writer"));
 }
 

@@ -1,6 +1,7 @@
 #include "scenarios/history/reigns.h"
 
 #include <algorithm>
+#include <iterator>
 #include <tuple>
 
 namespace norn::scenarios {
@@ -12,6 +13,7 @@ constexpr int64_t kGraceNs = 10'000'000;
 }  // namespace
 
 void Reigns::Rules(NodeNumber node, uint64_t epoch, const cluster::SlotSet& slots, int64_t now_ns) {
+  if (EpochOf(node, now_ns) != epoch) epochs_[node][now_ns] = epoch;
   Ruling& ruling = ruling_.try_emplace(node, Ruling{now_ns, {}}).first->second;
   cluster::SlotSet had;
   for (const ReignNumber number : ruling.reigns) had |= reigns_[number].slots;
@@ -82,6 +84,13 @@ std::optional<ReignNumber> Reigns::Of(NodeNumber node, SlotId slot, int64_t from
     found = number;
   }
   return found;
+}
+
+uint64_t Reigns::EpochOf(NodeNumber node, int64_t at_ns) const {
+  const auto epochs = epochs_.find(node);
+  if (epochs == epochs_.end()) return 0;
+  const auto later = epochs->second.upper_bound(at_ns);
+  return later == epochs->second.begin() ? 0 : std::prev(later)->second;
 }
 
 std::vector<ReignNumber> Reigns::Succession(SlotId slot) const {

@@ -40,6 +40,8 @@ class Reigns {
   const std::vector<Reign>& all() const { return reigns_; }
   // In which reign `node` answered for a slot, somewhen in that time; nullopt: in none, or it could be several.
   std::optional<ReignNumber> Of(NodeNumber node, SlotId slot, int64_t from_ns, int64_t to_ns) const;
+  // Returns the config epoch that a primary had at that time: it may raise it within a reign.
+  uint64_t EpochOf(NodeNumber node, int64_t at_ns) const;
   // Those that had the slot, earlier data first.
   std::vector<ReignNumber> Succession(SlotId slot) const;
   // From `before` to the next reign the slot was moved by hand, and neither side died or changed its role from the move's first step
@@ -63,6 +65,7 @@ class Reigns {
 
   std::vector<Reign> reigns_;
   std::map<NodeNumber, Ruling> ruling_;
+  std::map<NodeNumber, std::map<int64_t, uint64_t>> epochs_;  // by the time when each began
   Moves moves_;
   Moves key_moves_;  // of those
   std::map<NodeNumber, std::vector<ReignNumber>> of_node_;
