@@ -553,8 +553,7 @@ std::string UnexplainedText(const Incident& incident, const Failover& failover) 
   }
   return fmt::format(
       "{} took over{} from {}{} {} {}. These logs do not say whether that was after a failure or "
-      "on "
-      "request.",
+      "on request.",
       incident.nodes[failover.winner].name,
       failover.guessed && !primary.empty() ? ", most likely" : "",
       primary.empty() ? "its primary" : primary, failover.guessed && !primary.empty() ? "," : "",

@@ -450,8 +450,7 @@ class CaseSorter {
     // Neither a verdict nor a handover confirms which primary it had.
     one.guessed |= !one.failed && nodes_[winner].handover_ns < at_ns - kManualNs;
     // While a shard changes hands, the last line that names a primary may be outdated.
-    one.guessed |=
-        roles_.FollowsSince(winner, at_ns - 1) > at_ns - kNewsNs && one.declared_ns == kNever;
+    one.guessed |= roles_.FollowsSince(winner, at_ns - 1) > at_ns - kNewsNs;
     // It may have got another primary after its log ends, or with its last start.
     const NodeState& state = nodes_[winner];
     const int64_t named_ns = roles_.FollowsSince(winner, at_ns - 1);

@@ -308,6 +308,26 @@ class Finder {
     one.doubted_ns = std::max(one.doubted_ns, at_ns);
   }
 
+  // A verdict may be a minority's. Signs of that: a voter has the primary up, others come to the verdict much later, or the primary's
+  // own log goes on with the cluster up.
+  void FindDoubts(FailoverCase& one) const {
+    if (one.declared_ns == Failover::kNever) return;
+    bool refuses = false;
+    for (const Event& event : incident_.events) {
+      if (event.at_ns > one.served_ns) break;
+      const bool own = event.node == one.primary;
+      if (own && event.kind == Kind::kClusterUp) refuses = false;
+      refuses |= own && (event.kind == Kind::kClusterDown || IsEnd(event));
+      const bool denial = event.kind == Kind::kDeniesVote && event.reason == Reason::kPrimaryUp &&
+                          one.HasCandidate(event.about);
+      const bool verdict =
+          (event.kind == Kind::kDeclaresFailed || event.kind == Kind::kHearsFailed) &&
+          event.about == one.primary && event.at_ns > one.declared_ns + kSecondNs;
+      const bool runs = own && !refuses && event.kind != Kind::kStarted;
+      if (denial || verdict || runs) Doubt(one, event.at_ns);
+    }
+  }
+
   void Complete(FailoverCase& one) const {
     const int64_t late_ns = HasLateVerdict(one) ? one.attempts.front().asked_ns : INT64_MIN;
     if (OutlivedAttempt(one)) {
@@ -340,12 +360,7 @@ class Finder {
     if (!one.is_over()) FindLikely(one);
     if (!one.is_over()) FindNobody(one);
     Doubt(one, late_ns);
-    for (const Attempt& attempt : one.attempts) {
-      for (const size_t denial : attempt.denied) {
-        const Event& event = incident_.events[denial];
-        if (event.reason == Reason::kPrimaryUp) Doubt(one, event.at_ns);
-      }
-    }
+    FindDoubts(one);
     for (Attempt& attempt : one.attempts) attempt.lost = !attempt.won && IsLost(attempt);
   }
 
