@@ -128,7 +128,13 @@ void SlotMigrations::Migrate(const ClusterCall& call) {
 }
 
 void SlotMigrations::Cancel(const ClusterCall& call) {
-  if (!WordIs(call.words[2], "all")) return call.reply.Error("ERR syntax error");
+  // With ALL, as releases up to 0.2.0 required, it is no error that there are none.
+  const bool all = call.words.size() == 3 && WordIs(call.words[2], "all");
+  if (!all && call.words.size() != 2) return call.reply.Error("ERR syntax error");
+  const auto ended = [](const auto& job) { return job->machine.row().ended(); };
+  if (!all && std::ranges::all_of(exports_.all(), ended)) {
+    return call.reply.Error("ERR No migrations ongoing");
+  }
   for (const auto& job : exports_.all())
     job->machine.Abort("cancelled by CANCELSLOTMIGRATIONS", true);
   call.reply.Ok();

@@ -56,7 +56,7 @@ void ClusterHelp(CommandContext& c) {
              "    Make this node the owner of slots that have none.",
              "ADDSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]",
              "    The same for ranges of slots.",
-             "CANCELSLOTMIGRATIONS ALL",
+             "CANCELSLOTMIGRATIONS [ALL]",
              "    End the slot migrations of this node that are under way.",
              "GETSLOTMIGRATIONS",
              "    Describe the slot migrations of this node, the latest first.",

@@ -43,12 +43,18 @@ class BigSlotDrill {
   void MoveAndCancel() {
     Link source(site_, owner_, Link::Errors::kOfDataPass);
     AwaitReplicas();
-    Link target(site_, 1 - owner_);
-    const auto received = [&] { return std::stoll(target.Info("stats", "total_net_input_bytes")); };
-    const int64_t enough = received() + 90'000;
+    // Each answer of the target takes 20 ms, or the move would end before it can be cancelled.
+    sim::Fabric& fabric = site_.world().fabric();
+    const sim::NodeIndex from = site_.host(1 - owner_).node()->index();
+    const sim::NodeIndex to = site_.host(owner_).node()->index();
+    const sim::LinkOptions usual = fabric.GetLink(from, to);
+    sim::LinkOptions slow = usual;
+    slow.latency = Duration::Millis(20);
+    site_.Outside([&] { fabric.SetLink(from, to, slow); });
     source.Call(Order());
-    for (int i = 0; i < 300 && received() < enough; ++i) site_.Sleep(Duration::Micros(i * 5));
+    site_.Sleep(Duration::Millis(site_.prng().Between(40, 100)));
     source.Call("CLUSTER CANCELSLOTMIGRATIONS");
+    site_.Outside([&] { fabric.SetLink(from, to, usual); });
     site_.Sleep(Duration::Seconds(2));
     if (source.Call(Words{"EXISTS", tag_}).IsError()) owner_ = 1 - owner_;  // too late
     const std::string kept = Link(site_, 1 - owner_).Call("DBSIZE").text;
