@@ -572,7 +572,11 @@ void Cluster::RunHere(const cluster::ClusterCall& call) {
     // With its last slot a shard goes to whoever got it. Then nobody is left to hear, and a node that follows says so below.
     const cluster::Topology& view = member_->view();
     const bool leads = view.self().is_primary() && !view.ReplicasOf(view.self().id).empty();
-    const bool refused = late && leads;
+    // Replicas may hear of the new owner, and leave, before this node does.
+    const bool deserted = view.self().slot_count == 1 &&
+                          replication_.stream().replicas().all().empty() &&
+                          !replication_.sync().enabled();
+    const bool refused = late && leads && !deserted;
     if (!refused) tokens.Collect(EveryShard(state().shard_count));
     --slot_orders_;
     if (refused) return call.reply.Error("NOREPLICAS Not enough good replicas to write.");

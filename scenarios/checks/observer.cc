@@ -47,8 +47,7 @@ void Observer::Look() {
   bool changed = false;
   for (NodeNumber i = 0; i < hosts_.size(); ++i) {
     Seen& seen = seen_[i];
-    const uint64_t steps = hosts_[i]->node()->executors().steps();
-    if (std::exchange(seen.steps, steps) == steps && seen.view != nullptr) continue;
+    seen.steps = hosts_[i]->node()->executors().steps();
     const NodeView* const view = hosts_[i]->view();
     if (view == nullptr) continue;
     while (!seen.unsaved.empty() && seen.unsaved.front().first <= view->saved_version()) {

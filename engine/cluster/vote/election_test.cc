@@ -227,9 +227,10 @@ TEST(Elections, ByHandTheLatestWordOfThePrimaryCounts) {
 TEST(Elections, ByHandAReplicaWithoutACopyDoesNotWin) {  // copied_promotions
   ElectionWorld world(6, 3, 1, Mistake::kNone);
   world.Run(Duration::Seconds(3));
-  world.HistoryOf(4) = {.has_data = false, .offset = world.HistoryOf(1).offset};
   world.Perform(4, world.ElectionOf(4).StartManual(ManualMode::kNormal, world.Local(4)));
   world.Run(Duration::Millis(60));
+  ASSERT_TRUE(world.ElectionOf(1).paused());  // so it gives no copy any more
+  world.HistoryOf(4) = {.has_data = false, .offset = world.HistoryOf(1).offset};
   world.ElectionOf(4).OnPrimaryPaused(world.HistoryOf(1).offset, world.ElectionOf(1).released());
   world.Run(Duration::Seconds(1));
   EXPECT_FALSE(world.View(4).self().is_primary());
