@@ -67,7 +67,7 @@ uint64_t ByTables(uint64_t crc, std::string_view bytes) {
 constexpr size_t kBlockBytes = 16;
 constexpr size_t kLanes = 4;  // independent, to hide the latency of a multiplication
 
-consteval int64_t PowerOfX(size_t exponent) {
+constexpr int64_t PowerOfX(size_t exponent) {
   uint64_t remainder = uint64_t{1} << 63;
   for (size_t i = 0; i < exponent; ++i) remainder = TimesX(remainder);
   return static_cast<int64_t>(remainder);
@@ -78,8 +78,9 @@ __m128i BlockAt(const char* at) { return _mm_loadu_si128(reinterpret_cast<const 
 // Adds `block` to `later`, which begins so many bytes behind it. A product of reflected numbers has one factor x too many.
 template <size_t kDistanceBytes>
 [[gnu::target("pclmul")]] __m128i Fold(__m128i block, __m128i later) {
-  const __m128i powers =
-      _mm_set_epi64x(PowerOfX(8 * kDistanceBytes - 1), PowerOfX(8 * kDistanceBytes + 63));
+  constexpr int64_t kOfFirstHalf = PowerOfX(8 * kDistanceBytes + 63);
+  constexpr int64_t kOfSecondHalf = PowerOfX(8 * kDistanceBytes - 1);
+  const __m128i powers = _mm_set_epi64x(kOfSecondHalf, kOfFirstHalf);
   return _mm_clmulepi64_si128(block, powers, 0x00) ^ _mm_clmulepi64_si128(block, powers, 0x11) ^
          later;
 }
