@@ -2,6 +2,7 @@
 """Clusters of real processes: redis-cli --cluster runs them, clients live through failovers."""
 
 import os
+import signal
 import subprocess
 import threading
 import time
@@ -133,6 +134,28 @@ class Tools(ClusterCase):
         order.join(10)
         self.assertEqual(answers, ["OK"])
         self.assertLess(time.monotonic() - began, 1.9)
+
+    def order_while_the_only_replica_leaves(self, *slots):
+        """Returns the answer to a SETSLOT of the first of the primary's slots."""
+        primary, replica = self.node(), self.node()
+        primary.ask("CLUSTER", "ADDSLOTS", *slots)
+        self.follow(replica, primary)
+        self.await_replicas([primary, replica])
+        replica.process.send_signal(signal.SIGSTOP)
+        answers = []
+        order = threading.Thread(target=lambda: answers.append(
+            primary.ask("CLUSTER", "SETSLOT", slots[0], "NODE", me(primary).id, "TIMEOUT", "20000")))
+        order.start()
+        wait_for(lambda: "cmd=cluster|setslot" in primary.ask("CLIENT", "LIST").decode(), "the order waits")
+        replica.kill()
+        order.join(10)
+        return answers[0]
+
+    def test_an_order_that_no_replica_has_heard_is_refused(self):
+        self.assertRegex(str(self.order_while_the_only_replica_leaves("5", "6")), "^NOREPLICAS")
+
+    def test_replicas_may_leave_before_the_order_for_the_last_slot(self):
+        self.assertEqual(self.order_while_the_only_replica_leaves("5"), "OK")
 
     def test_a_new_replica_does_not_reopen_a_slot_that_is_being_closed(self):
         primary, other = self.node(), self.node()

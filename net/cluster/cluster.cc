@@ -567,16 +567,14 @@ void Cluster::RunHere(const cluster::ClusterCall& call) {
     tokens.Release();
     if (!timeout) return;
     ++slot_orders_;
-    const bool late = !NORN_PLANTED("B55") && replication_.TellReplicas(call.words, *timeout) ==
-                                                  Replication::Told::kTooLate;
-    // With its last slot a shard goes to whoever got it. Then nobody is left to hear, and a node that follows says so below.
+    using Told = Replication::Told;
+    const Told told =
+        NORN_PLANTED("B55") ? Told::kAll : replication_.TellReplicas(call.words, *timeout);
+    // With its last slot a shard goes to whoever got it, and its replicas may hear of that first. A node that follows says so below.
     const cluster::Topology& view = member_->view();
     const bool leads = view.self().is_primary() && !view.ReplicasOf(view.self().id).empty();
-    // Replicas may hear of the new owner, and leave, before this node does.
-    const bool deserted = view.self().slot_count == 1 &&
-                          replication_.stream().replicas().all().empty() &&
-                          !replication_.sync().enabled();
-    const bool refused = late && leads && !deserted;
+    const bool dissolves = told == Told::kAllLeft && view.self().slot_count == 1;
+    const bool refused = Replication::Missed(told) && leads && !dissolves;
     if (!refused) tokens.Collect(EveryShard(state().shard_count));
     --slot_orders_;
     if (refused) return call.reply.Error("NOREPLICAS Not enough good replicas to write.");

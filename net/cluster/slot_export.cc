@@ -305,7 +305,7 @@ void SlotExports::Grant(Export& job) {
   bool sent = true;
   while (sent && job.queued_bytes > 0) sent = SendMessage(job);
   // One that could lead this shard next would serve them, or the target lacks something: it will be told that nothing comes of it.
-  if (told == Replication::Told::kTooLate || !sent) job.machine.OnAnswer(SlotExport::Answer::kNone);
+  if (Replication::Missed(told) || !sent) job.machine.OnAnswer(SlotExport::Answer::kNone);
 }
 
 void SlotExports::Take(Export& job) {

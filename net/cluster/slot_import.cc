@@ -294,7 +294,7 @@ void SlotImports::OnReady(const ClusterCall& call) {
   const auto told = ground_.replication.TellReplicas(ping, kTellMax);
   ground_.node.AwaitAnswerable();
   job->heard = ground_.Now();
-  if (told == Replication::Told::kTooLate || ground_.LacksReplica())
+  if (Replication::Missed(told) || ground_.LacksReplica())
     return call.reply.Error("ERR replicas do not answer");
   call.reply.Ok();
 }
@@ -328,7 +328,7 @@ std::string_view SlotImports::TakeOver(Import& job, uint64_t end, uint64_t epoch
     return drop("epochs went on");
   // Before anybody is told that the slots are this shard's, its replicas have what came.
   const std::string_view ping[] = {"PING"};
-  if (ground_.replication.TellReplicas(ping, kTellMax) == Replication::Told::kTooLate ||
+  if (Replication::Missed(ground_.replication.TellReplicas(ping, kTellMax)) ||
       ground_.LacksReplica()) {
     return drop("replicas do not answer");
   }

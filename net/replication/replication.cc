@@ -253,7 +253,8 @@ Replication::Told Replication::TellReplicas(std::span<const std::string_view> wo
                                             Duration timeout) {
   const Instant deadline = timeout == Duration() ? Instant::Never() : Now() + timeout;
   const Told told = TellOnline(words, timeout);
-  if (!primary_host_.empty() || told == Told::kTooLate) return told;
+  if (told == Told::kAllLeft && sync_.enabled()) return Told::kTooLate;
+  if (!primary_host_.empty() || Missed(told)) return told;
   return sync_.AwaitCommitted(deadline) ? told : Told::kTooLate;
 }
 
@@ -276,7 +277,7 @@ Replication::Told Replication::TellOnline(std::span<const std::string_view> word
     std::erase_if(told, [&](uint64_t id) { return present(id) == nullptr; });
     const bool all =
         std::ranges::all_of(told, [&](uint64_t id) { return present(id)->acked >= end; });
-    if (all) return told.empty() ? Told::kTooLate : Told::kAll;
+    if (all) return told.empty() ? Told::kAllLeft : Told::kAll;
     const bool late = acked_.Wait(std::min(deadline, Now() + kTick)) == env::ParkResult::kDeadline;
     if (!primary_host_.empty()) return Told::kTooLate;
     if (late && Now() >= deadline) break;

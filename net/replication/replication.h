@@ -80,7 +80,9 @@ class Replication : public ReplicationControl, private LinkOwner {
   bool AwaitWrites(Instant deadline) { return host_.AwaitWrites(deadline); }
   // Puts a command that changes no keys into the stream, for replicas of Valkey 8's level or later, and parks until each of
   // those that are online now has it. `timeout` zero: however long that takes. With synchronous replication it is also committed.
-  enum class Told : uint8_t { kAll, kNobodyThere, kTooLate };
+  enum class Told : uint8_t { kAll, kNobodyThere, kAllLeft, kTooLate };
+  // Tells whether a replica that was online may lack it.
+  static bool Missed(Told told) { return told == Told::kAllLeft || told == Told::kTooLate; }
   Told TellReplicas(std::span<const std::string_view> words, Duration timeout);
   // The same without waiting.
   void AppendOrder(std::span<const std::string_view> words);
