@@ -147,7 +147,7 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
   }
   if (!Leads()) {
     lease_.Reset();
-  } else if (!needs_term_ && !unfit() && self.told.norn_level > 0 && lease_.IsDue(now)) {
+  } else if (WantsLease(now)) {
     AskForLease(actions, now);
   }
   return DeliverOwn(std::move(actions), now);
@@ -191,6 +191,10 @@ void Election::AskForLease(ElectionActions& actions, Instant now) {
   if (view_.self().told.norn_level > 0) actions.push_back(Send{view_.self().id, request});
 }
 
+bool Election::WantsLease(Instant now) const {
+  return !needs_term_ && !unfit() && view_.self().told.norn_level > 0 && lease_.IsDue(now);
+}
+
 ElectionActions Election::AnswerOfTables(const ElectionMessage& message, Instant now) {
   const uint64_t version = record_.voters.table.version;
   const Instant held_until = lease_.HeldUntil();
@@ -219,17 +223,15 @@ ElectionActions Election::AnswerOfTables(const ElectionMessage& message, Instant
   keeper_.OnNewTable();
   candidate_.Stop();  // a ballot is counted by one table
   // Voters answered no request while the table changed (W2), and clients wait.
-  const bool writes = Leads() && !needs_term_ && !unfit() && lease_.IsDue(now);
-  if (writes && !lease_.IsHeld(now)) AskForLease(actions, now);
+  if (Leads() && WantsLease(now) && !lease_.IsHeld(now)) AskForLease(actions, now);
   return actions;
 }
 
 ElectionActions Election::OnSlotsGiven(Instant now) {
   ElectionActions actions;
   const ClusterNode& self = view_.self();
-  const bool needs_lease = self.is_primary() && self.owns_slots() && !needs_term_ && !unfit();
   if (keeper_.phase() == SyncKeeper::Phase::kIdle) BeginSet(now);
-  if (!needs_lease || self.told.norn_level == 0 || !lease_.IsDue(now)) return actions;
+  if (!self.is_primary() || !self.owns_slots() || !WantsLease(now)) return actions;
   AskForLease(actions, now);
   return DeliverOwn(std::move(actions), now);
 }

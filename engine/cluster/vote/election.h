@@ -136,6 +136,8 @@ class Election {
   void PauseFor(const NodeId& replica, ElectionActions& actions, Instant now);
   // A primary that needs a lease: it owns slots, or imports some under synchronous replication.
   bool Leads() const;
+  // Tells whether a primary should ask for its lease now.
+  bool WantsLease(Instant now) const;
 
   SyncMember OwnMember() const { return {view_.self().id, data_id_}; }
   bool IsSetQuorum(const std::set<NodeId>& voters) const;
