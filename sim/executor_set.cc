@@ -403,7 +403,6 @@ void ExecutorSet::Step(size_t index) {
     return;
   }
   const size_t chosen = Choose(core);
-  ++steps_;
   lanes_[chosen].waiting = false;
   // Still marked as scheduled: what the step makes runnable is looked at below.
   core.free_at = scheduler_.now() + RunOne(chosen);

@@ -98,8 +98,6 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
   bool paused() const { return paused_; }
   bool in_step() const { return current_ != kNone; }
   uint32_t incarnation() const { return incarnation_; }
-  // Of all incarnations: while it stays the same, nothing in the node's memory changes.
-  uint64_t steps() const { return steps_; }
   size_t FiberCount() const;
   // What executors have written for each other so far. Each is a cache line that changes its core on a real machine.
   struct SharedWrites {
@@ -202,7 +200,6 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
   SharedWrites shared_writes_;
   size_t current_ = kNone;
   uint32_t incarnation_ = 0;
-  uint64_t steps_ = 0;
   bool running_ = false;
   bool paused_ = false;
   bool killing_ = false;

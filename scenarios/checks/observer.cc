@@ -47,7 +47,6 @@ void Observer::Look() {
   bool changed = false;
   for (NodeNumber i = 0; i < hosts_.size(); ++i) {
     Seen& seen = seen_[i];
-    seen.steps = hosts_[i]->node()->executors().steps();
     const NodeView* const view = hosts_[i]->view();
     if (view == nullptr) continue;
     while (!seen.unsaved.empty() && seen.unsaved.front().first <= view->saved_version()) {
@@ -77,9 +76,7 @@ void Observer::Look() {
   if (serves_ && world_.now().ns >= service_.next_ns()) WatchService();
   if (world_.now().ns < suspicions_at_ns_ && verdicts_.empty()) return;
   suspicions_at_ns_ = world_.now().ns + kSuspicionsEveryNs;
-  for (NodeNumber by = 0; by < hosts_.size(); ++by) {
-    if (seen_[by].trusted_all_at_step != seen_[by].steps) NoteSuspicions(by);
-  }
+  for (NodeNumber by = 0; by < hosts_.size(); ++by) NoteSuspicions(by);
   for (const auto& [by, of] : std::exchange(verdicts_, {})) CheckVerdict(by, of);
 }
 
@@ -301,19 +298,19 @@ void Observer::MayLackWrites(NodeNumber node) {
   if (!has_copy) emptied_ns_[node].push_back(world_.now().ns);
 }
 
-bool Observer::IsInEffect(const std::map<NodeNumber, std::vector<int64_t>>& orders_ns,
-                          int64_t at_ns) {
-  const auto in_effect = [at_ns](int64_t order_ns) {
-    return order_ns <= at_ns && at_ns - order_ns < kOrderNs;
-  };
-  return std::ranges::any_of(
-      orders_ns, [&](const auto& orders) { return std::ranges::any_of(orders.second, in_effect); });
+bool Observer::WasForced(int64_t at_ns) const {
+  return HasOrder(forced_ns_, at_ns - kOrderNs + 1, at_ns);
 }
 
-bool Observer::WasEmptiedWithin(int64_t from_ns, int64_t to_ns) const {
+bool Observer::WasEmptied(int64_t at_ns) const {
+  return WasEmptiedWithin(at_ns - kOrderNs + 1, at_ns);
+}
+
+bool Observer::HasOrder(const std::map<NodeNumber, std::vector<int64_t>>& orders_ns,
+                        int64_t from_ns, int64_t to_ns) {
   const auto within = [&](int64_t order_ns) { return from_ns <= order_ns && order_ns <= to_ns; };
   return std::ranges::any_of(
-      emptied_ns_, [&](const auto& orders) { return std::ranges::any_of(orders.second, within); });
+      orders_ns, [&](const auto& orders) { return std::ranges::any_of(orders.second, within); });
 }
 
 // What siblings had a moment ago all knew. A primary that holds its writes back has nothing that is still on its way.
@@ -623,12 +620,8 @@ void Observer::CheckTold(NodeNumber by, const cluster::NodeId& of) {
 void Observer::NoteSuspicions(NodeNumber by) {
   const NodeView* const view = hosts_[by]->view();
   if (view == nullptr) return;
-  Seen& seen = seen_[by];
-  seen.trusted_all_at_step = seen.steps;
   for (const auto& [id, node] : view->nodes()) {
-    if (node.health == cluster::Health::kUp) continue;
-    suspected_ns_[{by, id}] = world_.now().ns;
-    seen.trusted_all_at_step = UINT64_MAX;
+    if (node.health != cluster::Health::kUp) suspected_ns_[{by, id}] = world_.now().ns;
   }
 }
 

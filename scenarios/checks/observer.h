@@ -49,10 +49,12 @@ class Observer {
   // A takeover that need not wait for the primary's last writes was asked of it.
   void MayLackWrites(NodeNumber node);
   // One of these two was, to some node, and may have had its effect at that time.
-  bool WasForced(int64_t at_ns) const { return IsInEffect(forced_ns_, at_ns); }
+  bool WasForced(int64_t at_ns) const;
   // ... to one that had no copy of its shard's data: then all of it is lost.
-  bool WasEmptied(int64_t at_ns) const { return IsInEffect(emptied_ns_, at_ns); }
-  bool WasEmptiedWithin(int64_t from_ns, int64_t to_ns) const;
+  bool WasEmptied(int64_t at_ns) const;
+  bool WasEmptiedWithin(int64_t from_ns, int64_t to_ns) const {
+    return HasOrder(emptied_ns_, from_ns, to_ns);
+  }
   // It was told to meet that one.
   void MayMeet(NodeNumber node, const cluster::NodeId& id) { forgotten_.MayMeet(node, id); }
   // The cluster is whole: from now on it has to serve.
@@ -85,8 +87,6 @@ class Observer {
  private:
   struct Seen {
     const NodeView* view = nullptr;  // of the present life; only compared
-    uint64_t steps = 0;              // of its executors, at the last look
-    uint64_t trusted_all_at_step = UINT64_MAX;
     uint64_t file_version = UINT64_MAX;
     uint64_t routes_version = UINT64_MAX;
     cluster::NodeId id;
@@ -126,9 +126,9 @@ class Observer {
   };
   using Ballot = std::pair<cluster::ClusterShardId, uint64_t>;
 
-  // One of these orders, by node, is at that time.
-  static bool IsInEffect(const std::map<NodeNumber, std::vector<int64_t>>& orders_ns,
-                         int64_t at_ns);
+  // Tells whether one of these orders, by node, was given in that time.
+  static bool HasOrder(const std::map<NodeNumber, std::vector<int64_t>>& orders_ns, int64_t from_ns,
+                       int64_t to_ns);
 
   void LookAt(NodeNumber node, const NodeView& view);
   void CheckEpochs(NodeNumber node, const NodeView& view);

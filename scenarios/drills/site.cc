@@ -133,6 +133,19 @@ void Site::Block(size_t from, size_t to, bool blocked) {
   });
 }
 
+sim::LinkOptions Site::ChangeLink(size_t from, size_t to,
+                                  const std::function<void(sim::LinkOptions&)>& change) {
+  const sim::NodeIndex sender = host(from).node()->index();
+  const sim::NodeIndex receiver = host(to).node()->index();
+  sim::LinkOptions before;
+  Outside([&] {
+    sim::LinkOptions options = before = world_.fabric().GetLink(sender, receiver);
+    change(options);
+    world_.fabric().SetLink(sender, receiver, options);
+  });
+  return before;
+}
+
 void Site::SetDiskFull(size_t node, bool full) {
   Outside([&] { host(node).disk().SetCapacity(full ? 0 : sim::SimDisk::kUnlimited); });
 }

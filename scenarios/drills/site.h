@@ -84,6 +84,9 @@ class Site {
   void WriteFile(size_t node, const std::string& path, const std::string& text);
   // Blocks or opens the link in that direction.
   void Block(size_t from, size_t to, bool blocked);
+  // Changes the link in that direction. Returns its options until then.
+  sim::LinkOptions ChangeLink(size_t from, size_t to,
+                              const std::function<void(sim::LinkOptions&)>& change);
   void SetDiskFull(size_t node, bool full);
 
   // ---- verdicts ----

@@ -44,17 +44,12 @@ class BigSlotDrill {
     Link source(site_, owner_, Link::Errors::kOfDataPass);
     AwaitReplicas();
     // Each answer of the target takes 20 ms, or the move would end before it can be cancelled.
-    sim::Fabric& fabric = site_.world().fabric();
-    const sim::NodeIndex from = site_.host(1 - owner_).node()->index();
-    const sim::NodeIndex to = site_.host(owner_).node()->index();
-    const sim::LinkOptions usual = fabric.GetLink(from, to);
-    sim::LinkOptions slow = usual;
-    slow.latency = Duration::Millis(20);
-    site_.Outside([&] { fabric.SetLink(from, to, slow); });
+    const sim::LinkOptions usual = site_.ChangeLink(
+        1 - owner_, owner_, [](sim::LinkOptions& link) { link.latency = Duration::Millis(20); });
     source.Call(Order());
     site_.Sleep(Duration::Millis(site_.prng().Between(40, 100)));
     source.Call("CLUSTER CANCELSLOTMIGRATIONS");
-    site_.Outside([&] { fabric.SetLink(from, to, usual); });
+    site_.ChangeLink(1 - owner_, owner_, [&usual](sim::LinkOptions& link) { link = usual; });
     site_.Sleep(Duration::Seconds(2));
     if (source.Call(Words{"EXISTS", tag_}).IsError()) owner_ = 1 - owner_;  // too late
     const std::string kept = Link(site_, 1 - owner_).Call("DBSIZE").text;

@@ -108,14 +108,8 @@ void SyncShard::Isolate(size_t node, bool cut) {
 }
 
 void SyncShard::Throttle(size_t from, size_t to, uint64_t bytes_per_second) {
-  site_.Outside([&] {
-    sim::Fabric& fabric = site_.world().fabric();
-    const sim::NodeIndex a = site_.host(from).node()->index();
-    const sim::NodeIndex b = site_.host(to).node()->index();
-    sim::LinkOptions options = fabric.GetLink(a, b);
-    options.bytes_per_second = bytes_per_second;
-    fabric.SetLink(a, b, options);
-  });
+  site_.ChangeLink(from, to,
+                   [&](sim::LinkOptions& link) { link.bytes_per_second = bytes_per_second; });
 }
 
 void SyncShard::Heal() {
