@@ -1,6 +1,7 @@
 #include "scenarios/tools/explain/log_lines.h"
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <iterator>
 #include <utility>
@@ -340,16 +341,18 @@ size_t EndOfPlace(char place, std::string_view text, std::string_view next) {
   return end == std::string_view::npos ? text.find(next) : end;
 }
 
+// Returns the text before the pattern's first place.
+constexpr std::string_view LiteralOf(std::string_view pattern) {
+  return pattern.substr(0, pattern.starts_with("***") ? 3 : pattern.find_first_of("@&~*#%$"));
+}
+
 bool Matches(std::string_view pattern, std::string_view text, LogMeaning& meaning) {
-  constexpr std::string_view kPlaces = "@&~*#%$";
   int amounts = 0;
   while (!pattern.empty()) {
     const char place = pattern[0];
-    if (kPlaces.find(place) == std::string_view::npos || pattern.starts_with("***")) {
-      const size_t size =
-          pattern.starts_with("***") ? 3 : std::min(pattern.find_first_of(kPlaces), pattern.size());
-      if (!Take(text, pattern.substr(0, size))) return false;
-      pattern.remove_prefix(size);
+    if (const std::string_view literal = LiteralOf(pattern); !literal.empty()) {
+      if (!Take(text, literal)) return false;
+      pattern.remove_prefix(literal.size());
       continue;
     }
     pattern.remove_prefix(1);
@@ -359,9 +362,7 @@ bool Matches(std::string_view pattern, std::string_view text, LogMeaning& meanin
       if (!TakeNumber(place, text, meaning, amounts)) return false;
     } else {
       // Up to what comes next in the pattern.
-      const std::string_view next =
-          pattern.substr(0, std::min(pattern.find_first_of(kPlaces), pattern.size()));
-      const size_t end = EndOfPlace(place, text, next);
+      const size_t end = EndOfPlace(place, text, LiteralOf(pattern));
       if (end == std::string_view::npos || !Put(place, text.substr(0, end), meaning)) return false;
       text.remove_prefix(end);
     }
@@ -369,9 +370,22 @@ bool Matches(std::string_view pattern, std::string_view text, LogMeaning& meanin
   return true;
 }
 
-// Rejects most rows by one byte, before a meaning is built for them.
-bool MayMatch(std::string_view pattern, std::string_view text) {
-  return !text.empty() && (pattern[0] == text[0] || pattern[0] == '~' || pattern[0] == '$');
+// The first literal of each row.
+constexpr auto kLiterals = [] {
+  std::array<std::string_view, std::size(kRows)> literals;
+  for (size_t i = 0; i < literals.size(); ++i) {
+    const std::string_view pattern = kRows[i].pattern;
+    literals[i] = LiteralOf(pattern.substr(LiteralOf(pattern).empty() ? 1 : 0));
+  }
+  return literals;
+}();
+
+// Rejects most rows before a meaning is built for them.
+bool MayMatch(size_t row, std::string_view text) {
+  const char first = kRows[row].pattern[0];
+  if (first == '~') return text.find(kLiterals[row]) != std::string_view::npos;
+  if (first == '$') return TakePrimary(text) && text.starts_with(kLiterals[row]);
+  return text.starts_with(first) && text.starts_with(kLiterals[row]);
 }
 
 // norn: "Ballot 12 denied by ID: why; it promised 13", written by the candidate.
@@ -407,8 +421,9 @@ std::optional<LogMeaning> MeaningOf(std::string_view message) {
   if (IsSentinelEvent(message)) {
     return LogMeaning{.kind = Kind::kSentinel, .details = std::string(message)};
   }
-  for (const Row& row : kRows) {
-    if (!MayMatch(row.pattern, message)) continue;
+  for (size_t i = 0; i < std::size(kRows); ++i) {
+    if (!MayMatch(i, message)) continue;
+    const Row& row = kRows[i];
     LogMeaning meaning{
         .fact = row.fact, .kind = row.kind, .amount = row.amount, .reason = row.reason};
     if (!Matches(row.pattern, message, meaning)) continue;
