@@ -410,6 +410,16 @@ TEST_F(ClusterCommands, ReplicaRepeatsItsPrimarysSetSlot) {
   EXPECT_EQ(self().primary, Node(2));
 }
 
+TEST_F(ClusterCommands, ALateSetSlotForAReplacedPrimaryMeansItsSuccessor) {
+  Start({Line(1, 2, {}, 2), Line(2, 2, {Range(0, 99)}), Line(3, 3, {}),
+         Line(4, 3, {Range(100, 16383)})});
+  session_.from_primary = true;
+  EXPECT_EQ(Run("SETSLOT 7 MIGRATING " + IdText(3)), "+OK");
+  EXPECT_EQ(member_->slots().migrating().at(SlotId{7}), Node(4));
+  EXPECT_EQ(Run("SETSLOT 7 NODE " + IdText(3)), "+OK");
+  EXPECT_EQ(OwnerOf(7), Node(4));
+}
+
 TEST_F(ClusterCommands, KeysOfSlots) {
   host_.Add(SlotId{7}, "a");
   host_.Add(SlotId{7}, "b");

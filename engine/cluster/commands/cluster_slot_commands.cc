@@ -113,9 +113,14 @@ const ClusterNode* TargetAt(const ClusterCall& call, std::string_view unknown_te
     call.reply.Error(fmt::format("ERR {} {}", unknown_text, UpToNul(call.words[4])));
     return nullptr;
   }
-  if (node->is_primary()) return node;
-  call.reply.Error("ERR Target node is not a master");
-  return nullptr;
+  if (!node->is_primary()) {
+    call.reply.Error("ERR Target node is not a master");
+    return nullptr;
+  }
+  // A replica may read the order after that primary has failed and been replaced.
+  const ClusterNode* const successor =
+      call.session.from_primary ? call.member->view().PrimaryOfShard(node->shard) : nullptr;
+  return successor != nullptr ? successor : node;
 }
 
 // The option TIMEOUT. False: the error is written.
