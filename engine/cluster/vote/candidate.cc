@@ -113,7 +113,9 @@ void Candidate::Ask(ElectionActions& actions, Instant now) {
   for (const auto& [id, node] : view_.nodes()) {
     const bool asked = view_.IsVoter(node) || &node == &view_.self();
     if (!asked || votes_.contains(id)) continue;
-    if (node.health == Health::kFailed) continue;
+    // The primary of another shard stays failed for two node timeouts, though it may be back and vote.
+    const bool may_be_back = node.owns_slots() && node.shard != view_.self().shard;
+    if (node.health == Health::kFailed && !may_be_back) continue;
     actions.push_back(Send{id, request_});
   }
   repeat_at_ = now + kRepeat;

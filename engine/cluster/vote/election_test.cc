@@ -296,6 +296,21 @@ class LegacyElection : public ::testing::Test {
                      Prng(1), At(0)};
 };
 
+using Ballots = LegacyElection;
+
+TEST_F(Ballots, GoToFailedPrimariesOfOtherShardsToo) {
+  view_.SetHealth(Node(1), Health::kFailed, At(1000));
+  view_.SetHealth(Node(2), Health::kFailed, At(1000));
+  const ElectionOptions options{.node_timeout = kTimeout};
+  Candidate candidate(view_, options, Prng(1));
+  std::set<NodeId> asked;
+  for (const ElectionAction& action :
+       candidate.Step(Candidate::Mission::kReplaceByHand, {}, {}, 0, At(1000))) {
+    if (const auto* send = std::get_if<election_action::Send>(&action)) asked.insert(send->to);
+  }
+  EXPECT_EQ(asked, (std::set{Node(2), Node(3), Node(4)}));
+}
+
 TEST_F(LegacyElection, WaitsByRankThenAsksAndWins) {
   EXPECT_TRUE(Step(0).empty());
   view_.SetHealth(Node(1), Health::kFailed, At(1000));
