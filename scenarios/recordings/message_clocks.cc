@@ -1,6 +1,8 @@
 #include "scenarios/recordings/message_clocks.h"
 
 #include <algorithm>
+#include <map>
+#include <vector>
 
 #include "engine/base/hash.h"
 
@@ -14,14 +16,21 @@ void MessageClocks::Note(Sightings& sightings, size_t node, const Message& messa
 }
 
 MessageTimes MessageClocks::Times() const {
-  MessageTimes times;
+  std::map<MessageTimes::key_type, std::vector<int64_t>> took_ns;
   for (const auto& [key, sent] : sent_) {
     const auto received = received_.find(key);
     if (received == received_.end() || sent.repeated || received->second.repeated) continue;
-    const int64_t took_ns = received->second.at_ns - sent.at_ns;
-    const auto [least, fresh] =
-        times.try_emplace({.from = sent.node, .to = received->second.node}, took_ns);
-    least->second = std::min(least->second, took_ns);
+    took_ns[{.from = sent.node, .to = received->second.node}].push_back(received->second.at_ns -
+                                                                        sent.at_ns);
+  }
+  // A power cut takes recordings with it, so a few messages are taken for later ones with the same bytes.
+  constexpr int64_t kOutlierNs = 1'000'000'000;
+  constexpr size_t kMessagesMin = 4;
+  MessageTimes times;
+  for (auto& [way, all] : took_ns) {
+    if (all.size() < kMessagesMin) continue;
+    std::ranges::sort(all);
+    times[way] = *std::ranges::lower_bound(all, all[all.size() / 4] - kOutlierNs);
   }
   return times;
 }
