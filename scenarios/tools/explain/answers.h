@@ -1,5 +1,5 @@
 #pragma once
-// What each failover comes to, and for each replica that did not take over: why not.
+// For each replica that did not take over, or not at once: why not.
 
 #include <set>
 #include <string>
@@ -16,18 +16,6 @@ struct ReplicaAnswer {
   std::set<Reason> named;            // those
 };
 
-// Returns the name of the old primary, its address, or "".
-std::string OldPrimaryText(const Incident& incident, const Failover& failover);
-// One sentence: who was replaced by whom, and how long it took.
-std::string HeadlineOf(const Incident& incident, const Failover& failover);
-// What has become of its slots: "Slots 0-5460: served again since 23:14:18.001, by 7106."
-std::string StateOf(const Incident& incident, const Failover& failover);
-// Returns what its headline leaves out, as sentences.
-std::vector<std::string> RemarksOn(const Incident& incident, const Failover& failover,
-                                   const std::vector<Failover>& all);
 std::vector<ReplicaAnswer> AnswersOf(const Incident& incident, const Failover& failover);
-
-// Returns the line in which a node that logged the cluster as down with the verdict logs it as up again, or null.
-const Incident::Event* UpAgainAfter(const Incident& incident, const Failover& failover);
 
 }  // namespace norn::scenarios

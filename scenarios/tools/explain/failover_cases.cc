@@ -43,6 +43,7 @@ class CaseSorter {
     int64_t promoted_ns = INT64_MIN;
     int64_t reached_ns = INT64_MIN;   // it last cleared the verdict on another node
     int64_t slotless_ns = INT64_MIN;  // another node last saw it as a replica, or without slots
+    int64_t slots_ns = INT64_MIN;     // another node last saw it with slots
     int64_t followed_ns = INT64_MIN;  // it last named a primary
     int64_t started_ns = INT64_MIN;
     int64_t logged_start_ns = INT64_MIN;  // not of a recording, which tells each change of primary
@@ -231,6 +232,7 @@ class CaseSorter {
     if (found->primary == kNoNode) found->primary = primary;
     if (found->address.empty()) found->address = address;
     if (!found->HasCandidate(replica)) found->replicas.push_back(replica);
+    found->tried_ns = std::min(found->tried_ns, at_ns);
     found->last_ns = at_ns;
     return *found;
   }
@@ -286,7 +288,10 @@ class CaseSorter {
     for (NodeState& state : nodes_) {
       if (state.doubted_primary == event.about) state.doubted_primary = kNoNode;
     }
-    if (event.amount == Incident::kSeenWithSlots) return Returned(event.about, event.at_ns, false);
+    if (event.amount == Incident::kSeenWithSlots) {
+      nodes_[event.about].slots_ns = event.at_ns;
+      return Returned(event.about, event.at_ns, false);
+    }
     if (event.amount != 0) nodes_[event.about].slotless_ns = event.at_ns;
     MayBeBack(event.about, event.at_ns);
     FailoverCase* const open = OpenOf(event.about);
@@ -402,6 +407,8 @@ class CaseSorter {
     const NodeState& state = nodes_[candidate];
     const auto own = state.elections.find(epoch);
     if (own != state.elections.end()) return own->second == Kind::kConfirmed;
+    if (state.slots_ns > std::max({at_ns - kNewsNs, state.followed_ns, state.replaced_ns}))
+      return true;
     return roles_.RoleOf(candidate, at_ns) == RoleBook::Role::kPrimary &&
            roles_.RoleOf(candidate, at_ns - kNewsNs / 10) == RoleBook::Role::kPrimary &&
            (state.last_ns >= at_ns || (epoch == 0 && state.promoted_ns + kManualNs > at_ns));
@@ -450,12 +457,13 @@ class CaseSorter {
     // Neither a verdict nor a handover confirms which primary it had.
     one.guessed |= !one.failed && nodes_[winner].handover_ns < at_ns - kManualNs;
     // While a shard changes hands, the last line that names a primary may be outdated.
-    one.guessed |= roles_.FollowsSince(winner, at_ns - 1) > at_ns - kNewsNs;
+    one.guessed |= roles_.FollowsSince(winner, at_ns) > at_ns - kNewsNs;
     // It may have got another primary after its log ends, or with its last start.
     const NodeState& state = nodes_[winner];
     const int64_t named_ns = roles_.FollowsSince(winner, at_ns - 1);
     one.guessed |= named_ns != INT64_MIN && !incident_.nodes[winner].sources.empty() &&
                    (state.last_ns + kNewsNs < at_ns || state.logged_start_ns > named_ns);
+    one.guessed |= roles_.MayHaveMoved(winner, at_ns - 1);
     // Another replica may have won before it, and have been replaced in turn.
     one.guessed |= !exact && std::ranges::any_of(one.attempts, [winner](const Attempt& attempt) {
       return attempt.candidate != winner && !attempt.granted.empty();
@@ -545,6 +553,7 @@ class CaseSorter {
       return;
     }
     FailoverCase& one = CaseOf(winner, PrimaryOf(winner, event.at_ns), event.at_ns);
+    one.guessed |= one.primary != PrimaryOf(winner, event.at_ns);
     End(one, winner, 0, event.at_ns, false);
   }
 
@@ -609,6 +618,7 @@ class CaseSorter {
     election.declared_ns = failure.declared_ns;
     election.after_ns = std::max(election.after_ns, failure.after_ns);
     election.failed |= failure.failed;
+    election.tried_ns = std::min(election.tried_ns, failure.tried_ns);
     election.attempts.insert(election.attempts.begin(), failure.attempts.begin(),
                              failure.attempts.end());
     election.replicas.insert(election.replicas.end(), failure.replicas.begin(),
@@ -636,8 +646,9 @@ class CaseSorter {
              });
     });
     // It leads already, unless it has just been elected again.
+    const bool old_news = !slots_moved || (led && IsReplaced(event.node));
     if (nodes_[winner].promoted_ns > nodes_[winner].replaced_ns &&
-        (tried == nullptr || tried->last_ns + kNewsNs < event.at_ns || !slots_moved)) {
+        (tried == nullptr || tried->last_ns + kNewsNs < event.at_ns || old_news)) {
       return;
     }
     if (tried != nullptr && (slots_moved || tried == failure)) {
@@ -654,10 +665,11 @@ class CaseSorter {
       }
       // The node that it has replaced by now may be a later one.
       tried->guessed |= led && tried->primary != before && UpAfterVote(*tried) == kNever;
-      End(*tried, winner, 0, std::min(event.at_ns, UpAfterVote(*tried)), false);
+      // The line has no epoch: long after the votes, it may tell of another election.
+      tried->guessed |= tried->primary != before && tried->last_ns + kNewsNs < event.at_ns;
+      End(*tried, winner, 0, event.at_ns, false);
       // A node that starts hears of a takeover of any time.
-      tried->end_known &=
-          tried->served_ns < event.at_ns || nodes_[event.node].started_ns + kNewsNs < event.at_ns;
+      tried->end_known &= nodes_[event.node].started_ns + kNewsNs < event.at_ns;
       return;
     }
     if (!slots_moved) return;

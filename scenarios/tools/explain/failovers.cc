@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <iterator>
 #include <map>
 #include <set>
 #include <utility>
 
 #include "scenarios/tools/explain/failover_cases.h"
+#include "scenarios/tools/explain/outage_begin.h"
 #include "scenarios/tools/explain/role_book.h"
 
 namespace norn::scenarios {
@@ -17,26 +19,21 @@ using Event = Incident::Event;
 using Outcome = Failover::Outcome;
 
 constexpr int64_t kSecondNs = 1'000'000'000;
-// An end, a lost connection and a verdict belong together when they are not further apart.
-constexpr int64_t kTogetherNs = 120 * kSecondNs;
-// A replica that is connected again after less was not without its primary.
-constexpr int64_t kSoonNs = 3 * kSecondNs;
-// Clocks of nodes agree within this, once they are aligned.
-constexpr int64_t kClockNs = kSecondNs / 5;
+constexpr int64_t kSoonNs = FailoverCase::kSoonNs;
+constexpr int64_t kClockNs = FailoverCase::kClockNs;
 
 bool Contains(const std::vector<size_t>& nodes, size_t node) {
   return std::ranges::find(nodes, node) != nodes.end();
-}
-
-bool IsConnection(const Event& event) {
-  return event.kind == Kind::kHasCopied || event.kind == Kind::kResumes;
 }
 
 // Completes the cases with what only the whole of the logs says.
 class Finder {
  public:
   explicit Finder(const Incident& incident)
-      : incident_(incident), roles_(incident), found_(SortIntoCases(incident, roles_)) {}
+      : incident_(incident),
+        roles_(incident),
+        begin_(incident, roles_),
+        found_(SortIntoCases(incident, roles_)) {}
 
   std::vector<Failover> Find() {
     std::erase_if(found_, [](const FailoverCase& one) { return one.closed_ns == INT64_MIN; });
@@ -52,6 +49,7 @@ class Finder {
     }
     for (Failover& one : failovers) {
       DoubtReturn(one, failovers);
+      one.never_replaced = one.outcome == Outcome::kReturned && WasNeverReplaced(one, failovers);
       if (one.by_role) one.outcome = Outcome::kProbably;
     }
     std::ranges::stable_sort(failovers, {}, &Failover::from_ns);
@@ -66,7 +64,8 @@ class Finder {
       const FailoverCase& one = found_[i];
       if (one.primary == Incident::kNoNode || one.declared_ns == Failover::kNever ||
           one.of_replica || one.declared_ns > stranger.lost_ns + kSecondNs ||
-          one.last_ns + kTogetherNs < stranger.lost_ns || one.declared_ns < stranger.after_ns ||
+          one.last_ns + FailoverCase::kTogetherNs < stranger.lost_ns ||
+          one.declared_ns < stranger.after_ns ||
           std::min({one.back_ns, one.closed_ns, one.served_ns}) < stranger.lost_ns - kClockNs ||
           stranger.HasCandidate(one.primary)) {
         continue;
@@ -79,7 +78,6 @@ class Finder {
   // Joins the elections of replicas whose primary no line names. If one node alone had failed, it was most likely that one.
   void JoinStrangers() {
     std::map<size_t, std::vector<size_t>> strangers;  // by failure
-    std::set<size_t> named;
     for (size_t i = 0; i < found_.size(); ++i) {
       const FailoverCase& stranger = found_[i];
       if (stranger.primary != Incident::kNoNode || stranger.manual) continue;
@@ -89,14 +87,7 @@ class Finder {
                incident_.nodes[found_[failure].primary].later_primary == stranger.winner;
       };
       if (std::ranges::count_if(failures, follows_it_now) == 1) {
-        // It may have been a replica of another failed node, which is not back yet.
-        const bool alone = std::ranges::all_of(failures, [&](size_t failure) {
-          const Incident::Node& node = incident_.nodes[found_[failure].primary];
-          return !node.slots.empty() || node.later_primary != Incident::kNoNode ||
-                 node.primary != Incident::kNoNode;
-        });
         failures = {*std::ranges::find_if(failures, follows_it_now)};
-        if (alone) named.insert(i);
       }
       if (failures.size() == 1) strangers[failures[0]].push_back(i);
     }
@@ -104,7 +95,7 @@ class Finder {
       if (AreOfSeveralShards(elections)) continue;
       for (const size_t i : elections) {
         if (found_[failure].is_over() && !LostTo(found_[i], found_[failure])) continue;
-        Join(found_[failure], found_[i], !named.contains(i));
+        Join(found_[failure], found_[i]);
         found_[i].closed_ns = INT64_MIN;
       }
     }
@@ -121,8 +112,9 @@ class Finder {
     });
   }
 
-  static void Join(FailoverCase& known, const FailoverCase& stranger, bool guessed) {
-    if (!known.is_over()) known.guessed |= guessed;
+  static void Join(FailoverCase& known, const FailoverCase& stranger) {
+    known.guessed |= !known.is_over();
+    known.tried_ns = std::min(known.tried_ns, stranger.tried_ns);
     known.attempts.insert(known.attempts.end(), stranger.attempts.begin(), stranger.attempts.end());
     known.replicas.insert(known.replicas.end(), stranger.replicas.begin(), stranger.replicas.end());
     std::ranges::stable_sort(known.attempts, {}, &Attempt::asked_ns);
@@ -186,7 +178,7 @@ class Finder {
         return (one.primary == primary || one.HasCandidate(event.node)) &&
                std::min(one.served_ns, one.closed_ns) > event.at_ns - kSecondNs;
       });
-      if (known || !StaysLost(i) || LivesOn(primary, event.at_ns)) continue;
+      if (known || !StaysLost(i) || LivesOn(primary, event.at_ns + kSoonNs)) continue;
       FailoverCase& one = found_.emplace_back();
       one.primary = primary;
       one.lost_ns = one.last_ns = event.at_ns;
@@ -200,7 +192,7 @@ class Finder {
     std::map<size_t, std::pair<int64_t, int64_t>>
         cut_off;  // by replica: its first and last attempt
     for (const Event& event : incident_.events) {
-      if (IsConnection(event) || event.kind == Kind::kIsPrimary) cut_off.erase(event.node);
+      if (event.is_connection() || event.kind == Kind::kIsPrimary) cut_off.erase(event.node);
       if (event.kind != Kind::kCannotReachPrimary) continue;
       cut_off.try_emplace(event.node, event.at_ns, 0).first->second.second =
           std::max(event.at_ns, event.until_ns);
@@ -240,10 +232,10 @@ class Finder {
            });
   }
 
-  // Its own log goes on: only the connection was lost.
+  // Tells whether its own log goes on after that time.
   bool LivesOn(size_t node, int64_t at_ns) const {
     return std::ranges::any_of(incident_.events, [&](const Event& event) {
-      return event.node == node && event.at_ns > at_ns + kSoonNs && event.kind != Kind::kStarted;
+      return event.node == node && event.at_ns > at_ns && event.kind != Kind::kStarted;
     });
   }
 
@@ -254,23 +246,12 @@ class Finder {
       const Event& next = incident_.events[i];
       if (next.node != event.node) continue;
       const bool stops = next.kind == Kind::kStopping || next.kind == Kind::kStopped;
-      if (IsConnection(next) || next.kind == Kind::kIsPrimary ||
+      if (next.is_connection() || next.kind == Kind::kIsPrimary ||
           (stops && next.at_ns - event.at_ns <= kSoonNs)) {
         return false;
       }
     }
     return incident_.end_ns - event.at_ns > kSoonNs;
-  }
-
-  // Tells whether the primary was active between a replica's first attempt and the verdict: then that attempt dates nothing.
-  bool OutlivedAttempt(const FailoverCase& one) const {
-    if (one.declared_ns == Failover::kNever || one.manual) return false;
-    return std::ranges::any_of(incident_.events, [&one](const Event& event) {
-      const bool acts =
-          (event.node == one.primary && !IsEnd(event) && event.kind != Kind::kLastSign) ||
-          (event.about == one.primary && event.kind == Kind::kGrantsVote);
-      return acts && event.at_ns > one.lost_ns && event.at_ns < one.declared_ns;
-    });
   }
 
   // Tells whether only votes date the takeover, and the winner got earlier ones that may have been enough.
@@ -287,55 +268,8 @@ class Finder {
            std::ranges::none_of(incident_.events, is_own_line);
   }
 
-  // Tells whether the only verdict arrived as a partition healed, and no replica acted on it: it may be of any age.
-  bool HasLateVerdict(const FailoverCase& one) const {
-    if (!one.hearsay || one.lost_ns < one.declared_ns || one.attempts.empty() ||
-        one.attempts.front().asked_ns < one.declared_ns + kSecondNs) {
-      return false;
-    }
-    return std::ranges::any_of(incident_.events, [&one](const Event& event) {
-      return event.kind == Kind::kSeesAgain && one.accusers.contains(event.node) &&
-             std::llabs(event.at_ns - one.declared_ns) < kClockNs;
-    });
-  }
-
-  // Notes a sign that the primary may have served at that time, and so until the next request for votes.
-  static void Doubt(FailoverCase& one, int64_t at_ns) {
-    if (one.begin_known || at_ns < one.from_ns() + kSecondNs || at_ns > one.served_ns) return;
-    const auto next = std::ranges::find_if(
-        one.attempts, [at_ns](const Attempt& attempt) { return attempt.asked_ns >= at_ns; });
-    if (next != one.attempts.end()) at_ns = std::min(next->asked_ns, one.served_ns);
-    one.doubted_ns = std::max(one.doubted_ns, at_ns);
-  }
-
-  // A verdict may be a minority's. Signs of that: a voter has the primary up, others come to the verdict much later, or the primary's
-  // own log goes on with the cluster up.
-  void FindDoubts(FailoverCase& one) const {
-    if (one.declared_ns == Failover::kNever) return;
-    bool refuses = false;
-    for (const Event& event : incident_.events) {
-      if (event.at_ns > one.served_ns) break;
-      const bool own = event.node == one.primary;
-      if (own && event.kind == Kind::kClusterUp) refuses = false;
-      refuses |= own && (event.kind == Kind::kClusterDown || IsEnd(event));
-      const bool denial = event.kind == Kind::kDeniesVote && event.reason == Reason::kPrimaryUp &&
-                          one.HasCandidate(event.about);
-      const bool verdict =
-          (event.kind == Kind::kDeclaresFailed || event.kind == Kind::kHearsFailed) &&
-          event.about == one.primary && event.at_ns > one.declared_ns + kSecondNs;
-      const bool runs = own && !refuses && event.kind != Kind::kStarted;
-      if (denial || verdict || runs) Doubt(one, event.at_ns);
-    }
-  }
-
   void Complete(FailoverCase& one) const {
-    const int64_t late_ns = HasLateVerdict(one) ? one.attempts.front().asked_ns : INT64_MIN;
-    if (OutlivedAttempt(one)) {
-      one.lost_ns = one.declared_ns;
-      std::erase_if(one.attempts, [&one](const Attempt& attempt) {
-        return attempt.granted.empty() && attempt.asked_ns + kSecondNs < one.lost_ns;
-      });
-    }
+    begin_.DropOutlivedAttempts(one);
     if (MayHaveWonBefore(one)) one.end_known = false;
     const int64_t known_ns = one.from_ns();
     for (size_t i = 0; i < incident_.nodes.size() && one.primary != Incident::kNoNode; ++i) {
@@ -355,20 +289,39 @@ class Finder {
                     [&](const Attempt& attempt) { return has_no_log(attempt.candidate); });
     }
     one.guessed |= MayHaveMoved(one);
-    if (!one.manual) FindFirstSign(one, known_ns);
+    if (!one.manual) begin_.FindFirstSign(one);
     if (!one.is_over()) FindReturn(one);
     if (!one.is_over()) FindLikely(one);
     if (!one.is_over()) FindNobody(one);
-    Doubt(one, late_ns);
-    FindDoubts(one);
+    begin_.FindDoubts(one);
+    std::ranges::copy_if(one.replicas, std::back_inserter(one.unsure),
+                         [&](size_t replica) { return !IsSureReplica(replica, one); });
     for (Attempt& attempt : one.attempts) attempt.lost = !attempt.won && IsLost(attempt);
+  }
+
+  // Tells whether the node followed the primary before the case ended, and no line that says otherwise may be missing.
+  bool IsSureReplica(size_t node, const FailoverCase& one) const {
+    const int64_t last_ns = std::max(one.from_ns(), std::min(one.last_ns, one.served_ns - 1));
+    const auto follows = [&](int64_t at_ns) {
+      return roles_.PrimaryOf(node, at_ns) == one.primary;
+    };
+    return (follows(one.from_ns()) || follows(last_ns)) && !roles_.MayHaveMoved(node, last_ns);
+  }
+
+  // A voter that stood still answers a request of long ago. By then there were later epochs.
+  bool MayBeOld(const Attempt& attempt) const {
+    return !attempt.told && attempt.epoch != 0 &&
+           std::ranges::any_of(incident_.events, [&attempt](const Event& event) {
+             return event.epoch > attempt.epoch && event.at_ns < attempt.asked_ns;
+           });
   }
 
   // Tells whether the candidate's own log goes on as a replica's, to its end or to its next request.
   bool IsLost(const Attempt& attempt) const {
     const size_t candidate = attempt.candidate;
     if (incident_.nodes[candidate].sources.empty() ||
-        roles_.RoleOf(candidate, attempt.asked_ns) == RoleBook::Role::kPrimary) {
+        roles_.RoleOf(candidate, attempt.asked_ns) == RoleBook::Role::kPrimary ||
+        MayBeOld(attempt)) {
       return false;
     }
     bool covers = false, goes_on = false, leads = false, settled = false;
@@ -395,15 +348,39 @@ class Finder {
           (event.reason == Reason::kHopeless || event.reason == Reason::kOvertaken) &&
           (event.epoch == 0 || event.epoch >= attempt.epoch);
       // One that follows another node at once may have led for a moment.
-      leads =
-          wins || event.kind == Kind::kIsPrimary || event.kind == Kind::kToldToLead ||
-          (event.kind == Kind::kFollows && !goes_on && event.at_ns < attempt.asked_ns + kSecondNs);
+      const bool follows = event.kind == Kind::kFollows ||
+                           (event.is_connection() && event.amount == Incident::kUnnamedPrimary);
+      leads = wins || event.kind == Kind::kIsPrimary || event.kind == Kind::kToldToLead ||
+              (follows && !goes_on && event.at_ns < attempt.asked_ns + kSecondNs);
       goes_on |= gives_up || event.at_ns >= attempt.asked_ns + kSecondNs ||
                  (wins && event.epoch > attempt.epoch);
       if (wins && event.epoch > attempt.epoch && attempt.epoch != 0) leads = false;
       settled = leads || wins || asks_again || gives_up;
     }
     return covers && goes_on && !leads;
+  }
+
+  // Tells whether the primary's own log is a primary's until its return, and no replica that may be its own got a vote meanwhile.
+  bool WasNeverReplaced(const Failover& one, const std::vector<Failover>& all) const {
+    const auto during = [&](size_t event) {
+      const int64_t at_ns = incident_.events[event].at_ns;
+      return at_ns >= one.from_ns() && at_ns <= one.served_ns;
+    };
+    for (const Failover& other : all) {
+      if (other.primary != one.primary && other.primary != Incident::kNoNode && !other.guessed)
+        continue;
+      for (const Attempt& attempt : other.attempts) {
+        if (!attempt.lost && std::ranges::any_of(attempt.granted, during)) return false;
+      }
+    }
+    for (size_t i = 0; i < incident_.events.size(); ++i) {
+      const Event& event = incident_.events[i];
+      const bool changes = event.kind == Kind::kIsReplica || event.kind == Kind::kFollows ||
+                           event.kind == Kind::kWinsElection;
+      if (changes && event.node == one.primary && during(i)) return false;
+    }
+    return roles_.RoleOf(one.primary, one.from_ns()) == RoleBook::Role::kPrimary &&
+           LivesOn(one.primary, one.served_ns - kClockNs);
   }
 
   // That a primary leads again does not prove that it led all the time: it may have been replaced, and elected again.
@@ -467,122 +444,6 @@ class Finder {
     one.end_known = false;
   }
 
-  static bool IsEnd(const Event& event) {
-    return event.kind == Kind::kStopped || event.kind == Kind::kCrashed ||
-           event.kind == Kind::kStoodStill;
-  }
-
-  // Finds the last sign that the primary was there, and the first one after it that it was gone.
-  void FindFirstSign(FailoverCase& one, int64_t known_ns) const {
-    int64_t from_ns = std::max(one.after_ns, known_ns - kTogetherNs);
-    for (const Event& event : incident_.events) {
-      if (event.at_ns > known_ns) break;
-      const bool own = event.node == one.primary && !IsEnd(event);
-      const bool answers =
-          (event.kind == Kind::kIsRefused || IsConnection(event)) && IsReplicaOf(event, one);
-      if (own || answers) one.alive_ns = std::max({one.alive_ns, event.at_ns, event.until_ns});
-      // A primary that starts again serves nothing for a while: its outage goes on.
-      const bool restarts = own && one.after_ns <= event.at_ns &&
-                            event.at_ns + kSoonNs > known_ns && IsRestart(event, known_ns);
-      if ((own && !restarts) || answers) from_ns = std::max(from_ns, one.alive_ns - kClockNs);
-    }
-    one.lost_ns = known_ns;
-    one.begin_known = false;
-    for (const Event& event : incident_.events) {
-      if (event.at_ns > known_ns) break;
-      if (event.at_ns < from_ns) continue;
-      // Not the last line of its log: a healthy node may say nothing for days.
-      const bool own = event.node == one.primary && IsEnd(event) && !one.guessed;
-      const bool loses = event.kind == Kind::kLosesPrimary;
-      const bool lost = (loses || event.kind == Kind::kCannotReachPrimary) &&
-                        IsReplicaOf(event, one) && roles_.HasOwnPrimary(event.node, event.at_ns) &&
-                        !IsVoid(event, known_ns) && !OthersKeptIt(event, one, known_ns);
-      const bool suspected = event.kind == Kind::kSuspects && event.about == one.primary;
-      const bool over = event.kind == Kind::kStoodStill &&
-                        event.at_ns + event.amount * 1'000'000 + kSecondNs < known_ns;
-      if ((!own && !lost && !suspected) || over) continue;
-      one.failed |= own;
-      if (event.at_ns >= one.lost_ns) continue;
-      one.lost_ns = event.at_ns;
-      one.begin_known = own || (lost && loses && !IsLate(event, one));
-    }
-  }
-
-  // Tells whether the node logged the event in a life that began a moment ago and has not served yet.
-  bool IsRestart(const Event& event, int64_t until_ns) const {
-    bool starts = false;
-    for (const Event& other : incident_.events) {
-      if (other.at_ns > until_ns) break;
-      if (other.node != event.node) continue;
-      if (other.kind == Kind::kStarted)
-        starts = other.at_ns <= event.at_ns && event.at_ns < other.at_ns + kSoonNs &&
-                 until_ns < other.at_ns + kSoonNs;
-      if (other.kind == Kind::kClusterUp || other.kind == Kind::kServesSlots) starts = false;
-    }
-    return starts;
-  }
-
-  // The replica had its primary again before `until_ns`, or lost it once more, which says the same.
-  bool IsVoid(const Event& lost, int64_t until_ns) const {
-    const size_t primary = roles_.PrimaryOf(lost.node, lost.at_ns);
-    return std::ranges::any_of(incident_.events, [&](const Event& event) {
-      // Within the same millisecond, the order of the lines counts.
-      if (event.node == lost.node && IsConnection(event) && event.at_ns == lost.at_ns) {
-        return &event > &lost;
-      }
-      // It left its primary for another one, or asked it for data again.
-      const bool leaves = event.kind == Kind::kToldToFollow && event.node == lost.node &&
-                          std::llabs(event.at_ns - lost.at_ns) < kClockNs;
-      const bool asks = event.kind == Kind::kServesReplica && event.about == lost.node &&
-                        event.at_ns > lost.at_ns && event.at_ns < until_ns;
-      if (leaves || asks) return true;
-      // It stood still or was cut off itself.
-      if (event.kind == Kind::kSeesAgain && event.about == lost.node &&
-          lost.kind == Kind::kLosesPrimary && std::llabs(event.at_ns - lost.at_ns) < kClockNs) {
-        return true;
-      }
-      // Its primary noticed the loss too, so it was alive.
-      if (event.node == primary && event.kind == Kind::kDropsReplica &&
-          lost.kind == Kind::kLosesPrimary) {
-        return std::llabs(event.at_ns - lost.at_ns) < kClockNs / 10;
-      }
-      return event.node == lost.node && event.at_ns > lost.at_ns && event.at_ns < until_ns &&
-             (IsConnection(event) || event.kind == Kind::kCopiesAll ||
-              event.kind == Kind::kIsPrimary ||
-              (event.kind == Kind::kLosesPrimary && event.at_ns > lost.at_ns + kClockNs));
-    });
-  }
-
-  // Tells whether another replica was connected with the primary for a while longer.
-  bool OthersKeptIt(const Event& lost, const FailoverCase& one, int64_t until_ns) const {
-    return std::ranges::any_of(incident_.events, [&](const Event& event) {
-      return event.kind == Kind::kLosesPrimary && event.node != lost.node &&
-             event.at_ns > lost.at_ns + kSecondNs && event.at_ns < until_ns &&
-             IsReplicaOf(event, one) && !IsLate(event, one);
-    });
-  }
-
-  // Which primary a replica follows is not always logged; that it asked for votes to replace this one is enough.
-  bool IsReplicaOf(const Event& event, const FailoverCase& one) const {
-    const size_t primary = roles_.PrimaryOf(event.node, event.at_ns);
-    if (primary != Incident::kNoNode && one.primary != Incident::kNoNode) {
-      return primary == one.primary;
-    }
-    return Contains(one.replicas, event.node);
-  }
-
-  // A connection ends long after its primary if nothing came any more, if the replica stood still itself, or if only the primary's
-  // restart reset it.
-  bool IsLate(const Event& lost, const FailoverCase& one) const {
-    for (const std::string_view mark : {"timeout", "timed out", "no data"}) {
-      if (lost.line.find(mark) != std::string::npos) return true;
-    }
-    return std::ranges::any_of(incident_.events, [&](const Event& event) {
-      const bool near = event.at_ns > lost.at_ns - kSoonNs && event.at_ns < lost.at_ns + kSecondNs;
-      return near && event.kind == Kind::kStarted && event.node == one.primary;
-    });
-  }
-
   // Tells whether the node's own log shows it as a primary from before `from_ns` until after `to_ns`.
   bool StaysPrimary(size_t node, int64_t from_ns, int64_t to_ns) const {
     // A primary that starts again believes in its slots until it hears of its successor.
@@ -614,7 +475,7 @@ class Finder {
       if (event.at_ns > one.closed_ns) return;
       const bool seen = event.kind == Kind::kSeesAgain && event.about == one.primary;
       const bool has_it =
-          IsConnection(event) && roles_.PrimaryOf(event.node, event.at_ns) == one.primary;
+          event.is_connection() && roles_.PrimaryOf(event.node, event.at_ns) == one.primary;
       if ((!seen && !has_it) || !StaysPrimary(one.primary, one.from_ns(), event.at_ns)) continue;
       one.winner = one.primary;
       one.outcome = Outcome::kReturned;
@@ -671,6 +532,18 @@ class Finder {
     return last_ns == INT64_MIN ? incident_.end_ns : last_ns;
   }
 
+  // Returns where the recordings of a node break off after that time. Whole lives may be missing before the next one.
+  int64_t GapAfter(size_t node, int64_t from_ns) const {
+    int64_t last_ns = Failover::kNever;
+    for (const Event& event : incident_.events) {
+      if (event.node != node || event.at_ns < from_ns) continue;
+      if (event.kind == Kind::kLastSign) last_ns = event.at_ns;
+      if (event.kind == Kind::kStarted && event.line.empty() && last_ns < event.at_ns - kSecondNs)
+        return last_ns;
+    }
+    return Failover::kNever;
+  }
+
   // A process is a primary until it has read its configuration.
   bool StartsAt(size_t node, int64_t at_ns) const {
     return std::ranges::any_of(incident_.events, [&](const Event& event) {
@@ -691,7 +564,7 @@ class Finder {
       const bool moves = event.kind == Kind::kFollows && event.at_ns > one.last_ns &&
                          (event.about != one.primary || event.about == Incident::kNoNode) &&
                          !one.address.empty() && event.details != one.address;
-      if (leads || moves || (IsConnection(event) && event.at_ns > one.last_ns && !one.manual))
+      if (leads || moves || (event.is_connection() && event.at_ns > one.last_ns && !one.manual))
         return false;
     }
     return covers && roles_.RoleOf(replica, LastOf(replica)) != RoleBook::Role::kPrimary;
@@ -703,10 +576,14 @@ class Finder {
         (one.closed_ns != Failover::kNever && !one.manual)) {
       return;
     }
+    // A request for votes alone does not say that the primary is gone.
+    if (!one.failed && !one.manual && one.lost_ns >= one.tried_ns &&
+        LivesOn(one.primary, one.lost_ns + kSecondNs))
+      return;
     int64_t until_ns = std::min(incident_.end_ns, one.closed_ns);
     for (const size_t replica : one.replicas) {
       if (incident_.nodes[replica].sources.empty() || !StaysReplica(replica, one)) return;
-      until_ns = std::min(until_ns, LastOf(replica));
+      until_ns = std::min({until_ns, LastOf(replica), GapAfter(replica, one.from_ns())});
     }
     const bool gave_up = std::ranges::any_of(incident_.events, [&](const Event& event) {
       return event.kind == Kind::kHandoverTimedOut && event.at_ns == until_ns &&
@@ -719,6 +596,7 @@ class Finder {
 
   const Incident& incident_;
   const RoleBook roles_;
+  const OutageBegin begin_;
   std::vector<FailoverCase> found_;
 };
 
@@ -738,8 +616,31 @@ bool IsSameShard(const Failover& before, const Failover& later) {
 
 std::vector<Failover> FindFailovers(const Incident& incident) { return Finder(incident).Find(); }
 
+const Event* UpAgainAfter(const Incident& incident, const Failover& failover) {
+  constexpr int64_t kAtOnceNs = 200'000'000;
+  if (failover.declared_ns == Failover::kNever) return nullptr;
+  std::map<size_t, int64_t> verdicts;  // by node
+  std::set<size_t> down;
+  for (const Event& event : incident.events) {
+    if (event.at_ns < failover.declared_ns) continue;
+    if (event.is_verdict() && event.about == failover.primary) {
+      verdicts.try_emplace(event.node, event.at_ns);
+    }
+    const auto verdict = verdicts.find(event.node);
+    if (verdict == verdicts.end()) continue;
+    if (event.kind == Kind::kClusterDown && event.at_ns < verdict->second + kAtOnceNs) {
+      down.insert(event.node);
+    }
+    // A node that starts has forgotten the verdict.
+    if (event.kind == Kind::kStarted) down.erase(event.node);
+    if (event.kind == Kind::kClusterUp && down.contains(event.node)) return &event;
+  }
+  return nullptr;
+}
+
 bool TookPart(const Incident& incident, const Failover& failover, size_t replica) {
   const int64_t to_ns = std::min(failover.served_ns, failover.until_ns);
+  if (std::ranges::find(failover.unsure, replica) != failover.unsure.end()) return false;
   return std::ranges::find(failover.attempts, replica, &Attempt::candidate) !=
              failover.attempts.end() ||
          std::ranges::any_of(incident.events, [&](const Event& event) {

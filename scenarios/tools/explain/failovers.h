@@ -53,10 +53,12 @@ struct Failover {
   bool end_known = false;          // at that time; otherwise by then
   Outcome outcome = Outcome::kNotKnown;
   size_t winner = Incident::kNoNode;  // of kReturned: the old primary
+  bool never_replaced = false;        // of kReturned; otherwise a replica may have led in between
   int64_t until_ns = kNever;
   int64_t seen_again_ns = kNever;     // the others reached the old primary again
   bool lost_slots = false;            // and it had no slots then
   std::vector<size_t> replicas = {};  // that followed it then, as far as known
+  std::vector<size_t> unsure = {};    // of these, those that may have had another primary by then
   std::vector<Attempt> attempts = {};
 
   // Tells whether the lines show an outage. A takeover alone may have been a handover.
@@ -68,6 +70,9 @@ struct Failover {
 
 // In the order of their times.
 std::vector<Failover> FindFailovers(const Incident& incident);
+
+// Returns the line in which a node that logged the cluster as down with the verdict logs it as up again, or null.
+const Incident::Event* UpAgainAfter(const Incident& incident, const Failover& failover);
 
 // Tells whether a line shows that the replica missed the primary or tried to replace it. Otherwise it is only known to have followed
 // that primary at an earlier time.

@@ -22,6 +22,8 @@ struct Incident {
   static constexpr int64_t kSeenAsReplica = 3;
   // The amount of kLoaded where the line has no count.
   static constexpr int64_t kSomeKeys = -1;
+  // The amount of kHasCopied and kResumes where the line that names the primary of that connection is missing.
+  static constexpr int64_t kUnnamedPrimary = -1;
 
   struct Node {
     std::string name;                       // for people, unique
@@ -127,6 +129,9 @@ struct Incident {
     uint64_t times = 1;  // it was repeated until `until_ns`, with nothing of the node between
     int64_t until_ns = 0;
     std::string line = {};  // what it was read from, for people
+
+    bool is_connection() const { return kind == Kind::kHasCopied || kind == Kind::kResumes; }
+    bool is_verdict() const { return kind == Kind::kDeclaresFailed || kind == Kind::kHearsFailed; }
   };
 
   std::vector<Node> nodes;

@@ -14,6 +14,7 @@
 #include "scenarios/tools/explain/answers.h"
 #include "scenarios/tools/explain/calendar.h"
 #include "scenarios/tools/explain/failovers.h"
+#include "scenarios/tools/explain/headlines.h"
 #include "scenarios/tools/explain/role_book.h"
 #include "scenarios/tools/explain/sentences.h"
 

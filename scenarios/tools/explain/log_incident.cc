@@ -129,6 +129,12 @@ class Assembly {
   }
 
  private:
+  // The last line in which a node named its primary.
+  struct Naming {
+    int64_t at_ns = INT64_MIN;
+    int64_t until_ns = INT64_MIN;  // later connections need another such line
+  };
+
   // CLUSTER NODES tells of one moment, mostly after the incident. For a node whose role changes in the logs it tells the last one.
   void DoubtFirstPrimaries() {
     for (const Incident::Event& event : incident_.events) {
@@ -248,7 +254,9 @@ class Assembly {
     if (said.kind == Kind::kFollows) {
       event.details = incident_.nodes[event.about].address;
       follows_[node] = event.details;
+      namings_[node] = {line.at_ns, INT64_MAX};
     }
+    MarkIfUnnamed(event);
     if (said.kind == Kind::kServesReplica) {
       const NodeBook::Place replica = book_.OfAddress(said.details, line.at_ns);
       if (replica.since_ns <= line.at_ns && replica.node != node) event.about = replica.node;
@@ -258,6 +266,7 @@ class Assembly {
   }
 
   void AddPrimary(const std::string& address, const LogSource::Line& line, size_t node) {
+    namings_[node] = {line.at_ns, INT64_MAX};
     if (std::exchange(follows_[node], address) == address) return;
     const NodeBook::Place primary = book_.OfAddress(address, line.at_ns);
     incident_.events.push_back({.at_ns = line.at_ns,
@@ -267,6 +276,18 @@ class Assembly {
                                 .of = primary.since_ns,
                                 .details = address,
                                 .line = line.text});
+  }
+
+  // A replica names its primary before each connection, of which it tells in one or two lines.
+  void MarkIfUnnamed(Incident::Event& event) {
+    constexpr int64_t kAtOnceNs = 10'000'000;
+    Naming& naming = namings_[event.node];
+    // It closes the connection with its old primary when it has named a new one.
+    const bool loses = event.kind == Kind::kLosesPrimary && naming.at_ns < event.at_ns - kAtOnceNs;
+    if (loses || event.kind == Kind::kStarted) naming = {};
+    if (!event.is_connection()) return;
+    if (event.at_ns > naming.until_ns) event.amount = Incident::kUnnamedPrimary;
+    naming.until_ns = std::min(naming.until_ns, event.at_ns + kAtOnceNs);
   }
 
   // Holds kSeesPrimary back until the next line says that the node claims slots: one that was reset is a primary too.
@@ -312,6 +333,7 @@ class Assembly {
   NodeBook book_;
   std::set<size_t> from_nodes_;            // whose first primary only CLUSTER NODES says
   std::map<size_t, std::string> follows_;  // the address of each node's primary
+  std::map<size_t, Naming> namings_;       // by node
   std::optional<Incident::Event> unconfirmed_;
 };
 

@@ -113,6 +113,43 @@ TEST(LogIncident, IdsThatWereRotatedAwayAreFoundByVotes) {
   EXPECT_EQ(won->epoch, 7u);
 }
 
+TEST(LogIncident, VotesInItsEpochMayBeThoseOfARival) {
+  const auto id_of_candidate = [](const std::string& voter) {
+    return Read({{"candidate", Line(1, 'S', "Starting a failover election for epoch 7.")},
+                 {"voter", voter}})
+        .nodes[0]
+        .id;
+  };
+  const std::string vote = "Failover auth granted to " + kC + " for epoch 7";
+  EXPECT_EQ(id_of_candidate(Line(1, 'M', vote)), kC);
+  EXPECT_EQ(id_of_candidate(Line(2, 'M', vote)), "");
+  EXPECT_EQ(id_of_candidate(
+                Line(1, 'M', vote) +
+                Line(2, 'S',
+                     "Configuration change detected. Reconfiguring myself as a replica of " + kC)),
+            "");
+}
+
+TEST(LogIncident, LinesBeforeAnotherIdStayWithTheFirstThoughTheStartIsMissing) {
+  const Incident incident = Read({{"a", Line(1, 'M', "oO0OoO0OoO0Oo Redis is starting") +
+                                            Line(1, 'M', "Node configuration loaded, I'm " + kA) +
+                                            Line(5, 'M', "Cluster state changed: ok") +
+                                            Line(9, 'M', "Node configuration loaded, I'm " + kB)}});
+  const auto up = std::ranges::find(incident.events, Kind::kClusterUp, &Incident::Event::kind);
+  ASSERT_NE(up, incident.events.end());
+  EXPECT_EQ(incident.nodes[up->node].id, kA);
+}
+
+TEST(LogIncident, LinesFromWhenAnotherLogHadTheIdAreOfAnotherNode) {
+  const Incident incident = Read({{"a", Line(1, 'M', "Node configuration loaded, I'm " + kA) +
+                                            Line(6, 'M', "Cluster state changed: fail")},
+                                  {"b", Line(3, 'M', "Cluster state changed: ok") +
+                                            Line(9, 'M', "Node configuration loaded, I'm " + kA)}});
+  const auto up = std::ranges::find(incident.events, Kind::kClusterUp, &Incident::Event::kind);
+  ASSERT_NE(up, incident.events.end());
+  EXPECT_EQ(incident.nodes[up->node].id, "");
+}
+
 TEST(LogIncident, NodesFilesGiveAddressesAndPrimaries) {
   const std::string nodes = kA + " 10.0.0.1:7001@17001 master - 0 0 1 connected 0-5460\n" + kB +
                             " 10.0.0.2:7002@17002 slave " + kA + " 0 0 1 connected\n";

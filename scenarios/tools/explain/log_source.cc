@@ -369,8 +369,11 @@ LogSources::Growing& LogSources::PartOf(Parts& parts, const Pasted& pasted,
 LogSources::Growing& LogSources::Split(Parts& parts, Growing& growing) {
   Growing other{.source = {}, .pid = growing.pid, .role = growing.role};
   auto& lines = growing.source.lines;
+  // A life has one id, so the line of the last start may be missing.
+  const bool started =
+      growing.life < lines.size() && lines[growing.life].at_ns > growing.source.last_id_ns;
   const auto from =
-      lines.begin() + static_cast<std::ptrdiff_t>(std::min(growing.life, lines.size()));
+      started ? lines.begin() + static_cast<std::ptrdiff_t>(growing.life) : lines.end();
   other.source.lines.assign(std::make_move_iterator(from), std::make_move_iterator(lines.end()));
   lines.erase(from, lines.end());
   other.source.last_ns = std::exchange(growing.source.last_ns,

@@ -4,8 +4,10 @@
 
 #include <algorithm>
 #include <cctype>
+#include <cstdlib>
 #include <iterator>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -22,14 +24,19 @@ constexpr int64_t kSoonNs = 2'000'000'000;
 // Voters answer a request within this time.
 constexpr int64_t kAtOnceNs = 1'000'000'000;
 
+// The first vote comes within this time, by clocks that agree.
+constexpr int64_t kVoteNs = 100'000'000;
+
 struct Clues {
-  std::map<uint64_t, std::map<std::string, size_t>> voted_for;  // by epoch
+  std::map<uint64_t, std::map<std::string, std::vector<int64_t>>>
+      voted_for;  // by epoch and candidate: when
   std::map<std::string, std::set<std::string>>
       told_of_failure;                      // by the failed node: those that told
   std::map<uint64_t, std::string> winners;  // by epoch, as survivors and CLUSTER NODES say
   std::map<std::string, std::vector<int64_t>>
       followed;  // by the new primary: when others began to follow it
-  std::map<std::string, std::vector<int64_t>> asked;  // by candidate: when voters answered it
+  // By candidate: when voters denied it, and the epoch if they name one.
+  std::map<std::string, std::vector<std::pair<int64_t, uint64_t>>> denied;
   std::set<std::string> mentioned;
   std::set<std::string> taken;
 };
@@ -46,10 +53,12 @@ Clues CluesOf(const std::vector<LogSource>& sources, const std::vector<cluster::
     for (const LogSource::Line& line : source.lines) {
       if (!line.meaning) continue;
       const LogMeaning& said = *line.meaning;
-      if (said.kind == Kind::kGrantsVote) ++clues.voted_for[said.epoch][said.about.id];
+      if (said.kind == Kind::kGrantsVote)
+        clues.voted_for[said.epoch][said.about.id].push_back(line.at_ns);
       if (said.kind == Kind::kSeesTakeover) clues.winners[said.epoch] = said.about.id;
-      const bool vote = said.kind == Kind::kGrantsVote || said.kind == Kind::kDeniesVote;
-      if (vote && !said.said_by_about) clues.asked[said.about.id].push_back(line.at_ns);
+      if (said.kind == Kind::kDeniesVote && !said.said_by_about) {
+        clues.denied[said.about.id].push_back({line.at_ns, said.epoch});
+      }
       if (said.kind == Kind::kFollows) clues.followed[said.about.id].push_back(line.at_ns);
       if (!said.from.id.empty() && said.kind == Kind::kHearsFailed)
         clues.told_of_failure[said.about.id].insert(said.from.id);
@@ -75,6 +84,28 @@ std::set<std::string> OthersOf(const LogSource& source) {
   return others;
 }
 
+bool IsFollowedSoon(const std::string& id, int64_t from_ns, const Clues& clues) {
+  const auto followed = clues.followed.find(id);
+  return followed != clues.followed.end() &&
+         std::ranges::any_of(followed->second, [from_ns](int64_t at_ns) {
+           return at_ns >= from_ns && at_ns < from_ns + kSoonNs;
+         });
+}
+
+// Two replicas may ask in one epoch. Votes are the other one's if they come late, or if it wins; a victory is a clue by itself.
+bool MayBeItsVotes(const std::string& id, const std::vector<int64_t>& votes_ns, int64_t asked_ns,
+                   const Clues& clues) {
+  const int64_t first_ns = std::ranges::min(votes_ns);
+  return std::llabs(first_ns - asked_ns) < kVoteNs && !IsFollowedSoon(id, first_ns, clues);
+}
+
+// Then an epoch tells whether a victory was that node's, and a coincidence of times does not.
+bool IsKnownByEpoch(const std::string& id, const Clues& clues) {
+  return std::ranges::any_of(clues.winners, [&id](const auto& one) { return one.second == id; }) ||
+         std::ranges::any_of(clues.voted_for,
+                             [&id](const auto& one) { return one.second.contains(id); });
+}
+
 std::map<std::string, size_t> ScoresOf(const LogSource& source, const Clues& clues) {
   std::map<std::string, size_t> scores;
   const std::set<std::string> others = OthersOf(source);
@@ -95,12 +126,16 @@ std::map<std::string, size_t> ScoresOf(const LogSource& source, const Clues& clu
     const bool won =
         !took_over && (said.kind == Kind::kTakesEpoch || said.kind == Kind::kWinsElection);
     if ((said.kind == Kind::kCallsElection || won) && votes != clues.voted_for.end()) {
-      for (const auto& [id, count] : votes->second) add(id, 2 * count);
+      for (const auto& [id, times] : votes->second) {
+        if (won || MayBeItsVotes(id, times, line.at_ns, clues)) add(id, 2 * times.size());
+      }
     }
     if (said.kind == Kind::kCallsElection) {
-      for (const auto& [id, times] : clues.asked) {
-        const bool at_once = std::ranges::any_of(times, [&line](int64_t at_ns) {
-          return at_ns >= line.at_ns && at_ns < line.at_ns + kAtOnceNs;
+      for (const auto& [id, denials] : clues.denied) {
+        const bool at_once = std::ranges::any_of(denials, [&](const auto& denial) {
+          const auto [at_ns, epoch] = denial;
+          return at_ns >= line.at_ns && at_ns < line.at_ns + kAtOnceNs &&
+                 (epoch == 0 || epoch == said.epoch);
         });
         if (at_once) add(id, 1);
       }
@@ -109,10 +144,7 @@ std::map<std::string, size_t> ScoresOf(const LogSource& source, const Clues& clu
     if (won && said.epoch != 0 && winner != clues.winners.end()) add(winner->second, 5);
     if (won && asked) {
       for (const auto& [id, times] : clues.followed) {
-        const bool soon = std::ranges::any_of(times, [&line](int64_t at_ns) {
-          return at_ns >= line.at_ns && at_ns < line.at_ns + kSoonNs;
-        });
-        if (soon) add(id, 1);
+        if (IsFollowedSoon(id, line.at_ns, clues) && !IsKnownByEpoch(id, clues)) add(id, 1);
       }
     }
     const auto told = clues.told_of_failure.find(said.about.id);
@@ -132,6 +164,19 @@ std::string BestOf(const std::map<std::string, size_t>& scores) {
     if (best.second > 0 && std::ranges::none_of(scores, is_rival)) return best.first;
   }
   return "";
+}
+
+// Returns the part of the log that begins with a start at that time, and leaves the part before it. nullopt: there is none before it.
+std::optional<LogSource> SplitAt(LogSource& source, int64_t at_ns) {
+  const auto from = std::ranges::find_if(source.lines, [at_ns](const LogSource::Line& line) {
+    return line.at_ns > at_ns - kAtOnceNs / 10;
+  });
+  if (from == source.lines.begin()) return std::nullopt;
+  LogSource rest = source;
+  rest.lines.erase(rest.lines.begin(), rest.lines.begin() + (from - source.lines.begin()));
+  source.lines.erase(from, source.lines.end());
+  source.last_ns = source.lines.back().at_ns;
+  return rest;
 }
 
 // Shorter beginnings fit other ids by chance.
@@ -175,25 +220,29 @@ void FindOwnIds(std::vector<LogSource>& sources, const std::vector<cluster::Node
 void SplitWhereIdsMove(std::vector<LogSource>& sources) {
   const size_t count = sources.size();
   for (size_t i = 0; i < count; ++i) {
-    LogSource& source = sources[i];
+    const LogSource& source = sources[i];
     if (source.last_id_ns == LogSource::kNeverNs || source.last_ns == LogSource::kNeverNs) continue;
-    int64_t moved_ns = INT64_MAX;
+    int64_t left_ns = INT64_MAX;
+    bool came = false;
     for (const LogSource& other : sources) {
-      if (other.id != source.id || other.id_ns <= source.last_id_ns + kAtOnceNs) continue;
-      moved_ns = std::min(moved_ns, other.id_ns);
+      if (other.id != source.id || other.id_ns == LogSource::kNeverNs) continue;
+      if (other.id_ns > source.last_id_ns + kAtOnceNs) left_ns = std::min(left_ns, other.id_ns);
+      came |= other.id_ns + kAtOnceNs < source.id_ns && !source.lines.empty() &&
+              source.lines.front().at_ns + kAtOnceNs < other.last_ns;
     }
-    if (moved_ns >= source.last_ns - kAtOnceNs) continue;
-    const auto from = std::ranges::find_if(source.lines, [moved_ns](const LogSource::Line& line) {
-      return line.at_ns > moved_ns - kAtOnceNs / 10;
-    });
-    if (from == source.lines.begin()) continue;
-    LogSource rest = source;
-    rest.id.clear();
-    rest.id_ns = moved_ns;
-    rest.lines.erase(rest.lines.begin(), rest.lines.begin() + (from - source.lines.begin()));
-    source.lines.erase(from, source.lines.end());
-    source.last_ns = source.lines.back().at_ns;
-    sources.push_back(std::move(rest));
+    if (left_ns < source.last_ns - kAtOnceNs) {
+      if (std::optional<LogSource> rest = SplitAt(sources[i], left_ns)) {
+        rest->id.clear();
+        rest->id_ns = left_ns;
+        sources.push_back(*std::move(rest));
+      }
+    }
+    if (!came) continue;
+    if (std::optional<LogSource> rest = SplitAt(sources[i], sources[i].id_ns)) {
+      sources[i].id.clear();
+      sources[i].id_ns = sources[i].last_id_ns = LogSource::kNeverNs;
+      sources.push_back(*std::move(rest));
+    }
   }
 }
 

@@ -7,19 +7,26 @@ namespace norn::scenarios {
 
 using Kind = Incident::Kind;
 
-RoleBook::RoleBook(const Incident& incident) {
+RoleBook::RoleBook(const Incident& incident) : last_ns_(incident.nodes.size(), INT64_MAX) {
   for (const Incident::Node& node : incident.nodes) {
     const bool follows = node.primary != Incident::kNoNode;
     nodes_.push_back(
         {{.role = follows ? Role::kReplica : Role::kUnknown, .primary = node.primary}});
   }
   for (const Incident::Event& event : incident.events) {
+    last_ns_[event.node] = event.at_ns;
     AddOwn(event);
     if (event.about != Incident::kNoNode) AddHearsay(event);
   }
 }
 
 void RoleBook::AddOwn(const Incident::Event& event) {
+  if (event.is_connection()) {
+    Since now = nodes_[event.node].back();
+    now.at_ns = event.at_ns;
+    now.unnamed = event.amount == Incident::kUnnamedPrimary;
+    return nodes_[event.node].push_back(std::move(now));
+  }
   if (event.kind != Kind::kIsPrimary && event.kind != Kind::kWinsElection &&
       event.kind != Kind::kIsReplica && event.kind != Kind::kFollows) {
     return;
@@ -81,6 +88,13 @@ bool RoleBook::HasOwnPrimary(size_t node, int64_t at_ns) const {
 
 int64_t RoleBook::FollowsSince(size_t node, int64_t at_ns) const {
   return At(node, at_ns).named_ns;
+}
+
+bool RoleBook::MayHaveMoved(size_t node, int64_t at_ns) const {
+  constexpr int64_t kNewsNs = 1'000'000'000;
+  const Since& now = At(node, at_ns);
+  return now.primary != Incident::kNoNode && now.named_ns != INT64_MIN &&
+         (now.unnamed || last_ns_[node] < at_ns - kNewsNs);
 }
 
 int64_t RoleBook::PlacedSince(size_t node, int64_t at_ns) const {

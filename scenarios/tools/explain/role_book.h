@@ -29,6 +29,9 @@ class RoleBook {
   int64_t FollowsSince(size_t node, int64_t at_ns) const;
   // Returns the time from which the lines prove that this primary is the node at that address.
   int64_t PlacedSince(size_t node, int64_t at_ns) const;
+  // Tells whether a line that names another primary may be missing: the node has connected without one since, or its log
+  // has ended.
+  bool MayHaveMoved(size_t node, int64_t at_ns) const;
 
  private:
   struct Since {
@@ -38,13 +41,15 @@ class RoleBook {
     std::string address = {};
     int64_t named_ns = INT64_MIN;
     int64_t placed_ns = 0;
-    bool own = false;  // its own log has begun
+    bool own = false;      // its own log has begun
+    bool unnamed = false;  // it connected to a primary that no line names
   };
   void AddOwn(const Incident::Event& event);
   void AddHearsay(const Incident::Event& event);
   const Since& At(size_t node, int64_t at_ns) const;
 
   std::vector<std::vector<Since>> nodes_;
+  std::vector<int64_t> last_ns_;  // of each node's log
 };
 
 }  // namespace norn::scenarios

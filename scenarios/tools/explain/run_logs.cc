@@ -59,6 +59,13 @@ class LogWriter {
           previous == node_ || before.shard < 0 || before.shard != span.state.shard) {
         continue;
       }
+      // A disk that moves to another machine changes no role.
+      const int64_t since_ns = run_.RoleBegan(node_, span.from_ns - 1);
+      if (run_.IdOf(node_, span.from_ns) != run_.IdOf(node_, since_ns) ||
+          (previous != TrueRun::kNoNode &&
+           run_.IdOf(primary, span.from_ns) == run_.IdOf(previous, since_ns))) {
+        continue;
+      }
       lines.push_back(
           {span.from_ns, "Configuration change detected. Reconfiguring myself as a replica of " +
                              Named(run_.IdOf(primary, span.from_ns), span.from_ns)});
@@ -127,10 +134,9 @@ class LogWriter {
   std::string Named(const std::string& id, int64_t at_ns) const {
     if (release_ == Release::kRedis4 || id.empty()) return id;
     if (release_ != Release::kValkey9) return id + " ()";
-    for (size_t node = 0; node < run_.nodes.size(); ++node) {
-      if (run_.IdOf(node, at_ns) == id) return fmt::format("{} ({}:6379)", id, run_.nodes[node].ip);
-    }
-    return id + " ()";
+    const size_t node = run_.NodeOfId(id, at_ns);
+    return node == TrueRun::kNoNode ? id + " ()"
+                                    : fmt::format("{} ({}:6379)", id, run_.nodes[node].ip);
   }
 
   void Translate(const std::string& text) {
@@ -170,7 +176,7 @@ class LogWriter {
 
   // Returns how other servers describe a node that is reachable again.
   std::string_view SeenAs(const LogMeaning& said) const {
-    const size_t node = run_.NodeOfId(said.about.id);
+    const size_t node = run_.NodeOfId(said.about.id, at_ns_);
     if (node == TrueRun::kNoNode) return "is reachable again.";
     const Timeline::State& role = run_.StateOf(node, Track::kRole, at_ns_);
     if (role.value == "replica") return "replica is reachable again.";
@@ -197,7 +203,10 @@ class LogWriter {
     if (release_ == Release::kRedis4) {
       year.clear();
       constexpr std::pair<std::string_view, std::string_view> kOldTerms[] = {
-          {"primary", "master"}, {"PRIMARY", "MASTER"}, {"REPLICA", "SLAVE"}};
+          {"primary", "master"},
+          {"PRIMARY", "MASTER"},
+          {"REPLICAOF", "SLAVE OF"},
+          {"REPLICA", "SLAVE"}};
       for (const auto& [term, old] : kOldTerms) {
         const size_t at = text.find(term);
         if (at != std::string::npos) text.replace(at, term.size(), old);

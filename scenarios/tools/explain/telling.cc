@@ -13,6 +13,7 @@
 #include "scenarios/tools/explain/answers.h"
 #include "scenarios/tools/explain/calendar.h"
 #include "scenarios/tools/explain/failovers.h"
+#include "scenarios/tools/explain/headlines.h"
 #include "scenarios/tools/explain/log_entry.h"
 #include "scenarios/tools/explain/no_election.h"
 #include "scenarios/tools/explain/role_book.h"

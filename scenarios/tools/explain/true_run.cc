@@ -91,6 +91,25 @@ size_t TrueRun::NodeOfId(std::string_view id) const {
   return kNoNode;
 }
 
+size_t TrueRun::NodeOfId(std::string_view id, int64_t at_ns) const {
+  size_t found = kNoNode;
+  for (size_t node = 0; node < nodes.size(); ++node) {
+    if (IdOf(node, at_ns) != id) continue;
+    // A machine that is down may have given its disk away.
+    if (found == kNoNode || StateOf(node, Timeline::Track::kLife, at_ns).value != "down")
+      found = node;
+  }
+  return found;
+}
+
+int64_t TrueRun::RoleBegan(size_t node, int64_t at_ns) const {
+  int64_t from_ns = 0;
+  for (const Timeline::Span& span : nodes[node].spans) {
+    if (span.track == Timeline::Track::kRole && span.from_ns <= at_ns) from_ns = span.from_ns;
+  }
+  return from_ns;
+}
+
 TrueRun PlayTrueRun(const Scenario& scenario, const ServerFactory& servers, uint64_t seed) {
   CHECK(scenario.cluster.enabled());
   std::map<size_t, TrueRun::Node> nodes;

@@ -45,6 +45,10 @@ struct TrueRun {
   std::string IdOf(size_t node, int64_t at_ns) const;
   // Returns the node that had this id at some time, or kNoNode.
   size_t NodeOfId(std::string_view id) const;
+  // Returns the node that had this id at that time, or kNoNode.
+  size_t NodeOfId(std::string_view id, int64_t at_ns) const;
+  // Returns when the node got the role that it had at that time.
+  int64_t RoleBegan(size_t node, int64_t at_ns) const;
 };
 
 // Plays the seed. Requires: the scenario has a cluster.

@@ -33,7 +33,7 @@ class TruthJudge {
           continue;
         }
         // It started with a primary's disk.
-        if (run.IdOf(node, span.from_ns) != run.IdOf(node, RoleBegan(node, span.from_ns - 1)))
+        if (run.IdOf(node, span.from_ns) != run.IdOf(node, run.RoleBegan(node, span.from_ns - 1)))
           continue;
         promotions_.push_back(
             {node, run.PrimaryOf(node, span.from_ns - 1), span.from_ns, span.state.epoch});
@@ -66,10 +66,11 @@ class TruthJudge {
     JudgeOutcome(said);
     if (false_statements.size() == before) return;
     // The text calls a node by its log. Where disks were swapped, it is also true if it is true of that log's machine.
-    false_statements.resize(before);
+    const size_t by_id = false_statements.size();
     by_machine_ = true;
     JudgeOutcome(said);
     by_machine_ = false;
+    false_statements.resize(false_statements.size() == by_id ? before : by_id);
   }
 
   // Requires: each failover was judged.
@@ -177,13 +178,6 @@ class TruthJudge {
                             Clock(World(said.from_ns())), truth));
   }
 
-  int64_t RoleBegan(size_t node, int64_t at_ns) const {
-    int64_t from_ns = 0;
-    for (const Timeline::Span& span : run_.nodes[node].spans) {
-      if (span.track == Track::kRole && span.from_ns <= at_ns) from_ns = span.from_ns;
-    }
-    return from_ns;
-  }
   // Tells whether the winner was killed at once, before it had saved and logged its victory.
   bool DiedUnlogged(const Promotion& promotion) const {
     const TrueRun::Node& node = run_.nodes[promotion.winner];
@@ -214,7 +208,8 @@ class TruthJudge {
     for (const Attempt& attempt : said.attempts) {
       for (const Promotion& one : promotions_) {
         if (!attempt.lost || one.winner != Number(attempt.candidate) ||
-            one.epoch != attempt.epoch || attempt.epoch == 0) {
+            one.epoch != attempt.epoch || attempt.epoch == 0 ||
+            IsAfterLog(one, attempt.candidate)) {
           continue;
         }
         False("votes", said, fmt::format("{} won epoch {}", NameOf(one.winner), attempt.epoch));
@@ -232,10 +227,18 @@ class TruthJudge {
     }
   }
 
+  // A norn replica that is denied asks again under the same epoch, for as long as it takes.
+  bool IsAfterLog(const Promotion& promotion, size_t node) const {
+    return std::ranges::none_of(incident_.events, [&](const Incident::Event& event) {
+      return event.node == node && World(event.at_ns) + kSampleNs > promotion.at_ns;
+    });
+  }
+
   // Tells whether the node followed the primary, or was in its shard, at some time of the failover.
   bool WasOfShard(size_t node, size_t primary, const Failover& said) const {
     const int64_t to_ns = World(std::min(said.served_ns, said.until_ns));
-    for (int64_t at_ns = World(said.from_ns()) - kToleranceNs; at_ns <= to_ns; at_ns += kSampleNs) {
+    for (int64_t at_ns = World(said.from_ns()) - kToleranceNs; at_ns <= to_ns + kSampleNs;
+         at_ns += kSampleNs) {
       if (run_.PrimaryOf(node, at_ns) == primary ||
           run_.StateOf(node, Track::kRole, at_ns).shard ==
               run_.StateOf(primary, Track::kRole, at_ns).shard) {
@@ -303,8 +306,8 @@ class TruthJudge {
       return False("return", said, "it was no primary at " + Clock(served_ns));
     }
     for (const Promotion& one : promotions_) {
-      if (one.primary != primary || one.at_ns < World(said.from_ns()) || one.at_ns > served_ns ||
-          DiedUnlogged(one)) {
+      if (!said.never_replaced || one.primary != primary || one.at_ns < World(said.from_ns()) ||
+          one.at_ns > served_ns || DiedUnlogged(one)) {
         continue;
       }
       return False("return", said, NameOf(one.winner) + " took over at " + Clock(one.at_ns));

@@ -108,6 +108,7 @@ TEST_F(TruthOfAStory, PlantedMistakesAreFound) {
   EXPECT_THAT(Judged([](Failover& one, Incident&) {
                 one.outcome = Outcome::kReturned;
                 one.winner = one.primary;
+                one.never_replaced = true;
               }),
               HasSubstr("return: "));
   EXPECT_THAT(Judged([](Failover& one, Incident&) {

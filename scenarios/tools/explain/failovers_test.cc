@@ -1,0 +1,181 @@
+// What is concluded from a few lines, and what no longer is when one of them is missing or added.
+
+#include "scenarios/tools/explain/failovers.h"
+
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "scenarios/tools/explain/headlines.h"
+#include "scenarios/tools/explain/log_incident.h"
+
+namespace norn::scenarios {
+namespace {
+
+// Node `a` is the primary of `b`, and `c` votes.
+class FewLines : public ::testing::Test {
+ protected:
+  FewLines() {
+    for (const char node : {'a', 'b', 'c'}) {
+      Say(node, node == 'b' ? 'S' : 'M', 0, "Node configuration loaded, I'm " + Id(node));
+    }
+    Say('b', 'S', 0,
+        "Configuration change detected. Reconfiguring myself as a replica of " + Id('a'));
+    Connect(100);
+  }
+
+  static std::string Id(char node) { return std::string(40, node); }
+  void Say(char node, char role, int ms, const std::string& message) {
+    logs_[node].emplace(ms, fmt::format("7:{} 21 Dec 2026 10:00:{:02}.{:03} * {}\n", role,
+                                        ms / 1000, ms % 1000, message));
+  }
+  void Connect(int ms) {
+    Say('b', 'S', ms, "Connecting to MASTER 192.0.2.1:6379");
+    Resume(ms);
+  }
+  void Resume(int ms) { Say('b', 'S', ms, "Successful partial resynchronization with master."); }
+  void Lose(int ms) { Say('b', 'S', ms, "Connection with master lost."); }
+  void Declare(int ms, char failed = 'a') {
+    Say('c', 'M', ms, "Marking node " + Id(failed) + " as failing (quorum reached).");
+  }
+  void Vote(int ms, int epoch) {
+    Say('c', 'M', ms, fmt::format("Failover auth granted to {} for epoch {}", Id('b'), epoch));
+  }
+  void Elect(int ms) {
+    Say('b', 'S', ms, "Starting a failover election for epoch 9.");
+    Vote(ms, 9);
+    Say('b', 'S', ms, "Failover election won: I'm the new master.");
+  }
+  void SeeAgain(int ms, char node, const std::string& as) {
+    Say('c', 'M', ms, "Clear FAIL state for node " + Id(node) + ": " + as);
+  }
+
+  // Returns the last failover in the logs of these nodes.
+  Failover Last(std::string_view nodes = "abc") {
+    std::vector<LogFile> files;
+    for (const char node : nodes) {
+      files.push_back({std::string(1, node), ""});
+      for (const auto& [ms, line] : logs_[node]) files.back().text += line;
+    }
+    std::vector<std::string> unread;
+    incident_ = IncidentFromLogs(files, &unread);
+    const std::vector<Failover> failovers = FindFailovers(incident_);
+    EXPECT_FALSE(failovers.empty());
+    return failovers.empty() ? Failover{} : failovers.back();
+  }
+  std::string Headline(std::string_view nodes = "abc") {
+    const Failover last = Last(nodes);
+    return HeadlineOf(incident_, last);
+  }
+
+  static constexpr char kWithSlots[] =
+      "is reachable again and nobody is serving its slots after some time.";
+  std::map<char, std::multimap<int, std::string>> logs_;
+  Incident incident_;
+};
+
+TEST_F(FewLines, ALostConnectionAfterResetsNeedsAFailedRetry) {
+  Lose(20'000);
+  Declare(25'000);
+  Elect(25'500);
+  EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for 5.5 s"));
+  Lose(15'000);
+  Connect(16'000);
+  EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for at least 0.5 s"));
+  Say('b', 'S', 21'000, "Error condition on socket for SYNC: Connection refused");
+  EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for 5.5 s"));
+}
+
+TEST_F(FewLines, AFailedHandshakeShowsThatThePrimaryRuns) {
+  Lose(20'000);
+  Say('b', 'S', 21'000,
+      "Error condition on socket for SYNC: TLS handshake: certificate has expired");
+  Declare(25'000);
+  Elect(25'500);
+  EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for at least 0.5 s"));
+}
+
+TEST_F(FewLines, AReplicaThatWasAwayMayHaveNoticedLate) {
+  Lose(20'000);
+  SeeAgain(20'500, 'b', "replica is reachable again.");
+  Declare(25'000);
+  Elect(25'500);
+  EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for at least 5.5 s"));
+}
+
+TEST_F(FewLines, AConnectionWithoutANameMayBeWithAnotherPrimary) {
+  Declare(25'000);
+  Elect(25'500);
+  EXPECT_FALSE(Last().guessed);
+  Lose(15'000);
+  Resume(16'000);
+  EXPECT_TRUE(Last().guessed);
+}
+
+TEST_F(FewLines, AReplicaWhoseLogHasEndedMayHaveMoved) {
+  Lose(20'000);
+  Declare(25'000);
+  const Failover ended = Last();
+  EXPECT_THAT(ended.replicas, ::testing::ElementsAre(1));
+  EXPECT_FALSE(TookPart(incident_, ended, 1));
+  Say('b', 'S', 25'000, "Cluster state changed: fail");
+  const Failover covered = Last();
+  EXPECT_TRUE(TookPart(incident_, covered, 1));
+}
+
+TEST_F(FewLines, AVerdictLongBeforeAnElectionMayBeOnAnotherShard) {
+  logs_['b'] = {};
+  Say('b', 'S', 0, "Node configuration loaded, I'm " + Id('b'));
+  Declare(20'000);
+  Elect(25'000);
+  EXPECT_THAT(
+      Headline("bc"),
+      ::testing::HasSubstr("most likely in its place: its slots had no primary for at least 0.0"));
+  Say('c', 'M', 20'000, "Cluster state changed: fail");
+  Say('c', 'M', 25'001, "Cluster state changed: ok");
+  EXPECT_THAT(Headline("bc"), ::testing::HasSubstr("no primary for at least 5.0 s"));
+}
+
+TEST_F(FewLines, NewsLongAfterTheVotesDoesNotDateTheTakeover) {
+  Declare(20'000);
+  Say('c', 'M', 20'000, "Cluster state changed: fail");
+  Vote(20'500, 9);
+  Say('c', 'M', 20'501, "Cluster state changed: ok");
+  Say('a', 'M', 40'000,
+      "Configuration change detected. Reconfiguring myself as a replica of " + Id('b'));
+  EXPECT_THAT(Headline("ac"), ::testing::HasSubstr("by 10:00:40.000; when exactly is not known"));
+}
+
+TEST_F(FewLines, OnlyItsOwnLogProvesThatAPrimaryWasNeverReplaced) {
+  Declare(20'000);
+  SeeAgain(25'000, 'a', kWithSlots);
+  EXPECT_THAT(Headline(), ::testing::HasSubstr(": most likely no replica took over"));
+  Say('a', 'M', 25'000, "Cluster state changed: ok");
+  EXPECT_THAT(Headline(), ::testing::HasSubstr(": no replica took over"));
+}
+
+TEST_F(FewLines, AVoteInAnOldEpochMayAnswerARequestOfLongAgo) {
+  Declare(20'000);
+  Vote(20'500, 5);
+  Say('b', 'S', 30'000, "Cluster state changed: fail");
+  EXPECT_TRUE(Last().attempts.at(0).lost);
+  Say('a', 'M', 10'000, "Failover auth denied to " + Id('c') + ": already voted for epoch 8");
+  EXPECT_FALSE(Last().attempts.at(0).lost);
+}
+
+TEST_F(FewLines, ARequestForVotesAloneShowsNoOutage) {
+  Say('b', 'S', 20'000, "Starting a failover election for epoch 9.");
+  Say('b', 'S', 30'000, "Cluster state changed: ok");
+  EXPECT_EQ(Last().outcome, Failover::Outcome::kNobody);
+  Say('a', 'M', 30'000, "Background saving error");
+  EXPECT_EQ(Last().outcome, Failover::Outcome::kNotKnown);
+}
+
+}  // namespace
+}  // namespace norn::scenarios

@@ -1,0 +1,288 @@
+#include "scenarios/tools/explain/outage_begin.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <map>
+#include <string>
+#include <string_view>
+
+namespace norn::scenarios {
+namespace {
+
+using Kind = Incident::Kind;
+using Event = Incident::Event;
+
+constexpr int64_t kSecondNs = 1'000'000'000;
+constexpr int64_t kNever = Failover::kNever;
+constexpr int64_t kSoonNs = FailoverCase::kSoonNs;
+constexpr int64_t kClockNs = FailoverCase::kClockNs;
+// A replica tries to reconnect once a second.
+constexpr int64_t kRetryNs = 1'150'000'000;
+
+bool IsEnd(const Event& event) {
+  return event.kind == Kind::kStopped || event.kind == Kind::kCrashed ||
+         event.kind == Kind::kStoodStill;
+}
+
+bool IsTimeout(const Event& lost) {
+  constexpr std::string_view kMarks[] = {"timeout", "timed out", "no data"};
+  return std::ranges::any_of(
+      kMarks, [&lost](std::string_view mark) { return lost.line.find(mark) != std::string::npos; });
+}
+
+// Only a process that runs takes part in a handshake.
+bool IsTlsError(const Event& event) {
+  return event.kind == Kind::kCannotReachPrimary &&
+         (event.details.find("TLS") != std::string::npos ||
+          event.details.find("SSL") != std::string::npos);
+}
+
+// Notes a sign that the primary may have served at that time, and so until the next request for votes.
+void Doubt(FailoverCase& one, int64_t at_ns) {
+  if (one.begin_known || at_ns < one.from_ns() + kSecondNs || at_ns > one.served_ns) return;
+  const auto next = std::ranges::find_if(
+      one.attempts, [at_ns](const Attempt& attempt) { return attempt.asked_ns >= at_ns; });
+  if (next != one.attempts.end()) at_ns = std::min(next->asked_ns, one.served_ns);
+  one.doubted_ns = std::max(one.doubted_ns, at_ns);
+}
+
+}  // namespace
+
+void OutageBegin::DropOutlivedAttempts(FailoverCase& one) const {
+  if (one.declared_ns == kNever || one.manual) return;
+  const bool outlived = std::ranges::any_of(incident_.events, [&one](const Event& event) {
+    const bool acts =
+        (event.node == one.primary && !IsEnd(event) && event.kind != Kind::kLastSign) ||
+        (event.about == one.primary && event.kind == Kind::kGrantsVote);
+    return acts && event.at_ns > one.lost_ns && event.at_ns < one.declared_ns;
+  });
+  if (!outlived) return;
+  one.lost_ns = one.declared_ns;
+  std::erase_if(one.attempts, [&one](const Attempt& attempt) {
+    return attempt.granted.empty() && attempt.asked_ns + kSecondNs < one.lost_ns;
+  });
+}
+
+// ---- the first sign ----
+
+// Returns the time from which signs count.
+int64_t OutageBegin::FindLastSignOfLife(FailoverCase& one) const {
+  const int64_t known_ns = one.from_ns();
+  int64_t from_ns = std::max(one.after_ns, known_ns - FailoverCase::kTogetherNs);
+  for (const Event& event : incident_.events) {
+    if (event.at_ns > known_ns) break;
+    const bool own = event.node == one.primary && !IsEnd(event);
+    const bool answers =
+        (event.kind == Kind::kIsRefused || event.is_connection()) && IsReplicaOf(event, one);
+    if (own || answers) one.alive_ns = std::max({one.alive_ns, event.at_ns, event.until_ns});
+    // A primary that starts again serves nothing for a while: its outage goes on.
+    const bool restarts = own && one.after_ns <= event.at_ns && event.at_ns + kSoonNs > known_ns &&
+                          IsRestart(event, known_ns);
+    if ((own && !restarts) || answers) from_ns = std::max(from_ns, one.alive_ns - kClockNs);
+  }
+  return from_ns;
+}
+
+void OutageBegin::FindFirstSign(FailoverCase& one) const {
+  const int64_t known_ns = one.from_ns();
+  const int64_t from_ns = FindLastSignOfLife(one);
+  one.lost_ns = known_ns;
+  one.begin_known = false;
+  for (const Event& event : incident_.events) {
+    if (event.at_ns > known_ns) break;
+    if (event.at_ns < from_ns) continue;
+    // Not the last line of its log: a healthy node may say nothing for days.
+    const bool own = event.node == one.primary && IsEnd(event) && !one.guessed;
+    const bool lost = IsLoss(event, one, known_ns);
+    const bool suspected = event.kind == Kind::kSuspects && event.about == one.primary;
+    const bool over = event.kind == Kind::kStoodStill &&
+                      event.at_ns + event.amount * 1'000'000 + kSecondNs < known_ns;
+    if ((!own && !lost && !suspected) || over) continue;
+    one.failed |= own;
+    if (own || (suspected && !one.guessed) || (lost && IsConfirmed(event, one, known_ns))) {
+      one.proven_ns = std::min(one.proven_ns, event.at_ns);
+    }
+    if (event.at_ns >= one.lost_ns) continue;
+    one.lost_ns = event.at_ns;
+    // A verdict takes the node timeout, so a loss just before it was noticed late.
+    one.begin_known =
+        own || (event.kind == Kind::kLosesPrimary && event.at_ns + kClockNs < known_ns &&
+                !IsLate(event, one) && !WasAway(event));
+  }
+}
+
+// Tells whether the node logged the event in a life that began a moment ago and has not served yet.
+bool OutageBegin::IsRestart(const Event& event, int64_t until_ns) const {
+  bool starts = false;
+  for (const Event& other : incident_.events) {
+    if (other.at_ns > until_ns) break;
+    if (other.node != event.node) continue;
+    if (other.kind == Kind::kStarted) {
+      starts = other.at_ns <= event.at_ns && event.at_ns < other.at_ns + kSoonNs &&
+               until_ns < other.at_ns + kSoonNs;
+    }
+    if (other.kind == Kind::kClusterUp || other.kind == Kind::kServesSlots) starts = false;
+  }
+  return starts;
+}
+
+// Tells whether a replica misses the primary from that event until that time.
+bool OutageBegin::IsLoss(const Event& event, const FailoverCase& one, int64_t until_ns) const {
+  return (event.kind == Kind::kLosesPrimary || event.kind == Kind::kCannotReachPrimary) &&
+         IsReplicaOf(event, one) && roles_.HasOwnPrimary(event.node, event.at_ns) &&
+         !IsVoid(event, until_ns) && !OthersKeptIt(event, one, until_ns);
+}
+
+// The replica had its primary again before `until_ns`, or lost it once more, which says the same.
+bool OutageBegin::IsVoid(const Event& lost, int64_t until_ns) const {
+  const size_t primary = roles_.PrimaryOf(lost.node, lost.at_ns);
+  return std::ranges::any_of(incident_.events, [&](const Event& event) {
+    if (event.node == lost.node && &event >= &lost && event.at_ns < until_ns && IsTlsError(event))
+      return true;
+    // Within the same millisecond, the order of the lines counts.
+    if (event.node == lost.node && event.is_connection() && event.at_ns == lost.at_ns) {
+      return &event > &lost;
+    }
+    // It left its primary for another one, or asked it for data again.
+    const bool leaves = event.kind == Kind::kToldToFollow && event.node == lost.node &&
+                        std::llabs(event.at_ns - lost.at_ns) < kClockNs;
+    const bool asks = event.kind == Kind::kServesReplica && event.about == lost.node &&
+                      event.at_ns > lost.at_ns && event.at_ns < until_ns;
+    if (leaves || asks) return true;
+    // It stood still or was cut off itself.
+    if (event.kind == Kind::kSeesAgain && event.about == lost.node &&
+        lost.kind == Kind::kLosesPrimary && std::llabs(event.at_ns - lost.at_ns) < kClockNs) {
+      return true;
+    }
+    // Its primary noticed the loss too, so it was alive.
+    if (event.node == primary && event.kind == Kind::kDropsReplica &&
+        lost.kind == Kind::kLosesPrimary) {
+      return std::llabs(event.at_ns - lost.at_ns) < kClockNs / 10;
+    }
+    return event.node == lost.node && event.at_ns > lost.at_ns && event.at_ns < until_ns &&
+           (event.is_connection() || event.kind == Kind::kCopiesAll ||
+            event.kind == Kind::kIsPrimary ||
+            (event.kind == Kind::kLosesPrimary && event.at_ns > lost.at_ns + kClockNs));
+  });
+}
+
+// Tells whether another replica was connected with the primary for a while longer.
+bool OutageBegin::OthersKeptIt(const Event& lost, const FailoverCase& one, int64_t until_ns) const {
+  return std::ranges::any_of(incident_.events, [&](const Event& event) {
+    return event.kind == Kind::kLosesPrimary && event.node != lost.node &&
+           event.at_ns > lost.at_ns + kSecondNs && event.at_ns < until_ns &&
+           IsReplicaOf(event, one) && !IsLate(event, one);
+  });
+}
+
+// Which primary a replica follows is not always logged; that it asked for votes to replace this one is enough.
+bool OutageBegin::IsReplicaOf(const Event& event, const FailoverCase& one) const {
+  const size_t primary = roles_.PrimaryOf(event.node, event.at_ns);
+  if (primary != Incident::kNoNode && one.primary != Incident::kNoNode) {
+    return primary == one.primary;
+  }
+  return std::ranges::find(one.replicas, event.node) != one.replicas.end();
+}
+
+// A connection ends long after its primary if nothing came any more, or if only the primary's restart reset it.
+bool OutageBegin::IsLate(const Event& lost, const FailoverCase& one) const {
+  if (IsTimeout(lost)) return true;
+  return std::ranges::any_of(incident_.events, [&](const Event& event) {
+    const bool near = event.at_ns > lost.at_ns - kSoonNs && event.at_ns < lost.at_ns + kSecondNs;
+    return near && event.kind == Kind::kStarted && event.node == one.primary;
+  });
+}
+
+// Tells whether the replica stood still or was cut off itself, and so may have noticed the loss late.
+bool OutageBegin::WasAway(const Event& lost) const {
+  bool away = false;
+  for (const Event& event : incident_.events) {
+    const bool seen = event.kind == Kind::kSeesAgain && event.about == lost.node;
+    if (event.at_ns < lost.at_ns) {
+      away = !seen && (away || (event.is_verdict() && event.about == lost.node));
+      continue;
+    }
+    if (event.at_ns > lost.at_ns + kSoonNs) break;
+    away |= seen || (event.kind == Kind::kSeesAgain && event.node == lost.node &&
+                     event.at_ns < lost.at_ns + kClockNs);
+  }
+  return away;
+}
+
+// One lost connection may have been reset, and the line of the next one may be missing.
+bool OutageBegin::IsConfirmed(const Event& lost, const FailoverCase& one, int64_t until_ns) const {
+  if (lost.kind == Kind::kCannotReachPrimary || IsTimeout(lost)) return true;
+  bool goes_on = false, resets = false;
+  std::map<size_t, int64_t> lost_ns;  // by replica
+  for (const Event& event : incident_.events) {
+    if (event.kind == Kind::kLosesPrimary) lost_ns[event.node] = event.at_ns;
+    if (event.at_ns > until_ns + kSecondNs) break;
+    goes_on |= event.node == lost.node && event.at_ns + kClockNs >= until_ns;
+    // Other connections were lost and came back.
+    resets |= event.kind == Kind::kResumes && event.at_ns < until_ns &&
+              lost_ns.contains(event.node) && lost_ns[event.node] + kRetryNs > event.at_ns &&
+              event.at_ns + FailoverCase::kTogetherNs > lost.at_ns;
+    if (event.at_ns < lost.at_ns || event.at_ns > lost.at_ns + kRetryNs) continue;
+    const bool again = event.node == lost.node && event.kind == Kind::kCannotReachPrimary;
+    const bool other = event.node != lost.node && event.kind == Kind::kLosesPrimary &&
+                       event.at_ns < lost.at_ns + kClockNs / 10 && IsReplicaOf(event, one);
+    if (again || other) return true;
+  }
+  return goes_on && !resets;
+}
+
+// ---- doubts ----
+
+void OutageBegin::FindDoubts(FailoverCase& one) const {
+  if (one.manual) return;
+  DoubtFirstSign(one);
+  if (one.declared_ns != kNever) DoubtVerdict(one);
+}
+
+// The outage counts from the first sign that proves something.
+void OutageBegin::DoubtFirstSign(FailoverCase& one) const {
+  int64_t proven_ns = one.declared_ns != kNever ? one.declared_ns : one.tried_ns;
+  // The verdict may be on a node of another shard, unless this election ended the CLUSTERDOWN that it began.
+  const Event* const up = UpAgainAfter(incident_, one);
+  const bool ends_it =
+      up != nullptr && one.is_over() && std::llabs(up->at_ns - one.served_ns) < kSecondNs;
+  if (one.guessed && one.tried_ns != kNever && !ends_it)
+    proven_ns = std::max(proven_ns, one.tried_ns);
+  proven_ns = std::min({proven_ns, one.proven_ns, one.served_ns});
+  if (proven_ns == kNever || proven_ns < one.from_ns() + kSecondNs) return;
+  one.doubted_ns = proven_ns;
+  one.begin_known = false;
+}
+
+// Tells whether the only verdict arrived as a partition healed, and no replica acted on it: it may be of any age.
+bool OutageBegin::HasLateVerdict(const FailoverCase& one) const {
+  if (!one.hearsay || one.lost_ns < one.declared_ns || one.attempts.empty() ||
+      one.attempts.front().asked_ns < one.declared_ns + kSecondNs) {
+    return false;
+  }
+  return std::ranges::any_of(incident_.events, [&one](const Event& event) {
+    return event.kind == Kind::kSeesAgain && one.accusers.contains(event.node) &&
+           std::llabs(event.at_ns - one.declared_ns) < kClockNs;
+  });
+}
+
+// A verdict may be a minority's. Signs of that: a voter has the primary up, others come to the verdict much later, or the primary's
+// own log goes on with the cluster up.
+void OutageBegin::DoubtVerdict(FailoverCase& one) const {
+  if (HasLateVerdict(one)) Doubt(one, one.attempts.front().asked_ns);
+  bool refuses = false;
+  for (const Event& event : incident_.events) {
+    if (event.at_ns > one.served_ns) break;
+    const bool own = event.node == one.primary;
+    if (own && event.kind == Kind::kClusterUp) refuses = false;
+    refuses |= own && (event.kind == Kind::kClusterDown || IsEnd(event));
+    const bool denial = event.kind == Kind::kDeniesVote && event.reason == Reason::kPrimaryUp &&
+                        one.HasCandidate(event.about);
+    const bool verdict = event.is_verdict() && event.about == one.primary &&
+                         event.at_ns > one.declared_ns + kSecondNs;
+    const bool runs = own && !refuses && event.kind != Kind::kStarted;
+    if (denial || verdict || runs) Doubt(one, event.at_ns);
+  }
+}
+
+}  // namespace norn::scenarios
