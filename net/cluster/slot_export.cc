@@ -63,6 +63,8 @@ void SlotExports::RunExport(Export& job) {
     Advance(job);
     Report(job);
   }
+  // Also where it ends without an outcome: this node may lead again, and get these slots back.
+  if (job.holds && !ground_.ended) Release(job);
   if (ground_.ended) return;
   ground_.CountEnded(row);
   job.client.Close();
@@ -241,6 +243,12 @@ void SlotExports::HoldAll() {
   ground_.member().Do(cluster::input::Hold{.slots = held});
 }
 
+void SlotExports::Release(Export& job) {
+  job.holds = false;
+  HoldAll();
+  ground_.host.CarryOut();
+}
+
 void SlotExports::Pause(Export& job) {
   // What the target's replicas and disk lag behind is caught up with before anybody waits.
   const MigrationRow& row = job.machine.row();
@@ -391,9 +399,7 @@ void SlotExports::TakeBack(Export& job) {
     std::vector<std::string> room;
     ground_.replication.AppendOrder(SlotOrder("KEEP", row.slots, row.source.view(), room));
   }
-  job.holds = false;
-  HoldAll();
-  ground_.host.CarryOut();
+  Release(job);
   job.machine.OnTakenBack();
 }
 
@@ -404,9 +410,7 @@ void SlotExports::Delete(Export& job) {
     job.machine.row().message = fmt::format("clients waited {} ms", ground_.totals.last_wait_ms);
   }
   ground_.member().Do(cluster::input::LetGo{.slots = row.slots});
-  job.holds = false;
-  HoldAll();
-  ground_.host.CarryOut();
+  Release(job);
   if (ground_.Leads()) {
     std::vector<std::string> room;
     ground_.replication.AppendOrder(SlotOrder("GONE", row.slots, row.target.view(), room));
@@ -424,9 +428,7 @@ void SlotExports::Delete(Export& job) {
 
 void SlotExports::Withdraw(Export& job) {
   const MigrationRow& row = job.machine.row();
-  job.holds = false;
-  HoldAll();
-  ground_.host.CarryOut();
+  Release(job);
   if (job.established) RequestOutcome(job, ground_.member()->view().Find(row.target));
   job.machine.OnWithdrawn();
 }

@@ -93,6 +93,8 @@ class SlotExports {
   std::string ComposeMessage(Export& job);
   void Pause(Export& job);
   void HoldAll();
+  // Lets the clients of its slots go on.
+  void Release(Export& job);
   void AwaitStragglers(const Export& job);
   bool SendMessage(Export& job);
   std::string WhyNotGrant(const cluster::NodeId& target);

@@ -420,6 +420,20 @@ TEST_F(ClusterCommands, ALateSetSlotForAReplacedPrimaryMeansItsSuccessor) {
   EXPECT_EQ(OwnerOf(7), Node(4));
 }
 
+TEST_F(ClusterCommands, ALateGrantToItsNewPrimaryOpensNoSlotAtAReplica) {
+  StartReplica();
+  member_.Do(input::GiveUp{.slots = SlotSet::OfRange(Range(7, 7)), .to = Node(2), .now = now_});
+  EXPECT_TRUE(member_->slots().migrating().empty());
+}
+
+TEST_F(ClusterCommands, APromotedReplicaMigratesNothingToItsOwnShard) {
+  StartReplica();
+  member_.Do(input::SetMigrating{.slot = SlotId{7}, .to = Node(2)});
+  member_.Do(input::SetMigrating{.slot = SlotId{8}, .to = Node(3)});
+  EXPECT_EQ(Run("FAILOVER TAKEOVER"), "+OK");
+  EXPECT_EQ(member_->slots().migrating(), (OpenSlots::Others{{SlotId{8}, Node(3)}}));
+}
+
 TEST_F(ClusterCommands, KeysOfSlots) {
   host_.Add(SlotId{7}, "a");
   host_.Add(SlotId{7}, "b");

@@ -108,6 +108,8 @@ void OwnSlots::GiveUp(const SlotSet& slots, const NodeId& to, Instant now) {
   const ClusterNode* const target = ground_.view->Find(to);
   const bool known = target != nullptr && target->is_primary();
   SetOwner(slots, known ? to : NodeId(), now);
+  // A replica that follows the target by now is no longer of the shard that has to ask for the outcome.
+  if (ground_.self().primary == to) return;
   for (const SlotId slot : slots) {
     open_slots_.SetMigrating(slot, to);
     open_slots_.EndImporting(slot);

@@ -181,6 +181,11 @@ void Reactions::OnPromoted(const election_action::Promoted& promoted, Instant no
                            promoted.epoch));
   // What the old primary was told about open slots this node was told too.
   open_slots_.EndImportingIf([this](SlotId slot, const NodeId&) { return ground_.OwnsSlot(slot); });
+  // Its own slots do not migrate to its own shard: clients would be sent there for good.
+  open_slots_.EndMigratingIf([this](SlotId slot, const NodeId& to) {
+    const ClusterNode* const target = ground_.view->Find(to);
+    return ground_.OwnsSlot(slot) && target != nullptr && target->shard == ground_.self().shard;
+  });
   ground_.DescribeSelf(now);
   ground_.Do(member_action::BecomePrimary{.elected = true});
   DropForeignSlots();

@@ -63,6 +63,28 @@ class BigSlotDrill {
     }
   }
 
+  // The source is replaced by its replica while it waits for the target's last answer, and leads again afterwards.
+  void MoveAndLoseShard() {
+    const size_t source = owner_;
+    const size_t target = 1 - source;
+    auto replica = static_cast<NodeNumber>(site_.settings().layout.shards);
+    while (site_.settings().layout.ShardOf(replica) != source) ++replica;
+    AwaitReplicas();
+    deadline_ = site_.Now() + Duration::Seconds(5);
+    Link(site_, source).Call(Order());
+    site_.Together(2, [&](size_t part) {
+      if (part == 0) return LoseAnswer(source, target);
+      site_.Await(CheckId::kCopiesEqual, Duration::Seconds(5),
+                  [&] { return HasSlot(target) ? "" : "the slot does not move"; });
+      Link(site_, replica).Call("CLUSTER FAILOVER TAKEOVER");
+    });
+    site_.Sleep(Duration::Seconds(2));
+    AwaitReplica(site_, replica, source);
+    Link(site_, source).Call("CLUSTER FAILOVER");
+    site_.Sleep(Duration::Seconds(2));
+    owner_ = target;
+  }
+
   void Move() {
     const size_t source = owner_;
     const size_t target = 1 - source;
@@ -106,12 +128,13 @@ class BigSlotDrill {
     }
   }
 
+  bool HasSlot(size_t node) const {
+    return cluster::ToSet(site_.host(node).view()->self().slots).Contains(KeySlot(tag_));
+  }
+
   // Cuts the target off from the source as it takes the slot over, and writes to it meanwhile.
   void LoseAnswer(size_t source, size_t target) {
-    const auto has_slot = [&] {
-      return cluster::ToSet(site_.host(target).view()->self().slots).Contains(KeySlot(tag_));
-    };
-    for (const Instant began = site_.Now(); !has_slot() && site_.Now() < deadline_;) {
+    for (const Instant began = site_.Now(); !HasSlot(target) && site_.Now() < deadline_;) {
       site_.Sleep(Duration::Nanos((site_.Now() - began).ns / 100 + 1000));
     }
     site_.Block(target, source, true);
@@ -220,6 +243,8 @@ void BigSlots(Site& site) {
   BigSlotDrill drill(site);
   for (int64_t round = 0; round < site.settings().rounds; ++round) {
     if (site.prng().OneIn(3)) drill.MoveAndCancel();
+    const bool has_replicas = site.nodes() > site.settings().layout.shards;
+    if (has_replicas && site.prng().OneIn(3)) drill.MoveAndLoseShard();
     drill.Move();
   }
 }
