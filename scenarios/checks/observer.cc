@@ -329,7 +329,8 @@ void Observer::CheckData(NodeNumber winner) {
     if (!paused && !data_.WasKnown(i, winner, now_ns)) continue;
     ++Tally(CheckId::kBestPromotions).examined;
     const DataBook::Place had = paused ? data_.PlaceOf(i) : data_.KnownPlaceOf(i, now_ns);
-    if (!had.IsMoreThan(won)) continue;
+    // Both may have copied a primary since that started again with less.
+    if (!had.IsMoreThan(won) || data_.PlaceOf(i) == won) continue;
     Fail(CheckId::kBestPromotions, winner,
          fmt::format(
              "took its shard over with offset {} of history {:.8} of reign {}; node {}{} had "
