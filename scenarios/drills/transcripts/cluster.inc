@@ -111,6 +111,10 @@ GET <tag1>k ~> -MOVED <slot1> <ip1>:6379
 2: CLUSTERSCAN 0-<tag2>-x => -ERR invalid cursor
 2: CLUSTER SLOT-STATS ORDERBY key-count LIMIT 1 DESC => [[:<slot2> [key-count :2 cpu-usec ...]]]
 2: CLUSTER SLOT-STATS ORDERBY network-bytes-in LIMIT 2 => ...[:<slot2> [key-count :2 cpu-usec ...
+2: CLUSTER SLOT-STATS ORDERBY network-bytes-out LIMIT 1 => [[:... [key-count :... network-bytes-out :...]]]
+2: CLUSTER SLOT-STATS SLOTSRANGE <slot2> <slot2> => [[:<slot2> [key-count :2 cpu-usec ...]]]
+2: CLUSTER SLOT-STATS SLOTSRANGE 7 6 => -ERR Start slot number 7 is greater than end slot number 6
+2: CLUSTER SLOT-STATS SLOTSRANGE 0 16384 => -ERR Invalid or out of range slot
 2: CLUSTER SLOT-STATS ORDERBY key-count ASC DESC => -ERR Multiple filters of the same type are disallowed.
 2: CLUSTER SLOT-STATS ORDERBY key-count LIMIT 0 => -ERR Limit has to lie in between 1 and 16384...
 2: DEL <tag2>a <tag2>l => :2

@@ -376,6 +376,14 @@ JSON.GET j "$.list[0" => -SYNTAXERR Invalid JSON path
 JSON.GET j "$.list[0:1" => -SYNTAXERR Invalid JSON path
 JSON.GET j "$.o[?(@.n > x)]" => -SYNTAXERR Invalid number
 JSON.GET j "$.list[0,9]" => [1]
+JSON.GET j "$.list[0:2:1" => -SYNTAXERR Invalid JSON path
+JSON.GET j "$.list[?(@[0 > 1)]" => -SYNTAXERR Invalid JSON path
+JSON.GET j "$.o[?(@['n' == 1)]" => -SYNTAXERR Invalid JSON path
+JSON.GET j "$.o[?(@[n] == 1)]" => -SYNTAXERR Invalid JSON path
+JSON.SET names $ '{"a\tb": 1, "\u00e9": 2, "\ud83d\ude00": 3}' => +OK
+JSON.GET names "$['a\\tb']" => [1]
+JSON.GET names "$['\\u00e9']" => [2]
+JSON.GET names "$['\\ud83d\\ude00']" => [3]
 JSON.SET j $.new "{" => -SYNTAXERR Failed to parse JSON string...
 JSON.SET twice $ '{"a": 1, "a": 2}' => +OK
 JSON.GET twice => {"a":2}
@@ -383,6 +391,9 @@ JSON.MSET j $.a.b.c 1 twice $.a 3 => -NONEXISTENT JSON path does not exist
 JSON.GET twice => {"a":2}
 JSON.DEBUG FIELDS j => :12
 JSON.DEBUG DEPTH j => :3
+== a HyperLogLog with a register at its greatest value
+EVAL "return redis.call('SET', KEYS[1], 'HYLL' .. string.rep(string.char(0), 11) .. string.char(128, 51) .. string.rep(string.char(0), 12287))" 1 rare => +OK
+PFCOUNT rare => :1
 == the clock, and what a key costs
 TIME => [17... ...]
 LASTSAVE => :17...
