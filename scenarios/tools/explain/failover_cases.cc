@@ -53,6 +53,7 @@ class CaseSorter {
     // It synced while this primary was known to be down, so the line that named another one may be missing.
     size_t doubted_primary = kNoNode;
     int64_t unreachable_ns = kNever;  // its first attempt to reconnect with its primary that failed
+    bool starting = false;            // it has not had the cluster up since it started
     bool lost_primary = false;
     bool cluster_down = false;
     bool logs_as_primary = false;  // the role of its last line
@@ -67,6 +68,7 @@ class CaseSorter {
     switch (event.kind) {
       case Kind::kStarted:
         state.started_ns = event.at_ns;
+        state.starting = true;
         if (!event.line.empty()) state.logged_start_ns = event.at_ns;
         state.cluster_down = false;
         for (FailoverCase& one : cases_) one.accusers.erase(event.node);
@@ -333,6 +335,7 @@ class CaseSorter {
   // To a node that had seen the failure, all slots are served again.
   void ClusterUp(const Event& event) {
     const bool was_down = std::exchange(nodes_[event.node].cluster_down, false);
+    nodes_[event.node].starting = false;
     if (roles_.RoleOf(event.node, event.at_ns) == RoleBook::Role::kPrimary) {
       MayBeBack(event.node, event.at_ns);
     }
@@ -462,7 +465,7 @@ class CaseSorter {
     const NodeState& state = nodes_[winner];
     const int64_t named_ns = roles_.FollowsSince(winner, at_ns - 1);
     one.guessed |= named_ns != INT64_MIN && !incident_.nodes[winner].sources.empty() &&
-                   (state.last_ns + kNewsNs < at_ns || state.logged_start_ns > named_ns);
+                   (state.last_ns < at_ns || state.logged_start_ns > named_ns);
     one.guessed |= roles_.MayHaveMoved(winner, at_ns - 1);
     // Another replica may have won before it, and have been replaced in turn.
     one.guessed |= !exact && std::ranges::any_of(one.attempts, [winner](const Attempt& attempt) {
@@ -664,20 +667,17 @@ class CaseSorter {
         Absorb(*tried, *failure);
       }
       // The node that it has replaced by now may be a later one.
-      tried->guessed |= led && tried->primary != before && UpAfterVote(*tried) == kNever;
-      // The line has no epoch: long after the votes, it may tell of another election.
-      tried->guessed |= tried->primary != before && tried->last_ns + kNewsNs < event.at_ns;
+      tried->guessed |= led && tried->primary != before;
       End(*tried, winner, 0, event.at_ns, false);
       // A node that starts hears of a takeover of any time.
-      tried->end_known &= nodes_[event.node].started_ns + kNewsNs < event.at_ns;
+      const NodeState& follower = nodes_[event.node];
+      tried->end_known &= !follower.starting && follower.started_ns + kNewsNs < event.at_ns;
       return;
     }
     if (!slots_moved) return;
     if (!led) return Outrun(event);
     if (failure == nullptr) return Demoted(event);
     if (failure->of_replica) return;
-    // Other failovers may lie between the failure and this line.
-    failure->guessed = true;
     End(*failure, winner, 0, event.at_ns, false);
   }
 

@@ -288,15 +288,17 @@ class Finder {
       std::erase_if(one.attempts,
                     [&](const Attempt& attempt) { return has_no_log(attempt.candidate); });
     }
+    // Other failovers may lie between the failure and news of any later time.
+    one.guessed |= one.outcome == Outcome::kTookOver && !one.end_known && !one.named;
     one.guessed |= MayHaveMoved(one);
     if (!one.manual) begin_.FindFirstSign(one);
     if (!one.is_over()) FindReturn(one);
     if (!one.is_over()) FindLikely(one);
+    for (Attempt& attempt : one.attempts) attempt.lost = !attempt.won && IsLost(attempt);
     if (!one.is_over()) FindNobody(one);
     begin_.FindDoubts(one);
     std::ranges::copy_if(one.replicas, std::back_inserter(one.unsure),
                          [&](size_t replica) { return !IsSureReplica(replica, one); });
-    for (Attempt& attempt : one.attempts) attempt.lost = !attempt.won && IsLost(attempt);
   }
 
   // Tells whether the node followed the primary before the case ended, and no line that says otherwise may be missing.
@@ -305,7 +307,16 @@ class Finder {
     const auto follows = [&](int64_t at_ns) {
       return roles_.PrimaryOf(node, at_ns) == one.primary;
     };
-    return (follows(one.from_ns()) || follows(last_ns)) && !roles_.MayHaveMoved(node, last_ns);
+    // CLUSTER NODES and the head of a recording tell of another time.
+    const bool dated = roles_.FollowsSince(node, last_ns) != INT64_MIN ||
+                       std::ranges::any_of(incident_.events, [&](const Event& event) {
+                         return event.node == node && event.at_ns <= one.from_ns();
+                       });
+    const size_t in_the_end = roles_.PrimaryOf(node, std::min(one.served_ns, one.until_ns) - 1);
+    if (in_the_end != one.primary && in_the_end != one.winner && one.outcome != Outcome::kNotKnown)
+      return false;
+    return dated && (follows(one.from_ns()) || follows(last_ns)) &&
+           !roles_.MayHaveMoved(node, last_ns);
   }
 
   // A voter that stood still answers a request of long ago. By then there were later epochs.
@@ -576,6 +587,10 @@ class Finder {
         (one.closed_ns != Failover::kNever && !one.manual)) {
       return;
     }
+    const auto may_have_won = [](const Attempt& attempt) {
+      return !attempt.granted.empty() && !attempt.lost;
+    };
+    if (std::ranges::any_of(one.attempts, may_have_won)) return;
     // A request for votes alone does not say that the primary is gone.
     if (!one.failed && !one.manual && one.lost_ns >= one.tried_ns &&
         LivesOn(one.primary, one.lost_ns + kSecondNs))

@@ -139,7 +139,9 @@ TEST_F(FewLines, AVerdictLongBeforeAnElectionMayBeOnAnotherShard) {
       ::testing::HasSubstr("most likely in its place: its slots had no primary for at least 0.0"));
   Say('c', 'M', 20'000, "Cluster state changed: fail");
   Say('c', 'M', 25'001, "Cluster state changed: ok");
-  EXPECT_THAT(Headline("bc"), ::testing::HasSubstr("no primary for at least 5.0 s"));
+  const Failover last = Last("bc");
+  EXPECT_THAT(RemarksOn(incident_, last, {}),
+              ::testing::Contains(::testing::HasSubstr("5.0 s after the verdict")));
 }
 
 TEST_F(FewLines, NewsLongAfterTheVotesDoesNotDateTheTakeover) {

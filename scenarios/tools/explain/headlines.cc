@@ -317,6 +317,11 @@ std::vector<std::string> RemarksOn(const Incident& incident, const Failover& fai
     remarks.push_back(
         fmt::format("The earlier signs do not prove that it was gone: it may have served until {}.",
                     ClockText(incident, failover.outage_ns())));
+    if (const Event* const up = UpAgainAfter(incident, failover)) {
+      remarks.push_back(fmt::format("The cluster was up again for {} at {}, {} after the verdict.",
+                                    incident.nodes[up->node].name, ClockText(incident, up->at_ns),
+                                    SpanText(up->at_ns - failover.declared_ns)));
+    }
   } else if (has_length && !failover.begin_known && from_timeout) {
     remarks.emplace_back(
         "The outage began before this first sign: a node that stands still or is cut off is "

@@ -18,6 +18,8 @@ constexpr int64_t kSoonNs = FailoverCase::kSoonNs;
 constexpr int64_t kClockNs = FailoverCase::kClockNs;
 // A replica tries to reconnect once a second.
 constexpr int64_t kRetryNs = 1'150'000'000;
+// The best replica of Redis or Valkey asks for votes within this time after the verdict.
+constexpr int64_t kDelayNs = 1'150'000'000;
 
 bool IsEnd(const Event& event) {
   return event.kind == Kind::kStopped || event.kind == Kind::kCrashed ||
@@ -104,10 +106,7 @@ void OutageBegin::FindFirstSign(FailoverCase& one) const {
     }
     if (event.at_ns >= one.lost_ns) continue;
     one.lost_ns = event.at_ns;
-    // A verdict takes the node timeout, so a loss just before it was noticed late.
-    one.begin_known =
-        own || (event.kind == Kind::kLosesPrimary && event.at_ns + kClockNs < known_ns &&
-                !IsLate(event, one) && !WasAway(event));
+    one.begin_known = own || (event.kind == Kind::kLosesPrimary && IsTimely(event, one, known_ns));
   }
 }
 
@@ -193,6 +192,21 @@ bool OutageBegin::IsLate(const Event& lost, const FailoverCase& one) const {
   });
 }
 
+// Tells whether the replica noticed the loss at once.
+bool OutageBegin::IsTimely(const Event& lost, const FailoverCase& one, int64_t known_ns) const {
+  // A verdict takes the node timeout, and only a process that has ended is found out sooner.
+  const int64_t ahead_ns = FailsAgain(lost) ? kClockNs : kSecondNs;
+  return lost.at_ns + ahead_ns < known_ns && !IsLate(lost, one) && !WasAway(lost);
+}
+
+// Tells whether the replica's next attempt to connect failed.
+bool OutageBegin::FailsAgain(const Event& lost) const {
+  return std::ranges::any_of(incident_.events, [&lost](const Event& event) {
+    return event.node == lost.node && event.kind == Kind::kCannotReachPrimary &&
+           event.at_ns >= lost.at_ns && event.at_ns <= lost.at_ns + kRetryNs;
+  });
+}
+
 // Tells whether the replica stood still or was cut off itself, and so may have noticed the loss late.
 bool OutageBegin::WasAway(const Event& lost) const {
   bool away = false;
@@ -211,7 +225,7 @@ bool OutageBegin::WasAway(const Event& lost) const {
 
 // One lost connection may have been reset, and the line of the next one may be missing.
 bool OutageBegin::IsConfirmed(const Event& lost, const FailoverCase& one, int64_t until_ns) const {
-  if (lost.kind == Kind::kCannotReachPrimary || IsTimeout(lost)) return true;
+  if (FailsAgain(lost) || IsTimeout(lost)) return true;
   bool goes_on = false, resets = false;
   std::map<size_t, int64_t> lost_ns;  // by replica
   for (const Event& event : incident_.events) {
@@ -222,11 +236,9 @@ bool OutageBegin::IsConfirmed(const Event& lost, const FailoverCase& one, int64_
     resets |= event.kind == Kind::kResumes && event.at_ns < until_ns &&
               lost_ns.contains(event.node) && lost_ns[event.node] + kRetryNs > event.at_ns &&
               event.at_ns + FailoverCase::kTogetherNs > lost.at_ns;
-    if (event.at_ns < lost.at_ns || event.at_ns > lost.at_ns + kRetryNs) continue;
-    const bool again = event.node == lost.node && event.kind == Kind::kCannotReachPrimary;
-    const bool other = event.node != lost.node && event.kind == Kind::kLosesPrimary &&
-                       event.at_ns < lost.at_ns + kClockNs / 10 && IsReplicaOf(event, one);
-    if (again || other) return true;
+    const bool together = event.node != lost.node && event.kind == Kind::kLosesPrimary &&
+                          std::llabs(event.at_ns - lost.at_ns) < kClockNs / 10;
+    if (together && IsReplicaOf(event, one)) return true;
   }
   return goes_on && !resets;
 }
@@ -242,12 +254,11 @@ void OutageBegin::FindDoubts(FailoverCase& one) const {
 // The outage counts from the first sign that proves something.
 void OutageBegin::DoubtFirstSign(FailoverCase& one) const {
   int64_t proven_ns = one.declared_ns != kNever ? one.declared_ns : one.tried_ns;
-  // The verdict may be on a node of another shard, unless this election ended the CLUSTERDOWN that it began.
-  const Event* const up = UpAgainAfter(incident_, one);
-  const bool ends_it =
-      up != nullptr && one.is_over() && std::llabs(up->at_ns - one.served_ns) < kSecondNs;
-  if (one.guessed && one.tried_ns != kNever && !ends_it)
-    proven_ns = std::max(proven_ns, one.tried_ns);
+  // The verdict may be on a node of another shard. It also stands for a while after its node is back, which only a replica notices.
+  const bool unwatched =
+      one.guessed || (one.is_over() && incident_.nodes[one.winner].sources.empty());
+  if (unwatched && one.tried_ns != kNever && one.tried_ns - kDelayNs > proven_ns)
+    proven_ns = one.tried_ns;
   proven_ns = std::min({proven_ns, one.proven_ns, one.served_ns});
   if (proven_ns == kNever || proven_ns < one.from_ns() + kSecondNs) return;
   one.doubted_ns = proven_ns;
@@ -266,7 +277,7 @@ bool OutageBegin::HasLateVerdict(const FailoverCase& one) const {
   });
 }
 
-// A verdict may be a minority's. Signs of that: a voter has the primary up, others come to the verdict much later, or the primary's
+// A verdict may be a minority's. Signs of that: a voter has the primary up or has lent it a lease, others come to the verdict much later, or the primary's
 // own log goes on with the cluster up.
 void OutageBegin::DoubtVerdict(FailoverCase& one) const {
   if (HasLateVerdict(one)) Doubt(one, one.attempts.front().asked_ns);
@@ -276,8 +287,10 @@ void OutageBegin::DoubtVerdict(FailoverCase& one) const {
     const bool own = event.node == one.primary;
     if (own && event.kind == Kind::kClusterUp) refuses = false;
     refuses |= own && (event.kind == Kind::kClusterDown || IsEnd(event));
-    const bool denial = event.kind == Kind::kDeniesVote && event.reason == Reason::kPrimaryUp &&
-                        one.HasCandidate(event.about);
+    const bool denial =
+        event.kind == Kind::kDeniesVote &&
+        (event.reason == Reason::kPrimaryUp || event.reason == Reason::kLeaseHeld) &&
+        one.HasCandidate(event.about);
     const bool verdict = event.is_verdict() && event.about == one.primary &&
                          event.at_ns > one.declared_ns + kSecondNs;
     const bool runs = own && !refuses && event.kind != Kind::kStarted;

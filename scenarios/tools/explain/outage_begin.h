@@ -32,6 +32,8 @@ class OutageBegin {
   bool OthersKeptIt(const Event& lost, const FailoverCase& one, int64_t until_ns) const;
   bool IsReplicaOf(const Event& event, const FailoverCase& one) const;
   bool IsLate(const Event& lost, const FailoverCase& one) const;
+  bool IsTimely(const Event& lost, const FailoverCase& one, int64_t known_ns) const;
+  bool FailsAgain(const Event& lost) const;
   bool WasAway(const Event& lost) const;
   bool IsConfirmed(const Event& lost, const FailoverCase& one, int64_t until_ns) const;
   bool HasLateVerdict(const FailoverCase& one) const;

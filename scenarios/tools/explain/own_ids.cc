@@ -166,6 +166,15 @@ std::string BestOf(const std::map<std::string, size_t>& scores) {
   return "";
 }
 
+// Tells whether the log declares a node failed whose id it takes later.
+bool NamesItsLaterId(const LogSource& source) {
+  return std::ranges::any_of(source.lines, [&source](const LogSource::Line& line) {
+    return line.at_ns < source.id_ns && line.meaning && line.meaning->about.id == source.id &&
+           (line.meaning->kind == Kind::kDeclaresFailed ||
+            line.meaning->kind == Kind::kHearsFailed);
+  });
+}
+
 // Returns the part of the log that begins with a start at that time, and leaves the part before it. nullopt: there is none before it.
 std::optional<LogSource> SplitAt(LogSource& source, int64_t at_ns) {
   const auto from = std::ranges::find_if(source.lines, [at_ns](const LogSource::Line& line) {
@@ -223,7 +232,7 @@ void SplitWhereIdsMove(std::vector<LogSource>& sources) {
     const LogSource& source = sources[i];
     if (source.last_id_ns == LogSource::kNeverNs || source.last_ns == LogSource::kNeverNs) continue;
     int64_t left_ns = INT64_MAX;
-    bool came = false;
+    bool came = NamesItsLaterId(source);
     for (const LogSource& other : sources) {
       if (other.id != source.id || other.id_ns == LogSource::kNeverNs) continue;
       if (other.id_ns > source.last_id_ns + kAtOnceNs) left_ns = std::min(left_ns, other.id_ns);
