@@ -86,7 +86,7 @@ endif()
 
 # A name of theirs is another one in a header that a neighbour includes; they are compiled by themselves.
 set(NORN_ALONE engine/structs/score_tree.cc engine/cluster/vote/fitting_voters.cc scenarios/tools/serve/served_cluster.cc
-    scenarios/tools/explain/log_lines.cc scenarios/tools/explain/run_logs.cc
+    scenarios/tools/explain/log_lines.cc scenarios/tools/explain/check/run_logs.cc
     scenarios/checks/actions.cc scenarios/history/ledger.cc scenarios/history/model_commands.cc
     scenarios/history/timeline.cc engine/cluster/names/slot_set_property_test.cc faults/injector_test.cc
     scenarios/tools/explain/clocks_test.cc engine/cluster/member/member_old_peers_test.cc
@@ -131,7 +131,8 @@ set(NORN_PARTS_scenarios scenarios/spec scenarios/history scenarios/recordings s
     scenarios/trace scenarios/checks scenarios/drills scenarios/drills/cluster scenarios/drills/sync scenarios/drills/transcripts
     scenarios/runner scenarios/page scenarios/tests
     scenarios/tools
-    scenarios/tools/campaign scenarios/tools/explain scenarios/tools/failover scenarios/tools/minimise
+    scenarios/tools/campaign scenarios/tools/explain scenarios/tools/explain/check
+    scenarios/tools/failover scenarios/tools/minimise
     scenarios/tools/processes scenarios/tools/replay scenarios/tools/serve)
 # Which types and commands there are: lower rungs ask, and the list of all families knows. These objects go into each program that has
 # the families, so that no library names a higher one, and the test of a lower rung is built without them. NORN_TEST_LIBS_<name>: what

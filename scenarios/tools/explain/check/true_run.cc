@@ -1,4 +1,4 @@
-#include "scenarios/tools/explain/true_run.h"
+#include "scenarios/tools/explain/check/true_run.h"
 
 #include <algorithm>
 #include <map>

@@ -10,8 +10,8 @@
 
 #include "scenarios/nodes/norn_server.h"
 #include "scenarios/spec/scenario_file.h"
-#include "scenarios/tools/explain/run_logs.h"
-#include "scenarios/tools/explain/truth_judge.h"
+#include "scenarios/tools/explain/check/run_logs.h"
+#include "scenarios/tools/explain/check/truth_judge.h"
 
 namespace norn::scenarios {
 namespace {

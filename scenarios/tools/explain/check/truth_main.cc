@@ -7,8 +7,8 @@
 #include <map>
 
 #include "scenarios/nodes/load_engine.h"
-#include "scenarios/tools/explain/truth_command.h"
-#include "scenarios/tools/explain/truth_judge.h"
+#include "scenarios/tools/explain/check/truth_command.h"
+#include "scenarios/tools/explain/check/truth_judge.h"
 
 namespace norn::scenarios {
 namespace {

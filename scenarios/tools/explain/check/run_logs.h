@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "engine/base/prng.h"
+#include "scenarios/tools/explain/check/true_run.h"
 #include "scenarios/tools/explain/log_incident.h"
-#include "scenarios/tools/explain/true_run.h"
 
 namespace norn::scenarios {
 

@@ -1,4 +1,4 @@
-#include "scenarios/tools/explain/run_logs.h"
+#include "scenarios/tools/explain/check/run_logs.h"
 
 #include <fmt/format.h>
 

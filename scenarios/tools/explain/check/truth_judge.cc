@@ -1,4 +1,4 @@
-#include "scenarios/tools/explain/truth_judge.h"
+#include "scenarios/tools/explain/check/truth_judge.h"
 
 #include <fmt/format.h>
 
@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "scenarios/tools/explain/calendar.h"
+#include "scenarios/tools/explain/check/run_logs.h"
 #include "scenarios/tools/explain/clocks.h"
 #include "scenarios/tools/explain/recorded_incident.h"
-#include "scenarios/tools/explain/run_logs.h"
 #include "scenarios/tools/explain/sentences.h"
 
 namespace norn::scenarios {

@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
+#include "scenarios/tools/explain/check/true_run.h"
 #include "scenarios/tools/explain/failovers.h"
 #include "scenarios/tools/explain/incident.h"
 #include "scenarios/tools/explain/log_incident.h"
-#include "scenarios/tools/explain/true_run.h"
 
 namespace norn::scenarios {
 
