@@ -10,7 +10,7 @@ Usage: reached.py [--build DIR] [--check | --names | --missed [--seeds N] [--pro
 Without --check the table is written anew (with stories: only their columns). With --check it is compared: exit 1 when a story or a
 source file is missing, or runs a file that the table says it does not, or the other way round. With --names nothing is played: a
 story or source file that the table lacks or has too many is a warning. With --missed the table is left alone: it prints the lines
-of each file that no story runs, and the share that some story runs of each folder; the last line leaves out the code that
+of each file that no story runs, and the share that some story runs of each folder; the last lines leave out the code that
 scenarios/unreached.tsv gives a reason for.
 """
 
@@ -34,7 +34,7 @@ import tree
 
 TABLE = "scenarios/reached.tsv"
 EXCUSES = "scenarios/unreached.tsv"
-PRODUCTION = "scenarios/production/"
+PRODUCTION = ("scenarios/production/", "scenarios/search/")
 FOLDERS = ("engine/", "net/")
 # A story may pass a few lines more or fewer of a file after a change elsewhere; from so many on it runs it.
 LINES_MIN = 5
@@ -236,7 +236,10 @@ def missed_text(every: set[Place], left: set[Place]) -> str:
     for folder in sorted({os.path.dirname(file) for file in lines}):
         rows.append(share_row(folder + "/", {place for place in every if os.path.dirname(place[0]) == folder}, left))
     asked = every - excused(every, tree.ROOT)
-    return "\n".join([*rows, share_row("all", every, left), share_row("without a reason to be left out", asked, left)])
+    rows.append(share_row("all", every, left))
+    for top in FOLDERS:
+        rows.append(share_row(f"{top} without a reason to be left out", {place for place in asked if place[0].startswith(top)}, left))
+    return "\n".join(rows)
 
 
 def main() -> None:
@@ -249,7 +252,8 @@ def main() -> None:
     parser.add_argument("--missed", action="store_true", help="print the lines that no story runs, do not write")
     parser.add_argument("--seeds", type=int, default=1, help="with --missed: seeds of each story (default 1)")
     parser.add_argument("--production-seeds", type=int, default=0, metavar="N",
-                        help=f"with --missed: seeds of each story in {PRODUCTION}, whose seeds differ most (default: as --seeds)")
+                        help=f"with --missed: seeds of each story in {' and '.join(PRODUCTION)}, whose seeds differ most "
+                             "(default: as --seeds)")
     parser.add_argument("stories", nargs="*", metavar="STORY", help="scenario files (default: all)")
     arguments = parser.parse_args()
     os.chdir(tree.ROOT)
