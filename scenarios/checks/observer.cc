@@ -12,6 +12,8 @@ constexpr int64_t kSuspicionsEveryNs = 1'000'000;
 constexpr int64_t kDataEveryNs = 10'000'000;
 // A failover by order ends by then, one way or the other (cluster-manual-failover-timeout).
 constexpr int64_t kOrderNs = 6'000'000'000;
+// Voters wait longer than this for later data to come back (V6 of voter.h).
+constexpr int64_t kOutlivedNs = 5'000'000'000;
 // News over slower links may come too late for an election.
 constexpr Duration kPromptLink = Duration::Millis(10);
 // Within that many node timeouts a voter must have suspected who is declared failed: the window of reports, and what clocks and
@@ -94,6 +96,7 @@ void Observer::Died(NodeNumber node) {
   reigns_.Ends(node, world_.now().ns);
   forgotten_.Died(node);
   copies_.Died(node);
+  seen.died_in_reign = data_.PlaceOf(node).reign;
   data_.Died(node);
   first_verdicts_.erase(seen.id);  // another death, another verdict
   std::erase_if(ties_, [node](const auto& tie) {
@@ -303,7 +306,11 @@ bool Observer::WasForced(int64_t at_ns) const {
 }
 
 bool Observer::WasEmptied(int64_t at_ns) const {
-  return WasEmptiedWithin(at_ns - kOrderNs + 1, at_ns);
+  return HasOrder(emptied_ns_, at_ns - kOrderNs + 1, at_ns);
+}
+
+bool Observer::OldDataLed(int64_t from_ns, int64_t to_ns) const {
+  return HasOrder(emptied_ns_, from_ns, to_ns) || HasOrder(outlived_ns_, from_ns, to_ns);
 }
 
 bool Observer::HasOrder(const std::map<NodeNumber, std::vector<int64_t>>& orders_ns,
@@ -321,7 +328,12 @@ void Observer::CheckData(NodeNumber winner) {
   data_.See(winner, hosts_[winner]->data(), {}, now_ns);
   const DataBook::Place won = data_.PlaceOf(winner);
   for (NodeNumber i = 0; i < hosts_.size(); ++i) {
-    if (i == winner || !Runs(i) || !(seen_[i].shard == seen_[winner].shard)) continue;
+    if (i == winner || !(seen_[i].shard == seen_[winner].shard)) continue;
+    if (!Runs(i)) {
+      const bool later = seen_[i].died_in_reign > won.reign;
+      if (later && seen_[i].died_ns + kOutlivedNs < now_ns) outlived_ns_[winner].push_back(now_ns);
+      continue;
+    }
     // Not for another one, at its own side of a partition.
     const bool near = data_.LastApartNs(i, winner) < now_ns - DataBook::kToldAfterNs;
     const bool paused = near && seen_[i].primary_with_slots && hosts_[i]->view()->paused();

@@ -52,9 +52,8 @@ class Observer {
   bool WasForced(int64_t at_ns) const;
   // ... to one that had no copy of its shard's data: then all of it is lost.
   bool WasEmptied(int64_t at_ns) const;
-  bool WasEmptiedWithin(int64_t from_ns, int64_t to_ns) const {
-    return HasOrder(emptied_ns_, from_ns, to_ns);
-  }
+  // Tells whether old data began to lead in that time: by such an order, or since the node with later data stayed down.
+  bool OldDataLed(int64_t from_ns, int64_t to_ns) const;
   // It was told to meet that one.
   void MayMeet(NodeNumber node, const cluster::NodeId& id) { forgotten_.MayMeet(node, id); }
   // The cluster is whole: from now on it has to serve.
@@ -101,6 +100,7 @@ class Observer {
     bool gone = false;
     int64_t born_ns = INT64_MIN / 2;  // this life, as a member
     int64_t died_ns = 0;              // the life before
+    uint64_t died_in_reign = 0;       // of its data
     int64_t heard_until_ns = 0;  // likewise, but of the last that came as far as to be a member
     // The file versions that are not on disk yet, each with the time when it was first seen.
     std::vector<std::pair<uint64_t, int64_t>> unsaved;
@@ -183,7 +183,8 @@ class Observer {
   std::map<std::pair<NodeNumber, cluster::NodeId>, int64_t> suspected_ns_;  // when last: by, of
   std::set<NodeNumber> unasked_;
   std::map<NodeNumber, std::vector<int64_t>> forced_ns_;
-  std::map<NodeNumber, std::vector<int64_t>> emptied_ns_;  // of those, who had no data
+  std::map<NodeNumber, std::vector<int64_t>> emptied_ns_;   // of those, who had no data
+  std::map<NodeNumber, std::vector<int64_t>> outlived_ns_;  // by the winner
   CopyBook copies_;
   DataBook data_;
   int64_t data_at_ns_ = 0;

@@ -30,7 +30,7 @@ struct JudgeOptions {
   bool restarts_lose = false;
   // Whether the node's process ended at that time because it was told to: then nothing may be lost, whatever leads next.
   std::function<bool(NodeNumber node, int64_t at_ns)> ended_in_order = nullptr;
-  // Whether an operator forced a node to lead in that time that had no copy of its primary's data: its own data is back then.
+  // Whether a node without a copy of its primary's data began to lead in that time, by order or as the last one left: its own data is back then.
   std::function<bool(int64_t from_ns, int64_t to_ns)> old_data_forced = nullptr;
 };
 

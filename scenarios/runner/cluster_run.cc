@@ -533,7 +533,7 @@ class ClusterRun final : private WorldRun {
     judge.hurt = [this](std::optional<NodeNumber> node, int64_t from_ns, int64_t to_ns) {
       return DiedUntold(node, from_ns, to_ns) || WasCutOff(to_ns) || observer_->WasEmptied(to_ns);
     };
-    judge.old_data_forced = std::bind_front(&Observer::WasEmptiedWithin, observer_.get());
+    judge.old_data_forced = std::bind_front(&Observer::OldDataLed, observer_.get());
     judge.restarts_lose = !LogsAlways() && !scenario_.cluster.restarts_keep;
     judge.ended_in_order = [this](NodeNumber node, int64_t at_ns) {
       return orderly_ends_.contains({node, at_ns});
