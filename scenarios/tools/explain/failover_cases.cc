@@ -478,7 +478,7 @@ class CaseSorter {
                             other.back_ns == kNever;
                    }) != nullptr;
     if (one.primary != kNoNode) {
-      one.guessed |= state.doubted_primary == one.primary;
+      one.guessed |= state.doubted_primary == one.primary || one.of_replica;
       one.guessed |= nodes_[one.primary].slotless_ns > named_ns;
       one.guessed |= std::exchange(nodes_[one.primary].replaced_ns, at_ns) > at_ns - kNewsNs;
     }
