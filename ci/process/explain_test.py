@@ -43,7 +43,7 @@ class RealLogs(unittest.TestCase):
         self.assertEqual(found, sorted(found))
 
     def test_a_failover_of_norn(self) -> None:
-        self.assertIn("7301 failed, and 7304 took over: its slots had no primary for 0.4 s", told(*logs("norn")))
+        self.assertIn("7301 failed, and 7304 took over: its slots had no primary for at least 0.4 s", told(*logs("norn")))
 
     def test_a_majority_was_lost(self) -> None:
         story = told(*logs("no_majority"))
@@ -120,7 +120,7 @@ class Fragments(unittest.TestCase):
                       f"two - 12:M 17 Nov 21:22:20.123 * Clear FAIL state for node {A}: is reachable again and nobody is serving its slots",
                       f"one - 11:M 17 Nov 21:22:30.717 * FAIL message received from {B} about {A}")
         self.assertIn("Told from the logs of one and two.", story)
-        self.assertIn("21:22:08.747 a1a1a1a1 failed, and came back by 21:22:20.123: no replica took over.", story)
+        self.assertIn("21:22:08.747 a1a1a1a1 failed, and came back by 21:22:20.123: most likely no replica took over.", story)
         self.assertIn("21:22:30.717 a1a1a1a1 failed.", story)
 
     def test_a_replica_that_fails_is_no_outage(self) -> None:
@@ -291,7 +291,10 @@ class Proof(unittest.TestCase):
         self.assertIn("had no primary for at least 0.6 s", paste(*self.OLD, *log(
             "r", *self.FOLLOWS, "5 S Connection with master lost.", "5 S Successful partial resynchronization with master.",
             f"20 S {FAILS}", *self.WINS)))
-        self.assertIn("had no primary for 3.6 s", paste(*self.OLD, *replica, *log("q", self.FOLLOWS[1], "17 S Connection with master lost.")))
+        other = (self.FOLLOWS[1], "17 S Connection with master lost.")
+        self.assertIn("had no primary for 3.6 s", paste(*self.OLD, *replica, *log("q", *other, f"20 S {FAILS}")))
+        # Its log ends there, so it may have reconnected.
+        self.assertIn("had no primary for at least 0.6 s", paste(*self.OLD, *replica, *log("q", *other)))
 
     def test_a_replica_may_have_moved_to_another_shard(self) -> None:
         def story(second: int) -> str:

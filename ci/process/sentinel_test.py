@@ -6,9 +6,20 @@ import unittest
 
 from harness import HOST, Server, free_port, wait_for
 from replication import REDIS, ReplicationCase, linked
+from wire import WireError
 
 NAME = "norn"
 SENTINELS, QUORUM = 3, 2
+
+
+def await_role(condition, what, limit_s=60):
+    """As wait_for. A sentinel that changes a server's role closes the connections of its clients."""
+    def holds():
+        try:
+            return condition()
+        except (WireError, ConnectionError):
+            return False
+    wait_for(holds, what, limit_s)
 
 
 class Sentinels(ReplicationCase):
@@ -60,7 +71,7 @@ class Sentinels(ReplicationCase):
             addresses = [s.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", NAME) for s in self.sentinels]
             return all(address == [HOST.encode(), b"%d" % server.port] for address in addresses)
         wait_for(agreed, "the sentinels agree on the primary", 60)
-        wait_for(lambda: server.ask("ROLE")[0] == b"master", "it knows that it is", 10)
+        await_role(lambda: server.ask("ROLE")[0] == b"master", "it knows that it is", 10)
 
     def give_back(self, server):
         """Ordered again where a sentinel refuses or gives up, since it has not heard for long that the replica is well."""
@@ -90,11 +101,11 @@ class Sentinels(ReplicationCase):
         self.second = self.again(self.second)
         self.assertEqual(self.second.ask("ROLE")[0], b"master", "by the file that Sentinel had it write")
         self.first = self.again(self.first)
-        wait_for(lambda: linked(self.first), "the old primary follows the new one", 60)
+        await_role(lambda: linked(self.first), "the old primary follows the new one")
         self.holds(self.first, 2)
 
         self.give_back(self.first)
-        wait_for(lambda: linked(self.second), "the roles are those of the beginning", 60)
+        await_role(lambda: linked(self.second), "the roles are those of the beginning")
         with self.first.wire() as wire:
             wire.run("SET", "k2", "2")
             self.assertEqual(wire.run("WAIT", 1, 10_000), 1)
