@@ -139,7 +139,12 @@ class BigSlotDrill {
     }
     site_.Block(target, source, true);
     const Words write = {"SET", KeyName(kSlotWriters, 0), NextText()};
-    Link(site_, target).Call(write);
+    // Its other threads hear of the slot a moment later.
+    Link link(site_, target, Link::Errors::kOfDataPass);
+    site_.Await(CheckId::kErrorsJustified, Duration::Seconds(1), [&] {
+      const Reply reply = link.Call(write);
+      return reply.IsError() ? reply.text : std::string();
+    });
     Apply(write);
     site_.Sleep(kLongSilence);
     site_.Block(target, source, false);
