@@ -172,7 +172,12 @@ TEST_F(ListCommands, WrongTypesAreRefused) {
 }
 
 TEST_F(ListCommands, EncodingsDumpRestoreAndCopy) {
-  for (int i = 0; i < 5000; ++i) Run(fmt::format("RPUSH big element{}", i));
+  // In few commands: one mode of these tests compares the whole list after each write.
+  for (int i = 0; i < 5000;) {
+    std::string push = "RPUSH big";
+    for (const int end = i + 100; i < end; ++i) push += fmt::format(" element{}", i);
+    Run(push);
+  }
   Run("RPUSH small a 1");
   Session({{"OBJECT ENCODING small", "$listpack"}, {"OBJECT ENCODING big", "$quicklist"}});
   for (const std::string name : {"small", "big"}) {
