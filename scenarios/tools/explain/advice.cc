@@ -85,7 +85,7 @@ class Adviser {
     for (const Event& event : incident_.events) {
       if (event.node != replica) continue;
       if (event.kind == Kind::kStarted || event.kind == Kind::kCopiesAll) empty = true;
-      if (event.kind == Kind::kHasCopied || event.kind == Kind::kResumes) empty = false;
+      if (event.is_connection()) empty = false;
     }
     return empty || Has(Reason::kNoData) || Has(Reason::kForeignData);
   }

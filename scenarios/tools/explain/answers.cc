@@ -29,7 +29,7 @@ std::vector<size_t> PrimariesLostAbout(const Incident& incident, const RoleBook&
                                        int64_t at_ns) {
   std::map<size_t, size_t> lost;  // by replica
   for (const Event& event : incident.events) {
-    if (event.kind == Kind::kHasCopied || event.kind == Kind::kResumes) lost.erase(event.node);
+    if (event.is_connection()) lost.erase(event.node);
     if (event.kind == Kind::kLosesPrimary && std::llabs(event.at_ns - at_ns) < 10 * kEarlierNs &&
         roles.HasOwnPrimary(event.node, event.at_ns)) {
       lost[event.node] = roles.PrimaryOf(event.node, event.at_ns);
@@ -171,7 +171,7 @@ class Investigation {
     const Event* verdict = nullptr;
     for (const Event& event : incident_.events) {
       if (event.at_ns > std::min(failover_.declared_ns, End())) break;
-      const bool says = event.kind == Kind::kDeclaresFailed || event.kind == Kind::kHearsFailed;
+      const bool says = event.is_verdict();
       if (says && event.about == replica && verdict == nullptr) verdict = &event;
       const bool lives =
           event.node == replica || (event.kind == Kind::kSeesAgain && event.about == replica);
@@ -251,9 +251,8 @@ class Investigation {
     for (const Event& event : incident_.events) {
       if (event.node != replica || event.at_ns > End()) continue;
       if (event.kind == Kind::kStarted) start = &event;
-      if (event.kind == Kind::kHasCopied || event.kind == Kind::kResumes ||
-          event.kind == Kind::kLosesPrimary || event.kind == Kind::kCallsElection ||
-          event.kind == Kind::kPlansElection) {
+      if (event.is_connection() || event.kind == Kind::kLosesPrimary ||
+          event.kind == Kind::kCallsElection || event.kind == Kind::kPlansElection) {
         start = nullptr;
       }
     }
@@ -269,7 +268,7 @@ class Investigation {
     const Event* lost = nullptr;
     for (const Event& event : incident_.events) {
       if (event.node != replica || event.at_ns > End()) continue;
-      const bool connected = event.kind == Kind::kHasCopied || event.kind == Kind::kResumes;
+      const bool connected = event.is_connection();
       if (event.kind == Kind::kLosesPrimary && lost == nullptr) lost = &event;
       if (connected) lost = nullptr;
     }
@@ -344,8 +343,7 @@ class Investigation {
       const Event& denial = incident_.events[vote];
       if (denial.reason != Reason::kPrimaryUp) continue;
       for (const Event& event : incident_.events) {
-        const bool verdict =
-            event.kind == Kind::kDeclaresFailed || event.kind == Kind::kHearsFailed;
+        const bool verdict = event.is_verdict();
         if (!verdict || event.node != denial.node || event.about != failover_.primary) continue;
         if (event.at_ns < denial.at_ns) continue;
         Say(

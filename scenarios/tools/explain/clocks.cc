@@ -81,7 +81,7 @@ Leads BoundsOf(const Incident& incident) {
 Leads SightingsOf(const Incident& incident) {
   std::vector<const Event*> verdicts;
   for (const Event& event : incident.events) {
-    if (event.kind == Kind::kDeclaresFailed || event.kind == Kind::kHearsFailed) {
+    if (event.is_verdict()) {
       verdicts.push_back(&event);
     }
   }

@@ -409,8 +409,7 @@ class Finder {
       witnessed |= event.kind == Kind::kSeesAgain && event.about == one.primary &&
                    event.amount == Incident::kSeenWithSlots && event.at_ns == one.served_ns;
       if (event.at_ns >= one.from_ns()) {
-        const bool verdict =
-            event.kind == Kind::kDeclaresFailed || event.kind == Kind::kHearsFailed;
+        const bool verdict = event.is_verdict();
         if (verdict && event.about == one.primary) accusers.insert(event.node);
         if (event.kind == Kind::kClusterDown && accusers.contains(event.node))
           down.insert(event.node);

@@ -119,8 +119,7 @@ class Drawing {
   bool IsMissed(const Event& last) const {
     return std::ranges::any_of(incident_.events, [&last](const Event& event) {
       if (event.at_ns < last.at_ns) return false;
-      const bool verdict = event.kind == Kind::kSuspects || event.kind == Kind::kDeclaresFailed ||
-                           event.kind == Kind::kHearsFailed;
+      const bool verdict = event.kind == Kind::kSuspects || event.is_verdict();
       return (verdict && event.about == last.node) ||
              (event.kind == Kind::kStarted && event.node == last.node);
     });
@@ -176,7 +175,7 @@ class Drawing {
       }
     }
     for (const Event& event : incident_.events) {
-      const bool verdict = event.kind == Kind::kDeclaresFailed || event.kind == Kind::kHearsFailed;
+      const bool verdict = event.is_verdict();
       if (event.kind == Kind::kStopped || event.kind == Kind::kCrashed) {
         Note(event.node, Track::kLife, event.at_ns, {.value = "down"});
       } else if (event.kind == Kind::kLastSign && IsMissed(event)) {

@@ -120,7 +120,7 @@ class RestartWatch {
     if (event.kind == Kind::kLosesPrimary || event.kind == Kind::kLoaded) node.loaded = nullptr;
     if (event.kind == Kind::kLoaded) node.loaded = &event;
     if (event.kind == Kind::kHasCopied) Copied(event, node);
-    if (event.kind == Kind::kHasCopied || event.kind == Kind::kResumes) node.lost = nullptr;
+    if (event.is_connection()) node.lost = nullptr;
     if (event.kind == Kind::kIsReplica || event.kind == Kind::kFollows) node.restart = kNoRestart;
     if (node.restart == kNoRestart) return;
     Restart& restart = restarts_[node.restart];
@@ -218,7 +218,7 @@ std::vector<SentinelAnswer> UnconfirmedFailures(const Incident& incident) {
   const Incident::Event* down = nullptr;
   for (const Incident::Event& event : incident.events) {
     if (event.kind == Kind::kSuspects) suspicions.try_emplace(event.about, &event);
-    if (event.kind == Kind::kDeclaresFailed || event.kind == Kind::kHearsFailed) {
+    if (event.is_verdict()) {
       declared.insert(event.about);
     }
     if (event.kind == Kind::kClusterDown && down == nullptr) down = &event;

@@ -294,7 +294,7 @@ class Watching {
     std::map<size_t, const Event*> losses;  // by replica
     for (const Event& event : incident_.events) {
       if (event.at_ns > state.promoted_ns) break;
-      if (event.kind == Kind::kHasCopied || event.kind == Kind::kResumes) losses.erase(event.node);
+      if (event.is_connection()) losses.erase(event.node);
       if (event.kind == Kind::kLosesPrimary && event.at_ns < state.down_ns)
         losses[event.node] = &event;
       const auto loss = losses.find(event.node);
@@ -479,7 +479,7 @@ class Watching {
   void AddRefusals(const Event& told, SentinelAnswer& answer) const {
     for (const Event& event : incident_.events) {
       if (event.node != told.node || event.at_ns < told.at_ns) continue;
-      if (event.kind == Kind::kHasCopied || event.kind == Kind::kResumes) {
+      if (event.is_connection()) {
         answer.reasons.push_back(
             fmt::format("It was in sync with that primary at {}.", Clock(event.at_ns)));
         return;
@@ -534,8 +534,7 @@ std::vector<SentinelAnswer> LostPrimaries(const Incident& incident) {
   std::map<size_t, std::pair<const Event*, const Event*>>
       losses;  // by replica: the first sign, the last
   for (const Event& event : incident.events) {
-    if (event.kind == Kind::kHasCopied || event.kind == Kind::kResumes ||
-        event.kind == Kind::kIsPrimary) {
+    if (event.is_connection() || event.kind == Kind::kIsPrimary) {
       losses.erase(event.node);
     } else if (event.kind >= Kind::kLosesPrimary && event.kind <= Kind::kIsRefused) {
       losses.try_emplace(event.node, &event, &event).first->second.second = &event;

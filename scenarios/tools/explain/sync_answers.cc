@@ -47,8 +47,7 @@ std::string_view SyncAdvice(SyncNews news) {
 // Tells whether `later`, of the same node, ends a refusal.
 bool EndsRefusal(SyncNews refusal, const Incident::Event& later) {
   using Kind = Incident::Kind;
-  if (later.kind == Kind::kStarted || later.kind == Kind::kWinsElection ||
-      later.kind == Kind::kHasCopied || later.kind == Kind::kResumes) {
+  if (later.kind == Kind::kStarted || later.kind == Kind::kWinsElection || later.is_connection()) {
     return true;
   }
   if (later.kind == Kind::kFollows) return refusal != SyncNews::kOutsider;

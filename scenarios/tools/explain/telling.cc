@@ -94,9 +94,7 @@ class Gathering {
     return std::any_of(incident_.events.begin(), incident_.events.end(),
                        [&last](const Event& event) {
                          if (event.at_ns < last.at_ns) return false;
-                         const bool verdict = event.kind == Kind::kSuspects ||
-                                              event.kind == Kind::kDeclaresFailed ||
-                                              event.kind == Kind::kHearsFailed;
+                         const bool verdict = event.kind == Kind::kSuspects || event.is_verdict();
                          return (verdict && event.about == last.node) ||
                                 (event.kind == Kind::kStarted && event.node == last.node);
                        });
