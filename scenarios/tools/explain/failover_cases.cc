@@ -16,7 +16,7 @@ class CaseSorter {
   std::vector<FailoverCase> Sort() {
     for (const Event& event : incident_.events) {
       NodeState& state = nodes_[event.node];
-      state.last_ns = event.at_ns;
+      if (!event.is_vote()) state.last_ns = event.at_ns;
       const bool won = event.kind == Kind::kWinsElection || event.kind == Kind::kConfirmed;
       if (won && event.epoch != 0) state.elections[event.epoch] = event.kind;
     }

@@ -337,13 +337,11 @@ class Finder {
     }
     bool covers = false, goes_on = false, leads = false, settled = false;
     for (const Event& event : incident_.events) {
-      const bool vote = event.kind == Kind::kGrantsVote || event.kind == Kind::kDeniesVote;
-      if (vote && event.about == candidate && attempt.epoch != 0 && event.epoch > attempt.epoch &&
-          event.at_ns >= attempt.asked_ns + kSecondNs) {
+      if (event.is_vote() && event.about == candidate && attempt.epoch != 0 &&
+          event.epoch > attempt.epoch && event.at_ns >= attempt.asked_ns + kSecondNs) {
         settled |= goes_on;
       }
-      // Other nodes may have told of its votes.
-      if (event.node != candidate || vote) continue;
+      if (event.node != candidate || event.is_vote()) continue;
       const bool wins = event.kind == Kind::kWinsElection || event.kind == Kind::kConfirmed;
       if (wins && event.epoch != 0 && event.epoch == attempt.epoch) return false;
       covers |= event.at_ns <= attempt.asked_ns;
@@ -461,11 +459,13 @@ class Finder {
       if (roles_.RoleOf(node, at_ns) != RoleBook::Role::kPrimary) return false;
     }
     for (const Event& event : incident_.events) {
-      if (event.node != node || event.at_ns < from_ns) continue;
+      if (event.node != node || event.at_ns < from_ns || event.is_vote()) continue;
       if (event.kind == Kind::kIsReplica || event.kind == Kind::kFollows ||
           event.kind == Kind::kWinsElection) {
         return false;
       }
+      // The lines of a later life prove nothing: those of the life in between may be lost.
+      if (event.kind == Kind::kStarted && event.at_ns > to_ns + kClockNs) return false;
       if (event.at_ns >= to_ns && event.kind == Kind::kClusterUp) return true;
       if (event.at_ns >= to_ns + kSoonNs) return true;
     }

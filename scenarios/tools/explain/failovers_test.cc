@@ -109,6 +109,31 @@ TEST_F(FewLines, AReplicaThatWasAwayMayHaveNoticedLate) {
   EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for at least 5.5 s"));
 }
 
+TEST_F(FewLines, AReplicaThatOthersSeeMoveHasNotLostItsPrimary) {
+  Lose(20'000);
+  Declare(25'000);
+  Elect(25'500);
+  EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for 5.5 s"));
+  Say('c', 'M', 20'001,
+      "Node " + Id('b') + " () is now a replica of node " + Id('c') + " () in shard " + Id('d'));
+  EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for at least 0.5 s"));
+}
+
+TEST_F(FewLines, VotesThatOthersTellOfDoNotShowThatAPrimaryStayedOne) {
+  Declare(20'000);
+  SeeAgain(25'000, 'a', "is reachable again.");
+  Say('b', 'S', 40'000,
+      "Ballot 12 denied by " + Id('a') + ": another replica has more data; it promised 11");
+  Say('a', 'M', 50'000, "oO0OoO0OoO0Oo Redis is starting");
+  const auto outcome = [this] {
+    Last();
+    return FindFailovers(incident_).front().outcome;
+  };
+  EXPECT_EQ(outcome(), Failover::Outcome::kNotKnown);
+  Say('a', 'M', 25'000, "Cluster state changed: ok");
+  EXPECT_EQ(outcome(), Failover::Outcome::kReturned);
+}
+
 TEST_F(FewLines, AConnectionWithoutANameMayBeWithAnotherPrimary) {
   Declare(25'000);
   Elect(25'500);

@@ -132,6 +132,8 @@ struct Incident {
 
     bool is_connection() const { return kind == Kind::kHasCopied || kind == Kind::kResumes; }
     bool is_verdict() const { return kind == Kind::kDeclaresFailed || kind == Kind::kHearsFailed; }
+    // The candidate may have told of it, so it does not show that the voter's own log covers that time.
+    bool is_vote() const { return kind == Kind::kGrantsVote || kind == Kind::kDeniesVote; }
   };
 
   std::vector<Node> nodes;

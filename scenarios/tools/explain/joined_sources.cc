@@ -93,18 +93,15 @@ void JoinSources(std::vector<LogSource>& logs, std::vector<LogSource> recorded) 
 }
 
 void DropRetoldVotes(Incident& incident) {
-  const auto is_vote = [](const Incident::Event& event) {
-    return event.kind == Kind::kGrantsVote || event.kind == Kind::kDeniesVote;
-  };
   const auto key = [](const Incident::Event& event) {
     return std::tuple(event.node, event.about, event.epoch);
   };
   std::set<std::tuple<size_t, size_t, uint64_t>> recorded;
   for (const Incident::Event& event : incident.events) {
-    if (is_vote(event) && event.line.empty()) recorded.insert(key(event));
+    if (event.is_vote() && event.line.empty()) recorded.insert(key(event));
   }
   std::erase_if(incident.events, [&](const Incident::Event& event) {
-    return is_vote(event) && !event.line.empty() && recorded.contains(key(event));
+    return event.is_vote() && !event.line.empty() && recorded.contains(key(event));
   });
 }
 

@@ -150,6 +150,21 @@ TEST(LogIncident, LinesFromWhenAnotherLogHadTheIdAreOfAnotherNode) {
   EXPECT_EQ(incident.nodes[up->node].id, "");
 }
 
+TEST(LogIncident, ALogThatVotesForItsIdHasAnotherSinceItsStart) {
+  const auto id_at_the_end = [](const std::string& candidate) {
+    const Incident incident =
+        Read({{"a", Line(1, 'M', "Node configuration loaded, I'm " + kA) +
+                        Line(20, 'M', "oO0OoO0OoO0Oo Redis is starting") +
+                        Line(25, 'M', "Cluster state changed: fail") +
+                        Line(29, 'M', "Failover auth granted to " + candidate + " for epoch 7")}});
+    const auto down =
+        std::ranges::find(incident.events, Kind::kClusterDown, &Incident::Event::kind);
+    return down == incident.events.end() ? "no event" : incident.nodes[down->node].id;
+  };
+  EXPECT_EQ(id_at_the_end(kB), kA);
+  EXPECT_EQ(id_at_the_end(kA), "");
+}
+
 TEST(LogIncident, NodesFilesGiveAddressesAndPrimaries) {
   const std::string nodes = kA + " 10.0.0.1:7001@17001 master - 0 0 1 connected 0-5460\n" + kB +
                             " 10.0.0.2:7002@17002 slave " + kA + " 0 0 1 connected\n";

@@ -143,8 +143,10 @@ bool OutageBegin::IsVoid(const Event& lost, int64_t until_ns) const {
       return &event > &lost;
     }
     // It left its primary for another one, or asked it for data again.
-    const bool leaves = event.kind == Kind::kToldToFollow && event.node == lost.node &&
-                        std::llabs(event.at_ns - lost.at_ns) < kClockNs;
+    const bool moves =
+        (event.kind == Kind::kToldToFollow && event.node == lost.node) ||
+        (event.kind == Kind::kSeesReplica && event.about == lost.node && event.from != primary);
+    const bool leaves = moves && std::llabs(event.at_ns - lost.at_ns) < kClockNs;
     const bool asks = event.kind == Kind::kServesReplica && event.about == lost.node &&
                       event.at_ns > lost.at_ns && event.at_ns < until_ns;
     if (leaves || asks) return true;

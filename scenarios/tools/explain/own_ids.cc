@@ -166,13 +166,32 @@ std::string BestOf(const std::map<std::string, size_t>& scores) {
   return "";
 }
 
-// Tells whether the log declares a node failed whose id it takes later.
+// No node logs a verdict on itself or a vote for itself, so the writer of such a line did not have that id.
+bool NamesAsAnother(const LogSource::Line& line, const std::string& id) {
+  if (!line.meaning || line.meaning->about.id != id) return false;
+  const Kind kind = line.meaning->kind;
+  return kind == Kind::kDeclaresFailed || kind == Kind::kHearsFailed || kind == Kind::kGrantsVote;
+}
+
 bool NamesItsLaterId(const LogSource& source) {
   return std::ranges::any_of(source.lines, [&source](const LogSource::Line& line) {
-    return line.at_ns < source.id_ns && line.meaning && line.meaning->about.id == source.id &&
-           (line.meaning->kind == Kind::kDeclaresFailed ||
-            line.meaning->kind == Kind::kHearsFailed);
+    return line.at_ns < source.id_ns && NamesAsAnother(line, source.id);
   });
+}
+
+// Returns since when the log may have had another id, if a line shows that it had one in the end; otherwise INT64_MAX.
+int64_t LeftItsIdAt(const LogSource& source) {
+  const auto later = [&source](const LogSource::Line& line) {
+    return line.at_ns > source.last_id_ns + kAtOnceNs;
+  };
+  const auto proof = std::ranges::find_if(source.lines, [&](const LogSource::Line& line) {
+    return later(line) && NamesAsAnother(line, source.id);
+  });
+  if (proof == source.lines.end()) return INT64_MAX;
+  const auto start = std::find_if(source.lines.begin(), proof, [&](const LogSource::Line& line) {
+    return later(line) && line.meaning && line.meaning->kind == Kind::kStarted;
+  });
+  return (start != proof ? start : std::ranges::find_if(source.lines, later))->at_ns;
 }
 
 // Returns the part of the log that begins with a start at that time, and leaves the part before it. nullopt: there is none before it.
@@ -239,7 +258,9 @@ void SplitWhereIdsMove(std::vector<LogSource>& sources) {
       came |= other.id_ns + kAtOnceNs < source.id_ns && !source.lines.empty() &&
               source.lines.front().at_ns + kAtOnceNs < other.last_ns;
     }
-    if (left_ns < source.last_ns - kAtOnceNs) {
+    if (left_ns >= source.last_ns - kAtOnceNs) left_ns = INT64_MAX;
+    left_ns = std::min(left_ns, LeftItsIdAt(source));
+    if (left_ns != INT64_MAX) {
       if (std::optional<LogSource> rest = SplitAt(sources[i], left_ns)) {
         rest->id.clear();
         rest->id_ns = left_ns;
@@ -261,8 +282,7 @@ std::string PaddedId(std::string_view word) {
     if (c < 0x80 && std::isalnum(c) != 0) id += static_cast<char>(std::tolower(c));
   }
   if (id.empty() || id.size() >= cluster::kNodeIdChars) return std::string(word);
-  id.resize(cluster::kNodeIdChars, 'z');
-  return id;
+  return fmt::format("{:z<{}}", id, cluster::kNodeIdChars);
 }
 
 void ExpandShortIds(std::vector<LogSource>& sources, const std::vector<cluster::NodeLine>& nodes) {

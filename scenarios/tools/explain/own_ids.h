@@ -19,7 +19,7 @@ std::string PaddedId(std::string_view word);
 // Gives each node one id in all sources: a short id becomes the only longer one that begins with it.
 void ExpandShortIds(std::vector<LogSource>& sources, const std::vector<cluster::NodeLine>& nodes);
 
-// Splits each log that has lines from a time at which another log had its id. Those are of another node, whose "I'm ID" is missing.
+// Splits each log that has lines from a time at which another node had its id. Those are of another node, whose "I'm ID" is missing.
 void SplitWhereIdsMove(std::vector<LogSource>& sources);
 
 }  // namespace norn::scenarios

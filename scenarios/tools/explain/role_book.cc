@@ -14,7 +14,7 @@ RoleBook::RoleBook(const Incident& incident) : last_ns_(incident.nodes.size(), I
         {{.role = follows ? Role::kReplica : Role::kUnknown, .primary = node.primary}});
   }
   for (const Incident::Event& event : incident.events) {
-    last_ns_[event.node] = event.at_ns;
+    if (!event.is_vote()) last_ns_[event.node] = event.at_ns;
     AddOwn(event);
     if (event.about != Incident::kNoNode) AddHearsay(event);
   }

@@ -39,6 +39,7 @@ class TruthJudge {
             {node, run.PrimaryOf(node, span.from_ns - 1), span.from_ns, span.state.epoch});
       }
     }
+    AddRecaptures();
     std::ranges::stable_sort(promotions_, {}, &Promotion::at_ns);
   }
 
@@ -114,6 +115,20 @@ class TruthJudge {
     uint64_t epoch;
     bool told = false;
   };
+
+  // A primary that wins a later epoch than its successor takes the slots back, without a change of its role. No line need tell that.
+  void AddRecaptures() {
+    for (const Promotion& first : std::vector(promotions_)) {
+      if (first.primary == TrueRun::kNoNode) continue;
+      for (const Timeline::Span& span : run_.nodes[first.primary].spans) {
+        if (span.track != Track::kRole || span.to_ns <= first.at_ns) continue;
+        if (span.state.value != "primary") break;
+        if (span.state.epoch <= first.epoch || span.from_ns < first.at_ns) continue;
+        promotions_.push_back({first.primary, first.winner, span.from_ns, span.state.epoch, true});
+        break;
+      }
+    }
+  }
 
   void JudgeOutcome(const Failover& said) {
     Locate(World(said.served_ns == Failover::kNever ? said.from_ns() : said.served_ns));
