@@ -22,7 +22,7 @@ class Adviser {
 
   std::vector<std::string> Advise() {
     // Slots that are served need nothing, and what is not known is for the logs that are missing.
-    const bool refused = Has(Reason::kOldSlots) && !IsSolved();
+    const bool refused = !IsSolved() && !failover_.replicas.empty() && Has(Reason::kOldSlots);
     if (refused) AddOldSlots();
     if (failover_.outcome != Outcome::kNobody || failover_.replicas.empty()) return advice_;
     if (failover_.manual && !refused) return advice_;
@@ -38,9 +38,9 @@ class Adviser {
   }
 
   bool Has(Reason reason) const {
-    return std::ranges::any_of(incident_.events, [&](const Event& event) {
+    return std::ranges::any_of(incident_.Since(failover_.from_ns()), [&](const Event& event) {
       const size_t replica = event.kind == Kind::kDeniesVote ? event.about : event.node;
-      return event.reason == reason && event.at_ns >= failover_.from_ns() &&
+      return event.reason == reason &&
              std::ranges::find(failover_.replicas, replica) != failover_.replicas.end();
     });
   }

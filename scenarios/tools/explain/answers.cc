@@ -7,9 +7,9 @@
 #include <iterator>
 #include <map>
 #include <set>
+#include <span>
 #include <utility>
 
-#include "scenarios/tools/explain/role_book.h"
 #include "scenarios/tools/explain/sentences.h"
 
 namespace norn::scenarios {
@@ -23,12 +23,14 @@ using Outcome = Failover::Outcome;
 constexpr int64_t kEarlierNs = 2'000'000'000;
 // A vote takes milliseconds; one that comes later is worth a word.
 constexpr int64_t kLateNs = 1'000'000'000;
+// Two replicas that ask in one epoch do so within this time.
+constexpr int64_t kRivalsNs = 120'000'000'000;
 
 // Returns the primaries that a replica lost at about that time, and did not reach again.
 std::vector<size_t> PrimariesLostAbout(const Incident& incident, const RoleBook& roles,
                                        int64_t at_ns) {
   std::map<size_t, size_t> lost;  // by replica
-  for (const Event& event : incident.events) {
+  for (const Event& event : incident.Since(at_ns - 10 * kEarlierNs)) {
     if (event.is_connection()) lost.erase(event.node);
     if (event.kind == Kind::kLosesPrimary && std::llabs(event.at_ns - at_ns) < 10 * kEarlierNs &&
         roles.HasOwnPrimary(event.node, event.at_ns)) {
@@ -43,8 +45,8 @@ std::vector<size_t> PrimariesLostAbout(const Incident& incident, const RoleBook&
 
 class Investigation {
  public:
-  Investigation(const Incident& incident, const Failover& failover)
-      : incident_(incident), failover_(failover), roles_(incident) {}
+  Investigation(const Incident& incident, const RoleBook& roles, const Failover& failover)
+      : incident_(incident), failover_(failover), roles_(roles) {}
 
   std::vector<ReplicaAnswer> Answers() {
     std::vector<ReplicaAnswer> answers;
@@ -95,6 +97,13 @@ class Investigation {
                ? std::min(incident_.end_ns, failover_.seen_again_ns)
                : incident_.end_ns;
   }
+  // Returns the events from the replica's last connection before `at_ns` to the end of the failover.
+  std::span<const Event> SinceConnection(size_t replica, int64_t at_ns) const {
+    const Event* const last = incident_.LastUntil(at_ns, [replica](const Event& event) {
+      return event.node == replica && event.is_connection();
+    });
+    return incident_.Between(last != nullptr ? last->at_ns : INT64_MIN, End());
+  }
 
   void AddWhyNot(size_t replica) {
     const bool replaced = IsKnownNot(replica) && failover_.winner != Incident::kNoNode;
@@ -132,10 +141,10 @@ class Investigation {
   void AddManualTimeout(size_t replica) {
     const Event* timeout = nullptr;
     bool has_data = false;
-    for (const Event& event : incident_.events) {
+    for (const Event& event : incident_.Between(Known(), End())) {
       const bool party =
           event.node == replica || (failover_.manual && event.node == failover_.primary);
-      if (!party || event.at_ns < Known() || event.at_ns > End()) continue;
+      if (!party) continue;
       has_data |= event.kind == Kind::kHasAllData;
       if (event.kind != Kind::kHandoverTimedOut) continue;
       timeout = &event;
@@ -166,26 +175,31 @@ class Investigation {
               "answer, or the replica was too far behind"));
   }
 
+  // Returns the first verdict on the node since its last sign of life, or null.
+  const Event* VerdictOn(size_t node, int64_t until_ns) const {
+    const Event* const life = incident_.LastUntil(until_ns, [node](const Event& event) {
+      return event.node == node || (event.kind == Kind::kSeesAgain && event.about == node);
+    });
+    for (const Event& event :
+         incident_.Between(life != nullptr ? life->at_ns : INT64_MIN, until_ns)) {
+      if (event.is_verdict() && event.about == node && (life == nullptr || &event > life))
+        return &event;
+    }
+    return nullptr;
+  }
+
   // The replica was not there itself, as far as its log shows.
   bool WasAway(size_t replica) {
-    const Event* verdict = nullptr;
-    for (const Event& event : incident_.events) {
-      if (event.at_ns > std::min(failover_.declared_ns, End())) break;
-      const bool says = event.is_verdict();
-      if (says && event.about == replica && verdict == nullptr) verdict = &event;
-      const bool lives =
-          event.node == replica || (event.kind == Kind::kSeesAgain && event.about == replica);
-      if (lives) verdict = nullptr;
-    }
+    const Event* const verdict = VerdictOn(replica, std::min(failover_.declared_ns, End()));
     if (verdict != nullptr && IsKnownNot(replica) &&
         std::ranges::find(failover_.attempts, replica, &Attempt::candidate) ==
             failover_.attempts.end()) {
-      const auto back = std::ranges::find_if(incident_.events, [&](const Event& event) {
-        return event.at_ns > verdict->at_ns && event.at_ns <= End() &&
-               ((event.node == replica && event.kind == Kind::kStarted) ||
-                (event.about == replica && event.kind == Kind::kSeesAgain));
+      const std::span<const Event> later = incident_.Between(verdict->at_ns + 1, End());
+      const auto back = std::ranges::find_if(later, [replica](const Event& event) {
+        return (event.node == replica && event.kind == Kind::kStarted) ||
+               (event.about == replica && event.kind == Kind::kSeesAgain);
       });
-      const bool stayed_away = back == incident_.events.end();
+      const bool stayed_away = back == later.end();
       Say(fmt::format("It had been declared failed itself, at {}{}.",
                       ClockText(incident_, verdict->at_ns),
                       stayed_away ? "" : ", and was back at " + ClockText(incident_, back->at_ns)));
@@ -197,10 +211,8 @@ class Investigation {
       }
       return false;
     }
-    const Event* last = nullptr;
-    for (const Event& event : incident_.events) {
-      if (event.node == replica && event.at_ns <= Known()) last = &event;
-    }
+    const Event* const last = incident_.LastUntil(
+        Known(), [replica](const Event& event) { return event.node == replica; });
     const bool gone = last != nullptr && !(failover_.manual && last->at_ns == Known()) &&
                       (last->kind == Kind::kStopped || last->kind == Kind::kCrashed ||
                        last->kind == Kind::kLastSign) &&
@@ -219,9 +231,8 @@ class Investigation {
         failover_.attempts.end()) {
       return "";
     }
-    for (const Event& event : incident_.events) {
+    for (const Event& event : incident_.Between(Known(), End())) {
       if (event.node != replica || event.kind != Kind::kPlansElection) continue;
-      if (event.at_ns < Known() || event.at_ns > End()) continue;
       return fmt::format(": {} would have asked for votes at {} ({})", Name(replica),
                          ClockText(incident_, event.at_ns + event.amount * 1'000'000),
                          event.details);
@@ -233,9 +244,8 @@ class Investigation {
   void AddOwnReasons(size_t replica) {
     std::set<Reason> said = {Reason::kWaiting, Reason::kExpired, Reason::kNoMajority,
                              Reason::kHopeless, Reason::kOvertaken};
-    for (const Event& event : incident_.events) {
+    for (const Event& event : SinceConnection(replica, Known())) {
       const bool concerns = event.node == replica && event.kind == Kind::kCannotElect &&
-                            event.at_ns <= End() &&
                             (event.at_ns >= Known() || event.reason == Reason::kForeignData);
       if (!concerns || !said.insert(event.reason).second) continue;
       Say(fmt::format("It was not allowed to ask for votes{}, as it says itself at {}.",
@@ -248,8 +258,8 @@ class Investigation {
   // To Redis and Valkey, a replica that has not reached its primary since it started has been disconnected for ever.
   void AddRestart(size_t replica) {
     const Event* start = nullptr;
-    for (const Event& event : incident_.events) {
-      if (event.node != replica || event.at_ns > End()) continue;
+    for (const Event& event : SinceConnection(replica, End())) {
+      if (event.node != replica) continue;
       if (event.kind == Kind::kStarted) start = &event;
       if (event.is_connection() || event.kind == Kind::kLosesPrimary ||
           event.kind == Kind::kCallsElection || event.kind == Kind::kPlansElection) {
@@ -266,8 +276,8 @@ class Investigation {
   // Redis and Valkey name this reason only node timeout + 5 s after the failure, if the log goes on for so long.
   void AddEarlierLoss(size_t replica) {
     const Event* lost = nullptr;
-    for (const Event& event : incident_.events) {
-      if (event.node != replica || event.at_ns > End()) continue;
+    for (const Event& event : SinceConnection(replica, End())) {
+      if (event.node != replica) continue;
       const bool connected = event.is_connection();
       if (event.kind == Kind::kLosesPrimary && lost == nullptr) lost = &event;
       if (connected) lost = nullptr;
@@ -299,8 +309,8 @@ class Investigation {
   // "It had 3 of the 4 votes that it needed."
   void AddCount(const Attempt& attempt) {
     const Event* last = nullptr;
-    for (const Event& event : incident_.events) {
-      if (event.node != attempt.candidate || event.at_ns < attempt.asked_ns) continue;
+    for (const Event& event : incident_.Since(attempt.asked_ns)) {
+      if (event.node != attempt.candidate) continue;
       if (event.kind == Kind::kCallsElection && event.epoch != attempt.epoch) break;
       if (event.kind == Kind::kCountsVotes) last = &event;
     }
@@ -311,7 +321,8 @@ class Investigation {
 
   void AddRivals(const Attempt& attempt) {
     std::set<size_t> rivals;
-    for (const Event& event : incident_.events) {
+    for (const Event& event :
+         incident_.Between(attempt.asked_ns - kRivalsNs, attempt.asked_ns + kRivalsNs)) {
       if (event.kind == Kind::kCallsElection && event.epoch == attempt.epoch &&
           !event.line.empty() && event.node != attempt.candidate) {
         rivals.insert(event.node);
@@ -324,8 +335,8 @@ class Investigation {
 
   // Without the voters' logs, the candidate's own says how the attempt ended.
   void AddOwnVerdict(const Attempt& attempt) {
-    for (const Event& event : incident_.events) {
-      if (event.node != attempt.candidate || event.at_ns < attempt.asked_ns) continue;
+    for (const Event& event : incident_.Since(attempt.asked_ns)) {
+      if (event.node != attempt.candidate) continue;
       if (event.kind == Kind::kCallsElection && event.epoch != attempt.epoch) return;
       const bool ends = event.reason == Reason::kHopeless || event.reason == Reason::kOvertaken ||
                         (event.reason == Reason::kExpired && attempt.denied.empty());
@@ -342,10 +353,9 @@ class Investigation {
     for (const size_t vote : attempt.denied) {
       const Event& denial = incident_.events[vote];
       if (denial.reason != Reason::kPrimaryUp) continue;
-      for (const Event& event : incident_.events) {
+      for (const Event& event : incident_.Since(denial.at_ns)) {
         const bool verdict = event.is_verdict();
         if (!verdict || event.node != denial.node || event.about != failover_.primary) continue;
-        if (event.at_ns < denial.at_ns) continue;
         Say(
             fmt::format("{} learnt of the failure only {} after it had denied the vote: the "
                         "replica was too early, "
@@ -427,14 +437,15 @@ class Investigation {
 
   const Incident& incident_;
   const Failover& failover_;
-  const RoleBook roles_;
+  const RoleBook& roles_;
   ReplicaAnswer answer_;  // that grows
 };
 
 }  // namespace
 
-std::vector<ReplicaAnswer> AnswersOf(const Incident& incident, const Failover& failover) {
-  return Investigation(incident, failover).Answers();
+std::vector<ReplicaAnswer> AnswersOf(const Incident& incident, const RoleBook& roles,
+                                     const Failover& failover) {
+  return Investigation(incident, roles, failover).Answers();
 }
 
 }  // namespace norn::scenarios

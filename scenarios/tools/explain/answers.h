@@ -7,6 +7,7 @@
 
 #include "scenarios/tools/explain/failovers.h"
 #include "scenarios/tools/explain/incident.h"
+#include "scenarios/tools/explain/role_book.h"
 
 namespace norn::scenarios {
 
@@ -16,6 +17,7 @@ struct ReplicaAnswer {
   std::set<Reason> named;            // those
 };
 
-std::vector<ReplicaAnswer> AnswersOf(const Incident& incident, const Failover& failover);
+std::vector<ReplicaAnswer> AnswersOf(const Incident& incident, const RoleBook& roles,
+                                     const Failover& failover);
 
 }  // namespace norn::scenarios

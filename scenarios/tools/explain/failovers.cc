@@ -33,7 +33,21 @@ class Finder {
       : incident_(incident),
         roles_(incident),
         begin_(incident, roles_),
-        found_(SortIntoCases(incident, roles_)) {}
+        found_(SortIntoCases(incident, roles_)),
+        logs_(incident.nodes.size(), {.last_ns = incident.end_ns}) {
+    for (const Event& event : incident.events) {
+      Log& log = logs_[event.node];
+      if (!event.is_vote()) log.first_ns = std::min(log.first_ns, event.at_ns);
+      if (event.kind == Kind::kLastSign || event.kind == Kind::kStopped ||
+          event.kind == Kind::kCrashed) {
+        log.last_ns = event.at_ns;
+      }
+      const bool wins = event.kind == Kind::kWinsElection || event.kind == Kind::kConfirmed;
+      if (wins && event.epoch != 0) log.victories.insert(event.epoch);
+      if (event.epoch > (epochs_.empty() ? 0 : epochs_.rbegin()->first))
+        epochs_[event.epoch] = event.at_ns;
+    }
+  }
 
   std::vector<Failover> Find() {
     std::erase_if(found_, [](const FailoverCase& one) { return one.closed_ns == INT64_MIN; });
@@ -57,6 +71,12 @@ class Finder {
   }
 
  private:
+  struct Log {
+    int64_t first_ns = Failover::kNever;
+    int64_t last_ns = 0;
+    std::set<uint64_t> victories = {};  // their epochs
+  };
+
   // Returns the failures that were declared and not over when the election began.
   std::vector<size_t> FailuresBefore(const FailoverCase& stranger) const {
     std::vector<size_t> failures;
@@ -234,9 +254,10 @@ class Finder {
 
   // Tells whether its own log goes on after that time.
   bool LivesOn(size_t node, int64_t at_ns) const {
-    return std::ranges::any_of(incident_.events, [&](const Event& event) {
-      return event.node == node && event.at_ns > at_ns && event.kind != Kind::kStarted;
-    });
+    return node != Incident::kNoNode &&
+           std::ranges::any_of(incident_.Since(at_ns + 1), [node](const Event& event) {
+             return event.node == node && event.kind != Kind::kStarted;
+           });
   }
 
   // The logs go on, and the replica neither has a primary again, nor is one, nor was about to stop.
@@ -261,11 +282,10 @@ class Finder {
              attempt.asked_ns + kSecondNs < one.served_ns;
     };
     const auto is_own_line = [&one](const Event& event) {
-      return event.kind == Kind::kWinsElection && event.node == one.winner &&
-             event.at_ns == one.served_ns;
+      return event.kind == Kind::kWinsElection && event.node == one.winner;
     };
     return one.outcome == Outcome::kTookOver && std::ranges::any_of(one.attempts, is_earlier) &&
-           std::ranges::none_of(incident_.events, is_own_line);
+           std::ranges::none_of(incident_.At(one.served_ns), is_own_line);
   }
 
   void Complete(FailoverCase& one) const {
@@ -308,10 +328,8 @@ class Finder {
       return roles_.PrimaryOf(node, at_ns) == one.primary;
     };
     // CLUSTER NODES and the head of a recording tell of another time.
-    const bool dated = roles_.FollowsSince(node, last_ns) != INT64_MIN ||
-                       std::ranges::any_of(incident_.events, [&](const Event& event) {
-                         return event.node == node && event.at_ns <= one.from_ns();
-                       });
+    const bool dated =
+        roles_.FollowsSince(node, last_ns) != INT64_MIN || logs_[node].first_ns <= one.from_ns();
     const size_t in_the_end = roles_.PrimaryOf(node, std::min(one.served_ns, one.until_ns) - 1);
     if (in_the_end != one.primary && in_the_end != one.winner && one.outcome != Outcome::kNotKnown)
       return false;
@@ -321,10 +339,9 @@ class Finder {
 
   // A voter that stood still answers a request of long ago. By then there were later epochs.
   bool MayBeOld(const Attempt& attempt) const {
-    return !attempt.told && attempt.epoch != 0 &&
-           std::ranges::any_of(incident_.events, [&attempt](const Event& event) {
-             return event.epoch > attempt.epoch && event.at_ns < attempt.asked_ns;
-           });
+    const auto later = epochs_.upper_bound(attempt.epoch);
+    return !attempt.told && attempt.epoch != 0 && later != epochs_.end() &&
+           later->second < attempt.asked_ns;
   }
 
   // Tells whether the candidate's own log goes on as a replica's, to its end or to its next request.
@@ -332,25 +349,20 @@ class Finder {
     const size_t candidate = attempt.candidate;
     if (incident_.nodes[candidate].sources.empty() ||
         roles_.RoleOf(candidate, attempt.asked_ns) == RoleBook::Role::kPrimary ||
-        MayBeOld(attempt)) {
+        MayBeOld(attempt) || logs_[candidate].first_ns > attempt.asked_ns ||
+        logs_[candidate].victories.contains(attempt.epoch)) {
       return false;
     }
-    bool covers = false, goes_on = false, leads = false, settled = false;
-    for (const Event& event : incident_.events) {
+    bool goes_on = false, leads = false;
+    for (const Event& event : incident_.Since(attempt.asked_ns)) {
       if (event.is_vote() && event.about == candidate && attempt.epoch != 0 &&
-          event.epoch > attempt.epoch && event.at_ns >= attempt.asked_ns + kSecondNs) {
-        settled |= goes_on;
+          event.epoch > attempt.epoch && event.at_ns >= attempt.asked_ns + kSecondNs && goes_on) {
+        break;
       }
       if (event.node != candidate || event.is_vote()) continue;
-      const bool wins = event.kind == Kind::kWinsElection || event.kind == Kind::kConfirmed;
-      if (wins && event.epoch != 0 && event.epoch == attempt.epoch) return false;
-      covers |= event.at_ns <= attempt.asked_ns;
-      if (event.at_ns < attempt.asked_ns || settled) continue;
       // The last second of a process may be missing.
-      if (event.kind == Kind::kStarted) {
-        settled = true;
-        continue;
-      }
+      if (event.kind == Kind::kStarted) break;
+      const bool wins = event.kind == Kind::kWinsElection || event.kind == Kind::kConfirmed;
       const bool asks_again = event.kind == Kind::kCallsElection && event.epoch > attempt.epoch &&
                               event.at_ns > attempt.asked_ns + kSecondNs;
       const bool gives_up =
@@ -364,9 +376,9 @@ class Finder {
       goes_on |= gives_up || event.at_ns >= attempt.asked_ns + kSecondNs ||
                  (wins && event.epoch > attempt.epoch);
       if (wins && event.epoch > attempt.epoch && attempt.epoch != 0) leads = false;
-      settled = leads || wins || asks_again || gives_up;
+      if (leads || wins || asks_again || gives_up) break;
     }
-    return covers && goes_on && !leads;
+    return goes_on && !leads;
   }
 
   // Tells whether the primary's own log is a primary's until its return, and no replica that may be its own got a vote meanwhile.
@@ -382,46 +394,44 @@ class Finder {
         if (!attempt.lost && std::ranges::any_of(attempt.granted, during)) return false;
       }
     }
-    for (size_t i = 0; i < incident_.events.size(); ++i) {
-      const Event& event = incident_.events[i];
+    for (const Event& event : incident_.Between(one.from_ns(), one.served_ns)) {
       const bool changes = event.kind == Kind::kIsReplica || event.kind == Kind::kFollows ||
                            event.kind == Kind::kWinsElection;
-      if (changes && event.node == one.primary && during(i)) return false;
+      if (changes && event.node == one.primary) return false;
     }
     return roles_.RoleOf(one.primary, one.from_ns()) == RoleBook::Role::kPrimary &&
            LivesOn(one.primary, one.served_ns - kClockNs);
   }
 
+  // Then it got its slots at a time that is not known.
+  bool WasLastSeenAsReplica(const Failover& one) const {
+    const Event* const last = incident_.LastUntil(one.from_ns(), [&one](const Event& event) {
+      if (event.kind == Kind::kWinsElection) return event.node == one.primary;
+      return event.kind == Kind::kSeesAgain && event.about == one.primary &&
+             event.at_ns < one.from_ns();
+    });
+    return last != nullptr && last->kind == Kind::kSeesAgain &&
+           last->amount == Incident::kSeenAsReplica;
+  }
+
   // That a primary leads again does not prove that it led all the time: it may have been replaced, and elected again.
   void DoubtReturn(Failover& one, const std::vector<Failover>& all) const {
     if (one.outcome != Outcome::kReturned) return;
-    bool witnessed = false, covered = false, restarted = false, served_before = false;
-    bool was_replica = false;
+    bool witnessed = false, restarted = false, served_before = false;
+    bool covered = logs_[one.primary].first_ns <= one.from_ns();
     std::set<size_t> accusers, down;
-    for (const Event& event : incident_.events) {
-      if (event.at_ns > one.served_ns) break;
-      if (event.kind == Kind::kSeesAgain && event.about == one.primary &&
-          event.at_ns < one.from_ns()) {
-        was_replica = event.amount == Incident::kSeenAsReplica;
-      }
-      witnessed |= event.kind == Kind::kSeesAgain && event.about == one.primary &&
-                   event.amount == Incident::kSeenWithSlots && event.at_ns == one.served_ns;
-      if (event.at_ns >= one.from_ns()) {
-        const bool verdict = event.is_verdict();
-        if (verdict && event.about == one.primary) accusers.insert(event.node);
-        if (event.kind == Kind::kClusterDown && accusers.contains(event.node))
-          down.insert(event.node);
-        if (event.kind == Kind::kStarted ||
-            (event.kind == Kind::kSeesAgain && event.about == one.primary)) {
-          down.erase(event.node);
-        }
-        // The slots had a primary for a node that still held this one to be failed.
-        served_before |= event.kind == Kind::kClusterUp && down.contains(event.node) &&
-                         event.at_ns + kSecondNs < one.served_ns;
-      }
+    for (const Event& event : incident_.Between(one.from_ns(), one.served_ns)) {
+      const bool seen = event.kind == Kind::kSeesAgain && event.about == one.primary;
+      witnessed |= seen && event.amount == Incident::kSeenWithSlots && event.at_ns == one.served_ns;
+      if (event.is_verdict() && event.about == one.primary) accusers.insert(event.node);
+      if (event.kind == Kind::kClusterDown && accusers.contains(event.node))
+        down.insert(event.node);
+      if (event.kind == Kind::kStarted || seen) down.erase(event.node);
+      // The slots had a primary for a node that still held this one to be failed.
+      served_before |= event.kind == Kind::kClusterUp && down.contains(event.node) &&
+                       event.at_ns + kSecondNs < one.served_ns;
       if (event.node != one.primary) continue;
-      covered |= event.at_ns <= one.from_ns() || event.kind == Kind::kStarted;
-      was_replica &= event.kind != Kind::kWinsElection || event.at_ns > one.from_ns();
+      covered |= event.kind == Kind::kStarted;
       if (event.at_ns <= one.from_ns()) continue;
       restarted |= event.kind == Kind::kStarted;
       // It ran, and reached others: it may have served in between.
@@ -440,8 +450,7 @@ class Finder {
                       !attempt.lost && during(attempt.asked_ns);
              });
     };
-    // One that was last seen as a replica got its slots at a time that is not known.
-    if (!served_before && !was_replica &&
+    if (!served_before && !WasLastSeenAsReplica(one) &&
         (witnessed || (covered && std::ranges::none_of(all, may_replace_it)))) {
       return;
     }
@@ -458,8 +467,8 @@ class Finder {
     for (const int64_t at_ns : {from_ns, to_ns + kSecondNs}) {
       if (roles_.RoleOf(node, at_ns) != RoleBook::Role::kPrimary) return false;
     }
-    for (const Event& event : incident_.events) {
-      if (event.node != node || event.at_ns < from_ns || event.is_vote()) continue;
+    for (const Event& event : incident_.Since(from_ns)) {
+      if (event.node != node || event.is_vote()) continue;
       if (event.kind == Kind::kIsReplica || event.kind == Kind::kFollows ||
           event.kind == Kind::kWinsElection) {
         return false;
@@ -480,9 +489,8 @@ class Finder {
         std::ranges::any_of(one.attempts,
                             [](const Attempt& attempt) { return !attempt.granted.empty(); }))
       return;
-    for (const Event& event : incident_.events) {
-      if (event.at_ns <= std::min(one.declared_ns, one.last_ns)) continue;
-      if (event.at_ns > one.closed_ns) return;
+    for (const Event& event :
+         incident_.Between(std::min(one.declared_ns, one.last_ns) + 1, one.closed_ns)) {
       const bool seen = event.kind == Kind::kSeesAgain && event.about == one.primary;
       const bool has_it =
           event.is_connection() && roles_.PrimaryOf(event.node, event.at_ns) == one.primary;
@@ -501,20 +509,21 @@ class Finder {
       const size_t candidate = attempt->candidate;
       // Its own log would show it as a primary.
       if (!incident_.nodes[candidate].sources.empty() &&
-          LastOf(candidate) > attempt->asked_ns + kSecondNs) {
+          logs_[candidate].last_ns > attempt->asked_ns + kSecondNs) {
         continue;
       }
       for (const size_t vote : attempt->granted) {
         const Event& granted = incident_.events[vote];
-        bool down = false;
-        for (const Event& event : incident_.events) {
-          if (event.node != granted.node) continue;
-          if (event.at_ns > granted.at_ns + kMomentNs) break;
-          const bool was_down = down;
-          if (event.kind == Kind::kClusterDown) down = true;
-          if (event.kind != Kind::kClusterUp) continue;
-          down = false;
-          if (event.at_ns < granted.at_ns || !was_down) continue;
+        const auto is_state = [&granted](const Event& event) {
+          return event.node == granted.node &&
+                 (event.kind == Kind::kClusterDown || event.kind == Kind::kClusterUp);
+        };
+        const Event* before = incident_.LastUntil(granted.at_ns - 1, is_state);
+        for (const Event& event : incident_.Between(granted.at_ns, granted.at_ns + kMomentNs)) {
+          if (!is_state(event)) continue;
+          const bool was_down = before != nullptr && before->kind == Kind::kClusterDown;
+          before = &event;
+          if (event.kind != Kind::kClusterUp || !was_down) continue;
           one.winner = candidate;
           one.outcome = Outcome::kProbably;
           one.served_ns = event.at_ns;
@@ -531,22 +540,11 @@ class Finder {
     }
   }
 
-  // Returns where the log of a node ends.
-  int64_t LastOf(size_t node) const {
-    int64_t last_ns = INT64_MIN;
-    for (const Event& event : incident_.events) {
-      const bool end = event.kind == Kind::kLastSign || event.kind == Kind::kStopped ||
-                       event.kind == Kind::kCrashed;
-      if (event.node == node && end) last_ns = event.at_ns;
-    }
-    return last_ns == INT64_MIN ? incident_.end_ns : last_ns;
-  }
-
   // Returns where the recordings of a node break off after that time. Whole lives may be missing before the next one.
   int64_t GapAfter(size_t node, int64_t from_ns) const {
     int64_t last_ns = Failover::kNever;
-    for (const Event& event : incident_.events) {
-      if (event.node != node || event.at_ns < from_ns) continue;
+    for (const Event& event : incident_.Since(from_ns)) {
+      if (event.node != node) continue;
       if (event.kind == Kind::kLastSign) last_ns = event.at_ns;
       if (event.kind == Kind::kStarted && event.line.empty() && last_ns < event.at_ns - kSecondNs)
         return last_ns;
@@ -556,19 +554,15 @@ class Finder {
 
   // A process is a primary until it has read its configuration.
   bool StartsAt(size_t node, int64_t at_ns) const {
-    return std::ranges::any_of(incident_.events, [&](const Event& event) {
-      return event.kind == Kind::kStarted && event.node == node && event.at_ns > at_ns - kSoonNs &&
-             event.at_ns < at_ns + kSecondNs;
-    });
+    return std::ranges::any_of(
+        incident_.Between(at_ns - kSoonNs + 1, at_ns + kSecondNs - 1),
+        [node](const Event& event) { return event.kind == Kind::kStarted && event.node == node; });
   }
 
   // Tells whether the replica's log covers the case, and shows no other role and no other primary after its beginning.
   bool StaysReplica(size_t replica, const FailoverCase& one) const {
-    bool covers = false;
-    for (const Event& event : incident_.events) {
+    for (const Event& event : incident_.Since(one.from_ns())) {
       if (event.node != replica) continue;
-      covers |= event.at_ns <= one.last_ns + kSecondNs;
-      if (event.at_ns < one.from_ns()) continue;
       const bool leads = event.kind == Kind::kWinsElection ||
                          (event.kind == Kind::kIsPrimary && !StartsAt(replica, event.at_ns));
       const bool moves = event.kind == Kind::kFollows && event.at_ns > one.last_ns &&
@@ -577,7 +571,8 @@ class Finder {
       if (leads || moves || (event.is_connection() && event.at_ns > one.last_ns && !one.manual))
         return false;
     }
-    return covers && roles_.RoleOf(replica, LastOf(replica)) != RoleBook::Role::kPrimary;
+    return logs_[replica].first_ns <= one.last_ns + kSecondNs &&
+           roles_.RoleOf(replica, logs_[replica].last_ns) != RoleBook::Role::kPrimary;
   }
 
   // The logs of its replicas go on, and none of them leads by their end.
@@ -597,11 +592,10 @@ class Finder {
     int64_t until_ns = std::min(incident_.end_ns, one.closed_ns);
     for (const size_t replica : one.replicas) {
       if (incident_.nodes[replica].sources.empty() || !StaysReplica(replica, one)) return;
-      until_ns = std::min({until_ns, LastOf(replica), GapAfter(replica, one.from_ns())});
+      until_ns = std::min({until_ns, logs_[replica].last_ns, GapAfter(replica, one.from_ns())});
     }
-    const bool gave_up = std::ranges::any_of(incident_.events, [&](const Event& event) {
-      return event.kind == Kind::kHandoverTimedOut && event.at_ns == until_ns &&
-             Contains(one.replicas, event.node);
+    const bool gave_up = std::ranges::any_of(incident_.At(until_ns), [&](const Event& event) {
+      return event.kind == Kind::kHandoverTimedOut && Contains(one.replicas, event.node);
     });
     if (until_ns < one.from_ns() + kSecondNs && !gave_up) return;
     one.outcome = Outcome::kNobody;
@@ -612,6 +606,9 @@ class Finder {
   const RoleBook roles_;
   const OutageBegin begin_;
   std::vector<FailoverCase> found_;
+  std::vector<Log> logs_;  // by node
+  std::map<uint64_t, int64_t>
+      epochs_;  // when each was first logged, of those that were the greatest then
 };
 
 // Tells whether both are known to be about the same slots.
@@ -635,8 +632,8 @@ const Event* UpAgainAfter(const Incident& incident, const Failover& failover) {
   if (failover.declared_ns == Failover::kNever) return nullptr;
   std::map<size_t, int64_t> verdicts;  // by node
   std::set<size_t> down;
-  for (const Event& event : incident.events) {
-    if (event.at_ns < failover.declared_ns) continue;
+  for (const Event& event : incident.Since(failover.declared_ns)) {
+    if (down.empty() && event.at_ns > failover.declared_ns + FailoverCase::kTogetherNs) break;
     if (event.is_verdict() && event.about == failover.primary) {
       verdicts.try_emplace(event.node, event.at_ns);
     }
@@ -655,20 +652,26 @@ const Event* UpAgainAfter(const Incident& incident, const Failover& failover) {
 bool TookPart(const Incident& incident, const Failover& failover, size_t replica) {
   const int64_t to_ns = std::min(failover.served_ns, failover.until_ns);
   if (std::ranges::find(failover.unsure, replica) != failover.unsure.end()) return false;
-  return std::ranges::find(failover.attempts, replica, &Attempt::candidate) !=
-             failover.attempts.end() ||
-         std::ranges::any_of(incident.events, [&](const Event& event) {
-           // A connection that outlasts the verdict may have been one with another primary.
-           const bool loses =
-               event.kind == Kind::kLosesPrimary && event.at_ns - kClockNs <= failover.declared_ns;
-           const bool acts =
-               loses || event.kind == Kind::kCannotReachPrimary ||
-               event.kind == Kind::kPlansElection || event.kind == Kind::kCannotElect ||
-               event.kind == Kind::kAskedToTakeOver || event.kind == Kind::kHandoverTimedOut;
-           const bool named = event.kind == Kind::kHandsOver && event.about == replica;
-           return (named || (acts && event.node == replica)) && event.at_ns <= to_ns &&
-                  std::max(event.at_ns, event.until_ns) + kClockNs >= failover.from_ns();
-         });
+  if (std::ranges::find(failover.attempts, replica, &Attempt::candidate) != failover.attempts.end())
+    return true;
+  // Its last event before the failover may have been repeated since.
+  const int64_t from_ns = failover.from_ns() - kClockNs;
+  const Event* const before = incident.LastUntil(
+      from_ns, [replica](const Event& event) { return event.node == replica && !event.is_vote(); });
+  return std::ranges::any_of(
+      incident.Between(before != nullptr ? before->at_ns : from_ns, to_ns),
+      [&](const Event& event) {
+        // A connection that outlasts the verdict may have been one with another primary.
+        const bool loses =
+            event.kind == Kind::kLosesPrimary && event.at_ns - kClockNs <= failover.declared_ns;
+        const bool acts = loses || event.kind == Kind::kCannotReachPrimary ||
+                          event.kind == Kind::kPlansElection || event.kind == Kind::kCannotElect ||
+                          event.kind == Kind::kAskedToTakeOver ||
+                          event.kind == Kind::kHandoverTimedOut;
+        const bool named = event.kind == Kind::kHandsOver && event.about == replica;
+        return (named || (acts && event.node == replica)) &&
+               std::max(event.at_ns, event.until_ns) >= from_ns;
+      });
 }
 
 std::vector<Failover> LastOfShards(const Incident& incident,
@@ -685,8 +688,8 @@ std::vector<Failover> LastOfShards(const Incident& incident,
   std::erase_if(last, [&](const Failover& one) {
     return one.winner != Incident::kNoNode &&
            roles.RoleOf(one.winner, INT64_MAX) == RoleBook::Role::kReplica &&
-           std::ranges::any_of(incident.events, [&one](const Event& event) {
-             return event.node == one.winner && event.at_ns >= one.served_ns &&
+           std::ranges::any_of(incident.Since(one.served_ns), [&one](const Event& event) {
+             return event.node == one.winner &&
                     (event.kind == Kind::kIsReplica || event.kind == Kind::kFollows);
            });
   });

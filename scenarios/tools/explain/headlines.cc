@@ -75,11 +75,12 @@ std::string ManualText(const Incident& incident, const Failover& failover,
   if (failover.outcome == Outcome::kTookOver) {
     // The primary pauses writes for longer than this.
     constexpr int64_t kPausedNs = 5'000'000'000;
-    const bool had_all = std::ranges::any_of(incident.events, [&failover](const Event& event) {
-      return event.kind == Kind::kHasAllData && event.node == failover.winner &&
-             event.at_ns >= failover.from_ns() && event.at_ns <= failover.served_ns &&
-             failover.served_ns < failover.from_ns() + kPausedNs;
-    });
+    const auto has_all = [&failover](const Event& event) {
+      return event.kind == Kind::kHasAllData && event.node == failover.winner;
+    };
+    const bool had_all =
+        failover.served_ns < failover.from_ns() + kPausedNs &&
+        std::ranges::any_of(incident.Between(failover.from_ns(), failover.served_ns), has_all);
     return fmt::format(
         "{} took over{} from {} at a user's request{}.{}", incident.nodes[failover.winner].name,
         failover.guessed && failover.primary != Incident::kNoNode ? ", most likely" : "", primary,
@@ -111,9 +112,8 @@ std::string FailedText(const Incident& incident, const Failover& failover) {
     return primary.empty() ? "A primary failed (these logs do not name it)" : primary + " failed";
   }
   const std::string replicas = NamesText(incident, failover.replicas);
-  const bool lost = std::ranges::any_of(incident.events, [&failover](const Event& event) {
-    return event.at_ns == failover.lost_ns &&
-           (event.kind == Kind::kLosesPrimary || event.kind == Kind::kCannotReachPrimary);
+  const bool lost = std::ranges::any_of(incident.At(failover.lost_ns), [](const Event& event) {
+    return event.kind == Kind::kLosesPrimary || event.kind == Kind::kCannotReachPrimary;
   });
   return fmt::format("{} {} {}", replicas, lost ? "lost the connection with" : "tried to replace",
                      primary.empty() ? "its primary" : primary);
@@ -171,9 +171,9 @@ std::string NotKnownText(const Incident& incident, const Failover& failover) {
   if (failover.seen_again_ns == Failover::kNever) {
     // Also by a replica whose primary no line names.
     const bool asked =
-        !failover.attempts.empty() || std::ranges::any_of(incident.events, [&](const Event& event) {
-          return event.at_ns >= failover.from_ns() && event.kind >= Kind::kCallsElection &&
-                 event.kind <= Kind::kDeniesVote;
+        !failover.attempts.empty() ||
+        std::ranges::any_of(incident.Since(failover.from_ns()), [](const Event& event) {
+          return event.kind >= Kind::kCallsElection && event.kind <= Kind::kDeniesVote;
         });
     return fmt::format("{} Whether a replica took over is not known from these logs: {}.",
                        asked ? "" : " No request for votes is logged.",
@@ -185,6 +185,12 @@ std::string NotKnownText(const Incident& incident, const Failover& failover) {
           ? ", without slots. Which node has them, if it had any, is not known from these logs"
           : ". Whether a replica had taken over is not known from these logs",
       MissingText(incident, failover));
+}
+
+// Tells whether a node logs the cluster as down with a verdict of that time.
+bool WentDown(const Incident& incident, int64_t declared_ns) {
+  return std::ranges::any_of(incident.Between(declared_ns, declared_ns + kDownNs - 1),
+                             [](const Event& event) { return event.kind == Kind::kClusterDown; });
 }
 
 }  // namespace
@@ -308,10 +314,11 @@ std::string StateOf(const Incident& incident, const Failover& failover) {
 std::vector<std::string> RemarksOn(const Incident& incident, const Failover& failover,
                                    const std::vector<Failover>& all) {
   std::vector<std::string> remarks;
-  const bool from_timeout = std::ranges::any_of(incident.events, [&failover](const Event& event) {
-    return event.at_ns == failover.from_ns() && event.about == failover.primary &&
-           event.kind >= Kind::kSuspects && event.kind <= Kind::kHearsFailed;
-  });
+  const bool from_timeout =
+      std::ranges::any_of(incident.At(failover.from_ns()), [&failover](const Event& event) {
+        return event.about == failover.primary && event.kind >= Kind::kSuspects &&
+               event.kind <= Kind::kHearsFailed;
+      });
   const bool has_length = failover.has_outage() && failover.end_known && incident.has_times;
   if (has_length && failover.outage_ns() != failover.from_ns()) {
     remarks.push_back(
@@ -328,13 +335,8 @@ std::vector<std::string> RemarksOn(const Incident& incident, const Failover& fai
         "suspected only after cluster-node-timeout (15 s by default) without an answer.");
   }
   if (failover.outcome != Outcome::kNotKnown || !failover.replicas.empty()) return remarks;
-  const bool went_down = std::ranges::any_of(incident.events, [&failover](const Event& event) {
-    return event.kind == Kind::kClusterDown && event.at_ns - kDownNs < failover.declared_ns &&
-           event.at_ns >= failover.declared_ns;
-  });
-  if (!went_down && failover.primary != Incident::kNoNode &&
-      failover.declared_ns != Failover::kNever &&
-      incident.nodes[failover.primary].sources.empty() &&
+  if (failover.declared_ns != Failover::kNever && !WentDown(incident, failover.declared_ns) &&
+      failover.primary != Incident::kNoNode && incident.nodes[failover.primary].sources.empty() &&
       incident.nodes[failover.primary].slots.empty() &&
       failover.seen_again_ns == Failover::kNever) {
     remarks.emplace_back(
@@ -346,11 +348,11 @@ std::vector<std::string> RemarksOn(const Incident& incident, const Failover& fai
         before.served_ns > failover.from_ns()) {
       continue;
     }
-    const bool back = std::ranges::any_of(incident.events, [&before](const Event& event) {
-      return event.at_ns > before.served_ns &&
-             (event.node == before.primary ||
-              (event.about == before.primary && event.kind == Kind::kSeesAgain));
-    });
+    const bool back =
+        std::ranges::any_of(incident.Since(before.served_ns + 1), [&before](const Event& event) {
+          return event.node == before.primary ||
+                 (event.about == before.primary && event.kind == Kind::kSeesAgain);
+        });
     if (back) continue;
     remarks.push_back(fmt::format(
         "These logs name no replica of it. It had replaced {}, and no line shows that node back.",

@@ -19,4 +19,17 @@ bool Incident::IsOfCluster() const {
          });
 }
 
+std::span<const Incident::Event> Incident::Between(int64_t from_ns, int64_t to_ns) const {
+  const auto first = std::ranges::lower_bound(events, from_ns, {}, &Event::at_ns);
+  return {first, std::ranges::upper_bound(first, events.end(), to_ns, {}, &Event::at_ns)};
+}
+
+bool Incident::IsMissed(const Event& last_sign) const {
+  return std::ranges::any_of(Since(last_sign.at_ns), [&last_sign](const Event& event) {
+    const bool verdict = event.kind == Kind::kSuspects || event.is_verdict();
+    return (verdict && event.about == last_sign.node) ||
+           (event.kind == Kind::kStarted && event.node == last_sign.node);
+  });
+}
+
 }  // namespace norn::scenarios

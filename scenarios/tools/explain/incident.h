@@ -2,10 +2,12 @@
 // What is known of an incident in a cluster: nodes, and what each of them did or saw at which time. Filled from log files
 // (log_incident.h); told (telling.h) and drawn (incident_page.h) without asking where it came from.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -154,6 +156,21 @@ struct Incident {
   void Order();
   // Tells whether any line is one that only nodes of a cluster write.
   bool IsOfCluster() const;
+
+  // These require that the events are in order. A question that is asked for each failover uses them: a log may tell thousands.
+  // Returns the events of that time, both ends included.
+  std::span<const Event> Between(int64_t from_ns, int64_t to_ns) const;
+  std::span<const Event> Since(int64_t from_ns) const { return Between(from_ns, INT64_MAX); }
+  std::span<const Event> At(int64_t at_ns) const { return Between(at_ns, at_ns); }
+  // Returns the last event up to that time that fits, or null.
+  template <typename Fits>
+  const Event* LastUntil(int64_t to_ns, Fits fits) const {
+    const std::span<const Event> earlier = Between(INT64_MIN, to_ns);
+    const auto found = std::find_if(earlier.rbegin(), earlier.rend(), fits);
+    return found == earlier.rend() ? nullptr : &*found;
+  }
+  // Tells whether others miss a node after its last sign, or it starts again. Otherwise its log may only end where it was copied.
+  bool IsMissed(const Event& last_sign) const;
 };
 
 }  // namespace norn::scenarios

@@ -115,16 +115,6 @@ class Drawing {
     }
   }
 
-  // Others miss it, or it starts again: its log did not merely break off where it was copied.
-  bool IsMissed(const Event& last) const {
-    return std::ranges::any_of(incident_.events, [&last](const Event& event) {
-      if (event.at_ns < last.at_ns) return false;
-      const bool verdict = event.kind == Kind::kSuspects || event.is_verdict();
-      return (verdict && event.about == last.node) ||
-             (event.kind == Kind::kStarted && event.node == last.node);
-    });
-  }
-
   // Draws a node that was declared failed as down until its own next line. If that comes at once, it was only cut off.
   void AddVerdict(const Event& verdict) {
     int64_t from_ns = verdict.at_ns;
@@ -134,7 +124,9 @@ class Drawing {
         from_ns = failover.from_ns();
       }
     }
-    for (const Event& own : incident_.events) {
+    const Event* const before = incident_.LastUntil(
+        verdict.at_ns, [&verdict](const Event& own) { return own.node == verdict.about; });
+    for (const Event& own : incident_.Since(before != nullptr ? before->at_ns : verdict.at_ns)) {
       if (own.node != verdict.about) continue;
       const bool paused = own.kind == Kind::kStoodStill && own.at_ns <= verdict.at_ns &&
                           own.at_ns + own.amount * 1'000'000 >= verdict.at_ns;
@@ -178,7 +170,7 @@ class Drawing {
       const bool verdict = event.is_verdict();
       if (event.kind == Kind::kStopped || event.kind == Kind::kCrashed) {
         Note(event.node, Track::kLife, event.at_ns, {.value = "down"});
-      } else if (event.kind == Kind::kLastSign && IsMissed(event)) {
+      } else if (event.kind == Kind::kLastSign && incident_.IsMissed(event)) {
         AddSilence(event);
       } else if (event.kind == Kind::kStoodStill) {
         Note(event.node, Track::kLife, event.at_ns, {.value = "paused"});

@@ -16,6 +16,7 @@ constexpr int64_t kSecondNs = 1'000'000'000;
 constexpr int64_t kNever = Failover::kNever;
 constexpr int64_t kSoonNs = FailoverCase::kSoonNs;
 constexpr int64_t kClockNs = FailoverCase::kClockNs;
+constexpr int64_t kTogetherNs = FailoverCase::kTogetherNs;
 // A replica tries to reconnect once a second.
 constexpr int64_t kRetryNs = 1'150'000'000;
 // The best replica of Redis or Valkey asks for votes within this time after the verdict.
@@ -52,12 +53,11 @@ void Doubt(FailoverCase& one, int64_t at_ns) {
 
 void OutageBegin::DropOutlivedAttempts(FailoverCase& one) const {
   if (one.declared_ns == kNever || one.manual) return;
-  const bool outlived = std::ranges::any_of(incident_.events, [&one](const Event& event) {
-    const bool acts =
-        (event.node == one.primary && !IsEnd(event) && event.kind != Kind::kLastSign) ||
-        (event.about == one.primary && event.kind == Kind::kGrantsVote);
-    return acts && event.at_ns > one.lost_ns && event.at_ns < one.declared_ns;
-  });
+  const bool outlived = std::ranges::any_of(
+      incident_.Between(one.lost_ns + 1, one.declared_ns - 1), [&one](const Event& event) {
+        return (event.node == one.primary && !IsEnd(event) && event.kind != Kind::kLastSign) ||
+               (event.about == one.primary && event.kind == Kind::kGrantsVote);
+      });
   if (!outlived) return;
   one.lost_ns = one.declared_ns;
   std::erase_if(one.attempts, [&one](const Attempt& attempt) {
@@ -70,12 +70,19 @@ void OutageBegin::DropOutlivedAttempts(FailoverCase& one) const {
 // Returns the time from which signs count.
 int64_t OutageBegin::FindLastSignOfLife(FailoverCase& one) const {
   const int64_t known_ns = one.from_ns();
-  int64_t from_ns = std::max(one.after_ns, known_ns - FailoverCase::kTogetherNs);
-  for (const Event& event : incident_.events) {
-    if (event.at_ns > known_ns) break;
-    const bool own = event.node == one.primary && !IsEnd(event);
-    const bool answers =
-        (event.kind == Kind::kIsRefused || event.is_connection()) && IsReplicaOf(event, one);
+  int64_t from_ns = std::max(one.after_ns, known_ns - kTogetherNs);
+  const auto is_own = [&one](const Event& event) {
+    return event.node == one.primary && !IsEnd(event);
+  };
+  const auto is_answer = [&](const Event& event) {
+    return (event.kind == Kind::kIsRefused || event.is_connection()) && IsReplicaOf(event, one);
+  };
+  const Event* const earlier = incident_.LastUntil(known_ns - kTogetherNs, [&](const Event& event) {
+    return is_own(event) || is_answer(event);
+  });
+  for (const Event& event :
+       incident_.Between(earlier != nullptr ? earlier->at_ns : known_ns - kTogetherNs, known_ns)) {
+    const bool own = is_own(event), answers = is_answer(event);
     if (own || answers) one.alive_ns = std::max({one.alive_ns, event.at_ns, event.until_ns});
     // A primary that starts again serves nothing for a while: its outage goes on.
     const bool restarts = own && one.after_ns <= event.at_ns && event.at_ns + kSoonNs > known_ns &&
@@ -90,9 +97,7 @@ void OutageBegin::FindFirstSign(FailoverCase& one) const {
   const int64_t from_ns = FindLastSignOfLife(one);
   one.lost_ns = known_ns;
   one.begin_known = false;
-  for (const Event& event : incident_.events) {
-    if (event.at_ns > known_ns) break;
-    if (event.at_ns < from_ns) continue;
+  for (const Event& event : incident_.Between(from_ns, known_ns)) {
     // Not the last line of its log: a healthy node may say nothing for days.
     const bool own = event.node == one.primary && IsEnd(event) && !one.guessed;
     const bool lost = IsLoss(event, one, known_ns);
@@ -113,12 +118,10 @@ void OutageBegin::FindFirstSign(FailoverCase& one) const {
 // Tells whether the node logged the event in a life that began a moment ago and has not served yet.
 bool OutageBegin::IsRestart(const Event& event, int64_t until_ns) const {
   bool starts = false;
-  for (const Event& other : incident_.events) {
-    if (other.at_ns > until_ns) break;
+  for (const Event& other : incident_.Between(until_ns - kSoonNs + 1, until_ns)) {
     if (other.node != event.node) continue;
     if (other.kind == Kind::kStarted) {
-      starts = other.at_ns <= event.at_ns && event.at_ns < other.at_ns + kSoonNs &&
-               until_ns < other.at_ns + kSoonNs;
+      starts = other.at_ns <= event.at_ns && event.at_ns < other.at_ns + kSoonNs;
     }
     if (other.kind == Kind::kClusterUp || other.kind == Kind::kServesSlots) starts = false;
   }
@@ -135,7 +138,9 @@ bool OutageBegin::IsLoss(const Event& event, const FailoverCase& one, int64_t un
 // The replica had its primary again before `until_ns`, or lost it once more, which says the same.
 bool OutageBegin::IsVoid(const Event& lost, int64_t until_ns) const {
   const size_t primary = roles_.PrimaryOf(lost.node, lost.at_ns);
-  return std::ranges::any_of(incident_.events, [&](const Event& event) {
+  const auto events =
+      incident_.Between(lost.at_ns - kClockNs, std::max(until_ns, lost.at_ns + kClockNs));
+  return std::ranges::any_of(events, [&](const Event& event) {
     if (event.node == lost.node && &event >= &lost && event.at_ns < until_ns && IsTlsError(event))
       return true;
     // Within the same millisecond, the order of the lines counts.
@@ -169,11 +174,11 @@ bool OutageBegin::IsVoid(const Event& lost, int64_t until_ns) const {
 
 // Tells whether another replica was connected with the primary for a while longer.
 bool OutageBegin::OthersKeptIt(const Event& lost, const FailoverCase& one, int64_t until_ns) const {
-  return std::ranges::any_of(incident_.events, [&](const Event& event) {
-    return event.kind == Kind::kLosesPrimary && event.node != lost.node &&
-           event.at_ns > lost.at_ns + kSecondNs && event.at_ns < until_ns &&
-           IsReplicaOf(event, one) && !IsLate(event, one);
-  });
+  return std::ranges::any_of(
+      incident_.Between(lost.at_ns + kSecondNs + 1, until_ns - 1), [&](const Event& event) {
+        return event.kind == Kind::kLosesPrimary && event.node != lost.node &&
+               IsReplicaOf(event, one) && !IsLate(event, one);
+      });
 }
 
 // Which primary a replica follows is not always logged; that it asked for votes to replace this one is enough.
@@ -188,10 +193,11 @@ bool OutageBegin::IsReplicaOf(const Event& event, const FailoverCase& one) const
 // A connection ends long after its primary if nothing came any more, or if only the primary's restart reset it.
 bool OutageBegin::IsLate(const Event& lost, const FailoverCase& one) const {
   if (IsTimeout(lost)) return true;
-  return std::ranges::any_of(incident_.events, [&](const Event& event) {
-    const bool near = event.at_ns > lost.at_ns - kSoonNs && event.at_ns < lost.at_ns + kSecondNs;
-    return near && event.kind == Kind::kStarted && event.node == one.primary;
-  });
+  return std::ranges::any_of(
+      incident_.Between(lost.at_ns - kSoonNs + 1, lost.at_ns + kSecondNs - 1),
+      [&one](const Event& event) {
+        return event.kind == Kind::kStarted && event.node == one.primary;
+      });
 }
 
 // Tells whether the replica noticed the loss at once.
@@ -203,22 +209,21 @@ bool OutageBegin::IsTimely(const Event& lost, const FailoverCase& one, int64_t k
 
 // Tells whether the replica's next attempt to connect failed.
 bool OutageBegin::FailsAgain(const Event& lost) const {
-  return std::ranges::any_of(incident_.events, [&lost](const Event& event) {
-    return event.node == lost.node && event.kind == Kind::kCannotReachPrimary &&
-           event.at_ns >= lost.at_ns && event.at_ns <= lost.at_ns + kRetryNs;
-  });
+  return std::ranges::any_of(
+      incident_.Between(lost.at_ns, lost.at_ns + kRetryNs), [&lost](const Event& event) {
+        return event.node == lost.node && event.kind == Kind::kCannotReachPrimary;
+      });
 }
 
 // Tells whether the replica stood still or was cut off itself, and so may have noticed the loss late.
 bool OutageBegin::WasAway(const Event& lost) const {
   bool away = false;
-  for (const Event& event : incident_.events) {
+  for (const Event& event : incident_.Between(lost.at_ns - kTogetherNs, lost.at_ns + kSoonNs)) {
     const bool seen = event.kind == Kind::kSeesAgain && event.about == lost.node;
     if (event.at_ns < lost.at_ns) {
       away = !seen && (away || (event.is_verdict() && event.about == lost.node));
       continue;
     }
-    if (event.at_ns > lost.at_ns + kSoonNs) break;
     away |= seen || (event.kind == Kind::kSeesAgain && event.node == lost.node &&
                      event.at_ns < lost.at_ns + kClockNs);
   }
@@ -230,14 +235,12 @@ bool OutageBegin::IsConfirmed(const Event& lost, const FailoverCase& one, int64_
   if (FailsAgain(lost) || IsTimeout(lost)) return true;
   bool goes_on = false, resets = false;
   std::map<size_t, int64_t> lost_ns;  // by replica
-  for (const Event& event : incident_.events) {
+  for (const Event& event : incident_.Between(lost.at_ns - kTogetherNs, until_ns + kSecondNs)) {
     if (event.kind == Kind::kLosesPrimary) lost_ns[event.node] = event.at_ns;
-    if (event.at_ns > until_ns + kSecondNs) break;
     goes_on |= event.node == lost.node && event.at_ns + kClockNs >= until_ns;
     // Other connections were lost and came back.
     resets |= event.kind == Kind::kResumes && event.at_ns < until_ns &&
-              lost_ns.contains(event.node) && lost_ns[event.node] + kRetryNs > event.at_ns &&
-              event.at_ns + FailoverCase::kTogetherNs > lost.at_ns;
+              lost_ns.contains(event.node) && lost_ns[event.node] + kRetryNs > event.at_ns;
     const bool together = event.node != lost.node && event.kind == Kind::kLosesPrimary &&
                           std::llabs(event.at_ns - lost.at_ns) < kClockNs / 10;
     if (together && IsReplicaOf(event, one)) return true;
@@ -273,10 +276,11 @@ bool OutageBegin::HasLateVerdict(const FailoverCase& one) const {
       one.attempts.front().asked_ns < one.declared_ns + kSecondNs) {
     return false;
   }
-  return std::ranges::any_of(incident_.events, [&one](const Event& event) {
-    return event.kind == Kind::kSeesAgain && one.accusers.contains(event.node) &&
-           std::llabs(event.at_ns - one.declared_ns) < kClockNs;
-  });
+  return std::ranges::any_of(
+      incident_.Between(one.declared_ns - kClockNs + 1, one.declared_ns + kClockNs - 1),
+      [&one](const Event& event) {
+        return event.kind == Kind::kSeesAgain && one.accusers.contains(event.node);
+      });
 }
 
 // A verdict may be a minority's. Signs of that: a voter has the primary up or has lent it a lease, others come to the verdict much later, or the primary's
@@ -284,8 +288,8 @@ bool OutageBegin::HasLateVerdict(const FailoverCase& one) const {
 void OutageBegin::DoubtVerdict(FailoverCase& one) const {
   if (HasLateVerdict(one)) Doubt(one, one.attempts.front().asked_ns);
   bool refuses = false;
-  for (const Event& event : incident_.events) {
-    if (event.at_ns > one.served_ns) break;
+  for (const Event& event :
+       incident_.Between(one.from_ns() - kTogetherNs, std::min(one.served_ns, one.closed_ns))) {
     const bool own = event.node == one.primary;
     if (own && event.kind == Kind::kClusterUp) refuses = false;
     refuses |= own && (event.kind == Kind::kClusterDown || IsEnd(event));

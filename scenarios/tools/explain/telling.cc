@@ -71,11 +71,11 @@ bool NamesPrimary(Kind kind) { return kind >= Kind::kLosesPrimary && kind <= Kin
 
 class Gathering {
  public:
-  explicit Gathering(const Incident& incident) : incident_(incident), roles_(incident) {}
+  Gathering(const Incident& incident, const RoleBook& roles) : incident_(incident), roles_(roles) {}
 
   std::vector<Told> Gather() {
     for (const Event& event : incident_.events) {
-      if (event.kind != Kind::kLastSign || IsMissed(event)) Take(event);
+      if (event.kind != Kind::kLastSign || incident_.IsMissed(event)) Take(event);
     }
     for (Told& told : told_) std::sort(told.nodes.begin(), told.nodes.end());
     return std::move(told_);
@@ -87,17 +87,6 @@ class Gathering {
            a.reason == b.reason && a.details == b.details && a.amount == b.amount &&
            (!NamesPrimary(a.kind) || PrimaryText(incident_, roles_, a.node, a.at_ns) ==
                                          PrimaryText(incident_, roles_, b.node, b.at_ns));
-  }
-
-  // The log of a healthy node breaks off, too, where it was copied: worth a word only if others miss the node, or it starts again.
-  bool IsMissed(const Event& last) const {
-    return std::any_of(incident_.events.begin(), incident_.events.end(),
-                       [&last](const Event& event) {
-                         if (event.at_ns < last.at_ns) return false;
-                         const bool verdict = event.kind == Kind::kSuspects || event.is_verdict();
-                         return (verdict && event.about == last.node) ||
-                                (event.kind == Kind::kStarted && event.node == last.node);
-                       });
   }
 
   void Take(const Event& event) {
@@ -113,7 +102,7 @@ class Gathering {
   }
 
   const Incident& incident_;
-  const RoleBook roles_;
+  const RoleBook& roles_;
   std::vector<Told> told_;
 };
 
@@ -122,11 +111,11 @@ std::string RepeatText(const Incident& incident, const Event& event) {
   return fmt::format(" ({} times until {})", event.times, ClockText(incident, event.until_ns));
 }
 
-std::string StoryText(const Incident& incident, const TellingOptions& options) {
-  const RoleBook roles(incident);
+std::string StoryText(const Incident& incident, const RoleBook& roles,
+                      const TellingOptions& options) {
   std::string text, date;
   int64_t before_ns = incident.begin_ns;
-  for (const Told& told : Gathering(incident).Gather()) {
+  for (const Told& told : Gathering(incident, roles).Gather()) {
     const Event& event = *told.event;
     const std::string sentence = SentenceOf(incident, roles, event, told.nodes);
     if (sentence.empty() || event.at_ns < options.from_ns || event.at_ns > options.to_ns) continue;
@@ -266,6 +255,7 @@ std::string TellIncident(const Incident& incident, const TellingOptions& options
     text +=
         Fold("", "These logs do not show a primary that failed or was replaced.", options.width);
   }
+  const RoleBook roles(incident);
   std::set<Reason> named;
   for (const Failover& failover : failovers) {
     text +=
@@ -273,7 +263,7 @@ std::string TellIncident(const Incident& incident, const TellingOptions& options
     for (const std::string& remark : RemarksOn(incident, failover, failovers)) {
       text += Fold("  ", remark, options.width);
     }
-    for (const ReplicaAnswer& answer : AnswersOf(incident, failover)) {
+    for (const ReplicaAnswer& answer : AnswersOf(incident, roles, failover)) {
       text += Fold("  ", answer.question, options.width);
       named.insert(answer.named.begin(), answer.named.end());
       for (const std::string& reason : answer.reasons) {
@@ -294,7 +284,7 @@ std::string TellIncident(const Incident& incident, const TellingOptions& options
   }
   text += ReasonsText(named, options.width);
   if (incident.events.empty()) return text;
-  return text + "\nWhat happened\n" + StoryText(incident, options);
+  return text + "\nWhat happened\n" + StoryText(incident, roles, options);
 }
 
 std::optional<int64_t> ShownTime(const Incident& incident, std::string_view text) {
