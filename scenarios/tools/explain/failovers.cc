@@ -403,8 +403,15 @@ class Finder {
            LivesOn(one.primary, one.served_ns - kClockNs);
   }
 
-  // Then it got its slots at a time that is not known.
-  bool WasLastSeenAsReplica(const Failover& one) const {
+  // Tells whether it was last seen as a replica, or got a vote with no line that shows it as a primary before.
+  bool MayHaveBeenReplica(const Failover& one) const {
+    const auto is_for_it = [&one](const Event& event) {
+      return event.kind == Kind::kGrantsVote && event.about == one.primary;
+    };
+    if (roles_.RoleOf(one.primary, one.from_ns()) != RoleBook::Role::kPrimary &&
+        std::ranges::any_of(incident_.Between(one.from_ns(), one.served_ns), is_for_it)) {
+      return true;
+    }
     const Event* const last = incident_.LastUntil(one.from_ns(), [&one](const Event& event) {
       if (event.kind == Kind::kWinsElection) return event.node == one.primary;
       return event.kind == Kind::kSeesAgain && event.about == one.primary &&
@@ -450,7 +457,7 @@ class Finder {
                       !attempt.lost && during(attempt.asked_ns);
              });
     };
-    if (!served_before && !WasLastSeenAsReplica(one) &&
+    if (!served_before && !MayHaveBeenReplica(one) &&
         (witnessed || (covered && std::ranges::none_of(all, may_replace_it)))) {
       return;
     }

@@ -187,6 +187,18 @@ TEST_F(FewLines, OnlyItsOwnLogProvesThatAPrimaryWasNeverReplaced) {
   EXPECT_THAT(Headline(), ::testing::HasSubstr(": no replica took over"));
 }
 
+TEST_F(FewLines, ANodeThatIsBackWithSlotsAfterAVoteMayHaveBeenAReplica) {
+  const auto outcome = [this] {
+    Last("c");
+    return FindFailovers(incident_).front().outcome;
+  };
+  Declare(20'000, 'b');
+  SeeAgain(25'000, 'b', kWithSlots);
+  EXPECT_EQ(outcome(), Failover::Outcome::kReturned);
+  Vote(24'999, 9);
+  EXPECT_EQ(outcome(), Failover::Outcome::kNotKnown);
+}
+
 TEST_F(FewLines, AVoteInAnOldEpochMayAnswerARequestOfLongAgo) {
   Declare(20'000);
   Vote(20'500, 5);
