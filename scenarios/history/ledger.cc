@@ -64,7 +64,7 @@ std::string Ledger::Complete(size_t number, std::string_view replies, int64_t no
   const Outcome outcome = ReadOutcome(replies);
   entry.complete_ns = now_ns;
   entry.answered = true;
-  entry.refused = outcome.refused;
+  entry.refused = refusing_ = outcome.refused;
   if (!entry.refused) last_answer_ns_ = now_ns;
   if (entry.write.ticks) entry.tick = outcome.tick;
   // The answer was on its way when the node crashed, and arrived after it was read back.
@@ -82,6 +82,30 @@ std::map<uint32_t, std::vector<std::string>> Ledger::Keys() const {
 
 std::string Ledger::Judge(const LedgerReading& reading, const LedgerRestart& restart) {
   examined_ += by_key_.size();
+  std::string wrong = Check(reading, restart);
+  if (!wrong.empty() && refusing_) wrong = CheckWithRefusals(reading, restart);
+  Settle(restart);
+  return wrong;
+}
+
+// Takes the first unanswered writes of one connection for refused, if that explains the reading.
+std::string Ledger::CheckWithRefusals(const LedgerReading& reading, const LedgerRestart& restart) {
+  std::map<uint32_t, std::vector<Entry*>> unanswered;  // by connection
+  for (Entry& entry : entries_) {
+    if (Counts(entry) && entry.complete_ns == kNeverNs)
+      unanswered[entry.write.connection].push_back(&entry);
+  }
+  for (const auto& [connection, entries] : unanswered) {
+    for (Entry* entry : entries) {
+      entry->refused = true;
+      if (Check(reading, restart).empty()) return "";
+    }
+    for (Entry* entry : entries) entry->refused = false;
+  }
+  return Check(reading, restart);
+}
+
+std::string Ledger::Check(const LedgerReading& reading, const LedgerRestart& restart) {
   for (Entry& entry : entries_) entry.survives_in = 0;
   std::string wrong = FindTexts(reading);
   if (wrong.empty()) wrong = CheckWhole();
@@ -89,7 +113,6 @@ std::string Ledger::Judge(const LedgerReading& reading, const LedgerRestart& res
   if (wrong.empty()) wrong = CheckConnections();
   if (wrong.empty()) wrong = CheckTicks(reading);
   if (wrong.empty()) wrong = CheckPromise(restart.promised_before_ns);
-  Settle(restart);
   return wrong;
 }
 

@@ -14,7 +14,8 @@
 //   L5  every write that was promised survived
 //   L6  if a write survived, so did every one that its connection had sent before, in the same pipeline too
 //
-// A write whose outcome no client knows may have survived or not; it counts as the keys tell.
+// A write whose outcome no client knows may have survived or not; it counts as the keys tell. While the node refuses writes, it may
+// also have been refused though a later one of its pipeline was not: a SAVE between them ends the refusals.
 
 #include <cstdint>
 #include <map>
@@ -81,6 +82,8 @@ class Ledger {
   };
 
   bool Counts(const Entry& entry) const { return !entry.refused && !entry.lost; }
+  std::string Check(const LedgerReading& reading, const LedgerRestart& restart);
+  std::string CheckWithRefusals(const LedgerReading& reading, const LedgerRestart& restart);
   std::string FindTexts(const LedgerReading& reading);
   std::string FindText(const LedgerKey& key, const std::string& text);
   std::string CheckWhole() const;
@@ -96,6 +99,7 @@ class Ledger {
   std::map<LedgerKey, std::vector<size_t>> by_key_;  // entries
   int64_t saved_before_ns_ = 0;
   int64_t last_answer_ns_ = 0;
+  bool refusing_ = false;  // the last answer was a refusal
   uint64_t examined_ = 0;
   uint64_t survived_ = 0;
   uint64_t lost_ = 0;

@@ -72,6 +72,20 @@ TEST_F(LedgerTest, AnUnansweredWriteMayBeLost) {
   EXPECT_EQ(ledger_.lost(), 0u);
 }
 
+TEST_F(LedgerTest, AnUnansweredWriteMayHaveBeenRefusedOnlyWhileOthersWere) {
+  const auto judge_after = [this](const std::string& last_reply) {
+    ledger_ = {};
+    Write({"a"}, "1", 10, 20);
+    Write({"b"}, "2", 30, 40, last_reply);
+    Write({"a"}, "3", 50, -1);
+    Add({.keys = {"a"}, .text = "4", .appends = true}, 50, -1, "");
+    return Judge({{"a", "14"}});
+  };
+  EXPECT_THAT(judge_after("-MISCONF no\r\n"), IsEmpty());
+  EXPECT_THAT(Judge({{"a", "15"}}), HasSubstr("nobody wrote"));
+  EXPECT_THAT(judge_after("+OK\r\n"), HasSubstr("nobody wrote"));
+}
+
 TEST_F(LedgerTest, FindsALostPromise) {
   Write({"a"}, "1", 10, 20);
   Write({"a"}, "2", 30, 40);
