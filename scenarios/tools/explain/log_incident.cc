@@ -351,6 +351,7 @@ Incident IncidentFromLogs(const std::vector<LogFile>& files, std::vector<std::st
   std::ranges::copy(pasted, std::back_inserter(nodes));
   ExpandShortIds(sources, nodes);
   SplitWhereIdsMove(sources);
+  ReplaceFormerIds(sources);
   FindOwnIds(sources, nodes);
   JoinSources(sources, std::move(others.sources));
   Incident incident;

@@ -165,6 +165,18 @@ TEST(LogIncident, ALogThatVotesForItsIdHasAnotherSinceItsStart) {
   EXPECT_EQ(id_at_the_end(kA), "");
 }
 
+TEST(LogIncident, ANodeThatWasResetIsOneNodeUntilThen) {
+  const std::string verdict = "Marking node " + kA + " as failing (quorum reached).";
+  const Incident incident = Read({{"a", Line(1, 'M', "Node configuration loaded, I'm " + kA) +
+                                            Line(9, 'M', "Node hard reset, now I'm " + kB)},
+                                  {"c", Line(5, 'M', verdict) + Line(30, 'M', verdict)}});
+  std::vector<std::string> failed;
+  for (const Incident::Event& event : incident.events) {
+    if (event.is_verdict()) failed.push_back(incident.nodes[event.about].name);
+  }
+  EXPECT_THAT(failed, ElementsAre("a", "aaaaaaaa"));
+}
+
 TEST(LogIncident, NodesFilesGiveAddressesAndPrimaries) {
   const std::string nodes = kA + " 10.0.0.1:7001@17001 master - 0 0 1 connected 0-5460\n" + kB +
                             " 10.0.0.2:7002@17002 slave " + kA + " 0 0 1 connected\n";

@@ -106,7 +106,10 @@ void TakeOwn(std::string_view message, int64_t at_ns, std::optional<LogMeaning>&
   const bool names_itself =
       meaning->fact == Fact::kOwnId && !message.starts_with("Node hard reset");
   if (meaning->fact == Fact::kOwnId) {
-    if (source.id != meaning->about.id) source.id_ns = at_ns;
+    if (source.id != meaning->about.id) {
+      source.former_id = source.id;
+      source.id_ns = at_ns;
+    }
     source.last_id_ns = at_ns;
   }
   if (LearnOwn(*meaning, source)) meaning.reset();

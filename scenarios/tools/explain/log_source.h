@@ -31,6 +31,7 @@ struct LogSource {
   std::vector<std::string> paths;
   std::vector<Line> lines;        // in the order of their times once all is read
   std::string id;                 // "": it does not say
+  std::string former_id = {};     // until `id_ns`, when CLUSTER RESET HARD gave it the other
   std::string address;            // "host:port", ":port", ""
   std::string primary = {};       // the id of the one that it followed at first, if known
   int64_t id_ns = kNeverNs;       // of the first line that says its id

@@ -245,6 +245,22 @@ void FindOwnIds(std::vector<LogSource>& sources, const std::vector<cluster::Node
   }
 }
 
+void ReplaceFormerIds(std::vector<LogSource>& sources) {
+  std::map<std::string, const LogSource*> resets;  // by the former id
+  for (const LogSource& source : sources) {
+    if (!source.former_id.empty()) resets[source.former_id] = &source;
+  }
+  for (LogSource& source : sources) {
+    for (LogSource::Line& line : source.lines) {
+      if (!line.meaning) continue;
+      for (std::string* id : {&line.meaning->about.id, &line.meaning->from.id}) {
+        const auto reset = resets.find(*id);
+        if (reset != resets.end() && line.at_ns <= reset->second->id_ns) *id = reset->second->id;
+      }
+    }
+  }
+}
+
 void SplitWhereIdsMove(std::vector<LogSource>& sources) {
   const size_t count = sources.size();
   for (size_t i = 0; i < count; ++i) {

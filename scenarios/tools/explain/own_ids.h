@@ -19,6 +19,9 @@ std::string PaddedId(std::string_view word);
 // Gives each node one id in all sources: a short id becomes the only longer one that begins with it.
 void ExpandShortIds(std::vector<LogSource>& sources, const std::vector<cluster::NodeLine>& nodes);
 
+// Gives a node that was reset its later id in the lines before that, so that it is one node.
+void ReplaceFormerIds(std::vector<LogSource>& sources);
+
 // Splits each log that has lines from a time at which another node had its id. Those are of another node, whose "I'm ID" is missing.
 void SplitWhereIdsMove(std::vector<LogSource>& sources);
 
