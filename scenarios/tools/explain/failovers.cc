@@ -403,15 +403,14 @@ class Finder {
            LivesOn(one.primary, one.served_ns - kClockNs);
   }
 
-  // Tells whether it was last seen as a replica, or got a vote with no line that shows it as a primary before.
+  // Tells whether it was last seen as a replica, or got a vote with no line that shows it as a primary then.
   bool MayHaveBeenReplica(const Failover& one) const {
-    const auto is_for_it = [&one](const Event& event) {
-      return event.kind == Kind::kGrantsVote && event.about == one.primary;
+    const auto elects_it = [&](const Event& event) {
+      return event.kind == Kind::kGrantsVote && event.about == one.primary &&
+             roles_.RoleOf(one.primary, event.at_ns - 1) != RoleBook::Role::kPrimary;
     };
-    if (roles_.RoleOf(one.primary, one.from_ns()) != RoleBook::Role::kPrimary &&
-        std::ranges::any_of(incident_.Between(one.from_ns(), one.served_ns), is_for_it)) {
+    if (std::ranges::any_of(incident_.Between(one.from_ns(), one.served_ns), elects_it))
       return true;
-    }
     const Event* const last = incident_.LastUntil(one.from_ns(), [&one](const Event& event) {
       if (event.kind == Kind::kWinsElection) return event.node == one.primary;
       return event.kind == Kind::kSeesAgain && event.about == one.primary &&
