@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <deque>
-#include <map>
+#include <optional>
 #include <utility>
 
 namespace norn::scenarios {
@@ -14,12 +14,6 @@ class CaseSorter {
       : incident_(incident), roles_(roles), nodes_(incident.nodes.size()) {}
 
   std::vector<FailoverCase> Sort() {
-    for (const Event& event : incident_.events) {
-      NodeState& state = nodes_[event.node];
-      if (!event.is_vote()) state.last_ns = event.at_ns;
-      const bool won = event.kind == Kind::kWinsElection || event.kind == Kind::kConfirmed;
-      if (won && event.epoch != 0) state.elections[event.epoch] = event.kind;
-    }
     for (size_t i = 0; i < incident_.events.size(); ++i) Take(i);
     return {cases_.begin(), cases_.end()};
   }
@@ -48,15 +42,13 @@ class CaseSorter {
     int64_t started_ns = INT64_MIN;
     int64_t logged_start_ns = INT64_MIN;  // not of a recording, which tells each change of primary
     int64_t handover_ns = INT64_MIN;      // its primary paused writes for it
-    int64_t last_ns = INT64_MIN;          // of its log
-    std::map<uint64_t, Kind> elections;   // that it won, by epoch: kWinsElection or kConfirmed
     // It synced while this primary was known to be down, so the line that named another one may be missing.
     size_t doubted_primary = kNoNode;
     int64_t unreachable_ns = kNever;  // its first attempt to reconnect with its primary that failed
     bool starting = false;            // it has not had the cluster up since it started
     bool lost_primary = false;
     bool cluster_down = false;
-    bool logs_as_primary = false;  // the role of its last line
+    bool logs_as_primary = false;  // the mark of the line at hand; the next may have the same time
   };
 
   void Take(size_t index) {
@@ -195,7 +187,7 @@ class CaseSorter {
                           nodes_[replica].promoted_ns > since_ns;
     // It may have got another primary after its log ends.
     const bool ended = since_ns != INT64_MIN && !incident_.nodes[replica].sources.empty() &&
-                       nodes_[replica].last_ns + kNewsNs < at_ns;
+                       roles_.LastLineOf(replica) + kNewsNs < at_ns;
     return outdated || ended ? kNoNode : primary;
   }
 
@@ -408,13 +400,14 @@ class CaseSorter {
   // confirmed, and a voter that stood still answers a request of long ago.
   bool AsksAsPrimary(size_t candidate, uint64_t epoch, int64_t at_ns) const {
     const NodeState& state = nodes_[candidate];
-    const auto own = state.elections.find(epoch);
-    if (own != state.elections.end()) return own->second == Kind::kConfirmed;
+    if (const std::optional<Kind> own = roles_.VictoryIn(candidate, epoch))
+      return own == Kind::kConfirmed;
     if (state.slots_ns > std::max({at_ns - kNewsNs, state.followed_ns, state.replaced_ns}))
       return true;
     return roles_.RoleOf(candidate, at_ns) == RoleBook::Role::kPrimary &&
            roles_.RoleOf(candidate, at_ns - kNewsNs / 10) == RoleBook::Role::kPrimary &&
-           (state.last_ns >= at_ns || (epoch == 0 && state.promoted_ns + kManualNs > at_ns));
+           (roles_.LastLineOf(candidate) >= at_ns ||
+            (epoch == 0 && state.promoted_ns + kManualNs > at_ns));
   }
 
   Attempt& AttemptOf(size_t candidate, uint64_t epoch, int64_t at_ns) {
@@ -465,7 +458,7 @@ class CaseSorter {
     const NodeState& state = nodes_[winner];
     const int64_t named_ns = roles_.FollowsSince(winner, at_ns - 1);
     one.guessed |= named_ns != INT64_MIN && !incident_.nodes[winner].sources.empty() &&
-                   (state.last_ns < at_ns || state.logged_start_ns > named_ns);
+                   (roles_.LastLineOf(winner) < at_ns || state.logged_start_ns > named_ns);
     one.guessed |= roles_.MayHaveMoved(winner, at_ns - 1);
     // Another replica may have won before it, and have been replaced in turn.
     one.guessed |= !exact && std::ranges::any_of(one.attempts, [winner](const Attempt& attempt) {
@@ -643,7 +636,7 @@ class CaseSorter {
       return IsOpen(one) && std::ranges::any_of(one.attempts, [&](const Attempt& attempt) {
                // Its own log may show that these votes were not enough.
                const int64_t after_ns = attempt.asked_ns + kNewsNs;
-               const bool lost = after_ns < event.at_ns && after_ns <= nodes_[winner].last_ns &&
+               const bool lost = after_ns < event.at_ns && after_ns <= roles_.LastLineOf(winner) &&
                                  roles_.RoleOf(winner, after_ns) == RoleBook::Role::kReplica;
                return attempt.candidate == winner && !attempt.granted.empty() && !lost;
              });

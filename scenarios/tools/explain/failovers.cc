@@ -33,17 +33,8 @@ class Finder {
       : incident_(incident),
         roles_(incident),
         begin_(incident, roles_),
-        found_(SortIntoCases(incident, roles_)),
-        logs_(incident.nodes.size(), {.last_ns = incident.end_ns}) {
+        found_(SortIntoCases(incident, roles_)) {
     for (const Event& event : incident.events) {
-      Log& log = logs_[event.node];
-      if (!event.is_vote()) log.first_ns = std::min(log.first_ns, event.at_ns);
-      if (event.kind == Kind::kLastSign || event.kind == Kind::kStopped ||
-          event.kind == Kind::kCrashed) {
-        log.last_ns = event.at_ns;
-      }
-      const bool wins = event.kind == Kind::kWinsElection || event.kind == Kind::kConfirmed;
-      if (wins && event.epoch != 0) log.victories.insert(event.epoch);
       if (event.epoch > (epochs_.empty() ? 0 : epochs_.rbegin()->first))
         epochs_[event.epoch] = event.at_ns;
     }
@@ -71,12 +62,6 @@ class Finder {
   }
 
  private:
-  struct Log {
-    int64_t first_ns = Failover::kNever;
-    int64_t last_ns = 0;
-    std::set<uint64_t> victories = {};  // their epochs
-  };
-
   // Returns the failures that were declared and not over when the election began.
   std::vector<size_t> FailuresBefore(const FailoverCase& stranger) const {
     std::vector<size_t> failures;
@@ -328,8 +313,8 @@ class Finder {
       return roles_.PrimaryOf(node, at_ns) == one.primary;
     };
     // CLUSTER NODES and the head of a recording tell of another time.
-    const bool dated =
-        roles_.FollowsSince(node, last_ns) != INT64_MIN || logs_[node].first_ns <= one.from_ns();
+    const bool dated = roles_.FollowsSince(node, last_ns) != INT64_MIN ||
+                       roles_.FirstLineOf(node) <= one.from_ns();
     const size_t in_the_end = roles_.PrimaryOf(node, std::min(one.served_ns, one.until_ns) - 1);
     if (in_the_end != one.primary && in_the_end != one.winner && one.outcome != Outcome::kNotKnown)
       return false;
@@ -349,8 +334,8 @@ class Finder {
     const size_t candidate = attempt.candidate;
     if (incident_.nodes[candidate].sources.empty() ||
         roles_.RoleOf(candidate, attempt.asked_ns) == RoleBook::Role::kPrimary ||
-        MayBeOld(attempt) || logs_[candidate].first_ns > attempt.asked_ns ||
-        logs_[candidate].victories.contains(attempt.epoch)) {
+        MayBeOld(attempt) || roles_.FirstLineOf(candidate) > attempt.asked_ns ||
+        roles_.VictoryIn(candidate, attempt.epoch)) {
       return false;
     }
     bool goes_on = false, leads = false;
@@ -359,10 +344,10 @@ class Finder {
           event.epoch > attempt.epoch && event.at_ns >= attempt.asked_ns + kSecondNs && goes_on) {
         break;
       }
-      if (event.node != candidate || event.is_vote()) continue;
+      if (!event.IsLineOf(candidate)) continue;
       // The last second of a process may be missing.
       if (event.kind == Kind::kStarted) break;
-      const bool wins = event.kind == Kind::kWinsElection || event.kind == Kind::kConfirmed;
+      const bool wins = event.is_victory();
       const bool asks_again = event.kind == Kind::kCallsElection && event.epoch > attempt.epoch &&
                               event.at_ns > attempt.asked_ns + kSecondNs;
       const bool gives_up =
@@ -424,7 +409,7 @@ class Finder {
   void DoubtReturn(Failover& one, const std::vector<Failover>& all) const {
     if (one.outcome != Outcome::kReturned) return;
     bool witnessed = false, restarted = false, served_before = false;
-    bool covered = logs_[one.primary].first_ns <= one.from_ns();
+    bool covered = roles_.FirstLineOf(one.primary) <= one.from_ns();
     std::set<size_t> accusers, down;
     for (const Event& event : incident_.Between(one.from_ns(), one.served_ns)) {
       const bool seen = event.kind == Kind::kSeesAgain && event.about == one.primary;
@@ -474,7 +459,7 @@ class Finder {
       if (roles_.RoleOf(node, at_ns) != RoleBook::Role::kPrimary) return false;
     }
     for (const Event& event : incident_.Since(from_ns)) {
-      if (event.node != node || event.is_vote()) continue;
+      if (!event.IsLineOf(node)) continue;
       if (event.kind == Kind::kIsReplica || event.kind == Kind::kFollows ||
           event.kind == Kind::kWinsElection) {
         return false;
@@ -515,7 +500,7 @@ class Finder {
       const size_t candidate = attempt->candidate;
       // Its own log would show it as a primary.
       if (!incident_.nodes[candidate].sources.empty() &&
-          logs_[candidate].last_ns > attempt->asked_ns + kSecondNs) {
+          roles_.LastLineOf(candidate) > attempt->asked_ns + kSecondNs) {
         continue;
       }
       for (const size_t vote : attempt->granted) {
@@ -577,8 +562,8 @@ class Finder {
       if (leads || moves || (event.is_connection() && event.at_ns > one.last_ns && !one.manual))
         return false;
     }
-    return logs_[replica].first_ns <= one.last_ns + kSecondNs &&
-           roles_.RoleOf(replica, logs_[replica].last_ns) != RoleBook::Role::kPrimary;
+    return roles_.FirstLineOf(replica) <= one.last_ns + kSecondNs &&
+           roles_.RoleOf(replica, roles_.LastLineOf(replica)) != RoleBook::Role::kPrimary;
   }
 
   // The logs of its replicas go on, and none of them leads by their end.
@@ -598,7 +583,7 @@ class Finder {
     int64_t until_ns = std::min(incident_.end_ns, one.closed_ns);
     for (const size_t replica : one.replicas) {
       if (incident_.nodes[replica].sources.empty() || !StaysReplica(replica, one)) return;
-      until_ns = std::min({until_ns, logs_[replica].last_ns, GapAfter(replica, one.from_ns())});
+      until_ns = std::min({until_ns, roles_.LastLineOf(replica), GapAfter(replica, one.from_ns())});
     }
     const bool gave_up = std::ranges::any_of(incident_.At(until_ns), [&](const Event& event) {
       return event.kind == Kind::kHandoverTimedOut && Contains(one.replicas, event.node);
@@ -612,7 +597,6 @@ class Finder {
   const RoleBook roles_;
   const OutageBegin begin_;
   std::vector<FailoverCase> found_;
-  std::vector<Log> logs_;  // by node
   std::map<uint64_t, int64_t>
       epochs_;  // when each was first logged, of those that were the greatest then
 };
@@ -663,7 +647,7 @@ bool TookPart(const Incident& incident, const Failover& failover, size_t replica
   // Its last event before the failover may have been repeated since.
   const int64_t from_ns = failover.from_ns() - kClockNs;
   const Event* const before = incident.LastUntil(
-      from_ns, [replica](const Event& event) { return event.node == replica && !event.is_vote(); });
+      from_ns, [replica](const Event& event) { return event.IsLineOf(replica); });
   return std::ranges::any_of(
       incident.Between(before != nullptr ? before->at_ns : from_ns, to_ns),
       [&](const Event& event) {

@@ -134,8 +134,10 @@ struct Incident {
 
     bool is_connection() const { return kind == Kind::kHasCopied || kind == Kind::kResumes; }
     bool is_verdict() const { return kind == Kind::kDeclaresFailed || kind == Kind::kHearsFailed; }
-    // The candidate may have told of it, so it does not show that the voter's own log covers that time.
     bool is_vote() const { return kind == Kind::kGrantsVote || kind == Kind::kDeniesVote; }
+    bool is_victory() const { return kind == Kind::kWinsElection || kind == Kind::kConfirmed; }
+    // Tells whether it shows that the node's own log covers that time. A vote does not: the candidate may have told of it.
+    bool IsLineOf(size_t writer) const { return node == writer && !is_vote(); }
   };
 
   std::vector<Node> nodes;

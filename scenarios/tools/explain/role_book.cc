@@ -7,17 +7,24 @@ namespace norn::scenarios {
 
 using Kind = Incident::Kind;
 
-RoleBook::RoleBook(const Incident& incident) : last_ns_(incident.nodes.size(), INT64_MAX) {
+RoleBook::RoleBook(const Incident& incident) : logs_(incident.nodes.size()) {
   for (const Incident::Node& node : incident.nodes) {
     const bool follows = node.primary != Incident::kNoNode;
     nodes_.push_back(
         {{.role = follows ? Role::kReplica : Role::kUnknown, .primary = node.primary}});
   }
   for (const Incident::Event& event : incident.events) {
-    if (!event.is_vote()) last_ns_[event.node] = event.at_ns;
+    if (event.IsLineOf(event.node)) AddLine(event);
     AddOwn(event);
     if (event.about != Incident::kNoNode) AddHearsay(event);
   }
+}
+
+void RoleBook::AddLine(const Incident::Event& event) {
+  Log& log = logs_[event.node];
+  log.first_ns = std::min(log.first_ns, event.at_ns);
+  log.last_ns = event.at_ns;
+  if (event.is_victory() && event.epoch != 0) log.victories[event.epoch] = event.kind;
 }
 
 void RoleBook::AddOwn(const Incident::Event& event) {
@@ -33,6 +40,8 @@ void RoleBook::AddOwn(const Incident::Event& event) {
   }
   Since now = nodes_[event.node].back();
   now.at_ns = event.at_ns;
+  const bool marked = event.kind == Kind::kIsPrimary || event.kind == Kind::kIsReplica;
+  const bool logs_as_primary = marked ? event.kind == Kind::kIsPrimary : now.logs_as_primary;
   if (event.kind == Kind::kFollows) {
     const int64_t placed_ns =
         now.primary == event.about ? std::min(now.placed_ns, event.of) : event.of;
@@ -43,12 +52,13 @@ void RoleBook::AddOwn(const Incident::Event& event) {
     now = {.at_ns = event.at_ns, .role = Role::kPrimary};
   }
   now.own = true;
+  now.logs_as_primary = logs_as_primary;
   nodes_[event.node].push_back(std::move(now));
 }
 
 void RoleBook::AddHearsay(const Incident::Event& event) {
   std::vector<Since>& known = nodes_[event.about];
-  const Since& now = known.back();
+  const Since now = known.back();
   if (event.kind == Kind::kSeesReplica) {
     // Its own log knows better.
     if (now.own && (now.role == Role::kPrimary || now.primary != Incident::kNoNode)) return;
@@ -60,6 +70,7 @@ void RoleBook::AddHearsay(const Incident::Event& event) {
   } else if (event.kind == Kind::kSeesPrimary && !now.own) {
     known.push_back({.at_ns = event.at_ns, .role = Role::kPrimary});
   }
+  known.back().logs_as_primary = now.logs_as_primary;
 }
 
 const RoleBook::Since& RoleBook::At(size_t node, int64_t at_ns) const {
@@ -93,8 +104,14 @@ int64_t RoleBook::FollowsSince(size_t node, int64_t at_ns) const {
 bool RoleBook::MayHaveMoved(size_t node, int64_t at_ns) const {
   constexpr int64_t kNewsNs = 1'000'000'000;
   const Since& now = At(node, at_ns);
-  return now.primary != Incident::kNoNode && now.named_ns != INT64_MIN &&
-         (now.unnamed || last_ns_[node] < at_ns - kNewsNs);
+  const bool ended = LastLineOf(node) != INT64_MIN && LastLineOf(node) < at_ns - kNewsNs;
+  return now.primary != Incident::kNoNode && now.named_ns != INT64_MIN && (now.unnamed || ended);
+}
+
+std::optional<Kind> RoleBook::VictoryIn(size_t node, uint64_t epoch) const {
+  const auto found = logs_[node].victories.find(epoch);
+  if (found == logs_[node].victories.end()) return std::nullopt;
+  return found->second;
 }
 
 int64_t RoleBook::PlacedSince(size_t node, int64_t at_ns) const {

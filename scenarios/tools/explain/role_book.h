@@ -1,8 +1,10 @@
 #pragma once
-// Who was what, and followed whom, at each time of an incident, as far as its events say.
+// Who was what, and followed whom, at each time of an incident, as far as its events say, and which time each node's log covers.
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,6 +34,14 @@ class RoleBook {
   // Tells whether a line that names another primary may be missing: the node has connected without one since, or its log
   // has ended.
   bool MayHaveMoved(size_t node, int64_t at_ns) const;
+  // Tells whether its last line by then is marked as a primary's. A line that names a primary may be marked so too.
+  bool LogsAsPrimary(size_t node, int64_t at_ns) const { return At(node, at_ns).logs_as_primary; }
+
+  // The times of its first and last line. Without a log: INT64_MAX and INT64_MIN.
+  int64_t FirstLineOf(size_t node) const { return logs_[node].first_ns; }
+  int64_t LastLineOf(size_t node) const { return logs_[node].last_ns; }
+  // Returns kWinsElection or kConfirmed if its log says that it won that epoch.
+  std::optional<Incident::Kind> VictoryIn(size_t node, uint64_t epoch) const;
 
  private:
   struct Since {
@@ -43,13 +53,20 @@ class RoleBook {
     int64_t placed_ns = 0;
     bool own = false;      // its own log has begun
     bool unnamed = false;  // it connected to a primary that no line names
+    bool logs_as_primary = false;
   };
+  struct Log {
+    int64_t first_ns = INT64_MAX;
+    int64_t last_ns = INT64_MIN;
+    std::map<uint64_t, Incident::Kind> victories = {};  // by epoch
+  };
+  void AddLine(const Incident::Event& event);
   void AddOwn(const Incident::Event& event);
   void AddHearsay(const Incident::Event& event);
   const Since& At(size_t node, int64_t at_ns) const;
 
   std::vector<std::vector<Since>> nodes_;
-  std::vector<int64_t> last_ns_;  // of each node's log
+  std::vector<Log> logs_;
 };
 
 }  // namespace norn::scenarios
