@@ -310,8 +310,8 @@ class Topology {
   // Entering kFailed sets failed_at.
   void SetHealth(const NodeId& id, Health health, Instant now);
   // Health of the whole as Valkey has it; call after changes and at least every 100 ms. Keeps a primary unwritable for 2 s after
-  // its first call, and for clamp(node timeout, 0.5 s, 5 s) after it was in a minority. `leads`: by a lease, so that it needs no
-  // majority in view.
+  // its first call, and for clamp(node timeout, 0.5 s, 5 s) after it was in a minority, unless it was elected since.
+  // `leads`: by a lease, so that it needs no majority in view.
   ClusterState UpdateState(Instant now, bool leads = false);
   const ClusterState& state() const { return state_; }
 

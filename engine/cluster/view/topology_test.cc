@@ -41,6 +41,12 @@ class TopologyTest : public ::testing::Test {
     return claim;
   }
 
+  void PassThroughMinority(Instant now) {
+    for (const int i : {2, 3}) view_.SetHealth(Node(i), Health::kSuspected, now);
+    EXPECT_EQ(view_.UpdateState(now).reason, StateReason::kMinority);
+    for (const int i : {2, 3}) view_.SetHealth(Node(i), Health::kUp, now);
+  }
+
   Topology view_{Node(1), Shard(1), TopologyOptions{}};
 };
 
@@ -294,6 +300,24 @@ TEST_F(TopologyTest, StateWaitsAfterStartAndAfterAMinority) {
   view_.SetHealth(Node(3), Health::kUp, At(4000));
   EXPECT_FALSE(view_.UpdateState(At(7999)).ok);
   EXPECT_TRUE(view_.UpdateState(At(8000)).ok);
+}
+
+TEST_F(TopologyTest, APrimaryThatIsConfirmedAfterAMinorityServesAtOnce) {
+  view_.UpdateState(At(0));
+  PassThroughMinority(At(3000));
+  EXPECT_FALSE(view_.UpdateState(At(3100)).ok);
+  view_.Renew(4);
+  EXPECT_TRUE(view_.UpdateState(At(3100)).ok);
+}
+
+TEST_F(TopologyTest, AReplicaThatIsElectedAfterAMinorityServesAtOnce) {
+  view_.SetOwner(ThirdOf(1), Node(3));
+  view_.FollowPrimary(Node(2));
+  view_.UpdateState(At(0));
+  PassThroughMinority(At(3000));
+  view_.SetHealth(Node(2), Health::kFailed, At(3000));
+  view_.TakeOver(4);
+  EXPECT_TRUE(view_.UpdateState(At(3100)).ok);
 }
 
 TEST_F(TopologyTest, TakingOverBindsThePrimarysSlots) {
