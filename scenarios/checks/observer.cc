@@ -453,10 +453,14 @@ bool Observer::Runs(NodeNumber node) const {
 uint32_t Observer::VotesInReach(NodeNumber from) const {
   const NodeView& view = *hosts_[from]->view();
   const int64_t born_by_ns = world_.now().ns - view.node_timeout().ns;
+  // A replica of 0.1.0 or 0.2.0 does not ask a primary that is back but still marked failed.
+  const std::string& release = hosts_[from]->release();
+  const bool skips_failed = !view.self().is_primary() && (release == "0.1.0" || release == "0.2.0");
   uint32_t votes = 0;
   for (const auto& [id, node] : view.nodes()) {
     const std::optional<NodeNumber> number = NumberOf(id);
     if (!number || seen_[*number].born_ns > born_by_ns) continue;
+    if (skips_failed && node.health == cluster::Health::kFailed) continue;
     if (Reaches(from, *number, Duration::Seconds(1))) votes += view.VotesOf(node);
   }
   return votes;
