@@ -605,6 +605,8 @@ void Observer::Hear(NodeNumber node, std::string_view line) {
   if (!id) return;
   if (clears) {
     first_verdicts_.erase(*id);
+    // When a partition heals, a suspicion may begin, be told and end between two looks.
+    suspected_ns_[{node, *id}] = world_.now().ns;
     return;
   }
   verdicts_.emplace_back(node, *id);

@@ -305,6 +305,17 @@ TEST_F(ObserverTest, AVerdictWithoutSuspicionsIsFound) {
   EXPECT_EQ(Failures(CheckId::kFailByQuorum), 1u);
 }
 
+TEST_F(ObserverTest, SuspicionsThatEndBetweenTwoLooksCount) {
+  BeginAll();
+  for (const NodeNumber node : {1u, 2u, 3u}) {
+    observer_->Hear(node, "Clear FAIL state for node " + IdOf(0).str() + ": is reachable again.");
+  }
+  observer_->Hear(1, "Marking node " + IdOf(0).str() + " as failing (quorum reached).");
+  observer_->Look();
+  EXPECT_EQ(Examined(CheckId::kFailByQuorum), 1u);
+  EXPECT_EQ(Failures(CheckId::kFailByQuorum), 0u);
+}
+
 // A voter may tell what it suspects and die before anything else happens.
 TEST_F(ObserverTest, TheLastSuspicionsOfTheDeadCount) {
   BeginAll();
