@@ -107,6 +107,7 @@ class TruthJudge {
   // Between what happens and the line that says so.
   static constexpr int64_t kToleranceNs = 1'200'000'000;
   static constexpr int64_t kSampleNs = 50'000'000;
+  static constexpr int64_t kClockErrorNs = 10'000'000;
 
   struct Promotion {
     size_t winner;
@@ -115,6 +116,24 @@ class TruthJudge {
     uint64_t epoch;
     bool told = false;
   };
+
+  // Returns when the takeover is complete. That of a winner which stands still before it has logged it lasts until it goes on.
+  int64_t EndOf(const Promotion& promotion) const {
+    const TrueRun::Node& node = run_.nodes[promotion.winner];
+    const int64_t won_ns = promotion.at_ns;
+    const auto pause = std::ranges::find_if(node.spans, [won_ns](const Timeline::Span& span) {
+      return span.track == Track::kLife && span.state.value == "paused" &&
+             span.from_ns < won_ns + kSampleNs && span.to_ns > won_ns;
+    });
+    if (pause == node.spans.end() || LogsVictory(node, won_ns, pause->from_ns)) return won_ns;
+    return pause->to_ns;
+  }
+  static bool LogsVictory(const TrueRun::Node& node, int64_t from_ns, int64_t to_ns) {
+    return std::ranges::any_of(node.log, [&](const TrueRun::Line& line) {
+      return line.at_ns + kSampleNs >= from_ns && line.at_ns <= to_ns + kSampleNs &&
+             line.text.starts_with("Failover election won");
+    });
+  }
 
   // A primary that wins a later epoch than its successor takes the slots back, without a change of its role. No line need tell that.
   void AddRecaptures() {
@@ -153,8 +172,10 @@ class TruthJudge {
     for (size_t node = 0; node < numbers_.size(); ++node) {
       const std::string& id = incident_.nodes[node].id;
       if (owners_[node].size() < 2) continue;
-      if (by_machine_ && !incident_.nodes[node].sources.empty()) {
-        numbers_[node] = NumberOf(incident_.nodes[node]);
+      const auto machine =
+          std::ranges::find(run_.nodes, incident_.nodes[node].name, &TrueRun::Node::ip);
+      if (by_machine_ && machine != run_.nodes.end()) {
+        numbers_[node] = static_cast<size_t>(machine - run_.nodes.begin());
         continue;
       }
       for (const size_t number : owners_[node]) {
@@ -201,11 +222,7 @@ class TruthJudge {
              span.from_ns >= promotion.at_ns;
     });
     return end != node.spans.end() && end->from_ns < promotion.at_ns + kToleranceNs &&
-           std::ranges::none_of(node.log, [&](const TrueRun::Line& line) {
-             return line.at_ns + kSampleNs >= promotion.at_ns &&
-                    line.at_ns <= end->from_ns + kSampleNs &&
-                    line.text.starts_with("Failover election won");
-           });
+           !LogsVictory(node, promotion.at_ns, end->from_ns);
   }
   bool IsGone(size_t node, int64_t at_ns) const {
     return run_.StateOf(node, Track::kLife, at_ns).value != "up";
@@ -245,7 +262,7 @@ class TruthJudge {
   // A norn replica that is denied asks again under the same epoch, for as long as it takes.
   bool IsAfterLog(const Promotion& promotion, size_t node) const {
     return std::ranges::none_of(incident_.events, [&](const Incident::Event& event) {
-      return event.node == node && World(event.at_ns) + kSampleNs > promotion.at_ns;
+      return event.node == node && World(event.at_ns) + kClockErrorNs > promotion.at_ns;
     });
   }
 
@@ -274,7 +291,7 @@ class TruthJudge {
         truth = &one;
       }
     }
-    if (truth == nullptr || (said.end_known && truth->at_ns + kToleranceNs < served_ns)) {
+    if (truth == nullptr || (said.end_known && EndOf(*truth) + kToleranceNs < served_ns)) {
       return False("winner", said,
                    fmt::format("{} did not take over at {}", NameOf(winner), Clock(served_ns)));
     }
@@ -334,7 +351,7 @@ class TruthJudge {
     for (const size_t replica : said.replicas) {
       for (const Promotion& one : promotions_) {
         if (one.winner != Number(replica) || one.at_ns < World(said.from_ns()) ||
-            one.at_ns + kToleranceNs > World(said.until_ns) || DiedUnlogged(one)) {
+            EndOf(one) + kToleranceNs > World(said.until_ns) || DiedUnlogged(one)) {
           continue;
         }
         return False("no takeover", said, NameOf(one.winner) + " took over at " + Clock(one.at_ns));

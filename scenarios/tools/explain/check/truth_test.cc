@@ -122,5 +122,63 @@ TEST_F(TruthOfAStory, PlantedMistakesAreFound) {
               HasSubstr("clock: "));
 }
 
+// The replica 1 replaces the primary 0 in second 10.
+class TruthOfATakeover : public ::testing::Test {
+ protected:
+  using Track = Timeline::Track;
+  static constexpr int64_t kSecondNs = 1'000'000'000;
+
+  TruthOfATakeover() {
+    run_.end_ns = 60 * kSecondNs;
+    for (const std::string ip : {"10.0.0.1", "10.0.0.2"}) {
+      run_.nodes.push_back({.name = ip, .ip = ip});
+      incident_.nodes.push_back({.name = ip, .sources = {ip + ".log"}});
+    }
+    for (const size_t node : {0u, 1u}) Become(node, Track::kLife, 0, {.value = "up"});
+    Become(0, Track::kRole, 0, {.value = "primary", .epoch = 1});
+    Become(1, Track::kRole, 0, {.value = "replica", .words = "follows 10.0.0.1"});
+    Become(1, Track::kRole, 10, {.value = "primary", .epoch = 2});
+  }
+
+  void Become(size_t node, Track track, int64_t second, const Timeline::State& state) {
+    for (Timeline::Span& span : run_.nodes[node].spans) {
+      if (span.track == track) span.to_ns = std::min(span.to_ns, second * kSecondNs);
+    }
+    run_.nodes[node].spans.push_back(
+        {.track = track, .from_ns = second * kSecondNs, .state = state});
+  }
+  bool IsTrueThatTookOver(size_t winner, int64_t second) {
+    const int64_t at_ns = TrueRun::kWallNs + second * kSecondNs;
+    const Failover said{.lost_ns = at_ns,
+                        .served_ns = at_ns,
+                        .end_known = true,
+                        .outcome = Failover::Outcome::kTookOver,
+                        .winner = winner};
+    TruthVerdict verdict;
+    JudgeFailovers(run_, incident_, {said}, false, verdict);
+    return verdict.false_statements.empty();
+  }
+
+  TrueRun run_;
+  Incident incident_;
+};
+
+TEST_F(TruthOfATakeover, ItLastsWhileTheWinnerStandsStillBeforeItHasLoggedIt) {
+  EXPECT_FALSE(IsTrueThatTookOver(1, 15));
+  Become(1, Track::kLife, 10, {.value = "paused"});
+  Become(1, Track::kLife, 15, {.value = "up"});
+  EXPECT_TRUE(IsTrueThatTookOver(1, 10));
+  EXPECT_TRUE(IsTrueThatTookOver(1, 15));
+  EXPECT_FALSE(IsTrueThatTookOver(1, 20));
+  run_.nodes[1].log.push_back({10 * kSecondNs, "Failover election won, epoch 2"});
+  EXPECT_FALSE(IsTrueThatTookOver(1, 15));
+}
+
+TEST_F(TruthOfATakeover, TheOldPrimaryTakesOverTooIfItWinsALaterEpoch) {
+  EXPECT_FALSE(IsTrueThatTookOver(0, 20));
+  Become(0, Track::kRole, 20, {.value = "primary", .epoch = 3});
+  EXPECT_TRUE(IsTrueThatTookOver(0, 20));
+}
+
 }  // namespace
 }  // namespace norn::scenarios
