@@ -4,7 +4,6 @@
 #include <cstdlib>
 #include <map>
 #include <optional>
-#include <queue>
 #include <utility>
 #include <vector>
 
@@ -33,14 +32,12 @@ struct Link {
   Kind effect;
 };
 constexpr Link kLinks[] = {{Kind::kCallsElection, Kind::kGrantsVote},
-
                            {Kind::kDeclaresFailed, Kind::kHearsFailed}};
 
 bool Fits(const Event& cause, const Event& effect) {
   switch (effect.kind) {
     case Kind::kGrantsVote:
       return effect.about == cause.node && effect.epoch == cause.epoch;
-
     case Kind::kHearsFailed:
       return effect.from == cause.node && effect.about == cause.about;
     default:
@@ -105,17 +102,24 @@ bool IsZone(int64_t ns) {
   return shifted_ns >= kQuarterNs && shifted_ns % kQuarterNs <= 2 * kDriftNs;
 }
 
-// How far the clock of `other` is ahead of that of `known`; nullopt: nothing connects them.
+// How far the clock of `other` is ahead of that of `known`, by bounds from both sides; nullopt: there are none that agree.
+std::optional<int64_t> AheadByBothSides(const Evidence& evidence, size_t known, size_t other) {
+  const auto most = evidence.bounds.find({known, other});
+  const auto least = evidence.bounds.find({other, known});
+  if (most == evidence.bounds.end() || least == evidence.bounds.end()) return std::nullopt;
+  // Bounds that contradict each other come from an effect whose cause is missing, and was taken for that of a later one.
+  if (most->second + least->second <= -kMessageNs / 2) return std::nullopt;
+  if (-least->second <= 0 && most->second >= 0) return 0;
+  return (most->second - least->second) / 2;
+}
+
+// The same by any evidence; nullopt: nothing connects them.
 std::optional<int64_t> Ahead(const Evidence& evidence, size_t known, size_t other) {
+  if (const std::optional<int64_t> ahead = AheadByBothSides(evidence, known, other)) return ahead;
   const auto most = evidence.bounds.find({known, other});
   const auto least = evidence.bounds.find({other, known});
   const auto seen = evidence.sightings.find({known, other});
   const bool has_most = most != evidence.bounds.end(), has_least = least != evidence.bounds.end();
-  // Bounds that contradict each other come from an effect whose cause is missing, and was taken for that of a later one.
-  if (has_most && has_least && most->second + least->second > -kMessageNs / 2) {
-    if (-least->second <= 0 && most->second >= 0) return 0;
-    return (most->second - least->second) / 2;
-  }
   if (seen != evidence.sightings.end() && std::llabs(seen->second) <= kMessageNs) return 0;
   if (has_most && has_least) return std::nullopt;
   // From one side only. An effect before its cause proves another clock. A late one may be a node that stood still or was cut off,
@@ -144,26 +148,37 @@ size_t ReferenceOf(const Incident& incident, const Evidence& evidence) {
   return best;
 }
 
+// Relates the clocks that `ahead_of` connects with a known one. Returns false if there is none.
+bool RelateClocks(Incident& incident, const Evidence& evidence, decltype(Ahead)& ahead_of) {
+  std::vector<size_t> known_before;
+  for (size_t i = 0; i < incident.nodes.size(); ++i) {
+    if (incident.nodes[i].clock_known) known_before.push_back(i);
+  }
+  bool found = false;
+  for (const size_t known : known_before) {
+    for (size_t i = 0; i < incident.nodes.size(); ++i) {
+      Incident::Node& node = incident.nodes[i];
+      const std::optional<int64_t> ahead =
+          node.clock_known ? std::nullopt : ahead_of(evidence, known, i);
+      if (!ahead) continue;
+      found = node.clock_known = true;
+      node.clock_ahead_ns = incident.nodes[known].clock_ahead_ns + *ahead;
+    }
+  }
+  return found;
+}
+
 }  // namespace
 
 void AlignClocks(Incident& incident) {
   const Evidence evidence{BoundsOf(incident), SightingsOf(incident)};
   if (evidence.bounds.empty() && evidence.sightings.empty()) return;
-  const size_t reference = ReferenceOf(incident, evidence);
-  incident.nodes[reference].clock_known = true;
-  std::queue<size_t> next;
-  for (next.push(reference); !next.empty(); next.pop()) {
-    const size_t known = next.front();
-    for (size_t i = 0; i < incident.nodes.size(); ++i) {
-      Incident::Node& node = incident.nodes[i];
-      if (node.clock_known) continue;
-      const std::optional<int64_t> ahead = Ahead(evidence, known, i);
-      if (!ahead) continue;
-      node.clock_known = true;
-      node.clock_ahead_ns = incident.nodes[known].clock_ahead_ns + *ahead;
-      next.push(i);
+  incident.nodes[ReferenceOf(incident, evidence)].clock_known = true;
+  // One side alone may have taken a message for another, so it counts only where nothing better does.
+  do {
+    while (RelateClocks(incident, evidence, AheadByBothSides)) {
     }
-  }
+  } while (RelateClocks(incident, evidence, Ahead));
   for (Event& event : incident.events) {
     const int64_t ahead_ns = incident.nodes[event.node].clock_ahead_ns;
     event.at_ns -= ahead_ns;

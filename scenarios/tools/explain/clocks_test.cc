@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include <utility>
+
 namespace norn::scenarios {
 namespace {
 
@@ -88,6 +90,18 @@ TEST(Clocks, AnEffectWhoseCauseIsMissingIsNoOtherClock) {
   incident.Order();
   AlignClocks(incident);
   for (const Incident::Node& node : incident.nodes) EXPECT_EQ(node.clock_ahead_ns, 0) << node.name;
+}
+
+TEST(Clocks, MessagesOfBothWaysOutweighThoseOfOne) {
+  Incident incident;
+  incident.nodes = {{.name = "a"}, {.name = "b"}, {.name = "c"}, {.name = "d"}, {.name = "e"}};
+  for (const auto& [one, other] : {std::pair<size_t, size_t>{0, 2}, {0, 3}, {0, 4}, {1, 2}}) {
+    incident.message_ns[{one, other}] = incident.message_ns[{other, one}] = kMs;
+  }
+  incident.message_ns[{1, 0}] = -11'600 * kMs;
+  AlignClocks(incident);
+  EXPECT_TRUE(incident.nodes[1].clock_known);
+  EXPECT_EQ(Between(incident, 0, 1), 0);
 }
 
 TEST(Clocks, WithoutEventsInCommonAreNotKnown) {
