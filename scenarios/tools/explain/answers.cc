@@ -178,7 +178,7 @@ class Investigation {
   // Returns the first verdict on the node since its last sign of life, or null.
   const Event* VerdictOn(size_t node, int64_t until_ns) const {
     const Event* const life = incident_.LastUntil(until_ns, [node](const Event& event) {
-      return event.node == node || (event.kind == Kind::kSeesAgain && event.about == node);
+      return event.IsLineOf(node) || (event.kind == Kind::kSeesAgain && event.about == node);
     });
     for (const Event& event :
          incident_.Between(life != nullptr ? life->at_ns : INT64_MIN, until_ns)) {

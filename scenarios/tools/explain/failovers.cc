@@ -241,7 +241,7 @@ class Finder {
   bool LivesOn(size_t node, int64_t at_ns) const {
     return node != Incident::kNoNode &&
            std::ranges::any_of(incident_.Since(at_ns + 1), [node](const Event& event) {
-             return event.node == node && event.kind != Kind::kStarted;
+             return event.IsLineOf(node) && event.kind != Kind::kStarted;
            });
   }
 
@@ -338,6 +338,11 @@ class Finder {
         roles_.VictoryIn(candidate, attempt.epoch)) {
       return false;
     }
+    // The last votes may come long after the request, and more may have been on their way.
+    int64_t settled_ns = attempt.asked_ns + kSecondNs;
+    for (const size_t vote : attempt.granted) {
+      settled_ns = std::max(settled_ns, incident_.events[vote].at_ns + kClockNs * 2);
+    }
     bool goes_on = false, leads = false;
     for (const Event& event : incident_.Since(attempt.asked_ns)) {
       if (event.is_vote() && event.about == candidate && attempt.epoch != 0 &&
@@ -353,13 +358,16 @@ class Finder {
       const bool gives_up =
           (event.reason == Reason::kHopeless || event.reason == Reason::kOvertaken) &&
           (event.epoch == 0 || event.epoch >= attempt.epoch);
-      // One that follows another node at once may have led for a moment.
+      // One that follows another node at once, or its own primary anew, may have led for a moment.
+      const bool returns = event.kind == Kind::kFollows && event.about != Incident::kNoNode &&
+                           event.about == roles_.PrimaryOf(candidate, event.at_ns - 1);
       const bool follows = event.kind == Kind::kFollows ||
                            (event.is_connection() && event.amount == Incident::kUnnamedPrimary);
       leads = wins || event.kind == Kind::kIsPrimary || event.kind == Kind::kToldToLead ||
-              (follows && !goes_on && event.at_ns < attempt.asked_ns + kSecondNs);
-      goes_on |= gives_up || event.at_ns >= attempt.asked_ns + kSecondNs ||
-                 (wins && event.epoch > attempt.epoch);
+              (follows && !goes_on && (returns || event.at_ns < attempt.asked_ns + kSecondNs));
+      const bool as_replica =
+          event.at_ns >= settled_ns && !roles_.LogsAsPrimary(candidate, event.at_ns);
+      goes_on |= gives_up || as_replica || (wins && event.epoch > attempt.epoch);
       if (wins && event.epoch > attempt.epoch && attempt.epoch != 0) leads = false;
       if (leads || wins || asks_again || gives_up) break;
     }
@@ -543,11 +551,12 @@ class Finder {
     return Failover::kNever;
   }
 
-  // A process is a primary until it has read its configuration.
+  // A process logs as a primary until it has read its configuration. A recording begins after that.
   bool StartsAt(size_t node, int64_t at_ns) const {
     return std::ranges::any_of(
-        incident_.Between(at_ns - kSoonNs + 1, at_ns + kSecondNs - 1),
-        [node](const Event& event) { return event.kind == Kind::kStarted && event.node == node; });
+        incident_.Between(at_ns - kSoonNs + 1, at_ns + kSecondNs - 1), [node](const Event& event) {
+          return event.kind == Kind::kStarted && event.node == node && !event.line.empty();
+        });
   }
 
   // Tells whether the replica's log covers the case, and shows no other role and no other primary after its beginning.
@@ -562,7 +571,7 @@ class Finder {
       if (leads || moves || (event.is_connection() && event.at_ns > one.last_ns && !one.manual))
         return false;
     }
-    return roles_.FirstLineOf(replica) <= one.last_ns + kSecondNs &&
+    return roles_.FirstLineOf(replica) <= std::min(one.last_ns, one.tried_ns) + kSecondNs &&
            roles_.RoleOf(replica, roles_.LastLineOf(replica)) != RoleBook::Role::kPrimary;
   }
 
@@ -678,10 +687,8 @@ std::vector<Failover> LastOfShards(const Incident& incident,
   std::erase_if(last, [&](const Failover& one) {
     return one.winner != Incident::kNoNode &&
            roles.RoleOf(one.winner, INT64_MAX) == RoleBook::Role::kReplica &&
-           std::ranges::any_of(incident.Since(one.served_ns), [&one](const Event& event) {
-             return event.node == one.winner &&
-                    (event.kind == Kind::kIsReplica || event.kind == Kind::kFollows);
-           });
+           std::ranges::any_of(incident.Since(one.served_ns),
+                               [&one](const Event& event) { return event.IsLineOf(one.winner); });
   });
   return last;
 }

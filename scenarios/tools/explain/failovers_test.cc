@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <string>
 #include <string_view>
@@ -214,6 +215,85 @@ TEST_F(FewLines, ARequestForVotesAloneShowsNoOutage) {
   EXPECT_EQ(Last().outcome, Failover::Outcome::kNobody);
   Say('a', 'M', 30'000, "Background saving error");
   EXPECT_EQ(Last().outcome, Failover::Outcome::kNotKnown);
+}
+
+TEST_F(FewLines, AVoteJustBeforeTheLogEndsMayHaveBeenEnough) {
+  Declare(20'000);
+  Say('b', 'S', 20'500, "Starting a failover election for epoch 9.");
+  Say('b', 'S', 23'000, "Cluster state changed: fail");
+  EXPECT_TRUE(Last().attempts.at(0).lost);
+  Vote(22'900, 9);
+  EXPECT_FALSE(Last().attempts.at(0).lost);
+}
+
+TEST_F(FewLines, LinesOfAPrimaryDoNotShowThatACandidateLost) {
+  Say('b', 'M', 10'000, "oO0OoO0OoO0Oo Redis is starting");
+  Say('b', 'M', 10'001, "Connecting to MASTER 192.0.2.1:6379");
+  Declare(20'000);
+  Vote(20'500, 9);
+  Say('b', 'M', 30'000, "Cluster state changed: ok");
+  EXPECT_FALSE(Last().attempts.at(0).lost);
+}
+
+TEST_F(FewLines, ACandidateThatFollowsItsPrimaryAnewMayHaveLed) {
+  Declare(20'000);
+  Say('b', 'S', 20'500, "Starting a failover election for epoch 9.");
+  Say('b', 'S', 23'000,
+      "Configuration change detected. Reconfiguring myself as a replica of " + Id('a'));
+  EXPECT_FALSE(Last().attempts.at(0).lost);
+}
+
+TEST_F(FewLines, APrimaryThatLogsTheLossTooWasAlive) {
+  logs_['b'] = {};
+  Say('b', 'S', 0, "Node configuration loaded, I'm " + Id('b'));
+  Lose(20'000);
+  Say('b', 'S', 21'000,
+      "Configuration change detected. Reconfiguring myself as a replica of " + Id('a'));
+  Declare(25'000);
+  Elect(25'500);
+  EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for 5.5 s"));
+  Say('a', 'M', 20'000, "Connection with replica 192.0.2.2:6379 lost.");
+  EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for at least 0.5 s"));
+}
+
+TEST_F(FewLines, ARetryAtTheOldAddressDoesNotPlaceTheNewPrimary) {
+  Declare(20'000);
+  Say('b', 'S', 21'000,
+      "Configuration change detected. Reconfiguring myself as a replica of " + Id('d'));
+  logs_['b'].erase(std::next(logs_['b'].begin()));  // which told whose the old address is
+  Say('b', 'S', 21'050, "Connecting to MASTER 192.0.2.1:6379");
+  Say('b', 'S', 21'080, "Connecting to MASTER 192.0.2.4:6379");
+  Last();
+  const auto primary = std::ranges::find(incident_.nodes, Id('d'), &Incident::Node::id);
+  ASSERT_NE(primary, incident_.nodes.end());
+  EXPECT_EQ(primary->address, "192.0.2.4:6379");
+}
+
+TEST_F(FewLines, OldNewsOfAWinnerThatIsAReplicaByNowIsNotTheEnd) {
+  Declare(20'000);
+  Say('a', 'M', 30'000,
+      "Configuration change detected. Reconfiguring myself as a replica of " + Id('b'));
+  const auto last_of_shards = [this] {
+    Last();
+    return LastOfShards(incident_, FindFailovers(incident_)).size();
+  };
+  EXPECT_EQ(last_of_shards(), 1u);
+  Say('b', 'S', 31'000, "Cluster state changed: ok");
+  EXPECT_EQ(last_of_shards(), 0u);
+}
+
+TEST_F(FewLines, ALogThatBeginsAfterTheFirstVotesMayLackATakeover) {
+  logs_['b'] = {};
+  Declare(20'000);
+  for (const int ms : {20'500, 30'000}) {
+    Say('c', 'M', ms,
+        fmt::format("Failover auth denied to {}: already voted for epoch {}", Id('b'), ms));
+  }
+  Say('b', 'S', 40'000, "Node configuration loaded, I'm " + Id('b'));
+  Say('b', 'S', 30'500, "Cluster state changed: fail");
+  EXPECT_EQ(Last("bc").outcome, Failover::Outcome::kNotKnown);
+  Say('b', 'S', 20'000, "Cluster state changed: fail");
+  EXPECT_EQ(Last("bc").outcome, Failover::Outcome::kNobody);
 }
 
 }  // namespace

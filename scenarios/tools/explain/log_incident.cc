@@ -154,6 +154,7 @@ class Assembly {
     Incident::Node& node = incident_.nodes[index];
     node.sources.insert(node.sources.end(), source.paths.begin(), source.paths.end());
     if (node.address.empty()) node.address = source.address;
+    if (node.name.starts_with("pid ")) node.name = source.name;
     // Before it names itself, the log may be that of another node.
     const int64_t since_ns = std::max<int64_t>(source.id_ns, 0);
     book_.AddPlace({index, source.address, source.name, since_ns});
@@ -181,6 +182,7 @@ class Assembly {
   void LearnAddresses(const LogSource& source) {
     constexpr int64_t kAtOnceNs = 1'100'000'000;
     const LogSource::Line* follows = nullptr;
+    std::string_view old_address;
     for (const LogSource::Line& line : source.lines) {
       if (!line.meaning) continue;
       const LogMeaning& said = *line.meaning;
@@ -191,7 +193,10 @@ class Assembly {
         Locate(Find(said.about), said.details, line.at_ns);
       } else if (said.fact == LogMeaning::Fact::kEvent && said.kind == Kind::kFollows) {
         follows = &line;
-      } else if (said.fact == LogMeaning::Fact::kPrimaryAddress && follows != nullptr) {
+      } else if (said.fact == LogMeaning::Fact::kPrimaryAddress) {
+        // It may try its old primary once more.
+        if (std::exchange(old_address, said.details) == said.details || follows == nullptr)
+          continue;
         const LogSource::Line& named = *std::exchange(follows, nullptr);
         const size_t primary = Find(named.meaning->about);
         const size_t known = book_.OfAddress(said.details, line.at_ns).node;

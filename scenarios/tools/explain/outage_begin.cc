@@ -132,12 +132,13 @@ bool OutageBegin::IsRestart(const Event& event, int64_t until_ns) const {
 bool OutageBegin::IsLoss(const Event& event, const FailoverCase& one, int64_t until_ns) const {
   return (event.kind == Kind::kLosesPrimary || event.kind == Kind::kCannotReachPrimary) &&
          IsReplicaOf(event, one) && roles_.HasOwnPrimary(event.node, event.at_ns) &&
-         !IsVoid(event, until_ns) && !OthersKeptIt(event, one, until_ns);
+         !IsVoid(event, one, until_ns) && !OthersKeptIt(event, one, until_ns);
 }
 
 // The replica had its primary again before `until_ns`, or lost it once more, which says the same.
-bool OutageBegin::IsVoid(const Event& lost, int64_t until_ns) const {
-  const size_t primary = roles_.PrimaryOf(lost.node, lost.at_ns);
+bool OutageBegin::IsVoid(const Event& lost, const FailoverCase& one, int64_t until_ns) const {
+  const size_t named = roles_.PrimaryOf(lost.node, lost.at_ns);
+  const size_t primary = named != Incident::kNoNode ? named : one.primary;
   const auto events =
       incident_.Between(lost.at_ns - kClockNs, std::max(until_ns, lost.at_ns + kClockNs));
   return std::ranges::any_of(events, [&](const Event& event) {

@@ -28,7 +28,7 @@ class OutageBegin {
   int64_t FindLastSignOfLife(FailoverCase& one) const;
   bool IsRestart(const Event& event, int64_t until_ns) const;
   bool IsLoss(const Event& event, const FailoverCase& one, int64_t until_ns) const;
-  bool IsVoid(const Event& lost, int64_t until_ns) const;
+  bool IsVoid(const Event& lost, const FailoverCase& one, int64_t until_ns) const;
   bool OthersKeptIt(const Event& lost, const FailoverCase& one, int64_t until_ns) const;
   bool IsReplicaOf(const Event& event, const FailoverCase& one) const;
   bool IsLate(const Event& lost, const FailoverCase& one) const;
