@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <map>
 #include <optional>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -26,68 +27,53 @@ struct Evidence {
   Leads sightings;
 };
 
-// What may be the cause of which effect. A vote and a victory are no such pair: a vote may come after the victory.
-struct Link {
-  Kind cause;
-  Kind effect;
-};
-constexpr Link kLinks[] = {{Kind::kCallsElection, Kind::kGrantsVote},
-                           {Kind::kDeclaresFailed, Kind::kHearsFailed}};
-
-bool Fits(const Event& cause, const Event& effect) {
-  switch (effect.kind) {
-    case Kind::kGrantsVote:
-      return effect.about == cause.node && effect.epoch == cause.epoch;
-    case Kind::kHearsFailed:
-      return effect.from == cause.node && effect.about == cause.about;
-    default:
-      return false;
-  }
+// Returns how much later `at_ns` is than the nearest of these times. Requires: they are in order, and there is one.
+int64_t AfterNearest(const std::vector<int64_t>& times_ns, int64_t at_ns) {
+  const auto next = std::ranges::lower_bound(times_ns, at_ns);
+  if (next == times_ns.begin()) return at_ns - *next;
+  const int64_t after_ns = at_ns - *(next - 1);
+  return next == times_ns.end() || after_ns <= *next - at_ns ? after_ns : at_ns - *next;
 }
 
-// By node: its event that may be the cause. Where that repeats, the right one is the one that needs the least correction.
-std::map<size_t, int64_t> LeadsOf(const std::vector<const Event*>& causes, const Event& effect) {
-  std::map<size_t, int64_t> leads;
-  for (const Event* cause : causes) {
-    if (cause->node == effect.node || !Fits(*cause, effect)) continue;
-    const int64_t ns = effect.at_ns - cause->at_ns;
-    const auto [lead, fresh] = leads.try_emplace(cause->node, ns);
-    if (std::llabs(ns) < std::llabs(lead->second)) lead->second = ns;
-  }
-  return leads;
-}
-
+// A request for votes causes a vote, and a verdict the news of it. A vote and a victory are no such pair: a vote may come after the
+// victory. Where a cause repeats, the right one is the one that needs the least correction.
 Leads BoundsOf(const Incident& incident) {
+  using Cause = std::tuple<Kind, size_t, uint64_t>;  // its node; the epoch, or the failed node
+  std::map<Cause, std::vector<int64_t>> causes;
+  for (const Event& event : incident.events) {
+    if (event.kind != Kind::kCallsElection && event.kind != Kind::kDeclaresFailed) continue;
+    const uint64_t subject = event.kind == Kind::kCallsElection ? event.epoch : event.about;
+    causes[{event.kind, event.node, subject}].push_back(event.at_ns);
+  }
   Leads bounds = incident.message_ns;
-  for (const Link& link : kLinks) {
-    std::vector<const Event*> causes;
-    for (const Event& event : incident.events) {
-      if (event.kind == link.cause) causes.push_back(&event);
-    }
-    for (const Event& event : incident.events) {
-      if (event.kind != link.effect) continue;
-      for (const auto& [node, lead] : LeadsOf(causes, event)) {
-        const auto [known, fresh] = bounds.try_emplace({node, event.node}, lead);
-        known->second = std::min(known->second, lead);
-      }
-    }
+  for (const Event& event : incident.events) {
+    if (event.kind != Kind::kGrantsVote && event.kind != Kind::kHearsFailed) continue;
+    const Cause cause = event.kind == Kind::kGrantsVote
+                            ? Cause{Kind::kCallsElection, event.about, event.epoch}
+                            : Cause{Kind::kDeclaresFailed, event.from, event.about};
+    const size_t sender = std::get<1>(cause);
+    const auto times = causes.find(cause);
+    if (sender == event.node || times == causes.end()) continue;
+    const int64_t lead_ns = AfterNearest(times->second, event.at_ns);
+    const auto [known, fresh] = bounds.try_emplace({sender, event.node}, lead_ns);
+    known->second = std::min(known->second, lead_ns);
   }
   return bounds;
 }
 
 Leads SightingsOf(const Incident& incident) {
-  std::vector<const Event*> verdicts;
+  std::map<size_t, std::map<size_t, std::vector<int64_t>>>
+      verdicts;  // by the failed node, and by who logs them
   for (const Event& event : incident.events) {
-    if (event.is_verdict()) {
-      verdicts.push_back(&event);
-    }
+    if (event.is_verdict()) verdicts[event.about][event.node].push_back(event.at_ns);
   }
   Leads sightings;
-  for (const Event* one : verdicts) {
-    for (const Event* other : verdicts) {
-      if (one->node == other->node || one->about != other->about) continue;
-      const int64_t ns = other->at_ns - one->at_ns;
-      const auto [known, fresh] = sightings.try_emplace({one->node, other->node}, ns);
+  for (const Event& event : incident.events) {
+    if (!event.is_verdict()) continue;
+    for (const auto& [other, times_ns] : verdicts[event.about]) {
+      if (other == event.node) continue;
+      const int64_t ns = AfterNearest(times_ns, event.at_ns);
+      const auto [known, fresh] = sightings.try_emplace({other, event.node}, ns);
       if (std::llabs(ns) < std::llabs(known->second)) known->second = ns;
     }
   }

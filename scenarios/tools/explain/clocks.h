@@ -7,7 +7,7 @@
 namespace norn::scenarios {
 
 // Puts all events on the clock of one node, as far as clocks contradict each other, and says by how much in Node::clock_ahead_ns.
-// Clocks that agree within what messages take are left alone.
+// Clocks that agree within what messages take are left alone. Requires: the events are in order.
 void AlignClocks(Incident& incident);
 
 }  // namespace norn::scenarios

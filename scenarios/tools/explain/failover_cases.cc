@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <utility>
 
@@ -63,7 +64,7 @@ class CaseSorter {
         state.starting = true;
         if (!event.line.empty()) state.logged_start_ns = event.at_ns;
         state.cluster_down = false;
-        for (FailoverCase& one : cases_) one.accusers.erase(event.node);
+        for (FailoverCase& one : recent_) one.accusers.erase(event.node);
         return;
       case Kind::kDeclaresFailed:
       case Kind::kHearsFailed:
@@ -149,8 +150,8 @@ class CaseSorter {
 
   template <typename Fits>
   FailoverCase* Last(Fits fits) {
-    const auto found = std::find_if(cases_.rbegin(), cases_.rend(), fits);
-    return found == cases_.rend() ? nullptr : &*found;
+    const auto found = std::find_if(recent_.rbegin(), recent_.rend(), fits);
+    return found == recent_.rend() ? nullptr : &found->get();
   }
   static bool IsOpen(const FailoverCase& one) { return !one.is_over() && one.closed_ns == kNever; }
   FailoverCase* OpenOf(size_t primary) {
@@ -159,8 +160,18 @@ class CaseSorter {
         [primary](const FailoverCase& one) { return one.primary == primary && IsOpen(one); });
   }
 
+  // Keeps the search short in a log of thousands of failovers. No line is so late that each node has failed several times since.
+  void ForgetOldCases() {
+    const size_t kept = 100 + 4 * nodes_.size();
+    if (cases_.size() % kept != 0 || recent_.size() <= kept) return;
+    const auto old_end = recent_.end() - static_cast<ptrdiff_t>(kept);
+    const auto is_done = [](const FailoverCase& one) { return !IsOpen(one); };
+    recent_.erase(std::remove_if(recent_.begin(), old_end, is_done), old_end);
+  }
+
   FailoverCase& Open(size_t primary, int64_t at_ns) {
-    FailoverCase& one = cases_.emplace_back();
+    ForgetOldCases();
+    FailoverCase& one = recent_.emplace_back(cases_.emplace_back());
     one.primary = primary;
     one.lost_ns = one.last_ns = at_ns;
     if (primary == kNoNode) return one;
@@ -318,7 +329,7 @@ class CaseSorter {
         open != nullptr && open->declared_ns != kNever && open->seen_again_ns == kNever;
     nodes_[event.node].doubted_primary = down ? primary : kNoNode;
     if (primary != kNoNode) MayBeBack(primary, event.at_ns);
-    for (FailoverCase& one : cases_) {
+    for (FailoverCase& one : recent_) {
       if (!IsOpen(one) || one.manual || !one.HasCandidate(event.node)) continue;
       one.back_ns = std::min(one.back_ns, event.at_ns);
     }
@@ -331,7 +342,7 @@ class CaseSorter {
     if (roles_.RoleOf(event.node, event.at_ns) == RoleBook::Role::kPrimary) {
       MayBeBack(event.node, event.at_ns);
     }
-    for (FailoverCase& one : cases_) {
+    for (FailoverCase& one : recent_) {
       if (!IsOpen(one) || one.manual) continue;
       const bool saw_it = one.accusers.contains(event.node) || HasVoted(one, event.node);
       // The verdict may have been one of a minority, whose logs end before the partition heals.
@@ -411,8 +422,9 @@ class CaseSorter {
   }
 
   Attempt& AttemptOf(size_t candidate, uint64_t epoch, int64_t at_ns) {
-    for (auto one = cases_.rbegin(); one != cases_.rend(); ++one) {
-      for (auto attempt = one->attempts.rbegin(); attempt != one->attempts.rend(); ++attempt) {
+    for (auto one = recent_.rbegin(); one != recent_.rend(); ++one) {
+      std::vector<Attempt>& attempts = one->get().attempts;
+      for (auto attempt = attempts.rbegin(); attempt != attempts.rend(); ++attempt) {
         if (attempt->candidate != candidate) continue;
         // A denial does not always name the epoch: then it answers the last request.
         const bool recent = at_ns < attempt->asked_ns + kNewsNs;
@@ -596,7 +608,7 @@ class CaseSorter {
 
   // Tells whether another node than the candidate, of any shard, got a vote in that time.
   bool OtherGotVotes(size_t candidate, int64_t from_ns, int64_t to_ns) const {
-    return std::ranges::any_of(cases_, [&](const FailoverCase& one) {
+    return std::ranges::any_of(recent_, [&](const FailoverCase& one) {
       return std::ranges::any_of(one.attempts, [&](const Attempt& other) {
         return other.candidate != candidate && !other.granted.empty() &&
                other.asked_ns >= from_ns && other.asked_ns <= to_ns;
@@ -703,6 +715,8 @@ class CaseSorter {
   std::vector<NodeState> nodes_;
   Attempt ignored_;                 // takes the votes that belong to no case
   std::deque<FailoverCase> cases_;  // references stay valid while it grows
+  std::vector<std::reference_wrapper<FailoverCase>>
+      recent_;  // those of them that an event may belong to
 };
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <functional>
 #include <iterator>
 #include <map>
 #include <set>
@@ -25,6 +26,37 @@ constexpr int64_t kClockNs = FailoverCase::kClockNs;
 bool Contains(const std::vector<size_t>& nodes, size_t node) {
   return std::ranges::find(nodes, node) != nodes.end();
 }
+
+using Others = std::vector<std::reference_wrapper<const Failover>>;
+
+// Finds the failovers that had a request, a vote or a winner in some time.
+class ElectionIndex {
+ public:
+  // The failovers outlive it.
+  ElectionIndex(const Incident& incident, const std::vector<Failover>& failovers) {
+    for (const Failover& one : failovers) {
+      moments_.emplace(one.served_ns, &one);
+      for (const Attempt& attempt : one.attempts) {
+        moments_.emplace(attempt.asked_ns, &one);
+        for (const size_t vote : attempt.granted)
+          moments_.emplace(incident.events[vote].at_ns, &one);
+      }
+    }
+  }
+
+  Others Between(int64_t from_ns, int64_t to_ns) const {
+    std::set<const Failover*> seen;
+    Others found;
+    for (auto at = moments_.lower_bound(from_ns); at != moments_.end() && at->first <= to_ns;
+         ++at) {
+      if (seen.insert(at->second).second) found.emplace_back(*at->second);
+    }
+    return found;
+  }
+
+ private:
+  std::multimap<int64_t, const Failover*> moments_;
+};
 
 // Completes the cases with what only the whole of the logs says.
 class Finder {
@@ -52,9 +84,13 @@ class Finder {
       Complete(one);
       failovers.push_back(one);
     }
+    const ElectionIndex elections(incident_, failovers);
     for (Failover& one : failovers) {
-      DoubtReturn(one, failovers);
-      one.never_replaced = one.outcome == Outcome::kReturned && WasNeverReplaced(one, failovers);
+      if (one.outcome == Outcome::kReturned) {
+        const Others others = elections.Between(one.from_ns(), one.served_ns);
+        DoubtReturn(one, others);
+        one.never_replaced = one.outcome == Outcome::kReturned && WasNeverReplaced(one, others);
+      }
       if (one.by_role) one.outcome = Outcome::kProbably;
     }
     std::ranges::stable_sort(failovers, {}, &Failover::from_ns);
@@ -173,17 +209,26 @@ class Finder {
 
   // Adds the primaries that are gone for a replica while no majority says so.
   void AddUndeclared() {
+    // By node: until when there is a case with it as the primary, and as a candidate.
+    std::vector<int64_t> missed_ns(incident_.nodes.size(), INT64_MIN), stands_ns = missed_ns;
+    for (const FailoverCase& one : found_) {
+      const auto extend = [&one](int64_t& until_ns) {
+        until_ns = std::max(until_ns, std::min(one.served_ns, one.closed_ns));
+      };
+      if (one.primary != Incident::kNoNode) extend(missed_ns[one.primary]);
+      for (const size_t replica : one.replicas) extend(stands_ns[replica]);
+      for (const Attempt& attempt : one.attempts) extend(stands_ns[attempt.candidate]);
+    }
     for (size_t i = 0; i < incident_.events.size(); ++i) {
       const Event& event = incident_.events[i];
       if (event.kind != Kind::kLosesPrimary || !roles_.HasOwnPrimary(event.node, event.at_ns))
         continue;
       const size_t primary = roles_.PrimaryOf(event.node, event.at_ns);
       if (primary == Incident::kNoNode) continue;
-      const bool known = std::ranges::any_of(found_, [&](const FailoverCase& one) {
-        return (one.primary == primary || one.HasCandidate(event.node)) &&
-               std::min(one.served_ns, one.closed_ns) > event.at_ns - kSecondNs;
-      });
+      const bool known =
+          std::max(missed_ns[primary], stands_ns[event.node]) > event.at_ns - kSecondNs;
       if (known || !StaysLost(i) || LivesOn(primary, event.at_ns + kSoonNs)) continue;
+      missed_ns[primary] = Failover::kNever;
       FailoverCase& one = found_.emplace_back();
       one.primary = primary;
       one.lost_ns = one.last_ns = event.at_ns;
@@ -375,12 +420,12 @@ class Finder {
   }
 
   // Tells whether the primary's own log is a primary's until its return, and no replica that may be its own got a vote meanwhile.
-  bool WasNeverReplaced(const Failover& one, const std::vector<Failover>& all) const {
+  bool WasNeverReplaced(const Failover& one, const Others& others) const {
     const auto during = [&](size_t event) {
       const int64_t at_ns = incident_.events[event].at_ns;
       return at_ns >= one.from_ns() && at_ns <= one.served_ns;
     };
-    for (const Failover& other : all) {
+    for (const Failover& other : others) {
       if (other.primary != one.primary && other.primary != Incident::kNoNode && !other.guessed)
         continue;
       for (const Attempt& attempt : other.attempts) {
@@ -414,8 +459,7 @@ class Finder {
   }
 
   // That a primary leads again does not prove that it led all the time: it may have been replaced, and elected again.
-  void DoubtReturn(Failover& one, const std::vector<Failover>& all) const {
-    if (one.outcome != Outcome::kReturned) return;
+  void DoubtReturn(Failover& one, const Others& others) const {
     bool witnessed = false, restarted = false, served_before = false;
     bool covered = roles_.FirstLineOf(one.primary) <= one.from_ns();
     std::set<size_t> accusers, down;
@@ -450,7 +494,7 @@ class Finder {
              });
     };
     if (!served_before && !MayHaveBeenReplica(one) &&
-        (witnessed || (covered && std::ranges::none_of(all, may_replace_it)))) {
+        (witnessed || (covered && std::ranges::none_of(others, may_replace_it)))) {
       return;
     }
     one.seen_again_ns = std::min(one.seen_again_ns, one.served_ns);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <set>
 #include <utility>
@@ -74,9 +75,16 @@ class RestartWatch {
  public:
   RestartWatch(const Incident& incident, const std::vector<Failover>& failovers)
       : incident_(incident),
-        failovers_(failovers),
         roles_(incident),
-        nodes_(incident.nodes.size()) {}
+        nodes_(incident.nodes.size()),
+        outages_(nodes_.size()) {
+    for (const Failover& one : failovers) {
+      if (one.primary == Incident::kNoNode || one.manual) continue;
+      std::map<int64_t, int64_t>& outages = outages_[one.primary];
+      const int64_t before_ns = outages.empty() ? INT64_MIN : outages.rbegin()->second;
+      outages[one.from_ns()] = std::max(before_ns, one.served_ns);
+    }
+  }
 
   std::vector<SentinelAnswer> Answers() {
     for (const Event& event : incident_.events) Take(event);
@@ -154,10 +162,8 @@ class RestartWatch {
   void Tell(const Restart& restart) {
     const size_t node = restart.start->node;
     const int64_t at_ns = restart.start->at_ns;
-    const bool told = std::ranges::any_of(failovers_, [&](const Failover& one) {
-      return one.primary == node && !one.manual && one.from_ns() <= at_ns + kSettledNs &&
-             one.served_ns >= at_ns;
-    });
+    const auto later = outages_[node].upper_bound(at_ns + kSettledNs);
+    const bool told = later != outages_[node].begin() && std::prev(later)->second >= at_ns;
     const bool emptied = !restart.loaded && !restart.copies.empty();
     if (!restart.leads || (told && !emptied)) return;
     SentinelAnswer& answer = answers_.emplace_back();
@@ -181,9 +187,10 @@ class RestartWatch {
   }
 
   const Incident& incident_;
-  const std::vector<Failover>& failovers_;
   const RoleBook roles_;
   std::vector<NodeWatch> nodes_;
+  // By primary, and by the beginning of each of its outages: when that one and all before it have ended.
+  std::vector<std::map<int64_t, int64_t>> outages_;
   std::vector<Restart> restarts_;
   std::vector<SentinelAnswer> answers_;
 };
