@@ -38,11 +38,15 @@ class Adviser {
   }
 
   bool Has(Reason reason) const {
-    return std::ranges::any_of(incident_.Since(failover_.from_ns()), [&](const Event& event) {
-      const size_t replica = event.kind == Kind::kDeniesVote ? event.about : event.node;
-      return event.reason == reason &&
-             std::ranges::find(failover_.replicas, replica) != failover_.replicas.end();
-    });
+    // Where nobody took over, the advice is about the present, and so is every later line.
+    const int64_t to_ns =
+        failover_.outcome == Outcome::kNobody ? Failover::kNever : failover_.closed_ns;
+    return std::ranges::any_of(
+        incident_.Between(failover_.from_ns(), to_ns), [&](const Event& event) {
+          const size_t replica = event.kind == Kind::kDeniesVote ? event.about : event.node;
+          return event.reason == reason &&
+                 std::ranges::find(failover_.replicas, replica) != failover_.replicas.end();
+        });
   }
 
   std::string Command(size_t node, std::string_view command) const {

@@ -31,6 +31,7 @@ std::vector<size_t> PrimariesLostAbout(const Incident& incident, const RoleBook&
                                        int64_t at_ns) {
   std::map<size_t, size_t> lost;  // by replica
   for (const Event& event : incident.Since(at_ns - 10 * kEarlierNs)) {
+    if (lost.empty() && event.at_ns >= at_ns + 10 * kEarlierNs) break;
     if (event.is_connection()) lost.erase(event.node);
     if (event.kind == Kind::kLosesPrimary && std::llabs(event.at_ns - at_ns) < 10 * kEarlierNs &&
         roles.HasOwnPrimary(event.node, event.at_ns)) {
@@ -94,7 +95,7 @@ class Investigation {
   int64_t End() const {
     if (failover_.served_ns != Failover::kNever) return failover_.served_ns;
     return failover_.outcome == Outcome::kNotKnown
-               ? std::min(incident_.end_ns, failover_.seen_again_ns)
+               ? std::min({incident_.end_ns, failover_.seen_again_ns, failover_.closed_ns})
                : incident_.end_ns;
   }
   // Returns the events from the replica's last connection before `at_ns` to the end of the failover.
@@ -291,25 +292,29 @@ class Investigation {
   }
 
   void AddAttempts(size_t replica) {
-    for (const Attempt& attempt : failover_.attempts) {
+    const std::vector<Attempt>& attempts = failover_.attempts;
+    for (auto at = attempts.begin(); at != attempts.end(); ++at) {
+      const Attempt& attempt = *at;
       if (attempt.candidate != replica || attempt.won) continue;
+      const auto next = std::ranges::find(at + 1, attempts.end(), replica, &Attempt::candidate);
+      const int64_t until_ns = next != attempts.end() ? next->asked_ns : failover_.closed_ns;
       const std::vector<std::string> votes = VotesOf(attempt);
       Say(fmt::format("It asked for votes {}{}{}{}{}.", attempt.told ? "at " : "by ",
                       ClockText(incident_, attempt.asked_ns),
                       attempt.epoch == 0 ? "" : fmt::format(", epoch {}", attempt.epoch),
                       attempt.lost ? ", and did not get enough" : "",
                       votes.empty() ? "" : ": " + ListText(votes)));
-      AddCount(attempt);
+      AddCount(attempt, until_ns);
       AddRivals(attempt);
-      AddOwnVerdict(attempt);
-      AddLateNews(attempt);
+      AddOwnVerdict(attempt, until_ns);
+      AddLateNews(attempt, until_ns);
     }
   }
 
   // "It had 3 of the 4 votes that it needed."
-  void AddCount(const Attempt& attempt) {
+  void AddCount(const Attempt& attempt, int64_t until_ns) {
     const Event* last = nullptr;
-    for (const Event& event : incident_.Since(attempt.asked_ns)) {
+    for (const Event& event : incident_.Between(attempt.asked_ns, until_ns)) {
       if (event.node != attempt.candidate) continue;
       if (event.kind == Kind::kCallsElection && event.epoch != attempt.epoch) break;
       if (event.kind == Kind::kCountsVotes) last = &event;
@@ -334,8 +339,8 @@ class Investigation {
   }
 
   // Without the voters' logs, the candidate's own says how the attempt ended.
-  void AddOwnVerdict(const Attempt& attempt) {
-    for (const Event& event : incident_.Since(attempt.asked_ns)) {
+  void AddOwnVerdict(const Attempt& attempt, int64_t until_ns) {
+    for (const Event& event : incident_.Between(attempt.asked_ns, until_ns)) {
       if (event.node != attempt.candidate) continue;
       if (event.kind == Kind::kCallsElection && event.epoch != attempt.epoch) return;
       const bool ends = event.reason == Reason::kHopeless || event.reason == Reason::kOvertaken ||
@@ -349,11 +354,11 @@ class Investigation {
   }
 
   // A voter that said "its primary is up" and declared it failed a moment later was only asked too early.
-  void AddLateNews(const Attempt& attempt) {
+  void AddLateNews(const Attempt& attempt, int64_t until_ns) {
     for (const size_t vote : attempt.denied) {
       const Event& denial = incident_.events[vote];
       if (denial.reason != Reason::kPrimaryUp) continue;
-      for (const Event& event : incident_.Since(denial.at_ns)) {
+      for (const Event& event : incident_.Between(denial.at_ns, until_ns)) {
         const bool verdict = event.is_verdict();
         if (!verdict || event.node != denial.node || event.about != failover_.primary) continue;
         Say(

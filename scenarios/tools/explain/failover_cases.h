@@ -26,13 +26,12 @@ struct FailoverCase : Failover {
   int64_t tried_ns = kNever;     // a replica first set out to replace it
   int64_t proven_ns =
       kNever;  // the first sign before the verdict that is more than one lost connection
-  int64_t back_ns = kNever;    // the first sign that the shard may have a primary again
-  int64_t up_ns = kNever;      // a node for which it had taken the cluster down has it up again
-  int64_t closed_ns = kNever;  // later events belong to another case
-  uint64_t epoch = 0;          // of the winner; 0: not known
-  bool named = false;          // one line names both the winner and the old primary
-  bool unreachable = false;    // the replica that a user asked could not reach its primary
-  bool hearsay = false;  // one node alone heard the verdict, which a partition may have held up
+  int64_t back_ns = kNever;  // the first sign that the shard may have a primary again
+  int64_t up_ns = kNever;    // a node for which it had taken the cluster down has it up again
+  uint64_t epoch = 0;        // of the winner; 0: not known
+  bool named = false;        // one line names both the winner and the old primary
+  bool unreachable = false;  // the replica that a user asked could not reach its primary
+  bool hearsay = false;      // one node alone heard the verdict, which a partition may have held up
   bool up_by_return = false;       // at `up_ns` that node had just reached a failed one again
   bool of_replica = false;         // the node that failed was known to be a replica
   std::set<size_t> accusers = {};  // the nodes that logged the verdict in their present life

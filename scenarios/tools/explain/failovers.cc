@@ -82,7 +82,8 @@ class Finder {
     for (FailoverCase& one : found_) {
       if (one.of_replica && one.replicas.empty() && !one.is_over()) continue;
       Complete(one);
-      failovers.push_back(one);
+      Failover& told = failovers.emplace_back(one);
+      if (one.is_over()) told.closed_ns = std::min(one.closed_ns, one.served_ns + kSoonNs);
     }
     const ElectionIndex elections(incident_, failovers);
     for (Failover& one : failovers) {
@@ -98,20 +99,28 @@ class Finder {
   }
 
  private:
-  // Returns the failures that were declared and not over when the election began.
-  std::vector<size_t> FailuresBefore(const FailoverCase& stranger) const {
-    std::vector<size_t> failures;
+  // Returns, by each election of a replica whose primary no line names, the failures that were declared and not over when it began.
+  std::map<size_t, std::vector<size_t>> FailuresOfStrangers() const {
+    std::multimap<int64_t, size_t> strangers;  // by their beginning
+    for (size_t i = 0; i < found_.size(); ++i) {
+      if (found_[i].primary == Incident::kNoNode && !found_[i].manual)
+        strangers.emplace(found_[i].lost_ns, i);
+    }
+    std::map<size_t, std::vector<size_t>> failures;
     for (size_t i = 0; i < found_.size(); ++i) {
       const FailoverCase& one = found_[i];
-      if (one.primary == Incident::kNoNode || one.declared_ns == Failover::kNever ||
-          one.of_replica || one.declared_ns > stranger.lost_ns + kSecondNs ||
-          one.last_ns + FailoverCase::kTogetherNs < stranger.lost_ns ||
-          one.declared_ns < stranger.after_ns ||
-          std::min({one.back_ns, one.closed_ns, one.served_ns}) < stranger.lost_ns - kClockNs ||
-          stranger.HasCandidate(one.primary)) {
+      if (one.primary == Incident::kNoNode || one.declared_ns == Failover::kNever || one.of_replica)
         continue;
+      const int64_t over_ns = std::min({one.back_ns, one.closed_ns, one.served_ns});
+      for (auto at = strangers.lower_bound(one.declared_ns - kSecondNs); at != strangers.end();
+           ++at) {
+        const FailoverCase& stranger = found_[at->second];
+        if (one.last_ns + FailoverCase::kTogetherNs < stranger.lost_ns ||
+            over_ns < stranger.lost_ns - kClockNs)
+          break;
+        if (one.declared_ns < stranger.after_ns || stranger.HasCandidate(one.primary)) continue;
+        failures[at->second].push_back(i);
       }
-      failures.push_back(i);
     }
     return failures;
   }
@@ -119,10 +128,8 @@ class Finder {
   // Joins the elections of replicas whose primary no line names. If one node alone had failed, it was most likely that one.
   void JoinStrangers() {
     std::map<size_t, std::vector<size_t>> strangers;  // by failure
-    for (size_t i = 0; i < found_.size(); ++i) {
+    for (auto& [i, failures] : FailuresOfStrangers()) {
       const FailoverCase& stranger = found_[i];
-      if (stranger.primary != Incident::kNoNode || stranger.manual) continue;
-      std::vector<size_t> failures = FailuresBefore(stranger);
       const auto follows_it_now = [&](size_t failure) {
         return stranger.is_over() &&
                incident_.nodes[found_[failure].primary].later_primary == stranger.winner;

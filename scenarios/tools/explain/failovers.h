@@ -55,6 +55,7 @@ struct Failover {
   size_t winner = Incident::kNoNode;  // of kReturned: the old primary
   bool never_replaced = false;        // of kReturned; otherwise a replica may have led in between
   int64_t until_ns = kNever;
+  int64_t closed_ns = kNever;         // later events belong to another failover
   int64_t seen_again_ns = kNever;     // the others reached the old primary again
   bool lost_slots = false;            // and it had no slots then
   std::vector<size_t> replicas = {};  // that followed it then, as far as known

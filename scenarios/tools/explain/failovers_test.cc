@@ -13,8 +13,10 @@
 #include <string_view>
 #include <vector>
 
+#include "scenarios/tools/explain/answers.h"
 #include "scenarios/tools/explain/headlines.h"
 #include "scenarios/tools/explain/log_incident.h"
+#include "scenarios/tools/explain/role_book.h"
 
 namespace norn::scenarios {
 namespace {
@@ -33,8 +35,8 @@ class FewLines : public ::testing::Test {
 
   static std::string Id(char node) { return std::string(40, node); }
   void Say(char node, char role, int ms, const std::string& message) {
-    logs_[node].emplace(ms, fmt::format("7:{} 21 Dec 2026 10:00:{:02}.{:03} * {}\n", role,
-                                        ms / 1000, ms % 1000, message));
+    logs_[node].emplace(ms, fmt::format("7:{} 21 Dec 2026 10:{:02}:{:02}.{:03} * {}\n", role,
+                                        ms / 60'000, ms / 1000 % 60, ms % 1000, message));
   }
   void Connect(int ms) {
     Say('b', 'S', ms, "Connecting to MASTER 192.0.2.1:6379");
@@ -294,6 +296,42 @@ TEST_F(FewLines, ALogThatBeginsAfterTheFirstVotesMayLackATakeover) {
   EXPECT_EQ(Last("bc").outcome, Failover::Outcome::kNotKnown);
   Say('b', 'S', 20'000, "Cluster state changed: fail");
   EXPECT_EQ(Last("bc").outcome, Failover::Outcome::kNobody);
+}
+
+TEST_F(FewLines, ALaterFailureDoesNotExplainAnEarlierOne) {
+  Say('b', 'S', 10'000, "Starting a failover election for epoch 9.");
+  Say('c', 'M', 10'000, "Failover auth denied to " + Id('b') + ": its master is up");
+  Say('a', 'M', 9'000, "Redis is now ready to exit, bye bye...");
+  Say('b', 'S', 9'500, "FAIL message received from " + Id('d') + " about " + Id('a'));
+  Say('a', 'M', 20'000, "oO0OoO0OoO0Oo Redis is starting");
+  Say('b', 'S', 22'000, "Clear FAIL state for node " + Id('a') + ": " + kWithSlots);
+  Declare(50'000);
+  Say('b', 'S', 51'000, "Needed quorum: 2. Number of votes received so far: 1");
+  Last();
+  const Failover first = FindFailovers(incident_).front();
+  const std::vector<ReplicaAnswer> answers = AnswersOf(incident_, RoleBook(incident_), first);
+  ASSERT_EQ(answers.size(), 1u);
+  using ::testing::HasSubstr;
+  EXPECT_THAT(answers[0].reasons, ::testing::Contains(HasSubstr("It asked for votes at")));
+  EXPECT_THAT(answers[0].reasons,
+              ::testing::Each(::testing::Not(::testing::AnyOf(HasSubstr("learnt of the failure"),
+                                                              HasSubstr("The last count")))));
+}
+
+TEST_F(FewLines, EachOfHundredsOfFailoversIsTold) {
+  constexpr size_t kFailovers = 500;
+  for (size_t i = 0; i < kFailovers; ++i) {
+    const int ms = 1000 + static_cast<int>(i) * 5000;
+    Declare(ms);
+    SeeAgain(ms + 2000, 'a', kWithSlots);
+  }
+  Declare(500, 'd');  // which stays open meanwhile
+  SeeAgain(3'000'000, 'd', kWithSlots);
+  Last();
+  EXPECT_THAT(FindFailovers(incident_),
+              ::testing::AllOf(::testing::SizeIs(kFailovers + 1),
+                               ::testing::Each(::testing::Field(&Failover::outcome,
+                                                                Failover::Outcome::kReturned))));
 }
 
 }  // namespace

@@ -166,8 +166,8 @@ struct Incident {
   std::span<const Event> At(int64_t at_ns) const { return Between(at_ns, at_ns); }
   // Returns the last event up to that time that fits, or null.
   template <typename Fits>
-  const Event* LastUntil(int64_t to_ns, Fits fits) const {
-    const std::span<const Event> earlier = Between(INT64_MIN, to_ns);
+  const Event* LastUntil(int64_t to_ns, Fits fits, int64_t from_ns = INT64_MIN) const {
+    const std::span<const Event> earlier = Between(from_ns, to_ns);
     const auto found = std::find_if(earlier.rbegin(), earlier.rend(), fits);
     return found == earlier.rend() ? nullptr : &*found;
   }

@@ -77,9 +77,9 @@ int64_t OutageBegin::FindLastSignOfLife(FailoverCase& one) const {
   const auto is_answer = [&](const Event& event) {
     return (event.kind == Kind::kIsRefused || event.is_connection()) && IsReplicaOf(event, one);
   };
-  const Event* const earlier = incident_.LastUntil(known_ns - kTogetherNs, [&](const Event& event) {
-    return is_own(event) || is_answer(event);
-  });
+  const Event* const earlier = incident_.LastUntil(
+      known_ns - kTogetherNs, [&](const Event& event) { return is_own(event) || is_answer(event); },
+      one.after_ns);
   for (const Event& event :
        incident_.Between(earlier != nullptr ? earlier->at_ns : known_ns - kTogetherNs, known_ns)) {
     const bool own = is_own(event), answers = is_answer(event);
