@@ -32,6 +32,8 @@ constexpr Duration kRepeat = Duration::Millis(100);
 constexpr Duration kAttempt = Duration::Seconds(1);
 constexpr int kDoublingsMax = 4;
 constexpr Duration kAskAgain = Duration::Millis(100);
+// A primary that was silent for more ping intervals may have died.
+constexpr int64_t kPingsOfQuiet = 2;
 // A shard without a primary has an election under way, unless it takes longer than that.
 constexpr Duration kElectionPatience = Duration::Seconds(15);
 
@@ -189,7 +191,7 @@ bool VoterChange::IsQuiet(Instant now) const {
     if (!node.owns_slots() || &node == &view_.self()) continue;
     if (node.health != Health::kFailed) {
       // Who has just died is not suspected yet.
-      if (detector_.SilenceOf(id, now) > detector_.PingInterval(node) * 2) return false;
+      if (detector_.SilenceOf(id, now) > detector_.PingInterval(node) * kPingsOfQuiet) return false;
       continue;
     }
     const bool replaceable =
@@ -198,6 +200,15 @@ bool VoterChange::IsQuiet(Instant now) const {
         });
     if (replaceable && now - node.failed_at < kElectionPatience) return false;
   }
+  return true;
+}
+
+// To a node that stood still, a primary that died meanwhile seems to have been heard a moment ago (failure_detector.h, "Pauses").
+// So a look that is long overdue is put off until such a silence would show.
+bool VoterChange::ListensFirst(Instant now) {
+  const Duration interval = detector_.PingInterval(view_.self());
+  if (look_at_ == Instant::Past() || now - look_at_ <= std::max(kLook, interval)) return false;
+  look_at_ = now + interval * kPingsOfQuiet + kLook;
   return true;
 }
 
@@ -232,9 +243,10 @@ ElectionActions VoterChange::Step(bool able, Instant now) {
     return {};
   }
   if (now < look_at_) return {};
-  look_at_ = now + (view_.nodes().size() > kMany ? kLookOfMany : kLook);
   const TableRecord& voters = record_.voters;
   const bool unfinished = voters.accepted.round != 0;
+  if (!unfinished && ListensFirst(now)) return {};
+  look_at_ = now + (view_.nodes().size() > kMany ? kLookOfMany : kLook);
   std::vector<VoterTable::Entry> wanted = FittingVoters(view_, now);
   const bool alone = voters.table.version == 0 && view_.nodes().size() == 1;
   if (!unfinished && (alone || wanted.empty() || wanted == voters.table.entries)) {

@@ -85,6 +85,7 @@ class VoterChange {
   uint64_t Base() const;
   bool IsMine(uint64_t version, uint64_t base) const;
   bool IsQuiet(Instant now) const;
+  bool ListensFirst(Instant now);
   Duration Turn() const;
   Duration Patience() const;
   ElectionActions Begin(Instant now);

@@ -139,6 +139,21 @@ TEST_F(TableRules, ALeaseIsKeptOverTheChange) {  // W6
   EXPECT_TRUE(lease.IsDue(At(101)));
 }
 
+// The table does not fit: primaries should outweigh their replicas. Primary 3 falls silent while this node stands still.
+TEST_F(TableRules, WhoStoodStillProposesNothingBeforeItHeardEveryPrimary) {
+  const auto proposes = [&](int64_t from_ms, int64_t to_ms, const std::vector<int>& heard) {
+    for (int64_t ms = from_ms; ms < to_ms; ms += 100) {
+      detector_.Step(At(ms));
+      for (const int id : heard) detector_.OnData(Node(id), At(ms));
+      if (!change_.Step(true, At(ms)).empty()) return true;
+    }
+    return false;
+  };
+  EXPECT_FALSE(proposes(0, 900, {2, 3, 4, 5, 6}));
+  EXPECT_FALSE(proposes(4000, 5000, {2, 4, 5, 6}));
+  EXPECT_TRUE(proposes(5000, 5500, {2, 3, 4, 5, 6}));
+}
+
 // Any two sets of voters that may decide by one table have one in common; and what is left of a table whose successor was accepted
 // may decide nothing.
 RC_GTEST_PROP(VoterTableProperty, MajoritiesMeet, ()) {
