@@ -199,6 +199,8 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
      "a key that MOVE takes to a database that is copied already is not sent again"},
     {"slot-skips-db",
      "a portion of a slot that is full at the end of a database skips the next one"},
+    {"import-meets-drop",
+     "a slot is opened for import while its former keys are being deleted, and they stay"},
     {"import-stays", "the keys of an import that was cancelled stay at the target"},
     {"index-any-right", "the right to write the keys of an index is enough to search it"},
     {"series-for-all", "a query by labels shows series that the user may not read"},

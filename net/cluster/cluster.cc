@@ -39,31 +39,6 @@ int64_t ClientPort(const config::Options& options) {
   return options.tls_cluster ? options.tls_port : options.port;
 }
 
-// Keys for whose deletion clients wait at once.
-constexpr size_t kDropKeys = 1000;
-
-// Up to `count_max` of the slot's keys, of all databases, told to replicas and log key by key. Returns how many went.
-size_t ClearSomeOf(Keyspace& keyspace, SlotId slot, size_t count_max) {
-  size_t cleared = 0;
-  for (uint32_t i = 0; i < keyspace.database_count() && cleared < count_max; ++i) {
-    Db* db = keyspace.FindDb(DbIndex{i});
-    if (db == nullptr) continue;
-    const bool whole = db->CountInSlot(slot) <= count_max - cleared;
-    std::vector<std::string> some;
-    db->VisitSlot(slot, count_max - cleared, [&](const Entry& entry) {
-      keyspace.RecordDeletion(DbIndex{i}, "DEL", entry.key());
-      if (!whole) some.emplace_back(entry.key());
-    });
-    if (whole) cleared += db->ClearSlot(slot, Db::Free::kLater);
-    for (const std::string& name : some) {
-      const Key key = keyspace.MakeKey(name);
-      db->Erase(key, db->FindAny(key));
-    }
-    cleared += some.size();
-  }
-  return cleared;
-}
-
 // A word of `bind`.
 bool IsLoopbackBind(std::string_view word) {
   if (word.starts_with('-')) word.remove_prefix(1);
@@ -702,50 +677,6 @@ std::optional<std::vector<Cluster::SlotUsage>> Cluster::SlotUsages() {
     usages[slot].cpu_us = cpu_nanos / 1000;
   }
   return usages;
-}
-
-// Clients are let in again and again: meanwhile a slot may have become this node's, or be on its way here.
-bool Cluster::MayDrop(SlotId slot) const {
-  const cluster::ClusterNode* owner = member_->view().OwnerOf(slot);
-  return owner != &member_->view().self() && !member_->slots().importing().contains(slot) &&
-         !member_->slots().migrating().contains(slot);
-}
-
-void Cluster::DropSlots(const cluster::SlotSet& slots, Spare spare) {
-  uint64_t dropped = 0;
-  std::optional<SlotId> next = slots.NextFrom(0);
-  while (next) {
-    TokenSet tokens(node_.env().executor(), state().shards);
-    tokens.Collect(EveryShard(state().shard_count));
-    const cluster::SlotSet imports =
-        spare == Spare::kImports ? migrations_.imports().importing() : cluster::SlotSet();
-    for (size_t left = kDropKeys; next && left > 0;) {
-      const SlotId slot = *next;
-      Keyspace& keyspace = KeyspaceOf(slot);
-      const bool may = MayDrop(slot) && !imports.Contains(slot);
-      const size_t cleared = may ? ClearSomeOf(keyspace, slot, left) : 0;
-      if (!keyspace.deletions().empty()) state().effects.TakeFrom(keyspace.deletions());
-      dropped += cleared;
-      left -= cleared;
-      if (left > 0) next = slots.NextFrom(slot.value + 1u);
-    }
-    if (!state().effects.empty() && state().effect_sink != nullptr) {
-      state().effect_sink->Accept(state().effects);
-    }
-    if (state().indexes->active()) state().indexes->Publish(EveryShard(state().shard_count));
-  }
-  if (dropped > 0) {
-    state().log.Notice("Deleted {} keys in {} slots that are no longer owned by this node.",
-                       dropped, slots.count());
-  }
-}
-
-void Cluster::DropAllKeys() {
-  const std::string_view words[] = {"FLUSHALL"};
-  const StreamCommand flush{.words = words};
-  replication_.sync().data_id().Discard();
-  replication_.RunAsOrder({&flush, 1});
-  replication_.sync().data_id().Renew();
 }
 
 // ---- what executors know ----

@@ -5,6 +5,7 @@
 // Lives on executor 0; calls say where else they may come from.
 
 #include <deque>
+#include <list>
 #include <memory>
 #include <optional>
 #include <set>
@@ -89,6 +90,7 @@ class Cluster : public ClusterControl,
   }
   uint64_t links_over_limit() override { return bus_.links_dropped_by_limit(); }
   bool TakesWrites() override;
+  bool IsChangingHands(SlotId slot) override;
   bool MayJoinSyncSet() override;
 
   // ---- synchronous replication (cluster_sync.cc) ----
@@ -167,13 +169,14 @@ class Cluster : public ClusterControl,
   SlotMigrations migrations_;
   std::deque<cluster::MemberAction> actions_;
   std::deque<cluster::MemberAction>
-      turns_;                            // taken from there, and waiting for a long script to end
-  uint64_t pauses_ = 0;                  // PauseWrites and ResumeWrites so far
-  uint16_t bus_port_ = 0;                // by BusPort
-  bool acting_ = false;                  // a fiber carries out actions
-  std::optional<Instant> saving_since_;  // they wait for a save
-  std::set<cluster::LinkId> links_behind_;  // on which this node is to be introduced then
-  bool turning_ = false;                    // to another primary
+      turns_;  // taken from there, and waiting for a long script to end
+  std::list<const cluster::SlotSet*> dropping_;  // of each DropSlots that is under way
+  uint64_t pauses_ = 0;                          // PauseWrites and ResumeWrites so far
+  uint16_t bus_port_ = 0;                        // by BusPort
+  bool acting_ = false;                          // a fiber carries out actions
+  std::optional<Instant> saving_since_;          // they wait for a save
+  std::set<cluster::LinkId> links_behind_;       // on which this node is to be introduced then
+  bool turning_ = false;                         // to another primary
   bool ended_ = false;
   bool follows_by_tls_ = false;
   bool step_due_ = false;  // replication has news for the member

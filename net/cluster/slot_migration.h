@@ -24,6 +24,7 @@ class SlotMigrations : private JournalListener, private MigrationList {
   bool Run(const cluster::ClusterCall& call);
   // Ten times a second: targets whose source went silent, slots that were given up and that nobody asks for. Never parks.
   void Tick();
+  bool Busy(const cluster::SlotSet& slots) const override;
   SlotImports& imports() { return imports_; }
   const SlotImports& imports() const { return imports_; }
   // The lines of INFO about migrations. Never parks.
@@ -43,7 +44,6 @@ class SlotMigrations : private JournalListener, private MigrationList {
   // A slot's keys go, not what was said.
   bool repeats_messages() const override { return false; }
   void OnCommand(DbIndex db, Words words, std::string_view raw);
-  bool Busy(const cluster::SlotSet& slots) const override;
   void WatchJournal() override;
   void TrimLog() override;
   std::string NewName();

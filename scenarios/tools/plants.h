@@ -158,6 +158,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"slot-deadline", "scenarios/production/typed_slots.toml", "copies_equal or replies_true"},
     {"slot-other-db", "scenarios/production/big_slots.toml", "replies_true"},
     {"slot-skips-db", "scenarios/production/big_slots.toml", "replies_true"},
+    {"import-meets-drop", "scenarios/production/big_slots.toml", "copies_equal"},
     {"import-stays", "scenarios/production/big_slots.toml", "copies_equal or replies_true"},
     {"index-any-right", "scenarios/production/server_transcripts.toml", "replies_true"},
     {"series-for-all", "scenarios/production/server_transcripts.toml", "replies_true"},

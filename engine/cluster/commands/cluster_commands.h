@@ -66,6 +66,8 @@ class ClusterHost {
   // Whether clients may write to the slots that they are served here now. The member's view may be ahead of that: what it asked for waits
   // while the disk cannot save the cluster's file.
   virtual bool TakesWrites() = 0;
+  // The slot is being moved as a whole from or to this node, or keys that it had here are still to be deleted.
+  virtual bool IsChangingHands(SlotId slot) = 0;
   // As a replica it acknowledges for the in-sync set.
   virtual bool MayJoinSyncSet() { return false; }
 };

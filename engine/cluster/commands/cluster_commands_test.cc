@@ -63,6 +63,7 @@ class FakeHost : public ClusterHost {
   SendBuffer SendBufferOf(LinkId) override { return {.allocated_bytes = 100, .used_bytes = 7}; }
   uint64_t links_over_limit() override { return 3; }
   bool TakesWrites() override { return takes_writes; }
+  bool IsChangingHands(SlotId slot) override { return slot == SlotId{9999}; }
   bool takes_writes = true;
 
   void Add(SlotId slot, std::string key, uint32_t db = 0) {
@@ -340,6 +341,9 @@ TEST_F(ClusterCommands, SetSlotOpensAndCloses) {
   const std::string other = IdText(2);
   Session({{"SETSLOT 9000 MIGRATING " + other, "-ERR I'm not the owner of hash slot 9000"},
            {"SETSLOT 7 IMPORTING " + other, "-ERR I'm already the owner of hash slot 7"},
+           {"SETSLOT 9999 IMPORTING " + other,
+            "-ERR Hash slot 9999 is being moved by CLUSTER MIGRATESLOTS, or its former keys are "
+            "being deleted. Try again later."},
            {"SETSLOT 7 MIGRATING nosuch", "-ERR I don't know about node nosuch"},
            {"SETSLOT 9000 IMPORTING nosuch", "-ERR I don't know about node nosuch"},
            {"SETSLOT 7 MIGRATING " + IdText(3), "-ERR Target node is not a master"},

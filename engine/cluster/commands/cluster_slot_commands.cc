@@ -155,6 +155,14 @@ bool MayOpen(const ClusterCall& call, SetSlotWords& words) {
     call.reply.Error(fmt::format("ERR I'm already the owner of hash slot {}", words.slot.value));
     return false;
   }
+  if (!migrating && !call.session.from_primary && call.host.IsChangingHands(words.slot) &&
+      !NORN_PLANTED("import-meets-drop")) {
+    call.reply.Error(
+        fmt::format("ERR Hash slot {} is being moved by CLUSTER MIGRATESLOTS, or its former keys "
+                    "are being deleted. Try again later.",
+                    words.slot.value));
+    return false;
+  }
   words.node = TargetAt(call, "I don't know about node");
   return words.node != nullptr;
 }

@@ -99,15 +99,29 @@ class BigSlotDrill {
     owner_ = target;
     JudgeKeys(0, model_);
     JudgeKeys(1, second_model_);
-    Link former(site_, source);
-    site_.Await(CheckId::kCopiesEqual, Duration::Seconds(5), [&] {
-      return former.Call("DBSIZE").text == "0" ? "" : "the source keeps keys of the slot";
-    });
+    AwaitEmpty(source);
     site_.Sleep(Duration::Millis(500));  // all nodes have heard of the new owner
     const ClusterLayout& layout = site_.settings().layout;
     for (auto node = static_cast<NodeNumber>(layout.shards); node < site_.nodes(); ++node) {
       CompareReplica(site_, layout.ShardOf(node), node);
     }
+  }
+
+  // The source is told to import the slot again as soon as it accepts that. Keys that it kept would come back from the dead.
+  void MoveAndReopen() {
+    AwaitReplicas();
+    Link source(site_, owner_, Link::Errors::kAllPass);
+    const Words reopen = Args("CLUSTER SETSLOT {} IMPORTING {}", KeySlot(tag_).value, TargetId());
+    source.Call(Order());
+    const Instant began = site_.Now();
+    for (Reply reply; (reply = source.Call(reopen)).IsError();) {
+      const Duration waited = site_.Now() - began;
+      if (waited > Duration::Seconds(5)) site_.Abort(CheckId::kErrorsJustified, reply.text);
+      site_.Sleep(waited / 50);
+    }
+    AwaitEmpty(owner_);
+    source.Call(Args("CLUSTER SETSLOT {} STABLE", KeySlot(tag_).value));
+    owner_ = 1 - owner_;
   }
 
  private:
@@ -116,9 +130,17 @@ class BigSlotDrill {
   }
   std::string NextText() { return fmt::format("<{}>", ++texts_); }
 
+  std::string TargetId() { return Link(site_, 1 - owner_).Call("CLUSTER MYID").text; }
   Words Order() {
     return Args("CLUSTER MIGRATESLOTS SLOTSRANGE {0} {0} NODE {1}", KeySlot(tag_).value,
-                Link(site_, 1 - owner_).Call("CLUSTER MYID").text);
+                TargetId());
+  }
+
+  void AwaitEmpty(size_t source) {
+    Link former(site_, source);
+    site_.Await(CheckId::kCopiesEqual, Duration::Seconds(5), [&] {
+      return former.Call("DBSIZE").text == "0" ? "" : "the source keeps keys of the slot";
+    });
   }
 
   void AwaitReplicas() {
@@ -252,6 +274,7 @@ void BigSlots(Site& site) {
     if (has_replicas && site.prng().OneIn(3)) drill.MoveAndLoseShard();
     drill.Move();
   }
+  if (site.prng().OneIn(2)) drill.MoveAndReopen();
 }
 
 }  // namespace norn::scenarios::drills
