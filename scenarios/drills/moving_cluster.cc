@@ -89,6 +89,10 @@ void MovingCluster::MoveSlot(size_t tag, bool by_key, const std::function<void()
   Link target(site_, shards_[to].primary);
   const std::string source_id = source.Call("CLUSTER MYID").text;
   const std::string target_id = target.Call("CLUSTER MYID").text;
+  // It refuses the slot while it still deletes the keys of an earlier move.
+  site_.Await(CheckId::kErrorsJustified, kMovedWithin, [&] {
+    return target.Info("cluster", "slot_migrations_out") == "0" ? "" : "a move does not end";
+  });
   if (by_key) {
     target.Call(Args("CLUSTER SETSLOT {} IMPORTING {}", slot, source_id));
     source.Call(Args("CLUSTER SETSLOT {} MIGRATING {}", slot, target_id));
