@@ -221,7 +221,8 @@ class CaseSorter {
       found = Last([&](const FailoverCase& one) {
         if (!IsOpen(one) || (one.primary != kNoNode && primary != kNoNode)) return false;
         if (!address.empty() && !one.address.empty()) return address == one.address;
-        return one.HasCandidate(replica);
+        return one.HasCandidate(replica) &&
+               !roles_.HasLeft(replica, one.primary, one.lost_ns, at_ns);
       });
     }
     int64_t after_ns = nodes_[replica].promoted_ns;

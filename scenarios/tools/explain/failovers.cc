@@ -118,7 +118,13 @@ class Finder {
         if (one.last_ns + FailoverCase::kTogetherNs < stranger.lost_ns ||
             over_ns < stranger.lost_ns - kClockNs)
           break;
-        if (one.declared_ns < stranger.after_ns || stranger.HasCandidate(one.primary)) continue;
+        const auto has_left = [&](size_t replica) {
+          return roles_.HasLeft(replica, one.primary, one.lost_ns, stranger.lost_ns);
+        };
+        if (one.declared_ns < stranger.after_ns || stranger.HasCandidate(one.primary) ||
+            std::ranges::any_of(stranger.replicas, has_left)) {
+          continue;
+        }
         failures[at->second].push_back(i);
       }
     }
@@ -590,9 +596,12 @@ class Finder {
     }
   }
 
-  // Returns where the recordings of a node break off after that time. Whole lives may be missing before the next one.
+  // Returns where the recordings of a node first break off for a gap that ends after that time. Whole lives may be missing in it.
   int64_t GapAfter(size_t node, int64_t from_ns) const {
-    int64_t last_ns = Failover::kNever;
+    const Event* const before =
+        incident_.LastUntil(from_ns, [node](const Event& event) { return event.node == node; });
+    const bool broke_off = before != nullptr && before->kind == Kind::kLastSign;
+    int64_t last_ns = broke_off ? before->at_ns : Failover::kNever;
     for (const Event& event : incident_.Since(from_ns)) {
       if (event.node != node) continue;
       if (event.kind == Kind::kLastSign) last_ns = event.at_ns;

@@ -108,6 +108,12 @@ bool RoleBook::MayHaveMoved(size_t node, int64_t at_ns) const {
   return now.primary != Incident::kNoNode && now.named_ns != INT64_MIN && (now.unnamed || ended);
 }
 
+bool RoleBook::HasLeft(size_t node, size_t primary, int64_t since_ns, int64_t at_ns) const {
+  const Since& now = At(node, at_ns - 1);
+  return primary != Incident::kNoNode && now.primary != Incident::kNoNode &&
+         now.primary != primary && now.named_ns > since_ns;
+}
+
 std::optional<Kind> RoleBook::VictoryIn(size_t node, uint64_t epoch) const {
   const auto found = logs_[node].victories.find(epoch);
   if (found == logs_[node].victories.end()) return std::nullopt;

@@ -34,6 +34,8 @@ class RoleBook {
   // Tells whether a line that names another primary may be missing: the node has connected without one since, or its log
   // has ended.
   bool MayHaveMoved(size_t node, int64_t at_ns) const;
+  // Tells whether it has named another node than `primary` as its own between the two times.
+  bool HasLeft(size_t node, size_t primary, int64_t since_ns, int64_t at_ns) const;
   // Tells whether its last line by then is marked as a primary's. A line that names a primary may be marked so too.
   bool LogsAsPrimary(size_t node, int64_t at_ns) const { return At(node, at_ns).logs_as_primary; }
 

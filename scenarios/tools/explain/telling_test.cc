@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "scenarios/tools/explain/failovers.h"
 #include "scenarios/tools/explain/incident_page.h"
 
 namespace norn::scenarios {
@@ -136,6 +137,32 @@ TEST_F(Incidents, ArePagesWithArrowsAndRoles) {
   EXPECT_EQ(last.state.value, "primary");
   EXPECT_EQ(last.state.shard, static_cast<int64_t>(kOld));
   EXPECT_EQ(last.state.epoch, 7u);
+}
+
+TEST_F(Incidents, AReplicaMayHaveWonInAGapOfItsRecordings) {
+  incident_.events.clear();
+  Add(-9000, {.node = kReplica, .kind = Kind::kIsReplica});
+  Vote(700, kVoterA, 7, Reason::kNotReady);
+  Add(5000, {.node = kReplica, .kind = Kind::kStarted});
+  Add(9000, {.node = kReplica, .kind = Kind::kClusterDown});
+  incident_.Order();
+  EXPECT_EQ(FindFailovers(incident_).at(0).outcome, Failover::Outcome::kNobody);
+  Add(-5000, {.node = kReplica, .kind = Kind::kLastSign});
+  incident_.Order();
+  EXPECT_EQ(FindFailovers(incident_).at(0).outcome, Failover::Outcome::kNotKnown);
+}
+
+// Its new primary was a replica at another time.
+TEST_F(Incidents, AReplicaThatMovedDoesNotReplaceItsFormerPrimary) {
+  incident_.nodes.push_back({.name = "other", .primary = kVoterB});
+  Ask(700, 7);
+  Add(2000, {.node = kReplica, .kind = Kind::kFollows, .about = incident_.nodes.size() - 1});
+  Ask(5000, 8);
+  Add(5010, {.node = kReplica, .kind = Kind::kWinsElection, .epoch = 8});
+  incident_.Order();
+  const Failover first = FindFailovers(incident_).at(0);
+  EXPECT_EQ(first.primary, kOld);
+  EXPECT_NE(first.outcome, Failover::Outcome::kTookOver);
 }
 
 TEST_F(Incidents, ANodeIsNotDrawnAsDownFromItsLastLine) {
