@@ -606,7 +606,7 @@ void Observer::Hear(NodeNumber node, std::string_view line) {
   if (clears) {
     first_verdicts_.erase(*id);
     // When a partition heals, a suspicion may begin, be told and end between two looks.
-    suspected_ns_[{node, *id}] = world_.now().ns;
+    suspicions_.Suspects(node, *id, world_.now().ns);
     return;
   }
   verdicts_.emplace_back(node, *id);
@@ -640,8 +640,18 @@ void Observer::NoteSuspicions(NodeNumber by) {
   const NodeView* const view = hosts_[by]->view();
   if (view == nullptr) return;
   for (const auto& [id, node] : view->nodes()) {
-    if (node.health != cluster::Health::kUp) suspected_ns_[{by, id}] = world_.now().ns;
+    if (node.health != cluster::Health::kUp) suspicions_.Suspects(by, id, world_.now().ns);
   }
+  if (!suspicions_.HasTable(by, view->electorate().table)) NoteVoters(by, *view);
+}
+
+void Observer::NoteVoters(NodeNumber by, const NodeView& view) {
+  SuspicionBook::Voters voters{.electorate = view.electorate(), .votes = {}};
+  for (const auto& [id, node] : view.nodes()) {
+    const auto number = numbers_.find(id);
+    if (number != numbers_.end()) voters.votes[number->second] += view.VotesOf(node);
+  }
+  suspicions_.NoteVoters(by, std::move(voters), world_.now().ns);
 }
 
 // Of those who count, enough suspected it lately.
@@ -650,17 +660,9 @@ void Observer::CheckVerdict(NodeNumber by, const cluster::NodeId& of) {
   if (view == nullptr) return;
   ++Tally(CheckId::kFailByQuorum).examined;
   const int64_t since_ns = world_.now().ns - kLateNs - kSuspicionTimeouts * view->node_timeout().ns;
-  uint32_t suspicions = 0;
-  for (const auto& [id, node] : view->nodes()) {
-    const auto number = numbers_.find(id);
-    if (number == numbers_.end() || view->VotesOf(node) == 0) continue;
-    const auto when = suspected_ns_.find({number->second, of});
-    if (when != suspected_ns_.end() && when->second >= since_ns) suspicions += view->VotesOf(node);
-  }
-  if (suspicions >= view->electorate().quorum()) return;
-  Fail(CheckId::kFailByQuorum, by,
-       fmt::format("declares {} failed; of {} votes {} suspected it", of.short_name(),
-                   view->electorate().size, suspicions));
+  NoteVoters(by, *view);  // without a table they change with the view
+  const std::string wrong = suspicions_.Judge(by, of, since_ns, world_.now().ns);
+  if (!wrong.empty()) Fail(CheckId::kFailByQuorum, by, wrong);
 }
 
 }  // namespace norn::scenarios

@@ -22,6 +22,7 @@
 #include "scenarios/checks/data_book.h"
 #include "scenarios/checks/forgotten_book.h"
 #include "scenarios/checks/service_watch.h"
+#include "scenarios/checks/suspicion_book.h"
 #include "scenarios/history/reigns.h"
 #include "scenarios/nodes/server_host.h"
 #include "scenarios/spec/checks.h"
@@ -163,6 +164,7 @@ class Observer {
   bool Runs(NodeNumber node) const;
   bool Rules(NodeNumber node) const { return seen_[node].primary_with_slots && !seen_[node].gone; }
   void NoteSuspicions(NodeNumber by);
+  void NoteVoters(NodeNumber by, const NodeView& view);
   void CheckVerdict(NodeNumber by, const cluster::NodeId& of);
   void CheckTold(NodeNumber by, const cluster::NodeId& of);
   bool MayWrite(NodeNumber node) const;
@@ -180,7 +182,7 @@ class Observer {
   std::map<uint64_t, std::map<cluster::NodeId, cluster::SlotSet>> claims_;
   std::map<Ballot, std::map<cluster::NodeId, std::set<cluster::NodeId>>> votes_;  // by candidate
   std::vector<std::pair<NodeNumber, NodeNumber>> rivals_;  // that claim a slot both, now
-  std::map<std::pair<NodeNumber, cluster::NodeId>, int64_t> suspected_ns_;  // when last: by, of
+  SuspicionBook suspicions_;
   std::set<NodeNumber> unasked_;
   std::map<NodeNumber, std::vector<int64_t>> forced_ns_;
   std::map<NodeNumber, std::vector<int64_t>> emptied_ns_;   // of those, who had no data
