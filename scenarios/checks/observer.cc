@@ -157,17 +157,20 @@ bool Observer::MayForget(NodeNumber node, int64_t since_ns) const {
 void Observer::CheckEpochs(NodeNumber node, const NodeView& view) {
   Memory& memory = memory_[view.self().id];
   ++Tally(CheckId::kEpochsNeverFall).examined;
-  const auto check = [&](std::string_view name, uint64_t now, uint64_t& before, int64_t& since_ns) {
-    if (now < before && !MayForget(node, since_ns)) {
-      Fail(CheckId::kEpochsNeverFall, node, fmt::format("{} epoch {} after {}", name, now, before));
+  // Only those of the last moment may be forgotten, not the earlier ones below them.
+  const auto check = [&](std::string_view name, uint64_t now, Memory::Epochs& had) {
+    const auto above = had.upper_bound(now);
+    if (above != had.end() && !MayForget(node, above->second)) {
+      Fail(CheckId::kEpochsNeverFall, node,
+           fmt::format("{} epoch {} after {}", name, now, above->first));
     }
-    if (now != before) since_ns = world_.now().ns;
-    before = now;
+    had.erase(above, had.end());
+    had.try_emplace(now, world_.now().ns);
   };
-  check("current", view.current_epoch(), memory.current_epoch, memory.current_epoch_ns);
+  check("current", view.current_epoch(), memory.current_epochs);
   // A replica shows its primary's.
   if (!view.self().is_primary()) return;
-  check("config", view.self().config_epoch, memory.config_epoch, memory.config_epoch_ns);
+  check("config", view.self().config_epoch, memory.config_epochs);
 }
 
 void Observer::CheckVotes(NodeNumber node, const NodeView& view) {

@@ -118,10 +118,9 @@ class Observer {
   // What must outlast the lives of a node, each with the time since when. What it came to just before it died it may have told
   // nobody yet, and forget.
   struct Memory {
-    uint64_t current_epoch = 0;
-    int64_t current_epoch_ns = 0;
-    uint64_t config_epoch = 0;
-    int64_t config_epoch_ns = 0;
+    using Epochs = std::map<uint64_t, int64_t>;  // with the time of each
+    Epochs current_epochs;
+    Epochs config_epochs;
     std::map<cluster::ClusterShardId, cluster::ShardPromise> promises;
     std::map<cluster::ClusterShardId, int64_t> promised_ns;
   };

@@ -169,6 +169,18 @@ TEST_F(ObserverTest, AnEpochOfTheLastMomentMayBeForgotten) {
   EXPECT_EQ(Failures(CheckId::kEpochsNeverFall), 0u);
 }
 
+TEST_F(ObserverTest, AnEpochOfTheLastMomentDoesNotExcuseEarlierOnes) {
+  files_[0].current_epoch = 9;
+  BeginAll();
+  Die(0);
+  files_[0].current_epoch = 12;
+  Begin(0);
+  observer_->Died(0);
+  files_[0].current_epoch = 5;
+  Begin(0);
+  EXPECT_EQ(Failures(CheckId::kEpochsNeverFall), 1u);
+}
+
 TEST_F(ObserverTest, ALifeThatEndsBeforeItBeginsForgetsNothingMore) {
   files_[0].current_epoch = 9;
   BeginAll();
