@@ -217,6 +217,23 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"redirect-moves", "the client that gets another's invalidations may move to another thread"},
     {"served-first", "a blocked client is woken before the pop that served it is in the journal"},
     {"served-late", "a blocked client is woken before it is marked as served"},
+    {"B51-cluster", "the same as B51, and a replica that lacks the write takes over"},
+    {"half-verdict", "one vote less than a majority suffices to declare a node failed"},
+    {"long-lease", "a primary counts on its lease for twice as long as the voters promised"},
+    {"votes-twice", "a voter takes another candidate with the same ballot for a repeated request"},
+    {"old-data-wins", "voters do not wait for the data of a later reign"},
+    {"release-unheard",
+     "a manual failover waits for the end of the lease that the primary gave up"},
+    {"lease-unawaited", "a winner refuses clients until its first lease is granted"},
+    {"fails-back", "a primary that handed its shard over asks to have it back"},
+    {"epoch-unread", "the current epoch is not read from nodes.conf"},
+    {"keys-stay", "a node keeps the keys of a slot that it gave away"},
+    {"first-route", "MOVED names the first node of the routing table"},
+    {"expired-shown", "a replica shows an expired key until its primary deletes it"},
+    {"one-shard-size", "DBSIZE counts the keys of one shard"},
+    {"getdel-keeps", "GETDEL does not delete"},
+    {"replies-twice", "GETDEL of a missing key replies twice"},
+    {"replies-never", "GETDEL of a missing key does not reply"},
 });
 
 // Returns the row's index, or kPlants.size() if there is no such id.

@@ -27,6 +27,7 @@ EntryRef Db::FindAny(const Key& key) const {
 EntryRef Db::Lookup(const Key& key, const Moment& moment) {
   const EntryRef ref = FindAny(key);
   if (!ref || !ref->ExpiredAt(moment.expired_up_to_ms())) return ref;
+  if (!moment.deletes_expired && NORN_PLANTED("expired-shown")) return ref;
   if (moment.deletes_expired) DeleteExpired(ref, Table::kMayShrink);
   return {};
 }

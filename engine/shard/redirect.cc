@@ -200,7 +200,7 @@ SlotVerdict JudgeSlot(const SlotRoutes& routes, const SlotQuery& query, const Wh
   const bool may_read_here =
       !routes.is_primary && (query.readonly_client || query.channels) && !query.write;
   if (may_read_here && owner == routes.primary) return {SlotAnswer::kServe};
-  return {SlotAnswer::kMoved, owner};
+  return {SlotAnswer::kMoved, NORN_PLANTED("first-route") ? RouteIndex{0} : owner};
 }
 
 std::string VerdictText(const SlotVerdict& verdict, SlotId slot, const SlotRoutes& routes,

@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "engine/base/plant.h"
 #include "engine/shard/index_service.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/token_set.h"
@@ -58,6 +59,7 @@ bool Cluster::IsChangingHands(SlotId slot) {
 
 // Clients are let in again and again: meanwhile a slot may have become this node's, or be on its way here.
 bool Cluster::MayDrop(SlotId slot) const {
+  if (NORN_PLANTED("keys-stay")) return false;
   const cluster::ClusterNode* owner = member_->view().OwnerOf(slot);
   return owner != &member_->view().self() && !member_->slots().importing().contains(slot) &&
          !member_->slots().migrating().contains(slot);

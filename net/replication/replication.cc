@@ -374,7 +374,8 @@ bool Replication::KnowsCopyClient(ClientId id) {
 AckCounts Replication::AwaitAcks(Session& session, const AckWait& wait) {
   env::Executor& executor = node_.env().executor();
   AckWaitCall call(executor);
-  AckWaits::Waiter waiter{.offset = NORN_PLANTED("B51") ? 0 : host_.WriteOffsetOf(session),
+  const bool unasked = NORN_PLANTED("B51") || NORN_PLANTED("B51-cluster");
+  AckWaits::Waiter waiter{.offset = unasked ? 0 : host_.WriteOffsetOf(session),
                           .wanted = wait,
                           .executor = executor.Current(),
                           .call = &call,

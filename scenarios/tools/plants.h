@@ -188,6 +188,22 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"redirect-moves", "scenarios/production/moving_clients.toml", "replies_true or connection"},
     {"served-first", "scenarios/production/contention.toml", "copies_equal"},
     {"served-late", "scenarios/production/contention.toml", "crash or connection or replies_true"},
+    {"B51-cluster", "scenarios/cluster/split_brain.toml", "waited_survives"},
+    {"half-verdict", "scenarios/cluster/rolling_partitions.toml", "fail_by_quorum"},
+    {"long-lease", "scenarios/cluster/paused_primary.toml", "one_writer"},
+    {"votes-twice", "scenarios/cluster/reparented_logs.toml", "vote_once", 15},
+    {"old-data-wins", "scenarios/cluster/restart_storm.toml", "no_resurrection", 8},
+    {"release-unheard", "scenarios/cluster/handovers.toml", "short_pause"},
+    {"lease-unawaited", "scenarios/cluster/handovers.toml", "none_refused"},
+    {"fails-back", "scenarios/cluster/handovers.toml", "few_elections"},
+    {"epoch-unread", "scenarios/cluster/heal_quorum.toml", "epochs_never_fall", 8},
+    {"keys-stay", "scenarios/cluster/slot_migration.toml", "one_holder"},
+    {"first-route", "scenarios/cluster/calm.toml", "redirects_reach"},
+    {"expired-shown", "scenarios/replication/links.toml", "expired_never_seen"},
+    {"one-shard-size", "scenarios/smoke.toml", "model_equality"},
+    {"getdel-keeps", "scenarios/sequential_model.toml", "exact_model"},
+    {"replies-twice", "scenarios/sequential_model.toml", "no_extra_reply"},
+    {"replies-never", "scenarios/smoke.toml", "reply_order"},
 }};
 // clang-format on
 

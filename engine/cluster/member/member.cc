@@ -87,7 +87,7 @@ ElectionRecord Member::Boot(const NodesFile& file, Instant now) {
     }
   }
   if (!mine.slots.empty()) ground_.view->SetOwner(mine.slots, mine.id);
-  ground_.view->RestoreEpochs(file.current_epoch,
+  ground_.view->RestoreEpochs(NORN_PLANTED("epoch-unread") ? 0 : file.current_epoch,
                               mine.replica_of.empty() ? mine.config_epoch : memory.config_epoch);
   if (!mine.replica_of.empty() && ground_.view->Find(mine.replica_of) != nullptr) {
     ground_.view->FollowPrimary(mine.replica_of);

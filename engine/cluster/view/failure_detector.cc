@@ -8,6 +8,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/cover.h"
+#include "engine/base/plant.h"
 #include "engine/structs/prefetch.h"
 
 namespace norn::cluster {
@@ -351,7 +352,7 @@ void FailureDetector::DeclareIfAgreed(const ClusterNode& node, Instant now,
   }
   const bool suspects = node.health == Health::kSuspected;
   const uint32_t own = suspects ? view_.VotesOf(view_.self()) : 0;
-  const uint32_t quorum = view_.electorate().quorum();
+  const uint32_t quorum = view_.electorate().quorum() - (NORN_PLANTED("half-verdict") ? 1 : 0);
   if (own + CountReports(facts, now, quorum).votes < quorum) return;  // F1
   if (!suspects) NORN_COVER("detector_half_silence");
   view_.SetHealth(node.id, Health::kFailed, now);

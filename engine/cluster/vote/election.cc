@@ -120,6 +120,7 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
   ElectionActions actions;
   const bool deposed = manual_.paused() && !view_.self().is_primary();
   if (deposed) manual_.Stop();  // the failover is done: clients need not wait for the pause's end
+  if (deposed && NORN_PLANTED("fails-back")) manual_.Start(ManualMode::kNormal, true, now);
   manual_.Step(now);
   // A pause may also have ended between two steps: deposed, and at once told to take over again.
   if (holds_writes_ && !manual_.paused()) {
@@ -353,7 +354,8 @@ Instant Election::WritableUntil() const {
 
 WriteFence Election::Fence() const {
   const bool fenced = view_.self().is_primary() && view_.electorate().norn_rules;
-  const WriteFence fence{WritableUntil(), fenced ? lease_.AwaitedUntil() : Instant::Past()};
+  const bool awaits = fenced && !NORN_PLANTED("lease-unawaited");
+  const WriteFence fence{WritableUntil(), awaits ? lease_.AwaitedUntil() : Instant::Past()};
   return KeepsSet() && Leads() ? SetFence(fence) : fence;
 }
 

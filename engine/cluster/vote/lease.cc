@@ -163,6 +163,7 @@ void Lease::Recount(bool others_vote) const {
   }
   awaited_until_ = Instant::Past();
   held_until_ = std::min(own, since + options_.lease());  // L1
+  if (NORN_PLANTED("long-lease")) held_until_ = held_until_ + options_.lease();
   safe_until_ = std::max(safe_until_, held_until_);
   counts_from_ = since;
   newer_ = 0;

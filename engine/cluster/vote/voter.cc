@@ -149,7 +149,7 @@ ElectionActions Voter::OnLeaseRequest(const LeaseRequest& request, Instant now) 
 // The primary itself said that it writes no more, and this node granted it nothing since.
 bool Voter::WasReleased(const BallotRequest& request) const {
   const auto given = given_.find(request.shard);
-  if (!request.manual || given == given_.end()) return false;
+  if (!request.manual || given == given_.end() || NORN_PLANTED("release-unheard")) return false;
   const bool released = given->second.stamp.boot == request.released.boot &&
                         given->second.stamp.number <= request.released.number;
   if (released) NORN_COVER("vote_released");
@@ -226,6 +226,7 @@ bool Voter::KnowsBetter(const BallotRequest& request, Instant now) const {
 }
 
 bool Voter::MayBeOutlived(const BallotRequest& request, Instant now) const {
+  if (NORN_PLANTED("old-data-wins")) return false;
   const auto latest = record_.reigns.find(request.shard);
   if (latest == record_.reigns.end() || request.history.reign >= latest->second) return false;
   const auto given = given_.find(request.shard);
@@ -247,7 +248,8 @@ std::optional<DenialReason> Voter::WhyNot(const BallotRequest& request, Instant 
   const auto promise = record_.promises.find(request.shard);
   if (promise != record_.promises.end()) {
     const ShardPromise& promised = promise->second;
-    const bool again = promised.ballot == request.ballot && promised.candidate == request.candidate;
+    const bool again = promised.ballot == request.ballot &&
+                       (promised.candidate == request.candidate || NORN_PLANTED("votes-twice"));
     if (request.ballot <= promised.ballot && !again) return DenialReason::kOldBallot;  // V1
   }
   const ClusterNode* primary = view_.PrimaryOfShard(request.shard);

@@ -1,5 +1,6 @@
 // The commands about whole databases, which hold every shard: DBSIZE, FLUSHDB, FLUSHALL, SWAPDB, RANDOMKEY; and MEMORY USAGE.
 
+#include "engine/base/plant.h"
 #include "engine/command/arguments.h"
 #include "engine/command/node_control.h"
 #include "engine/families/keys/key_handlers.h"
@@ -36,6 +37,7 @@ uint32_t RandomShard(CommandContext& c, size_t keys) {
 void DbSize(CommandContext& c) {
   size_t keys = 0;
   for (uint32_t shard = 0; shard < c.keys.shard_count(); ++shard) keys += KeysIn(c, shard);
+  if (NORN_PLANTED("one-shard-size")) keys = KeysIn(c, 0);
   c.reply.Integer(static_cast<int64_t>(keys));
 }
 

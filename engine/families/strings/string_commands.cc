@@ -209,8 +209,10 @@ void GetDel(CommandContext& c) {
   const Key key = c.KeyAt(1);
   Db& db = c.DbFor(key);
   const EntryRef found = db.Find(key, c.moment);
+  if (!found && NORN_PLANTED("replies-never")) return;
   if (!ReplyFound(c, found)) return;
-  if (!found) return;
+  if (!found && NORN_PLANTED("replies-twice")) c.reply.Null();
+  if (!found || NORN_PLANTED("getdel-keeps")) return;
   db.Erase(key, found);
   c.Notify(config::kNotifyGeneric, "del", key.bytes);
   c.effect.Instead({"DEL", key.bytes});
