@@ -171,13 +171,16 @@ ElectionActions Candidate::Step(Mission mission, const SelfFacts& facts, LeaseSt
   return actions;
 }
 
-bool Candidate::OnVote(const BallotVote& vote) {
+bool Candidate::OnVote(const BallotVote& vote, uint64_t seen, Instant now) {
   if (phase_ != Phase::kAsking || vote.ballot != ballot_) return false;
   if (vote.candidate != view_.self().id || vote.shard != view_.self().shard) return false;
   votes_.insert(vote.voter);
   const bool decides = mission_ == Mission::kRenew && view_.IsDecisive();
-  return votes_.contains(view_.self().id) &&
-         (decides || view_.VotesOf(votes_) >= view_.electorate().quorum());  // C2
+  const bool enough = votes_.contains(view_.self().id) &&
+                      (decides || view_.VotesOf(votes_) >= view_.electorate().quorum());  // C2
+  if (!enough || seen <= ballot_) return enough;
+  Retry(now);  // C3
+  return false;
 }
 
 void Candidate::OnDenial(const BallotDenial& denial, Instant now) {

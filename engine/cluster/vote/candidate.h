@@ -17,6 +17,8 @@
 //       never asks twice with one number for two histories.
 //   C2  won means: a majority of the votes for this ballot, this candidate, by one voter table; and its own voter agreed, which a
 //       leader of the shard counts on (lease.h, L4). A primary without which there is no majority needs its own voter only (L6).
+//   C3  a ballot is not won once a greater one is known to be promised in the shard: its winner would get no lease (V3), and
+//       would only change its role twice.
 //
 // Pure; the view's current epoch is raised.
 
@@ -49,8 +51,8 @@ class Candidate {
   // Every 10 to 100 ms, and after a change. `seen`: the greatest ballot known to be promised in this shard.
   ElectionActions Step(Mission mission, const SelfFacts& facts, LeaseStamp released, uint64_t seen,
                        Instant now);
-  // True: won.
-  bool OnVote(const BallotVote& vote);
+  // True: won. `seen`: as for Step.
+  bool OnVote(const BallotVote& vote, uint64_t seen, Instant now);
   void OnDenial(const BallotDenial& denial, Instant now);
   // A ballot is under way: it ends by votes or in time, even if nobody was heard for a moment.
   bool asks() const { return phase_ == Phase::kAsking; }

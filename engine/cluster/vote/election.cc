@@ -254,7 +254,7 @@ ElectionActions Election::Answer(const ElectionMessage& message, Instant now) {
   }
   if (const auto* vote = std::get_if<BallotVote>(&message)) {
     LearnSet(vote->shard, vote->set, actions);
-    if (candidate_.OnVote(*vote)) Win(candidate_.ballot(), actions, now);
+    if (candidate_.OnVote(*vote, PromisedHere(), now)) Win(candidate_.ballot(), actions, now);
   } else if (const auto* denial = std::get_if<BallotDenial>(&message)) {
     candidate_.OnDenial(*denial, now);
     if (denial->reason == DenialReason::kNotInSync) OnOutsiderDenied(actions);

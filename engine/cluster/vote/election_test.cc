@@ -311,6 +311,24 @@ TEST_F(Ballots, GoToFailedPrimariesOfOtherShardsToo) {
   EXPECT_EQ(asked, (std::set{Node(2), Node(3), Node(4)}));
 }
 
+TEST_F(Ballots, AreNotWonAfterAGreaterOneWasPromised) {  // C3
+  const auto wins = [this](uint64_t promised_beyond) {
+    Candidate candidate(view_, {.node_timeout = kTimeout}, Prng(1));
+    candidate.Step(Candidate::Mission::kReplaceByHand, {}, {}, 0, At(1000));
+    const uint64_t ballot = candidate.ballot();
+    bool won = false;
+    for (const int voter : {4, 2, 3}) {
+      won = candidate.OnVote(
+          {.voter = Node(voter), .candidate = Node(4), .shard = Shard(1), .ballot = ballot},
+          ballot + promised_beyond, At(1010));
+    }
+    EXPECT_EQ(candidate.asks(), won);  // or it waits to ask again
+    return won;
+  };
+  EXPECT_TRUE(wins(0));
+  EXPECT_FALSE(wins(1));
+}
+
 TEST_F(LegacyElection, WaitsByRankThenAsksAndWins) {
   EXPECT_TRUE(Step(0).empty());
   view_.SetHealth(Node(1), Health::kFailed, At(1000));
