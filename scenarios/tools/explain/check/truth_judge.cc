@@ -136,14 +136,18 @@ class TruthJudge {
   }
 
   // A primary that wins a later epoch than its successor takes the slots back, without a change of its role. No line need tell that.
+  // It may have that epoch already when the last vote for the other one arrives.
   void AddRecaptures() {
     for (const Promotion& first : std::vector(promotions_)) {
       if (first.primary == TrueRun::kNoNode) continue;
       for (const Timeline::Span& span : run_.nodes[first.primary].spans) {
         if (span.track != Track::kRole || span.to_ns <= first.at_ns) continue;
         if (span.state.value != "primary") break;
-        if (span.state.epoch <= first.epoch || span.from_ns < first.at_ns) continue;
-        promotions_.push_back({first.primary, first.winner, span.from_ns, span.state.epoch, true});
+        const bool renews =
+            run_.StateOf(first.primary, Track::kRole, span.from_ns - 1).value == "primary";
+        if (span.state.epoch <= first.epoch || (span.from_ns < first.at_ns && !renews)) continue;
+        promotions_.push_back({first.primary, first.winner, std::max(span.from_ns, first.at_ns),
+                               span.state.epoch, true});
         break;
       }
     }
@@ -339,7 +343,8 @@ class TruthJudge {
     }
     for (const Promotion& one : promotions_) {
       if (!said.never_replaced || one.primary != primary || one.at_ns < World(said.from_ns()) ||
-          one.at_ns > served_ns || DiedUnlogged(one)) {
+          one.at_ns > served_ns || DiedUnlogged(one) ||
+          one.epoch < run_.StateOf(primary, Track::kRole, one.at_ns).epoch) {
         continue;
       }
       return False("return", said, NameOf(one.winner) + " took over at " + Clock(one.at_ns));

@@ -180,5 +180,11 @@ TEST_F(TruthOfATakeover, TheOldPrimaryTakesOverTooIfItWinsALaterEpoch) {
   EXPECT_TRUE(IsTrueThatTookOver(0, 20));
 }
 
+TEST_F(TruthOfATakeover, TheOldPrimaryMayHaveWonItsLaterEpochFirst) {
+  EXPECT_FALSE(IsTrueThatTookOver(0, 10));
+  Become(0, Track::kRole, 5, {.value = "primary", .epoch = 3});
+  EXPECT_TRUE(IsTrueThatTookOver(0, 10));
+}
+
 }  // namespace
 }  // namespace norn::scenarios
