@@ -547,7 +547,9 @@ class CaseSorter {
     tried->guessed |= IsPast(*tried, event.at_ns);
     End(*tried, event.node, 0, event.at_ns, false);
     // A replica that is reset is a primary too. Votes just before the change rule that out.
-    tried->by_role = !tried->end_known;
+    // A replica that starts, with those lines missing, logs as a replica again soon.
+    tried->by_role = !tried->end_known || roles_.RoleOf(event.node, event.at_ns + 3 * kNewsNs) !=
+                                              RoleBook::Role::kPrimary;
   }
 
   // A survivor hears that a replica claims slots. Where the winner's log covers that time, it says more.

@@ -298,6 +298,24 @@ TEST_F(FewLines, ALogThatBeginsAfterTheFirstVotesMayLackATakeover) {
   EXPECT_EQ(Last("bc").outcome, Failover::Outcome::kNobody);
 }
 
+TEST_F(FewLines, ACandidateThatLogsAsAPrimaryForAMomentMayHaveStarted) {
+  Declare(25'000);
+  Vote(25'500, 9);
+  Say('b', 'M', 25'550, "Ready to accept connections tcp");
+  EXPECT_EQ(Last().outcome, Failover::Outcome::kTookOver);
+  Say('b', 'S', 26'600, "Cluster state changed: fail");
+  EXPECT_EQ(Last().outcome, Failover::Outcome::kProbably);
+}
+
+TEST_F(FewLines, AReplicaMayHaveHadItsPrimaryAgainAfterItsLogEnds) {
+  Say('b', 'S', 10'000, "Error condition on socket for SYNC: Connection refused");
+  Declare(25'000);
+  Vote(25'500, 9);
+  EXPECT_EQ(Last().outage_ns(), Last().declared_ns);
+  Say('b', 'S', 25'000, "Cluster state changed: fail");
+  EXPECT_EQ(Last().outage_ns(), Last().declared_ns - 15'000'000'000);
+}
+
 TEST_F(FewLines, ALaterFailureDoesNotExplainAnEarlierOne) {
   Say('b', 'S', 10'000, "Starting a failover election for epoch 9.");
   Say('c', 'M', 10'000, "Failover auth denied to " + Id('b') + ": its master is up");

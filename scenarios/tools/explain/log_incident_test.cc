@@ -113,6 +113,17 @@ TEST(LogIncident, IdsThatWereRotatedAwayAreFoundByVotes) {
   EXPECT_EQ(won->epoch, 7u);
 }
 
+TEST(LogIncident, VotesNameNeitherOfTwoThatAskedAtOnce) {
+  const std::string asks = Line(1, 'S', "Starting a failover election for epoch 7.");
+  const LogFile voter{"voter", Line(1, 'M', "Node configuration loaded, I'm " + kB) +
+                                   Line(1, 'M', "Failover auth granted to " + kC + " for epoch 7")};
+  EXPECT_EQ(Read({{"one", asks}, voter}).nodes[0].id, kC);
+  const Incident incident =
+      Read({{"one", asks}, {"two", Line(0, 'S', "Cluster state changed: fail") + asks}, voter});
+  EXPECT_EQ(incident.nodes[0].id, "");
+  EXPECT_EQ(incident.nodes[1].id, "");
+}
+
 TEST(LogIncident, VotesInItsEpochMayBeThoseOfARival) {
   const auto id_of_candidate = [](const std::string& voter) {
     return Read({{"candidate", Line(1, 'S', "Starting a failover election for epoch 7.")},

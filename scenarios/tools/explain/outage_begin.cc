@@ -233,6 +233,9 @@ bool OutageBegin::WasAway(const Event& lost) const {
 
 // One lost connection may have been reset, and the line of the next one may be missing.
 bool OutageBegin::IsConfirmed(const Event& lost, const FailoverCase& one, int64_t until_ns) const {
+  // It may have had its primary again after its log ends.
+  const int64_t ends_ns = std::max(roles_.LastLineOf(lost.node), lost.until_ns);
+  if (ends_ns != INT64_MIN && ends_ns + 2 * kRetryNs < until_ns) return false;
   if (FailsAgain(lost) || IsTimeout(lost)) return true;
   bool goes_on = false, resets = false;
   std::map<size_t, int64_t> lost_ns;  // by replica

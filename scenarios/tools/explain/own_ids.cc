@@ -37,6 +37,7 @@ struct Clues {
       followed;  // by the new primary: when others began to follow it
   // By candidate: when voters denied it, and the epoch if they name one.
   std::map<std::string, std::vector<std::pair<int64_t, uint64_t>>> denied;
+  std::map<uint64_t, std::vector<int64_t>> asked;  // by epoch: when logs without an id ask in it
   std::set<std::string> mentioned;
   std::set<std::string> taken;
 };
@@ -55,6 +56,9 @@ Clues CluesOf(const std::vector<LogSource>& sources, const std::vector<cluster::
       const LogMeaning& said = *line.meaning;
       if (said.kind == Kind::kGrantsVote)
         clues.voted_for[said.epoch][said.about.id].push_back(line.at_ns);
+      if (said.kind == Kind::kCallsElection && source.id.empty()) {
+        clues.asked[said.epoch].push_back(line.at_ns);
+      }
       if (said.kind == Kind::kSeesTakeover) clues.winners[said.epoch] = said.about.id;
       if (said.kind == Kind::kDeniesVote && !said.said_by_about) {
         clues.denied[said.about.id].push_back({line.at_ns, said.epoch});
@@ -93,10 +97,12 @@ bool IsFollowedSoon(const std::string& id, int64_t from_ns, const Clues& clues) 
 }
 
 // Two replicas may ask in one epoch. Votes are the other one's if they come late, or if it wins; a victory is a clue by itself.
-bool MayBeItsVotes(const std::string& id, const std::vector<int64_t>& votes_ns, int64_t asked_ns,
-                   const Clues& clues) {
+bool MayBeItsVotes(const std::string& id, const std::vector<int64_t>& votes_ns,
+                   const LogSource::Line& request, const Clues& clues) {
   const int64_t first_ns = std::ranges::min(votes_ns);
-  return std::llabs(first_ns - asked_ns) < kVoteNs && !IsFollowedSoon(id, first_ns, clues);
+  const auto fits = [first_ns](int64_t at_ns) { return std::llabs(first_ns - at_ns) < kVoteNs; };
+  return fits(request.at_ns) && !IsFollowedSoon(id, first_ns, clues) &&
+         std::ranges::count_if(clues.asked.at(request.meaning->epoch), fits) == 1;
 }
 
 // Then an epoch tells whether a victory was that node's, and a coincidence of times does not.
@@ -127,7 +133,7 @@ std::map<std::string, size_t> ScoresOf(const LogSource& source, const Clues& clu
         !took_over && (said.kind == Kind::kTakesEpoch || said.kind == Kind::kWinsElection);
     if ((said.kind == Kind::kCallsElection || won) && votes != clues.voted_for.end()) {
       for (const auto& [id, times] : votes->second) {
-        if (won || MayBeItsVotes(id, times, line.at_ns, clues)) add(id, 2 * times.size());
+        if (won || MayBeItsVotes(id, times, line, clues)) add(id, 2 * times.size());
       }
     }
     if (said.kind == Kind::kCallsElection) {
