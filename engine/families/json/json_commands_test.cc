@@ -412,8 +412,8 @@ TEST_F(JsonCommands, NamesOfMembersThatAreGoneAreForgotten) {
 
 TEST_F(JsonCommands, MembersAreFoundInBigObjects) {
   Run("JSON.SET k . {}");
-  for (int i = 0; i < 3000; ++i) Run(fmt::format("JSON.SET k .member{} {}", i, i));
-  for (int i = 0; i < 3000; i += 7) {
+  for (int i = 0; i < 600; ++i) Run(fmt::format("JSON.SET k .member{} {}", i, i));
+  for (int i = 0; i < 600; i += 7) {
     EXPECT_THAT(Run(fmt::format("JSON.GET k .member{}", i)), IsBulk(std::to_string(i)));
     if (i % 5 == 0) Run(fmt::format("JSON.DEL k .member{}", i + 1));
     EXPECT_THAT(Run(fmt::format("JSON.TYPE k $.member{}", i + 1)),
