@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/cover.h"
 #include "engine/base/number.h"
@@ -192,6 +193,7 @@ HandshakeFacts ReplicaLink::Facts() {
 
 Handshake::Action ReplicaLink::Talk(Link& link, Handshake handshake) {
   Handshake::Action action = handshake.Begin();
+  bool answered = false;
   for (;;) {
     if (action.verdict == Handshake::Verdict::kSend && !Send(link, action.text)) {
       return {Handshake::Verdict::kFailed, "the connection was lost", -1};
@@ -203,6 +205,10 @@ Handshake::Action ReplicaLink::Talk(Link& link, Handshake handshake) {
     const bool goes_on =
         action.verdict == Handshake::Verdict::kSend || action.verdict == Handshake::Verdict::kWait;
     if (!goes_on) return action;
+    // The next line may take as long as the primary delays a full synchronization.
+    if (action.verdict == Handshake::Verdict::kSend && !std::exchange(answered, true)) {
+      log().Notice("Primary replied to PING, replication can continue...");
+    }
   }
 }
 
