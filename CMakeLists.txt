@@ -131,7 +131,7 @@ set(NORN_PARTS_scenarios scenarios/spec scenarios/history scenarios/recordings s
     scenarios/trace scenarios/checks scenarios/drills scenarios/drills/cluster scenarios/drills/sync scenarios/drills/transcripts
     scenarios/runner scenarios/page scenarios/tests
     scenarios/tools
-    scenarios/tools/campaign scenarios/tools/explain scenarios/tools/explain/check
+    scenarios/tools/campaign scenarios/tools/explain/entry scenarios/tools/explain scenarios/tools/explain/check
     scenarios/tools/failover scenarios/tools/minimise
     scenarios/tools/processes scenarios/tools/replay scenarios/tools/serve)
 # Which types and commands there are: lower rungs ask, and the list of all families knows. These objects go into each program that has

@@ -33,7 +33,7 @@ ORDER = {
     "net": ["wire", "replication", "cluster", "", "module"],
     "scenarios": ["spec", "history", "recordings", "clients", "nodes", "trace", "checks", "drills", "drills/cluster", "drills/sync",
                   "drills/transcripts", "runner", "page", "tools/processes", "tools/failover", "tools/minimise", "tools/campaign",
-                  "tools/serve", "tools/explain", "tools/explain/check", "tools/replay", "tools"],
+                  "tools/serve", "tools/explain/entry", "tools/explain", "tools/explain/check", "tools/replay", "tools"],
 }
 # Headers that include nothing else of their area, and which all of its folders may use.
 BELOW_ORDER = {"engine/search/doc_id.h", "engine/search/pace.h", "engine/search/stretch.h"}

@@ -411,9 +411,9 @@ class Truth(unittest.TestCase):
 
     def test_nothing_false_is_said_of_cluster_stories(self) -> None:
         stories = ("k_of_n", "paused_primary", "rolling_partitions", "manual_failover")
-        done = self.check(*(f"scenarios/cluster/{story}.toml" for story in stories), "--seeds", "1..1")
+        done = self.check(*(f"scenarios/cluster/{story}.toml" for story in stories), "--seeds", "1..1", "--cuts", "10")
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        self.assertRegex(done.stdout, r"\nall +[1-9]\d\d+ +[0-4]?\d% +0\nseeds: 4 played, 0 failed a check of their story\n")
+        self.assertRegex(done.stdout, r"\nall +[1-9]\d\d\d+ +[0-4]?\d% +0\nseeds: 4 played, 0 failed a check of their story\n")
 
     def test_a_failed_check_of_the_story_is_reported(self) -> None:
         with open(os.path.join(ROOT, "scenarios", "cluster", "single_failover.toml"), encoding="utf-8") as file:

@@ -1,10 +1,10 @@
 #include "scenarios/tools/explain/failover_cases.h"
 
 #include <algorithm>
-#include <deque>
-#include <functional>
 #include <optional>
 #include <utility>
+
+#include "scenarios/tools/explain/old_primary.h"
 
 namespace norn::scenarios {
 namespace {
@@ -12,51 +12,27 @@ namespace {
 class CaseSorter {
  public:
   CaseSorter(const Incident& incident, const RoleBook& roles)
-      : incident_(incident), roles_(roles), nodes_(incident.nodes.size()) {}
+      : incident_(incident), roles_(roles), book_(incident, roles) {}
 
   std::vector<FailoverCase> Sort() {
     for (size_t i = 0; i < incident_.events.size(); ++i) Take(i);
-    return {cases_.begin(), cases_.end()};
+    return {book_.all().begin(), book_.all().end()};
   }
 
  private:
   using Kind = Incident::Kind;
   using Event = Incident::Event;
   using Outcome = Failover::Outcome;
+  using NodeState = CaseBook::NodeState;
   static constexpr size_t kNoNode = Incident::kNoNode;
   static constexpr int64_t kNever = Failover::kNever;
-  // News of an election reaches all nodes within this time.
-  static constexpr int64_t kNewsNs = 1'000'000'000;
-  // A candidate asks again within four node timeouts; after this long it is another failure.
-  static constexpr int64_t kIdleNs = 300'000'000'000;
-  // A manual failover is given up long before.
-  static constexpr int64_t kManualNs = 30'000'000'000;
-
-  struct NodeState {
-    int64_t back_ns = INT64_MIN;      // the last sign that it led its shard, or was reachable again
-    int64_t replaced_ns = INT64_MIN;  // a replica took over from it
-    int64_t promoted_ns = INT64_MIN;
-    int64_t reached_ns = INT64_MIN;   // it last cleared the verdict on another node
-    int64_t slotless_ns = INT64_MIN;  // another node last saw it as a replica, or without slots
-    int64_t slots_ns = INT64_MIN;     // another node last saw it with slots
-    int64_t followed_ns = INT64_MIN;  // it last named a primary
-    int64_t started_ns = INT64_MIN;
-    int64_t logged_start_ns = INT64_MIN;  // not of a recording, which tells each change of primary
-    int64_t handover_ns = INT64_MIN;      // its primary paused writes for it
-    int64_t gave_up_ns = INT64_MIN;       // its last manual failover timed out
-    int64_t down_ns = INT64_MIN;          // the cluster last went down for it
-    // It synced while this primary was known to be down, so the line that named another one may be missing.
-    size_t doubted_primary = kNoNode;
-    int64_t unreachable_ns = kNever;  // its first attempt to reconnect with its primary that failed
-    bool starting = false;            // it has not had the cluster up since it started
-    bool lost_primary = false;
-    bool cluster_down = false;
-    bool logs_as_primary = false;  // the mark of the line at hand; the next may have the same time
-  };
+  static constexpr int64_t kNewsNs = CaseBook::kNewsNs;
+  static constexpr int64_t kManualNs = CaseBook::kManualNs;
 
   void Take(size_t index) {
     const Event& event = incident_.events[index];
-    NodeState& state = nodes_[event.node];
+    NodeState& state = book_.state(event.node);
+    writer_ = event.node;
     if (event.kind == Kind::kIsPrimary || event.kind == Kind::kIsReplica) {
       state.logs_as_primary = event.kind == Kind::kIsPrimary;
     }
@@ -66,7 +42,10 @@ class CaseSorter {
         state.starting = true;
         if (!event.line.empty()) state.logged_start_ns = event.at_ns;
         state.cluster_down = false;
-        for (FailoverCase& one : recent_) one.accusers.erase(event.node);
+        for (FailoverCase& one : book_.recent()) one.accusers.erase(event.node);
+        return;
+      case Kind::kStoodStill:
+        state.joined_ns = event.resumed_ns();
         return;
       case Kind::kDeclaresFailed:
       case Kind::kHearsFailed:
@@ -75,7 +54,7 @@ class CaseSorter {
         return SeenAgain(event);
       case Kind::kServesSlots:
         // It may not have heard yet that a candidate has won.
-        if (const FailoverCase* open = OpenOf(event.node);
+        if (const FailoverCase* open = book_.OpenOf(event.node);
             open != nullptr && !open->attempts.empty()) {
           return MayBeBack(event.node, event.at_ns);
         }
@@ -108,14 +87,15 @@ class CaseSorter {
     switch (event.kind) {
       case Kind::kAskedToTakeOver:
       case Kind::kHasAllData:
-        nodes_[event.node].gave_up_ns = INT64_MIN;
-        AskedByUser(event.node, PrimaryOf(event.node, event.at_ns), event);
+        book_.state(event.node).gave_up_ns = INT64_MIN;
+        AskedByUser(event.node, book_.PrimaryOf(event.node, event.at_ns), event);
         if (event.details != "TAKEOVER") return;
-        nodes_[event.node].handover_ns = INT64_MIN;
+        book_.state(event.node).handover_ns = INT64_MIN;
+        book_.state(event.node).seized_ns = event.at_ns;
         return Won(event.node, 0, event.at_ns);
       case Kind::kHandsOver:
         // A primary that stood still pauses for a request that its replica has given up.
-        if (nodes_[event.about].gave_up_ns > event.at_ns - kManualNs) return;
+        if (book_.state(event.about).gave_up_ns > event.at_ns - kManualNs) return;
         return AskedByUser(event.about, event.node, event);
       case Kind::kHandoverTimedOut:
         return TimedOut(event);
@@ -129,7 +109,7 @@ class CaseSorter {
       case Kind::kCallsElection:
         return Called(event);
       case Kind::kGrantsVote:
-        if (OpenOf(event.about) != nullptr) MayBeBack(event.about, event.at_ns);
+        if (book_.OpenOf(event.about) != nullptr) MayBeBack(event.about, event.at_ns);
         return AttemptOf(event.about, event.epoch, event.at_ns).granted.push_back(index);
       case Kind::kDeniesVote:
         return AttemptOf(event.about, event.epoch, event.at_ns).denied.push_back(index);
@@ -145,136 +125,29 @@ class CaseSorter {
       case Kind::kSeesPrimary:
         return SeenAsPrimary(event);
       case Kind::kFollows:
-        nodes_[event.node].followed_ns = event.at_ns;
+        book_.state(event.node).followed_ns = event.at_ns;
         return Followed(event);
       default:
         return;
     }
   }
 
-  // ---- finding cases ----
-
-  template <typename Fits>
-  FailoverCase* Last(Fits fits) {
-    const auto found = std::find_if(recent_.rbegin(), recent_.rend(), fits);
-    return found == recent_.rend() ? nullptr : &found->get();
-  }
-  static bool IsOpen(const FailoverCase& one) { return !one.is_over() && one.closed_ns == kNever; }
-  FailoverCase* OpenOf(size_t primary) {
-    if (primary == kNoNode) return nullptr;
-    return Last(
-        [primary](const FailoverCase& one) { return one.primary == primary && IsOpen(one); });
-  }
-
-  // Keeps the search short in a log of thousands of failovers. No line is so late that each node has failed several times since.
-  void ForgetOldCases() {
-    const size_t kept = 100 + 4 * nodes_.size();
-    if (cases_.size() % kept != 0 || recent_.size() <= kept) return;
-    const auto old_end = recent_.end() - static_cast<ptrdiff_t>(kept);
-    const auto is_done = [](const FailoverCase& one) { return !IsOpen(one); };
-    recent_.erase(std::remove_if(recent_.begin(), old_end, is_done), old_end);
-  }
-
-  FailoverCase& Open(size_t primary, int64_t at_ns) {
-    ForgetOldCases();
-    FailoverCase& one = recent_.emplace_back(cases_.emplace_back());
-    one.primary = primary;
-    one.lost_ns = one.last_ns = at_ns;
-    if (primary == kNoNode) return one;
-    const NodeState& state = nodes_[primary];
-    one.after_ns = std::max({state.back_ns, state.replaced_ns, state.promoted_ns});
-    return one;
-  }
-
-  bool IsReplaced(size_t node) const { return nodes_[node].replaced_ns > nodes_[node].promoted_ns; }
-
-  // Returns kNoNode also where the line that named its new primary must be missing.
-  size_t PrimaryOf(size_t replica, int64_t at_ns) const {
-    const size_t primary = roles_.PrimaryOf(replica, at_ns - 1);
-    if (primary == kNoNode) return kNoNode;
-    const int64_t since_ns = roles_.FollowsSince(replica, at_ns - 1);
-    const NodeState& state = nodes_[primary];
-    // A replica that starts connects to the primary that it had, which may be a replica by now.
-    const RoleBook::Role role = roles_.RoleOf(primary, at_ns);
-    const bool replaced =
-        state.replaced_ns > since_ns || (IsReplaced(primary) && role != RoleBook::Role::kPrimary);
-    const bool follows = role == RoleBook::Role::kReplica && state.promoted_ns == INT64_MIN &&
-                         roles_.RoleOf(primary, at_ns - kNewsNs) == role;
-    const bool outdated = (replaced && state.replaced_ns + kNewsNs < at_ns) || follows ||
-                          nodes_[replica].promoted_ns > since_ns;
-    // It may have got another primary after its log ends.
-    const bool ended = since_ns != INT64_MIN && !incident_.nodes[replica].sources.empty() &&
-                       roles_.LastLineOf(replica) + kNewsNs < at_ns;
-    return outdated || ended ? kNoNode : primary;
-  }
-
-  // Tells whether an event at that time cannot belong to the case any more.
-  static bool IsPast(const FailoverCase& one, int64_t at_ns) {
-    if (std::min(one.back_ns, one.left_ns) < at_ns - kNewsNs) return true;
-    // A candidate whose own lines are missing may have won with these votes.
-    const bool may_have_won = !one.failed && !one.attempts.empty() && !one.attempts.back().told &&
-                              !one.attempts.back().granted.empty();
-    if (may_have_won && one.last_ns + kNewsNs < at_ns) return true;
-    if (one.manual) return one.lost_ns + kManualNs < at_ns;
-    return one.primary == kNoNode && one.last_ns + kIdleNs < at_ns;
-  }
-
-  // Returns the case that a replica tries to end. Two shards are two, though their primaries are not known.
-  FailoverCase& CaseOf(size_t replica, size_t primary, int64_t at_ns) {
-    const std::string& address = roles_.AddressOf(replica, at_ns - 1);
-    FailoverCase* found = OpenOf(primary);
-    if (found == nullptr) {
-      found = Last([&](const FailoverCase& one) {
-        if (!IsOpen(one) || (one.primary != kNoNode && primary != kNoNode)) return false;
-        if (!address.empty() && !one.address.empty()) return address == one.address;
-        return one.HasCandidate(replica) &&
-               !roles_.HasLeft(replica, one.primary, one.lost_ns, at_ns);
-      });
-    }
-    int64_t after_ns = nodes_[replica].promoted_ns;
-    if (found != nullptr && IsPast(*found, at_ns)) {
-      found->closed_ns = at_ns;
-      after_ns = std::max(after_ns, found->back_ns == kNever ? found->last_ns : found->back_ns);
-      found = nullptr;
-    }
-    if (found == nullptr) {
-      found = &Open(primary, at_ns);
-      found->after_ns = std::max(found->after_ns, after_ns);
-    }
-    if (found->primary == kNoNode) found->primary = primary;
-    if (found->address.empty()) found->address = address;
-    if (!found->HasCandidate(replica)) found->replicas.push_back(replica);
-    found->tried_ns = std::min(found->tried_ns, at_ns);
-    found->last_ns = at_ns;
-    return *found;
-  }
-
-  // As CaseOf; a replica that has not heard yet that another one won still takes part in that case.
-  FailoverCase& ElectionOf(size_t replica, int64_t at_ns) {
-    const size_t primary = PrimaryOf(replica, at_ns);
-    FailoverCase* const late = Last([&](const FailoverCase& one) {
-      return one.outcome == Outcome::kTookOver && at_ns < one.served_ns + kNewsNs &&
-             (primary == kNoNode ? one.HasCandidate(replica) : one.primary == primary);
-    });
-    return late != nullptr ? *late : CaseOf(replica, primary, at_ns);
-  }
-
   // ---- failures and returns ----
 
   void Declared(const Event& event) {
-    FailoverCase* open = OpenOf(event.about);
+    FailoverCase* open = book_.OpenOf(event.about);
     // A node logs one verdict for each failure.
     if (open != nullptr &&
-        (open->manual || open->back_ns != kNever ||
+        (open->manual || open->back_ns != kNever || book_.IsPast(*open, event.at_ns) ||
          (open->accusers.contains(event.node) && event.at_ns > open->last_ns + kNewsNs / 10))) {
       open->closed_ns = event.at_ns;
-      NodeState& state = nodes_[event.about];
+      NodeState& state = book_.state(event.about);
       state.back_ns = std::max(state.back_ns, open->manual ? open->lost_ns : open->last_ns + 1);
       open = nullptr;
     }
     if (open == nullptr) {
-      open = &Open(event.about, event.at_ns);
-      open->of_replica = IsReplaced(event.about) ||
+      open = &book_.Open(event.about, event.at_ns);
+      open->of_replica = book_.IsReplaced(event.about) ||
                          roles_.RoleOf(event.about, event.at_ns) == RoleBook::Role::kReplica;
     }
     if (std::exchange(open->hearsay, false) && open->attempts.empty() &&
@@ -290,23 +163,24 @@ class CaseSorter {
   }
 
   void MayBeBack(size_t primary, int64_t at_ns) {
-    nodes_[primary].back_ns = at_ns;
-    FailoverCase* const open = OpenOf(primary);
+    book_.state(primary).back_ns = at_ns;
+    FailoverCase* const open = book_.OpenOf(primary);
     if (open != nullptr && !open->manual) open->back_ns = std::min(open->back_ns, at_ns);
   }
 
   void SeenAgain(const Event& event) {
-    nodes_[event.node].reached_ns = event.at_ns;
-    for (NodeState& state : nodes_) {
+    book_.state(event.node).reached_ns = event.at_ns;
+    for (size_t node = 0; node < incident_.nodes.size(); ++node) {
+      NodeState& state = book_.state(node);
       if (state.doubted_primary == event.about) state.doubted_primary = kNoNode;
     }
     if (event.amount == Incident::kSeenWithSlots) {
-      nodes_[event.about].slots_ns = event.at_ns;
+      book_.state(event.about).slots_ns = event.at_ns;
       return Returned(event.about, event.at_ns, false);
     }
-    if (event.amount != 0) nodes_[event.about].slotless_ns = event.at_ns;
+    if (event.amount != 0) book_.state(event.about).slotless_ns = event.at_ns;
     MayBeBack(event.about, event.at_ns);
-    FailoverCase* const open = OpenOf(event.about);
+    FailoverCase* const open = book_.OpenOf(event.about);
     if (open == nullptr || open->seen_again_ns != kNever) return;
     open->seen_again_ns = event.at_ns;
     open->of_replica |= event.amount == Incident::kSeenAsReplica && !open->took_cluster_down();
@@ -316,50 +190,54 @@ class CaseSorter {
   // Ends the case of a primary that leads its shard again.
   void Returned(size_t primary, int64_t at_ns, bool exact) {
     // A primary that starts again believes in its slots until it hears of its successor.
-    if (roles_.RoleOf(primary, at_ns + kNewsNs) == RoleBook::Role::kReplica) return;
-    nodes_[primary].back_ns = at_ns;
-    FailoverCase* const open = OpenOf(primary);
+    for (const int64_t later_ns : {at_ns + FailoverCase::kClockNs, at_ns + kNewsNs}) {
+      if (roles_.RoleOf(primary, later_ns) == RoleBook::Role::kReplica) return;
+    }
+    book_.state(primary).back_ns = at_ns;
+    FailoverCase* const open = book_.OpenOf(primary);
     if (open == nullptr || open->manual || open->of_replica || open->lost_slots) return;
     if (!open->failed) return MayBeBack(primary, at_ns);
     open->winner = primary;
     open->outcome = Outcome::kReturned;
     open->served_ns = at_ns;
-    open->end_known = exact && !IsPast(*open, at_ns);
+    open->end_known = exact && !book_.IsPast(*open, at_ns);
   }
 
   void Connected(const Event& event) {
-    nodes_[event.node].lost_primary = false;
-    nodes_[event.node].unreachable_ns = kNever;
-    const size_t primary = PrimaryOf(event.node, event.at_ns + 1);
-    const FailoverCase* const open = OpenOf(primary);
+    book_.state(event.node).lost_primary = false;
+    book_.state(event.node).unreachable_ns = kNever;
+    const size_t primary = book_.PrimaryOf(event.node, event.at_ns + 1);
+    const FailoverCase* const open = book_.OpenOf(primary);
     const bool down =
         open != nullptr && open->declared_ns != kNever && open->seen_again_ns == kNever;
-    nodes_[event.node].doubted_primary = down ? primary : kNoNode;
+    book_.state(event.node).doubted_primary = down ? primary : kNoNode;
     if (primary != kNoNode) MayBeBack(primary, event.at_ns);
-    for (FailoverCase& one : recent_) {
-      if (!IsOpen(one) || one.manual || !one.HasCandidate(event.node)) continue;
+    for (FailoverCase& one : book_.recent()) {
+      if (!one.is_open() || one.manual || !one.HasCandidate(event.node)) continue;
       one.back_ns = std::min(one.back_ns, event.at_ns);
     }
   }
 
   // To a node that had seen the failure, all slots are served again.
   void ClusterUp(const Event& event) {
-    const bool was_down = std::exchange(nodes_[event.node].cluster_down, false);
-    nodes_[event.node].starting = false;
+    const bool was_down = std::exchange(book_.state(event.node).cluster_down, false);
+    if (std::exchange(book_.state(event.node).starting, false) || !was_down)
+      book_.state(event.node).joined_ns = event.at_ns;
     if (roles_.RoleOf(event.node, event.at_ns) == RoleBook::Role::kPrimary) {
       MayBeBack(event.node, event.at_ns);
     }
-    for (FailoverCase& one : recent_) {
-      if (!IsOpen(one) || one.manual) continue;
+    for (FailoverCase& one : book_.recent()) {
+      if (!one.is_open() || one.manual) continue;
       const bool saw_it = one.accusers.contains(event.node) || HasVoted(one, event.node);
       // The verdict may have been one of a minority, whose logs end before the partition heals.
       const bool ran_through = one.declared_ns != kNever &&
                                one.declared_ns + kNewsNs / 4 < event.at_ns &&
-                               nodes_[event.node].started_ns + kNewsNs * 3 < one.declared_ns;
+                               book_.state(event.node).started_ns + kNewsNs * 3 < one.declared_ns;
       // Once that node was back, it is another failure that took the cluster down.
-      if (was_down && saw_it && one.up_ns == kNever && nodes_[event.node].down_ns <= one.back_ns) {
+      if (was_down && saw_it && one.up_ns == kNever &&
+          book_.state(event.node).down_ns <= one.back_ns) {
         one.up_ns = event.at_ns;
-        one.up_by_return = nodes_[event.node].reached_ns + kNewsNs / 10 > event.at_ns;
+        one.up_by_return = book_.state(event.node).reached_ns + kNewsNs / 10 > event.at_ns;
       }
       if (saw_it || (ran_through && was_down)) one.back_ns = std::min(one.back_ns, event.at_ns);
     }
@@ -376,50 +254,50 @@ class CaseSorter {
 
   void AskedByUser(size_t replica, size_t primary, const Event& event) {
     // With a primary that is gone it is no handover.
-    const bool handover = event.kind != Kind::kAskedToTakeOver || !nodes_[replica].lost_primary;
-    if (event.kind != Kind::kAskedToTakeOver) nodes_[replica].handover_ns = event.at_ns;
-    FailoverCase* const before = OpenOf(primary);
+    const bool handover =
+        event.kind != Kind::kAskedToTakeOver || !book_.state(replica).lost_primary;
+    if (event.kind != Kind::kAskedToTakeOver) book_.state(replica).handover_ns = event.at_ns;
+    FailoverCase* const before = book_.OpenOf(primary);
     if (before != nullptr && !before->manual &&
         (before->back_ns != kNever || event.kind != Kind::kAskedToTakeOver)) {
       before->closed_ns = event.at_ns;
     }
     // Another request, after one that came to nothing.
-    FailoverCase* const earlier = Last([&](const FailoverCase& one) {
-      return one.manual && IsOpen(one) && one.last_ns + kNewsNs < event.at_ns &&
+    FailoverCase* const earlier = book_.Last([&](const FailoverCase& one) {
+      return one.manual && one.is_open() && one.last_ns + kNewsNs < event.at_ns &&
              (one.HasCandidate(replica) || (primary != kNoNode && one.primary == primary));
     });
     if (earlier != nullptr && event.kind != Kind::kHasAllData) earlier->closed_ns = event.at_ns;
-    const size_t count = cases_.size();
-    FailoverCase& one = CaseOf(replica, primary, event.at_ns);
+    const size_t count = book_.all().size();
+    FailoverCase& one = book_.CaseOf(replica, primary, event.at_ns);
     one.requested = true;
-    one.unreachable = !handover && nodes_[replica].unreachable_ns < event.at_ns - kNewsNs;
-    if (cases_.size() == count) return;
+    one.unreachable = !handover && book_.state(replica).unreachable_ns < event.at_ns - kNewsNs;
+    if (book_.all().size() == count) return;
     one.manual = one.begin_known = handover;
   }
 
   // The request may be missing.
   void TimedOut(const Event& event) {
-    nodes_[event.node].gave_up_ns = event.at_ns;
-    const bool known =
-        Last([&](const FailoverCase& one) {
-          return one.HasCandidate(event.node) && one.last_ns + kManualNs > event.at_ns;
-        }) != nullptr;
+    book_.state(event.node).gave_up_ns = event.at_ns;
+    const bool known = book_.Last([&](const FailoverCase& one) {
+      return one.HasCandidate(event.node) && one.last_ns + kManualNs > event.at_ns;
+    }) != nullptr;
     if (known || roles_.RoleOf(event.node, event.at_ns) != RoleBook::Role::kReplica) return;
-    FailoverCase& one = Open(PrimaryOf(event.node, event.at_ns), event.at_ns);
+    FailoverCase& one = book_.Open(book_.PrimaryOf(event.node, event.at_ns), event.at_ns);
     one.replicas.push_back(event.node);
     one.manual = one.requested = true;
     one.closed_ns = event.at_ns;
   }
 
   void Tries(const Event& event, bool proves_failure) {
-    FailoverCase& one = ElectionOf(event.node, event.at_ns);
+    FailoverCase& one = book_.ElectionOf(event.node, event.at_ns);
     one.failed |= proves_failure && !one.manual;
   }
 
   // Tells whether a vote is for a node that leads already, and so replaces no other. A norn primary that was cut off asks to be
   // confirmed, and a voter that stood still answers a request of long ago.
   bool AsksAsPrimary(size_t candidate, uint64_t epoch, int64_t at_ns) const {
-    const NodeState& state = nodes_[candidate];
+    const NodeState& state = book_.state(candidate);
     if (const std::optional<Kind> own = roles_.VictoryIn(candidate, epoch))
       return own == Kind::kConfirmed;
     if (state.slots_ns > std::max({at_ns - kNewsNs, state.followed_ns, state.replaced_ns}))
@@ -430,8 +308,16 @@ class CaseSorter {
             (epoch == 0 && state.promoted_ns + kManualNs > at_ns));
   }
 
+  // Tells whether a line of that epoch and time may tell of the victory that has ended the case.
+  static bool IsRecentVictory(const FailoverCase& one, uint64_t epoch, int64_t at_ns) {
+    const auto won = std::ranges::find(one.attempts, true, &Attempt::won);
+    const bool other =
+        epoch != 0 && won != one.attempts.end() && won->epoch != 0 && won->epoch < epoch;
+    return at_ns < one.served_ns + (other ? kNewsNs / 4 : kNewsNs);
+  }
+
   Attempt& AttemptOf(size_t candidate, uint64_t epoch, int64_t at_ns) {
-    for (auto one = recent_.rbegin(); one != recent_.rend(); ++one) {
+    for (auto one = book_.recent().rbegin(); one != book_.recent().rend(); ++one) {
       std::vector<Attempt>& attempts = one->get().attempts;
       for (auto attempt = attempts.rbegin(); attempt != attempts.rend(); ++attempt) {
         if (attempt->candidate != candidate) continue;
@@ -442,12 +328,12 @@ class CaseSorter {
         return *attempt;
       }
     }
-    FailoverCase* const won = Last([&](const FailoverCase& one) {
+    FailoverCase* const won = book_.Last([&](const FailoverCase& one) {
       if (one.winner != candidate || one.outcome != Outcome::kTookOver) return false;
-      return one.epoch != 0 ? one.epoch == epoch : at_ns < one.served_ns + kNewsNs;
+      return one.epoch != 0 ? one.epoch == epoch : IsRecentVictory(one, epoch, at_ns);
     });
     if (won == nullptr && AsksAsPrimary(candidate, epoch, at_ns)) return ignored_ = {};
-    FailoverCase& one = won != nullptr ? *won : ElectionOf(candidate, at_ns);
+    FailoverCase& one = won != nullptr ? *won : book_.ElectionOf(candidate, at_ns);
     one.attempts.push_back(
         {.candidate = candidate, .epoch = epoch, .asked_ns = at_ns, .won = won != nullptr});
     return one.attempts.back();
@@ -467,45 +353,30 @@ class CaseSorter {
     one.served_ns = at_ns;
     one.end_known = exact;
     one.epoch = epoch;
-    nodes_[winner].promoted_ns = at_ns;
-    nodes_[winner].lost_primary = false;
-    nodes_[winner].unreachable_ns = kNever;
+    book_.state(winner).promoted_ns = at_ns;
+    book_.state(winner).lost_primary = false;
+    book_.state(winner).unreachable_ns = kNever;
     one.manual |= one.requested && !one.failed && !one.unreachable;
-    // Neither a verdict nor a handover confirms which primary it had.
-    one.guessed |=
-        !one.failed && nodes_[winner].handover_ns < std::max(at_ns - kManualNs, one.lost_ns);
-    // While a shard changes hands, the last line that names a primary may be outdated.
-    const NodeState& state = nodes_[winner];
-    one.guessed |=
-        roles_.FollowsSince(winner, at_ns) > at_ns - kNewsNs || state.followed_ns == at_ns;
-    // It may have got another primary after its log ends, or with its last start.
-    const int64_t named_ns = roles_.FollowsSince(winner, at_ns - 1);
-    one.guessed |= named_ns != INT64_MIN && !incident_.nodes[winner].sources.empty() &&
-                   (roles_.LastLineOf(winner) < at_ns || state.logged_start_ns > named_ns);
-    one.guessed |= roles_.MayHaveMoved(winner, at_ns - 1);
-    // Another replica may have won before it, and have been replaced in turn.
-    one.guessed |= !exact && std::ranges::any_of(one.attempts, [winner](const Attempt& attempt) {
-      return attempt.candidate != winner && !attempt.granted.empty();
-    });
-    // Only others say which primary it had, and they may have missed a change.
-    one.guessed |= named_ns != INT64_MIN && state.followed_ns < named_ns &&
-                   Last([&one](const FailoverCase& other) {
-                     return &other != &one && IsOpen(other) && other.declared_ns != kNever &&
-                            other.back_ns == kNever;
-                   }) != nullptr;
-    // CLUSTER NODES shows the winner of a moment ago in its shard.
-    one.guessed |= Last([&](const FailoverCase& other) {
-                     return &other != &one && other.outcome == Outcome::kTookOver &&
-                            other.served_ns + kNewsNs > at_ns &&
-                            incident_.nodes[other.winner].later_primary == winner;
-                   }) != nullptr;
-    if (one.primary != kNoNode) {
-      one.guessed |= state.doubted_primary == one.primary || one.of_replica;
-      one.guessed |= nodes_[one.primary].slotless_ns > named_ns;
-      one.guessed |= std::exchange(nodes_[one.primary].replaced_ns, at_ns) > at_ns - kNewsNs;
-    }
-    if (FailoverCase* const own = OpenOf(winner)) own->closed_ns = at_ns;
+    one.guessed |= !IsOldPrimaryProved(incident_, roles_, book_, one);
+    if (one.primary != kNoNode) book_.state(one.primary).replaced_ns = at_ns;
+    if (FailoverCase* const own = book_.OpenOf(winner)) own->closed_ns = at_ns;
     MarkWon(one);
+  }
+
+  // Tells whether the node ran at that time, and would have heard of an earlier victory. A vote may also answer an old request, or
+  // confirm a node that leads already.
+  bool WasInformed(size_t node, const FailoverCase& one, int64_t at_ns) const {
+    if (roles_.FirstLineOf(node) > at_ns) return false;
+    if (node == one.winner) return true;
+    const NodeState& state = book_.state(node);
+    const auto is_own = [&](const Event& event) {
+      return event.node == node && event.kind != Kind::kIsPrimary &&
+             event.kind != Kind::kIsReplica && (event.at_ns < one.served_ns || event.is_vote());
+    };
+    const bool starts = state.starting && at_ns < state.started_ns + 10 * kNewsNs;
+    return !starts && state.joined_ns + kNewsNs < at_ns &&
+           incident_.LastUntil(at_ns + kNewsNs / 50, is_own,
+                               std::min(one.from_ns(), at_ns - 3 * kNewsNs)) != nullptr;
   }
 
   void MarkWon(FailoverCase& one) const {
@@ -515,7 +386,9 @@ class CaseSorter {
       }
       attempt->won = true;
       // Votes come at once or never, so a vote and the news of the victory enclose it.
-      one.end_known |= !attempt->granted.empty() && one.served_ns < attempt->asked_ns + kNewsNs / 4;
+      one.end_known |= !attempt->granted.empty() &&
+                       one.served_ns < attempt->asked_ns + kNewsNs / 4 &&
+                       WasInformed(writer_, one, attempt->asked_ns);
       // Without its time and epoch, any attempt may have been the one.
       if (one.end_known || one.epoch != 0) return;
     }
@@ -523,15 +396,18 @@ class CaseSorter {
 
   // Its own log says when.
   void Won(size_t winner, uint64_t epoch, int64_t at_ns) {
-    FailoverCase* const known = Last([&](const FailoverCase& one) {
+    FailoverCase* const known = book_.Last([&](const FailoverCase& one) {
       return one.winner == winner && one.outcome == Outcome::kTookOver &&
-             at_ns < one.served_ns + kNewsNs &&
-             (nodes_[winner].followed_ns < one.served_ns + kNewsNs / 1000 ||
+             IsRecentVictory(one, epoch, at_ns) &&
+             (book_.state(winner).replaced_ns <= one.served_ns || one.epoch == epoch) &&
+             book_.state(winner).seized_ns < one.served_ns + FailoverCase::kClockNs &&
+             (book_.state(winner).followed_ns < one.served_ns + kNewsNs / 1000 ||
               (epoch != 0 && one.epoch == epoch)) &&
              (one.epoch == 0 || epoch == 0 || one.epoch == epoch);
     });
     if (known == nullptr) {
-      return End(CaseOf(winner, PrimaryOf(winner, at_ns), at_ns), winner, epoch, at_ns, true);
+      return End(book_.CaseOf(winner, book_.PrimaryOf(winner, at_ns), at_ns), winner, epoch, at_ns,
+                 true);
     }
     if (!known->end_known || known->epoch == 0) known->served_ns = at_ns;
     known->end_known = true;
@@ -542,14 +418,14 @@ class CaseSorter {
 
   // The lines of the victory are missing, but its later lines are a primary's. A node that starts is one for a moment, too.
   void Leads(const Event& event) {
-    FailoverCase* const tried =
-        Last([&](const FailoverCase& one) { return IsOpen(one) && one.HasCandidate(event.node); });
+    FailoverCase* const tried = book_.Last(
+        [&](const FailoverCase& one) { return one.is_open() && one.HasCandidate(event.node); });
     if (tried == nullptr) return;
     // Otherwise it may be the line of its start that is missing.
     const bool asked =
         tried->requested || std::ranges::find(tried->attempts, event.node, &Attempt::candidate) !=
                                 tried->attempts.end();
-    if (!asked || nodes_[event.node].started_ns >= tried->lost_ns ||
+    if (!asked || book_.state(event.node).started_ns >= tried->lost_ns ||
         roles_.RoleOf(event.node, event.at_ns - 1) != RoleBook::Role::kReplica ||
         roles_.RoleOf(event.node, event.at_ns + kNewsNs) != RoleBook::Role::kPrimary) {
       return;
@@ -557,10 +433,11 @@ class CaseSorter {
     const auto later = std::ranges::lower_bound(incident_.events, event.at_ns, {}, &Event::at_ns);
     for (auto next = later; next != incident_.events.end() && next->at_ns <= event.at_ns + kNewsNs;
          ++next) {
-      const bool tells = next->kind == Kind::kStarted || next->kind == Kind::kWinsElection;
+      const bool tells = next->kind == Kind::kStarted || next->kind == Kind::kLoaded ||
+                         next->kind == Kind::kWinsElection;
       if (tells && next->node == event.node) return;
     }
-    tried->guessed |= IsPast(*tried, event.at_ns);
+    tried->guessed |= book_.IsPast(*tried, event.at_ns);
     End(*tried, event.node, 0, event.at_ns, false);
     // A replica that is reset is a primary too. Votes just before the change rule that out.
     // A replica that starts, with those lines missing, logs as a replica again soon.
@@ -571,23 +448,23 @@ class CaseSorter {
   // A survivor hears that a replica is a primary now. Where the winner's log covers that time, it says more.
   void SeenAsPrimary(const Event& event) {
     const size_t winner = event.about;
-    const NodeState& state = nodes_[winner];
-    const bool tried = Last([&](const FailoverCase& one) {
-                         return IsOpen(one) && one.HasCandidate(winner);
-                       }) != nullptr;
+    const NodeState& state = book_.state(winner);
+    const bool tried = book_.Last([&](const FailoverCase& one) {
+      return one.is_open() && one.HasCandidate(winner);
+    }) != nullptr;
     if (roles_.RoleOf(winner, event.at_ns - 1) == RoleBook::Role::kPrimary ||
         (state.promoted_ns > state.replaced_ns && !tried)) {
       return;
     }
     // A replica that was reset is a primary too, but then its old primary goes on as one.
-    const size_t primary = PrimaryOf(winner, event.at_ns);
+    const size_t primary = book_.PrimaryOf(winner, event.at_ns);
     const int64_t later_ns = event.at_ns + 3 * kNewsNs;
-    if (!tried && primary != kNoNode && OpenOf(primary) == nullptr &&
+    if (!tried && primary != kNoNode && book_.OpenOf(primary) == nullptr &&
         roles_.LastLineOf(primary) >= later_ns &&
         roles_.RoleOf(primary, later_ns) == RoleBook::Role::kPrimary) {
       return;
     }
-    FailoverCase& one = CaseOf(winner, primary, event.at_ns);
+    FailoverCase& one = book_.CaseOf(winner, primary, event.at_ns);
     one.guessed |= one.primary != primary;
     End(one, winner, 0, event.at_ns, false);
     one.by_role = !one.end_known;
@@ -595,18 +472,18 @@ class CaseSorter {
 
   // A survivor names both. It may do so only when the old primary returns, long after the election.
   void SeenTakeover(size_t primary, size_t winner, uint64_t epoch, int64_t at_ns) {
-    FailoverCase* one = Last([&](const FailoverCase& known) {
+    FailoverCase* one = book_.Last([&](const FailoverCase& known) {
       return known.winner == winner && known.outcome == Outcome::kTookOver &&
              (known.epoch == 0 || epoch == 0 || known.epoch == epoch);
     });
     if (one == nullptr)
-      one = Last([&](const FailoverCase& tried) {
+      one = book_.Last([&](const FailoverCase& tried) {
         return !tried.is_over() && std::ranges::any_of(tried.attempts, [&](const Attempt& attempt) {
           return attempt.candidate == winner && attempt.epoch == epoch;
         });
       });
-    FailoverCase* const declared = OpenOf(primary);
-    if (one == nullptr) one = declared != nullptr ? declared : &Open(primary, at_ns);
+    FailoverCase* const declared = book_.OpenOf(primary);
+    if (one == nullptr) one = declared != nullptr ? declared : &book_.Open(primary, at_ns);
     if (one->primary == kNoNode) {
       one->primary = primary;
       one->guessed = false;
@@ -619,7 +496,7 @@ class CaseSorter {
     if (one->is_over()) {
       if (one->primary == primary && at_ns < one->served_ns + kNewsNs && epoch == 0)
         one->guessed = false;
-      nodes_[primary].replaced_ns = std::max(nodes_[primary].replaced_ns, one->served_ns);
+      book_.state(primary).replaced_ns = std::max(book_.state(primary).replaced_ns, one->served_ns);
       return;
     }
     End(*one, winner, epoch, std::min(at_ns, UpAfterVote(*one)), false);
@@ -636,7 +513,7 @@ class CaseSorter {
 
   // Tells whether another node than the candidate, of any shard, got a vote in that time.
   bool OtherGotVotes(size_t candidate, int64_t from_ns, int64_t to_ns) const {
-    return std::ranges::any_of(recent_, [&](const FailoverCase& one) {
+    return std::ranges::any_of(book_.recent(), [&](const FailoverCase& one) {
       return std::ranges::any_of(one.attempts, [&](const Attempt& other) {
         return other.candidate != candidate && !other.granted.empty() &&
                other.asked_ns >= from_ns && other.asked_ns <= to_ns;
@@ -645,8 +522,8 @@ class CaseSorter {
   }
 
   // Moves what is known of the failure to the case of its election, unless the failure was over before.
-  static void Absorb(FailoverCase& election, FailoverCase& failure) {
-    if (IsPast(failure, election.lost_ns)) {
+  void Absorb(FailoverCase& election, FailoverCase& failure) const {
+    if (book_.IsPast(failure, election.lost_ns)) {
       failure.closed_ns = election.lost_ns;
       election.after_ns = std::max(election.after_ns, std::min(failure.back_ns, election.lost_ns));
       return;
@@ -669,12 +546,13 @@ class CaseSorter {
     const size_t winner = event.about;
     const bool slots_moved = event.line.starts_with("Configuration change detected");
     const bool led = roles_.RoleOf(event.node, event.at_ns - 1) != RoleBook::Role::kReplica;
-    const size_t before = led ? event.node : PrimaryOf(event.node, event.at_ns);
+    const size_t before = led ? event.node : book_.PrimaryOf(event.node, event.at_ns);
     if (before == winner) return;
     if (slots_moved && before == kNoNode) Leaves(event);
-    FailoverCase* const failure = OpenOf(before);
-    FailoverCase* const tried = Last([&](const FailoverCase& one) {
-      return IsOpen(one) && std::ranges::any_of(one.attempts, [&](const Attempt& attempt) {
+    if (slots_moved) book_.state(winner).slots_ns = event.at_ns;
+    FailoverCase* const failure = book_.OpenOf(before);
+    FailoverCase* const tried = book_.Last([&](const FailoverCase& one) {
+      return one.is_open() && std::ranges::any_of(one.attempts, [&](const Attempt& attempt) {
                // Its own log may show that these votes were not enough.
                const int64_t after_ns = attempt.asked_ns + kNewsNs;
                const bool lost = after_ns < event.at_ns && after_ns <= roles_.LastLineOf(winner) &&
@@ -683,13 +561,13 @@ class CaseSorter {
              });
     });
     // It leads already, unless it has just been elected again.
-    const bool old_news = !slots_moved || (led && IsReplaced(event.node));
-    if (nodes_[winner].promoted_ns > nodes_[winner].replaced_ns &&
+    const bool old_news = !slots_moved || (led && book_.IsReplaced(event.node));
+    if (book_.state(winner).promoted_ns > book_.state(winner).replaced_ns &&
         (tried == nullptr || tried->last_ns + kNewsNs < event.at_ns || old_news)) {
       return;
     }
     // A node that starts may follow one that has failed since its votes, and was a primary before them.
-    const FailoverCase* const own = OpenOf(winner);
+    const FailoverCase* const own = book_.OpenOf(winner);
     if (tried != nullptr && own != nullptr && own->declared_ns != kNever &&
         own->declared_ns > tried->last_ns && own->back_ns == kNever)
       return;
@@ -705,18 +583,14 @@ class CaseSorter {
         tried->primary = before;
         // A replica that starts logs as a primary at first, and a primary that was cut off may have been replaced before.
         tried->guessed =
-            IsPast(*failure, tried->last_ns) ||
+            book_.IsPast(*failure, tried->last_ns) ||
             OtherGotVotes(winner, failure->from_ns(), tried->last_ns) ||
             (led && roles_.RoleOf(before, failure->from_ns()) != RoleBook::Role::kPrimary);
         Absorb(*tried, *failure);
       }
       // The node that it has replaced by now may be a later one.
       tried->guessed |= led && tried->primary != before;
-      End(*tried, winner, 0, event.at_ns, false);
-      // A node that starts hears of a takeover of any time.
-      const NodeState& follower = nodes_[event.node];
-      tried->end_known &= !follower.starting && follower.started_ns + kNewsNs < event.at_ns;
-      return;
+      return End(*tried, winner, 0, event.at_ns, false);
     }
     if (!slots_moved) return;
     if (!led) return Outrun(event);
@@ -727,18 +601,18 @@ class CaseSorter {
 
   // A replica whose primary no line names has a new one, so its next election belongs to another failure.
   void Leaves(const Event& event) {
-    for (FailoverCase& one : recent_) {
-      if (IsOpen(one) && one.primary == kNoNode && one.HasCandidate(event.node))
+    for (FailoverCase& one : book_.recent()) {
+      if (one.is_open() && one.primary == kNoNode && one.HasCandidate(event.node))
         one.left_ns = std::min(one.left_ns, event.at_ns);
     }
   }
 
   // A replica that was about to replace its failed primary follows another node. Without that it may have moved to another shard.
   void Outrun(const Event& event) {
-    FailoverCase* const own = Last([&](const FailoverCase& one) {
-      return IsOpen(one) && one.failed && one.back_ns == kNever && one.primary != event.about &&
+    FailoverCase* const own = book_.Last([&](const FailoverCase& one) {
+      return one.is_open() && one.failed && one.back_ns == kNever && one.primary != event.about &&
              one.last_ns + 3 * kNewsNs > event.at_ns &&
-             nodes_[event.node].started_ns < one.lost_ns &&
+             book_.state(event.node).started_ns < one.lost_ns &&
              std::ranges::find(one.replicas, event.node) != one.replicas.end();
     });
     if (own != nullptr) End(*own, event.about, 0, event.at_ns, false);
@@ -746,8 +620,8 @@ class CaseSorter {
 
   // A primary whose last slots were moved follows their new owner in the same words. That one has been a primary all along.
   bool GaveItsSlotsAway(const Event& event) const {
-    const NodeState& follower = nodes_[event.node];
-    const NodeState& owner = nodes_[event.about];
+    const NodeState& follower = book_.state(event.node);
+    const NodeState& owner = book_.state(event.about);
     const Event* const before =
         incident_.LastUntil(event.at_ns - 3 * kNewsNs,
                             [&event](const Event& line) { return line.IsLineOf(event.node); });
@@ -760,32 +634,25 @@ class CaseSorter {
 
   // A primary hears that another node has its slots, and no other line tells of that takeover.
   void Demoted(const Event& event) {
-    const bool told = Last([&](const FailoverCase& one) {
-                        return one.outcome == Outcome::kTookOver &&
-                               (one.primary == event.node || one.primary == kNoNode) &&
-                               one.served_ns >= nodes_[event.node].promoted_ns;
-                      }) != nullptr;
-    if (told || !nodes_[event.node].logs_as_primary || GaveItsSlotsAway(event)) return;
-    FailoverCase& one = Open(event.node, event.at_ns);
+    const bool told = book_.Last([&](const FailoverCase& one) {
+      return one.outcome == Outcome::kTookOver &&
+             (one.primary == event.node || one.primary == kNoNode) &&
+             one.served_ns >= book_.state(event.node).promoted_ns;
+    }) != nullptr;
+    if (told || !book_.state(event.node).logs_as_primary || GaveItsSlotsAway(event)) return;
+    FailoverCase& one = book_.Open(event.node, event.at_ns);
     one.replicas.push_back(event.about);
     End(one, event.about, 0, event.at_ns, false);
   }
 
   const Incident& incident_;
   const RoleBook& roles_;
-  std::vector<NodeState> nodes_;
-  Attempt ignored_;                 // takes the votes that belong to no case
-  std::deque<FailoverCase> cases_;  // references stay valid while it grows
-  std::vector<std::reference_wrapper<FailoverCase>>
-      recent_;  // those of them that an event may belong to
+  CaseBook book_;
+  size_t writer_ = kNoNode;  // of the line at hand
+  Attempt ignored_;          // takes the votes that belong to no case
 };
 
 }  // namespace
-
-bool FailoverCase::HasCandidate(size_t node) const {
-  return std::ranges::find(replicas, node) != replicas.end() ||
-         std::ranges::find(attempts, node, &Attempt::candidate) != attempts.end();
-}
 
 std::vector<FailoverCase> SortIntoCases(const Incident& incident, const RoleBook& roles) {
   return CaseSorter(incident, roles).Sort();

@@ -8,6 +8,7 @@
 #include <set>
 #include <utility>
 
+#include "scenarios/tools/explain/case_joins.h"
 #include "scenarios/tools/explain/failover_cases.h"
 #include "scenarios/tools/explain/outage_begin.h"
 #include "scenarios/tools/explain/role_book.h"
@@ -58,6 +59,43 @@ class ElectionIndex {
   std::multimap<int64_t, const Failover*> moments_;
 };
 
+// Finds whether another primary was gone at the same time as that of a case.
+class OutageIndex {
+ public:
+  explicit OutageIndex(const std::vector<FailoverCase>& cases) {
+    std::multimap<int64_t, Outage> outages;  // by their beginning
+    for (const FailoverCase& one : cases) {
+      // A node that came back as a replica may have failed as a primary.
+      if (one.manual || (one.of_replica && one.seen_again_ns == Failover::kNever)) continue;
+      outages.emplace(one.from_ns(),
+                      Outage{one.primary, std::min({one.back_ns, one.closed_ns, one.served_ns})});
+    }
+    Longest longest;
+    for (auto [from_ns, outage] : outages) {
+      if (outage.to_ns > longest.first.to_ns) std::swap(outage, longest.first);
+      if (outage.primary != longest.first.primary && outage.to_ns > longest.second.to_ns)
+        longest.second = outage;
+      longest_[from_ns] = longest;
+    }
+  }
+
+  bool HasRival(const FailoverCase& one) const {
+    const auto later = longest_.upper_bound(one.last_ns + kSecondNs);
+    if (later == longest_.begin()) return false;
+    const auto& [first, second] = std::prev(later)->second;
+    return (first.primary != one.primary ? first : second).to_ns >= one.from_ns();
+  }
+
+ private:
+  struct Outage {
+    size_t primary = Incident::kNoNode;
+    int64_t to_ns = INT64_MIN;
+  };
+  using Longest = std::pair<Outage, Outage>;  // the two that end last, of different primaries
+
+  std::map<int64_t, Longest> longest_;  // of those that have begun by that time
+};
+
 // Completes the cases with what only the whole of the logs says.
 class Finder {
  public:
@@ -65,7 +103,8 @@ class Finder {
       : incident_(incident),
         roles_(incident),
         begin_(incident, roles_),
-        found_(SortIntoCases(incident, roles_)) {
+        found_(JoinCases(incident, roles_, SortIntoCases(incident, roles_))),
+        outages_(found_) {
     for (const Event& event : incident.events) {
       if (event.epoch > (epochs_.empty() ? 0 : epochs_.rbegin()->first))
         epochs_[event.epoch] = event.at_ns;
@@ -73,12 +112,6 @@ class Finder {
   }
 
   std::vector<Failover> Find() {
-    std::erase_if(found_, [](const FailoverCase& one) { return one.closed_ns == INT64_MIN; });
-    JoinStrangers();
-    JoinOutrun();
-    // Without a cluster there are no elections.
-    if (incident_.IsOfCluster()) AddUndeclared();
-    JoinSilent();
     std::vector<Failover> failovers;
     for (FailoverCase& one : found_) {
       if (one.of_replica && one.replicas.empty() && !one.is_over()) continue;
@@ -100,211 +133,6 @@ class Finder {
   }
 
  private:
-  // Returns, by each election of a replica whose primary no line names, the failures that were declared and not over when it began.
-  std::map<size_t, std::vector<size_t>> FailuresOfStrangers() const {
-    std::multimap<int64_t, size_t> strangers;  // by their beginning
-    for (size_t i = 0; i < found_.size(); ++i) {
-      if (found_[i].primary == Incident::kNoNode && !found_[i].manual)
-        strangers.emplace(found_[i].lost_ns, i);
-    }
-    std::map<size_t, std::vector<size_t>> failures;
-    for (size_t i = 0; i < found_.size(); ++i) {
-      const FailoverCase& one = found_[i];
-      if (one.primary == Incident::kNoNode || one.declared_ns == Failover::kNever || one.of_replica)
-        continue;
-      const int64_t over_ns = std::min({one.back_ns, one.closed_ns, one.served_ns});
-      for (auto at = strangers.lower_bound(one.declared_ns - kSecondNs); at != strangers.end();
-           ++at) {
-        const FailoverCase& stranger = found_[at->second];
-        if (one.last_ns + FailoverCase::kTogetherNs < stranger.lost_ns ||
-            over_ns < stranger.lost_ns - kClockNs)
-          break;
-        const auto has_left = [&](size_t replica) {
-          return roles_.HasLeft(replica, one.primary, one.lost_ns, stranger.lost_ns);
-        };
-        if (one.declared_ns < stranger.after_ns || stranger.HasCandidate(one.primary) ||
-            std::ranges::any_of(stranger.replicas, has_left)) {
-          continue;
-        }
-        failures[at->second].push_back(i);
-      }
-    }
-    return failures;
-  }
-
-  // Joins the elections of replicas whose primary no line names. If one node alone had failed, it was most likely that one.
-  void JoinStrangers() {
-    std::map<size_t, std::vector<size_t>> strangers;  // by failure
-    for (auto& [i, failures] : FailuresOfStrangers()) {
-      const FailoverCase& stranger = found_[i];
-      const auto follows_it_now = [&](size_t failure) {
-        return stranger.is_over() &&
-               incident_.nodes[found_[failure].primary].later_primary == stranger.winner;
-      };
-      if (std::ranges::count_if(failures, follows_it_now) == 1) {
-        failures = {*std::ranges::find_if(failures, follows_it_now)};
-      }
-      if (failures.size() == 1) strangers[failures[0]].push_back(i);
-    }
-    for (const auto& [failure, elections] : strangers) {
-      if (AreOfSeveralShards(elections)) continue;
-      for (const size_t i : elections) {
-        if (found_[failure].is_over() && !LostTo(found_[i], found_[failure])) continue;
-        Join(found_[failure], found_[i]);
-        found_[i].closed_ns = INT64_MIN;
-      }
-    }
-    std::erase_if(found_, [](const FailoverCase& one) { return one.closed_ns == INT64_MIN; });
-  }
-
-  // Joins an election to the one whose winner its candidates followed, where no line names the primary of either.
-  void JoinOutrun() {
-    std::multimap<int64_t, size_t> takeovers;  // by their end
-    for (size_t i = 0; i < found_.size(); ++i) {
-      const FailoverCase& one = found_[i];
-      if (one.primary == Incident::kNoNode && one.outcome == Outcome::kTookOver && one.failed &&
-          one.end_known)
-        takeovers.emplace(one.served_ns, i);
-    }
-    for (FailoverCase& election : found_) {
-      if (election.primary != Incident::kNoNode || !election.failed || election.replicas.empty())
-        continue;
-      for (auto at =
-               takeovers.lower_bound(std::max(election.lost_ns, election.last_ns - kSecondNs));
-           at != takeovers.end() && at->first < election.last_ns + kSoonNs; ++at) {
-        FailoverCase& over = found_[at->second];
-        if (election.HasCandidate(over.winner) || !LostTo(election, over)) continue;
-        Join(over, election);
-        election.closed_ns = INT64_MIN;
-        break;
-      }
-    }
-    std::erase_if(found_, [](const FailoverCase& one) { return one.closed_ns == INT64_MIN; });
-  }
-
-  // Tells whether the candidates of an election without a winner followed the winner of the other case right after it.
-  bool LostTo(const FailoverCase& election, const FailoverCase& over) const {
-    if (election.is_over() || over.outcome != Outcome::kTookOver) return false;
-    return std::ranges::all_of(election.replicas, [&](size_t replica) {
-      const int64_t after_ns = over.served_ns + 2 * kSecondNs;
-      return replica == over.winner || (roles_.PrimaryOf(replica, after_ns) == over.winner &&
-                                        roles_.FollowsSince(replica, after_ns) >= election.lost_ns);
-    });
-  }
-
-  static void Join(FailoverCase& known, const FailoverCase& stranger) {
-    known.guessed |= !known.is_over();
-    known.tried_ns = std::min(known.tried_ns, stranger.tried_ns);
-    known.attempts.insert(known.attempts.end(), stranger.attempts.begin(), stranger.attempts.end());
-    known.replicas.insert(known.replicas.end(), stranger.replicas.begin(), stranger.replicas.end());
-    std::ranges::stable_sort(known.attempts, {}, &Attempt::asked_ns);
-    known.after_ns = std::max(known.after_ns, stranger.after_ns);
-    known.last_ns = std::max(known.last_ns, stranger.last_ns);
-    if (!stranger.is_over()) known.back_ns = std::min(known.back_ns, stranger.back_ns);
-    if (known.address.empty()) known.address = stranger.address;
-    if (!stranger.is_over()) return;
-    // The primary was reachable in between: the time before that is another outage.
-    const int64_t back_ns = std::min(known.back_ns, known.closed_ns);
-    if (back_ns < stranger.served_ns - kSecondNs && stranger.end_known) {
-      known.after_ns = std::max(known.after_ns, back_ns);
-      known.failed = false;
-      known.declared_ns = Failover::kNever;
-      known.lost_ns = std::max(stranger.lost_ns, back_ns);
-    }
-    known.winner = stranger.winner;
-    known.outcome = stranger.outcome;
-    known.served_ns = stranger.served_ns;
-    known.end_known = stranger.end_known;
-    known.requested = stranger.requested;
-    known.by_role = stranger.by_role;
-  }
-
-  // Replicas of one shard have one primary, one config epoch and one winner, and a voter does not vote for two of them at once.
-  bool AreOfSeveralShards(const std::vector<size_t>& elections) const {
-    std::set<uint64_t> epochs;
-    std::set<size_t> winners;
-    std::set<std::string> addresses;
-    std::vector<const Event*> votes;
-    for (const size_t i : elections) {
-      if (found_[i].is_over()) winners.insert(found_[i].winner);
-      if (!found_[i].address.empty()) addresses.insert(found_[i].address);
-      for (const Attempt& attempt : found_[i].attempts) {
-        if (attempt.config_epoch != 0) epochs.insert(attempt.config_epoch);
-        for (const size_t vote : attempt.granted) votes.push_back(&incident_.events[vote]);
-      }
-    }
-    if (epochs.size() > 1 || winners.size() > 1 || addresses.size() > 1) return true;
-    std::ranges::stable_sort(votes, {}, &Event::at_ns);
-    std::map<size_t, const Event*> last;  // by voter
-    for (const Event* vote : votes) {
-      const Event* const before = std::exchange(last[vote->node], vote);
-      if (before != nullptr && before->about != vote->about &&
-          vote->at_ns - before->at_ns < kSecondNs) {
-        return true;
-      }
-    }
-    return false;
-  }
-
-  // Adds the primaries that are gone for a replica while no majority says so.
-  void AddUndeclared() {
-    // By node: until when there is a case with it as the primary, and as a candidate.
-    std::vector<int64_t> missed_ns(incident_.nodes.size(), INT64_MIN), stands_ns = missed_ns;
-    for (const FailoverCase& one : found_) {
-      const auto extend = [&one](int64_t& until_ns) {
-        until_ns = std::max(until_ns, std::min(one.served_ns, one.closed_ns));
-      };
-      if (one.primary != Incident::kNoNode) extend(missed_ns[one.primary]);
-      for (const size_t replica : one.replicas) extend(stands_ns[replica]);
-      for (const Attempt& attempt : one.attempts) extend(stands_ns[attempt.candidate]);
-    }
-    for (size_t i = 0; i < incident_.events.size(); ++i) {
-      const Event& event = incident_.events[i];
-      if (event.kind != Kind::kLosesPrimary || !roles_.HasOwnPrimary(event.node, event.at_ns))
-        continue;
-      const size_t primary = roles_.PrimaryOf(event.node, event.at_ns);
-      if (primary == Incident::kNoNode) continue;
-      const bool known =
-          std::max(missed_ns[primary], stands_ns[event.node]) > event.at_ns - kSecondNs;
-      if (known || !StaysLost(i) || LivesOn(primary, event.at_ns + kSoonNs)) continue;
-      missed_ns[primary] = Failover::kNever;
-      FailoverCase& one = found_.emplace_back();
-      one.primary = primary;
-      one.lost_ns = one.last_ns = event.at_ns;
-      one.after_ns = event.at_ns - kSoonNs;
-    }
-  }
-
-  // Joins a replica that tries in vain to reach a primary which no line names, and asks for no votes. If it heard of one failure only
-  // meanwhile, that was most likely its primary's.
-  void JoinSilent() {
-    std::map<size_t, std::pair<int64_t, int64_t>>
-        cut_off;  // by replica: its first and last attempt
-    for (const Event& event : incident_.events) {
-      if (event.is_connection() || event.kind == Kind::kIsPrimary) cut_off.erase(event.node);
-      if (event.kind != Kind::kCannotReachPrimary) continue;
-      cut_off.try_emplace(event.node, event.at_ns, 0).first->second.second =
-          std::max(event.at_ns, event.until_ns);
-    }
-    for (const auto& [replica, times] : cut_off) {
-      std::vector<FailoverCase*> heard;
-      bool known = roles_.PrimaryOf(replica, times.second) != Incident::kNoNode;
-      for (FailoverCase& one : found_) {
-        known |= one.HasCandidate(replica) && one.last_ns >= times.first;
-        if (one.accusers.contains(replica) && !one.of_replica && one.declared_ns >= times.first) {
-          heard.push_back(&one);
-        }
-      }
-      if (known || heard.size() != 1 || heard[0]->is_over() ||
-          heard[0]->declared_ns > times.second || heard[0]->back_ns != Failover::kNever) {
-        continue;
-      }
-      heard[0]->replicas.push_back(replica);
-      heard[0]->guessed = true;
-      if (heard[0]->address.empty()) heard[0]->address = roles_.AddressOf(replica, times.second);
-    }
-  }
-
   // Tells whether only a later line places the primary at the address that its replicas follow, and another node may have been there.
   bool MayHaveMoved(const FailoverCase& one) const {
     const int64_t from_ns = one.from_ns();
@@ -313,37 +141,7 @@ class Finder {
              roles_.PlacedSince(replica, from_ns) > from_ns;
     });
     if (!by_later_line || one.named || one.manual || one.primary == Incident::kNoNode) return false;
-    return one.declared_ns == Failover::kNever ||
-           std::ranges::any_of(found_, [&](const FailoverCase& other) {
-             // A node that came back as a replica may have failed as a primary.
-             const bool was_replica = other.of_replica && other.seen_again_ns == Failover::kNever;
-             return &other != &one && other.primary != one.primary && !other.manual &&
-                    !was_replica && other.from_ns() <= one.last_ns + kSecondNs &&
-                    std::min({other.back_ns, other.closed_ns, other.served_ns}) >= from_ns;
-           });
-  }
-
-  // Tells whether its own log goes on after that time.
-  bool LivesOn(size_t node, int64_t at_ns) const {
-    return node != Incident::kNoNode &&
-           std::ranges::any_of(incident_.Since(at_ns + 1), [node](const Event& event) {
-             return event.IsLineOf(node) && event.kind != Kind::kStarted;
-           });
-  }
-
-  // The logs go on, and the replica neither has a primary again, nor is one, nor was about to stop.
-  bool StaysLost(size_t lost) const {
-    const Event& event = incident_.events[lost];
-    for (size_t i = lost; i < incident_.events.size(); ++i) {
-      const Event& next = incident_.events[i];
-      if (next.node != event.node) continue;
-      const bool stops = next.kind == Kind::kStopping || next.kind == Kind::kStopped;
-      if (next.is_connection() || next.kind == Kind::kIsPrimary ||
-          (stops && next.at_ns - event.at_ns <= kSoonNs)) {
-        return false;
-      }
-    }
-    return incident_.end_ns - event.at_ns > kSoonNs;
+    return one.declared_ns == Failover::kNever || outages_.HasRival(one);
   }
 
   // Tells whether only votes date the takeover, and the winner got earlier ones that may have been enough.
@@ -382,14 +180,19 @@ class Finder {
     // Other failovers may lie between the failure and news of any later time.
     one.guessed |= one.outcome == Outcome::kTookOver && !one.end_known && !one.named;
     one.guessed |= MayHaveMoved(one);
+    // The lines in which its replicas turn to the other one may be among the missing.
+    const bool may_be_rivals =
+        incident_.has_gaps && !one.named && !one.replicas.empty() && outages_.HasRival(one);
+    one.guessed |= may_be_rivals && one.outcome == Outcome::kTookOver;
     if (!one.manual) begin_.FindFirstSign(one);
     if (!one.is_over()) FindReturn(one);
     if (!one.is_over()) FindLikely(one);
     for (Attempt& attempt : one.attempts) attempt.lost = !attempt.won && IsLost(attempt);
     if (!one.is_over()) FindNobody(one);
     begin_.FindDoubts(one);
-    std::ranges::copy_if(one.replicas, std::back_inserter(one.unsure),
-                         [&](size_t replica) { return !IsSureReplica(replica, one); });
+    std::ranges::copy_if(one.replicas, std::back_inserter(one.unsure), [&](size_t replica) {
+      return may_be_rivals || !IsSureReplica(replica, one);
+    });
   }
 
   // Tells whether the node followed the primary before the case ended, and no line that says otherwise may be missing.
@@ -481,7 +284,7 @@ class Finder {
       if (changes && event.node == one.primary) return false;
     }
     return roles_.RoleOf(one.primary, one.from_ns()) == RoleBook::Role::kPrimary &&
-           LivesOn(one.primary, one.served_ns - kClockNs);
+           incident_.LivesOn(one.primary, one.served_ns - kClockNs);
   }
 
   // Tells whether it was last seen as a replica, or got a vote with no line that shows it as a primary then.
@@ -550,7 +353,7 @@ class Finder {
   // Tells whether the node's own log shows it as a primary from before `from_ns` until after `to_ns`.
   bool StaysPrimary(size_t node, int64_t from_ns, int64_t to_ns) const {
     // A primary that starts again believes in its slots until it hears of its successor.
-    for (const int64_t at_ns : {from_ns, to_ns + kSecondNs}) {
+    for (const int64_t at_ns : {from_ns, to_ns + kClockNs, to_ns + kSecondNs}) {
       if (roles_.RoleOf(node, at_ns) != RoleBook::Role::kPrimary) return false;
     }
     for (const Event& event : incident_.Since(from_ns)) {
@@ -626,16 +429,17 @@ class Finder {
     }
   }
 
-  // Returns where the recordings of a node first break off for a gap that ends after that time. Whole lives may be missing in it.
+  // Returns where the recordings of a node, or a log with gaps, first break off for a time that ends after that time. Whole lives may be missing in it.
   int64_t GapAfter(size_t node, int64_t from_ns) const {
     const Event* const before =
-        incident_.LastUntil(from_ns, [node](const Event& event) { return event.node == node; });
+        incident_.LastUntil(from_ns, [node](const Event& event) { return event.IsLineOf(node); });
     const bool broke_off = before != nullptr && before->kind == Kind::kLastSign;
     int64_t last_ns = broke_off ? before->at_ns : Failover::kNever;
     for (const Event& event : incident_.Since(from_ns)) {
       if (event.node != node) continue;
       if (event.kind == Kind::kLastSign) last_ns = event.at_ns;
-      if (event.kind == Kind::kStarted && event.line.empty() && last_ns < event.at_ns - kSecondNs)
+      if (event.kind == Kind::kStarted && (event.line.empty() || incident_.has_gaps) &&
+          last_ns < event.at_ns - kSecondNs)
         return last_ns;
     }
     return Failover::kNever;
@@ -677,7 +481,7 @@ class Finder {
     if (std::ranges::any_of(one.attempts, may_have_won)) return;
     // A request for votes alone does not say that the primary is gone.
     if (!one.failed && !one.manual && one.lost_ns >= one.tried_ns &&
-        LivesOn(one.primary, one.lost_ns + kSecondNs))
+        incident_.LivesOn(one.primary, one.lost_ns + kSecondNs))
       return;
     int64_t until_ns = std::min(incident_.end_ns, one.closed_ns);
     for (const size_t replica : one.replicas) {
@@ -696,6 +500,7 @@ class Finder {
   const RoleBook roles_;
   const OutageBegin begin_;
   std::vector<FailoverCase> found_;
+  const OutageIndex outages_;
   std::map<uint64_t, int64_t>
       epochs_;  // when each was first logged, of those that were the greatest then
 };

@@ -31,6 +31,12 @@ std::span<const Incident::Event> Incident::Between(int64_t from_ns, int64_t to_n
   return {first, std::ranges::upper_bound(first, events.end(), to_ns, {}, &Event::at_ns)};
 }
 
+bool Incident::LivesOn(size_t node, int64_t at_ns) const {
+  return node != kNoNode && std::ranges::any_of(Since(at_ns + 1), [node](const Event& event) {
+           return event.IsLineOf(node) && event.kind != Kind::kStarted;
+         });
+}
+
 bool Incident::IsMissed(const Event& last_sign) const {
   return std::ranges::any_of(Since(last_sign.at_ns), [&last_sign](const Event& event) {
     const bool verdict = event.kind == Kind::kSuspects || event.is_verdict();

@@ -106,6 +106,7 @@ struct Incident {
     kLosesPrimary,        // details: why, if known
     kCannotReachPrimary,  // details
     kIsRefused,           // by its primary, which is alive; details
+    kReachesPrimary,      // which answers its PING
     kCopiesAll,           // a full synchronization begins
     kHasCopied,
     kResumes,        // a partial resynchronization
@@ -140,6 +141,7 @@ struct Incident {
     std::string line = {};  // what it was read from, for people
 
     bool is_connection() const { return kind == Kind::kHasCopied || kind == Kind::kResumes; }
+    bool is_answer() const { return kind >= Kind::kIsRefused && kind <= Kind::kResumes; }
     bool is_verdict() const { return kind == Kind::kDeclaresFailed || kind == Kind::kHearsFailed; }
     bool is_vote() const { return kind == Kind::kGrantsVote || kind == Kind::kDeniesVote; }
     bool is_victory() const { return kind == Kind::kWinsElection || kind == Kind::kConfirmed; }
@@ -164,6 +166,7 @@ struct Incident {
   size_t skipped_lines = 0;  // that were of no log
   bool has_times = true;     // false: the lines came without; at_ns says their order only
   bool has_dates = true;     // false: they came with the time of day only
+  bool has_gaps = false;     // a log lacks lines between others, as after `grep`
   bool all_nodes = false;    // the whole cluster is known, also nodes that did and said nothing
   // Times are shown so much later than UTC. nullopt: at_ns is local time, of a zone that the sources do not name.
   std::optional<int64_t> zone_s;
@@ -185,6 +188,8 @@ struct Incident {
     const auto found = std::find_if(earlier.rbegin(), earlier.rend(), fits);
     return found == earlier.rend() ? nullptr : &*found;
   }
+  // Tells whether the node's own log goes on after that time.
+  bool LivesOn(size_t node, int64_t at_ns) const;
   // Tells whether others miss a node after its last sign, or it starts again. Otherwise its log may only end where it was copied.
   bool IsMissed(const Event& last_sign) const;
 };

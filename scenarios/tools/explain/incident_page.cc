@@ -12,7 +12,7 @@
 #include "scenarios/page/json_text.h"
 #include "scenarios/page/run_page.h"
 #include "scenarios/tools/explain/answers.h"
-#include "scenarios/tools/explain/calendar.h"
+#include "scenarios/tools/explain/entry/calendar.h"
 #include "scenarios/tools/explain/failovers.h"
 #include "scenarios/tools/explain/headlines.h"
 #include "scenarios/tools/explain/role_book.h"

@@ -112,6 +112,27 @@ void MarkMissingRetries(const LogSource& source, std::span<Incident::Event> even
   }
 }
 
+// Tells whether a line is missing that every release writes: a change of the cluster's state between two others, or the attempt to
+// connect between a lost connection and the next one.
+bool HasGaps(const LogSource& source) {
+  std::optional<Kind> state;
+  bool lost = false;
+  for (const LogSource::Line& line : source.lines) {
+    // A reset changes the state without a line.
+    if (line.role == 'M') state.reset();
+    if (!line.meaning) continue;
+    lost &= line.meaning->fact != LogMeaning::Fact::kPrimaryAddress;
+    if (line.meaning->fact != LogMeaning::Fact::kEvent) continue;
+    const Kind kind = line.meaning->kind;
+    lost |= kind == Kind::kLosesPrimary;
+    if (kind == Kind::kStarted) state.reset();
+    const bool changes = line.text.starts_with("Cluster state changed");
+    if ((changes && std::exchange(state, kind) == kind) || (lost && kind == Kind::kReachesPrimary))
+      return true;
+  }
+  return false;
+}
+
 // Tells whether the log has warnings only, and none of those that only Sentinels and Redis before 7.2 log at that level.
 bool MayLackNotices(const LogSource& source) {
   return source.only_warnings.value_or(false) &&
@@ -236,6 +257,7 @@ class Assembly {
   void LearnAddresses(const LogSource& source) {
     constexpr int64_t kAtOnceNs = 1'100'000'000;
     const LogSource::Line* follows = nullptr;
+    int64_t named_ns = INT64_MIN;
     std::string_view old_address;
     for (const LogSource::Line& line : source.lines) {
       if (!line.meaning) continue;
@@ -246,7 +268,10 @@ class Assembly {
       if (said.fact == LogMeaning::Fact::kAddressOfOther) {
         Locate(Find(said.about), said.details, line.at_ns);
       } else if (said.fact == LogMeaning::Fact::kEvent && said.kind == Kind::kFollows) {
-        follows = &line;
+        // After two names at once, the next connection may be one with either node.
+        follows = std::exchange(named_ns, line.at_ns) < line.at_ns - kAtOnceNs ? &line : nullptr;
+      } else if (said.fact == LogMeaning::Fact::kEvent && said.kind == Kind::kStarted) {
+        follows = nullptr;
       } else if (said.fact == LogMeaning::Fact::kPrimaryAddress) {
         // It may try its old primary once more.
         if (std::exchange(old_address, said.details) == said.details || follows == nullptr)
@@ -323,6 +348,11 @@ class Assembly {
       if (replica.since_ns <= line.at_ns && replica.node != node) event.about = replica.node;
     }
     if (event.kind == Kind::kTakesEpoch || Repeats(event)) return;
+    // Of several answers in a row the last one counts.
+    if (event.kind == Kind::kReachesPrimary && !incident_.events.empty() &&
+        incident_.events.back().kind == event.kind && incident_.events.back().node == node) {
+      incident_.events.pop_back();
+    }
     incident_.events.push_back(std::move(event));
   }
 
@@ -366,7 +396,10 @@ class Assembly {
                        event.kind == Kind::kCannotElect || event.kind == Kind::kDeniesVote ||
                        event.kind >= Kind::kOutOfMemory;
     if (!lasts || incident_.events.empty()) return false;
-    Incident::Event& before = incident_.events.back();
+    // A primary that refuses a replica may answer its PING before each refusal.
+    const bool pinged =
+        incident_.events.back().kind == Kind::kReachesPrimary && incident_.events.size() > 1;
+    Incident::Event& before = *(incident_.events.end() - (pinged ? 2 : 1));
     const bool same = before.node == event.node && before.kind == event.kind &&
                       before.about == event.about && before.epoch == event.epoch &&
                       before.reason == event.reason && before.details == event.details;
@@ -406,6 +439,7 @@ Incident IncidentFromLogs(const std::vector<LogFile>& files, std::vector<std::st
   incident.has_times = std::ranges::any_of(
       sources, [](const LogSource& source) { return source.last_ns > kFirstDayNs; });
   incident.has_dates = !std::ranges::any_of(sources, &LogSource::no_date);
+  incident.has_gaps = std::ranges::any_of(sources, HasGaps);
   if (!sources.empty()) incident.zone_s = sources[0].zone_s;
   Assembly assembly(incident);
   assembly.AddSources(std::move(sources), nodes);

@@ -1,7 +1,7 @@
 // Logs as files become nodes with names, ids and events.
 
 #include "scenarios/tools/explain/log_incident.h"
-#include "scenarios/tools/explain/log_entry.h"
+#include "scenarios/tools/explain/entry/log_entry.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>

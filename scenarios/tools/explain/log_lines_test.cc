@@ -118,6 +118,10 @@ const Sample kSamples[] = {
     {"FAIL message received about A", Kind::kHearsFailed},
     {"Failover election won, epoch 7", Kind::kWinsElection, Reason::kNone, 7},
     {"Connection with primary lost: the primary closed the connection", Kind::kLosesPrimary},
+    {"Primary replied to PING, replication can continue...", Kind::kReachesPrimary},
+    {"Handshake with the primary failed: the connection was lost", Kind::kCannotReachPrimary},
+    {"Handshake with the primary failed: Error reply to PING from primary: '-DENIED'",
+     Kind::kIsRefused},
     {"PRIMARY <-> REPLICA sync: finished with success, 8 keys, 0.0 MB, 0.1 MB/s", Kind::kHasCopied},
 };
 

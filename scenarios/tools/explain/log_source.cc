@@ -5,11 +5,12 @@
 #include <algorithm>
 #include <iterator>
 #include <set>
+#include <span>
 #include <utility>
 
 #include "engine/base/words.h"
-#include "scenarios/tools/explain/calendar.h"
-#include "scenarios/tools/explain/log_entry.h"
+#include "scenarios/tools/explain/entry/calendar.h"
+#include "scenarios/tools/explain/entry/log_entry.h"
 #include "scenarios/tools/explain/own_ids.h"
 
 namespace norn::scenarios {
@@ -182,6 +183,18 @@ int64_t TimeOfEvent(const LogEntry& entry, int64_t logged_ns, LogMeaning& meanin
   }
   if (meaning.kind != Kind::kStoodStill || entry.no_time) return logged_ns;
   return logged_ns - std::min(meaning.amount * 1'000'000, kDayNs);
+}
+
+// Tells whether the node worked during the pause of which its last line tells. Then it was a jump of its clock.
+bool RanDuring(const LogSource& source, int64_t paused_ns) {
+  constexpr size_t kLinesMax = 20;
+  constexpr int64_t kEdgeNs = kSecondNs / 5;
+  const auto lines = std::span(source.lines).last(std::min(source.lines.size(), kLinesMax));
+  return std::ranges::any_of(lines, [&](const LogSource::Line& line) {
+    // Other threads tell of trouble while the first one is blocked.
+    return line.at_ns > paused_ns + kEdgeNs && line.at_ns < source.last_ns - kEdgeNs &&
+           line.meaning && line.meaning->kind < Incident::Kind::kOutOfMemory;
+  });
 }
 
 // "(user request from 'id=7 addr=192.0.2.1:4 laddr=192.0.2.2:6379 ...')": a client's connection names this node's own address.
@@ -491,6 +504,14 @@ void LogSources::Take(std::string_view path, const Pasted& pasted) {
   const int64_t before_ns = source.last_ns;
   int64_t at_ns = Advance(source, entry, growing.unsure);
   if (meaning) TakeOwn(entry.message, at_ns, meaning, source);
+  if (meaning && meaning->kind == Incident::Kind::kStoodStill) {
+    const int64_t paused_ns = TimeOfEvent(entry, at_ns, *meaning);
+    // The role is that of the time after the pause.
+    if (!RanDuring(source, paused_ns)) {
+      source.lines.push_back({paused_ns, '?', meaning, entry.message, before_ns});
+    }
+    meaning.reset();
+  }
   if (meaning) at_ns = TimeOfEvent(entry, at_ns, *meaning);
   if (!meaning && !new_role && !entry.whole_seconds) return;
   source.lines.push_back(

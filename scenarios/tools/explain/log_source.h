@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "engine/cluster/file/node_line.h"
-#include "scenarios/tools/explain/log_entry.h"
+#include "scenarios/tools/explain/entry/log_entry.h"
 #include "scenarios/tools/explain/log_lines.h"
 
 namespace norn::scenarios {

@@ -69,7 +69,7 @@ int64_t OutageBegin::FindLastSignOfLife(FailoverCase& one) const {
     return event.node == one.primary && !IsEnd(event);
   };
   const auto is_answer = [&](const Event& event) {
-    return (event.kind == Kind::kIsRefused || event.is_connection()) && IsReplicaOf(event, one);
+    return event.is_answer() && IsReplicaOf(event, one);
   };
   const Event* const earlier = incident_.LastUntil(
       known_ns - kTogetherNs, [&](const Event& event) { return is_own(event) || is_answer(event); },
@@ -99,7 +99,7 @@ void OutageBegin::FindFirstSign(FailoverCase& one) const {
     const bool lost = IsLoss(event, one, known_ns);
     const bool suspected =
         event.kind == Kind::kSuspects && event.about == one.primary && event.at_ns >= suspected_ns;
-    const bool over = event.kind == Kind::kStoodStill && event.resumed_ns() + kSecondNs < known_ns;
+    const bool over = event.kind == Kind::kStoodStill && event.resumed_ns() + kClockNs < known_ns;
     if ((!own && !lost && !suspected) || over) continue;
     one.failed |= own;
     if (own || (suspected && !one.guessed && LivesUntil(event, known_ns)) ||
@@ -184,8 +184,7 @@ bool OutageBegin::IsVoid(const Event& lost, const FailoverCase& one, int64_t unt
       return std::llabs(event.at_ns - lost.at_ns) < kClockNs / 10;
     }
     return event.node == lost.node && event.at_ns > lost.at_ns && event.at_ns < until_ns &&
-           (event.is_connection() || event.kind == Kind::kCopiesAll ||
-            event.kind == Kind::kIsPrimary ||
+           (event.is_answer() || event.kind == Kind::kIsPrimary ||
             (event.kind == Kind::kLosesPrimary && event.at_ns > lost.at_ns + kClockNs));
   });
 }
@@ -222,7 +221,18 @@ bool OutageBegin::IsLate(const Event& lost, const FailoverCase& one) const {
 bool OutageBegin::IsTimely(const Event& lost, const FailoverCase& one, int64_t known_ns) const {
   // A verdict takes the node timeout, and only a process that has ended is found out sooner.
   const int64_t ahead_ns = FailsAgain(lost) ? kClockNs : kSecondNs;
-  return lost.at_ns + ahead_ns < known_ns && !IsLate(lost, one) && !WasAway(lost);
+  return lost.at_ns + ahead_ns < known_ns && !IsLate(lost, one) && !WasAway(lost) &&
+         !MayHaveTimedOut(lost, one, known_ns);
+}
+
+// Tells whether the primary was silent, so that only a timeout whose line is missing can have ended the connection.
+bool OutageBegin::MayHaveTimedOut(const Event& lost, const FailoverCase& one,
+                                  int64_t known_ns) const {
+  for (const Event& event : incident_.Between(lost.at_ns, known_ns + kSoonNs)) {
+    if (event.kind != Kind::kCannotReachPrimary || !IsReplicaOf(event, one)) continue;
+    return event.IsTimeout();
+  }
+  return false;
 }
 
 // Tells whether the replica's next attempt to connect failed.
@@ -266,7 +276,7 @@ bool OutageBegin::IsConfirmed(const Event& lost, const FailoverCase& one, int64_
                           std::llabs(event.at_ns - lost.at_ns) < kClockNs / 10;
     if (together && IsReplicaOf(event, one)) return true;
   }
-  return goes_on && !resets && lost.amount != Incident::kRetryMissing;
+  return goes_on && !resets && !incident_.has_gaps && lost.amount != Incident::kRetryMissing;
 }
 
 // ---- doubts ----
@@ -275,7 +285,33 @@ void OutageBegin::FindDoubts(FailoverCase& one) const {
   if (one.manual) return;
   DoubtFirstSign(one);
   DoubtPause(one);
-  if (one.declared_ns != kNever) DoubtVerdict(one);
+  DoubtBack(one);
+  if (one.declared_ns == kNever) return;
+  DoubtVerdict(one);
+  DoubtSilence(one);
+}
+
+// Between the sign that the shard had a primary again and the takeover there may have been another failure.
+void OutageBegin::DoubtBack(FailoverCase& one) const {
+  if (one.outcome != Failover::Outcome::kTookOver || one.back_ns > one.served_ns - kSecondNs)
+    return;
+  one.begin_known = false;
+  Doubt(one, std::max(one.back_ns, one.served_ns - 1));
+}
+
+// A verdict stands for a while after its node is back. So time after it counts only if a replica acts on it at once, or misses the primary too.
+void OutageBegin::DoubtSilence(FailoverCase& one) const {
+  if (one.outcome != Failover::Outcome::kTookOver || one.proven_ns != kNever) return;
+  const auto won = std::ranges::find(one.attempts, true, &Attempt::won);
+  const int64_t asked_ns = won != one.attempts.end() ? won->asked_ns : one.served_ns;
+  const auto explains = [&](const Event& event) {
+    const bool plans = event.kind == Kind::kPlansElection && event.node == one.winner;
+    return plans || IsLoss(event, one, asked_ns);
+  };
+  if (asked_ns > one.declared_ns + kDelayNs &&
+      std::ranges::none_of(incident_.Between(one.from_ns(), asked_ns), explains)) {
+    Doubt(one, asked_ns);
+  }
 }
 
 // A primary that runs again answers reads before it is confirmed or replaced, unless it logs the cluster as down.
@@ -284,7 +320,9 @@ void OutageBegin::DoubtPause(FailoverCase& one) const {
   int64_t runs_ns = kNever;
   for (const Event& event : incident_.Between(one.from_ns(), one.served_ns)) {
     if (event.node != one.primary) continue;
-    if (event.kind == Kind::kStoodStill) runs_ns = event.resumed_ns();
+    // Time between two pauses counts like time after the last one.
+    if (event.kind == Kind::kStoodStill && runs_ns > event.at_ns - kClockNs)
+      runs_ns = event.resumed_ns();
     if (event.kind == Kind::kClusterDown && event.at_ns - kSecondNs < runs_ns) runs_ns = kNever;
   }
   if (runs_ns > one.served_ns - kSecondNs) return;
@@ -312,8 +350,8 @@ void OutageBegin::DoubtFirstSign(FailoverCase& one) const {
 
 // Tells whether the only verdict arrived as a partition healed, and no replica acted on it: it may be of any age.
 bool OutageBegin::HasLateVerdict(const FailoverCase& one) const {
-  if (!one.hearsay || one.lost_ns < one.declared_ns || one.attempts.empty() ||
-      one.attempts.front().asked_ns < one.declared_ns + kSecondNs) {
+  if (!one.hearsay || one.lost_ns < one.declared_ns ||
+      (!one.attempts.empty() && one.attempts.front().asked_ns < one.declared_ns + kSecondNs)) {
     return false;
   }
   return std::ranges::any_of(
@@ -326,7 +364,10 @@ bool OutageBegin::HasLateVerdict(const FailoverCase& one) const {
 // A verdict may be a minority's. Signs of that: a voter has the primary up or has lent it a lease, others come to the verdict much later, or the primary's
 // own log goes on with the cluster up.
 void OutageBegin::DoubtVerdict(FailoverCase& one) const {
-  if (HasLateVerdict(one)) Doubt(one, one.attempts.front().asked_ns);
+  if (HasLateVerdict(one)) {
+    one.end_known &= one.outcome != Failover::Outcome::kReturned;
+    Doubt(one, one.attempts.empty() ? one.served_ns : one.attempts.front().asked_ns);
+  }
   bool refuses = false;
   for (const Event& event :
        incident_.Between(one.from_ns() - kTogetherNs, std::min(one.served_ns, one.closed_ns))) {

@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "scenarios/tools/explain/failover_cases.h"
+#include "scenarios/tools/explain/case_book.h"
 #include "scenarios/tools/explain/incident.h"
 #include "scenarios/tools/explain/role_book.h"
 
@@ -35,13 +35,16 @@ class OutageBegin {
   bool IsReplicaOf(const Event& event, const FailoverCase& one) const;
   bool IsLate(const Event& lost, const FailoverCase& one) const;
   bool IsTimely(const Event& lost, const FailoverCase& one, int64_t known_ns) const;
+  bool MayHaveTimedOut(const Event& lost, const FailoverCase& one, int64_t known_ns) const;
   bool FailsAgain(const Event& lost) const;
   bool WasAway(const Event& lost) const;
   bool IsConfirmed(const Event& lost, const FailoverCase& one, int64_t until_ns) const;
   bool HasLateVerdict(const FailoverCase& one) const;
   void DoubtFirstSign(FailoverCase& one) const;
   void DoubtPause(FailoverCase& one) const;
+  void DoubtBack(FailoverCase& one) const;
   void DoubtVerdict(FailoverCase& one) const;
+  void DoubtSilence(FailoverCase& one) const;
 
   const Incident& incident_;
   const RoleBook& roles_;

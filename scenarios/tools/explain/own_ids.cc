@@ -38,9 +38,21 @@ struct Clues {
   // By candidate: when voters denied it, and the epoch if they name one.
   std::map<std::string, std::vector<std::pair<int64_t, uint64_t>>> denied;
   std::map<uint64_t, std::vector<int64_t>> asked;  // by epoch: when logs without an id ask in it
+  std::map<uint64_t, std::set<const LogSource*>> won;  // by epoch: the logs with a victory in it
   std::set<std::string> mentioned;
   std::set<std::string> taken;
+  bool of_one_pair = false;  // no third node appears, so no other shard fails over at the same time
 };
+
+bool IsVictory(const LogMeaning& said) {
+  return said.kind == Kind::kTakesEpoch || said.kind == Kind::kWinsElection;
+}
+
+bool LeadsToElection(Kind kind) {
+  constexpr Kind kKinds[] = {Kind::kDeclaresFailed, Kind::kHearsFailed,     Kind::kPlansElection,
+                             Kind::kCallsElection,  Kind::kAskedToTakeOver, Kind::kHasAllData};
+  return std::ranges::count(kKinds, kind) > 0;
+}
 
 Clues CluesOf(const std::vector<LogSource>& sources, const std::vector<cluster::NodeLine>& nodes) {
   Clues clues;
@@ -56,6 +68,7 @@ Clues CluesOf(const std::vector<LogSource>& sources, const std::vector<cluster::
       const LogMeaning& said = *line.meaning;
       if (said.kind == Kind::kGrantsVote)
         clues.voted_for[said.epoch][said.about.id].push_back(line.at_ns);
+      if (IsVictory(said)) clues.won[said.epoch].insert(&source);
       if (said.kind == Kind::kCallsElection && source.id.empty()) {
         clues.asked[said.epoch].push_back(line.at_ns);
       }
@@ -72,6 +85,7 @@ Clues CluesOf(const std::vector<LogSource>& sources, const std::vector<cluster::
       }
     }
   }
+  clues.of_one_pair = sources.size() <= 2 && clues.mentioned.size() <= 2;
   return clues;
 }
 
@@ -128,8 +142,55 @@ std::set<std::string> TellersOf(const LogSource::Line& verdict, const Clues& clu
   return tellers;
 }
 
-std::map<std::string, size_t> ScoresOf(const LogSource& source, const Clues& clues) {
-  std::map<std::string, size_t> scores;
+using Scores = std::map<std::string, size_t>;  // by id
+
+Scores CluesOfRequest(const LogSource::Line& request, const Clues& clues) {
+  Scores scores;
+  const uint64_t asked = request.meaning->epoch;
+  if (const auto votes = clues.voted_for.find(asked); votes != clues.voted_for.end()) {
+    for (const auto& [id, times] : votes->second) {
+      if (MayBeItsVotes(id, times, request, clues)) scores[id] += 2 * times.size();
+    }
+  }
+  for (const auto& [id, denials] : clues.denied) {
+    const bool at_once = std::ranges::any_of(denials, [&](const auto& denial) {
+      const auto [at_ns, epoch] = denial;
+      return at_ns >= request.at_ns && at_ns < request.at_ns + kAtOnceNs &&
+             (epoch == 0 || epoch == asked);
+    });
+    if (at_once) ++scores[id];
+  }
+  return scores;
+}
+
+// `request`: the last one before the victory, or null. Two nodes may win one epoch: if one of them took it without votes, or in
+// different shards of norn.
+Scores CluesOfVictory(const LogSource& source, const LogSource::Line& victory,
+                      const LogSource::Line* request, const Clues& clues) {
+  const bool asked = request != nullptr && victory.at_ns < request->at_ns + kAtOnceNs;
+  const uint64_t epoch =
+      victory.meaning->epoch == 0 && asked ? request->meaning->epoch : victory.meaning->epoch;
+  const auto won = clues.won.find(epoch);
+  const bool shared = epoch != 0 && won != clues.won.end() &&
+                      won->second.size() > (won->second.contains(&source) ? 1 : 0);
+  if (shared) return {};
+  Scores scores;
+  if (const auto votes = clues.voted_for.find(epoch); votes != clues.voted_for.end()) {
+    for (const auto& [id, times] : votes->second) scores[id] += 2 * times.size();
+  }
+  const auto winner = clues.winners.find(epoch);
+  if (epoch != 0 && winner != clues.winners.end()) scores[winner->second] += 5;
+  for (const auto& [id, times] : clues.followed) {
+    if (asked && clues.of_one_pair && IsFollowedSoon(id, victory.at_ns, clues) &&
+        !IsKnownByEpoch(id, clues)) {
+      ++scores[id];
+    }
+  }
+  return scores;
+}
+
+Scores ScoresOf(const LogSource& source, const Clues& clues) {
+  Scores scores;
   const std::set<std::string> others = OthersOf(source);
   const auto add = [&](const std::string& id, size_t points) {
     if (!others.contains(id) && !clues.taken.contains(id)) scores[id] += points;
@@ -139,35 +200,19 @@ std::map<std::string, size_t> ScoresOf(const LogSource& source, const Clues& clu
   const bool took_over = std::ranges::any_of(source.lines, [](const LogSource::Line& line) {
     return line.meaning && line.meaning->details == "TAKEOVER";
   });
-  bool asked = false;
+  const LogSource::Line* request = nullptr;
+  bool has_cause = false;
   for (const LogSource::Line& line : source.lines) {
     if (!line.meaning) continue;
     const LogMeaning& said = *line.meaning;
-    asked |= said.kind == Kind::kCallsElection;
-    const auto votes = clues.voted_for.find(said.epoch);
-    const bool won =
-        !took_over && (said.kind == Kind::kTakesEpoch || said.kind == Kind::kWinsElection);
-    if ((said.kind == Kind::kCallsElection || won) && votes != clues.voted_for.end()) {
-      for (const auto& [id, times] : votes->second) {
-        if (won || MayBeItsVotes(id, times, line, clues)) add(id, 2 * times.size());
-      }
-    }
     if (said.kind == Kind::kCallsElection) {
-      for (const auto& [id, denials] : clues.denied) {
-        const bool at_once = std::ranges::any_of(denials, [&](const auto& denial) {
-          const auto [at_ns, epoch] = denial;
-          return at_ns >= line.at_ns && at_ns < line.at_ns + kAtOnceNs &&
-                 (epoch == 0 || epoch == said.epoch);
-        });
-        if (at_once) add(id, 1);
-      }
+      request = &line;
+      for (const auto& [id, points] : CluesOfRequest(line, clues)) add(id, points);
     }
-    const auto winner = clues.winners.find(said.epoch);
-    if (won && said.epoch != 0 && winner != clues.winners.end()) add(winner->second, 5);
-    if (won && asked) {
-      for (const auto& [id, times] : clues.followed) {
-        if (IsFollowedSoon(id, line.at_ns, clues) && !IsKnownByEpoch(id, clues)) add(id, 1);
-      }
+    has_cause |= LeadsToElection(said.kind);
+    // Otherwise what came before it is cut off, in the logs of its voters maybe too.
+    if (IsVictory(said) && !took_over && has_cause) {
+      for (const auto& [id, points] : CluesOfVictory(source, line, request, clues)) add(id, points);
     }
     if (said.kind != Kind::kDeclaresFailed) continue;
     for (const std::string& id : TellersOf(line, clues)) add(id, 1);
@@ -175,8 +220,21 @@ std::map<std::string, size_t> ScoresOf(const LogSource& source, const Clues& clu
   return scores;
 }
 
+// Returns the id of the only node at the host that the log is named after, or "".
+std::string IdOfHost(const LogSource& source, const std::vector<LogSource>& sources,
+                     const std::vector<cluster::NodeLine>& nodes) {
+  std::set<std::string> ids;
+  for (const cluster::NodeLine& node : nodes) {
+    if (node.ip.str() == source.name) ids.insert(node.id.str());
+  }
+  if (ids.size() != 1 || std::ranges::count(sources, source.name, &LogSource::name) > 1) return "";
+  const std::string& id = *ids.begin();
+  const bool taken = std::ranges::count(sources, id, &LogSource::id) > 0;
+  return taken || OthersOf(source).contains(id) ? "" : id;
+}
+
 // Returns the id that has over three times the points of any other; "": several may be it.
-std::string BestOf(const std::map<std::string, size_t>& scores) {
+std::string BestOf(const Scores& scores) {
   for (const auto& best : scores) {
     const auto is_rival = [&best](const auto& other) {
       return &other != &best && 3 * other.second >= best.second;
@@ -193,9 +251,18 @@ bool NamesAsAnother(const LogSource::Line& line, const std::string& id) {
   return kind == Kind::kDeclaresFailed || kind == Kind::kHearsFailed || kind == Kind::kGrantsVote;
 }
 
-bool NamesItsLaterId(const LogSource& source) {
-  return std::ranges::any_of(source.lines, [&source](const LogSource::Line& line) {
-    return line.at_ns < source.id_ns && NamesAsAnother(line, source.id);
+// Tells whether the line is of a victory for which only other nodes got votes.
+bool WinsAsAnother(const LogSource::Line& line, const std::string& id, const Clues& clues) {
+  if (!line.meaning || !IsVictory(*line.meaning)) return false;
+  const auto votes = clues.voted_for.find(line.meaning->epoch);
+  return votes != clues.voted_for.end() && !votes->second.contains(id);
+}
+
+// Tells whether a line before the one that says its id shows that the log had another one.
+bool HadAnotherId(const LogSource& source, const Clues& clues) {
+  return std::ranges::any_of(source.lines, [&](const LogSource::Line& line) {
+    return line.at_ns < source.id_ns &&
+           (NamesAsAnother(line, source.id) || WinsAsAnother(line, source.id, clues));
   });
 }
 
@@ -251,6 +318,9 @@ void FindOwnIds(std::vector<LogSource>& sources, const std::vector<cluster::Node
       if (source.id.empty() && source.address == address) source.id = node.id.str();
     }
   }
+  for (LogSource& source : sources) {
+    if (source.id.empty()) source.id = IdOfHost(source, sources, nodes);
+  }
   for (bool found = true; found;) {
     found = false;
     Clues clues = CluesOf(sources, nodes);
@@ -282,12 +352,13 @@ void ReplaceFormerIds(std::vector<LogSource>& sources) {
 }
 
 void SplitWhereIdsMove(std::vector<LogSource>& sources) {
+  const Clues clues = CluesOf(sources, {});
   const size_t count = sources.size();
   for (size_t i = 0; i < count; ++i) {
     const LogSource& source = sources[i];
     if (source.last_id_ns == LogSource::kNeverNs || source.last_ns == LogSource::kNeverNs) continue;
     int64_t left_ns = INT64_MAX;
-    bool came = NamesItsLaterId(source);
+    bool came = HadAnotherId(source, clues);
     for (const LogSource& other : sources) {
       if (other.id != source.id || other.id_ns == LogSource::kNeverNs) continue;
       if (other.id_ns > source.last_id_ns + kAtOnceNs) left_ns = std::min(left_ns, other.id_ns);

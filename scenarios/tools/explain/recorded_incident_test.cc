@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "scenarios/recordings/recordings_testing.h"
-#include "scenarios/tools/explain/calendar.h"
 #include "scenarios/tools/explain/clocks.h"
+#include "scenarios/tools/explain/entry/calendar.h"
 #include "scenarios/tools/explain/telling.h"
 
 namespace norn::scenarios {

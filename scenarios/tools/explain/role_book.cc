@@ -5,7 +5,14 @@
 
 namespace norn::scenarios {
 
+namespace {
+
 using Kind = Incident::Kind;
+
+// A change of role reaches all nodes within this time.
+constexpr int64_t kNewsNs = 1'000'000'000;
+
+}  // namespace
 
 RoleBook::RoleBook(const Incident& incident) : logs_(incident.nodes.size()) {
   for (const Incident::Node& node : incident.nodes) {
@@ -24,6 +31,7 @@ void RoleBook::AddLine(const Incident::Event& event) {
   Log& log = logs_[event.node];
   log.first_ns = std::min(log.first_ns, event.at_ns);
   log.last_ns = event.at_ns;
+  if (event.kind == Kind::kStarted) log.started_ns = event.at_ns;
   if (event.is_victory() && event.epoch != 0) log.victories[event.epoch] = event.kind;
 }
 
@@ -34,7 +42,8 @@ void RoleBook::AddOwn(const Incident::Event& event) {
     now.unnamed = event.amount == Incident::kUnnamedPrimary;
     return nodes_[event.node].push_back(std::move(now));
   }
-  if (event.kind != Kind::kIsPrimary && event.kind != Kind::kWinsElection &&
+  const bool seizes = event.kind == Kind::kAskedToTakeOver && event.details == "TAKEOVER";
+  if (event.kind != Kind::kIsPrimary && event.kind != Kind::kWinsElection && !seizes &&
       event.kind != Kind::kIsReplica && event.kind != Kind::kFollows) {
     return;
   }
@@ -60,13 +69,22 @@ void RoleBook::AddHearsay(const Incident::Event& event) {
   std::vector<Since>& known = nodes_[event.about];
   const Since now = known.back();
   if (event.kind == Kind::kSeesReplica) {
-    // Its own log knows better.
-    if (now.own && (now.role == Role::kPrimary || now.primary != Incident::kNoNode)) return;
-    known.push_back({event.at_ns, Role::kReplica, event.from, "", event.at_ns, 0, now.own});
+    if (!now.own || (now.role != Role::kPrimary && now.primary == Incident::kNoNode)) {
+      known.push_back({event.at_ns, Role::kReplica, event.from, "", event.at_ns, 0, now.own});
+    } else if (now.primary != event.from && now.named_ns < event.at_ns - kNewsNs) {
+      // Its own log knows better, unless a line is missing in it.
+      known.push_back(now);
+      known.back().at_ns = event.at_ns;
+      known.back().unnamed = true;
+    }
   } else if (event.kind == Kind::kServesReplica) {
     // A primary that stood still answers a request of long ago, so a line of the replica may be missing or this one is late.
-    if (now.primary == Incident::kNoNode || now.primary == event.node) return;
-    known.push_back({.at_ns = event.at_ns, .role = now.role, .own = now.own});
+    // A replica that starts logs as a primary until it has named its own.
+    const bool starts =
+        now.role == Role::kPrimary && logs_[event.about].started_ns + kNewsNs > event.at_ns;
+    if (!starts && (now.primary == Incident::kNoNode || now.primary == event.node)) return;
+    known.push_back(
+        {.at_ns = event.at_ns, .role = starts ? Role::kUnknown : now.role, .own = now.own});
   } else if (event.kind == Kind::kSeesPrimary && !now.own) {
     known.push_back({.at_ns = event.at_ns, .role = Role::kPrimary});
   }
@@ -102,7 +120,6 @@ int64_t RoleBook::FollowsSince(size_t node, int64_t at_ns) const {
 }
 
 bool RoleBook::MayHaveMoved(size_t node, int64_t at_ns) const {
-  constexpr int64_t kNewsNs = 1'000'000'000;
   const Since& now = At(node, at_ns);
   const bool ended = LastLineOf(node) != INT64_MIN && LastLineOf(node) < at_ns - kNewsNs;
   return now.primary != Incident::kNoNode && now.named_ns != INT64_MIN && (now.unnamed || ended);

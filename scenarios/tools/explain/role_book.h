@@ -60,6 +60,7 @@ class RoleBook {
   struct Log {
     int64_t first_ns = INT64_MAX;
     int64_t last_ns = INT64_MIN;
+    int64_t started_ns = INT64_MIN;                     // its last start
     std::map<uint64_t, Incident::Kind> victories = {};  // by epoch
   };
   void AddLine(const Incident::Event& event);

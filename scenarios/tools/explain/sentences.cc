@@ -7,7 +7,7 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "scenarios/tools/explain/calendar.h"
+#include "scenarios/tools/explain/entry/calendar.h"
 #include "scenarios/tools/explain/sync_answers.h"
 
 namespace norn::scenarios {
@@ -133,6 +133,8 @@ std::string Replication(const Incident& incident, const RoleBook& roles, const E
       return fmt::format("{} could not replicate from {}{}", who, primary, Behind(event.details));
     case Kind::kIsRefused:
       return fmt::format("{} refused to let {} follow{}", primary, who, Behind(event.details));
+    case Kind::kReachesPrimary:
+      return "";
     case Kind::kCopiesAll:
       return fmt::format("{} began a full resync from {}", who, primary);
     case Kind::kHasCopied:
@@ -276,6 +278,7 @@ std::string SentenceOf(const Incident& incident, const RoleBook& roles, const Ev
     case Kind::kCopiesAll:
     case Kind::kHasCopied:
     case Kind::kResumes:
+    case Kind::kReachesPrimary:
     case Kind::kDropsReplica:
       return Replication(incident, roles, event, who);
     default:

@@ -11,10 +11,10 @@
 
 #include "scenarios/tools/explain/advice.h"
 #include "scenarios/tools/explain/answers.h"
-#include "scenarios/tools/explain/calendar.h"
+#include "scenarios/tools/explain/entry/calendar.h"
+#include "scenarios/tools/explain/entry/log_entry.h"
 #include "scenarios/tools/explain/failovers.h"
 #include "scenarios/tools/explain/headlines.h"
-#include "scenarios/tools/explain/log_entry.h"
 #include "scenarios/tools/explain/no_election.h"
 #include "scenarios/tools/explain/role_book.h"
 #include "scenarios/tools/explain/sentences.h"

@@ -9,8 +9,8 @@
 
 #include "scenarios/nodes/layout.h"
 #include "scenarios/spec/scenario_file.h"
-#include "scenarios/tools/explain/calendar.h"
 #include "scenarios/tools/explain/clocks.h"
+#include "scenarios/tools/explain/entry/calendar.h"
 #include "scenarios/tools/explain/incident.h"
 
 namespace norn::scenarios {

@@ -16,7 +16,7 @@
 #include "scenarios/recordings/recorded_files.h"
 #include "scenarios/recordings/recorded_node.h"
 #include "scenarios/recordings/replay.h"
-#include "scenarios/tools/explain/calendar.h"
+#include "scenarios/tools/explain/entry/calendar.h"
 #include "scenarios/tools/replay/incident_scenario.h"
 #include "scenarios/tools/replay/replay_command.h"
 

@@ -8,7 +8,7 @@
 #include <optional>
 #include <utility>
 
-#include "scenarios/tools/explain/calendar.h"
+#include "scenarios/tools/explain/entry/calendar.h"
 #include "scenarios/tools/explain/log_lines.h"
 
 namespace norn::scenarios {
@@ -239,18 +239,26 @@ std::string ClusterNodesAtEnd(const TrueRun& run) {
 }  // namespace
 
 std::string LogVariant::Name() const {
-  constexpr std::array<std::string_view, 4> kReleases = {"norn", "redis4", "valkey8", "valkey9"};
+  constexpr std::array<std::string_view, 4> kNames = {"norn", "redis4", "valkey8", "valkey9"};
   constexpr std::array<std::string_view, 5> kMissing = {"whole", "some-nodes", "no-beginnings",
                                                         "no-ends", "some-lines"};
-  return fmt::format("{}-{}{}", kReleases[static_cast<size_t>(release)],
+  return fmt::format("{}-{}{}", kNames[static_cast<size_t>(release)],
                      kMissing[static_cast<size_t>(missing)], cluster_nodes ? "-cluster-nodes" : "");
 }
 
-std::vector<LogFile> LogFilesOf(const TrueRun& run, const LogVariant& variant, Prng& random) {
+RunLogs::RunLogs(const TrueRun& run) : cluster_nodes_(ClusterNodesAtEnd(run)) {
+  for (const LogVariant::Release release : LogVariant::kReleases) {
+    for (size_t node = 0; node < run.nodes.size(); ++node) {
+      logs_[release].push_back(
+          {run.nodes[node].ip + ".log", LogWriter(run, node, release).Lines()});
+    }
+  }
+}
+
+std::vector<LogFile> RunLogs::Files(const LogVariant& variant, Prng& random) const {
   using Missing = LogVariant::Missing;
   std::vector<LogFile> files;
-  for (size_t node = 0; node < run.nodes.size(); ++node) {
-    const std::vector<std::string> lines = LogWriter(run, node, variant.release).Lines();
+  for (const auto& [path, lines] : logs_.at(variant.release)) {
     if (lines.empty() || (variant.missing == Missing::kNodes && random.OneIn(2))) continue;
     const size_t from = variant.missing == Missing::kBeginnings ? random.Below(lines.size()) : 0;
     const size_t to =
@@ -259,9 +267,9 @@ std::vector<LogFile> LogFilesOf(const TrueRun& run, const LogVariant& variant, P
     for (size_t i = from; i < to; ++i) {
       if (variant.missing != Missing::kLines || !random.OneIn(4)) text += lines[i];
     }
-    if (!text.empty()) files.push_back({run.nodes[node].ip + ".log", std::move(text)});
+    if (!text.empty()) files.push_back({path, std::move(text)});
   }
-  if (variant.cluster_nodes) files.push_back({"cluster-nodes.txt", ClusterNodesAtEnd(run)});
+  if (variant.cluster_nodes) files.push_back({"cluster-nodes.txt", cluster_nodes_});
   return files;
 }
 

@@ -2,6 +2,7 @@
 // The logs of a simulated run as a user would have them: as files, in the wording of some release, and incomplete.
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,8 @@ namespace norn::scenarios {
 struct LogVariant {
   enum class Release : uint8_t { kNorn, kRedis4, kValkey8, kValkey9 };
   enum class Missing : uint8_t { kNothing, kNodes, kBeginnings, kEnds, kLines };
+  static constexpr Release kReleases[] = {Release::kNorn, Release::kRedis4, Release::kValkey8,
+                                          Release::kValkey9};
 
   Release release = Release::kNorn;
   Missing missing = Missing::kNothing;
@@ -23,7 +26,21 @@ struct LogVariant {
   std::string Name() const;
 };
 
-// Returns a file for each node that has lines left, named by its address: "10.0.0.1.log".
-std::vector<LogFile> LogFilesOf(const TrueRun& run, const LogVariant& variant, Prng& random);
+class RunLogs {
+ public:
+  explicit RunLogs(const TrueRun& run);
+
+  // Returns a file for each node that has lines left, named by its address: "10.0.0.1.log".
+  std::vector<LogFile> Files(const LogVariant& variant, Prng& random) const;
+
+ private:
+  struct Log {
+    std::string path;
+    std::vector<std::string> lines;
+  };
+
+  std::map<LogVariant::Release, std::vector<Log>> logs_;
+  std::string cluster_nodes_;
+};
 
 }  // namespace norn::scenarios

@@ -24,6 +24,7 @@ class TruthCommand {
  private:
   std::vector<std::string> paths_;
   std::string keep_;
+  uint32_t cuts_ = 1;
 };
 
 }  // namespace norn::scenarios

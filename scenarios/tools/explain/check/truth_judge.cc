@@ -6,9 +6,8 @@
 #include <cstdlib>
 #include <utility>
 
-#include "scenarios/tools/explain/calendar.h"
-#include "scenarios/tools/explain/check/run_logs.h"
 #include "scenarios/tools/explain/clocks.h"
+#include "scenarios/tools/explain/entry/calendar.h"
 #include "scenarios/tools/explain/recorded_incident.h"
 #include "scenarios/tools/explain/sentences.h"
 
@@ -82,7 +81,8 @@ class TruthJudge {
           run_.StateOf(promotion.winner, Track::kLife, promotion.at_ns + kToleranceNs).value ==
               "up" &&
           promotion.at_ns + kToleranceNs < run_.end_ns;
-      if (promotion.told || !survived || DiedUnlogged(promotion)) continue;
+      if (promotion.told || promotion.is_recapture || !survived || DiedUnlogged(promotion))
+        continue;
       False("omitted", fmt::format("{} took over at {}, which is not told",
                                    NameOf(promotion.winner), Clock(promotion.at_ns)));
     }
@@ -107,13 +107,14 @@ class TruthJudge {
   // Between what happens and the line that says so.
   static constexpr int64_t kToleranceNs = 1'200'000'000;
   static constexpr int64_t kSampleNs = 50'000'000;
-  static constexpr int64_t kClockErrorNs = 10'000'000;
+  static constexpr int64_t kLogStepNs = 1'000'000;
 
   struct Promotion {
     size_t winner;
     size_t primary;
     int64_t at_ns;
     uint64_t epoch;
+    bool is_recapture = false;  // no line need tell it
     bool told = false;
   };
 
@@ -135,21 +136,29 @@ class TruthJudge {
     });
   }
 
-  // A primary that wins a later epoch than its successor takes the slots back, without a change of its role. No line need tell that.
+  // A primary that wins a later epoch than its successor takes the slots back, without a change of its role.
   // It may have that epoch already when the last vote for the other one arrives.
+  // The same holds for two replicas that took the slots in one epoch.
   void AddRecaptures() {
-    for (const Promotion& first : std::vector(promotions_)) {
+    const std::vector<Promotion> promotions = promotions_;
+    for (const Promotion& first : promotions) {
       if (first.primary == TrueRun::kNoNode) continue;
-      for (const Timeline::Span& span : run_.nodes[first.primary].spans) {
-        if (span.track != Track::kRole || span.to_ns <= first.at_ns) continue;
-        if (span.state.value != "primary") break;
-        const bool renews =
-            run_.StateOf(first.primary, Track::kRole, span.from_ns - 1).value == "primary";
-        if (span.state.epoch <= first.epoch || (span.from_ns < first.at_ns && !renews)) continue;
-        promotions_.push_back({first.primary, first.winner, std::max(span.from_ns, first.at_ns),
-                               span.state.epoch, true});
-        break;
+      AddRecapture(first.primary, first);
+      for (const Promotion& tie : promotions) {
+        if (tie.winner != first.winner && tie.primary == first.primary && tie.epoch == first.epoch)
+          AddRecapture(tie.winner, {first.winner, first.primary, std::max(first.at_ns, tie.at_ns),
+                                    first.epoch});
       }
+    }
+  }
+  void AddRecapture(size_t rival, const Promotion& first) {
+    for (const Timeline::Span& span : run_.nodes[rival].spans) {
+      if (span.track != Track::kRole || span.to_ns <= first.at_ns) continue;
+      if (span.state.value != "primary") return;
+      const bool renews = run_.StateOf(rival, Track::kRole, span.from_ns - 1).value == "primary";
+      if (span.state.epoch <= first.epoch || (span.from_ns < first.at_ns && !renews)) continue;
+      return promotions_.push_back(
+          {rival, first.winner, std::max(span.from_ns, first.at_ns), span.state.epoch, true});
     }
   }
 
@@ -266,7 +275,8 @@ class TruthJudge {
   // A norn replica that is denied asks again under the same epoch, for as long as it takes.
   bool IsAfterLog(const Promotion& promotion, size_t node) const {
     return std::ranges::none_of(incident_.events, [&](const Incident::Event& event) {
-      return event.node == node && World(event.at_ns) + kClockErrorNs > promotion.at_ns;
+      const int64_t logged_ns = World(event.at_ns) + incident_.nodes[node].clock_ahead_ns;
+      return event.node == node && logged_ns + kLogStepNs > promotion.at_ns;
     });
   }
 
@@ -287,13 +297,14 @@ class TruthJudge {
   void JudgeTakeover(const Failover& said) {
     const size_t winner = Number(said.winner);
     const int64_t served_ns = World(said.served_ns);
+    // A winner that keeps its slots a moment later is told once.
+    const auto distance_ns = [served_ns](const Promotion& one) {
+      return std::llabs(one.at_ns - served_ns) + (one.is_recapture ? kSampleNs : 0);
+    };
     Promotion* truth = nullptr;
     for (Promotion& one : promotions_) {
       if (one.winner != winner || one.at_ns > served_ns + kToleranceNs) continue;
-      if (truth == nullptr ||
-          std::llabs(one.at_ns - served_ns) < std::llabs(truth->at_ns - served_ns)) {
-        truth = &one;
-      }
+      if (truth == nullptr || distance_ns(one) < distance_ns(*truth)) truth = &one;
     }
     if (truth == nullptr || (said.end_known && EndOf(*truth) + kToleranceNs < served_ns)) {
       return False("winner", said,
@@ -373,8 +384,9 @@ class TruthJudge {
   bool by_machine_ = false;
 };
 
-TruthVerdict JudgeLogs(const TrueRun& run, const LogVariant& variant, Prng& random) {
-  TruthVerdict verdict{.variant = variant.Name(), .files = LogFilesOf(run, variant, random)};
+TruthVerdict JudgeLogs(const TrueRun& run, const RunLogs& logs, const LogVariant& variant,
+                       Prng& random) {
+  TruthVerdict verdict{.variant = variant.Name(), .files = logs.Files(variant, random)};
   std::vector<std::string> unread;
   Incident incident = IncidentFromLogs(verdict.files, &unread);
   AlignClocks(incident);
@@ -413,20 +425,20 @@ void JudgeFailovers(const TrueRun& run, const Incident& incident,
   for (const Failover& last : LastOfShards(incident, failovers)) judge.JudgeEnd(last);
 }
 
-std::vector<TruthVerdict> JudgeExplanations(const TrueRun& run, uint64_t seed) {
+std::vector<TruthVerdict> JudgeExplanations(const TrueRun& run, const RunLogs& logs, uint64_t seed,
+                                            uint32_t cut) {
   using Missing = LogVariant::Missing;
-  using Release = LogVariant::Release;
-  Prng random(seed);
+  Prng random(seed + (uint64_t{cut} << 32));
   std::vector<TruthVerdict> verdicts;
-  for (const Release release :
-       {Release::kNorn, Release::kRedis4, Release::kValkey8, Release::kValkey9}) {
+  for (const LogVariant::Release release : LogVariant::kReleases) {
     for (const Missing missing : {Missing::kNothing, Missing::kNodes, Missing::kBeginnings,
                                   Missing::kEnds, Missing::kLines}) {
+      if (cut > 0 && missing == Missing::kNothing) continue;
       const LogVariant variant{release, missing, random.OneIn(2)};
-      verdicts.push_back(JudgeLogs(run, variant, random));
+      verdicts.push_back(JudgeLogs(run, logs, variant, random));
     }
   }
-  if (run.wrong_clocks) return verdicts;
+  if (run.wrong_clocks || cut > 0) return verdicts;
   for (const bool whole : {true, false}) verdicts.push_back(JudgeRecorded(run, whole, random));
   return verdicts;
 }

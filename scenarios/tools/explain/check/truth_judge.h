@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "scenarios/tools/explain/check/run_logs.h"
 #include "scenarios/tools/explain/check/true_run.h"
 #include "scenarios/tools/explain/failovers.h"
 #include "scenarios/tools/explain/incident.h"
@@ -25,7 +26,9 @@ struct TruthVerdict {
 void JudgeFailovers(const TrueRun& run, const Incident& incident,
                     const std::vector<Failover>& failovers, bool whole, TruthVerdict& verdict);
 
-// Explains the run's logs in each variant (run_logs.h), and its recordings. The seed decides what is missing.
-std::vector<TruthVerdict> JudgeExplanations(const TrueRun& run, uint64_t seed);
+// Explains the run's logs in each variant (run_logs.h), and its recordings. The seed and the cut decide what is missing. Cuts after
+// the first, 0, are only of incomplete logs.
+std::vector<TruthVerdict> JudgeExplanations(const TrueRun& run, const RunLogs& logs, uint64_t seed,
+                                            uint32_t cut);
 
 }  // namespace norn::scenarios

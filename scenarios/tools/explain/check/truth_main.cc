@@ -13,6 +13,8 @@
 namespace norn::scenarios {
 namespace {
 
+constexpr int kCutsMax = 1'000'000;
+
 struct TruthTally {
   size_t told = 0;
   size_t not_known = 0;
@@ -40,6 +42,17 @@ bool KeepLogs(const std::filesystem::path& folder, const std::vector<LogFile>& f
   });
 }
 
+// Prints the false statements, and saves their sources in a folder of that name if `keep` is given. Returns false if that fails.
+bool Report(const std::string& name, const TruthVerdict& verdict, const std::string& keep) {
+  for (const std::string& text : verdict.false_statements) fmt::print("FALSE {}: {}\n", name, text);
+  if (keep.empty() || verdict.false_statements.empty() ||
+      KeepLogs(std::filesystem::path(keep) / name, verdict.files)) {
+    return true;
+  }
+  fmt::print(stderr, "norn-sim: explain-check: {}: cannot be written\n", keep);
+  return false;
+}
+
 // Returns "whole" of "redis4-whole-cluster-nodes", and names of recordings as they are.
 std::string RowOfVariant(std::string variant) {
   if (variant.starts_with("recordings")) return variant;
@@ -56,6 +69,10 @@ CLI::App* TruthCommand::AddTo(CLI::App& app, std::string& seeds) {
       "what happened");
   verb->add_option("FILE", paths_, "scenario files with a cluster")->required();
   verb->add_option("--seeds", seeds, "play seeds FIRST..LAST of each (default 1..1)");
+  verb->add_option("--cuts", cuts_,
+                   "explain the logs of each run with this many choices of what is missing "
+                   "(default 1)")
+      ->check(CLI::Range(1, kCutsMax));
   verb->add_option("--keep", keep_,
                    "write the logs or recordings that led to a false statement into this folder");
   return verb;
@@ -84,17 +101,15 @@ int TruthCommand::Run(const Load& load, uint64_t first_seed, uint64_t last_seed)
         fmt::print("FAIL {}-{}: {}: {}\n  again: norn-sim run {} --seed {}\n", story, seed,
                    run.failed_check, run.message, paths_[i], seed);
       }
-      for (const TruthVerdict& verdict : JudgeExplanations(run, seed)) {
-        rows[RowOfVariant(verdict.variant)].Add(verdict);
-        all.Add(verdict);
-        const std::string name = fmt::format("{}-{}-{}", story, seed, verdict.variant);
-        for (const std::string& text : verdict.false_statements) {
-          fmt::print("FALSE {}: {}\n", name, text);
+      const RunLogs logs(run);
+      for (uint32_t cut = 0; cut < cuts_; ++cut) {
+        const std::string name =
+            fmt::format("{}-{}{}", story, seed, cut == 0 ? "" : fmt::format("-cut{}", cut + 1));
+        for (const TruthVerdict& verdict : JudgeExplanations(run, logs, seed, cut)) {
+          rows[RowOfVariant(verdict.variant)].Add(verdict);
+          all.Add(verdict);
+          if (!Report(name + "-" + verdict.variant, verdict, keep_)) return 2;
         }
-        if (keep_.empty() || verdict.false_statements.empty() || verdict.files.empty()) continue;
-        if (KeepLogs(std::filesystem::path(keep_) / name, verdict.files)) continue;
-        fmt::print(stderr, "norn-sim: explain-check: {}: cannot be written\n", keep_);
-        return 2;
       }
       std::fflush(stdout);
     }

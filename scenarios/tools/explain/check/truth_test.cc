@@ -55,7 +55,7 @@ machines_down = 1
   static std::string Judged(const std::function<void(Failover&, Incident&)>& plant) {
     Prng random(1);
     std::vector<std::string> unread;
-    Incident incident = IncidentFromLogs(LogFilesOf(Played(), {}, random), &unread);
+    Incident incident = IncidentFromLogs(RunLogs(Played()).Files({}, random), &unread);
     std::vector<Failover> failovers = FindFailovers(incident);
     const auto first = std::ranges::find(failovers, Outcome::kTookOver, &Failover::outcome);
     if (first == failovers.end()) return "no takeover is told";
@@ -70,7 +70,7 @@ machines_down = 1
 
 TEST_F(TruthOfAStory, NothingFalseIsSaidOfAnyVariant) {
   size_t told = 0, not_known = 0;
-  for (const TruthVerdict& verdict : JudgeExplanations(Played(), 1)) {
+  for (const TruthVerdict& verdict : JudgeExplanations(Played(), RunLogs(Played()), 1, 0)) {
     EXPECT_THAT(verdict.false_statements, ::testing::IsEmpty()) << verdict.variant;
     if (verdict.variant.find("whole") != std::string::npos) {
       EXPECT_GT(verdict.told, verdict.not_known) << verdict.variant;
@@ -79,6 +79,15 @@ TEST_F(TruthOfAStory, NothingFalseIsSaidOfAnyVariant) {
     not_known += verdict.not_known;
   }
   EXPECT_GT(told, not_known);
+}
+
+TEST_F(TruthOfAStory, EachCutLacksOtherLines) {
+  const RunLogs logs(Played());
+  const auto first_file = [&logs](uint32_t cut) {
+    return JudgeExplanations(Played(), logs, 1, cut).back().files.at(0).text;
+  };
+  EXPECT_EQ(first_file(1), first_file(1));
+  EXPECT_NE(first_file(1), first_file(2));
 }
 
 TEST_F(TruthOfAStory, PlantedMistakesAreFound) {
@@ -178,6 +187,15 @@ TEST_F(TruthOfATakeover, TheOldPrimaryTakesOverTooIfItWinsALaterEpoch) {
   EXPECT_FALSE(IsTrueThatTookOver(0, 20));
   Become(0, Track::kRole, 20, {.value = "primary", .epoch = 3});
   EXPECT_TRUE(IsTrueThatTookOver(0, 20));
+}
+
+TEST_F(TruthOfATakeover, OfTwoWinnersOfOneEpochTheOneWithALaterEpochTakesOverAgain) {
+  run_.nodes.push_back({.name = "10.0.0.3", .ip = "10.0.0.3"});
+  Become(2, Track::kRole, 0, {.value = "replica", .words = "follows 10.0.0.1"});
+  Become(1, Track::kRole, 20, {.value = "primary", .epoch = 3});
+  EXPECT_FALSE(IsTrueThatTookOver(1, 20));
+  Become(2, Track::kRole, 10, {.value = "primary", .epoch = 2});
+  EXPECT_TRUE(IsTrueThatTookOver(1, 20));
 }
 
 TEST_F(TruthOfATakeover, TheOldPrimaryMayHaveWonItsLaterEpochFirst) {

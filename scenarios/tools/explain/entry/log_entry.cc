@@ -1,12 +1,12 @@
-#include "scenarios/tools/explain/log_entry.h"
+#include "scenarios/tools/explain/entry/log_entry.h"
 
 #include <algorithm>
 #include <array>
 #include <cctype>
 #include <utility>
 
-#include "scenarios/tools/explain/calendar.h"
-#include "scenarios/tools/explain/json_fields.h"
+#include "scenarios/tools/explain/entry/calendar.h"
+#include "scenarios/tools/explain/entry/json_fields.h"
 
 namespace norn::scenarios {
 namespace {

@@ -1,4 +1,4 @@
-#include "scenarios/tools/explain/json_fields.h"
+#include "scenarios/tools/explain/entry/json_fields.h"
 
 #include <cstdint>
 

@@ -1,4 +1,4 @@
-#include "scenarios/tools/explain/calendar.h"
+#include "scenarios/tools/explain/entry/calendar.h"
 
 #include <fmt/format.h>
 

@@ -1,10 +1,10 @@
 // One message in every form in which people keep logs.
 
-#include "scenarios/tools/explain/log_entry.h"
+#include "scenarios/tools/explain/entry/log_entry.h"
 
 #include <gtest/gtest.h>
 
-#include "scenarios/tools/explain/calendar.h"
+#include "scenarios/tools/explain/entry/calendar.h"
 
 namespace norn::scenarios {
 namespace {
