@@ -74,6 +74,7 @@ void ReplicaLink::RunOnce(uint64_t generation, Course* course) {
   // Registered until it is closed and silent: Stop waits for that.
   Link link(node_.env(), std::move(stream), received_bytes_);
   link_ = &link;
+  link_generation_ = generation;
   Serve(link, course);
   CloseLink(link);
   if (course->stream_since != Instant::Never()) {
@@ -87,12 +88,28 @@ void ReplicaLink::RunOnce(uint64_t generation, Course* course) {
 
 std::unique_ptr<env::Stream> ReplicaLink::Connect() {
   const Instant deadline = Now() + Duration::Seconds(options().repl_timeout);
+  const uint64_t generation = generation_;
   auto stream = tls_.Connect(AddressText(status_.host, status_.port),
                              TlsEndpoint::Purpose::kReplication, deadline);
+  if (Stopped(generation)) return nullptr;
   if (stream.ok()) return *std::move(stream);
   log().Warning("Error condition on connection to PRIMARY {}:{}: {}", status_.host, status_.port,
                 MessageOf(stream.status()));
   return nullptr;
+}
+
+// Stop waits for the fiber of the main link and cannot end an attempt to connect, so another fiber makes it.
+std::unique_ptr<env::Stream> ReplicaLink::ConnectBesideLink() {
+  const uint64_t generation = link_generation_;
+  const auto made = std::make_shared<std::optional<std::unique_ptr<env::Stream>>>();
+  SpawnFiber(node_.env().executor(), [this, generation, made] {
+    if (Stopped(generation)) return;
+    *made = Connect();
+    pause_.WakeAll();
+  });
+  while (!made->has_value() && !Stopped(generation)) pause_.Wait(Instant::Never());
+  if (Stopped(generation)) return nullptr;
+  return std::move(*made).value_or(nullptr);
 }
 
 void ReplicaLink::CloseLink(Link& link) {

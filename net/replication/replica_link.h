@@ -83,7 +83,9 @@ class ReplicaLink {
 
   void Run(uint64_t generation);
   void RunOnce(uint64_t generation, Course* course);
+  // Both return null if that failed, or Stop was called meanwhile.
   std::unique_ptr<env::Stream> Connect();
+  std::unique_ptr<env::Stream> ConnectBesideLink();
   void CloseLink(Link& link);
   void Serve(Link& link, Course* course);
   // What the target of FAILOVER said. False: the link has to begin anew.
@@ -126,6 +128,7 @@ class ReplicaLink {
   LinkOwner& owner_;
   LinkStatus status_;
   uint64_t generation_ = 0;
+  uint64_t link_generation_ = 0;  // in which the main link was made
   uint64_t received_bytes_ = 0;
   bool failover_ = false;      // the next PSYNC asks the target to take over
   Link* link_ = nullptr;       // the main one, while there is one

@@ -121,7 +121,7 @@ bool ReplicaLink::LoadFrom(Link& link, const std::string& primary_id, StreamOffs
 
 bool ReplicaLink::LoadDualChannel(Link& link) {
   log().Notice("The primary sends the snapshot over a separate connection");
-  std::unique_ptr<env::Stream> transport = Connect();
+  std::unique_ptr<env::Stream> transport = ConnectBesideLink();
   if (transport == nullptr) return false;
   Link copy(node_.env(), std::move(transport), received_bytes_);
   copy.reader.SetSilenceMax(Duration::Seconds(options().repl_timeout));

@@ -331,6 +331,28 @@ TEST_P(ReplicationInSimulation, ThroughAFileAndWithDualChannel) {
   });
 }
 
+// At every moment of the handshake, also while the second connection is being made.
+TEST_P(ReplicationInSimulation, APromotionDoesNotWaitForADualChannelCopy) {
+  AddNodes(2, [](config::Options& o) {
+    o.dual_channel_replication_enabled = true;
+    o.repl_diskless_sync_delay = 5;
+  });
+  Run([&](env::Env& env) {
+    Client replica(env, nodes_[1]->address());
+    for (const bool cut : {false, true}) {
+      for (int64_t us = 0; us < 3000; us += 20) {
+        EXPECT_EQ(replica.Call(fmt::format("REPLICAOF {} 6379", nodes_[0]->node->ip())), "OK");
+        env.executor().Park(env.clock().Now() + Duration::Micros(us));
+        world_.fabric().SetPartitioned(nodes_[0]->node->index(), nodes_[1]->node->index(), cut);
+        const Instant asked = env.clock().Now();
+        EXPECT_EQ(replica.Call("REPLICAOF NO ONE"), "OK");
+        ASSERT_LT((env.clock().Now() - asked).millis(), 100) << us;
+        world_.fabric().SetPartitioned(nodes_[0]->node->index(), nodes_[1]->node->index(), false);
+      }
+    }
+  });
+}
+
 TEST_P(ReplicationInSimulation, AChainSurvivesPromotionWithoutACopy) {
   AddNodes(3);
   Run([&](env::Env& env) {
