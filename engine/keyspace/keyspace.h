@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -96,6 +97,10 @@ class Keyspace {
   size_t CountShown(DbIndex index) const;
   // Those of them that have a deadline.
   size_t CountShownDeadlines(DbIndex index) const;
+
+  // ---- slots of which MIGRATE left a key here that its target may have too ----
+  void NoteDuplicateIn(SlotId slot) { duplicated_slots_.insert(slot); }
+  bool MayHaveDuplicateIn(SlotId slot) const { return duplicated_slots_.contains(slot); }
 
   // Lends strings to replies; null: they are copied.
   StringLender* lender() const { return lender_; }
@@ -195,6 +200,7 @@ class Keyspace {
   KeyEvents events_;
   StringLender* lender_ = nullptr;
   std::vector<bool> hidden_slots_;
+  std::set<SlotId> duplicated_slots_;
   std::unique_ptr<SnapshotVisit> snapshot_visit_;
   std::vector<std::unique_ptr<Db>> dbs_;
   KeyspaceStats own_stats_;

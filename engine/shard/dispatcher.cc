@@ -430,8 +430,8 @@ bool Dispatcher::MayQueue(const CommandRef& command, Session& session, ReplyWrit
   runner_.RestartClock();
   std::string refusal;
   if (asks_slot) {
-    refusal = RedirectUnderTokens(command, session, state_, runner_.MomentOf(command, session),
-                                  runner_.instant());
+    refusal = RedirectOfQueued(command, session, state_, runner_.MomentOf(command, session),
+                               runner_.instant());
   }
   if (refusal.empty() && !runner_.FitsMemory(*command.spec, shards)) refusal = kOutOfMemory;
   runner_.Settle();

@@ -360,6 +360,15 @@ std::string RedirectUnderTokensSlow(const CommandRef& command, const Session& se
   return VerdictText(verdict, surveyed->query.slot, state.routes, session);
 }
 
+std::string RedirectOfQueued(const CommandRef& command, const Session& session,
+                             ExecutorState& state, Moment moment, Instant now) {
+  std::string refusal = RedirectUnderTokens(command, session, state, moment, now);
+  if (!refusal.starts_with("ASK ")) return refusal;
+  const SlotId slot{command.slot};
+  const Keyspace& keyspace = state.shards[state.key_map.ShardOfSlot(slot)]->keyspace();
+  return keyspace.MayHaveDuplicateIn(slot) ? std::string() : refusal;
+}
+
 std::string RedirectInScript(const CommandRef& command, const Session& session,
                              ExecutorState& state, Moment moment, Instant now, ScriptSlots* slots) {
   if (command.spec->key_spec_count == 0) return {};

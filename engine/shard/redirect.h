@@ -84,6 +84,10 @@ std::string FenceText(bool write, const ExecutorState& state, Instant now);
 
 // Whether the keys decide, by their presence: a command that is only queued must be asked under its tokens all the same.
 bool HasOpenSlot(const CommandRef& command, const ExecutorState& state);
+// That question. ASK makes a client repeat its whole transaction at the target, where a key that MIGRATE left in both places is
+// stale. So in such a slot ASK is left to EXEC, which sees all keys. Valkey: answers ASK, and the writes to that key are lost.
+std::string RedirectOfQueued(const CommandRef& command, const Session& session,
+                             ExecutorState& state, Moment moment, Instant now);
 
 // Under the tokens of all keys. Empty: run it. For EXEC it looks at the queued commands.
 std::string RedirectUnderTokensSlow(const CommandRef& command, const Session& session,

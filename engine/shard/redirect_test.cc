@@ -364,6 +364,16 @@ TEST_F(Redirect, OpenSlotIsAskedForItsKeysWhenQueueing) {
   EXPECT_EQ(Run("EXEC"), kAskM);
 }
 
+TEST_F(Redirect, OnlyExecSaysAskWhereAKeyMayBeAtTheTargetToo) {
+  Run("SET {m}a 1");
+  Migrate("{m}");
+  shard_.keyspace().NoteDuplicateIn(SlotOf("{m}"));
+  EXPECT_THAT(Pipeline({"MULTI", "SET {m}x 1", "SET {m}a 2", "EXEC"}),
+              ElementsAre("+OK", "+QUEUED", "+QUEUED", kTryAgainText));
+  EXPECT_THAT(Pipeline({"MULTI", "SET {m}x 1", "EXEC"}), ElementsAre("+OK", "+QUEUED", kAskM));
+  EXPECT_EQ(Run("GET {m}x"), kAskM);
+}
+
 TEST_F(Redirect, WatchIsRedirectedToo) {
   EXPECT_EQ(Run("WATCH {o}a"), kMovedO);
   EXPECT_EQ(Run("WATCH {m}a {o}a"), kCrossSlotText);

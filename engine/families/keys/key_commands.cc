@@ -364,8 +364,11 @@ void Migrate(CommandContext& c) {
   const MigrationResult result = c.node.migration().Migrate(request);
   std::vector<std::string_view> gone = {"DEL"};
   for (size_t i = 0; i < request.keys.size(); ++i) {
-    if (!result.arrived[i] || options->copy) continue;
     const Key key = c.keys.MakeKey(request.keys[i].key);
+    if (!result.arrived[i] || options->copy) {
+      c.keys.ShardFor(key).NoteDuplicateIn(KeySlot(key.bytes));
+      continue;
+    }
     if (!c.DbFor(key).Erase(key, c.moment)) continue;
     gone.push_back(key.bytes);
     c.Notify(config::kNotifyGeneric, "del", key.bytes);
