@@ -323,8 +323,11 @@ void SlotExports::Take(Export& job) {
   const std::string_view words[] = {"CLUSTER", "SYNCSLOTS", "TAKE", row.name, end, epoch_max};
   const auto reply = Request(job, ground_.member()->view().Find(row.target), words, kTakeMax);
   const bool taken = reply && reply->text == "TAKEN";
-  const bool dropped =
-      (reply && reply->text.starts_with("DROPPED")) || (NORN_PLANTED("B58") && !reply.has_value());
+  // The answer may have been on its way while the target was replaced: then its successor is asked.
+  const ClusterNode* const leader = LeaderFor(row.target);
+  const bool leads = leader != nullptr && leader->id == row.target;
+  const bool dropped = (reply && reply->text.starts_with("DROPPED") && leads) ||
+                       (NORN_PLANTED("B58") && !reply.has_value());
   job.machine.OnAnswer(taken     ? SlotExport::Answer::kTaken
                        : dropped ? SlotExport::Answer::kDropped
                                  : SlotExport::Answer::kNone);

@@ -28,6 +28,7 @@ enum class Kind : uint8_t {
   kTableAnswer = 11,
   kTableNews = 12,
   kGivenSlots = 13,
+  kLaterClaim = 14,
 };
 
 // Precedes the fields of synchronous replication, which a message has only where a shard uses it.
@@ -430,6 +431,7 @@ std::optional<ElectionMessage> ReadMessage(Kind kind, Reader& in) {
     case Kind::kSuspicions:
     case Kind::kVerdicts:
     case Kind::kGivenSlots:
+    case Kind::kLaterClaim:
       break;  // DecodeNornNews
   }
   return std::nullopt;
@@ -463,8 +465,17 @@ struct NewsWriter {
   }
   void operator()(const GivenSlots& given) {
     out.Byte(static_cast<uint8_t>(Kind::kGivenSlots));
-    out.Number(given.slots.size());
-    for (const SlotRange range : given.slots) {
+    Ranges(given.slots);
+  }
+  void operator()(const LaterClaim& later) {
+    out.Byte(static_cast<uint8_t>(Kind::kLaterClaim));
+    out.Name(later.owner);
+    out.Number(later.epoch);
+    Ranges(later.slots);
+  }
+  void Ranges(const std::vector<SlotRange>& ranges) {
+    out.Number(ranges.size());
+    for (const SlotRange range : ranges) {
       out.Number(range.first.value);
       out.Number(range.last.value);
     }
@@ -482,16 +493,23 @@ std::vector<NodeId> ReadNames(Reader& in) {
 }
 
 // nullopt: they are none.
-std::optional<GivenSlots> ReadGivenSlots(Reader& in) {
-  GivenSlots given;
+std::optional<std::vector<SlotRange>> ReadRanges(Reader& in) {
+  std::vector<SlotRange> ranges;
   for (uint64_t left = in.Number(); left > 0 && in.ok(); --left) {
     const uint64_t first = in.Number();
     const uint64_t last = in.Number();
     if (first > last || last >= kSlotCount) return std::nullopt;
-    given.slots.push_back(
-        {SlotId{static_cast<uint16_t>(first)}, SlotId{static_cast<uint16_t>(last)}});
+    ranges.push_back({SlotId{static_cast<uint16_t>(first)}, SlotId{static_cast<uint16_t>(last)}});
   }
-  return given;
+  return ranges;
+}
+
+std::optional<LaterClaim> ReadLaterClaim(Reader& in) {
+  NodeId owner;
+  in.Name(owner);
+  const uint64_t epoch = in.Number();
+  const auto slots = ReadRanges(in);
+  return slots ? std::optional(LaterClaim{owner, epoch, *slots}) : std::nullopt;
 }
 
 // "<letter><value>", parts of the memory word.
@@ -706,7 +724,10 @@ std::optional<NornNews> DecodeNornNews(std::string_view payload) {
       news = Verdicts{ReadNames(in)};
       break;
     case Kind::kGivenSlots:
-      if (auto given = ReadGivenSlots(in)) news = *std::move(given);
+      if (auto slots = ReadRanges(in)) news = GivenSlots{*std::move(slots)};
+      break;
+    case Kind::kLaterClaim:
+      if (auto later = ReadLaterClaim(in)) news = *std::move(later);
       break;
     default:
       break;

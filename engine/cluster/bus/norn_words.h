@@ -59,7 +59,7 @@ struct GivenSlots {
   std::vector<SlotRange> slots;
   bool operator==(const GivenSlots&) const = default;
 };
-using NornNews = std::variant<LightBeat, Suspicions, Verdicts, GivenSlots>;
+using NornNews = std::variant<LightBeat, Suspicions, Verdicts, GivenSlots, LaterClaim>;
 std::string EncodeNornNews(const NornNews& news);
 // nullopt: malformed, or of another kind (an election message).
 std::optional<NornNews> DecodeNornNews(std::string_view payload);

@@ -155,7 +155,7 @@ std::vector<NodeId> SomeIds() {
 }
 
 NornNews SomeNews() {
-  switch (*rc::gen::inRange(0, 4)) {
+  switch (*rc::gen::inRange(0, 5)) {
     case 0:
       return LightBeat{.is_pong = Any<bool>(),
                        .hears_quorum = Any<bool>(),
@@ -165,6 +165,8 @@ NornNews SomeNews() {
       return Suspicions{.failing = SomeIds(), .up = SomeIds()};
     case 2:
       return GivenSlots{{{SlotId{5}, SlotId{9}}, {SlotId{11}, SlotId{kSlotCount - 1}}}};
+    case 3:
+      return LaterClaim{SomeId<NodeId>(), Any<uint64_t>(), {{SlotId{5}, SlotId{9}}}};
     default:
       return Verdicts{.failed = SomeIds()};
   }

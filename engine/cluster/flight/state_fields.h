@@ -89,11 +89,11 @@ struct StateFields {
     auto& [view, options, record, won, change, voter, candidate, legacy, manual, lease, released,
            holds_writes, needs_term, stood_for_term, stepped_at, outdated_since, keeper, data_id,
            imports, old_nodes, accepts_loss, denied_as_outsider, told_unfit, set_asked_at,
-           successor, successor_asked_at] = election;
+           successor, successor_asked_at, paused_for, paused_at] = election;
     codec(options, record, won, change, voter, candidate, legacy, manual, lease, released,
           holds_writes, needs_term, stood_for_term, stepped_at, outdated_since, keeper, data_id,
           imports, old_nodes, accepts_loss, denied_as_outsider, told_unfit, set_asked_at, successor,
-          successor_asked_at);
+          successor_asked_at, paused_for, paused_at);
   }
   template <typename Codec>
   static void Of(Codec& codec, DataLineage& lineage) {
@@ -122,12 +122,12 @@ struct StateFields {
            last_claims, promised, current_epoch, forgotten_until, state, first_judged,
            last_minority, voters_stale, electorate, uses_tables, table, voters_version,
            health_stale, covered, reachable, shards, suspects, next_seat, membership_version,
-           own_slots_version] = topology;
+           own_slots_version, imported] = topology;
     NodeId own = self->id;
     codec(own, options, nodes, unclaimed_by_owner, last_claims, promised, current_epoch,
           forgotten_until, state, first_judged, last_minority, voters_stale, electorate,
           uses_tables, voters_version, health_stale, covered, reachable, suspects, next_seat,
-          membership_version, own_slots_version);
+          membership_version, own_slots_version, imported);
     if constexpr (Codec::kReads) {
       if (!nodes.contains(own)) return codec.Fail(flight::Reader::Fault::kMalformed);
       Relink(topology, own);

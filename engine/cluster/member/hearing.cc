@@ -90,6 +90,9 @@ void Hearing::OnNews(const NodeId& from, const NornNews& news, Instant now) {
     reactions_.Apply(all, now);
   }
   if (const auto* given = std::get_if<GivenSlots>(&news)) slots_.OnGivenTo(from, *given, now);
+  if (const auto* later = std::get_if<LaterClaim>(&news)) {
+    reactions_.Apply(ground_.view->ApplyLaterClaim(*later), now);
+  }
 }
 
 // M1 of member.h: everything but heartbeats.

@@ -9,6 +9,7 @@
 
 #include "engine/base/cover.h"
 #include "engine/cluster/bus/norn_words.h"
+#include "engine/cluster/names/features.h"
 
 namespace norn::cluster {
 
@@ -182,6 +183,11 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
     claim.history = {.has_data = true, .reign = 0, .offset = header.replication_offset};
   }
   reactions_.Apply(ground_.view->ApplyClaim(claim, arrival.now), arrival.now);
+  if (norn_level >= LevelOf(Feature::kLaterClaims)) {
+    for (const LaterClaim& later : ground_.view->LaterClaims(claim)) {
+      speaker_.AnswerNorn(arrival.link, EncodeNornNews(later));
+    }
+  }
   const bool paused = (header.message_flags & message_flag::kPaused) != 0;
   if (paused && ground_.self().primary == header.sender && ground_.election->manual_running()) {
     ground_.election->OnPrimaryPaused(header.replication_offset,

@@ -1,4 +1,4 @@
-// Which reign a member's data is of, and when a new primary may write.
+// Which reign a member's data is of, and when and in which slots a primary may write.
 
 #include <gtest/gtest.h>
 
@@ -71,6 +71,62 @@ TEST(Member, ANewPrimaryAsksForItsLeaseWithItsFirstSlot) {
   EXPECT_TRUE(room.now() < fence.until || fence.Awaits(room.now()));
   room.Settle();
   EXPECT_TRUE(room.CanWrite(4));
+}
+
+TEST(Member, APauseEndsWhenItsReplicaFails) {
+  MemberRoom room(6);
+  room.Form(3);
+  room.PlaceOf(1).data.offset = 500;
+  room.Of(4).Failover(ManualMode::kNormal, room.now());
+  room.Run(300);
+  room.Of(1).OnWritesHeld(room.PlaceOf(1).data, room.now());
+  room.Run(2000);
+  EXPECT_FALSE(room.CanWrite(1));
+  room.Stop(4);
+  EXPECT_TRUE(room.RunUntil(2000, [&] { return room.CanWrite(1); }));
+  EXPECT_EQ(CountDone<member_action::ResumeWrites>(room.PlaceOf(1)), 1u);
+}
+
+// It hears neither its old primary nor the new owner.
+TEST(Member, AReplicaThatMissedAMoveIsElectedWithoutThoseSlots) {
+  MemberRoom room(9);
+  room.Form(3);
+  room.Stop(4);
+  room.Stop(7);
+  room.Of(1).slots().GiveUp(Slots(7, 9), Node(2), room.now());
+  room.Of(2).slots().TakeBack(Slots(7, 9), 0, room.now());
+  room.Run(2000);
+  ASSERT_EQ(room.Of(3).view().OwnerOf(SlotId{7})->id, Node(2));
+  room.Stop(1);
+  room.PlaceOf(2).cut = true;
+  room.StartAgain(4);
+  ASSERT_TRUE(room.RunUntil(20000, [&] { return room.Of(4).view().self().is_primary(); }));
+  room.Run(2000);
+  for (const int node : {3, 4, 5, 6}) {
+    EXPECT_EQ(room.Of(node).view().OwnerOf(SlotId{7})->shard, Shard(2)) << node;
+    EXPECT_EQ(room.Of(node).view().OwnerOf(SlotId{6})->id, Node(4)) << node;
+  }
+}
+
+// The source raised its epoch by as much, or by more, and the target has not heard of it.
+TEST(Member, AnImportedSlotStaysWhateverEpochItsSourceHad) {
+  for (const uint64_t above : {0, 1000}) {
+    for (const auto& [source, target] : {std::pair(1, 2), std::pair(2, 1)}) {
+      MemberRoom room(6);
+      room.Form(3);
+      const SlotId slot = room.Of(source).view().self().slots.front().first;
+      const SlotSet slots = Slots(slot.value, slot.value);
+      room.Of(target).slots().SetImporting(slot, Node(source), AnswerWhen::kSaved);
+      room.Of(source).slots().ClaimAbove(above);
+      room.Of(target).slots().SetOwner(slots, Node(target), room.now());
+      room.Of(target).slots().ClaimAbove(0);
+      room.Run(3000);
+      EXPECT_EQ(CountDone<member_action::DropSlots>(room.PlaceOf(target)), 0u);
+      for (int node = 1; node <= 6; ++node) {
+        EXPECT_EQ(room.Of(node).view().OwnerOf(slot)->id, Node(target)) << node;
+      }
+    }
+  }
 }
 
 }  // namespace

@@ -18,6 +18,8 @@ void OwnSlots::SetOwner(const SlotSet& slots, const NodeId& owner, Instant now) 
   for (const SlotId slot : slots) {
     // Given away: what was open in that direction is done. Taken: likewise.
     if (owner == ground_.self().id) {
+      const auto source = open_slots_.importing().find(slot);
+      if (source != open_slots_.importing().end()) ground_.view->NoteImported(slot, source->second);
       open_slots_.EndImporting(slot);
     } else {
       open_slots_.EndMigrating(slot);

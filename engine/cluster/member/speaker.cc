@@ -54,6 +54,10 @@ void Speaker::Answer(Link& link, Peer& peer) {
   SendBeatOn(link.id, introduced, peer, Heartbeat::Kind::kPong);
 }
 
+void Speaker::AnswerNorn(LinkId link, std::string payload) {
+  SendOn(link, {.header = composer_.Header(), .body = NornBody{std::move(payload)}});
+}
+
 void Speaker::SendToStranger(LinkId link, Heartbeat::Kind kind, const NodeId& to) {
   SendOn(link, {.header = composer_.Header(), .body = composer_.Beat(kind, nullptr, to)});
 }

@@ -39,6 +39,8 @@ class Speaker {
   void SendBeat(const ClusterNode& to, Heartbeat::Kind kind, Instant now);
   // On the link where it was asked for.
   void Answer(Link& link, Peer& peer);
+  // Likewise: this node's own link to a node that has just come back may not be up yet.
+  void AnswerNorn(LinkId link, std::string payload);
   // To somebody who is no member.
   void SendToStranger(LinkId link, Heartbeat::Kind kind, const NodeId& to);
   // News, because what people do next relies on them: they name members to a newcomer, or send clients to an address just announced.

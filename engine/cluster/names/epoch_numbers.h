@@ -12,7 +12,8 @@
 //
 // Exact as long as the members of a shard agree who they are. What is not: CLUSTER FAILOVER TAKEOVER takes any number, so two
 // may take the same, as Valkey's do; then their data decides (Topology::ResolveCollision). Members of different shards may show one
-// number, with different slots. Where some node is no norn node the next number is taken, as Valkey does.
+// number, with different slots, or for a moment with one that moves key by key (T8 of topology.h).
+// Where some node is no norn node the next number is taken, as Valkey does.
 
 #include <algorithm>
 #include <cstdint>

@@ -202,6 +202,7 @@ bool Topology::Forget(const NodeId& id, Instant now) {
   std::erase(peers->second, node);
   if (peers->second.empty()) shards_.erase(peers);
   suspects_.erase(id);
+  imported_.erase(id);
   index_.erase(id);
   nodes_.erase(id);
   ++membership_version_;

@@ -23,6 +23,10 @@
 //       overtaken on its way, and does not bring it back to who had it before: a norn node that gets a slot by hand (ADDSLOTS,
 //       SETSLOT) takes a greater epoch with it. Valkey: whoever claims it next has it. Among nodes of both kinds, which may claim
 //       by an old epoch, only a primary that was replaced does not get it.
+//   T8  a node that imported a slot key by key takes its epoch without asking, and may not have heard the source's latest. Under norn
+//       rules it claims again above every epoch of the source, until it has heard the source give the slot up.
+//   T9  a replica is told which of the slots that it shows for its primary another shard claimed later, so that it does not claim
+//       them when it is elected. Valkey: voters refuse such a candidate; a ballot names no slots.
 //   T5  this node is in nodes() always, up, and follows only what it was told to or what T1 made necessary.
 //
 // Who votes (Electorate). Among Valkey nodes: primaries with slots. Where every member of a shard that owns slots is a norn
@@ -118,6 +122,14 @@ struct Claim {
   NodeDescription description = {};
   History history = {};
   bool hears_quorum = false;
+};
+
+// `owner` claimed `slots` with `epoch`, and may have passed them on since (T9).
+struct LaterClaim {
+  NodeId owner;
+  uint64_t epoch = 0;
+  std::vector<SlotRange> slots = {};
+  bool operator==(const LaterClaim&) const = default;
 };
 
 // What one step made of the view; the caller must do the rest. Order: save, then send.
@@ -272,6 +284,9 @@ class Topology {
   // UPDATE: somebody says that `owner` claims `slots` with `config_epoch`. `has_lease`: this node may take writes now.
   TopologyEffects ApplyUpdate(const NodeId& owner, uint64_t config_epoch, const SlotSet& slots,
                               bool has_lease);
+  // T9: what other shards are known to have claimed of the slots in a replica's heartbeat, and what the replica makes of it.
+  std::vector<LaterClaim> LaterClaims(const Claim& of_replica) const;
+  TopologyEffects ApplyLaterClaim(const LaterClaim& later);
   void ObserveEpoch(uint64_t epoch);
   // A member heard from `id` that it is a replica; this node did not. Believed of a failed one without slots only: it leads nobody,
   // and may never say so again. True: the view changed.
@@ -287,6 +302,10 @@ class Topology {
   // Their owner has them by a word of this shard (SETSLOT, a slot migration) and has yet to claim them: with whatever epoch it
   // has now, nobody else is to hear that it does.
   void Promise(const SlotSet& slots) { promised_ |= slots; }
+  // T8: this node takes the slot from `source`, whose keys it has.
+  void NoteImported(SlotId slot, const NodeId& source) {
+    if (Find(source) != nullptr) imported_[source].Set(slot);
+  }
   // A config epoch above all known ones, without asking (BUMPEPOCH, end of a migration). False: it has the greatest.
   bool BumpEpoch();
   // Above all known ones, and no other member of this shard ever chooses it, with or without votes (epoch_numbers.h).
@@ -324,6 +343,7 @@ class Topology {
   bool IsStaleRole(const ClusterNode& sender, const Claim& claim) const;
   bool Outranks(const ClusterNode& claimant, uint64_t epoch, const SlotSet& slots) const;
   void ClaimAgain(TopologyEffects& effects);
+  void KeepImported(const NodeId& source, uint64_t epoch, TopologyEffects& effects);
   void ApplyFacts(ClusterNode& sender, const Claim& claim, Instant now, TopologyEffects& effects);
   void ApplyRole(ClusterNode& sender, const Claim& claim, TopologyEffects& effects);
   void ApplyShard(ClusterNode& sender, const Claim& claim, TopologyEffects& effects);
@@ -388,6 +408,7 @@ class Topology {
   uint32_t next_seat_ = 1;  // the first is this node's own
   uint64_t membership_version_ = 0;
   uint64_t own_slots_version_ = 0;
+  std::map<NodeId, SlotSet> imported_;  // by their source, which may still claim them (T8)
 };
 
 // Sets as the ranges that nodes keep them in, and back.

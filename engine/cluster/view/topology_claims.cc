@@ -30,6 +30,11 @@ TopologyEffects Topology::ApplyClaim(const Claim& claim, Instant now) {
   ApplyFacts(*sender, claim, now, effects);
   ApplyRole(*sender, claim, effects);
   ApplyShard(*sender, claim, effects);
+  if (const auto imported = imported_.find(sender->id); imported != imported_.end()) {
+    if (claims_primary) KeepImported(sender->id, claim.config_epoch, effects);
+    imported->second &= claim.slots;
+    if (!claims_primary || imported->second.empty()) imported_.erase(imported);
+  }
   if (!claims_primary && !NORN_PLANTED("B27")) return effects;
   if (Outranks(*sender, claim.config_epoch, claim.slots)) {
     NORN_COVER("claim_outranked");
@@ -79,6 +84,15 @@ bool Topology::Outranks(const ClusterNode& claimant, uint64_t epoch, const SlotS
 void Topology::ClaimAgain(TopologyEffects& effects) {
   RaiseEpoch(UnaskedEpoch());
   effects.changed = effects.must_sync = effects.tell_everyone = true;
+}
+
+// T8. Also where the source claims them no more: others compare with the epoch of its last claim (T7).
+void Topology::KeepImported(const NodeId& source, uint64_t epoch, TopologyEffects& effects) {
+  const auto imported = imported_.find(source);
+  if (imported == imported_.end() || epoch < self_->config_epoch) return;
+  // A primary that hears no quorum may have been replaced.
+  if (!electorate().norn_rules || !self_->hears_quorum) return;
+  if (imported->second.Intersects(ToSet(self_->slots))) ClaimAgain(effects);
 }
 
 void Topology::ApplyFacts(ClusterNode& sender, const Claim& claim, Instant now,
@@ -359,7 +373,52 @@ TopologyEffects Topology::ApplyUpdate(const NodeId& owner, uint64_t config_epoch
   ObserveEpoch(config_epoch);
   effects.changed = effects.must_sync = true;
   effects.overtaken_by = config_epoch;
+  KeepImported(owner, config_epoch, effects);
   ApplySlots(*node, {slots_epoch_before, config_epoch}, slots, effects);
+  return effects;
+}
+
+std::vector<LaterClaim> Topology::LaterClaims(const Claim& of_replica) const {
+  const ClusterNode* const replica = Find(of_replica.sender);
+  const ClusterNode* const primary = Find(of_replica.replica_of);
+  if (replica == nullptr || primary == nullptr || !electorate().norn_rules) return {};
+  if (of_replica.slots.Ranges() == primary->slots) return {};
+  SlotSet strange = of_replica.slots;
+  strange -= ToSet(primary->slots);
+  std::map<std::pair<NodeId, uint64_t>, SlotSet> by_claim;
+  for (const SlotId slot : strange) {
+    const ClusterNode* const owner = owners_[slot.value];
+    if (owner == nullptr || SameShard(*owner, *replica)) continue;
+    const uint64_t epoch = ClaimedWith(slot).value_or(0);
+    if (epoch != 0) by_claim[{owner->id, epoch}].Set(slot);
+  }
+  std::vector<LaterClaim> claims;
+  claims.reserve(by_claim.size());
+  for (const auto& [claim, slots] : by_claim) {
+    claims.push_back({.owner = claim.first, .epoch = claim.second, .slots = slots.Ranges()});
+  }
+  return claims;
+}
+
+// It is hearsay: this node does not tell it on, and any claim that it hears itself overrules it.
+TopologyEffects Topology::ApplyLaterClaim(const LaterClaim& later) {
+  TopologyEffects effects;
+  ClusterNode* const claimant = Mutable(later.owner);
+  if (self_->is_primary() || claimant == nullptr || !claimant->is_primary()) return effects;
+  if (SameShard(*claimant, *self_)) return effects;
+  SlotSet gone;
+  for (const SlotId slot : ToSet(later.slots)) {
+    const ClusterNode* const owner = owners_[slot.value];
+    if (owner == nullptr || !SameShard(*owner, *self_)) continue;
+    if (ClaimedWith(slot).value_or(UINT64_MAX) < later.epoch) gone.Set(slot);
+  }
+  if (gone.empty()) return effects;
+  Bind(gone, claimant);
+  promised_ |= gone;
+  unclaimed_by_owner_ |= gone;
+  ObserveEpoch(later.epoch);
+  effects.changed = effects.must_sync = true;
+  AfterLosingSlots(*claimant, later.epoch, true, effects);
   return effects;
 }
 

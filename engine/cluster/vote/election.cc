@@ -133,6 +133,7 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
   const bool deposed = manual_.paused() && !view_.self().is_primary();
   if (deposed) manual_.Stop();  // the failover is done: clients need not wait for the pause's end
   if (deposed && NORN_PLANTED("fails-back")) manual_.Start(ManualMode::kNormal, true, now);
+  EndPauseForFailed(actions);
   const bool ran = manual_.running();
   if (manual_.Step(now) || ran != manual_.running()) {
     actions.push_back(election_action::Tell{.warning = true, .line = "Manual failover timed out."});
@@ -304,10 +305,24 @@ void Election::OnManualStart(const NodeId& replica, ElectionActions& actions, In
 void Election::PauseFor(const NodeId& replica, ElectionActions& actions, Instant now) {
   const Instant until = manual_.Pause(now);
   holds_writes_ = true;
+  paused_for_ = replica;
+  paused_at_ = now;
   actions.push_back(election_action::Tell{
       .line = fmt::format("Manual failover requested by replica {}.", replica.view())});
   actions.push_back(PauseWrites{until});
   actions.push_back(TellOffset{replica});
+}
+
+// Safe under norn rules only: had the replica won before it failed, this node would get no lease.
+void Election::EndPauseForFailed(ElectionActions& actions) {
+  if (!manual_.paused() || !view_.electorate().norn_rules) return;
+  const ClusterNode* const replica = view_.Find(paused_for_);
+  if (replica == nullptr || replica->health != Health::kFailed) return;
+  if (replica->failed_at <= paused_at_) return;  // it has asked since
+  manual_.Stop();
+  actions.push_back(election_action::Tell{
+      .warning = true,
+      .line = fmt::format("Manual failover aborted: replica {} failed.", paused_for_.view())});
 }
 
 ElectionActions Election::DeliverOwn(ElectionActions actions, Instant now) {

@@ -142,6 +142,7 @@ class Election {
   ElectionActions AnswerOfTables(const ElectionMessage& message, Instant now);
   void OnManualStart(const NodeId& replica, ElectionActions& actions, Instant now);
   void PauseFor(const NodeId& replica, ElectionActions& actions, Instant now);
+  void EndPauseForFailed(ElectionActions& actions);
   // A primary that needs a lease: it owns slots, or imports some under synchronous replication.
   bool Leads() const;
   // Tells whether a primary should ask for its lease now.
@@ -184,6 +185,8 @@ class Election {
   Instant set_asked_at_ = Instant::Past();
   NodeId successor_;                              // asked for a manual failover
   Instant successor_asked_at_ = Instant::Past();  // Past(): writes are paused for it
+  NodeId paused_for_;                             // the replica that asked for the last pause
+  Instant paused_at_ = Instant::Past();
 };
 
 }  // namespace norn::cluster
