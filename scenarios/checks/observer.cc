@@ -204,6 +204,18 @@ void Observer::CheckVotes(NodeNumber node, const NodeView& view) {
   memory.promises = promises;
 }
 
+// SETSLOT takes an epoch without asking, and the source may have taken the same unheard (T8 of topology.h).
+bool Observer::SharesOnlyByKeyMove(NodeNumber node, const cluster::NodeId& other,
+                                   cluster::SlotSet slots) const {
+  const std::optional<NodeNumber> source = NumberOf(other);
+  if (!source || seen_[*source].shard == seen_[node].shard) return false;
+  slots &= seen_[node].slots;
+  for (const SlotId slot : slots) {
+    if (!reigns_.WasMovedByKey(slot)) return false;
+  }
+  return true;
+}
+
 void Observer::CheckClaim(NodeNumber node) {
   const Seen& seen = seen_[node];
   CheckTally& tally = Tally(CheckId::kOneClaimant);
@@ -211,6 +223,7 @@ void Observer::CheckClaim(NodeNumber node) {
   auto& claimants = claims_[seen.config_epoch];
   for (const auto& [id, slots] : claimants) {
     if (id == seen.id || !slots.Intersects(seen.slots)) continue;
+    if (SharesOnlyByKeyMove(node, id, slots)) continue;
     Fail(CheckId::kOneClaimant, node,
          fmt::format("claims slots with epoch {}, with which {} claimed them", seen.config_epoch,
                      id.short_name()));
@@ -332,7 +345,8 @@ void Observer::CheckData(NodeNumber winner) {
   const DataBook::Place won = data_.PlaceOf(winner);
   for (NodeNumber i = 0; i < hosts_.size(); ++i) {
     if (i == winner || !(seen_[i].shard == seen_[winner].shard)) continue;
-    if (!Runs(i)) {
+    // The votes may have been given before a node came back.
+    if (!Runs(i) || seen_[i].born_ns > now_ns - DataBook::kToldAfterNs) {
       const bool later = seen_[i].died_in_reign > won.reign;
       if (later && seen_[i].died_ns + kOutlivedNs < now_ns) outlived_ns_[winner].push_back(now_ns);
       continue;
@@ -644,6 +658,10 @@ void Observer::NoteSuspicions(NodeNumber by) {
   if (view == nullptr) return;
   for (const auto& [id, node] : view->nodes()) {
     if (node.health != cluster::Health::kUp) suspicions_.Suspects(by, id, world_.now().ns);
+  }
+  // A node that was reset has lost the verdicts with the members.
+  for (auto& [of, first] : first_verdicts_) {
+    if (view->Find(of) == nullptr) first.told.erase(view->self().id);
   }
   if (!suspicions_.HasTable(by, view->electorate().table)) NoteVoters(by, *view);
 }

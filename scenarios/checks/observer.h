@@ -135,6 +135,8 @@ class Observer {
   void CheckVotes(NodeNumber node, const NodeView& view);
   bool MayForget(NodeNumber node, int64_t since_ns) const;
   void CheckClaim(NodeNumber node);
+  bool SharesOnlyByKeyMove(NodeNumber node, const cluster::NodeId& other,
+                           cluster::SlotSet slots) const;
   void CheckPromotion(NodeNumber node, const NodeView& view);
   void CheckData(NodeNumber winner);
   void NoteData();
