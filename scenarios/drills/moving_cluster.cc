@@ -73,7 +73,9 @@ std::optional<Reply> MovingCluster::AskAnyNode(Links& links, const Words& comman
   const size_t edges = failover_edges_;
   const int counted = killing_ ? 0 : 1;
   calls_ += counted;
+  const auto asked = asked_.insert(node);
   Reply reply = links[node].Call(command);
+  asked_.erase(asked);
   calls_ -= counted;
   if (!reply.IsError()) return reply;
   const std::string_view code = ErrorCode(reply.text);
@@ -132,7 +134,7 @@ void MovingCluster::FailOver(size_t tag, bool kills, const Words& probe) {
     killing_ = true;
     victim_ = shard.primary;
     site_.Await(CheckId::kConnection, kMovedWithin,
-                [&] { return calls_ == 0 ? "" : "a command hangs"; });
+                [&] { return calls_ == 0 && !asked_.contains(victim_) ? "" : "a command hangs"; });
     AwaitReplica(site_, shard.primary, shard.replica);
     site_.Kill(shard.primary);
   } else {

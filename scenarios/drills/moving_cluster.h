@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -55,7 +56,8 @@ class MovingCluster {
   int calls_ = 0;               // under way
   bool killing_ = false;        // Call waits, and AskAnyNode leaves the victim out
   size_t victim_ = 0;
-  size_t failover_edges_ = 0;  // odd during a failover
+  std::multiset<size_t> asked_;  // the nodes that AskAnyNode waits for
+  size_t failover_edges_ = 0;    // odd during a failover
 };
 
 }  // namespace norn::scenarios::drills

@@ -270,7 +270,12 @@ class SeriesClusterDrill {
       for (const std::string_view kind : kSeriesKinds) {
         const Words dump = {"DUMP", KeyOf(tag, kind)};
         const Reply original = cluster_.Call(links, tag, dump);
-        const Reply copy = links[cluster_.ReplicaOf(tag)].Pipeline({{"READONLY"}, dump})[1];
+        // Just after a move, a claim of the source may reach the replica before its own primary's.
+        Reply copy;
+        site_.Await(CheckId::kCopiesEqual, Duration::Seconds(1), [&] {
+          copy = links[cluster_.ReplicaOf(tag)].Pipeline({{"READONLY"}, dump})[1];
+          return copy.IsError() ? copy.text : "";
+        });
         site_.Judge(CheckId::kCopiesEqual,
                     original == copy ? "" : dump[1] + " differs at its replica");
       }
