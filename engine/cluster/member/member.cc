@@ -336,9 +336,8 @@ void Member::Reset(bool hard, const NodeId& fresh_id, const ClusterShardId& fres
   ground_.DescribeSelf(now);
   ground_.Changed(true);
   reactions_.JudgeState(now);
-  if (hard) {
-    ground_.Note(Log::Level::kNotice, fmt::format("Node hard reset, now I'm {}", id.view()));
-  }
+  ground_.Note(Log::Level::kNotice, hard ? fmt::format("Node hard reset, now I'm {}", id.view())
+                                         : "Cluster reset (user request).");
 }
 
 BusCounters Member::counters() const {

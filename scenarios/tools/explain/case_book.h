@@ -61,6 +61,7 @@ class CaseBook {
     int64_t slots_ns = INT64_MIN;     // another node last saw it with slots
     int64_t followed_ns = INT64_MIN;  // it last named a primary
     int64_t started_ns = INT64_MIN;
+    int64_t reset_ns = INT64_MIN;
     int64_t logged_start_ns = INT64_MIN;  // not of a recording, which tells each change of primary
     int64_t handover_ns = INT64_MIN;      // its primary paused writes for it
     int64_t gave_up_ns = INT64_MIN;       // its last manual failover timed out

@@ -125,9 +125,9 @@ TEST_F(CutLogs, ACandidateThatLoadsItsDataHasStartedAndNotWon) {
   Say('b', 'S', 25'500, "Starting a failover election for epoch 9.");
   Vote(25'500, 9);
   Say('b', 'M', 25'600, "Cluster state changed: ok");
-  EXPECT_EQ(Last().outcome, Failover::Outcome::kTookOver);
+  EXPECT_EQ(Last().outcome, Failover::Outcome::kProbably);
   Say('b', 'M', 25'600, "DB loaded from append only file: 0.001 seconds");
-  EXPECT_NE(Last().outcome, Failover::Outcome::kTookOver);
+  EXPECT_EQ(Last().outcome, Failover::Outcome::kNotKnown);
 }
 
 TEST_F(CutLogs, EachTakeoverWithoutVotesIsAnotherOne) {
@@ -209,6 +209,72 @@ TEST_F(CutLogs, ALogThatIsNamedAfterAHostIsOfTheOnlyNodeThere) {
                 .nodes[0]
                 .id,
             "");
+}
+
+TEST_F(CutLogs, ALogWithoutItsBeginningDoesNotPlaceItsNodeEarlier) {
+  logs_['b'].clear();
+  Say('b', 'S', 0, "Node configuration loaded, I'm " + Id('b'));
+  Connect(100);
+  Lose(20'000);
+  Declare(25'000, 'a');
+  Declare(25'000, 'd');
+  Elect(25'500);
+  const auto is_proved = [this](const std::string& first_time) {
+    std::vector<LogFile> files = {
+        {"192.0.2.1.log", "7:M 21 Dec 2026 " + first_time + " * Cluster state changed: ok\n"},
+        {"nodes", Id('a') + " 192.0.2.1:6379@16379 master - 0 0 1 connected\n"}};
+    for (const char node : {'b', 'c'}) {
+      files.push_back({std::string(1, node), ""});
+      for (const auto& [ms, line] : logs_[node]) files.back().text += line;
+    }
+    const std::vector<Failover> all = FindFailovers(IncidentFromLogs(files, nullptr));
+    return !std::ranges::find(all, Failover::Outcome::kTookOver, &Failover::outcome)->guessed;
+  };
+  EXPECT_TRUE(is_proved("10:00:00.000"));
+  EXPECT_FALSE(is_proved("10:00:40.000"));
+}
+
+TEST_F(CutLogs, OfTwoCandidatesInOneEpochEitherMayHaveWrittenALog) {
+  Say('d', 'S', 25'000, "Starting a failover election for epoch 9.");
+  for (const char voter : {'a', 'c', 'e', 'f'}) {
+    Say(voter, 'M', 25'040, "Failover auth granted to " + Id('7') + " for epoch 9");
+  }
+  Read("acdef");
+  EXPECT_EQ(NodeOf("d").id, Id('7'));
+  Say('b', 'M', 25'001, "Failover auth granted to " + Id('8') + " for epoch 9");
+  Read("abcdef");
+  EXPECT_EQ(NodeOf("d").id, "");
+}
+
+// ---- victories ----
+
+TEST_F(CutLogs, ACandidateThatIsResetHasNotTakenOver) {
+  Lose(20'000);
+  Declare(25'000);
+  Say('b', 'S', 25'500, "Starting a failover election for epoch 9.");
+  Vote(25'500, 9);
+  Say('b', 'M', 25'550, "Cluster state changed: ok");
+  EXPECT_EQ(Last().outcome, Failover::Outcome::kProbably);
+  Say('b', 'S', 25'540, "Cluster reset (user request from 'id=4').");
+  EXPECT_EQ(Last().outcome, Failover::Outcome::kNotKnown);
+  EXPECT_THAT(Told(), HasSubstr("b was reset, and left the cluster"));
+}
+
+TEST_F(CutLogs, APrimaryThatRejoinsAsAReplicaHadNotComeBack) {
+  Say('a', 'M', 24'000, "Cluster state changed: fail");
+  Declare(25'000);
+  SeeAgain(27'000, 'a', kWithSlots);
+  Say('a', 'M', 28'500, "Cluster state changed: ok");
+  EXPECT_EQ(Last().outcome, Failover::Outcome::kReturned);
+  Follow('a', 28'501, 'b');
+  EXPECT_NE(Last().outcome, Failover::Outcome::kReturned);
+}
+
+TEST_F(CutLogs, APauseThatIsLoggedJustAfterTheVictoryIsNoSecondHandover) {
+  HandOver(20'000);
+  Say('a', 'M', 20'050, "Manual failover requested by replica " + Id('b') + ".");
+  Say('b', 'M', 30'000, "Cluster state changed: ok");
+  EXPECT_EQ(Last().outcome, Failover::Outcome::kTookOver);
 }
 
 // ---- refusals ----

@@ -44,6 +44,9 @@ class CaseSorter {
         state.cluster_down = false;
         for (FailoverCase& one : book_.recent()) one.accusers.erase(event.node);
         return;
+      case Kind::kReset:
+        state.reset_ns = event.at_ns;
+        return;
       case Kind::kStoodStill:
         state.joined_ns = event.resumed_ns();
         return;
@@ -94,9 +97,7 @@ class CaseSorter {
         book_.state(event.node).seized_ns = event.at_ns;
         return Won(event.node, 0, event.at_ns);
       case Kind::kHandsOver:
-        // A primary that stood still pauses for a request that its replica has given up.
-        if (book_.state(event.about).gave_up_ns > event.at_ns - kManualNs) return;
-        return AskedByUser(event.about, event.node, event);
+        return HandsOver(event);
       case Kind::kHandoverTimedOut:
         return TimedOut(event);
       case Kind::kPlansElection:
@@ -196,11 +197,22 @@ class CaseSorter {
     book_.state(primary).back_ns = at_ns;
     FailoverCase* const open = book_.OpenOf(primary);
     if (open == nullptr || open->manual || open->of_replica || open->lost_slots) return;
-    if (!open->failed) return MayBeBack(primary, at_ns);
+    if (!open->failed || RejoinsAsReplica(primary, at_ns)) return MayBeBack(primary, at_ns);
     open->winner = primary;
     open->outcome = Outcome::kReturned;
     open->served_ns = at_ns;
     open->end_known = exact && !book_.IsPast(*open, at_ns);
+  }
+
+  // A primary that was cut off may be reached by some nodes before it hears of its successor.
+  bool RejoinsAsReplica(size_t primary, int64_t at_ns) const {
+    if (!book_.state(primary).cluster_down) return false;
+    for (const Event& event : incident_.Between(at_ns, at_ns + kManualNs)) {
+      if (event.node != primary || event.kind != Kind::kClusterUp) continue;
+      return roles_.RoleOf(primary, event.at_ns + FailoverCase::kClockNs) ==
+             RoleBook::Role::kReplica;
+    }
+    return false;
   }
 
   void Connected(const Event& event) {
@@ -274,6 +286,15 @@ class CaseSorter {
     one.unreachable = !handover && book_.state(replica).unreachable_ns < event.at_ns - kNewsNs;
     if (book_.all().size() == count) return;
     one.manual = one.begin_known = handover;
+  }
+
+  // A primary that stood still pauses for a request that its replica has given up. By a clock that is ahead, it pauses after the victory.
+  void HandsOver(const Event& event) {
+    const NodeState& replica = book_.state(event.about);
+    const bool has_won = replica.promoted_ns > event.at_ns - FailoverCase::kClockNs &&
+                         roles_.RoleOf(event.about, event.at_ns) == RoleBook::Role::kPrimary;
+    if (replica.gave_up_ns > event.at_ns - kManualNs || has_won) return;
+    AskedByUser(event.about, event.node, event);
   }
 
   // The request may be missing.
@@ -373,6 +394,10 @@ class CaseSorter {
       return event.node == node && event.kind != Kind::kIsPrimary &&
              event.kind != Kind::kIsReplica && (event.at_ns < one.served_ns || event.is_vote());
     };
+    const auto rejoins = [&](const Event& event) {
+      return event.kind == Kind::kSeesAgain && event.node == node && event.about == one.winner;
+    };
+    if (incident_.LastUntil(one.served_ns + kNewsNs / 50, rejoins, at_ns) != nullptr) return false;
     const bool starts = state.starting && at_ns < state.started_ns + 10 * kNewsNs;
     return !starts && state.joined_ns + kNewsNs < at_ns &&
            incident_.LastUntil(at_ns + kNewsNs / 50, is_own,
@@ -425,7 +450,8 @@ class CaseSorter {
     const bool asked =
         tried->requested || std::ranges::find(tried->attempts, event.node, &Attempt::candidate) !=
                                 tried->attempts.end();
-    if (!asked || book_.state(event.node).started_ns >= tried->lost_ns ||
+    const NodeState& state = book_.state(event.node);
+    if (!asked || std::max(state.started_ns, state.reset_ns) >= tried->lost_ns ||
         roles_.RoleOf(event.node, event.at_ns - 1) != RoleBook::Role::kReplica ||
         roles_.RoleOf(event.node, event.at_ns + kNewsNs) != RoleBook::Role::kPrimary) {
       return;
@@ -434,15 +460,13 @@ class CaseSorter {
     for (auto next = later; next != incident_.events.end() && next->at_ns <= event.at_ns + kNewsNs;
          ++next) {
       const bool tells = next->kind == Kind::kStarted || next->kind == Kind::kLoaded ||
-                         next->kind == Kind::kWinsElection;
+                         next->kind == Kind::kReset || next->kind == Kind::kWinsElection;
       if (tells && next->node == event.node) return;
     }
     tried->guessed |= book_.IsPast(*tried, event.at_ns);
     End(*tried, event.node, 0, event.at_ns, false);
-    // A replica that is reset is a primary too. Votes just before the change rule that out.
-    // A replica that starts, with those lines missing, logs as a replica again soon.
-    tried->by_role = !tried->end_known || roles_.RoleOf(event.node, event.at_ns + 3 * kNewsNs) !=
-                                              RoleBook::Role::kPrimary;
+    // A replica that is reset is a primary too, and not every release logs that.
+    tried->by_role = true;
   }
 
   // A survivor hears that a replica is a primary now. Where the winner's log covers that time, it says more.
@@ -467,7 +491,7 @@ class CaseSorter {
     FailoverCase& one = book_.CaseOf(winner, primary, event.at_ns);
     one.guessed |= one.primary != primary;
     End(one, winner, 0, event.at_ns, false);
-    one.by_role = !one.end_known;
+    one.by_role = true;
   }
 
   // A survivor names both. It may do so only when the old primary returns, long after the election.
@@ -547,7 +571,10 @@ class CaseSorter {
     const bool slots_moved = event.line.starts_with("Configuration change detected");
     const bool led = roles_.RoleOf(event.node, event.at_ns - 1) != RoleBook::Role::kReplica;
     const size_t before = led ? event.node : book_.PrimaryOf(event.node, event.at_ns);
-    if (before == winner) return;
+    // Hearsay may turn it to another node for a moment.
+    const bool returns =
+        !slots_moved && !led && roles_.PrimaryOf(event.node, event.at_ns + kNewsNs / 100) == before;
+    if (before == winner || returns) return;
     if (slots_moved && before == kNoNode) Leaves(event);
     if (slots_moved) book_.state(winner).slots_ns = event.at_ns;
     FailoverCase* const failure = book_.OpenOf(before);

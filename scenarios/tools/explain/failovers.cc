@@ -207,6 +207,8 @@ class Finder {
     const size_t in_the_end = roles_.PrimaryOf(node, std::min(one.served_ns, one.until_ns) - 1);
     if (in_the_end != one.primary && in_the_end != one.winner && one.outcome != Outcome::kNotKnown)
       return false;
+    const int64_t ends_ns = std::min(GapAfter(node, last_ns), roles_.LastLineOf(node));
+    if (!incident_.nodes[node].sources.empty() && ends_ns < one.from_ns() - kSecondNs) return false;
     return dated && (follows(one.from_ns()) || follows(last_ns)) &&
            !roles_.MayHaveMoved(node, last_ns);
   }
@@ -364,7 +366,8 @@ class Finder {
       }
       // The lines of a later life prove nothing: those of the life in between may be lost.
       if (event.kind == Kind::kStarted && event.at_ns > to_ns + kClockNs) return false;
-      if (event.at_ns >= to_ns && event.kind == Kind::kClusterUp) return true;
+      if (event.at_ns >= to_ns && event.kind == Kind::kClusterUp)
+        return roles_.RoleOf(node, event.at_ns + kClockNs) == RoleBook::Role::kPrimary;
       if (event.at_ns >= to_ns + kSoonNs) return true;
     }
     return false;
@@ -481,7 +484,7 @@ class Finder {
     if (std::ranges::any_of(one.attempts, may_have_won)) return;
     // A request for votes alone does not say that the primary is gone.
     if (!one.failed && !one.manual && one.lost_ns >= one.tried_ns &&
-        incident_.LivesOn(one.primary, one.lost_ns + kSecondNs))
+        one.primary != Incident::kNoNode && !incident_.nodes[one.primary].sources.empty())
       return;
     int64_t until_ns = std::min(incident_.end_ns, one.closed_ns);
     for (const size_t replica : one.replicas) {

@@ -242,9 +242,9 @@ TEST_F(FewLines, AVoteInAnOldEpochMayAnswerARequestOfLongAgo) {
 TEST_F(FewLines, ARequestForVotesAloneShowsNoOutage) {
   Say('b', 'S', 20'000, "Starting a failover election for epoch 9.");
   Say('b', 'S', 30'000, "Cluster state changed: ok");
-  EXPECT_EQ(Last().outcome, Failover::Outcome::kNobody);
-  Say('a', 'M', 30'000, "Background saving error");
   EXPECT_EQ(Last().outcome, Failover::Outcome::kNotKnown);
+  Lose(15'000);
+  EXPECT_EQ(Last().outcome, Failover::Outcome::kNobody);
 }
 
 TEST_F(FewLines, AVoteJustBeforeTheLogEndsMayHaveBeenEnough) {
@@ -330,7 +330,6 @@ TEST_F(FewLines, ACandidateThatLogsAsAPrimaryForAMomentMayHaveStarted) {
   Declare(25'000);
   Vote(25'500, 9);
   Say('b', 'M', 25'550, "Ready to accept connections tcp");
-  EXPECT_EQ(Last().outcome, Failover::Outcome::kTookOver);
   Say('b', 'S', 26'600, "Cluster state changed: fail");
   EXPECT_EQ(Last().outcome, Failover::Outcome::kProbably);
 }

@@ -128,7 +128,7 @@ TEST_F(FewLines, AReplicaThatBecomesAPrimaryMayHaveBeenReset) {
   Say('a', 'M', 30'000, "Background saving started by pid 9");
   EXPECT_THAT(Told("ac"), HasSubstr("do not show a primary that failed or was replaced"));
   Vote(25'990, 9);
-  EXPECT_EQ(Last("c").outcome, Failover::Outcome::kTookOver);
+  EXPECT_EQ(Last("c").outcome, Failover::Outcome::kProbably);
 }
 
 TEST_F(FewLines, ALateVerdictDoesNotGiveALogTheIdOfAnotherNode) {

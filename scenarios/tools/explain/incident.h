@@ -68,6 +68,7 @@ struct Incident {
     kCrashed,     // details: of what
     kLastSign,    // the last thing known of this life, which did not end in order
     kStoodStill,  // amount: ms in which it did nothing at all
+    kReset,       // CLUSTER RESET: a primary without slots that knows no other node
     kLoaded,      // from its disk or from its primary; amount: keys, or kSomeKeys
     // What it is.
     kIsPrimary,

@@ -231,7 +231,8 @@ class Assembly {
     node.only_warnings = MayLackNotices(source);
     if (node.name.starts_with("pid ")) node.name = source.name;
     // Before it names itself, the log may be that of another node.
-    const int64_t since_ns = std::max<int64_t>(source.id_ns, 0);
+    const int64_t first_ns = source.lines.empty() ? 0 : source.lines.front().at_ns;
+    const int64_t since_ns = source.id_ns != LogSource::kNeverNs ? source.id_ns : first_ns;
     book_.AddPlace({index, source.address, source.name, since_ns});
     if (source.id_ns != LogSource::kNeverNs && source.name.starts_with("pid ")) {
       const std::string_view file = LogNameOf(source.paths.front());
@@ -272,6 +273,7 @@ class Assembly {
         follows = std::exchange(named_ns, line.at_ns) < line.at_ns - kAtOnceNs ? &line : nullptr;
       } else if (said.fact == LogMeaning::Fact::kEvent && said.kind == Kind::kStarted) {
         follows = nullptr;
+        old_address = {};
       } else if (said.fact == LogMeaning::Fact::kPrimaryAddress) {
         // It may try its old primary once more.
         if (std::exchange(old_address, said.details) == said.details || follows == nullptr)

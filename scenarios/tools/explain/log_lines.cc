@@ -254,6 +254,7 @@ constexpr Row kRows[] = {
     {"Background saving error", kAll, Kind::kDiskFails},
     {"Fatal: can't update cluster config file", kAll, Kind::kDiskFails},
     {"This node stood still for % milliseconds", kNorn3, Kind::kStoodStill},
+    {"Cluster reset (", "Valkey 8.1, norn 0.3 and later", Kind::kReset},
     {"~ crashed by signal: *", kAll, Kind::kCrashed},
     {"=== ~ASSERTION FAILED", kAll, Kind::kCrashed},
     {"Guru Meditation", kAll, Kind::kCrashed},

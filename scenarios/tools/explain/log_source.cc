@@ -111,8 +111,8 @@ bool StartedBefore(const LogSource& source, int64_t at_ns, std::string_view mark
 // whose own line is missing.
 void TakeOwn(std::string_view message, int64_t at_ns, std::optional<LogMeaning>& meaning,
              LogSource& source) {
-  const bool names_itself =
-      meaning->fact == Fact::kOwnId && !message.starts_with("Node hard reset");
+  const bool resets = message.starts_with("Node hard reset");
+  const bool names_itself = meaning->fact == Fact::kOwnId && !resets;
   if (meaning->fact == Fact::kOwnId) {
     if (source.id != meaning->about.id) {
       source.former_id = source.id;
@@ -121,7 +121,9 @@ void TakeOwn(std::string_view message, int64_t at_ns, std::optional<LogMeaning>&
     source.last_id_ns = at_ns;
   }
   if (LearnOwn(*meaning, source)) meaning.reset();
-  if (names_itself && !StartedBefore(source, at_ns, "")) {
+  if (resets) {
+    meaning = LogMeaning{.kind = Incident::Kind::kReset};
+  } else if (names_itself && !StartedBefore(source, at_ns, "")) {
     meaning = LogMeaning{.kind = Incident::Kind::kStarted};
   } else if (meaning && meaning->kind == Incident::Kind::kStarted &&
              message.starts_with("Server started") && StartedBefore(source, at_ns, "I'm ")) {

@@ -151,6 +151,7 @@ Scores CluesOfRequest(const LogSource::Line& request, const Clues& clues) {
     for (const auto& [id, times] : votes->second) {
       if (MayBeItsVotes(id, times, request, clues)) scores[id] += 2 * times.size();
     }
+    if (scores.size() > 1) return {};
   }
   for (const auto& [id, denials] : clues.denied) {
     const bool at_once = std::ranges::any_of(denials, [&](const auto& denial) {

@@ -174,6 +174,8 @@ std::string LifeSentence(const Event& event, const std::string& who) {
     case Kind::kStoodStill:
       return fmt::format("{} stood still for {}: paused, or without CPU time", who,
                          SpanText(event.amount * 1'000'000));
+    case Kind::kReset:
+      return fmt::format("{} was reset, and left the cluster", who);
     case Kind::kClusterUp:
       return fmt::format("the cluster was up for {}", who);
     case Kind::kClusterDown:

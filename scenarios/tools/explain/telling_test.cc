@@ -151,6 +151,7 @@ TEST_F(Incidents, ArePagesWithArrowsAndRoles) {
 
 TEST_F(Incidents, AReplicaMayHaveWonInAGapOfItsRecordings) {
   incident_.events.clear();
+  incident_.nodes[kOld].sources.clear();
   Add(-9000, {.node = kReplica, .kind = Kind::kIsReplica});
   Vote(700, kVoterA, 7, Reason::kNotReady);
   Add(5000, {.node = kReplica, .kind = Kind::kStarted});

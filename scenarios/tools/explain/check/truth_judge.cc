@@ -340,7 +340,9 @@ class TruthJudge {
     }
     int64_t gone_ns = from_ns;
     while (gone_ns > 0 && IsGone(primary, gone_ns - kSampleNs)) gone_ns -= kSampleNs;
-    if (said.begin_known && gone_ns + kToleranceNs < from_ns) {
+    // It may have served between two pauses for less than a sample.
+    if (said.begin_known && !Serves(primary, from_ns + kLogStepNs) &&
+        gone_ns + kToleranceNs < from_ns) {
       False("too short", said, "the outage began at " + Clock(gone_ns));
     }
   }
