@@ -39,6 +39,10 @@ void Reactions::Apply(const TopologyEffects& effects, Instant now) {
     for (const SlotId slot : effects.lost_slots) open_slots_.EndMigrating(slot);
     ground_.Do(member_action::DropSlots{effects.lost_slots.Ranges()});
   }
+  // The primary took back what it had given up. Its order may never arrive, and once elected this node would answer ASK for good.
+  if (!effects.gained_slots.empty()) {
+    for (const SlotId slot : effects.gained_slots) open_slots_.EndMigrating(slot);
+  }
   for (const TopologyEffects::Update& update : effects.updates) {
     speaker_.SendUpdate(update.to, update.about);
   }

@@ -79,6 +79,8 @@ struct TopologyEffects {
   bool became_primary = false;  // by a broken loop
   // Slots that went to others while this node stays a primary: their keys must go.
   SlotSet lost_slots = {};
+  // Slots that another node of this shard claimed, and that were another shard's or nobody's.
+  SlotSet gained_slots = {};
   // The greatest config epoch that a primary newly showed: elections at or below it are lost (B06). 0: none.
   uint64_t overtaken_by = 0;
 };

@@ -266,6 +266,9 @@ void Topology::ApplySlots(ClusterNode& claimant, ClaimEpochs epochs, const SlotS
       continue;
     }
     taken.Set(slot);
+    if (SameShard(claimant, *self_) && (owner == nullptr || !SameShard(*owner, *self_))) {
+      effects.gained_slots.Set(slot);
+    }
     if (owner == nullptr) continue;
     if (owner == self_) from_self.Set(slot);
     lost_mine |= owner->id == mine;
