@@ -51,6 +51,7 @@ class Connection final : private EventTarget {
 
   uint64_t id() const { return id_; }
   const Party& party(End end) const { return at(end).party; }
+  bool vanished(End end) const { return at(end).vanished; }
   ConnectState connect_state() const { return connect_state_; }
   // Both ends can still move bytes, as far as they know.
   bool Alive() const;

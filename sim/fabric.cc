@@ -188,6 +188,14 @@ std::vector<uint64_t> Fabric::ConnectionsBetween(NodeIndex a, NodeIndex b) const
   return ids;
 }
 
+bool Fabric::HasHalfOpen(NodeIndex client, NodeIndex server) const {
+  return std::ranges::any_of(connections_, [&](const auto& entry) {
+    const Connection& connection = *entry.second;
+    return connection.party(End::kClient).host == client &&
+           connection.party(End::kServer).host == server && connection.vanished(End::kServer);
+  });
+}
+
 Connection* Fabric::Find(uint64_t id) const {
   const auto found = connections_.find(id);
   return found == connections_.end() || !found->second->Alive() ? nullptr : found->second;

@@ -134,6 +134,8 @@ class Fabric {
   // Open connections, oldest first.
   std::vector<uint64_t> Connections() const;
   std::vector<uint64_t> ConnectionsBetween(NodeIndex a, NodeIndex b) const;
+  // One that `client` opened has lost its end at `server`: what the client writes there is dropped.
+  bool HasHalfOpen(NodeIndex client, NodeIndex server) const;
   // Both ends see a reset at once. False: no such open connection.
   bool Reset(uint64_t connection);
   // The number of connections reset.

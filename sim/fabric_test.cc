@@ -165,7 +165,10 @@ TEST_F(FabricTest, ResetRandomFindsTheOneThatIsThere) {
 
 TEST_F(FabricTest, TheOtherEndOfAHalfOpenConnectionNoticesNothing) {
   ConnectAToB();
+  EXPECT_FALSE(world_.fabric().HasHalfOpen(a_->index(), b_->index()));
   EXPECT_TRUE(world_.fabric().HalfOpen(TheConnection(), End::kServer));
+  EXPECT_TRUE(world_.fabric().HasHalfOpen(a_->index(), b_->index()));
+  EXPECT_FALSE(world_.fabric().HasHalfOpen(b_->index(), a_->index()));
   SendFromA("into the void");
   Pass(Duration::Seconds(60));
   EXPECT_THAT(b_ended_, Optional(IoCode::kReset)) << "the end that vanished";

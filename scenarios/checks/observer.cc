@@ -630,7 +630,7 @@ void Observer::Hear(NodeNumber node, std::string_view line) {
   CheckTold(node, *id);
 }
 
-// Among nodes that were there all the time, if the first had a link to the other.
+// Among nodes that were there all the time, if the first had a link to the other that was not half-open.
 void Observer::CheckTold(NodeNumber by, const cluster::NodeId& of) {
   ++Tally(CheckId::kVerdictsTold).examined;
   const int64_t now_ns = world_.now().ns;
@@ -638,7 +638,13 @@ void Observer::CheckTold(NodeNumber by, const cluster::NodeId& of) {
   FirstVerdict& first = at->second;
   const NodeView* const view = hosts_[by]->view();
   if (is_first && view != nullptr) {
-    for (const cluster::NodeId& id : view->LinkedTo()) first.told.insert(id);
+    for (const cluster::NodeId& id : view->LinkedTo()) {
+      const std::optional<NodeNumber> other = NumberOf(id);
+      const bool is_lost =
+          other && Runs(*other) &&
+          world_.fabric().HasHalfOpen(hosts_[by]->node()->index(), hosts_[*other]->node()->index());
+      if (!is_lost) first.told.insert(id);
+    }
   }
   if (is_first || now_ns - first.at_ns <= kTellingNs) return;
   const auto died_since = [&](NodeNumber node) {
