@@ -345,13 +345,16 @@ class Incidents(unittest.TestCase):
             "5.1 S Error condition on socket for SYNC: Connection refused")
 
     def test_a_survivor_of_valkey_9_names_the_winner(self) -> None:
-        def story(*vote: str) -> str:
-            return paste(*log("v", f"1 M Node {B} (192.0.2.1:7002) is now a replica of node {A} (192.0.2.1:7001) in shard {D}",
-                              f"20 M Marking node {A} (192.0.2.1:7001) as failing (quorum reached).", *vote,
-                              f"20.6 M Reconfiguring node {B} (192.0.2.1:7002) as primary for shard {D}"))
+        lines = [f"1 M Node {B} (192.0.2.1:7002) is now a replica of node {A} (192.0.2.1:7001) in shard {D}",
+                 f"20 M Marking node {A} (192.0.2.1:7001) as failing (quorum reached).",
+                 f"20.5 M Failover auth granted to {B} (192.0.2.1:7002) for epoch 8",
+                 f"20.6 M Reconfiguring node {B} (192.0.2.1:7002) as primary for shard {D}"]
+        # A candidate that is reset after one vote leaves the same lines.
+        self.assertIn("192.0.2.1:7002 most likely took over", paste(*log("v", *lines)))
+        lines.append(f"20.6 M A failover occurred in shard {D}; node {A} (192.0.2.1:7001) failed over to node {B} (192.0.2.1:7002) "
+                     "with a config epoch of 8")
         self.assertIn("192.0.2.1:7001 failed, and 192.0.2.1:7002 took over: its slots had no primary for at least 0.6 s. The outage began before",
-                      story(f"20.5 M Failover auth granted to {B} (192.0.2.1:7002) for epoch 8"))
-        self.assertIn("192.0.2.1:7002 most likely took over", story())
+                      paste(*log("v", *lines)))
 
     def test_the_log_of_the_replica_that_lost(self) -> None:
         story = paste(*log("r", *self.LOST, f"20 S {FAILS}", "20.1 S Start of election delayed for 1589 milliseconds (rank #1, offset 64).",
