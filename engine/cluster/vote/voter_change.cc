@@ -198,7 +198,10 @@ bool VoterChange::IsQuiet(Instant now) const {
         std::ranges::any_of(view_.MembersOf(node.shard), [](const ClusterNode* member) {
           return member->health == Health::kUp && !member->is_primary();
         });
-    if (replaceable && now - node.failed_at < kElectionPatience) return false;
+    // The verdict here may be of an earlier failure, if this node was away while that one returned and was elected.
+    const bool died_since =
+        !detector_.Hears(id, now) && detector_.SilenceOf(id, now) < kElectionPatience;
+    if (replaceable && (now - node.failed_at < kElectionPatience || died_since)) return false;
   }
   return true;
 }

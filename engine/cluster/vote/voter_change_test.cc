@@ -44,6 +44,15 @@ class TableRules : public ::testing::Test {
             .round = round,
             .entries = Table(2, {1, 2, 3}).entries};
   }
+  // Steps through that time, in which only these nodes are heard.
+  bool Proposes(int64_t from_ms, int64_t to_ms, const std::vector<int>& heard) {
+    for (int64_t ms = from_ms; ms < to_ms; ms += 100) {
+      detector_.Step(At(ms));
+      for (const int id : heard) detector_.OnData(Node(id), At(ms));
+      if (!change_.Step(true, At(ms)).empty()) return true;
+    }
+    return false;
+  }
   template <typename Message>
   static const Message& Said(const ElectionActions& actions) {
     return std::get<Message>(std::get<election_action::Send>(actions.back()).message);
@@ -141,17 +150,17 @@ TEST_F(TableRules, ALeaseIsKeptOverTheChange) {  // W6
 
 // The table does not fit: primaries should outweigh their replicas. Primary 3 falls silent while this node stands still.
 TEST_F(TableRules, WhoStoodStillProposesNothingBeforeItHeardEveryPrimary) {
-  const auto proposes = [&](int64_t from_ms, int64_t to_ms, const std::vector<int>& heard) {
-    for (int64_t ms = from_ms; ms < to_ms; ms += 100) {
-      detector_.Step(At(ms));
-      for (const int id : heard) detector_.OnData(Node(id), At(ms));
-      if (!change_.Step(true, At(ms)).empty()) return true;
-    }
-    return false;
-  };
-  EXPECT_FALSE(proposes(0, 900, {2, 3, 4, 5, 6}));
-  EXPECT_FALSE(proposes(4000, 5000, {2, 4, 5, 6}));
-  EXPECT_TRUE(proposes(5000, 5500, {2, 3, 4, 5, 6}));
+  EXPECT_FALSE(Proposes(0, 900, {2, 3, 4, 5, 6}));
+  EXPECT_FALSE(Proposes(4000, 5000, {2, 4, 5, 6}));
+  EXPECT_TRUE(Proposes(5000, 5500, {2, 3, 4, 5, 6}));
+}
+
+// A new table would start the wait for later data again (V6).
+TEST_F(TableRules, AnElectionIsAwaitedFromThePrimarysLastWordThoughTheVerdictIsOlder) {
+  view_.SetHealth(Node(3), Health::kFailed, At(0));
+  EXPECT_FALSE(Proposes(0, 6000, {2, 3, 4, 5, 6}));
+  EXPECT_FALSE(Proposes(6000, 20'500, {2, 4, 5, 6}));
+  EXPECT_TRUE(Proposes(20'500, 22'000, {2, 4, 5, 6}));
 }
 
 // Any two sets of voters that may decide by one table have one in common; and what is left of a table whose successor was accepted
