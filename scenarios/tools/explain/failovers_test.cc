@@ -43,6 +43,16 @@ TEST_F(FewLines, ALostConnectionWithoutARetryShowsThatLinesAreMissing) {
   EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for 5.5 s"));
 }
 
+TEST_F(FewLines, ATimeoutInALogWithGapsMayHaveBeenFollowedByANewConnection) {
+  Say('b', 'S', 20'000, "MASTER timeout: no data nor PING received...");
+  Lose(20'000);
+  Declare(25'000);
+  Elect(25'500);
+  EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for at least 5.5 s"));
+  for (const int ms : {2000, 9000}) Say('b', 'S', ms, "Cluster state changed: ok");
+  EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for at least 0.5 s"));
+}
+
 TEST_F(FewLines, AWinnerThatJustChangedItsPrimaryMayHaveReplacedEither) {
   Declare(25'000);
   Say('b', 'S', 25'500, "Connecting to MASTER 192.0.2.3:6379");

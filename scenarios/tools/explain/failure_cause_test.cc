@@ -49,6 +49,13 @@ TEST_F(FailedOver, ARefusedConnectionHintsAtAKill) {
   EXPECT_THAT(Causes(), ElementsAre(HasSubstr("the process of a had most likely ended")));
 }
 
+TEST_F(FailedOver, WithoutThePrimarysLogACrashMayHaveBegunEarlier) {
+  Lose(20'000);
+  Say('b', 'S', 20'500, "Error condition on socket for SYNC: Connection refused");
+  EXPECT_THAT(Told("bc"), HasSubstr("This counts from the lost connection."));
+  EXPECT_THAT(Told(), Not(HasSubstr("This counts from the lost connection.")));
+}
+
 TEST_F(FailedOver, ACrashReportWithoutATimeDoesNotDateTheOutage) {
   Say('a', 'M', 2000, "Cluster state changed: ok");
   logs_['a'].emplace(20'000, "=== NORN CRASH REPORT: process 7 crashed by signal: 11 (SIGSEGV)\n");

@@ -365,6 +365,13 @@ std::vector<std::string> RemarksOn(const Incident& incident, const Failover& fai
     }
   } else if (has_length && !failover.begin_known && from_timeout) {
     remarks.push_back(SilenceText(incident, failover));
+  } else if (has_length && failover.begin_known &&
+             (failover.primary == Incident::kNoNode ||
+              incident.nodes[failover.primary].sources.empty())) {
+    // Redis and Valkey keep their connections open while they write a crash report.
+    remarks.emplace_back(
+        "This counts from the lost connection. If the primary crashed, it may have stopped "
+        "answering a second or two earlier: its log would tell.");
   }
   if (failover.outcome != Outcome::kNotKnown || !failover.replicas.empty()) return remarks;
   if (failover.declared_ns != Failover::kNever && !WentDown(incident, failover.declared_ns) &&

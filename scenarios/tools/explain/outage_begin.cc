@@ -263,7 +263,7 @@ bool OutageBegin::IsConfirmed(const Event& lost, const FailoverCase& one, int64_
   // It may have had its primary again after its log ends.
   const int64_t ends_ns = std::max(roles_.LastLineOf(lost.node), lost.until_ns);
   if (ends_ns != INT64_MIN && ends_ns + 2 * kRetryNs < until_ns) return false;
-  if (FailsAgain(lost) || lost.IsTimeout()) return true;
+  if (FailsAgain(lost) || (lost.IsTimeout() && !incident_.has_gaps)) return true;
   bool goes_on = false, resets = false;
   std::map<size_t, int64_t> lost_ns;  // by replica
   for (const Event& event : incident_.Between(lost.at_ns - kTogetherNs, until_ns + kSecondNs)) {
