@@ -76,9 +76,14 @@ bool Topology::IsStaleRole(const ClusterNode& sender, const Claim& claim) const 
 
 // T6. Equal epochs are ResolveCollision's.
 bool Topology::Outranks(const ClusterNode& claimant, uint64_t epoch, const SlotSet& slots) const {
+  const History& mine = self_->history;
+  // Two that took the shard over with one epoch: the one with less data may have moved on for a collision with a third.
+  const bool loses_tie =
+      mine.reign != 0 && claimant.history.reign == mine.reign && claimant.history < mine;
   return electorate().norn_rules && self_->owns_slots() && SameShard(claimant, *self_) &&
-         epoch > self_->config_epoch && self_->history.has_data &&
-         claimant.history.reign < self_->history.reign && slots.Intersects(ToSet(self_->slots));
+         epoch > self_->config_epoch && mine.has_data &&
+         (claimant.history.reign < mine.reign || loses_tie) &&
+         slots.Intersects(ToSet(self_->slots));
 }
 
 void Topology::ClaimAgain(TopologyEffects& effects) {

@@ -266,6 +266,22 @@ TEST_F(TopologyTest, AWinnerWithoutALeaseDoesNotOutbidOnHearsay) {  // T6
   EXPECT_TRUE(winner.ApplyClaim(claim, At(2)).follow.has_value());
 }
 
+TEST_F(TopologyTest, OfTwoWinnersOfOneReignTheOneWithMoreDataDoesNotYield) {  // T6
+  Topology winner(Node(1), Shard(1), TopologyOptions{});
+  Fill(winner, 1, 1);
+  winner.DescribeSelf({.norn_level = 1}, {.has_data = true, .reign = 8, .offset = 500}, true,
+                      At(0));
+  winner.Add(MemberNode(4, 1, 1, 1), At(0));
+  Claim claim = ClaimOf(4, 30, ThirdOf(1), 1);
+  claim.description.norn_level = 1;
+  claim.history = {.has_data = true, .reign = 8, .offset = 499};
+  EXPECT_FALSE(winner.ApplyClaim(claim, At(1)).follow.has_value());
+  EXPECT_GT(winner.self().config_epoch, 30u);
+  claim.history.offset = 500;
+  claim.config_epoch = 60;
+  EXPECT_TRUE(winner.ApplyClaim(claim, At(2)).follow.has_value());
+}
+
 // Its reign is told by nobody but itself; a replica that others know as the primary was promoted since it was heard.
 TEST_F(TopologyTest, AReplicaThatTookOverUnheardIsNotOfAnOlderReign) {
   Topology deposed(Node(1), Shard(1), TopologyOptions{});
