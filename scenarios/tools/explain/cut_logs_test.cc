@@ -84,6 +84,32 @@ TEST_F(CutLogs, APrimaryMayServeBetweenTwoPauses) {
   EXPECT_THAT(Headline(), HasSubstr("no primary for at least 0.000 s"));
 }
 
+TEST_F(CutLogs, APauseDoesNotBeginBeforeItsProcess) {
+  Declare(25'000);
+  Elect(25'500);
+  Pause('a', 30'050, 10'000);
+  EXPECT_THAT(Told(), HasSubstr("a stood still"));
+  Say('a', 'M', 30'000, "norn is starting");
+  EXPECT_THAT(Told(), Not(HasSubstr("a stood still")));
+}
+
+TEST_F(CutLogs, WhereThePrimaryIsAGuessOnlyTheWinnersLossDatesTheOutage) {
+  Declare(24'000, 'd');
+  LeaveAGap();
+  Say('e', 'S', 0, "Node configuration loaded, I'm " + Id('e'));
+  Follow('e', 0, 'a');
+  Say('e', 'S', 20'000, "Connection with master lost.");
+  for (const int ms : {20'500, 24'900}) {
+    Say('e', 'S', ms, "Error condition on socket for SYNC: Connection refused");
+  }
+  Declare(25'000);
+  Elect(25'500);
+  ASSERT_TRUE(Last("abce").guessed);
+  EXPECT_THAT(Headline("abce"), HasSubstr("no primary for at least 5.5 s"));
+  Lose(20'000);
+  EXPECT_THAT(Headline("abce"), HasSubstr("no primary for 5.5 s"));
+}
+
 TEST_F(CutLogs, APauseDuringWhichTheNodeWorkedWasAJumpOfItsClock) {
   Pause('c', 26'000, 4000);
   EXPECT_THAT(Told(), HasSubstr("stood still"));
@@ -246,6 +272,16 @@ TEST_F(CutLogs, OfTwoCandidatesInOneEpochEitherMayHaveWrittenALog) {
   EXPECT_EQ(NodeOf("d").id, "");
 }
 
+TEST_F(CutLogs, VotesMayAnswerTheEarlierOfTwoRequestsInOneEpoch) {
+  Say('d', 'S', 25'000, "Starting a failover election for epoch 9.");
+  Say('c', 'M', 25'040, "Failover auth granted to " + Id('7') + " for epoch 9");
+  Say('e', 'S', 24'900, "Starting a failover election for epoch 9.");
+  Read("cd");
+  EXPECT_EQ(NodeOf("d").id, Id('7'));
+  Read("cde");
+  EXPECT_EQ(NodeOf("d").id, "");
+}
+
 // ---- victories ----
 
 TEST_F(CutLogs, ACandidateThatIsResetHasNotTakenOver) {
@@ -268,12 +304,16 @@ TEST_F(CutLogs, APrimaryThatRejoinsAsAReplicaHadNotComeBack) {
   EXPECT_EQ(Last().outcome, Failover::Outcome::kReturned);
   Follow('a', 28'501, 'b');
   EXPECT_NE(Last().outcome, Failover::Outcome::kReturned);
+  Say('a', 'M', 28'600, "Background saving error");
+  EXPECT_NE(Last().outcome, Failover::Outcome::kReturned);
 }
 
 TEST_F(CutLogs, APauseThatIsLoggedJustAfterTheVictoryIsNoSecondHandover) {
   HandOver(20'000);
   Say('a', 'M', 20'050, "Manual failover requested by replica " + Id('b') + ".");
   Say('b', 'M', 30'000, "Cluster state changed: ok");
+  EXPECT_EQ(Last().outcome, Failover::Outcome::kTookOver);
+  Say('a', 'M', 23'000, "Manual failover requested by replica " + Id('b') + ".");
   EXPECT_EQ(Last().outcome, Failover::Outcome::kTookOver);
 }
 

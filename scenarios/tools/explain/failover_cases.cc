@@ -191,9 +191,7 @@ class CaseSorter {
   // Ends the case of a primary that leads its shard again.
   void Returned(size_t primary, int64_t at_ns, bool exact) {
     // A primary that starts again believes in its slots until it hears of its successor.
-    for (const int64_t later_ns : {at_ns + FailoverCase::kClockNs, at_ns + kNewsNs}) {
-      if (roles_.RoleOf(primary, later_ns) == RoleBook::Role::kReplica) return;
-    }
+    if (IsReplicaBy(primary, at_ns, at_ns + kNewsNs)) return;
     book_.state(primary).back_ns = at_ns;
     FailoverCase* const open = book_.OpenOf(primary);
     if (open == nullptr || open->manual || open->of_replica || open->lost_slots) return;
@@ -209,10 +207,17 @@ class CaseSorter {
     if (!book_.state(primary).cluster_down) return false;
     for (const Event& event : incident_.Between(at_ns, at_ns + kManualNs)) {
       if (event.node != primary || event.kind != Kind::kClusterUp) continue;
-      return roles_.RoleOf(primary, event.at_ns + FailoverCase::kClockNs) ==
-             RoleBook::Role::kReplica;
+      return IsReplicaBy(primary, at_ns, event.at_ns + FailoverCase::kClockNs);
     }
     return false;
+  }
+
+  // Tells whether the node is a replica at `until_ns`, or became one after `at_ns` and leads again by then.
+  bool IsReplicaBy(size_t node, int64_t at_ns, int64_t until_ns) const {
+    return roles_.RoleOf(node, until_ns) == RoleBook::Role::kReplica ||
+           std::ranges::any_of(incident_.Between(at_ns + 1, until_ns), [node](const Event& event) {
+             return event.node == node && event.kind == Kind::kIsReplica;
+           });
   }
 
   void Connected(const Event& event) {
@@ -288,11 +293,14 @@ class CaseSorter {
     one.manual = one.begin_known = handover;
   }
 
-  // A primary that stood still pauses for a request that its replica has given up. By a clock that is ahead, it pauses after the victory.
+  // A primary that stood still or was cut off pauses for a request that its replica has given up, or after that one's victory.
   void HandsOver(const Event& event) {
     const NodeState& replica = book_.state(event.about);
-    const bool has_won = replica.promoted_ns > event.at_ns - FailoverCase::kClockNs &&
-                         roles_.RoleOf(event.about, event.at_ns) == RoleBook::Role::kPrimary;
+    const bool still_leads =
+        replica.promoted_ns > std::max(replica.followed_ns, event.at_ns - kManualNs);
+    const bool has_won =
+        (still_leads || replica.promoted_ns > event.at_ns - FailoverCase::kClockNs) &&
+        roles_.RoleOf(event.about, event.at_ns) == RoleBook::Role::kPrimary;
     if (replica.gave_up_ns > event.at_ns - kManualNs || has_won) return;
     AskedByUser(event.about, event.node, event);
   }

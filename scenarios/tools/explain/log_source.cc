@@ -193,9 +193,12 @@ bool RanDuring(const LogSource& source, int64_t paused_ns) {
   constexpr int64_t kEdgeNs = kSecondNs / 5;
   const auto lines = std::span(source.lines).last(std::min(source.lines.size(), kLinesMax));
   return std::ranges::any_of(lines, [&](const LogSource::Line& line) {
+    if (!line.meaning || line.at_ns <= paused_ns + kEdgeNs) return false;
+    if (line.meaning->fact == Fact::kEvent && line.meaning->kind == Incident::Kind::kStarted)
+      return true;
     // Other threads tell of trouble while the first one is blocked.
-    return line.at_ns > paused_ns + kEdgeNs && line.at_ns < source.last_ns - kEdgeNs &&
-           line.meaning && line.meaning->kind < Incident::Kind::kOutOfMemory;
+    return line.at_ns < source.last_ns - kEdgeNs &&
+           line.meaning->kind < Incident::Kind::kOutOfMemory;
   });
 }
 

@@ -108,7 +108,8 @@ void OutageBegin::FindFirstSign(FailoverCase& one) const {
     }
     if (event.at_ns >= one.lost_ns) continue;
     one.lost_ns = event.at_ns;
-    one.begin_known = own || (event.kind == Kind::kLosesPrimary && IsTimely(event, one, known_ns));
+    one.begin_known = own || (event.kind == Kind::kLosesPrimary && IsTimely(event, one, known_ns) &&
+                              IsOfTheWinnersShard(event, one));
   }
 }
 
@@ -223,6 +224,15 @@ bool OutageBegin::IsTimely(const Event& lost, const FailoverCase& one, int64_t k
   const int64_t ahead_ns = FailsAgain(lost) ? kClockNs : kSecondNs;
   return lost.at_ns + ahead_ns < known_ns && !IsLate(lost, one) && !WasAway(lost) &&
          !MayHaveTimedOut(lost, one, known_ns);
+}
+
+// Where the old primary is a guess, another replica's loss dates the outage only if the winner lost its primary then too.
+bool OutageBegin::IsOfTheWinnersShard(const Event& lost, const FailoverCase& one) const {
+  if (!one.guessed || one.outcome != Failover::Outcome::kTookOver) return true;
+  return std::ranges::any_of(incident_.Between(lost.at_ns - kClockNs, lost.at_ns + kClockNs),
+                             [&one](const Event& event) {
+                               return event.kind == Kind::kLosesPrimary && event.node == one.winner;
+                             });
 }
 
 // Tells whether the primary was silent, so that only a timeout whose line is missing can have ended the connection.

@@ -35,6 +35,7 @@ class OutageBegin {
   bool IsReplicaOf(const Event& event, const FailoverCase& one) const;
   bool IsLate(const Event& lost, const FailoverCase& one) const;
   bool IsTimely(const Event& lost, const FailoverCase& one, int64_t known_ns) const;
+  bool IsOfTheWinnersShard(const Event& lost, const FailoverCase& one) const;
   bool MayHaveTimedOut(const Event& lost, const FailoverCase& one, int64_t known_ns) const;
   bool FailsAgain(const Event& lost) const;
   bool WasAway(const Event& lost) const;

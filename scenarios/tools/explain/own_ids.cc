@@ -115,11 +115,13 @@ bool IsFollowedSoon(const std::string& id, int64_t from_ns, const Clues& clues) 
 bool MayBeItsVotes(const std::string& id, const std::vector<int64_t>& votes_ns,
                    const LogSource::Line& request, const Clues& clues) {
   const int64_t first_ns = std::ranges::min(votes_ns);
-  const auto fits = [first_ns](int64_t at_ns) { return std::llabs(first_ns - at_ns) < kVoteNs; };
+  const auto may_be = [first_ns](int64_t at_ns) {
+    return std::llabs(first_ns - at_ns) < kAtOnceNs;
+  };
   const auto winner = clues.winners.find(request.meaning->epoch);
   if (winner != clues.winners.end() && winner->second == id) return false;
-  return fits(request.at_ns) && !IsFollowedSoon(id, first_ns, clues) &&
-         std::ranges::count_if(clues.asked.at(request.meaning->epoch), fits) == 1;
+  return std::llabs(first_ns - request.at_ns) < kVoteNs && !IsFollowedSoon(id, first_ns, clues) &&
+         std::ranges::count_if(clues.asked.at(request.meaning->epoch), may_be) == 1;
 }
 
 // Then an epoch tells whether a victory was that node's, and a coincidence of times does not.
