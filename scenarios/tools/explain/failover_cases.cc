@@ -216,7 +216,8 @@ class CaseSorter {
   bool IsReplicaBy(size_t node, int64_t at_ns, int64_t until_ns) const {
     return roles_.RoleOf(node, until_ns) == RoleBook::Role::kReplica ||
            std::ranges::any_of(incident_.Between(at_ns + 1, until_ns), [node](const Event& event) {
-             return event.node == node && event.kind == Kind::kIsReplica;
+             return event.node == node &&
+                    (event.kind == Kind::kIsReplica || event.kind == Kind::kFollows);
            });
   }
 

@@ -285,6 +285,14 @@ class Finder {
                            event.kind == Kind::kWinsElection;
       if (changes && event.node == one.primary) return false;
     }
+    // Another primary that follows it at its return had led the shard too.
+    for (const Event& event : incident_.Between(one.from_ns(), one.served_ns + kSecondNs)) {
+      if (event.kind == Kind::kIsReplica && !StartsAt(event.node, event.at_ns) &&
+          roles_.RoleOf(event.node, one.from_ns()) == RoleBook::Role::kPrimary &&
+          roles_.PrimaryOf(event.node, event.at_ns + kClockNs) == one.primary) {
+        return false;
+      }
+    }
     return roles_.RoleOf(one.primary, one.from_ns()) == RoleBook::Role::kPrimary &&
            incident_.LivesOn(one.primary, one.served_ns - kClockNs);
   }
