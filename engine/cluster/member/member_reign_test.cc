@@ -129,5 +129,24 @@ TEST(Member, AnImportedSlotStaysWhateverEpochItsSourceHad) {
   }
 }
 
+// The order to take them back is in the replication stream, which the replica may not get before it is elected.
+TEST(Member, AReplicaThatHearsItsPrimaryClaimWhatWasGivenUpSendsNobodyAway) {
+  MemberRoom room(6);
+  room.Form(3);  // 4 follows 1
+  const SlotSet slots = SlotSet::OfRange({SlotId{0}, SlotId{9}});
+  for (const int i : {1, 4}) {
+    room.Of(i).slots().GiveUp(slots, Node(2), room.now());
+    room.Of(i).slots().SetMigrating(SlotId{20}, Node(3));
+  }
+  room.Run(500);
+  ASSERT_EQ(room.Of(4).slots().migrating().size(), 11u);
+  room.Of(1).slots().TakeBack(slots, 0, room.now());
+  room.Run(500);
+  room.Stop(1);
+  ASSERT_TRUE(room.RunUntil(4000, [&] { return room.CanWrite(4); }));
+  EXPECT_EQ(room.Of(4).view().OwnerOf(SlotId{3}), &room.Of(4).view().self());
+  EXPECT_EQ(room.Of(4).slots().migrating(), (OpenSlots::Others{{SlotId{20}, Node(3)}}));
+}
+
 }  // namespace
 }  // namespace norn::cluster
