@@ -94,7 +94,7 @@ TEST_F(CutLogs, APauseDoesNotBeginBeforeItsProcess) {
 }
 
 TEST_F(CutLogs, WhereThePrimaryIsAGuessOnlyTheWinnersLossDatesTheOutage) {
-  Declare(24'000, 'd');
+  Declare(19'000, 'd');
   LeaveAGap();
   Say('e', 'S', 0, "Node configuration loaded, I'm " + Id('e'));
   Follow('e', 0, 'a');
