@@ -78,8 +78,8 @@ bool Topology::IsStaleRole(const ClusterNode& sender, const Claim& claim) const 
 bool Topology::Outranks(const ClusterNode& claimant, uint64_t epoch, const SlotSet& slots) const {
   const History& mine = self_->history;
   // Two that took the shard over with one epoch: the one with less data may have moved on for a collision with a third.
-  const bool loses_tie =
-      mine.reign != 0 && claimant.history.reign == mine.reign && claimant.history < mine;
+  const bool loses_tie = mine.reign != 0 && claimant.history.reign == mine.reign &&
+                         claimant.history < mine && !NORN_PLANTED("B03");
   return electorate().norn_rules && self_->owns_slots() && SameShard(claimant, *self_) &&
          epoch > self_->config_epoch && mine.has_data &&
          (claimant.history.reign < mine.reign || loses_tie) &&
