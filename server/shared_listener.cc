@@ -128,7 +128,7 @@ void SocketListener::Close() {
   if (acceptor_.fiber != nullptr) loop_.fibers().Wake(acceptor_);
   shared_->Leave(this);
   for (const Arrival& arrival : arrivals_) {
-    if (arrival.fd >= 0) shared_->DealAgain(arrival);
+    if (arrival.fd >= 0) shared_->DealAgain(loop_, arrival);
   }
   arrivals_.clear();
 }
@@ -154,7 +154,7 @@ struct SharedListener::Handover : env::Task {
     }
     // Only this executor could remove the member, so it stays while we run.
     if (listener != nullptr) return listener->Deliver(self->arrival);
-    self->shared->DealAgain(self->arrival);
+    self->shared->DealAgain(*EventLoop::Current(), self->arrival);
   }
 
   static void Drop(env::Task* task) {
@@ -251,9 +251,9 @@ void SharedListener::Deal(SocketListener::Arrival arrival) {
   member.loop->PostRemote(handover);
 }
 
-// I2. The calling loop is the one that it was dealt to.
-void SharedListener::DealAgain(SocketListener::Arrival arrival) {
-  if (arrival.fd >= 0) EventLoop::Current()->accepted().fetch_sub(1, std::memory_order_relaxed);
+// I2. A listener may be destroyed after the loops have ended, when no loop is the current one.
+void SharedListener::DealAgain(EventLoop& dealt_to, SocketListener::Arrival arrival) {
+  if (arrival.fd >= 0) dealt_to.accepted().fetch_sub(1, std::memory_order_relaxed);
   Deal(arrival);
 }
 

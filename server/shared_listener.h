@@ -88,8 +88,8 @@ class SharedListener : public std::enable_shared_from_this<SharedListener> {
 
   // Hands it to a member; without members it is closed. Any executor.
   void Deal(SocketListener::Arrival arrival);
-  // The same for one that was dealt to the calling loop's member, which has closed.
-  void DealAgain(SocketListener::Arrival arrival);
+  // The same for one that was dealt to a member that has closed.
+  void DealAgain(EventLoop& dealt_to, SocketListener::Arrival arrival);
 
  private:
   struct Member {

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """What a start says and does: its first clients, the warnings in its log, files that are not what they should be, what its supervisor is told."""
 
+import contextlib
 import os
 import shutil
 import signal
@@ -131,6 +132,24 @@ class Files(unittest.TestCase):
         self.assertIn("appendonly.aof.manifest", self.refused("appendonlydir/appendonly.aof.manifest", "--appendonly", "yes"))
         self.assertIn("nodes.conf", self.refused("nodes.conf", "--cluster-enabled", "yes", "--cluster-port", str(free_port())))
         self.assertIn("users.acl", self.refused("users.acl", "--aclfile", "users.acl"))
+
+    def test_a_start_that_fails_ends_with_its_reason_while_clients_wait(self) -> None:
+        with tempfile.TemporaryDirectory(prefix="norn-start-") as folder:
+            with Server(folder=folder) as server:
+                for part in range(40):
+                    server.ask("MSET", *(word for i in range(500) for word in (f"key{part}.{i}", "v")))
+                server.ask("SAVE")
+            snapshot = os.path.join(folder, "dump.rdb")
+            os.truncate(snapshot, os.path.getsize(snapshot) - 100)
+            for _ in range(12):
+                with Server(folder=folder, wait=False) as server, contextlib.ExitStack() as clients:
+                    connected, deadline = 0, time.monotonic() + 30
+                    while server.alive() and connected < 8 and time.monotonic() < deadline:
+                        with contextlib.suppress(OSError):
+                            clients.enter_context(socket.create_connection((HOST, server.port), 1))
+                            connected += 1
+                        time.sleep(0.001)
+                    self.assertEqual(server.process.wait(30), 1, server.log())
 
     def test_a_log_that_cannot_be_written_is_named_once(self) -> None:
         done = subprocess.run([NORN, "--port", str(free_port()), "--logfile", "/nonexistent/log"], capture_output=True, text=True,
