@@ -35,7 +35,7 @@ struct Config {
   std::string working_dir;  // where the file's relative paths begin (FileAccess::working_dir)
   std::vector<Directive> renames;    // rename-command OLD NEW; NEW "" removes the command
   std::vector<Directive> users;      // user NAME [rule ...]
-  std::vector<Directive> modules;    // loadmodule PATH [arg ...], and defaults of time series
+  std::vector<Directive> modules;    // loadmodule PATH [arg ...]
   std::vector<std::string> remarks;  // on what was read; lines for the log at the start
   bool operator==(const Config&) const = default;
 };

@@ -154,10 +154,6 @@ class Loader {
   absl::Status Keep(Directive& where) {
     const std::string& name = where.words[0];
     const size_t count = where.words.size();
-    if (count == 2 && IsTimeSeriesDefault(name)) {
-      config_.modules.push_back(std::move(where));
-      return absl::OkStatus();
-    }
     const std::optional<ForeignVerdict> foreign =
         count == 2 ? JudgeForeign(name, where.words[1]) : std::nullopt;
     if (foreign) {
@@ -262,7 +258,20 @@ FileContents ReadContents(std::string_view text, const FileAccess& files) {
   Loader(files, config, &contents).Text(text, "", 0).IgnoreError();
   Settle(config.options);
   contents.options = std::move(config.options);
+  contents.users = std::move(config.users);
   return contents;
+}
+
+std::vector<Directive> UsersOfNextStart(std::string_view text, const Config& config,
+                                        const FileAccess& files) {
+  std::vector<Directive> users = ReadContents(text, files).users;
+  for (Directive& line : users) {
+    if (line.file.empty()) line.file = config.file;
+  }
+  for (const Directive& line : config.users) {
+    if (line.file == kCommandLine || line.file == kStdin) users.push_back(line);
+  }
+  return users;
 }
 
 }  // namespace norn::config

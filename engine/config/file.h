@@ -52,6 +52,7 @@ absl::StatusOr<Config> Load(const CommandLine& command_line, std::string_view st
 // REWRITE, which adds what is missing.
 struct FileContents {
   Options options;
+  std::vector<Directive> users;         // `file` is empty for the lines of the text itself
   std::set<std::string_view> included;  // names of rows that an included file sets
   std::set<std::string_view> wrong;     // names of rows with a line that Load refuses
   bool relative_dir = false;            // `dir` depends on where the server starts
@@ -59,6 +60,11 @@ struct FileContents {
 
 // Lines that Load would refuse count for nothing.
 FileContents ReadContents(std::string_view text, const FileAccess& files);
+
+// Returns the user lines that the next start would read: those that config.file, whose text is
+// `text`, and its includes have now, and those of the command line and standard input.
+std::vector<Directive> UsersOfNextStart(std::string_view text, const Config& config,
+                                        const FileAccess& files);
 
 // The text of a fatal error about a kept line (see Directive), for stderr.
 std::string FatalFileError(const Directive& where, std::string_view reason);

@@ -77,13 +77,6 @@ std::optional<ForeignVerdict> JudgeForeign(std::string_view name, std::string_vi
 
 bool IsForeign(std::string_view name) { return Find(name) != nullptr; }
 
-bool IsTimeSeriesDefault(std::string_view name) {
-  return name == "ts-chunk-size-bytes" || name == "ts-compaction-policy" ||
-         name == "ts-duplicate-policy" || name == "ts-encoding" ||
-         name == "ts-ignore-max-time-diff" || name == "ts-ignore-max-val-diff" ||
-         name == "ts-retention-policy";
-}
-
 bool IsTimeSeriesModule(std::string_view path) {
   return path.substr(path.rfind('/') + 1).find("timeseries") != std::string_view::npos;
 }

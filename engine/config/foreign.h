@@ -19,9 +19,7 @@ std::optional<ForeignVerdict> JudgeForeign(std::string_view name, std::string_vi
 // Whether CONFIG REWRITE leaves such a line as it is.
 bool IsForeign(std::string_view name);
 
-// Defaults of time series are kept in Config::modules, for engine/families/timeseries/series_defaults.h: directives with these names,
-// and the `loadmodule` line with such a path.
-bool IsTimeSeriesDefault(std::string_view name);
+// Whether the arguments of a `loadmodule` line with this path are defaults of time series.
 bool IsTimeSeriesModule(std::string_view path);
 
 // An option of a module: "search.reader-threads". It needs the module's loadmodule line.

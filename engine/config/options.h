@@ -320,6 +320,15 @@ struct Options {
   int64_t search_query_string_bytes = 0;
 
   ModuleReplies module_replies{};
+
+  // Defaults of time series, as text for engine/families/timeseries/series_defaults.h; empty: not set.
+  std::string ts_retention_policy;
+  std::string ts_chunk_size_bytes;
+  std::string ts_encoding;
+  std::string ts_duplicate_policy;
+  std::string ts_ignore_max_time_diff;
+  std::string ts_ignore_max_val_diff;
+  std::string ts_compaction_policy;
 };
 
 }  // namespace norn::config

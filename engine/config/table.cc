@@ -330,6 +330,13 @@ constexpr Row kTable[] = {
     {"stream-node-max-entries", "", kMutable, Int(&O::stream_node_max_entries, 100, 0, kLongMax), E::kNone, G::kEncodings, "Entries of one node of a stream; 0: no limit."},
     {"json.max-document-size", "", kMutable, Bytes(&O::json_max_document_size, 0, 0, kLongMax), E::kNone, G::kEncodings, "Size up to which a JSON document may grow; 0: no limit."},
     {"json.max-path-limit", "", kMutable, Int(&O::json_max_path_limit, 128, 0, kIntMax), E::kNone, G::kEncodings, "Arrays and objects that may lie within one another in a JSON document."},
+    {"ts-retention-policy", "", kFixed, Unset(&O::ts_retention_policy), E::kNone, G::kEncodings, "Milliseconds that a new time series keeps its samples; 0: for ever."},
+    {"ts-chunk-size-bytes", "", kFixed, Unset(&O::ts_chunk_size_bytes), E::kNone, G::kEncodings, "Size of the chunks of a new time series."},
+    {"ts-encoding", "", kFixed, Unset(&O::ts_encoding), E::kNone, G::kEncodings, "Encoding of a new time series: compressed or uncompressed."},
+    {"ts-duplicate-policy", "", kFixed, Unset(&O::ts_duplicate_policy), E::kNone, G::kEncodings, "What a second sample with the same time does in a series without a policy of its own."},
+    {"ts-ignore-max-time-diff", "", kFixed, Unset(&O::ts_ignore_max_time_diff), E::kNone, G::kEncodings, "Milliseconds within which a new time series ignores a nearly equal sample."},
+    {"ts-ignore-max-val-diff", "", kFixed, Unset(&O::ts_ignore_max_val_diff), E::kNone, G::kEncodings, "Difference up to which a new time series takes a sample for nearly equal."},
+    {"ts-compaction-policy", "", kFixed, Unset(&O::ts_compaction_policy), E::kNone, G::kEncodings, "Rules of a new time series: aggregator:bucket:retention[:alignment];..."},
 
     {"bf.bloom-capacity", "", kMutable, Int(&O::bf_bloom_capacity, 100, 1, kLongMax), E::kNone, G::kBloom, "Items that a new Bloom filter takes before it grows, where the command does not say."},
     {"bf.bloom-expansion", "", kMutable, Int(&O::bf_bloom_expansion, 2, 0, kUintMax), E::kNone, G::kBloom, "How many times larger each further part of a Bloom filter is; 0: new filters do not grow."},

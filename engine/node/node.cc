@@ -335,16 +335,17 @@ absl::Status Node::RewriteConfig() {
 }
 
 absl::Status Node::RewriteConfigAtZero() {
-  const config::Config config = executors_[0]->state.config;
+  config::Config config = executors_[0]->state.config;
   if (config.file.empty())
     return absl::FailedPreconditionError("The server is running without a config file");
   const absl::StatusOr<std::string> old_text = persist::ReadWhole(env_.disk(), config.file);
   if (!old_text.ok() && !absl::IsNotFound(old_text.status())) return old_text.status();
   const absl::StatusOr<std::string> plain = PlainText(old_text.value_or(""));
   if (!plain.ok()) return plain.status();
+  const config::FileAccess files = ConfigFiles(env_.disk(), config.working_dir);
+  config.users = config::UsersOfNextStart(*plain, config, files);
   const auto user_lines = UserLinesToWrite(config, *executors_[0]->state.users);
   if (!user_lines.ok()) return user_lines.status();
-  const config::FileAccess files = ConfigFiles(env_.disk(), config.working_dir);
   return env_.disk().Replace(config.file, config::Rewrite(*plain, config, *user_lines, &files));
 }
 

@@ -6,7 +6,6 @@
 
 #include "engine/config/config.h"
 #include "engine/config/file.h"
-#include "engine/config/foreign.h"
 #include "engine/config/table.h"
 #include "engine/config/words.h"
 #include "engine/fiber/spawn.h"
@@ -34,10 +33,6 @@ absl::Status SetOption(const std::string& name, const std::string& value, config
   if (name == kRemovedCommand) {  // as "rename-command NAME ''" in a file
     if (!value.empty()) to->renames.push_back({{name, value, ""}, "", 0, ""});
     return CommandNames::Check(to->renames);
-  }
-  if (config::IsTimeSeriesDefault(name)) {
-    to->modules.push_back({{name, value}, "", 0, ""});
-    return absl::OkStatus();
   }
   return net::SetOption(name, value, to->options);
 }

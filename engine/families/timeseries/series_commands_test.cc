@@ -257,7 +257,7 @@ TEST_F(TimeSeries, RepliesMapsAndDoublesInResp3) {
 TEST_F(TimeSeries, TakesDefaultsFromTheConfiguration) {
   Configure({"loadmodule", "/lib/redistimeseries.so", "RETENTION_POLICY", "500",
              "COMPACTION_POLICY", "max:1s:1h"});
-  Configure({"ts-duplicate-policy", "sum"});
+  node().config_value.options.ts_duplicate_policy = "sum";
   ExpectReplies({{"TS.ADD k 1 1 LABELS room a", "1"},
                  {"TS.MADD k 1 2 k 1000 0", "1 1000"},
                  {"TS.MGET WITHLABELS FILTER aggregation=MAX",
@@ -270,7 +270,7 @@ TEST_F(TimeSeries, TakesDefaultsFromTheConfiguration) {
 TEST_F(TimeSeries, PropagatesTimesAndPoliciesSpelledOut) {
   Fill("k", "");
   EXPECT_EQ(TakeRepeated().at(0).words.at(0), "RESTORE");
-  Configure({"ts-duplicate-policy", "max"});
+  node().config_value.options.ts_duplicate_policy = "max";
   Repeat({{"TS.MADD k 1 1 k 2 2", "TS.MADD k 1 1 k 2 2"},
           {"TS.MADD k 2 3 none 1 1", "TS.ADD k 2 3 ON_DUPLICATE max"},
           {"TS.ADD k * 1", "TS.ADD k {now+0} 1"},

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "engine/base/number.h"
 #include "engine/base/words.h"
@@ -77,22 +78,43 @@ bool ApplyDefault(std::string_view name, std::string_view value, SeriesDefaults*
   return name == "num_threads" || name == "oss_global_password";
 }
 
+absl::Status WrongSetting(std::string_view name) {
+  return absl::InvalidArgumentError(
+      fmt::format("The time series setting '{}' is unknown, or has a wrong value", name));
+}
+
+// Takes the name of an option or of a module argument.
+bool ApplySetting(std::string_view spelled, std::string_view value, SeriesDefaults* defaults) {
+  std::string name = Lower(spelled);
+  if (name.starts_with("ts-")) name.erase(0, 3);
+  std::replace(name.begin(), name.end(), '-', '_');
+  return ApplyDefault(name, value, defaults);
+}
+
 }  // namespace
 
 absl::StatusOr<SeriesDefaults> ReadSeriesDefaults(const config::Config& config) {
   SeriesDefaults defaults;
   for (const config::Directive& line : config.modules) {
     const std::vector<std::string>& words = line.words;
-    const bool loads = words[0] == "loadmodule";
-    if (loads && !config::IsTimeSeriesModule(words[1])) continue;
-    for (size_t at = loads ? 2 : 0; at < words.size(); at += 2) {
-      std::string name = Lower(words[at]);
-      if (name.starts_with("ts-")) name.erase(0, 3);
-      std::replace(name.begin(), name.end(), '-', '_');
-      if (at + 1 < words.size() && ApplyDefault(name, words[at + 1], &defaults)) continue;
-      return absl::InvalidArgumentError(
-          fmt::format("The time series setting '{}' is unknown, or has a wrong value", words[at]));
+    if (!config::IsTimeSeriesModule(words[1])) continue;
+    for (size_t at = 2; at < words.size(); at += 2) {
+      if (at + 1 < words.size() && ApplySetting(words[at], words[at + 1], &defaults)) continue;
+      return WrongSetting(words[at]);
     }
+  }
+  const config::Options& options = config.options;
+  const std::pair<std::string_view, std::string_view> settings[] = {
+      {"ts-retention-policy", options.ts_retention_policy},
+      {"ts-chunk-size-bytes", options.ts_chunk_size_bytes},
+      {"ts-encoding", options.ts_encoding},
+      {"ts-duplicate-policy", options.ts_duplicate_policy},
+      {"ts-ignore-max-time-diff", options.ts_ignore_max_time_diff},
+      {"ts-ignore-max-val-diff", options.ts_ignore_max_val_diff},
+      {"ts-compaction-policy", options.ts_compaction_policy},
+  };
+  for (const auto& [name, value] : settings) {
+    if (!value.empty() && !ApplySetting(name, value, &defaults)) return WrongSetting(name);
   }
   return defaults;
 }

@@ -1,6 +1,6 @@
 #pragma once
 // What new series get when their command is silent. The configuration sets it as Redis has it: by directives such as
-// `ts-retention-policy 86400000`, or by the arguments of a `loadmodule redistimeseries.so` line. The last setting of a name counts.
+// `ts-retention-policy 86400000`, or by the arguments of a `loadmodule redistimeseries.so` line. A directive overrides an argument.
 
 #include <cstdint>
 #include <vector>
