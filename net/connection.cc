@@ -18,6 +18,8 @@ constexpr size_t kReadBytes = 16 * 1024;
 constexpr size_t kReadBytesMax = 1024 * 1024;
 // Requests from this length on are few for a read, however long it is, so that other clients do not wait for many.
 constexpr size_t kLongRequestBytes = 1024;
+// Read behind a command that waits. A client that sends more is held back by its transport.
+constexpr size_t kAheadBytesMax = 1024 * 1024;
 constexpr size_t kCommandsAtOnce = 1024;
 constexpr size_t kUnauthenticatedBytesMax = 1024 * 1024;
 // Replies that may wait for a client that never logged in, behind what the transport holds.
@@ -186,7 +188,58 @@ void Connection::MayRest() {
   arrival_.awaited = quiet_->PostWhenReadable(&arrival_);
 }
 
+void Connection::BeginWait() {
+  CHECK(!arrival_.awaited);
+  command_waits_ = true;
+  ReadAhead();
+}
+
+void Connection::EndWait() {
+  command_waits_ = false;
+  if (arrival_.awaited && quiet_->CancelPost()) arrival_.awaited = false;
+  while (arrival_.awaited) state_->env.executor().Yield();
+}
+
+void Connection::ReadAhead() {
+  CHECK(area_ != nullptr);
+  if (arrival_.awaited) return;
+  while (!closing_ && input_.size() < kAheadBytesMax) {
+    env::IoResult result = stream_->Read({}, Instant::Past());  // a silent client needs no buffer
+    if (result.ok()) {
+      result = stream_->Read({input_.Reserve(kReadBytes), kReadBytes}, Instant::Past());
+    }
+    if (result.code == env::IoCode::kDeadline) {
+      arrival_.awaited = command_waits_ && quiet_ != nullptr && quiet_->PostWhenReadable(&arrival_);
+      return;
+    }
+    if (!result.ok()) return Kill(false);
+    input_.Commit(result.bytes);
+    CountInput(result.bytes);
+  }
+}
+
+bool Connection::ProcessAhead(WorkArea& area) {
+  while (!input_.empty()) {
+    area.input.Append(input_.view());
+    input_.Clear();
+    if (WantsFeed() || session_.close_after_reply) break;
+    if (!Process(area)) return false;
+  }
+  return true;
+}
+
+void Connection::CountInput(size_t bytes) {
+  session_.net_input_bytes += bytes;
+  state_->stats.net_input_bytes += bytes;
+  ++state_->stats.reads_processed;
+  session_.last_interaction = state_->env.clock().Now();
+}
+
 void Connection::OnArrival() {
+  if (command_waits_) {
+    arrival_.awaited = false;
+    return ReadAhead();
+  }
   // Without memory for a stack it is tried again each second.
   unattended_ = rests_ && !keeper_->Attend(*this);
   arrival_.awaited = unattended_;
@@ -216,7 +269,7 @@ bool Connection::ServeInput() {
   MoveInput(input_, area->input);
   bool alive = true;
   for (bool more = true; alive && more && !WantsFeed();) {
-    alive = ReadOnce(*area, &more) && Process(*area);
+    alive = ReadOnce(*area, &more) && Process(*area) && ProcessAhead(*area);
     if (alive && more) state_->env.executor().Yield();
   }
   area_ = nullptr;
@@ -240,10 +293,7 @@ bool Connection::ReadOnce(WorkArea& area, bool* more) {
   if (result.code == env::IoCode::kDeadline) return true;
   if (!result.ok()) return false;
   area.input.Commit(result.bytes);
-  session_.net_input_bytes += result.bytes;
-  state_->stats.net_input_bytes += result.bytes;
-  ++state_->stats.reads_processed;
-  session_.last_interaction = state_->env.clock().Now();
+  CountInput(result.bytes);
   if (area.input.size() > kReadBytes) CountMemory();  // a long request, not a moment's work
   return WithinQueryLimit(area);
 }
@@ -433,10 +483,10 @@ void Connection::Tick() {
   if (!std::exchange(keeps_alive_, true)) {
     stream_->SetKeepAlive(env::KeepAlive{static_cast<int>(state_->options().tcp_keepalive)});
   }
-  // A client that went away while its fiber is parked in a command: nobody else looks.
-  if (session_.blocked_call != nullptr) {
-    const env::IoCode code = stream_->Read({}, Instant::Past()).code;
-    if (code == env::IoCode::kEof || code == env::IoCode::kReset) return Kill(false);
+  // For WAIT, and for streams that cannot tell when they are readable.
+  if (session_.blocked_call != nullptr || command_waits_) {
+    ReadAhead();
+    if (closing_) return;
   }
   if (IsOverLimit()) return CloseOverLimit();
   if (unattended_) OnArrival();
@@ -509,11 +559,14 @@ void Connection::RefreshSizes() {
                                  ? input.capacity()
                                  : std::min(input.capacity(), 2 * input.size() + kReadBytes);
   session_.query_buffer_free_bytes = input_bytes - input.size();
+  const size_t ahead_bytes = area_ != nullptr ? input_.size() : 0;
+  session_.query_buffer_bytes += ahead_bytes;
   session_.output_pending_bytes = UnsentBytes();
   session_.output_buffer_bytes = output_.capacity_bytes() + pushes_.capacity();
   session_.output_buffer_peak_bytes = output_.peak_bytes();
-  session_.memory_bytes = sizeof(Connection) + input_bytes + session_.output_buffer_bytes +
-                          session_.transaction.queued_bytes + NameBytes();
+  session_.memory_bytes = sizeof(Connection) + input_bytes + ahead_bytes +
+                          session_.output_buffer_bytes + session_.transaction.queued_bytes +
+                          NameBytes();
 }
 
 // They are many sometimes, and change seldom.

@@ -69,7 +69,7 @@ class Connection : public ClientHandle, private ReplySink {
   void TakePushes(ByteBuffer& replies) override;
 
  private:
-  // Posted when a client that rests, or is about to, has something to read.
+  // Posted when a client that rests, is about to, or waits in a command has something to read.
   struct Arrival : env::Task {
     Connection* connection = nullptr;
     bool awaited = false;
@@ -94,6 +94,14 @@ class Connection : public ClientHandle, private ReplySink {
   bool WithinQueryLimit(const WorkArea& area);
   bool Drain() override;
   bool Gone() const override { return closing_; }
+  void BeginWait() override;
+  void EndWait() override;
+  // Reads what a client sends behind a command that waits, since the end of the connection shows
+  // only after those bytes; closes the connection at that end. Never parks.
+  void ReadAhead();
+  // Runs what ReadAhead has read.
+  bool ProcessAhead(WorkArea& area);
+  void CountInput(size_t bytes);
   void OnHttp() override;
   HeldReplies* held_replies() override;
   void SetDurability(Durability durability) override { durability_ = durability; }
@@ -121,7 +129,7 @@ class Connection : public ClientHandle, private ReplySink {
   env::QuietStream* const quiet_;  // the same; null: it always needs a fiber
   Session session_;
   RespParser parser_;
-  ByteBuffer input_;  // an incomplete command's bytes, while none are being read
+  ByteBuffer input_;  // an incomplete command's bytes; while commands run, what was read ahead
   Output output_;
   OutputLimiter limiter_;
   WorkArea* area_ = nullptr;   // while commands run
@@ -135,6 +143,7 @@ class Connection : public ClientHandle, private ReplySink {
   Arrival arrival_;
   bool keeps_alive_ = false;        // since its first tick: a short connection needs none
   bool waits_ = false;              // the fiber is parked for input
+  bool command_waits_ = false;      // between BeginWait and EndWait
   bool rests_ = false;              // there is no fiber
   bool unattended_ = false;         // ... and there was no memory for one
   bool was_authenticated_ = false;  // once at least

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <utility>
 
 #include "engine/base/check.h"
 #include "server/errno_status.h"
@@ -185,6 +186,8 @@ bool SocketStream::AwaitReadable(Instant deadline, IoResult* result) {
 bool SocketStream::PostWhenReadable(env::Task* task) {
   return !reset_ && loop_->PostWhenReadable(watch_, task);
 }
+
+bool SocketStream::CancelPost() { return std::exchange(watch_.arrival, nullptr) != nullptr; }
 
 bool SocketStream::Detach() { return !reset_ && loop_->Unwatch(watch_); }
 

@@ -42,6 +42,7 @@ class SocketStream : public env::QuietStream {
   std::string LocalAddress() const override;
   void SetKeepAlive(env::KeepAlive keep_alive) override;
   bool PostWhenReadable(env::Task* task) override;
+  bool CancelPost() override;
   bool Detach() override;
   void Attach() override;
   int Number() const override { return watch_.closed ? -1 : watch_.fd; }

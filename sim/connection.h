@@ -27,6 +27,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <span>
+#include <utility>
 #include <vector>
 
 namespace norn::sim {
@@ -70,8 +71,8 @@ class Connection final : private EventTarget {
   bool MayMove(End end) const;
   // Gives the end to the current executor of its host.
   void MoveHere(End end);
-  // Its stream is gone.
-  void ForgetTask(End end) { at(end).arrival = nullptr; }
+  // Returns whether a task was waiting for the end to become readable.
+  bool ForgetTask(End end) { return std::exchange(at(end).arrival, nullptr) != nullptr; }
   void ShutdownWrite(End end);
   void Close(End end);
   void SetKeepAlive(End end, int idle_s);

@@ -29,6 +29,7 @@ class SimStream final : public env::QuietStream {
   bool PostWhenReadable(env::Task* task) override {
     return connection_->PostWhenReadable(end_, task);
   }
+  bool CancelPost() override { return connection_->ForgetTask(end_); }
   bool Detach() override { return connection_->MayMove(end_); }
   void Attach() override { connection_->MoveHere(end_); }
   void ShutdownWrite() override { connection_->ShutdownWrite(end_); }

@@ -36,6 +36,23 @@ TEST_P(EnvContract, ATaskTellsOfBytesAndOfTheEndWhenNoFiberReads) {
   });
 }
 
+TEST_P(EnvContract, ATaskThatWasTakenBackIsNotPosted) {
+  Run(1, [&](Env& env) {
+    StreamPair pair = Connected(env);
+    ASSERT_TRUE(pair.client && pair.server);
+    QuietStream* const quiet = QuietStream::Of(*pair.server);
+    if (quiet == nullptr) return;  // a world of another release
+    CountingTask task;
+    ASSERT_TRUE(quiet->PostWhenReadable(&task));
+    EXPECT_TRUE(quiet->CancelPost());
+    EXPECT_FALSE(quiet->CancelPost());
+    EXPECT_EQ(WriteAll(*pair.client, "abc"), IoCode::kOk);
+    EXPECT_EQ(ReadUpTo(*pair.server, 3), "abc");
+    Sleep(env, Duration::Millis(5));
+    EXPECT_EQ(task.ran, 0);
+  });
+}
+
 TEST_P(EnvContract, AFiberThatWaitsForBytesMakesWayForATask) {
   Run(1, [&](Env& env) {
     StreamPair pair = Connected(env);

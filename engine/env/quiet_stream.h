@@ -16,6 +16,8 @@ class QuietStream : public Stream {
   // Until then no fiber may read, and the task must live, or longer than the stream. False, and nothing has changed: a Read would not
   // park now, or there is no such way. Never parks.
   virtual bool PostWhenReadable(Task* task) = 0;
+  // Takes that task back. Returns false if there is none, or it is posted already. Never parks.
+  virtual bool CancelPost() = 0;
 
   // Takes the stream from its executor; no byte is lost in either direction. Until Attach it may only be destroyed. Returns false if
   // that is not possible now, and the stream stays usable. Requires: no fiber is inside, and no task waits. Never parks.

@@ -370,6 +370,10 @@ void Dispatcher::NoteSingle(const Prepared& prepared, const Session& session, Re
   if (out.size() <= reply_begin_) return;  // CLIENT REPLY OFF
   const bool ran = !prepared.refused && !session.transaction.open;
   if (ran && TouchesData(prepared.ref)) return held_->Hold(prepared.ref);
+  // An error after the gates, such as ASK for WATCH or a queued command, tells which keys are here.
+  const bool tells_of_keys = !prepared.refused && out.view()[reply_begin_] == '-' &&
+                             prepared.ref.has_slot() && !prepared.ref.spec->Has(kPubSub);
+  if (tells_of_keys) return held_->Hold(prepared.ref);
   held_->Keep(out.view().substr(reply_begin_));
 }
 
@@ -448,7 +452,7 @@ void Dispatcher::RunSingleNow(Prepared& prepared, Session& session, ReplyWriter&
   const CommandSpec& spec = *command.spec;
   session.last_command = &spec;
   session.wrote |= Reaches(spec) || spec.placement == Placement::kDispatcher;
-  AwaitPause(command, session);
+  if (!AwaitPause(command, session)) return;
   if (session.transaction.open && !spec.Has(kNotQueued)) {
     const bool goes_home =
         spec.place != nullptr && spec.PlacementOf(command.Words()) == Placement::kHome;
@@ -532,7 +536,7 @@ bool Dispatcher::TakeTokens(CommandRef& command, const std::vector<uint32_t>& sh
     const PauseMode pause = state_.PauseInForce().mode;
     if (pause != PauseMode::kNone && HeldByPause(FlagsOf(command, session), pause)) {
       tokens.Release();
-      AwaitPause(command, session);
+      if (!AwaitPause(command, session)) return false;
       continue;
     }
     if (!IsHeld(command, session)) return true;
@@ -644,7 +648,9 @@ void Dispatcher::AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& to
   // What stands before it in the pipeline is answered.
   if (!sink_->Drain()) blocked.Unblock(BlockedCall::End::kClosed);
   reply_begin_ = reply.out().size();
+  sink_->BeginWait();
   blocked.Await();
+  sink_->EndWait();
   runner_.RestartClock();
   session.wrote |= Reaches(*command.spec);
   if (blocked.served()) return reply.Raw(blocked.reply());
@@ -713,16 +719,20 @@ uint64_t Dispatcher::FlagsOf(const CommandRef& command, const Session& session) 
   return FlagsWithQueue(*command.spec, session);
 }
 
-void Dispatcher::AwaitPause(const CommandRef& command, Session& session) {
-  if (session.from_primary) return;
+bool Dispatcher::AwaitPause(const CommandRef& command, Session& session) {
+  if (session.from_primary) return true;
   for (Pause pause = state_.PauseInForce(); pause.mode != PauseMode::kNone;
        pause = state_.PauseInForce()) {
-    if (!HeldByPause(FlagsOf(command, session), pause.mode)) return;
+    if (!HeldByPause(FlagsOf(command, session), pause.mode)) return true;
     session.paused = true;
-    state_.paused_fibers.Wait(pause.until);
+    sink_->BeginWait();
+    if (!sink_->Gone()) state_.paused_fibers.Wait(pause.until);
+    sink_->EndWait();
     session.paused = false;
     runner_.RestartClock();
+    if (sink_->Gone()) return false;
   }
+  return true;
 }
 
 }  // namespace norn

@@ -39,6 +39,10 @@ class ReplySink {
   virtual bool Drain() = 0;
   // The client is gone: what is made for it only is not worth going on with.
   virtual bool Gone() const { return false; }
+  // Between these two a command waits, and the end of the connection is noticed as it arrives: the
+  // client is Gone then, and its blocked call ends. BeginWait never parks; EndWait may.
+  virtual void BeginWait() {}
+  virtual void EndWait() {}
   // The client says what only a browser says (IsHttp): it is to be closed now, without a reply. Never parks.
   virtual void OnHttp() {}
   // Returns where to note what the next replies depend on; null: they do not wait for a commit.
@@ -125,8 +129,9 @@ class Dispatcher {
   // Parks until the wait that it asked for has ended, and replies. Requires the tokens, and gives them back.
   void AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& tokens, Session& session,
                  ReplyWriter& reply);
-  // Waits while CLIENT PAUSE, a failover or the node's end holds the command back.
-  void AwaitPause(const CommandRef& command, Session& session);
+  // Waits while CLIENT PAUSE, a failover or the node's end holds the command back. Returns false
+  // if the client has left meanwhile: the command must not run.
+  bool AwaitPause(const CommandRef& command, Session& session);
   // What a pause of writes asks for.
   uint64_t FlagsOf(const CommandRef& command, const Session& session) const;
   // Its slot is being handed over to another node.

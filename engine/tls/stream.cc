@@ -239,6 +239,11 @@ bool Stream::PostWhenReadable(env::Task* task) {
          quiet->PostWhenReadable(task);
 }
 
+bool Stream::CancelPost() {
+  env::QuietStream* const quiet = env::QuietStream::Of(*transport_);
+  return quiet != nullptr && quiet->CancelPost();
+}
+
 bool Stream::Detach() {
   env::QuietStream* const quiet = env::QuietStream::Of(*transport_);
   const bool at_rest = open_ && !closed_ && !flushing_ && unsent_.empty() && sending_.empty();

@@ -54,6 +54,7 @@ class Stream : public env::QuietStream {
   void SetKeepAlive(env::KeepAlive keep_alive) override { transport_->SetKeepAlive(keep_alive); }
   int Number() const override { return transport_->Number(); }
   bool PostWhenReadable(env::Task* task) override;
+  bool CancelPost() override;
   bool Detach() override;
   void Attach() override;
 
