@@ -51,6 +51,8 @@ class Handshake {
   Action Begin();
   // A line from the primary, without its line end.
   Action OnLine(std::string_view line);
+  // Tells whether the last bytes to send were PSYNC: the login is complete, and data moves next.
+  bool asks_for_data() const { return step_ == Step::kPsync; }
 
  private:
   enum class Step : uint8_t { kPing, kAuth, kPort, kAddress, kCapabilities, kVersion, kPsync };

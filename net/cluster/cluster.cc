@@ -131,6 +131,7 @@ absl::Status Cluster::Remember() {
     if (line.id != primary || !reachable || line.ip.empty()) continue;
     const bool tls = options().tls_replication;
     node_.replication_host().SetStartsAsReplica();
+    ExpectPrimary(primary);
     replication_.SetFirstPrimary(line.ip.str(), tls ? line.tls_port : line.tcp_port);
   }
   return absl::OkStatus();

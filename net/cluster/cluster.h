@@ -128,6 +128,8 @@ class Cluster : public ClusterControl,
   void NoteSoon(uint64_t version);
   void RunNotes();
   void Follow(const cluster::member_action::Follow& follow);
+  // Has the link take data only from that node.
+  void ExpectPrimary(const cluster::NodeId& id);
   // After a change of tls-replication: the primary has another port for it.
   void FollowAtOtherPort();
   void DropSlots(const cluster::SlotSet& slots) override { DropSlots(slots, Spare::kNothing); }

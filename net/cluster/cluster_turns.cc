@@ -93,9 +93,19 @@ void Cluster::Follow(const action::Follow& follow) {
   open_slots_told_at_ = -1;
   // S6 of sync_keeper.h: another shard's data will replace this node's.
   if (!follow.same_shard) replication_.sync().data_id().Discard();
+  ExpectPrimary(member_->view().self().primary);
   replication_.FollowOfShard(follow.ip, tls ? follow.tls_port : follow.port);
   if (!follow.same_shard) replication_.sync().data_id().Renew();
   turning_ = false;
+}
+
+void Cluster::ExpectPrimary(const cluster::NodeId& id) {
+  const auto is_on_bus_at = [this, id](std::string_view host) {
+    if (member_ == nullptr) return false;
+    const cluster::ClusterNode* const node = member_->view().Find(id);
+    return node != nullptr && node->endpoint.ip == host && member_->AnswersOnLink(id);
+  };
+  replication_.ExpectPrimary({.id = std::string(id.view()), .is_on_bus_at = is_on_bus_at});
 }
 
 void Cluster::FollowAtOtherPort() {

@@ -116,6 +116,7 @@ void SlotImports::OnEstablish(const ClusterCall& call) {
   const std::optional<SlotSet> slots = SlotsFrom(call, 5);
   if (!NodeId::Parse(name) || !source || !slots) return call.reply.Error("ERR syntax error");
   const cluster::Topology& view = ground_.member()->view();
+  if (view.self().told.witness) return call.reply.Error(cluster::kWitnessHoldsNoData);
   for (const SlotId slot : *slots) {
     const ClusterNode* owner = view.OwnerOf(slot);
     if (owner == nullptr || owner->id != *source) {

@@ -212,6 +212,9 @@ Handshake::Action ReplicaLink::Talk(Link& link, Handshake handshake) {
   Handshake::Action action = handshake.Begin();
   bool answered = false;
   for (;;) {
+    if (action.verdict == Handshake::Verdict::kSend && handshake.asks_for_data()) {
+      if (const auto why = CheckIdentity(link)) return {Handshake::Verdict::kFailed, *why, -1};
+    }
     if (action.verdict == Handshake::Verdict::kSend && !Send(link, action.text)) {
       return {Handshake::Verdict::kFailed, "the connection was lost", -1};
     }
@@ -227,6 +230,28 @@ Handshake::Action ReplicaLink::Talk(Link& link, Handshake handshake) {
       log().Notice("Primary replied to PING, replication can continue...");
     }
   }
+}
+
+std::optional<std::string> ReplicaLink::CheckIdentity(Link& link) {
+  if (!expected_) return std::nullopt;
+  if (!Send(link, RespCommand({"CLUSTER", "MYID"}))) return "the connection was lost";
+  std::optional<std::string> line = link.reader.ReadLine();
+  const bool has_id = line && line->starts_with('$');
+  if (has_id) line = link.reader.ReadLine();
+  if (!line) return std::string(link.reader.error());
+  if (has_id && *line == expected_->id) return std::nullopt;
+  constexpr size_t kShownBytesMax = 128;
+  const std::string answer = QuoteWord(std::string_view(*line).substr(0, kShownBytesMax));
+  const bool may_not_ask = line->starts_with("-NOPERM") || line->starts_with("-ERR unknown");
+  if (may_not_ask && expected_->is_on_bus_at(status_.host)) {
+    log().Warning(
+        "The primary does not tell its node id ({}): relying on the cluster bus, which has node {} "
+        "at that address. Allow CLUSTER MYID for primaryuser.",
+        answer, expected_->id);
+    return std::nullopt;
+  }
+  return fmt::format("the server at {}:{} is not known to be node {}: CLUSTER MYID gives {}",
+                     status_.host, status_.port, expected_->id, answer);
 }
 
 // ---- the stream ----

@@ -4,9 +4,12 @@
 //
 // One fiber of executor 0 for each target; every other call comes from executor 0 too.
 
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "engine/fiber/wait_queue.h"
 #include "engine/node/node.h"
@@ -37,6 +40,13 @@ class LinkOwner {
   virtual void OnFailoverAnswer(std::string_view refusal) = 0;
 };
 
+// In a cluster: the node that the link must reach, whichever server has its address.
+struct ExpectedPrimary {
+  std::string id;
+  // Tells whether the cluster bus reaches that node at this host now. Never parks.
+  std::function<bool(std::string_view host)> is_on_bus_at;
+};
+
 class ReplicaLink {
  public:
   ReplicaLink(Node& node, ReplicationHost& host, PrimaryStream& stream, SyncReplication& sync,
@@ -44,6 +54,8 @@ class ReplicaLink {
 
   // Begins. `failover`: asks the target to take over. Requires: not following.
   void Follow(std::string host, int64_t port, bool failover);
+  // Holds for every connection that is made from now on.
+  void Expect(ExpectedPrimary primary) { expected_ = std::move(primary); }
   // Ends, with the last command of the stream applied and counted. Parks. Idempotent.
   void Stop();
 
@@ -92,6 +104,8 @@ class ReplicaLink {
   bool JudgeFailover(const Handshake::Action& action, Course* course);
   HandshakeFacts Facts();
   Handshake::Action Talk(Link& link, Handshake handshake);
+  // Asks the server which node it is. Returns why no data may be taken from it. Requires: logged in.
+  std::optional<std::string> CheckIdentity(Link& link);
   bool LoadCopy(Link& link, std::string primary_id, StreamOffset offset);
   bool LoadDualChannel(Link& link);
   void GatherStream(Link& link, const bool& gathering);
@@ -127,6 +141,7 @@ class ReplicaLink {
   TlsEndpoint& tls_;
   LinkOwner& owner_;
   LinkStatus status_;
+  std::optional<ExpectedPrimary> expected_;
   uint64_t generation_ = 0;
   uint64_t link_generation_ = 0;  // in which the main link was made
   uint64_t received_bytes_ = 0;

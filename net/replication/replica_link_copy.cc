@@ -209,6 +209,10 @@ bool ReplicaLink::OpenCopyChannel(Link& copy, std::string* end_offset_line) {
       return false;
     }
   }
+  if (const std::optional<std::string> why = CheckIdentity(copy)) {
+    log().Warning("The snapshot connection is not used: {}", *why);
+    return false;
+  }
   if (!Send(copy, RespCommand({"SYNC"}))) return false;
   status_.state = LinkState::kTransfer;
   for (;;) {

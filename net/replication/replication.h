@@ -62,6 +62,7 @@ class Replication : public ReplicationControl, private LinkOwner {
   DataPosition Position();
   // Park. Nothing happens when it is so already.
   void FollowOfShard(const std::string& host, int64_t port) { ChangeRole(host, port, kCluster); }
+  void ExpectPrimary(ExpectedPrimary primary) { link_.Expect(std::move(primary)); }
   void BecomePrimaryOfShard() { ChangeRole("", 0, kCluster); }
   // Whom Start follows, by an earlier life's word, where `replicaof` names nobody: so that the history of the data that is loaded
   // goes on as a replica's. Before the data is read.

@@ -209,6 +209,9 @@ void Replicate(const ClusterCall& call) {
   if (!node->is_primary()) {
     return call.reply.Error("ERR I can only replicate a master, not a replica.");
   }
+  if (self.primary != node->id && (self.told.witness || node->told.witness)) {
+    return call.reply.Error(kWitnessHoldsNoData);
+  }
   if (self.is_primary() && (self.owns_slots() || call.host.KeyCount() > 0)) {
     return call.reply.Error(
         "ERR To set a master the node must be empty and without assigned slots.");

@@ -27,6 +27,10 @@
 
 namespace norn::cluster {
 
+// The reply to an order that would give a witness slots, a replica or a primary.
+inline constexpr std::string_view kWitnessHoldsNoData =
+    "ERR A witness (cluster-witness) holds no data: it takes no slots and does not replicate";
+
 // What subcommands ask of the node around the member. Those about keys are asked only by subcommands of Placement::kAllShards (engine/command/command.h), so that
 // every shard's token is held.
 class ClusterHost {

@@ -44,6 +44,7 @@ void Carry(const ClusterCall& call, const SlotSet& slots, Change change) {
   if (!self.is_primary() && change == Change::kAdd) {
     return call.reply.Error("ERR Please use ADDSLOTS only with masters.");
   }
+  if (self.told.witness && change == Change::kAdd) return call.reply.Error(kWitnessHoldsNoData);
   call.member.Do(input::SetOwner{
       .slots = slots, .owner = change == Change::kAdd ? self.id : NodeId(), .now = call.now});
   if (change == Change::kAdd) {
@@ -180,6 +181,13 @@ bool MayAssign(const ClusterCall& call, SetSlotWords& words) {
   return false;
 }
 
+// Tells whether the order would bring the slot to a witness.
+bool GoesToWitness(const Topology& view, const SetSlotWords& words) {
+  const ClusterNode* const taker =
+      words.action == SetSlotWords::Action::kImporting ? &view.self() : words.node;
+  return taker != nullptr && taker->told.witness && view.OwnerOf(words.slot) != taker;
+}
+
 std::optional<SetSlotWords> ParseSetSlot(const ClusterCall& call) {
   using Action = SetSlotWords::Action;
   // A primary's order is repeated by its replicas.
@@ -209,6 +217,10 @@ std::optional<SetSlotWords> ParseSetSlot(const ClusterCall& call) {
     call.reply.Error("ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP");
   }
   if (!good || !ParseTimeout(call, options_at, &words.timeout)) return std::nullopt;
+  if (!call.session.from_primary && GoesToWitness(call.member->view(), words)) {
+    call.reply.Error(kWitnessHoldsNoData);
+    return std::nullopt;
+  }
   return words;
 }
 

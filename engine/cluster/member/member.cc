@@ -289,7 +289,7 @@ void Member::Forget(const NodeId& id, Instant now) {
 }
 
 void Member::Replicate(const NodeId& primary, Instant now) {
-  if (ground_.self().primary == primary) return;
+  if (ground_.self().primary == primary) return reactions_.ConnectToPrimary(/*same_shard=*/true);
   reactions_.Apply(ground_.view->FollowPrimary(primary), now);
   reactions_.JudgeState(now);
 }

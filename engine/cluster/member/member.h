@@ -109,6 +109,7 @@ class Member {
   // ---- what others must know ----
   const Topology& view() const { return *ground_.view; }
   FailureDetector& detector() { return *ground_.detector; }
+  bool AnswersOnLink(const NodeId& id) const { return ground_.detector->AnswersOnLink(id); }
   const Election& election() const { return *ground_.election; }
   const MemberOptions& options() const { return ground_.options; }
   const FileVersions& file_versions() const { return ground_.file; }

@@ -49,6 +49,7 @@ void Reactions::Apply(const TopologyEffects& effects, Instant now) {
   if (effects.became_primary) ground_.Do(member_action::BecomePrimary{.elected = false});
   if (effects.follow) {
     if (speaker_.told().primary.empty()) speaker_.NameSuccessor(effects.follow->primary);
+    ground_.election->OnFollow();
     Follow(effects.follow->same_shard);
   }
   if (effects.tell_everyone) speaker_.TellEveryone(now);
@@ -134,6 +135,11 @@ void Reactions::Follow(bool same_shard) {
   if (NORN_PLANTED("B01") && !same_shard && primary != nullptr) {
     ground_.lineage.RaiseReign(primary->history.reign);
   }
+  ConnectToPrimary(same_shard);
+}
+
+void Reactions::ConnectToPrimary(bool same_shard) {
+  const ClusterNode* primary = ground_.view->Find(ground_.self().primary);
   if (primary == nullptr || primary->endpoint.ip.empty()) return;  // until it is known
   ground_.Do(member_action::Follow{.ip = primary->endpoint.ip,
                                    .port = primary->endpoint.port,

@@ -27,6 +27,8 @@ class Reactions {
   void JudgeState(Instant now);
   // This node's primary is another, or elsewhere.
   void Follow(bool same_shard);
+  // Only its link: one that is up stays, one that waits for an order begins again.
+  void ConnectToPrimary(bool same_shard);
   // Forgets the imports from before this link to the primary, which tells anew those that are still open.
   void OnSynced();
   // Keys of slots that went to others: the word of their going may have come before that of their deletion.

@@ -196,6 +196,12 @@ bool FailureDetector::IsGone(const NodeId& id) const {
   return facts != nullptr && facts->gone;
 }
 
+bool FailureDetector::AnswersOnLink(const NodeId& id) const {
+  const Facts* facts = Known(id);
+  return facts != nullptr && facts->link_up && facts->heard_at &&
+         *facts->heard_at >= facts->link_since;
+}
+
 FailureDetector::Absence FailureDetector::AbsenceOf(const NodeId& id) const {
   const Facts* facts = Known(id);
   if (facts == nullptr || !facts->gone) return {};

@@ -136,6 +136,8 @@ class FailureDetector {
   uint32_t ReportsAbout(const NodeId& id, Instant now);
   // The process is known to be gone, by this node's own attempts: its promises bind nobody any more.
   bool IsGone(const NodeId& id) const;
+  // This node's link to it is up, and it was heard since that link was made.
+  bool AnswersOnLink(const NodeId& id) const;
   // From when on attempts to reach its process were refused, and the last of them; Instant::Past(): it is not gone.
   struct Absence {
     Instant since = Instant::Past();

@@ -57,8 +57,10 @@ TopologyEffects Topology::ApplyClaim(const Claim& claim, Instant now) {
 bool Topology::IsStaleRole(const ClusterNode& sender, const Claim& claim) const {
   if (!claim.replica_of.empty()) {
     const ClusterNode* const target = Find(claim.replica_of);
-    return sender.is_primary() && target != nullptr && SameShard(sender, *target) &&
-           claim.config_epoch < sender.config_epoch;
+    if (!sender.is_primary() || target == nullptr || !SameShard(sender, *target)) return false;
+    // An epoch without slots is no evidence of a takeover: a replica keeps its own through a reset.
+    const bool target_leads = target->is_primary() && target->owns_slots() && !sender.owns_slots();
+    return !target_leads && claim.config_epoch < sender.config_epoch;
   }
   // Its own words, over another connection. A node of Valkey may come back with an epoch of old: it does not wait for its disk.
   if (sender.is_primary()) {
@@ -302,7 +304,15 @@ void Topology::AfterLosingSlots(ClusterNode& claimant, uint64_t epoch, bool lost
   const bool leads_us = same_shard && self_->primary != claimant.id && !mine->owns_slots() &&
                         (mine->config_epoch < epoch || claimant.owns_slots());
   if (!lost_mine && !leads_us) return;
-  if (mine->owns_slots() || !(same_shard || options_.allow_replica_migration)) return;
+  if (mine->owns_slots()) return;
+  if (!same_shard) {
+    // The shard has not lost its last slot if a successor holds others.
+    for (const ClusterNode* member : MembersOf(self_->shard)) {
+      if (member == self_ || !member->is_primary() || !member->owns_slots()) continue;
+      return AfterLosingSlots(*Mutable(member->id), member->config_epoch, true, effects);
+    }
+    if (!options_.allow_replica_migration) return;
+  }
   NORN_COVER("slots_lost_to_shard");
   if (!same_shard) NORN_COVER("last_slot_moved");
   effects.follow = TopologyEffects::Follow{claimant.id, same_shard};

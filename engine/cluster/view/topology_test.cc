@@ -61,6 +61,25 @@ TEST_F(TopologyTest, GreaterEpochTakesSlotsAndSmallerIsCorrected) {
   EXPECT_EQ(view_.OwnerOf(SlotId{5000})->id, Node(3));
 }
 
+TEST_F(TopologyTest, AReplicaThatWasResetIsBelievedWhenItFollowsAgain) {
+  view_.Add(MemberNode(4, 2, 2), At(0));
+  view_.ApplyClaim(ClaimOf(4, 7, {}, 2), At(1));  // its own epoch is greater than its primary's
+  ASSERT_TRUE(view_.Find(Node(4))->is_primary());
+  view_.ApplyClaim(ReplicaClaim(4, 2, 2, 2), At(2));
+  EXPECT_EQ(view_.Find(Node(4))->primary, Node(2));
+}
+
+TEST_F(TopologyTest, AReplacedPrimaryFollowsItsSuccessorThoughItsLastSlotWentElsewhere) {
+  view_.Add(MemberNode(4, 1, 1), At(0));
+  view_.ApplyClaim(ClaimOf(4, 9, Slots(1, 4999), 1), At(1));
+  SlotSet with_slot_zero = ThirdOf(2);
+  with_slot_zero.Set(SlotId{0});
+  const TopologyEffects effects = view_.ApplyClaim(ClaimOf(2, 10, with_slot_zero, 2), At(2));
+  EXPECT_EQ(view_.self().primary, Node(4));
+  EXPECT_EQ(view_.self().shard, Shard(1));
+  EXPECT_TRUE(effects.follow && effects.follow->same_shard);
+}
+
 TEST_F(TopologyTest, ReplicasClaimNothing) {  // B27
   view_.Add(MemberNode(4, 2, 2), At(0));
   Claim claim = ReplicaClaim(4, 2, 50, 2);

@@ -348,6 +348,12 @@ void Election::OnOvertaken(uint64_t epoch) {
   if (!NORN_PLANTED("B06")) legacy_.OnOvertaken(epoch);
 }
 
+void Election::OnFollow() {
+  candidate_.Stop();
+  legacy_.Reset();
+  outdated_since_.reset();
+}
+
 ElectionActions Election::StartManual(ManualMode mode, Instant now) {
   CHECK(view_.Find(view_.self().primary) != nullptr);
   ElectionActions actions;

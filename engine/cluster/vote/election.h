@@ -75,6 +75,8 @@ class Election {
   ElectionActions OnMessage(const ElectionMessage& message, Instant now);
   // A claim showed that this epoch is taken (TopologyEffects::overtaken_by).
   void OnOvertaken(uint64_t epoch);
+  // This node follows another primary: a candidacy against the former one is over.
+  void OnFollow();
   void OnLinkDown(const NodeId& id) { lease_.OnLinkDown(id); }
   // This node got slots by a command. With its first ones a primary needs a lease: it asks at once, and its clients' writes wait.
   ElectionActions OnSlotsGiven(Instant now);

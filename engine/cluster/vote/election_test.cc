@@ -311,6 +311,18 @@ TEST_F(Ballots, GoToFailedPrimariesOfOtherShardsToo) {
   EXPECT_EQ(asked, (std::set{Node(2), Node(3), Node(4)}));
 }
 
+TEST_F(LegacyElection, ACandidacyEndsWhenTheReplicaFollowsAnotherPrimary) {
+  view_.SetHealth(Node(1), Health::kFailed, At(1000));
+  const int64_t asked_ms = AskedAt(1000);
+  ASSERT_GT(asked_ms, 0);
+  election_.OnFollow();
+  for (const int voter : {2, 3}) {
+    election_.OnMessage(LegacyVote{.voter = Node(voter), .current_epoch = view_.current_epoch()},
+                        At(asked_ms + 1));
+  }
+  EXPECT_FALSE(view_.self().is_primary());
+}
+
 TEST_F(Ballots, AreNotWonAfterAGreaterOneWasPromised) {  // C3
   const auto wins = [this](uint64_t promised_beyond) {
     Candidate candidate(view_, {.node_timeout = kTimeout}, Prng(1));
