@@ -114,6 +114,12 @@ def stage_release(run):
         run.step("check symbols", [sys.executable, "ci/check_symbols.py", preset_dir("release")])
 
 
+def stage_package(run):
+    """the Debian package is built and unpacked elsewhere, and its programs run from there"""
+    if build(run, "release", "norn-server", "norn-sim"):
+        run.step("ci/package --unpack", ["ci/package", "--unpack"], limit_s=900)
+
+
 def builds_ahead(run):
     """The command that builds what the later stages of this run need."""
     def ninja(preset, targets):
@@ -174,7 +180,7 @@ def with_last_release(scenario):
     """The story; a copy that draws no release but the last, where it draws older ones; None where it begins with an older one."""
     older = "|".join(map(re.escape, list(release_engines.releases(tree.ROOT))[:-1]))
     text = tree.read(tree.ROOT, scenario)
-    if re.search(rf'^from = "({older})"', text, re.M):
+    if re.search(rf'^(from|release) = "({older})"', text, re.M):
         return None
     newer = re.sub(rf'^release = "(({older}) )+', 'release = "', text, flags=re.M)
     if newer == text:
