@@ -27,6 +27,8 @@ constexpr size_t kRemoteBodyBytesMax = 32 << 20;  // compressed, and uncompresse
 constexpr size_t kRemoteSamplesMax = 20'000'000;  // of one read
 constexpr int kForwardRoundsMax = 4;
 constexpr Duration kRemoteRequestTime = Duration::Seconds(30);
+// Retention counts back from the newest sample, so one from a wrong clock would erase its series. Prometheus' receiver has this limit too.
+constexpr int64_t kRemoteAheadMaxMs = 10 * 60 * 1000;
 
 // Ends a request.
 struct RemoteRefusal {
@@ -163,12 +165,18 @@ class PrometheusStorage::Exchange {
   // ---- remote write ----
 
   HttpResponse Write(std::string_view message) {
-    const auto all = ParseWriteRequest(message);
+    auto all = ParseWriteRequest(message);
     if (!all) throw RemoteRefusal{400, "the body is no WriteRequest"};
     const std::string retention = request_.Parameter("retention");
     std::vector<RemoteCommand> commands;
-    for (const PrometheusSeries& series : *all) {
+    const int64_t latest_ms = env_.clock().Wall().unix_ms() + kRemoteAheadMaxMs;
+    const auto is_ahead = [latest_ms](const auto& sample) { return sample.time_ms > latest_ms; };
+    for (PrometheusSeries& series : *all) {
       if (series.has_histograms) NoteFailure(400, "native histograms are not stored");
+      if (std::erase_if(series.samples, is_ahead) > 0) {
+        NoteFailure(400, "samples are more than 10 minutes ahead of this node's clock: " +
+                             SeriesNameOf(series.labels));
+      }
       if (series.samples.empty()) continue;
       RemoteCommand& command = commands.emplace_back(
           RemoteCommand{"TS._PUT", prefix_ + SeriesNameOf(series.labels), retention,

@@ -3,6 +3,7 @@
 import base64
 import http.client
 import struct
+import time
 import unittest
 
 from certificates import Certificates
@@ -24,7 +25,7 @@ def field(number, data):
 def series(labels, samples):
     """A TimeSeries as field 1, which it is in a WriteRequest and in a QueryResult."""
     return field(1, b"".join(field(1, field(1, name.encode()) + field(2, value.encode())) for name, value in labels.items())
-                 + b"".join(field(2, b"\x09" + value + b"\x10" + varint(time)) for time, value in samples))
+                 + b"".join(field(2, b"\x09" + value + b"\x10" + varint(time_ms)) for time_ms, value in samples))
 
 
 def query(kind, name, value):
@@ -95,6 +96,23 @@ class RemoteStorage(ClusterCase):
         server.ask("CONFIG", "SET", "maxmemory", "1")
         self.assertEqual(post(self.port, "write", snappy(UP))[0], 503)
         self.assertEqual(server.ask("DBSIZE"), 0)
+
+    def test_a_sample_from_the_future_is_dropped_and_the_rest_is_stored(self):
+        server = self.start({"metrics-port": str(self.port)})
+        now, minute = int(time.time() * 1000), 60000
+
+        def write(**times):
+            body = b"".join(series({"__name__": name}, [(t, ONE) for t in times[name]]) for name in times)
+            return post(self.port, f"write?retention={60 * minute}", snappy(body))
+
+        self.assertEqual(write(up=[now - minute]), (200, b""))
+        status, reason = write(up=[now + 600 * minute, now], new=[now + 15 * minute])
+        self.assertEqual(status, 400)
+        self.assertIn(b"10 minutes ahead", reason)
+        self.assertEqual(write(up=[now + 9 * minute]), (200, b""))
+        keys = server.ask("KEYS", "*")
+        self.assertEqual(len(keys), 1)
+        self.assertEqual([t for t, _ in server.ask("TS.RANGE", keys[0], "-", "+")], [now - minute, now, now + 9 * minute])
 
     def test_users_and_tls_apply(self):
         certificates = Certificates(self.path())
