@@ -52,6 +52,47 @@ class TimeSeries(FolderCase):
         self.assertEqual(again.ask("DEBUG", "DIGEST"), before)
         self.assertEqual(len(again.ask("TS.QUERYINDEX", "aggregation=SUM")), 8)
 
+    def compacted(self, aggregator, retention, samples):
+        """A connection to a server with a rule from `raw` to `out`, in buckets of 100 ms."""
+        wire = self.connect(self.start())
+        for line in (f"TS.CREATE raw RETENTION {retention} DUPLICATE_POLICY last", "TS.CREATE out",
+                     f"TS.CREATERULE raw out AGGREGATION {aggregator} 100", *(f"TS.ADD raw {t} {value}" for t, value in samples)):
+            self.assertNotIsInstance(wire.run(*line.split()), ErrorReply, line)
+        return wire
+
+    def expect_buckets(self, wire, *steps):
+        for line, buckets in steps:
+            self.assertNotIsInstance(wire.run(*line.split()), ErrorReply, line)
+            self.assertEqual(ask(wire, "TS.RANGE out - +"), buckets, line)
+
+    def test_a_late_sample_changes_only_buckets_that_retention_has_left_whole(self):
+        wire = self.compacted("sum", 150, [(t, 1) for t in range(0, 201, 10)])
+        self.expect_buckets(wire, ("TS.ADD raw 90 1", "0 10 100 10"), ("TS.ADD raw 95 1", "0 10 100 10"), ("TS.ADD raw 195 1", "0 10 100 11"),
+                            ("TS.ALTER raw RETENTION 0", "0 10 100 11"), ("TS.ADD raw 90 1", "0 10 100 11"))
+
+    def test_a_late_sample_adds_a_bucket_that_was_empty(self):
+        self.expect_buckets(self.compacted("sum", 50, [(0, 1), (200, 1)]), ("TS.ADD raw 190 7", "0 1 100 7"))
+
+    def test_twa_keeps_a_neighbour_that_retention_has_cut(self):
+        wire = self.compacted("twa", 50, [(0, 9), (50, 1), (90, 1), (100, 1)])
+        self.expect_buckets(wire, ("TS.ADD raw 100 1", "0 3"), ("TS.ADD raw 110 1", "0 3"), ("TS.ADD raw 105 1", "0 3"))
+
+    def test_twa_keeps_a_neighbour_whose_preceding_sample_has_expired(self):
+        wire = self.compacted("twa", 160, [(50, 9), (150, 1), (200, 1), (250, 1)])
+        self.expect_buckets(wire, ("TS.ADD raw 200 1.5", "0 7 100 2"))
+
+    def test_a_deletion_does_not_reopen_a_bucket_that_retention_has_cut(self):
+        wire = self.compacted("sum", 50, [(t, 1) for t in range(0, 121, 10)])
+        self.assertIn("beyond the series retention", ask(wire, "TS.DEL raw 100 +"))
+        self.expect_buckets(wire, ("TS.DEL raw 110 +", "0 10"))
+
+    def test_a_restored_destination_keeps_a_bucket_that_retention_has_cut(self):
+        wire = self.compacted("sum", 50, [(t, 1) for t in range(0, 101, 10)])
+        dump = wire.run("DUMP", "out")
+        for command in (("DEL", "out"), ("TS.ADD", "raw", 95, 1), ("RESTORE", "out", 0, dump)):
+            self.assertNotIsInstance(wire.run(*command), ErrorReply)
+        self.expect_buckets(wire, ("TS.ADD raw 200 1", "0 10 100 1"))
+
     def test_read_waits_for_enough_samples(self):
         server = self.start()
         writer, reader = self.connect(server), self.connect(server)

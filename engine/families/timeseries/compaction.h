@@ -4,6 +4,8 @@
 // The bucket of the source's newest sample is open; a bucket reaches the destination when a later one opens. A late sample or a
 // deletion computes the closed buckets that it touches again, from the samples within retention.
 //
+//   C1  A bucket in the destination is never replaced by the aggregate of the part that the source's retention has left of it.
+//
 // A destination can be absent for a while: keys of a slot migrate one by one, and RESTORE brings them back one by one. The rule's
 // pending_from_ms then stays behind, as far as retention allows, and the next change that reaches the destination catches up.
 
@@ -24,6 +26,7 @@ struct SourceChange {
   int64_t to_ms;
   std::optional<int64_t> last_before_ms;  // of the newest sample before the change
   bool erased = false;
+  bool repeated = false;  // the source already had this sample, with this value
 };
 
 // Returns whether the change needs the destination. If not, only PendingAfter applies.
@@ -45,7 +48,12 @@ struct Compaction {
   bool closed_bucket = false;
 };
 
-Compaction Compact(const Series& source, const CompactionRule& rule, const SourceChange& change);
+Compaction Compact(const Series& source, const CompactionRule& rule, const SourceChange& change,
+                   const Series& destination);
+
+// Returns whether erasing [from_ms, to_ms] would change or reopen a bucket that begins before the source's retention (C1).
+bool ErasesBeyondRetention(const Series& source, const CompactionRule& rule, int64_t from_ms,
+                           int64_t to_ms);
 
 // Returns the open bucket as far as it has come.
 std::optional<Sample> OpenBucketOf(const Series& source, const CompactionRule& rule);

@@ -46,7 +46,7 @@ void FuzzSnapshot(std::string_view bytes) {
   Series destination({});
   for (const CompactionRule& rule : series.links().rules) {
     OpenBucketOf(series, rule);
-    Compact(series, rule, change).ApplyTo(destination);
+    Compact(series, rule, change, destination).ApplyTo(destination);
   }
   destination.samples().CheckInvariants();
 }

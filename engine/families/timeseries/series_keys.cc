@@ -103,7 +103,7 @@ void FeedRules(CommandContext& c, const Key& key, const Series& source,
     } else if (const EntryRef found = FindLinked(c, key, rule.destination); !found) {
       SetPending(c, key, source, at++, PendingWithoutDestination(source, rule, change));
     } else if (IsFedBy(kSeriesKeys.Find(found), key.bytes)) {
-      const Compaction compaction = Compact(source, rule, change);
+      const Compaction compaction = Compact(source, rule, change, *kSeriesKeys.Find(found));
       FeedDestination(c, key, rule, compaction);
       SetPending(c, key, source, at++, compaction.pending_from_ms);
     } else {  // another value has taken the destination's name

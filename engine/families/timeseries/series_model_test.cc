@@ -72,7 +72,8 @@ class SeriesCommandsModel {
       at->second = value;
     }
     series.Expire();
-    if (!before.empty()) Compact(series, before.rbegin()->first, time_ms, time_ms);
+    const bool repeated = series.samples == before;
+    if (!before.empty()) Compact(series, before.rbegin()->first, time_ms, time_ms, repeated);
     return Int(time_ms);
   }
 
@@ -91,7 +92,7 @@ class SeriesCommandsModel {
     const size_t erased = std::erase_if(series.samples, [&](const auto& sample) {
       return from_ms <= sample.first && sample.first <= to_ms;
     });
-    if (erased > 0) Compact(series, last_ms, from_ms, to_ms);
+    if (erased > 0) Compact(series, last_ms, from_ms, to_ms, /*repeated=*/false);
     return Int(static_cast<int64_t>(erased));
   }
 
@@ -111,14 +112,16 @@ class SeriesCommandsModel {
   }
 
  private:
-  // Samples in [from_ms, to_ms] have changed; the newest one was at `last_ms`.
-  void Compact(ModelSeries& series, int64_t last_ms, int64_t from_ms, int64_t to_ms) {
+  // Samples in [from_ms, to_ms] have changed; the newest one was at `last_ms`. A repeated sample only adds a missing bucket.
+  void Compact(ModelSeries& series, int64_t last_ms, int64_t from_ms, int64_t to_ms,
+               bool repeated) {
     for (auto& named : series.rules) {
       ModelRule& rule = named.second;
       TimedValues& destination = model_.FindOwn<ModelSeries>(named.first)->samples;
       const auto start = [&](int64_t time_ms) { return time_ms / rule.bucket_ms * rule.bucket_ms; };
       const int64_t open_ms =
           start(series.samples.empty() ? from_ms : series.samples.rbegin()->first);
+      if (repeated && start(from_ms) < open_ms && destination.contains(start(from_ms))) continue;
       const bool appended = from_ms > last_ms;
       const int64_t first_ms = appended ? start(last_ms) : std::min(start(from_ms), open_ms);
       if (!appended) {

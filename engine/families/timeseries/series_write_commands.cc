@@ -4,6 +4,7 @@
 // fate depends on a policy or on the time as TS.ADD with both spelled out. Replicas run the rules themselves.
 
 #include <algorithm>
+#include <bit>
 #include <cmath>
 #include <string>
 #include <vector>
@@ -133,6 +134,16 @@ struct SampleWrite {
   WriteOutcome outcome = WriteOutcome::kRefused;
 };
 
+// Returns the bits of the value at this time. Unlike doubles, they also compare equal for a NaN.
+std::optional<uint64_t> BitsAt(const Series& series, int64_t time_ms) {
+  std::optional<uint64_t> bits;
+  series.samples().Scan(time_ms, time_ms, Direction::kForward, [&](std::span<const Sample> run) {
+    bits = std::bit_cast<uint64_t>(run[0].value);
+    return false;
+  });
+  return bits;
+}
+
 // Writes a sample and feeds the rules. Requires HoldsDestinations. `found` is invalid afterwards.
 void WriteSample(CommandContext& c, const Key& key, EntryRef found, const Series& series,
                  SampleWrite* write) {
@@ -141,13 +152,18 @@ void WriteSample(CommandContext& c, const Key& key, EntryRef found, const Series
     write->policy = series.settings().policy;
     if (write->policy == DuplicatePolicy::kUnset) write->policy = DefaultsOf(c).policy;
   }
-  const std::optional<int64_t> last_before_ms = series.last_ms();
+  SourceChange change{time_ms, time_ms, series.last_ms()};
+  const bool has_rules = !series.links().rules.empty();
+  const std::optional<uint64_t> bits_before =
+      has_rules && !change.appended() ? BitsAt(series, time_ms) : std::nullopt;
   kSeriesKeys.ChangeValue(c, key, found, [write](Series& changed) {
     write->outcome = changed.Write(write->sample, write->policy);
   });
   if (!write->stored()) return;
   c.DbFor(key).NoteChanges(key, 1);
-  if (!series.links().rules.empty()) FeedRules(c, key, series, {time_ms, time_ms, last_before_ms});
+  if (!has_rules) return;
+  change.repeated = bits_before && bits_before == BitsAt(series, time_ms);
+  FeedRules(c, key, series, change);
 }
 
 // `time` is the argument, if the caller has it. Digits are canonical there, and need not be formatted again.
@@ -436,8 +452,9 @@ void TsDel(CommandContext& c) {
   const ts::Series* const series =
       ts::kSeriesKeys.Need(c, c.DbFor(key).FindForWrite(key, c.moment));
   if (series == nullptr || (!series->links().rules.empty() && !ts::HoldsEveryShard(c))) return;
-  if (ts::FeedsAny(c, key, *series, [&](const ts::CompactionRule& rule) {
-        return rule.buckets.Of(*from_ms).first_ms() < series->floor_ms();
+  // A primary or a log of an older version may hold a deletion that this one refuses.
+  if (!c.session.from_primary && ts::FeedsAny(c, key, *series, [&](const ts::CompactionRule& rule) {
+        return ts::ErasesBeyondRetention(*series, rule, *from_ms, *to_ms);
       })) {
     return ts::ReplySeriesError(c,
                                 "When a series has compactions, deleting samples or compaction "
