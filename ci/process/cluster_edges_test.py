@@ -13,8 +13,8 @@ def link(server):
 
 
 class ClusterEdges(ClusterCase):
-    def primary(self, flags=None):
-        primary = self.node(flags=flags)
+    def primary(self, **how):
+        primary = self.node(**how)
         primary.ask("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
         wait_for(lambda: primary.ask("SET", "k", "v") == "OK", "it takes writes")
         return primary
@@ -25,10 +25,10 @@ class ClusterEdges(ClusterCase):
         wait_for(lambda: link(replica) == "up" and replica.ask("DBSIZE") == 1, "the replica has its copy")
         return replica
 
-    def replaced_by(self, primary, flags):
+    def replaced_by(self, primary, flags, **how):
         """An empty server at the address of the primary."""
         primary.kill()
-        return self.node(flags=flags, port=primary.port)
+        return self.node(flags=flags, port=primary.port, **how)
 
     def assert_keeps_its_copy(self, replica):
         wait_for(lambda: STRANGER in replica.log() or link(replica) == "up", "the replica has reached that address")
@@ -52,18 +52,18 @@ class ClusterEdges(ClusterCase):
         self.assert_keeps_its_copy(self.again(replica, flags))
 
     def test_a_user_who_may_not_ask_relies_on_the_bus(self):
-        user = {"user": "copier on >secret +psync +replconf +ping"}
-        primary = self.primary(user)
+        user = "user copier on >secret +psync +replconf +ping\n"
+        primary = self.primary(config=user)
         replica = self.follow(self.node(flags={"primaryuser": "copier", "primaryauth": "secret", "cluster-replica-no-failover": "yes"}), primary)
         self.assertIn("Allow CLUSTER MYID for primaryuser", replica.log())
         refusals = replica.log().count(STRANGER)
-        self.replaced_by(primary, {**user, "cluster-enabled": "no"})
+        self.replaced_by(primary, {"cluster-enabled": "no"}, config=user)
         wait_for(lambda: replica.log().count(STRANGER) > refusals, "the stranger is refused")
         self.assertEqual(replica.ask("DBSIZE"), 1)
 
     def test_replicate_of_the_same_primary_restarts_a_link_that_has_stopped(self):
         primary = self.primary()
-        replica = self.follow(self.node(flags={"rename-command": "APPEND MY-APPEND"}), primary)
+        replica = self.follow(self.node(config="rename-command APPEND MY-APPEND\n"), primary)
         primary.ask("APPEND", "k", "w")
         wait_for(lambda: "The link stays down" in replica.log(), "the replica stops at a write that it lacks")
         self.assertEqual(replica.ask("CLUSTER", "REPLICATE", me(primary).id), "OK")
