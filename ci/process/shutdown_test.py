@@ -177,10 +177,11 @@ class Replicas(ReplicationCase):
         self.end(primary)
         wait_for(lambda: waits(primary), "it waits")
         self.assertEqual(primary.ask("SHUTDOWN", "ABORT"), "OK")
-        with primary.wire(1) as wire, self.assertRaises(TimeoutError):
-            wire.run("SET", "a", "1")  # the pause outlives the shutdown
-        self.assertEqual(primary.ask("CLIENT", "UNPAUSE"), "OK")
-        wait_for(lambda: primary.ask("EXISTS", "a") == 1, "the held write runs")
+        with primary.wire(1) as wire:
+            with self.assertRaises(TimeoutError):
+                wire.run("SET", "a", "1")  # the pause outlives the shutdown
+            self.assertEqual(primary.ask("CLIENT", "UNPAUSE"), "OK")
+            wait_for(lambda: primary.ask("EXISTS", "a") == 1, "the held write runs")
         settle()
         self.end(primary)
         wait_for(lambda: waits(primary), "it waits")
