@@ -153,6 +153,47 @@ class Snapshots(RepairCase):
         self.assertGreater(keys, 20)
         self.assertEqual(self.start({"save": ""}).ask("DBSIZE"), keys)
 
+    def test_zeros_in_a_snapshot_become_no_key_and_no_value(self):
+        self.saved()
+        with open(self.path("dump.rdb"), "rb") as file:
+            whole = file.read()
+        entry = whole.index(b"key", len(whole) // 2) - 2
+        before = whole[:entry].count(b"value")
+        # They begin with an entry, in its name, or in its value; they reach the end, or do not.
+        for begin, end in ((entry, len(whole)), (entry + 4, len(whole)), (entry + 10, len(whole)), (entry + 10, entry + 200)):
+            with self.subTest(begin=begin - entry, end=end - entry):
+                self.edit(self.path("dump.rdb"), lambda _, b=begin, e=end: whole[:b] + bytes(e - b) + whole[e:])
+                self.repaired_as_told(self.refused({"save": ""}))
+                server = self.start({"save": ""})
+                held = {key: server.ask("GET", key) for key in server.ask("KEYS", "*")}
+                server.stop()
+                self.assertEqual(len(held), before)
+                self.assertEqual(held, {key: b"value" + key[3:] for key in held})
+
+    def test_a_key_that_occurs_twice(self):
+        self.saved()
+        self.edit(self.path("dump.rdb"), lambda data: data.replace(b"key50", b"key51"))
+        self.repaired_as_told(self.refused({"save": ""}))
+        self.assertEqual(self.start({"save": ""}).ask("EXISTS", "key51"), 1)
+
+    def test_a_snapshot_beside_a_log_is_checked_too(self):
+        self.saved()
+        self.written()
+        self.edit(self.path("dump.rdb"), lambda data: data[:len(data) // 2])
+        self.assertEqual([tool(action, self.folder)[0] for action in ("check", "repair", "check")], [1, 0, 0])
+
+    def test_an_emptied_base_is_damage(self):
+        server = self.start(LOG)
+        server.ask("SET", "key", "value")
+        server.ask("BGREWRITEAOF")
+        wait_for(lambda: server.info("persistence")["aof_rewrite_in_progress"] == "0", "the rewrite ends")
+        server.stop()
+        base = next(name for name in os.listdir(self.path("appendonlydir")) if name.endswith(".rdb"))
+        self.edit(self.path("appendonlydir", base), lambda _: b"")
+        self.assertEqual(tool("check", self.folder)[0], 1)
+        self.assertIn("not a snapshot", self.refused())
+        self.assertIn("restore the file from a copy", tool("repair", self.folder)[1])
+
     def test_the_base_of_a_log(self):
         server = self.start(LOG)
         for n in range(100):
@@ -165,6 +206,45 @@ class Snapshots(RepairCase):
         self.edit(self.path("appendonlydir", base), lambda data: data.replace(b"value50", b"valuf50"))
         self.repaired_as_told(self.refused())
         self.assertEqual(self.start(LOG).ask("DBSIZE"), 101)
+
+
+class DataIds(RepairCase):
+    """A data id vouches only for the bytes that it was written for."""
+
+    def vouch(self, *names):
+        with open(self.path(*names), "w", encoding="ascii") as file:
+            file.write("log 7\n")
+        return self.path(*names)
+
+    def test_only_a_repair_that_changes_a_file_ends_it(self):
+        self.written()
+        for path in (self.folder, self.path("appendonlydir"), self.log_path()):
+            data_id = self.vouch("nodes-1.conf.data-id")
+            self.assertEqual(tool("repair", path)[0], 0)
+            self.edit(self.log_path(), lambda data: data + encode(["SET", "torn", "1"])[:-3])
+            self.assertEqual((tool("check", path)[0], os.path.getsize(data_id)), (1, 6))
+            self.assertEqual((tool("repair", path)[0], os.path.getsize(data_id)), (0, 0))
+
+    def test_the_repair_of_a_snapshot_ends_it(self):
+        Snapshots.saved(self)
+        data_id = self.vouch("nodes.conf.data-id")
+        self.edit(self.path("dump.rdb"), lambda data: data[:len(data) // 2])
+        self.assertEqual((tool("repair", self.path("dump.rdb"))[0], os.path.getsize(data_id)), (0, 0))
+
+    def test_the_refusal_names_a_cluster_config_file_in_another_folder(self):
+        self.written()
+        os.mkdir(self.path("etc"))
+        own, other = self.vouch("etc", "own.conf.data-id"), self.vouch("nodes.conf.data-id")
+        self.edit(self.log_path(), lambda data: data.replace(b"value50", b"valuf50"))
+        said = self.refused({**LOG, "cluster-config-file": "etc/own.conf"})
+        self.assertEqual(tool("repair", *re.search(r"norn-server --repair (.*)", said).group(1).split())[0], 0)
+        self.assertEqual((os.path.getsize(own), os.path.getsize(other)), (0, 6))
+
+    def test_no_file_changes_while_it_cannot_be_ended(self):
+        self.written()
+        os.symlink("nodes.conf.data-id", self.path("nodes.conf.data-id"))
+        self.edit(self.log_path(), lambda data: data[:-9])
+        self.assertEqual([tool(action, self.folder)[0] for action in ("repair", "check")], [2, 1])
 
 
 class OtherSettings(RepairCase):

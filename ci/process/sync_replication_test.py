@@ -1,5 +1,6 @@
 """Synchronous replication with real processes, as server/manual/durability.md describes it."""
 
+import glob
 import os
 import signal
 import subprocess
@@ -104,6 +105,33 @@ class SyncReplication(ClusterCase):
             server.kill()
         primary, _ = [self.again(server, self.flags) for server in servers]
         wait_for(lambda: primary.ask("GET", "n") == b"1" and sync(primary, "replicas") == "1", "it serves with its replica")
+
+    def stopped_with_a_torn_log(self, appendfsync, stop):
+        """The members, whose primary's log ends inside a command."""
+        servers = self.shard({"appendonly": "yes", "appendfsync": appendfsync})
+        self.assertEqual(servers[0].ask("INCR", "n"), 1)
+        for server in reversed(servers):
+            stop(server)
+        with open(max(glob.glob(f"{servers[0].folder}/appendonlydir/*.incr.aof")), "ab") as log:
+            log.write(encode(["INCR", "n"])[:-3])
+        return servers
+
+    def test_with_appendfsync_always_a_torn_log_keeps_the_data_id(self):
+        servers = self.stopped_with_a_torn_log("always", lambda server: server.kill())
+        primary, _ = [self.again(server, self.flags) for server in servers]
+        wait_for(lambda: primary.ask("GET", "n") == b"1" and sync(primary, "replicas") == "1", "it serves with its replica")
+        self.assertIn("is kept", primary.log())
+
+    def test_a_repaired_log_ends_the_data_id(self):
+        primary, _ = self.stopped_with_a_torn_log("always", lambda server: server.kill())
+        subprocess.run([NORN, "--repair", primary.folder], capture_output=True, check=True)
+        primary = self.again(primary, self.flags)
+        wait_for(lambda: sync(primary, "state") == "may-lack-writes", "it knows that its log was changed")
+
+    def test_a_log_that_is_torn_after_a_clean_stop_ends_the_data_id(self):
+        primary, _ = self.stopped_with_a_torn_log("everysec", self.ends_well)
+        primary = self.again(primary, self.flags)
+        wait_for(lambda: sync(primary, "state") == "may-lack-writes", "it knows that its log was changed")
 
     def test_a_read_erases_the_expired_field_that_it_finds_missing(self):
         primary, replica = self.shard()

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "engine/base/status.h"
+#include "engine/config/path.h"
+#include "engine/config/table.h"
 #include "engine/node/staged_dataset.h"
 #include "engine/persist/aof_repair.h"
 #include "engine/persist/file_source.h"
@@ -17,6 +19,7 @@ namespace {
 using persist::AofFault;
 
 constexpr std::string_view kManifestEnd = ".manifest";
+constexpr std::string_view kDataIdEnd = ".data-id";
 // A repair may bring up what lay behind the first damage.
 constexpr int kRoundsMax = 8;
 constexpr size_t kCommandsTold = 20;
@@ -38,6 +41,8 @@ std::pair<std::string, std::string> SplitPath(const std::string& path) {
   if (slash == std::string::npos) return {".", path};
   return {path.substr(0, slash), path.substr(slash + 1)};
 }
+
+bool IsManifestName(const std::string& name) { return name.ends_with(kManifestEnd); }
 
 std::string Describe(const AofFault& fault) {
   const uint64_t bytes = fault.end - fault.begin;
@@ -63,6 +68,14 @@ std::string Describe(const AofFault& fault) {
 }
 
 }  // namespace
+
+absl::StatusOr<bool> EndDataId(env::Disk& disk, const std::string& path) {
+  const absl::StatusOr<uint64_t> size = persist::FileSize(disk, path);
+  if (!size.ok() && !absl::IsNotFound(size.status())) return size.status();
+  if (size.value_or(0) == 0) return false;
+  if (absl::Status emptied = disk.Replace(path, {}); !emptied.ok()) return emptied;
+  return true;
+}
 
 class FileCheck::Target : public persist::AofLoadTarget {
  public:
@@ -93,11 +106,11 @@ FileCheck::Result FileCheck::Fail(const absl::Status& status) const {
 std::string FileCheck::FindFile(const std::string& path) const {
   const auto names = disk().List(path);
   if (!names.ok()) return path;
-  const auto manifest = std::ranges::find_if(
-      *names, [](const std::string& name) { return name.ends_with(kManifestEnd); });
+  const auto manifest = std::ranges::find_if(*names, IsManifestName);
   if (manifest != names->end()) return JoinPath(path, *manifest);
   for (const std::string& name : *names) {
-    if (name == options().appenddirname) return FindFile(JoinPath(path, name));
+    if (name != options().appenddirname) continue;
+    if (std::string log = FindFile(JoinPath(path, name)); !log.empty()) return log;
   }
   const bool has_snapshot = std::ranges::find(*names, options().dbfilename) != names->end();
   return has_snapshot ? JoinPath(path, options().dbfilename) : "";
@@ -109,8 +122,18 @@ FileCheck::Result FileCheck::Run(const std::string& path, bool repair) {
     tell_(fmt::format("{}: no append-only log and no snapshot lies there", path));
     return Result::kFailed;
   }
+  const Result result = CheckFile(file, repair);
+  // The options of a start decide whether it loads the log or the snapshot beside it.
+  const std::string snapshot = JoinPath(path, options().dbfilename);
+  if (file == path || file == snapshot) return result;
+  const absl::StatusOr<bool> has_snapshot = persist::FileExists(disk(), snapshot);
+  if (!has_snapshot.ok()) return Fail(has_snapshot.status());
+  return *has_snapshot ? std::max(result, CheckSnapshot(snapshot, repair)) : result;
+}
+
+FileCheck::Result FileCheck::CheckFile(const std::string& file, bool repair) {
   const auto [folder, name] = SplitPath(file);
-  if (name.ends_with(kManifestEnd)) {
+  if (IsManifestName(name)) {
     const persist::AofNames names =
         NamesIn(folder, name.substr(0, name.size() - kManifestEnd.size()));
     const auto manifest = persist::LoadManifest(disk(), names);
@@ -128,6 +151,28 @@ FileCheck::Result FileCheck::Run(const std::string& path, bool repair) {
   persist::AofManifest one;
   one.base = persist::AofManifest::FileEntry{name, 1};
   return CheckLog(NamesIn(folder, name), std::move(one), false, repair);
+}
+
+// Unless cluster-config-file is given, any data id in the server's folder may be the one. Ending one too many loses no data.
+absl::Status FileCheck::EndDataIdsOf(const std::string& path) {
+  std::string folder = config::PathFrom(path, "..");
+  auto names = disk().List(folder);
+  if (names.ok() && std::ranges::any_of(*names, IsManifestName)) {
+    folder = config::PathFrom(folder, "..");
+    names = disk().List(folder);
+  }
+  if (!names.ok()) return names.status();
+  if (options().cluster_config_file != config::Defaults().cluster_config_file) {
+    *names = {options().cluster_config_file + std::string(kDataIdEnd)};
+  }
+  for (const std::string& name : *names) {
+    if (!name.ends_with(kDataIdEnd)) continue;
+    const std::string id_path = config::PathFrom(folder, name);
+    const absl::StatusOr<bool> ended = EndDataId(disk(), id_path);
+    if (!ended.ok()) return ended.status();
+    if (*ended) tell_(id_path + ": emptied: the node no longer counts as holding every write");
+  }
+  return absl::OkStatus();
 }
 
 // ---- logs ----
@@ -169,10 +214,12 @@ FileCheck::Result FileCheck::CheckLog(const persist::AofNames& names, persist::A
     TellFaults(*faults);
     if (!repair) return Result::kDamaged;
     const auto snapshot = std::ranges::find(*faults, AofFault::Kind::kSnapshot, &AofFault::kind);
-    const absl::Status repaired =
-        snapshot != faults->end()
-            ? RepairSnapshot(snapshot->path)
-            : persist::RepairAof(disk(), names, has_manifest ? &files : nullptr, *faults, how);
+    absl::Status repaired;
+    if (snapshot != faults->end()) {
+      repaired = RepairSnapshot(snapshot->path);
+    } else if (repaired = EndDataIdsOf(faults->front().path); repaired.ok()) {
+      repaired = persist::RepairAof(disk(), names, has_manifest ? &files : nullptr, *faults, how);
+    }
     if (!repaired.ok()) return Fail(repaired);
   }
   tell_("Still damaged: a further repair may help");
@@ -197,6 +244,7 @@ absl::Status FileCheck::RepairSnapshot(const std::string& path) {
             : fmt::format("{}: {}{} keys can be read. Lost by a repair: {} bytes from offset {} on",
                           path, survey->keys, stated, survey->size - survey->good_bytes,
                           survey->good_bytes));
+  if (absl::Status ended = EndDataIdsOf(path); !ended.ok()) return ended;
   const auto kept = persist::RepairRdb(disk(), path, *survey);
   if (!kept.ok()) return kept.status();
   tell_("What is cut off is kept in " + *kept);

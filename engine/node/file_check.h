@@ -14,6 +14,10 @@
 
 namespace norn {
 
+// Empties the data id file at `path` (net/replication/data_id.h), durably, so that the next start takes a new id. Returns whether it
+// held one. Parks.
+absl::StatusOr<bool> EndDataId(env::Disk& disk, const std::string& path);
+
 class FileCheck {
  public:
   // The exit code of the process.
@@ -37,6 +41,7 @@ class FileCheck {
   const config::Options& options() const { return states_[0]->options(); }
   // The manifest or snapshot in a folder; `path` itself where it is a file. Empty: there is none.
   std::string FindFile(const std::string& path) const;
+  Result CheckFile(const std::string& file, bool repair);
   Result CheckSnapshot(const std::string& path, bool repair);
   // `manifest`: null for a log of one file.
   Result CheckLog(const persist::AofNames& names, persist::AofManifest files, bool has_manifest,
@@ -45,6 +50,8 @@ class FileCheck {
                                                         const persist::AofManifest& files);
   void TellFaults(const std::vector<persist::AofFault>& faults) const;
   absl::Status RepairSnapshot(const std::string& path);
+  // Must succeed before the file at `path` is changed: a repair may be interrupted.
+  absl::Status EndDataIdsOf(const std::string& path);
   Result Fail(const absl::Status& status) const;
 
   ExecutorState* const* states_;

@@ -6,6 +6,8 @@
 #include "engine/base/status.h"
 #include "engine/base/words.h"
 #include "engine/config/path.h"
+#include "engine/config/table.h"
+#include "engine/node/file_check.h"
 #include "engine/node/persistence.h"
 #include "engine/persist/aof_loader.h"
 #include "engine/persist/file_source.h"
@@ -16,12 +18,21 @@ namespace {
 
 constexpr Duration kProgressPeriod = Duration::Seconds(1);
 
+std::string ForShell(const std::string& path) {
+  const bool plain = path.find_first_of(" \t\"'\\$`&;|<>()*?#~!") == std::string::npos;
+  return plain ? path : QuoteWord(path);
+}
+
 // What is wrong with a file of data, and what to type. `dir`: what `path` is relative to.
-absl::Status WithRepair(const absl::Status& status, std::string_view dir, std::string_view path) {
+absl::Status WithRepair(const absl::Status& status, const config::Options& options,
+                        std::string_view dir, std::string_view path) {
   if (!absl::IsDataLoss(status) && !absl::IsInvalidArgument(status)) return status;
-  const std::string from_anywhere = config::PathFrom(dir, path);
-  const bool plain = from_anywhere.find_first_of(" \t\"'\\$`&;|<>()*?#~!") == std::string::npos;
-  const std::string typed = plain ? from_anywhere : QuoteWord(from_anywhere);
+  std::string typed = ForShell(config::PathFrom(dir, path));
+  // A repair must find the data id, which lies beside that file.
+  if (options.cluster_config_file != config::Defaults().cluster_config_file) {
+    typed +=
+        " --cluster-config-file " + ForShell(config::PathFrom(dir, options.cluster_config_file));
+  }
   return absl::Status(
       status.code(),
       fmt::format("{}. To see what a repair would cut off: norn-server --check {}  To repair it: "
@@ -118,7 +129,7 @@ absl::Status Persistence::LoadSnapshotFile(StagedDataset& dataset, bool* found) 
       {.now_ms = env().clock().Wall().unix_ms(),
        .keys_max = *size / persist::kRdbEntryBytesMin,
        .warn = [this](std::string_view text) { log_lines().Warning("{}", text); }});
-  if (!loaded.ok()) return WithRepair(loaded.status(), start_dir_, path);
+  if (!loaded.ok()) return WithRepair(loaded.status(), options(), start_dir_, path);
   NoteLoaded(*loaded);
   // Data that is loaded again belongs to the history that this node is in already: its replicas stay.
   if (loading_) hooks_.on_loaded(loaded->info);
@@ -134,7 +145,9 @@ absl::Status Persistence::LoadLog(StagedDataset& dataset, persist::AofLoadResult
        .word_bytes_max = std::max(persist::AofLoadOptions().word_bytes_max,
                                   static_cast<uint64_t>(options().proto_max_bulk_len))},
       target);
-  if (!loaded.ok()) return WithRepair(loaded.status(), start_dir_, LogNames().ManifestPath());
+  if (!loaded.ok()) {
+    return WithRepair(loaded.status(), options(), start_dir_, LogNames().ManifestPath());
+  }
   *result = *std::move(loaded);
   if (result->cut_bytes > 0) {
     log_lines().Warning(
@@ -142,7 +155,13 @@ absl::Status Persistence::LoadLog(StagedDataset& dataset, persist::AofLoadResult
         "{} at offset {}, saved in {}",
         result->cut_bytes, result->cut_path, result->cut_offset, result->kept_path);
   }
-  return absl::OkStatus();
+  // With appendfsync always a crash tears only what was not acknowledged. Without it a data id stems from a clean shutdown, which
+  // tears nothing.
+  const bool always = options().appendfsync == config::AppendSync::kAlways;
+  if (result->cut_bytes == 0 || always || options().target_sync_replicas == 0) {
+    return absl::OkStatus();
+  }
+  return EndDataId(env().disk(), options().cluster_config_file + ".data-id").status();
 }
 
 absl::Status Persistence::Load() {

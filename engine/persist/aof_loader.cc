@@ -238,7 +238,11 @@ absl::StatusOr<uint64_t> Loader::LoadSnapshot(env::File& file, const LogFile& lo
   const std::string_view head(magic, have);
   if (!head.starts_with("REDIS") && !head.starts_with("VALKEY")) {
     if (!log_file.path.ends_with(".rdb")) return 0;
-    return Damage(log_file, 0, "not a snapshot");
+    const absl::Status damage = Damage(log_file, 0, "not a snapshot");
+    if (!surveys()) return damage;
+    Note(AofFault::Kind::kSnapshot, log_file, {}, std::string(MessageOf(damage)));
+    stopped_ = true;
+    return log_file.size;
   }
   FileSource bytes(file);
   CountingSource source(*this, bytes);
@@ -257,7 +261,8 @@ absl::Status Loader::LoadFile(const LogFile& log_file) {
   absl::StatusOr<std::unique_ptr<env::File>> file = disk_.Open(log_file.path, env::OpenMode::kRead);
   if (!file.ok()) return file.status();
   uint64_t offset = 0;
-  if (log_file.is_base && log_file.size > 0) {
+  // A base of commands may be empty; a snapshot never is.
+  if (log_file.is_base && (log_file.size > 0 || log_file.path.ends_with(".rdb"))) {
     const absl::StatusOr<uint64_t> length = LoadSnapshot(**file, log_file);
     if (!length.ok()) return length.status();
     offset = *length;

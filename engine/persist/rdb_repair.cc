@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <cstring>
+#include <map>
 #include <memory>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -18,12 +20,14 @@ namespace norn::persist {
 namespace {
 
 constexpr size_t kPieceBytes = 64 * 1024;
+// That many zeros read as an entry: a string with an empty name and an empty value.
+constexpr uint64_t kZeroEntryBytes = 3;
 
-// Notes after each whole part how far the reader is.
+// Notes after each whole part how far the reader is. A part that ends after `end_max` is damaged.
 class Surveyor : public RdbVisitor {
  public:
-  Surveyor(const RdbReader& reader, uint32_t databases, RdbSurvey& survey)
-      : reader_(reader), databases_(databases), survey_(survey) {}
+  Surveyor(const RdbReader& reader, uint32_t databases, uint64_t end_max, RdbSurvey& survey)
+      : reader_(reader), databases_(databases), end_max_(end_max), survey_(survey) {}
 
   absl::Status OnAux(std::string_view, std::string_view) override { return Good(); }
   absl::Status OnDb(DbIndex db) override {
@@ -33,9 +37,14 @@ class Surveyor : public RdbVisitor {
     survey_.keys_stated += keys;
     return Good();
   }
-  absl::Status OnEntry(const RdbEntry&, DetachedValue) override {
-    ++survey_.keys;
-    return Good();
+  absl::Status OnEntry(const RdbEntry& entry, DetachedValue) override {
+    // A start refuses such a file (RdbLoader).
+    if (!names_[entry.db.value].emplace(entry.key).second) {
+      return absl::DataLossError("a key occurs twice");
+    }
+    const absl::Status status = Good();
+    if (status.ok()) ++survey_.keys;
+    return status;
   }
   absl::Status OnEmpty(const RdbEntry&) override { return Good(); }
   absl::Status OnFunction(std::string_view) override { return Good(); }
@@ -48,13 +57,16 @@ class Surveyor : public RdbVisitor {
 
  private:
   absl::Status Good() {
+    if (reader_.consumed_bytes() > end_max_) return absl::DataLossError("zeros in place of data");
     survey_.good_bytes = reader_.consumed_bytes();
     return absl::OkStatus();
   }
 
   const RdbReader& reader_;
   const uint32_t databases_;
+  const uint64_t end_max_;
   RdbSurvey& survey_;
+  std::map<uint32_t, std::unordered_set<std::string>> names_;  // by database
 };
 
 // Returns false also where that cannot be told: the file cannot be read, or does not end as a snapshot with a checksum does.
@@ -81,6 +93,40 @@ bool HasWrongChecksum(env::File& file) {
   return has_end ? stored != 0 && !fits : fits;  // without it, that opcode is what has changed
 }
 
+// Returns where the zeros begin that lead up to `offset`; `offset` itself if they are too few to be a hole, with those that follow.
+absl::StatusOr<uint64_t> HoleBegin(env::File& file, uint64_t offset) {
+  std::vector<char> piece(kPieceBytes);
+  uint64_t begin = offset;
+  while (begin > 0) {
+    const size_t wanted = std::min<uint64_t>(piece.size(), begin);
+    const absl::StatusOr<size_t> read = file.Read(begin - wanted, std::span(piece.data(), wanted));
+    if (!read.ok()) return read.status();
+    const size_t filled = std::string_view(piece.data(), *read).find_last_not_of('\0');
+    begin -= filled == std::string_view::npos ? wanted : wanted - filled - 1;
+    if (filled != std::string_view::npos) break;
+  }
+  const absl::StatusOr<size_t> read = file.Read(begin, std::span(piece.data(), kZeroEntryBytes));
+  if (!read.ok()) return read.status();
+  const auto zeros = std::ranges::count(std::span(piece.data(), *read), '\0');
+  return std::cmp_equal(zeros, kZeroEntryBytes) ? begin : offset;
+}
+
+absl::StatusOr<RdbSurvey> SurveyUpTo(env::File& file, const RdbReadOptions& options,
+                                     uint32_t databases, uint64_t end_max) {
+  RdbSurvey survey;
+  const absl::StatusOr<uint64_t> size = file.Size();
+  if (!size.ok()) return size.status();
+  survey.size = *size;
+  FileSource source(file);
+  RdbReader reader(source, options);
+  Surveyor surveyor(reader, databases, end_max, survey);
+  const absl::Status status = reader.Read(surveyor);
+  if (status.ok()) return survey;
+  if (!IsRdbDamage(status, file)) return status;
+  survey.damage = MessageOf(status);
+  return survey;
+}
+
 }  // namespace
 
 bool IsRdbDamage(const absl::Status& status, env::File& file) {
@@ -91,18 +137,12 @@ absl::StatusOr<RdbSurvey> SurveyRdb(env::Disk& disk, const std::string& path,
                                     const RdbReadOptions& options, uint32_t databases) {
   const auto file = disk.Open(path, env::OpenMode::kRead);
   if (!file.ok()) return file.status();
-  RdbSurvey survey;
-  const absl::StatusOr<uint64_t> size = (*file)->Size();
-  if (!size.ok()) return size.status();
-  survey.size = *size;
-  FileSource source(**file);
-  RdbReader reader(source, options);
-  Surveyor surveyor(reader, databases, survey);
-  const absl::Status status = reader.Read(surveyor);
-  if (status.ok()) return survey;
-  if (!IsRdbDamage(status, **file)) return status;
-  survey.damage = MessageOf(status);
-  return survey;
+  const absl::StatusOr<RdbSurvey> survey = SurveyUpTo(**file, options, databases, UINT64_MAX);
+  if (!survey.ok() || survey->damage.empty() || survey->only_checksum) return survey;
+  // The reader fails only some way into a hole. Until then the zeros complete the entry that they begin in, and make one more.
+  const absl::StatusOr<uint64_t> hole = HoleBegin(**file, survey->good_bytes);
+  if (!hole.ok()) return hole.status();
+  return *hole == survey->good_bytes ? survey : SurveyUpTo(**file, options, databases, *hole);
 }
 
 absl::StatusOr<std::string> RepairRdb(env::Disk& disk, const std::string& path,
