@@ -127,6 +127,8 @@ struct ShutdownRequest {
   bool now = false;
   bool force = false;
   bool abort = false;
+  bool safe = false;      // refused while this node is a primary with slots
+  bool failover = false;  // a replica takes over first
   std::string who = {};  // describes the client for the log; empty: a signal
 };
 

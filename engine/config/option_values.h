@@ -52,8 +52,8 @@ inline constexpr uint32_t kShutdownSave = 1;
 inline constexpr uint32_t kShutdownNoSave = 2;
 inline constexpr uint32_t kShutdownNow = 4;
 inline constexpr uint32_t kShutdownForce = 8;
-// Valkey 9: a replica takes over first. Without effect here.
-inline constexpr uint32_t kShutdownFailover = 16;
+inline constexpr uint32_t kShutdownFailover = 16;  // a replica takes over first
+inline constexpr uint32_t kShutdownSafe = 32;      // a primary that serves slots does not stop
 
 // Bits of notify-keyspace-events, each with its letter.
 inline constexpr uint32_t kNotifyKeyspace = 1 << 0;  // K
