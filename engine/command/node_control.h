@@ -129,7 +129,7 @@ struct ShutdownRequest {
   bool abort = false;
   bool safe = false;      // refused while this node is a primary with slots
   bool failover = false;  // a replica takes over first
-  std::string who = {};  // describes the client for the log; empty: a signal
+  std::string who = {};   // describes the client for the log; empty: a signal
 };
 
 class NodeControl {

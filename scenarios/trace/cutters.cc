@@ -28,8 +28,10 @@ constexpr std::array<std::string_view, 9> kElectionRows = {
     "bus ballot-request", "bus ballot-vote",  "bus ballot-denial",
     "bus lease-request",  "bus lease-grant",  "bus table-prepare",
     "bus table-accept",   "bus table-answer", "bus table-news"};
-constexpr std::array<std::string_view, 3> kNewsRows = {"bus light-beat", "bus suspicions",
-                                                       "bus verdicts"};
+// By the alternatives of NornNews.
+constexpr auto kNewsRows = std::to_array<std::string_view>(
+    {"bus light-beat", "bus suspicions", "bus verdicts", "bus given-slots", "bus later-claim"});
+static_assert(kNewsRows.size() == std::variant_size_v<cluster::NornNews>);
 
 uint16_t TypeAt(std::string_view message) {
   return static_cast<uint16_t>(

@@ -14,7 +14,7 @@ struct InterruptionRow {
 };
 
 // clang-format off
-inline constexpr std::array<InterruptionRow, 67> kInterruptionRows = {{
+inline constexpr std::array<InterruptionRow, 69> kInterruptionRows = {{
     {"bus ping", "a heartbeat"},
     {"bus pong", "its answer"},
     {"bus meet", "a node asks to be taken in"},
@@ -29,6 +29,8 @@ inline constexpr std::array<InterruptionRow, 67> kInterruptionRows = {{
     {"bus light-beat", "a heartbeat between norn nodes that says only what changes"},
     {"bus suspicions", "whom a norn node suspects"},
     {"bus verdicts", "which nodes have failed, between norn nodes"},
+    {"bus given-slots", "a norn node is told that an order gave it slots"},
+    {"bus later-claim", "a replica is told that another shard has claimed slots of its own"},
     {"bus ballot-request", "a candidate asks norn nodes for their votes"},
     {"bus ballot-vote", "such a vote"},
     {"bus ballot-denial", "such a vote is denied"},
