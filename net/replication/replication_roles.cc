@@ -166,6 +166,12 @@ void Replication::StepFailover(Instant now) {
     target = stream_.replicas().FindByAddress(failover_request_.host, failover_request_.port);
     if (target != nullptr && target->acked != stream_.offset()) target = nullptr;
   }
+  // No replica may connect during a failover, so one that has left never catches up.
+  const bool left = failover_request_.host.empty()
+                        ? stream_.replicas().empty()
+                        : stream_.replicas().FindByAddress(failover_request_.host,
+                                                           failover_request_.port) == nullptr;
+  if (left && !failover_request_.force) return EndFailover("The replica has disconnected", true);
   if (target == nullptr && !timed_out) return;
   if (target != nullptr) {
     failover_request_.host = target->facts.ip();
