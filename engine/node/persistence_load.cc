@@ -12,6 +12,8 @@
 #include "engine/persist/aof_loader.h"
 #include "engine/persist/file_source.h"
 #include "engine/persist/rdb_format.h"
+#include "engine/shard/routing.h"
+#include "engine/shard/token_set.h"
 
 namespace norn {
 namespace {
@@ -210,16 +212,20 @@ absl::Status Persistence::Reload(bool save) {
   if (save) {
     if (absl::Status saved = Save(); !saved.ok()) return saved;
   }
+  const uint64_t changes = saved_changes_;
   StagedDataset dataset(states_);
   bool found = false;
   loading_began_ = env().clock().Now();
   next_progress_line_ = loading_began_ + kProgressPeriod;
   if (absl::Status status = LoadSnapshotFile(dataset, &found); !status.ok()) return status;
   if (!found) return absl::NotFoundError("no snapshot to load");
+  if (save) {
+    dataset.AdoptUnlessChanged(changes);
+    return absl::OkStatus();
+  }
   dataset.Adopt([] {});
   // What was loaded need not be what the log says.
-  if (!save && log_->state() != persist::AofLog::State::kOff && !rewriting_)
-    BeginBackgroundRewrite();
+  if (log_->state() != persist::AofLog::State::kOff && !rewriting_) BeginBackgroundRewrite();
   return absl::OkStatus();
 }
 
@@ -227,6 +233,11 @@ absl::Status Persistence::ReloadLog() {
   if (log_->state() == persist::AofLog::State::kWaitRewrite) {
     return absl::FailedPreconditionError("the append-only log waits for its first rewrite");
   }
+  TokenSet tokens(env().executor(), states_[0]->shards);
+  tokens.Collect(EveryShard(states_[0]->shard_count));
+  journal_.Settle();
+  const uint64_t changes = ChangesOf(*states_[0]);
+  tokens.Release();
   // With the log off, what BGREWRITEAOF has left there is read.
   if (absl::Status flushed = log_->Flush(Instant::Never()); !flushed.ok()) return flushed;
   StagedDataset dataset(states_, StagedDataset::Takes::kLog);
@@ -236,7 +247,7 @@ absl::Status Persistence::ReloadLog() {
   if (absl::Status status = LoadLog(dataset, &loaded); !status.ok()) return status;
   if (loaded.manifest.empty()) return absl::NotFoundError("no append-only log to load");
   if (absl::Status status = dataset.CheckDatabases(); !status.ok()) return status;
-  dataset.Adopt([] {});
+  dataset.AdoptUnlessChanged(changes);
   return absl::OkStatus();
 }
 

@@ -229,11 +229,27 @@ void StagedDataset::ReusePlace(CommandRef& command) {
 void StagedDataset::Adopt(const std::function<void()>& at_swap) {
   TokenSet tokens(state_->env.executor(), states_[0]->shards);
   tokens.Collect(EveryShard(static_cast<uint32_t>(pointers_.size())));
+  Swap();
+  at_swap();
+}
+
+void StagedDataset::AdoptUnlessChanged(uint64_t changes) {
+  TokenSet tokens(state_->env.executor(), states_[0]->shards);
+  tokens.Collect(EveryShard(static_cast<uint32_t>(pointers_.size())));
+  if (ChangesOf(*states_[0]) == changes) Swap();
+}
+
+uint64_t ChangesOf(const ExecutorState& state) {
+  uint64_t changes = 0;
+  for (uint32_t i = 0; i < state.shard_count; ++i) changes += state.keyspaces[i]->stats().changes;
+  return changes;
+}
+
+void StagedDataset::Swap() {
   for (size_t i = 0; i < pointers_.size(); ++i) states_[0]->keyspaces[i]->Adopt(*pointers_[i]);
   states_[0]->scripts->PublishLibraries(state_->scripts->libraries());
   states_[0]->indexes->Adopt(*indexes_);
   CountAnew(*states_[0]);
-  at_swap();
 }
 
 uint64_t StagedDataset::KeyCount() const {

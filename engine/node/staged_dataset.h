@@ -54,10 +54,14 @@ class StagedDataset {
 
   // Puts the data in the place of the node's. `at_swap` is called while every token is held. Parks.
   void Adopt(const std::function<void()>& at_swap);
+  // Likewise, unless the node's data has had more than so many changes (KeyspaceStats::changes): those would be lost. Parks.
+  void AdoptUnlessChanged(uint64_t changes);
 
   uint64_t KeyCount() const;
 
  private:
+  void Swap();  // requires every token
+
   ExecutorState* const* states_;
   std::vector<std::unique_ptr<Keyspace>> keyspaces_;
   std::vector<Keyspace*> pointers_;
@@ -76,5 +80,8 @@ class StagedDataset {
   uint64_t applied_ = 0;
   std::optional<CommandRef> first_place_;  // for ReusePlace only
 };
+
+// Summed over the shards. Requires every token.
+uint64_t ChangesOf(const ExecutorState& state);
 
 }  // namespace norn
