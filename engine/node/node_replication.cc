@@ -162,6 +162,8 @@ absl::Status NodeReplication::WriteSnapshot(
             fields.emplace_back("repl-stream-db", std::to_string(place.stream_db));
             fields.emplace_back("repl-id", place.id);
             fields.emplace_back("repl-offset", std::to_string(place.offset));
+            const uint64_t origin = copy_hooks_.origin ? copy_hooks_.origin() : 0;
+            if (origin != 0) fields.emplace_back("norn-origin", std::to_string(origin));
             return fields;
           },
       .content = content,
@@ -186,6 +188,9 @@ absl::StatusOr<LoadedSnapshot> NodeReplication::LoadSnapshot(
   if (absl::Status end = ReadToEnd(source, read->unread); !end.ok()) return end;
   const LoadedSnapshot loaded{.stream_db = read->info.replication_db.value_or(-1),
                               .keys = read->keys};
+  if (copy_hooks_.before_swap) {
+    if (absl::Status kept = copy_hooks_.before_swap(read->info); !kept.ok()) return kept;
+  }
   persistence_.BeforeSwap();
   dataset.Adopt([&] {
     at_swap(loaded);

@@ -59,6 +59,14 @@ class NodeReplication : public ReplicationHost,
   void SetDataOrigin(std::function<DataOrigin()> origin) { data_origin_ = std::move(origin); }
   // What the file that was loaded at the start said there.
   const std::optional<DataOrigin>& loaded_origin() const { return loaded_origin_; }
+  struct CopyHooks {
+    // RdbInfo::shard_origin of a copy that is given. Never parks.
+    std::function<uint64_t()> origin;
+    // A copy has arrived whole, and is about to replace the data. An error drops it. Parks.
+    std::function<absl::Status(const persist::RdbInfo&)> before_swap;
+  };
+  void SetCopyHooks(CopyHooks hooks) { copy_hooks_ = std::move(hooks); }
+  absl::StatusOr<std::string> SaveAside() { return persistence_.SaveAside(); }
   // The node started from files, be there no key in them.
   bool found_data() const { return persistence_.found_data(); }
   // False: the file that the next start would load is still that of other data (Persistence::BeforeSwap).
@@ -118,6 +126,7 @@ class NodeReplication : public ReplicationHost,
   bool starts_as_replica_ = false;
   std::function<DataOrigin()> data_origin_;  // null: no cluster
   std::optional<DataOrigin> loaded_origin_;
+  CopyHooks copy_hooks_;  // null: no cluster
 
   std::deque<Mark> marks_;
   StreamOffset synced_stream_ = 0;

@@ -79,9 +79,7 @@ absl::Status Persistence::WriteSnapshotFile() {
       .at_cut =
           [&] {
             journal_.Settle();
-            for (uint32_t i = 0; i < states_[0]->shard_count; ++i) {
-              changes_at_cut += states_[0]->keyspaces[i]->stats().changes;
-            }
+            changes_at_cut = ChangesOf(*states_[0]);
             auto aux = SnapshotAux(env(), false);
             for (auto& field : hooks_.history_aux()) aux.push_back(std::move(field));
             return aux;
@@ -126,6 +124,25 @@ absl::Status Persistence::Save() {
   }
   log_lines().Warning("Error saving the snapshot: {}", MessageOf(status));
   return status;
+}
+
+absl::StatusOr<std::string> Persistence::SaveAside() {
+  const std::string path =
+      InDir(fmt::format("{}.aside-{}", options().dbfilename, env().clock().Wall().unix_ms()));
+  auto file = persist::AtomicFile::Create(
+      env().disk(),
+      {.path = path, .temporary_name = fmt::format("temp-aside-{}.rdb", env().Stats().pid)});
+  if (!file.ok()) return file.status();
+  const SnapshotRequest request{.encode = EncodeOptions(),
+                                .checksum = true,
+                                .format = SnapshotFormat::kRdb,
+                                .at_cut = [this] { return SnapshotAux(env(), false); }};
+  if (absl::Status written = snapshots_.Write(request, **file); !written.ok()) {
+    (*file)->Abandon();
+    return written;
+  }
+  if (absl::Status kept = (*file)->Commit(); !kept.ok()) return kept;
+  return path;
 }
 
 void Persistence::BeginBackgroundSave() {

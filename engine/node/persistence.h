@@ -61,6 +61,8 @@ class Persistence : private JournalListener {
 
   // ---- commands; messages are replies ----
   absl::Status Save();  // parks
+  // Writes a snapshot under a new name that no start loads, and returns its path. Parks.
+  absl::StatusOr<std::string> SaveAside();
   absl::StatusOr<std::string> SaveInBackground(bool schedule);
   absl::StatusOr<std::string> CancelSave();
   // FLUSHALL: with save points the snapshot is written anew at once, in the background. Never parks.

@@ -53,6 +53,7 @@ struct RdbInfo {
   // Which shard's data it is ("": no shard's any more); Valkey and earlier versions do not say.
   std::optional<std::string> cluster_shard;
   std::optional<uint64_t> cluster_reign;  // of the data (History::reign of engine/cluster)
+  uint64_t shard_origin = 0;              // of a copy (net/cluster/shard_origin.h); 0: none
   bool aof_base = false;
 };
 

@@ -27,8 +27,6 @@ namespace input = cluster::input;
 namespace {
 
 constexpr Duration kTick = Duration::Millis(100);
-// Since a node was missed: an election, with a margin.
-constexpr Duration kReplacedWithin = Duration::Seconds(2);
 constexpr Duration kSettleMax = Duration::Seconds(2);
 constexpr int64_t kBusPortOffset = 10000;
 // Of times that an option may make longer than any clock: eleven days, and what is derived from them still fits.
@@ -52,6 +50,7 @@ Cluster::Cluster(Node& node, Replication& replication, TlsEndpoint& tls)
       replication_(replication),
       bus_(node.env(), node.state(0).log, tls, *this),
       flight_(node),
+      origin_(node, member_),
       migrations_(node, replication, tls, *this),
       notes_(node.env().disk(), node.state(0).options().cluster_config_file),
       clock_(node.env().executor()),
@@ -137,33 +136,6 @@ absl::Status Cluster::Remember() {
   return absl::OkStatus();
 }
 
-// B50: a primary that comes back before anybody missed it, and without its data, would have its replicas copy that. Its process is
-// missed at once where all are norn nodes (their connections are refused), and after the timeout elsewhere.
-void Cluster::GiveWay() {
-  if (!file_ || NORN_PLANTED("B50-cluster")) return;
-  const cluster::NodeLine& mine = file_->Myself();
-  if (!mine.replica_of.empty() || mine.slots.empty()) return;
-  const cluster::NornMemory memory =
-      cluster::ParseNornMemory(file_->norn).value_or(cluster::NornMemory());
-  // Nor does it give way by a file that no life of a norn node wrote: a cluster begins, and has no data.
-  if (memory.config_epoch == 0) return;
-  if (node_.replication_host().found_data() && !memory.uncopied) return;
-  size_t replicas = 0;
-  bool all_norn = true;
-  for (const cluster::NodeLine& line : file_->nodes) {
-    replicas += line.replica_of == mine.id;
-    all_norn &= &line == &mine || memory.norn_nodes.contains(line.id);
-  }
-  if (replicas == 0) return;
-  const Duration missed = all_norn ? Duration{} : Duration::Millis(options().cluster_node_timeout);
-  const Duration wait = missed + kReplacedWithin;
-  state().log.Warning(
-      "This primary starts without its data, which its {} replicas may have: staying out of the "
-      "cluster for {:.1f} s so that one of them can take over",
-      replicas, static_cast<double>(wait.ns) / 1e9);
-  for (const Instant until = Now() + wait; !ended_ && Now() < until;) saved_.Wait(until);
-}
-
 absl::Status Cluster::Start() {
   constexpr int64_t kPortMax = 65535;
   if (options().cluster_port == 0 && ClientPort(options()) + kBusPortOffset > kPortMax) {
@@ -174,6 +146,8 @@ absl::Status Cluster::Start() {
   replication_.SetAdmission([this] { return member_ != nullptr && Leads(); });
   replication_.SetKinship([this](const ReplicaFacts& replica) { return IsNornMember(replica); });
   replication_.SetCopyPermission([this] { return member_ != nullptr && MayGiveCopy(); });
+  if (absl::Status loaded = origin_.Load(); !loaded.ok()) return loaded;
+  if (options().cluster_witness) state().log.Notice("This node is a witness: it only votes.");
   GiveWay();
   if (absl::Status listening = Listen(); !listening.ok()) return listening;
   env::Entropy& entropy = node_.env().entropy();
@@ -328,6 +302,7 @@ void Cluster::RunClock() {
       Pump();
       FollowAtOtherPort();
       TellOpenSlots();
+      origin_.Tick();
       migrations_.Tick();
       next = now + kTick;
     }
@@ -499,6 +474,7 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
     if (order == ClusterOrder::kFailover || session.from_primary) {
       member_.Do(input::Step{.data = Data(), .now = Now(), .wall = Wall()});
     }
+    TakeVoteFirst(order, words);
     RunHere({.member = member_,
              .entropy = node_.env().entropy(),
              .host = *this,
@@ -590,6 +566,11 @@ std::string Cluster::Info() {
     if (member_ == nullptr) return;  // clients are let in a moment before
     info = migrations_.Info() + flight_.Info();
     info += fmt::format("cluster_elections_won:{}\r\n", member_->election().won());
+    const auto is_witness = [](const auto& entry) { return entry.second.told.witness; };
+    if (const auto witnesses = std::ranges::count_if(member_->view().nodes(), is_witness)) {
+      info += fmt::format("cluster_witness:{:d}\r\ncluster_witnesses:{}\r\n",
+                          options().cluster_witness, witnesses);
+    }
     const Instant now = node_.env().clock().Now();
     const Instant until = member_->election().WritableUntil();
     if (member_->view().self().is_primary() && until != Instant::Never()) {

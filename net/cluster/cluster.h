@@ -20,6 +20,7 @@
 #include "engine/node/node.h"
 #include "net/cluster/bus_links.h"
 #include "net/cluster/flight_recorder.h"
+#include "net/cluster/shard_origin.h"
 #include "net/cluster/slot_migration.h"
 #include "net/replication/replication.h"
 
@@ -113,6 +114,7 @@ class Cluster : public ClusterControl,
   cluster::MemberOptions OptionsFrom(const config::Options& options);
   cluster::DataFacts Data();
   void RunClock();
+  cluster::NodesFileName FileName();
   void RunSaver();
   void RunActions();
   // False: it parks, and so must be carried out on the actions' fiber.
@@ -149,6 +151,8 @@ class Cluster : public ClusterControl,
   bool Leads() const;
   // Parks while the cluster may replace a primary that lost its data with its process.
   void GiveWay();
+  // Before FORGET or RESET: parks for a moment while the voters agree to go on without that node.
+  void TakeVoteFirst(ClusterOrder order, std::span<const std::string_view> words);
   void PublishRoutes();
   // Any executor's next command goes by what the member says now, whatever is being saved. Parks.
   void RouteByNow();
@@ -168,6 +172,7 @@ class Cluster : public ClusterControl,
   std::optional<cluster::NodesFile> file_;  // until Start
   cluster::RecordedMember member_;
   FlightRecorder flight_;
+  ShardOrigin origin_;
   SlotMigrations migrations_;
   std::deque<cluster::MemberAction> actions_;
   std::deque<cluster::MemberAction>

@@ -69,11 +69,14 @@ void Cluster::RunNotes() {
   }
 }
 
+cluster::NodesFileName Cluster::FileName() {
+  const std::string& path = options().cluster_config_file;
+  return {.path = path, .temporary_name = fmt::format("{}.tmp-{}", path, node_.env().Stats().pid)};
+}
+
 void Cluster::RunSaver() {
   LinePace pace;
-  const std::string path = options().cluster_config_file;
-  const cluster::NodesFileName name{
-      .path = path, .temporary_name = fmt::format("{}.tmp-{}", path, node_.env().Stats().pid)};
+  const cluster::NodesFileName name = FileName();
   while (!ended_) {
     if (saved_version_ >= wanted_version_) {
       saver_.Wait(Instant::Never());

@@ -89,6 +89,7 @@ void Cluster::PublishCommitRule(cluster::WriteFence& fence) {
 bool Cluster::MayGiveCopy() {
   if (NORN_PLANTED("sync-unfit-copy")) return true;
   const cluster::Election& election = member_->election();
+  if (election.holds_back()) return false;
   return !election.KeepsSet() || (member_->view().self().is_primary() && !election.unfit());
 }
 

@@ -110,6 +110,7 @@ void Give(Member& member, const input::SaveNow&) { member.SaveNow(); }
 uint32_t Give(Member& member, const input::CountReports& in) {
   return member.detector().ReportsAbout(in.id, in.now);
 }
+void Give(Member& member, const input::Dismiss& in) { member.Dismiss(in.id, in.now); }
 
 void BringUpToDate(const Member& member) {
   member.view().electorate();

@@ -197,18 +197,21 @@ struct CountReports {
   NodeId id = {};
   Instant now = {};
 };
+struct Dismiss {
+  NodeId id = {};
+  Instant now = {};
+};
 }  // namespace input
 
 // Stored by index: append, and never take one out.
-using MemberInput =
-    std::variant<input::Begin, input::DataLoaded, input::Step, input::Options, input::Saved,
-                 input::WritesHeld, input::Accepted, input::LinkUp, input::ConnectFailed,
-                 input::LinkDown, input::Bytes, input::Message, input::Traffic, input::Meet,
-                 input::Forget, input::SetOwner, input::SetMigrating, input::SetImporting,
-                 input::SetStable, input::HoldUntilSaved, input::AwaitClaim, input::Hold,
-                 input::GiveUp, input::TakeBack, input::LetGo, input::BumpEpoch, input::ClaimByHand,
-                 input::ClaimAbove, input::SetConfigEpoch, input::TellAll, input::Replicate,
-                 input::Failover, input::Reset, input::SaveNow, input::CountReports>;
+using MemberInput = std::variant<
+    input::Begin, input::DataLoaded, input::Step, input::Options, input::Saved, input::WritesHeld,
+    input::Accepted, input::LinkUp, input::ConnectFailed, input::LinkDown, input::Bytes,
+    input::Message, input::Traffic, input::Meet, input::Forget, input::SetOwner,
+    input::SetMigrating, input::SetImporting, input::SetStable, input::HoldUntilSaved,
+    input::AwaitClaim, input::Hold, input::GiveUp, input::TakeBack, input::LetGo, input::BumpEpoch,
+    input::ClaimByHand, input::ClaimAbove, input::SetConfigEpoch, input::TellAll, input::Replicate,
+    input::Failover, input::Reset, input::SaveNow, input::CountReports, input::Dismiss>;
 
 std::unique_ptr<Member> Start(const input::Begin& in);
 
@@ -247,6 +250,7 @@ void Give(Member& member, const input::Failover& in);
 void Give(Member& member, const input::Reset& in);
 void Give(Member& member, const input::SaveNow& in);
 uint32_t Give(Member& member, const input::CountReports& in);
+void Give(Member& member, const input::Dismiss& in);
 
 // After each input: else it would depend on questions, of which there is no record, when the member counts its voters and its lease.
 void BringUpToDate(const Member& member);

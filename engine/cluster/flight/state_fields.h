@@ -24,10 +24,10 @@ struct StateFields {
   static void Of(Codec& codec, Lease& lease) {
     auto& [view, detector, options, stamp, sent, granted, held_until, counts_from, kept_until,
            safe_until, newer, stale, voters_seen, awaited_until, last_asked, electorate_asked,
-           released, reign, overtaken_by] = lease;
+           released, reign, overtaken_by, member_forgotten_at, overruled] = lease;
     codec(options, stamp, sent, granted, held_until, counts_from, kept_until, safe_until, newer,
           stale, voters_seen, awaited_until, last_asked, electorate_asked, released, reign,
-          overtaken_by);
+          overtaken_by, member_forgotten_at, overruled);
   }
   template <typename Codec>
   static void Of(Codec& codec, ManualFailover& manual) {
@@ -60,15 +60,16 @@ struct StateFields {
   template <typename Codec>
   static void Of(Codec& codec, Voter& voter) {
     auto& [view, detector, options, record, started, born, table_since, yielded_ballot, given,
-           legacy_voted_at] = voter;
-    codec(options, started, born, table_since, yielded_ballot, given, legacy_voted_at);
+           legacy_voted_at, voted_at] = voter;
+    codec(options, started, born, table_since, yielded_ballot, given, legacy_voted_at, voted_at);
   }
   template <typename Codec>
   static void Of(Codec& codec, VoterChange& change) {
     auto& [view, detector, record, look_at, wanted, wanted_since, asked_table_at, phase, round,
-           failures, began_at, repeat_at, best_accepted, proposed, heard] = change;
+           failures, began_at, repeat_at, best_accepted, proposed, heard, forgotten, struck] =
+        change;
     codec(look_at, wanted, wanted_since, asked_table_at, phase, round, failures, began_at,
-          repeat_at, best_accepted, proposed, heard);
+          repeat_at, best_accepted, proposed, heard, forgotten, struck);
   }
   template <typename Codec>
   static void Of(Codec& codec, SyncKeeper::Progress& progress) {
@@ -89,11 +90,11 @@ struct StateFields {
     auto& [view, options, record, won, change, voter, candidate, legacy, manual, lease, released,
            holds_writes, needs_term, stood_for_term, stepped_at, outdated_since, keeper, data_id,
            imports, old_nodes, accepts_loss, denied_as_outsider, told_unfit, set_asked_at,
-           successor, successor_asked_at, paused_for, paused_at] = election;
+           successor, successor_asked_at, paused_for, paused_at, hold_back] = election;
     codec(options, record, won, change, voter, candidate, legacy, manual, lease, released,
           holds_writes, needs_term, stood_for_term, stepped_at, outdated_since, keeper, data_id,
           imports, old_nodes, accepts_loss, denied_as_outsider, told_unfit, set_asked_at, successor,
-          successor_asked_at, paused_for, paused_at);
+          successor_asked_at, paused_for, paused_at, hold_back);
   }
   template <typename Codec>
   static void Of(Codec& codec, DataLineage& lineage) {
@@ -267,15 +268,20 @@ struct StateFields {
     codec(look_at, orphan_since);
   }
   template <typename Codec>
+  static void Of(Codec& codec, EmptyStart& start) {
+    auto& [ground, listens_since, told_at, passed_over, has_snapshot] = start;
+    codec(listens_since, told_at, passed_over, has_snapshot);
+  }
+  template <typename Codec>
   static void Of(Codec& codec, Member& member) {
     auto& [ground, links, open_slots, handshakes, peers, forgetting, speaker, news, reactions,
-           slots, failover_log, hearing, spare_replicas, began_as_primary] = member;
+           slots, failover_log, hearing, spare_replicas, began_as_primary, empty_start] = member;
     std::vector<LinkId> with_peer;
     for (const Link* link : links.All()) {
       if (link->peer != nullptr) with_peer.push_back(link->id);
     }
     codec(ground, links, open_slots, handshakes, peers, forgetting, speaker, news, reactions, slots,
-          hearing, spare_replicas, began_as_primary, with_peer, failover_log);
+          hearing, spare_replicas, began_as_primary, with_peer, failover_log, empty_start);
     if constexpr (Codec::kReads) {
       if (codec.ok()) Relink(member, with_peer);
     }

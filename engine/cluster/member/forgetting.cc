@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <variant>
+
 #include "engine/base/check.h"
 
 namespace norn::cluster {
@@ -9,13 +11,17 @@ namespace norn::cluster {
 bool Forgetting::Remove(const NodeId& id, Instant now) {
   const ClusterNode* node = ground_.view->Find(id);
   const uint32_t seat = node == nullptr ? 0 : node->seat;
+  const ClusterShardId shard = node == nullptr ? ClusterShardId() : node->shard;
   if (!ground_.view->Forget(id, now)) return false;
   ground_.Note(member_action::Log::Level::kNotice,
                fmt::format("Node {} was removed from the cluster.", id.view()));
   pardoned_.erase(id);
   peers_.Forget(id, seat, now);
   ground_.detector->Forget(seat);
-  ground_.election->OnForgotten(id);
+  for (const ElectionAction& action : ground_.election->OnForgotten(id, shard, now)) {
+    const auto* const tell = std::get_if<election_action::Tell>(&action);
+    if (tell != nullptr) ground_.Note(member_action::Log::Level::kWarning, tell->line);
+  }
   const auto is_with = [&](SlotId, const NodeId& other) { return other == id; };
   open_slots_.EndMigratingIf(is_with);
   open_slots_.EndImportingIf(is_with);

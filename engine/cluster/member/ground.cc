@@ -23,8 +23,9 @@ bool MemberGround::IsNorn(const NodeId& id) const {
 
 History MemberGround::OwnHistory() const {
   if (self().is_primary()) {
-    return {
-        .has_data = !election->unfit(), .reign = election->record().reign, .offset = data.offset};
+    return {.has_data = !election->LacksData(),
+            .reign = election->record().reign,
+            .offset = data.offset};
   }
   const DataLineage::Past& past = lineage.now();
   return {.has_data = past.of_shard && data.has_data, .reign = past.reign, .offset = data.offset};
@@ -32,7 +33,7 @@ History MemberGround::OwnHistory() const {
 
 void MemberGround::DescribeSelf(Instant now) {
   if (self().is_primary()) {
-    const bool leads = !election->needs_term();
+    const bool leads = !election->needs_term() && !election->holds_back();
     if (leads) lineage.OnLeads(election->record().reign);
   } else if (data.synced_since) {
     const ClusterNode* primary = view->Find(self().primary);

@@ -42,6 +42,7 @@ Member::Member(const MemberOptions& options, std::optional<NodesFile> file, Node
   ElectionRecord record;
   if (file) record = Boot(*file, now);
   MakeElection(std::move(record), now);
+  if (began_as_primary_ && !ground_.lineage.now().of_shard) empty_start_.Begin();
   ground_.DescribeSelf(now);
   ground_.Note(Log::Level::kNotice,
                file ? fmt::format("Node configuration loaded, I'm {}", id.view())
@@ -56,9 +57,13 @@ void Member::MakeElection(ElectionRecord record, Instant now) {
   }
   const bool needs_term =
       ground_.election == nullptr ? began_as_primary_ : ground_.election->needs_term();
-  ground_.election =
+  auto election =
       std::make_unique<Election>(*ground_.view, *ground_.detector, ground_.options.election,
                                  std::move(record), ground_.boot, ground_.random.Fork(), now);
+  if (ground_.election != nullptr && ground_.self().owns_slots()) {
+    election->Succeed(*ground_.election);
+  }
+  ground_.election = std::move(election);
   ground_.election->SetBorn(ground_.born);
   if (needs_term) ground_.election->BeginNewTerm();
 }
@@ -99,7 +104,7 @@ ElectionRecord Member::Boot(const NodesFile& file, Instant now) {
   const bool was_primary = mine.replica_of.empty();
   ground_.lineage.Load({.reign = was_primary ? memory.record.reign : memory.data_reign,
                         .of_shard = !memory.uncopied});
-  began_as_primary_ = was_primary && !mine.slots.empty() && memory.config_epoch > 0;
+  began_as_primary_ = was_primary && !mine.slots.empty() && IsOfEarlierLife(file);
   ElectionRecord record = memory.record;
   record.last_vote_epoch = file.last_vote_epoch;
   return record;
@@ -107,6 +112,7 @@ ElectionRecord Member::Boot(const NodesFile& file, Instant now) {
 
 void Member::OnDataLoaded(std::string_view shard, std::optional<uint64_t> reign, Instant now) {
   if (reign) ground_.lineage.OnReignLoaded(*reign);
+  if (reign && began_as_primary_) empty_start_.BeginFromSnapshot();
   if (ground_.self().is_primary()) return;
   ground_.lineage.OnShardLoaded(shard == ground_.self().shard.view());
   ground_.DescribeSelf(now);
@@ -151,6 +157,7 @@ void Member::Step(const DataFacts& data, Instant now, WallTime wall) {
   ground_.wall = wall;
   failover_log_.NotePause(now);
   ground_.last_step = now;
+  if (empty_start_.Step(now)) speaker_.TellSoon();
   ground_.DescribeSelf(now);
   speaker_.NoteClaim();
   reactions_.OnStep();
@@ -286,6 +293,11 @@ void Member::Forget(const NodeId& id, Instant now) {
   for (const auto& [other, node] : ground_.view->nodes()) {
     if (&node != &ground_.self()) speaker_.SendBeat(other, Heartbeat::Kind::kPing, now);
   }
+  reactions_.Hurry();
+}
+
+void Member::Dismiss(const NodeId& id, Instant now) {
+  reactions_.Apply(ground_.election->Dismiss(id, now), now);
 }
 
 void Member::Replicate(const NodeId& primary, Instant now) {
@@ -300,8 +312,15 @@ void Member::Failover(ManualMode mode, Instant now) {
                  "Failover by user request to a node that may lack acknowledged writes: those that "
                  "it lacks will be lost.");
   }
+  if (mode != ManualMode::kNormal && !ground_.OwnHistory().has_data) empty_start_.OnForced();
   if (ground_.self().is_primary()) {
-    ground_.election->AcceptLoss();
+    const bool overrules = mode == ManualMode::kTakeover && ground_.election->LacksQuorum(now);
+    if (overrules) {
+      ground_.Note(Log::Level::kWarning, "Leading without a quorum (user request).");
+      reactions_.Apply(ground_.election->TakeOver(now), now);
+    } else {
+      ground_.election->AcceptLoss();
+    }
     return reactions_.Hurry();
   }
   ground_.Note(Log::Level::kNotice,

@@ -35,6 +35,7 @@
 #include "engine/base/time.h"
 #include "engine/cluster/bus/bus_message.h"
 #include "engine/cluster/file/nodes_file.h"
+#include "engine/cluster/member/empty_start.h"
 #include "engine/cluster/member/failover_log.h"
 #include "engine/cluster/member/hearing.h"
 #include "engine/cluster/member/member_actions.h"
@@ -96,9 +97,12 @@ class Member {
   bool Meet(const NodeEndpoint& endpoint, Instant now, WallTime wall);
   // Not self, not the own primary, known. Tells the others.
   void Forget(const NodeId& id, Instant now);
+  // Before that voter is forgotten, or this node reset: asks the voters to go on without it.
+  void Dismiss(const NodeId& id, Instant now);
   // A known primary, not self; this node owns no slots.
   void Replicate(const NodeId& primary, Instant now);
-  // Requires: a replica with a known primary, or an unfit primary (sync_keeper.h), which then leads with the data that it has.
+  // Requires: a replica with a known primary, a primary that lacks data and then leads with what it has, or, for TAKEOVER, one
+  // without a quorum.
   void Failover(ManualMode mode, Instant now);
   // Forgets everybody and everything but, when soft, its name and epochs.
   void Reset(bool hard, const NodeId& fresh_id, const ClusterShardId& fresh_shard, Instant now);
@@ -111,6 +115,7 @@ class Member {
   FailureDetector& detector() { return *ground_.detector; }
   bool AnswersOnLink(const NodeId& id) const { return ground_.detector->AnswersOnLink(id); }
   const Election& election() const { return *ground_.election; }
+  const EmptyStart& empty_start() const { return empty_start_; }
   const MemberOptions& options() const { return ground_.options; }
   const FileVersions& file_versions() const { return ground_.file; }
   bool IsSaving() const { return ground_.IsSaving(); }
@@ -150,6 +155,7 @@ class Member {
                    speaker_, news_,  reactions_,  slots_, failover_log_};
   SpareReplicas spare_replicas_{ground_};
   bool began_as_primary_ = false;  // by the file that it started from
+  EmptyStart empty_start_{ground_};
 };
 
 }  // namespace norn::cluster

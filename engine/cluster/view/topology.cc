@@ -122,7 +122,7 @@ void Topology::RecountVoters() const {
   const bool all_know_tables =
       level >= LevelOf(Feature::kVoterTables) || NORN_PLANTED("early-tables");
   uses_tables_ = members_vote && all_know_tables && !NORN_PLANTED("replicas-outvote");
-  const bool by_table = uses_tables_ && table_ != nullptr && table_->version > 0 && Knows(*table_);
+  const bool by_table = uses_tables_ && table_ != nullptr && table_->version > 0;
   if (by_table) electorate_ = {true, table_->total(), table_->version};
   for (const auto& [id, node] : index_) {
     if (by_table) node->votes = table_->VotesOf(id);
@@ -427,8 +427,9 @@ ClusterState Topology::JudgeState(Instant now, bool leads) {
   return {.ok = true, .reason = StateReason::kNone};
 }
 
-ClusterState Topology::UpdateState(Instant now, bool leads) {
+ClusterState Topology::UpdateState(Instant now, bool leads, bool holds_back) {
   if (!first_judged_) first_judged_ = now;
+  if (holds_back) return state_;
   // A primary that restarts gives the others time to have replaced it.
   if (self_->is_primary() && !state_.ok && now - *first_judged_ < kWritableDelay) return state_;
   const ClusterState judged = JudgeState(now, leads);

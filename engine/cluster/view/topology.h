@@ -263,7 +263,8 @@ class Topology {
   // Health of the whole as Valkey has it; call after changes and at least every 100 ms. Keeps a primary unwritable for 2 s after
   // its first call, and for clamp(node timeout, 0.5 s, 5 s) after it was in a minority, unless it was elected since.
   // `leads`: by a lease, so that it needs no majority in view.
-  ClusterState UpdateState(Instant now, bool leads = false);
+  // `holds_back`: it has just started, and is not to serve yet.
+  ClusterState UpdateState(Instant now, bool leads = false, bool holds_back = false);
   const ClusterState& state() const { return state_; }
 
  private:

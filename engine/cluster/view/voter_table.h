@@ -32,7 +32,7 @@ struct VoterTable {
   uint32_t total() const;
   // 0: not a voter.
   uint32_t VotesOf(const NodeId& node) const;
-  // CLUSTER FORGET: an order, so nobody has to agree.
+  // Without agreement, so only after a TAKEOVER (W10 of voter_change.h).
   void Remove(const NodeId& node);
   bool operator==(const VoterTable&) const = default;
 };

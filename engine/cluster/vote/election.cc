@@ -87,7 +87,7 @@ Candidate::Mission Election::Mission(const SelfFacts& facts, Instant now) const 
   if (self.is_primary()) {
     const bool lost = lease_.overtaken_by() > record_.reign && !lease_.IsHeld(now);
     const bool hears = facts.hears_quorum || view_.IsDecisive() || candidate_.asks();
-    const bool able = self.owns_slots() && hears && !manual_.paused() && !unfit();
+    const bool able = self.owns_slots() && hears && !manual_.paused() && !unfit() && !holds_back();
     if (needs_term_ && voter_.IsYoung(self.id, now)) return Candidate::Mission::kNone;
     return (lost || needs_term_) && able ? Candidate::Mission::kRenew : Candidate::Mission::kNone;
   }
@@ -104,7 +104,8 @@ Candidate::Mission Election::Mission(const SelfFacts& facts, Instant now) const 
 
 void Election::NoteOutdated(const SelfFacts& facts, Instant now) {
   const ClusterNode* primary = view_.Find(view_.self().primary);
-  const bool unfit_primary = primary != nullptr && data_id_ != 0 && ShowsUnfit(*primary);
+  const bool unfit_primary =
+      primary != nullptr && view_.electorate().norn_rules && ShowsUnfit(*primary);
   if (primary == nullptr || !(unfit_primary || view_.IsOutdated(*primary, facts.history))) {
     outdated_since_.reset();
   } else if (!outdated_since_) {
@@ -151,6 +152,7 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
   const ClusterNode& self = view_.self();
   const bool norn_rules = view_.electorate().norn_rules;
   needs_term_ &= view_.UsesTables() && self.is_primary() && self.owns_slots();
+  StepOrders(facts.hears_quorum, actions, now);
   StepSet(facts.sync, actions, now);
   if (norn_rules) {
     Append(actions, change_.Step(facts.hears_quorum, now));
@@ -209,7 +211,8 @@ void Election::AskForLease(ElectionActions& actions, Instant now) {
 }
 
 bool Election::WantsLease(Instant now) const {
-  return !needs_term_ && !unfit() && view_.self().told.norn_level > 0 && lease_.IsDue(now);
+  return !needs_term_ && !unfit() && !holds_back() && view_.self().told.norn_level > 0 &&
+         lease_.IsDue(now);
 }
 
 ElectionActions Election::AnswerOfTables(const ElectionMessage& message, Instant now) {
@@ -253,11 +256,6 @@ ElectionActions Election::OnSlotsGiven(Instant now) {
   return DeliverOwn(std::move(actions), now);
 }
 
-void Election::OnForgotten(const NodeId& id) {
-  record_.voters.table.Remove(id);
-  view_.VotersChanged();
-}
-
 ElectionActions Election::Answer(const ElectionMessage& message, Instant now) {
   ElectionActions actions;
   if (const auto* request = std::get_if<BallotRequest>(&message)) {
@@ -265,6 +263,7 @@ ElectionActions Election::Answer(const ElectionMessage& message, Instant now) {
     // FORCE: the replica does not wait for writes that are under way, so the lease must not go on for them.
     const bool forced = request->manual && request->released == LeaseStamp();
     if (forced && request->shard == view_.self().shard) OnWritesHeld(now);
+    if (voter_.AwaitsWinner(*request, now)) return actions;
     if (change_.AgreesBy(request->table)) return voter_.OnBallotRequest(*request, now);
     return change_.Compare(request->candidate, request->table, now);
   }
@@ -356,16 +355,12 @@ void Election::OnFollow() {
 
 ElectionActions Election::StartManual(ManualMode mode, Instant now) {
   CHECK(view_.Find(view_.self().primary) != nullptr);
-  ElectionActions actions;
+  if (mode == ManualMode::kTakeover) return TakeOver(now);
   accepts_loss_ = MayLackWrites(mode);
-  if (mode == ManualMode::kTakeover) {
-    Win(std::max(view_.GreatestEpoch(), PromisedHere()) + 1, actions, now);
-    return DeliverOwn(std::move(actions), now);
-  }
   legacy_.Reset();
   // Under norn rules nobody votes while the primary's lease lasts: FORCE, too, asks it to give that up. It need not answer.
   manual_.Start(mode, mode == ManualMode::kNormal || view_.electorate().norn_rules, now);
-  return actions;
+  return {};
 }
 
 void Election::OnWritesHeld(Instant now) {
@@ -381,7 +376,7 @@ void Election::OnPrimaryPaused(StreamOffset offset, LeaseStamp released) {
 
 Instant Election::WritableUntil() const {
   const ClusterNode& self = view_.self();
-  if (!self.is_primary()) return Instant::Past();
+  if (!self.is_primary() || holds_back()) return Instant::Past();
   if (KeepsSet() && Leads()) {  // S3 of sync_keeper.h
     const bool serves = keeper_.serves() && view_.electorate().norn_rules;
     return serves ? lease_.HeldUntil() : Instant::Past();

@@ -70,6 +70,12 @@ class Election {
   // This primary's data was read from files: it needs a new term before it writes.
   void BeginNewTerm() { needs_term_ = true; }
   bool needs_term() const { return needs_term_; }
+  // A primary that holds back neither stands, nor asks for a lease, nor writes (member/empty_start.h).
+  enum class HoldBack : uint8_t { kNo, kAsks, kLacksData };
+  void SetHoldBack(HoldBack hold) { hold_back_ = hold; }
+  bool holds_back() const { return hold_back_ != HoldBack::kNo; }
+  // This primary shows no data, so that a member that has some takes over.
+  bool LacksData() const { return hold_back_ == HoldBack::kLacksData || unfit(); }
   ElectionActions Step(const SelfFacts& facts, Instant now);
   // From the node that `message` names as its sender, which the caller has checked.
   ElectionActions OnMessage(const ElectionMessage& message, Instant now);
@@ -80,8 +86,20 @@ class Election {
   void OnLinkDown(const NodeId& id) { lease_.OnLinkDown(id); }
   // This node got slots by a command. With its first ones a primary needs a lease: it asks at once, and its clients' writes wait.
   ElectionActions OnSlotsGiven(Instant now);
-  // CLUSTER FORGET: it does not vote any more.
-  void OnForgotten(const NodeId& id);
+
+  // ---- CLUSTER FORGET and TAKEOVER (election_orders.cc) ----
+
+  // That voter is about to leave: the voters are asked to go on without it (W9 of voter_change.h).
+  ElectionActions Dismiss(const NodeId& id, Instant now);
+  bool proposes_voters() const { return change_.proposes(); }
+  // The view has unlisted that node, which was a member of `shard`.
+  ElectionActions OnForgotten(const NodeId& id, const ClusterShardId& shard, Instant now);
+  // This primary has no quorum, so TAKEOVER is its way out.
+  bool LacksQuorum(Instant now) const;
+  // Requires: this node follows a known primary, or LacksQuorum.
+  ElectionActions TakeOver(Instant now);
+  // Takes what must outlast a change of the node timeout.
+  void Succeed(const Election& before);
 
   // CLUSTER FAILOVER on a replica. Requires: this node follows a known primary.
   ElectionActions StartManual(ManualMode mode, Instant now);
@@ -136,6 +154,7 @@ class Election {
   bool DataIsFresh(const SelfFacts& facts, Instant failed_at, Instant now) const;
   uint64_t PromisedHere() const;
   ElectionActions StepNorn(const SelfFacts& facts, Instant now);
+  void StepOrders(bool hears_quorum, ElectionActions& actions, Instant now);
   void AskForLease(ElectionActions& actions, Instant now);
   void Win(uint64_t epoch, ElectionActions& actions, Instant now);
   // Takes what is addressed to this node itself out of `actions`, and puts its answers in.
@@ -189,6 +208,7 @@ class Election {
   Instant successor_asked_at_ = Instant::Past();  // Past(): writes are paused for it
   NodeId paused_for_;                             // the replica that asked for the last pause
   Instant paused_at_ = Instant::Past();
+  HoldBack hold_back_ = HoldBack::kNo;
 };
 
 }  // namespace norn::cluster

@@ -69,6 +69,7 @@ bool Election::IsSetQuorum(const std::set<NodeId>& voters) const {
   const Electorate& electorate = view_.electorate();
   const ClusterNode& self = view_.self();
   if (!voters.contains(self.id)) return false;
+  if (lease_.overruled() && !options_.sync.on()) return true;  // the set ends by order
   if (electorate.table == 0) return view_.nodes().size() == 1;
   if (view_.VotesOf(voters) >= electorate.quorum()) return true;
   return view_.IsDecisive() &&
@@ -109,11 +110,9 @@ void Election::StepSet(const SyncFacts& facts, ElectionActions& actions, Instant
   if (unfit() && !std::exchange(told_unfit_, true)) {
     actions.push_back(SyncWarning(fmt::format(
         "This primary may lack acknowledged writes: its data is not that of a member of the "
-        "in-sync "
-        "set ({}). It serves nothing until a member takes over. If no member can return with its "
-        "data, run CLUSTER FAILOVER FORCE on the node with the most data: writes that its files "
-        "lack "
-        "are then lost.",
+        "in-sync set ({}). It serves nothing until a member takes over. If no member can return "
+        "with its data, copy the nodes' folders, and run CLUSTER FAILOVER FORCE on a member of "
+        "the set with the highest sync_set_version: writes that its files lack are then lost.",
         NodesText(known_set()))));
   }
   told_unfit_ = unfit();
@@ -159,7 +158,7 @@ void Election::StepKeeper(const SyncFacts& facts, ElectionActions& actions, Inst
     }
   }
   const bool due = changed || now >= set_asked_at_ + kSyncRepeat;
-  if (keeper_.asks() && due && !needs_term_) AskForLease(actions, now);
+  if (keeper_.asks() && due && !needs_term_ && !holds_back()) AskForLease(actions, now);
 }
 
 // CLUSTER FAILOVER of a replica outside the set: writes are paused once it has joined.
@@ -215,8 +214,9 @@ void Election::OnOutsiderDenied(ElectionActions& actions) {
   if (view_.self().is_primary() || std::exchange(denied_as_outsider_, true)) return;
   actions.push_back(SyncWarning(
       "A voter denied this replica's election: it is not in the in-sync set, and may lack "
-      "acknowledged writes. If no member of the set can return with its data, run CLUSTER FAILOVER "
-      "FORCE on the node with the most data: writes that it lacks are then lost."));
+      "acknowledged writes. Only if no other node takes over, and no member of the set can return "
+      "with its data, copy the nodes' folders, and run CLUSTER FAILOVER FORCE on a member of the "
+      "set with the highest sync_set_version: writes that it lacks are then lost."));
 }
 
 WriteFence Election::SetFence(WriteFence fence) const {
@@ -227,6 +227,10 @@ WriteFence Election::SetFence(WriteFence fence) const {
     fence.awaited_until = Instant::Past();
   } else if (!keeper_.serves()) {
     fence.awaited_until = keeper_.began_at() + kOpeningPatience;
+  } else if (!options_.sync.on()) {
+    // Replies no longer wait for commits, so nothing runs until the voters have ended the set.
+    fence.until = Instant::Past();
+    fence.awaited_until = std::max(fence.awaited_until, lease_.VotedUntil());
   } else if (keeper_.too_few()) {
     fence.refusal = Refusal::kFewReplicas;
   }

@@ -37,13 +37,13 @@ uint32_t VotesOfPrimary(uint32_t primaries, uint32_t replicas) {
 }
 
 // By id; all members of shards that own slots, and witnesses.
-std::vector<Member> MembersOf(const Topology& view, Instant now) {
+std::vector<Member> MembersOf(const Topology& view, Instant now, const NodeId& leaving) {
   const Duration gone_after = GoneAfter(view.options().node_timeout);
   std::vector<Member> members;
   for (const auto& [id, node] : view.nodes()) {
     const bool has_slots =
         std::ranges::any_of(view.MembersOf(node.shard), &ClusterNode::owns_slots);
-    if (!has_slots && !node.told.witness) continue;
+    if ((!has_slots && !node.told.witness) || id == leaving) continue;
     Presence presence = Presence::kUp;
     if (node.health == Health::kFailed) {
       presence = now - node.failed_at < gone_after ? Presence::kLately : Presence::kGone;
@@ -136,8 +136,8 @@ bool IsAsGoodAs(uint32_t full_size, const std::vector<VotesOfTwo>& nodes) {
   return true;
 }
 
-Entries FittingVoters(const Topology& view, Instant now) {
-  const std::vector<Member> members = MembersOf(view, now);
+Entries FittingVoters(const Topology& view, Instant now, const NodeId& leaving) {
+  const std::vector<Member> members = MembersOf(view, now, leaving);
   Entries up = TableOf(members, Presence::kUp);
   if (up.size() == members.size() || !AllBePatient(members)) return up;
   const Entries full = TableOf(members, Presence::kGone);

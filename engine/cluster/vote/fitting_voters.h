@@ -26,7 +26,9 @@ class Topology;
 Duration GoneAfter(Duration node_timeout);
 
 // Members of shards that own slots, by node. While one of them is a norn node that does not know W7: those that did not fail.
-std::vector<VoterTable::Entry> FittingVoters(const Topology& view, Instant now);
+// `leaving` is about to be forgotten, and counts as if it were.
+std::vector<VoterTable::Entry> FittingVoters(const Topology& view, Instant now,
+                                             const NodeId& leaving = {});
 
 // One that may be alive when votes are counted next, with its votes in two tables.
 struct VotesOfTwo {

@@ -151,8 +151,10 @@ TEST_F(Returning, DecideAgainOnceTheLostAreForgotten) {
   world_.Run(Duration::Seconds(1));
   for (const int left : {3, 4, 5, 6}) {
     for (const int lost : {1, 2}) {
+      const ClusterShardId shard = world_.View(left).Find(Node(lost))->shard;
       EXPECT_TRUE(world_.View(left).Forget(Node(lost), world_.Local(left)));
-      world_.ElectionOf(left).OnForgotten(Node(lost));
+      world_.Perform(left,
+                     world_.ElectionOf(left).OnForgotten(Node(lost), shard, world_.Local(left)));
     }
   }
   world_.Run(Duration::Seconds(5));

@@ -108,6 +108,8 @@ Instant Lease::GrantedBy(const NodeId& voter) const {
 // L4. Without a gap: who granted it or was not there from before it ended until then cannot have led in between.
 Instant Lease::HeldByShardUntil() const {
   if (NORN_PLANTED("replicas-outvote")) return Instant::Past();
+  if (member_forgotten_at_ != Instant::Past() && !overruled_) return Instant::Past();
+  if (overruled_) safe_until_ = std::max(safe_until_, HeldByShardUntil(Instant::Never()));
   // What it says may make more count. To the end at once: how often others ask is not to matter (flight/recorded_member.h).
   for (Instant before = Instant::Past();;) {
     const Instant until = HeldByShardUntil(safe_until_);
@@ -165,6 +167,7 @@ void Lease::Recount(bool others_vote) const {
   held_until_ = std::min(own, since + options_.lease());  // L1
   if (NORN_PLANTED("long-lease")) held_until_ = held_until_ + options_.lease();
   safe_until_ = std::max(safe_until_, held_until_);
+  if (since > member_forgotten_at_) member_forgotten_at_ = Instant::Past();
   counts_from_ = since;
   newer_ = 0;
   for (const auto& [at, votes] : sent) newer_ += at > since ? votes : 0;
@@ -181,6 +184,7 @@ void Lease::Reset() {
   DropGrants();
   released_ = false;
   overtaken_by_ = 0;
+  overruled_ = false;
   safe_until_ = Instant::Past();
 }
 

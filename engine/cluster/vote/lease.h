@@ -26,6 +26,8 @@
 //       t + absence() (IsYoung in voter.h). Nobody leads without a grant of its own voter, so none of those who granted does.
 //       Only a lease that voters lent goes on like that, and without a gap: somebody else may have led in it.
 //       Without that wait, CLUSTER FAILOVER TAKEOVER on a node that just started makes two writers (fencing_rules_test.cc).
+//       Not after a member was forgotten, until a quorum has granted a later request: it has then heard of that, and no longer
+//       elects that member. After a TAKEOVER that no quorum has confirmed, a gap does not matter: the operator has accepted it.
 //   L5  A lease that was held when another voter table was taken over goes on to its end (W6 of voter_change.h).
 //   L6  A node without which the voter table has no majority needs no grant but its own: nobody is elected, and no other table agreed
 //       on, without its vote.
@@ -95,6 +97,13 @@ class Lease {
   // Another voter table counts from now on; under the one before the lease was held until then (L5).
   void OnNewTable(Instant held_until);
 
+  // L4: a member of the shard was forgotten at that time. Instant::Past(): none was.
+  void OnMemberForgotten(Instant at) { member_forgotten_at_ = at; }
+  Instant member_forgotten_at() const { return member_forgotten_at_; }
+  // A TAKEOVER made this node the leader, and no quorum has confirmed it since.
+  void SetOverruled(bool overruled) { overruled_ = overruled; }
+  bool overruled() const { return overruled_; }
+
   // A ballot above this primary's reign was promised by some voter: only a ballot of its own gives it the shard again.
   uint64_t overtaken_by() const { return overtaken_by_; }
 
@@ -130,6 +139,8 @@ class Lease {
   bool released_ = false;
   uint64_t reign_ = 0;
   uint64_t overtaken_by_ = 0;
+  mutable Instant member_forgotten_at_ = Instant::Past();  // until a quorum knows
+  bool overruled_ = false;
 };
 
 }  // namespace norn::cluster

@@ -35,8 +35,9 @@
 // Voters also deny their vote to a node outside the set (V7 of voter.h). That is for availability only: a node that wins all the
 // same, because the set changed meanwhile, finds itself unfit, and a member replaces it.
 //
-// An operator can override S2 (CLUSTER FAILOVER FORCE or TAKEOVER); the reply and the log then say that writes may be lost. CLUSTER
-// FORGET takes votes away without agreement, and with them the sets that only those voters had.
+// An operator can override S2 (CLUSTER FAILOVER FORCE or TAKEOVER); the reply and the log then say that writes may be lost. After
+// a TAKEOVER without a quorum the set ends without agreement when the option is switched off, and CLUSTER FORGET takes votes away
+// (W10 of voter_change.h), and with them the sets that only those voters had.
 //
 // Pure. `known` is this node's stored set; where a call changes it, the caller stores it before anything is sent.
 

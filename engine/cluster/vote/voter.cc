@@ -16,6 +16,9 @@ using election_action::TellConfig;
 
 namespace {
 
+// From a vote until the winner's claim is here: a round of messages and two saves.
+constexpr Duration kWinnerWait = Duration::Millis(100);
+
 void Mark(DenialReason reason) {
   switch (reason) {
     case DenialReason::kNotReady:
@@ -260,8 +263,7 @@ std::optional<DenialReason> Voter::WhyNot(const BallotRequest& request, Instant 
   if (primary != nullptr && primary != candidate) {
     if (primary->config_epoch > request.config_epoch) return DenialReason::kStaleConfig;  // V5
     const bool down = primary->health == Health::kFailed || detector_.IsGone(primary->id) ||
-                      view_.IsOutdated(*primary, request.history) ||
-                      (request.data_id != 0 && ShowsUnfit(*primary));
+                      view_.IsOutdated(*primary, request.history) || ShowsUnfit(*primary);
     if (!down && !request.manual) return DenialReason::kPrimaryUp;
   }
   if (IsBound(request.shard, request.candidate, now) && !WasReleased(request)) {
@@ -277,6 +279,14 @@ std::optional<DenialReason> Voter::WhyNot(const BallotRequest& request, Instant 
   if (!request.manual && MayBeOutlived(request, now)) return DenialReason::kOldData;  // V6
   if (!request.manual && KnowsBetter(request, now)) return DenialReason::kBetterReplica;
   return std::nullopt;
+}
+
+bool Voter::AwaitsWinner(const BallotRequest& request, Instant now) const {
+  const auto voted = voted_at_.find(request.shard);
+  if (request.manual || voted == voted_at_.end() || now - voted->second >= kWinnerWait)
+    return false;
+  const ShardPromise& promised = record_.promises.at(request.shard);
+  return promised.candidate != request.candidate && promised.ballot < request.ballot;
 }
 
 ElectionActions Voter::OnBallotRequest(const BallotRequest& request, Instant now) {
@@ -306,7 +316,10 @@ ElectionActions Voter::OnBallotRequest(const BallotRequest& request, Instant now
   const auto given = given_.find(request.shard);
   if (given != given_.end() && given->second.holder != request.candidate) given->second.over = true;
   // V1. Asked again, it answers behind the first Persist.
-  if (!again) actions.push_back(Persist{});
+  if (!again) {
+    voted_at_[request.shard] = now;
+    actions.push_back(Persist{});
+  }
   actions.push_back(Send{request.candidate, BallotVote{.voter = view_.self().id,
                                                        .candidate = request.candidate,
                                                        .shard = request.shard,

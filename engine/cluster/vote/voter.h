@@ -30,7 +30,7 @@
 
 namespace norn::cluster {
 
-// Tells whether a primary has said that it is unfit (S2 of sync_keeper.h): other primaries always show data.
+// Tells whether a primary has said that it is unfit (S2 of sync_keeper.h) or lacks data that a member has: other primaries always show data.
 inline bool ShowsUnfit(const ClusterNode& primary) {
   return primary.is_primary() && !primary.history.has_data && primary.offset_at != Instant::Past();
 }
@@ -44,6 +44,9 @@ class Voter {
   Voter(const Topology& view, const FailureDetector& detector, const ElectionOptions& options,
         ElectionRecord& record, Instant now);
 
+  // This node voted for another candidate a moment ago, who may be winning: a later ballot would only depose it. The request gets
+  // no answer, and is repeated.
+  bool AwaitsWinner(const BallotRequest& request, Instant now) const;
   // [Persist,] then the answer to the candidate.
   ElectionActions OnBallotRequest(const BallotRequest& request, Instant now);
   // [Persist,] then the answer to the primary.
@@ -92,6 +95,7 @@ class Voter {
   uint64_t yielded_ballot_ = 0;  // by which this node stands for a primary that gave up its lease
   absl::flat_hash_map<ClusterShardId, Given> given_;  // looked up only
   std::map<NodeId, Instant> legacy_voted_at_;         // by failed primary
+  std::map<ClusterShardId, Instant> voted_at_;
 };
 
 }  // namespace norn::cluster

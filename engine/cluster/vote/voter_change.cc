@@ -147,6 +147,10 @@ void VoterChange::Learn(const TermFacts& facts) {
 }
 
 ElectionActions VoterChange::Take(VoterTable table, Instant now) {
+  std::erase_if(forgotten_, [&](const NodeId& id) {
+    return record_.voters.table.VotesOf(id) > 0 && table.VotesOf(id) == 0;
+  });
+  struck_ = false;
   record_.voters = TableRecord{
       .table = std::move(table), .promised = {}, .accepted = {}, .successor = {}, .recent = true};
   view_.VotersChanged();
@@ -168,6 +172,53 @@ ElectionActions VoterChange::OnNews(const TableNews& news, Instant now) {
   view_.ObserveEpoch(news.current_epoch);
   Learn(news.facts);
   return Take(news.table, now);
+}
+
+// ---- nodes that leave ----
+
+ElectionActions VoterChange::Dismiss(const NodeId& id, Instant now) {
+  if (view_.electorate().table == 0 || record_.voters.table.VotesOf(id) == 0) return {};
+  if (!IsQuiet(now)) return {};
+  std::vector<VoterTable::Entry> wanted = FittingVoters(view_, now, id);
+  if (wanted.empty()) return {};
+  wanted_ = std::move(wanted);
+  return Begin(now);
+}
+
+uint32_t VoterChange::UnlistedVotes() const {
+  uint32_t votes = 0;
+  for (const VoterTable::Entry& entry : record_.voters.table.entries) {
+    if (view_.Find(entry.node) == nullptr) votes += entry.votes;
+  }
+  return votes;
+}
+
+void VoterChange::StrikeUnlisted(Instant now) {
+  CHECK(UnlistedVotes() > 0);
+  VoterTable& table = record_.voters.table;
+  for (const VoterTable::Entry& entry : std::vector(table.entries)) {
+    if (view_.Find(entry.node) == nullptr) table.Remove(entry.node);
+  }
+  if (table.entries.empty()) table.entries = FittingVoters(view_, now);
+  view_.VotersChanged();
+  struck_ = true;
+}
+
+bool VoterChange::DropTableIfAlone(Instant now) {
+  if (view_.nodes().size() > 1 || view_.self().owns_slots() || UnlistedVotes() == 0) return false;
+  record_.voters = {};
+  view_.VotersChanged();
+  Stop(now);
+  return true;
+}
+
+// A node with slots is forgotten by one node after the other, and those that still list it give it its votes back. Each node
+// proposes to drop it once, or the table would change to and fro.
+bool VoterChange::LeavesItToOthers(Instant now) {
+  std::erase_if(forgotten_, [&](const NodeId& id) { return !view_.IsForgotten(id, now); });
+  return std::ranges::any_of(record_.voters.table.entries, [&](const VoterTable::Entry& entry) {
+    return view_.IsForgotten(entry.node, now) && !forgotten_.contains(entry.node);
+  });
 }
 
 // ---- the proposer ----
@@ -233,7 +284,8 @@ Duration VoterChange::Patience() const {
 }
 
 ElectionActions VoterChange::Step(bool able, Instant now) {
-  if (!view_.UsesTables() || !able || !view_.IsVoter(view_.self())) {
+  const bool may_propose = view_.IsVoter(view_.self()) || struck_ || proposes();
+  if (!view_.UsesTables() || !able || !may_propose) {
     if (phase_ != Phase::kIdle) Stop(now);
     return {};
   }
@@ -252,7 +304,8 @@ ElectionActions VoterChange::Step(bool able, Instant now) {
   look_at_ = now + (view_.nodes().size() > kMany ? kLookOfMany : kLook);
   std::vector<VoterTable::Entry> wanted = FittingVoters(view_, now);
   const bool alone = voters.table.version == 0 && view_.nodes().size() == 1;
-  if (!unfinished && (alone || wanted.empty() || wanted == voters.table.entries)) {
+  const bool fits = wanted == voters.table.entries && !struck_;
+  if (!unfinished && (alone || wanted.empty() || fits || LeavesItToOthers(now))) {
     wanted_since_.reset();
     return {};
   }

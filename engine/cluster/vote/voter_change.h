@@ -22,6 +22,10 @@
 //       GoneAfter() (5 s, or two node timeouts), every set that is a majority of `full` is a majority of the table that is proposed
 //       (fitting_voters.h).
 //   W8  Who is back votes again as soon as the table can change, some tenths of a second later.
+//   W9  CLUSTER FORGET unlists a node at once, but its votes count until a table without it is agreed on. A voter without slots
+//       is asked to help with that first, as the others may be no majority without it.
+//   W10 Only after a TAKEOVER that no quorum has confirmed does a node strike the votes of forgotten nodes from its own table. It
+//       then proposes the next table to those that are left. That overrules W1: the operator vouches that the forgotten are lost.
 //
 //   Random faults almost never need W2 and W5. fencing_rules_test.cc has the faults that do.
 //
@@ -38,7 +42,7 @@
 //   What cannot be had. A node that was away for longer does not count until it is back and W8 is done. Should most of the votes of the
 //   others vanish right then, nothing is decided before some of them return: whether they died or serve on behind a partition, as they
 //   may after so long a time, cannot be told from here. An operator who knows that they are lost lets a replica of each take over
-//   (CLUSTER FAILOVER TAKEOVER) and has all nodes forget them (CLUSTER FORGET), which takes their votes away.
+//   (CLUSTER FAILOVER TAKEOVER) and has all nodes forget them (CLUSTER FORGET): W10.
 //
 // The first table replaces an electorate that follows from each node's view (topology.h); only voters with the same electorate agree.
 // When. The table is replaced when it has differed from what fits (FittingVoters) for a second (0.3 s where members are only added),
@@ -77,6 +81,18 @@ class VoterChange {
   // W2, W3: whether this node may agree to what is counted by that version.
   bool AgreesBy(uint64_t version) const;
 
+  // W9: proposes a table without that node at once. It may be this node.
+  ElectionActions Dismiss(const NodeId& id, Instant now);
+  // A table is being proposed by this node.
+  bool proposes() const { return phase_ != Phase::kIdle; }
+  void OnForgotten(const NodeId& id) { forgotten_.insert(id); }
+  // The votes of the table that nodes have which are not listed here.
+  uint32_t UnlistedVotes() const;
+  // W10. Requires: UnlistedVotes() > 0.
+  void StrikeUnlisted(Instant now);
+  // Drops the table of a cluster that this node has left. Returns true if it had one.
+  bool DropTableIfAlone(Instant now);
+
  private:
   friend struct StateFields;
   enum class Phase : uint8_t { kIdle, kPreparing, kAccepting };
@@ -86,6 +102,7 @@ class VoterChange {
   bool IsMine(uint64_t version, uint64_t base) const;
   bool IsQuiet(Instant now) const;
   bool ListensFirst(Instant now);
+  bool LeavesItToOthers(Instant now);
   Duration Turn() const;
   Duration Patience() const;
   ElectionActions Begin(Instant now);
@@ -115,6 +132,8 @@ class VoterChange {
   ProposalNumber best_accepted_;
   std::vector<VoterTable::Entry> proposed_;
   std::set<NodeId> heard_;
+  std::set<NodeId> forgotten_;  // lately, and no table has dropped them since
+  bool struck_ = false;         // W10: the others do not know this node's table
 };
 
 }  // namespace norn::cluster

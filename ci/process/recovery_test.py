@@ -1,0 +1,176 @@
+"""The recipes of server/manual/recovery.md, with real processes."""
+
+import contextlib
+import glob
+import os
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+import time
+import unittest
+
+from cluster import ClusterCase, free_node_port, me, nodes_of
+from harness import HOST, NORN, ROOT, wait_for
+
+MANUAL = os.path.join(ROOT, "server", "manual", "recovery.md")
+QUICK = {"cluster-node-timeout": "1000"}
+
+
+def recipe(heading):
+    with open(MANUAL, encoding="utf-8") as file:
+        section = file.read().split(f"## {heading}\n")[1].split("\n## ")[0]
+    return [line.strip() for line in section.splitlines() if line.startswith("    ")]
+
+
+def is_error(reply, code):
+    return str(reply).startswith(code)
+
+
+class Recovery(ClusterCase):
+    def follow(self, heading):
+        """Runs the section's lines, with other ports and folders; returns the servers that they start."""
+        servers = []
+        for line in recipe(heading):
+            line = re.sub(r"\b700[123]\b", lambda match: str(self.ports[match.group(0)]), line).replace("/tmp/shard", self.path("shard"))
+            if not line.startswith("norn-server"):
+                done = subprocess.run(["bash", "-c", line], capture_output=True, text=True, timeout=60, check=True)
+                self.assertNotRegex(done.stdout, "ERR", line)
+                continue
+            words = shlex.split(line)[1:-1]
+            flags = {name[2:]: value for name, value in zip(words[::2], words[1::2])}
+            port, folder = int(flags.pop("port")), flags.pop("dir")
+            servers.append(self.start(flags, folder=folder, path=NORN, port=port))
+            self.flags[port] = flags
+        return servers
+
+    def with_witness(self):
+        self.ports, self.flags = {name: free_node_port() for name in ("7001", "7002", "7003")}, {}
+        primary, replica, witness = self.follow("Two data nodes and a witness")
+
+        def votes():
+            with open(f"{replica.folder}/nodes.conf", encoding="utf-8") as file:
+                return f",v{me(witness).id}:1" in file.read()
+        wait_for(votes, "the witness is in the voter table")
+        wait_for(lambda: primary.ask("SET", "k", "kept") == "OK", "it takes writes")
+        return primary, replica, witness
+
+    def restart(self, server, more=None):
+        return self.start({**self.flags[server.port], **(more or {})}, folder=server.folder, path=NORN, port=server.port)
+
+    def pair(self, flags):
+        primary, replica = self.node(flags=flags), self.node(flags=flags)
+        primary.ask("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+        primary.ask("CLUSTER", "MEET", HOST, str(replica.port))
+        wait_for(lambda: replica.ask("CLUSTER", "REPLICATE", me(primary).id) == "OK", "the replica knows its primary")
+        wait_for(lambda: primary.ask("SET", "k", "kept") == "OK", "it takes writes")
+        wait_for(lambda: replica.ask("DBSIZE") == 1, "the replica has the key")
+        return primary, replica
+
+    def test_with_a_witness_any_node_may_fail(self):
+        primary, replica, witness = self.with_witness()
+        self.assertEqual([server.info("cluster")["cluster_witness"] for server in (primary, witness)], ["0", "1"])
+        primary.kill()
+        wait_for(lambda: replica.ask("GET", "k") == b"kept", "the replica serves")
+        primary = self.restart(primary)
+        wait_for(lambda: replica.info("replication")["sync_replicas"] == "1", "the old primary is in the set")
+        witness.kill()
+        self.assertEqual(replica.ask("SET", "k", "later"), "OK")
+
+    def test_the_last_node_goes_on_only_after_a_takeover(self):
+        primary, replica, witness = self.with_witness()
+        witness.kill()
+        primary.kill()
+        replica.ask("CLUSTER", "FAILOVER", "FORCE")
+        time.sleep(1)
+        self.assertFalse(me(replica).is_primary())
+        self.follow("A majority is lost for good")
+        wait_for(lambda: replica.ask("APPEND", "k", "!") == 5, "it takes writes")
+        self.assertIn("without the agreement of a majority", replica.log())
+
+    def test_a_primary_without_a_majority_ends_its_set_only_after_a_takeover(self):
+        primary, replica, witness = self.with_witness()
+        witness.kill()
+        replica.kill()
+        wait_for(lambda: primary.info("replication")["sync_state"] != "ok", "it misses them")
+        self.assertEqual(primary.ask("CONFIG", "SET", "target-sync-replicas", "0"), "OK")
+        time.sleep(2.5)
+        self.assertRegex(str(primary.ask("SET", "other", "1")), "^(CLUSTERDOWN|UNCOMMITTED)", primary.log())
+        self.assertTrue(primary.ask("CLUSTER", "FAILOVER", "TAKEOVER").startswith("OK"))
+        wait_for(lambda: primary.ask("APPEND", "k", "!") == 5, "it takes writes")
+        self.assertIn("Synchronous replication of this shard has ended", primary.log())
+
+    def test_a_primary_with_a_majority_refuses_a_takeover(self):
+        primary, _, _ = self.with_witness()
+        self.assertTrue(is_error(primary.ask("CLUSTER", "FAILOVER", "TAKEOVER"), "ERR You should send"))
+
+    def test_a_backup_is_restored(self):
+        primary, replica, _ = self.with_witness()
+        backup = self.path("backup.rdb")
+        subprocess.run(["redis-cli", "-p", str(primary.port), "--rdb", backup], capture_output=True, timeout=60, check=True)
+        self.assertEqual(primary.ask("SET", "k", "after the backup"), "OK")
+        for server in (replica, primary):
+            subprocess.run(["redis-cli", "-p", str(server.port), "SHUTDOWN", "NOW"], capture_output=True, timeout=60, check=False)
+            server.wait_exit()
+            shutil.rmtree(f"{server.folder}/appendonlydir")
+            for name in ("dump.rdb", "nodes.conf.data-id"):
+                with contextlib.suppress(FileNotFoundError):
+                    os.remove(f"{server.folder}/{name}")
+        shutil.copy(backup, f"{primary.folder}/dump.rdb")
+        primary, replica = self.restart(primary, {"appendonly": "no"}), self.restart(replica)
+        wait_for(lambda: str(primary.ask("CLUSTER", "FAILOVER", "FORCE")).startswith("OK"), "it takes the order")
+        wait_for(lambda: primary.ask("GET", "k") == b"kept" and replica.ask("DBSIZE") == 1, "both have the backup")
+
+    def test_a_primary_that_gave_its_slots_away_is_forgotten_at_once(self):
+        stays, leaves = self.node(flags=QUICK), self.node(flags=QUICK)
+        stays.ask("CLUSTER", "ADDSLOTSRANGE", "1", "16383")
+        leaves.ask("CLUSTER", "ADDSLOTS", "0")
+        leaves.ask("CONFIG", "SET", "cluster-allow-replica-migration", "no")
+        stays.ask("CLUSTER", "MEET", HOST, str(leaves.port))
+        self.await_ok([stays, leaves])
+        wait_for(lambda: stays.ask("SET", "k", "v") == "OK", "it takes writes")
+        stays.ask("CLUSTER", "SETSLOT", "0", "IMPORTING", me(leaves).id)
+        for server in (stays, leaves):
+            self.assertEqual(server.ask("CLUSTER", "SETSLOT", "0", "NODE", me(stays).id), "OK")
+        self.assertEqual(stays.ask("CLUSTER", "FORGET", me(leaves).id), "OK")
+        leaves.kill()
+        time.sleep(1.5)
+        self.assertEqual((len(nodes_of(stays)), stays.ask("SET", "k", "w")), (1, "OK"))
+
+    def test_an_empty_primary_waits_for_a_replica_that_answers(self):
+        flags = {**QUICK, "cluster-replica-no-failover": "yes", "appendonly": "yes"}
+        primary, replica = self.pair(flags)
+        primary.kill()
+        shutil.rmtree(f"{primary.folder}/appendonlydir")
+        primary = self.again(primary, flags)
+        primary.kill()  # its new log is no data either
+        primary = self.again(primary, flags)
+        wait_for(lambda: "started without its data and serves nothing" in primary.log(), "it says why it waits")
+        self.assertTrue(is_error(primary.ask("GET", "k"), "CLUSTERDOWN"))
+        self.assertEqual(replica.ask("CLUSTER", "FAILOVER", "FORCE"), "OK")
+        wait_for(lambda: replica.ask("GET", "k") == b"kept" and primary.ask("DBSIZE") == 1, "the replica leads")
+
+    def test_a_member_that_returns_late_saves_its_keys_aside_once(self):
+        flags = {**QUICK, "appendonly": "yes"}
+        primary, replica = self.pair(flags)
+        replica.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(replica.process.send_signal, signal.SIGCONT)
+        primary.kill()
+        shutil.rmtree(f"{primary.folder}/appendonlydir")
+        primary = self.again(primary, flags)
+        wait_for(lambda: str(primary.ask("CLUSTER", "FAILOVER", "FORCE")).startswith("OK"), "it takes the order")
+        wait_for(lambda: primary.ask("MSET", "{n}1", "1", "{n}2", "2") == "OK", "it serves")
+        replica.process.send_signal(signal.SIGCONT)
+        wait_for(lambda: replica.ask("DBSIZE") == 2, "the replica has the new data")
+        replica.kill()
+        replica = self.again(replica, flags)
+        self.await_replicas([replica])
+        (aside,) = glob.glob(f"{replica.folder}/dump.rdb.aside-*")
+        os.makedirs(self.path("aside"))
+        shutil.copy(aside, self.path("aside", "dump.rdb"))
+        self.assertEqual(self.start({}, folder=self.path("aside")).ask("GET", "k"), b"kept")
+
+
+if __name__ == "__main__":
+    unittest.main()
