@@ -128,11 +128,11 @@ set(NORN_PARTS_engine_persist engine/persist/load)
 set(NORN_PARTS_engine_search engine/search/text engine/search/hybrid engine/search/spelling)
 set(NORN_PARTS_net net/cluster net/replication net/wire)
 set(NORN_PARTS_scenarios scenarios/spec scenarios/history scenarios/recordings scenarios/clients scenarios/nodes
-    scenarios/trace scenarios/checks scenarios/drills scenarios/drills/cluster scenarios/drills/sync scenarios/drills/transcripts
-    scenarios/runner scenarios/page scenarios/tests
+    scenarios/trace scenarios/checks scenarios/drills scenarios/drills/cluster scenarios/drills/script scenarios/drills/sync
+    scenarios/drills/transcripts scenarios/runner scenarios/page scenarios/tests
     scenarios/tools
     scenarios/tools/campaign scenarios/tools/explain/entry scenarios/tools/explain scenarios/tools/explain/check
-    scenarios/tools/failover scenarios/tools/minimise
+    scenarios/tools/explore scenarios/tools/failover scenarios/tools/minimise
     scenarios/tools/processes scenarios/tools/replay scenarios/tools/serve)
 # Which types and commands there are: lower rungs ask, and the list of all families knows. These objects go into each program that has
 # the families, so that no library names a higher one, and the test of a lower rung is built without them. NORN_TEST_LIBS_<name>: what

@@ -31,8 +31,8 @@ ORDER = {
     "engine/cluster": ["names", "view", "slots", "vote", "bus", "file", "member", "flight", "commands"],
     "engine/search": ["text", "", "hybrid", "spelling"],
     "net": ["wire", "replication", "cluster", "", "module"],
-    "scenarios": ["spec", "history", "recordings", "clients", "nodes", "trace", "checks", "drills", "drills/cluster", "drills/sync",
-                  "drills/transcripts", "runner", "page", "tools/processes", "tools/failover", "tools/minimise", "tools/campaign",
+    "scenarios": ["spec", "history", "recordings", "clients", "nodes", "trace", "checks", "drills", "drills/cluster", "drills/sync", "drills/script",
+                  "drills/transcripts", "runner", "page", "tools/processes", "tools/failover", "tools/minimise", "tools/explore", "tools/campaign",
                   "tools/serve", "tools/explain/entry", "tools/explain", "tools/explain/check", "tools/replay", "tools"],
 }
 # Headers that include nothing else of their area, and which all of its folders may use.

@@ -26,6 +26,7 @@ void ClusterOptions(Site& site);
 void TypedSlots(Site& site);
 void Addresses(Site& site);
 void WitnessVotes(Site& site);
+void EmptyPrimaries(Site& site);
 void LogSwitches(Site& site);
 void DataTranscripts(Site& site);
 void ServerSessions(Site& site);
@@ -36,6 +37,7 @@ void SyncMassLoss(Site& site);
 void SyncMinimum(Site& site);
 void SyncOldNodes(Site& site);
 void SyncForced(Site& site);
+void SyncVoters(Site& site);
 void SyncExpiry(Site& site);
 void SyncCleanSlots(Site& site);
 void SyncOff(Site& site);
@@ -47,5 +49,6 @@ void SearchQueries(Site& site);
 void SearchLongQueries(Site& site);
 void SeriesCluster(Site& site);
 void SeriesQueries(Site& site);
+void Script(Site& site);
 
 }  // namespace norn::scenarios::drills

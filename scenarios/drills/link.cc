@@ -95,7 +95,10 @@ std::optional<Reply> Link::TryCall(const Words& command) {
 }
 
 std::string Link::Info(std::string_view section, std::string_view field) {
-  const std::string text = Call(Args("INFO {}", section)).text;
+  return InfoField(Call(Args("INFO {}", section)).text, field);
+}
+
+std::string InfoField(const std::string& text, std::string_view field) {
   const std::string start = fmt::format("\n{}:", field);
   const size_t at = text.find(start);
   if (at == std::string::npos) return "";

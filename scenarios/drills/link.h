@@ -31,6 +31,8 @@ Words Args(fmt::format_string<Values...> line, Values&&... values) {
 std::string Shown(const Words& command);
 // Returns the texts of all scalars in the reply, with blanks between them.
 std::string FlatText(const Reply& reply);
+// Returns the value of a field in the text of INFO; "": there is none.
+std::string InfoField(const std::string& text, std::string_view field);
 
 class Link {
  public:

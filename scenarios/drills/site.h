@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <initializer_list>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -46,6 +47,7 @@ class Site {
        CheckTallies& checks);
 
   const SiteSettings& settings() const { return settings_; }
+  const Scenario& scenario() const { return scenario_; }
   size_t nodes() const { return settings_.hosts.size(); }
   bool is_cluster() const { return settings_.layout.shards > 0; }
   ServerHost& host(size_t node) const { return *settings_.hosts[node]; }
@@ -99,6 +101,11 @@ class Site {
   void Judge(CheckId check, const std::string& wrong);
   // Fails a check after which the drill cannot go on.
   [[noreturn]] void Abort(CheckId check, const std::string& why);
+  // Notes that something wrong was allowed, for that reason.
+  void CountExcuse(std::string_view excuse, uint64_t count) {
+    excuses_[std::string(excuse)] += count;
+  }
+  const std::map<std::string, uint64_t>& excuses() const { return excuses_; }
   void CountCommand() { ++commands_; }
   uint64_t commands() const { return commands_; }
   // The drill has stopped at a failure.
@@ -116,6 +123,7 @@ class Site {
   ErrorJudge errors_;
   Prng prng_;
   uint64_t commands_ = 0;  // answered
+  std::map<std::string, uint64_t> excuses_;
   bool stopped_ = false;
 };
 

@@ -35,6 +35,8 @@ class ServerHost {
   // SIGTERM. `done(true)`: the process has ended, and is buried; `done(false)`: it refused to, or was killed before. Requires:
   // serving().
   void Stop(std::function<void(bool ended)> done);
+  // A client is about to send SHUTDOWN, so an end with exit code 0 is no failure; or that was refused.
+  void ExpectEnd(bool expected) { told_ = expected ? Told::kToEnd : Told::kNothing; }
   // Requires: serving().
   bool keeps_all_at_end() const { return server_->keeps_all_at_end(); }
   // The process ended by itself or could not start: what is left of it goes.

@@ -25,7 +25,7 @@ std::string List(const Range& range, ToText to_text) {
   return list + "]";
 }
 
-std::string SpanText(const Timeline::Span& span) {
+std::string LaneSpanText(const Timeline::Span& span) {
   return fmt::format("[{},{},{},{},{},{},{},{}]\n", span.lane, static_cast<int>(span.track),
                      Seconds(span.from_ns), Seconds(span.to_ns), JsonText(span.state.value),
                      span.state.shard, span.state.epoch, JsonText(span.state.words));
@@ -100,7 +100,7 @@ std::string TimelineData(const Timeline& timeline) {
     data += fmt::format(",\n\"{}\":{}", name, list);
   };
   add("lanes", List(timeline.lanes(), [](const std::string& name) { return JsonText(name); }));
-  add("spans", List(timeline.spans(), SpanText));
+  add("spans", List(timeline.spans(), LaneSpanText));
   add("events", List(timeline.events(), EventText));
   add("arrows", List(timeline.arrows(), ArrowText));
   add("faults", List(timeline.faults(), FaultText));

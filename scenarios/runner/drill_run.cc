@@ -19,48 +19,21 @@ constexpr Duration kDrillMax = Duration::Seconds(86400);
 
 // In the order of kDrillRows.
 constexpr std::array<void (*)(drills::Site&), kDrillRows.size()> kDrills = {
-    drills::LongReads,
-    drills::BigValues,
-    drills::BigSlots,
-    drills::Propagation,
-    drills::Contention,
-    drills::Memory,
-    drills::Caches,
-    drills::Subscribers,
-    drills::Functions,
-    drills::Scans,
-    drills::Edits,
-    drills::DamagedFiles,
-    drills::Connections,
-    drills::MovingClients,
-    drills::Users,
-    drills::Certificates,
-    drills::Refusals,
-    drills::ClusterOptions,
-    drills::TypedSlots,
-    drills::Addresses,
-    drills::WitnessVotes,
-    drills::LogSwitches,
-    drills::DataTranscripts,
-    drills::ServerSessions,
-    drills::ClusterSessions,
-    drills::SyncWindows,
-    drills::SyncChanges,
-    drills::SyncMassLoss,
-    drills::SyncMinimum,
-    drills::SyncOldNodes,
-    drills::SyncForced,
-    drills::SyncExpiry,
-    drills::SyncCleanSlots,
-    drills::SyncOff,
-    drills::SearchUpgrade,
-    drills::SearchCluster,
-    drills::SearchDefinitions,
-    drills::SearchGraph,
-    drills::SearchQueries,
-    drills::SearchLongQueries,
-    drills::SeriesCluster,
-    drills::SeriesQueries};
+    drills::LongReads,      drills::BigValues,       drills::BigSlots,
+    drills::Propagation,    drills::Contention,      drills::Memory,
+    drills::Caches,         drills::Subscribers,     drills::Functions,
+    drills::Scans,          drills::Edits,           drills::DamagedFiles,
+    drills::Connections,    drills::MovingClients,   drills::Users,
+    drills::Certificates,   drills::Refusals,        drills::ClusterOptions,
+    drills::TypedSlots,     drills::Addresses,       drills::WitnessVotes,
+    drills::EmptyPrimaries, drills::LogSwitches,     drills::DataTranscripts,
+    drills::ServerSessions, drills::ClusterSessions, drills::SyncWindows,
+    drills::SyncChanges,    drills::SyncMassLoss,    drills::SyncMinimum,
+    drills::SyncOldNodes,   drills::SyncForced,      drills::SyncVoters,
+    drills::SyncExpiry,     drills::SyncCleanSlots,  drills::SyncOff,
+    drills::SearchUpgrade,  drills::SearchCluster,   drills::SearchDefinitions,
+    drills::SearchGraph,    drills::SearchQueries,   drills::SearchLongQueries,
+    drills::SeriesCluster,  drills::SeriesQueries,   drills::Script};
 
 class DrillRun final : private WorldRun {
  public:
@@ -86,6 +59,7 @@ class DrillRun final : private WorldRun {
       Fail("start", contradiction);
     }
     result_.commands = result_.operations = site_ ? site_->commands() : 0;
+    if (site_) result_.excuses = site_->excuses();
     Summarise(checks_);
     return std::move(result_);
   }

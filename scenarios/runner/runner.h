@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <iterator>
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -69,6 +70,7 @@ struct RunResult : RunCounts {
   FaultCounts faults;
   CoverCounts covers{};  // marks passed in this run, if they are counted
   InterruptionCounts interruptions{};
+  std::map<std::string, uint64_t> excuses;  // of the drill `script`: how often each was needed
 
   bool passed() const { return failed_check.empty(); }
 };

@@ -44,6 +44,9 @@ std::string DrillContradiction(const Scenario& scenario) {
   }
   const std::string missing = MissingNodes(*row, scenario);
   if (!missing.empty()) return fmt::format("drill: {} {}", row->name, missing);
+  if (row->name != "script" && (!scenario.drill.steps.empty() || scenario.drill.witness)) {
+    return "drill: steps and witness are for the drill script";
+  }
   for (const FaultRow& fault : kFaultRows) {
     if (scenario.HasFault(fault.kind))
       return "faults: a drill causes its own, and allows no others";

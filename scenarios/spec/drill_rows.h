@@ -41,6 +41,7 @@ inline constexpr auto kDrillRows = std::to_array<DrillRow>({
     {"typed_slots", 1, 3, true, "replies_true copies_equal"},
     {"addresses", 1, 3, true, "options_hold copies_equal"},
     {"witness", 2, 1, true, "options_hold copies_equal"},
+    {"empty_primaries", 1, 3, true, "replies_true options_hold copies_equal"},
     {"log_switches", 1, 0, false, "options_hold copies_equal"},
     {"data_transcripts", 1, 0, false, "replies_true copies_equal"},
     {"server_transcripts", 1, 0, false, "replies_true copies_equal"},
@@ -51,6 +52,7 @@ inline constexpr auto kDrillRows = std::to_array<DrillRow>({
     {"sync_minimum", 1, 1, true, "replies_true options_hold"},
     {"sync_old_nodes", 1, 3, true, "replies_true options_hold"},
     {"sync_forced", 1, 3, true, "replies_true options_hold"},
+    {"sync_voters", 2, 1, true, "replies_true options_hold"},
     {"sync_expiry", 2, 1, true, "replies_true options_hold"},
     {"sync_clean_slots", 1, 1, true, "replies_true options_hold"},
     {"sync_off", 1, 1, true, "replies_true options_hold"},
@@ -62,6 +64,7 @@ inline constexpr auto kDrillRows = std::to_array<DrillRow>({
     {"search_long_queries", 0, 2, true, "replies_true"},
     {"series_cluster", 1, 3, true, "replies_true copies_equal"},
     {"series_queries", 1, 0, false, "replies_true copies_equal"},
+    {"script", 0, 1, false, "replies_true options_hold copies_equal"},
 });
 
 // Returns whether the check judges the scenario's drill.

@@ -24,6 +24,7 @@ constexpr void RequireOfToml(bool condition) {
 #include "scenarios/spec/drill_rows.h"
 #include "scenarios/spec/idle_keys.h"
 #include "scenarios/spec/names.h"
+#include "scenarios/spec/steps.h"
 #include "scenarios/spec/vocabulary.h"
 
 namespace norn::scenarios {
@@ -62,6 +63,8 @@ std::string Allowed(const Row& row) {
       return "true or false";
     case Form::kEnding:
       return "\"heal_all\", \"heal_quorum\" or \"slo\"";
+    case Form::kLines:
+      return "a list of texts in quotes";
     case Form::kChecks:
       return "\"all\", or a list of " + CheckNames();
     case Form::kExceptions:
@@ -201,6 +204,8 @@ class Reader {
           if (node.value_or(std::string_view()) == kEndingNames[i]) return true;
         }
         return Wrong(row, node, "is no ending");
+      case Form::kLines:
+        return ReadSteps(row, node, value);
       case Form::kChecks:
         return ReadChecks(row, node, value);
       case Form::kExceptions:
@@ -251,6 +256,18 @@ class Reader {
       const std::string name = element.as_string()->get();
       if (!IsCheck(name)) return Wrong(row, element, "no such check: " + name);
       value->words.push_back(name);
+    }
+    return true;
+  }
+
+  bool ReadSteps(const Row& row, const toml::node& node, Value* value) {
+    const toml::array* list = node.as_array();
+    if (list == nullptr) return Wrong(row, node, "is not a list");
+    for (const toml::node& element : *list) {
+      if (!element.is_string()) return Wrong(row, element, "holds what is not text");
+      value->words.push_back(ascii_.Original(element.as_string()->get()));
+      const absl::Status step = ParseStep(value->words.back()).status();
+      if (!step.ok()) return Fail(element, "drill.steps", MessageOf(step));
     }
     return true;
   }

@@ -30,6 +30,12 @@ std::string List(const std::vector<std::string>& words) {
   return "[" + list + "]";
 }
 
+std::string Lines(const std::vector<std::string>& lines) {
+  std::string list = "[\n";
+  for (const std::string& line : lines) list += "  " + Quoted(line) + ",\n";
+  return list + "]";
+}
+
 std::string NumberText(Form form, int64_t number) {
   return IsTime(form) ? Quoted(FormatDuration(number)) : std::to_string(number);
 }
@@ -49,6 +55,8 @@ std::string ValueText(Form form, const Value& value) {
       return value.flag ? "true" : "false";
     case Form::kChecks:
       return List(value.words);
+    case Form::kLines:
+      return Lines(value.words);
     case Form::kEnding:
       return Quoted(kEndingNames[static_cast<size_t>(value.ending)]);
     case Form::
@@ -66,8 +74,9 @@ std::string OptionsText(const std::string& name, const std::vector<OptionChoice>
   std::string text = fmt::format("[{}]\n", name);
   for (const OptionChoice& option : options) {
     const bool one = option.values.size() == 1;
-    text +=
-        fmt::format("{} = {}\n", option.name, one ? Quoted(option.values[0]) : List(option.values));
+    const bool dotted = option.name.find('.') != std::string::npos;
+    text += fmt::format("{} = {}\n", dotted ? Quoted(option.name) : option.name,
+                        one ? Quoted(option.values[0]) : List(option.values));
   }
   return text;
 }

@@ -4,6 +4,7 @@
 
 #include "scenarios/spec/drill_rows.h"
 #include "scenarios/spec/names.h"
+#include "scenarios/spec/steps.h"
 
 namespace norn::scenarios {
 namespace {
@@ -342,6 +343,13 @@ void AddDrillRows(std::vector<Row>& rows) {
   rows.push_back(NumberRow("drill", "users_percent", Form::kNumber, {0, 100},
                            "runs in which the default user is off, and clients and nodes log in",
                            [](S s) -> int64_t& { return s.drill.users_percent; }));
+  rows.push_back(PlainRow("drill", "witness", Form::kFlag,
+                          "drill `script`: the last replica becomes a witness first", &Value::flag,
+                          [](S s) -> bool& { return s.drill.witness; }));
+  rows.push_back(PlainRow("drill", "steps", Form::kLines,
+                          "drill `script`: what happens; each a time and one of " + StepForms(),
+                          &Value::words,
+                          [](S s) -> std::vector<std::string>& { return s.drill.steps; }));
 }
 
 void AddFamilyRows(std::vector<Row>& rows) {

@@ -26,6 +26,7 @@ enum class Form : uint8_t {
   kOptions,
   kPlan,
   kEnding,
+  kLines,
 };
 
 struct Value {

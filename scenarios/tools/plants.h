@@ -48,6 +48,8 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
      "slots_served or views_converge or one_claimant"},
     {"B58", "scenarios/production/big_slots.toml", "replies_true or errors_justified or copies_equal"},
     {"replicas-outvote", "scenarios/cluster/replicas_lost.toml", "service_level"},
+    {"forget-outvotes", "scenarios/sync/sync_voters.toml", "replies_true"},
+    {"empty-primary-leads", "scenarios/production/empty_primaries.toml", "replies_true"},
     {"hasty-tables", "scenarios/regress/hasty-tables.heal_quorum.toml", "slots_served", 11},
     {"sync-outsider", "scenarios/sync/sync_lost_tails.toml", "loss_model"},
     {"sync-unread", "scenarios/sync/sync_old_nodes.toml", "replies_true"},

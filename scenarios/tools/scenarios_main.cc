@@ -39,6 +39,7 @@
 #include "scenarios/tools/drawn_lines.h"
 #include "scenarios/tools/explain/check/truth_command.h"
 #include "scenarios/tools/explain/explain_command.h"
+#include "scenarios/tools/explore/explore_command.h"
 #include "scenarios/tools/failover/failover_command.h"
 #include "scenarios/tools/failover/failover_words.h"
 #include "scenarios/tools/minimise/minimise_command.h"
@@ -690,6 +691,26 @@ int CheckExplain(const TruthCommand& command, const Arguments& arguments) {
   return command.Run(LoadToPlay, seeds->first, seeds->last);
 }
 
+int Explore(ExploreCommand& command, const Arguments& arguments) {
+  const std::optional<SeedRange> seeds = ParseSeeds(arguments);
+  if (!seeds) return Usage("--seeds takes FIRST..LAST");
+  if (!Plant(command.plant)) return kUsage;
+  command.program = arguments.program;
+  command.first_seed = seeds->first;
+  if (!arguments.seeds.empty()) command.last_seed = seeds->last;
+  return command.Run(LoadToPlay);
+}
+
+CLI::App* AddStories(CLI::App& app, std::vector<std::string>& sources) {
+  CLI::App* stories = app.add_subcommand(
+      "stories",
+      "which stories run these source files, and how many of their lines: as measured, with one "
+      "seed of each story and a breakpoint at every line (ci/reached.py; ci/nightly compares)");
+  stories->add_option("FILE", sources, "of engine/ or net/: voter.cc, engine/cluster/vote/voter.cc")
+      ->required();
+  return stories;
+}
+
 CLI::App* AddPlan(CLI::App& app, Arguments& arguments) {
   CLI::App* plan = app.add_subcommand(
       "plan", "print the scenario with the faults that a seed draws, to read, edit and run");
@@ -706,19 +727,15 @@ int Main(int argc, char** argv) {
   arguments.program = argv[0];
   CLI::App* run = AddRun(app, arguments);
   CLI::App* plan = AddPlan(app, arguments);
+  ExploreCommand explore;
+  CLI::App* explored = explore.AddTo(app, arguments.seeds);
   MinimiseArguments small;
   CLI::App* minimise = AddMinimise(app, small, arguments);
   std::string folder = "scenarios", topic;
   CLI::App* list = app.add_subcommand("list", "name the scenarios of a folder and those below it");
   list->add_option("FOLDER", folder, "where to look (default: scenarios)");
   std::vector<std::string> sources;
-  CLI::App* stories = app.add_subcommand(
-      "stories",
-      "which stories run these source files, and how many of their lines: as measured, with one "
-      "seed "
-      "of each story and a breakpoint at every line (ci/reached.py; ci/nightly compares)");
-  stories->add_option("FILE", sources, "of engine/ or net/: voter.cc, engine/cluster/vote/voter.cc")
-      ->required();
+  CLI::App* stories = AddStories(app, sources);
   std::string trace_a, trace_b;
   CLI::App* diff = app.add_subcommand("diff", "the first event in which two traces differ");
   diff->add_option("TRACE_A", trace_a)->required();
@@ -752,6 +769,7 @@ int Main(int argc, char** argv) {
   }
   CountCover();  // the engine runs in this thread only
   if (run->parsed()) return RunCommand(arguments);
+  if (explored->parsed()) return Explore(explore, arguments);
   if (many->parsed()) return CampaignCommand(campaign, arguments);
   if (work->parsed()) return WorkCommand(played, std::move(arguments));
   if (plan->parsed()) return PlanCommand(arguments);

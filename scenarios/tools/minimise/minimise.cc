@@ -60,6 +60,7 @@ class Minimiser {
     check_ = PlayWhole();
     confirmed_ = best_;
     if (check_.empty()) return {check_, best_, runs_};
+    ReduceSteps();
     ReduceDuration(std::max(kTimeStepNs, best_.duration_ns / kCoarseSteps));
     ReduceRange(kRanges[0]);
     ReduceFaults();
@@ -74,6 +75,7 @@ class Minimiser {
   // True if anything became smaller.
   bool Round() {
     const uint64_t before = successes_;
+    ReduceSteps();
     ReduceFaults();
     ReduceVictims();
     ReduceOptions(&NodeSection::options, "options");
@@ -229,6 +231,18 @@ class Minimiser {
     }
     while (ReducePieces(1) && MayGoOn()) {
     }
+  }
+
+  // Of a script, which has few. From the back, so that the places of the others stay.
+  void ReduceSteps() {
+    Changes changes;
+    for (size_t place = best_.drill.steps.size(); place-- > 0;) {
+      changes.push_back([place](Scenario& s) {
+        s.drill.steps.erase(s.drill.steps.begin() + static_cast<std::ptrdiff_t>(place));
+        return true;
+      });
+    }
+    TryAll("steps", changes);
   }
 
   // Of faults that strike several at once.

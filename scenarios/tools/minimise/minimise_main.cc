@@ -181,7 +181,8 @@ int RunMinimise(const MinimiseArguments& arguments, const Scenario& scenario) {
     return kUsage;
   }
   fmt::print(stderr, "check={}: {} faults left after {} runs in {:.1f} s\n", result.check,
-             result.scenario.plan->size(), result.runs, took_s);
+             result.scenario.plan->size() + result.scenario.drill.steps.size(), result.runs,
+             took_s);
   return kPassed;
 }
 

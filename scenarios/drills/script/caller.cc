@@ -1,0 +1,115 @@
+#include "scenarios/drills/script/caller.h"
+
+#include <absl/strings/str_split.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/number.h"
+#include "engine/replication/handshake.h"
+
+namespace norn::scenarios::drills {
+namespace {
+
+constexpr Duration kSeekerPause = Duration::Millis(25);
+constexpr size_t kFirstSlotField = 8;
+
+}  // namespace
+
+std::string_view Answer::error() const {
+  const auto found = std::ranges::find_if(replies, &Reply::IsError);
+  return found == replies.end() ? std::string_view() : found->text;
+}
+
+Answer Caller::Ask(size_t node, const Commands& commands) {
+  Answer answer{.node = node};
+  const Instant deadline = site_.Now() + timeout_;
+  net::RespClient& client = clients_[node];
+  if (!client.connected()) {
+    auto stream = site_.env().network().Connect(
+        fmt::format("{}:{}", site_.host(node).node()->ip(), kServerPort), deadline);
+    if (!stream.ok()) return answer;
+    client = net::RespClient(*std::move(stream));
+  }
+  std::string bytes;
+  for (const Words& command : commands) bytes += RespCommand(command);
+  answer.sent = true;
+  if (!client.Send(bytes, deadline)) return answer;
+  std::vector<Reply> replies;
+  while (replies.size() < commands.size()) {
+    std::optional<Reply> reply = client.Read(deadline);
+    if (!reply) return answer;
+    site_.CountCommand();
+    replies.push_back(*std::move(reply));
+  }
+  answer.replies = std::move(replies);
+  return answer;
+}
+
+std::string Caller::Info(size_t node, std::string_view section, std::string_view field) {
+  return InfoField(Ask(node, Commands{{"INFO", std::string(section)}}).text(), field);
+}
+
+std::optional<size_t> NodeAtAddress(const Site& site, std::string_view address) {
+  for (size_t node = 0; node < site.nodes(); ++node) {
+    if (site.host(node).node()->ip() == address.substr(0, address.find(':'))) return node;
+  }
+  return std::nullopt;
+}
+
+Answer Seeker::Try(size_t tag, Commands commands) {
+  Route& route = routes_[tag];
+  const std::optional<size_t> asked = std::exchange(route.asked, std::nullopt);
+  if (asked) commands.insert(commands.begin(), {"ASKING"});
+  Answer answer = caller_.Ask(asked.value_or(route.node), commands);
+  if (asked && answer.answered()) answer.replies.erase(answer.replies.begin());
+  const std::string_view error = answer.error();
+  const std::string_view code = ErrorCode(error);
+  if (code == "MOVED" || code == "ASK") {
+    const std::optional<size_t> named = NodeAtAddress(site_, error.substr(error.rfind(' ') + 1));
+    if (code == "ASK") route.asked = named;
+    if (code == "MOVED") route.node = named.value_or(site_.prng().Below(site_.nodes()));
+    if (code == "MOVED") site_.Sleep(kSeekerPause / 5);
+  } else if (!answer.answered() || IsRefusalCode(code)) {
+    route.node = site_.prng().Below(site_.nodes());
+    site_.Sleep(kSeekerPause);
+  }
+  return answer;
+}
+
+bool ListedNode::Owns(uint16_t slot) const {
+  return std::ranges::any_of(slots, [slot](const std::string& range) {
+    const size_t dash = range.find('-');
+    const std::optional<uint64_t> first = ParseUint64(range.substr(0, dash));
+    const std::optional<uint64_t> last =
+        dash == std::string::npos ? first : ParseUint64(range.substr(dash + 1));
+    return first && last && *first <= slot && slot <= *last;
+  });
+}
+
+bool ListedNode::HasOpen(uint16_t slot) const {
+  const std::string mark = fmt::format("[{}-", slot);
+  return std::ranges::any_of(slots,
+                             [&](const std::string& word) { return word.starts_with(mark); });
+}
+
+std::vector<ListedNode> ListNodes(Caller& caller, size_t node) {
+  const Answer answer = caller.Ask(node, "CLUSTER NODES");
+  std::vector<ListedNode> listed;
+  if (!answer.ok()) return listed;
+  const std::vector<std::string> lines = absl::StrSplit(answer.text(), '\n', absl::SkipEmpty());
+  for (const std::string& line : lines) {
+    const Words fields = SplitArgs(line);
+    if (fields.size() < kFirstSlotField || fields[2].find("handshake") != std::string::npos)
+      continue;
+    listed.push_back({.id = fields[0],
+                      .myself = fields[2].find("myself") != std::string::npos,
+                      .primary = fields[3] == "-",
+                      .follows = fields[3],
+                      .slots = {fields.begin() + kFirstSlotField, fields.end()}});
+  }
+  std::ranges::stable_partition(listed, &ListedNode::myself);
+  return listed;
+}
+
+}  // namespace norn::scenarios::drills

@@ -1,0 +1,90 @@
+#include "scenarios/drills/script/mender.h"
+
+#include <algorithm>
+#include <string>
+
+#include "scenarios/drills/script/slot_mover.h"
+
+namespace norn::scenarios::drills {
+namespace {
+
+// The wait for a member with later data, and an election.
+constexpr Duration kForceAfter = Duration::Seconds(14);
+
+}  // namespace
+
+void Mender::Round() {
+  if (!site_.is_cluster()) return RestoreRoles();
+  Reunite();
+  for (size_t tag = 0; tag < kScriptTags; ++tag) {
+    if (stage_.open_moves.contains(tag)) ContinueMove(stage_, tag);
+    const bool waits = site_.Now() - std::max(began_, stage_.served_at[tag]) > kForceAfter;
+    if (waits && stage_.Happened(cost::kMending)) Force(tag);
+  }
+}
+
+// After FORGET and RESET.
+void Mender::Reunite() {
+  for (size_t node = 0; node < site_.nodes(); ++node) stage_.LearnId(caller_, node);
+  for (size_t node = 0; node < site_.nodes(); ++node) {
+    const std::vector<ListedNode> listed = ListNodes(caller_, node);
+    if (listed.empty() || !stage_.Happened(cost::kMending)) continue;
+    for (size_t other = 0; other < site_.nodes(); ++other) {
+      if (std::ranges::find(listed, stage_.ids[other], &ListedNode::id) != listed.end()) continue;
+      const std::string& ip = site_.host(other).node()->ip();
+      caller_.Ask(node, fmt::format("CLUSTER MEET {} {}", ip, kServerPort));
+    }
+    for (const ListedNode& known : listed) {
+      if (std::ranges::find(stage_.ids, known.id) != stage_.ids.end()) continue;
+      caller_.Ask(node, "CLUSTER FORGET " + known.id);
+    }
+    Rejoin(node, listed);
+  }
+}
+
+// A node without a role becomes a replica of the primary that has the fewest.
+void Mender::Rejoin(size_t node, const std::vector<ListedNode>& listed) {
+  const ListedNode& self = listed[0];
+  const bool follows_nobody = self.primary
+                                  ? self.slots.empty()
+                                  : std::ranges::find(stage_.ids, self.follows) == stage_.ids.end();
+  if (!follows_nobody || stage_.witness == node) return;
+  const ListedNode* best = nullptr;
+  const auto replicas = [&](const ListedNode& of) {
+    return std::ranges::count(listed, of.id, &ListedNode::follows);
+  };
+  for (const ListedNode& known : listed) {
+    if (known.slots.empty()) continue;
+    if (best == nullptr || replicas(known) < replicas(*best)) best = &known;
+  }
+  if (best != nullptr) caller_.Ask(node, "CLUSTER REPLICATE " + best->id);
+}
+
+// "No write commits" and "No member has all writes" of recovery.md.
+void Mender::Force(size_t tag) {
+  for (size_t node = 0; node < site_.nodes(); ++node) {
+    if (!stage_.book.IsMember(tag, node)) continue;
+    const std::string state = caller_.Info(node, "replication", "sync_state");
+    if (state == "too-few-replicas") caller_.Ask(node, "CONFIG SET min-sync-replicas 0");
+    if (state != "may-lack-writes") continue;
+    Deed& deed = stage_.Begin(node, cost::kOverrules | cost::kWarned | cost::kOutage);
+    caller_.Ask(node, "CLUSTER FAILOVER FORCE");
+    deed.ended = site_.Now();
+  }
+}
+
+// Outside a cluster the configuration files say who leads.
+void Mender::RestoreRoles() {
+  if (!stage_.Happened(cost::kMending)) return;
+  for (size_t node = 0; node < site_.nodes(); ++node) {
+    const std::string& first = site_.host(0).node()->ip();
+    if (caller_.Info(node, "replication", "master_host") == (node == 0 ? "" : first)) continue;
+    Deed& deed = stage_.Begin(node, cost::kKeys | cost::kOutage);
+    caller_.Ask(node, "FAILOVER ABORT");
+    caller_.Ask(node, node == 0 ? std::string("REPLICAOF NO ONE")
+                                : fmt::format("REPLICAOF {} {}", first, kServerPort));
+    deed.ended = site_.Now();
+  }
+}
+
+}  // namespace norn::scenarios::drills

@@ -1,0 +1,31 @@
+#pragma once
+// What an operator does, by the manual, about what the steps of a script may have left undone. Only what a step has caused is mended.
+
+#include <cstddef>
+#include <vector>
+
+#include "scenarios/drills/script/stage.h"
+
+namespace norn::scenarios::drills {
+
+class Mender {
+ public:
+  explicit Mender(Stage& stage)
+      : stage_(stage), site_(stage.site), caller_(stage.site, kOrderTimeout), began_(site_.Now()) {}
+
+  // One look at all nodes, and the orders that follow from it.
+  void Round();
+
+ private:
+  void Reunite();
+  void Rejoin(size_t node, const std::vector<ListedNode>& listed);
+  void Force(size_t tag);
+  void RestoreRoles();
+
+  Stage& stage_;
+  Site& site_;
+  Caller caller_;
+  const Instant began_;
+};
+
+}  // namespace norn::scenarios::drills

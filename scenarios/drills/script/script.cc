@@ -1,0 +1,219 @@
+// The drill `script`: the steps happen while clients work. Then everything heals, and all nodes must come to agree.
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "scenarios/drills/drills.h"
+#include "scenarios/drills/script/mender.h"
+#include "scenarios/drills/script/script_clients.h"
+#include "scenarios/drills/script/script_steps.h"
+
+namespace norn::scenarios::drills {
+namespace {
+
+// A client needs this long to find a primary that serves.
+constexpr Duration kUnexplainedOutageMax = Duration::Millis(1500);
+// Two actions may leave only old data, or a hand-over that times out: each waits 10 s.
+constexpr Duration kWaitOfSeveral = Duration::Seconds(11);
+constexpr Duration kHealWithin = Duration::Seconds(60);
+constexpr Duration kWatchPause = Duration::Millis(100);
+constexpr Duration kMendPause = Duration::Millis(400);
+
+class ScriptDrill {
+ public:
+  explicit ScriptDrill(Site& site)
+      : site_(site), stage_(site), clients_(stage_), steps_(stage_), caller_(site, kOrderTimeout) {}
+
+  void Play() {
+    Settle();
+    const size_t workers = static_cast<size_t>(site_.scenario().clients.count.Draw(site_.prng()));
+    const size_t nodes = site_.nodes();
+    std::ranges::fill(stage_.served_at, site_.Now());
+    site_.Together(2 + kScriptTags + nodes + workers, [&](size_t i) {
+      if (i == 0) return Direct();
+      if (i == 1) return WatchOutages();
+      if (i < 2 + kScriptTags) return clients_.KeepWriting(i - 2);
+      if (i < 2 + kScriptTags + nodes) return clients_.Probe(i - 2 - kScriptTags);
+      clients_.Work(i - 2 - kScriptTags - nodes);
+    });
+    if (!stage_.Happened(cost::kRuin)) Conclude();
+    for (const auto& [excuse, count] : stage_.book.excuses()) site_.CountExcuse(excuse, count);
+    if (stage_.Happened(cost::kMending)) site_.CountExcuse("mended", 1);
+  }
+
+ private:
+  // ---- before ----
+
+  void MakeWitness(size_t node) {
+    const std::string forget = "CLUSTER FORGET " + stage_.ids[node];
+    for (size_t other = 0; other < node; ++other) caller_.Ask(other, forget);
+    caller_.Ask(node, "CLUSTER RESET HARD");
+    site_.host(node).SetOption("cluster-witness", "yes");
+    site_.Terminate(node);
+    site_.Start(node);
+    caller_.Ask(0, fmt::format("CLUSTER MEET {} {}", site_.host(node).node()->ip(), kServerPort));
+    Caller fresh(site_, kOrderTimeout);
+    stage_.LearnId(fresh, node);
+    stage_.witness = node;
+    for (size_t tag = 0; tag < kScriptTags; ++tag) {
+      stage_.book.SetMember(tag, node, false, site_.Now());
+    }
+  }
+
+  void Settle() {
+    for (size_t node = 0; node < site_.nodes(); ++node) stage_.LearnId(caller_, node);
+    const bool has_spare = site_.is_cluster() && site_.settings().layout.replicas > 0;
+    if (site_.scenario().drill.witness && has_spare) MakeWitness(site_.nodes() - 1);
+    site_.Await(CheckId::kCopiesEqual, kHealWithin, [this] { return Disagreement(); });
+    // Until the voter table and the in-sync sets have all nodes.
+    if (site_.is_cluster()) site_.Sleep(Duration::Millis(1500));
+  }
+
+  // ---- during ----
+
+  void Direct() {
+    const Instant began = site_.Now();
+    const std::vector<std::string>& lines = site_.scenario().drill.steps;
+    const Duration duration = Duration::Nanos(site_.scenario().duration_ns);
+    site_.Together(lines.size() + 1, [&](size_t i) {
+      if (i == lines.size()) {
+        site_.Sleep(duration);
+        return clients_.Calm();
+      }
+      const ScriptStep step = ParseStep(lines[i]).value();
+      site_.Sleep(step.at - (site_.Now() - began));
+      steps_.Perform(step);
+    });
+    if (!stage_.Happened(cost::kRuin)) Heal();
+    clients_.End();
+    over_ = true;
+  }
+
+  // Until when what has been done explains that no write is acknowledged.
+  Instant ExplainedUntil() const {
+    if (stage_.Happened(cost::kMending | cost::kRuin) || !stage_.open_moves.empty()) {
+      return Instant::Never();
+    }
+    Instant until = Instant::Past();
+    for (const Deed& deed : stage_.deeds) {
+      if ((deed.costs & cost::kOutage) != 0) until = std::max(until, deed.ended);
+    }
+    if (until == Instant::Past() || until == Instant::Never()) return until;
+    return until + stage_.recovery + (stage_.deeds.size() > 1 ? kWaitOfSeveral : Duration());
+  }
+
+  void WatchOutages() {
+    // An order that is refused costs nothing, but is known for that only with its reply.
+    Instant explained_at = site_.Now();
+    for (; !over_; site_.Sleep(kWatchPause)) {
+      explained_at = std::max(explained_at, std::min(ExplainedUntil(), site_.Now()));
+      for (size_t tag = 0; tag < kScriptTags; ++tag) {
+        const Duration gap = site_.Now() - std::max(explained_at, stage_.served_at[tag]);
+        site_.Judge(CheckId::kOptionsHold,
+                    gap <= kUnexplainedOutageMax ? "" : "outage: " + Unserved(tag));
+      }
+    }
+  }
+
+  std::string Unserved(size_t tag) {
+    std::string text =
+        fmt::format("tag {} takes no write for {:.3f} s", tag,
+                    static_cast<double>((site_.Now() - stage_.served_at[tag]).ns) / 1e9);
+    Caller caller(site_, Duration::Millis(100));
+    for (size_t node = 0; node < site_.nodes(); ++node) {
+      if (!stage_.book.IsMember(tag, node)) continue;
+      const Answer answer = caller.Ask(node, Commands{{"RPUSHX", stage_.tags[tag], "-"}});
+      text += fmt::format("; node{}: {}", node, answer.answered() ? answer.text() : "no reply");
+    }
+    return text;
+  }
+
+  // ---- after ----
+
+  void Heal() {
+    Mender mender(stage_);
+    const Instant until = site_.Now() + kHealWithin;
+    for (Instant since = site_.Now();; site_.Sleep(kMendPause)) {
+      const bool undone = steps_.UndoOptions();
+      const auto least = std::ranges::min_element(stage_.served_at);
+      const bool served = *least >= since;
+      since = site_.Now();
+      mender.Round();
+      if (undone && served && stage_.open_moves.empty() && ViewsDiffer().empty()) return;
+      if (site_.Now() < until) continue;
+      const auto tag = static_cast<size_t>(least - stage_.served_at.begin());
+      site_.Abort(CheckId::kOptionsHold, !served   ? "unhealed: " + Unserved(tag)
+                                         : !undone ? "option: it cannot be set back"
+                                         : !stage_.open_moves.empty()
+                                             ? "move: it cannot be finished"
+                                             : ViewsDiffer());
+    }
+  }
+
+  std::string ViewsDiffer() {
+    if (!site_.is_cluster()) return "";
+    Caller caller(site_, kOrderTimeout);
+    std::vector<std::string> first;
+    for (size_t node = 0; node < site_.nodes(); ++node) {
+      std::vector<std::string> view;
+      for (const ListedNode& listed : ListNodes(caller, node)) {
+        view.push_back(fmt::format("{} of {:.8}: {}", listed.id.substr(0, 8), listed.follows,
+                                   fmt::join(listed.slots, " ")));
+      }
+      std::ranges::sort(view);
+      if (node == 0) first = view;
+      if (view == first && view.size() == site_.nodes()) continue;
+      return fmt::format("views: node0 has [{}], node{} has [{}]", fmt::join(first, "; "), node,
+                         fmt::join(view, "; "));
+    }
+    return "";
+  }
+
+  std::string Disagreement() {
+    Caller caller(site_, kOrderTimeout);
+    for (size_t node = 0; node < site_.nodes(); ++node) {
+      const std::string info = caller.Ask(node, "INFO replication").text();
+      if (InfoField(info, "role") == "master") continue;
+      const std::optional<size_t> primary = NodeAtAddress(site_, InfoField(info, "master_host"));
+      if (!primary || InfoField(info, "master_link_status") != "up") {
+        return fmt::format("unlinked: node{} does not replicate: {}", node,
+                           site_.host(node).LastWords());
+      }
+      if (caller.Ask(node, "DEBUG DIGEST").text() != caller.Ask(*primary, "DEBUG DIGEST").text()) {
+        return fmt::format("unequal: node{} has other data than node{}", node, *primary);
+      }
+    }
+    return ViewsDiffer();
+  }
+
+  void Conclude() {
+    Mender mender(stage_);
+    site_.Await(CheckId::kCopiesEqual, kHealWithin, [&] {
+      mender.Round();
+      return Disagreement();
+    });
+    Seeker seeker(site_, kOrderTimeout);
+    for (size_t tag = 0; tag < kScriptTags; ++tag) {
+      site_.Await(CheckId::kOptionsHold, kHealWithin, [&] {
+        if (clients_.Audit(seeker, tag)) return std::string();
+        mender.Round();
+        return "unread: " + Unserved(tag);
+      });
+    }
+  }
+
+  Site& site_;
+  Stage stage_;
+  ScriptClients clients_;
+  ScriptSteps steps_;
+  Caller caller_;
+  bool over_ = false;
+};
+
+}  // namespace
+
+void Script(Site& site) { ScriptDrill(site).Play(); }
+
+}  // namespace norn::scenarios::drills

@@ -1,0 +1,152 @@
+#include "scenarios/drills/script/script_clients.h"
+
+#include <algorithm>
+#include <array>
+#include <vector>
+
+#include "engine/base/number.h"
+#include "engine/families/drawn/random_commands.h"
+#include "scenarios/drills/script/orders.h"
+
+namespace norn::scenarios::drills {
+namespace {
+
+using Fate = WriteBook::Fate;
+
+constexpr Duration kSteadyPause = Duration::Millis(80);
+constexpr Duration kSteadyTimeout = Duration::Millis(400);
+constexpr Duration kProbePause = Duration::Millis(200);
+
+// Errors that say that the command did not run.
+constexpr auto kNotRun = std::to_array<std::string_view>(
+    {"MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN", "OOM", "READONLY", "LOADING", "NOREPLICAS",
+     "MASTERDOWN", "EXECABORT", "MISCONF", "BUSY"});
+
+Fate FateOf(const Answer& answer) {
+  if (!answer.sent) return Fate::kRefused;
+  if (!answer.answered()) return Fate::kUnknown;
+  const Reply& last = answer.replies.back();
+  if (!last.IsError()) {
+    return std::ranges::any_of(last.elements, &Reply::IsError) ? Fate::kUnknown
+                                                               : Fate::kAcknowledged;
+  }
+  const bool not_run = std::ranges::find(kNotRun, ErrorCode(last.text)) != kNotRun.end();
+  return not_run ? Fate::kRefused : Fate::kUnknown;
+}
+
+std::vector<size_t> NumbersOf(const Reply& list) {
+  std::vector<size_t> numbers;
+  numbers.reserve(list.elements.size());
+  for (const Reply& element : list.elements) {
+    numbers.push_back(ParseUint64(element.text).value_or(SIZE_MAX));
+  }
+  return numbers;
+}
+
+}  // namespace
+
+// Some give up at once, and leave their command behind; some outwait every hold.
+Duration ScriptClients::Timeout() {
+  return Duration::Millis(site_.Pick<int64_t>({20, 300, 1000, 5000}));
+}
+
+void ScriptClients::Write(Seeker& seeker, size_t tag) {
+  WriteBook& book = stage_.book;
+  const Instant sent = site_.Now();
+  const std::string list = stage_.ListOf(tag);
+  std::vector<size_t> numbers = {book.Begin(tag, sent)};
+  const std::string first = std::to_string(numbers[0]);
+  Commands commands = {{"RPUSH", list, first}};
+  const uint64_t form = site_.prng().Below(6);
+  if (form == 0) {
+    commands = {{"EVAL", "return redis.call('RPUSH', KEYS[1], ARGV[1])", "1", list, first}};
+  } else if (form == 1) {
+    numbers.push_back(book.Begin(tag, sent, numbers[0]));
+    commands = {{"MULTI"}, commands[0], {"RPUSH", list, std::to_string(numbers[1])}, {"EXEC"}};
+  }
+  const Answer answer = seeker.Try(tag, commands);
+  const Fate fate = FateOf(answer);
+  for (const size_t number : numbers) book.End(number, fate, answer.node, site_.Now());
+  if (fate == Fate::kAcknowledged) stage_.served_at[tag] = std::max(stage_.served_at[tag], sent);
+}
+
+bool ScriptClients::Audit(Seeker& seeker, size_t tag) {
+  const Instant asked = site_.Now();
+  Commands commands = {{"LRANGE", stage_.ListOf(tag), "0", "-1"}};
+  // Outside a cluster only a write tells a primary from a replica.
+  if (!site_.is_cluster()) commands = {{"MULTI"}, {"DEL", "none"}, commands[0], {"EXEC"}};
+  const Answer answer = seeker.Try(tag, commands);
+  if (!answer.ok()) return false;
+  const Reply& last = answer.replies.back();
+  if (!site_.is_cluster() && last.elements.size() != 2) return false;
+  const Reply& list = site_.is_cluster() ? last : last.elements[1];
+  site_.Judge(CheckId::kRepliesTrue,
+              stage_.book.Read(tag, answer.node, NumbersOf(list), asked, site_.Now()));
+  return true;
+}
+
+void ScriptClients::KeepWriting(size_t tag) {
+  Seeker seeker(site_, kSteadyTimeout);
+  while (!ended_) {
+    const Instant before = stage_.served_at[tag];
+    Write(seeker, tag);
+    if (stage_.served_at[tag] != before) site_.Sleep(kSteadyPause);
+  }
+}
+
+void ScriptClients::Probe(size_t node) {
+  Caller caller(site_, kSteadyTimeout);
+  Commands commands;
+  for (size_t tag = 0; tag < kScriptTags; ++tag) {
+    commands.push_back({"LRANGE", stage_.ListOf(tag), "-100", "-1"});
+  }
+  commands.insert(commands.begin(), {{"READONLY"}, {"ROLE"}});
+  for (; !ended_; site_.Sleep(kProbePause)) {
+    const Instant asked = site_.Now();
+    const Answer answer = caller.Ask(node, commands);
+    if (!answer.answered()) continue;
+    const std::vector<Reply>& role = answer.replies[1].elements;
+    if (!role.empty() && role[0].text != "master") stage_.was_replica[node] = true;
+    for (size_t tag = 0; tag < kScriptTags; ++tag) {
+      const Reply& list = answer.replies[2 + tag];
+      const bool imports = stage_.open_moves.contains(tag);
+      if (list.IsError() && (ErrorCode(list.text) != "MOVED" || imports)) continue;
+      stage_.book.SetMember(tag, node, !list.IsError(), site_.Now());
+      stage_.book.SawAt(node, NumbersOf(list), asked);
+    }
+  }
+}
+
+// On a connection of its own, which it leaves in whatever state the command put it.
+void ScriptClients::Chatter() {
+  const Words words = stage_.Expand(DrawChatter(site_.prng(), site_.nodes()));
+  Caller(site_, Duration::Millis(site_.prng().Between(1, 100)))
+      .Ask(site_.prng().Below(site_.nodes()), Commands{words});
+}
+
+void ScriptClients::Work(size_t number) {
+  Seeker seeker(site_, Timeout());
+  const size_t own_tag = site_.prng().Below(kScriptTags);
+  RandomCommands others({.prefix = stage_.tags[own_tag], .modules = true, .short_lives = false},
+                        site_.prng().Fork());
+  const int64_t think_ms = std::max<int64_t>(site_.scenario().clients.count.high * 2, 20);
+  while (!calm_) {
+    switch (number % 4) {
+      case 0:
+        Write(seeker, site_.prng().Below(kScriptTags));
+        break;
+      case 1:
+        Audit(seeker, site_.prng().Below(kScriptTags));
+        site_.Sleep(Duration::Millis(think_ms));
+        break;
+      case 2:
+        seeker.Try(own_tag, {others.Next(), others.Next()});
+        break;
+      default:
+        Chatter();
+    }
+    site_.Sleep(Duration::Micros(site_.prng().Between(0, think_ms * 1000)));
+  }
+}
+
+}  // namespace norn::scenarios::drills

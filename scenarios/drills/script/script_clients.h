@@ -1,0 +1,38 @@
+#pragma once
+// The clients of the drill `script`. Each function runs in a fiber of its own until its flag says so.
+
+#include <cstddef>
+#include <string>
+
+#include "scenarios/drills/script/stage.h"
+
+namespace norn::scenarios::drills {
+
+class ScriptClients {
+ public:
+  explicit ScriptClients(Stage& stage) : stage_(stage), site_(stage.site) {}
+
+  // Writes to one tag now and then, so that an outage shows; until End.
+  void KeepWriting(size_t tag);
+  // Asks one node which writes it holds; until End.
+  void Probe(size_t node);
+  // One of the scenario's clients: by its number a writer, a reader, or one with other commands; until Calm.
+  void Work(size_t number);
+  void Calm() { calm_ = true; }
+  void End() { calm_ = ended_ = true; }
+
+  // Reads the tag's list at its primary, and has it judged. Returns whether it was read.
+  bool Audit(Seeker& seeker, size_t tag);
+
+ private:
+  void Write(Seeker& seeker, size_t tag);
+  void Chatter();
+  Duration Timeout();
+
+  Stage& stage_;
+  Site& site_;
+  bool calm_ = false;
+  bool ended_ = false;
+};
+
+}  // namespace norn::scenarios::drills

@@ -1,0 +1,242 @@
+#include "scenarios/drills/script/script_steps.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+
+#include "engine/base/words.h"
+#include "scenarios/drills/script/orders.h"
+#include "scenarios/drills/script/slot_mover.h"
+
+namespace norn::scenarios::drills {
+namespace {
+
+// shutdown-timeout, a hand-over that times out, and a pause of the node.
+constexpr Duration kStopWithin = Duration::Seconds(40);
+constexpr Duration kStopLook = Duration::Millis(2);
+
+void RemoveDataFiles(env::Env& env) {
+  env.disk().Remove("dump.rdb").IgnoreError();
+  const auto names = env.disk().List("appendonlydir");
+  for (const std::string& name : names.value_or(std::vector<std::string>())) {
+    env.disk().Remove("appendonlydir/" + name).IgnoreError();
+  }
+  env.disk().SyncDir("appendonlydir").IgnoreError();
+  env.disk().SyncDir(".").IgnoreError();
+}
+
+bool HasFlag(const ScriptStep& step, std::string_view flag) {
+  return std::ranges::any_of(step.words, [flag](const auto& word) { return WordIs(word, flag); });
+}
+
+}  // namespace
+
+void ScriptSteps::Perform(ScriptStep step) {
+  step.node %= site_.nodes();
+  std::vector<size_t> all;
+  for (size_t i = 0; i < site_.nodes(); ++i) all.push_back((step.node + i) % site_.nodes());
+  switch (step.act) {
+    case Act::kKill:
+    case Act::kPower:
+    case Act::kWipe:
+    case Act::kTerm:
+    case Act::kShutdown:
+      return Stop(step);
+    case Act::kPause:
+      return Pause(step);
+    case Act::kIsolate:
+    case Act::kCut:
+    case Act::kBlock:
+      return Separate(step);
+    case Act::kSend:
+      return Send(step.node, step.words);
+    case Act::kSet:
+      return Set({step.node}, step);
+    case Act::kSetAll:
+      return Set(all, step);
+    case Act::kMove:
+      return BeginMove(stage_, step.other % kScriptTags, step.node, step.lasts);
+    case Act::kForget:
+      for (const size_t node : all) {
+        if (node != step.node) Send(node, Args("CLUSTER FORGET $id({})", step.node));
+      }
+  }
+}
+
+// ---- processes ----
+
+Costs ScriptSteps::CostOfStop(const ScriptStep& step) const {
+  const bool in_order = step.act == Act::kTerm || step.act == Act::kShutdown;
+  const bool has_log = site_.Option("appendonly", "no") == "yes";
+  const bool synced = has_log && site_.Option("appendfsync", "everysec") == "always";
+  const bool save_points = !site_.Option("save", "").empty();
+  const bool saves = in_order && !HasFlag(step, "nosave") && (save_points || HasFlag(step, "save"));
+  const bool hurried = !in_order || HasFlag(step, "now") || HasFlag(step, "force");
+  Costs costs = cost::kOutage | (hurried ? cost::kAway : cost::kStop);
+  if (step.act == Act::kWipe) {
+    costs |= cost::kCopy;
+  } else if (stage_.Happened(cost::kFiles) || !(has_log || saves)) {
+    // Any node may have saved a snapshot on order.
+    costs |= cost::kOlderCopy;
+  } else if (has_log && !in_order && stage_.was_replica[step.node]) {
+    costs |= cost::kOlderCopy;  // its log may not hold its last full copy yet
+  }
+  if (step.act == Act::kPower && has_log && !synced) costs |= cost::kUnsynced | cost::kOlderCopy;
+  const bool loses = (costs & (cost::kCopy | cost::kOlderCopy)) != 0;
+  if (!site_.is_cluster()) {
+    if (stage_.Happened(cost::kRoles)) return costs | cost::kKeys | cost::kMending;
+    return costs | (loses && step.node == 0 ? cost::kKeys : cost::kNothing);
+  }
+  // A shard whose members have all lost their data ids waits for an operator.
+  const bool keeps_id = !loses && (in_order || synced);
+  const bool has_set = stage_.promised || stage_.Happened(cost::kPromise);
+  return costs | (has_set && !keeps_id ? cost::kMending : cost::kNothing);
+}
+
+bool ScriptSteps::Shutdown(const ScriptStep& step) {
+  ServerHost& host = site_.host(step.node);
+  Words command = step.words;
+  command.insert(command.begin(), "SHUTDOWN");
+  host.ExpectEnd(true);
+  const Answer answer = Caller(site_, kStopWithin).Ask(step.node, Commands{command});
+  const auto ended = [&host] { return host.node()->state() == sim::NodeState::kDown; };
+  // Without a reply it ends, unless somebody closed the connection before it was read.
+  const Instant until = site_.Now() + (answer.answered() ? Duration() : kStopWithin / 2);
+  while (!ended() && site_.Now() < until) site_.Sleep(kStopLook);
+  if (!ended()) {
+    host.ExpectEnd(false);
+    return false;
+  }
+  site_.Outside([&host] { host.Bury(); });
+  return true;
+}
+
+// Returns whether the process has ended.
+bool ScriptSteps::EndProcess(const ScriptStep& step) {
+  ServerHost& host = site_.host(step.node);
+  if (step.act == Act::kShutdown) return Shutdown(step);
+  if (step.act == Act::kTerm) {
+    const auto ended = std::make_shared<std::optional<bool>>();
+    site_.Outside([&] { host.Stop([ended](bool done) { *ended = done; }); });
+    site_.Await(CheckId::kOptionsHold, kStopWithin, [&] {
+      return ended->has_value() ? "" : fmt::format("stuck: node{} does not end", step.node);
+    });
+    return ended->value_or(false);
+  }
+  const bool power = step.act == Act::kPower;
+  site_.Outside([&] {
+    host.Crash({.host_alive = !power,
+                .unsynced = power ? sim::UnsyncedFate::kNone : sim::UnsyncedFate::kAll});
+  });
+  return true;
+}
+
+void ScriptSteps::Stop(const ScriptStep& step) {
+  ServerHost& host = site_.host(step.node);
+  const bool in_order = step.act == Act::kTerm || step.act == Act::kShutdown;
+  if ((in_order && !host.serving()) || !stopped_.insert(step.node).second) return;
+  Deed& deed = stage_.Begin(step.node, CostOfStop(step));
+  if (EndProcess(step)) {
+    deed.costs |= CostOfStop(step);
+    site_.Sleep(step.lasts);
+    if (step.act == Act::kWipe) host.PrepareWith(RemoveDataFiles);
+    site_.Outside([&host] { host.Start(); });
+    // Half of the files would be another fault.
+    if (step.act == Act::kWipe) site_.Sleep(Duration::Millis(100));
+  } else {
+    deed.costs = cost::kOutage;
+  }
+  deed.ended = site_.Now();
+  stopped_.erase(step.node);
+}
+
+void ScriptSteps::Pause(const ScriptStep& step) {
+  sim::Node* const node = site_.host(step.node).node();
+  Deed& deed = stage_.Begin(step.node, cost::kOutage | cost::kAway);
+  site_.Outside([&] {
+    if (node->state() == sim::NodeState::kRunning) site_.world().Pause(node);
+  });
+  site_.Sleep(step.lasts);
+  site_.Outside([&] {
+    if (node->state() == sim::NodeState::kPaused) site_.world().Resume(node);
+  });
+  deed.ended = site_.Now();
+}
+
+// ---- links ----
+
+void ScriptSteps::Separate(const ScriptStep& step) {
+  const size_t other = step.other % site_.nodes();
+  std::vector<std::pair<size_t, size_t>> links;
+  for (size_t node = 0; node < site_.nodes(); ++node) {
+    if (node == step.node || (step.act != Act::kIsolate && node != other)) continue;
+    links.emplace_back(step.node, node);
+    if (step.act != Act::kBlock) links.emplace_back(node, step.node);
+  }
+  if (links.empty()) return;
+  std::vector<Deed*> deeds = {&stage_.Begin(step.node, cost::kOutage | cost::kAway)};
+  if (step.act != Act::kIsolate) deeds.push_back(&stage_.Begin(other, cost::kOutage | cost::kAway));
+  for (const auto& link : links) {
+    if (blocked_[link]++ == 0) site_.Block(link.first, link.second, true);
+  }
+  site_.Sleep(step.lasts);
+  for (const auto& link : links) {
+    if (--blocked_[link] == 0) site_.Block(link.first, link.second, false);
+  }
+  for (Deed* const deed : deeds) deed->ended = site_.Now();
+}
+
+// ---- orders ----
+
+void ScriptSteps::Send(size_t node, const Words& command) {
+  const Words words = stage_.Expand(command);
+  const Costs costs = CostOfOrder(words);
+  // It may take effect before the reply is here.
+  Deed& deed = stage_.Begin(node, costs | ((costs & cost::kOverrules) != 0 ? cost::kWarned : 0));
+  NoteWholeMove(stage_, words);
+  Caller caller(site_, kOrderTimeout);
+  const Answer answer = caller.Ask(node, Commands{words});
+  if (!answer.sent || !answer.error().empty()) deed.costs = cost::kNothing;
+  if (answer.ok() && answer.text().find("may lack") == std::string::npos) {
+    deed.costs &= ~cost::kWarned;
+  }
+  // Without a reply it may run when the node goes on.
+  deed.ended = site_.Now() + (answer.answered() ? Duration() : stage_.recovery);
+  if ((deed.costs & cost::kCopy) != 0) stage_.LearnId(caller, node);
+}
+
+void ScriptSteps::Set(const std::vector<size_t>& nodes, const ScriptStep& step) {
+  const std::string& name = step.words[0];
+  const Words set = stage_.Expand({"CONFIG", "SET", name, step.words[1]});
+  std::vector<NodeOption> done;
+  for (const size_t node : nodes) {
+    Caller caller(site_, kOrderTimeout);
+    const Answer got = caller.Ask(node, Commands{{"CONFIG", "GET", name}});
+    if (!got.ok() || got.replies[0].elements.size() != 2) continue;
+    const auto [entry, fresh] = changed_.try_emplace({node, name});
+    if (!fresh) continue;
+    entry->second = {got.replies[0].elements[1].text, &stage_.Begin(node, CostOfOption(name))};
+    done.push_back(entry->first);
+    caller.Ask(node, Commands{set});
+  }
+  site_.Sleep(step.lasts);
+  for (const NodeOption& option : done) Undo(option);
+}
+
+bool ScriptSteps::Undo(const NodeOption& option) {
+  const Changed& changed = changed_.at(option);
+  const Commands undo = {{"CONFIG", "SET", option.second, changed.before}};
+  if (!Caller(site_, kOrderTimeout).Ask(option.first, undo).ok()) return false;
+  changed.deed->ended = site_.Now();
+  changed_.erase(option);
+  return true;
+}
+
+bool ScriptSteps::UndoOptions() {
+  std::vector<NodeOption> left;
+  for (const auto& [option, changed] : changed_) left.push_back(option);
+  for (const NodeOption& option : left) Undo(option);
+  return changed_.empty();
+}
+
+}  // namespace norn::scenarios::drills

@@ -1,0 +1,51 @@
+#pragma once
+// Carries out the steps of a script, and notes what each may cost. A step that does not fit the moment, like stopping a node that is
+// down, does nothing.
+
+#include <cstddef>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "scenarios/drills/script/stage.h"
+#include "scenarios/spec/steps.h"
+
+namespace norn::scenarios::drills {
+
+class ScriptSteps {
+ public:
+  explicit ScriptSteps(Stage& stage) : stage_(stage), site_(stage.site) {}
+
+  // Returns when the step is over, and undone where it has a length.
+  void Perform(ScriptStep step);
+  // Undoes the options that a node was not there to have undone. Returns true if none is left.
+  bool UndoOptions();
+
+ private:
+  using NodeOption = std::pair<size_t, std::string>;
+
+  void Stop(const ScriptStep& step);
+  bool EndProcess(const ScriptStep& step);
+  bool Shutdown(const ScriptStep& step);
+  Costs CostOfStop(const ScriptStep& step) const;
+  void Pause(const ScriptStep& step);
+  void Separate(const ScriptStep& step);
+  void Send(size_t node, const Words& command);
+  void Set(const std::vector<size_t>& nodes, const ScriptStep& step);
+  bool Undo(const NodeOption& option);
+
+  struct Changed {
+    std::string before;
+    Deed* deed = nullptr;
+  };
+
+  Stage& stage_;
+  Site& site_;
+  std::set<size_t> stopped_;
+  std::map<std::pair<size_t, size_t>, int> blocked_;  // by how many steps
+  std::map<NodeOption, Changed> changed_;
+};
+
+}  // namespace norn::scenarios::drills

@@ -1,0 +1,130 @@
+#include "scenarios/drills/script/slot_mover.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "engine/base/words.h"
+
+namespace norn::scenarios::drills {
+namespace {
+
+constexpr int kBatchesMax = 200;
+
+class SlotMover {
+ public:
+  SlotMover(Stage& stage, size_t tag)
+      : stage_(stage), slot_(stage.SlotOf(tag)), caller_(stage.site, kOrderTimeout) {
+    for (size_t node = 0; node < stage.site.nodes(); ++node) {
+      const std::vector<ListedNode> listed =
+          stage.site.host(node).serving() ? ListNodes(caller_, node) : std::vector<ListedNode>();
+      selves_.push_back(listed.empty() ? ListedNode() : listed[0]);
+    }
+  }
+
+  // The primary of that node's shard, if it has slots.
+  std::optional<size_t> PrimaryOf(size_t node) const {
+    const std::string& id = selves_[node].primary ? selves_[node].id : selves_[node].follows;
+    return Find([&](const ListedNode& self) {
+      return self.primary && self.id == id && !self.slots.empty();
+    });
+  }
+
+  // Unless two claim it.
+  std::optional<size_t> Owner() const {
+    const auto owns = [this](const ListedNode& self) { return self.primary && self.Owns(slot_); };
+    return std::ranges::count_if(selves_, owns) == 1 ? Find(owns) : std::nullopt;
+  }
+
+  // A primary that has the slot open, and does not own it.
+  std::optional<size_t> Importer() const {
+    return Find([this](const ListedNode& self) {
+      return self.primary && self.HasOpen(slot_) && !self.Owns(slot_);
+    });
+  }
+
+  bool Move(size_t from, size_t to, Duration pause) {
+    if (from != to) {
+      if (!SetSlot(to, "IMPORTING", from) || !SetSlot(from, "MIGRATING", to)) return false;
+      if (!MoveKeys(from, to, pause)) return false;
+    }
+    if (!SetSlot(to, "NODE", to)) return false;
+    for (size_t node = 0; node < selves_.size(); ++node) {
+      const bool told = node == from || (selves_[node].primary && selves_[node].HasOpen(slot_));
+      if (told && node != to && !SetSlot(node, "NODE", to)) return false;
+    }
+    return true;
+  }
+
+ private:
+  template <typename Test>
+  std::optional<size_t> Find(const Test& test) const {
+    const auto found = std::ranges::find_if(selves_, test);
+    return found == selves_.end() ? std::nullopt : std::optional<size_t>(found - selves_.begin());
+  }
+
+  bool SetSlot(size_t node, std::string_view state, size_t other) {
+    const std::string line =
+        fmt::format("CLUSTER SETSLOT {} {} {}", slot_, state, selves_[other].id);
+    return caller_.Ask(node, line).ok();
+  }
+
+  bool MoveKeys(size_t from, size_t to, Duration pause) {
+    for (int batch = 0; batch < kBatchesMax; ++batch) {
+      const Answer keys = caller_.Ask(from, fmt::format("CLUSTER GETKEYSINSLOT {} 5", slot_));
+      if (!keys.ok()) return false;
+      if (keys.replies[0].elements.empty()) return true;
+      Words migrate = {"MIGRATE",
+                       stage_.site.host(to).node()->ip(),
+                       std::to_string(kServerPort),
+                       "",
+                       "0",
+                       "1000",
+                       "REPLACE",
+                       "KEYS"};
+      for (const Reply& key : keys.replies[0].elements) migrate.push_back(key.text);
+      if (!caller_.Ask(from, Commands{migrate}).ok()) return false;
+      stage_.site.Sleep(std::exchange(pause, Duration()));
+    }
+    return false;
+  }
+
+  Stage& stage_;
+  const uint16_t slot_;
+  Caller caller_;
+  std::vector<ListedNode> selves_;  // what each node says of itself
+};
+
+}  // namespace
+
+void BeginMove(Stage& stage, size_t tag, size_t to, Duration pause) {
+  if (!stage.site.is_cluster()) return;
+  const SlotMover mover(stage, tag);
+  const std::optional<size_t> target = mover.PrimaryOf(to);
+  if (!target || !mover.Owner() || mover.Owner() == target) return;
+  if (!stage.open_moves.try_emplace(tag, *target).second) return;
+  ContinueMove(stage, tag, pause);
+}
+
+void ContinueMove(Stage& stage, size_t tag, Duration pause) {
+  SlotMover mover(stage, tag);
+  const std::optional<size_t> from = mover.Owner();
+  const std::optional<size_t> importer = mover.Importer();
+  const std::optional<size_t> to = importer ? importer : mover.PrimaryOf(stage.open_moves.at(tag));
+  if (!from || !to) return;
+  stage.book.NoteMove(tag, *to, stage.site.Now());
+  if (mover.Move(*from, *to, pause)) stage.open_moves.erase(tag);
+}
+
+void NoteWholeMove(Stage& stage, const Words& words) {
+  if (words.size() < 2 || !WordIs(words[1], "migrateslots")) return;
+  const auto target = std::ranges::find(stage.ids, words.back());
+  if (target == stage.ids.end()) return;
+  for (size_t tag = 0; tag < kScriptTags; ++tag) {
+    if (std::ranges::find(words, std::to_string(stage.SlotOf(tag))) == words.end()) continue;
+    stage.book.NoteMove(tag, static_cast<size_t>(target - stage.ids.begin()), stage.site.Now());
+  }
+}
+
+}  // namespace norn::scenarios::drills

@@ -1,0 +1,17 @@
+#pragma once
+// Moves a tag's slot key by key, as redis-cli does, and goes on with a move that was broken off.
+
+#include <cstddef>
+
+#include "scenarios/drills/script/stage.h"
+
+namespace norn::scenarios::drills {
+
+// To the shard of node `to`, with a pause after the first keys. The first refusal breaks it off, and it stays in Stage::open_moves.
+void BeginMove(Stage& stage, size_t tag, size_t to, Duration pause);
+// One more attempt at a move that is open.
+void ContinueMove(Stage& stage, size_t tag, Duration pause = {});
+// Tells the judge of a CLUSTER MIGRATESLOTS among these words.
+void NoteWholeMove(Stage& stage, const Words& words);
+
+}  // namespace norn::scenarios::drills

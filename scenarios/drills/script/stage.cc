@@ -1,0 +1,87 @@
+#include "scenarios/drills/script/stage.h"
+
+#include <algorithm>
+
+#include "engine/base/key_slot.h"
+#include "engine/base/number.h"
+
+namespace norn::scenarios::drills {
+namespace {
+
+WriteBook::Settings BookSettings(const Site& site, bool promised, Duration recovery) {
+  // A sync a second, and one that is under way; else the kernel's own pace.
+  const bool each_second = site.Option("appendfsync", "everysec") == "everysec";
+  return {.nodes = site.nodes(),
+          .tags = kScriptTags,
+          .promised = promised,
+          .recovery = recovery,
+          .unsynced = each_second ? Duration::Millis(2500) : Duration::Seconds(3600)};
+}
+
+std::string TagOfShard(const Site& site, size_t shard, const std::vector<std::string>& taken) {
+  for (int i = 0;; ++i) {
+    std::string tag = fmt::format("{{t{}}}", i);
+    if (std::ranges::find(taken, tag) != taken.end()) continue;
+    if (!site.is_cluster()) return tag;
+    const cluster::SlotRange slots = site.settings().layout.SlotsOf(shard);
+    const uint16_t slot = KeySlot(tag).value;
+    if (slot >= slots.first.value && slot <= slots.last.value) return tag;
+  }
+}
+
+}  // namespace
+
+Stage::Stage(Site& on)
+    : site(on),
+      promised(on.is_cluster() && on.Option("target-sync-replicas", "0") != "0" &&
+               on.Option("durability-max-lag", "0") == "0"),
+      // A start (2 s), a lease that must run out, an election, and a full copy.
+      recovery(on.settings().node_timeout * 2 + Duration::Seconds(4)),
+      ids(on.nodes()),
+      was_replica(on.nodes()),
+      served_at(kScriptTags, on.Now()),
+      book(BookSettings(on, promised, recovery), deeds) {
+  const ClusterLayout& layout = site.settings().layout;
+  for (size_t tag = 0; tag < kScriptTags; ++tag) {
+    const size_t shard = site.is_cluster() ? tag % layout.shards : 0;
+    tags.push_back(TagOfShard(site, shard, tags));
+    for (size_t node = 0; node < site.nodes(); ++node) {
+      const bool member =
+          !site.is_cluster() || layout.ShardOf(static_cast<NodeNumber>(node)) == shard;
+      book.SetMember(tag, node, member, site.Now());
+    }
+  }
+}
+
+bool Stage::Happened(Costs costs) const {
+  return std::ranges::any_of(deeds,
+                             [costs](const Deed& deed) { return (deed.costs & costs) != 0; });
+}
+
+uint16_t Stage::SlotOf(size_t tag) const { return KeySlot(tags[tag]).value; }
+
+Words Stage::Expand(Words words) const {
+  for (std::string& word : words) {
+    std::ranges::replace(word, '~', ' ');
+    const size_t open = word.find('(');
+    const size_t close = word.find(')');
+    if (!word.starts_with('$') || open == std::string::npos || close == std::string::npos) continue;
+    const std::optional<uint64_t> number = ParseUint64(word.substr(open + 1, close - open - 1));
+    if (!number) continue;
+    const std::string name = word.substr(1, open - 1);
+    const std::string rest = word.substr(close + 1);
+    if (name == "id") word = ids[*number % ids.size()] + rest;
+    if (name == "ip") word = site.host(*number % ids.size()).node()->ip() + rest;
+    if (name == "slot") word = std::to_string(SlotOf(*number % kScriptTags)) + rest;
+    if (name == "tag") word = tags[*number % kScriptTags] + rest;
+  }
+  return words;
+}
+
+void Stage::LearnId(Caller& caller, size_t node) {
+  if (!site.is_cluster()) return;
+  const Answer answer = caller.Ask(node, "CLUSTER MYID");
+  if (answer.ok()) ids[node] = answer.text();
+}
+
+}  // namespace norn::scenarios::drills

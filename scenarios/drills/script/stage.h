@@ -1,0 +1,50 @@
+#pragma once
+// What the parts of the drill `script` share.
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "scenarios/drills/script/caller.h"
+#include "scenarios/drills/script/costs.h"
+#include "scenarios/drills/script/write_book.h"
+
+namespace norn::scenarios::drills {
+
+// Tag t is of shard t modulo the shards at first.
+inline constexpr size_t kScriptTags = 4;
+// An operator waits so long for a reply.
+inline constexpr Duration kOrderTimeout = Duration::Seconds(4);
+
+struct Stage {
+  explicit Stage(Site& on);
+
+  // Notes an action that begins now.
+  Deed& Begin(size_t node, Costs costs) {
+    return deeds.emplace_back(Deed{.node = node, .costs = costs, .began = site.Now()});
+  }
+  bool Happened(Costs costs) const;
+  uint16_t SlotOf(size_t tag) const;
+  std::string ListOf(size_t tag) const { return tags[tag] + "writes"; }
+  // Puts what they stand for in place of $id(N), $ip(N), $slot(T), $tag(T), and a blank in place of '~'.
+  Words Expand(Words words) const;
+  // Asks a node for its id, where it answers.
+  void LearnId(Caller& caller, size_t node);
+
+  Site& site;
+  const bool promised;  // synchronous replication is on at the start
+  const Duration recovery;
+  std::vector<std::string> tags;
+  std::vector<std::string> ids;  // by node
+  std::vector<bool> was_replica;
+  std::vector<Instant> served_at;       // by tag: when the latest acknowledged write was sent
+  std::map<size_t, size_t> open_moves;  // by tag: a node of the shard that it goes to
+  std::optional<size_t> witness;
+  Deeds deeds;
+  WriteBook book;
+};
+
+}  // namespace norn::scenarios::drills

@@ -1,0 +1,163 @@
+#include "scenarios/drills/script/write_book.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "engine/base/check.h"
+
+namespace norn::scenarios::drills {
+
+WriteBook::WriteBook(const Settings& settings, const Deeds& deeds)
+    : settings_(settings),
+      deeds_(deeds),
+      tags_(settings.tags, Tag{.members = std::vector<Member>(settings.nodes)}) {}
+
+size_t WriteBook::Begin(size_t tag, Instant now, std::optional<size_t> twin) {
+  writes_.push_back({.tag = tag, .sent = now, .twin = twin});
+  writes_.back().seen_at.assign(settings_.nodes, Instant::Past());
+  tags_[tag].writes.push_back(writes_.size() - 1);
+  return writes_.size() - 1;
+}
+
+void WriteBook::End(size_t number, Fate fate, size_t node, Instant now) {
+  CHECK(number < writes_.size());
+  Write& write = writes_[number];
+  write.fate = fate;
+  if (fate != Fate::kAcknowledged) return;
+  write.known_at = std::min(write.known_at, now);
+  write.node = node;
+  write.seen_at[node] = std::max(write.seen_at[node], write.sent);
+  SetMember(write.tag, node, true, now);
+}
+
+void WriteBook::SetMember(size_t tag, size_t node, bool member, Instant now) {
+  Member& known = tags_[tag].members[node];
+  if (known.is || member) known.was_at = now;
+  known.is = member;
+}
+
+void WriteBook::SawAt(size_t node, std::span<const size_t> numbers, Instant asked) {
+  for (const size_t number : numbers) {
+    if (number < writes_.size()) writes_[number].seen_at[node] = asked;
+  }
+}
+
+void WriteBook::NoteMove(size_t tag, size_t to, Instant now) {
+  tags_[tag].moved = true;
+  SetMember(tag, to, true, now);
+}
+
+std::string WriteBook::WhatIsForeign(size_t tag, std::span<const size_t> list,
+                                     std::vector<bool>* present) const {
+  for (const size_t number : list) {
+    if (number >= writes_.size() || writes_[number].tag != tag) {
+      return fmt::format("invented: nobody wrote {} to tag {}", number, tag);
+    }
+    if ((*present)[number]) return fmt::format("repeated: write {} is there twice", number);
+    (*present)[number] = true;
+    if (writes_[number].fate == Fate::kRefused) {
+      return fmt::format("refused: write {} was refused, and is there", number);
+    }
+  }
+  return "";
+}
+
+std::string WriteBook::Read(size_t tag, size_t node, std::span<const size_t> list, Instant asked,
+                            Instant now) {
+  std::vector<bool> present(writes_.size());
+  if (std::string wrong = WhatIsForeign(tag, list, &present); !wrong.empty()) return wrong;
+  SetMember(tag, node, true, now);
+  SawAt(node, list, asked);
+  for (const size_t number : tags_[tag].writes) {
+    Write& write = writes_[number];
+    if (write.twin && present[*write.twin] != present[number]) {
+      return fmt::format("torn: node{} shows half of the transaction of write {}", node, number);
+    }
+    if (present[number] && write.known_at == Instant::Never()) {
+      write.known_at = now;
+      write.node = node;
+    }
+    if (present[number] || write.excused || write.known_at >= asked) continue;
+    const std::string_view excuse = Excuse(write);
+    if (excuse.empty()) {
+      return fmt::format(
+          "lost: node{} lacks write {} of tag {}, which node{} confirmed {:.6f} s ago", node,
+          number, tag, write.node, static_cast<double>((now - write.known_at).ns) / 1e9);
+    }
+    write.excused = true;
+    ++excuses_[excuse];
+  }
+  return "";
+}
+
+// ---- excuses ----
+
+bool WriteBook::Did(size_t node, Costs costs, Instant since) const {
+  return std::ranges::any_of(deeds_, [&](const Deed& deed) {
+    return deed.node == node && (deed.costs & costs) != 0 && deed.ended >= since;
+  });
+}
+
+bool WriteBook::AnyDid(Costs costs) const {
+  return std::ranges::any_of(deeds_, [&](const Deed& deed) { return (deed.costs & costs) != 0; });
+}
+
+// Of the shards that have had the write's slot since it was sent.
+bool WriteBook::AnyMember(const Write& write, const NodeTest& test) const {
+  const std::vector<Member>& members = tags_[write.tag].members;
+  for (size_t node = 0; node < members.size(); ++node) {
+    if ((members[node].is || members[node].was_at >= write.sent) && test(node)) return true;
+  }
+  return false;
+}
+
+bool WriteBook::Keeps(const Write& write, size_t node) const {
+  return write.seen_at[node] != Instant::Past() && IsMember(write.tag, node) &&
+         !Did(node, cost::kCopy | cost::kOlderCopy, write.seen_at[node]);
+}
+
+std::string_view WriteBook::Excuse(const Write& write) const {
+  if (AnyDid(cost::kRuin)) return "ruin";
+  if (AnyMember(write, [&](size_t node) { return Did(node, cost::kKeys, write.sent); })) {
+    return "deleted";
+  }
+  if (!settings_.promised || AnyDid(cost::kPromise)) return ExcuseWithoutPromise(write);
+  const Instant since = write.sent - settings_.recovery;
+  return AnyMember(write, [&](size_t node) { return Did(node, cost::kWarned, since); }) ? "forced"
+                                                                                        : "";
+}
+
+bool WriteBook::MayBeUnsynced(const Write& write) const {
+  return std::ranges::any_of(deeds_, [&](const Deed& deed) {
+    const Instant seen = write.seen_at[deed.node];
+    return (deed.costs & cost::kUnsynced) != 0 && seen != Instant::Past() &&
+           deed.began >= write.sent && deed.began - write.sent <= settings_.unsynced;
+  });
+}
+
+std::string_view WriteBook::ExcuseWithoutPromise(const Write& write) const {
+  const Instant since = write.sent - settings_.recovery;
+  const auto keeps = [&](size_t node) { return Keeps(write, node); };
+  const auto held = [&](size_t node) { return write.seen_at[node] != Instant::Past(); };
+  const auto any = [&](const NodeTest& who, Costs costs) {
+    return AnyMember(write, [&](size_t node) { return who(node) && Did(node, costs, since); });
+  };
+  const auto lacks = [&](size_t node) { return !keeps(node); };
+  const auto behind = [&](size_t node) { return !held(node); };
+  if (!AnyMember(write, keeps)) return "no-copy";
+  if (any(lacks, cost::kOverrules)) return "forced";
+  if (MayBeUnsynced(write)) return "unsynced";
+  if (AnyMember(write, behind)) {
+    const auto may_have_led = [&](size_t node) { return held(node) || tags_[write.tag].moved; };
+    if (any(may_have_led, cost::kAway)) return "last-writes";
+    const Costs trouble = cost::kAway | cost::kStop | cost::kCopy | cost::kOutage;
+    if (any(may_have_led, cost::kStop) && any(behind, trouble)) return "last-writes";
+  }
+  const bool one_stayed = AnyMember(write, [&](size_t node) {
+    return keeps(node) && !Did(node, cost::kAway | cost::kStop, since);
+  });
+  return !one_stayed && any(lacks, cost::kOlderCopy) ? "older-copy" : "";
+}
+
+}  // namespace norn::scenarios::drills

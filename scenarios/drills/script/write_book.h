@@ -1,0 +1,96 @@
+#pragma once
+// The judge of writes. Each hash tag has one list, and each attempt to write appends a number of its own.
+//
+// A number that was acknowledged, or shown by a primary, is in every later read, unless an excuse applies. One that was refused is in
+// none, none is there twice, and the two of a transaction are there together.
+//
+// Pure.
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/base/time.h"
+#include "scenarios/drills/script/costs.h"
+
+namespace norn::scenarios::drills {
+
+class WriteBook {
+ public:
+  struct Settings {
+    size_t nodes = 0;
+    size_t tags = 0;
+    bool promised = false;  // synchronous replication is on
+    Duration recovery;      // from the end of an action until the nodes are in step again
+    Duration unsynced;      // how old a write may be that a log has not synced
+  };
+  enum class Fate : uint8_t { kUnknown, kAcknowledged, kRefused };
+
+  // `deeds` outlives this.
+  WriteBook(const Settings& settings, const Deeds& deeds);
+
+  // Returns the number to append. `twin`: the one before it, in the same transaction.
+  size_t Begin(size_t tag, Instant now, std::optional<size_t> twin = std::nullopt);
+  void End(size_t number, Fate fate, size_t node, Instant now);
+
+  // A node answered for the tag, as a primary or a replica, or sent the client elsewhere.
+  void SetMember(size_t tag, size_t node, bool member, Instant now);
+  // It had these numbers when it was asked.
+  void SawAt(size_t node, std::span<const size_t> numbers, Instant asked);
+  // The tag's slot is being given to the shard of that node.
+  void NoteMove(size_t tag, size_t to, Instant now);
+  bool IsMember(size_t tag, size_t node) const { return tags_[tag].members[node].is; }
+
+  // Judges the list that a primary returned. Returns what is wrong, or "".
+  std::string Read(size_t tag, size_t node, std::span<const size_t> list, Instant asked,
+                   Instant now);
+
+  // How many lost writes each excuse covered.
+  const std::map<std::string_view, uint64_t>& excuses() const { return excuses_; }
+
+ private:
+  struct Write {
+    size_t tag = 0;
+    Instant sent;
+    std::optional<size_t> twin;
+    Fate fate = Fate::kUnknown;
+    Instant known_at = Instant::Never();  // from then on it must be there
+    size_t node = 0;                      // that acknowledged or showed it
+    std::vector<Instant> seen_at = {};    // by node; Past(): never
+    bool excused = false;
+  };
+  struct Member {
+    bool is = false;
+    Instant was_at = Instant::Past();
+  };
+  struct Tag {
+    std::vector<Member> members;
+    std::vector<size_t> writes = {};
+    bool moved = false;
+  };
+  using NodeTest = std::function<bool(size_t node)>;
+
+  std::string WhatIsForeign(size_t tag, std::span<const size_t> list,
+                            std::vector<bool>* present) const;
+  bool Did(size_t node, Costs costs, Instant since) const;
+  bool AnyDid(Costs costs) const;
+  bool AnyMember(const Write& write, const NodeTest& test) const;
+  bool Keeps(const Write& write, size_t node) const;
+  std::string_view Excuse(const Write& write) const;
+  std::string_view ExcuseWithoutPromise(const Write& write) const;
+  bool MayBeUnsynced(const Write& write) const;
+
+  const Settings settings_;
+  const Deeds& deeds_;
+  std::vector<Write> writes_;
+  std::vector<Tag> tags_;
+  std::map<std::string_view, uint64_t> excuses_;
+};
+
+}  // namespace norn::scenarios::drills

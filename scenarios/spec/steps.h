@@ -1,0 +1,79 @@
+#pragma once
+// The steps of the drill `script`, each a line of text: "1200ms kill 3 400ms", "2s send 1 CLUSTER FAILOVER".
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "engine/base/time.h"
+
+namespace norn::scenarios {
+
+enum class Act : uint8_t {
+  kKill,
+  kPower,
+  kWipe,
+  kTerm,
+  kShutdown,
+  kPause,
+  kIsolate,
+  kCut,
+  kBlock,
+  kSend,
+  kSet,
+  kSetAll,
+  kMove,
+  kForget,
+};
+
+struct ActRow {
+  std::string_view name;
+  bool other = false;  // takes a second number
+  bool lasts = false;
+  size_t words_min = 0;
+  size_t words_max = 0;
+  std::string_view form;  // for help and messages
+};
+
+inline constexpr size_t kStepWordsMax = 64;
+
+// By Act.
+inline constexpr auto kActRows = std::to_array<ActRow>({
+    {"kill", false, true, 0, 0, "kill NODE LASTS"},
+    {"power", false, true, 0, 0, "power NODE LASTS"},
+    {"wipe", false, true, 0, 0, "wipe NODE LASTS"},
+    {"term", false, true, 0, 0, "term NODE LASTS"},
+    {"shutdown", false, true, 0, 4, "shutdown NODE LASTS [FLAG...]"},
+    {"pause", false, true, 0, 0, "pause NODE LASTS"},
+    {"isolate", false, true, 0, 0, "isolate NODE LASTS"},
+    {"cut", true, true, 0, 0, "cut NODE NODE LASTS"},
+    {"block", true, true, 0, 0, "block FROM TO LASTS"},
+    {"send", false, false, 1, kStepWordsMax, "send NODE COMMAND..."},
+    {"set", false, true, 2, 2, "set NODE LASTS OPTION VALUE"},
+    {"set-all", false, true, 2, 2, "set-all FIRST-NODE LASTS OPTION VALUE"},
+    {"move", true, true, 0, 0, "move TO-NODE TAG PAUSE"},
+    {"forget", false, false, 0, 0, "forget NODE"},
+});
+
+// Numbers of nodes and tags count modulo as many as there are.
+struct ScriptStep {
+  Duration at = {};
+  Act act = Act::kKill;
+  size_t node = 0;
+  size_t other = 0;
+  Duration lasts = {};
+  std::vector<std::string> words = {};
+  bool operator==(const ScriptStep&) const = default;
+};
+
+// InvalidArgument says what is expected.
+absl::StatusOr<ScriptStep> ParseStep(std::string_view line);
+std::string StepText(const ScriptStep& step);
+// All forms, for help.
+std::string StepForms();
+
+}  // namespace norn::scenarios

@@ -1,0 +1,75 @@
+#include "scenarios/tools/explore/findings.h"
+
+#include <absl/strings/str_split.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+
+#include "engine/base/number.h"
+#include "scenarios/spec/steps.h"
+
+namespace norn::scenarios {
+namespace {
+
+std::vector<std::string> ShapesOf(const Scenario& scenario) {
+  std::vector<std::string> shapes;
+  shapes.reserve(scenario.drill.steps.size());
+  for (const std::string& line : scenario.drill.steps) shapes.push_back(StepShape(line));
+  std::ranges::sort(shapes);
+  return shapes;
+}
+
+}  // namespace
+
+StoryOutcome StoryOutcome::Of(const RunResult& result) {
+  return {.check = result.failed_check, .message = result.message, .excuses = result.excuses};
+}
+
+std::string StoryOutcome::Encode() const {
+  std::string text = check + "\n";
+  for (const auto& [name, count] : excuses) text += fmt::format("{} {} ", name, count);
+  return text + "\n" + message;
+}
+
+StoryOutcome StoryOutcome::Decode(std::string_view text) {
+  std::vector<std::string> parts = absl::StrSplit(std::string(text), absl::MaxSplits('\n', 2));
+  parts.resize(3);
+  StoryOutcome outcome{.check = parts[0], .message = parts[2], .excuses = {}};
+  const std::vector<std::string> words = absl::StrSplit(parts[1], ' ', absl::SkipEmpty());
+  for (size_t i = 0; i + 1 < words.size(); i += 2) {
+    outcome.excuses[words[i]] = ParseUint64(words[i + 1]).value_or(0);
+  }
+  return outcome;
+}
+
+std::string StoryOutcome::Kind() const {
+  const std::vector<std::string> words = absl::StrSplit(message, ' ');
+  for (const std::string& word : words) {
+    const bool labels = word.size() > 2 && word.ends_with(':') &&
+                        std::all_of(word.begin(), word.end() - 1,
+                                    [](unsigned char c) { return std::islower(c) != 0; });
+    if (labels) return check + "/" + word.substr(0, word.size() - 1);
+  }
+  return check;
+}
+
+std::string StepShape(std::string_view line) {
+  const absl::StatusOr<ScriptStep> step = ParseStep(line);
+  if (!step.ok()) return "";
+  std::string shape(kActRows[static_cast<size_t>(step->act)].name);
+  for (const std::string& word : step->words) {
+    if (std::isalpha(static_cast<unsigned char>(word[0])) != 0) shape += " " + word;
+  }
+  return shape;
+}
+
+KnownFinding KnownFinding::Of(const Scenario& scenario) {
+  return {.name = scenario.name, .kind = scenario.description, .steps = ShapesOf(scenario)};
+}
+
+bool KnownFinding::Explains(const Scenario& story, const StoryOutcome& outcome) const {
+  return outcome.Kind() == kind && std::ranges::includes(ShapesOf(story), steps);
+}
+
+}  // namespace norn::scenarios

@@ -1,0 +1,210 @@
+#include "scenarios/tools/explore/story_draw.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "scenarios/drills/script/orders.h"
+#include "scenarios/drills/script/stage.h"
+#include "scenarios/nodes/layout.h"
+#include "scenarios/nodes/server.h"
+#include "scenarios/spec/steps.h"
+
+namespace norn::scenarios {
+namespace {
+
+struct ActWeight {
+  Act act;
+  int weight;
+};
+
+constexpr auto kActWeights = std::to_array<ActWeight>({
+    {Act::kKill, 10},
+    {Act::kPower, 5},
+    {Act::kWipe, 4},
+    {Act::kTerm, 8},
+    {Act::kShutdown, 5},
+    {Act::kPause, 6},
+    {Act::kIsolate, 8},
+    {Act::kCut, 6},
+    {Act::kBlock, 3},
+    {Act::kSend, 36},
+    {Act::kSet, 8},
+    {Act::kSetAll, 6},
+    {Act::kMove, 10},
+    {Act::kForget, 2},
+});
+static_assert(kActWeights.size() == kActRows.size());
+
+constexpr std::string_view kShutdownForm = "|SAVE|NOSAVE |NOW |||FORCE |||SAFE|FAILOVER";
+
+class StoryDrawer {
+ public:
+  explicit StoryDrawer(uint64_t seed) : prng_(seed ^ 0x6578706c6f7265ULL) {
+    story_.name = fmt::format("explored_{}", seed);
+    story_.description = "drawn by norn-sim explore";
+    story_.seed = static_cast<int64_t>(seed);
+    story_.checks = {"connection", "replies_true", "copies_equal", "options_hold"};
+    story_.drill.kind = "script";
+    for (const config::Row& row : config::OptionTable()) {
+      if (!drills::ValuesOf(row).empty()) options_.push_back(&row);
+    }
+  }
+
+  Scenario Draw(std::string_view release) {
+    DrawLayout();
+    DrawOptions();
+    if (!release.empty()) SetOption(std::string(kReleaseOption), std::string(release));
+    story_.clients.count = One(prng_.OneIn(10) ? prng_.Between(13, 60) : prng_.Between(3, 12));
+    story_.duration_ns = Duration::Millis(prng_.Between(3000, 6000)).ns;
+    DrawSteps();
+    return std::move(story_);
+  }
+
+ private:
+  // Steps of one kind; for orders and options, of one form or name.
+  struct Kind {
+    Act act = Act::kKill;
+    std::string_view form = {};
+    const config::Row* option = nullptr;
+  };
+
+  static Range One(int64_t value) { return {value, value}; }
+  template <typename Items>
+  auto Pick(const Items& items) {
+    return *(items.begin() + static_cast<std::ptrdiff_t>(prng_.Below(items.size())));
+  }
+  template <typename Row>
+  const Row& PickWeighted(std::span<const Row> rows) {
+    int64_t total = 0;
+    for (const Row& row : rows) total += row.weight;
+    int64_t left = prng_.Between(1, total);
+    return *std::ranges::find_if(rows, [&](const Row& row) { return (left -= row.weight) <= 0; });
+  }
+  // From microseconds to `most`, each order of magnitude about as often.
+  Duration Span(Duration least, Duration most) {
+    Duration top = most;
+    while (top > least * 4 && prng_.Below(5) < 2) top = top / 4;
+    return Duration::Micros(prng_.Between(least.ns / 1000, top.ns / 1000));
+  }
+
+  void SetOption(std::string name, std::string value) {
+    std::ranges::replace(value, '~', ' ');
+    std::erase_if(story_.node.options, [&](const OptionChoice& set) { return set.name == name; });
+    story_.node.options.push_back({std::move(name), {std::move(value)}, 0});
+  }
+
+  void DrawLayout() {
+    story_.node.threads = {1, prng_.Between(1, 3)};
+    const uint64_t shape = prng_.Below(12);
+    if (shape < 2) {
+      story_.node.replicas = One(prng_.Between(0, 2));
+      nodes_ = 1 + static_cast<size_t>(story_.node.replicas.low);
+      return;
+    }
+    story_.drill.witness = shape < 4;
+    const int64_t shards = story_.drill.witness ? 1 : Pick(std::array{1, 2, 2, 3, 3, 3, 4});
+    const int64_t replicas = story_.drill.witness ? 2 : Pick(std::array{0, 1, 1, 1, 1, 2, 2});
+    story_.cluster.shards = One(shards);
+    story_.cluster.replicas = One(replicas);
+    story_.cluster.node_timeout_ns = One(Duration::Millis(Pick(std::array{500, 700, 1500})).ns);
+    layout_ = {static_cast<size_t>(shards), static_cast<size_t>(replicas)};
+    nodes_ = layout_.nodes();
+  }
+
+  void DrawOptions() {
+    for (int64_t count = prng_.Between(0, 8); count > 0; --count) {
+      const config::Row& option = *Pick(options_);
+      if (drills::CostOfOption(option.name) != drills::cost::kNothing) continue;
+      SetOption(std::string(option.name), Pick(drills::ValuesOf(option)));
+    }
+    SetOption("repl-diskless-sync-delay", "0");
+    const uint64_t files = prng_.Below(5);
+    SetOption("save", files == 1 ? "3600 1" : "");
+    SetOption("appendonly", files >= 2 ? "yes" : "no");
+    if (files >= 3) SetOption("appendfsync", "always");
+    if (layout_.replicas == 0 || prng_.OneIn(2)) return;
+    SetOption("target-sync-replicas", prng_.OneIn(3) ? "-1" : "1");
+    if (prng_.OneIn(4)) SetOption("min-sync-replicas", "1");
+  }
+
+  Kind DrawKind() {
+    const bool cluster = layout_.shards > 0;
+    for (;;) {
+      Kind kind{.act = PickWeighted<ActWeight>(kActWeights).act};
+      if (kind.act == Act::kMove && layout_.shards < 2) continue;
+      if (kind.act == Act::kForget && !cluster) continue;
+      if (kind.act == Act::kShutdown) kind.form = kShutdownForm;
+      if (kind.act == Act::kSend) {
+        const drills::OrderForm& order = PickWeighted(drills::OrderForms());
+        using enum drills::OrderPlace;
+        if (order.place == (cluster ? kNoCluster : kCluster)) continue;
+        kind.form = order.text;
+      }
+      if (kind.act == Act::kSet || kind.act == Act::kSetAll) {
+        // Those that cost something meet more.
+        for (int draw = 0; draw < 6; ++draw) {
+          kind.option = Pick(options_);
+          if (drills::CostOfOption(kind.option->name) != drills::cost::kNothing) break;
+        }
+      }
+      return kind;
+    }
+  }
+
+  size_t DrawNode() {
+    for (const bool anywhere = layout_.shards == 0 || prng_.OneIn(3);;) {
+      const auto node = static_cast<NodeNumber>(prng_.Below(nodes_));
+      if (anywhere || layout_.ShardOf(node) == 0) return node;
+    }
+  }
+
+  ScriptStep DrawStep(const Kind& kind, Duration at) {
+    const ActRow& row = kActRows[static_cast<size_t>(kind.act)];
+    ScriptStep step{.at = at, .act = kind.act, .node = DrawNode()};
+    if (row.other) step.other = DrawNode();
+    if (row.lasts) step.lasts = Span(Duration::Millis(1), Duration::Seconds(4));
+    if (kind.act == Act::kMove) {
+      step.node = prng_.Below(nodes_);
+      step.other = prng_.Below(drills::kScriptTags);
+    }
+    if (!kind.form.empty()) step.words = drills::DrawForm(kind.form, prng_, nodes_);
+    if (kind.option != nullptr) {
+      step.words = {std::string(kind.option->name), Pick(drills::ValuesOf(*kind.option))};
+    }
+    return step;
+  }
+
+  void DrawSteps() {
+    std::vector<Kind> kinds(static_cast<size_t>(prng_.Between(2, 5)));
+    for (Kind& kind : kinds) kind = DrawKind();
+    std::vector<ScriptStep> steps;
+    for (int64_t bursts = prng_.Between(1, 3); bursts > 0; --bursts) {
+      Duration at = Duration::Millis(prng_.Between(300, story_.duration_ns / 1'000'000 - 1000));
+      for (int64_t count = prng_.Between(2, 4); count > 0; --count) {
+        steps.push_back(DrawStep(Pick(kinds), at));
+        at = at + Span(Duration::Micros(5), Duration::Seconds(1));
+      }
+    }
+    std::ranges::stable_sort(steps, {}, &ScriptStep::at);
+    for (const ScriptStep& step : steps) story_.drill.steps.push_back(StepText(step));
+  }
+
+  Prng prng_;
+  Scenario story_;
+  ClusterLayout layout_;
+  size_t nodes_ = 1;
+  std::vector<const config::Row*> options_;  // that may be drawn
+};
+
+}  // namespace
+
+Scenario DrawStory(uint64_t seed, std::string_view release) {
+  return StoryDrawer(seed).Draw(release);
+}
+
+}  // namespace norn::scenarios

@@ -1,0 +1,16 @@
+#pragma once
+// Draws a whole story from a seed: a layout, options, clients, and bursts of faults and orders for the drill `script`.
+//
+// Each story has only a few kinds of steps, and most strike one shard, so that they meet.
+
+#include <cstdint>
+#include <string_view>
+
+#include "scenarios/spec/scenario.h"
+
+namespace norn::scenarios {
+
+// `release`: the value of the nodes' option of that name; "": this one.
+Scenario DrawStory(uint64_t seed, std::string_view release = "");
+
+}  // namespace norn::scenarios

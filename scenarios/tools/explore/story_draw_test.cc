@@ -1,0 +1,29 @@
+#include "scenarios/tools/explore/story_draw.h"
+
+#include <gtest/gtest.h>
+
+#include <set>
+
+#include "scenarios/spec/scenario_file.h"
+#include "scenarios/spec/steps.h"
+
+namespace norn::scenarios {
+namespace {
+
+TEST(DrawStory, WritesOrdinaryScenariosWithEveryKindOfStep) {
+  std::set<Act> acts;
+  std::set<int64_t> shards;
+  for (uint64_t seed = 1; seed <= 200; ++seed) {
+    const std::string text = ScenarioText(DrawStory(seed));
+    const absl::StatusOr<Scenario> read = ParseScenario(text, "drawn.toml");
+    ASSERT_TRUE(read.ok()) << read.status() << "\n" << text;
+    EXPECT_EQ(read->drill.steps, DrawStory(seed).drill.steps);
+    for (const std::string& line : read->drill.steps) acts.insert(ParseStep(line)->act);
+    shards.insert(read->cluster.shards.low);
+  }
+  EXPECT_EQ(acts.size(), kActRows.size());
+  EXPECT_EQ(shards, (std::set<int64_t>{0, 1, 2, 3, 4}));
+}
+
+}  // namespace
+}  // namespace norn::scenarios
