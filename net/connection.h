@@ -64,6 +64,7 @@ class Connection : public ClientHandle, private ReplySink {
   std::vector<std::string> Converse() override;
   // Once a second: closes a client that is over its limits though it sends nothing, and lets one that is silent rest.
   void Tick() override;
+  bool AsksForCommits() const override { return durability_ == Durability::kSync; }
   bool Push(std::string_view bytes) override;
   void FlushPushes() override;
   void TakePushes(ByteBuffer& replies) override;

@@ -26,6 +26,7 @@ class MetricsServer {
   // Listens where `options` say and nowhere else. After an error, which names the address, it listens where it did before. Parks.
   absl::Status Listen(const config::Options& options);
   void Stop();
+  PrometheusStorage& storage() { return storage_; }
 
  private:
   absl::Status Open(const std::vector<BindAddress>& places);

@@ -11,41 +11,59 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "engine/command/migration_control.h"
-#include "engine/env/env.h"
-#include "net/wire/resp_client.h"
-#include "net/wire/tls_endpoint.h"
+#include "engine/shard/executor_state.h"
+#include "net/peer/login.h"
 
 namespace norn::net {
 
+class Cluster;
+
 class Migrator : public MigrationControl {
  public:
-  Migrator(env::Env& env, TlsEndpoint& tls, bool cluster_mode)
-      : env_(env), tls_(tls), cluster_mode_(cluster_mode) {}
+  // `cluster` is null outside of cluster mode. All outlive it.
+  Migrator(ExecutorState& state, TlsEndpoint& tls, Cluster* cluster)
+      : state_(state), tls_(tls), cluster_(cluster) {}
 
   MigrationResult Migrate(const MigrationRequest& request) override;
   size_t cached_connections() const override { return connections_.size(); }
+  bool IsInDoubt(SlotId slot, std::string_view key) override;
+  bool AdmitKey(SlotId slot, ClientId client) override;
   // Closes what nobody used for long. Never parks.
   void Tick();
 
  private:
   struct Connection {
     RespClient client = {};
-    std::optional<int64_t> db = {};  // selected there
+    Login login = {};  // what it has passed
     Instant used_at = {};
     bool busy = false;
   };
   using Target = std::pair<std::string, int64_t>;
+  // One MIGRATE.
+  struct Transfer {
+    const MigrationRequest& request;
+    Login login;
+    bool leaves_slot = false;  // takes keys out of a slot that migrates
+    MigrationResult result = {};
+    std::vector<bool> unconfirmed = {};  // by key: the target may have it all the same
+  };
   // How far one attempt came.
-  enum class Outcome : uint8_t { kDone, kCannotConnect, kWriteFailed, kReadFailed };
+  enum class Outcome : uint8_t { kDone, kCannotConnect, kWriteFailed, kReadFailed, kOvertaken };
 
-  Outcome Attempt(const MigrationRequest& request, Connection& connection, MigrationResult& result);
-  bool Connect(const MigrationRequest& request, Connection& connection);
+  std::optional<ExpectedNode> ExpectedAt(const MigrationRequest& request,
+                                         const std::string& slot_target);
+  void Carry(Transfer& transfer);
+  Outcome Attempt(Transfer& transfer, Connection& connection);
+  absl::Status Introduce(const Transfer& transfer, Connection& connection);
+  Outcome SendKeys(Transfer& transfer, RespClient& client);
+  Instant Now() { return state_.env.clock().Now(); }
 
-  env::Env& env_;
+  ExecutorState& state_;
   TlsEndpoint& tls_;
-  const bool cluster_mode_;
+  Cluster* const cluster_;
   std::map<Target, Connection> connections_;
 };
 

@@ -101,9 +101,11 @@ NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
     node_.SetCluster(*cluster_);
     search_peers_ = std::make_unique<SearchPeers>(node_, *cluster_, tls_);
     node_.state(0).indexes->set_links(*search_peers_);
+    metrics_.storage().set_peers(cluster_->peers());
   }
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
-    executors_.push_back(std::make_unique<PerExecutor>(node_, node_.state(i), tls_, attendances_));
+    executors_.push_back(
+        std::make_unique<PerExecutor>(node_, node_.state(i), tls_, cluster_.get(), attendances_));
     attendances_.push_back(&executors_.back()->attendance);
   }
   std::vector<MigrationControl*> migration;

@@ -63,11 +63,11 @@ class NodeHost {
     std::unique_ptr<env::Listener> listener;
   };
   struct PerExecutor {
-    PerExecutor(Node& node, ExecutorState& state, TlsEndpoint& tls,
+    PerExecutor(Node& node, ExecutorState& state, TlsEndpoint& tls, Cluster* cluster,
                 const std::vector<Attendance*>& all)
         : pool(state),
           attendance(node, state, pool, all),
-          migrator(state.env, tls, state.options().cluster_enabled),
+          migrator(state, tls, cluster),
           opening(state.env.executor()) {}
     WorkAreaPool pool;
     Attendance attendance;

@@ -12,6 +12,7 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/keyspace/effect_log.h"
+#include "net/peer/login.h"
 #include "net/wire/address_text.h"
 #include "net/wire/local_streams.h"
 #include "net/wire/prometheus_messages.h"
@@ -74,7 +75,7 @@ class PrometheusStorage::Exchange {
 
   HttpResponse Run() {
     CheckRequest();
-    LogIn();
+    Enter();
     const std::string message = ReadMessage();
     return request_.path == kRemoteWritePath ? Write(message) : Read(message);
   }
@@ -98,11 +99,6 @@ class PrometheusStorage::Exchange {
 
   // ---- as a client ----
 
-  TlsEndpoint::Purpose LinkPurpose() const {
-    return options_.tls_replication ? TlsEndpoint::Purpose::kReplication
-                                    : TlsEndpoint::Purpose::kCluster;
-  }
-
   std::vector<Reply> Pipeline(RespClient& client, std::span<const RemoteCommand> commands) const {
     ByteBuffer bytes;
     for (const RemoteCommand& command : commands) {
@@ -124,19 +120,17 @@ class PrometheusStorage::Exchange {
     return reply;
   }
 
-  void Introduce(RespClient& client, const std::optional<HttpRequest::Login>& login) const {
-    if (login)
-      Call(client, {"AUTH", login->user.empty() ? "default" : login->user, login->password});
-    if (!db_.empty() && db_ != "0") Call(client, {"SELECT", db_});
-  }
-
   // Refuses a stranger before its body takes any memory.
-  void LogIn() {
+  void Enter() {
     auto [ours, theirs] = MakeStreamPair(env_.executor(), *connection_.stream);
     storage_.entrance_.admit(std::move(theirs), connection_.names,
-                             storage_.tls_.Secures(LinkPurpose()));
+                             storage_.tls_.Secures(PeerLinkPurpose(storage_.tls_)));
     client_ = RespClient(std::move(ours));
-    Introduce(client_, request_.BasicLogin());
+    // The client's own AUTH, which may have an empty password.
+    if (const std::optional<HttpRequest::Login> login = request_.BasicLogin()) {
+      Call(client_, {"AUTH", login->user.empty() ? "default" : login->user, login->password});
+    }
+    if (!db_.empty() && db_ != "0") Call(client_, {"SELECT", db_});
     Call(client_, {"HELLO"});  // which every user may send
   }
 
@@ -221,19 +215,19 @@ class PrometheusStorage::Exchange {
 
   void Forward(std::string_view endpoint, std::vector<RemoteCommand> commands) {
     const size_t colon = endpoint.rfind(':');
-    const std::string address =
-        AddressText(endpoint.substr(0, colon), ParseInt64(endpoint.substr(colon + 1)).value_or(0));
-    auto stream = storage_.tls_.Connect(address, LinkPurpose(), deadline_);
-    if (!stream.ok()) {
-      return NoteFailure(503, fmt::format("{}: {}", address, MessageOf(stream.status())));
+    const std::optional<PeerNode> node = storage_.peers_->FindAt(
+        endpoint.substr(0, colon), ParseInt64(endpoint.substr(colon + 1)).value_or(0));
+    if (!node) return NoteFailure(503, fmt::format("{}: no node is known there", endpoint));
+    Login login{.credentials = NodeCredentials(options_)};
+    if (const int64_t db = ParseInt64(db_).value_or(0); db != 0) login.db = db;
+    auto peer = DialPeer(storage_.tls_, *storage_.peers_, *node, std::move(login), deadline_);
+    if (!peer.ok()) {
+      return NoteFailure(503, fmt::format("{}: {}", endpoint, MessageOf(peer.status())));
     }
-    RespClient peer(*std::move(stream));
-    const HttpRequest::Login login{options_.primaryuser, options_.primaryauth};
     try {
-      Introduce(peer, login.password.empty() ? std::nullopt : std::optional(login));
-      Put(peer, std::move(commands), /*forwarded=*/true);
+      Put(*peer, std::move(commands), /*forwarded=*/true);
     } catch (const RemoteRefusal& refusal) {
-      NoteFailure(503, fmt::format("{}: {}", address, refusal.reason));
+      NoteFailure(503, fmt::format("{}: {}", endpoint, refusal.reason));
     }
   }
 

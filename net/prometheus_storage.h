@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "engine/node/node.h"
+#include "net/peer/directory.h"
 #include "net/wire/http.h"
 #include "net/wire/tls_endpoint.h"
 
@@ -40,6 +41,8 @@ class PrometheusStorage {
       : node_(node), tls_(tls), entrance_(std::move(entrance)) {}
 
   const ClientEntrance& entrance() const { return entrance_; }
+  // In a cluster, before the first request.
+  void set_peers(PeerDirectory& peers) { peers_ = &peers; }
 
   static bool Serves(const HttpRequest& request);
   // Reads the body from the connection, and answers. Requires Serves. Parks.
@@ -51,6 +54,7 @@ class PrometheusStorage {
   Node& node_;
   TlsEndpoint& tls_;
   const ClientEntrance entrance_;
+  PeerDirectory* peers_ = nullptr;
 };
 
 }  // namespace norn::net

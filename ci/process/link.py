@@ -17,6 +17,8 @@ class Link:
     def __init__(self, target_port):
         self._target, self._pairs, self._lock, self.broken = target_port, [], threading.Lock(), False
         self.accepted, self.late, self.speakers = 0, {}, set()
+        self._flows = {"requests": threading.Event(), "replies": threading.Event()}
+        self.release()
         self._listener = socket.create_server((HOST, 0))
         self.port = self._listener.getsockname()[1]
         threading.Thread(target=self._accept, daemon=True).start()
@@ -32,6 +34,14 @@ class Link:
     def mend(self):
         self.broken = False
 
+    def hold(self, way):
+        """Keeps "requests" or "replies" back until release()."""
+        self._flows[way].clear()
+
+    def release(self):
+        for flows in self._flows.values():
+            flows.set()
+
     def close(self):
         # A thread that sits in accept() keeps the socket open; shutdown wakes it.
         try:
@@ -40,6 +50,7 @@ class Link:
             pass
         self._listener.close()
         self.cut(broken=True)
+        self.release()
 
     def _accept(self):
         while True:
@@ -59,10 +70,10 @@ class Link:
             self.accepted += 1
             with self._lock:
                 self._pairs.append((near, far))
-            for source, sink in ((near, far), (far, near)):
-                threading.Thread(target=self._pump, args=(source, sink), daemon=True).start()
+            for source, sink, way in ((near, far, "requests"), (far, near, "replies")):
+                threading.Thread(target=self._pump, args=(source, sink, way), daemon=True).start()
 
-    def _pump(self, source, sink):
+    def _pump(self, source, sink, way):
         speaker = None
         try:
             while data := source.recv(65536):
@@ -71,6 +82,7 @@ class Link:
                     self.speakers.add(speaker)
                 if speaker in self.late:
                     time.sleep(self.late[speaker])
+                self._flows[way].wait()
                 sink.sendall(data)
         except OSError:
             pass

@@ -294,6 +294,18 @@ class TlsCluster(ClusterCase):
         self.await_agreement(servers)
         self.assertEqual(servers[target].ask("GET", "key"), b"moves")
 
+    def test_slots_move_by_tls_where_only_the_cluster_speaks_it(self) -> None:
+        ports, bus_ports = [free_port(), free_port()], [free_port(), free_port()]
+        source, target = [self.node(flags=self.certificates.flags("node", port, tls_cluster="yes", cluster_port=bus_port,
+                                                                  cluster_announce_port=free_port()))  # nothing listens there
+                          for port, bus_port in zip(ports, bus_ports)]
+        source.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        source.ask("CLUSTER", "MEET", HOST, ports[1], bus_ports[1])
+        self.await_ok([source, target])
+        order = ("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 9, "NODE", target.ask("CLUSTER", "MYID"))
+        wait_for(lambda: source.ask(*order) == "OK", "the source knows the target")
+        wait_for(lambda: any("myself" in node.flags and node.slots for node in nodes_of(target)), "the slots have moved", 10)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -24,9 +24,15 @@ class FakeMigration : public MigrationControl {
   }
 
   size_t cached_connections() const override { return cached; }
+  bool IsInDoubt(SlotId /*slot*/, std::string_view key) override {
+    return in_doubt.contains(std::string(key));
+  }
+  bool AdmitKey(SlotId /*slot*/, ClientId /*client*/) override { return admits; }
 
   size_t cached = 0;
   std::set<std::string> refused;
+  std::set<std::string> in_doubt;
+  bool admits = true;
   std::string error;
   MigrationRequest last;
   std::vector<std::string> moved;

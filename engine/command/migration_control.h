@@ -8,9 +8,15 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/base/ids.h"
+#include "engine/base/key_slot.h"
 #include "engine/base/time.h"
 
 namespace norn {
+
+// The reply to a RESTORE-ASKING that is not admitted. Its connection is closed.
+inline constexpr std::string_view kMoveOvertaken =
+    "TRYAGAIN The source of the slot has given up this connection";
 
 struct MovingKey {
   std::string_view key;
@@ -24,6 +30,7 @@ struct MigrationRequest {
   int64_t db = 0;
   Duration timeout;  // of each step
   bool replace = false;
+  bool copy = false;     // the keys also stay here
   std::string user;      // empty: none
   std::string password;  // empty: no AUTH
   std::vector<MovingKey> keys;
@@ -42,6 +49,12 @@ class MigrationControl {
   virtual MigrationResult Migrate(const MigrationRequest& request) = 0;
   // How many connections it keeps now. Called from its own executor.
   virtual size_t cached_connections() const = 0;
+
+  // ---- in a cluster (net/cluster/key_moves.h); both require the slot's token, and never park ----
+  // At the source of an open slot: tells whether the target may have a copy of this key that must not answer.
+  virtual bool IsInDoubt(SlotId slot, std::string_view key) = 0;
+  // At the target: tells whether this client may still bring a key of the slot, and notes that it does.
+  virtual bool AdmitKey(SlotId slot, ClientId client) = 0;
 };
 
 }  // namespace norn

@@ -184,7 +184,8 @@ absl::StatusOr<LoadedSnapshot> NodeReplication::LoadSnapshot(
        .warn = [this](std::string_view text) { states_[0]->log.Warning("{}", text); }});
   if (!read.ok()) return read.status();
   if (absl::Status end = ReadToEnd(source, read->unread); !end.ok()) return end;
-  const LoadedSnapshot loaded{.stream_db = read->info.replication_db.value_or(-1),
+  const LoadedSnapshot loaded{.open_slots = read->info.open_slots,
+                              .stream_db = read->info.replication_db.value_or(-1),
                               .keys = read->keys};
   persistence_.BeforeSwap();
   dataset.Adopt([&] {

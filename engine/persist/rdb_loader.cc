@@ -41,6 +41,8 @@ RdbLoader::RdbLoader(std::span<Keyspace* const> shards, RdbLoadOptions options)
 absl::Status RdbLoader::OnAux(std::string_view key, std::string_view value) {
   if (key == "valkey-ver" || key == "redis-ver") {
     info_.server_version = value;
+  } else if (key == "cluster-slot-states") {
+    info_.open_slots = value;
   } else if (key == "ctime") {
     info_.created_unix_s = ParseInt64(value);
   } else if (key == "used-mem") {

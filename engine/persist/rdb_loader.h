@@ -54,6 +54,7 @@ struct RdbInfo {
   std::optional<std::string> cluster_shard;
   std::optional<uint64_t> cluster_reign;  // of the data (History::reign of engine/cluster)
   bool aof_base = false;
+  std::string open_slots;  // Valkey's cluster-slot-states, which only its full copies have
 };
 
 class RdbLoader : public RdbVisitor {

@@ -35,13 +35,9 @@ std::string RespCommand(const std::vector<std::string>& words) {
 Handshake::Action Handshake::Begin() { return Send(Step::kPing); }
 
 Handshake::Action Handshake::OnLine(std::string_view line) {
-  const bool error = line.starts_with('-');
   switch (step_) {
     case Step::kPing:
       return OnPingReply(line);
-    case Step::kAuth:
-      if (error) return Fail(fmt::format("Unable to AUTH to PRIMARY: {}", line));
-      return Proceed(step_);
     case Step::kPort:
     case Step::kAddress:
     case Step::kCapabilities:
@@ -68,7 +64,6 @@ Handshake::Action Handshake::OnPingReply(std::string_view line) {
 
 Handshake::Action Handshake::Proceed(Step after) {
   Step next = static_cast<Step>(static_cast<uint8_t>(after) + 1);
-  if (next == Step::kAuth && facts_.password.empty()) next = Step::kPort;
   if (next == Step::kAddress && facts_.announce_ip.empty()) next = Step::kCapabilities;
   return Send(next);
 }
@@ -79,10 +74,6 @@ Handshake::Action Handshake::Send(Step step) {
   switch (step) {
     case Step::kPing:
       words = {"PING"};
-      break;
-    case Step::kAuth:
-      words = {"AUTH", facts_.password};
-      if (!facts_.user.empty()) words.insert(words.begin() + 1, facts_.user);
       break;
     case Step::kPort:
       words = {"REPLCONF", "listening-port", std::to_string(facts_.listening_port)};

@@ -1,7 +1,7 @@
 #pragma once
 // What a replica says to its primary until the copy or the stream begins, one line after the other:
 //
-//   PING, [AUTH], REPLCONF listening-port, [REPLCONF ip-address], REPLCONF capa ..., REPLCONF version, PSYNC
+//   PING, the login (net/peer/login.h), REPLCONF listening-port, [REPLCONF ip-address], REPLCONF capa ..., REPLCONF version, PSYNC
 //
 // (Valkey's replication handshake.) Old primaries refuse some REPLCONFs, which does not matter, or PSYNC, where SYNC helps.
 //
@@ -17,8 +17,6 @@
 namespace norn {
 
 struct HandshakeFacts {
-  std::string user = {};
-  std::string password = {};  // empty: no AUTH
   int64_t listening_port = 0;
   std::string announce_ip = {};  // empty: none
   bool dual_channel = false;
@@ -51,11 +49,11 @@ class Handshake {
   Action Begin();
   // A line from the primary, without its line end.
   Action OnLine(std::string_view line);
-  // Tells whether the last bytes to send were PSYNC: the login is complete, and data moves next.
-  bool asks_for_data() const { return step_ == Step::kPsync; }
+  // Tells whether the last bytes to send are the first after PING: the caller logs in before it sends them.
+  bool needs_login() const { return step_ == Step::kPort; }
 
  private:
-  enum class Step : uint8_t { kPing, kAuth, kPort, kAddress, kCapabilities, kVersion, kPsync };
+  enum class Step : uint8_t { kPing, kPort, kAddress, kCapabilities, kVersion, kPsync };
 
   Action Proceed(Step after);
   Action Send(Step step);

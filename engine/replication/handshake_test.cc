@@ -52,20 +52,17 @@ TEST(HandshakeTest, AsksForACopy) {
   EXPECT_EQ(talk.end.offset, 100);
 }
 
-TEST(HandshakeTest, ResumesWithThePasswordOfAUser) {
-  const Talk talk =
-      Converse({.user = "repl",
-                .password = "secret",
-                .listening_port = 7,
-                .announce_ip = "1.2.3.4",
-                .dual_channel = true,
-                .resume_id = kId,
-                .resume_at = 99},
-               {"-NOAUTH who", "+OK", "+OK", "+OK", "+OK", "+OK", "+CONTINUE " + kId});
-  EXPECT_THAT(talk.sent, ElementsAre("PING", "AUTH repl secret", "REPLCONF listening-port 7",
-                                     "REPLCONF ip-address 1.2.3.4",
-                                     "REPLCONF capa eof capa psync2 capa dual-channel",
-                                     "REPLCONF version 9.0.0", "PSYNC " + kId + " 100"));
+TEST(HandshakeTest, ResumesAtAPrimaryThatAsksForAPassword) {
+  const Talk talk = Converse({.listening_port = 7,
+                              .announce_ip = "1.2.3.4",
+                              .dual_channel = true,
+                              .resume_id = kId,
+                              .resume_at = 99},
+                             {"-NOAUTH who", "+OK", "+OK", "+OK", "+OK", "+CONTINUE " + kId});
+  EXPECT_THAT(talk.sent,
+              ElementsAre("PING", "REPLCONF listening-port 7", "REPLCONF ip-address 1.2.3.4",
+                          "REPLCONF capa eof capa psync2 capa dual-channel",
+                          "REPLCONF version 9.0.0", "PSYNC " + kId + " 100"));
   EXPECT_EQ(talk.end.verdict, Verdict::kContinue);
   EXPECT_EQ(talk.end.text, kId);
 }
@@ -95,7 +92,6 @@ TEST(HandshakeTest, Outcomes) {
   EXPECT_EQ(outcome("-ERR not my replid", true, true), Verdict::kFailed);
   EXPECT_EQ(outcome("+FULLRESYNC short 1", true), Verdict::kFailed);
   EXPECT_EQ(outcome("+FULLRESYNC " + kId + " x", true), Verdict::kFailed);
-  EXPECT_EQ(Converse({.password = "x"}, {"+PONG", "-WRONGPASS no"}).end.verdict, Verdict::kFailed);
   EXPECT_EQ(Converse({}, {"-ERR broken"}).end.verdict, Verdict::kFailed);
 }
 

@@ -29,7 +29,8 @@ struct SnapshotPlace {
 
 // What a loaded snapshot said of itself.
 struct LoadedSnapshot {
-  int64_t stream_db = -1;  // of its aux fields; -1: not told
+  std::string open_slots = {};  // as RdbInfo has them
+  int64_t stream_db = -1;       // of its aux fields; -1: not told
   uint64_t keys = 0;
 };
 

@@ -23,6 +23,8 @@ class ClientHandle {
   virtual void RefreshSizes() = 0;
   // Once a second: what must happen to a client that does nothing.
   virtual void Tick() = 0;
+  // Tells whether the client has said CLIENT DURABILITY SYNC.
+  virtual bool AsksForCommits() const { return false; }
 
   // Within a command of the client: sends what it was replied so far, and waits for its next words. None: it has gone. Parks.
   virtual std::vector<std::string> Converse() = 0;
@@ -35,6 +37,10 @@ class ClientHandle {
   // Puts what was pushed to the end of `replies`, so that what follows there comes behind it.
   virtual void TakePushes(ByteBuffer& replies) = 0;
 };
+
+inline bool AsksForCommits(const Session& session) {
+  return session.handle != nullptr && session.handle->AsksForCommits();
+}
 
 class ClientRegistry {
  public:

@@ -98,6 +98,11 @@ bool IsFencedLater(const CommandRef& command, const Session& session, const Exec
          state.fence.refusal == cluster::WriteFence::Refusal::kNone;
 }
 
+// The source deletes a key when it reads the reply to RESTORE-ASKING. The key may be old, so durability-max-lag does not cover it.
+bool BringsKeyUnderLag(const CommandSpec& spec, const ExecutorState& state) {
+  return spec.Has(kAsking) && state.options().durability_max_lag != 0;
+}
+
 bool MayPark(const CommandRef& command) {
   return MayGoOn(command) || (command.spec->Has(kBlocking) && MayWaitForKeys(command));
 }
@@ -130,6 +135,10 @@ void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, Rep
     if (!has_next_) continue;
     has_next_ = false;
     behind_ = commands.subspan(at + 1);
+    if (!next_.refused && BringsKeyUnderLag(*next_.ref.spec, state_) && held_ == nullptr) {
+      durability_change_ = Durability::kSync;
+      if (!ChangeDurability()) return;
+    }
     RunSingle(next_, session, reply);
     if (held_ != nullptr) NoteSingle(next_, session, reply);
     if (durability_change_ && !ChangeDurability()) return;
@@ -210,6 +219,7 @@ bool Dispatcher::MayJoinWave(const Prepared& prepared, const Session& session) c
   return prepared.single_shard && !IsHeld(prepared.ref, session) && !session.transaction.open &&
          !session.asking && !(session.tracking != nullptr && session.tracking->caching) &&
          session.reply_mode == ReplyMode::kOn &&
+         !(BringsKeyUnderLag(*prepared.ref.spec, state_) && held_ == nullptr) &&
          (session.from_primary || state_.PauseInForce().mode == PauseMode::kNone);
 }
 

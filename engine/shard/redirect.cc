@@ -19,6 +19,9 @@ using cluster::kNoRoute;
 using cluster::RouteIndex;
 using cluster::SlotRoutes;
 
+constexpr std::string_view kKeyInDoubt =
+    "TRYAGAIN The target of the slot has yet to drop its copy of a key whose move broke off";
+
 struct PlacedKey {
   std::string_view key;
   DbIndex db;
@@ -82,6 +85,10 @@ void AddKeys(const CommandSpec& spec, std::span<const std::string_view> words, D
   if (LeavesItsDb(spec, words)) survey.MarkSeveralDbs();
 }
 
+bool IsWritingScript(const CommandSpec& spec) {
+  return spec.placement == Placement::kScript && !spec.Has(kReadonly);
+}
+
 struct Surveyed {
   SlotQuery query;
   std::vector<PlacedKey> keys;
@@ -92,6 +99,7 @@ std::optional<Surveyed> Survey(const CommandRef& command, const Session& session
   KeySurvey survey;
   const bool exec = command.spec->Has(kRunsMulti);
   bool write = command.spec->Has(kWrite);
+  bool scripted = IsWritingScript(*command.spec);
   bool channels = command.spec->Has(kPubSub);
   DbIndex db = session.db;
   for (const QueuedCommand& queued : session.transaction.queue) {
@@ -100,12 +108,14 @@ std::optional<Surveyed> Survey(const CommandRef& command, const Session& session
     if (!exec) continue;
     AddKeys(*queued.spec, words, db, survey);
     write |= queued.spec->Has(kWrite);
+    scripted |= IsWritingScript(*queued.spec);
     channels |= queued.spec->Has(kPubSub);
   }
   if (!exec) AddKeys(*command.spec, command.Words(), db, survey);
   std::optional<SlotQuery> query = survey.Take();
   if (!query) return std::nullopt;
   query->write = write;
+  query->scripted = scripted;
   query->channels = channels;
   query->keyless = channels || HasCursor(*command.spec);
   query->migrate = command.spec->Has(kMigratesKeys);
@@ -215,6 +225,8 @@ std::string VerdictText(const SlotVerdict& verdict, SlotId slot, const SlotRoute
       return fmt::format("ASK {} {}", slot.value, endpoint());
     case SlotAnswer::kTryAgain:
       return "TRYAGAIN Multiple keys request during rehashing of slot";
+    case SlotAnswer::kInDoubt:
+      return std::string(kKeyInDoubt);
     case SlotAnswer::kCrossSlot:
       return "CROSSSLOT Keys in request don't hash to the same slot";
     case SlotAnswer::kUnbound:
@@ -285,6 +297,17 @@ namespace {
 
 bool OnlyChannels(const SlotQuery& query) { return query.channels && !query.write; }
 
+// Tells whether the verdict would let the two copies of a key differ, or send a client to the one at the target.
+bool MeetsDoubt(const Surveyed& surveyed, SlotAnswer answer, ExecutorState& state) {
+  const SlotQuery& query = surveyed.query;
+  if (!state.routes.is_primary || !state.routes.migrating.contains(query.slot)) return false;
+  const bool changes = answer == SlotAnswer::kServe && (query.write || query.scripted);
+  if (query.migrate || query.keyless || !(changes || answer == SlotAnswer::kAsk)) return false;
+  return std::ranges::any_of(surveyed.keys, [&](const PlacedKey& placed) {
+    return state.node.migration().IsInDoubt(query.slot, placed.key);
+  });
+}
+
 SlotVerdict JudgeUnderTokens(const Surveyed& surveyed, ExecutorState& state, Moment moment,
                              Instant now) {
   SlotQuery query = surveyed.query;
@@ -299,6 +322,7 @@ SlotVerdict JudgeUnderTokens(const Surveyed& surveyed, ExecutorState& state, Mom
   if (!Refuses(verdict) && !OnlyChannels(query) && !FenceText(query.write, state, now).empty()) {
     verdict.answer = SlotAnswer::kDown;
   }
+  if (MeetsDoubt(surveyed, verdict.answer, state)) verdict.answer = SlotAnswer::kInDoubt;
   return verdict;
 }
 
@@ -335,6 +359,8 @@ std::string TextInScript(SlotAnswer answer, const CommandSpec& spec) {
           "during "
           "rehashing of the slot",
           spec.full_name);
+    case SlotAnswer::kInDoubt:
+      return std::string(kKeyInDoubt);
     case SlotAnswer::kUnbound:
       return "ERR Script attempted to access a slot not served";
     default:

@@ -30,6 +30,7 @@ struct SlotQuery {
   bool several_keys = false;   // not all keys are the same
   bool several_dbs = false;    // needs keys of another database than the session's
   bool write = false;          // changes keys
+  bool scripted = false;       // a script that may change them
   bool channels = false;       // of shard channels, which replicas serve too
   bool keyless =
       false;  // names a slot and no key (shard channels, a cursor): nothing of it moves while the slot is open
@@ -50,6 +51,7 @@ enum class SlotAnswer : uint8_t {
   kMoved,
   kAsk,
   kTryAgain,
+  kInDoubt,  // M1 of net/cluster/key_moves.h
   kCrossSlot,
   kUnbound,
   kDown,

@@ -374,6 +374,25 @@ TEST_F(Redirect, OnlyExecSaysAskWhereAKeyMayBeAtTheTargetToo) {
   EXPECT_EQ(Run("GET {m}x"), kAskM);
 }
 
+TEST_F(Redirect, AKeyInDoubtIsReadHereAndNeitherWrittenNorSoughtAtTheTarget) {
+  const auto in_doubt = ::testing::StartsWith("-TRYAGAIN The target of the slot");
+  Run("MSET {m}a 1 {m}b 1");
+  Migrate("{m}");
+  node_.migration_value.in_doubt = {"{m}a", "{m}gone"};
+  EXPECT_EQ(Run("GET {m}a"), "$1");
+  EXPECT_THAT(Run("DEL {m}a"), in_doubt);
+  EXPECT_THAT(Run("GET {m}gone"), in_doubt);
+  EXPECT_EQ(Run("DEL {m}b"), ":1");
+  EXPECT_EQ(Run("GET {m}b"), kAskM);
+}
+
+TEST_F(Redirect, AKeyFromAConnectionThatWasGivenUpIsRefused) {
+  Import("{o}");
+  node_.migration_value.admits = false;
+  EXPECT_EQ(Run("RESTORE-ASKING {o}a 0 x"), "-" + std::string(kMoveOvertaken));
+  EXPECT_TRUE(session_.close_after_reply);
+}
+
 TEST_F(Redirect, WatchIsRedirectedToo) {
   EXPECT_EQ(Run("WATCH {o}a"), kMovedO);
   EXPECT_EQ(Run("WATCH {m}a {o}a"), kCrossSlotText);

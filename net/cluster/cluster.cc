@@ -52,12 +52,17 @@ Cluster::Cluster(Node& node, Replication& replication, TlsEndpoint& tls)
       replication_(replication),
       bus_(node.env(), node.state(0).log, tls, *this),
       flight_(node),
-      migrations_(node, replication, tls, *this),
+      migrations_(node, replication, tls, peers_, *this),
       notes_(node.env().disk(), node.state(0).options().cluster_config_file),
       clock_(node.env().executor()),
       saver_(node.env().executor()),
       noter_(node.env().executor()),
-      saved_(node.env().executor()) {}
+      saved_(node.env().executor()) {
+  replication.SetCopyListener([this](const LoadedSnapshot& copy) {
+    told_slots_.OnCopy(copy.open_slots);
+    if (member_ != nullptr) Pump();
+  });
+}
 
 Cluster::~Cluster() = default;
 
@@ -131,7 +136,7 @@ absl::Status Cluster::Remember() {
     if (line.id != primary || !reachable || line.ip.empty()) continue;
     const bool tls = options().tls_replication;
     node_.replication_host().SetStartsAsReplica();
-    ExpectPrimary(primary);
+    replication_.ExpectPrimary(peers_, primary.str());
     replication_.SetFirstPrimary(line.ip.str(), tls ? line.tls_port : line.tcp_port);
   }
   return absl::OkStatus();
@@ -324,6 +329,7 @@ void Cluster::RunClock() {
   while (!ended_) {
     const Instant now = Now();
     if (std::exchange(step_due_, false) || now >= next || now >= member_->next_at()) {
+      told_slots_.Tick(now);
       member_.Do(input::Step{.data = Data(), .now = now, .wall = Wall()});
       Pump();
       FollowAtOtherPort();
@@ -495,8 +501,7 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
     const uint64_t before = member_->file_versions().now;
     const uint64_t routes_before = member_->routes_version();
     // Whether a replica may take over, and who of two that do, is told by its data: not by what it had at its last step.
-    // The first step with a new link forgets the imports of before, so it must precede the primary's orders.
-    if (order == ClusterOrder::kFailover || session.from_primary) {
+    if (order == ClusterOrder::kFailover) {
       member_.Do(input::Step{.data = Data(), .now = Now(), .wall = Wall()});
     }
     RunHere({.member = member_,
@@ -538,7 +543,9 @@ void Cluster::RunHere(const cluster::ClusterCall& call) {
   TokenSet tokens(node_.env().executor(), state().shards);
   tokens.Collect(EveryShard(state().shard_count));
   if (resets) return cluster::RunClusterCommand(call);
-  if (!call.session.from_primary) {
+  if (call.session.from_primary) {
+    told_slots_.OnOrder(call.words, Now());
+  } else {
     const std::optional<Duration> timeout = cluster::CheckSetSlot(call);
     tokens.Release();
     if (!timeout) return;
@@ -688,6 +695,7 @@ void Cluster::PublishRoutes() {
   routes_version_ = member_->routes_version();
   migrations_.imports().OnRoutes();
   cluster::SlotRoutes routes = member_->report().Routes();
+  migrations_.key_moves().OnRoutes(routes);
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     if (i == 0) {
       state().AdoptRoutes(routes);

@@ -19,8 +19,10 @@
 #include "engine/fiber/wait_queue.h"
 #include "engine/node/node.h"
 #include "net/cluster/bus_links.h"
+#include "net/cluster/cluster_peers.h"
 #include "net/cluster/flight_recorder.h"
 #include "net/cluster/slot_migration.h"
+#include "net/cluster/told_slots.h"
 #include "net/replication/replication.h"
 
 namespace norn::net {
@@ -54,6 +56,8 @@ class Cluster : public ClusterControl,
   void OnOptions(const config::Options& options);
 
   cluster::RecordedMember& member() override { return member_; }
+  PeerDirectory& peers() { return peers_; }
+  SlotMigrations& migrations() { return migrations_; }
   // Carries out what the member asks for after a call of it from outside.
   void Pump() override;
 
@@ -128,8 +132,6 @@ class Cluster : public ClusterControl,
   void NoteSoon(uint64_t version);
   void RunNotes();
   void Follow(const cluster::member_action::Follow& follow);
-  // Has the link take data only from that node.
-  void ExpectPrimary(const cluster::NodeId& id);
   // After a change of tls-replication: the primary has another port for it.
   void FollowAtOtherPort();
   void DropSlots(const cluster::SlotSet& slots) override { DropSlots(slots, Spare::kNothing); }
@@ -167,6 +169,8 @@ class Cluster : public ClusterControl,
   BusLinks bus_;
   std::optional<cluster::NodesFile> file_;  // until Start
   cluster::RecordedMember member_;
+  ClusterPeers peers_{node_, member_};
+  ToldSlots told_slots_{member_, replication_};
   FlightRecorder flight_;
   SlotMigrations migrations_;
   std::deque<cluster::MemberAction> actions_;

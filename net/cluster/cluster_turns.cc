@@ -54,6 +54,7 @@ void Cluster::RunTurns() {
 
 // A script may take longer than its node may be silent.
 void Cluster::PauseWrites() {
+  TellOpenSlots();  // the successor may have linked a moment ago
   replication_.HoldWrites(true);
   const uint64_t pause = ++pauses_;
   const bool commits = replication_.sync().enabled();
@@ -93,19 +94,10 @@ void Cluster::Follow(const action::Follow& follow) {
   open_slots_told_at_ = -1;
   // S6 of sync_keeper.h: another shard's data will replace this node's.
   if (!follow.same_shard) replication_.sync().data_id().Discard();
-  ExpectPrimary(member_->view().self().primary);
+  replication_.ExpectPrimary(peers_, member_->view().self().primary.str());
   replication_.FollowOfShard(follow.ip, tls ? follow.tls_port : follow.port);
   if (!follow.same_shard) replication_.sync().data_id().Renew();
   turning_ = false;
-}
-
-void Cluster::ExpectPrimary(const cluster::NodeId& id) {
-  const auto is_on_bus_at = [this, id](std::string_view host) {
-    if (member_ == nullptr) return false;
-    const cluster::ClusterNode* const node = member_->view().Find(id);
-    return node != nullptr && node->endpoint.ip == host && member_->AnswersOnLink(id);
-  };
-  replication_.ExpectPrimary({.id = std::string(id.view()), .is_on_bus_at = is_on_bus_at});
 }
 
 void Cluster::FollowAtOtherPort() {

@@ -11,6 +11,7 @@
 #include "engine/cluster/slots/slot_migration.h"
 #include "engine/fiber/wait_queue.h"
 #include "engine/node/node.h"
+#include "net/peer/directory.h"
 #include "net/replication/replication.h"
 
 namespace norn::net {
@@ -61,9 +62,14 @@ inline constexpr std::string_view kSlotsDropped = "DROPPED";
 inline constexpr std::string_view kSlotsMixed = "MIXED";
 
 struct MigrationGround {
-  MigrationGround(Node& node, Replication& replication, SlotMigrationHost& host,
-                  MigrationList& list)
-      : node(node), replication(replication), host(host), list(list), turn(node.env().executor()) {}
+  MigrationGround(Node& node, Replication& replication, PeerDirectory& peers,
+                  SlotMigrationHost& host, MigrationList& list)
+      : node(node),
+        replication(replication),
+        peers(peers),
+        host(host),
+        list(list),
+        turn(node.env().executor()) {}
 
   cluster::RecordedMember& member() { return host.member(); }
   const cluster::Topology& view() { return member()->view(); }
@@ -86,6 +92,7 @@ struct MigrationGround {
 
   Node& node;
   Replication& replication;
+  PeerDirectory& peers;
   SlotMigrationHost& host;
   MigrationList& list;
   MigrationTotals totals;

@@ -13,14 +13,14 @@
 #include "engine/shard/dispatcher.h"
 #include "engine/shard/gather.h"
 #include "net/cluster/cluster.h"
-#include "net/wire/address_text.h"
+#include "net/peer/login.h"
 #include "net/wire/resp_client.h"
 #include "net/wire/tls_endpoint.h"
 
 namespace norn::net {
 namespace {
 
-constexpr Duration kPeerConnectMax = Duration::Seconds(1);
+constexpr Duration kPeerConnectMax = Duration::Seconds(2);
 constexpr Duration kPeerIdleMax = Duration::Seconds(10);
 // While a reply is awaited, the view is asked this often whether its node still lives.
 constexpr Duration kPeerHealthPeriod = Duration::Millis(100);
@@ -46,14 +46,17 @@ std::map<cluster::RouteIndex, cluster::SlotSet> SlotsByRoute(const cluster::Slot
   return slots;
 }
 
+absl::Status RefusalOfPeer(std::string_view error) {
+  const bool login =
+      error.starts_with("NOAUTH") || error.starts_with("NOPERM") || error.starts_with("WRONGPASS");
+  return absl::UnavailableError(fmt::format("replied {}{}", error.substr(0, error.find(", with")),
+                                            login ? " (primaryuser, primaryauth)" : ""));
+}
+
 absl::StatusOr<std::string> TextOfReply(std::optional<Reply> reply) {
   if (!reply) return absl::UnavailableError("sent a malformed reply");
-  if (!reply->IsError()) return std::move(reply->text);
-  const bool login = reply->text.starts_with("NOAUTH") || reply->text.starts_with("NOPERM") ||
-                     reply->text.starts_with("WRONGPASS");
-  const std::string_view text = std::string_view(reply->text).substr(0, reply->text.find(", with"));
-  return absl::UnavailableError(
-      fmt::format("replied {}{}", text, login ? " (primaryuser, primaryauth)" : ""));
+  if (reply->IsError()) return RefusalOfPeer(reply->text);
+  return std::move(reply->text);
 }
 
 }  // namespace
@@ -68,7 +71,7 @@ class SearchPeers::Pool final : private ReplySink {
   absl::StatusOr<std::string> Ask(const Call& call, Instant deadline) {
     const std::vector<std::string_view> args(call.args.begin(), call.args.end());
     absl::StatusOr<std::string> reply =
-        IsSelf(call.node) ? AskSelf(call.db, args) : AskPeer(call.node, call.db, args, deadline);
+        IsSelf(call.node) ? AskSelf(call.db, args) : AskOther(call, args, deadline);
     if (reply.ok()) return reply;
     return absl::UnavailableError(
         fmt::format("node {} {}", call.node.substr(0, 8), MessageOf(reply.status())));
@@ -79,10 +82,10 @@ class SearchPeers::Pool final : private ReplySink {
   struct Terms {
     bool operator==(const Terms&) const = default;
 
-    std::optional<TlsEndpoint::Purpose> tls;
-    std::string user;
-    std::string password;
+    bool tls;
+    Credentials credentials;
     uint32_t db;
+    bool durable;
   };
   struct Connection {
     std::string node;
@@ -116,9 +119,11 @@ class SearchPeers::Pool final : private ReplySink {
     return TextOfReply(ParseReply(bytes.view()));
   }
 
-  absl::StatusOr<std::string> AskPeer(const std::string& node, uint32_t db,
-                                      const std::vector<std::string_view>& args, Instant deadline) {
-    const Terms terms = CurrentTerms(db);
+  absl::StatusOr<std::string> AskOther(const Call& call, const std::vector<std::string_view>& args,
+                                       Instant deadline) {
+    const std::string& node = call.node;
+    const Terms terms{tls_.Secures(PeerLinkPurpose(tls_)), NodeCredentials(state_.options()),
+                      call.db, call.durable};
     const auto kept = std::find_if(idle_.rbegin(), idle_.rend(), [&](const auto& idle) {
       return idle->node == node && idle->terms == terms;
     });
@@ -137,44 +142,28 @@ class SearchPeers::Pool final : private ReplySink {
     return reply;
   }
 
-  Terms CurrentTerms(uint32_t db) const {
-    const config::Options& options = state_.options();
-    Terms terms{std::nullopt, options.primaryuser, options.primaryauth, db};
-    if (options.tls_cluster) terms.tls = TlsEndpoint::Purpose::kCluster;
-    if (options.tls_replication) terms.tls = TlsEndpoint::Purpose::kReplication;
-    return terms;
-  }
-
   // Returns nullopt if the node is unknown, or suspected to have failed. Parks.
-  std::optional<cluster::NodeEndpoint> EndpointOf(const std::string& node) {
-    std::optional<cluster::NodeEndpoint> endpoint;
-    OnExecutor(executor_, 0, [&] {
-      const std::optional<cluster::NodeId> id = cluster::NodeId::Parse(node);
-      const cluster::ClusterNode* const found = id ? cluster_.member()->view().Find(*id) : nullptr;
-      if (found != nullptr && found->health == cluster::Health::kUp) endpoint = found->endpoint;
-    });
-    return endpoint;
+  std::optional<PeerNode> FindLiving(const std::string& node) {
+    std::optional<PeerNode> peer = cluster_.peers().Find(node);
+    return peer && peer->up ? peer : std::nullopt;
   }
 
   absl::Status Connect(Connection& connection, Instant deadline) {
-    const std::optional<cluster::NodeEndpoint> endpoint = EndpointOf(connection.node);
-    if (!endpoint || endpoint->ip.empty()) return absl::UnavailableError("is not reachable");
+    const std::optional<PeerNode> peer = FindLiving(connection.node);
+    if (!peer) return absl::UnavailableError("is not reachable");
     const Terms& terms = connection.terms;
-    const std::string address =
-        AddressText(endpoint->ip, terms.tls ? endpoint->tls_port : endpoint->port);
-    auto stream = tls_.Connect(address, terms.tls.value_or(TlsEndpoint::Purpose::kCluster),
-                               std::min(deadline, Now() + kPeerConnectMax));
-    if (!stream.ok()) {
-      return absl::UnavailableError(
-          fmt::format("is not reachable at {}: {}", address, MessageOf(stream.status())));
+    Login login{.credentials = terms.credentials, .durable = terms.durable};
+    if (terms.db != 0) login.db = terms.db;
+    auto client = DialPeer(tls_, cluster_.peers(), *peer, std::move(login),
+                           std::min(deadline, Now() + kPeerConnectMax));
+    if (client.ok()) {
+      connection.client = *std::move(client);
+      return absl::OkStatus();
     }
-    connection.client = RespClient(*std::move(stream));
-    std::vector<std::string_view> login = {"AUTH", terms.user, terms.password};
-    if (terms.user.empty()) login.erase(login.begin() + 1);
-    absl::Status status;
-    if (!terms.password.empty()) status = Exchange(connection, login, deadline).status();
-    if (!status.ok() || terms.db == 0) return status;
-    return Exchange(connection, {"SELECT", std::to_string(terms.db)}, deadline).status();
+    const absl::Status& why = client.status();
+    if (absl::IsUnauthenticated(why) || absl::IsInvalidArgument(why))
+      return RefusalOfPeer(MessageOf(why));
+    return absl::UnavailableError(fmt::format("is not reachable: {}", MessageOf(why)));
   }
 
   // Aborted: the connection has ended. Closes it after every failure, so that the next call logs in again.
@@ -190,7 +179,7 @@ class SearchPeers::Pool final : private ReplySink {
     bool patient = true;
     std::optional<Reply> reply =
         client.Read([&] { return std::min(deadline, Now() + kPeerHealthPeriod); },
-                    [&] { return patient = Now() < deadline && EndpointOf(connection.node); });
+                    [&] { return patient = Now() < deadline && FindLiving(connection.node); });
     if (client.ended_there()) return absl::AbortedError("closed the connection");
     if (!patient) return absl::UnavailableError("did not answer in time");
     if (reply && reply->text.size() > kPeerKeptBytesMax) client.ReleaseBuffer();

@@ -1,6 +1,6 @@
 #pragma once
-// The links over which search commands reach the other nodes of a cluster. They are connections to the client port, as those of slot
-// migrations are: they log in with primaryuser and primaryauth, and use TLS if tls-cluster or tls-replication is set.
+// The links over which search commands reach the other nodes of a cluster. They are connections to the client port
+// (net/peer/login.h).
 //
 // Each executor keeps its own, one for each call that is under way, and closes those that stay idle.
 

@@ -14,7 +14,7 @@
 #include "engine/node/event_barrier.h"
 #include "engine/shard/gather.h"
 #include "net/cluster/slot_export.h"
-#include "net/wire/address_text.h"
+#include "net/peer/login.h"
 
 namespace norn::net {
 
@@ -32,6 +32,7 @@ constexpr size_t kPieceBytes = 64 * 1024;
 constexpr Duration kAskEvery = Duration::Millis(100);
 constexpr Duration kTakeMax = Duration::Seconds(5);
 constexpr Duration kAskMax = Duration::Seconds(1);
+constexpr Duration kLoginMax = Duration::Seconds(2);
 constexpr Duration kTellMax = Duration::Seconds(2);
 constexpr Duration kReportAfter = Duration::Seconds(1);
 constexpr Duration kReportEvery = Duration::Seconds(5);
@@ -131,28 +132,25 @@ std::string SlotExports::WhyLost(Export& job) {
 bool SlotExports::Connect(Export& job, const ClusterNode& node) {
   if (job.client.connected() && job.connected_to == node.id) return true;
   job.client.Close();
-  const bool tls = ground_.options().tls_replication;
-  const int64_t port = tls ? node.endpoint.tls_port : node.endpoint.port;
-  if (node.endpoint.ip.empty()) return false;
-  auto stream = tls_.Connect(AddressText(node.endpoint.ip, port),
-                             TlsEndpoint::Purpose::kReplication, ground_.Now() + kAskMax);
-  if (!stream.ok()) return false;
-  job.client = RespClient(*std::move(stream));
-  job.connected_to = node.id;
-  const std::string& password = ground_.options().primaryauth;
-  if (password.empty()) return true;
-  const std::string& user = ground_.options().primaryuser;
-  const std::string_view all[] = {"AUTH", user, password};
-  const std::string_view old[] = {"AUTH", password};
-  const auto reply = user.empty() || NORN_PLANTED("migration-user")
-                         ? Request(job, &node, old, kAskMax)
-                         : Request(job, &node, all, kAskMax);
-  if (reply && !reply->IsError()) return true;
-  // Nothing is said over a connection of nobody.
-  job.client.Close();
-  job.auth_error = reply ? reply->text : "no answer";
-  ground_.log().Warning("Slot migration {}: AUTH at {}:{}: {} (primaryuser, primaryauth)",
-                        job.machine.row().name, node.endpoint.ip, port, job.auth_error);
+  const NodeId id = node.id;
+  const std::optional<PeerNode> peer = ground_.peers.Find(id.view());
+  if (!peer) return false;
+  Login login{.credentials = NodeCredentials(ground_.options()),
+              .durable = ground_.options().target_sync_replicas != 0};
+  if (NORN_PLANTED("migration-user")) login.credentials.user.clear();
+  auto client = DialPeer(tls_, ground_.peers, *peer, std::move(login), ground_.Now() + kLoginMax);
+  if (client.ok()) {
+    job.client = *std::move(client);
+    job.connected_to = id;
+    return true;
+  }
+  if (absl::IsUnavailable(client.status())) return false;
+  job.login_error = MessageOf(client.status());
+  if (absl::IsUnauthenticated(client.status())) {
+    job.login_error =
+        fmt::format("the target refuses AUTH: {} (primaryuser, primaryauth)", job.login_error);
+  }
+  ground_.peers.Warn(fmt::format("Slot migration {}: {}", job.machine.row().name, job.login_error));
   return false;
 }
 
@@ -160,11 +158,7 @@ bool SlotExports::Connect(Export& job, const ClusterNode& node) {
 std::optional<Reply> SlotExports::Request(Export& job, const ClusterNode* node, Words words,
                                           Duration timeout) {
   if (node == nullptr || !Connect(job, *node)) return std::nullopt;
-  ByteBuffer out;
-  AppendCommand(&out, words);
-  const Instant deadline = ground_.Now() + timeout;
-  if (!job.client.Send(out.view(), deadline)) return std::nullopt;
-  return job.client.Read(deadline);
+  return AskPeer(job.client, words, ground_.Now() + timeout);
 }
 
 void SlotExports::Establish(Export& job) {
@@ -173,9 +167,7 @@ void SlotExports::Establish(Export& job) {
   std::vector<std::string_view> words = SlotOrder("ESTABLISH", row.slots, row.name, room);
   words.insert(words.begin() + 4, row.source.view());
   const auto reply = Request(job, ground_.member()->view().Find(row.target), words, kTakeMax);
-  if (!reply && !job.auth_error.empty()) {
-    return job.machine.Abort(fmt::format("the target refuses AUTH: {}", job.auth_error), false);
-  }
+  if (!reply && !job.login_error.empty()) return job.machine.Abort(job.login_error, false);
   if (!reply) return job.machine.Abort("the target cannot be reached", false);
   if (reply->IsError()) {
     return job.machine.Abort(fmt::format("the target refuses: {}", reply->text), false);

@@ -63,7 +63,7 @@ class SlotExports {
     Instant report_at = Instant::Never();
     bool holds = false;
     bool established = false;
-    std::string auth_error = {};
+    std::string login_error = {};
     cluster::NodeId connected_to;
     RespClient client;  // to the target
     WaitQueue answered;

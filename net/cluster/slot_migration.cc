@@ -22,8 +22,11 @@ using cluster::NodeId;
 using cluster::SlotSet;
 
 SlotMigrations::SlotMigrations(Node& node, Replication& replication, TlsEndpoint& tls,
-                               SlotMigrationHost& host)
-    : ground_(node, replication, host, *this), exports_(ground_, tls), imports_(ground_) {
+                               PeerDirectory& peers, SlotMigrationHost& host)
+    : ground_(node, replication, peers, host, *this),
+      exports_(ground_, tls),
+      imports_(ground_),
+      key_moves_(ground_, tls) {
   node.ListenToJournal(this);
 }
 
@@ -41,7 +44,7 @@ bool SlotMigrations::Run(const ClusterCall& call) {
       Cancel(call);
       return true;
     case ClusterOrder::kSyncSlots:
-      imports_.OnSync(call);
+      if (!key_discards_.Run(call)) imports_.OnSync(call);
       return true;
     default:
       return false;

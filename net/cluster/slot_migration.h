@@ -9,6 +9,8 @@
 #include <vector>
 
 #include "engine/node/journal.h"
+#include "net/cluster/key_discards.h"
+#include "net/cluster/key_moves.h"
 #include "net/cluster/slot_export.h"
 #include "net/cluster/slot_import.h"
 
@@ -16,7 +18,8 @@ namespace norn::net {
 
 class SlotMigrations : private JournalListener, private MigrationList {
  public:
-  SlotMigrations(Node& node, Replication& replication, TlsEndpoint& tls, SlotMigrationHost& host);
+  SlotMigrations(Node& node, Replication& replication, TlsEndpoint& tls, PeerDirectory& peers,
+                 SlotMigrationHost& host);
   ~SlotMigrations() override;
 
   // MIGRATESLOTS, GETSLOTMIGRATIONS, CANCELSLOTMIGRATIONS, SYNCSLOTS: exactly one reply. False: another subcommand. Requires: a
@@ -27,6 +30,8 @@ class SlotMigrations : private JournalListener, private MigrationList {
   bool Busy(const cluster::SlotSet& slots) const override;
   SlotImports& imports() { return imports_; }
   const SlotImports& imports() const { return imports_; }
+  KeyMoves& key_moves() { return key_moves_; }
+  KeyDiscards& key_discards() { return key_discards_; }
   // The lines of INFO about migrations. Never parks.
   std::string Info() const;
   // No more steps.
@@ -53,6 +58,8 @@ class SlotMigrations : private JournalListener, private MigrationList {
   MigrationGround ground_;
   SlotExports exports_;
   SlotImports imports_;
+  KeyMoves key_moves_;
+  KeyDiscards key_discards_{ground_};
   bool journaling_ = false;
   bool watching_ = false;  // journaling_ is being changed
   Instant rejoin_from_;    // not before

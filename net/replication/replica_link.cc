@@ -193,8 +193,6 @@ bool ReplicaLink::JudgeFailover(const Handshake::Action& action, Course* course)
 HandshakeFacts ReplicaLink::Facts() {
   const config::Options& o = options();
   HandshakeFacts facts;
-  facts.user = o.primaryuser;
-  facts.password = o.primaryauth;
   // The port on which this node would serve replicas of its own.
   const bool tls = o.tls_replication && o.tls_port != 0;
   facts.listening_port = o.replica_announce_port != 0 ? o.replica_announce_port
@@ -212,8 +210,10 @@ Handshake::Action ReplicaLink::Talk(Link& link, Handshake handshake) {
   Handshake::Action action = handshake.Begin();
   bool answered = false;
   for (;;) {
-    if (action.verdict == Handshake::Verdict::kSend && handshake.asks_for_data()) {
-      if (const auto why = CheckIdentity(link)) return {Handshake::Verdict::kFailed, *why, -1};
+    if (action.verdict == Handshake::Verdict::kSend && handshake.needs_login()) {
+      if (const auto why = LogInAs(link, NodeCredentials(options()))) {
+        return {Handshake::Verdict::kFailed, *why, -1};
+      }
     }
     if (action.verdict == Handshake::Verdict::kSend && !Send(link, action.text)) {
       return {Handshake::Verdict::kFailed, "the connection was lost", -1};
@@ -232,26 +232,29 @@ Handshake::Action ReplicaLink::Talk(Link& link, Handshake handshake) {
   }
 }
 
-std::optional<std::string> ReplicaLink::CheckIdentity(Link& link) {
-  if (!expected_) return std::nullopt;
-  if (!Send(link, RespCommand({"CLUSTER", "MYID"}))) return "the connection was lost";
-  std::optional<std::string> line = link.reader.ReadLine();
-  const bool has_id = line && line->starts_with('$');
-  if (has_id) line = link.reader.ReadLine();
-  if (!line) return std::string(link.reader.error());
-  if (has_id && *line == expected_->id) return std::nullopt;
-  constexpr size_t kShownBytesMax = 128;
-  const std::string answer = QuoteWord(std::string_view(*line).substr(0, kShownBytesMax));
-  const bool may_not_ask = line->starts_with("-NOPERM") || line->starts_with("-ERR unknown");
-  if (may_not_ask && expected_->is_on_bus_at(status_.host)) {
-    log().Warning(
-        "The primary does not tell its node id ({}): relying on the cluster bus, which has node {} "
-        "at that address. Allow CLUSTER MYID for primaryuser.",
-        answer, expected_->id);
-    return std::nullopt;
+std::optional<std::string> ReplicaLink::LogInAs(Link& link, Credentials credentials) {
+  Login login{.credentials = std::move(credentials), .node = expected_};
+  if (login.node) login.node->ip = status_.host;
+  const auto exchange = [&](std::span<const std::string_view> args) -> std::optional<Reply> {
+    if (!Send(link, RespCommand({args.begin(), args.end()}))) return std::nullopt;
+    std::optional<std::string> line = link.reader.ReadLine();
+    const bool bulk = line && line->starts_with('$');
+    if (bulk) line = link.reader.ReadLine();
+    if (!line) return std::nullopt;
+    Reply reply;
+    reply.type = !bulk && line->starts_with('-') ? ReplyType::kError : ReplyType::kSimple;
+    reply.text = line->substr(bulk || line->empty() ? 0 : 1);
+    return reply;
+  };
+  const absl::Status status = LogIn(login, exchange);
+  if (status.ok()) return std::nullopt;
+  if (absl::IsUnauthenticated(status)) {
+    return fmt::format("Unable to AUTH to PRIMARY: -{}", MessageOf(status));
   }
-  return fmt::format("the server at {}:{} is not known to be node {}: CLUSTER MYID gives {}",
-                     status_.host, status_.port, expected_->id, answer);
+  if (!absl::IsUnavailable(status)) {
+    return fmt::format("at {}:{}, {}", status_.host, status_.port, MessageOf(status));
+  }
+  return link.reader.error().empty() ? "the connection was lost" : link.reader.error();
 }
 
 // ---- the stream ----

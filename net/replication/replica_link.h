@@ -18,6 +18,7 @@
 #include "engine/replication/missed_write.h"
 #include "engine/replication/primary.h"
 #include "engine/replication/replica.h"
+#include "net/peer/login.h"
 #include "net/replication/link_reader.h"
 #include "net/replication/sync_replication.h"
 #include "net/wire/output.h"
@@ -40,13 +41,6 @@ class LinkOwner {
   virtual void OnFailoverAnswer(std::string_view refusal) = 0;
 };
 
-// In a cluster: the node that the link must reach, whichever server has its address.
-struct ExpectedPrimary {
-  std::string id;
-  // Tells whether the cluster bus reaches that node at this host now. Never parks.
-  std::function<bool(std::string_view host)> is_on_bus_at;
-};
-
 class ReplicaLink {
  public:
   ReplicaLink(Node& node, ReplicationHost& host, PrimaryStream& stream, SyncReplication& sync,
@@ -54,8 +48,16 @@ class ReplicaLink {
 
   // Begins. `failover`: asks the target to take over. Requires: not following.
   void Follow(std::string host, int64_t port, bool failover);
-  // Holds for every connection that is made from now on.
-  void Expect(ExpectedPrimary primary) { expected_ = std::move(primary); }
+  // In a cluster: the node that every later connection must reach, whichever server has its address.
+  void Expect(PeerDirectory& directory, std::string id) {
+    expected_ = ExpectedNode{.directory = &directory, .id = std::move(id)};
+  }
+  // `listener` is called at the moment when a full copy replaces the data, and must not park.
+  void SetCopyListener(std::function<void(const LoadedSnapshot&)> listener) {
+    on_copy_ = std::move(listener);
+  }
+  // Counts how often a link began to apply the stream.
+  uint64_t streams() const { return streams_; }
   // Ends, with the last command of the stream applied and counted. Parks. Idempotent.
   void Stop();
 
@@ -104,8 +106,8 @@ class ReplicaLink {
   bool JudgeFailover(const Handshake::Action& action, Course* course);
   HandshakeFacts Facts();
   Handshake::Action Talk(Link& link, Handshake handshake);
-  // Asks the server which node it is. Returns why no data may be taken from it. Requires: logged in.
-  std::optional<std::string> CheckIdentity(Link& link);
+  // Returns why no data may be taken from the server.
+  std::optional<std::string> LogInAs(Link& link, Credentials credentials);
   bool LoadCopy(Link& link, std::string primary_id, StreamOffset offset);
   bool LoadDualChannel(Link& link);
   void GatherStream(Link& link, const bool& gathering);
@@ -141,7 +143,8 @@ class ReplicaLink {
   TlsEndpoint& tls_;
   LinkOwner& owner_;
   LinkStatus status_;
-  std::optional<ExpectedPrimary> expected_;
+  std::optional<ExpectedNode> expected_;
+  std::function<void(const LoadedSnapshot&)> on_copy_;
   uint64_t generation_ = 0;
   uint64_t link_generation_ = 0;  // in which the main link was made
   uint64_t received_bytes_ = 0;

@@ -81,6 +81,7 @@ bool ReplicaLink::LoadFrom(Link& link, const std::string& primary_id, StreamOffs
   WatchedSource watched(*std::move(source), *this);
   const auto at_swap = [&](const LoadedSnapshot& loaded) {
     owner_.OnHistoryChanged();
+    if (on_copy_) on_copy_(loaded);
     const int64_t db = stream_db >= 0 ? stream_db : std::max<int64_t>(loaded.stream_db, 0);
     const DbIndex selected{static_cast<uint32_t>(db)};
     if (NORN_PLANTED("B45") && &link == copy_link_) {
@@ -186,13 +187,13 @@ void ReplicaLink::GatherStream(Link& link, const bool& gathering) {
 }
 
 bool ReplicaLink::OpenCopyChannel(Link& copy, std::string* end_offset_line) {
-  const config::Options& o = options();
-  std::vector<std::vector<std::string>> commands;
-  if (!o.primaryauth.empty()) {
-    commands.push_back({"AUTH", o.primaryauth});
-    const bool named = !o.primaryuser.empty() && !NORN_PLANTED("channel-user");
-    if (named) commands[0].insert(commands[0].begin() + 1, o.primaryuser);
+  Credentials credentials = NodeCredentials(options());
+  if (NORN_PLANTED("channel-user")) credentials.user.clear();
+  if (const std::optional<std::string> why = LogInAs(copy, std::move(credentials))) {
+    log().Warning("The snapshot connection is not used: {}", *why);
+    return false;
   }
+  std::vector<std::vector<std::string>> commands;
   commands.push_back({"REPLCONF", "capa", "eof", "rdb-only", "1", "rdb-channel", "1",
                       "listening-port", std::to_string(Facts().listening_port)});
   // Told on this connection too: the primary chooses the copy's format by it (B47).
@@ -208,10 +209,6 @@ bool ReplicaLink::OpenCopyChannel(Link& copy, std::string* end_offset_line) {
       log().Warning("The primary refused the snapshot connection: {}", *reply);
       return false;
     }
-  }
-  if (const std::optional<std::string> why = CheckIdentity(copy)) {
-    log().Warning("The snapshot connection is not used: {}", *why);
-    return false;
   }
   if (!Send(copy, RespCommand({"SYNC"}))) return false;
   status_.state = LinkState::kTransfer;

@@ -62,7 +62,11 @@ class Replication : public ReplicationControl, private LinkOwner {
   DataPosition Position();
   // Park. Nothing happens when it is so already.
   void FollowOfShard(const std::string& host, int64_t port) { ChangeRole(host, port, kCluster); }
-  void ExpectPrimary(ExpectedPrimary primary) { link_.Expect(std::move(primary)); }
+  void ExpectPrimary(PeerDirectory& peers, std::string id) { link_.Expect(peers, std::move(id)); }
+  void SetCopyListener(std::function<void(const LoadedSnapshot&)> listener) {
+    link_.SetCopyListener(std::move(listener));
+  }
+  uint64_t streams_followed() const { return link_.streams(); }
   void BecomePrimaryOfShard() { ChangeRole("", 0, kCluster); }
   // Whom Start follows, by an earlier life's word, where `replicaof` names nobody: so that the history of the data that is loaded
   // goes on as a replica's. Before the data is read.

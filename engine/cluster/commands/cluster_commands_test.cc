@@ -424,6 +424,13 @@ TEST_F(ClusterCommands, ALateSetSlotForAReplacedPrimaryMeansItsSuccessor) {
   EXPECT_EQ(OwnerOf(7), Node(4));
 }
 
+TEST_F(ClusterCommands, AReplicaOpensASlotTowardsANodeThatItDoesNotKnowYet) {
+  StartReplica();
+  session_.from_primary = true;
+  EXPECT_EQ(Run("SETSLOT 9000 IMPORTING " + IdText(9)), "+OK");
+  EXPECT_EQ(member_->slots().importing().at(SlotId{9000}), Node(9));
+}
+
 TEST_F(ClusterCommands, ALateGrantToItsNewPrimaryOpensNoSlotAtAReplica) {
   StartReplica();
   member_.Do(input::GiveUp{.slots = SlotSet::OfRange(Range(7, 7)), .to = Node(2), .now = now_});

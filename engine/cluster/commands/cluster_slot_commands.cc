@@ -97,7 +97,7 @@ struct SetSlotWords {
   enum class Action : uint8_t { kMigrating, kImporting, kStable, kNode };
   SlotId slot;
   Action action = Action::kStable;
-  const ClusterNode* node = nullptr;  // null for kStable
+  NodeId node = {};  // empty for kStable
   Duration timeout = kSetSlotTimeout;
 };
 
@@ -106,22 +106,26 @@ const ClusterNode* PrimaryHere(const Topology& view) {
   return view.self().is_primary() ? &view.self() : view.Find(view.self().primary);
 }
 
-// The primary named at word 4. Null, with the error written: it is none.
-const ClusterNode* TargetAt(const ClusterCall& call, std::string_view unknown_text) {
+// The primary named at word 4. Empty, with the error written: it is none.
+NodeId TargetAt(const ClusterCall& call, std::string_view unknown_text, bool opens) {
+  const Topology& view = call.member->view();
   const std::optional<NodeId> id = NodeId::Parse(call.words[4]);
-  const ClusterNode* node = id ? call.member->view().Find(*id) : nullptr;
+  // A replica may read the order after that node was replaced, or before it has heard of that node.
+  const NodeId named =
+      id && call.session.from_primary ? view.LeaderOfShardOf(*id) : id.value_or(NodeId());
+  if (id && call.session.from_primary && opens) return named;
+  const ClusterNode* node = id ? view.Find(named) : nullptr;
   if (node == nullptr) {
     call.reply.Error(fmt::format("ERR {} {}", unknown_text, UpToNul(call.words[4])));
-    return nullptr;
+    return {};
   }
   if (!node->is_primary()) {
     call.reply.Error("ERR Target node is not a master");
-    return nullptr;
+    return {};
   }
-  // A replica may read the order after that primary has failed and been replaced.
   const ClusterNode* const successor =
-      call.session.from_primary ? call.member->view().PrimaryOfShard(node->shard) : nullptr;
-  return successor != nullptr ? successor : node;
+      call.session.from_primary ? view.PrimaryOfShard(node->shard) : nullptr;
+  return successor != nullptr ? successor->id : node->id;
 }
 
 // The option TIMEOUT. False: the error is written.
@@ -164,15 +168,15 @@ bool MayOpen(const ClusterCall& call, SetSlotWords& words) {
                     words.slot.value));
     return false;
   }
-  words.node = TargetAt(call, "I don't know about node");
-  return words.node != nullptr;
+  words.node = TargetAt(call, "I don't know about node", /*opens=*/true);
+  return !words.node.empty();
 }
 
 bool MayAssign(const ClusterCall& call, SetSlotWords& words) {
   const Topology& view = call.member->view();
-  words.node = TargetAt(call, "Unknown node");
-  if (words.node == nullptr) return false;
-  const bool leaves = view.OwnerOf(words.slot) == &view.self() && words.node != &view.self();
+  words.node = TargetAt(call, "Unknown node", /*opens=*/false);
+  if (words.node.empty()) return false;
+  const bool leaves = view.OwnerOf(words.slot) == &view.self() && words.node != view.self().id;
   if (!leaves || call.host.KeysInSlot(words.slot, std::nullopt) == 0) return true;
   call.reply.Error(
       fmt::format("ERR Can't assign hashslot {} to a different node while I still hold keys for "
@@ -184,7 +188,7 @@ bool MayAssign(const ClusterCall& call, SetSlotWords& words) {
 // Tells whether the order would bring the slot to a witness.
 bool GoesToWitness(const Topology& view, const SetSlotWords& words) {
   const ClusterNode* const taker =
-      words.action == SetSlotWords::Action::kImporting ? &view.self() : words.node;
+      words.action == SetSlotWords::Action::kImporting ? &view.self() : view.Find(words.node);
   return taker != nullptr && taker->told.witness && view.OwnerOf(words.slot) != taker;
 }
 
@@ -295,17 +299,17 @@ void SetSlot(const ClusterCall& call) {
   switch (words->action) {
     case SetSlotWords::Action::kMigrating:
       call.member.Do(
-          input::SetMigrating{.slot = words->slot, .to = words->node->id, .answer = call.answer});
+          input::SetMigrating{.slot = words->slot, .to = words->node, .answer = call.answer});
       break;
     case SetSlotWords::Action::kImporting:
       call.member.Do(
-          input::SetImporting{.slot = words->slot, .from = words->node->id, .answer = call.answer});
+          input::SetImporting{.slot = words->slot, .from = words->node, .answer = call.answer});
       break;
     case SetSlotWords::Action::kStable:
       call.member.Do(input::SetStable{.slot = words->slot, .answer = call.answer});
       break;
     case SetSlotWords::Action::kNode:
-      Assign(call, words->slot, words->node->id);
+      Assign(call, words->slot, words->node);
       break;
   }
   call.reply.Ok();

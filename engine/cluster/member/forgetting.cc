@@ -5,10 +5,24 @@
 #include "engine/base/check.h"
 
 namespace norn::cluster {
+namespace {
+
+// Returns another member of the shard of `node`, a primary if there is one; or its own id.
+NodeId OtherMemberOfShard(const Topology& view, const ClusterNode& node) {
+  NodeId other = node.id;
+  if (node.shard == view.self().shard) return other;
+  for (const ClusterNode* member : view.MembersOf(node.shard)) {
+    if (member != &node && (other == node.id || member->is_primary())) other = member->id;
+  }
+  return other;
+}
+
+}  // namespace
 
 bool Forgetting::Remove(const NodeId& id, Instant now) {
   const ClusterNode* node = ground_.view->Find(id);
   const uint32_t seat = node == nullptr ? 0 : node->seat;
+  const NodeId heir = node == nullptr ? id : OtherMemberOfShard(*ground_.view, *node);
   if (!ground_.view->Forget(id, now)) return false;
   ground_.Note(member_action::Log::Level::kNotice,
                fmt::format("Node {} was removed from the cluster.", id.view()));
@@ -16,6 +30,8 @@ bool Forgetting::Remove(const NodeId& id, Instant now) {
   peers_.Forget(id, seat, now);
   ground_.detector->Forget(seat);
   ground_.election->OnForgotten(id);
+  open_slots_.Rename([this](SlotId slot) { return ground_.view->OwnShardHas(slot); },
+                     [&](const NodeId& other) { return other == id ? heir : other; });
   const auto is_with = [&](SlotId, const NodeId& other) { return other == id; };
   open_slots_.EndMigratingIf(is_with);
   open_slots_.EndImportingIf(is_with);

@@ -146,7 +146,6 @@ void Member::SetOptions(const MemberOptions& options, Instant now) {
 // ---- steps ----
 
 void Member::Step(const DataFacts& data, Instant now, WallTime wall) {
-  if (data.synced_since && !ground_.data.synced_since) reactions_.OnSynced();
   ground_.data = data;
   ground_.wall = wall;
   failover_log_.NotePause(now);

@@ -148,5 +148,38 @@ TEST(Member, AReplicaThatHearsItsPrimaryClaimWhatWasGivenUpSendsNobodyAway) {
   EXPECT_EQ(room.Of(4).slots().migrating(), (OpenSlots::Others{{SlotId{20}, Node(3)}}));
 }
 
+TEST(Member, AnOpenSlotFollowsTheLeaderOfItsOtherEnd) {
+  MemberRoom room(6);
+  room.Form(3);  // 5 follows 2
+  room.Of(1).slots().SetMigrating(SlotId{20}, Node(2));
+  room.Of(3).slots().SetImporting(SlotId{8000}, Node(2));
+  room.Run(2000);
+  room.Stop(2);
+  ASSERT_TRUE(room.RunUntil(4000, [&] { return room.CanWrite(5); }));
+  room.Run(500);
+  EXPECT_EQ(room.Of(1).slots().migrating(), (OpenSlots::Others{{SlotId{20}, Node(5)}}));
+  EXPECT_EQ(room.Of(3).slots().importing(), (OpenSlots::Others{{SlotId{8000}, Node(5)}}));
+}
+
+TEST(Member, AnOpenSlotOutlivesTheForgottenNodeAtItsOtherEnd) {
+  MemberRoom room(6);
+  room.Form(3);  // 5 follows 2
+  room.Of(1).slots().SetMigrating(SlotId{20}, Node(2));
+  room.Of(1).Forget(Node(2), room.now());
+  EXPECT_EQ(room.Of(1).slots().migrating(), (OpenSlots::Others{{SlotId{20}, Node(5)}}));
+}
+
+TEST(Member, AReplacedPrimaryKeepsTheOpenSlotsOfItsShard) {
+  MemberRoom room(6);
+  room.Form(3);  // 4 follows 1
+  room.Of(1).slots().SetMigrating(SlotId{20}, Node(2));
+  room.Run(2000);
+  room.Stop(1);
+  ASSERT_TRUE(room.RunUntil(4000, [&] { return room.CanWrite(4); }));
+  room.StartAgain(1);
+  ASSERT_TRUE(room.RunUntil(4000, [&] { return room.Of(1).view().self().primary == Node(4); }));
+  EXPECT_EQ(room.Of(1).slots().migrating(), (OpenSlots::Others{{SlotId{20}, Node(2)}}));
+}
+
 }  // namespace
 }  // namespace norn::cluster

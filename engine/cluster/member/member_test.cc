@@ -487,7 +487,7 @@ TEST(Member, AReplicaRemembersWhatWasGivenUpThroughAFailover) {
   }
 }
 
-TEST(Member, ARestartedReplicaKeepsImportsUntilItsPrimaryCanTellThem) {
+TEST(Member, ARestartedReplicaKeepsImportsAlsoWhenItHasLinkedAgain) {
   MemberRoom room(6);
   room.Form(3);   // 4 follows 1
   room.Run(100);  // it notices that it has synchronised
@@ -500,7 +500,7 @@ TEST(Member, ARestartedReplicaKeepsImportsUntilItsPrimaryCanTellThem) {
   EXPECT_EQ(room.Of(4).slots().importing().size(), 1u);
   room.PlaceOf(4).data.synced_since = true;
   room.Run(100);
-  EXPECT_TRUE(room.Of(4).slots().importing().empty());
+  EXPECT_EQ(room.Of(4).slots().importing().size(), 1u);
 }
 
 // A replica may have been cut off while the target became a primary.

@@ -1,6 +1,8 @@
 #pragma once
 // The slots of this node that are on their way: to another node, or from one (CLUSTER SETSLOT, and those given up in one piece).
 //
+// The other end is a shard. It is named by the node that leads it, as nodes.conf and CLUSTER NODES have no other way.
+//
 // Pure; knows no owners: whether a slot is still this node's is the topology's business.
 
 #include <algorithm>
@@ -36,6 +38,22 @@ class OpenSlots {
   template <typename Came>
   void EndImportingIf(Came came) {
     std::erase_if(importing_, [&](const auto& open) { return came(open.first, open.second); });
+  }
+  // Names each other end by `name_of(node)`, but of migrating slots only those that `is_kept(slot)`: a slot that was given up in one
+  // piece went to that very node. Returns true if a name changed.
+  template <typename IsKept, typename NameOf>
+  bool Rename(IsKept is_kept, NameOf name_of) {
+    bool changed = false;
+    const auto rename = [&](NodeId& other) {
+      const NodeId name = name_of(other);
+      changed |= name != other;
+      other = name;
+    };
+    for (auto& [slot, to] : migrating_) {
+      if (is_kept(slot)) rename(to);
+    }
+    for (auto& [slot, from] : importing_) rename(from);
+    return changed;
   }
   void EndAllImporting() { importing_.clear(); }
   void Clear() {

@@ -52,7 +52,16 @@ void Reactions::Apply(const TopologyEffects& effects, Instant now) {
     ground_.election->OnFollow();
     Follow(effects.follow->same_shard);
   }
+  if (effects.changed) NameLeadersOfOpenSlots();
   if (effects.tell_everyone) speaker_.TellEveryone(now);
+}
+
+// A replaced node may be forgotten or join another shard; the keys stay in its old one.
+void Reactions::NameLeadersOfOpenSlots() {
+  const Topology& view = *ground_.view;
+  const auto is_kept = [&](SlotId slot) { return view.OwnShardHas(slot); };
+  const auto leader = [&](const NodeId& other) { return view.LeaderOfShardOf(other); };
+  if (open_slots_.Rename(is_kept, leader)) ground_.Changed(false);
 }
 
 // Tells when the outage began, for a node that was cut off or stood still.
@@ -125,9 +134,10 @@ void Reactions::Follow(bool same_shard) {
   // What the shard gave up may not have been taken: whoever leads it next has to ask (slot_migration.h, G3), and that may be this node.
   open_slots_.EndMigratingIf([&](SlotId slot, const NodeId& to) {
     const ClusterNode* const owner = ground_.view->OwnerOf(slot);
-    return !same_shard || owner == nullptr || owner->id != to;
+    const bool given_up = owner != nullptr && owner->id == to;
+    return !same_shard || !(given_up || ground_.view->OwnShardHas(slot));
   });
-  // Within the shard imports stay until OnSynced: elected before that, this node would delete the imported keys.
+  // Open slots are the shard's: elected without them, this node would delete imported keys, and deny that moved ones exist.
   if (!same_shard) open_slots_.EndAllImporting();
   ground_.lineage.OnFollow(same_shard || NORN_PLANTED("B01"));
   ground_.data.synced_since = false;  // until replication says so of this primary
@@ -145,12 +155,6 @@ void Reactions::ConnectToPrimary(bool same_shard) {
                                    .port = primary->endpoint.port,
                                    .tls_port = primary->endpoint.tls_port,
                                    .same_shard = same_shard});
-}
-
-void Reactions::OnSynced() {
-  if (ground_.self().is_primary() || open_slots_.importing().empty()) return;
-  open_slots_.EndAllImporting();
-  ground_.Changed(false);
 }
 
 void Reactions::PingAll(const std::vector<const ClusterNode*>& nodes, Instant now) {

@@ -29,8 +29,6 @@ class Reactions {
   void Follow(bool same_shard);
   // Only its link: one that is up stays, one that waits for an order begins again.
   void ConnectToPrimary(bool same_shard);
-  // Forgets the imports from before this link to the primary, which tells anew those that are still open.
-  void OnSynced();
   // Keys of slots that went to others: the word of their going may have come before that of their deletion.
   void DropForeignSlots();
   // OnWritesHeld of member.h, whose facts are there already.
@@ -44,6 +42,7 @@ class Reactions {
  private:
   friend struct StateFields;
   std::string SilenceText(const NodeId& id, Instant now) const;
+  void NameLeadersOfOpenSlots();
   void PingAll(const std::vector<const ClusterNode*>& nodes, Instant now);
   void OnPromoted(const election_action::Promoted& promoted, Instant now);
   void TellOffset(const NodeId& to, Instant now);

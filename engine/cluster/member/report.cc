@@ -11,17 +11,6 @@
 #include "engine/cluster/member/shown_node.h"
 
 namespace norn::cluster {
-namespace {
-
-// Keys that went to a node are in its shard, whichever member leads that now.
-const NodeId& LeaderOfTarget(const Topology& view, const NodeId& target) {
-  const ClusterNode* const named = view.Find(target);
-  if (named == nullptr || named->shard == view.self().shard) return target;
-  const ClusterNode* const leader = view.PrimaryOfShard(named->shard);
-  return leader != nullptr ? leader->id : target;
-}
-
-}  // namespace
 
 NodeLine MemberReport::LineOf(const ClusterNode& node) const {
   NodeLine line{.id = node.id,
@@ -177,7 +166,7 @@ SlotRoutes MemberReport::Routes() const {
   if (self.owns_slots()) routes.self = index_of(self.id);
   if (!self.is_primary()) routes.primary = index_of(self.primary);
   for (const auto& [slot, to] : slots_.migrating()) {
-    routes.migrating[slot] = index_of(LeaderOfTarget(*ground_.view, to));
+    routes.migrating[slot] = index_of(ground_.view->LeaderOfShardOf(to));
   }
   for (const auto& [slot, from] : slots_.importing()) {
     routes.importing[slot] = index_of(from);

@@ -45,6 +45,8 @@ struct SlotRoutes {
   // Open slots (SETSLOT) of this node, as a primary; of its primary, as a replica that was told.
   std::map<SlotId, RouteIndex> migrating = {};
   std::map<SlotId, RouteIndex> importing = {};
+  // Of `migrating`: those that were open before this node began to lead, each with a number that differs from one time to the next.
+  std::map<SlotId, uint64_t> inherited = {};
   // Clients of these wait: this primary is handing them over, or has just got or opened them and its file does not say so yet.
   SlotSet held = {};
 

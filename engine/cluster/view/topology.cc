@@ -75,6 +75,23 @@ const ClusterNode* Topology::PrimaryOfShard(const ClusterShardId& shard) const {
   return best;
 }
 
+NodeId Topology::LeaderOfShardOf(const NodeId& member) const {
+  const ClusterNode* const named = Find(member);
+  if (named == nullptr || named->shard == self().shard) return member;
+  if (const ClusterNode* owner = PrimaryOfShard(named->shard)) return owner->id;
+  const ClusterNode* best = named->is_primary() ? named : nullptr;
+  for (const ClusterNode* node : MembersOf(named->shard)) {
+    if (!node->is_primary()) continue;
+    if (best == nullptr || node->config_epoch > best->config_epoch) best = node;
+  }
+  return best != nullptr ? best->id : member;
+}
+
+bool Topology::OwnShardHas(SlotId slot) const {
+  const ClusterNode* const owner = OwnerOf(slot);
+  return owner != nullptr && (owner->shard == self().shard || owner->id == self().primary);
+}
+
 const std::vector<const ClusterNode*>& Topology::MembersOf(const ClusterShardId& shard) const {
   static const std::vector<const ClusterNode*> kNone;
   const auto found = shards_.find(shard);

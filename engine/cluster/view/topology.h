@@ -162,6 +162,10 @@ class Topology {
   }
   // The primary that owns slots in this shard, the greatest epoch's; null: none.
   const ClusterNode* PrimaryOfShard(const ClusterShardId& shard) const;
+  // Returns the node that leads the shard of `member`, also a shard without slots. Returns `member` if it is unknown or of this
+  // node's shard, or if its shard has no primary.
+  NodeId LeaderOfShardOf(const NodeId& member) const;
+  bool OwnShardHas(SlotId slot) const;
 
   // What an UPDATE about it tells: without the slots that it stopped claiming itself.
   SlotSet SlotsToTell(const ClusterNode& node) const;

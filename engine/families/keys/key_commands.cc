@@ -185,7 +185,6 @@ void RepeatRestore(CommandContext& c, const Key& key, const RestoreOptions& opti
 
 struct MigrateOptions {
   MigrationRequest request;
-  bool copy = false;
   std::vector<std::string_view> keys;
 };
 
@@ -196,7 +195,7 @@ bool ReadMigrateWords(CommandContext& c, MigrateOptions* options) {
   for (size_t at = 6; at < c.count(); ++at) {
     const size_t left = c.count() - at - 1;
     if (WordIs(c.word(at), "copy")) {
-      options->copy = true;
+      options->request.copy = true;
     } else if (WordIs(c.word(at), "replace")) {
       options->request.replace = true;
     } else if (WordIs(c.word(at), "auth") && left >= 1) {
@@ -311,6 +310,11 @@ void Restore(CommandContext& c) {
   const std::optional<RestoreOptions> options = ReadRestoreOptions(c);
   if (!options) return;
   const Key key = c.KeyAt(1);
+  const bool moves = c.spec->Has(kAsking) && c.options.cluster_enabled && !c.session.from_primary;
+  if (moves && !c.node.migration().AdmitKey(KeySlot(key.bytes), c.session.id)) {
+    c.session.close_after_reply = true;
+    return c.reply.Error(kMoveOvertaken);
+  }
   Db& db = c.DbFor(key);
   if (!options->replace && db.FindForWrite(key, c.moment)) return c.reply.Error(kBusyKey);
   const std::optional<int64_t> deadline_ms = ReadDeadline(c, options->absolute);
@@ -365,7 +369,7 @@ void Migrate(CommandContext& c) {
   std::vector<std::string_view> gone = {"DEL"};
   for (size_t i = 0; i < request.keys.size(); ++i) {
     const Key key = c.keys.MakeKey(request.keys[i].key);
-    if (!result.arrived[i] || options->copy) {
+    if (!result.arrived[i] || request.copy) {
       c.keys.ShardFor(key).NoteDuplicateIn(KeySlot(key.bytes));
       continue;
     }

@@ -33,10 +33,11 @@ absl::StatusOr<Catalog> CatalogOf(const Ledger& ledger, const Catalog& before) {
   return catalog;
 }
 
-Coordinator::Coordinator(env::Env& env, SearchControl& control)
+Coordinator::Coordinator(env::Env& env, SearchControl& control, bool durable)
     : env_(env),
       control_(control),
       links_(*control.links()),
+      durable_(durable),
       catalog_(control.CurrentCatalog(HeldTokens::kNone)) {}
 
 // ---- definitions ----
@@ -59,7 +60,7 @@ Coordinator::Statuses Coordinator::Exchange(const std::vector<std::string>& node
                                             const std::vector<std::string>& args) {
   std::vector<SearchLinks::Call> calls;
   calls.reserve(nodes.size());
-  for (const std::string& node : nodes) calls.push_back({node, args});
+  for (const std::string& node : nodes) calls.push_back({node, args, 0, durable_});
   const auto replies = links_.Send(std::move(calls), env_.clock().Now() + kDefinitionsTimeout);
   Statuses statuses;
   for (size_t i = 0; i < nodes.size(); ++i) {
@@ -198,8 +199,10 @@ class Coordinator::Gathering {
     const bool purges = question_.kind == PartRequest::Kind::kPurge;
     std::vector<SearchLinks::Call> calls;
     for (const auto& [node, request] : requests) {
-      calls.push_back(
-          {node, {purges ? "FT._PURGE" : "FT._PART", request.Encode()}, purges ? request.db : 0});
+      calls.push_back({node,
+                       {purges ? "FT._PURGE" : "FT._PART", request.Encode()},
+                       purges ? request.db : 0,
+                       coordinator_.durable_});
       for (const std::string_view arg : question_.args) calls.back().args.emplace_back(arg);
     }
     const auto replies = coordinator_.links_.Send(std::move(calls), question_.deadline);

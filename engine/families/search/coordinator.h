@@ -31,8 +31,8 @@ namespace norn::search {
 
 class Coordinator {
  public:
-  // Requires control.links().
-  Coordinator(env::Env& env, SearchControl& control);
+  // Requires control.links(). `durable`: as in SearchLinks::Call.
+  Coordinator(env::Env& env, SearchControl& control, bool durable = false);
 
   // The node's own, merged with what other nodes have told this coordinator.
   const std::shared_ptr<const Catalog>& catalog() const { return catalog_; }
@@ -80,6 +80,7 @@ class Coordinator {
   env::Env& env_;
   SearchControl& control_;
   SearchLinks& links_;
+  const bool durable_;
   std::shared_ptr<const Catalog> catalog_;
 };
 

@@ -14,6 +14,7 @@
 #include "engine/families/search/key_reader.h"
 #include "engine/fiber/side_stack.h"
 #include "engine/search/args.h"
+#include "engine/session/client_registry.h"
 
 namespace norn::search {
 namespace {
@@ -107,7 +108,8 @@ std::optional<Indexes> NeedIndexes(CommandContext& c, Freshness freshness) {
     ReplyError(c, NotInTransaction());
     return std::nullopt;
   }
-  const auto cluster = std::make_shared<Coordinator>(c.node.env(), *control);
+  const auto cluster =
+      std::make_shared<Coordinator>(c.node.env(), *control, AsksForCommits(c.session));
   const absl::Status status = freshness == Freshness::kOwn ? absl::OkStatus() : cluster->Refresh();
   if (!status.ok() && freshness == Freshness::kAgreed) {
     c.reply.Error(fmt::format("CLUSTERDOWN No index was changed, as {}", MessageOf(status)));

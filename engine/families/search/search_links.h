@@ -42,7 +42,8 @@ class SearchLinks {
   struct Call {
     std::string node;  // may be this one
     std::vector<std::string> args;
-    uint32_t db = 0;  // in which it runs
+    uint32_t db = 0;       // in which it runs
+    bool durable = false;  // for a client that has said CLIENT DURABILITY SYNC
   };
   // Sends all calls at once, and returns the text of each reply. Unavailable: says which node replied an error or nothing.
   virtual std::vector<absl::StatusOr<std::string>> Send(std::vector<Call> calls,

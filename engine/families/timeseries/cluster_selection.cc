@@ -22,6 +22,7 @@
 #include "engine/families/timeseries/series_handlers.h"
 #include "engine/families/timeseries/series_keys.h"
 #include "engine/search/codec.h"
+#include "engine/session/client_registry.h"
 
 namespace norn::timeseries {
 namespace {
@@ -158,7 +159,7 @@ class SelectionGathering {
       std::vector<std::string> args = {"TS._PART", BytesOfSlots(request.slots),
                                        BytesOfSlots(request.invited), std::string(c_.spec->name)};
       args.insert(args.end(), c_.words.begin() + 1, c_.words.end());
-      calls.push_back({node, std::move(args), c_.session.db.value});
+      calls.push_back({node, std::move(args), c_.session.db.value, AsksForCommits(c_.session)});
     }
     const auto replies = links_.Send(std::move(calls), deadline);
     size_t at = 0;

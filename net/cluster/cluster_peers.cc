@@ -1,0 +1,81 @@
+#include "net/cluster/cluster_peers.h"
+
+#include <utility>
+
+#include "net/wire/zero.h"
+
+namespace norn::net {
+namespace {
+
+constexpr Duration kPeerWarningPeriod = Duration::Seconds(60);
+
+}  // namespace
+
+std::optional<PeerNode> ClusterPeers::Find(std::string_view id) {
+  std::optional<PeerNode> peer;
+  AtZero(node_.env().executor(), [&] {
+    if (const cluster::ClusterNode* node = NodeOf(id)) peer = Describe(*node);
+  });
+  return peer;
+}
+
+std::optional<PeerNode> ClusterPeers::FindAt(std::string_view host, int64_t port) {
+  std::optional<PeerNode> peer;
+  AtZero(node_.env().executor(), [&] {
+    if (member_ == nullptr) return;
+    for (const auto& [id, node] : member_->view().nodes()) {
+      if (IsKnownAs(node, host, port) && (!peer || Answers(node))) peer = Describe(node);
+    }
+  });
+  return peer;
+}
+
+bool ClusterPeers::AnswersOnBus(std::string_view id, std::string_view ip) {
+  bool answers = false;
+  AtZero(node_.env().executor(), [&] {
+    const cluster::ClusterNode* const node = NodeOf(id);
+    answers = node != nullptr && Describe(*node).ip == ip && Answers(*node);
+  });
+  return answers;
+}
+
+void ClusterPeers::Warn(std::string text) {
+  AtZero(node_.env().executor(), [&] {
+    const Instant now = node_.env().clock().Now();
+    std::erase_if(warned_at_,
+                  [now](const auto& said) { return now - said.second >= kPeerWarningPeriod; });
+    const auto [said, is_new] = warned_at_.try_emplace(std::move(text), now);
+    if (is_new) node_.state(0).log.Warning("{}", said->first);
+  });
+}
+
+const cluster::ClusterNode* ClusterPeers::NodeOf(std::string_view id) {
+  const std::optional<cluster::NodeId> parsed = cluster::NodeId::Parse(id);
+  return parsed && member_ != nullptr ? member_->view().Find(*parsed) : nullptr;
+}
+
+PeerNode ClusterPeers::Describe(const cluster::ClusterNode& node) {
+  const bool self = &node == &member_->view().self();
+  const cluster::NodeEndpoint& endpoint = self ? member_->options().announced : node.endpoint;
+  return {.id = node.id.str(),
+          .ip = self ? member_->report().ClientIp(node, /*ipv6=*/false) : endpoint.ip,
+          .port = endpoint.port,
+          .tls_port = endpoint.tls_port,
+          .up = node.health == cluster::Health::kUp,
+          .norn = node.told.norn_level > 0};
+}
+
+bool ClusterPeers::IsKnownAs(const cluster::ClusterNode& node, std::string_view host,
+                             int64_t port) {
+  const PeerNode peer = Describe(node);
+  if (host.empty() || port == 0 || (port != peer.port && port != peer.tls_port)) return false;
+  return host == peer.ip || host == node.told.hostname ||
+         host == member_->report().ClientIp(node, /*ipv6=*/false) ||
+         host == member_->report().ClientIp(node, /*ipv6=*/true);
+}
+
+bool ClusterPeers::Answers(const cluster::ClusterNode& node) {
+  return &node == &member_->view().self() || member_->AnswersOnLink(node.id);
+}
+
+}  // namespace norn::net

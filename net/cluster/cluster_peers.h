@@ -1,0 +1,35 @@
+#pragma once
+// Answers the questions of links to other nodes (net/peer/directory.h) from the member's view, which it reads on executor 0.
+
+#include <map>
+#include <string>
+
+#include "engine/cluster/flight/recorded_member.h"
+#include "engine/node/node.h"
+#include "net/peer/directory.h"
+
+namespace norn::net {
+
+class ClusterPeers final : public PeerDirectory {
+ public:
+  // Both outlive it. Until the member has begun, no node is known.
+  ClusterPeers(Node& node, cluster::RecordedMember& member) : node_(node), member_(member) {}
+
+  std::optional<PeerNode> Find(std::string_view id) override;
+  std::optional<PeerNode> FindAt(std::string_view host, int64_t port) override;
+  bool AnswersOnBus(std::string_view id, std::string_view ip) override;
+  void Warn(std::string text) override;
+
+ private:
+  // ---- executor 0 ----
+  const cluster::ClusterNode* NodeOf(std::string_view id);
+  PeerNode Describe(const cluster::ClusterNode& node);
+  bool IsKnownAs(const cluster::ClusterNode& node, std::string_view host, int64_t port);
+  bool Answers(const cluster::ClusterNode& node);
+
+  Node& node_;
+  cluster::RecordedMember& member_;
+  std::map<std::string, Instant> warned_at_;
+};
+
+}  // namespace norn::net

@@ -1,0 +1,271 @@
+#include "net/cluster/key_moves.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/status.h"
+#include "engine/fiber/spawn.h"
+#include "engine/shard/token_set.h"
+#include "net/wire/zero.h"
+
+namespace norn::net {
+namespace {
+
+constexpr size_t kDiscardKeys = 1000;
+constexpr Duration kSettlePatience = Duration::Seconds(2);
+constexpr Duration kSettlePauseMin = Duration::Millis(5);
+constexpr Duration kSettlePauseMax = Duration::Millis(200);
+constexpr Duration kSettleWarnAfter = Duration::Seconds(5);
+
+// M4: asking again does not help.
+bool CannotTakePart(const absl::Status& status) {
+  return absl::IsUnauthenticated(status) || absl::IsUnimplemented(status);
+}
+
+}  // namespace
+
+// One try to settle a slot.
+struct KeyMoves::Attempt {
+  SlotId slot;
+  bool holds_token = false;
+  Duration patience = {};
+  std::vector<Credentials> credentials = {};  // in the order in which they are tried
+  Doubts doubts = {};                         // as they were when it began
+  uint64_t inheritance = 0;
+  std::string source = {};
+  PeerNode target = {};
+  RespClient client = {};
+};
+
+KeyMoves::KeyMoves(MigrationGround& ground, TlsEndpoint& tls)
+    : ground_(ground),
+      tls_(tls),
+      doubts_(ground.node.state(0).shard_count),
+      settler_(ground.node.env().executor()) {}
+
+// ---- what is in doubt ----
+
+void KeyMoves::OnRoutes(cluster::SlotRoutes& routes) {
+  std::erase_if(inherited_, [&](const auto& old) { return !routes.migrating.contains(old.first); });
+  const bool starts = !std::exchange(has_routes_, true);
+  if (starts || !routes.is_primary || ground_.replication.following()) {
+    ++inheritances_;
+    for (const auto& [slot, target] : routes.migrating) inherited_[slot] = inheritances_;
+  }
+  routes.inherited = inherited_;
+  if (!routes.is_primary) return;
+  for (const auto& [slot, number] : inherited_) Watch(slot);
+}
+
+ExecutorState& KeyMoves::Here() {
+  return ground_.node.state(static_cast<uint32_t>(ground_.node.env().executor().Current()));
+}
+
+KeyMoves::Doubts& KeyMoves::DoubtsOf(SlotId slot) {
+  return doubts_[Here().key_map.ShardOfSlot(slot)][slot];
+}
+
+std::string KeyMoves::TargetOf(SlotId slot) {
+  const cluster::SlotRoutes& routes = Here().routes;
+  const auto target = routes.migrating.find(slot);
+  if (target == routes.migrating.end() || !routes.is_primary || !routes.ShardServes(slot))
+    return {};
+  return routes.nodes[target->second].id.str();
+}
+
+bool KeyMoves::Leads() {
+  const ExecutorState& here = Here();
+  return here.routes.is_primary && !here.condition.replica && ground_.Now() < here.fence.until &&
+         here.fence.refusal != cluster::WriteFence::Refusal::kUnfit;
+}
+
+uint64_t KeyMoves::OpenInheritance(SlotId slot) {
+  const auto& inherited = Here().routes.inherited;
+  const auto found = inherited.find(slot);
+  if (found == inherited.end()) return 0;
+  return found->second > DoubtsOf(slot).settled_inheritance ? found->second : 0;
+}
+
+bool KeyMoves::IsInDoubt(SlotId slot, std::string_view key) {
+  return OpenInheritance(slot) != 0 || DoubtsOf(slot).keys.contains(key);
+}
+
+void KeyMoves::Doubt(SlotId slot, const std::vector<std::string_view>& keys,
+                     Credentials credentials) {
+  Doubts& doubts = DoubtsOf(slot);
+  for (const std::string_view key : keys) doubts.keys.emplace(key);
+  doubts.credentials = std::move(credentials);
+  ++doubts.version;
+  PostCall(ground_.node.env().executor(), 0, [this, slot] { Watch(slot); });
+}
+
+// ---- settling ----
+
+absl::Status KeyMoves::SettleNow(SlotId slot, const Credentials& credentials, Duration patience) {
+  const auto settle = [&] {
+    Attempt attempt{
+        .slot = slot, .holds_token = true, .patience = patience, .credentials = {credentials}};
+    return Settle(attempt);
+  };
+  // The settler's fence may overtake this one, but only once: its next step needs the token.
+  const absl::Status status = settle();
+  return absl::IsAborted(status) ? settle() : status;
+}
+
+void KeyMoves::UnderToken(const Attempt& attempt, absl::FunctionRef<void()> work) {
+  TokenSet tokens(ground_.node.env().executor(), Here().shards);
+  if (!attempt.holds_token) tokens.Collect({Here().key_map.ShardOfSlot(attempt.slot)});
+  work();
+}
+
+absl::Status KeyMoves::Settle(Attempt& attempt) {
+  const SlotId slot = attempt.slot;
+  UnderToken(attempt, [&] {
+    attempt.target.id = TargetOf(slot);
+    if (attempt.target.id.empty()) DoubtsOf(slot).keys.clear();
+    attempt.doubts = DoubtsOf(slot);
+    attempt.inheritance = attempt.target.id.empty() ? 0 : OpenInheritance(slot);
+  });
+  if (attempt.inheritance == 0 && attempt.doubts.keys.empty()) return absl::OkStatus();
+  absl::Status status = Begin(attempt);
+  const uint32_t databases = Here().keyspaces[Here().key_map.ShardOfSlot(slot)]->database_count();
+  for (uint32_t db = 0; db < databases && status.ok(); ++db) {
+    status = DiscardDatabase(attempt, DbIndex{db});
+  }
+  if (CannotTakePart(status)) {
+    ground_.peers.Warn(fmt::format(
+        "Node {} cannot be told to drop its copies of keys whose move broke off ({}). Complete the "
+        "move of slot {} with MIGRATE ... REPLACE: a key that is deleted before that may return.",
+        attempt.target.id, MessageOf(status), slot.value));
+  } else if (!status.ok()) {
+    return status;
+  }
+  UnderToken(attempt, [&] {
+    Doubts& doubts = DoubtsOf(slot);
+    if (doubts.version != attempt.doubts.version)
+      return;  // that MIGRATE has the slot watched again
+    doubts = {.settled_inheritance = std::max(doubts.settled_inheritance, attempt.inheritance),
+              .version = doubts.version};
+  });
+  return absl::OkStatus();
+}
+
+absl::Status KeyMoves::Begin(Attempt& attempt) {
+  const std::optional<PeerNode> target = ground_.peers.Find(attempt.target.id);
+  if (!target) return absl::UnavailableError("it is not known");
+  if (!target->norn) return absl::UnimplementedError("it is not a norn node");
+  attempt.target = *target;
+  // M2: another member may have the deletion of a key that this node still has, until it has followed this node.
+  bool committed = true;
+  OnFiberAtZero(ground_.node.env().executor(), [&] {
+    attempt.source = ground_.view().self().id.str();
+    if (attempt.inheritance == 0) return;
+    committed = ground_.Leads() &&
+                ground_.replication.sync().AwaitCommitted(ground_.Now() + attempt.patience);
+  });
+  if (!committed || !Leads()) return absl::UnavailableError("this node cannot write");
+  attempt.credentials.push_back(attempt.doubts.credentials);
+  std::erase_if(attempt.credentials, [](const Credentials& one) { return one.password.empty(); });
+  attempt.credentials.push_back(NodeCredentials(Here().options()));
+  absl::Status status;
+  for (const Credentials& credentials : attempt.credentials) {
+    status = Fence(attempt, credentials);
+    if (!absl::IsUnauthenticated(status)) break;
+  }
+  return status;
+}
+
+absl::Status KeyMoves::Fence(Attempt& attempt, const Credentials& credentials) {
+  auto client = DialPeer(tls_, ground_.peers, attempt.target, {.credentials = credentials},
+                         ground_.Now() + attempt.patience);
+  if (!client.ok()) return client.status();
+  attempt.client = *std::move(client);
+  return Order(attempt, "FENCE", {});
+}
+
+absl::Status KeyMoves::DiscardDatabase(Attempt& attempt, DbIndex db) {
+  uint64_t cursor = 0;
+  do {
+    std::vector<std::string> args;
+    UnderToken(attempt, [&] { args = ListSome(attempt, db, &cursor); });
+    if (args.empty()) continue;
+    args.insert(args.begin(), std::to_string(db.value));
+    if (absl::Status status = Order(attempt, "DISCARD", args); !status.ok()) return status;
+  } while (cursor != 0);
+  return absl::OkStatus();
+}
+
+// `cursor` is 0 before the first keys and after the last.
+std::vector<std::string> KeyMoves::ListSome(const Attempt& attempt, DbIndex db, uint64_t* cursor) {
+  const SlotId slot = attempt.slot;
+  const Keyspace& keyspace = *Here().keyspaces[Here().key_map.ShardOfSlot(slot)];
+  const Db* const found = keyspace.FindDb(db);
+  const uint64_t from = std::exchange(*cursor, 0);
+  std::vector<std::string> keys;
+  if (found == nullptr || found->CountInSlot(slot) == 0) return keys;
+  if (attempt.inheritance == 0) {
+    for (const std::string& key : attempt.doubts.keys) {
+      if (found->FindAny(keyspace.MakeKey(key))) keys.push_back(key);
+    }
+    return keys;
+  }
+  constexpr uint64_t kPositions = uint64_t{1} << Db::kScanCursorBits;
+  const uint64_t next =
+      found->Scan(slot.value * kPositions + from, kDiscardKeys, [&](const Entry& entry) {
+        if (KeySlot(entry.key()) == slot) keys.emplace_back(entry.key());
+      });
+  if (next / kPositions == slot.value) *cursor = next % kPositions;
+  return keys;
+}
+
+absl::Status KeyMoves::Order(Attempt& attempt, std::string_view verb,
+                             const std::vector<std::string>& rest) {
+  if (!Leads()) return absl::UnavailableError("this node cannot write");
+  const std::string slot = std::to_string(attempt.slot.value);
+  std::vector<std::string_view> args = {"CLUSTER", "SYNCSLOTS", verb, attempt.source, slot};
+  args.insert(args.end(), rest.begin(), rest.end());
+  const std::optional<Reply> reply =
+      AskPeer(attempt.client, args, ground_.Now() + attempt.patience);
+  if (!reply) return absl::UnavailableError("it does not answer");
+  if (!reply->IsError()) return absl::OkStatus();
+  if (reply->text == kMoveOvertaken) return absl::AbortedError("a later attempt has overtaken it");
+  if (reply->text.starts_with("NOPERM")) return absl::UnauthenticatedError(reply->text);
+  if (reply->text.starts_with("ERR syntax") || reply->text.starts_with("ERR unknown")) {
+    return absl::UnimplementedError("it does not know the command");
+  }
+  return absl::UnavailableError(reply->text);
+}
+
+// ---- the settler ----
+
+void KeyMoves::Watch(SlotId slot) {
+  watched_.insert(slot);
+  settler_.WakeAll();
+  if (std::exchange(settling_, true)) return;
+  SpawnFiber(ground_.node.env().executor(), [this] { RunSettler(); });
+}
+
+void KeyMoves::RunSettler() {
+  const Instant warn_at = ground_.Now() + kSettleWarnAfter;
+  for (Duration pause = kSettlePauseMin; !watched_.empty() && !ground_.ended;
+       pause = std::min(pause + pause, kSettlePauseMax)) {
+    for (const SlotId slot : std::exchange(watched_, {})) {
+      Attempt attempt{.slot = slot, .patience = kSettlePatience};
+      const absl::Status status = Settle(attempt);
+      if (status.ok()) continue;
+      watched_.insert(slot);
+      if (ground_.Now() < warn_at) continue;
+      ground_.peers.Warn(
+          fmt::format("Keys of slot {} whose move broke off are refused with TRYAGAIN until node "
+                      "{} has dropped "
+                      "its copies: {}",
+                      slot.value, attempt.target.id, MessageOf(status)));
+    }
+    if (!watched_.empty()) settler_.Wait(ground_.Now() + pause);
+  }
+  settling_ = false;
+}
+
+}  // namespace norn::net

@@ -1,0 +1,90 @@
+#include "net/peer/login.h"
+
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <map>
+#include <string>
+#include <vector>
+
+namespace norn::net {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+class PeerLogin : public ::testing::Test, private PeerDirectory {
+ protected:
+  absl::Status Run() {
+    sent_.clear();
+    return LogIn(login_, [this](std::span<const std::string_view> args) {
+      std::string line;
+      for (const std::string_view arg : args)
+        line += fmt::format("{}{}", line.empty() ? "" : " ", arg);
+      sent_.push_back(line);
+      return ParseReply(replies_.contains(line) ? replies_[line] : "+OK\r\n");
+    });
+  }
+
+  Login login_{.credentials = {.user = "user", .password = "secret"},
+               .node = ExpectedNode{.directory = this, .id = "abc", .ip = "10.0.0.1"},
+               .durable = true,
+               .db = 3};
+  std::map<std::string, std::string> replies_ = {{"CLUSTER MYID", "$3\r\nabc\r\n"}};
+  bool on_bus_ = true;
+  std::vector<std::string> sent_;
+  std::vector<std::string> warnings_;
+
+ private:
+  std::optional<PeerNode> Find(std::string_view /*id*/) override { return std::nullopt; }
+  std::optional<PeerNode> FindAt(std::string_view /*host*/, int64_t /*port*/) override {
+    return std::nullopt;
+  }
+  bool AnswersOnBus(std::string_view /*id*/, std::string_view /*ip*/) override { return on_bus_; }
+  void Warn(std::string text) override { warnings_.push_back(std::move(text)); }
+};
+
+TEST_F(PeerLogin, SendsOnlyTheStepsThatAreAskedFor) {
+  EXPECT_TRUE(Run().ok());
+  EXPECT_THAT(
+      sent_, ElementsAre("AUTH user secret", "CLUSTER MYID", "CLIENT DURABILITY SYNC", "SELECT 3"));
+  EXPECT_THAT(warnings_, IsEmpty());
+  login_ = {.credentials = {.password = "secret"}};
+  EXPECT_TRUE(Run().ok());
+  EXPECT_THAT(sent_, ElementsAre("AUTH secret"));
+}
+
+TEST_F(PeerLogin, StopsAtTheFirstRefusal) {
+  replies_["SELECT 3"] = "-ERR DB index is out of range\r\n";
+  EXPECT_EQ(Run(), absl::InvalidArgumentError("ERR DB index is out of range"));
+  replies_["AUTH user secret"] = "-WRONGPASS no\r\n";
+  EXPECT_EQ(Run(), absl::UnauthenticatedError("WRONGPASS no"));
+  EXPECT_THAT(sent_, ElementsAre("AUTH user secret"));
+}
+
+TEST_F(PeerLogin, RefusesAnotherNodeAndAServerOfNoCluster) {
+  for (const char* reply :
+       {"$3\r\nxyz\r\n", "-ERR This instance has cluster support disabled\r\n"}) {
+    replies_["CLUSTER MYID"] = reply;
+    EXPECT_TRUE(absl::IsFailedPrecondition(Run())) << reply;
+  }
+}
+
+TEST_F(PeerLogin, AUserWhoMayNotAskReliesOnTheBus) {
+  replies_["CLUSTER MYID"] = "-NOPERM no\r\n";
+  EXPECT_TRUE(Run().ok());
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("Allow CLUSTER MYID")));
+  on_bus_ = false;
+  EXPECT_TRUE(absl::IsFailedPrecondition(Run()));
+}
+
+TEST_F(PeerLogin, WarnsOfANodeWithoutSynchronousReplication) {
+  replies_["CLIENT DURABILITY SYNC"] = "-ERR Synchronous replication is off\r\n";
+  EXPECT_TRUE(Run().ok());
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("target-sync-replicas")));
+}
+
+}  // namespace
+}  // namespace norn::net
