@@ -55,6 +55,7 @@ struct RdbInfo {
   std::optional<uint64_t> cluster_reign;  // of the data (History::reign of engine/cluster)
   uint64_t shard_origin = 0;              // of a copy (net/cluster/shard_origin.h); 0: none
   bool aof_base = false;
+  std::string open_slots;  // Valkey's cluster-slot-states, which only its full copies have
 };
 
 class RdbLoader : public RdbVisitor {
