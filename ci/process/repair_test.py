@@ -208,6 +208,39 @@ class Snapshots(RepairCase):
         self.assertEqual(self.start(LOG).ask("DBSIZE"), 101)
 
 
+class Manifests(RepairCase):
+    def rewritten(self, flags=None):
+        """The manifest of a log with one key in its base and one behind it."""
+        server = self.start({**LOG, **(flags or {})})
+        server.ask("INCR", "before")
+        server.ask("BGREWRITEAOF")
+        wait_for(lambda: server.info("persistence")["aof_rewrite_in_progress"] == "0", "the rewrite ends")
+        server.ask("INCR", "after")
+        server.stop()
+        return self.path("appendonlydir", "appendonly.aof.manifest")
+
+    def test_a_damaged_one_is_written_again(self):
+        manifest = self.rewritten()
+        damages = {"empty": lambda _: b"", "zeroed": lambda data: bytes(len(data)), "cut": lambda data: data[:-9],
+                   "without its last line": lambda data: b"".join(data.splitlines(True)[:-1])}
+        for name, damage in damages.items():
+            with self.subTest(name):
+                self.edit(manifest, damage)
+                self.repaired_as_told(self.refused())
+                server = self.start(LOG)
+                self.assertEqual(server.ask("MGET", "before", "after"), [b"1", b"1"])
+                server.stop()
+
+    def test_no_repair_guesses_whether_a_file_is_history(self):
+        manifest = self.rewritten({"aof-disable-auto-gc": "yes"})
+        self.edit(manifest, lambda _: b"")
+        code, said = tool("repair", self.folder)
+        self.assertEqual((code, "no repair is possible" in said, os.path.getsize(manifest)), (1, True, 0), said)
+        os.remove(self.path("appendonlydir", "appendonly.aof.1.incr.aof"))
+        self.assertEqual(tool("repair", self.folder)[0], 0)
+        self.assertEqual(self.start(LOG).ask("MGET", "before", "after"), [b"1", b"1"])
+
+
 class DataIds(RepairCase):
     """A data id vouches only for the bytes that it was written for."""
 

@@ -18,7 +18,7 @@ def sync(server, field):
     return server.info("replication").get(f"sync_{field}")
 
 
-class SyncReplication(ClusterCase):
+class SyncCase(ClusterCase):
     def shard(self, more=None, witness=False):
         """A primary of all slots with a replica in its set."""
         self.flags = {**FLAGS, **(more or {})}
@@ -45,6 +45,8 @@ class SyncReplication(ClusterCase):
     def assert_error(self, reply, code):
         self.assertTrue(str(reply).startswith(code), reply)
 
+
+class SyncReplication(SyncCase):
     def test_a_witness_lets_the_replica_take_over_with_every_write(self):
         primary, replica, witness = self.shard({"min-sync-replicas": "1"}, witness=True)
 

@@ -134,10 +134,8 @@ FileCheck::Result FileCheck::Run(const std::string& path, bool repair) {
 FileCheck::Result FileCheck::CheckFile(const std::string& file, bool repair) {
   const auto [folder, name] = SplitPath(file);
   if (IsManifestName(name)) {
-    const persist::AofNames names =
-        NamesIn(folder, name.substr(0, name.size() - kManifestEnd.size()));
-    const auto manifest = persist::LoadManifest(disk(), names);
-    return manifest.ok() ? CheckLog(names, *manifest, true, repair) : Fail(manifest.status());
+    return CheckManifest(NamesIn(folder, name.substr(0, name.size() - kManifestEnd.size())),
+                         repair);
   }
   const auto opened = disk().Open(file, env::OpenMode::kRead);
   if (!opened.ok()) return Fail(opened.status());
@@ -176,6 +174,30 @@ absl::Status FileCheck::EndDataIdsOf(const std::string& path) {
 }
 
 // ---- logs ----
+
+FileCheck::Result FileCheck::CheckManifest(const persist::AofNames& names, bool repair) {
+  absl::StatusOr<persist::AofManifest> manifest = persist::LoadManifest(disk(), names);
+  if (manifest.ok() && !manifest->empty()) {
+    const auto unlisted = persist::FindUnlistedIncrs(disk(), names, *manifest);
+    if (!unlisted.ok()) return Fail(unlisted.status());
+    if (!unlisted->empty()) manifest = persist::CutManifestError(names, unlisted->front());
+  }
+  if (manifest.ok()) return CheckLog(names, *manifest, true, repair);
+  if (!absl::IsInvalidArgument(manifest.status())) return Fail(manifest.status());
+  tell_(std::string(MessageOf(manifest.status())));
+  manifest = persist::RebuildManifest(disk(), names);
+  if (!manifest.ok()) {
+    const Result failed = Fail(manifest.status());
+    return absl::IsDataLoss(manifest.status()) ? Result::kDamaged : failed;
+  }
+  tell_("A repair writes the manifest again, from the files that are there:");
+  if (manifest->base) tell_("  " + manifest->base->name);
+  for (const persist::AofManifest::FileEntry& file : manifest->incrs) tell_("  " + file.name);
+  if (!repair) return Result::kDamaged;
+  absl::Status repaired = EndDataIdsOf(names.ManifestPath());
+  if (repaired.ok()) repaired = persist::StoreManifest(disk(), names, *manifest);
+  return repaired.ok() ? CheckLog(names, *manifest, true, repair) : Fail(repaired);
+}
 
 absl::StatusOr<std::vector<AofFault>> FileCheck::Survey(const persist::AofNames& names,
                                                         const persist::AofManifest& files) {

@@ -43,6 +43,7 @@ class FileCheck {
   std::string FindFile(const std::string& path) const;
   Result CheckFile(const std::string& file, bool repair);
   Result CheckSnapshot(const std::string& path, bool repair);
+  Result CheckManifest(const persist::AofNames& names, bool repair);
   // `manifest`: null for a log of one file.
   Result CheckLog(const persist::AofNames& names, persist::AofManifest files, bool has_manifest,
                   bool repair);

@@ -76,12 +76,13 @@ StreamOffset NodeReplication::LogSyncedOffset() {
   return synced_stream_;
 }
 
-bool NodeReplication::SyncLog(Instant deadline) {
+std::optional<uint64_t> NodeReplication::SyncLog(Instant deadline) {
   journal_.Settle();
-  if (!LogIsOn()) return false;
+  if (!LogIsOn()) return std::nullopt;
   persist::AofLog& log = persistence_.log();
   const uint64_t end = log.appended();
-  return log.Flush(deadline).ok() && LogIsOn() && log.synced() >= end;
+  if (!log.Flush(deadline).ok() || !LogIsOn() || log.synced() < end) return std::nullopt;
+  return end;
 }
 
 void NodeReplication::OnLogSynced() {

@@ -67,8 +67,10 @@ class NodeReplication : public ReplicationHost,
   void OnLoaded(const persist::RdbInfo& info);
   // A start would load the append-only log, which holds this data.
   bool LogIsOn() { return persistence_.log().state() == persist::AofLog::State::kOn; }
-  // Parks until all that ran so far is synced to the log, whatever appendfsync says. False: the log is not on, or not in time.
-  bool SyncLog(Instant deadline);
+  // Parks until all that ran so far is synced to the log, whatever appendfsync says, and returns the log's position behind it.
+  // nullopt: the log is not on, or not in time.
+  std::optional<uint64_t> SyncLog(Instant deadline);
+  persist::AofLog& log() { return persistence_.log(); }
   // The log may have been synced further. Never parks.
   void OnLogSynced();
 

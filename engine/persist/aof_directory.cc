@@ -1,8 +1,10 @@
 #include "engine/persist/aof_directory.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
+#include "engine/base/number.h"
 #include "engine/persist/atomic_file.h"
 #include "engine/persist/file_source.h"
 
@@ -51,6 +53,27 @@ absl::StatusOr<AofManifest> LoadManifest(env::Disk& disk, const AofNames& names)
   if (absl::IsNotFound(text.status())) return AofManifest();
   if (!text.ok()) return text.status();
   return AofManifest::Parse(*text, path);
+}
+
+absl::StatusOr<AofFiles> ListAofFiles(env::Disk& disk, const AofNames& names) {
+  const absl::StatusOr<std::vector<std::string>> found = disk.List(names.Dir());
+  if (!found.ok()) return found.status();
+  AofFiles files;
+  for (const std::string& name : *found) {
+    if (!name.starts_with(names.prefix + ".")) continue;
+    const std::string_view rest = std::string_view(name).substr(names.prefix.size() + 1);
+    const size_t dot = std::min(rest.find('.'), rest.size());
+    const int64_t seq = ParseInt64(rest.substr(0, dot)).value_or(0);
+    if (seq < 1 || seq == INT64_MAX) continue;
+    const std::string_view kind = rest.substr(dot);
+    if (kind == ".base.rdb" || kind == ".base.aof") files.bases.push_back({name, seq});
+    if (kind == ".incr.aof") files.incrs.push_back({name, seq});
+  }
+  // The one file of an old server keeps its name as a base.
+  if (std::ranges::count(*found, names.prefix) > 0) files.bases.push_back({names.prefix, 1});
+  std::ranges::stable_sort(files.bases, {}, &AofManifest::FileEntry::seq);
+  std::ranges::stable_sort(files.incrs, {}, &AofManifest::FileEntry::seq);
+  return files;
 }
 
 absl::Status StoreManifest(env::Disk& disk, const AofNames& names, const AofManifest& manifest) {

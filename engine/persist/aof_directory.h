@@ -47,6 +47,13 @@ absl::Status MakeAofDir(env::Disk& disk, const AofNames& names);
 // An empty manifest when there is none. InvalidArgument: the manifest is damaged.
 absl::StatusOr<AofManifest> LoadManifest(env::Disk& disk, const AofNames& names);
 
+// The files of the directory that are named as a log's are, whatever a manifest says; each kind by ascending number.
+struct AofFiles {
+  std::vector<AofManifest::FileEntry> bases;
+  std::vector<AofManifest::FileEntry> incrs;
+};
+absl::StatusOr<AofFiles> ListAofFiles(env::Disk& disk, const AofNames& names);
+
 // M1. Requires: MakeAofDir.
 absl::Status StoreManifest(env::Disk& disk, const AofNames& names, const AofManifest& manifest);
 

@@ -488,6 +488,11 @@ absl::StatusOr<AofLoadResult> Loader::Run() {
   if (result_.manifest.empty()) {
     const absl::Status status = RefuseOrphans();
     if (!status.ok()) return status;
+  } else if (options_.manifest == nullptr) {
+    const auto unlisted = FindUnlistedIncrs(disk_, names_, result_.manifest);
+    if (!unlisted.ok()) return unlisted.status();
+    // Valkey: starts without their writes, and overwrites them.
+    if (!unlisted->empty()) return CutManifestError(names_, unlisted->front());
   }
   absl::Status status = FindFiles();
   for (size_t i = 0; i < files_.size() && status.ok(); ++i) {
@@ -506,6 +511,31 @@ absl::StatusOr<AofLoadResult> Loader::Run() {
 }
 
 }  // namespace
+
+absl::StatusOr<std::vector<AofManifest::FileEntry>> FindUnlistedIncrs(env::Disk& disk,
+                                                                      const AofNames& names,
+                                                                      const AofManifest& manifest) {
+  const absl::StatusOr<AofFiles> files = ListAofFiles(disk, names);
+  if (!files.ok()) return files.status();
+  const auto is_named = [&](const AofManifest::FileEntry& file) {
+    return manifest.InUse(file.name) || std::ranges::count(manifest.history, file) > 0;
+  };
+  std::vector<AofManifest::FileEntry> unlisted;
+  if (manifest.empty() || !std::ranges::all_of(files->bases, is_named)) return unlisted;
+  for (const AofManifest::FileEntry& file : files->incrs) {
+    if (file.seq <= manifest.last_incr_seq) continue;
+    const absl::StatusOr<bool> holds = HoldsCommands(disk, names.Path(file.name));
+    if (!holds.ok()) return holds.status();
+    if (*holds) unlisted.push_back(file);
+  }
+  return unlisted;
+}
+
+absl::Status CutManifestError(const AofNames& names, const AofManifest::FileEntry& unlisted) {
+  return absl::InvalidArgumentError(
+      fmt::format("{}: it has lost its end: {} holds writes, and is not listed",
+                  names.ManifestPath(), unlisted.name));
+}
 
 absl::StatusOr<AofLoadResult> LoadAof(env::Disk& disk, const AofNames& names,
                                       const AofLoadOptions& options, AofLoadTarget& target) {

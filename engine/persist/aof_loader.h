@@ -96,6 +96,15 @@ struct AofLoadResult {
   std::string kept_path;  // where it is now
 };
 
+// Returns the incremental files that continue the log, hold commands and are not in the manifest, which has then lost its last lines
+// (L4 of aof_log.h). Where an unnamed base lies there too, they are what a rewrite left that did not end, and none is returned.
+absl::StatusOr<std::vector<AofManifest::FileEntry>> FindUnlistedIncrs(env::Disk& disk,
+                                                                      const AofNames& names,
+                                                                      const AofManifest& manifest);
+
+// The InvalidArgument for the first of them.
+absl::Status CutManifestError(const AofNames& names, const AofManifest::FileEntry& unlisted);
+
 // InvalidArgument: the manifest is damaged. DataLoss: a file of the log is, or is missing. FailedPrecondition: the load must not
 // go on without the operator (a torn tail while that is refused; log files without a manifest). Others: from the disk and the
 // target. Messages name the file, the offset and what to do.

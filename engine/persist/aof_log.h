@@ -38,6 +38,7 @@
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -161,6 +162,14 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   AofInfo Info() const;
   const AofNames& names() const { return names_; }
   const AofManifest& manifest() const { return manifest_; }
+  // Returns where `position` lies, or the beginning of the file written to if that is later. Requires: kOn.
+  AofPlace PlaceOf(uint64_t position) const {
+    return {manifest_.incrs.back().seq, FileOffset(std::max(position, file_begin_))};
+  }
+  // `listener` hears of a manifest with a new base when its files are in place, before it may come into force. It may park.
+  void ListenToBases(std::function<void(const AofManifest&)> listener) {
+    base_listener_ = std::move(listener);
+  }
 
  private:
   enum class Rewrite : uint8_t { kNone, kSwitching, kRunning, kFinishing };
@@ -274,6 +283,7 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
 
   // ---- files and rewrites ----
   AofManifest manifest_;
+  std::function<void(const AofManifest&)> base_listener_;
   bool manifest_loaded_ = false;
   bool manifest_busy_ = false;
   WaitQueue manifest_free_;

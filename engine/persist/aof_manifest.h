@@ -21,6 +21,12 @@ namespace norn::persist {
 // In what form a base holds the data.
 enum class AofBaseKind : uint8_t { kSnapshot, kCommands };
 
+// A byte of an incremental file.
+struct AofPlace {
+  int64_t seq = 0;
+  uint64_t offset = 0;
+};
+
 class AofManifest {
  public:
   struct FileEntry {

@@ -1,5 +1,7 @@
 #include "engine/persist/aof_repair.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -200,6 +202,34 @@ absl::Status RepairAof(env::Disk& disk, const AofNames& names, AofManifest* mani
     if (status.ok()) status = RepairFile(disk, path, of_file, options);
   }
   return status;
+}
+
+absl::StatusOr<AofManifest> RebuildManifest(env::Disk& disk, const AofNames& names) {
+  const absl::StatusOr<std::string> text = ReadWhole(disk, names.ManifestPath());
+  if (!text.ok()) return text.status();
+  const absl::StatusOr<AofFiles> files = ListAofFiles(disk, names);
+  if (!files.ok()) return files.status();
+  AofManifest manifest;
+  for (size_t end = text->find('\n'); end != std::string::npos; end = text->find('\n', end + 1)) {
+    absl::StatusOr<AofManifest> head = AofManifest::Parse(text->substr(0, end + 1), "");
+    if (!head.ok()) break;
+    manifest = *std::move(head);
+  }
+  std::vector<AofManifest::FileEntry> later = files->incrs;
+  std::erase_if(later, [&](const auto& file) { return file.seq <= manifest.last_incr_seq; });
+  // History is listed before the files in use, so behind one of those no later file is history.
+  bool certain = !manifest.incrs.empty();
+  if (!certain && !manifest.base && files->bases.size() == 1) manifest.base = files->bases[0];
+  if (manifest.base) certain |= later.size() <= 1;
+  if (files->bases.empty()) certain |= !later.empty() && later[0].seq == 1;
+  if (!certain) {
+    return absl::DataLossError(fmt::format(
+        "{}: no repair is possible: the names of the files do not tell which of them make up the "
+        "log. Restore the manifest, or move away the files that a rewrite has replaced",
+        names.ManifestPath()));
+  }
+  manifest.incrs.insert(manifest.incrs.end(), later.begin(), later.end());
+  return AofManifest::Parse(manifest.Format(), names.ManifestPath());
 }
 
 }  // namespace norn::persist

@@ -28,4 +28,8 @@ struct AofRepairOptions {
 absl::Status RepairAof(env::Disk& disk, const AofNames& names, AofManifest* manifest,
                        std::span<const AofFault> faults, const AofRepairOptions& options);
 
+// Returns the manifest that the log had, from the lines that can still be read and the names of the files. Changes nothing. DataLoss:
+// they fit several logs, since a file may be one that a rewrite has replaced; the message says what to do. Parks.
+absl::StatusOr<AofManifest> RebuildManifest(env::Disk& disk, const AofNames& names);
+
 }  // namespace norn::persist

@@ -10,6 +10,21 @@
 #include "engine/persist/aof_log.h"
 
 namespace norn::persist {
+namespace {
+
+// Makes history of what a log left that was never switched on: it would seem to continue a manifest without incremental files.
+absl::Status RetireUnlistedIncrs(env::Disk& disk, const AofNames& names, AofManifest* manifest) {
+  const absl::StatusOr<AofFiles> files = ListAofFiles(disk, names);
+  if (!files.ok()) return files.status();
+  for (const AofManifest::FileEntry& file : files->incrs) {
+    if (manifest->InUse(file.name) || std::ranges::count(manifest->history, file) > 0) continue;
+    manifest->history.push_back(file);
+    manifest->last_incr_seq = std::max(manifest->last_incr_seq, file.seq);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
 
 // One fiber at a time changes the manifest.
 class AofLog::ManifestLock {
@@ -343,6 +358,8 @@ absl::Status AofLog::InstallBase(const std::string& temp_path, AofBaseKind kind)
   if (!base_bytes.ok()) return base_bytes.status();
 
   AofManifest next = manifest_;
+  if (state_ == State::kOff) status = RetireUnlistedIncrs(env_.disk(), names_, &next);
+  if (!status.ok()) return status;
   std::string incr_name;
   int64_t from_seq = INT64_MAX;  // off: no increments at all
   if (state_ == State::kOn) from_seq = rewrite_from_seq_;
@@ -360,11 +377,14 @@ absl::Status AofLog::InstallBase(const std::string& temp_path, AofBaseKind kind)
   Latency("aof-rename", rename_began);
   if (!status.ok()) return status;
   if (!incr_name.empty()) {
+    status = disk.SyncDir(names_.Dir());  // without its base, it would seem to continue the old log
+    if (!status.ok()) return status;
     status = disk.Rename(names_.TempIncrPath(), names_.Path(incr_name));
     if (!status.ok()) return status;
   }
   status = disk.SyncDir(names_.Dir());
   if (!status.ok()) return status;
+  if (base_listener_) base_listener_(next);
   status = StoreManifest(disk, names_, next);
   if (!status.ok()) return status;
   if (dead_) return last_error_;

@@ -1,0 +1,110 @@
+"""A data id vouches only for the bytes that it was written for."""
+
+import glob
+import os
+import shutil
+import unittest
+
+from harness import wait_for
+from sync_replication_test import SyncCase, sync
+
+ALWAYS = {"appendonly": "yes", "appendfsync": "always"}
+
+
+def log_of(server):
+    return f"{server.folder}/appendonlydir"
+
+
+def last_file_of(server):
+    return max(glob.glob(f"{log_of(server)}/*.incr.aof"))
+
+
+def restore(copy, server):
+    shutil.rmtree(log_of(server))
+    shutil.copytree(copy, log_of(server))
+
+
+class DataIds(SyncCase):
+    def write(self, server, value="v"):
+        with server.wire() as wire:
+            for n in range(20):
+                self.assertEqual(wire.run("SET", f"key{n}", value), "OK")
+
+    def rewrite(self, server):
+        server.ask("BGREWRITEAOF")
+        wait_for(lambda: server.info("persistence")["aof_rewrite_in_progress"] == "0", "the rewrite ends")
+
+    def assert_ended(self, primary):
+        primary = self.again(primary, self.flags)
+        wait_for(lambda: sync(primary, "state") == "may-lack-writes", "it knows that its log is another", 10)
+
+    def assert_kept(self, server):
+        self.assertIn("is kept", self.again(server, self.flags).log().rpartition("DB loaded")[2])
+
+    def test_a_log_that_lost_its_tail(self):
+        primary, replica = self.shard(ALWAYS)
+        self.write(primary)
+        primary.kill()
+        replica.kill()
+        os.truncate(last_file_of(primary), os.path.getsize(last_file_of(primary)) - 3)
+        self.assert_ended(primary)
+
+    def test_an_older_log_after_a_clean_stop(self):
+        primary, replica = self.shard({"appendonly": "yes"})
+        self.write(primary)
+        shutil.copytree(log_of(primary), self.path("backup"))
+        self.write(primary, "w")
+        self.ends_well(replica)
+        self.ends_well(primary)
+        restore(self.path("backup"), primary)
+        self.assert_ended(primary)
+
+    def test_a_log_from_before_a_rewrite(self):
+        primary, replica = self.shard(ALWAYS)
+        shutil.copytree(log_of(primary), self.path("backup"))
+        self.write(primary)
+        self.rewrite(primary)
+        primary.kill()
+        replica.kill()
+        restore(self.path("backup"), primary)
+        self.assert_ended(primary)
+
+    def test_a_longer_log_of_another_server(self):
+        primary, replica = self.shard(ALWAYS)
+        self.write(primary)
+        other = self.node(flags={**ALWAYS, "cluster-enabled": "no"})
+        for value in "wx":
+            self.write(other, value)
+        for server in (primary, replica, other):
+            server.kill()
+        restore(log_of(other), primary)
+        self.assert_ended(primary)
+
+    def test_rewrites_keep_it(self):
+        servers = self.shard(ALWAYS)
+        self.write(servers[0])
+        for server in servers:
+            self.rewrite(server)
+        for server in servers:
+            server.kill()
+        for server in servers:
+            self.assert_kept(server)
+
+    def test_a_file_of_0_3_0_is_taken_and_gets_marks(self):
+        primary, replica = self.shard(ALWAYS)
+        self.write(primary)
+        primary.kill()
+        replica.kill()
+
+        def words():
+            with open(f"{primary.folder}/nodes.conf.data-id", encoding="ascii") as file:
+                return file.read().split()
+        old = words()[:2]
+        with open(f"{primary.folder}/nodes.conf.data-id", "w", encoding="ascii") as file:
+            file.write(" ".join(old) + "\n")
+        self.assert_kept(primary)
+        wait_for(lambda: words()[:2] == old and len(words()) == 4, "the file has marks", 10)
+
+
+if __name__ == "__main__":
+    unittest.main()
