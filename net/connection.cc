@@ -116,7 +116,7 @@ Connection::Outcome Connection::Run() {
 // What listens, tracks or replicates is known to others by its executor.
 bool Connection::MayMove() const {
   const bool is_known = session_.pinned || session_.subscriptions != nullptr || session_.monitors ||
-                        session_.replica != nullptr;
+                        session_.replica != nullptr || state_->HoldsMessageOf(session_);
   const bool ends = closing_ || session_.close_after_reply;
   return keeper_ != nullptr && quiet_ != nullptr && !is_known && !ends && UnsentBytes() == 0 &&
          session_.commands_processed >= kCommandsBeforeMove;
@@ -135,6 +135,7 @@ bool Connection::Departs() {
   ++state_->stats.connections_moved;
   Unregister();
   held_.reset();
+  session_.held_message = 0;
   session_.executor = *to;
   in_transit_ = true;
   return true;
@@ -188,16 +189,19 @@ void Connection::MayRest() {
   arrival_.awaited = quiet_->PostWhenReadable(&arrival_);
 }
 
-void Connection::BeginWait() {
+bool Connection::BeginWait() {
   CHECK(!arrival_.awaited);
   command_waits_ = true;
+  waiter_ = state_->env.executor().Self();
   ReadAhead();
+  return !closing_;
 }
 
-void Connection::EndWait() {
+bool Connection::EndWait() {
   command_waits_ = false;
   if (arrival_.awaited && quiet_->CancelPost()) arrival_.awaited = false;
   while (arrival_.awaited) state_->env.executor().Yield();
+  return !closing_;
 }
 
 void Connection::ReadAhead() {
@@ -372,6 +376,11 @@ bool Connection::WithinQueryLimit(const WorkArea& area) {
   return false;
 }
 
+void Connection::SetDurability(Durability durability) {
+  durability_ = durability;
+  session_.skips_commits = durability == Durability::kAsync;
+}
+
 HeldReplies* Connection::held_replies() {
   if (state_->options().target_sync_replicas == 0 && held_ == nullptr) return nullptr;
   const bool waits = durability_ == Durability::kSync ||
@@ -389,7 +398,8 @@ void Connection::AwaitCommit() {
   if (held.waits()) {
     const CommitGate::Request request{.slots = held.slots(),
                                       .whole_keyspace = held.whole_keyspace(),
-                                      .generation = held_->generation};
+                                      .generation = held_->generation,
+                                      .client = &session_};
     if (gate.Await(request) != CommitGate::Outcome::kCommitted) held.Refuse(area_->replies);
   }
   held.Clear();
@@ -483,8 +493,8 @@ void Connection::Tick() {
   if (!std::exchange(keeps_alive_, true)) {
     stream_->SetKeepAlive(env::KeepAlive{static_cast<int>(state_->options().tcp_keepalive)});
   }
-  // For WAIT, and for streams that cannot tell when they are readable.
-  if (session_.blocked_call != nullptr || command_waits_) {
+  // For streams that cannot tell when they are readable.
+  if (command_waits_) {
     ReadAhead();
     if (closing_) return;
   }
@@ -517,6 +527,7 @@ void Connection::Kill(bool after_reply) {
   if (after_reply) return;
   closing_ = true;
   if (session_.blocked_call != nullptr) session_.blocked_call->Unblock(BlockedCall::End::kClosed);
+  if (command_waits_) state_->env.executor().Wake(waiter_);
   stream_->Close();
 }
 

@@ -61,6 +61,8 @@ class Connection : public ClientHandle, private ReplySink {
   Session& session() override { return session_; }
   void Kill(bool after_reply) override;
   void RefreshSizes() override;
+  bool BeginWait() override;
+  bool EndWait() override;
   std::vector<std::string> Converse() override;
   // Once a second: closes a client that is over its limits though it sends nothing, and lets one that is silent rest.
   void Tick() override;
@@ -94,8 +96,6 @@ class Connection : public ClientHandle, private ReplySink {
   bool WithinQueryLimit(const WorkArea& area);
   bool Drain() override;
   bool Gone() const override { return closing_; }
-  void BeginWait() override;
-  void EndWait() override;
   // Reads what a client sends behind a command that waits, since the end of the connection shows
   // only after those bytes; closes the connection at that end. Never parks.
   void ReadAhead();
@@ -104,7 +104,7 @@ class Connection : public ClientHandle, private ReplySink {
   void CountInput(size_t bytes);
   void OnHttp() override;
   HeldReplies* held_replies() override;
-  void SetDurability(Durability durability) override { durability_ = durability; }
+  void SetDurability(Durability durability) override;
   // Parks until the replies may leave, or replaces them with errors.
   void AwaitCommit();
   bool SendNow(ByteBuffer& bytes);
@@ -141,6 +141,7 @@ class Connection : public ClientHandle, private ReplySink {
   ConnectionKeeper* keeper_ = nullptr;
   Place place_;
   Arrival arrival_;
+  env::FiberId waiter_;             // while command_waits_
   bool keeps_alive_ = false;        // since its first tick: a short connection needs none
   bool waits_ = false;              // the fiber is parked for input
   bool command_waits_ = false;      // between BeginWait and EndWait

@@ -57,6 +57,22 @@ class DepartedClients(FolderCase):
         wait_for(lambda: self.server.info("clients")["blocked_clients"] == "0", "the wait has ended")
         self.assertEqual(self.db.run("LLEN", "jobs"), 1)
 
+    def test_a_write_behind_wait_does_not_run(self):
+        self.db.run("RPUSH", "jobs", "job")
+        for wait in (("WAIT", "1", "0"), ("WAITAOF", "0", "1", "0")):
+            with self.subTest(wait[0]):
+                worker = self.waiting(*wait)
+                waiter = next(line for line in self.db.run("CLIENT", "LIST").split(b"\n") if b"cmd=wait" in line).split()[0][3:]
+                worker.send(encode(("LPOP", "jobs")))
+                self.leave(worker)
+                self.assertEqual((self.db.run("CLIENT", "UNBLOCK", waiter), self.db.run("LLEN", "jobs")), (0, 1))
+
+    def test_a_paused_client_is_closed_at_once(self):
+        self.db.run("CLIENT", "PAUSE", "60000", "WRITE")
+        self.leave(self.waiting("LPOP", "jobs"))
+        wait_for(lambda: self.server.info("clients")["blocked_clients"] == "0", "the wait has ended", 5)
+        self.db.run("CLIENT", "UNPAUSE")
+
     def test_what_was_sent_meanwhile_runs_in_order(self):
         worker = self.waiting("BLPOP", "jobs", "0")
         value = b"v" * 300_000

@@ -95,6 +95,7 @@ enum CommandFlag : uint64_t {
   kRepliesAtTimeout = 1ull << 59,  // when its wait times out, it runs once more and may not wait
   kSetsDurability = 1ull << 60,    // CLIENT DURABILITY; of Placement::kDispatcher
   kResetsClient = 1ull << 61,      // RESET: also what the connection keeps outside its session
+  kShowsData = 1ull << 62,         // tells of keys or functions, though it is not kReadonly
 };
 
 // Where a command runs, beside what its key specs say.
@@ -163,6 +164,8 @@ struct CommandSpec {
   uint32_t (*key_flags)(std::span<const std::string_view> words) = nullptr;
   // Whether words[at] is a secret that no log may show.
   bool (*is_secret)(std::span<const std::string_view> words, size_t at) = nullptr;
+  // For a command whose words decide what kShowsData says.
+  bool (*shows_data)(std::span<const std::string_view> words) = nullptr;
 
   // ---- filled in when the table is built (at compile time) ----
   std::string_view full_name = {};  // "client|kill"; `name` is then "kill"

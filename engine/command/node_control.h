@@ -129,7 +129,14 @@ struct ShutdownRequest {
   bool abort = false;
   bool safe = false;      // refused while this node is a primary with slots
   bool failover = false;  // a replica takes over first
-  std::string who = {};  // describes the client for the log; empty: a signal
+  std::string who = {};   // describes the client for the log; empty: a signal
+};
+
+// What PUBLISH or SPUBLISH sends.
+struct ChannelMessage {
+  bool sharded = false;
+  std::string_view channel;
+  std::string_view text;
 };
 
 class NodeControl {
@@ -171,6 +178,8 @@ class NodeControl {
   virtual PubSub& pubsub() = 0;                   // pubsub.h says what each call needs
   virtual Invalidations& invalidations() = 0;     // invalidations.h
   virtual Monitors& monitors() = 0;               // monitors.h
+  // Returns true if the message waits for a commit, and is published later. Requires the token of the channel's shard. Never parks.
+  virtual bool HoldMessage(Session&, const ChannelMessage&) { return false; }
   virtual AccessControl& access() = 0;            // access_control.h
   virtual ReplicationControl& replication() = 0;  // replication_control.h
   virtual MigrationControl& migration() = 0;      // of the current executor; migration_control.h

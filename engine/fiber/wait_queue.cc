@@ -25,10 +25,12 @@ void WaitQueue::Remove(Waiter* waiter) {
   (waiter->next != nullptr ? waiter->next->previous : last_) = waiter->previous;
 }
 
-env::ParkResult WaitQueue::Wait(Instant deadline) {
+env::ParkResult WaitQueue::Wait(Instant deadline) { return WaitUnless(false, deadline); }
+
+env::ParkResult WaitQueue::WaitUnless(const bool& abandoned, Instant deadline) {
   Waiter waiter{.fiber = executor_.Self()};
   Registration registration(*this, &waiter);
-  while (!waiter.woken) {
+  while (!waiter.woken && !abandoned) {
     const bool expired = executor_.Park(deadline) == env::ParkResult::kDeadline;
     if (expired && !waiter.woken) return env::ParkResult::kDeadline;
   }

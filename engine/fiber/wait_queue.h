@@ -16,6 +16,8 @@ class WaitQueue {
   // Parks the calling fiber until a wake of this queue reaches it (kWoken) or the deadline
   // (kDeadline). Wakes that are not from this queue are absorbed.
   env::ParkResult Wait(Instant deadline);
+  // The same, but any wake of the fiber ends the wait (kWoken) once `abandoned` is true.
+  env::ParkResult WaitUnless(const bool& abandoned, Instant deadline);
 
   // Each wakes what waits now; a fiber that begins to wait later is not affected.
   void WakeOne();

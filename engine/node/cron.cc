@@ -131,7 +131,9 @@ void Node::KeepShard(PerExecutor& here, uint32_t shard, HouseTime& time) {
   // While writes are held back, so are the deletes of what expires: a pause ends with the stream where it began.
   const bool paused = here.state.PauseInForce().mode != PauseMode::kNone;
   const bool importing = here.state.options().import_mode;
-  if (here.active_expire && !here.state.condition.replica && !paused && !importing) {
+  // A deletion that cannot be committed would fail every reply that waits for all writes.
+  const bool stuck = here.state.fence.StopsCommits();
+  if (here.active_expire && !here.state.condition.replica && !paused && !importing && !stuck) {
     const Instant expire_began = env_.clock().Now();
     ExpireSome(here, keyspace, time);
     time.expired = time.expired + (env_.clock().Now() - expire_began);

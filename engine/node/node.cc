@@ -671,4 +671,15 @@ void Node::SetActiveExpire(bool on) {
                   [&](uint32_t i) { executors_[i]->active_expire = on; });
 }
 
+// A message of a script or transaction may announce its writes. Later ones of that client follow it (P2 of pubsub.h).
+bool Node::HoldMessage(Session& session, const ChannelMessage& message) {
+  ExecutorState& state = Here().state;
+  if (state.event_hold == nullptr || session.from_primary) return false;
+  const bool announces = session.executing && state.waits_for_commits() && !session.skips_commits;
+  if (!announces && !state.HoldsMessageOf(session)) return false;
+  session.held_message = ++state.messages_held;
+  state.event_hold->Hold(message, session.held_message);
+  return true;
+}
+
 }  // namespace norn

@@ -120,6 +120,7 @@ class Node : public NodeControl {
   NodeFiles& persistence() override { return *files_; }
   NodePerformanceLog& performance_log() override { return *performance_log_; }
   PubSub& pubsub() override { return *pubsub_; }
+  bool HoldMessage(Session& session, const ChannelMessage& message) override;
   Invalidations& invalidations() override { return *invalidations_; }
   Monitors& monitors() override { return *monitors_; }
   ReplicationControl& replication() override { return *replication_; }

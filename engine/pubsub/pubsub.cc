@@ -126,6 +126,11 @@ uint64_t PubSub::Publish(bool sharded, std::string_view channel, std::string_vie
   return PublishIn(ShardOf(channel), kind, channel, message);
 }
 
+uint64_t PubSub::Audience(bool sharded, std::string_view channel) {
+  const ChannelKind kind = sharded ? ChannelKind::kShardChannel : ChannelKind::kChannel;
+  return directories_[ShardOf(channel)]->ForAudience(kind, channel, [](uint32_t) {});
+}
+
 uint64_t PubSub::PublishIn(uint32_t shard, ChannelKind kind, std::string_view channel,
                            std::string_view message) {
   return directories_[shard]->ForAudience(

@@ -61,6 +61,8 @@ class PubSub {
   // ---- any executor, with the token of the channel's shard ----
   // Returns how many times clients hear of it.
   uint64_t Publish(bool sharded, std::string_view channel, std::string_view message);
+  // Returns what Publish would, and sends nothing.
+  uint64_t Audience(bool sharded, std::string_view channel);
   uint64_t Subscribers(ChannelKind kind, std::string_view name);
   // With every token. Names in order of their shards.
   std::vector<std::string> Names(ChannelKind kind);

@@ -24,6 +24,11 @@ class ClientHandle {
   // Once a second: what must happen to a client that does nothing.
   virtual void Tick() = 0;
 
+  // Between these two a command waits, and the end of the connection is noticed as it arrives (watched_wait.h). Both return false if
+  // the client has left. BeginWait never parks; EndWait may.
+  virtual bool BeginWait() { return true; }
+  virtual bool EndWait() { return true; }
+
   // Within a command of the client: sends what it was replied so far, and waits for its next words. None: it has gone. Parks.
   virtual std::vector<std::string> Converse() = 0;
 

@@ -142,6 +142,10 @@ struct Session {
   std::shared_ptr<Subscriptions> subscriptions;  // since its first subscription
   std::shared_ptr<ClientTracking> tracking;      // null: it does not track
 
+  // Of synchronous replication.
+  bool skips_commits = false;  // CLIENT DURABILITY ASYNC
+  uint64_t held_message = 0;   // its latest that waited for a commit, as its executor counts them
+
   // It acts as `as` from here on, which has shown its password or needs none.
   void LogIn(std::shared_ptr<const acl::User> as);
   // It has to show a password before it may do anything.

@@ -9,6 +9,7 @@
 #include "engine/command/blocking.h"
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
+#include "engine/session/watched_wait.h"
 #include "engine/shard/access_gate.h"
 #include "engine/shard/blocking.h"
 #include "engine/shard/command_group.h"
@@ -119,7 +120,8 @@ void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, Rep
     const size_t begin = at;
     at = CollectWave(commands, begin, session);
     if (!wave_.empty()) {
-      const size_t ran = held_ == nullptr ? RunWave(session, reply) : RunHeldWave(session, reply);
+      const size_t ran =
+          held_ == nullptr ? RunFreeWave(session, reply) : RunHeldWave(session, reply);
       if (IsMuch(reply.out()) && !sink.Drain()) return;
       if (ran < wave_.size()) {
         at = begin + ran;
@@ -131,7 +133,7 @@ void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, Rep
     has_next_ = false;
     behind_ = commands.subspan(at + 1);
     RunSingle(next_, session, reply);
-    if (held_ != nullptr) NoteSingle(next_, session, reply);
+    if (HoldsReplies()) NoteSingle(next_, session, reply);
     if (durability_change_ && !ChangeDurability()) return;
     ++at;
     if (IsMuch(reply.out()) && !sink.Drain()) return;
@@ -331,6 +333,7 @@ size_t Dispatcher::TakeTokensFrom(size_t begin) {
 void Dispatcher::RunSingle(Prepared& prepared, Session& session, ReplyWriter& reply) {
   if (session.reply_mode == ReplyMode::kSkipNext) session.reply_mode = ReplyMode::kSkipThis;
   reply_begin_ = reply.out().size();
+  script_fenced_ = false;
   ++session.commands_processed;
   RunSingleNow(prepared, session, reply);
   const bool dropped =
@@ -350,6 +353,22 @@ void Dispatcher::RunSingle(Prepared& prepared, Session& session, ReplyWriter& re
 
 // ---- synchronous replication ----
 
+// The option may have been switched on while a command waited.
+bool Dispatcher::HoldsReplies() {
+  if (held_ == nullptr && state_.waits_for_commits()) held_ = sink_->held_replies();
+  return held_ != nullptr;
+}
+
+size_t Dispatcher::RunFreeWave(Session& session, ReplyWriter& reply) {
+  const size_t begin = reply.out().size();
+  const size_t ran = RunWave(session, reply);
+  if (__builtin_expect(HoldsReplies(), 0)) {
+    held_->BeginAt(begin);
+    for (size_t i = 0; i < ran; ++i) held_->Hold(wave_[i]);
+  }
+  return ran;
+}
+
 size_t Dispatcher::RunHeldWave(Session& session, ReplyWriter& reply) {
   // PUBLISH touches no data. It runs alone, so that its reply can be told from the others.
   const bool keeps = !TouchesData(wave_[0]);
@@ -359,6 +378,7 @@ size_t Dispatcher::RunHeldWave(Session& session, ReplyWriter& reply) {
   wave_.resize(whole - rest.size());
   const size_t begin = reply.out().size();
   const size_t ran = RunWave(session, reply);
+  held_->BeginAt(begin);
   if (keeps && !reply.out().exceeded()) held_->Keep(reply.out().view().substr(begin));
   for (size_t i = 0; i < ran && !keeps; ++i) held_->Hold(wave_[i]);
   wave_.insert(wave_.end(), rest.begin(), rest.end());
@@ -368,6 +388,8 @@ size_t Dispatcher::RunHeldWave(Session& session, ReplyWriter& reply) {
 void Dispatcher::NoteSingle(const Prepared& prepared, const Session& session, ReplyWriter& reply) {
   const ByteBuffer& out = reply.out();
   if (out.size() <= reply_begin_) return;  // CLIENT REPLY OFF
+  held_->BeginAt(reply_begin_);
+  if (script_fenced_) return held_->Keep(out.view().substr(reply_begin_));
   const bool ran = !prepared.refused && !session.transaction.open;
   if (ran && TouchesData(prepared.ref)) return held_->Hold(prepared.ref);
   // An error after the gates, such as ASK for WATCH or a queued command, tells which keys are here.
@@ -378,10 +400,13 @@ void Dispatcher::NoteSingle(const Prepared& prepared, const Session& session, Re
 }
 
 std::string Dispatcher::EarlyFenceText(const CommandRef& command, const Session& session) const {
-  if (session.from_primary || !TouchesData(command)) return {};
+  if (session.from_primary || !NeedsLease(command)) return {};
   if (FailsOver(state_) || IsHeld(command, session)) return {};  // it waits, and is asked again
-  const uint64_t flags = FlagsWithQueue(*command.spec, session);
-  return FenceText((flags & kWrite) != 0, state_, state_.env.clock().Now());
+  // A transaction is refused whole, so its scripts cannot run until they write.
+  const bool write = (FlagsWithQueue(*command.spec, session) & kWrite) != 0 ||
+                     (state_.fence.StopsCommits() && command.spec->Has(kRunsMulti) &&
+                      QueuesWritingScript(session, state_));
+  return FenceText(write, session, state_, state_.env.clock().Now());
 }
 
 void Dispatcher::RunClientDurability(const CommandRef& command, ReplyWriter& reply) {
@@ -464,7 +489,7 @@ void Dispatcher::RunSingleNow(Prepared& prepared, Session& session, ReplyWriter&
     return;
   }
   if (IsHeld(command, session)) {
-    AwaitSlot(prepared, session);
+    if (!AwaitSlot(prepared, session)) return;
     if (prepared.refused) return RefuseSingle(prepared, session, reply);
   }
   if (spec.placement == Placement::kDispatcher) {
@@ -542,7 +567,7 @@ bool Dispatcher::TakeTokens(CommandRef& command, const std::vector<uint32_t>& sh
     if (!IsHeld(command, session)) return true;
     tokens.Release();
     Prepared again{.ref = command, .refusal = {}};
-    AwaitSlot(again, session);
+    if (!AwaitSlot(again, session)) return false;
     if (again.refused) {
       RefuseSingle(again, session, reply);
       return false;
@@ -596,7 +621,9 @@ void Dispatcher::RunScript(CommandRef command, Session& session, ReplyWriter& re
     group.End();
     wrote = group.wrote();
   }
-  if (wrote && !session.from_primary) AnswerIfKept(reply_begin_, session, state_, reply);
+  script_fenced_ = call->fenced();
+  if (wrote && !session.from_primary && !script_fenced_)
+    AnswerIfKept(reply_begin_, session, state_, reply);
 }
 
 void Dispatcher::RunWithTokens(CommandRef command, Session& session, ReplyWriter& reply) {
@@ -648,9 +675,10 @@ void Dispatcher::AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& to
   // What stands before it in the pipeline is answered.
   if (!sink_->Drain()) blocked.Unblock(BlockedCall::End::kClosed);
   reply_begin_ = reply.out().size();
-  sink_->BeginWait();
+  // Await also leaves the queues of the keys, so it runs for a client that has left, too.
+  if (session.handle != nullptr) session.handle->BeginWait();
   blocked.Await();
-  sink_->EndWait();
+  if (session.handle != nullptr) session.handle->EndWait();
   runner_.RestartClock();
   session.wrote |= Reaches(*command.spec);
   if (blocked.served()) return reply.Raw(blocked.reply());
@@ -664,7 +692,7 @@ void Dispatcher::AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& to
       // Until a FAILOVER has ended there is no primary to name.
       while (session.follows_redirects && !state_.cluster_mode && state_.condition.replica &&
              state_.condition.primary.empty()) {
-        state_.held_fibers.Wait(Instant::Never());
+        if (!WaitWatched(session, state_.held_fibers, Instant::Never())) return;
       }
       if (const std::string redirect =
               RedirectToPrimaryText(*command.spec, session, state_.condition);
@@ -703,18 +731,19 @@ bool Dispatcher::AwaitsLease(const CommandRef& command) const {
 }
 
 // Then it is asked anew where the command belongs.
-void Dispatcher::AwaitSlot(Prepared& prepared, const Session& session) {
+bool Dispatcher::AwaitSlot(Prepared& prepared, Session& session) {
   while (!prepared.refused && IsHeld(prepared.ref, session)) {
-    state_.held_fibers.Wait(AwaitsLease(prepared.ref) ? state_.fence.awaited_until
-                                                      : Instant::Never());
+    const Instant until = AwaitsLease(prepared.ref) ? state_.fence.awaited_until : Instant::Never();
+    if (!WaitWatched(session, state_.held_fibers, until)) return false;
     Ask(session, &prepared);
   }
   runner_.RestartClock();
+  return true;
 }
 
 uint64_t Dispatcher::FlagsOf(const CommandRef& command, const Session& session) const {
   // A failover takes the lease away, which reads need too under synchronous replication.
-  if (state_.fence.reads && FailsOver(state_) && TouchesData(command)) return kMayReplicate;
+  if (state_.fence.reads && FailsOver(state_) && NeedsLease(command)) return kMayReplicate;
   if (command.spec->placement == Placement::kScript) return FlagsOfScript(command, state_);
   return FlagsWithQueue(*command.spec, session);
 }
@@ -725,12 +754,10 @@ bool Dispatcher::AwaitPause(const CommandRef& command, Session& session) {
        pause = state_.PauseInForce()) {
     if (!HeldByPause(FlagsOf(command, session), pause.mode)) return true;
     session.paused = true;
-    sink_->BeginWait();
-    if (!sink_->Gone()) state_.paused_fibers.Wait(pause.until);
-    sink_->EndWait();
+    const bool stays = WaitWatched(session, state_.paused_fibers, pause.until);
     session.paused = false;
     runner_.RestartClock();
-    if (sink_->Gone()) return false;
+    if (!stays) return false;
   }
   return true;
 }

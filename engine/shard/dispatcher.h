@@ -39,10 +39,6 @@ class ReplySink {
   virtual bool Drain() = 0;
   // The client is gone: what is made for it only is not worth going on with.
   virtual bool Gone() const { return false; }
-  // Between these two a command waits, and the end of the connection is noticed as it arrives: the
-  // client is Gone then, and its blocked call ends. BeginWait never parks; EndWait may.
-  virtual void BeginWait() {}
-  virtual void EndWait() {}
   // The client says what only a browser says (IsHttp): it is to be closed now, without a reply. Never parks.
   virtual void OnHttp() {}
   // Returns where to note what the next replies depend on; null: they do not wait for a commit.
@@ -100,6 +96,10 @@ class Dispatcher {
   void RunLongRead(CommandRef command, Session& session, ReplyWriter& reply);
   void SettleLate(uint32_t shard, bool last);
   void RunSingle(Prepared& prepared, Session& session, ReplyWriter& reply);
+  // Brings held_ up to date, and returns whether it is set.
+  bool HoldsReplies();
+  // RunWave for replies that wait for no commit when it begins.
+  size_t RunFreeWave(Session& session, ReplyWriter& reply);
   // As RunWave and after RunSingle, these two note what the replies depend on. They require held_.
   size_t RunHeldWave(Session& session, ReplyWriter& reply);
   void NoteSingle(const Prepared& prepared, const Session& session, ReplyWriter& reply);
@@ -139,7 +139,8 @@ class Dispatcher {
   bool AwaitsLease(const CommandRef& command) const;
   // This node was elected, and is about to take writes.
   bool AwaitsRole(const CommandSpec& spec) const;
-  void AwaitSlot(Prepared& prepared, const Session& session);
+  // Returns false if the client has left meanwhile, as AwaitPause does.
+  bool AwaitSlot(Prepared& prepared, Session& session);
 
   ExecutorState& state_;
   Runner runner_;
@@ -153,6 +154,8 @@ class Dispatcher {
   EffectLog late_;                      // for SettleLate only
   Prepared next_;
   bool has_next_ = false;
+  bool script_fenced_ =
+      false;  // the single command that just ran is a script that the fence refused
   bool clock_is_fresh_ =
       false;  // the last command ended with a reading of it, and nothing has parked since
   std::optional<Durability> durability_change_;  // by the single command that just ran

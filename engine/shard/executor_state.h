@@ -40,12 +40,15 @@ class EffectSink {
   virtual void Accept(EffectLog& effects) = 0;
 };
 
-// Where keyspace notifications wait until their writes are committed (synchronous replication).
+// Where keyspace notifications and messages wait until their writes are committed (synchronous replication).
 class EventHold {
  public:
   virtual ~EventHold() = default;
   // Takes events of `shard`, whose token is held. Never parks.
   virtual void Hold(uint32_t shard, std::vector<KeyEvent> events) = 0;
+  // Takes a message, under the token of its channel's shard. Once it is published or dropped, messages_released of this executor
+  // reaches `number`. Never parks.
+  virtual void Hold(const ChannelMessage& message, uint64_t number) = 0;
 };
 
 // What the node as a whole is in, as far as it decides which commands may run.
@@ -102,6 +105,9 @@ struct ExecutorState {
   bool waits_for_commits() const {
     return options().target_sync_replicas != 0 && options().durability_max_lag == 0;
   }
+  bool HoldsMessageOf(const Session& session) const {
+    return session.held_message > messages_released;
+  }
   // After config changed.
   void AdoptLogLevel();
   // Of cluster mode: a new view of who owns what. Commands that wait for keys served elsewhere now end.
@@ -137,7 +143,9 @@ struct ExecutorState {
   cluster::WriteFence fence;      // by AdoptFence
   EffectSink* effect_sink = nullptr;  // null: nobody listens
   EventHold* event_hold = nullptr;    // null until synchronous replication is first switched on
-  EffectLog effects;                  // of commands run here, until Settle
+  uint64_t messages_held = 0;         // given to event_hold
+  uint64_t messages_released = 0;
+  EffectLog effects;  // of commands run here, until Settle
   EffectLog effect_scratch;
   KeyEvents key_events;  // of the command that runs here, as its handler tells them
   std::unique_ptr<SlotCounters> slot_counters;  // null: nobody counts (cluster-slot-stats-enabled)

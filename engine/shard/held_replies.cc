@@ -1,5 +1,7 @@
 #include "engine/shard/held_replies.h"
 
+#include <algorithm>
+
 #include "engine/base/plant.h"
 
 namespace norn {
@@ -12,11 +14,23 @@ bool ReachesAnyKey(const CommandSpec& spec) {
 
 }  // namespace
 
-bool TouchesData(const CommandRef& command) {
+bool NeedsLease(const CommandRef& command) {
   const CommandSpec& spec = *command.spec;
   if (spec.Has(kWrite) || ReachesAnyKey(spec)) return true;
   if (spec.Has(kPubSub) || spec.placement == Placement::kDispatcher) return false;
   return command.has_slot() || (spec.Has(kReadonly) && spec.placement != Placement::kHome);
+}
+
+bool TouchesData(const CommandRef& command) {
+  const CommandSpec& spec = *command.spec;
+  return NeedsLease(command) || spec.Has(kShowsData) ||
+         (spec.shows_data != nullptr && spec.shows_data(command.Words()));
+}
+
+void HeldReplies::BeginAt(size_t reply_bytes) {
+  if (!held_at_.empty()) return;
+  free_bytes_ = reply_bytes;
+  kept_.clear();
 }
 
 void HeldReplies::Hold(const CommandRef& command) {
@@ -35,7 +49,7 @@ void HeldReplies::Hold(const CommandRef& command) {
 }
 
 void HeldReplies::Refuse(ByteBuffer& replies) const {
-  replies.Clear();
+  replies.Truncate(std::min(free_bytes_, replies.size()));
   const std::string_view kept = kept_;
   size_t done = 0;
   for (const size_t at : held_at_) {
@@ -51,6 +65,7 @@ void HeldReplies::Clear() {
   slots_.clear();
   whole_keyspace_ = false;
   held_at_.clear();
+  free_bytes_ = 0;
   kept_.clear();
   if (kept_.capacity() > kKeptBytesMax) kept_.shrink_to_fit();
 }

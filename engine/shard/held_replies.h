@@ -19,11 +19,16 @@ inline constexpr std::string_view kUncommitted =
     "-UNCOMMITTED The in-sync set did not confirm the data of this command in time: a write may or "
     "may not take effect\r\n";
 
-// Tells whether the command's reply may show or confirm a state of the keyspace.
+// Tells whether the command reads or writes keys for a client, and so needs the lease.
+bool NeedsLease(const CommandRef& command);
+// Tells whether the command's reply may show or confirm a state of the data. That includes commands for operators, which need no
+// lease: a connection that does not wait for commits can inspect a primary that serves nothing.
 bool TouchesData(const CommandRef& command);
 
 class HeldReplies {
  public:
+  // The next reply begins at this byte. Unless one is held already, all before it is sent in either case.
+  void BeginAt(size_t reply_bytes);
   // Notes a command that touches data and has replied.
   void Hold(const CommandRef& command);
   // Notes bytes that depend on no data; they are sent in either case.
@@ -33,13 +38,14 @@ class HeldReplies {
   bool whole_keyspace() const { return whole_keyspace_; }
   std::span<const uint16_t> slots() const { return slots_; }
 
-  // Replaces `replies` with the kept bytes and an error for each held reply, in order.
+  // Replaces the noted part of `replies` with the kept bytes and an error for each held reply, in order.
   void Refuse(ByteBuffer& replies) const;
   void Clear();
 
  private:
   std::vector<uint16_t> slots_;
   bool whole_keyspace_ = false;
+  size_t free_bytes_ = 0;  // of replies before those that are noted here
   std::string kept_;
   std::vector<size_t> held_at_;  // for each held reply, its position in kept_
 };

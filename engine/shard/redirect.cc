@@ -11,6 +11,7 @@
 #include "engine/base/plant.h"
 #include "engine/command/table.h"
 #include "engine/families/expired_fields.h"
+#include "engine/session/watched_wait.h"
 
 namespace norn {
 namespace {
@@ -255,7 +256,7 @@ std::string RedirectBeforeTokens(CommandRef& command, const Session& session,
   return {};
 }
 
-std::string FenceText(bool write, const ExecutorState& state, Instant now) {
+std::string FenceText(bool write, const Session& session, const ExecutorState& state, Instant now) {
   using Refusal = cluster::WriteFence::Refusal;
   const cluster::WriteFence& fence = state.fence;
   if (!fence.reads || !state.routes.is_primary) return {};
@@ -269,6 +270,9 @@ std::string FenceText(bool write, const ExecutorState& state, Instant now) {
     return "CLUSTERDOWN The cluster is down";
   }
   if (!write || fence.refusal == Refusal::kNone) return {};
+  if (fence.refusal == Refusal::kStalled) {
+    return session.skips_commits ? "" : "CLUSTERDOWN A member of the in-sync set does not answer";
+  }
   return fence.refusal == Refusal::kLagging
              ? "CLUSTERDOWN The in-sync set lags by more than durability-max-lag"
              : "CLUSTERDOWN Fewer synchronous replicas than min-sync-replicas";
@@ -296,26 +300,42 @@ SlotVerdict JudgeUnderTokens(const Surveyed& surveyed, ExecutorState& state, Mom
   if (!Refuses(verdict) && query.write && state.routes.is_primary && now >= state.fence.until) {
     verdict.answer = SlotAnswer::kDown;
   }
-  if (!Refuses(verdict) && !OnlyChannels(query) && !FenceText(query.write, state, now).empty()) {
-    verdict.answer = SlotAnswer::kDown;
-  }
   return verdict;
+}
+
+// Returns the fence's error where it takes the place of the verdict.
+std::string FenceTextAfter(const SlotVerdict& verdict, bool write, const Session& session,
+                           const ExecutorState& state, Instant now) {
+  if (Refuses(verdict) && verdict.answer != SlotAnswer::kDown) return {};
+  return FenceText(write, session, state, now);
+}
+
+bool NamesExpired(const CommandRef& command, const Surveyed& surveyed, ExecutorState& state,
+                  const Moment& moment) {
+  return !surveyed.query.keyless &&
+         std::ranges::any_of(surveyed.keys, [&](const PlacedKey& placed) {
+           const Key key = state.view().MakeKey(placed.key);
+           if (placed.db.value >= state.view().ShardFor(key).database_count()) return false;
+           const EntryRef found = state.view().DbFor(key, placed.db).FindAny(key);
+           return found &&
+                  (found->ExpiredAt(moment.now_ms) ||
+                   ReadsExpiredField(*command.spec, command.Words(), *found, moment.now_ms));
+         });
 }
 
 // S9 of sync_keeper.h: a replica may not hide what has expired, and should not show it. Its primary erases it before it answers.
 bool LeavesToPrimary(const CommandRef& command, const Surveyed& surveyed, ExecutorState& state,
                      const Moment& moment) {
   if (state.options().target_sync_replicas == 0 || moment.expires) return false;
-  if (state.routes.is_primary || state.routes.primary == kNoRoute || surveyed.query.keyless) {
-    return false;
-  }
-  return std::ranges::any_of(surveyed.keys, [&](const PlacedKey& placed) {
-    const Key key = state.view().MakeKey(placed.key);
-    if (placed.db.value >= state.view().ShardFor(key).database_count()) return false;
-    const EntryRef found = state.view().DbFor(key, placed.db).FindAny(key);
-    return found && (found->ExpiredAt(moment.now_ms) ||
-                     ReadsExpiredField(*command.spec, command.Words(), *found, moment.now_ms));
-  });
+  if (state.routes.is_primary || state.routes.primary == kNoRoute) return false;
+  return NamesExpired(command, surveyed, state, moment);
+}
+
+// S9 again: a read that erases what has expired is a write, and is refused like one while none can be committed.
+bool ErasesInVain(const CommandRef& command, const Surveyed& surveyed, const Session& session,
+                  ExecutorState& state, const Moment& moment) {
+  return state.fence.StopsCommits() && !session.skips_commits && moment.expires &&
+         NamesExpired(command, surveyed, state, moment);
 }
 
 std::string TextInScript(SlotAnswer answer, const CommandSpec& spec) {
@@ -352,11 +372,11 @@ std::string RedirectUnderTokensSlow(const CommandRef& command, const Session& se
   if (!Refuses(verdict) && LeavesToPrimary(command, *surveyed, state, moment)) {
     verdict = {SlotAnswer::kAsk, state.routes.primary};
   }
-  if (!Refuses(verdict)) return {};
-  if (verdict.answer == SlotAnswer::kDown) {
-    std::string text = FenceText(surveyed->query.write, state, now);
-    if (!text.empty()) return text;
-  }
+  if (!Refuses(verdict) && OnlyChannels(surveyed->query)) return {};
+  const bool write =
+      surveyed->query.write || ErasesInVain(command, *surveyed, session, state, moment);
+  std::string fenced = FenceTextAfter(verdict, write, session, state, now);
+  if (!fenced.empty() || !Refuses(verdict)) return fenced;
   return VerdictText(verdict, surveyed->query.slot, state.routes, session);
 }
 
@@ -371,14 +391,23 @@ std::string RedirectOfQueued(const CommandRef& command, const Session& session,
 
 std::string RedirectInScript(const CommandRef& command, const Session& session,
                              ExecutorState& state, Moment moment, Instant now, ScriptSlots* slots) {
-  if (command.spec->key_spec_count == 0) return {};
-  const std::optional<Surveyed> surveyed = Survey(command, session);
-  if (!surveyed) return {};
+  // The fence's error says that nothing was executed, so it is only for a script that has not written.
+  const auto fence_text = [&](const SlotVerdict& verdict) {
+    if (slots->wrote) return std::string();
+    std::string text = FenceTextAfter(verdict, command.spec->Has(kWrite), session, state, now);
+    slots->fenced = !text.empty();
+    return text;
+  };
+  const std::optional<Surveyed> surveyed =
+      command.spec->key_spec_count == 0 ? std::nullopt : Survey(command, session);
+  if (!surveyed) return command.spec->Has(kWrite) ? fence_text({SlotAnswer::kServe}) : "";
   const SlotQuery& query = surveyed->query;
   const bool known = std::ranges::find(slots->served, query.slot) != slots->served.end();
   const bool goes_on = slots->wrote && known && !query.several_slots;
   if (!goes_on || NORN_PLANTED("half-event")) {
     const SlotVerdict verdict = JudgeUnderTokens(*surveyed, state, moment, now);
+    std::string fenced = OnlyChannels(query) ? "" : fence_text(verdict);
+    if (!fenced.empty()) return fenced;
     if (Refuses(verdict)) return TextInScript(verdict.answer, *command.spec);
   }
   if (known) return {};
@@ -389,12 +418,12 @@ std::string RedirectInScript(const CommandRef& command, const Session& session,
   return {};
 }
 
-bool AwaitLeaveToWrite(ExecutorState& state) {
+bool AwaitLeaveToWrite(Session& session, ExecutorState& state) {
   if (!state.cluster_mode) return true;
   // Routes change at once and the role only when events are over: where they differ, the node was replaced while this one ran.
   if (!state.routes.is_primary) return state.condition.replica;
   while (state.env.clock().Now() >= state.fence.until) {
-    state.held_fibers.Wait(Instant::Never());
+    if (!WaitWatched(session, state.held_fibers, Instant::Never())) return false;
     if (!state.routes.is_primary) return false;
   }
   return true;

@@ -80,7 +80,7 @@ std::string RedirectBeforeTokens(CommandRef& command, const Session& session,
                                  const ExecutorState& state);
 
 // Returns the error with which the fence of synchronous replication refuses a command that touches data; empty: it may run.
-std::string FenceText(bool write, const ExecutorState& state, Instant now);
+std::string FenceText(bool write, const Session& session, const ExecutorState& state, Instant now);
 
 // Whether the keys decide, by their presence: a command that is only queued must be asked under its tokens all the same.
 bool HasOpenSlot(const CommandRef& command, const ExecutorState& state);
@@ -109,18 +109,19 @@ inline std::string RedirectUnderTokens(const CommandRef& command, const Session&
 struct ScriptSlots {
   bool one_only = false;  // all its keys must lie in one
   bool wrote = false;     // what it has begun is done to its end, whatever the cluster thinks since
+  bool fenced = false;    // the fence refused a command before the script wrote
   absl::InlinedVector<SlotId, 2> served;
 };
 
-// The same question for a command of a script that runs under its tokens, with the answers that scripts get. Requires
-// state.cluster_mode.
+// The same question for a command of a script that runs under its tokens, with the answers that scripts get; the fence gives
+// its own error. Requires state.cluster_mode.
 std::string RedirectInScript(const CommandRef& command, const Session& session,
                              ExecutorState& state, Moment moment, Instant now, ScriptSlots* slots);
 
 // After a script or transaction that wrote, before its client is answered: whether its writes count. Where the leave to write ended
-// meanwhile it parks until that is back, or this node leads its shard no longer (then they are undone, and it says false). Holds
-// no token.
-bool AwaitLeaveToWrite(ExecutorState& state);
+// meanwhile it parks until that is back, or this node leads its shard no longer (then they are undone, and it says false, as it does
+// when the client leaves). Holds no token.
+bool AwaitLeaveToWrite(Session& session, ExecutorState& state);
 
 // For a client that waits in a blocking call for keys of `slot`, after the routes changed: the error that ends its wait; empty:
 // it may go on waiting.

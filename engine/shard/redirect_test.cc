@@ -17,6 +17,7 @@
 #include "engine/command/fake_node.h"
 #include "engine/command/one_executor_env.h"
 #include "engine/command/reply_value.h"
+#include "engine/session/client_registry.h"
 #include "engine/shard/dispatcher.h"
 
 namespace norn {
@@ -48,6 +49,26 @@ class TestEnv : public OneExecutorEnv, private env::Entropy {
 
 class EndlessSink : public ReplySink {
   bool Drain() override { return true; }
+};
+
+// Leaves during each wait.
+class LeavingClient : public ClientHandle {
+ public:
+  explicit LeavingClient(Session& session) : session_(session) { session.handle = this; }
+  ~LeavingClient() override { session_.handle = nullptr; }
+
+ private:
+  Session& session() override { return session_; }
+  void Kill(bool) override {}
+  void RefreshSizes() override {}
+  void Tick() override {}
+  bool EndWait() override { return false; }
+  std::vector<std::string> Converse() override { return {}; }
+  bool Push(std::string_view) override { return false; }
+  void FlushPushes() override {}
+  void TakePushes(ByteBuffer&) override {}
+
+  Session& session_;
 };
 
 config::Config ClusterConfig() {
@@ -163,6 +184,26 @@ TEST_F(Redirect, WritesWaitForANodeThatBecomesPrimary) {
   EXPECT_TRUE(state_.condition.replica);
   EXPECT_EQ(Run("SET {m}a 1"), "+OK");
   EXPECT_FALSE(state_.condition.replica);
+}
+
+TEST_F(Redirect, AWriteThatWaitedForALeaseDoesNotRunAfterItsClientLeft) {
+  state_.AdoptFence({.until = Instant::Past(), .awaited_until = Instant::Never()});
+  env_.parked = [&] { state_.AdoptFence({}); };
+  const LeavingClient client(session_);
+  EXPECT_THAT(Pipeline({"SET {m}a 1"}), IsEmpty());
+  EXPECT_EQ(Run("GET {m}a"), "nil");
+}
+
+TEST_F(Redirect, AWriteThatWaitedForItsSlotDoesNotRunAfterItsClientLeft) {
+  routes_.held.Set(SlotOf("{m}"));
+  Adopt();
+  env_.parked = [&] {
+    routes_.held.ClearAll();
+    Adopt();
+  };
+  const LeavingClient client(session_);
+  EXPECT_THAT(Pipeline({"SET {m}a 1"}), IsEmpty());
+  EXPECT_EQ(Run("GET {m}a"), "nil");
 }
 
 TEST_F(Redirect, ClientsAreSentToAnAddressOfTheirFamily) {

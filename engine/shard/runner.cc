@@ -42,8 +42,10 @@ void AddOwnWords(const CommandRef& command, DbIndex db, bool renames, EffectLog*
 }
 
 // Tells whether a command could only hide what has expired, which S9 of sync_keeper.h forbids. Searches change no keyspace.
-bool CannotEraseExpired(const CommandSpec& spec, bool node_deletes) {
+// While no write can be committed, a read without keys that erased one would fail, and so would all later ones.
+bool CannotEraseExpired(const CommandSpec& spec, bool node_deletes, bool stuck) {
   if (NORN_PLANTED("sync-hidden-key")) return false;
+  if (stuck && spec.key_spec_count == 0 && spec.Has(kReadonly)) return true;
   return !node_deletes || TakesOwnTokens(spec, /*in_cluster=*/false);
 }
 
@@ -262,7 +264,9 @@ Moment Runner::MomentOf(const CommandRef& command, const Session& session) const
       (!state_.condition.replica && !importing && !paused) || command.spec->Has(kWrite);
   const bool shows_expired =
       session.from_primary || (importing && session.import_source) ||
-      (state_.options().target_sync_replicas != 0 && CannotEraseExpired(*command.spec, deletes));
+      (state_.options().target_sync_replicas != 0 &&
+       CannotEraseExpired(*command.spec, deletes,
+                          state_.fence.StopsCommits() && !session.skips_commits));
   return {.now_ms = wall().unix_ms(),
           .touch = !session.no_touch,
           .count = true,

@@ -25,6 +25,12 @@ constexpr size_t kFirstKey = 3;
 // The run has to begin again, under every token.
 struct NeedsEveryShard {};
 
+// The fence of synchronous replication refuses a script that has not written. Its client gets the error that a command would get,
+// whatever the script has read.
+struct Fenced {
+  std::string text;
+};
+
 // As scripts declare them, in the words of the command table.
 uint64_t RowFlags(uint64_t flags, const ScriptFlags& declared) {
   flags &= ~uint64_t{kStale | kMayReplicate | kReadonly};
@@ -225,6 +231,15 @@ uint64_t FlagsOfScript(const CommandRef& command, const ExecutorState& state) {
   return declares ? RowFlags(spec.flags, script->flags) : spec.flags;
 }
 
+bool QueuesWritingScript(const Session& session, const ExecutorState& state) {
+  return std::ranges::any_of(session.transaction.queue, [&](const QueuedCommand& queued) {
+    if (queued.spec->placement != Placement::kScript || queued.spec->Has(kReadonly)) return false;
+    const std::string_view words[] = {queued.words[0], queued.words[1]};
+    const CommandRef script{.spec = queued.spec, .words = words, .word_count = 2};
+    return (FlagsOfScript(script, state) & (kWrite | kMayReplicate)) != 0;
+  });
+}
+
 // ---- a run ----
 
 class ScriptRun final : public ScriptHost, public ScriptProgress {
@@ -374,6 +389,7 @@ std::string ScriptRun::RefusalByTokens(CommandRef& command) {
     slots_.wrote = wrote;
     std::string refusal = RedirectInScript(
         command, session_, state_, runner_.MomentOf(command, session_), runner_.instant(), &slots_);
+    if (slots_.fenced && debug_ == nullptr) throw Fenced{std::move(refusal)};
     if (!refusal.empty()) return refusal;
   }
   if (state_.single()) return {};
@@ -461,6 +477,10 @@ bool ScriptCall::Run(std::span<const uint32_t> held, CommandGroup& group, Sessio
     Interpreter& lua = state.scripts->interpreter();
     outcome = script_ != nullptr ? lua.Run(script_, input, run, reply)
                                  : lua.Call(function_, input, run, reply);
+  } catch (const Fenced& fenced) {
+    reply.out().Truncate(reply_before);
+    reply.Error(fenced.text);
+    fenced_ = true;
   } catch (const NeedsEveryShard&) {  // R2
     reply.out().Truncate(reply_before);
     group.SetPropagation(true, true);

@@ -62,6 +62,8 @@ class ScriptCall {
   // `group` has begun.
   bool Run(std::span<const uint32_t> held, CommandGroup& group, Session& session,
            ExecutorState& state, Runner& runner, ReplyWriter& reply, DebugSession* debug = nullptr);
+  // After Run: its reply is the fence's error, which depends on no data.
+  bool fenced() const { return fenced_; }
 
  private:
   friend class ScriptRun;
@@ -73,6 +75,7 @@ class ScriptCall {
   ScriptPtr script_;
   LibrarySet::Found function_;
   ScriptFlags flags_;
+  bool fenced_ = false;
   bool declares_flags_ = false;
   bool read_only_ = false;
   size_t key_count_ = 0;
@@ -87,5 +90,7 @@ std::vector<uint32_t> ShardsOfQueuedScript(const CommandRef& command, const Exec
 
 // The flags that decide what holds the command back: those of the script where it declares any, else those of its row.
 uint64_t FlagsOfScript(const CommandRef& command, const ExecutorState& state);
+// Whether the open transaction has a script that may write.
+bool QueuesWritingScript(const Session& session, const ExecutorState& state);
 
 }  // namespace norn

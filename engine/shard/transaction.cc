@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "engine/families/linked_keys.h"
+#include "engine/session/watched_wait.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/redirect.h"
@@ -101,7 +102,7 @@ bool FitsMemory(const std::vector<QueuedWords>& queue, std::span<const uint32_t>
   });
 }
 
-// False: the error is written. What others changed while it waited for the tokens is asked again by the caller.
+// False: the error is written, or the client has left. What others changed while it waited for the tokens is asked again by the caller.
 bool CollectForExec(const CommandRef& command, const std::vector<uint32_t>& shards,
                     TokenSet& tokens, Session& session, ExecutorState& state, Runner& runner,
                     ReplyWriter& reply) {
@@ -124,8 +125,10 @@ bool CollectForExec(const CommandRef& command, const std::vector<uint32_t>& shar
     if (!paused && !slot_held) return true;
     tokens.Release();
     session.paused = paused;
-    paused ? state.paused_fibers.Wait(pause.until) : state.held_fibers.Wait(Instant::Never());
+    const bool stays = paused ? WaitWatched(session, state.paused_fibers, pause.until)
+                              : WaitWatched(session, state.held_fibers, Instant::Never());
     session.paused = false;
+    if (!stays) return false;
   }
 }
 
@@ -264,7 +267,7 @@ void BreakTransaction(Session& session) {
 }
 
 void AnswerIfKept(size_t reply_begin, Session& session, ExecutorState& state, ReplyWriter& reply) {
-  if (AwaitLeaveToWrite(state)) return;
+  if (AwaitLeaveToWrite(session, state)) return;
   reply.out().Truncate(reply_begin);
   session.close_after_reply = true;
 }

@@ -75,12 +75,15 @@ bool Cluster::PromisesCommits() {
 void Cluster::PublishCommitRule(cluster::WriteFence& fence) {
   SyncReplication& sync = replication_.sync();
   const bool promises = PromisesCommits();
-  const CommitGate::Mode mode = !promises                              ? CommitGate::Mode::kPasses
-                                : fence.refusal == FenceRefusal::kNone ? CommitGate::Mode::kHolds
-                                                                       : CommitGate::Mode::kRefuses;
+  // A stall may end at any moment, so the writes that ran before it keep waiting.
+  const bool holds =
+      fence.refusal == FenceRefusal::kNone || fence.refusal == FenceRefusal::kStalled;
+  const CommitGate::Mode mode = !promises ? CommitGate::Mode::kPasses
+                                : holds   ? CommitGate::Mode::kHolds
+                                          : CommitGate::Mode::kRefuses;
   sync.SetRule(member_->election().keeper().rule(), mode);
   if (options().durability_max_lag == 0 || !promises) return;
-  if (fence.refusal == FenceRefusal::kFewReplicas) fence.refusal = FenceRefusal::kNone;
+  if (fence.StopsCommits()) fence.refusal = FenceRefusal::kNone;
   if (fence.refusal == FenceRefusal::kNone && sync.lagging())
     fence.refusal = FenceRefusal::kLagging;
 }
@@ -104,6 +107,8 @@ std::string_view Cluster::SyncState() {
       return "may-lack-writes";
     case FenceRefusal::kFewReplicas:
       return "too-few-replicas";
+    case FenceRefusal::kStalled:
+      return member_->election().keeper().asks() ? "no-quorum" : "too-few-replicas";
     case FenceRefusal::kLagging:
       return "lagging";
     case FenceRefusal::kNone:

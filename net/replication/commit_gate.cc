@@ -4,6 +4,8 @@
 #include "engine/base/plant.h"
 #include "engine/cluster/names/slot_set.h"
 #include "engine/fiber/spawn.h"
+#include "engine/session/watched_wait.h"
+#include "engine/shard/gather.h"
 
 #include <algorithm>
 #include <utility>
@@ -56,8 +58,27 @@ CommitGate::Outcome CommitGate::Await(const Request& request) {
     executor.Post(0, &ticket);  // C1
   }
   ticket.parks = true;
+  if (!ticket.decided && request.client != nullptr) AwaitForClient(ticket, *request.client);
   while (!ticket.decided) executor.Park(Instant::Never());
   return ticket.outcome;
+}
+
+// A client that closes only its sending side still gets the reply of an ordinary commit, so the watch begins late. It begins at once
+// for a client whose next command waits for an element.
+void CommitGate::AwaitForClient(Ticket& ticket, Session& client) {
+  constexpr Duration kUnwatched = Duration::Millis(100);
+  env::Executor& executor = env_.executor();
+  const Instant watch_at = env_.clock().Now() + kUnwatched;
+  while (!ticket.decided && !client.blocked && executor.Park(watch_at) == env::ParkResult::kWoken) {
+  }
+  if (ticket.decided || client.close_after_reply) return;
+  const bool stays = WaitWatched(client, [&] {
+    while (!ticket.decided && !client.close_after_reply) executor.Park(Instant::Never());
+  });
+  if (stays || ticket.decided) return;
+  OnExecutor(executor, 0, [&] {
+    DecideIf(Outcome::kUnconfirmed, [&](const Ticket& other) { return &other == &ticket; });
+  });
 }
 
 void CommitGate::NoteBatch(uint64_t batch) {

@@ -16,6 +16,7 @@
 #include "engine/base/time.h"
 #include "engine/env/env.h"
 #include "engine/replication/offset.h"
+#include "engine/session/session.h"
 #include "net/replication/clean_slots.h"
 #include "net/replication/written_slots.h"
 
@@ -38,6 +39,8 @@ class CommitGate {
     std::span<const uint16_t> slots = {};
     bool whole_keyspace = false;
     uint64_t generation = 0;  // as it was before the commands ran
+    Session* client =
+        nullptr;  // whose replies wait: if it leaves, the request ends as kUnconfirmed
   };
   enum class Mode : uint8_t {
     kHolds,
@@ -82,6 +85,7 @@ class CommitGate {
     StreamOffset end = 0;
   };
 
+  void AwaitForClient(Ticket& ticket, Session& client);
   void NoteBatch(uint64_t batch);
   void Judge(Ticket& ticket);
   void Decide(Ticket& ticket, Outcome outcome);

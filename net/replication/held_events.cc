@@ -1,6 +1,7 @@
 #include "net/replication/held_events.h"
 
 #include "engine/base/plant.h"
+#include "engine/command/cluster_control.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/token_set.h"
 
@@ -8,6 +9,11 @@
 #include <utility>
 
 namespace norn::net {
+namespace {
+
+constexpr size_t kMessageBytesMax = 64 * 1024 * 1024;
+
+}  // namespace
 
 HeldEvents::HeldEvents(Node& node, CommitGate& gate)
     : node_(node), gate_(gate), arrived_(node.env().executor()) {}
@@ -17,8 +23,25 @@ void HeldEvents::Start() {
 }
 
 void HeldEvents::Hold(uint32_t shard, std::vector<KeyEvent> events) {
-  Batch batch{.shard = shard, .generation = gate_.generation(), .events = std::move(events)};
+  Post({.shard = shard, .generation = gate_.generation(), .events = std::move(events)});
+}
+
+void HeldEvents::Hold(const ChannelMessage& message, uint64_t number) {
+  Post({.shard = node_.pubsub().ShardOf(message.channel),
+        .generation = gate_.generation(),
+        .message = Message{.sharded = message.sharded,
+                           .channel = std::string(message.channel),
+                           .text = std::string(message.text),
+                           .executor = static_cast<uint32_t>(node_.env().executor().Current()),
+                           .number = number}});
+}
+
+void HeldEvents::Post(Batch batch) {
   PostCall(node_.env().executor(), 0, [this, batch = std::move(batch)]() mutable {
+    if (batch.message) {
+      if (message_bytes_ >= kMessageBytesMax) return;
+      message_bytes_ += batch.message->bytes();
+    }
     batches_.push_back(std::move(batch));
     arrived_.WakeAll();
   });
@@ -55,12 +78,29 @@ void HeldEvents::Run() {
         committed = AwaitCommit(batch.generation);
         judged = &batch;
       }
-      if (!committed) continue;
-      TokenSet token(state.env.executor(), state.shards);
-      token.Collect({batch.shard});
-      node_.pubsub().TellEvents(batch.shard, batch.events, state.options().notify_keyspace_events);
+      if (committed) Tell(batch);
+      if (batch.message) Release(*batch.message);
     }
   }
+}
+
+void HeldEvents::Tell(const Batch& batch) {
+  ExecutorState& state = node_.state(0);
+  TokenSet token(state.env.executor(), state.shards);
+  token.Collect({batch.shard});
+  node_.pubsub().TellEvents(batch.shard, batch.events, state.options().notify_keyspace_events);
+  if (!batch.message) return;
+  const Message& message = *batch.message;
+  node_.pubsub().Publish(message.sharded, message.channel, message.text);
+  node_.cluster()->Publish(message.sharded, message.channel, message.text);
+}
+
+void HeldEvents::Release(const Message& message) {
+  message_bytes_ -= message.bytes();
+  PostCall(node_.env().executor(), message.executor,
+           [&state = node_.state(message.executor), number = message.number] {
+             state.messages_released = number;
+           });
 }
 
 }  // namespace norn::net

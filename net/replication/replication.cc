@@ -7,6 +7,7 @@
 #include "engine/base/plant.h"
 #include "engine/command/errors.h"
 #include "engine/fiber/spawn.h"
+#include "engine/session/watched_wait.h"
 #include "net/wire/zero.h"
 
 namespace norn::net {
@@ -395,8 +396,10 @@ AckCounts Replication::AwaitAcks(Session& session, const AckWait& wait) {
   if (!waits) return counts;
   session.blocked = true;
   session.blocked_call = &call;
-  call.Await(wait.timeout_ms == 0 ? Instant::Never()
-                                  : node_.env().clock().Now() + Duration::Millis(wait.timeout_ms));
+  const Instant deadline = wait.timeout_ms == 0
+                               ? Instant::Never()
+                               : node_.env().clock().Now() + Duration::Millis(wait.timeout_ms);
+  WaitWatched(session, [&] { call.Await(deadline); });
   session.blocked = false;
   session.blocked_call = nullptr;
   // Through a post even at executor 0: a wake that is under way comes before it.

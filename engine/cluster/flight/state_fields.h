@@ -72,8 +72,8 @@ struct StateFields {
   }
   template <typename Codec>
   static void Of(Codec& codec, SyncKeeper::Progress& progress) {
-    auto& [acked, at, linked, lost] = progress;
-    codec(acked, at, linked, lost);
+    auto& [acked, at, linked, lost, stalled_since, blocks] = progress;
+    codec(acked, at, linked, lost, stalled_since, blocks);
   }
 
   template <typename Codec>

@@ -229,6 +229,8 @@ WriteFence Election::SetFence(WriteFence fence) const {
     fence.awaited_until = keeper_.began_at() + kOpeningPatience;
   } else if (keeper_.too_few()) {
     fence.refusal = Refusal::kFewReplicas;
+  } else if (keeper_.blocked()) {
+    fence.refusal = Refusal::kStalled;
   }
   return fence;
 }

@@ -141,15 +141,25 @@ void SyncKeeper::Watch(const Inputs& in, Instant now) {
     Progress& progress = progress_.try_emplace(member, Progress{.at = now}).first->second;
     const SyncAck* ack = FindAck(in.facts.acks, member);
     progress.lost = ack == nullptr && (progress.linked || in.down.contains(member.node));
-    if (ack == nullptr) continue;
-    if (ack->offset > progress.acked || ack->offset >= in.facts.offset) progress.at = now;
-    progress.acked = ack->offset;
-    progress.linked = true;
+    if (ack != nullptr) {
+      if (ack->offset > progress.acked || ack->offset >= in.facts.offset) progress.at = now;
+      progress.acked = ack->offset;
+      progress.linked = true;
+    }
+    const bool stalled = now - progress.at > kStall;
+    progress.stalled_since = stalled ? std::min(progress.stalled_since, now) : Instant::Never();
+    progress.blocks = stalled && now - progress.stalled_since >= kRemovalPatience;
   }
   const auto answers = [&](const SyncMember& member) { return Answers(member, in.patience, now); };
   // Replicas that are connected when a term begins are about to join: writes wait for them.
   const bool expected = now - began_at_ <= kStall && std::ssize(in.facts.acks) >= minimum_;
   too_few_ = !expected && std::ranges::count_if(Replicas(), answers) < minimum_;
+}
+
+bool SyncKeeper::blocked() const {
+  return std::ranges::any_of(progress_, [this](const auto& entry) {
+    return entry.second.blocks && IsAmong(rule_.counted, entry.first);
+  });
 }
 
 bool SyncKeeper::Answers(const SyncMember& member, Duration patience, Instant now) const {

@@ -55,6 +55,8 @@ class SyncKeeper {
  public:
   // A member that makes no progress for this long is removed, if the minimum allows it.
   static constexpr Duration kStall = Duration::Millis(600);
+  // The voters have this long to agree on that removal before new writes are refused.
+  static constexpr Duration kRemovalPatience = Duration::Millis(150);
 
   enum class Phase : uint8_t {
     kIdle,
@@ -101,6 +103,8 @@ class SyncKeeper {
   const CommitRule& rule() const { return rule_; }
   // Fewer members answer than min-sync-replicas, so new writes could not be committed.
   bool too_few() const { return too_few_; }
+  // A counted replica makes no progress and was not removed in time, so new writes could only wait.
+  bool blocked() const;
 
  private:
   friend struct StateFields;
@@ -110,6 +114,8 @@ class SyncKeeper {
     Instant at = {};      // when it last advanced, or had everything
     bool linked = false;  // at some time in this term
     bool lost = false;    // it is not connected, and is not expected in a moment
+    Instant stalled_since = Instant::Never();  // the first step that found `at` older than kStall
+    bool blocks = false;                       // that step is kRemovalPatience ago
   };
 
   bool Open(const Inputs& in, SyncSet& known, Instant now);

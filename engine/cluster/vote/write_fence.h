@@ -20,9 +20,13 @@ struct WriteFence {
     kUnfit,        // every command: this primary may lack acknowledged writes
     kFewReplicas,  // writes: min-sync-replicas
     kLagging,      // writes: durability-max-lag
+    kStalled,      // writes that would wait for a commit: a member is silent, and stays in the set
   };
   Refusal refusal = Refusal::kNone;
 
+  bool StopsCommits() const {
+    return refusal == Refusal::kFewReplicas || refusal == Refusal::kStalled;
+  }
   bool Awaits(Instant now) const { return now >= until && now < awaited_until; }
   bool operator==(const WriteFence&) const = default;
 };

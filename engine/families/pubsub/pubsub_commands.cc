@@ -76,6 +76,9 @@ void StopListening(CommandContext& c, std::string_view verb, ChannelKind kind) {
 }
 
 void Send(CommandContext& c, bool sharded) {
+  if (c.node.HoldMessage(c.session, {sharded, c.word(1), c.word(2)})) {
+    return c.reply.Integer(static_cast<int64_t>(c.node.pubsub().Audience(sharded, c.word(1))));
+  }
   const uint64_t receivers = c.node.pubsub().Publish(sharded, c.word(1), c.word(2));
   // In a cluster the bus takes the message to replicas too.
   if (ClusterControl* cluster = c.node.cluster()) {

@@ -205,9 +205,11 @@ struct Part {
   size_t words_min;
   size_t words_max;
   void (*run)(CommandContext& c);
+  bool shows_data = false;
 };
 
 constexpr size_t kAny = SIZE_MAX;
+constexpr bool kShows = true;
 
 constexpr std::array<Part, 24> kParts = {{
     {"help", 2, 2, Help},
@@ -217,15 +219,15 @@ constexpr std::array<Part, 24> kParts = {{
     {"log", 3, 3, Log},
     {"error", 3, 3, [](CommandContext& c) { c.reply.Error(c.word(2)); }},
     {"protocol", 3, 3, Protocol},
-    {"digest", 2, 2, DebugDigest},
-    {"digest-value", 3, kAny, DebugDigestValue},
-    {"object", 3, 4, DebugObject},
-    {"listpack", 3, 3, DebugListpack},
-    {"quicklist", 3, 4, DebugQuicklist},
+    {"digest", 2, 2, DebugDigest, kShows},
+    {"digest-value", 3, kAny, DebugDigestValue, kShows},
+    {"object", 3, 4, DebugObject, kShows},
+    {"listpack", 3, 3, DebugListpack, kShows},
+    {"quicklist", 3, 4, DebugQuicklist, kShows},
     {"reload", 2, 5, Reload},
     {"loadaof", 2, 2, LoadAof},
-    {"htstats", 3, kAny, DebugHtStats},
-    {"htstats-key", 3, kAny, DebugHtStatsKey},
+    {"htstats", 3, kAny, DebugHtStats, kShows},
+    {"htstats-key", 3, kAny, DebugHtStatsKey, kShows},
     {"populate", 3, 5, DebugPopulate},
     {"quicklist-packed-threshold", 3, 3, HoldStill},
     {"pause-cron", 3, 3, HoldStill},
@@ -242,6 +244,13 @@ constexpr std::array<Part, 24> kParts = {{
 Placement DebugPlacement(std::span<const std::string_view> words) {
   const bool own = words.size() > 1 && (WordIs(words[1], "reload") || WordIs(words[1], "loadaof"));
   return own ? Placement::kHome : Placement::kAllShards;
+}
+
+bool DebugShowsData(std::span<const std::string_view> words) {
+  for (const Part& part : kParts) {
+    if (words.size() > 1 && WordIs(words[1], part.name)) return part.shows_data;
+  }
+  return false;
 }
 
 void Debug(CommandContext& c) {

@@ -11,6 +11,7 @@ void BgSave(CommandContext& c);
 void Command(CommandContext& c);
 void Debug(CommandContext& c);
 Placement DebugPlacement(std::span<const std::string_view> words);
+bool DebugShowsData(std::span<const std::string_view> words);
 void Info(CommandContext& c);
 void LastSave(CommandContext& c);
 void Lolwut(CommandContext& c);
