@@ -79,8 +79,13 @@ bool AofMarker::Reaches(const AofNames& names, const AofManifest& manifest, cons
   return found.ok() && found->checksum == mark.checksum;
 }
 
-absl::Status AofMarker::Open(std::vector<std::string> paths) {
+void AofMarker::Close() {
   paths_.clear();
+  file_ = nullptr;
+}
+
+absl::Status AofMarker::Open(std::vector<std::string> paths) {
+  Close();
   earlier_checksum_ = 0;
   for (const std::string& path : paths) {
     absl::StatusOr<std::unique_ptr<env::File>> file = disk_.Open(path, env::OpenMode::kRead);

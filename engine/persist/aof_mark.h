@@ -39,6 +39,8 @@ class AofMarker {
                                  AofPlace place);
   // Tells whether the log still has the marked bytes. Parks.
   bool Reaches(const AofNames& names, const AofManifest& manifest, const AofMark& mark);
+  // Closes the file of the last place, whose space a rewrite cannot free while it is open.
+  void Close();
 
  private:
   absl::Status Open(std::vector<std::string> paths);

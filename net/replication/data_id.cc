@@ -173,8 +173,10 @@ absl::Status DataId::MoveMarks() {
 
 // D4. After a failure the marks are those of the old log, so a start on the new one takes a new id.
 void DataId::OnNewBase(const persist::AofManifest& manifest) {
-  if (manifest.incrs.empty()) return;  // the log is off
   const Turn turn(*this);
+  marker_.Close();
+  next_marker_.Close();
+  if (manifest.incrs.empty()) return;  // the log is off
   next_manifest_ = manifest;
   if (marked_id_ == 0) return;
   if (node_.replication_host().LogIsOn()) return Vouch(marked_id_, TakeMarks()).IgnoreError();
