@@ -26,6 +26,11 @@ class ClientHandle {
   // Tells whether the client has said CLIENT DURABILITY SYNC.
   virtual bool AsksForCommits() const { return false; }
 
+  // Between these two a command waits, and the end of the connection is noticed as it arrives (watched_wait.h). Both return false if
+  // the client has left. BeginWait never parks; EndWait may.
+  virtual bool BeginWait() { return true; }
+  virtual bool EndWait() { return true; }
+
   // Within a command of the client: sends what it was replied so far, and waits for its next words. None: it has gone. Parks.
   virtual std::vector<std::string> Converse() = 0;
 

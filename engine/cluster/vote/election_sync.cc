@@ -233,6 +233,8 @@ WriteFence Election::SetFence(WriteFence fence) const {
     fence.awaited_until = std::max(fence.awaited_until, lease_.VotedUntil());
   } else if (keeper_.too_few()) {
     fence.refusal = Refusal::kFewReplicas;
+  } else if (keeper_.blocked()) {
+    fence.refusal = Refusal::kStalled;
   }
   return fence;
 }
