@@ -15,6 +15,7 @@
 #include "engine/shard/gather.h"
 #include "engine/shard/index_service.h"
 #include "net/cluster/search_peers.h"
+#include "net/cluster/stop_carrier.h"
 #include "net/connection.h"
 #include "net/wire/address_text.h"
 
@@ -99,6 +100,8 @@ NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
   if (node_.config().options.cluster_enabled) {
     cluster_ = std::make_unique<Cluster>(node_, *replication_, tls_);
     node_.SetCluster(*cluster_);
+    stop_carrier_ = std::make_unique<StopCarrier>(node_, *cluster_, *replication_);
+    node_.SetClusterExit(*stop_carrier_);
     search_peers_ = std::make_unique<SearchPeers>(node_, *cluster_, tls_);
     node_.state(0).indexes->set_links(*search_peers_);
   }
@@ -191,7 +194,9 @@ bool NodeHost::Stop(StopSignal signal, bool again) {
   const ShutdownRequest request{.save = (how & config::kShutdownSave) != 0,
                                 .nosave = (how & config::kShutdownNoSave) != 0,
                                 .now = (how & config::kShutdownNow) != 0,
-                                .force = again || (how & config::kShutdownForce) != 0};
+                                .force = again || (how & config::kShutdownForce) != 0,
+                                .safe = (how & config::kShutdownSafe) != 0,
+                                .failover = (how & config::kShutdownFailover) != 0};
   return node_.Shutdown(request).ok();
 }
 

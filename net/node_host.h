@@ -24,6 +24,7 @@
 namespace norn::net {
 
 class SearchPeers;
+class StopCarrier;
 
 // What only the process around a node can do. Empty functions: there is nothing to do in this world.
 struct ProcessHooks {
@@ -115,6 +116,7 @@ class NodeHost {
   std::unique_ptr<Replication> replication_;
   std::unique_ptr<Cluster> cluster_;
   std::unique_ptr<SearchPeers> search_peers_;
+  std::unique_ptr<StopCarrier> stop_carrier_;
   MetricsServer metrics_{node_, tls_, MakeEntrance()};
   std::vector<Attendance*> attendances_;  // of executors_
   std::vector<std::unique_ptr<PerExecutor>> executors_;

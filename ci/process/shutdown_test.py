@@ -334,6 +334,8 @@ class Cluster(ClusterCase):
                 try:
                     for number in range(100_000):
                         reply = wire.run("SET", f"{{{tag}}}{number}", b"x" * 100_000)
+                        if str(reply).startswith("MOVED"):  # it has handed over
+                            return
                         (answered if reply == "OK" else refused).append(number)
                 except (OSError, WireError):
                     pass

@@ -110,9 +110,13 @@ constexpr EnumName kAppendSyncs[] = {Name("everysec", AppendSync::kEverySecond),
                                      Name("always", AppendSync::kAlways),
                                      Name("no", AppendSync::kNo)};
 
-constexpr EnumName kShutdowns[] = {
-    Name("default", 0),        Name("save", kShutdownSave),   Name("nosave", kShutdownNoSave),
-    Name("now", kShutdownNow), Name("force", kShutdownForce), Name("failover", kShutdownFailover)};
+constexpr EnumName kShutdowns[] = {Name("default", 0),
+                                   Name("save", kShutdownSave),
+                                   Name("nosave", kShutdownNoSave),
+                                   Name("now", kShutdownNow),
+                                   Name("force", kShutdownForce),
+                                   Name("safe", kShutdownSafe),
+                                   Name("failover", kShutdownFailover)};
 
 constexpr EnumName kDisklessLoads[] = {Name("disabled", DisklessLoad::kDisabled),
                                        Name("on-empty-db", DisklessLoad::kOnEmptyDb),
@@ -235,9 +239,9 @@ constexpr Row kTable[] = {
     {"databases", "", kFixed, Int(&O::databases, 16, 1, kIntMax), E::kNone, G::kProcess, "Number of databases for SELECT; in cluster mode cluster-databases says it."},
     {"hz", "", kMutable, Int(&O::hz, 10, 0, kIntMax), E::kHz, G::kProcess, "Runs of the background tasks a second; brought into 1..500."},
     {"dynamic-hz", "", kUnused, Bool(&O::dynamic_hz, true), E::kNone, G::kProcess, "Raise hz while many clients are connected."},
-    {"shutdown-timeout", "", kMutable, Int(&O::shutdown_timeout, 10, 0, kIntMax), E::kNone, G::kProcess, "Seconds that a shutdown waits for replicas to catch up."},
-    {"shutdown-on-sigint", "", kMulti, Flags<&O::shutdown_on_sigint>(kShutdowns, CheckShutdown), E::kNone, G::kProcess, "How SIGINT shuts down: default, or any of save, nosave, now, force."},
-    {"shutdown-on-sigterm", "", kMulti, Flags<&O::shutdown_on_sigterm>(kShutdowns, CheckShutdown), E::kNone, G::kProcess, "How SIGTERM shuts down: default, or any of save, nosave, now, force."},
+    {"shutdown-timeout", "", kMutable, Int(&O::shutdown_timeout, 10, 0, kIntMax), E::kNone, G::kProcess, "Seconds that a shutdown waits for replicas to catch up, and for the cluster to do without this node."},
+    {"shutdown-on-sigint", "", kMulti, Flags<&O::shutdown_on_sigint>(kShutdowns, CheckShutdown), E::kNone, G::kProcess, "How SIGINT shuts down: default, or any of save, nosave, now, force, safe, failover."},
+    {"shutdown-on-sigterm", "", kMulti, Flags<&O::shutdown_on_sigterm>(kShutdowns, CheckShutdown), E::kNone, G::kProcess, "How SIGTERM shuts down: default, or any of save, nosave, now, force, safe, failover."},
     {"extended-redis-compatibility", "", kMutable, Bool(&O::extended_redis_compatibility, false), E::kCompatibility, G::kProcess, "Name itself redis to clients that insist on it."},
     {"supervised", "", kFixed, Enum<&O::supervised>(kSupervisors, Supervised::kNo), E::kNone, G::kProcess, "Supervisor that waits to be told when the server is ready: upstart, systemd, auto or no. systemd is always told where it asks for it."},
     {"set-proc-title", "", kFixed | kUnused, Bool(&O::set_proc_title, true), E::kNone, G::kProcess, "Show the server's role in the process list."},

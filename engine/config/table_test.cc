@@ -339,10 +339,10 @@ INSTANTIATE_TEST_SUITE_P(
         ValueCase{"shutdown-on-sigterm", "default", "", "default"},
         ValueCase{"shutdown-on-sigterm", "save nosave",
                   "shutdown options SAVE and NOSAVE can't be used simultaneously", ""},
-        ValueCase{
-            "shutdown-on-sigint", "",
-            "argument(s) must be one of the following: default, save, nosave, now, force, failover",
-            ""},
+        ValueCase{"shutdown-on-sigint", "",
+                  "argument(s) must be one of the following: default, save, nosave, now, force, "
+                  "safe, failover",
+                  ""},
         ValueCase{"oom-score-adj", "relative", "", "yes"}));
 
 }  // namespace

@@ -72,6 +72,7 @@ class Node : public NodeControl {
   void SetMigration(std::vector<MigrationControl*> migration) { migration_ = std::move(migration); }
   // Likewise, where cluster-enabled is yes.
   void SetCluster(ClusterControl& cluster) { cluster_ = &cluster; }
+  void SetClusterExit(ClusterExit& exit) { shutdown_->SetCluster(exit); }
   // Effects are wanted for slots that move, or no longer; `listener` is told of all of them, wanted or not. Executor 0; the first
   // parks.
   void SetMigrationJournal(bool on) { SetJournaling(Listener::kMigration, on); }

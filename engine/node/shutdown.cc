@@ -18,6 +18,8 @@ constexpr Duration kTurn = Duration::Millis(10);
 constexpr Duration kReturnWithin = Duration::Seconds(2);
 // What a forced end leaves to short transactions, whose clients then get their replies.
 constexpr Duration kForcedPatience = Duration::Millis(100);
+// NOW waits for no replica, but FAILOVER beside it asks for one election.
+constexpr Duration kHastyFailover = Duration::Seconds(1);
 constexpr Duration kToldAfter = Duration::Seconds(1);
 // Beyond what a forced end may take for its replicas: more than a disk that fails is tried for.
 constexpr Duration kStuckAfter = Duration::Seconds(5);
@@ -57,14 +59,18 @@ absl::Status ShutdownSequence::Run(const ShutdownRequest& request) {
   state_.log.Warning(
       "User requested shutdown...{}",
       request.who.empty() ? "" : fmt::format(" (user request from '{}')", request.who));
-  hooks_.hold_writes(true);
-  const absl::Status prepared = Prepare();
+  absl::Status prepared = LeaveCluster();
+  if (prepared.ok()) {
+    hooks_.hold_writes(true);
+    prepared = Prepare();
+  }
   if (prepared.ok()) {
     state_.log.Warning("norn is now ready to exit, bye bye...");
     hooks_.exit();
     return prepared;
   }
   if (events_cut_) hooks_.stop_events(false);
+  if (cluster_ != nullptr) cluster_->CallOff();
   hooks_.hold_writes(false);
   under_way_ = false;
   outcome_.WakeAll();
@@ -96,14 +102,55 @@ bool ShutdownSequence::Abort() {
   return true;
 }
 
+// E5
+absl::Status ShutdownSequence::LeaveCluster() {
+  cluster_took_ = Duration();
+  if (cluster_ == nullptr) return absl::OkStatus();
+  if (request_.safe && !request_.failover && !CheckSafe().ok()) return Failed();
+  const Instant began = Now();
+  const Duration timeout = Duration::Seconds(request_.now ? 0 : state_.options().shutdown_timeout);
+  const bool hasty = request_.failover && timeout == Duration();
+  const Instant until = began + (hasty ? kHastyFailover : timeout);
+  // A handover would pause writes until that script ends.
+  cluster_->Begin(BusyText().empty() ? until : began, request_.failover);
+  const Instant serves_until = hasty ? until : began + timeout / 2;
+  deadline_ = until;
+  const auto waits = [&] { return hasty ? cluster_->IsNeeded() : ClusterNeedsNode(); };
+  for (bool told = false; !aborted_ && Now() < serves_until && waits();) {
+    const std::optional<RunningScript> script = state_.scripts->FindRunning();
+    if (script && forced() && script->took_ms >= kForcedPatience.millis()) break;  // E4
+    if (Now() - began >= kToldAfter && !std::exchange(told, true)) {
+      state_.log.Notice("Waiting until the cluster can do without this node before shutting down.");
+    }
+    state_.env.executor().Park(Now() + kTurn);
+  }
+  deadline_.reset();
+  cluster_took_ = std::min(Now() - began, timeout);
+  return aborted_ ? Failed() : absl::OkStatus();
+}
+
+absl::Status ShutdownSequence::CheckSafe() {
+  if (cluster_ == nullptr || !cluster_->OwnsSlots()) return absl::OkStatus();
+  state_.log.Warning("The shutdown is to be safe, and this node is a primary with slots. {}",
+                     request_.force ? "Exit anyway." : "Can't exit.");
+  return request_.force ? absl::OkStatus() : Failed();
+}
+
+bool ShutdownSequence::ClusterNeedsNode() {
+  return cluster_ != nullptr && !request_.now && !events_cut_ && cluster_->IsNeeded();
+}
+
 absl::Status ShutdownSequence::Prepare() {
   if (absl::Status events = AwaitEvents(); !events.ok()) return events;
   PrimaryStream* const stream = hooks_.stream();
   target_ = stream == nullptr ? 0 : stream->offset();
   if (!NORN_PLANTED("stop-early")) Await();
   if (aborted_) return Failed();
+  if (request_.safe && request_.failover && !CheckSafe().ok()) return Failed();
   ReportReplicas();
+  if (cluster_ != nullptr && request_.failover && !events_cut_) cluster_->OrderValkeyFailover();
   hooks_.finish_feeds();
+  if (cluster_ != nullptr) cluster_->End();
   if (events_cut_ && !request_.nosave) {
     state_.log.Warning("No snapshot is saved: it would hold half of what was cut.");
     request_.nosave = true;
@@ -167,17 +214,18 @@ std::string ShutdownSequence::BusyText() {
 }
 
 void ShutdownSequence::Await() {
-  const Duration patience = Duration::Seconds(state_.options().shutdown_timeout);
+  const Duration patience = Duration::Seconds(state_.options().shutdown_timeout) - cluster_took_;
   behind_.clear();
   const auto waits = [this] {
-    return !request_.now && (ReplicasAreBehind() || persistence_.first_log_pending());
+    return !request_.now &&
+           (ReplicasAreBehind() || persistence_.first_log_pending() || ClusterNeedsNode());
   };
-  if (patience == Duration() || !waits()) return;
-  if (behind_.empty()) {
-    state_.log.Notice("Waiting for the first append only file before shutting down.");
-  } else {
+  if (patience <= Duration() || !waits()) return;
+  if (!behind_.empty()) {
     state_.log.Notice("Waiting for replicas before shutting down.");
     RequestAcks();
+  } else if (persistence_.first_log_pending()) {
+    state_.log.Notice("Waiting for the first append only file before shutting down.");
   }
   deadline_ = Now() + patience;
   while (!aborted_ && Now() < *deadline_ && waits()) {
@@ -214,10 +262,14 @@ bool ShutdownSequence::ReplicasAreBehind() {
     } else if (has_all) {
       behind_.erase(AddressOf(replica));
     } else {
-      behind_[AddressOf(replica)] = now;
+      behind_[AddressOf(replica)] = {replica.facts, now};
     }
   }
-  std::erase_if(behind_, [now](const auto& seen) { return now - seen.second > kReturnWithin; });
+  std::erase_if(behind_, [&](const auto& entry) {
+    const Lagging& replica = entry.second;
+    return now - replica.seen_at > kReturnWithin ||
+           (cluster_ != nullptr && !cluster_->Awaits(replica.facts));
+  });
   return copying || !behind_.empty();
 }
 

@@ -16,6 +16,8 @@
 //   E4  A forced end waits neither for scripts and transactions nor for a disk that fails. What it cuts was answered to nobody, and is
 //       neither in the log nor at replicas. Any other end waits for transactions, and is refused while a script is busy, unless a
 //       signal asked for it: then it waits for that, too, and after shutdown-timeout kills a script that has only read.
+//   E5  In a cluster the node first serves on while a replica takes over, or the others need it (cluster_exit.h). After half of
+//       shutdown-timeout it holds writes all the same, so that replicas have the other half to catch up.
 //
 // Executor 0.
 
@@ -27,6 +29,7 @@
 #include "absl/status/status.h"
 #include "engine/command/node_control.h"
 #include "engine/fiber/wait_queue.h"
+#include "engine/node/cluster_exit.h"
 #include "engine/node/persistence.h"
 #include "engine/replication/primary.h"
 #include "engine/shard/executor_state.h"
@@ -52,19 +55,26 @@ class ShutdownSequence {
 
   ShutdownSequence(ExecutorState& state, Persistence& persistence, Hooks hooks);
 
+  // `cluster` outlives every shutdown.
+  void SetCluster(ClusterExit& cluster) { cluster_ = &cluster; }
+
   // Ok: the process ends when the calling fiber parks. An error: it serves on; Unavailable with its text as a client reads it: a
   // script is busy. Parks.
   absl::Status Run(const ShutdownRequest& request);
   // False: none is under way.
   bool Abort();
 
-  // While it waits, for replicas or for the first append only file: until when at most.
+  // While it waits, for the cluster, for replicas or for the first append only file: until when at most.
   std::optional<Instant> deadline() const { return deadline_; }
 
  private:
   bool forced() const { return request_.nosave || insisted_ || (request_.now && request_.force); }
   void Join(const ShutdownRequest& request);
   Duration StuckAfter() const;
+  // An error: it was aborted, or SAFE forbids it.
+  absl::Status LeaveCluster();
+  absl::Status CheckSafe();
+  bool ClusterNeedsNode();
   // An error: it was aborted, the disk failed, or a script is busy.
   absl::Status Prepare();
   absl::Status AwaitEvents();
@@ -81,8 +91,10 @@ class ShutdownSequence {
   ExecutorState& state_;
   Persistence& persistence_;
   const Hooks hooks_;
-  ShutdownRequest request_;  // under way, with what joined it
-  bool insisted_ = false;    // by a second signal
+  ClusterExit* cluster_ = nullptr;  // null: this node is in no cluster
+  Duration cluster_took_;           // of shutdown-timeout, before writes were held
+  ShutdownRequest request_;         // under way, with what joined it
+  bool insisted_ = false;           // by a second signal
   bool events_cut_ = false;
   bool under_way_ = false;
   bool aborted_ = false;
@@ -90,8 +102,11 @@ class ShutdownSequence {
   WaitQueue outcome_;
   std::optional<Instant> deadline_;
   StreamOffset target_ = 0;  // what every replica should have
-  // Replicas that have less, by address: when they were last seen.
-  std::map<std::string, Instant> behind_;
+  struct Lagging {
+    ReplicaFacts facts;
+    Instant seen_at;
+  };
+  std::map<std::string, Lagging> behind_;  // replicas that have less, by address
 };
 
 }  // namespace norn

@@ -223,6 +223,9 @@ bool Cluster::IsNornMember(const ReplicaFacts& replica) const {
 
 void Cluster::SettleFile() {
   if (member_ == nullptr) return;
+  // The final snapshot may be the first with this shard's data, which the file must then say.
+  member_.Do(input::Step{.data = Data(), .now = Now(), .wall = Wall()});
+  Pump();
   flight_.Settle();
   const uint64_t version = member_->file_versions().now;
   if (saved_version_ >= version) return;
@@ -316,7 +319,8 @@ cluster::DataFacts Cluster::Data() {
           .synced_since = data.synced && !turns,
           .link_up = data.link_up && !turns,
           .survives_restart = node_.replication_host().DataIsKept(),
-          .sync = SyncData()};
+          .sync = SyncData(),
+          .may_join_set = MayJoinSyncSet()};
 }
 
 void Cluster::RunClock() {
@@ -512,7 +516,9 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
     Pump();
     if (member_->routes_version() != routes_before) RouteByNow();
     if (order == ClusterOrder::kReset) JoinSync();  // it may have another name
-    if (order == ClusterOrder::kReset) CarryOut();  // a replica's keys are gone when it answers
+    const bool leaves_shard = order == ClusterOrder::kReplicate && words.size() > 3;
+    // A replica's keys are gone when it answers.
+    if (order == ClusterOrder::kReset || leaves_shard) CarryOut();
     if (answer == cluster::AnswerWhen::kSaved) {
       AwaitSaved(member_->file_versions().durable);
     } else if (member_->file_versions().now != before &&
@@ -532,7 +538,7 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
 void Cluster::RunHere(const cluster::ClusterCall& call) {
   if (migrations_.Run(call)) return;
   const bool sets_slot = call.order == ClusterOrder::kSetSlot;
-  const bool resets = call.order == ClusterOrder::kReset;
+  const bool resets = call.order == ClusterOrder::kReset || call.order == ClusterOrder::kReplicate;
   if (!sets_slot && !resets) return cluster::RunClusterCommand(call);
   // Not while it waits for replicas, or for what a reset leads to.
   TokenSet tokens(node_.env().executor(), state().shards);

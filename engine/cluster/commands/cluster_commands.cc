@@ -39,7 +39,7 @@ constexpr Row kRows[] = {
     {ClusterOrder::kCountKeysInSlot, cc::CountKeysInSlot, kAtOnce},
     {ClusterOrder::kDelSlots, cc::DelSlots, kAtOnce},
     {ClusterOrder::kDelSlotsRange, cc::DelSlotsRange, kAtOnce},
-    {ClusterOrder::kFailover, cc::Failover, kSaved, 3},
+    {ClusterOrder::kFailover, cc::Failover, kSaved, 5},
     {ClusterOrder::kFlushSlots, cc::FlushSlots, kAtOnce},
     {ClusterOrder::kForget, cc::Forget},
     {ClusterOrder::kGetKeysInSlot, cc::GetKeysInSlot, kAtOnce},
@@ -51,7 +51,7 @@ constexpr Row kRows[] = {
     {ClusterOrder::kMyShardId, cc::MyShardId, kAtOnce},
     {ClusterOrder::kNodes, cc::Nodes, kAtOnce},
     {ClusterOrder::kReplicas, cc::Replicas, kAtOnce},
-    {ClusterOrder::kReplicate, cc::Replicate},
+    {ClusterOrder::kReplicate, cc::Replicate, kSaved, 4},
     {ClusterOrder::kReset, cc::Reset, kSaved, 3},
     {ClusterOrder::kSaveConfig, cc::SaveConfig},
     {ClusterOrder::kSetConfigEpoch, cc::SetConfigEpoch},
@@ -116,7 +116,13 @@ void CountFailureReports(const ClusterCall& call) {
 
 void Failover(const ClusterCall& call) {
   ManualMode mode = ManualMode::kNormal;
-  if (call.words.size() == 3) {
+  if (call.words.size() > 3) {
+    // A primary of Valkey 9 that shuts down sends FORCE REPLICAID <id> to all its replicas.
+    const bool names_one = call.words.size() == 5 && WordIs(call.words[3], "replicaid");
+    if (!names_one || !call.session.from_primary) return ReplySyntax(call);
+    if (call.words[4] != call.member->view().self().id.view()) return call.reply.Ok();
+  }
+  if (call.words.size() >= 3) {
     if (WordIs(call.words[2], "force")) {
       mode = ManualMode::kForce;
     } else if (WordIs(call.words[2], "takeover")) {
@@ -202,6 +208,13 @@ void Meet(const ClusterCall& call) {
 }
 
 void Replicate(const ClusterCall& call) {
+  if (call.words.size() == 4) {
+    if (!WordIs(call.words[2], "no") || !WordIs(call.words[3], "one")) return ReplySyntax(call);
+    if (call.member->view().self().is_primary()) return call.reply.Ok();
+    const ClusterShardId shard = ClusterShardId::Random(call.entropy);
+    call.member.Do(input::LeaveShard{.fresh_shard = shard, .now = call.now});
+    return call.reply.Ok();
+  }
   const ClusterNode* node = NodeAt(call, 2);
   if (node == nullptr) return;
   const ClusterNode& self = call.member->view().self();

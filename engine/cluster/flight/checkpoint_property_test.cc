@@ -92,7 +92,7 @@ void Disturb(MemberRoom& room, int nodes) {
   const int other = node % nodes + 1;
   const bool up = room.PlaceOf(node).up;
   const Topology& view = room.Of(node).view();
-  switch (*rc::gen::inRange(0, 8)) {
+  switch (*rc::gen::inRange(0, 9)) {
     case 0:
       return up ? room.Stop(node) : room.StartAgain(node);
     case 1:
@@ -114,6 +114,11 @@ void Disturb(MemberRoom& room, int nodes) {
       if (!up) return;
       return room.Tell(node,
                        input::Options{.options = room.PlaceOf(node).options, .now = room.now()});
+    case 7:
+      if (!up) return;
+      return room.Tell(node, input::Stop{.phase = static_cast<StopPhase>(*rc::gen::inRange(0, 3)),
+                                         .until = room.now() + Duration::Seconds(5),
+                                         .now = room.now()});
     default:
       if (!up) return;
       return room.Tell(node, input::TellAll{.now = room.now()});

@@ -110,6 +110,10 @@ void Give(Member& member, const input::SaveNow&) { member.SaveNow(); }
 uint32_t Give(Member& member, const input::CountReports& in) {
   return member.detector().ReportsAbout(in.id, in.now);
 }
+void Give(Member& member, const input::Stop& in) { member.Stop(in.phase, in.until, in.now); }
+void Give(Member& member, const input::LeaveShard& in) {
+  member.LeaveShard(in.fresh_shard, in.now);
+}
 
 void BringUpToDate(const Member& member) {
   member.view().electorate();

@@ -197,6 +197,15 @@ struct CountReports {
   NodeId id = {};
   Instant now = {};
 };
+struct Stop {
+  StopPhase phase = StopPhase::kNone;
+  Instant until = {};
+  Instant now = {};
+};
+struct LeaveShard {
+  ClusterShardId fresh_shard = {};
+  Instant now = {};
+};
 }  // namespace input
 
 // Stored by index: append, and never take one out.
@@ -208,7 +217,8 @@ using MemberInput =
                  input::SetStable, input::HoldUntilSaved, input::AwaitClaim, input::Hold,
                  input::GiveUp, input::TakeBack, input::LetGo, input::BumpEpoch, input::ClaimByHand,
                  input::ClaimAbove, input::SetConfigEpoch, input::TellAll, input::Replicate,
-                 input::Failover, input::Reset, input::SaveNow, input::CountReports>;
+                 input::Failover, input::Reset, input::SaveNow, input::CountReports, input::Stop,
+                 input::LeaveShard>;
 
 std::unique_ptr<Member> Start(const input::Begin& in);
 
@@ -247,6 +257,8 @@ void Give(Member& member, const input::Failover& in);
 void Give(Member& member, const input::Reset& in);
 void Give(Member& member, const input::SaveNow& in);
 uint32_t Give(Member& member, const input::CountReports& in);
+void Give(Member& member, const input::Stop& in);
+void Give(Member& member, const input::LeaveShard& in);
 
 // After each input: else it would depend on questions, of which there is no record, when the member counts its voters and its lease.
 void BringUpToDate(const Member& member);

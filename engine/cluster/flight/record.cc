@@ -141,7 +141,9 @@ std::string Describe(const MemberInput& input) {
       "CLUSTER FAILOVER",
       "CLUSTER RESET",
       "CLUSTER SAVECONFIG",
-      "CLUSTER COUNT-FAILURE-REPORTS"};
+      "CLUSTER COUNT-FAILURE-REPORTS",
+      "a step of a shutdown",
+      "CLUSTER REPLICATE NO ONE"};
   static_assert(!kNames.back().empty());  // one for each
   std::string text(kNames[input.index()]);
   const auto* const message = std::get_if<input::Message>(&input);

@@ -256,8 +256,14 @@ struct StateFields {
     codec(obstacle, logged_at, denials, caught_up);
   }
   template <typename Codec>
+  static void Of(Codec& codec, PlannedStop& stop) {
+    auto& [ground, peers, speaker, reactions, phase, until, round, round_began_at, round_primary,
+           told_at, successor, answers, leavers] = stop;
+    codec(phase, until, round, round_began_at, round_primary, told_at, successor, answers, leavers);
+  }
+  template <typename Codec>
   static void Of(Codec& codec, Hearing& hearing) {
-    auto& [ground, links, handshakes, peers, speaker, news, reactions, slots, log, heartbeats,
+    auto& [ground, links, handshakes, peers, speaker, news, reactions, slots, log, stop, heartbeats,
            received] = hearing;
     codec(received);
   }
@@ -269,13 +275,13 @@ struct StateFields {
   template <typename Codec>
   static void Of(Codec& codec, Member& member) {
     auto& [ground, links, open_slots, handshakes, peers, forgetting, speaker, news, reactions,
-           slots, failover_log, hearing, spare_replicas, began_as_primary] = member;
+           slots, failover_log, stop, hearing, spare_replicas, began_as_primary] = member;
     std::vector<LinkId> with_peer;
     for (const Link* link : links.All()) {
       if (link->peer != nullptr) with_peer.push_back(link->id);
     }
     codec(ground, links, open_slots, handshakes, peers, forgetting, speaker, news, reactions, slots,
-          hearing, spare_replicas, began_as_primary, with_peer, failover_log);
+          hearing, spare_replicas, began_as_primary, with_peer, failover_log, stop);
     if constexpr (Codec::kReads) {
       if (codec.ok()) Relink(member, with_peer);
     }

@@ -142,6 +142,9 @@ void Hearing::Deliver(const norn::cluster::Publish& publish) {
 
 // Election messages speak for their sender only.
 void Hearing::OnNorn(const NodeId& from, const NornBody& body, Instant now) {
+  if (const std::optional<StopMessage> stop = DecodeStopMessage(body.payload)) {
+    return stop_.OnMessage(from, *stop, now);
+  }
   const std::optional<ElectionMessage> message = DecodeElectionMessage(body.payload);
   if (!message) return;
   const auto speaker = [](const auto& said) -> NodeId {

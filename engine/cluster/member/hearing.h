@@ -10,6 +10,7 @@
 #include "engine/cluster/member/failover_log.h"
 #include "engine/cluster/member/heartbeat_reader.h"
 #include "engine/cluster/member/own_slots.h"
+#include "engine/cluster/member/planned_stop.h"
 
 namespace norn::cluster {
 
@@ -17,7 +18,7 @@ class Hearing {
  public:
   Hearing(MemberGround& ground, LinkTable<Link>& links, Handshakes& handshakes, Peers& peers,
           Forgetting& forgetting, Speaker& speaker, SuspicionNews& news, Reactions& reactions,
-          OwnSlots& slots, FailoverLog& log)
+          OwnSlots& slots, FailoverLog& log, PlannedStop& stop)
       : ground_(ground),
         links_(links),
         handshakes_(handshakes),
@@ -27,6 +28,7 @@ class Hearing {
         reactions_(reactions),
         slots_(slots),
         log_(log),
+        stop_(stop),
         heartbeats_(ground, links, handshakes, peers, forgetting, speaker, reactions) {}
 
   // A whole message. The link may be closed by it.
@@ -53,6 +55,7 @@ class Hearing {
   Reactions& reactions_;
   OwnSlots& slots_;
   FailoverLog& log_;
+  PlannedStop& stop_;
   HeartbeatReader heartbeats_;
   MessageCounts received_;
 };

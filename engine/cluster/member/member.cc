@@ -160,17 +160,19 @@ void Member::Step(const DataFacts& data, Instant now, WallTime wall) {
   if (speaker_.has_news()) speaker_.TellEveryone(now);
   reactions_.Apply(ground_.detector->Step(now), now);
   peers_.Step(now);
-  const SelfFacts facts{.history = ground_.OwnHistory(),
-                        .data_age = data.data_age,
-                        .no_failover = ground_.options.no_failover,
-                        .hears_quorum = ground_.self().hears_quorum,
-                        .synced = data.synced_since,
-                        .saving = ground_.IsSaving(),
-                        .save_took = ground_.file.save_took,
-                        .sync = data.sync.value_or(SyncFacts())};
+  SelfFacts facts{.history = ground_.OwnHistory(),
+                  .data_age = data.data_age,
+                  .no_failover = ground_.options.no_failover,
+                  .hears_quorum = ground_.self().hears_quorum,
+                  .synced = data.synced_since,
+                  .saving = ground_.IsSaving(),
+                  .save_took = ground_.file.save_took,
+                  .sync = data.sync.value_or(SyncFacts())};
+  facts.sync.ends = stop_.phase() == StopPhase::kEnding;
   failover_log_.Step(facts, now);
   reactions_.Apply(ground_.election->Step(facts, now), now);
   slots_.Step(now);
+  stop_.Step(now);
   MigrateReplica(now);
   news_.Step(now);
   reactions_.JudgeState(now);
@@ -247,6 +249,7 @@ void Member::OnLinkUp(const NodeId& node, LinkId link, const LinkFacts& facts, I
   }
   if (ground_.view->Find(node) == nullptr) return peers_.Drop(link, now);  // forgotten meanwhile
   peers_.OnLinkUp(peers_.Of(node), link, now);
+  stop_.OnLinkUp(node);
   speaker_.SendBeat(node, Heartbeat::Kind::kPing, now);
 }
 
@@ -292,6 +295,20 @@ void Member::Replicate(const NodeId& primary, Instant now) {
   if (ground_.self().primary == primary) return reactions_.ConnectToPrimary(/*same_shard=*/true);
   reactions_.Apply(ground_.view->FollowPrimary(primary), now);
   reactions_.JudgeState(now);
+}
+
+void Member::LeaveShard(const ClusterShardId& fresh_shard, Instant now) {
+  ground_.view->LeaveShard(fresh_shard);
+  ground_.election->OnFollow();
+  slots_.Clear();
+  ground_.lineage.ForgetReigns();
+  ground_.Do(member_action::BecomePrimary{.elected = false});
+  ground_.Do(member_action::DropAllKeys{});
+  ground_.DescribeSelf(now);
+  ground_.Changed(true);
+  speaker_.TellEveryone(now);
+  reactions_.JudgeState(now);
+  ground_.Note(Log::Level::kNotice, "Left the shard: now an empty primary (user request).");
 }
 
 void Member::Failover(ManualMode mode, Instant now) {

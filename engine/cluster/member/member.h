@@ -98,10 +98,14 @@ class Member {
   void Forget(const NodeId& id, Instant now);
   // A known primary, not self; this node owns no slots.
   void Replicate(const NodeId& primary, Instant now);
+  // CLUSTER REPLICATE NO ONE: becomes an empty primary of a new shard. Requires: a replica.
+  void LeaveShard(const ClusterShardId& fresh_shard, Instant now);
   // Requires: a replica with a known primary, or an unfit primary (sync_keeper.h), which then leads with the data that it has.
   void Failover(ManualMode mode, Instant now);
   // Forgets everybody and everything but, when soft, its name and epochs.
   void Reset(bool hard, const NodeId& fresh_id, const ClusterShardId& fresh_shard, Instant now);
+  // A shutdown begins, is about to end, or is called off (planned_stop.h).
+  void Stop(StopPhase phase, Instant until, Instant now) { stop_.Enter(phase, until, now); }
   void SaveNow() { ground_.Changed(true); }  // SAVECONFIG
   // A PONG to every node, so that they need not wait for the next heartbeat (after BumpEpoch, SETSLOT NODE).
   void TellAll(Instant now) { speaker_.TellEveryone(now); }
@@ -111,6 +115,7 @@ class Member {
   FailureDetector& detector() { return *ground_.detector; }
   bool AnswersOnLink(const NodeId& id) const { return ground_.detector->AnswersOnLink(id); }
   const Election& election() const { return *ground_.election; }
+  const PlannedStop& stop() const { return stop_; }
   const MemberOptions& options() const { return ground_.options; }
   const FileVersions& file_versions() const { return ground_.file; }
   bool IsSaving() const { return ground_.IsSaving(); }
@@ -146,8 +151,9 @@ class Member {
   Reactions reactions_{ground_, peers_, speaker_, news_, open_slots_};
   OwnSlots slots_{ground_, peers_, speaker_, reactions_, open_slots_};
   FailoverLog failover_log_{ground_};
-  Hearing hearing_{ground_,  links_, handshakes_, peers_, forgetting_,
-                   speaker_, news_,  reactions_,  slots_, failover_log_};
+  PlannedStop stop_{ground_, peers_, speaker_, reactions_};
+  Hearing hearing_{ground_, links_,     handshakes_, peers_,        forgetting_, speaker_,
+                   news_,   reactions_, slots_,      failover_log_, stop_};
   SpareReplicas spare_replicas_{ground_};
   bool began_as_primary_ = false;  // by the file that it started from
 };

@@ -51,6 +51,7 @@ struct DataFacts {
   // A restart would load this data or an earlier state of it, or a snapshot that says whose it is; not what was here before a copy.
   bool survives_restart = true;
   std::optional<SyncFacts> sync = {};  // once this node has a data id
+  bool may_join_set = true;            // its options let it be a member of an in-sync set
 };
 
 // A row of CLUSTER LINKS.

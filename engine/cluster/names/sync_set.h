@@ -98,6 +98,7 @@ struct SyncFacts {
   StreamOffset offset = 0;
   StreamOffset committed = -1;
   std::vector<SyncAck> acks = {};
+  bool ends = false;  // it shuts down and takes no more writes, so its set stays as it is
 };
 
 }  // namespace norn::cluster

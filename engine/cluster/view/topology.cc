@@ -333,6 +333,12 @@ TopologyEffects Topology::FollowPrimary(const NodeId& primary) {
   return effects;
 }
 
+void Topology::LeaveShard(const ClusterShardId& fresh_shard) {
+  CHECK(!self_->is_primary());
+  MakePrimary(*self_);
+  SetShard(*self_, fresh_shard);
+}
+
 TopologyEffects Topology::TakeOver(uint64_t epoch) {
   CHECK(!self_->is_primary());
   SlotSet slots;

@@ -248,6 +248,8 @@ class Topology {
   bool SetConfigEpoch(uint64_t epoch);
   // CLUSTER REPLICATE and orders of TopologyEffects::follow (which are done already). Requires: a known primary, not self; no own slots.
   TopologyEffects FollowPrimary(const NodeId& primary);
+  // This replica becomes the primary of a new shard, without slots.
+  void LeaveShard(const ClusterShardId& fresh_shard);
   // This replica won `epoch`, or takes it (TAKEOVER): it is the primary, with all slots of its shard.
   TopologyEffects TakeOver(uint64_t epoch);
   // This primary won its own shard anew.

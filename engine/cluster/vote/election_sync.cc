@@ -169,6 +169,12 @@ void Election::StepSuccessor(ElectionActions& actions, Instant now) {
     if (!manual_.paused()) successor_ = NodeId();
     return;
   }
+  const ClusterNode* const node = view_.Find(successor_);
+  if (node == nullptr ||
+      (node->health == Health::kFailed && node->failed_at > successor_asked_at_)) {
+    successor_ = NodeId();  // no pause for a node that has failed since it asked
+    return;
+  }
   const bool joined = !keeper_.asks() && std::ranges::any_of(keeper_.agreed().members,
                                                              [this](const SyncMember& member) {
                                                                return member.node == successor_;

@@ -84,7 +84,7 @@ bool SyncKeeper::Step(const Inputs& in, SyncSet& known, Instant now) {
     return false;
   }
   Watch(in, now);
-  if (asks()) return false;
+  if (asks() || in.facts.ends) return false;
   rule_.commits = std::ssize(Replicas()) >= minimum_;
   std::vector<SyncMember> wanted = Wanted(in, now);
   offset_before_ = in.facts.offset;

@@ -80,7 +80,7 @@ void ClusterHelp(CommandContext& c) {
              "    Leave all slots of this node without an owner.",
              "MEET <ip> <port> [<bus-port>]",
              "    Join this node and another one into one cluster.",
-             "REPLICATE <node-id>",
+             "REPLICATE (<node-id>|NO ONE)",
              "    Make this node a replica of <node-id>.",
              "RESET [HARD|SOFT]",
              "    Let this node forget its cluster; HARD: its id and epochs too.",

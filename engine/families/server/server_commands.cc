@@ -32,13 +32,18 @@ std::optional<ShutdownRequest> ParseShutdown(const CommandContext& c) {
       request.now = true;
     } else if (WordIs(word, "force")) {
       request.force = true;
+    } else if (WordIs(word, "safe")) {
+      request.safe = true;
+    } else if (WordIs(word, "failover")) {
+      request.failover = true;
     } else if (WordIs(word, "abort")) {
       request.abort = true;
     } else {
       return std::nullopt;
     }
   }
-  const bool other = request.nosave || request.save || request.now || request.force;
+  const bool other = request.nosave || request.save || request.now || request.force ||
+                     request.safe || request.failover;
   if ((request.abort && other) || (request.nosave && request.save)) return std::nullopt;
   return request;
 }
@@ -75,6 +80,9 @@ void Time(CommandContext& c) {
 void Shutdown(CommandContext& c) {
   std::optional<ShutdownRequest> request = ParseShutdown(c);
   if (!request) return c.reply.Error(kSyntaxError);
+  if (request->failover && !c.options.cluster_enabled) {
+    return c.reply.Error("ERR SHUTDOWN FAILOVER is only supported in cluster mode.");
+  }
   request->who = fmt::format("id={} addr={} name={}", c.session.id.value, c.session.peer_address,
                              c.session.name);
   c.session.blocked = !request->abort;
