@@ -258,8 +258,9 @@ struct StateFields {
   template <typename Codec>
   static void Of(Codec& codec, PlannedStop& stop) {
     auto& [ground, peers, speaker, reactions, phase, until, round, round_began_at, round_primary,
-           told_at, successor, answers, leavers] = stop;
-    codec(phase, until, round, round_began_at, round_primary, told_at, successor, answers, leavers);
+           told_at, successor, answers, leavers, renewed_at] = stop;
+    codec(phase, until, round, round_began_at, round_primary, told_at, successor, answers, leavers,
+          renewed_at);
   }
   template <typename Codec>
   static void Of(Codec& codec, Hearing& hearing) {

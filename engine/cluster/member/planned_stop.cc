@@ -159,7 +159,11 @@ void PlannedStop::OnNotice(const ClusterNode& from, const StopNotice& notice, In
     leavers_.erase(from.id);
     return;
   }
-  leavers_[from.id] = now;
+  const bool news = leavers_.insert_or_assign(from.id, now).second;
+  if (news && phase_ == StopPhase::kNone && now >= renewed_at_ + kNoticeRepeat) {  // P6
+    renewed_at_ = now;
+    reactions_.Apply(ground_.election->RenewLease(now), now);
+  }
   if (notice.left == Duration()) return;
   const ClusterNode& self = ground_.self();
   const StopAnswer answer{

@@ -16,6 +16,8 @@
 //       none waits for an election or a table.
 //   P5  A primary that stops needs its replicas until they have its last write. From then on it leaves the in-sync set as it is, so
 //       any member may be the first to return.
+//   P6  A voter's grant ends with its link (L3 of vote/lease.h). A primary renews its lease when it hears of a stop, so that voters
+//       count again that have restarted since the last renewal.
 //
 // Safety depends on none of this: a stop that is cut short at any point is a crash. Nodes of earlier releases do not answer, which
 // costs a second.
@@ -101,6 +103,7 @@ class PlannedStop {
   NodeId successor_;
   std::map<NodeId, StopAnswer> answers_;  // of this round
   std::map<NodeId, Instant> leavers_;     // when their last notice came
+  Instant renewed_at_ = Instant::Past();  // P6
 };
 
 }  // namespace norn::cluster

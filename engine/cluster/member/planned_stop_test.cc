@@ -123,6 +123,25 @@ TEST_F(PlannedStops, AReplicaThatStopsIsNoSuccessorUntilItCallsThatOff) {
   EXPECT_EQ(Pauses(1), 1u);
 }
 
+TEST_F(PlannedStops, VotersThatRestartInQuickSuccessionCostNoPrimaryItsLease) {
+  Form(5, 1);
+  for (int node = 1; node <= 5; ++node) {
+    MemberOptions& options = room_->PlaceOf(node).options;
+    options.topology.node_timeout = options.election.node_timeout = Duration::Seconds(15);
+    room_->Tell(node, input::Options{.options = options, .now = room_->now()});
+  }
+  room_->Run(15'000);
+  for (int turn = 0; turn < 12; ++turn) {
+    const int node = 2 + turn % 4;
+    Enter(node);
+    room_->Settle();
+    ASSERT_TRUE(Ends(node, 2000));
+    EXPECT_TRUE(room_->CanWrite(1)) << turn;
+    room_->StartAgain(node);
+    room_->Run(300);
+  }
+}
+
 TEST_F(PlannedStops, WhenAllStopNoneWaitsForAnElection) {
   Form(6, 3);
   for (int node = 1; node <= 6; ++node) Enter(node);

@@ -253,6 +253,12 @@ ElectionActions Election::OnSlotsGiven(Instant now) {
   return DeliverOwn(std::move(actions), now);
 }
 
+ElectionActions Election::RenewLease(Instant now) {
+  ElectionActions actions;
+  if (Leads() && !needs_term_ && !unfit() && lease_.IsHeld(now)) AskForLease(actions, now);
+  return DeliverOwn(std::move(actions), now);
+}
+
 void Election::OnForgotten(const NodeId& id) {
   record_.voters.table.Remove(id);
   view_.VotersChanged();

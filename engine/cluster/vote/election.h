@@ -80,6 +80,8 @@ class Election {
   void OnLinkDown(const NodeId& id) { lease_.OnLinkDown(id); }
   // This node got slots by a command. With its first ones a primary needs a lease: it asks at once, and its clients' writes wait.
   ElectionActions OnSlotsGiven(Instant now);
+  // Requests the lease before that is due, if this node holds one.
+  ElectionActions RenewLease(Instant now);
   // CLUSTER FORGET: it does not vote any more.
   void OnForgotten(const NodeId& id);
 
