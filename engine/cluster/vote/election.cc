@@ -256,6 +256,12 @@ ElectionActions Election::OnSlotsGiven(Instant now) {
   return DeliverOwn(std::move(actions), now);
 }
 
+ElectionActions Election::RenewLease(Instant now) {
+  ElectionActions actions;
+  if (Leads() && !needs_term_ && !unfit() && lease_.IsHeld(now)) AskForLease(actions, now);
+  return DeliverOwn(std::move(actions), now);
+}
+
 ElectionActions Election::Answer(const ElectionMessage& message, Instant now) {
   ElectionActions actions;
   if (const auto* request = std::get_if<BallotRequest>(&message)) {
