@@ -23,6 +23,12 @@ class Counting(unittest.TestCase):
         self.assertEqual(nightly_run.campaign_counts(1, line.format(0)), (120, 1))
         self.assertEqual(nightly_run.campaign_counts(2, "norn-sim: no such file\n"), (0, 1))
 
+    def test_explore_counts_its_stories(self):
+        line = "90 stories in 35 s, {} failed, 4 known; stories with an excuse: none\n"
+        self.assertEqual(nightly_run.explore_counts(0, line.format(0)), (90, 0))
+        self.assertEqual(nightly_run.explore_counts(1, line.format(2)), (88, 2))
+        self.assertEqual(nightly_run.explore_counts(2, "norn-sim: cannot start a worker process\n"), (0, 1))
+
     def test_a_test_binary_counts_its_tests(self):
         self.assertEqual(nightly_run.gtest_counts(0, "[  PASSED  ] 3 tests.\n"), (3, 0))
         self.assertEqual(nightly_run.gtest_counts(1, "[  PASSED  ] 3 tests.\n[  FAILED  ] 1 test\n\n 1 FAILED TEST\n"), (3, 1))
@@ -56,6 +62,12 @@ class GoingOn(unittest.TestCase):
         other.do("fuzz", [piece(other, "x")], 1)
         self.assertEqual(calls[-1], "x")
 
+    def test_what_has_waited_longest_comes_first(self):
+        calls = []
+        for commit, names in (("a", "xy"), ("b", "x"), ("c", "xyz")):
+            self.night(commit).do("fuzz", [(name, lambda name=name: calls.append(name)) for name in names], 1)
+        self.assertEqual("".join(calls), "xy" "x" "zyx")
+
     def test_a_failure_of_an_earlier_session_still_counts(self):
         first = self.night("a")
         first.do("plants", [("B1", lambda: setattr(first.run, "failed", 1))], 1)
@@ -74,7 +86,7 @@ class GoingOn(unittest.TestCase):
             raise nightly_run.Later("busy")
         night = self.night("a")
         night.do("checks", [("x", busy)], 1)
-        self.assertEqual((night.done.pieces, night.run.failed), ({}, 0))
+        self.assertEqual((night.done.pieces, night.run.failed, night.left_out), ({}, 0, ["checks x"]))
 
     def test_a_campaign_in_slices_counts_each_seed_once(self):
         campaign = nightly_run.Campaign(self.night("a"), self.folder.name, ["x.toml"], "1..9")
@@ -86,7 +98,7 @@ class GoingOn(unittest.TestCase):
     def test_without_time_nothing_begins(self):
         night = self.night("a", length_s=0)
         night.do("fuzz", [("x", lambda: self.fail("begun"))], 1)
-        self.assertEqual(night.done.pieces, {})
+        self.assertEqual((night.done.pieces, night.left_out), ({}, ["fuzz x"]))
 
 
 if __name__ == "__main__":
