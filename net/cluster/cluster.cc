@@ -538,12 +538,13 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
 void Cluster::RunHere(const cluster::ClusterCall& call) {
   if (migrations_.Run(call)) return;
   const bool sets_slot = call.order == ClusterOrder::kSetSlot;
-  const bool resets = call.order == ClusterOrder::kReset || call.order == ClusterOrder::kReplicate;
-  if (!sets_slot && !resets) return cluster::RunClusterCommand(call);
-  // Not while it waits for replicas, or for what a reset leads to.
+  const bool sets_role =
+      call.order == ClusterOrder::kReset || call.order == ClusterOrder::kReplicate;
+  if (!sets_slot && !sets_role) return cluster::RunClusterCommand(call);
+  // Not while it waits for replicas, or for what a new role leads to.
   TokenSet tokens(node_.env().executor(), state().shards);
   tokens.Collect(EveryShard(state().shard_count));
-  if (resets) return cluster::RunClusterCommand(call);
+  if (sets_role) return cluster::RunClusterCommand(call);
   if (!call.session.from_primary) {
     const std::optional<Duration> timeout = cluster::CheckSetSlot(call);
     tokens.Release();
