@@ -543,7 +543,14 @@ void Cluster::RunHere(const cluster::ClusterCall& call) {
     const bool refused = Replication::Missed(told) && leads && !dissolves;
     if (!refused) tokens.Collect(EveryShard(state().shard_count));
     --slot_orders_;
-    if (refused) return call.reply.Error("NOREPLICAS Not enough good replicas to write.");
+    const SlotId slot{static_cast<uint16_t>(ParseUint64(call.words[2]).value_or(0))};
+    open_at_replicas_.erase(slot);
+    if (refused) {
+      // Replicas have the order, or will get it. They are told again how the slots stand.
+      open_at_replicas_.insert(slot);
+      told_replicas_.clear();
+      return call.reply.Error("NOREPLICAS Not enough good replicas to write.");
+    }
   }
   cluster::ClusterCall later{call};
   later.now = Now();
@@ -556,15 +563,26 @@ void Cluster::RunHere(const cluster::ClusterCall& call) {
 void Cluster::TellOpenSlots() {
   if (slot_orders_ > 0) return;
   const std::set<uint64_t> before = std::exchange(told_replicas_, replication_.OnlineReplicas());
-  const bool news = !std::ranges::includes(before, told_replicas_);
-  if (!news || !member_->view().self().is_primary()) return;
-  const auto tell = [this](SlotId slot, std::string_view state, const cluster::NodeId& other) {
+  const std::set<SlotId> were_open = std::exchange(open_at_replicas_, {});
+  if (!member_->view().self().is_primary()) return;
+  const auto tell = [this](SlotId slot, std::string_view state, std::string_view other) {
     const std::string number = fmt::format("{}", slot.value);
-    const std::string_view words[] = {"CLUSTER", "SETSLOT", number, state, other.view()};
-    replication_.AppendOrder(words);
+    const std::string_view words[] = {"CLUSTER", "SETSLOT", number, state, other};
+    replication_.AppendOrder(std::span(words).first(other.empty() ? 4 : 5));
   };
-  for (const auto& [slot, to] : member_->slots().migrating()) tell(slot, "MIGRATING", to);
-  for (const auto& [slot, from] : member_->slots().importing()) tell(slot, "IMPORTING", from);
+  const cluster::OwnSlots& slots = member_->slots();
+  for (const auto& [slot, to] : slots.migrating()) {
+    if (member_->view().OwnShardHas(slot)) open_at_replicas_.insert(slot);
+  }
+  for (const auto& [slot, from] : slots.importing()) open_at_replicas_.insert(slot);
+  // Closed by another node's claim, or opened by an order that was refused here: the stream does not say so.
+  for (const SlotId slot : were_open) {
+    const bool closed = !slots.migrating().contains(slot) && !slots.importing().contains(slot);
+    if (closed) tell(slot, "STABLE", "");
+  }
+  if (std::ranges::includes(before, told_replicas_)) return;
+  for (const auto& [slot, to] : slots.migrating()) tell(slot, "MIGRATING", to.view());
+  for (const auto& [slot, from] : slots.importing()) tell(slot, "IMPORTING", from.view());
   open_slots_told_at_ = replication_.stream().offset();
 }
 

@@ -200,9 +200,10 @@ class Cluster : public ClusterControl,
   cluster::OrderNotes notes_;
   bool routes_posted_ = false;
   uint64_t routes_version_ = 0;
-  cluster::WriteFence fence_;         // as it was published
-  std::set<uint64_t> told_replicas_;  // those who were there when open slots were last told
-  int slot_orders_ = 0;               // SETSLOTs that replicas hear of before they are done here
+  cluster::WriteFence fence_;          // as it was published
+  std::set<uint64_t> told_replicas_;   // those who were there when open slots were last told
+  std::set<SlotId> open_at_replicas_;  // perhaps; no order in the stream has closed them
+  int slot_orders_ = 0;                // SETSLOTs that replicas hear of before they are done here
   WaitQueue clock_;
   WaitQueue saver_;
   WaitQueue noter_;

@@ -59,6 +59,12 @@ void ToldSlots::OnOrder(std::span<const std::string_view> args, Instant now) {
   TakeUpCopy();
   NoteStream(now);
   const std::optional<SlotId> slot = SlotOfText(args[2]);
+  if (slot && args.size() > 4 && WordIs(args[3], "node")) {
+    // The order fails here if this node has forgotten the new owner, but the move is over.
+    const std::optional<cluster::NodeId> owner = cluster::NodeId::Parse(args[4]);
+    const bool known = owner && member_->view().Find(*owner) != nullptr;
+    if (!known) member_.Do(cluster::input::SetStable{.slot = *slot});
+  }
   if (!slot || !told_.Set(*slot)) return;
   const bool turned =
       (WordIs(args[3], "migrating") && member_->slots().importing().contains(*slot)) ||

@@ -240,7 +240,9 @@ void Assign(const ClusterCall& call, SlotId slot, const NodeId& owner) {
       from != member->slots().importing().end() && member->slots().AwaitsClaims(from->second);
   const bool closes_here =
       member->slots().migrating().contains(slot) && call.host.KeysInSlot(slot, std::nullopt) == 0;
-  const bool closes_at_replica = !view.self().is_primary() && mine != nullptr && owner == mine->id;
+  // The primary may yet refuse the order, so an import stays open until it claims the slot (Reactions::Apply).
+  const bool closes_at_replica = !view.self().is_primary() && to_mine &&
+                                 (was_mine || !member->slots().importing().contains(slot));
   if (closes_here || closes_at_replica) member.Do(input::SetStable{.slot = slot});
   SlotSet slots;
   slots.Set(slot);

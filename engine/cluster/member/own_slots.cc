@@ -25,8 +25,9 @@ void OwnSlots::SetOwner(const SlotSet& slots, const NodeId& owner, Instant now) 
       open_slots_.EndMigrating(slot);
     }
   }
-  reactions_.Apply(ground_.view->SetOwner(slots, owner), now);
+  const TopologyEffects effects = ground_.view->SetOwner(slots, owner);
   if (!owner.empty() && owner != ground_.self().id) ground_.view->Promise(slots);
+  reactions_.Apply(effects, now);
   if (owner == ground_.self().id) reactions_.Apply(ground_.election->OnSlotsGiven(now), now);
   reactions_.JudgeState(now);
 }

@@ -17,6 +17,16 @@ namespace {
 // So many pings before one is sent, its memory is asked for.
 constexpr size_t kAhead = 4;
 
+// Of a replica, whose primary has claimed the slots. Returns true if there were any.
+bool EndClaimedImports(const Topology& view, OpenSlots& open) {
+  const size_t before = open.importing().size();
+  const ClusterNode* const primary = before == 0 ? nullptr : view.Find(view.self().primary);
+  if (primary == nullptr) return false;
+  const SlotSet claimed = view.SlotsToTell(*primary);
+  open.EndImportingIf([&](SlotId slot, const NodeId&) { return claimed.Contains(slot); });
+  return open.importing().size() != before;
+}
+
 }  // namespace
 
 void Reactions::JudgeState(Instant now) {
@@ -53,6 +63,7 @@ void Reactions::Apply(const TopologyEffects& effects, Instant now) {
     Follow(effects.follow->same_shard);
   }
   if (effects.changed) NameLeadersOfOpenSlots();
+  if (EndClaimedImports(*ground_.view, open_slots_)) ground_.Changed(false);
   if (effects.tell_everyone) speaker_.TellEveryone(now);
 }
 

@@ -34,6 +34,8 @@ constexpr int kDoublingsMax = 4;
 constexpr Duration kAskAgain = Duration::Millis(100);
 // A primary that was silent for more ping intervals may have died.
 constexpr int64_t kPingsOfQuiet = 2;
+// Pings leave at steps, whatever cluster-ping-interval says.
+constexpr Duration kPingIntervalMin = Duration::Millis(100);
 // A shard without a primary has an election under way, unless it takes longer than that.
 constexpr Duration kElectionPatience = Duration::Seconds(15);
 
@@ -242,7 +244,8 @@ bool VoterChange::IsQuiet(Instant now) const {
     if (!node.owns_slots() || &node == &view_.self()) continue;
     if (node.health != Health::kFailed) {
       // Who has just died is not suspected yet.
-      if (detector_.SilenceOf(id, now) > detector_.PingInterval(node) * kPingsOfQuiet) return false;
+      const Duration interval = std::max(detector_.PingInterval(node), kPingIntervalMin);
+      if (detector_.SilenceOf(id, now) > interval * kPingsOfQuiet) return false;
       continue;
     }
     const bool replaceable =
