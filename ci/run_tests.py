@@ -153,6 +153,7 @@ LONG_SEEDS = {"scenarios": 50, "scenarios/cluster": 1000, "scenarios/durability"
               "scenarios/upgrade": 1000, "scenarios/production": 2000, "scenarios/sync": 2000, "scenarios/search": 2000,
               SMOKE: 1000}
 SIMULATE_S = 200
+EXPLORE_SEEDS = "1..150"
 
 
 def seeds_of(scenario, long):
@@ -211,6 +212,8 @@ def stage_simulate(run):
     run.together([functools.partial(pages_open, run), functools.partial(campaigns_work, run),
                   functools.partial(run.check, "the minimised failures of scenarios/regress pass",
                                     functools.partial(replay.corpus_passes, "release")),
+                  functools.partial(run.step, f"norn-sim explore, seeds {EXPLORE_SEEDS}",
+                                    ["build/release/norn-sim", "explore", "--seeds", EXPLORE_SEEDS, "--jobs", "1", "--out", "build/ci/explored"]),
                   functools.partial(run.step, "scenarios/reached.tsv has every story", [sys.executable, "ci/reached.py", "--names"])])
     began, before = time.monotonic(), run.passed + run.failed
     played = {scenario if run.long else with_last_release(scenario): seeds_of(scenario, run.long) for scenario in scenario_files()}

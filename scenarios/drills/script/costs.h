@@ -27,7 +27,8 @@ inline constexpr Costs kKeys = 1U << 9;      // all that the node's shard holds
 inline constexpr Costs kPromise = 1U << 10;  // the promise of synchronous replication
 inline constexpr Costs kFiles = 1U << 11;    // the node's files may no longer hold its data
 inline constexpr Costs kRoles = 1U << 12;    // outside a cluster: a restart undoes the roles
-inline constexpr Costs kRuin = 1U << 13;     // anything but a crash
+inline constexpr Costs kVote = 1U << 13;     // the node's vote, so perhaps the majority
+inline constexpr Costs kRuin = 1U << 14;     // anything but a crash
 }  // namespace cost
 
 // An action at one node.

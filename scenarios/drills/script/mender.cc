@@ -60,15 +60,18 @@ void Mender::Rejoin(size_t node, const std::vector<ListedNode>& listed) {
   if (best != nullptr) caller_.Ask(node, "CLUSTER REPLICATE " + best->id);
 }
 
-// "No write commits" and "No member has all writes" of recovery.md.
+// "A majority is lost for good", "No write commits" and "No member has all writes" of recovery.md.
 void Mender::Force(size_t tag) {
   for (size_t node = 0; node < site_.nodes(); ++node) {
     if (!stage_.book.IsMember(tag, node)) continue;
     const std::string state = caller_.Info(node, "replication", "sync_state");
     if (state == "too-few-replicas") caller_.Ask(node, "CONFIG SET min-sync-replicas 0");
-    if (state != "may-lack-writes") continue;
+    // Only a primary without a majority accepts that.
+    const bool takes_over = stage_.Happened(cost::kVote) && state != "may-lack-writes" &&
+                            caller_.Info(node, "replication", "role") == "master";
+    if (state != "may-lack-writes" && !takes_over) continue;
     Deed& deed = stage_.Begin(node, cost::kOverrules | cost::kWarned | cost::kOutage);
-    caller_.Ask(node, "CLUSTER FAILOVER FORCE");
+    caller_.Ask(node, takes_over ? "CLUSTER FAILOVER TAKEOVER" : "CLUSTER FAILOVER FORCE");
     deed.ended = site_.Now();
   }
 }

@@ -54,7 +54,7 @@ constexpr auto kOrderCosts = std::to_array<OrderCost>({
     {"cluster failover force", cost::kOutage | cost::kOverrules},
     {"cluster failover takeover", cost::kOutage | cost::kOverrules},
     {"cluster replicate", cost::kOutage | cost::kCopy | cost::kMending},
-    {"cluster reset", cost::kOutage | cost::kCopy | cost::kMending},
+    {"cluster reset", cost::kOutage | cost::kCopy | cost::kVote | cost::kMending},
     {"cluster forget", cost::kOutage | cost::kAway | cost::kMending},
     {"cluster set-config-epoch", cost::kRuin},
     {"cluster addslots", cost::kRuin},

@@ -194,6 +194,7 @@ class ScriptDrill {
       mender.Round();
       return Disagreement();
     });
+    stage_.book.Settle();
     Seeker seeker(site_, kOrderTimeout);
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
       site_.Await(CheckId::kOptionsHold, kHealWithin, [&] {

@@ -146,7 +146,8 @@ void ScriptSteps::Stop(const ScriptStep& step) {
   } else {
     deed.costs = cost::kOutage;
   }
-  deed.ended = site_.Now();
+  const bool undoes_roles = !site_.is_cluster() && (deed.costs & cost::kMending) != 0;
+  if (!undoes_roles) deed.ended = site_.Now();
   stopped_.erase(step.node);
 }
 
@@ -202,6 +203,10 @@ void ScriptSteps::Send(size_t node, const Words& command) {
   }
   // Without a reply it may run when the node goes on.
   deed.ended = site_.Now() + (answer.answered() ? Duration() : stage_.recovery);
+  // Outside a cluster two primaries take writes until the roles are mended.
+  if ((deed.costs & cost::kKeys) != 0 && (deed.costs & cost::kMending) != 0) {
+    deed.ended = Instant::Never();
+  }
   if ((deed.costs & cost::kCopy) != 0) stage_.LearnId(caller, node);
 }
 

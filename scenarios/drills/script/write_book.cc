@@ -79,6 +79,10 @@ std::string WriteBook::Read(size_t tag, size_t node, std::span<const size_t> lis
       write.node = node;
     }
     if (present[number] || write.excused || write.known_at >= asked) continue;
+    if (MayBeStale(write, node, asked)) {
+      ++excuses_["stale-read"];  // the write is not lost, so later reads must have it
+      continue;
+    }
     const std::string_view excuse = Excuse(write);
     if (excuse.empty()) {
       return fmt::format(
@@ -126,6 +130,14 @@ std::string_view WriteBook::Excuse(const Write& write) const {
   const Instant since = write.sent - settings_.recovery;
   return AnyMember(write, [&](size_t node) { return Did(node, cost::kWarned, since); }) ? "forced"
                                                                                         : "";
+}
+
+// Without the promise a primary answers reads until it learns that it was replaced.
+bool WriteBook::MayBeStale(const Write& write, size_t reader, Instant asked) const {
+  if (settled_ || (settings_.promised && !AnyDid(cost::kPromise))) return false;
+  if (write.seen_at[reader] != Instant::Past()) return false;
+  const Instant since = asked - settings_.recovery;
+  return Did(reader, cost::kAway, since) || Did(write.node, cost::kOverrules, since);
 }
 
 bool WriteBook::MayBeUnsynced(const Write& write) const {

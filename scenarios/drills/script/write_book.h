@@ -51,6 +51,9 @@ class WriteBook {
   std::string Read(size_t tag, size_t node, std::span<const size_t> list, Instant asked,
                    Instant now);
 
+  // All nodes agree who leads: no read is stale any more.
+  void Settle() { settled_ = true; }
+
   // How many lost writes each excuse covered.
   const std::map<std::string_view, uint64_t>& excuses() const { return excuses_; }
 
@@ -84,6 +87,7 @@ class WriteBook {
   bool Keeps(const Write& write, size_t node) const;
   std::string_view Excuse(const Write& write) const;
   std::string_view ExcuseWithoutPromise(const Write& write) const;
+  bool MayBeStale(const Write& write, size_t reader, Instant asked) const;
   bool MayBeUnsynced(const Write& write) const;
 
   const Settings settings_;
@@ -91,6 +95,7 @@ class WriteBook {
   std::vector<Write> writes_;
   std::vector<Tag> tags_;
   std::map<std::string_view, uint64_t> excuses_;
+  bool settled_ = false;
 };
 
 }  // namespace norn::scenarios::drills

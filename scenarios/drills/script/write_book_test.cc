@@ -87,6 +87,14 @@ TEST(WriteBook, ALostCopyExcusesNothingWhileAnotherAnswers) {
   EXPECT_EQ(BookOfOneWrite(false, true).Did(0, cost::kUnsynced, 15).Verdict(), "lost");
 }
 
+TEST(WriteBook, AReplacedPrimaryMayAnswerOldDataUntilAllAgree) {
+  BookOfOneWrite one(false, false);
+  EXPECT_EQ(one.Did(1, cost::kAway, 18).Verdict(), "stale-read");
+  one.book().Settle();
+  EXPECT_EQ(one.Verdict(), "lost");
+  EXPECT_EQ(BookOfOneWrite(true, false).Did(1, cost::kAway, 18).Verdict(), "lost");
+}
+
 TEST(WriteBook, APromiseEndsOnlyByAWarningOrAnOption) {
   const Costs wiped = cost::kAway | cost::kCopy;
   EXPECT_EQ(BookOfOneWrite(true, false).Did(0, wiped).Did(1, wiped).Verdict(), "lost");
