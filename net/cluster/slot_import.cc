@@ -109,6 +109,32 @@ void SlotImports::OnOrder(const ClusterCall& call) {
 
 // ---- the import ----
 
+namespace {
+
+// The source is the primary that this node replaced. It had completed imports by key that are still open here. A member of the
+// in-sync set has all their keys, and perhaps later writes, so it claims the slots; any other takes the source's copy.
+void CloseImportsOfPredecessor(MigrationGround& ground, const NodeId& source,
+                               const SlotSet& slots) {
+  const cluster::Topology& view = ground.member()->view();
+  SlotSet open;
+  for (const auto& [slot, from] : ground.member()->slots().importing()) {
+    const ClusterNode* const owner = view.OwnerOf(slot);
+    if (owner == nullptr || owner->id != source || owner->shard != view.self().shard) continue;
+    if (slots.Contains(slot)) open.Set(slot);
+  }
+  if (open.empty() || !view.self().is_primary()) return;
+  if (!ground.member()->election().known_set().live()) {
+    for (const SlotId slot : open) ground.member().Do(cluster::input::SetStable{.slot = slot});
+    return;
+  }
+  const Instant now = ground.Now();
+  ground.member().Do(cluster::input::SetOwner{.slots = open, .owner = view.self().id, .now = now});
+  ground.member().Do(cluster::input::ClaimAbove{.epoch = 0});
+  ground.member().Do(cluster::input::TellAll{.now = now});
+}
+
+}  // namespace
+
 // ESTABLISH name source range ...
 void SlotImports::OnEstablish(const ClusterCall& call) {
   const std::string_view name = call.words[3];
@@ -117,6 +143,7 @@ void SlotImports::OnEstablish(const ClusterCall& call) {
   if (!NodeId::Parse(name) || !source || !slots) return call.reply.Error("ERR syntax error");
   const cluster::Topology& view = ground_.member()->view();
   if (view.self().told.witness) return call.reply.Error(cluster::kWitnessHoldsNoData);
+  CloseImportsOfPredecessor(ground_, *source, *slots);
   for (const SlotId slot : *slots) {
     const ClusterNode* owner = view.OwnerOf(slot);
     if (owner == nullptr || owner->id != *source) {

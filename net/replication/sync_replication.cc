@@ -415,7 +415,8 @@ bool SyncReplication::lagging() const {
 }
 
 std::string SyncReplication::InfoLines() const {
-  if (!on()) return "";
+  // A set outlives the option until the voters have ended it.
+  if (!on() && (!enabled_ || gate_.mode() == CommitGate::Mode::kPasses)) return "";
   return fmt::format(
       "{}sync_committed_offset:{}\r\nsync_lag_milliseconds:{}\r\nsync_clients_waiting:{}\r\n"
       "sync_uncommitted_errors:{}\r\n",

@@ -191,11 +191,16 @@ void ScriptSteps::Separate(const ScriptStep& step) {
 
 void ScriptSteps::Send(size_t node, const Words& command) {
   const Words words = stage_.Expand(command);
-  const Costs costs = CostOfOrder(words);
+  Costs costs = CostOfOrder(words);
+  Caller caller(site_, kOrderTimeout);
+  if ((costs & cost::kVote) != 0) {
+    // A reset primary gives up its slots.
+    const std::vector<ListedNode> listed = ListNodes(caller, node);
+    if (listed.empty() || (listed[0].primary && !listed[0].slots.empty())) costs |= cost::kRuin;
+  }
   // It may take effect before the reply is here.
   Deed& deed = stage_.Begin(node, costs | ((costs & cost::kOverrules) != 0 ? cost::kWarned : 0));
   NoteWholeMove(stage_, words);
-  Caller caller(site_, kOrderTimeout);
   const Answer answer = caller.Ask(node, Commands{words});
   if (!answer.sent || !answer.error().empty()) deed.costs = cost::kNothing;
   if (answer.ok() && answer.text().find("may lack") == std::string::npos) {
