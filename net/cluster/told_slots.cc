@@ -91,9 +91,13 @@ void ToldSlots::NoteStream(Instant now) {
 }
 
 void ToldSlots::CloseAllBut(const cluster::SlotSet& kept) {
+  const cluster::Topology& view = member_->view();
   for (const cluster::OpenSlot& open : member_->slots().OpenLines()) {
-    const bool given_up =
-        open.way == cluster::OpenSlot::Way::kMigratingTo && !member_->view().OwnShardHas(open.slot);
+    const cluster::ClusterNode* const owner = view.OwnerOf(open.slot);
+    // The outcome is known once another shard has claimed it.
+    const bool given_up = open.way == cluster::OpenSlot::Way::kMigratingTo &&
+                          !view.OwnShardHas(open.slot) &&
+                          (owner == nullptr || !view.SlotsToTell(*owner).Contains(open.slot));
     if (!given_up && !kept.Contains(open.slot)) {
       member_.Do(cluster::input::SetStable{.slot = open.slot});
     }

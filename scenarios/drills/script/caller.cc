@@ -3,6 +3,7 @@
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "engine/base/number.h"
@@ -108,7 +109,7 @@ std::vector<ListedNode> ListNodes(Caller& caller, size_t node) {
                       .follows = fields[3],
                       .slots = {fields.begin() + kFirstSlotField, fields.end()}});
   }
-  std::ranges::stable_partition(listed, &ListedNode::myself);
+  std::ranges::stable_sort(listed, std::greater<>(), &ListedNode::myself);
   return listed;
 }
 

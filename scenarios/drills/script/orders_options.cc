@@ -66,6 +66,7 @@ constexpr auto kUndrawnOptions = std::to_array<Undrawn>({
     {"dbfilename", "the step `wipe` knows the files by their usual names"},
     {"shutdown-on-sigint", "the simulator sends only SIGTERM"},
     {"rdb-write-version", "an old version cannot hold every type"},
+    {"hll-sparse-max-bytes", "nodes that differ in it hold other bytes, as in Valkey"},
     {"import-mode", "it stops expiry on one node, so copies differ"},
     {"latency-tracking-info-percentiles", "it changes only the text of INFO"},
     {"availability-zone", "it changes only the text of INFO"},
