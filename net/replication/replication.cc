@@ -1,6 +1,7 @@
 #include "net/replication/replication.h"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -192,6 +193,8 @@ void Replication::EverySecond(Instant now) {
   if (pinging && seconds_ % options.repl_ping_replica_period == 0) stream_.AppendPing();
   RefreshGates();
   const Duration ttl = Duration::Seconds(options.repl_backlog_ttl);
+  // A backlog that was restored from a snapshot has been without replicas only since the start.
+  if (std::cmp_less_equal(seconds_, options.repl_backlog_ttl)) return;
   if (!primary_host_.empty() || sync_.enabled() || !stream_.BacklogExpired(ttl, now)) return;
   stream_.Deactivate();
   host_.SetJournaling(false);
