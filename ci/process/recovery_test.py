@@ -171,6 +171,31 @@ class Recovery(ClusterCase):
         shutil.copy(aside, self.path("aside", "dump.rdb"))
         self.assertEqual(self.start({}, folder=self.path("aside")).ask("GET", "k"), b"kept")
 
+    def test_a_replica_that_was_down_saves_aside_what_an_old_snapshot_lacks(self):
+        flags = {**QUICK, "save": "3600 1"}
+        primary, replica = self.pair(flags)
+        self.assertEqual((primary.ask("SAVE"), primary.ask("SET", "later", "1")), ("OK", "OK"))
+        wait_for(lambda: replica.ask("DBSIZE") == 2, "the replica has both keys")
+        self.ends_well(replica)
+        primary.kill()
+        primary = self.again(primary, flags)
+        wait_for(lambda: primary.ask("GET", "k") == b"kept", "it serves the snapshot")
+        self.assertIn("may have later writes than the snapshot", primary.log())
+        replica = self.again(replica, flags)
+        wait_for(lambda: replica.ask("DBSIZE") == 1, "the replica has copied")
+        self.assertEqual(len(glob.glob(f"{replica.folder}/dump.rdb.aside-*")), 1)
+
+    def test_a_replica_resumes_although_it_starts_seconds_after_its_primary(self):
+        flags = {**QUICK, "save": "3600 1", "repl-backlog-ttl": "60", "shutdown-on-sigterm": "now"}
+        primary, replica = self.pair(flags)
+        for server in (replica, primary):
+            self.ends_well(server)
+        primary = self.again(primary, flags)
+        wait_for(lambda: primary.ask("GET", "k") == b"kept", "it serves")
+        replica = self.again(replica, flags)
+        self.await_replicas([replica])
+        self.assertEqual((primary.info("stats")["sync_full"], glob.glob(f"{replica.folder}/*.aside-*")), ("0", []))
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -13,6 +13,18 @@
 #include "engine/shard/token_set.h"
 
 namespace norn::net {
+namespace {
+
+// The keys here are the shard's, and the copy does not continue their history.
+bool MayLoseKeys(Node& node, const cluster::RecordedMember& member, const persist::RdbInfo& copy) {
+  const PrimaryStream* const stream = node.replication_host().stream();
+  if (stream != nullptr && stream->lineage().id() == copy.replication_id) return false;
+  const std::optional<DataOrigin>& loaded = node.replication_host().loaded_origin();
+  return !member->DataShard().empty() ||
+         (loaded && loaded->shard == member->view().self().shard.view());
+}
+
+}  // namespace
 
 std::string ShardOrigin::Path() const {
   return node_.state(0).options().cluster_config_file + ".origin";
@@ -73,7 +85,7 @@ bool ShardOrigin::HasKeysOnDisk() {
 
 absl::Status ShardOrigin::BeforeCopy(const persist::RdbInfo& copy) {
   if (copy.shard_origin == 0 || copy.shard_origin == mark_) return absl::OkStatus();
-  if (member_ != nullptr && !member_->DataShard().empty() && HasKeysOnDisk()) {
+  if (member_ != nullptr && MayLoseKeys(node_, member_, copy) && HasKeysOnDisk()) {
     const absl::StatusOr<std::string> path = node_.replication_host().SaveAside();
     if (!path.ok()) {
       return absl::UnavailableError(

@@ -96,7 +96,11 @@ HoldBack EmptyStart::StepEmpty(Instant now) {
     TellWait(*others.awaited, now);
     return HoldBack::kLacksData;
   }
-  if (others.given_up != nullptr) PassOver(*others.given_up, "stays silent");
+  if (others.given_up != nullptr) {
+    PassOver(*others.given_up, "stays silent");
+  } else {
+    ++passed_over_;  // a member may hold keys that it cannot vouch for
+  }
   return HoldBack::kNo;
 }
 
@@ -105,9 +109,9 @@ HoldBack EmptyStart::StepFromSnapshot(Instant now) {
       .has_data = true, .reign = ground_.lineage.now().reign, .offset = ground_.data.offset};
   if (!listens_since_ || !ground_.self().hears_quorum) listens_since_ = now;
   const Duration waited = now - *listens_since_;
-  bool all_spoke = true;
+  const ClusterNode* silent = nullptr;
   for (const ClusterNode* member : Members()) {
-    all_spoke &= HasSpoken(*member);
+    if (!HasSpoken(*member)) silent = member;
     if (!HasSpoken(*member) || !ShowsData(*member)) continue;
     const bool is_norn = member->told.norn_level > 0;
     if (is_norn ? member->history <= own : member->offset <= own.offset) continue;
@@ -117,8 +121,10 @@ HoldBack EmptyStart::StepFromSnapshot(Instant now) {
     PassOver(*member, "has later writes, and does not take over");
     return HoldBack::kNo;
   }
-  const bool listened = waited >= std::min(kListening, ground_.options.election.node_timeout);
-  return all_spoke || listened ? HoldBack::kNo : HoldBack::kAsks;
+  if (silent == nullptr) return HoldBack::kNo;
+  if (waited < std::min(kListening, ground_.options.election.node_timeout)) return HoldBack::kAsks;
+  PassOver(*silent, "is silent, and may have later writes than the snapshot");
+  return HoldBack::kNo;
 }
 
 void EmptyStart::PassOver(const ClusterNode& member, std::string_view why) {

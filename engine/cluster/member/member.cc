@@ -328,7 +328,8 @@ void Member::Failover(ManualMode mode, Instant now) {
                  "Failover by user request to a node that may lack acknowledged writes: those that "
                  "it lacks will be lost.");
   }
-  if (mode != ManualMode::kNormal && !ground_.OwnHistory().has_data) empty_start_.OnForced();
+  const bool may_lack = !ground_.OwnHistory().has_data || ground_.election->MayLackWrites(mode);
+  if (mode != ManualMode::kNormal && may_lack) empty_start_.OnForced();
   if (ground_.self().is_primary()) {
     const bool overrules = mode == ManualMode::kTakeover && ground_.election->LacksQuorum(now);
     if (overrules) {

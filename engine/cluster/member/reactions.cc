@@ -34,7 +34,8 @@ void Reactions::JudgeState(Instant now) {
   const ClusterNode& self = ground_.self();
   const bool leads = self.is_primary() && self.owns_slots() &&
                      ground_.view->electorate().norn_rules && now < ground_.election->Fence().until;
-  const ClusterState after = ground_.view->UpdateState(now, leads, ground_.election->holds_back());
+  const bool holds_back = self.is_primary() && ground_.election->holds_back();
+  const ClusterState after = ground_.view->UpdateState(now, leads, holds_back);
   if (before == after) return;
   ++ground_.routes_version;
   if (before.ok == after.ok) return;
