@@ -67,7 +67,7 @@ class MapHost : public ReplicationHost {
       data[line.substr(0, line.find('='))] = line.substr(line.find('=') + 1);
       at = end + 1;
     }
-    return LoadedSnapshot{-1, data.size()};
+    return LoadedSnapshot{.stream_db = -1, .keys = data.size()};
   }
   void ResetPrimarySession(DbIndex) override {}
   std::optional<MissedWrite> Apply(std::span<const StreamCommand> commands) override {
