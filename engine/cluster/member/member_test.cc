@@ -710,10 +710,10 @@ class ManyReplicas {
                     .bus_port = 16379,
                     .shard_id = Shard(1),
                     .flags = node_flag::kReplica,
-                    .replica_of = Node(1)};
+                    .replica_of = i == 1 ? NodeId() : Node(1),
+                    .config_epoch = 1};
       if (i == 1) {
         line.flags = node_flag::kPrimary | node_flag::kMyself;
-        line.replica_of = {};
         line.slots = Slots(0, kSlotCount - 1);
       }
       memory.norn_nodes.insert(line.id);

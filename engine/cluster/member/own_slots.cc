@@ -39,6 +39,12 @@ void OwnSlots::SetMigrating(SlotId slot, const NodeId& to, AnswerWhen answer) {
 
 void OwnSlots::SetImporting(SlotId slot, const NodeId& from, AnswerWhen answer) {
   open_slots_.SetImporting(slot, from);
+  // The slot may have gone there from here a moment ago. Until the source hears a claim without it, it would take the one at the end
+  // of this move for a stale one, and outbid it (T8 of topology.h).
+  if (ground_.self().is_primary() && ground_.IsNorn(from)) {
+    speaker_.NoteClaim();
+    speaker_.SendBeat(from, Heartbeat::Kind::kPong, ground_.last_step);
+  }
   ChangedOpenSlot(slot, answer);
 }
 

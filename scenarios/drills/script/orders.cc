@@ -142,6 +142,20 @@ constexpr auto kChatterForms = std::to_array<std::string_view>({
     "FT.CURSOR READ|DEL idx 1",
     "FT.CONFIG GET *",
     "FT._LIST",
+    "FT.HYBRID idx SEARCH v1 VSIM @vector $blob PARAMS 2 blob abcd",
+    "FT.SUGADD $tagwords hello 1",
+    "FT.SUGDEL|FT.SUGGET $tagwords hello|he",
+    "FT.SUGLEN $tagwords",
+    "BF.DEBUG|CF.DEBUG|CF.INFO|CMS.INFO|TDIGEST.INFO|TOPK.INFO|TS.INFO $tagbloom0|$tagcuckoo0",
+    "BF.SCANDUMP|CF.SCANDUMP $tagbloom0|$tagcuckoo0 0",
+    "BF.LOADCHUNK|CF.LOADCHUNK $tagloaded 1 junk",
+    "BF.LOAD $tagloaded junk",
+    "JSON.OBJLEN|JSON.RESP|JSON.STRLEN $tagjson0",
+    "JSON.DEBUG DEPTH|FIELDS|MEMORY $tagjson0",
+    "JSON.DEBUG MAX-DEPTH-KEY|MAX-SIZE-KEY",
+    "TS.NRANGE|TS.NREVRANGE 1 $tagseries0 - +",
+    "TS.QUERYLABELS LABELS",
+    "TS.READ $tagseries0 0",
     "TS.MGET|TS.QUERYINDEX FILTER|l=v l=v",
     "TS.MRANGE|TS.MREVRANGE - + FILTER l=v",
 });
@@ -161,6 +175,7 @@ constexpr auto kUndrawnCommands = std::to_array<Undrawn>({
     {"ts._fetch", "nodes send it to each other"},
     {"ts._part", "nodes send it to each other"},
     {"ts._put", "nodes send it to each other"},
+    {"pfdebug", "it changes the encoding on one node only, so copies differ"},
     {"pfselftest", "it computes for a second, and touches no key"},
 });
 

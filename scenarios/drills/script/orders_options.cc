@@ -27,6 +27,8 @@ constexpr auto kOptionCosts = std::to_array<OptionCost>({
     {"busy-reply-threshold", cost::kOutage},
     {"client-output-buffer-limit", cost::kOutage, "replica~16kb~0~0|pubsub~1kb~0~0"},
     {"notify-keyspace-events", cost::kNothing, "KEA|Ex"},
+    {"bf.bloom-fp-rate", cost::kNothing, "0.5|0.0001"},
+    {"bf.bloom-tightening-ratio", cost::kNothing, "0.1|0.9"},
     {"appendonly", cost::kFiles},
     {"appendfsync", cost::kFiles},
     {"no-appendfsync-on-rewrite", cost::kFiles},

@@ -208,6 +208,13 @@ void ScriptSteps::Send(size_t node, const Words& command) {
   }
   // Without a reply it may run when the node goes on.
   deed.ended = site_.Now() + (answer.answered() ? Duration() : stage_.recovery);
+  // An empty primary does not wait for a member that it has forgotten.
+  const auto forgotten = std::ranges::find(stage_.ids, words.back());
+  if (deed.costs != cost::kNothing && words.size() == 3 && WordIs(words[1], "forget") &&
+      forgotten != stage_.ids.end()) {
+    const auto other = static_cast<size_t>(forgotten - stage_.ids.begin());
+    stage_.Begin(other, cost::kCopy).ended = site_.Now() + kStopWithin;
+  }
   // Outside a cluster two primaries take writes until the roles are mended.
   if ((deed.costs & cost::kKeys) != 0 && (deed.costs & cost::kMending) != 0) {
     deed.ended = Instant::Never();

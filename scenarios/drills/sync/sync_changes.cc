@@ -21,7 +21,8 @@ struct HeldChange {
   std::string_view probe;
   std::string_view before;
   std::string_view after;
-  std::string_view waiter = {};  // blocks until the change; one row has it
+  std::string_view waiter = {};   // blocks until the change; one row has it
+  std::string_view between = {};  // the change is there, and the waiter's own command is not
 };
 
 constexpr std::array<HeldChange, 13> kHeldChanges = {{
@@ -37,7 +38,7 @@ constexpr std::array<HeldChange, 13> kHeldChanges = {{
     {"MSET #a 0 #b 0", "MULTI;INCR #a;INCR #b;EXEC", "MGET #a #b", "[0 0]", "[1 1]"},
     {"SADD #a x", "EVAL redis.call('SET',KEYS[2],redis.call('SPOP',KEYS[1])) 2 #a #b",
      "EXISTS #a #b #b", "1", "2"},
-    {"DEL #a", "RPUSH #a x", "EXISTS #a #b #b", "0", "2", "BLMOVE #a #b LEFT LEFT 0"},
+    {"DEL #a", "RPUSH #a x", "EXISTS #a #b #b", "0", "2", "BLMOVE #a #b LEFT LEFT 0", "1"},
     {"XADD #k 1-1 f v;XGROUP CREATE #k g 0", "XREADGROUP GROUP g c STREAMS #k >", "XPENDING #k g",
      "[0 (nil) (nil) (nil)]", "[1 1-1 1-1 [[c 1]]]"},
 }};
@@ -189,8 +190,9 @@ class SyncChangesDrill {
     for (size_t i = 0; i < kHeldChanges.size(); ++i) {
       const HeldChange& change = kHeldChanges[i];
       const bool may_lack = shown_[i].empty();
-      const bool fits = outcomes_[i] == change.after ||
-                        (may_lack && outcomes_[i] == WithTag(change.before, tags_[i]));
+      const bool earlier =
+          outcomes_[i] == WithTag(change.before, tags_[i]) || outcomes_[i] == change.between;
+      const bool fits = outcomes_[i] == change.after || (may_lack && earlier);
       site_.Judge(CheckId::kRepliesTrue,
                   fits ? ""
                        : fmt::format("after `{}` and `{}` the new primary answers `{}` with {}; {}",
