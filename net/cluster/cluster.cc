@@ -125,6 +125,7 @@ absl::Status Cluster::LockFile() {
 
 absl::Status Cluster::Remember() {
   if (absl::Status locked = LockFile(); !locked.ok()) return locked;
+  if (absl::Status loaded = origin_.Load(); !loaded.ok()) return loaded;
   absl::StatusOr<std::optional<cluster::NodesFile>> file = LoadFile();
   if (!file.ok()) return file.status();
   file_ = *std::move(file);
@@ -151,7 +152,6 @@ absl::Status Cluster::Start() {
   replication_.SetAdmission([this] { return member_ != nullptr && Leads(); });
   replication_.SetKinship([this](const ReplicaFacts& replica) { return IsNornMember(replica); });
   replication_.SetCopyPermission([this] { return member_ != nullptr && MayGiveCopy(); });
-  if (absl::Status loaded = origin_.Load(); !loaded.ok()) return loaded;
   if (options().cluster_witness) state().log.Notice("This node is a witness: it only votes.");
   GiveWay();
   if (absl::Status listening = Listen(); !listening.ok()) return listening;
