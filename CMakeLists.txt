@@ -1,4 +1,4 @@
-# norn: one target a rung. A rung is a folder; what it may include is what its target links (ci/check_includes.py
+# norn: one target a rung. A rung is a folder; what it may include is what its target links (ci/checks/check_includes.py
 # holds the same table). Sources are found by name, so adding a file never touches this one:
 #   foo.cc  library   foo_test.cc, foo_property_test.cc  tests   foo_fuzz.cc  libFuzzer   foo_bench.cc  benchmark
 cmake_minimum_required(VERSION 3.22)
@@ -92,8 +92,8 @@ set(NORN_ALONE engine/structs/score_tree.cc engine/cluster/vote/fitting_voters.c
     scenarios/tools/explain/clocks_test.cc engine/cluster/member/member_old_peers_test.cc
     engine/cluster/view/slot_orders_test.cc engine/cluster/view/topology_test.cc engine/families/geo/geo_model_test.cc
     engine/cluster/view/topology_property_test.cc engine/cluster/bus/norn_words_test.cc)
-include(ci/together.cmake)
-list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/ci/compile_group)
+include(ci/cmake/together.cmake)
+list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/ci/cmake/compile_group)
 if(NORN_PCH)
   norn_precompiled(common "${COMMON_HEADERS}" "")
   norn_precompiled(fuzzed "${COMMON_HEADERS}" -fsanitize=fuzzer-no-link)
@@ -180,7 +180,7 @@ function(norn_rung FOLDER)
     add_executable(${NAME}_test ${TESTS})
     target_link_libraries(${NAME}_test PRIVATE ${NAME} rapidcheck GTest::gmock GTest::gtest_main
                           ${NORN_TEST_LIBS_${NAME}})
-    # Whole programs: ci/unit_tests.py reads from ctest what there is, and runs them in parts. Property tests draw the same cases
+    # Whole programs: ci/stages/unit_tests.py reads from ctest what there is, and runs them in parts. Property tests draw the same cases
     # every time; run a binary by hand for others.
     add_test(NAME ${FOLDER} COMMAND ${NAME}_test)
     if(NORN_CASES_${NAME})

@@ -12,7 +12,7 @@ import unittest
 
 from harness import ROOT
 
-sys.path.insert(0, os.path.join(ROOT, "ci"))
+sys.path.insert(0, os.path.join(ROOT, "ci", "stages"))
 import pages  # noqa: E402  a story that fails
 
 NORN_SIM = os.environ.get("NORN_SIM", os.path.join(ROOT, "build", "release", "norn-sim"))

@@ -1,6 +1,6 @@
 # Put into the project of a release by ci/releases (CMAKE_PROJECT_norn_INCLUDE): once its CMakeLists.txt is read, today's
 # norn-engine.so is added, in place of its own since 0.2.0, and its libraries are compiled as today's are: neighbouring sources as one,
-# a third of the time. NORN_SEAM is the folder with today's net/module and engine/env/abi, NORN_GROUPS today's ci/together.cmake.
+# a third of the time. NORN_SEAM is the folder with today's net/module and engine/env/abi, NORN_GROUPS today's ci/cmake/together.cmake.
 function(norn_release_together)
   if(COMMAND norn_together)  # it does so by itself
     return()

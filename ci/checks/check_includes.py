@@ -1,0 +1,178 @@
+#!/usr/bin/env python3
+"""The include table of the house as a test: who may include whom, and which headers reach the outside world.
+
+Usage: check_includes.py [ROOT]
+"""
+
+import os
+import re
+import sys
+
+sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+import tree
+
+# The ladder inside engine: a rung may include itself and the rungs before it.
+LADDER = ["base", "env", "fiber", "config", "acl", "tls", "structs", "keyspace", "types", "session", "script", "pubsub", "persist",
+          "command", "search", "families", "metrics", "replication", "cluster", "shard", "node"]
+
+_ENGINE = ["engine/" + rung for rung in LADDER]
+
+# folder -> the folders it may include besides itself.
+MAY_INCLUDE = {
+    "net": _ENGINE,
+    "sim": ["engine/base", "engine/env", "engine/fiber"],
+    "faults": ["sim", "engine/base", "engine/env"],
+    "scenarios": _ENGINE + ["net", "sim", "faults"],
+    "server": _ENGINE + ["net"],
+}
+for _index, _rung in enumerate(LADDER):
+    MAY_INCLUDE["engine/" + _rung] = ["engine/" + lower for lower in LADDER[:_index]]
+
+# The ladder inside other folders, "" being the files that lie in them directly. Tests and what they share may climb it.
+ORDER = {
+    "engine/cluster": ["names", "view", "slots", "vote", "bus", "file", "member", "flight", "commands"],
+    "engine/search": ["text", "", "hybrid", "spelling"],
+    "net": ["wire", "peer", "replication", "cluster", "", "module"],
+    "scenarios": ["spec", "history", "recordings", "clients", "nodes", "trace", "checks", "drills", "drills/cluster", "drills/sync",
+                  "drills/script", "drills/transcripts", "runner", "page", "tools/processes", "tools/failover", "tools/minimise",
+                  "tools/explore", "tools/campaign", "tools/serve", "tools/explain/entry", "tools/explain", "tools/explain/check",
+                  "tools/replay", "tools"],
+}
+# Headers that include nothing else of their area, and which all of its folders may use.
+BELOW_ORDER = {"engine/search/doc_id.h", "engine/search/pace.h", "engine/search/stretch.h"}
+
+# Families stand beside each other: one may look at values of another's type, and at nothing else of it.
+FAMILIES = "engine/families"
+FAMILIES_SEEN = re.compile(r"_value\.h$")
+# Who does so all the same, and at what. This list only shrinks.
+FAMILIES_ALLOW = {
+    ("connection", "pubsub/pubsub_handlers.h"),
+    ("connection", "server/modules.h"),
+    ("geo", "zsets/zset_handlers.h"),
+    ("hashes", "strings/string_options.h"),
+    ("keys", "server/server_handlers.h"),
+    ("server", "connection/client_filter.h"),
+    ("server", "keys/key_handlers.h"),
+    ("server", "pubsub/pubsub_handlers.h"),
+}
+
+# The folders that know no operating system. A test or benchmark may look at a clock; a program may do as it likes.
+PURE = ("engine/", "net/", "sim/", "faults/", "scenarios/")
+# Of <sys/mman.h>, check_symbols.py says who may map memory, and why.
+OUTSIDE_WORLD = re.compile(
+    r"^(thread|mutex|shared_mutex|atomic|chrono|random|future|condition_variable|semaphore|latch|barrier|stop_token"
+    r"|fstream|filesystem|ctime|time\.h|csignal|signal\.h|unistd\.h|fcntl\.h|poll\.h|pthread\.h|netdb\.h|dirent\.h"
+    r"|sys/(?!mman\.h).*|arpa/.*|netinet/.*|linux/.*|absl/synchronization/.*|absl/time/clock\.h|absl/random/.*)$")
+CLOCKS = re.compile(r"^(chrono)$")
+
+# Libraries that one part of the house wraps for the others: header pattern -> folders that may see it.
+WRAPPED = [
+    (re.compile(r"^boost/"), ("engine/fiber",)),
+    (re.compile(r"^toml"), ("scenarios",)),
+    (re.compile(r"^lua"), ("engine/script",)),
+    (re.compile(r"^libstemmer"), ("engine/search",)),
+    (re.compile(r"^rapidjson/"), ("engine/families",)),
+    (re.compile(r"^jemalloc/"), ("server",)),
+    (re.compile(r"^openssl/sha"), ("engine/base",)),
+    (re.compile(r"^openssl/(?!sha)"), ("engine/tls",)),
+    (re.compile(r"^(gtest|gmock|rapidcheck)"), None),  # tests only, see below
+]
+
+_INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]+(?:"([^"]+)"|<([^>]+)>)', re.M)
+_LIBRARY = re.compile(r"^(absl|fmt|boost|gtest|gmock|rapidcheck|toml\+\+|jemalloc|xxhash)[/.]")
+_TEST_FILE = re.compile(r"(_test\.(h|cc)|_contract\w*\.h|testing\.(h|cc)|/testing/.*)$")
+_MAY_CLIMB = re.compile(r"(_test|_fuzz|_bench)\.cc$|(_|/)testing[^/]*\.h$")
+_CLOCK_FILE = re.compile(r"_(test|bench)\.cc$")
+
+
+def folder_of(path):
+    parts = path.split("/")
+    return "/".join(parts[:2]) if parts[0] == "engine" and len(parts) > 2 else parts[0]
+
+
+def _check_order(path, header):
+    """Whether path may include header, which lies in the same part of the house."""
+    for area, order in ORDER.items():
+        if not path.startswith(area + "/") or not header.startswith(area + "/"):
+            continue
+        mine, other = (os.path.dirname(name)[len(area) + 1:] for name in (path, header))
+        if mine == other or header in BELOW_ORDER:
+            return None
+        for room in (mine, other):
+            if room not in order:
+                return f"folder {os.path.join(area, room)} is not in the order of {area}"
+        if order.index(other) > order.index(mine):
+            return f'{os.path.join(area, mine)} must not include {os.path.join(area, other)} ("{header}")'
+    return None
+
+
+def _check_families(path, header):
+    """Whether path, of one family, may include header, of another; what lies beside the families is for all."""
+    mine, other = (name[len(FAMILIES) + 1:].split("/") for name in (path, header))
+    if len(mine) == 1 or len(other) == 1 or mine[0] == other[0] or FAMILIES_SEEN.search(header):
+        return None
+    if (mine[0], "/".join(other)) in FAMILIES_ALLOW:
+        return None
+    return f'family {mine[0]} must not include "{header}": of another family, only what ends in _value.h'
+
+
+def _check_own(root, path, header):
+    if _LIBRARY.match(header):  # Google style quotes libraries too
+        return _check_foreign(path, header)
+    if not os.path.isfile(os.path.join(root, header)):
+        return f'"{header}" is not a path from the root of the house'
+    mine, other = folder_of(path), folder_of(header)
+    if mine == other:
+        if _MAY_CLIMB.search(path):
+            return None
+        return _check_families(path, header) if mine == FAMILIES else _check_order(path, header)
+    if mine not in MAY_INCLUDE:
+        return f"folder {mine} is not in the include table"
+    if other not in MAY_INCLUDE[mine]:
+        return f'{mine} must not include {other} ("{header}")'
+    return None
+
+
+def _check_foreign(path, header):
+    mine = folder_of(path)
+    pure = path.startswith(PURE) and not path.endswith("_main.cc")
+    if pure and OUTSIDE_WORLD.match(header):
+        if not (CLOCKS.match(header) and _CLOCK_FILE.search(path)):
+            return f"<{header}> reaches the outside world; it comes through engine/env"
+    for pattern, owners in WRAPPED:
+        if not pattern.match(header):
+            continue
+        if owners is None:
+            return None if _TEST_FILE.search(path) else f"<{header}> belongs in tests"
+        return None if mine in owners else f"<{header}> belongs in {', '.join(owners)} only"
+    return None
+
+
+def _unused_exceptions(root, included):
+    """Lines of FAMILIES_ALLOW that nobody needs any more; included has pairs of a family and a header."""
+    return [f"ci/checks/check_includes.py: {family} does not include {header}; drop its line" for family, header in sorted(FAMILIES_ALLOW - included)
+            if os.path.isfile(os.path.join(root, FAMILIES, header))]
+
+
+def check(root):
+    problems, examined, by_families = [], 0, set()
+    for path in tree.files(root, (".h", ".cc")):
+        text = tree.read(root, path)
+        # Comments are blanked, literals are needed: includes are found in the raw text where code_only has an include.
+        code = tree.code_only(text)
+        for match in _INCLUDE.finditer(text):
+            if "include" not in code[match.start():match.end()]:
+                continue
+            examined += 1
+            own, foreign = match.groups()
+            if own and path.startswith(FAMILIES + "/") and own.startswith(FAMILIES + "/"):
+                by_families.add((path.split("/")[2], own[len(FAMILIES) + 1:]))
+            problem = _check_own(root, path, own) if own else _check_foreign(path, foreign)
+            if problem:
+                line = text.count("\n", 0, match.start()) + 1
+                problems.append(f"{path}:{line}: {problem}")
+    return problems + _unused_exceptions(root, by_families), examined
+
+
+if __name__ == "__main__":
+    tree.main("includes", check)

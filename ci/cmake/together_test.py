@@ -1,0 +1,67 @@
+#!/usr/bin/env python3
+"""Which sources are compiled as one (ci/cmake/together.cmake): no two of a group define the same name, and a new file of ci/dev changes none."""
+
+import os
+import subprocess
+import sys
+import tempfile
+import unittest
+
+sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+import tree
+
+PROJECT = """cmake_minimum_required(VERSION 3.22)
+project(groups NONE)
+include({module})
+file(GLOB SOURCES ${{PROJECT_SOURCE_DIR}}/part/*.cc)
+norn_together(GROUPS 8 ${{SOURCES}})
+foreach(GROUP ${{GROUPS}})
+  message(STATUS "group ${{GROUP}}")
+endforeach()
+"""
+
+
+class Groups(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.root = folder.name
+        os.makedirs(os.path.join(self.root, "part"))
+        self.write("CMakeLists.txt", PROJECT.format(module=os.path.join(tree.ROOT, "ci", "cmake", "together.cmake")))
+
+    def write(self, path, text):
+        with open(os.path.join(self.root, path), "w", encoding="utf-8") as handle:
+            handle.write(text)
+
+    def groups(self):
+        """The files of each group."""
+        made = subprocess.run(["cmake", "-S", self.root, "-B", f"{self.root}/build"], capture_output=True, text=True, check=True)
+        found = []
+        for line in made.stdout.splitlines():
+            if line.startswith("-- group "):
+                path = line[len("-- group "):]
+                names = tree.read(self.root, path).split('"')[1::2] if "/together/" in path else [os.path.relpath(path, self.root)]
+                found.append(tuple(names))
+        return found
+
+    def test_groups_are_full_and_a_new_file_of_the_inner_loop_changes_none(self):
+        files = [f"part/{number:03}.cc" for number in range(0, 200, 2)]
+        for path in files:
+            self.write(path, "int x;\n".replace("x", "f" + os.path.basename(path)[:3]))
+        before = self.groups()
+        self.assertEqual(sorted(sum(before, ())), files)
+        self.assertEqual(len(before), 13)
+        self.write("part/011.cc", "int other;\n")
+        self.write("build/apart.txt", "new part/011.cc\n")
+        after = self.groups()
+        self.assertEqual(sorted(sum(after, ())), sorted([*files, "part/011.cc"]))
+        self.assertEqual(set(after) - set(before), {("part/011.cc",)})
+
+    def test_files_that_define_one_name_are_apart(self):
+        for name in ("a", "b"):
+            self.write(f"part/{name}.cc", "namespace {\nint Same() { return 1; }\n}\n")
+        self.assertEqual(self.groups(), [("part/a.cc",), ("part/b.cc",)])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,355 @@
+#!/usr/bin/env python3
+"""What ci/test has no time for, in a budget of time: linters on every file and tests of real processes without a second try, planted
+mistakes, property tests with more cases, fuzz targets, the tools around a release, a campaign of every story, and for the rest of the time
+`norn-sim explore`. Half of the campaign goes to the stories that run what changed since the last release, by scenarios/reached.tsv. Each
+piece that is finished is written down, and not done again until the commit changes; within a part, what has waited longest comes first.
+Ended at any moment, the same command continues.
+
+A new commit begins at seeds that no other machine or day has played (played.txt in --out has them). All of it runs at the lowest
+priority, and one job at a time while others use the machine. What was found stands at the end: a line each, with the command that
+plays it again. The last line counts the pieces that were left out.
+
+Exit 0: nothing failed; 1: something did, or a mark of engine/base/cover.h was never passed or a kind of message or order never
+interrupted by a fault (--require-cover).
+"""
+
+import argparse
+import glob
+import hashlib
+import json
+import os
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import time
+
+sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+import night_plan
+import plant_rows
+import reached
+import run_tests
+import steps
+import tree
+
+SLICE_S = 600  # of a campaign, until it looks again whether the machine is busy
+PROPERTY_CASES = 2000
+PLANT_SEEDS = 1000
+FUZZ_SECONDS_MIN, FUZZ_SECONDS_MAX = 10, 1800
+# Of the whole time; explore has the rest.
+SHARES = {"checks": 0.25, "tools": 0.10, "plants": 0.15, "properties": 0.05, "fuzz": 0.10, "campaign": 0.10}
+_UNITS = {"s": 1, "m": 60, "h": 3600}
+
+
+def seconds_of(text):
+    """90s, 30m, 8h"""
+    match = re.fullmatch(r"(\d+(?:\.\d+)?)([smh])", text)
+    if not match:
+        raise argparse.ArgumentTypeError(f"{text} is no time like 90s, 30m or 8h")
+    return float(match.group(1)) * _UNITS[match.group(2)]
+
+
+def campaign_counts(code, output):
+    """The last line that counts; what says nothing has failed."""
+    last = re.findall(r"^(\d+) seeds finished, (\d+) failed", output, re.M)
+    if not last:
+        return 0, 1
+    finished, failed = map(int, last[-1])
+    return finished - failed, max(failed, 0 if code == 0 and finished else 1)
+
+
+def explore_counts(code, output):
+    """Failures that are known count as passed."""
+    last = re.findall(r"^(\d+) stories in \d+ s, (\d+) failed", output, re.M)
+    if not last:
+        return 0, 1
+    stories, failed = map(int, last[-1])
+    return stories - failed, max(failed, 0 if code == 0 and stories else 1)
+
+
+def gtest_counts(code, output):
+    passed = re.search(r"^\[  PASSED  \] (\d+) tests?", output, re.M)
+    failed = re.search(r"^ *(\d+) FAILED TESTS?", output, re.M)
+    bad = int(failed.group(1)) if failed else 0
+    return int(passed.group(1)) if passed else 0, max(bad, 0 if code == 0 and passed else 1)
+
+
+class Later(Exception):
+    """A piece that cannot be done now, and why."""
+
+
+class Done:
+    """What is finished of one commit: {piece: [passed, failed]}, and the lines that say what was found. And of any commit: in which
+    order the pieces were last finished."""
+
+    def __init__(self, path, commit, fresh=False):
+        self._path = path
+        self.pieces, self.found, self.turns = {}, [], {}
+        if not fresh and os.path.exists(path):
+            with open(path, encoding="utf-8") as handle:
+                stored = json.load(handle)
+            self.turns = stored.get("turns", {})
+            if stored["commit"] == commit:
+                self.pieces, self.found = stored["pieces"], stored.get("found", [])
+        self.commit = commit
+
+    def add(self, piece, passed, failed):
+        self.pieces[piece] = [passed, failed]
+        self.turns[piece] = max(self.turns.values(), default=0) + 1
+        with open(self._path + ".new", "w", encoding="utf-8") as handle:
+            json.dump({"commit": self.commit, "pieces": self.pieces, "found": self.found, "turns": self.turns}, handle, indent=1)
+        os.replace(self._path + ".new", self._path)
+
+
+def present_commit():
+    """Names the sources: the commit, and what differs from it."""
+    head = subprocess.run(["git", "rev-parse", "HEAD"], capture_output=True, text=True, check=True).stdout.strip()
+    changes = subprocess.run(["git", "diff", "HEAD"], capture_output=True, check=True).stdout
+    return head if not changes else f"{head}+{hashlib.sha256(changes).hexdigest()[:16]}"
+
+
+class Night:
+    def __init__(self, run, done, length_s):
+        self.run, self.done, self.length_s = run, done, length_s
+        self.jobs_max = run.jobs
+        self.began = time.monotonic()
+        self.left_out = []
+
+    def leave_out(self, piece, why):
+        print(f"   {piece}: left out, {why}", flush=True)
+        self.left_out.append(piece)
+
+    def builds(self, part, preset, *targets, releases=False):
+        """Whether what a part needs is built; if not, the part is left out."""
+        built = run_tests.build(self.run, preset, *targets) and (not releases or run_tests.build_releases(self.run))
+        if not built:
+            self.leave_out(part, "its build fails")
+        return built
+
+    def left_s(self):
+        return self.length_s - (time.monotonic() - self.began)
+
+    def choose_jobs(self):
+        """One job while others use the machine."""
+        self.run.jobs = 1 if self.jobs_max > 1 and night_plan.is_busy() else self.jobs_max
+
+    def do(self, part, pieces, share):
+        """Pieces are (name, function that makes steps); those that are finished or for which no time is left are left out."""
+        until = time.monotonic() + min(share * self.length_s, self.left_s())
+        for name, function in sorted(pieces, key=lambda piece: self.done.turns.get(f"{part} {piece[0]}", 0)):
+            piece = f"{part} {name}"
+            if piece in self.done.pieces:
+                passed, failed = self.done.pieces[piece]
+                self.run.passed, self.run.failed = self.run.passed + passed, self.run.failed + failed
+                if failed:
+                    self.run.failures.append(f"{piece} (of an earlier session)")
+                continue
+            if time.monotonic() >= until:
+                self.leave_out(piece, "the time is up")
+                continue
+            before = (self.run.passed, self.run.failed)
+            self.choose_jobs()
+            try:
+                function()
+            except Later as why:
+                self.leave_out(piece, why)
+                continue
+            self.done.add(piece, self.run.passed - before[0], self.run.failed - before[1])
+
+    def step(self, title, argv, **more):
+        """A step whose own command plays again what it finds."""
+        if not self.run.step(title, argv, **more):
+            self.done.found.append(f"{title}: {shlex.join(argv)}")
+
+
+def require_idle():
+    """Real processes have deadlines."""
+    if night_plan.is_busy():
+        raise Later("the machine is busy")
+
+
+def checks(night):
+    if not night.builds("checks", "release", "norn-server", "norn-sim"):
+        return
+    def processes(loop):
+        require_idle()
+        run_tests.process_tests(night.run, "release", NORN_EVENT_LOOP=loop)
+    night.do("checks", [
+        ("lint", lambda: night.step("check lint", ["python3", "ci/checks/check_lint.py"], limit_s=7200)),
+        ("reached", lambda: night.step("scenarios/reached.tsv is as measured", ["python3", "ci/stages/reached.py", "--check"], limit_s=3600)),
+        ("processes", lambda: processes("epoll")),
+        ("processes with io_uring", lambda: processes("io_uring")),
+        ("threads", lambda: run_tests.stage_tsan(night.run)),
+        ("sanitizers", lambda: run_tests.stage_thorough(night.run)),
+    ], SHARES["checks"])
+
+
+def tools(night):
+    if not night.builds("tools", "release", "norn-server", "norn-sim"):
+        return
+    def piece(name, *arguments):
+        def work():
+            require_idle()
+            night.step(f"ci/{name}", [f"ci/{name}", *arguments], limit_s=7200)
+        return name, work
+    others = [path for path in map(shutil.which, ("redis-server", os.environ.get("VALKEY_SERVER", "valkey-server"))) if path]
+    night.do("tools", [piece("upgrade"), piece("package"), piece("consumer"), piece("peers", *others)], SHARES["tools"])
+
+
+def plants(night):
+    if not night.builds("plants", "plants", "norn-sim", releases=True):
+        return
+    listing = subprocess.run(["build/plants/norn-sim", "plants"], capture_output=True, text=True, check=True).stdout
+    stories = [plant_rows.Story(line) for line in listing.splitlines()]
+    def piece(name):
+        return lambda: night.step(f"ci/plants --only {name}", ["ci/plants", "--only", name, "--seeds", str(PLANT_SEEDS),
+                                                               "--jobs", str(night.run.jobs)],
+                                  parse=steps.plant_counts, limit_s=7200)
+    night.do("plants", [("minimised", lambda: run_tests.failures_minimise(night.run)),
+                        *((story.plant, piece(story.plant)) for story in stories)], SHARES["plants"])
+
+
+def properties(night):
+    targets = run_tests.unit_targets(run_tests.tested_rungs("*_property_test.cc"))
+    if not night.builds("properties", "release", *targets):
+        return
+    # Other cases every night; those of a failure are printed by RapidCheck, with what reproduces them.
+    parameters = f"max_success={PROPERTY_CASES} seed={int(time.time())}"
+    def piece(target):
+        def counts(code, output):
+            night.done.found += night_plan.found_by_programs(f"build/release/{target}", f"RC_PARAMS='{parameters}'", output)
+            return gtest_counts(code, output)
+        return lambda: night.run.step(f"{target}, {PROPERTY_CASES} cases a property", [f"build/release/{target}"],
+                                      parse=counts, env={"RC_PARAMS": parameters}, limit_s=7200)
+    night.do("properties", [(target, piece(target)) for target in targets], SHARES["properties"])
+
+
+def fuzz(night):
+    targets = run_tests.fuzz_targets()
+    if not night.builds("fuzz", "debug", *targets):
+        return
+    each_s = SHARES["fuzz"] * night.length_s / max(len(targets), 1)
+    seconds = int(min(max(each_s, FUZZ_SECONDS_MIN), FUZZ_SECONDS_MAX))
+    def piece(target):
+        def work():
+            kept = set(glob.glob(f"build/ci/{target}-*"))
+            run_tests.fuzz(night.run, target, seconds)
+            night.done.found += [f"{target}: build/debug/{target} {path}" for path in sorted(set(glob.glob(f"build/ci/{target}-*")) - kept)]
+        return work
+    night.do("fuzz", [(target, piece(target)) for target in targets], SHARES["fuzz"])
+
+
+class Campaign:
+    """Plays seeds of some stories in slices, and counts each seed once."""
+
+    def __init__(self, night, folder, stories, seeds):
+        self.night, self.folder, self.stories = night, folder, stories
+        self.argv = ["build/release/norn-sim", "campaign", *stories, "--seeds", seeds, "--out", folder]
+        self.counted, self.begun = (0, 0), False
+
+    def counts(self, code, output):
+        before, self.counted = self.counted, campaign_counts(code, output)
+        return self.counted[0] - before[0], self.counted[1] - before[1]
+
+    def play(self, length_s, *more):
+        self.night.choose_jobs()
+        if not self.begun:  # results of another build say nothing about this one
+            probe = subprocess.run([*self.argv, "--for", "0.001s"], capture_output=True, text=True, check=False)
+            more = (*more, "--fresh") if "--fresh" in probe.stderr else more
+            self.begun = True
+        self.night.run.step(f"campaign of {len(self.stories)} stories for {length_s:.0f} s, {self.night.run.jobs} jobs",
+                            [*self.argv, "--jobs", str(self.night.run.jobs), "--for", f"{length_s:.0f}s", *more],
+                            parse=self.counts, limit_s=length_s + 3600)
+
+    def found(self):
+        return night_plan.found_by_campaign(os.path.join(self.folder, "result.json"))
+
+
+def campaign(night, folder, share, require_cover, fresh=False):
+    if not night.builds("campaign", "release", "norn-sim", releases=True):
+        return
+    until = time.monotonic() + min(share * night.length_s, night.left_s())
+    played = night_plan.range_of(os.path.join(folder, "played.txt"), night.done.commit, fresh)
+    table, stories = reached.Table.parse(tree.read(tree.ROOT, reached.TABLE)), run_tests.scenario_files()
+    near = night_plan.nearest(stories, night_plan.weights(table, night_plan.changed_lines(tree.ROOT)))
+    every = Campaign(night, os.path.join(folder, "campaign"), stories, played.seeds(0))
+    changed = Campaign(night, os.path.join(folder, "changed"), near, played.seeds(1)) if near else every
+    turn = [changed, every]
+    while until - time.monotonic() > SLICE_S:
+        turn[0].play(SLICE_S)
+        turn.reverse()
+    every.play(max(until - time.monotonic(), 1), *(["--require-cover"] if require_cover else []))
+    night.done.found += every.found() + (changed.found() if near else [])
+    for part in dict.fromkeys((changed, every)):
+        print(f"   see {part.folder}/index.html and {part.folder}/result.json", flush=True)
+
+
+def explore(night, folder):
+    if not night.builds("explore", "release", "norn-sim"):
+        return
+    if night.left_s() < 1:
+        night.leave_out("explore", "the time is up")
+        return
+    night.choose_jobs()
+    def counts(code, output):
+        files = re.findall(r"^seed=\d+ result=FAIL check=(\S+) .*file=(\S+)", output, re.M)
+        night.done.found += [f"{check}: build/release/norn-sim run {path}" for check, path in files]
+        return explore_counts(code, output)
+    first = int(time.time()) * 1000  # no machine plays a thousand stories a second
+    night.run.step(f"norn-sim explore for {night.left_s():.0f} s, {night.run.jobs} jobs",
+                   ["build/release/norn-sim", "explore", "--for", f"{night.left_s():.0f}s", "--seeds", f"{first}..{2 * first}",
+                    "--jobs", str(night.run.jobs), "--out", os.path.join(folder, "explored")],
+                   parse=counts, limit_s=night.left_s() + 3600)
+
+
+def parse_arguments():
+    parser = argparse.ArgumentParser(prog="ci/nightly", description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--for", dest="length_s", type=seconds_of, default=8 * 3600, metavar="DURATION",
+                        help="how long this session may take, builds included: 90s, 30m, 8h (default 8h)")
+    parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)), help="parallel jobs (default: the cores)")
+    parser.add_argument("--out", default="build/nightly", help="the folder of what is finished, logs and results (default build/nightly)")
+    parser.add_argument("--only", action="append", choices=[*SHARES, "explore"], help="only this part (repeatable)")
+    parser.add_argument("--fresh", action="store_true", help="forget what is finished")
+    parser.add_argument("--require-cover", action="store_true", help="fail when a mark was never passed, or a kind of message or order never interrupted, in the campaign")
+    return parser.parse_args()
+
+
+def main():
+    arguments = parse_arguments()
+    os.chdir(tree.ROOT)
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    run = steps.Run(os.path.join(arguments.out, "logs"), arguments.jobs, True, strict=True, gentle=True)
+    os.makedirs("build/ci", exist_ok=True)  # the corpus of fuzz targets is there
+    night = Night(run, Done(os.path.join(arguments.out, "done.json"), present_commit(), arguments.fresh), arguments.length_s)
+    parts = {
+        "checks": lambda _: checks(night),
+        "tools": lambda _: tools(night),
+        "plants": lambda _: plants(night),
+        "properties": lambda _: properties(night),
+        "fuzz": lambda _: fuzz(night),
+        "campaign": lambda _: campaign(night, arguments.out, SHARES["campaign"] if "explore" in chosen else 1, arguments.require_cover,
+                                       arguments.fresh),
+        "explore": lambda _: explore(night, arguments.out),
+    }
+    chosen = [name for name in parts if name in (arguments.only or parts)]
+    docs = {"checks": "linters on every file, tables as measured, real processes without a second try, the thread sanitizer",
+            "plants": "the simulator finds every planted mistake", "properties": f"property tests with {PROPERTY_CASES} cases each",
+            "fuzz": "each fuzz target from its saved corpus", "campaign": "every story, seed after seed",
+            "tools": "an upgrade of real processes, the package, a project that uses norn, other servers",
+            "explore": "stories that the simulator draws, for the rest of the time"}
+    for number, name in enumerate(chosen, 1):
+        parts[name].__doc__ = docs[name]
+        run.stage(number, len(chosen), name, parts[name])
+    print("\n== found" + ("" if night.done.found else " nothing"))
+    for line in dict.fromkeys(night.done.found):
+        print(f"FOUND {line}")
+    code = run.summary()
+    print(f"{len(night.left_out)} left out")
+    sys.exit(code)
+
+
+if __name__ == "__main__":
+    main()

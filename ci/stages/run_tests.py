@@ -1,0 +1,375 @@
+#!/usr/bin/env python3
+"""The stages of ci/test, in order: what each builds, runs and counts. Logs of every step stay under build/ci."""
+
+import argparse
+import functools
+import glob
+import os
+import re
+import shlex
+import shutil
+import signal
+import sys
+import time
+
+sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+import campaigns
+import determinism
+import fuzz_seeds
+import pages
+import release_engines
+import replay
+import steps
+import tree
+
+SANITIZER_ENV = {
+    "ASAN_OPTIONS": "abort_on_error=0:strict_string_checks=1:detect_stack_use_after_return=0",
+    "UBSAN_OPTIONS": "print_stacktrace=1:halt_on_error=1",
+    "TSAN_OPTIONS": "halt_on_error=1:second_deadlock_stack=1:history_size=4",
+}
+SMOKE = "scenarios/smoke.toml"
+# The rungs where threads meet; ThreadSanitizer has nothing to find in the others.
+TSAN_RUNGS = ["engine/fiber", "engine/shard", "engine/node", "net", "server"]
+# Their tests simulate whole nodes and clusters, too slowly for ci/test under sanitizers: the stage units runs them without, thorough with.
+SIMULATING_RUNGS = ["engine/cluster", "scenarios"]
+# Stories of which the stage debug plays a seed, so that sanitizers see elections, replication and logs too.
+SANITIZED_STORIES = ["scenarios/cluster/single_failover.toml", "scenarios/cluster/reshard_quorum.toml", "scenarios/replication/links.toml",
+                     "scenarios/durability/rewrite_under_load.toml", "scenarios/sync/sync_restarts.toml"]
+# Planted mistakes whose failures are made small, with what they fail.
+MINIMISED = (("B41", "scenarios/durability/aof_always.toml", "durable_prefix"),
+             ("B45", "scenarios/replication/links.toml", "same_history_same_data or continue_along_history"),
+             ("B28", "scenarios/cluster/manual_failover.toml", "backed_promotions"))
+# What a fuzz target starts from: its corpus begins with these files.
+FUZZ_SEEDS = {"scenario_file_fuzz": "scenarios/**/*.toml", "log_incident_fuzz": "scenarios/tools/explain/testdata/**/*.log",
+              "config_file_fuzz": "ci/process/conf/*.conf"}
+
+
+def preset_dir(preset):
+    return os.path.join("build", preset)
+
+
+def configure(run, preset):
+    return run.step(f"configure {preset}", ["cmake", "--preset", preset, "-DNORN_TESTS=ON"], quiet=True)
+
+
+def build(run, preset, *targets):
+    configure(run, preset)
+    return run.step(f"build {preset}" + (": " + " ".join(targets) if 0 < len(targets) <= 3 else ""),
+                    ["ninja", "-C", preset_dir(preset), f"-j{run.jobs}", *targets], limit_s=4800)
+
+
+def fixed_layout(preset):
+    """What a program of the preset is run by: the thread sanitizer needs a fixed address layout."""
+    return ["setarch", "-R"] if preset == "tsan" and steps.works(["setarch", "-R", "true"]) else []
+
+
+def tested_rungs(pattern="*_test.cc"):
+    folders = [path.split("/") for top in ("engine", "net", "sim", "faults", "scenarios", "server")
+               for path in glob.glob(f"{top}/**/{pattern}", recursive=True)]
+    return sorted({"/".join(parts[:2]) if parts[0] == "engine" else parts[0] for parts in folders})
+
+
+def unit_targets(rungs):
+    return [rung.replace("/", "_") + "_test" for rung in rungs]
+
+
+def unit_tests(run, preset, rungs=(), gentle=False):
+    """Runs those of all rungs, or of some."""
+    only = [word for rung in rungs for word in ("--only", rung)]
+    run.step(f"unit tests, {preset}", fixed_layout(preset) + [sys.executable, "ci/stages/unit_tests.py", "--jobs", str(run.jobs), *only, preset_dir(preset)],
+             parse=steps.last_counts, env=SANITIZER_ENV, limit_s=7200, gentle=gentle)
+
+
+def process_tests(run, preset, pattern="*_test.py", **env):
+    """Runs ci/process against the server of one build."""
+    server = os.path.join(tree.ROOT, preset_dir(preset), "norn-server")
+    run.step(f"real processes, {preset} server, {pattern}",
+             fixed_layout(preset) + [sys.executable, "ci/stages/process_tests.py", *(["--strict"] if run.strict else []), pattern],
+             parse=steps.last_counts, limit_s=1800,
+             env={**SANITIZER_ENV, "NORN_SERVER": server, "NORN_LONG": "1" if run.long else "0", **env})
+
+
+def simulate(run, preset, scenario, seeds, jobs=None):
+    run.step(f"norn-sim {scenario}, seeds {seeds}, {preset}",
+             [f"{preset_dir(preset)}/norn-sim", "run", scenario, "--seeds", seeds, "--jobs", str(jobs or run.jobs)],
+             parse=steps.simulation_counts, env=SANITIZER_ENV, limit_s=14400 if run.long else 1800)
+
+
+def tested_script_folders() -> list[str]:
+    """The folders of ci whose scripts have tests. Those of ci/process test the server, in a stage of their own."""
+    return sorted({os.path.dirname(path) for path in glob.glob("ci/*_test.py") + glob.glob("ci/*/*_test.py")} - {"ci/process"})
+
+
+def stage_checks(run):
+    """layers, format, sizes, tests that assert, READMEs, linters on new files; and the checks themselves on planted violations"""
+    run.together([*(functools.partial(run.step, f"check {name}", [sys.executable, f"ci/checks/check_{name}.py"])
+                    for name in ("house", "includes", "format", "sizes", "tests", "options", "citations", "abi")),
+                  *(functools.partial(run.step, f"the tests of {folder}",
+                                      [sys.executable, "-m", "unittest", "discover", "-s", folder, "-p", "*_test.py"], parse=steps.unittest_counts)
+                    for folder in tested_script_folders()),
+                  functools.partial(run.step, "check lint, new files", [sys.executable, "ci/checks/check_lint.py", "--new"], limit_s=3600)])
+
+
+def stage_lint(run):
+    """clang-tidy on every C++ file newer than 0.1.0 that has not passed yet; the stage checks has those of the next release"""
+    run.step("check lint", [sys.executable, "ci/checks/check_lint.py"], limit_s=3600)
+
+
+def stage_release(run):
+    """release build of norn-server and norn-sim with gcc, symbols of the libraries"""
+    if build(run, "release", "norn-server", "norn-sim"):
+        run.step("check symbols", [sys.executable, "ci/checks/check_symbols.py", preset_dir("release")])
+
+
+def stage_package(run):
+    """the Debian package is built and unpacked elsewhere, and its programs run from there"""
+    if build(run, "release", "norn-server", "norn-sim"):
+        run.step("ci/package --unpack", ["ci/package", "--unpack"], limit_s=900)
+
+
+def builds_ahead(run):
+    """The command that builds what the later stages of this run need."""
+    def ninja(preset, targets):
+        return ["ninja", "-C", preset_dir(preset), f"-j{run.jobs}", *targets] if configure(run, preset) else ["true"]
+    builds = {"units": lambda: ninja("release", unit_targets(SIMULATING_RUNGS)), "simulate": lambda: releases_command(run),
+              "debug": lambda: ninja("debug", debug_targets()), "tsan": lambda: ninja("tsan", tsan_targets())}
+    return ["sh", "-c", " && ".join(shlex.join(argv()) for stage, argv in builds.items() if stage in run.names) or "true"]
+
+
+def stage_process(run):
+    """the release server as a real process under real clients and tools, and beside redis-server; later stages compile meanwhile"""
+    if build(run, "release", "norn-server", "norn-sim"):
+        with steps.meanwhile(builds_ahead(run), "build/ci/ahead.log"):  # these tests mostly wait
+            process_tests(run, "release")
+
+
+def stage_units(run):
+    """the unit tests that simulate nodes and clusters, in the release build; --long: all others too, which debug runs anyhow"""
+    rungs = tested_rungs() if run.long else SIMULATING_RUNGS
+    if build(run, "release", *unit_targets(rungs)):
+        unit_tests(run, "release", rungs)
+
+
+# Seeds of each story, by its folder or name: as many as all of them together play in SIMULATE_S on two cores. From 100 seeds on a run
+# is of record (scenarios/README.md); ci/nightly plays that many.
+SEEDS = {"scenarios": 3, "scenarios/cluster": 2, "scenarios/durability": 5, "scenarios/replication": 5, "scenarios/upgrade": 2,
+         "scenarios/production": 10, "scenarios/sync": 6, "scenarios/search": 10, "scenarios/cluster/tls.toml": 1,
+         "scenarios/throughput.toml": 1, SMOKE: 20,
+         **{f"scenarios/sync/sync_{name}.toml": 100 for name in ("off", "expiry", "clean_slots", "windows", "changes")}}
+LONG_SEEDS = {"scenarios": 50, "scenarios/cluster": 1000, "scenarios/durability": 2000, "scenarios/replication": 2000,
+              "scenarios/upgrade": 1000, "scenarios/production": 2000, "scenarios/sync": 2000, "scenarios/search": 2000,
+              SMOKE: 1000}
+SIMULATE_S = 200
+EXPLORE_SEEDS = "1..150"
+
+
+def seeds_of(scenario, long):
+    table = LONG_SEEDS if long else SEEDS
+    return table.get(scenario) or table.get(os.path.dirname(scenario)) or table["scenarios"]
+
+
+def scenario_files():
+    """Without the minimised failures (replay.corpus), whose narrow limits fit their own seed only."""
+    return sorted(path for path in glob.glob("scenarios/**/*.toml", recursive=True) if os.path.dirname(path) != "scenarios/regress")
+
+
+def releases_command(run, every=False):
+    """Builds the engine of the last release; with `every` or --long those of all."""
+    versions = list(release_engines.releases(tree.ROOT))
+    return ["ci/releases", "--jobs", str(run.jobs), *(versions if every or run.long else versions[-1:])]
+
+
+def build_releases(run, every=True):
+    """The engines that the stories of scenarios/upgrade load."""
+    return run.step("ci/releases", releases_command(run, every), limit_s=1800)
+
+
+def with_last_release(scenario):
+    """The story; a copy that draws no release but the last, where it draws older ones; None where it begins with an older one."""
+    older = "|".join(map(re.escape, list(release_engines.releases(tree.ROOT))[:-1]))
+    text = tree.read(tree.ROOT, scenario)
+    if re.search(rf'^(from|release) = "({older})"', text, re.M):
+        return None
+    newer = re.sub(rf'^release = "(({older}) )+', 'release = "', text, flags=re.M)
+    if newer == text:
+        return scenario
+    copy = os.path.join("build", "ci", "last-release", os.path.basename(scenario))
+    os.makedirs(os.path.dirname(copy), exist_ok=True)
+    with open(copy, "w", encoding="utf-8") as file:
+        file.write(newer)
+    return copy
+
+
+def campaigns_work(run):
+    """One after the other, since they share a folder."""
+    run.check("a campaign that was killed goes on", campaigns.goes_on)
+    run.check("a campaign groups its failures", campaigns.failures_are_grouped)
+    run.check("campaigns of many machines come together", campaigns.parts_come_together)
+
+
+def pages_open(run):
+    run.check("the page of a failing run opens in a browser", pages.page_opens)
+    run.check("the page of an incident opens in a browser", pages.incident_opens)
+
+
+def stage_simulate(run):
+    """a fixed number of seeds of every scenario in virtual time, upgrades from the last release (--long: from all); pages, campaigns"""
+    if not build(run, "release", "norn-sim") or not build_releases(run, every=False):
+        return
+    run.together([functools.partial(pages_open, run), functools.partial(campaigns_work, run),
+                  functools.partial(run.check, "the minimised failures of scenarios/regress pass",
+                                    functools.partial(replay.corpus_passes, "release")),
+                  functools.partial(run.step, f"norn-sim explore, seeds {EXPLORE_SEEDS}",
+                                    ["build/release/norn-sim", "explore", "--seeds", EXPLORE_SEEDS, "--jobs", "1", "--out", "build/ci/explored"]),
+                  functools.partial(run.step, "scenarios/reached.tsv has every story", [sys.executable, "ci/stages/reached.py", "--names"])])
+    began, before = time.monotonic(), run.passed + run.failed
+    played = {scenario if run.long else with_last_release(scenario): seeds_of(scenario, run.long) for scenario in scenario_files()}
+    played.pop(None, None)
+    run.together([functools.partial(simulate, run, "release", scenario, f"1..{seeds}", jobs=1) for scenario, seeds in played.items()])
+    took_s = time.monotonic() - began
+    print(f"   {run.passed + run.failed - before} seeds of {len(played)} scenarios in {took_s:.0f} s", flush=True)
+    if took_s > SIMULATE_S and not run.long:
+        print(f"   that is longer than the {SIMULATE_S} s that it may take: a slow or busy machine, or too many seeds", flush=True)
+
+
+def failures_minimise(run):
+    for plant, scenario, check in MINIMISED:
+        run.check(f"a failure of {plant} minimises", functools.partial(replay.failure_minimises, plant, scenario, check))
+    run.check("the minimised failures of scenarios/regress fail with their mistakes", replay.corpus_fails_planted)
+
+
+def stage_plants(run):
+    """the simulator finds every planted mistake, passes the same seeds without it, and makes the failure small"""
+    if build_releases(run) and run.step("ci/plants", ["ci/plants", "--jobs", str(run.jobs)], parse=steps.plant_counts, limit_s=3600):
+        failures_minimise(run)
+
+
+def sanitized_rungs():
+    return [rung for rung in tested_rungs() if rung not in SIMULATING_RUNGS]
+
+
+def debug_targets():
+    return ["norn-server", "norn-sim", *unit_targets(sanitized_rungs()), *fuzz_targets()]
+
+
+def abuse(run, preset):
+    process_tests(run, preset, "abuse*_test.py")
+    process_tests(run, preset, "differential_test.py", NORN_EVENT_LOOP="epoll")  # so that sanitizers see both loops
+
+
+def stage_debug(run):
+    """clang's address and undefined behaviour sanitizers: unit tests, abuse of the server, seeds, a sample of planted mistakes"""
+    if build(run, "debug", *debug_targets()):
+        run.together([functools.partial(abuse, run, "debug"), functools.partial(unit_tests, run, "debug", sanitized_rungs(), gentle=True)])
+        run.together([functools.partial(run.step, "ci/plants --sample", ["ci/plants", "--sample", "--jobs", "1", "--simulator",
+                                                                         "build/debug/norn-sim"], parse=steps.plant_counts, env=SANITIZER_ENV),
+                      *(functools.partial(simulate, run, "debug", story, "1..20" if run.long else "1..1", jobs=1)
+                        for story in SANITIZED_STORIES)])
+
+
+def stage_thorough(run):
+    """all that the sanitizers can check, in the tests too: every unit test, abuse of the server, smoke seeds"""
+    if build(run, "thorough", "norn-server", "norn-sim", *unit_targets(tested_rungs())):
+        unit_tests(run, "thorough")
+        abuse(run, "thorough")
+        simulate(run, "thorough", SMOKE, "1..50")
+
+
+def stage_determinism(run):
+    """equal hashes in two processes and in the builds of both compilers, and from a written plan"""
+    if build(run, "release", "norn-sim", "norn-engine") and build(run, "debug", "norn-sim"):
+        seeds = "1..100" if run.long else "1..6"
+        run.check(f"hashes of seeds {seeds} agree", lambda out: determinism.compare(SMOKE, seeds, run.jobs, out))
+        # One without clients that are silent for a second: only the simulator's own engine waits for these without a fiber
+        # (engine/env/quiet_stream.h), which costs it other steps.
+        run.check("an engine plays alike when it is loaded", lambda out: determinism.loading_changes_nothing(
+            "scenarios/durability/aof_always.toml", "1..40", run.jobs, out))
+        run.check("a study is the same by one process and by three", determinism.same_by_all_jobs)
+        run.check("the plan of a seed is its run", replay.plans_replay)
+
+
+def tsan_targets():
+    return ["norn-server", *unit_targets(rung for rung in tested_rungs() if rung in TSAN_RUNGS)]
+
+
+def stage_tsan(run):
+    """thread sanitizer: unit tests of the rungs where threads meet, a mixed load, listeners and commands of every type on 4 threads"""
+    if build(run, "tsan", *tsan_targets()):
+        unit_tests(run, "tsan", TSAN_RUNGS)
+        process_tests(run, "tsan", "mixed_load_test.py", NORN_LOAD_S="60" if run.long else "12")
+        process_tests(run, "tsan", "threads_test.py")
+        process_tests(run, "tsan", "pubsub_test.py", NORN_LOAD_S="60" if run.long else "6")
+        if build(run, "release", "norn-sim"):  # which draws the commands
+            process_tests(run, "tsan", "drawn_load_test.py", NORN_LOAD_S="120" if run.long else "12",
+                          NORN_SIM=os.path.join(tree.ROOT, "build/release/norn-sim"))
+
+
+def fuzz_targets():
+    return sorted(os.path.splitext(os.path.basename(path))[0]
+                  for folder in ("engine", "net", "scenarios", "server")
+                  for path in glob.glob(f"{folder}/**/*_fuzz.cc", recursive=True))
+
+
+def stage_fuzz(run):
+    """each fuzz target of the debug build for a while, from its saved corpus"""
+    targets = fuzz_targets()
+    if not targets or not build(run, "debug", *targets):
+        run.fail("fuzz targets exist and build")
+        return
+    if build(run, "release", "norn-server"):
+        run.check("fuzzing of values begins with values of every type", fuzz_seeds.made)
+    seconds = 600 if run.long else 3
+    run.together([functools.partial(fuzz, run, target, seconds, seed=0 if run.long else 1) for target in targets])
+
+
+def fuzz(run, target, seconds, seed=0):
+    """seed: 0 draws one."""
+    corpus = os.path.join("build", "ci", "corpus", target)
+    os.makedirs(corpus, exist_ok=True)
+    for sample in glob.glob(FUZZ_SEEDS.get(target, ""), recursive=True):
+        shutil.copy(sample, corpus)
+    binary = glob.glob(f"{preset_dir('debug')}/**/{target}", recursive=True)[0]
+    run.step(f"{target} for {seconds} s", [binary, corpus, f"-max_total_time={seconds}", "-timeout=10", "-rss_limit_mb=2048",
+                                           "-max_len=4096", "-print_final_stats=1", f"-seed={seed}",
+                                           f"-artifact_prefix=build/ci/{target}-"],
+             parse=steps.fuzz_counts, env=SANITIZER_ENV, limit_s=seconds + 120)
+
+
+STAGES = {name[len("stage_"):]: function for name, function in list(globals().items()) if name.startswith("stage_")}
+# A cold run has no time for them: ci/nightly, --long and --only run them. The first two judge the tests and the text, not the product;
+# the others need builds of their own.
+NIGHTLY = ("lint", "plants", "thorough", "tsan")
+
+
+def parse_arguments():
+    listing = "\n".join(f"  {name:12} {stage.__doc__}{' (--long)' if name in NIGHTLY else ''}" for name, stage in STAGES.items())
+    parser = argparse.ArgumentParser(prog="ci/test", description="Builds and runs every test of norn.",
+                                     epilog="stages:\n" + listing,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--long", action="store_true", help="more seeds, longer fuzzing and load")
+    parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)), help="parallel jobs (default: the cores)")
+    parser.add_argument("--only", action="append", choices=STAGES, metavar="STAGE", help="run this stage (repeatable)")
+    parser.add_argument("--skip", action="append", choices=STAGES, default=[], metavar="STAGE", help="leave this stage out")
+    parser.add_argument("--list", action="store_true", help="list the stages and leave")
+    arguments = parser.parse_args()
+    if arguments.list:
+        print(listing)
+        sys.exit(0)
+    return arguments
+
+
+def main():
+    arguments = parse_arguments()
+    os.chdir(tree.ROOT)
+    # Ended from outside, it ends the step that runs too, instead of leaving it behind.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    usual = [name for name in STAGES if arguments.long or name not in NIGHTLY]
+    names = [name for name in STAGES if name in (arguments.only or usual) and name not in arguments.skip]
+    run = steps.Run("build/ci", arguments.jobs, arguments.long, names)
+    for number, name in enumerate(names, 1):
+        run.stage(number, len(names), name, STAGES[name])
+    sys.exit(run.summary())
+
+
+if __name__ == "__main__":
+    main()
