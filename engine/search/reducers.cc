@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <cmath>
+#include <string>
 #include <utility>
 
 #include "engine/base/hash.h"
-#include "engine/base/number.h"
 #include "engine/base/prng.h"
 #include "engine/base/words.h"
 #include "engine/search/codec.h"
@@ -77,7 +77,8 @@ void Reduction::AddNumber(Reducer::Kind kind, double number) {
 void Reduction::AddSample(const Value& value, size_t size) {
   ++count_;
   if (values_.size() < size) return values_.push_back(value);
-  const uint64_t place = HashBytes(Int64Text(static_cast<int64_t>(count_)).view(), 0) % count_;
+  // A string, not Int64Text: gcc 12 warns of the hash's reads for lengths that its buffer cannot have.
+  const uint64_t place = HashBytes(std::to_string(count_), 0) % count_;
   if (place < size) values_[place] = value;
 }
 

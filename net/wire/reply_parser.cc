@@ -241,8 +241,8 @@ class TreeBuilder {
 void Describe(const Reply& reply, std::string& out) {
   constexpr size_t kTextMax = 80;
   constexpr size_t kElementsMax = 16;
-  const std::string text =
-      reply.text.size() <= kTextMax ? reply.text : reply.text.substr(0, kTextMax) + "...";
+  std::string text = reply.text.substr(0, kTextMax);
+  if (reply.text.size() > kTextMax) text += "...";
   if (reply.IsNull()) {
     out += "(nil)";
   } else if (reply.IsError()) {

@@ -115,17 +115,19 @@ void MarkMissingRetries(const LogSource& source, std::span<Incident::Event> even
 // Tells whether a line is missing that every release writes: a change of the cluster's state between two others, or the attempt to
 // connect between a lost connection and the next one.
 bool HasGaps(const LogSource& source) {
-  std::optional<Kind> state;
+  // Not an optional: gcc 12 warns that comparing an empty one reads its value.
+  constexpr Kind kNoState = Kind::kStarted;
+  Kind state = kNoState;
   bool lost = false;
   for (const LogSource::Line& line : source.lines) {
     // A reset changes the state without a line.
-    if (line.role == 'M') state.reset();
+    if (line.role == 'M') state = kNoState;
     if (!line.meaning) continue;
     lost &= line.meaning->fact != LogMeaning::Fact::kPrimaryAddress;
     if (line.meaning->fact != LogMeaning::Fact::kEvent) continue;
     const Kind kind = line.meaning->kind;
     lost |= kind == Kind::kLosesPrimary;
-    if (kind == Kind::kStarted) state.reset();
+    if (kind == Kind::kStarted) state = kNoState;
     const bool changes = line.text.starts_with("Cluster state changed");
     if ((changes && std::exchange(state, kind) == kind) || (lost && kind == Kind::kReachesPrimary))
       return true;
