@@ -18,6 +18,7 @@ import check_options
 import check_sizes
 import check_symbols
 import check_tests
+import check_warnings
 import tree
 
 
@@ -188,6 +189,42 @@ class Symbols(PlantedTree):
         problems, examined = check_symbols.check(self.root, "/nonexistent")
         self.assertEqual((problems, examined), ([], 0))
         self.assertEqual(tree.report("symbols", problems, examined), 1)
+
+
+class Warnings(PlantedTree):
+    CLEAN, UNUSED = "int F() { return 1; }\n", "int F() { int idle; return 1; }\n"
+
+    def build(self, source, path="a.cc"):
+        self.plant(path, source)
+        self.plant("build.ninja", f"rule cc\n  command = {tree.ROOT}/ci/cmake/compile_group g++ -Wall -I. -MD -MF $out.d -o $out -c $in\n"
+                                  f"rule link\n  command = cp $in $out\nbuild a.o: cc {path}\nbuild program: link a.o\n")
+        subprocess.run(["ninja", "-C", self.root, "-t", "clean"], check=True, capture_output=True)
+        return self.build_again()
+
+    def build_again(self):
+        return subprocess.run(["ninja", "-C", self.root, "program"], check=True, capture_output=True, text=True).stdout
+
+    @staticmethod
+    def check(root):
+        return check_warnings.check(root, ["program"])
+
+    def test_a_warning_is_found_until_it_is_mended(self):
+        self.assertIn("unused variable", self.build(self.UNUSED))
+        self.assertIn("no work to do", self.build_again())
+        self.assert_found(self.check, "a.cc:1:15: warning: unused variable")
+        self.build(self.CLEAN)
+        self.assert_clean(self.check)
+
+    def test_a_warning_is_found_in_a_group_that_is_compiled_in_parts(self):
+        self.plant("b.cc", "static int n;\nint G() { return n; }\n")
+        self.plant("c.cc", "static int n;\nint H() { return n; }\n" + self.UNUSED)
+        self.assertIn("compiled in parts", self.build('#include "b.cc"\n#include "c.cc"\n', f"{self.root}/together/a.cc"))
+        self.assert_found(self.check, "c.cc:3:15: warning: unused variable")
+
+    def test_what_is_not_built_is_not_examined(self):
+        self.build(self.CLEAN)
+        os.remove(os.path.join(self.root, "a.o"))
+        self.assertEqual(self.check(self.root), ([], 0))
 
 
 class Format(PlantedTree):

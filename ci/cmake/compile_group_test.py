@@ -40,6 +40,13 @@ class CompileGroup(unittest.TestCase):
         self.assertEqual(ran.returncode, 1)
         self.assertIn("s1.cc:1:9: error", ran.stderr)
 
+    def test_an_error_of_a_source_outside_groups_fails(self):
+        folder, _ = self.compile("int a = missing;", "int b;")
+        ran = subprocess.run([f"{tree.ROOT}/ci/cmake/compile_group", "c++", "-o", "s0.o", "-c", "s0.cc"], cwd=folder, capture_output=True,
+                             text=True, check=False)
+        self.assertEqual(ran.returncode, 1)
+        self.assertIn("s0.cc:1:9: error", ran.stderr)
+
 
 if __name__ == "__main__":
     unittest.main()

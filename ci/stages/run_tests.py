@@ -116,8 +116,9 @@ def stage_lint(run):
 
 
 def stage_release(run):
-    """release build of norn-server and norn-sim with gcc, symbols of the libraries"""
+    """release build of norn-server and norn-sim with gcc, without warnings; symbols of the libraries"""
     if build(run, "release", "norn-server", "norn-sim"):
+        run.step("check warnings", [sys.executable, "ci/checks/check_warnings.py", preset_dir("release"), "norn-server", "norn-sim"])
         run.step("check symbols", [sys.executable, "ci/checks/check_symbols.py", preset_dir("release")])
 
 
