@@ -17,7 +17,7 @@ import tree
 _TEST_MACRO = re.compile(r"^(TEST|TEST_F|TEST_P|TYPED_TEST|TYPED_TEST_P|RC_GTEST_PROP|RC_GTEST_FIXTURE_PROP)$")
 _ASSERT = re.compile(r"\b((EXPECT|ASSERT)_[A-Z_0-9]+|RC_(ASSERT|FAIL)\w*|rc::check|ADD_FAILURE(_AT)?|FAIL)\s*\(")
 _HOLLOW = re.compile(r"\b(EXPECT|ASSERT)_(TRUE\s*\(\s*(true|1)\s*\)|FALSE\s*\(\s*(false|0)\s*\)"
-                     r"|EQ\s*\(\s*(\d+)\s*,\s*\4\s*\))")
+                     r"|EQ\s*\(\s*(\d+)\s*,\s*\5\s*\))")
 _CALL = re.compile(r"\b([A-Za-z_]\w*)\s*(?:<[^<>;]*>)?\s*\(")
 _SKIPPED = re.compile(r"\bDISABLED_\w+|\bGTEST_SKIP\b|@unittest\.skip\w*|\bself\.skipTest\b")
 _REASON = re.compile(r"reason:.+owner:|owner:.+reason:", re.S)

@@ -322,6 +322,12 @@ class Tests(PlantedTree):
         self.plant("b_test.py", "class T:\n    def test_nothing(self):\n        print('x')\n")
         self.assert_found(check_tests.check, "A, Empty", "A, Hollow", "A, Said", "A, Succeeds", "A, Long", "test_nothing")
 
+    def test_comparing_a_number_with_itself_asserts_nothing(self):
+        self.plant("a_test.cc", "TEST(A, Differs) { EXPECT_EQ(1, 12); }\nTEST(A, Also) {\n  EXPECT_EQ(1, 1);\n  EXPECT_EQ(f(), 1);\n}\n")
+        self.assert_clean(check_tests.check)
+        self.plant("b_test.cc", "TEST(B, Expects) { EXPECT_EQ(1, 1); }\nTEST(B, Asserts) { ASSERT_EQ( 42,42 ); }\n")
+        self.assert_found(check_tests.check, "B, Expects", "B, Asserts")
+
     def test_disabling_needs_a_reason_and_an_owner(self):
         self.plant("a_test.cc", "TEST(A, DISABLED_X) { EXPECT_EQ(f(), 1); }\n")
         self.assert_found(check_tests.check, "a_test.cc:1: disabled without")
