@@ -18,7 +18,7 @@ _LINE = re.compile(r"^seed=(\d+) .* result=(pass|FAIL check=(\S+))$")
 
 # One of each kind of mistake, each found within a few cheap seeds and without the engines of earlier releases.
 SAMPLE = ("B41", "B63", "N04", "N10", "N13", "cache-own-thread", "slot-portion", "old-rights", "tls-one-thread", "misconf-stays",
-          "always-covered", "release-first", "inherited-command")
+          "always-covered", "release-first", "inherited-command", "sync-unstamped", "search-graph", "series-carried")
 
 
 class Story:

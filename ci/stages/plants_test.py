@@ -1,8 +1,13 @@
 """ci/plants calls a mistake found only when the right check fails with it and nothing fails without it."""
 
+import os
+import re
+import sys
 import unittest
 
+sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 import plant_rows
+import tree
 
 STORY = plant_rows.Story("B63\tdurable_prefix\tscenarios/durability/aof_tail.toml\t5\ta cut in MULTI")
 
@@ -41,6 +46,20 @@ class JudgeTest(unittest.TestCase):
         text = "seed=1 hash=0 virtual_s=1.0 result=pass\nseed=2 hash=0 virtual_s=1.0 result=FAIL check=start\n"
         self.assertEqual(plant_rows.first_failure(text), (2, "start"))
         self.assertEqual(plant_rows.first_failure(text.splitlines()[0]), (None, None))
+
+
+def stories_by_mistake():
+    return dict(re.findall(r'\{"([^"]+)",\s*"([^"]*)"', tree.read(tree.ROOT, "scenarios/tools/plants.h")))
+
+
+class SampleTest(unittest.TestCase):
+    def test_covers_synchronous_replication_search_and_time_series(self):
+        self.assertLessEqual({"sync", "search", "series"}, {plant.split("-")[0] for plant in plant_rows.SAMPLE})
+
+    def test_each_mistake_has_a_story_that_needs_no_earlier_release(self):
+        stories = stories_by_mistake()
+        for plant in plant_rows.SAMPLE:
+            self.assertRegex(stories.get(plant, ""), r"^scenarios/(?!upgrade/)", plant)
 
 
 if __name__ == "__main__":
