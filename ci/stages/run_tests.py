@@ -154,12 +154,16 @@ def stage_units(run):
 # Seeds of each story, by its folder or name: as many as all of them together play in SIMULATE_S on two cores. From 100 seeds on a run
 # is of record (scenarios/README.md); ci/nightly plays that many.
 SEEDS = {"scenarios": 3, "scenarios/cluster": 2, "scenarios/durability": 5, "scenarios/replication": 5, "scenarios/upgrade": 2,
-         "scenarios/production": 10, "scenarios/sync": 6, "scenarios/search": 10, "scenarios/cluster/tls.toml": 1,
-         "scenarios/throughput.toml": 1, SMOKE: 20,
+         "scenarios/production": 10, "scenarios/sync": 6, "scenarios/search": 10, "scenarios/cluster/tls.toml": 1, SMOKE: 20,
          **{f"scenarios/sync/sync_{name}.toml": 100 for name in ("off", "expiry", "clean_slots", "windows", "changes")}}
 LONG_SEEDS = {"scenarios": 50, "scenarios/cluster": 1000, "scenarios/durability": 2000, "scenarios/replication": 2000,
               "scenarios/upgrade": 1000, "scenarios/production": 2000, "scenarios/sync": 2000, "scenarios/search": 2000,
               SMOKE: 1000}
+# Only ci/nightly and --long play these. They find no planted mistake, and their first seeds run no line that the other stories miss.
+NIGHT_STORIES = {"scenarios/throughput.toml", "scenarios/sync/sync_failover.toml",
+                 *(f"scenarios/cluster/{name}.toml" for name in (
+                     "asymmetric_partition", "clock_steps", "disk_loss", "flapping_link", "k_of_n", "manual_timeout", "old_nodes_k_of_n",
+                     "old_nodes_replicas_lost", "primary_and_replica", "regions", "rolling_restarts", "service_level"))}
 SIMULATE_S = 200
 EXPLORE_SEEDS = "1..150"
 
@@ -172,6 +176,10 @@ def seeds_of(scenario, long):
 def scenario_files():
     """Without the minimised failures (replay.corpus), whose narrow limits fit their own seed only."""
     return sorted(path for path in glob.glob("scenarios/**/*.toml", recursive=True) if os.path.dirname(path) != "scenarios/regress")
+
+
+def played_stories(long: bool) -> list[str]:
+    return [story for story in scenario_files() if long or story not in NIGHT_STORIES]
 
 
 def releases_command(run, every=False):
@@ -214,7 +222,7 @@ def pages_open(run):
 
 
 def stage_simulate(run):
-    """a fixed number of seeds of every scenario in virtual time, upgrades from the last release (--long: from all); pages, campaigns"""
+    """fixed seeds of most stories and of explore, upgrades from the last release (--long: all stories and releases); pages, campaigns"""
     if not build(run, "release", "norn-sim") or not build_releases(run, every=False):
         return
     run.together([functools.partial(pages_open, run), functools.partial(campaigns_work, run),
@@ -224,7 +232,7 @@ def stage_simulate(run):
                                     ["build/release/norn-sim", "explore", "--seeds", EXPLORE_SEEDS, "--jobs", "1", "--out", "build/ci/explored"]),
                   functools.partial(run.step, "scenarios/reached.tsv has every story", [sys.executable, "ci/stages/reached.py", "--names"])])
     began, before = time.monotonic(), run.passed + run.failed
-    played = {scenario if run.long else with_last_release(scenario): seeds_of(scenario, run.long) for scenario in scenario_files()}
+    played = {scenario if run.long else with_last_release(scenario): seeds_of(scenario, run.long) for scenario in played_stories(run.long)}
     played.pop(None, None)
     run.together([functools.partial(simulate, run, "release", scenario, f"1..{seeds}", jobs=1) for scenario, seeds in played.items()])
     took_s = time.monotonic() - began
