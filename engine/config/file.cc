@@ -172,8 +172,8 @@ class Loader {
                         : "is passed over: norn loads no modules");
       loads_module_ = true;
       config_.modules.push_back(std::move(where));
-    } else if (name == "sentinel" && count >= 2) {
-      return Fail(where, "sentinel directive while not in sentinel mode");
+    } else if (name == "sentinel") {
+      return Fail(where, "norn has no sentinel mode: use redis-sentinel or valkey-sentinel");
     } else {
       return Fail(where, UnknownReason(where));
     }
