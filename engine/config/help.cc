@@ -12,38 +12,53 @@
 namespace norn::config {
 namespace {
 
-constexpr size_t kDocColumn = 40;
-constexpr size_t kCommentWidth = 78;
+constexpr size_t kDocColumn = 42;
+constexpr size_t kWrapWidth = 78;
 
 constexpr std::array<std::string_view, kGroupCount> kGroupNames = {
-    "Network", "TLS",       "Clients",    "Process",     "Log",           "Security",
-    "Threads", "Memory",    "Keys",       "Encodings",   "Bloom filters", "Keyspace events",
-    "Latency", "Snapshots", "Append log", "Replication", "Cluster",       "Debugging"};
+    "Network",
+    "TLS",
+    "Clients",
+    "Process",
+    "Log",
+    "Security",
+    "Threads",
+    "Memory",
+    "Keys and search",
+    "Encodings, JSON and time series",
+    "Bloom filters",
+    "Keyspace events",
+    "Latency and scripts",
+    "Snapshots",
+    "Append-only log",
+    "Replication",
+    "Cluster",
+    "Debugging"};
 
 std::string Doc(const Row& row) {
   std::string doc(row.doc);
-  if (row.Has(kUnused)) doc += " (accepted for compatibility)";
+  if (row.Has(kUnused)) doc += " (no effect)";
   return doc;
 }
 
-// "# " lines of at most kCommentWidth columns, broken at blanks.
-std::string Comment(std::string_view text) {
+// Breaks `text` at blanks into lines of at most kWrapWidth columns; all but the first begin with `indent`.
+std::string Wrap(std::string_view text, std::string_view indent) {
   std::string lines;
   while (!text.empty()) {
     size_t end = text.size();
-    if (end > kCommentWidth) {
-      end = text.rfind(' ', kCommentWidth);
+    if (end > kWrapWidth) {
+      end = text.rfind(' ', kWrapWidth);
       if (end == std::string_view::npos) end = text.find(' ');
       if (end == std::string_view::npos) end = text.size();
     }
-    lines += fmt::format("# {}\n", text.substr(0, end));
+    lines += fmt::format("{}{}\n", lines.empty() ? "" : indent, text.substr(0, end));
     text.remove_prefix(end == text.size() ? end : end + 1);
   }
   return lines;
 }
 
 std::string Entry(const Row& row) {
-  std::string entry = "\n" + Comment(Doc(row));
+  std::string entry = "\n# " + Wrap(Doc(row), "# ");
   if (!row.alias.empty()) entry += fmt::format("# Also known as {}.\n", row.alias);
   const std::vector<RewriteLine> lines = RewriteLines(row, Defaults());
   for (const RewriteLine& line : lines) {
@@ -61,7 +76,6 @@ std::string ByGroup(std::string_view heading, PrintRow print) {
   Group group{};
   bool first = true;
   for (const Row& row : OptionTable()) {
-    if (row.Has(kHidden)) continue;
     if (first || row.group != group) {
       text += fmt::format(fmt::runtime(heading), kGroupNames[static_cast<size_t>(row.group)]);
     }
@@ -75,10 +89,10 @@ std::string ByGroup(std::string_view heading, PrintRow print) {
 constexpr std::string_view kUsage =
     R"(Usage: norn-server [/path/to/norn.conf] [--option value ...] [-]
        norn-server -                 read the configuration from standard input
-       norn-server --print-config    print a configuration file with every option
+       norn-server --print-config    print a configuration file with every option at its default
        norn-server --check PATH      check a snapshot or append-only log: a file, manifest or folder
-       norn-server --repair PATH     the same, and cut off what keeps a server from starting on it
-       norn-server --check-system    find settings of this machine that hold a server back
+       norn-server --repair PATH     check it, and cut off the damage that prevents a start
+       norn-server --check-system    report settings of this machine that limit or slow a server
        norn-server -v, --version
        norn-server -h, --help
 
@@ -89,15 +103,17 @@ Examples:
        norn-server /etc/norn.conf --loglevel verbose
        echo 'maxmemory 128mb' | norn-server -
 
-Options, in a file as "name value", on the command line as "--name value". What is given later wins;
-the command line comes after the file. CONFIG SET changes most of them at run time.
+Write an option as "name value" in a file, or as "--name value" on the command line. The last value wins,
+and the command line is read after the file. CONFIG SET changes most options at run time.
+Options marked (no effect) are accepted so that a valkey.conf loads.
 )";
 
 }  // namespace
 
 std::string HelpText() {
   return std::string(kUsage) + ByGroup("\n{}:\n", [](const Row& row) {
-           return fmt::format("  {:<{}} {}\n", row.name, kDocColumn - 3, Doc(row));
+           return fmt::format("  {:<{}} {}", row.name, kDocColumn - 3,
+                              Wrap(Doc(row), std::string(kDocColumn, ' ')));
          });
 }
 

@@ -9,20 +9,14 @@ namespace norn::config {
 namespace {
 
 using testing::HasSubstr;
-using testing::Not;
 
-TEST(HelpText, ListsEveryVisibleOption) {
+TEST(HelpText, ListsEveryOption) {
   const std::string help = HelpText();
   for (const Row& row : OptionTable()) {
-    const std::string entry = "\n  " + std::string(row.name) + " ";
-    if (row.Has(kHidden)) {
-      EXPECT_THAT(help, Not(HasSubstr(entry)));
-    } else {
-      EXPECT_THAT(help, HasSubstr(entry));
-    }
+    EXPECT_THAT(help, HasSubstr("\n  " + std::string(row.name) + " "));
   }
   EXPECT_THAT(help, HasSubstr("Usage: norn-server"));
-  EXPECT_THAT(help, HasSubstr("RDMA port; 0: none. (accepted for compatibility)\n"));
+  EXPECT_THAT(help, HasSubstr("RDMA port; 0: none. (no effect)\n"));
 }
 
 TEST(DefaultFile, LoadsToTheDefaults) {
@@ -33,10 +27,9 @@ TEST(DefaultFile, LoadsToTheDefaults) {
   EXPECT_EQ(*config, Config());
 }
 
-TEST(DefaultFile, ShowsEveryVisibleOptionWithLinesOfReadableLength) {
+TEST(DefaultFile, ShowsEveryOptionWithLinesOfReadableLength) {
   const std::string file = DefaultFile();
   for (const Row& row : OptionTable()) {
-    if (row.Has(kHidden)) continue;
     const std::string name(row.name);
     EXPECT_TRUE(file.find("\n" + name + " ") != std::string::npos ||
                 file.find("\n# " + name + " ") != std::string::npos)
