@@ -21,18 +21,17 @@ constexpr std::array<std::pair<std::string_view, uint8_t>, 4> kKinds = {{
 }  // namespace
 
 CLI::App* DrawnLines::AddTo(CLI::App& app) {
-  CLI::App* lines = app.add_subcommand(
-      "lines", "print command lines of every type, drawn at random, to play against a server");
-  lines->add_option("--seed", seed_, "that draws them (default 1)");
+  CLI::App* lines =
+      app.add_subcommand("lines", "print random commands of every type, to send to a server");
+  lines->add_option("--seed", seed_, "the random seed (default 1)");
   lines->add_option("--count", count_, "how many (default 1000)");
   lines->add_flag("--writes", only_writes_, "only write commands");
   lines->add_flag("--long-lives", long_lives_, "nothing expires while they are played");
   lines->add_option("--prefix", prefix_, "of every key");
   lines
-      ->add_option(
-          "--without", without_,
-          "leave away: by-chance, where the server chooses; by-clock, where the time shows; "
-          "newer than redis-server 7.0; unordered replies")
+      ->add_option("--without", without_,
+                   "omit: by-chance, where the server chooses; by-clock, where the time shows; "
+                   "newer than redis-server 7.0; unordered replies")
       ->check(CLI::IsMember({"by-chance", "by-clock", "newer", "unordered"}));
   return lines;
 }

@@ -603,7 +603,7 @@ int HelpCommand(const CLI::App& app, const std::string& topic) {
   if (topic.empty()) {
     // App::help would tell of `help` only: that is the subcommand that was parsed.
     fmt::print(
-        "{}\nnorn-sim help VERB: the options of one (as norn-sim VERB --help)\n"
+        "{}\nnorn-sim help VERB: the options of a verb (as norn-sim VERB --help)\n"
         "norn-sim help scenario: every key of a scenario file\n",
         app.get_formatter()->make_help(&app, app.get_name(), CLI::AppFormatMode::Normal));
     return kPassed;
@@ -648,11 +648,11 @@ const std::map<std::string, double> kTimeUnits = {{"s", 1}, {"m", 60}, {"h", 360
 
 CLI::App* AddMinimise(CLI::App& app, MinimiseArguments& minimise, Arguments& arguments) {
   CLI::App* verb = app.add_subcommand(
-      "minimise", "make a failing run smaller: faults, options, nodes, clients, commands, time");
+      "minimise", "shrink a failing run: faults, options, nodes, clients, commands, time");
   verb->add_option("FILE", arguments.file, "the scenario file")->required();
   verb->add_option("--seed", arguments.seed, "the seed that fails (default: the file's, or 1)");
   verb->add_option("--out", minimise.out,
-                   "where the small scenario goes, the best so far at any time (default: stdout)");
+                   "file for the smallest scenario so far (default: stdout)");
   verb->add_option("--runs", minimise.runs_max, "runs to spend (default 1000)");
   verb->add_option("--for", minimise.for_s, "end after this time: 90s, 2m (default: when done)")
       ->transform(CLI::AsNumberWithUnit(kTimeUnits));
@@ -704,8 +704,7 @@ int Explore(ExploreCommand& command, const Arguments& arguments) {
 CLI::App* AddStories(CLI::App& app, std::vector<std::string>& sources) {
   CLI::App* stories = app.add_subcommand(
       "stories",
-      "which stories run these source files, and how many of their lines: as measured, with one "
-      "seed of each story and a breakpoint at every line (ci/reached.py; ci/nightly compares)");
+      "list the stories that run these source files, with the lines that one seed of each covers");
   stories->add_option("FILE", sources, "of engine/ or net/: voter.cc, engine/cluster/vote/voter.cc")
       ->required();
   return stories;
@@ -720,7 +719,7 @@ CLI::App* AddPlan(CLI::App& app, Arguments& arguments) {
 }
 
 int Main(int argc, char** argv) {
-  CLI::App app("Plays scenario files: a norn node, its clients and its hardships in virtual time.",
+  CLI::App app("Simulates norn clusters under faults, and explains failovers of real ones.",
                "norn-sim");
   app.require_subcommand(1);
   Arguments arguments;
@@ -732,15 +731,16 @@ int Main(int argc, char** argv) {
   MinimiseArguments small;
   CLI::App* minimise = AddMinimise(app, small, arguments);
   std::string folder = "scenarios", topic;
-  CLI::App* list = app.add_subcommand("list", "name the scenarios of a folder and those below it");
+  CLI::App* list = app.add_subcommand("list", "list the scenarios in a folder and its subfolders");
   list->add_option("FOLDER", folder, "where to look (default: scenarios)");
   std::vector<std::string> sources;
   CLI::App* stories = AddStories(app, sources);
   std::string trace_a, trace_b;
-  CLI::App* diff = app.add_subcommand("diff", "the first event in which two traces differ");
+  CLI::App* diff = app.add_subcommand("diff", "show the first event in which two traces differ");
   diff->add_option("TRACE_A", trace_a)->required();
   diff->add_option("TRACE_B", trace_b)->required();
-  CLI::App* plants = app.add_subcommand("plants", "the planted mistakes, each with its scenario");
+  CLI::App* plants =
+      app.add_subcommand("plants", "list the planted mistakes, each with its scenario");
   CampaignWords campaign;
   CLI::App* many = campaign.AddTo(app, arguments.seeds, arguments.jobs, arguments.plant);
   CLI::App* work = app.add_subcommand("work", "a worker of a campaign")->group("");
@@ -760,7 +760,8 @@ int Main(int argc, char** argv) {
   CLI::App* explained = explain.AddTo(app);
   TruthCommand truth;
   CLI::App* checked = truth.AddTo(app, arguments.seeds);
-  auto* help = app.add_subcommand("help", "the verbs, one of them, or the keys of scenario files");
+  auto* help =
+      app.add_subcommand("help", "describe the verbs, one verb, or the keys of scenario files");
   help->add_option("TOPIC", topic, "a verb, or: scenario");
   try {
     app.parse(argc, argv);

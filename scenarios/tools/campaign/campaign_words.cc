@@ -27,7 +27,7 @@ bool ParsePart(const std::string& text, CampaignArguments& campaign) {
 CLI::App* CampaignWords::AddTo(CLI::App& app, std::string& seeds, uint64_t& jobs,
                                std::string& plant) {
   CLI::App* many = app.add_subcommand(
-      "campaign", "play many seeds of many scenarios; goes on where it was ended");
+      "campaign", "play many seeds of many scenarios; resumes after an interruption");
   many->add_option("FILE", campaign_.files, "scenario files, which take turns");
   many->add_option("--seeds", seeds, "FIRST..LAST, of each file");
   many->add_option("--out", campaign_.out, "the folder of its state, result.json and index.html")
@@ -44,13 +44,13 @@ CLI::App* CampaignWords::AddTo(CLI::App& app, std::string& seeds, uint64_t& jobs
       "--require-cover", campaign_.require_cover,
       "fail when a mark of engine/base/cover.h was never passed, or a kind of message or "
       "order never interrupted");
-  many->add_flag("--fresh", campaign_.fresh, "forget what is finished in --out, and begin anew");
+  many->add_flag("--fresh", campaign_.fresh, "discard the results in --out, and start again");
   many->add_option("--plant", plant, "as for run");
   many->add_option("--part", part_,
                    "play every COUNT-th seed only: NUMBER/COUNT, NUMBER from 0 on, as "
                    "SLURM_ARRAY_TASK_ID and JOB_COMPLETION_INDEX");
   many->add_option("--merge", merge_.folders,
-                   "put the --out folders of all parts together in --out; with --seeds, missing "
+                   "merge the --out folders of all parts into --out; with --seeds, missing "
                    "ones fail");
   many->add_option("--junit", campaign_.junit, "write the result as JUnit XML, too");
   return many;

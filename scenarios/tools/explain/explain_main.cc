@@ -186,10 +186,8 @@ int WriteReport(const std::string& out, const Incident& incident, const std::str
 
 CLI::App* ExplainCommand::AddTo(CLI::App& app) {
   CLI::App* explain = app.add_subcommand("explain",
-                                         "tell from the log files of norn, Valkey or Redis nodes, "
-                                         "or from recordings of norn nodes, "
-                                         "what happened to their cluster, and why "
-                                         "a replica did or did not take over");
+                                         "explain why a replica did or did not take over, from "
+                                         "norn, Valkey or Redis logs or recordings");
   explain
       ->add_option(
           "FILE", paths_,
@@ -198,7 +196,7 @@ CLI::App* ExplainCommand::AddTo(CLI::App& app) {
           "with recordings (flight-recorder), or of nodes that have some; - for stdin")
       ->required();
   explain->add_option("--report", report_,
-                      "draw it too: the folder of the page, or its file if it ends with .html");
+                      "also write a page into this folder, or to this file if it ends with .html");
   explain->add_option("--from", from_, "only from then on: 23:12, 23:12:30 or 2026-12-21 23:12");
   explain->add_option("--to", to_, "only until then");
   return explain;

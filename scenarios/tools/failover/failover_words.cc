@@ -9,7 +9,8 @@ namespace norn::scenarios {
 
 CLI::App* FailoverWords::AddTo(CLI::App& app, std::string& seeds, std::string& plant) {
   CLI::App* fail = app.add_subcommand(
-      "failover", "how long slots are without a primary after one fault: p50, p99, max over seeds");
+      "failover",
+      "measure how long slots lack a primary after one fault: p50, p99, max over seeds");
   fail->add_option("--shards", command_.setup.shards, "primaries with slots (default 5)");
   fail->add_option("--replicas", command_.setup.replicas, "of each primary (default 1)");
   fail->add_option("--kill", command_.setup.victims, "primaries that fail at once (default 1)");
@@ -17,9 +18,9 @@ CLI::App* FailoverWords::AddTo(CLI::App& app, std::string& seeds, std::string& p
       ->check(CLI::IsMember({"silent", "killed"}));
   fail->add_option("--timeout-ms", timeout_ms_, "cluster-node-timeout (default 2000)")
       ->check(CLI::Range(int64_t{100}, int64_t{600000}));
-  fail->add_option("--patience-ms", patience_ms_, "until then it must be over (default 60000)")
+  fail->add_option("--patience-ms", patience_ms_, "time limit of the failover (default 60000)")
       ->check(CLI::Range(int64_t{100}, int64_t{600000}));
-  fail->add_option("--sync-ms", sync_ms_, "LEAST MOST: saving a node's file takes (default 0.2 3)")
+  fail->add_option("--sync-ms", sync_ms_, "MIN MAX: time to save nodes.conf (default 0.2 3)")
       ->expected(2)
       ->check(CLI::Range(0.0, 10000.0));
   fail->add_option("--seeds", seeds, "FIRST..LAST (default 1..1)");
@@ -31,11 +32,11 @@ CLI::App* FailoverWords::AddTo(CLI::App& app, std::string& seeds, std::string& p
       "--first-failure", command_.first_failure,
       "a line for each seed as `run` has it; stop at the first that is not over in time");
   fail->add_flag("--old-bus", command_.setup.old_bus,
-                 "all speak the bus of servers before 7.0, and vote as they do");
+                 "use the bus protocol and the voting rules of servers before 7.0");
   fail->add_flag("--log-lines", log_lines_, "what the nodes log after the fault, on stderr")
       ->excludes(jobs);
   fail->add_option("--healthy-hours", command_.healthy_hours,
-                   "no fault, but slow nodes and links for so long; counts elections");
+                   "count elections over this many hours of slow nodes and links, without a fault");
   return fail;
 }
 

@@ -99,8 +99,7 @@ bool WriteScenario(std::vector<RecordedNode> nodes, const MessageTimes& times,
 CLI::App* ReplayCommand::AddTo(CLI::App& app) {
   CLI::App* replay = app.add_subcommand(
       "replay",
-      "run what nodes of a real cluster recorded (flight-recorder) again, and compare each "
-      "decision; exit code 0: all are equal, 1: one differs, 2: a recording cannot be read");
+      "replay recordings of real nodes; exit code 1: a decision differs, 2: a file is unreadable");
   replay->add_option("DIR", folders_, "folders of nodes, or their folders `flight`")->required();
   replay->add_option(
       "--as-scenario", scenario_,

@@ -124,8 +124,7 @@ class Guest {
 CLI::App* ServeCommand::AddTo(CLI::App& app) {
   CLI::App* serve = app.add_subcommand(
       "serve",
-      "a simulated cluster on ports of 127.0.0.1, for tests of applications: any client library "
-      "connects, and `redis-cli -p CONTROL orders` lists what may happen to it");
+      "serve a simulated cluster on 127.0.0.1; `redis-cli -p CONTROL orders` lists its faults");
   serve->add_option("FILE", file_,
                     "a scenario: its cluster, options, links, and faults, which begin at once");
   serve->add_option("--port", port_,
@@ -135,13 +134,12 @@ CLI::App* ServeCommand::AddTo(CLI::App& app) {
   serve->add_option("--replicas", replicas_, "of each (default 1)")->check(CLI::Range(0, 5));
   serve->add_option("--node-timeout-ms", timeout_ms_, "cluster-node-timeout (default 500)")
       ->check(CLI::Range(100, 600000));
-  serve->add_option("--seed", seed_,
-                    "decides all that is left to chance (default: the file's, or 1)");
+  serve->add_option("--seed", seed_, "the random seed (default: the file's, or 1)");
   serve->add_option("--set", options_, "an option of the nodes: --set appendonly=yes")
       ->allow_extra_args(false);
-  serve->add_option("--speed", speed_, "time passes that much faster than outside (default 1)")
+  serve->add_option("--speed", speed_, "speed of simulated time, relative to real time (default 1)")
       ->check(CLI::Range(0.01, 1000.0));
-  serve->add_flag("--json", json_, "say where it is as one line of JSON");
+  serve->add_flag("--json", json_, "print the ports as one line of JSON");
   serve->add_flag("--parent", parent_, "end when the process that started this has ended");
   serve->add_option(
       "--run", program_,

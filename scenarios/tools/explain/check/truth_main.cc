@@ -65,8 +65,7 @@ std::string RowOfVariant(std::string variant) {
 CLI::App* TruthCommand::AddTo(CLI::App& app, std::string& seeds) {
   CLI::App* verb = app.add_subcommand(
       "explain-check",
-      "play cluster stories, and compare what explain says of their logs and recordings with "
-      "what happened");
+      "play cluster stories, and check the output of explain against what happened");
   verb->add_option("FILE", paths_, "scenario files with a cluster")->required();
   verb->add_option("--seeds", seeds, "play seeds FIRST..LAST of each (default 1..1)");
   verb->add_option("--cuts", cuts_,
