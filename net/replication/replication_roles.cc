@@ -37,7 +37,9 @@ std::string Replication::ChangeRole(const std::string& host, int64_t port, std::
   changing_role_ = true;
   if (host.empty()) {
     BecomePrimary();
-    state().log.Notice("PRIMARY MODE enabled (user request from '{}')", who);
+    state().log.Notice("PRIMARY MODE enabled ({})",
+                       who == kCluster ? "after a cluster failover or reset"
+                                       : fmt::format("user request from '{}'", who));
   } else {
     BecomeReplica(host, port, false);
     state().log.Notice("REPLICAOF {}:{} enabled (user request from '{}')", host, port, who);
