@@ -45,6 +45,16 @@ void Fabric::AddHost(NodeIndex node, uint32_t ip, ExecutorSet& executors, uint64
   host.next_port = kFirstEphemeralPort;
 }
 
+void Fabric::Readdress(NodeIndex node, uint32_t ip) {
+  const uint32_t before = std::exchange(hosts_[node.value].ip, ip);
+  by_ip_.erase(before);
+  const auto [holder, was_free] = by_ip_.try_emplace(ip, node);
+  if (was_free) return;
+  const NodeIndex other = std::exchange(holder->second, node);
+  hosts_[other.value].ip = before;
+  by_ip_.emplace(before, other);
+}
+
 void Fabric::HostUp(NodeIndex node) {
   Host& host = hosts_[node.value];
   const bool rebooted = host.state == HostState::kDead;

@@ -91,6 +91,8 @@ class Fabric {
   // ---- hosts ----
   // Hosts are added in the order of their nodes' indices. Requires: nobody has that ip.
   void AddHost(NodeIndex node, uint32_t ip, ExecutorSet& executors, uint64_t seed);
+  // The host takes another address. If another host has it, that one takes this host's.
+  void Readdress(NodeIndex node, uint32_t ip);
   void HostUp(NodeIndex node);
   enum class Down : uint8_t { kExit, kCrash, kHostDead };
   // The node's listeners and connections go the way the kind says: orderly closes, resets or

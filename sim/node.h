@@ -92,7 +92,7 @@ class Node final : public env::Env, private StopHandler {
   const LogSink& log_sink_;
   const NodeIndex index_;
   const std::string name_;
-  const std::string ip_;
+  std::string ip_;
   SimClock clock_;
   SimEntropy entropy_;
   ExecutorSet executors_;

@@ -57,6 +57,19 @@ void World::Crash(Node* node, const CrashOptions& options) {
   node->End(options.host_alive ? Fabric::Down::kCrash : Fabric::Down::kHostDead, options.unsynced);
 }
 
+void World::Readdress(Node* node, std::string ip) {
+  RequireOutside();
+  const std::optional<uint32_t> number = ParseIp(ip);
+  CHECK(number.has_value() && node->state() == NodeState::kDown);
+  fabric_.Readdress(node->index(), *number);
+  for (const std::unique_ptr<Node>& other : nodes_) {
+    if (other->ip() != ip) continue;
+    CHECK(other->state() == NodeState::kDown);
+    other->ip_ = node->ip();
+  }
+  node->ip_ = std::move(ip);
+}
+
 void World::Pause(Node* node) {
   RequireOutside();
   node->executors_.Pause();

@@ -57,6 +57,8 @@ class World final : private EventTarget {
   // A paused node takes no steps; its kernel still talks to the network, its clock runs on.
   void Pause(Node* node);
   void Resume(Node* node);
+  // Gives the machine another address; if another machine has it, the two exchange theirs. Requires: they are down.
+  void Readdress(Node* node, std::string ip);
 
   // ---- time ----
   // World time; begins at 0.
