@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/knob.h"
 #include "engine/base/plant.h"
 #include "engine/base/words.h"
 #include "engine/families/connection/authentication.h"
@@ -20,13 +21,13 @@ constexpr size_t kReadBytesMax = 1024 * 1024;
 constexpr size_t kLongRequestBytes = 1024;
 // Read behind a command that waits. A client that sends more is held back by its transport.
 constexpr size_t kAheadBytesMax = 1024 * 1024;
-constexpr size_t kCommandsAtOnce = 1024;
+constexpr Knob kCommandsAtOnce("client-batch-commands", 1024);
 constexpr size_t kUnauthenticatedBytesMax = 1024 * 1024;
 // Replies that may wait for a client that never logged in, behind what the transport holds.
 constexpr size_t kUnauthenticatedUnsentMax = 1024;
 constexpr size_t kShownBytes = 64;
 // Messages wait for the end of the executor's round, to leave in one write, up to this.
-constexpr size_t kPushedBytesMax = 64 * 1024;
+constexpr Knob kPushedBytesMax("push-bytes", 64 * 1024);
 // How long a client may take to read the last replies before its connection goes.
 constexpr Duration kFarewell = Duration::Seconds(30);
 // Whoever has been silent for so long may stay so.
@@ -307,7 +308,7 @@ bool Connection::Process(WorkArea& area) {
     const ParseLimits limits{.bulk_bytes_max = state_->options().proto_max_bulk_len,
                              .authenticated = session_.authenticated};
     // A client that must still authenticate gets its limits per command: AUTH may lift them for the next one.
-    const size_t commands_max = limits.authenticated ? kCommandsAtOnce : 1;
+    const size_t commands_max = limits.authenticated ? kCommandsAtOnce.value() : 1;
     area.batch.Clear();
     size_t consumed = 0;
     const auto outcome =
@@ -458,7 +459,7 @@ bool Connection::Push(std::string_view bytes) {
   if (closing_ || session_.close_after_reply) return false;  // nobody will read it
   const bool first = pushes_.empty();
   pushes_.Append(bytes);
-  if (pushes_.size() >= kPushedBytesMax) FlushPushes();
+  if (pushes_.size() >= kPushedBytesMax.value()) FlushPushes();
   return first;
 }
 
@@ -466,7 +467,7 @@ void Connection::FlushPushes() {
   if (closing_ || pushes_.empty()) return;
   if (area_ == nullptr) {
     SendNow(pushes_);
-    pushes_.Release(rests_ ? 0 : kPushedBytesMax);
+    pushes_.Release(rests_ ? 0 : kPushedBytesMax.value());
   } else {
     Tick();  // its commands may wait for long, and messages come all the same
   }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/base/knob.h"
 #include "engine/base/plant.h"
 #include "engine/keyspace/keyspace.h"
 
@@ -101,8 +102,9 @@ void Db::DropOutside(Entry* entry) {
 }
 
 void Db::FreeOutside(Entry* entry) {
+  constexpr Knob kFreedAtOnce("free-at-once", Reclaimer::kEffortAtOnce);
   if (entry->encoding() == Encoding::kObject &&
-      entry->object()->FreeEffort() > Reclaimer::kEffortAtOnce) {
+      entry->object()->FreeEffort() > kFreedAtOnce.value()) {
     keyspace_->reclaimer().Discard(std::unique_ptr<Object>(entry->object()));
     return;
   }
@@ -139,6 +141,9 @@ void Db::Evict(const Key& key, EntryRef found) {
 
 void Db::SetDeadline(const Key& key, EntryRef found, int64_t deadline_ms) {
   if (!found->has_deadline() && deadline_ms == kNoDeadline) return;
+  if (NORN_PLANTED("search-persist")) {
+    if (deadline_ms == kNoDeadline) return void(Rebuild(found, found->value(), deadline_ms));
+  }
   NoteChange(key);
   if (found->has_deadline() && deadline_ms != kNoDeadline) {
     BeforeWrite(*found, found.at_);

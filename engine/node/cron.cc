@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/knob.h"
 #include "engine/base/plant.h"
 #include "engine/families/hashes/field_expiry.h"
 #include "engine/fiber/spawn.h"
@@ -22,14 +23,14 @@ constexpr Duration kPersistencePeriod = Duration::Millis(100);
 constexpr size_t kClientsPerSample = 10'000;
 
 // One slice of expiry: about this many buckets between two looks at the clock.
-constexpr size_t kExpireSliceBuckets = 512;
+constexpr Knob kExpireSliceBuckets("expire-buckets", 512);
 constexpr size_t kExpireSlicesMax = 1024;
 // Of hashes with fields that expire, a database and round: about this many lines of their tables.
 constexpr size_t kExpireFieldsWork = 4096;
 // What a look for expired keys may cost while it finds few.
 constexpr Duration kExpireQuietBudget = Duration::Millis(1);
 constexpr size_t kCompactSegments = 16;
-constexpr size_t kReclaimSlice = 1000;  // allocations
+constexpr Knob kReclaimSlice("free-slice", 1000);  // allocations
 constexpr size_t kTrackedRowsAtOnce = 1000;
 
 // Share of the executor's time that a round may take while it finds much to delete, per level of active-expire-effort.
@@ -91,7 +92,7 @@ void Node::KeepHouse(PerExecutor& here) {
     here.state.shards[kept.shard]->TakeBackLoans();
     KeepShard(here, kept.shard, time);
     Keyspace& keyspace = *here.state.keyspaces[kept.shard];
-    kept.reclaims = !keyspace.ReclaimSome(kReclaimSlice);
+    kept.reclaims = !keyspace.ReclaimSome(kReclaimSlice.value());
     kept.changes = keyspace.stats().changes;
     kept.used_bytes = keyspace.UsedBytes();
     here.tracked_keys -= std::exchange(kept.tracked_keys, keyspace.tracking().keys());
@@ -117,7 +118,7 @@ void Node::Reclaim(PerExecutor& here, Instant until) {
       env_.executor().Yield();
       TokenSet token(env_.executor(), here.state.shards);
       if (!token.TryTake(kept.shard)) break;
-      kept.reclaims = !here.state.keyspaces[kept.shard]->ReclaimSome(kReclaimSlice);
+      kept.reclaims = !here.state.keyspaces[kept.shard]->ReclaimSome(kReclaimSlice.value());
       if (here.state.options().maxmemory != 0) ReturnRoom(here.state, kept.shard);
     }
   }
@@ -185,9 +186,10 @@ void Node::ExpireSome(PerExecutor& here, Keyspace& keyspace, const HouseTime& ti
     }
     if (db->DeadlineCount() == 0) continue;
     // Once round the database at most; the whole budget only while slices find much to delete.
-    const size_t round = db->Size() / kExpireSliceBuckets + 1;
+    const size_t round = db->Size() / kExpireSliceBuckets.value() + 1;
     for (size_t slice = 0; slice < std::min(round, kExpireSlicesMax); ++slice) {
-      const bool much = db->ExpireSome(kExpireSliceBuckets, now_ms) > kExpireSliceBuckets / 4;
+      const bool much =
+          db->ExpireSome(kExpireSliceBuckets.value(), now_ms) > kExpireSliceBuckets.value() / 4;
       const Instant now = env_.clock().Now();
       if (now >= time.until) return;
       if (!much && now >= time.quiet_until) break;

@@ -4,6 +4,7 @@
 #include <deque>
 
 #include "engine/base/check.h"
+#include "engine/base/knob.h"
 #include "engine/base/number.h"
 #include "engine/families/hashes/field_expiry.h"
 #include "engine/fiber/spawn.h"
@@ -18,8 +19,8 @@
 namespace norn {
 namespace {
 
-constexpr size_t kHandedBytes = 64 * 1024;
-constexpr uint64_t kUnwrittenBytesMax = 1024 * 1024;
+constexpr Knob kHandedBytes("snapshot-piece-bytes", 64 * 1024);
+constexpr Knob kUnwrittenBytesMax("snapshot-queue-bytes", 1024 * 1024);
 constexpr size_t kLinesAtOnce = 8;
 constexpr Duration kSlice = Duration::Micros(200);
 // While commands fill an executor, a snapshot gets one such part of its time, and in proportion more while they do not. Writes show
@@ -278,7 +279,7 @@ absl::Status SnapshotWriter::WriteParts(Run& run, const SnapshotRequest& request
 // Runs under the token. True: every entry of the shard was shown.
 bool SnapshotWriter::WalkSlice(const Part& part, Keyspace& keyspace, env::Clock& clock) {
   const Instant until = clock.Now() + kSlice;
-  while (part.buffer.size() < kHandedBytes) {
+  while (part.buffer.size() < kHandedBytes.value()) {
     if (keyspace.SaveSome(kLinesAtOnce)) return true;
     if (clock.Now() >= until) return false;
   }
@@ -332,7 +333,7 @@ void SnapshotWriter::Rest(const std::shared_ptr<Run>& run, ExecutorState& state,
     for (const uint32_t shard : walker.left) {
       TokenSet token(executor, state.shards);
       if (!token.TryTake(shard)) continue;  // the next turn finds it
-      if (run->parts[shard]->buffer.size() >= kHandedBytes) Hand(run, shard, state, false);
+      if (run->parts[shard]->buffer.size() >= kHandedBytes.value()) Hand(run, shard, state, false);
     }
   }
   walker.rest_until = std::min(walker.rest_until, state.env.clock().Now());
@@ -360,7 +361,7 @@ bool SnapshotWriter::WalkSome(const std::shared_ptr<Run>& run, ExecutorState& st
   env::Clock& clock = state.env.clock();
   const uint32_t shard = walker.left.back();
   Part& part = *run->parts[shard];
-  while (walker.unwritten_bytes > kUnwrittenBytesMax && !walker.stop) {
+  while (walker.unwritten_bytes > kUnwrittenBytesMax.value() && !walker.stop) {
     executor.Park(Instant::Never());
   }
   Instant begin;
@@ -375,7 +376,7 @@ bool SnapshotWriter::WalkSome(const std::shared_ptr<Run>& run, ExecutorState& st
     const bool done = walker.stop || WalkSlice(part, keyspace, clock);
     walker.shown_seen = part.shown;
     if (done) keyspace.EndSnapshot();
-    if (done || part.buffer.size() >= kHandedBytes) Hand(run, shard, state, done);
+    if (done || part.buffer.size() >= kHandedBytes.value()) Hand(run, shard, state, done);
     if (done) return true;
   }
   const Instant now = clock.Now();

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "engine/base/knob.h"
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
@@ -17,7 +18,7 @@ namespace norn {
 namespace {
 
 // Commands or reads between two looks whether others want the executor.
-constexpr uint64_t kAppliedAtOnce = 256;
+constexpr Knob kAppliedAtOnce("load-turn-commands", 256);
 // Of a node that reads a log, whatever `databases` is today.
 constexpr int64_t kLoggedDatabases = 1024;
 
@@ -29,11 +30,11 @@ class YieldingSource : public persist::ByteSource {
 
   absl::StatusOr<size_t> Read(std::span<char> buf) override {
     executor_.Yield();
-    return source_.Read(buf.first(std::min(buf.size(), kBytesAtOnce)));
+    return source_.Read(buf.first(std::min(buf.size(), kBytesAtOnce.value())));
   }
 
  private:
-  static constexpr size_t kBytesAtOnce = 64 * 1024;
+  static constexpr Knob kBytesAtOnce{"copy-read-bytes", size_t{64} * 1024};
 
   persist::ByteSource& source_;
   env::Executor& executor_;
@@ -186,7 +187,7 @@ absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
       .spec = &spec, .words = words.data(), .word_count = static_cast<uint32_t>(words.size())};
   RouteToOneShard(command, state_->view());
   if (NORN_PLANTED("B64")) ReusePlace(command);
-  if (applied_++ % kAppliedAtOnce == 0) {
+  if (applied_++ % kAppliedAtOnce.value() == 0) {
     state_->env.executor().Yield();
     runner_->RestartClock();
   }

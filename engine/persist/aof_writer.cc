@@ -5,6 +5,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/cover.h"
+#include "engine/base/knob.h"
 #include "engine/base/status.h"
 #include "engine/persist/aof_log.h"
 
@@ -13,7 +14,7 @@ namespace {
 
 constexpr Duration kSyncEvery = Duration::Seconds(1);
 // That much unsynced is not left to wait for its second: it would have to be held in memory (L2).
-constexpr uint64_t kUnsyncedBytesMax = 32ull * 1024 * 1024;
+constexpr Knob kUnsyncedBytesMax("log-unsynced-bytes", 32ull * 1024 * 1024);
 constexpr Duration kSyncIsLate = Duration::Seconds(2);
 constexpr Duration kRetryWriteAfter = Duration::Millis(100);
 constexpr Duration kRetrySyncAfter = Duration::Seconds(1);
@@ -148,7 +149,7 @@ Instant AofLog::SyncDueAt() const {
     case config::AppendSync::kAlways:
       return round_running_ ? Instant::Never() : Instant::Past();
     case config::AppendSync::kEverySecond:
-      if (written_ - synced_ >= kUnsyncedBytesMax) return Instant::Past();
+      if (written_ - synced_ >= kUnsyncedBytesMax.value()) return Instant::Past();
       return last_sync_began_ + kSyncEvery;
     case config::AppendSync::kNo:
       return Instant::Never();

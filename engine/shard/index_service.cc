@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "engine/base/knob.h"
 #include "engine/base/plant.h"
 #include "engine/families/search/coordinator.h"
 #include "engine/families/search/key_reader.h"
@@ -18,9 +19,9 @@ namespace norn {
 namespace {
 
 // Keys that one step of a backfill reads under a token. Queries wait while the index takes them.
-constexpr size_t kBackfillStepKeys = 32;
+constexpr Knob kBackfillStepKeys("index-step-keys", 32);
 // Keys that FT.CREATE reads itself, so that an index over little data is complete when it replies.
-constexpr size_t kKeysScannedAtOnce = 1024;
+constexpr Knob kKeysScannedAtOnce("index-scan-keys", 1024);
 constexpr Duration kWorkerPeriod = Duration::Millis(100);
 // Between two exchanges of definitions with another primary.
 constexpr Duration kSpreadPeriod = Duration::Seconds(1);
@@ -189,7 +190,7 @@ bool IndexService::Publish(std::span<const uint32_t> shards) {
     Feed& feed = *feeds_[shard];
     if (!feed.keys.empty()) feed.publication = publication;
     feed.keys.clear();
-    if (feed.keys.capacity() > kBackfillStepKeys) feed.keys.shrink_to_fit();
+    if (feed.keys.capacity() > kBackfillStepKeys.value()) feed.keys.shrink_to_fit();
   }
   return true;
 }
@@ -262,6 +263,7 @@ void IndexService::Begin(search::CatalogEntry& entry, bool rebuilds) {
     return entry.live->Queue({entry.definition});
   }
   LiveIndex::Backfill& backfill = entry.live->backfill();
+  if (NORN_PLANTED("search-unawaited")) cause = rebuilds ? Cause::kCommand : cause;
   if (backfill.progress.done) StoreWord(executor_, &backfill.cause, cause);
   StoreWord(executor_, &backfill.shard, 0);
   backfill.cursor = 0;
@@ -269,7 +271,7 @@ void IndexService::Begin(search::CatalogEntry& entry, bool rebuilds) {
   for (uint32_t shard = 0; shard < shard_count; ++shard) {
     backfill.progress.keys_total += first_.keyspaces[shard]->CountShown(entry.db);
   }
-  while (!backfill.progress.done && backfill.progress.keys_seen < kKeysScannedAtOnce) {
+  while (!backfill.progress.done && backfill.progress.keys_seen < kKeysScannedAtOnce.value()) {
     ScanSome(entry, static_cast<uint32_t>(LoadWord(executor_, &backfill.shard)));
   }
 }
@@ -309,7 +311,7 @@ void IndexService::ScanSome(const search::CatalogEntry& entry, uint32_t shard) {
     if (!entry.definition->Covers(key.key())) return;
     batch.updates.push_back(UpdateOf(*entry.definition, key.key(), &key));
   };
-  backfill.cursor = db == nullptr ? 0 : db->Scan(backfill.cursor, kBackfillStepKeys, visit);
+  backfill.cursor = db == nullptr ? 0 : db->Scan(backfill.cursor, kBackfillStepKeys.value(), visit);
   const uint32_t next = backfill.cursor == 0 ? shard + 1 : shard;
   backfill.progress.done = next == first_.shard_count;
   batch.progress = backfill.progress;

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "engine/base/knob.h"
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/persist/dump_payload.h"
@@ -18,12 +19,12 @@ using cluster::SlotSet;
 
 namespace {
 
-constexpr uint64_t kQueuedBytesMax = 1024 * 1024;
+constexpr Knob kQueuedBytesMax("move-queue-bytes", 1024 * 1024);
 // Slots of more are copied in portions of so many at most.
-constexpr size_t kCopyKeys = 1000;
+constexpr Knob kCopyKeys("move-portion-keys", 1000);
 constexpr size_t kCopySlotBytes = 1024 * 1024;
 // Of one token's time, and of slots that go in one go.
-constexpr size_t kCopyBytes = 64 * 1024;
+constexpr Knob kCopyBytes("move-portion-bytes", 64 * 1024);
 constexpr size_t kCopySlots = 64;
 
 // Makes the key, as it is.
@@ -72,7 +73,7 @@ bool IsBig(const Keyspace& keyspace, SlotId slot) {
     keys += db->CountInSlot(slot);
     bytes += db->UsedBytes() / db->Size() * db->CountInSlot(slot);
   }
-  return keys > kCopyKeys || bytes > kCopySlotBytes;
+  return keys > kCopyKeys.value() || bytes > kCopySlotBytes;
 }
 
 // A few keys of the slot, from `cursor` on (0: from the first); returns the cursor to go on from, 0 at the end.
@@ -83,14 +84,14 @@ uint64_t CopyFrom(const Db& db, DbIndex index, SlotId slot, uint64_t cursor,
   size_t keys = 0;
   // One step even if `log` is full: a cursor that is still 0 would mean the end.
   do {
-    if (log.bytes() >= kCopyBytes && NORN_PLANTED("slot-skips-db")) break;
+    if (log.bytes() >= kCopyBytes.value() && NORN_PLANTED("slot-skips-db")) break;
     next = db.Scan(next, 1, [&](const Entry& entry) {
       if (KeySlot(entry.key()) != slot) return;  // it has gone on into the next one
       CopyKey(index, entry, encode, log);
       ++keys;
     });
     if (next >> Db::kScanCursorBits != slot.value || next == begin) return 0;
-  } while (keys < kCopyKeys && log.bytes() < kCopyBytes);
+  } while (keys < kCopyKeys.value() && log.bytes() < kCopyBytes.value());
   return next - begin;
 }
 
@@ -98,7 +99,7 @@ uint64_t CopyFrom(const Db& db, DbIndex index, SlotId slot, uint64_t cursor,
 
 // A few slots of one shard, or of a slot of many keys a few.
 void SlotExports::CopySome(Export& job) {
-  if (job.queued_bytes >= kQueuedBytesMax || job.uncopied.empty()) return SendSome(job);
+  if (job.queued_bytes >= kQueuedBytesMax.value() || job.uncopied.empty()) return SendSome(job);
   if (job.part) return CopyPortion(job);
   const uint32_t shards = ground_.node.shard_count();
   const uint32_t shard = job.uncopied.NextFrom(0)->value % shards;
@@ -117,7 +118,7 @@ void SlotExports::CopySome(Export& job) {
       if (big) break;
       CopySlot(keyspace, slot, encode, copy);
       copied.Set(slot);
-      if (copy.bytes() >= kCopyBytes) break;
+      if (copy.bytes() >= kCopyBytes.value()) break;
     }
     return copied;
   });
@@ -131,9 +132,9 @@ void SlotExports::CopyPortion(Export& job) {
   // What was changed meanwhile is sent in portions too, until it is little.
   std::set<std::string> again;
   if (scanned) {
-    if (part.again.size() <= kCopyKeys) return FinishPart(job);
+    if (part.again.size() <= kCopyKeys.value()) return FinishPart(job);
     auto end = part.again.begin();
-    std::advance(end, kCopyKeys);
+    std::advance(end, kCopyKeys.value());
     again.insert(part.again.begin(), end);
     part.again.erase(part.again.begin(), end);
   }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "engine/base/key_slot.h"
+#include "engine/base/knob.h"
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
@@ -28,7 +29,7 @@ using cluster::SlotSet;
 namespace {
 
 constexpr size_t kMessageBytes = 64 * 1024;
-constexpr size_t kPieceBytes = 64 * 1024;
+constexpr Knob kPieceBytes("move-piece-bytes", 64 * 1024);
 constexpr Duration kAskEvery = Duration::Millis(100);
 constexpr Duration kTakeMax = Duration::Seconds(5);
 constexpr Duration kAskMax = Duration::Seconds(1);
@@ -445,7 +446,7 @@ void SlotExports::OnEffect(DbIndex db, Words words, std::span<const size_t> keys
 // A piece is no longer than a message, but for its last command.
 void SlotExports::Queue(Export& job, DbIndex db, std::string_view command) {
   const bool next = job.pieces.empty() || job.pieces.back().db != db ||
-                    job.pieces.back().bytes.size() >= kPieceBytes;
+                    job.pieces.back().bytes.size() >= kPieceBytes.value();
   if (next) job.pieces.push_back({db, {}});
   job.pieces.back().bytes += command;
   job.queued_bytes += command.size();

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/knob.h"
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/fiber/spawn.h"
@@ -27,7 +28,7 @@ using cluster::SlotSet;
 namespace {
 
 // Between two looks at whether this node may still run them.
-constexpr size_t kCommandsAtOnce = 64;
+constexpr Knob kCommandsAtOnce("move-batch-commands", 64);
 constexpr Duration kTellMax = Duration::Seconds(2);
 constexpr Duration kReportAfter = Duration::Seconds(1);
 constexpr Duration kReportEvery = Duration::Seconds(5);
@@ -217,7 +218,8 @@ std::string SlotImports::RunCommands(Import& job, std::string_view bytes) {
   while (at < bytes.size()) {
     CommandBatch batch;
     size_t consumed = 0;
-    const auto outcome = parser.Parse(bytes.substr(at), kLimits, kCommandsAtOnce, batch, &consumed);
+    const auto outcome =
+        parser.Parse(bytes.substr(at), kLimits, kCommandsAtOnce.value(), batch, &consumed);
     at += consumed;
     if (outcome == RespParser::Outcome::kError || consumed == 0) return "malformed commands";
     std::vector<RawCommand> raw;

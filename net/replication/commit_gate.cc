@@ -1,6 +1,7 @@
 #include "net/replication/commit_gate.h"
 
 #include "engine/base/check.h"
+#include "engine/base/knob.h"
 #include "engine/base/plant.h"
 #include "engine/cluster/names/slot_set.h"
 #include "engine/fiber/spawn.h"
@@ -83,12 +84,12 @@ void CommitGate::AwaitForClient(Ticket& ticket, Session& client) {
 
 void CommitGate::NoteBatch(uint64_t batch) {
   // While nothing is committed, the last entry grows instead of the queue.
-  constexpr size_t kBatchEndsMax = 256;
+  constexpr Knob kBatchEndsMax("commit-batches", 256);
   if (latest_ <= committed_) return clean_.SetCommitted(batch);
   if (!batch_ends_.empty()) {
     const BatchEnd last = batch_ends_.back();
     if (batch <= last.batch) return;
-    if (last.end == latest_ || batch_ends_.size() == kBatchEndsMax) batch_ends_.pop_back();
+    if (last.end == latest_ || batch_ends_.size() == kBatchEndsMax.value()) batch_ends_.pop_back();
   }
   batch_ends_.push_back({.batch = batch, .end = latest_});
 }
@@ -156,6 +157,7 @@ void CommitGate::Restart(StreamOffset offset) {
 void CommitGate::Mark(std::span<const uint16_t> slots, bool all, StreamOffset offset) {
   CHECK(!slot_ends_.empty());
   if (slots.empty() && !all) return;
+  if (NORN_PLANTED("sync-flush-unawaited")) all = false;
   if (all) all_end_ = offset;
   for (const uint16_t slot : slots) slot_ends_[slot] = offset;
   latest_ = std::max(latest_, offset);

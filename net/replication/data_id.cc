@@ -87,6 +87,7 @@ uint64_t DataId::IdVouchedBy(const std::string& text) {
     return words.size() == 2 || ReadMarks(id, std::span(words).subspan(2)) ? id : 0;
   }
   if (words[0] != "snapshot" || words.size() != 4 || !stream_.active()) return 0;
+  if (NORN_PLANTED("sync-nosave-id")) return id;
   const std::optional<int64_t> end = ParseInt64(words[3]);
   return end && *end <= stream_.offset() && stream_.lineage().IsPrefix(words[2], *end) ? id : 0;
 }

@@ -5,12 +5,13 @@
 #include <algorithm>
 #include <cstring>
 
+#include "engine/base/knob.h"
 #include "engine/base/number.h"
 
 namespace norn::net {
 namespace {
 
-constexpr size_t kReadBytes = 64 * 1024;
+constexpr Knob kReadBytes("link-read-bytes", 64 * 1024);
 constexpr size_t kLinkLineBytesMax = 4096;
 constexpr size_t kMarkChars = 40;
 
@@ -35,8 +36,8 @@ std::optional<std::string> LinkReader::ReadLine() {
 }
 
 env::IoCode LinkReader::ReadUntil(Instant deadline) {
-  char* to = input_.Reserve(kReadBytes);
-  const env::IoResult result = stream_.Read({to, kReadBytes}, deadline);
+  char* to = input_.Reserve(kReadBytes.value());
+  const env::IoResult result = stream_.Read({to, kReadBytes.value()}, deadline);
   if (result.ok()) {
     input_.Commit(result.bytes);
     read_bytes_ += result.bytes;

@@ -1,5 +1,6 @@
 #include "net/replication/replica_feed.h"
 
+#include "engine/base/knob.h"
 #include "engine/fiber/spawn.h"
 #include "engine/replication/replica.h"
 #include "net/replication/replication.h"
@@ -8,7 +9,7 @@
 namespace norn::net {
 namespace {
 
-constexpr size_t kPieceBytes = 64 * 1024;
+constexpr Knob kPieceBytes("feed-piece-bytes", 64 * 1024);
 // Under load the stream goes out this often: a send costs more than what a few commands of the stream cost, and a write that
 // comes alone still goes at once.
 constexpr Duration kGather = Duration::Micros(200);
@@ -56,7 +57,7 @@ ReplicaFeed::Outcome ReplicaFeed::Run(std::string_view unread) {
 
 void ReplicaFeed::FeedUntilEnd() {
   env::Executor& executor = state_.env.executor();
-  const std::unique_ptr<char[]> piece = std::make_unique_for_overwrite<char[]>(kPieceBytes);
+  const std::unique_ptr<char[]> piece = std::make_unique_for_overwrite<char[]>(kPieceBytes.value());
   Instant sent = Instant::Past();
   bool small = false;
   while (!closing_) {
@@ -64,12 +65,14 @@ void ReplicaFeed::FeedUntilEnd() {
     const Instant next = sent + kGather;
     while (small && !closing_ && state_.env.clock().Now() < next) executor.Park(next);
     port_.woken = false;
-    AtZero(executor, [&] { pull = replication_.Pull(session_.id, {piece.get(), kPieceBytes}); });
+    AtZero(executor, [&] {
+      pull = replication_.Pull(session_.id, {piece.get(), kPieceBytes.value()});
+    });
     if (pull.gone || closing_) return;
     if (pull.bytes > 0) {
       if (!WriteAll({piece.get(), pull.bytes})) return;
       // Clients wait for the acknowledgement of a synchronous replica.
-      small = pull.bytes < kPieceBytes && state_.options().target_sync_replicas == 0;
+      small = pull.bytes < kPieceBytes.value() && state_.options().target_sync_replicas == 0;
       sent = state_.env.clock().Now();
       continue;
     }

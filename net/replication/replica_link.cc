@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/base/cover.h"
+#include "engine/base/knob.h"
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
@@ -278,12 +279,13 @@ void ReplicaLink::ApplyStream(Link& link, Course* course) {
   RespParser parser;
   CommandBatch batch;
   ByteBuffer& input = link.reader.input();
-  constexpr size_t kCommandsAtOnce = 512;
+  constexpr Knob kCommandsAtOnce("link-batch-commands", 512);
   const ParseLimits limits{.bulk_bytes_max = int64_t{1} << 40, .arrays_only = true};
   for (;;) {
     batch.Clear();
     size_t consumed = 0;
-    const auto outcome = parser.Parse(input.view(), limits, kCommandsAtOnce, batch, &consumed);
+    const auto outcome =
+        parser.Parse(input.view(), limits, kCommandsAtOnce.value(), batch, &consumed);
     if (!batch.commands.empty() && !ApplyAroundCommits(batch, input.view().substr(0, consumed))) {
       return;
     }
@@ -460,6 +462,7 @@ void ReplicaLink::Acknowledge() {
         continue;
       logged_offset_ = offset;
       if (safe) safe_offset_ = offset;
+      if (NORN_PLANTED("sync-ack-unsynced")) safe_offset_ = safe ? stream_.offset() : safe_offset_;
       SendAck(*link_);
       if (safe || !sync_.on()) continue;
       // The log is being rewritten after a copy, and the in-sync set waits for that.

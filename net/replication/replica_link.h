@@ -68,6 +68,8 @@ class ReplicaLink {
   bool TryAgain();
 
   const LinkStatus& status() const { return status_; }
+  // What this link has acknowledged for the in-sync set; -1: nothing.
+  StreamOffset safe_offset() const { return safe_offset_; }
   // Copies and streams of all primaries.
   uint64_t received_bytes() const { return received_bytes_; }
   void ResetReceivedBytes() { received_bytes_ = 0; }

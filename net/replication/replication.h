@@ -34,6 +34,7 @@ class Replication : public ReplicationControl, private LinkOwner {
   // The journal's effects go here.
   PrimaryStream& stream() { return stream_; }
   SyncReplication& sync() { return sync_; }
+  const ReplicaLink& link() const { return link_; }
   // The own append log was synced further (ReplicationHost::LogSyncedOffset).
   void OnLogSynced();
   // Option repl-backlog-size changed.

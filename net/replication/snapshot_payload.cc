@@ -1,18 +1,20 @@
 #include "net/replication/snapshot_payload.h"
 
+#include "engine/base/knob.h"
+
 #include <algorithm>
 
 namespace norn::net {
 namespace {
 
-constexpr size_t kSpoolBytesMax = 4 * 1024 * 1024;
+constexpr Knob kSpoolBytesMax("copy-spool-bytes", 4 * 1024 * 1024);
 constexpr size_t kPieceBytes = 256 * 1024;
 
 }  // namespace
 
 absl::Status SnapshotPayload::Write(std::string_view bytes) {
   while (!bytes.empty()) {
-    while (spool_.hold_count() > 0 && spool_.size() >= kSpoolBytesMax) {
+    while (spool_.hold_count() > 0 && spool_.size() >= kSpoolBytesMax.value()) {
       room_.Wait(Instant::Never());
     }
     if (spool_.hold_count() == 0) return absl::CancelledError("no replica wants the copy any more");

@@ -3,13 +3,10 @@
 // lay before the damage and before what the repair said it would lose.
 
 #include <algorithm>
-#include <memory>
 #include <optional>
 
 #include "engine/base/check.h"
 #include "engine/node/file_check.h"
-#include "engine/node/node.h"
-#include "net/module/simulated_options.h"
 #include "scenarios/drills/copies.h"
 #include "scenarios/drills/drills.h"
 
@@ -112,24 +109,11 @@ class DamagedFilesDrill {
     return *RunTool(true, Duration::Seconds(10));
   }
 
-  // Runs the tool as the only process of the machine, whose power fails when the tool has ended or after `within`. Returns nullopt
-  // if it had not ended.
+  // Returns nullopt if it had not ended.
   std::optional<FileCheck::Result> RunTool(bool repair, Duration within) {
-    std::optional<FileCheck::Result> result;
-    std::unique_ptr<Node> node;
-    const auto tool = [&](env::Env& env) {
-      config::Config config;
-      CHECK(net::SetSimulatedDefaults(config.options).ok());
-      net::SettleSimulated(env, config.options);
-      node = std::make_unique<Node>(env, config, HostFacts{});
-      FileCheck check(node->states(), [this](const std::string& line) { told_.push_back(line); });
-      result = check.Run(has_log_ ? "appendonlydir" : "dump.rdb", repair);
-    };
-    site_.Outside([&] { site_.world().Start(site_.host(0).node(), tool); });
-    const Instant deadline = site_.Now() + within;
-    while (!result && site_.Now() < deadline) site_.Sleep(Duration::Micros(200));
-    site_.CutPower(0);
-    site_.Outside([&] { node = nullptr; });
+    const auto [result, told] =
+        site_.CheckFiles(0, has_log_ ? "appendonlydir" : "dump.rdb", repair, within);
+    told_.insert(told_.end(), told.begin(), told.end());
     if (!result && within >= Duration::Seconds(1)) {
       site_.Abort(CheckId::kCopiesEqual, fmt::format("after {} the tool hangs", damage_));
     }

@@ -10,6 +10,8 @@
 #include "engine/base/check.h"
 #include "engine/base/key_slot.h"
 #include "engine/fiber/spawn.h"
+#include "engine/node/node.h"
+#include "net/module/simulated_options.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -78,6 +80,26 @@ void Site::Await(CheckId check, Duration within, const std::function<std::string
   ++At(checks_, check).examined;
 }
 
+bool Site::AwaitStep(Instant deadline, const std::function<bool()>& has_come) {
+  StepWaiter waiter{has_come, env_.executor().Self()};
+  step_waiters_.push_back(&waiter);
+  while (!waiter.came && Now() < deadline) env_.executor().Park(deadline);
+  std::erase(step_waiters_, &waiter);
+  return waiter.came;
+}
+
+void Site::Look() {
+  for (StepWaiter* const waiter : step_waiters_) {
+    if (waiter->came || !waiter->has_come()) continue;
+    waiter->came = true;
+    PostCall(env_.executor(), 0, [this] {
+      for (const StepWaiter* const still : step_waiters_) {
+        if (still->came) env_.executor().Wake(still->fiber);
+      }
+    });
+  }
+}
+
 // ---- machines ----
 
 void Site::Outside(const std::function<void()>& call) {
@@ -125,6 +147,25 @@ void Site::WriteFile(size_t node, const std::string& path, const std::string& te
     });
   });
   while (!*written) Sleep(Duration::Millis(1));
+}
+
+Site::ToolRun Site::CheckFiles(size_t node, const std::string& path, bool repair, Duration within) {
+  ToolRun run;
+  std::unique_ptr<Node> process;
+  const auto tool = [&](env::Env& env) {
+    config::Config config;
+    CHECK(net::SetSimulatedDefaults(config.options).ok());
+    net::SettleSimulated(env, config.options);
+    process = std::make_unique<Node>(env, config, HostFacts{});
+    FileCheck check(process->states(), [&](const std::string& line) { run.told.push_back(line); });
+    run.result = check.Run(path, repair);
+  };
+  Outside([&] { world_.Start(host(node).node(), tool); });
+  const Instant deadline = Now() + within;
+  while (!run.result && Now() < deadline) Sleep(Duration::Micros(200));
+  CutPower(node);
+  Outside([&] { process = nullptr; });
+  return run;
 }
 
 void Site::Block(size_t from, size_t to, bool blocked) {

@@ -9,12 +9,14 @@
 #include <functional>
 #include <initializer_list>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "engine/base/prng.h"
 #include "engine/env/env.h"
+#include "engine/node/file_check.h"
 #include "scenarios/checks/error_judge.h"
 #include "scenarios/nodes/layout.h"
 #include "scenarios/nodes/server_host.h"
@@ -38,6 +40,7 @@ struct SiteSettings {
   Duration node_timeout;
   int64_t rounds = 0;
   bool users = false;
+  bool tls = false;  // all connections of the drill speak it
 };
 
 class Site {
@@ -69,6 +72,10 @@ class Site {
   void Together(size_t count, const std::function<void(size_t)>& body);
   // Calls `obstacle` again and again until it returns "". If it still names one after `within`, `check` fails.
   void Await(CheckId check, Duration within, const std::function<std::string()>& obstacle);
+  // Waits for the first step of the world after which `has_come` holds. It is called between steps. False: not before `deadline`.
+  bool AwaitStep(Instant deadline, const std::function<bool()>& has_come);
+  // Call between all steps.
+  void Look();
 
   // ---- machines ----
   // Runs `call` between two steps of the world, as its hooks require.
@@ -84,6 +91,12 @@ class Site {
   void Start(size_t node);
   // Writes a file on a node that runs.
   void WriteFile(size_t node, const std::string& path, const std::string& text);
+  struct ToolRun {
+    std::optional<FileCheck::Result> result = std::nullopt;  // nullopt: it had not ended
+    std::vector<std::string> told = {};
+  };
+  // Runs `norn-server --check` or `--repair` on a node that is down. Its power fails when the tool has ended, or after `within`.
+  ToolRun CheckFiles(size_t node, const std::string& path, bool repair, Duration within);
   // Blocks or opens the link in that direction.
   void Block(size_t from, size_t to, bool blocked);
   // Changes the link in that direction. Returns its options until then.
@@ -112,6 +125,12 @@ class Site {
   bool stopped() const { return stopped_; }
 
  private:
+  struct StepWaiter {
+    const std::function<bool()>& has_come;
+    env::FiberId fiber;
+    bool came = false;
+  };
+
   void StopIfFailed(CheckId check);
   [[noreturn]] void Stop();
 
@@ -124,6 +143,7 @@ class Site {
   Prng prng_;
   uint64_t commands_ = 0;  // answered
   std::map<std::string, uint64_t> excuses_;
+  std::vector<StepWaiter*> step_waiters_;
   bool stopped_ = false;
 };
 

@@ -50,6 +50,7 @@ class NornServer : public Server {
     if (absl::Status s = ReadFile(&config); !s.ok()) return s;
     if (tls::IsWanted(config.options)) RenewIdentity();
     net::SettleSimulated(env_, config.options);
+    from_snapshot_ = !config.options.appendonly;
     host_ = std::make_unique<net::NodeHost>(env_, std::move(config));
     const absl::Status status = host_->Start();
     if (status.ok() && host_->cluster() != nullptr) view_.emplace(*host_->cluster()->member());
@@ -70,6 +71,27 @@ class NornServer : public Server {
     if (!view_) return {};
     const PrimaryStream& stream = host_->replication().stream();
     return {stream.lineage().id(), stream.offset()};
+  }
+
+  std::optional<InnerState> inner() override {
+    if (!view_) return std::nullopt;
+    InnerState state{.id = &view_->self().id,
+                     .voters = &host_->cluster()->member()->election().record().voters,
+                     .voters_saved = view_->saved_version() >= view_->file_version()};
+    net::Replication& replication = host_->replication();
+    net::SyncReplication& sync = replication.sync();
+    if (!sync.enabled()) return state;
+    NodeReplication& files = host_->node().replication_host();
+    state.data_id = sync.data_id().value();
+    state.leads = !replication.stream().following();
+    state.applied = replication.stream().offset();
+    state.last_write = sync.gate().latest();
+    state.acknowledged = state.leads ? sync.gate().committed() : replication.link().safe_offset();
+    state.from_snapshot = from_snapshot_;
+    state.must_sync = sync.data_id().needs_sync() && files.LogIsOn();
+    state.log_appended = files.log().appended();
+    state.log_synced = files.log().synced();
+    return state;
   }
 
  private:
@@ -100,6 +122,7 @@ class NornServer : public Server {
   env::Env& env_;
   const ServerOptions options_;
   std::unique_ptr<net::NodeHost> host_;
+  bool from_snapshot_ = false;
   std::optional<MemberView> view_;  // once it is started, in a cluster
 };
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -32,6 +33,23 @@ struct DataPlace {
   int64_t offset = 0;
 };
 
+// What a node of a cluster shows to the inner rules (scenarios/checks/inner_rules.h). Valid until the next step.
+struct InnerState {
+  const cluster::NodeId* id = nullptr;
+  const cluster::TableRecord* voters = nullptr;
+  bool voters_saved = false;
+  // Of synchronous replication.
+  uint64_t data_id = 0;  // 0: none
+  bool leads = false;
+  int64_t applied = 0;         // how far the stream is applied
+  int64_t last_write = -1;     // where the latest write in it ends
+  int64_t acknowledged = -1;   // by a replica to its primary; by a primary to clients
+  bool from_snapshot = false;  // this life began without a log
+  bool must_sync = false;      // the data id would outlive a power failure, and the log is on
+  uint64_t log_appended = 0;
+  uint64_t log_synced = 0;
+};
+
 // One life of the node's process. Made and started in the first fiber of an incarnation; destroyed from outside of all
 // fibers, after the node is down.
 class Server {
@@ -49,6 +67,8 @@ class Server {
   virtual const NodeView* view() { return nullptr; }
   // Likewise; of a node in no cluster: nothing.
   virtual DataPlace data() { return {}; }
+  // Likewise. A loaded engine shows none.
+  virtual std::optional<InnerState> inner() { return std::nullopt; }
 };
 
 // Options as (name, value); their count of executors is the env's.

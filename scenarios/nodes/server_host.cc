@@ -26,7 +26,9 @@ void ServerHost::Start() {
   start_error_.clear();
   log_.clear();
   world_.Start(node_, [this](env::Env& env) {
+    preparing_ = true;
     if (prepare_) std::exchange(prepare_, nullptr)(env);
+    preparing_ = false;
     server_ = factory_(env, options_);
     if (!release_.empty() && release_ != server_->release()) ++release_changes_;
     release_ = server_->release();
@@ -109,6 +111,7 @@ std::string ServerHost::LastWords() const {
 
 void ServerHost::Hear(env::LogLevel level, std::string_view line) {
   if (factory_.onlooker != nullptr) factory_.onlooker->Hears(*node_, line);
+  ++lines_logged_;
   if (level < env::LogLevel::kWarning) return;
   log_.emplace_back(line);
   if (log_.size() > kLogLinesKept) log_.pop_front();

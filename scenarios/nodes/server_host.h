@@ -28,6 +28,8 @@ class ServerHost {
 
   // Done once, by the next life before anything else.
   void PrepareWith(std::function<void(env::Env&)> prepare) { prepare_ = std::move(prepare); }
+  // That is under way, or still to come.
+  bool prepares() const { return prepare_ != nullptr || preparing_; }
 
   // A new life on what the disk kept. Requires: the node is down.
   void Start();
@@ -48,12 +50,14 @@ class ServerHost {
   const NodeView* view() const { return serving() ? server_->view() : nullptr; }
   // Requires: view() is there.
   DataPlace data() const { return server_->data(); }
+  std::optional<InnerState> inner() const { return serving() ? server_->inner() : std::nullopt; }
   // This life ended by itself without being told to, or its Start failed; Bury it.
   bool failed() const {
     return !start_error_.empty() || (node_->state() == sim::NodeState::kDown && EndedUntold());
   }
   Instant now() const { return world_.now(); }  // the world's
   uint32_t deaths() const { return deaths_; }
+  uint64_t lines_logged() const { return lines_logged_; }  // in all lives
   uint32_t release_changes() const { return release_changes_; }
   const std::string& release() const { return release_; }  // of this life, or the last
   Instant died_at() const { return died_at_; }
@@ -82,12 +86,14 @@ class ServerHost {
   ServerOptions options_;
   std::function<void(env::Env&)> prepare_;
   std::unique_ptr<Server> server_;
+  bool preparing_ = false;
   bool started_ = false;
   enum class Told : uint8_t { kNothing, kToEnd, kRefused };
   Told told_ = Told::kNothing;  // this life
   std::string start_error_;
   std::deque<std::string> log_;  // of this life, the last lines
   uint32_t deaths_ = 0;
+  uint64_t lines_logged_ = 0;
   std::string release_;  // of the last life
   uint32_t release_changes_ = 0;
   Instant died_at_{0};

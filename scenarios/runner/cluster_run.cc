@@ -168,7 +168,7 @@ class ClusterRun final : private WorldRun {
     const auto is_release = [](const auto& option) { return option.first == kReleaseOption; };
     const bool mixed =
         scenario_.upgrade.enabled() || std::ranges::any_of(drawn_.options, is_release);
-    const SeededConfig config(layout_, ips, old_nodes_, world_.PrngOf("cluster names"), tls(),
+    const SeededConfig config(layout_, ips, old_nodes_, world_.PrngOf("cluster names"), SpeaksTls(),
                               mixed ? uint16_t{1} : cluster::kNornLevel);
     for (NodeNumber i = 0; i < hosts_.size(); ++i) {
       hosts_[i]->PrepareWith([file = config.FileOf(i)](env::Env& env) {
@@ -176,12 +176,6 @@ class ClusterRun final : private WorldRun {
         CHECK(cluster::SaveNodesFile(env.disk(), name, cluster::NodesFileText(file)).ok());
       });
     }
-  }
-
-  bool tls() const {
-    return std::ranges::any_of(drawn_.options, [](const auto& option) {
-      return option == std::pair<std::string, std::string>("tls-cluster", "yes");
-    });
   }
 
   bool Started() {
@@ -193,7 +187,7 @@ class ClusterRun final : private WorldRun {
   }
 
   bool Formed() {
-    StartOnNode("operator", InTls(tls(), [this](env::Env& env) { operator_->Run(env); }));
+    StartOnNode("operator", InTls(SpeaksTls(), [this](env::Env& env) { operator_->Run(env); }));
     if (scenario_.cluster.form_in_trouble) BeginFaults();
     if (RunTended([this] { return operator_->formed(); }, world_.now() + kFormMax)) return true;
     if (result_.passed()) Fail("form", "no cluster came to be: " + NotConverged());
@@ -279,7 +273,7 @@ class ClusterRun final : private WorldRun {
     targets.clients_reach_all = true;
     targets.bus_port = kBusPort;
     // What has no checksum of its own is spared; TLS has one for whatever it carries.
-    if (tls() && world_.PrngOf("corrupted port").OneIn(2)) targets.bus_port = kServerPort;
+    if (SpeaksTls() && world_.PrngOf("corrupted port").OneIn(2)) targets.bus_port = kServerPort;
     targets.command = [this](FaultKind kind, Prng&, std::function<void()> effect) {
       return kind == FaultKind::kPromote && Promote(std::move(effect));
     };
@@ -382,7 +376,8 @@ class ClusterRun final : private WorldRun {
     if (faults_ == nullptr) BeginFaults();
     for (size_t i = 0; i < clients_.size(); ++i) {
       ClusterClient* const client = clients_[i].get();
-      world_.Start(client_nodes_[i], InTls(tls(), [client](env::Env& env) { client->Run(env); }));
+      world_.Start(client_nodes_[i],
+                   InTls(SpeaksTls(), [client](env::Env& env) { client->Run(env); }));
     }
     if (scenario_.cluster.moves_slots()) StartResharding();
     if (upgrader_ != nullptr) BeginUpgrade();
@@ -425,7 +420,7 @@ class ClusterRun final : private WorldRun {
       return keys[keys.size() - 1 - back].slot;
     };
     resharder_ = std::make_unique<Resharder>(scenario_, world_, Servers(), *observer_, draw_slot);
-    StartOnNode("resharder", InTls(tls(), [this](env::Env& env) { resharder_->Run(env); }));
+    StartOnNode("resharder", InTls(SpeaksTls(), [this](env::Env& env) { resharder_->Run(env); }));
   }
 
   // For good: as many as leave a quorum, and a node of each shard that has its data.
@@ -481,7 +476,7 @@ class ClusterRun final : private WorldRun {
     settings.healed_at = healed_at_;
     settings.serve_within = Duration::Nanos(scenario_.ending.serve_within_ns);
     closing_ = std::make_unique<Closing>(std::move(settings), world_, record_);
-    StartOnNode("closing", InTls(tls(), [this](env::Env& env) { closing_->Run(env); }));
+    StartOnNode("closing", InTls(SpeaksTls(), [this](env::Env& env) { closing_->Run(env); }));
     if (!ClosingDone(&Closing::tried)) return;
     AwaitAgreement();
     if (!result_.passed()) return;

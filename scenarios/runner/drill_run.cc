@@ -6,10 +6,13 @@
 #include <optional>
 
 #include "engine/base/check.h"
+#include "scenarios/checks/inner_rules.h"
 #include "scenarios/drills/drills.h"
 #include "scenarios/drills/link.h"
+#include "scenarios/nodes/tls_room.h"
 #include "scenarios/runner/world_run.h"
 #include "scenarios/spec/drill_rows.h"
+#include "scenarios/spec/steps.h"
 
 namespace norn::scenarios {
 namespace {
@@ -42,10 +45,12 @@ class DrillRun final : private WorldRun {
     users_ = scenario.drill.kind == "users" ||
              world_.PrngOf("users").Between(0, 99) < scenario.drill.users_percent;
     if (users_) result_.drawn += " users";
+    Knob::SetAll(ParseKnobs(scenario.drill.knobs).value());
   }
   ~DrillRun() {
     EndNodes();
     hosts_.clear();
+    Knob::SetAll({});
   }
 
   RunResult Play() {
@@ -53,7 +58,7 @@ class DrillRun final : private WorldRun {
         DrillContradiction(scenario_);  // of one that was made smaller
     if (contradiction.empty()) {
       AddServers();
-      StartOnNode("drill", [this](env::Env& env) { Drill(env); });
+      StartOnNode("drill", InTls(SpeaksTls(), [this](env::Env& env) { Drill(env); }));
       Watch();
     } else {
       Fail("start", contradiction);
@@ -88,7 +93,7 @@ class DrillRun final : private WorldRun {
       AddServer(drawn_.drift_ppm, OptionsOf(node));
       ips.push_back(hosts_.back()->node()->ip());
     }
-    const SeededConfig config(layout_, ips, {}, world_.PrngOf("cluster names"));
+    const SeededConfig config(layout_, ips, {}, world_.PrngOf("cluster names"), SpeaksTls());
     for (NodeNumber node = 0; node < hosts_.size(); ++node) {
       const std::string nodes_conf =
           layout_.shards == 0 ? "" : cluster::NodesFileText(config.FileOf(node));
@@ -111,7 +116,8 @@ class DrillRun final : private WorldRun {
                                                             .layout = layout_,
                                                             .node_timeout = drawn_.node_timeout,
                                                             .rounds = scenario_.drill.rounds,
-                                                            .users = users_},
+                                                            .users = users_,
+                                                            .tls = SpeaksTls()},
                                        scenario_, world_, env, checks_);
     // One after another, the nodes of a large cluster would start for many node timeouts and mark each other as failed.
     constexpr size_t kNodesInTurnMax = 32;
@@ -132,9 +138,26 @@ class DrillRun final : private WorldRun {
     done_ = true;
   }
 
+  bool KeepsRules(InnerRules& rules) {
+    CheckTally& tally = At(checks_, CheckId::kInnerRules);
+    for (size_t node = 0; node < hosts_.size(); ++node) {
+      const std::optional<InnerState> state = hosts_[node]->inner();
+      if (!state) continue;
+      ++tally.examined;
+      const std::string broken = rules.Look(node, hosts_[node]->deaths(), *state);
+      if (broken.empty()) continue;
+      tally.Fail(fmt::format("at {:.6f} s {}", static_cast<double>(world_.now().ns) / 1e9, broken));
+    }
+    return tally.failures == 0;
+  }
+
   void Watch() {
-    const auto over = [this] {
+    const bool looks_inside = scenario_.Checks("inner_rules");
+    InnerRules rules(hosts_.size());
+    const auto over = [&] {
       if (recorder_ != nullptr) recorder_->Look();
+      if (site_) site_->Look();
+      if (looks_inside && !KeepsRules(rules)) return true;
       return done_ || (site_ && site_->stopped()) || Failed() != nullptr;
     };
     world_.RunUntil(over, world_.now() + kDrillMax);

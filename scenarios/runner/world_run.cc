@@ -70,6 +70,11 @@ void WorldRun::StartOnNode(const std::string& name, std::function<void(env::Env&
   world_.Start(world_.AddNode(node), std::move(body));
 }
 
+bool WorldRun::SpeaksTls() const {
+  const std::pair<std::string, std::string> on("tls-cluster", "yes");
+  return std::ranges::find(drawn_.options, on) != drawn_.options.end();
+}
+
 ServerHost* WorldRun::Failed() const {
   for (const auto& host : hosts_) {
     if (host->failed()) return host.get();

@@ -34,6 +34,8 @@ class WorldRun {
   std::vector<ServerHost*> Servers() const;
   // A fiber on a machine of its own.
   void StartOnNode(const std::string& name, std::function<void(env::Env& env)> body);
+  // The cluster and its clients speak TLS only.
+  bool SpeaksTls() const;
   // A server whose life ended by itself, or null.
   ServerHost* Failed() const;
 

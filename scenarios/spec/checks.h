@@ -55,8 +55,9 @@ enum class CheckId : uint8_t {
   kRepliesTrue,
   kCopiesEqual,
   kOptionsHold,
+  kInnerRules,
 };
-inline constexpr size_t kCheckCount = 45;
+inline constexpr size_t kCheckCount = 46;
 
 struct CheckRow {
   CheckId id;
@@ -172,6 +173,9 @@ inline constexpr std::array<CheckRow, kCheckCount> kChecks = {{
     {CheckId::kOptionsHold, "options_hold",
      "drill: limits, ACL rules, certificates and cluster options have the effect that they "
      "promise"},
+    {CheckId::kInnerRules, "inner_rules",
+     "drill, at every step: no node acknowledges more than its disk has, a data id returns only "
+     "with its data, and a voter table has one successor"},
 }};
 
 // What one check did in one run.

@@ -44,8 +44,9 @@ std::string DrillContradiction(const Scenario& scenario) {
   }
   const std::string missing = MissingNodes(*row, scenario);
   if (!missing.empty()) return fmt::format("drill: {} {}", row->name, missing);
-  if (row->name != "script" && (!scenario.drill.steps.empty() || scenario.drill.witness)) {
-    return "drill: steps and witness are for the drill script";
+  const DrillSection& drill = scenario.drill;
+  if (row->name != "script" && (!drill.steps.empty() || !drill.watchers.empty() || drill.witness)) {
+    return "drill: steps, watchers and witness are for the drill script";
   }
   for (const FaultRow& fault : kFaultRows) {
     if (scenario.HasFault(fault.kind))

@@ -64,7 +64,7 @@ inline constexpr auto kDrillRows = std::to_array<DrillRow>({
     {"search_long_queries", 0, 2, true, "replies_true"},
     {"series_cluster", 1, 3, true, "replies_true copies_equal"},
     {"series_queries", 1, 0, false, "replies_true copies_equal"},
-    {"script", 0, 1, false, "replies_true options_hold copies_equal"},
+    {"script", 0, 1, false, "replies_true options_hold copies_equal inner_rules"},
 });
 
 // Returns whether the check judges the scenario's drill.

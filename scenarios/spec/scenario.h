@@ -120,9 +120,11 @@ struct DrillSection {
   std::string kind;
   int64_t rounds = 3;
   int64_t users_percent = 0;  // runs in which the default user is off, and clients and nodes log in
-  // Of the drill `script`.
-  std::vector<std::string> steps;  // steps.h
-  bool witness = false;            // the last node is one
+  std::vector<std::string> knobs;  // steps.h
+  // Of the drill `script`; steps.h.
+  std::vector<std::string> steps;
+  std::vector<std::string> watchers;
+  bool witness = false;  // the last node is one
   bool enabled() const { return !kind.empty(); }
 };
 

@@ -205,7 +205,7 @@ class Reader {
         }
         return Wrong(row, node, "is no ending");
       case Form::kLines:
-        return ReadSteps(row, node, value);
+        return ReadLines(row, node, value);
       case Form::kChecks:
         return ReadChecks(row, node, value);
       case Form::kExceptions:
@@ -260,14 +260,14 @@ class Reader {
     return true;
   }
 
-  bool ReadSteps(const Row& row, const toml::node& node, Value* value) {
+  bool ReadLines(const Row& row, const toml::node& node, Value* value) {
     const toml::array* list = node.as_array();
     if (list == nullptr) return Wrong(row, node, "is not a list");
     for (const toml::node& element : *list) {
       if (!element.is_string()) return Wrong(row, element, "holds what is not text");
       value->words.push_back(ascii_.Original(element.as_string()->get()));
-      const absl::Status step = ParseStep(value->words.back()).status();
-      if (!step.ok()) return Fail(element, "drill.steps", MessageOf(step));
+      const absl::Status line = CheckDrillLine(row.key, value->words.back());
+      if (!line.ok()) return Fail(element, fmt::format("drill.{}", row.key), MessageOf(line));
     }
     return true;
   }

@@ -21,6 +21,14 @@ bool ReadStepNumber(const std::string& word, size_t* number) {
   return read && *read <= kStepNumberMax;
 }
 
+bool ReadStepTime(const std::string& word, ScriptStep* step) {
+  const size_t plus = word.find('+');
+  if (plus != std::string::npos && !ReadStepNumber(word.substr(plus + 1), &step->moments)) {
+    return false;
+  }
+  return ParseDuration(word.substr(0, plus), &step->at.ns);
+}
+
 }  // namespace
 
 std::string StepForms() {
@@ -40,7 +48,7 @@ absl::StatusOr<ScriptStep> ParseStep(std::string_view line) {
   ScriptStep step{.act = static_cast<Act>(row - kActRows.begin())};
   const size_t fixed = 3U + (row->other ? 1U : 0U) + (row->lasts ? 1U : 0U);
   if (words.size() < fixed + row->words_min || words.size() > fixed + row->words_max ||
-      !ParseDuration(words[0], &step.at.ns) || !ReadStepNumber(words[2], &step.node) ||
+      !ReadStepTime(words[0], &step) || !ReadStepNumber(words[2], &step.node) ||
       (row->other && !ReadStepNumber(words[3], &step.other)) ||
       (row->lasts && !ParseDuration(words[fixed - 1], &step.lasts.ns))) {
     return wrong(row->form);
@@ -52,11 +60,51 @@ absl::StatusOr<ScriptStep> ParseStep(std::string_view line) {
 
 std::string StepText(const ScriptStep& step) {
   const ActRow& row = kActRows[static_cast<size_t>(step.act)];
-  std::string text = fmt::format("{} {} {}", FormatDuration(step.at.ns), row.name, step.node);
+  std::string text = FormatDuration(step.at.ns);
+  if (step.moments > 0) text += fmt::format("+{}", step.moments);
+  text += fmt::format(" {} {}", row.name, step.node);
   if (row.other) text += fmt::format(" {}", step.other);
   if (row.lasts) text += " " + FormatDuration(step.lasts.ns);
   for (const std::string& word : step.words) text += " " + word;
   return text;
+}
+
+std::string WatcherNames() { return fmt::format("{}", fmt::join(kWatcherNames, ", ")); }
+
+absl::StatusOr<Watcher> ParseWatcher(std::string_view line) {
+  const auto* const name = std::ranges::find(kWatcherNames, line);
+  if (name != kWatcherNames.end()) return static_cast<Watcher>(name - kWatcherNames.begin());
+  return absl::InvalidArgumentError(
+      fmt::format("\"{}\": expected one of {}", line, WatcherNames()));
+}
+
+std::string KnobNames() {
+  std::string names;
+  for (const KnobRow& row : kKnobs) names += (names.empty() ? "" : ", ") + std::string(row.id);
+  return names;
+}
+
+absl::StatusOr<KnobSettings> ParseKnobs(std::span<const std::string> lines) {
+  constexpr uint64_t kKnobValueMax = 1 << 20;
+  KnobSettings settings = {};
+  for (const std::string& line : lines) {
+    const std::vector<std::string> words = absl::StrSplit(line, ' ', absl::SkipEmpty());
+    const size_t row = words.size() == 2 ? FindKnob(words[0]) : kKnobs.size();
+    if (row == kKnobs.size()) {
+      return absl::InvalidArgumentError(
+          fmt::format("\"{}\": expected one of {}, and a number", line, KnobNames()));
+    }
+    settings[row] = ParseUint64(words[1]).value_or(0);
+    if (settings[row] >= kKnobs[row].least && settings[row] <= kKnobValueMax) continue;
+    return absl::InvalidArgumentError(fmt::format("\"{}\": expected a number from {} to {}", line,
+                                                  kKnobs[row].least, kKnobValueMax));
+  }
+  return settings;
+}
+
+absl::Status CheckDrillLine(std::string_view key, const std::string& line) {
+  if (key == "knobs") return ParseKnobs({&line, 1}).status();
+  return key == "watchers" ? ParseWatcher(line).status() : ParseStep(line).status();
 }
 
 }  // namespace norn::scenarios

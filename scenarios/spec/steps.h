@@ -1,14 +1,17 @@
 #pragma once
-// The steps of the drill `script`, each a line of text: "1200ms kill 3 400ms", "2s send 1 CLUSTER FAILOVER".
+// The lists of [drill], each entry a line of text. Steps: "1200ms kill 3 400ms", "2s+3 send 1 CLUSTER FAILOVER". Watchers: "jobs".
+// Knobs: "index-scan-keys 2".
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "engine/base/knob.h"
 #include "engine/base/time.h"
 
 namespace norn::scenarios {
@@ -28,6 +31,13 @@ enum class Act : uint8_t {
   kSetAll,
   kMove,
   kForget,
+  kRestore,
+  kRepair,
+  kReaddress,
+  kSwap,
+  kSlowDisk,
+  kLag,
+  kSplit,
 };
 
 struct ActRow {
@@ -57,11 +67,23 @@ inline constexpr auto kActRows = std::to_array<ActRow>({
     {"set-all", false, true, 2, 2, "set-all FIRST-NODE LASTS OPTION VALUE"},
     {"move", true, true, 0, 0, "move TO-NODE TAG PAUSE"},
     {"forget", false, false, 0, 0, "forget NODE"},
+    {"restore", false, true, 0, 0, "restore NODE AGE"},
+    {"repair", false, true, 0, 0, "repair NODE LASTS"},
+    {"readdress", false, true, 0, 0, "readdress NODE LASTS"},
+    {"swap", true, true, 0, 0, "swap NODE NODE LASTS"},
+    {"slow-disk", false, true, 0, 0, "slow-disk NODE LASTS"},
+    {"lag", true, true, 0, 0, "lag FROM TO LASTS"},
+    {"split", false, true, 0, 0, "split ZONE LASTS"},
 });
 
-// Numbers of nodes and tags count modulo as many as there are.
+// A node is in the zone of its number modulo this.
+inline constexpr size_t kScriptZones = 3;
+
+// Numbers of nodes, zones and tags count modulo as many as there are.
 struct ScriptStep {
   Duration at = {};
+  // From then on the step waits until its node has logged a line or changed its nodes.conf so often.
+  size_t moments = 0;
   Act act = Act::kKill;
   size_t node = 0;
   size_t other = 0;
@@ -75,5 +97,18 @@ absl::StatusOr<ScriptStep> ParseStep(std::string_view line);
 std::string StepText(const ScriptStep& step);
 // All forms, for help.
 std::string StepForms();
+
+enum class Watcher : uint8_t { kCommits, kDocuments, kJobs, kStatus };
+// By Watcher.
+inline constexpr auto kWatcherNames =
+    std::to_array<std::string_view>({"commits", "documents", "jobs", "status"});
+absl::StatusOr<Watcher> ParseWatcher(std::string_view line);
+std::string WatcherNames();
+
+absl::StatusOr<KnobSettings> ParseKnobs(std::span<const std::string> lines);
+std::string KnobNames();
+
+// Parses an entry of the list with that key.
+absl::Status CheckDrillLine(std::string_view key, const std::string& line);
 
 }  // namespace norn::scenarios

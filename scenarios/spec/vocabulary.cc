@@ -346,6 +346,14 @@ void AddDrillRows(std::vector<Row>& rows) {
   rows.push_back(PlainRow("drill", "witness", Form::kFlag,
                           "drill `script`: the last replica becomes a witness first", &Value::flag,
                           [](S s) -> bool& { return s.drill.witness; }));
+  rows.push_back(PlainRow(
+      "drill", "knobs", Form::kLines,
+      "thresholds of the engine that are lowered; each a number after one of " + KnobNames(),
+      &Value::words, [](S s) -> std::vector<std::string>& { return s.drill.knobs; }));
+  rows.push_back(PlainRow("drill", "watchers", Form::kLines,
+                          "drill `script`: clients with a rule of their own: " + WatcherNames(),
+                          &Value::words,
+                          [](S s) -> std::vector<std::string>& { return s.drill.watchers; }));
   rows.push_back(PlainRow("drill", "steps", Form::kLines,
                           "drill `script`: what happens; each a time and one of " + StepForms(),
                           &Value::words,

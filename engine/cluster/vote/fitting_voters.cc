@@ -7,6 +7,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/cover.h"
+#include "engine/base/knob.h"
 #include "engine/base/plant.h"
 #include "engine/cluster/names/features.h"
 #include "engine/cluster/view/topology.h"
@@ -17,7 +18,7 @@ namespace {
 
 using Entries = std::vector<VoterTable::Entry>;
 
-constexpr Duration kGoneMin = Duration::Seconds(5);
+constexpr Knob kGoneMinMs("voter-gone-ms", 5000);
 constexpr int64_t kGoneTimeouts = 2;
 
 enum class Presence : uint8_t { kUp, kLately, kGone };
@@ -102,7 +103,8 @@ bool Fits(const std::vector<Member>& members, const Entries& full, const Entries
 }  // namespace
 
 Duration GoneAfter(Duration node_timeout) {
-  return std::max(kGoneMin, node_timeout * kGoneTimeouts);
+  const Duration least = Duration::Millis(static_cast<int64_t>(kGoneMinMs.value()));
+  return std::max(least, node_timeout * kGoneTimeouts);
 }
 
 // The set that is left is the worst where what is lost has few votes of the full table and many of the other one.

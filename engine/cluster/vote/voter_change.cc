@@ -8,6 +8,7 @@
 #include "engine/base/check.h"
 #include "engine/base/cover.h"
 #include "engine/base/hash.h"
+#include "engine/base/plant.h"
 #include "engine/cluster/vote/fitting_voters.h"
 
 namespace norn::cluster {
@@ -356,6 +357,7 @@ ElectionActions VoterChange::OnAnswer(const TableAnswer& answer, Instant now) {
   if (phase_ == Phase::kPreparing && answer.accepted > best_accepted_) {
     best_accepted_ = answer.accepted;
     proposed_ = answer.entries;
+    if (NORN_PLANTED("voters-ignore-accepted")) proposed_ = wanted_;
   }
   if (phase_ == Phase::kAccepting) {
     view_.ObserveEpoch(answer.current_epoch);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "engine/base/glob.h"
+#include "engine/base/knob.h"
 #include "engine/base/number.h"
 #include "engine/command/arguments.h"
 #include "engine/families/expired_fields.h"
@@ -123,7 +124,7 @@ std::optional<ScanOptions> ReadOptions(CommandContext& c) {
 }
 
 // Visited by one step: enough to make the way to it worth while, few enough for others not to notice.
-constexpr size_t kVisitedAtOnce = 2048;
+constexpr Knob kVisitedAtOnce("scan-keys", 2048);
 
 // Visits about `count` entries of one shard and adds those that are wanted to `found`. Returns the cursor behind them: in the next
 // shard where this one ends, 0 at the end of all.
@@ -176,7 +177,7 @@ void Scan(CommandContext& c) {
   if (!shard) return ReplyScan(c, 0, found);
   found.kept.set_limit(c.reply.out().limit());
   do {
-    const size_t wanted = std::min(options->count - found.done, kVisitedAtOnce);
+    const size_t wanted = std::min(options->count - found.done, kVisitedAtOnce.value());
     cursor = ScanOneShard(c, *shard, cursor, options->filter, wanted, &found);
     if (cursor == 0 || found.done >= options->count) return ReplyScan(c, cursor, found);
     shard = ShardOfCursor(cursor, c.keys.map());

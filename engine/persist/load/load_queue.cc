@@ -5,13 +5,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/knob.h"
 #include "engine/fiber/spawn.h"
 #include "engine/structs/prefetch.h"
 
 namespace norn::persist {
 namespace {
 
-constexpr size_t kBatchEntries = 256;
+constexpr Knob kBatchEntries("load-batch-keys", 256);
 constexpr size_t kGroupsOfExecutor = 8;
 // Batches that an executor has at once, so that it need not wait for the next; and as many may wait for it before the reader helps.
 constexpr size_t kAhead = 4;
@@ -91,8 +92,8 @@ absl::Status LoadQueue::Add(const Place& place, const Key& key, DetachedValue va
   if (filling == nullptr) {
     filling = std::make_unique<Batch>();
     filling->group = at;
-    filling->entries.reserve(kBatchEntries);
-    filling->bytes.reserve(kBatchEntries * kUsualEntryBytes);
+    filling->entries.reserve(kBatchEntries.value());
+    filling->bytes.reserve(kBatchEntries.value() * kUsualEntryBytes);
   }
   const ValueView view = value.View();
   Entry& entry = filling->entries.emplace_back(Entry{place, key.hash, view.word, key.bytes.size(),
@@ -111,7 +112,7 @@ absl::Status LoadQueue::Add(const Place& place, const Key& key, DetachedValue va
   const size_t ahead =
       std::min(filling->bytes.size() + kUsualEntryBytes, filling->bytes.capacity());
   __builtin_prefetch(filling->bytes.data() + ahead, /*rw=*/1);
-  if (filling->entries.size() == kBatchEntries) Fill(at);
+  if (filling->entries.size() == kBatchEntries.value()) Fill(at);
   return state_->status;
 }
 

@@ -26,16 +26,18 @@ Answer Caller::Ask(size_t node, const Commands& commands) {
   Answer answer{.node = node};
   const Instant deadline = site_.Now() + timeout_;
   net::RespClient& client = clients_[node];
+  const bool logs_in = !client.connected() && site_.settings().users;
   if (!client.connected()) {
     auto stream = site_.env().network().Connect(
         fmt::format("{}:{}", site_.host(node).node()->ip(), kServerPort), deadline);
     if (!stream.ok()) return answer;
     client = net::RespClient(*std::move(stream));
   }
-  std::string bytes;
+  std::string bytes = logs_in ? RespCommand({"AUTH", "admin", "admin-password"}) : "";
   for (const Words& command : commands) bytes += RespCommand(command);
   answer.sent = true;
   if (!client.Send(bytes, deadline)) return answer;
+  if (logs_in && !client.Read(deadline)) return answer;
   std::vector<Reply> replies;
   while (replies.size() < commands.size()) {
     std::optional<Reply> reply = client.Read(deadline);
@@ -104,6 +106,7 @@ std::vector<ListedNode> ListNodes(Caller& caller, size_t node) {
     if (fields.size() < kFirstSlotField || fields[2].find("handshake") != std::string::npos)
       continue;
     listed.push_back({.id = fields[0],
+                      .address = fields[1],
                       .myself = fields[2].find("myself") != std::string::npos,
                       .primary = fields[3] == "-",
                       .follows = fields[3],

@@ -65,6 +65,7 @@ std::optional<size_t> NodeAtAddress(const Site& site, std::string_view address);
 // A line of CLUSTER NODES.
 struct ListedNode {
   std::string id;
+  std::string address;
   bool myself = false;
   bool primary = false;
   std::string follows;

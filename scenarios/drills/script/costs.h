@@ -20,15 +20,18 @@ inline constexpr Costs kStop = 1U << 3;       // the node ends in order
 inline constexpr Costs kCopy = 1U << 4;       // the node's copy
 inline constexpr Costs kOlderCopy = 1U << 5;  // what the node's files lack
 inline constexpr Costs kUnsynced = 1U << 6;   // what the node's log had not synced
-inline constexpr Costs kOverrules = 1U
-                                    << 7;    // what the node lacks; with a promise, only if kWarned
-inline constexpr Costs kWarned = 1U << 8;    // the reply said that writes may be lost
-inline constexpr Costs kKeys = 1U << 9;      // all that the node's shard holds
-inline constexpr Costs kPromise = 1U << 10;  // the promise of synchronous replication
-inline constexpr Costs kFiles = 1U << 11;    // the node's files may no longer hold its data
-inline constexpr Costs kRoles = 1U << 12;    // outside a cluster: a restart undoes the roles
-inline constexpr Costs kVote = 1U << 13;     // the node's vote, so perhaps the majority
-inline constexpr Costs kRuin = 1U << 14;     // anything but a crash
+inline constexpr Costs kOverrules = 1U << 7;  // what the node lacks; with a promise, if kWarned
+inline constexpr Costs kWarned = 1U << 8;     // the reply said that writes may be lost
+inline constexpr Costs kKeys = 1U << 9;       // all that the node's shard holds
+inline constexpr Costs kPromise = 1U << 10;   // the promise of synchronous replication
+inline constexpr Costs kFiles = 1U << 11;     // the node's files may no longer hold its data
+inline constexpr Costs kRoles = 1U << 12;     // outside a cluster: a restart undoes the roles
+inline constexpr Costs kVote = 1U << 13;      // the node's vote, so perhaps the majority
+inline constexpr Costs kRuin = 1U << 14;      // anything but a crash
+inline constexpr Costs kFault = 1U << 15;     // it hits one node, which the others can do without
+inline constexpr Costs kDataId = 1U << 16;    // the node's place in the in-sync set
+inline constexpr Costs kHandOver = 1U << 17;  // nothing, unless another action meets it
+inline constexpr Costs kSlow = 1U << 18;      // the node's replies are late
 }  // namespace cost
 
 // An action at one node.
@@ -37,6 +40,7 @@ struct Deed {
   Costs costs = cost::kNothing;
   Instant began = {};
   Instant ended = Instant::Never();
+  bool led = true;  // the node may have been a primary when it began
 };
 
 // References stay valid while it grows.

@@ -19,18 +19,22 @@ void Mender::Round() {
   for (size_t tag = 0; tag < kScriptTags; ++tag) {
     if (stage_.open_moves.contains(tag)) ContinueMove(stage_, tag);
     const bool waits = site_.Now() - std::max(began_, stage_.served_at[tag]) > kForceAfter;
-    if (waits && stage_.Happened(cost::kMending)) Force(tag);
+    if (waits && stage_.outages.NeedsOperator()) Force(tag);
   }
 }
 
-// After FORGET and RESET.
+// After FORGET and RESET, and when nodes have lost each other's addresses.
 void Mender::Reunite() {
   for (size_t node = 0; node < site_.nodes(); ++node) stage_.LearnId(caller_, node);
   for (size_t node = 0; node < site_.nodes(); ++node) {
     const std::vector<ListedNode> listed = ListNodes(caller_, node);
     if (listed.empty() || !stage_.Happened(cost::kMending)) continue;
     for (size_t other = 0; other < site_.nodes(); ++other) {
-      if (std::ranges::find(listed, stage_.ids[other], &ListedNode::id) != listed.end()) continue;
+      const auto known = std::ranges::find(listed, stage_.ids[other], &ListedNode::id);
+      if (known != listed.end() &&
+          (known->myself || NodeAtAddress(site_, known->address) == other)) {
+        continue;
+      }
       const std::string& ip = site_.host(other).node()->ip();
       caller_.Ask(node, fmt::format("CLUSTER MEET {} {}", ip, kServerPort));
     }

@@ -53,6 +53,8 @@ struct OrderCost {
 constexpr auto kOrderCosts = std::to_array<OrderCost>({
     {"cluster failover force", cost::kOutage | cost::kOverrules},
     {"cluster failover takeover", cost::kOutage | cost::kOverrules},
+    {"cluster failover", cost::kHandOver},
+    {"cluster migrateslots", cost::kHandOver},
     {"cluster replicate", cost::kOutage | cost::kCopy | cost::kMending},
     {"cluster reset", cost::kOutage | cost::kCopy | cost::kVote | cost::kMending},
     {"cluster forget", cost::kOutage | cost::kAway | cost::kMending},

@@ -62,8 +62,8 @@ constexpr auto kUndrawnOptions = std::to_array<Undrawn>({
     {"cluster-allow-reads-when-down", "it allows stale reads, which the judge takes for losses"},
     {"replica-read-only", "outside a cluster the drill's clients find the primary by it"},
     {"replicaof", "REPLICAOF is drawn"},
-    {"primaryauth", "the drill has no users yet"},
-    {"primaryuser", "the drill has no users yet"},
+    {"primaryauth", "drill.users_percent sets it"},
+    {"primaryuser", "drill.users_percent sets it"},
     {"dir", "the step `wipe` knows the files by their usual names"},
     {"dbfilename", "the step `wipe` knows the files by their usual names"},
     {"shutdown-on-sigint", "the simulator sends only SIGTERM"},
@@ -82,8 +82,8 @@ struct UndrawnGroup {
 
 constexpr auto kUndrawnGroups = std::to_array<UndrawnGroup>({
     {config::Group::kNetwork, "the drill's clients know each node by one address"},
-    {config::Group::kTls, "the drill's clients speak no TLS yet"},
-    {config::Group::kSecurity, "the drill has no users yet"},
+    {config::Group::kTls, "a story speaks TLS throughout, or not at all"},
+    {config::Group::kSecurity, "a story has users throughout, or not at all"},
     {config::Group::kProcess, "a simulated node is no process"},
     {config::Group::kLog, "the judge reads no log"},
     {config::Group::kDebug, "they are for tests, and break promises on purpose"},

@@ -9,14 +9,13 @@
 #include "scenarios/drills/script/mender.h"
 #include "scenarios/drills/script/script_clients.h"
 #include "scenarios/drills/script/script_steps.h"
+#include "scenarios/drills/script/watchers.h"
 
 namespace norn::scenarios::drills {
 namespace {
 
 // A client needs this long to find a primary that serves.
 constexpr Duration kUnexplainedOutageMax = Duration::Millis(1500);
-// Two actions may leave only old data, or a hand-over that times out: each waits 10 s.
-constexpr Duration kWaitOfSeveral = Duration::Seconds(11);
 constexpr Duration kHealWithin = Duration::Seconds(60);
 constexpr Duration kWatchPause = Duration::Millis(100);
 constexpr Duration kMendPause = Duration::Millis(400);
@@ -31,7 +30,10 @@ class ScriptDrill {
     const size_t workers = static_cast<size_t>(site_.scenario().clients.count.Draw(site_.prng()));
     const size_t nodes = site_.nodes();
     std::ranges::fill(stage_.served_at, site_.Now());
-    site_.Together(2 + kScriptTags + nodes + workers, [&](size_t i) {
+    const std::vector<std::string>& watchers = site_.scenario().drill.watchers;
+    const size_t first_watcher = 2 + kScriptTags + nodes + workers;
+    site_.Together(first_watcher + watchers.size(), [&](size_t i) {
+      if (i >= first_watcher) return Watch(ParseWatcher(watchers[i - first_watcher]).value());
       if (i == 0) return Direct();
       if (i == 1) return WatchOutages();
       if (i < 2 + kScriptTags) return clients_.KeepWriting(i - 2);
@@ -40,7 +42,8 @@ class ScriptDrill {
     });
     if (!stage_.Happened(cost::kRuin)) Conclude();
     for (const auto& [excuse, count] : stage_.book.excuses()) site_.CountExcuse(excuse, count);
-    if (stage_.Happened(cost::kMending)) site_.CountExcuse("mended", 1);
+    if (mended_) site_.CountExcuse("mended", 1);
+    if (interrupted_) site_.CountExcuse("outage", 1);
   }
 
  private:
@@ -80,37 +83,42 @@ class ScriptDrill {
     site_.Together(lines.size() + 1, [&](size_t i) {
       if (i == lines.size()) {
         site_.Sleep(duration);
-        return clients_.Calm();
+        stage_.calm = true;
+        return;
       }
       const ScriptStep step = ParseStep(lines[i]).value();
       site_.Sleep(step.at - (site_.Now() - began));
       steps_.Perform(step);
     });
     if (!stage_.Happened(cost::kRuin)) Heal();
-    clients_.End();
-    over_ = true;
+    stage_.ended = true;
   }
 
-  // Until when what has been done explains that no write is acknowledged.
-  Instant ExplainedUntil() const {
-    if (stage_.Happened(cost::kMending | cost::kRuin) || !stage_.open_moves.empty()) {
-      return Instant::Never();
+  void Watch(Watcher watcher) {
+    switch (watcher) {
+      case Watcher::kCommits:
+        return WatchCommits(stage_);
+      case Watcher::kDocuments:
+        return WatchDocuments(stage_);
+      case Watcher::kJobs:
+        return WatchJobs(stage_);
+      case Watcher::kStatus:
+        return WatchStatus(stage_);
     }
-    Instant until = Instant::Past();
-    for (const Deed& deed : stage_.deeds) {
-      if ((deed.costs & cost::kOutage) != 0) until = std::max(until, deed.ended);
-    }
-    if (until == Instant::Past() || until == Instant::Never()) return until;
-    return until + stage_.recovery + (stage_.deeds.size() > 1 ? kWaitOfSeveral : Duration());
   }
 
   void WatchOutages() {
     // An order that is refused costs nothing, but is known for that only with its reply.
-    Instant explained_at = site_.Now();
-    for (; !over_; site_.Sleep(kWatchPause)) {
-      explained_at = std::max(explained_at, std::min(ExplainedUntil(), site_.Now()));
+    std::vector<Instant> explained_at(kScriptTags, site_.Now());
+    for (; !stage_.ended; site_.Sleep(kWatchPause)) {
       for (size_t tag = 0; tag < kScriptTags; ++tag) {
-        const Duration gap = site_.Now() - std::max(explained_at, stage_.served_at[tag]);
+        const Instant until = stage_.outages.ExplainedUntil(
+            [&](size_t node) { return stage_.book.MayBeMember(tag, node); });
+        explained_at[tag] = std::max(explained_at[tag], std::min(until, site_.Now()));
+        if (site_.Now() - stage_.served_at[tag] > kUnexplainedOutageMax) {
+          (stage_.outages.NeedsOperator() ? mended_ : interrupted_) = true;
+        }
+        const Duration gap = site_.Now() - std::max(explained_at[tag], stage_.served_at[tag]);
         site_.Judge(CheckId::kOptionsHold,
                     gap <= kUnexplainedOutageMax ? "" : "outage: " + Unserved(tag));
       }
@@ -210,7 +218,9 @@ class ScriptDrill {
   ScriptClients clients_;
   ScriptSteps steps_;
   Caller caller_;
-  bool over_ = false;
+  // Some tag took no write for long: with the excuse of an operator's absence, and with that of an action.
+  bool mended_ = false;
+  bool interrupted_ = false;
 };
 
 }  // namespace

@@ -87,7 +87,7 @@ bool ScriptClients::Audit(Seeker& seeker, size_t tag) {
 
 void ScriptClients::KeepWriting(size_t tag) {
   Seeker seeker(site_, kSteadyTimeout);
-  while (!ended_) {
+  while (!stage_.ended) {
     const Instant before = stage_.served_at[tag];
     Write(seeker, tag);
     if (stage_.served_at[tag] != before) site_.Sleep(kSteadyPause);
@@ -101,7 +101,7 @@ void ScriptClients::Probe(size_t node) {
     commands.push_back({"LRANGE", stage_.ListOf(tag), "-100", "-1"});
   }
   commands.insert(commands.begin(), {{"READONLY"}, {"ROLE"}});
-  for (; !ended_; site_.Sleep(kProbePause)) {
+  for (; !stage_.ended; site_.Sleep(kProbePause)) {
     const Instant asked = site_.Now();
     const Answer answer = caller.Ask(node, commands);
     if (!answer.answered()) continue;
@@ -130,7 +130,7 @@ void ScriptClients::Work(size_t number) {
   RandomCommands others({.prefix = stage_.tags[own_tag], .modules = true, .short_lives = false},
                         site_.prng().Fork());
   const int64_t think_ms = std::max<int64_t>(site_.scenario().clients.count.high * 2, 20);
-  while (!calm_) {
+  while (!stage_.calm) {
     switch (number % 4) {
       case 0:
         Write(seeker, site_.prng().Below(kScriptTags));

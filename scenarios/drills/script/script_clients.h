@@ -1,5 +1,5 @@
 #pragma once
-// The clients of the drill `script`. Each function runs in a fiber of its own until its flag says so.
+// The clients of the drill `script`. Each function runs in a fiber of its own until the stage is calm or has ended.
 
 #include <cstddef>
 #include <string>
@@ -12,14 +12,12 @@ class ScriptClients {
  public:
   explicit ScriptClients(Stage& stage) : stage_(stage), site_(stage.site) {}
 
-  // Writes to one tag now and then, so that an outage shows; until End.
+  // Writes to one tag now and then, so that an outage shows; until the end.
   void KeepWriting(size_t tag);
-  // Asks one node which writes it holds; until End.
+  // Asks one node which writes it holds; until the end.
   void Probe(size_t node);
-  // One of the scenario's clients: by its number a writer, a reader, or one with other commands; until Calm.
+  // One of the scenario's clients: by its number a writer, a reader, or one with other commands; until the calm.
   void Work(size_t number);
-  void Calm() { calm_ = true; }
-  void End() { calm_ = ended_ = true; }
 
   // Reads the tag's list at its primary, and has it judged. Returns whether it was read.
   bool Audit(Seeker& seeker, size_t tag);
@@ -31,8 +29,6 @@ class ScriptClients {
 
   Stage& stage_;
   Site& site_;
-  bool calm_ = false;
-  bool ended_ = false;
 };
 
 }  // namespace norn::scenarios::drills

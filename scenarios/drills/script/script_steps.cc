@@ -14,16 +14,13 @@ namespace {
 // shutdown-timeout, a hand-over that times out, and a pause of the node.
 constexpr Duration kStopWithin = Duration::Seconds(40);
 constexpr Duration kStopLook = Duration::Millis(2);
+constexpr Duration kRestoreTakes = Duration::Millis(50);
+constexpr Duration kMomentsWithin = Duration::Seconds(4);
+// A slow disk or link delays each operation by this part of the step's length.
+constexpr int64_t kDiskDelayShare = 40;
+constexpr int64_t kLinkDelayShare = 10;
 
-void RemoveDataFiles(env::Env& env) {
-  env.disk().Remove("dump.rdb").IgnoreError();
-  const auto names = env.disk().List("appendonlydir");
-  for (const std::string& name : names.value_or(std::vector<std::string>())) {
-    env.disk().Remove("appendonlydir/" + name).IgnoreError();
-  }
-  env.disk().SyncDir("appendonlydir").IgnoreError();
-  env.disk().SyncDir(".").IgnoreError();
-}
+constexpr Costs kAbsence = cost::kOutage | cost::kAway | cost::kFault;
 
 bool HasFlag(const ScriptStep& step, std::string_view flag) {
   return std::ranges::any_of(step.words, [flag](const auto& word) { return WordIs(word, flag); });
@@ -33,20 +30,34 @@ bool HasFlag(const ScriptStep& step, std::string_view flag) {
 
 void ScriptSteps::Perform(ScriptStep step) {
   step.node %= site_.nodes();
+  if (!AwaitMoments(step)) return;
   std::vector<size_t> all;
   for (size_t i = 0; i < site_.nodes(); ++i) all.push_back((step.node + i) % site_.nodes());
   switch (step.act) {
     case Act::kKill:
     case Act::kPower:
-    case Act::kWipe:
     case Act::kTerm:
     case Act::kShutdown:
       return Stop(step);
+    case Act::kWipe:
+      return Replace(step, {});
+    case Act::kRestore:
+      return Restore(step);
+    case Act::kRepair:
+      return Stop(step, [&] { DamageAndRepairLog(site_, step.node); });
+    case Act::kReaddress:
+    case Act::kSwap:
+      return Readdress(step);
+    case Act::kSlowDisk:
+      return SlowDisk(step);
+    case Act::kLag:
+      return Lag(step);
     case Act::kPause:
       return Pause(step);
     case Act::kIsolate:
     case Act::kCut:
     case Act::kBlock:
+    case Act::kSplit:
       return Separate(step);
     case Act::kSend:
       return Send(step.node, step.words);
@@ -63,6 +74,19 @@ void ScriptSteps::Perform(ScriptStep step) {
   }
 }
 
+bool ScriptSteps::AwaitMoments(const ScriptStep& step) {
+  const ServerHost& host = site_.host(step.node);
+  const auto count = [&host] {
+    return host.lines_logged() + (host.view() != nullptr ? host.view()->file_version() : 0);
+  };
+  uint64_t last = count();
+  size_t left = step.moments;
+  return left == 0 || site_.AwaitStep(site_.Now() + kMomentsWithin, [&] {
+    const uint64_t now = count();
+    return std::exchange(last, now) != now && --left == 0;
+  });
+}
+
 // ---- processes ----
 
 Costs ScriptSteps::CostOfStop(const ScriptStep& step) const {
@@ -72,10 +96,11 @@ Costs ScriptSteps::CostOfStop(const ScriptStep& step) const {
   const bool save_points = !site_.Option("save", "").empty();
   const bool saves = in_order && !HasFlag(step, "nosave") && (save_points || HasFlag(step, "save"));
   const bool hurried = !in_order || HasFlag(step, "now") || HasFlag(step, "force");
-  Costs costs = cost::kOutage | (hurried ? cost::kAway : cost::kStop);
+  Costs costs = cost::kOutage | cost::kFault | (hurried ? cost::kAway : cost::kStop);
+  const bool edited = step.act == Act::kRestore || step.act == Act::kRepair;
   if (step.act == Act::kWipe) {
     costs |= cost::kCopy;
-  } else if (stage_.Happened(cost::kFiles) || !(has_log || saves)) {
+  } else if (edited || stage_.Happened(cost::kFiles) || !(has_log || saves)) {
     // Any node may have saved a snapshot on order.
     costs |= cost::kOlderCopy;
   } else if (has_log && !in_order && stage_.was_replica[step.node]) {
@@ -90,7 +115,7 @@ Costs ScriptSteps::CostOfStop(const ScriptStep& step) const {
   // A shard whose members have all lost their data ids waits for an operator.
   const bool keeps_id = !loses && (in_order || synced);
   const bool has_set = stage_.promised || stage_.Happened(cost::kPromise);
-  return costs | (has_set && !keeps_id ? cost::kMending : cost::kNothing);
+  return costs | (has_set && !keeps_id ? cost::kDataId : cost::kNothing);
 }
 
 bool ScriptSteps::Shutdown(const ScriptStep& step) {
@@ -131,18 +156,19 @@ bool ScriptSteps::EndProcess(const ScriptStep& step) {
   return true;
 }
 
-void ScriptSteps::Stop(const ScriptStep& step) {
+void ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& while_down,
+                       Costs more) {
   ServerHost& host = site_.host(step.node);
   const bool in_order = step.act == Act::kTerm || step.act == Act::kShutdown;
   if ((in_order && !host.serving()) || !stopped_.insert(step.node).second) return;
-  Deed& deed = stage_.Begin(step.node, CostOfStop(step));
+  Deed& deed = stage_.Begin(step.node, CostOfStop(step) | more);
   if (EndProcess(step)) {
     deed.costs |= CostOfStop(step);
     site_.Sleep(step.lasts);
-    if (step.act == Act::kWipe) host.PrepareWith(RemoveDataFiles);
+    if (while_down) while_down();
     site_.Outside([&host] { host.Start(); });
     // Half of the files would be another fault.
-    if (step.act == Act::kWipe) site_.Sleep(Duration::Millis(100));
+    while (host.prepares()) site_.Sleep(kStopLook);
   } else {
     deed.costs = cost::kOutage;
   }
@@ -151,9 +177,54 @@ void ScriptSteps::Stop(const ScriptStep& step) {
   stopped_.erase(step.node);
 }
 
+void ScriptSteps::Replace(const ScriptStep& step, const DataFiles& files) {
+  const auto put = [files](env::Env& env) { PutDataFiles(env, files); };
+  Stop(step, [&] { site_.host(step.node).PrepareWith(put); });
+}
+
+void ScriptSteps::Restore(ScriptStep step) {
+  if (!site_.host(step.node).serving()) return;
+  const DataFiles files = CopyDataFiles(site_.host(step.node).disk());
+  site_.Sleep(std::exchange(step.lasts, kRestoreTakes));
+  Replace(step, files);
+}
+
+// A node tells the others its new address, as long as it finds one of them at the old one.
+void ScriptSteps::Readdress(const ScriptStep& step) {
+  const size_t other = step.other % site_.nodes();
+  const bool swaps = step.act == Act::kSwap;
+  if (!site_.is_cluster() || (swaps && (other == step.node || stopped_.contains(other)))) return;
+  if (stopped_.contains(step.node)) return;
+  address_changes_ += swaps ? 2 : 1;
+  const bool alone = address_changes_ == (swaps ? 2U : 1U) && address_changes_ < site_.nodes();
+  const Costs more = alone ? cost::kNothing : cost::kMending;
+  sim::Node* const machine = site_.host(step.node).node();
+  const auto take = [&](const std::string& ip) {
+    site_.Outside([&] { site_.world().Readdress(machine, ip); });
+  };
+  if (!swaps) {
+    const std::string fresh =
+        fmt::format("10.9.{}.{}", address_changes_ / 250, address_changes_ % 250 + 1);
+    return Stop(
+        step, [&] { take(fresh); }, more);
+  }
+  bool swapped = false;
+  site_.Together(2, [&](size_t i) {
+    const ScriptStep one{.act = step.act, .node = i == 0 ? step.node : other, .lasts = step.lasts};
+    const auto swap = [&] {
+      while (i != 0 && !swapped) site_.Sleep(kStopLook);
+      if (i != 0) return;
+      site_.Sleep(kStopLook);  // until both are down
+      take(site_.host(other).node()->ip());
+      swapped = true;
+    };
+    Stop(one, swap, more);
+  });
+}
+
 void ScriptSteps::Pause(const ScriptStep& step) {
   sim::Node* const node = site_.host(step.node).node();
-  Deed& deed = stage_.Begin(step.node, cost::kOutage | cost::kAway);
+  Deed& deed = stage_.Begin(step.node, kAbsence);
   site_.Outside([&] {
     if (node->state() == sim::NodeState::kRunning) site_.world().Pause(node);
   });
@@ -164,19 +235,50 @@ void ScriptSteps::Pause(const ScriptStep& step) {
   deed.ended = site_.Now();
 }
 
+void ScriptSteps::SlowDisk(const ScriptStep& step) {
+  sim::SimDisk& disk = site_.host(step.node).disk();
+  Deed& deed = stage_.Begin(step.node, cost::kOutage | cost::kAway | cost::kSlow);
+  site_.Outside([&] { disk.SlowDown(step.lasts / kDiskDelayShare); });
+  site_.Sleep(step.lasts);
+  site_.Outside([&] { disk.SlowDown({}); });
+  deed.ended = site_.Now();
+}
+
 // ---- links ----
+
+void ScriptSteps::Lag(const ScriptStep& step) {
+  const size_t other = step.other % site_.nodes();
+  if (other == step.node) return;
+  const Duration delay = step.lasts / kLinkDelayShare;
+  constexpr Costs kLate = cost::kOutage | cost::kAway | cost::kSlow;
+  Deed& sender = stage_.Begin(step.node, kLate);
+  Deed& receiver = stage_.Begin(other, kLate);
+  site_.ChangeLink(step.node, other, [&](auto& link) { link.latency = link.latency + delay; });
+  site_.Sleep(step.lasts);
+  site_.ChangeLink(step.node, other, [&](auto& link) { link.latency = link.latency - delay; });
+  sender.ended = receiver.ended = site_.Now() + delay;
+}
 
 void ScriptSteps::Separate(const ScriptStep& step) {
   const size_t other = step.other % site_.nodes();
+  const bool one_link = step.act == Act::kCut || step.act == Act::kBlock;
+  const auto inside = [&](size_t node) {
+    return step.act == Act::kSplit ? node % kScriptZones == step.node % kScriptZones
+                                   : node == step.node;
+  };
   std::vector<std::pair<size_t, size_t>> links;
-  for (size_t node = 0; node < site_.nodes(); ++node) {
-    if (node == step.node || (step.act != Act::kIsolate && node != other)) continue;
-    links.emplace_back(step.node, node);
-    if (step.act != Act::kBlock) links.emplace_back(node, step.node);
+  std::set<size_t> hit;
+  for (size_t from = 0; from < site_.nodes(); ++from) {
+    for (size_t to = 0; inside(from) && to < site_.nodes(); ++to) {
+      if (inside(to) || (one_link && to != other)) continue;
+      links.emplace_back(from, to);
+      if (step.act != Act::kBlock) links.emplace_back(to, from);
+      hit.insert({from, one_link ? to : from});
+    }
   }
-  if (links.empty()) return;
-  std::vector<Deed*> deeds = {&stage_.Begin(step.node, cost::kOutage | cost::kAway)};
-  if (step.act != Act::kIsolate) deeds.push_back(&stage_.Begin(other, cost::kOutage | cost::kAway));
+  std::vector<Deed*> deeds;
+  deeds.reserve(hit.size());
+  for (const size_t node : hit) deeds.push_back(&stage_.Begin(node, kAbsence));
   for (const auto& link : links) {
     if (blocked_[link]++ == 0) site_.Block(link.first, link.second, true);
   }

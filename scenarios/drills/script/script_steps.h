@@ -3,12 +3,14 @@
 // down, does nothing.
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "scenarios/drills/script/data_files.h"
 #include "scenarios/drills/script/stage.h"
 #include "scenarios/spec/steps.h"
 
@@ -26,11 +28,18 @@ class ScriptSteps {
  private:
   using NodeOption = std::pair<size_t, std::string>;
 
-  void Stop(const ScriptStep& step);
+  bool AwaitMoments(const ScriptStep& step);
+  void Stop(const ScriptStep& step, const std::function<void()>& while_down = nullptr,
+            Costs more = cost::kNothing);
+  void Replace(const ScriptStep& step, const DataFiles& files);
+  void Restore(ScriptStep step);
+  void Readdress(const ScriptStep& step);
   bool EndProcess(const ScriptStep& step);
   bool Shutdown(const ScriptStep& step);
   Costs CostOfStop(const ScriptStep& step) const;
   void Pause(const ScriptStep& step);
+  void SlowDisk(const ScriptStep& step);
+  void Lag(const ScriptStep& step);
   void Separate(const ScriptStep& step);
   void Send(size_t node, const Words& command);
   void Set(const std::vector<size_t>& nodes, const ScriptStep& step);
@@ -44,6 +53,7 @@ class ScriptSteps {
   Stage& stage_;
   Site& site_;
   std::set<size_t> stopped_;
+  size_t address_changes_ = 0;
   std::map<std::pair<size_t, size_t>, int> blocked_;  // by how many steps
   std::map<NodeOption, Changed> changed_;
 };

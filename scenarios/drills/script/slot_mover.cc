@@ -81,8 +81,11 @@ class SlotMover {
                        "",
                        "0",
                        "1000",
-                       "REPLACE",
-                       "KEYS"};
+                       "REPLACE"};
+      if (stage_.site.settings().users) {
+        migrate.insert(migrate.end(), {"AUTH2", "admin", "admin-password"});
+      }
+      migrate.emplace_back("KEYS");
       for (const Reply& key : keys.replies[0].elements) migrate.push_back(key.text);
       if (!caller_.Ask(from, Commands{migrate}).ok()) return false;
       stage_.site.Sleep(std::exchange(pause, Duration()));

@@ -18,6 +18,15 @@ WriteBook::Settings BookSettings(const Site& site, bool promised, Duration recov
           .unsynced = each_second ? Duration::Millis(2500) : Duration::Seconds(3600)};
 }
 
+OutageBook::Settings OutageSettings(const Site& site, bool promised, Duration recovery) {
+  const bool has_spare = site.is_cluster() && site.settings().layout.replicas > 0 &&
+                         site.Option("min-sync-replicas", "0") == "0";
+  return {.cluster = site.is_cluster(),
+          .promised = promised,
+          .survives_one = has_spare && site.nodes() >= 3,
+          .recovery = recovery};
+}
+
 std::string TagOfShard(const Site& site, size_t shard, const std::vector<std::string>& taken) {
   for (int i = 0;; ++i) {
     std::string tag = fmt::format("{{t{}}}", i);
@@ -40,7 +49,8 @@ Stage::Stage(Site& on)
       ids(on.nodes()),
       was_replica(on.nodes()),
       served_at(kScriptTags, on.Now()),
-      book(BookSettings(on, promised, recovery), deeds) {
+      book(BookSettings(on, promised, recovery), deeds),
+      outages(OutageSettings(on, promised, recovery), deeds) {
   const ClusterLayout& layout = site.settings().layout;
   for (size_t tag = 0; tag < kScriptTags; ++tag) {
     const size_t shard = site.is_cluster() ? tag % layout.shards : 0;
@@ -51,6 +61,20 @@ Stage::Stage(Site& on)
       book.SetMember(tag, node, member, site.Now());
     }
   }
+  tags.push_back(TagOfShard(site, 0, tags));
+}
+
+Deed& Stage::Begin(size_t node, Costs costs) {
+  const NodeView* const view = site.host(node).view();
+  const bool led = site.is_cluster() ? view == nullptr || view->self().owns_slots()
+                                     : node == 0 || Happened(cost::kRoles);
+  return deeds.emplace_back(Deed{.node = node, .costs = costs, .began = site.Now(), .led = led});
+}
+
+bool Stage::HappenedAt(size_t node, Costs costs, Instant since) const {
+  return std::ranges::any_of(deeds, [&](const Deed& deed) {
+    return deed.node == node && (deed.costs & costs) != 0 && deed.ended >= since;
+  });
 }
 
 bool Stage::Happened(Costs costs) const {

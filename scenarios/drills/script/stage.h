@@ -10,12 +10,15 @@
 
 #include "scenarios/drills/script/caller.h"
 #include "scenarios/drills/script/costs.h"
+#include "scenarios/drills/script/outage_book.h"
 #include "scenarios/drills/script/write_book.h"
 
 namespace norn::scenarios::drills {
 
 // Tag t is of shard t modulo the shards at first.
 inline constexpr size_t kScriptTags = 4;
+// One more of shard 0, for the watchers; it has no list, and never moves.
+inline constexpr size_t kWatchedTag = kScriptTags;
 // An operator waits so long for a reply.
 inline constexpr Duration kOrderTimeout = Duration::Seconds(4);
 
@@ -23,10 +26,10 @@ struct Stage {
   explicit Stage(Site& on);
 
   // Notes an action that begins now.
-  Deed& Begin(size_t node, Costs costs) {
-    return deeds.emplace_back(Deed{.node = node, .costs = costs, .began = site.Now()});
-  }
+  Deed& Begin(size_t node, Costs costs);
   bool Happened(Costs costs) const;
+  // At that node, at some moment since then.
+  bool HappenedAt(size_t node, Costs costs, Instant since) const;
   uint16_t SlotOf(size_t tag) const;
   std::string ListOf(size_t tag) const { return tags[tag] + "writes"; }
   // Puts what they stand for in place of $id(N), $ip(N), $slot(T), $tag(T), and a blank in place of '~'.
@@ -37,14 +40,17 @@ struct Stage {
   Site& site;
   const bool promised;  // synchronous replication is on at the start
   const Duration recovery;
-  std::vector<std::string> tags;
-  std::vector<std::string> ids;  // by node
+  std::vector<std::string> tags;  // and kWatchedTag
+  std::vector<std::string> ids;   // by node
   std::vector<bool> was_replica;
   std::vector<Instant> served_at;       // by tag: when the latest acknowledged write was sent
   std::map<size_t, size_t> open_moves;  // by tag: a node of the shard that it goes to
   std::optional<size_t> witness;
   Deeds deeds;
   WriteBook book;
+  OutageBook outages;
+  bool calm = false;   // the trouble is over, and so is the work of most clients
+  bool ended = false;  // all has healed
 };
 
 }  // namespace norn::scenarios::drills

@@ -78,7 +78,11 @@ std::string WriteBook::Read(size_t tag, size_t node, std::span<const size_t> lis
       write.known_at = now;
       write.node = node;
     }
-    if (present[number] || write.excused || write.known_at >= asked) continue;
+    if (present[number] && write.gone_at < asked && !MayReturn()) {
+      return fmt::format("revived: node{} shows write {}, which a read showed as deleted", node,
+                         number);
+    }
+    if (present[number] || write.gone_at != Instant::Never() || write.known_at >= asked) continue;
     if (MayBeStale(write, node, asked)) {
       ++excuses_["stale-read"];  // the write is not lost, so later reads must have it
       continue;
@@ -89,7 +93,7 @@ std::string WriteBook::Read(size_t tag, size_t node, std::span<const size_t> lis
           "lost: node{} lacks write {} of tag {}, which node{} confirmed {:.6f} s ago", node,
           number, tag, write.node, static_cast<double>((now - write.known_at).ns) / 1e9);
     }
-    write.excused = true;
+    write.gone_at = now;
     ++excuses_[excuse];
   }
   return "";
@@ -138,6 +142,10 @@ bool WriteBook::MayBeStale(const Write& write, size_t reader, Instant asked) con
   if (write.seen_at[reader] != Instant::Past()) return false;
   const Instant since = asked - settings_.recovery;
   return Did(reader, cost::kAway, since) || Did(write.node, cost::kOverrules, since);
+}
+
+bool WriteBook::MayReturn() const {
+  return !settings_.promised || AnyDid(cost::kPromise | cost::kWarned | cost::kRuin);
 }
 
 bool WriteBook::MayBeUnsynced(const Write& write) const {

@@ -2,7 +2,8 @@
 // The judge of writes. Each hash tag has one list, and each attempt to write appends a number of its own.
 //
 // A number that was acknowledged, or shown by a primary, is in every later read, unless an excuse applies. One that was refused is in
-// none, none is there twice, and the two of a transaction are there together.
+// none, none is there twice, and the two of a transaction are there together. With synchronous replication, one that a read has
+// shown to be deleted never returns.
 //
 // Pure.
 
@@ -46,6 +47,10 @@ class WriteBook {
   // The tag's slot is being given to the shard of that node.
   void NoteMove(size_t tag, size_t to, Instant now);
   bool IsMember(size_t tag, size_t node) const { return tags_[tag].members[node].is; }
+  // Also a node that may have become one while it was away.
+  bool MayBeMember(size_t tag, size_t node) const {
+    return IsMember(tag, node) || tags_[tag].moved;
+  }
 
   // Judges the list that a primary returned. Returns what is wrong, or "".
   std::string Read(size_t tag, size_t node, std::span<const size_t> list, Instant asked,
@@ -66,7 +71,7 @@ class WriteBook {
     Instant known_at = Instant::Never();  // from then on it must be there
     size_t node = 0;                      // that acknowledged or showed it
     std::vector<Instant> seen_at = {};    // by node; Past(): never
-    bool excused = false;
+    Instant gone_at = Instant::Never();   // a read lacked it, and an excuse applied
   };
   struct Member {
     bool is = false;
@@ -88,6 +93,7 @@ class WriteBook {
   std::string_view Excuse(const Write& write) const;
   std::string_view ExcuseWithoutPromise(const Write& write) const;
   bool MayBeStale(const Write& write, size_t reader, Instant asked) const;
+  bool MayReturn() const;
   bool MayBeUnsynced(const Write& write) const;
 
   const Settings settings_;

@@ -106,5 +106,15 @@ TEST(WriteBook, APromiseEndsOnlyByAWarningOrAnOption) {
   EXPECT_EQ(BookOfOneWrite(true, false).Did(0, cost::kKeys, 5).Verdict(), "lost");
 }
 
+TEST(WriteBook, UnderThePromiseWhatAReadShowedAsDeletedStaysSo) {
+  for (const bool promised : {false, true}) {
+    BookOfOneWrite one(promised, true);
+    EXPECT_EQ(one.Did(0, cost::kKeys).Verdict(), "deleted");
+    const std::vector<size_t> list = {0};
+    const std::string wrong = one.book().Read(0, 1, list, AtSecond(21), AtSecond(21));
+    EXPECT_EQ(wrong.substr(0, 7), promised ? "revived" : "");
+  }
+}
+
 }  // namespace
 }  // namespace norn::scenarios::drills

@@ -23,24 +23,27 @@ struct ActWeight {
 };
 
 constexpr auto kActWeights = std::to_array<ActWeight>({
-    {Act::kKill, 10},
-    {Act::kPower, 5},
-    {Act::kWipe, 4},
-    {Act::kTerm, 8},
-    {Act::kShutdown, 5},
-    {Act::kPause, 6},
-    {Act::kIsolate, 8},
-    {Act::kCut, 6},
-    {Act::kBlock, 3},
-    {Act::kSend, 36},
-    {Act::kSet, 8},
-    {Act::kSetAll, 6},
-    {Act::kMove, 10},
-    {Act::kForget, 2},
+    {Act::kKill, 10},     {Act::kPower, 5},  {Act::kWipe, 4},     {Act::kTerm, 8},
+    {Act::kShutdown, 5},  {Act::kPause, 6},  {Act::kIsolate, 8},  {Act::kCut, 6},
+    {Act::kBlock, 3},     {Act::kSend, 36},  {Act::kSet, 8},      {Act::kSetAll, 6},
+    {Act::kMove, 10},     {Act::kForget, 2}, {Act::kRestore, 3},  {Act::kRepair, 3},
+    {Act::kReaddress, 2}, {Act::kSwap, 3},   {Act::kSlowDisk, 5}, {Act::kLag, 4},
+    {Act::kSplit, 4},
 });
 static_assert(kActWeights.size() == kActRows.size());
 
 constexpr std::string_view kShutdownForm = "|SAVE|NOSAVE |NOW |||FORCE |||SAFE|FAILOVER";
+
+constexpr auto kTlsOptions = std::to_array<std::pair<const char*, const char*>>({
+    {"tls-port", "6379"},
+    {"tls-cluster", "yes"},
+    {"tls-replication", "yes"},
+    {"cluster-announce-tls-port", "6379"},
+    {"tls-cert-file", "tls.crt"},
+    {"tls-key-file", "tls.key"},
+    {"tls-ca-cert-file", "ca.crt"},
+    {"tls-session-caching", "no"},
+});
 
 class StoryDrawer {
  public:
@@ -48,7 +51,7 @@ class StoryDrawer {
     story_.name = fmt::format("explored_{}", seed);
     story_.description = "drawn by norn-sim explore";
     story_.seed = static_cast<int64_t>(seed);
-    story_.checks = {"connection", "replies_true", "copies_equal", "options_hold"};
+    story_.checks = {"connection", "replies_true", "copies_equal", "options_hold", "inner_rules"};
     story_.drill.kind = "script";
     for (const config::Row& row : config::OptionTable()) {
       if (!drills::ValuesOf(row).empty()) options_.push_back(&row);
@@ -58,6 +61,9 @@ class StoryDrawer {
   Scenario Draw(std::string_view release) {
     DrawLayout();
     DrawOptions();
+    DrawKnobs();
+    DrawAccess();
+    DrawWatchers();
     if (!release.empty()) SetOption(std::string(kReleaseOption), std::string(release));
     story_.clients.count = One(prng_.OneIn(10) ? prng_.Between(13, 60) : prng_.Between(3, 12));
     story_.duration_ns = Duration::Millis(prng_.Between(3000, 6000)).ns;
@@ -128,8 +134,43 @@ class StoryDrawer {
     SetOption("appendonly", files >= 2 ? "yes" : "no");
     if (files >= 3) SetOption("appendfsync", "always");
     if (layout_.replicas == 0 || prng_.OneIn(2)) return;
+    promised_ = true;
     SetOption("target-sync-replicas", prng_.OneIn(3) ? "-1" : "1");
     if (prng_.OneIn(4)) SetOption("min-sync-replicas", "1");
+  }
+
+  void DrawKnobs() {
+    const uint64_t quarters = prng_.Below(4);
+    for (const KnobRow& knob : kKnobs) {
+      if (prng_.Below(4) >= quarters) continue;
+      const size_t value = knob.least * Pick(std::array<size_t, 4>{1, 1, 2, 7});
+      story_.drill.knobs.push_back(fmt::format("{} {}", knob.id, value));
+    }
+  }
+
+  void DrawAccess() {
+    story_.drill.users_percent = prng_.OneIn(6) ? 100 : 0;
+    // A handshake costs as much as a thousand commands.
+    tls_ = layout_.shards > 0 && prng_.OneIn(30);
+    if (!tls_) return;
+    for (const auto& [name, value] : kTlsOptions) SetOption(name, value);
+  }
+
+  bool DrawWatcher(Watcher watcher, uint64_t quarters) {
+    if (prng_.Below(4) >= quarters) return false;
+    story_.drill.watchers.emplace_back(kWatcherNames[static_cast<size_t>(watcher)]);
+    return true;
+  }
+
+  void DrawWatchers() {
+    if (promised_ && DrawWatcher(Watcher::kCommits, 2) && prng_.OneIn(2)) {
+      SetOption("cluster-databases", "2");
+    }
+    DrawWatcher(Watcher::kDocuments, 1);
+    DrawWatcher(Watcher::kJobs, 1);
+    if (layout_.shards > 0 && DrawWatcher(Watcher::kStatus, 2) && !tls_) {
+      SetOption("metrics-port", "9121");
+    }
   }
 
   Kind DrawKind() {
@@ -137,7 +178,9 @@ class StoryDrawer {
     for (;;) {
       Kind kind{.act = PickWeighted<ActWeight>(kActWeights).act};
       if (kind.act == Act::kMove && layout_.shards < 2) continue;
-      if (kind.act == Act::kForget && !cluster) continue;
+      const bool of_cluster =
+          kind.act == Act::kForget || kind.act == Act::kReaddress || kind.act == Act::kSwap;
+      if (of_cluster && !cluster) continue;
       if (kind.act == Act::kShutdown) kind.form = kShutdownForm;
       if (kind.act == Act::kSend) {
         const drills::OrderForm& order = PickWeighted(drills::OrderForms());
@@ -166,6 +209,7 @@ class StoryDrawer {
   ScriptStep DrawStep(const Kind& kind, Duration at) {
     const ActRow& row = kActRows[static_cast<size_t>(kind.act)];
     ScriptStep step{.at = at, .act = kind.act, .node = DrawNode()};
+    if (prng_.OneIn(4)) step.moments = static_cast<size_t>(prng_.Between(1, 6));
     if (row.other) step.other = DrawNode();
     if (row.lasts) step.lasts = Span(Duration::Millis(1), Duration::Seconds(4));
     if (kind.act == Act::kMove) {
@@ -179,6 +223,23 @@ class StoryDrawer {
     return step;
   }
 
+  // The nodes that fail with the step's own: mostly none, else its zone, its shard, the primaries, or all.
+  std::vector<size_t> DrawFellows(const ScriptStep& step) {
+    const bool ends = step.act == Act::kKill || step.act == Act::kPower || step.act == Act::kTerm;
+    const uint64_t group = ends && layout_.shards > 0 ? prng_.Below(24) : 4;
+    const auto shard = [this](size_t node) {
+      return layout_.ShardOf(static_cast<NodeNumber>(node));
+    };
+    std::vector<size_t> fellows;
+    for (size_t node = 0; group < 4 && node < nodes_; ++node) {
+      const std::array<bool, 4> is_of = {node % kScriptZones == step.node % kScriptZones,
+                                         shard(node) == shard(step.node), node < layout_.shards,
+                                         true};
+      if (node != step.node && is_of[group]) fellows.push_back(node);
+    }
+    return fellows;
+  }
+
   void DrawSteps() {
     std::vector<Kind> kinds(static_cast<size_t>(prng_.Between(2, 5)));
     for (Kind& kind : kinds) kind = DrawKind();
@@ -186,7 +247,13 @@ class StoryDrawer {
     for (int64_t bursts = prng_.Between(1, 3); bursts > 0; --bursts) {
       Duration at = Duration::Millis(prng_.Between(300, story_.duration_ns / 1'000'000 - 1000));
       for (int64_t count = prng_.Between(2, 4); count > 0; --count) {
-        steps.push_back(DrawStep(Pick(kinds), at));
+        ScriptStep step = steps.emplace_back(DrawStep(Pick(kinds), at));
+        for (const size_t fellow : DrawFellows(step)) {
+          step.node = fellow;
+          step.moments = 0;
+          if (prng_.OneIn(2)) step.lasts = Span(Duration::Millis(1), Duration::Seconds(4));
+          steps.push_back(step);
+        }
         at = at + Span(Duration::Micros(5), Duration::Seconds(1));
       }
     }
@@ -198,6 +265,8 @@ class StoryDrawer {
   Scenario story_;
   ClusterLayout layout_;
   size_t nodes_ = 1;
+  bool promised_ = false;
+  bool tls_ = false;
   std::vector<const config::Row*> options_;  // that may be drawn
 };
 

@@ -236,11 +236,14 @@ class Minimiser {
   // Of a script, which has few. From the back, so that the places of the others stay.
   void ReduceSteps() {
     Changes changes;
-    for (size_t place = best_.drill.steps.size(); place-- > 0;) {
-      changes.push_back([place](Scenario& s) {
-        s.drill.steps.erase(s.drill.steps.begin() + static_cast<std::ptrdiff_t>(place));
-        return true;
-      });
+    for (const auto list : {&DrillSection::steps, &DrillSection::watchers, &DrillSection::knobs}) {
+      for (size_t place = (best_.drill.*list).size(); place-- > 0;) {
+        changes.push_back([list, place](Scenario& s) {
+          std::vector<std::string>& lines = s.drill.*list;
+          lines.erase(lines.begin() + static_cast<std::ptrdiff_t>(place));
+          return true;
+        });
+      }
     }
     TryAll("steps", changes);
   }

@@ -1,0 +1,86 @@
+#pragma once
+// Thresholds that a simulated run may lower, so that little data and little time reach the code beyond them.
+//
+//   constexpr Knob kKeysScannedAtOnce("index-scan-keys", 1024);
+//   if (seen < kKeysScannedAtOnce.value()) ...
+//
+// No value of a knob may change what a client is promised. norn-server never sets one. A knob that is not in the table does not compile.
+
+#include <array>
+#include <cstddef>
+#include <string_view>
+
+#include "engine/base/check.h"
+
+namespace norn {
+
+struct KnobRow {
+  std::string_view id;
+  size_t least;  // that the code works with; at least 1
+  std::string_view summary;
+};
+
+// clang-format off
+inline constexpr auto kKnobs = std::to_array<KnobRow>({
+    {"index-scan-keys", 1, "keys that a new or loaded index reads at once; the rest is backfilled"},
+    {"index-step-keys", 1, "keys of one step of a backfill"},
+    {"expire-buckets", 1, "buckets of one slice of expiry"},
+    {"free-at-once", 1, "allocations of a value that is freed at once; a larger one is freed in slices"},
+    {"free-slice", 1, "allocations of such a slice"},
+    {"scan-keys", 1, "keys that one step of SCAN visits"},
+    {"snapshot-piece-bytes", 1, "what a shard hands to the writer of a snapshot at once"},
+    {"snapshot-queue-bytes", 1, "unwritten bytes at which the walk of a snapshot waits"},
+    {"load-batch-keys", 1, "keys that a load gives to another executor at once"},
+    {"load-turn-commands", 1, "commands of a log that are loaded before others get a turn"},
+    {"copy-read-bytes", 16, "bytes of a full copy that are loaded before others get a turn"},
+    {"log-unsynced-bytes", 1, "unsynced bytes at which appendfsync everysec syncs early"},
+    {"client-batch-commands", 1, "commands of a connection that run as one batch"},
+    {"push-bytes", 1, "waiting messages at which a subscriber is written to at once"},
+    {"feed-piece-bytes", 128, "what a primary sends to a replica at once"},
+    {"copy-spool-bytes", 64, "unsent bytes at which a full copy waits for its replicas"},
+    {"link-read-bytes", 16, "what a replica reads from its primary at once"},
+    {"link-batch-commands", 1, "commands that a replica applies as one batch"},
+    {"commit-batches", 1, "uncommitted batches that the commit gate tells apart"},
+    {"move-portion-keys", 1, "keys of one portion of a slot that moves"},
+    {"move-portion-bytes", 16, "bytes of such a portion"},
+    {"move-queue-bytes", 16, "unsent bytes at which the copy of a moving slot waits"},
+    {"move-piece-bytes", 16, "bytes of one piece of that queue"},
+    {"move-batch-commands", 1, "commands that the target of a move applies as one batch"},
+    {"voter-gone-ms", 1, "how long an absent node keeps its votes; never less than two node timeouts"},
+});
+// clang-format on
+
+// By row; 0: as the code has it.
+using KnobSettings = std::array<size_t, kKnobs.size()>;
+
+// Returns kKnobs.size() for an unknown id.
+constexpr size_t FindKnob(std::string_view id) {
+  size_t row = 0;
+  while (row < kKnobs.size() && kKnobs[row].id != id) ++row;
+  return row;
+}
+
+class Knob {
+ public:
+  consteval Knob(std::string_view id, size_t usual) : row_(FindKnob(id)), usual_(usual) {
+    if (row_ == kKnobs.size()) throw "not in kKnobs";
+  }
+
+  size_t value() const { return settings[row_] != 0 ? settings[row_] : usual_; }
+
+  // Sets the knobs of the whole process. Requires: no node runs in it.
+  static void SetAll(const KnobSettings& values) {
+    for (size_t row = 0; row < kKnobs.size(); ++row) {
+      CHECK(values[row] == 0 || values[row] >= kKnobs[row].least);
+    }
+    settings = values;
+  }
+
+ private:
+  static inline constinit KnobSettings settings = {};
+
+  size_t row_;
+  size_t usual_;
+};
+
+}  // namespace norn

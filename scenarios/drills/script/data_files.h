@@ -1,0 +1,22 @@
+#pragma once
+// What steps do to a node's snapshot and log. Its nodes.conf and data id stay as they are.
+
+#include <cstddef>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "scenarios/drills/site.h"
+
+namespace norn::scenarios::drills {
+
+using DataFiles = std::vector<std::pair<std::string, std::string>>;  // path and bytes
+
+// As they are at this moment.
+DataFiles CopyDataFiles(const sim::SimDisk& disk);
+// Replaces them all. Parks.
+void PutDataFiles(env::Env& env, const DataFiles& files);
+// Flips a bit of the log's latest commands, and runs `norn-server --repair`. Requires: the node is down.
+void DamageAndRepairLog(Site& site, size_t node);
+
+}  // namespace norn::scenarios::drills
