@@ -173,7 +173,7 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"search-graph", "the levels of a vector graph depend on a random number of the node"},
     {"search-readded",
      "a query that resumes counts a key again that was deleted and added meanwhile"},
-    {"search-persist", "PERSIST is not told to indexes, nor to WATCH"},
+    {"search-persist", "an index keeps the deadline that PERSIST has removed"},
     {"search-unawaited", "queries do not wait for an index that is rebuilt after a load"},
     {"search-undropped", "a node that was away brings a dropped index back"},
     {"series-rounded",

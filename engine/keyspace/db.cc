@@ -141,9 +141,6 @@ void Db::Evict(const Key& key, EntryRef found) {
 
 void Db::SetDeadline(const Key& key, EntryRef found, int64_t deadline_ms) {
   if (!found->has_deadline() && deadline_ms == kNoDeadline) return;
-  if (NORN_PLANTED("search-persist")) {
-    if (deadline_ms == kNoDeadline) return void(Rebuild(found, found->value(), deadline_ms));
-  }
   NoteChange(key);
   if (found->has_deadline() && deadline_ms != kNoDeadline) {
     BeforeWrite(*found, found.at_);

@@ -5,6 +5,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/hash.h"
+#include "engine/base/plant.h"
 #include "engine/search/text/text_index.h"
 
 namespace norn::search {
@@ -140,7 +141,10 @@ void Index::Put(std::string_view key, const Document& document, Pace& pace) {
   CHECK(document.fields.size() <= columns_.size());
   const std::optional<DocId> found = Find(key);
   const DocId doc = found ? *found : Allocate(key);
-  SetDeadline(docs_[doc], document.deadline_ms);
+  const bool persists = found && document.deadline_ms == Document::kNeverExpires;
+  int64_t deadline_ms = document.deadline_ms;
+  if (NORN_PLANTED("search-persist")) deadline_ms = persists ? docs_[doc].deadline_ms : deadline_ms;
+  SetDeadline(docs_[doc], deadline_ms);
   docs_[doc].fingerprint = document.Fingerprint();
   for (size_t i = 0; i < document.fields.size(); ++i) {
     SetValues(*columns_[i], doc, document.fields[i], HashBytes(key, settings_.level_seed), pace);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <optional>
+#include <utility>
 
 #include "engine/config/config.h"
 #include "engine/config/file.h"
@@ -86,7 +87,7 @@ class NornServer : public Server {
     state.leads = !replication.stream().following();
     state.applied = replication.stream().offset();
     state.last_write = sync.gate().latest();
-    state.acknowledged = state.leads ? sync.gate().committed() : replication.link().safe_offset();
+    state.acknowledged = state.leads ? sync.gate().committed() : Acknowledged(replication);
     state.from_snapshot = from_snapshot_;
     state.must_sync = sync.data_id().needs_sync() && files.LogIsOn();
     state.log_appended = files.log().appended();
@@ -95,6 +96,15 @@ class NornServer : public Server {
   }
 
  private:
+  // A replica that is about to end, or is not eligible, signs no acknowledgement.
+  StreamOffset Acknowledged(net::Replication& replication) {
+    const StreamOffset safe = replication.link().safe_offset();
+    if (std::exchange(safe_, safe) == safe) return acknowledged_;
+    Ack ack;
+    replication.sync().Sign(ack, safe);
+    return acknowledged_ = ack.data_id != 0 ? safe : -1;
+  }
+
   // As an operator's tool would, again and again. Whoever reads the files between two writes finds a key that does not fit.
   void RenewIdentity() {
     WriteIdentity(env_.disk(), TlsIdentity::kFirst);
@@ -123,6 +133,8 @@ class NornServer : public Server {
   const ServerOptions options_;
   std::unique_ptr<net::NodeHost> host_;
   bool from_snapshot_ = false;
+  StreamOffset safe_ = -1;  // at the last look
+  StreamOffset acknowledged_ = -1;
   std::optional<MemberView> view_;  // once it is started, in a cluster
 };
 

@@ -22,10 +22,11 @@ bool ReadStepNumber(const std::string& word, size_t* number) {
 }
 
 bool ReadStepTime(const std::string& word, ScriptStep* step) {
-  const size_t plus = word.find('+');
+  const size_t plus = word.find_first_of("+@");
   if (plus != std::string::npos && !ReadStepNumber(word.substr(plus + 1), &step->moments)) {
     return false;
   }
+  step->at_marks = step->moments > 0 && word[plus] == '@';
   return ParseDuration(word.substr(0, plus), &step->at.ns);
 }
 
@@ -61,7 +62,7 @@ absl::StatusOr<ScriptStep> ParseStep(std::string_view line) {
 std::string StepText(const ScriptStep& step) {
   const ActRow& row = kActRows[static_cast<size_t>(step.act)];
   std::string text = FormatDuration(step.at.ns);
-  if (step.moments > 0) text += fmt::format("+{}", step.moments);
+  if (step.moments > 0) text += fmt::format("{}{}", step.at_marks ? '@' : '+', step.moments);
   text += fmt::format(" {} {}", row.name, step.node);
   if (row.other) text += fmt::format(" {}", step.other);
   if (row.lasts) text += " " + FormatDuration(step.lasts.ns);

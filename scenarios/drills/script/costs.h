@@ -32,6 +32,8 @@ inline constexpr Costs kFault = 1U << 15;     // it hits one node, which the oth
 inline constexpr Costs kDataId = 1U << 16;    // the node's place in the in-sync set
 inline constexpr Costs kHandOver = 1U << 17;  // nothing, unless another action meets it
 inline constexpr Costs kSlow = 1U << 18;      // the node's replies are late
+inline constexpr Costs kEdited = 1U << 19;    // what a primary's restored or repaired log lacks
+inline constexpr Costs kDeath = 1U << 20;     // what the node had run and not answered
 }  // namespace cost
 
 // An action at one node.

@@ -48,7 +48,7 @@ constexpr auto kOptionCosts = std::to_array<OptionCost>({
     {"cluster-node-timeout", cost::kOutage | cost::kAway, "300|700|2000"},
     {"cluster-replica-no-failover", cost::kOutage},
     {"cluster-replica-validity-factor", cost::kOutage},
-    {"cluster-manual-failover-timeout", cost::kNothing, "1|100|2000"},
+    {"cluster-manual-failover-timeout", cost::kOutage, "1|100|2000"},
     {"cluster-link-sendbuf-limit", cost::kOutage | cost::kAway, "1|4096"},
     {"cluster-blacklist-ttl", cost::kNothing, "1|2"},
 });

@@ -1,9 +1,11 @@
 #include "scenarios/drills/script/script_steps.h"
 
 #include <algorithm>
+#include <bitset>
 #include <memory>
 #include <optional>
 
+#include "engine/base/cover.h"
 #include "engine/base/words.h"
 #include "scenarios/drills/script/orders.h"
 #include "scenarios/drills/script/slot_mover.h"
@@ -30,7 +32,9 @@ bool HasFlag(const ScriptStep& step, std::string_view flag) {
 
 void ScriptSteps::Perform(ScriptStep step) {
   step.node %= site_.nodes();
-  if (!AwaitMoments(step)) return;
+  const std::optional<size_t> hit = AwaitMoments(step);
+  if (!hit) return;
+  step.node = *hit;
   std::vector<size_t> all;
   for (size_t i = 0; i < site_.nodes(); ++i) all.push_back((step.node + i) % site_.nodes());
   switch (step.act) {
@@ -74,17 +78,39 @@ void ScriptSteps::Perform(ScriptStep step) {
   }
 }
 
-bool ScriptSteps::AwaitMoments(const ScriptStep& step) {
-  const ServerHost& host = site_.host(step.node);
-  const auto count = [&host] {
+// Returns the node that the step is for; nullopt: the moment did not come.
+std::optional<size_t> ScriptSteps::AwaitMoments(const ScriptStep& step) {
+  if (step.moments == 0) return step.node;
+  const auto changes_of = [this](size_t node) {
+    const ServerHost& host = site_.host(node);
     return host.lines_logged() + (host.view() != nullptr ? host.view()->file_version() : 0);
   };
-  uint64_t last = count();
+  std::vector<uint64_t> changes(site_.nodes());
+  for (size_t node = 0; node < changes.size(); ++node) changes[node] = changes_of(node);
+  CoverCounts hits = CoverHits();
+  std::bitset<kCovers.size()> passed;
   size_t left = step.moments;
-  return left == 0 || site_.AwaitStep(site_.Now() + kMomentsWithin, [&] {
-    const uint64_t now = count();
-    return std::exchange(last, now) != now && --left == 0;
-  });
+  size_t hit = step.node;
+  const auto has_come = [&] {
+    bool changed = false;
+    for (size_t node = 0; node < changes.size(); ++node) {
+      if (!step.at_marks && node != step.node) continue;
+      const uint64_t now = changes_of(node);
+      if (std::exchange(changes[node], now) == now) continue;
+      changed = true;
+      hit = node;
+    }
+    if (!step.at_marks) return changed && --left == 0;
+    if (hits == CoverHits()) return false;
+    const size_t before = passed.count();
+    for (size_t row = 0; changed && row < hits.size(); ++row) {
+      if (hits[row] != CoverHits()[row]) passed.set(row);
+    }
+    hits = CoverHits();
+    return passed.count() > before && --left == 0;
+  };
+  if (!site_.AwaitStep(site_.Now() + kMomentsWithin, has_come)) return std::nullopt;
+  return hit;
 }
 
 // ---- processes ----
@@ -97,6 +123,7 @@ Costs ScriptSteps::CostOfStop(const ScriptStep& step) const {
   const bool saves = in_order && !HasFlag(step, "nosave") && (save_points || HasFlag(step, "save"));
   const bool hurried = !in_order || HasFlag(step, "now") || HasFlag(step, "force");
   Costs costs = cost::kOutage | cost::kFault | (hurried ? cost::kAway : cost::kStop);
+  if (!in_order) costs |= cost::kDeath;
   const bool edited = step.act == Act::kRestore || step.act == Act::kRepair;
   if (step.act == Act::kWipe) {
     costs |= cost::kCopy;
@@ -112,6 +139,9 @@ Costs ScriptSteps::CostOfStop(const ScriptStep& step) const {
     if (stage_.Happened(cost::kRoles)) return costs | cost::kKeys | cost::kMending;
     return costs | (loses && step.node == 0 ? cost::kKeys : cost::kNothing);
   }
+  // A log tells no offset, so a primary cannot know that its replicas have more.
+  const bool unguarded = !stage_.promised || stage_.Happened(cost::kPromise);
+  if (edited && has_log && unguarded) costs |= cost::kEdited;
   // A shard whose members have all lost their data ids waits for an operator.
   const bool keeps_id = !loses && (in_order || synced);
   const bool has_set = stage_.promised || stage_.Happened(cost::kPromise);

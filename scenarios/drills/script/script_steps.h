@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -28,7 +29,7 @@ class ScriptSteps {
  private:
   using NodeOption = std::pair<size_t, std::string>;
 
-  bool AwaitMoments(const ScriptStep& step);
+  std::optional<size_t> AwaitMoments(const ScriptStep& step);
   void Stop(const ScriptStep& step, const std::function<void()>& while_down = nullptr,
             Costs more = cost::kNothing);
   void Replace(const ScriptStep& step, const DataFiles& files);

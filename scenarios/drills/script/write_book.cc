@@ -156,6 +156,14 @@ bool WriteBook::MayBeUnsynced(const Write& write) const {
   });
 }
 
+// A read does not wait for the log.
+bool WriteBook::MayBeUnlogged(const Write& write) const {
+  return write.fate != Fate::kAcknowledged && std::ranges::any_of(deeds_, [&](const Deed& deed) {
+           return deed.node == write.node && (deed.costs & cost::kDeath) != 0 &&
+                  deed.began >= write.sent && deed.began - write.sent <= settings_.recovery;
+         });
+}
+
 std::string_view WriteBook::ExcuseWithoutPromise(const Write& write) const {
   const Instant since = write.sent - settings_.recovery;
   const auto keeps = [&](size_t node) { return Keeps(write, node); };
@@ -168,6 +176,12 @@ std::string_view WriteBook::ExcuseWithoutPromise(const Write& write) const {
   if (!AnyMember(write, keeps)) return "no-copy";
   if (any(lacks, cost::kOverrules)) return "forced";
   if (MayBeUnsynced(write)) return "unsynced";
+  if (MayBeUnlogged(write)) return "unlogged";
+  const bool edited = std::ranges::any_of(deeds_, [&](const Deed& deed) {
+    return (deed.costs & cost::kEdited) != 0 && deed.led && deed.ended >= write.sent &&
+           held(deed.node);
+  });
+  if (edited) return "edited-log";
   if (AnyMember(write, behind)) {
     const auto may_have_led = [&](size_t node) { return held(node) || tags_[write.tag].moved; };
     if (any(may_have_led, cost::kAway)) return "last-writes";

@@ -94,6 +94,7 @@ class WriteBook {
   std::string_view ExcuseWithoutPromise(const Write& write) const;
   bool MayBeStale(const Write& write, size_t reader, Instant asked) const;
   bool MayReturn() const;
+  bool MayBeUnlogged(const Write& write) const;
   bool MayBeUnsynced(const Write& write) const;
 
   const Settings settings_;

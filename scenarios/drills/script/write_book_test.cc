@@ -66,6 +66,17 @@ TEST(WriteBook, WhatAPrimaryHasShownMustStay) {
   EXPECT_THAT(one.Read({0}), StartsWith("lost"));
 }
 
+TEST(WriteBook, ACrashMayLoseWhatOnlyAReadHasShown) {
+  for (const bool promised : {false, true}) {
+    BookOfOneWrite one(promised, true);
+    const std::vector<size_t> list = {0, one.book().Begin(0, AtSecond(11))};
+    one.book().SawAt(1, list, AtSecond(11));
+    EXPECT_EQ(one.book().Read(0, 0, list, AtSecond(11), AtSecond(11)), "");
+    EXPECT_EQ(one.Did(0, cost::kDeath).Read({0}).empty(), !promised);
+    EXPECT_THAT(one.Read({}), StartsWith("lost"));
+  }
+}
+
 TEST(WriteBook, AFailoverMayLoseOnlyWhatAMemberNeverHad) {
   EXPECT_EQ(BookOfOneWrite(false, false).Verdict(), "lost");
   EXPECT_EQ(BookOfOneWrite(false, false).Did(0, cost::kAway).Verdict(), "last-writes");
@@ -83,6 +94,8 @@ TEST(WriteBook, ALostCopyExcusesNothingWhileAnotherAnswers) {
   EXPECT_EQ(BookOfOneWrite(false, true).Did(0, wiped).Did(1, cost::kAway).Verdict(), "lost");
   EXPECT_EQ(BookOfOneWrite(false, true).Did(0, older).Did(1, cost::kAway).Verdict(), "older-copy");
   EXPECT_EQ(BookOfOneWrite(false, true).Did(0, wiped).Did(1, wiped).Verdict(), "no-copy");
+  EXPECT_EQ(BookOfOneWrite(false, true).Did(0, cost::kEdited).Verdict(), "edited-log");
+  EXPECT_EQ(BookOfOneWrite(false, true).Did(0, cost::kEdited, 5).Verdict(), "lost");
   EXPECT_EQ(BookOfOneWrite(false, true).Did(0, cost::kUnsynced, 11).Verdict(), "unsynced");
   EXPECT_EQ(BookOfOneWrite(false, true).Did(0, cost::kUnsynced, 15).Verdict(), "lost");
 }

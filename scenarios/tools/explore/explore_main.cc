@@ -1,6 +1,7 @@
 // norn-sim explore, the part that meets the real world: a process for each story, the terminal, the folders.
 
 #include <fmt/format.h>
+#include <poll.h>
 #include <sys/resource.h>
 
 #include <algorithm>
@@ -14,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/check.h"
 #include "scenarios/nodes/load_engine.h"
 #include "scenarios/runner/runner.h"
 #include "scenarios/spec/scenario_file.h"
@@ -35,15 +37,20 @@ class Explorer {
   bool Explore() {
     const uint64_t jobs =
         command_.jobs != 0 ? command_.jobs : std::max(1U, std::thread::hardware_concurrency());
-    std::deque<std::pair<uint64_t, OwnProcess>> running;
+    // Outcomes are taken in the order of their seeds, so the output does not depend on the jobs.
+    std::deque<Worker> workers;
     for (uint64_t next = command_.first_seed;;) {
-      for (; running.size() < jobs && IsWanted(next); ++next) {
-        running.emplace_back(next, OwnProcess());
-        if (!running.back().second.Start(WorkerWords(next), {})) return false;
+      auto running = static_cast<uint64_t>(std::ranges::count_if(workers, &Worker::running));
+      for (; running < jobs && IsWanted(next); ++running, ++next) {
+        workers.push_back({.seed = next});
+        if (!workers.back().process.Start(WorkerWords(next), {})) return false;
       }
-      if (running.empty()) return true;
-      if (!Take(running.front().first, Await(running.front().second))) return false;
-      running.pop_front();
+      if (workers.empty()) return true;
+      ReadSome(workers);
+      for (; !workers.empty() && !workers.front().running(); workers.pop_front()) {
+        if (!Take(workers.front().seed, workers.front().outcome)) return false;
+        if (command_.first_failure && !passed()) return true;
+      }
       TellProgress();
     }
   }
@@ -60,6 +67,15 @@ class Explorer {
 
  private:
   using Counts = std::map<std::string, uint64_t>;
+  struct Worker {
+    bool running() const { return process.running(); }
+
+    uint64_t seed = 0;
+    OwnProcess process = {};
+    std::string text = {};
+    StoryOutcome outcome = {};  // once it has ended
+  };
+
   static constexpr double kUsualTimeS = 600;
   static constexpr double kTellEveryS = 30;
   // Of each kind; the others are written as they were drawn.
@@ -76,7 +92,6 @@ class Explorer {
   }
 
   bool IsWanted(uint64_t seed) const {
-    if (command_.first_failure && !passed()) return false;
     if (command_.last_seed && seed > *command_.last_seed) return false;
     if (command_.for_s > 0) return Elapsed() < command_.for_s;
     return command_.last_seed || Elapsed() < kUsualTimeS;
@@ -90,13 +105,24 @@ class Explorer {
     return words;
   }
 
-  static StoryOutcome Await(OwnProcess& worker) {
-    std::string text;
-    while (worker.Read(&text)) {
+  // Waits until a worker has written or ended. Requires: one runs.
+  static void ReadSome(std::deque<Worker>& workers) {
+    std::vector<pollfd> outputs;
+    outputs.reserve(workers.size());
+    for (const Worker& worker : workers) {
+      outputs.push_back({worker.running() ? worker.process.output() : -1, POLLIN, 0});
     }
-    const OwnProcess::End end = worker.Finish();
-    if (end.signal == 0 && end.code == 0) return StoryOutcome::Decode(text);
-    return {.check = "crash", .message = "its process ended by " + end.Text(), .excuses = {}};
+    CHECK(std::ranges::any_of(workers, &Worker::running));
+    if (::poll(outputs.data(), outputs.size(), -1) <= 0) return;
+    for (size_t i = 0; i < workers.size(); ++i) {
+      Worker& worker = workers[i];
+      if (outputs[i].revents == 0 || worker.process.Read(&worker.text)) continue;
+      const OwnProcess::End end = worker.process.Finish();
+      worker.outcome = StoryOutcome::Decode(worker.text);
+      if (end.signal == 0 && end.code == 0) continue;
+      worker.outcome = {
+          .check = "crash", .message = "its process ended by " + end.Text(), .excuses = {}};
+    }
   }
 
   bool Take(uint64_t seed, const StoryOutcome& outcome) {

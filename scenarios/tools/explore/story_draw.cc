@@ -59,6 +59,7 @@ class StoryDrawer {
   }
 
   Scenario Draw(std::string_view release) {
+    marks_ = release.empty();
     DrawLayout();
     DrawOptions();
     DrawKnobs();
@@ -209,7 +210,10 @@ class StoryDrawer {
   ScriptStep DrawStep(const Kind& kind, Duration at) {
     const ActRow& row = kActRows[static_cast<size_t>(kind.act)];
     ScriptStep step{.at = at, .act = kind.act, .node = DrawNode()};
-    if (prng_.OneIn(4)) step.moments = static_cast<size_t>(prng_.Between(1, 6));
+    if (prng_.OneIn(3)) {
+      step.at_marks = marks_ && layout_.shards > 0 && !prng_.OneIn(3);
+      step.moments = static_cast<size_t>(prng_.Between(1, step.at_marks ? 3 : 6));
+    }
     if (row.other) step.other = DrawNode();
     if (row.lasts) step.lasts = Span(Duration::Millis(1), Duration::Seconds(4));
     if (kind.act == Act::kMove) {
@@ -251,6 +255,7 @@ class StoryDrawer {
         for (const size_t fellow : DrawFellows(step)) {
           step.node = fellow;
           step.moments = 0;
+          step.at_marks = false;
           if (prng_.OneIn(2)) step.lasts = Span(Duration::Millis(1), Duration::Seconds(4));
           steps.push_back(step);
         }
@@ -267,6 +272,7 @@ class StoryDrawer {
   size_t nodes_ = 1;
   bool promised_ = false;
   bool tls_ = false;
+  bool marks_ = false;                       // a loaded engine does not show its marks
   std::vector<const config::Row*> options_;  // that may be drawn
 };
 
