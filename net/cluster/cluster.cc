@@ -10,6 +10,7 @@
 #include "engine/base/overloaded.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/command/table.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/index_service.h"
@@ -41,6 +42,11 @@ int64_t ClientPort(const config::Options& options) {
 bool IsLoopbackBind(std::string_view word) {
   if (word.starts_with('-')) word.remove_prefix(1);
   return word.starts_with("127.") || word == "::1" || word == "localhost";
+}
+
+bool HoldsTokens(std::span<const std::string_view> words, const Session& session) {
+  const CommandSpec* const spec = ResolveCommand(words).spec;
+  return session.executing || spec == nullptr || spec->placement != Placement::kHome;
 }
 
 }  // namespace
@@ -473,6 +479,10 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
                   ReplyWriter& reply) {
   ByteBuffer said;
   OnFiberAtZero(node_.env().executor(), [&] {
+    // The start needs every token, so it is not waited for with one.
+    if (member_ == nullptr && HoldsTokens(words, session)) {
+      return ReplyWriter(said, reply.resp()).Error("LOADING norn is loading the dataset in memory");
+    }
     // Clients are let in a moment before.
     while (member_ == nullptr) saved_.Wait(Now() + kTick);
     ReplyWriter writer(said, reply.resp());
