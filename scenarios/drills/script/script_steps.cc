@@ -110,7 +110,7 @@ std::optional<size_t> ScriptSteps::AwaitMoments(const ScriptStep& step) {
     return passed.count() > before && --left == 0;
   };
   if (!site_.AwaitStep(site_.Now() + kMomentsWithin, has_come)) return std::nullopt;
-  return hit;
+  return step.at_marks ? (hit + step.node) % site_.nodes() : hit;
 }
 
 // ---- processes ----

@@ -213,6 +213,7 @@ class StoryDrawer {
     if (prng_.OneIn(3)) {
       step.at_marks = marks_ && layout_.shards > 0 && !prng_.OneIn(3);
       step.moments = static_cast<size_t>(prng_.Between(1, step.at_marks ? 3 : 6));
+      if (step.at_marks) step.node = 0;
     }
     if (row.other) step.other = DrawNode();
     if (row.lasts) step.lasts = Span(Duration::Millis(1), Duration::Seconds(4));
@@ -230,7 +231,8 @@ class StoryDrawer {
   // The nodes that fail with the step's own: mostly none, else its zone, its shard, the primaries, or all.
   std::vector<size_t> DrawFellows(const ScriptStep& step) {
     const bool ends = step.act == Act::kKill || step.act == Act::kPower || step.act == Act::kTerm;
-    const uint64_t group = ends && layout_.shards > 0 ? prng_.Below(24) : 4;
+    uint64_t group = ends && layout_.shards > 0 ? prng_.Below(24) : 4;
+    if (ends && step.at_marks && prng_.OneIn(2)) group = 3;
     const auto shard = [this](size_t node) {
       return layout_.ShardOf(static_cast<NodeNumber>(node));
     };
@@ -254,9 +256,8 @@ class StoryDrawer {
         ScriptStep step = steps.emplace_back(DrawStep(Pick(kinds), at));
         for (const size_t fellow : DrawFellows(step)) {
           step.node = fellow;
-          step.moments = 0;
-          step.at_marks = false;
-          if (prng_.OneIn(2)) step.lasts = Span(Duration::Millis(1), Duration::Seconds(4));
+          if (!step.at_marks) step.moments = 0;
+          if (!prng_.OneIn(4)) step.lasts = Span(Duration::Millis(1), Duration::Seconds(4));
           steps.push_back(step);
         }
         at = at + Span(Duration::Micros(5), Duration::Seconds(1));
