@@ -148,6 +148,21 @@ TEST(Member, AReplicaThatHearsItsPrimaryClaimWhatWasGivenUpSendsNobodyAway) {
   EXPECT_EQ(room.Of(4).slots().migrating(), (OpenSlots::Others{{SlotId{20}, Node(3)}}));
 }
 
+// The grant comes by the stream, and a heartbeat that was sent before it by the bus.
+TEST(Member, AClaimThatPredatesAGrantDoesNotUndoItAtAReplica) {
+  MemberRoom room(6);
+  room.Form(3);  // 4 follows 1
+  room.Of(1).slots().ClaimAbove(0);
+  ASSERT_TRUE(room.RunUntil(8000, [&] { return room.Of(4).view().UsesTables(); }));
+  room.Run(1000);
+  room.Of(4).slots().GiveUp(Slots(0, 9), Node(2), room.now());
+  room.Run(1000);
+  room.Stop(1);
+  ASSERT_TRUE(room.RunUntil(4000, [&] { return room.CanWrite(4); }));
+  EXPECT_EQ(room.Of(4).view().OwnerOf(SlotId{3})->id, Node(2));
+  EXPECT_TRUE(room.Of(4).slots().GivenUp().contains(Node(2)));
+}
+
 TEST(Member, AnOpenSlotFollowsTheLeaderOfItsOtherEnd) {
   MemberRoom room(6);
   room.Form(3);  // 5 follows 2

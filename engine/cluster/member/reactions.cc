@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <map>
 #include <variant>
 
 #include "engine/base/plant.h"
@@ -27,6 +28,24 @@ bool EndClaimedImports(const Topology& view, OpenSlots& open) {
   return open.importing().size() != before;
 }
 
+// This shard claims slots that it had given up. A primary takes them back with a new epoch; its order may never arrive, and once elected
+// this node would answer ASK for good. A claim without a new epoch predates the grant, which stands (G2 of slot_migration.h).
+void JudgeGivenUp(const TopologyEffects& effects, Topology& view, OpenSlots& open) {
+  const bool taken_back = effects.overtaken_by != 0 || !view.UsesTables();
+  std::map<NodeId, SlotSet> still_given;
+  for (const SlotId slot : effects.gained_slots) {
+    if (taken_back) open.EndMigrating(slot);
+    const auto mark = open.migrating().find(slot);
+    if (mark != open.migrating().end()) still_given[mark->second].Set(slot);
+  }
+  for (const auto& [to, slots] : still_given) {
+    const ClusterNode* const target = view.Find(to);
+    const bool known = target != nullptr && target->is_primary();
+    view.SetOwner(slots, known ? to : NodeId());
+    if (known) view.Promise(slots);
+  }
+}
+
 }  // namespace
 
 void Reactions::JudgeState(Instant now) {
@@ -50,10 +69,7 @@ void Reactions::Apply(const TopologyEffects& effects, Instant now) {
     for (const SlotId slot : effects.lost_slots) open_slots_.EndMigrating(slot);
     ground_.Do(member_action::DropSlots{effects.lost_slots.Ranges()});
   }
-  // The primary took back what it had given up. Its order may never arrive, and once elected this node would answer ASK for good.
-  if (!effects.gained_slots.empty()) {
-    for (const SlotId slot : effects.gained_slots) open_slots_.EndMigrating(slot);
-  }
+  if (!effects.gained_slots.empty()) JudgeGivenUp(effects, *ground_.view, open_slots_);
   for (const TopologyEffects::Update& update : effects.updates) {
     speaker_.SendUpdate(update.to, update.about);
   }
