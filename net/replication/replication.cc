@@ -256,10 +256,16 @@ std::set<uint64_t> Replication::OnlineReplicas() const {
 Replication::Told Replication::TellReplicas(std::span<const std::string_view> words,
                                             Duration timeout) {
   const Instant deadline = timeout == Duration() ? Instant::Never() : Now() + timeout;
-  const Told told = TellOnline(words, timeout);
-  if (told == Told::kAllLeft && sync_.enabled()) return Told::kTooLate;
-  if (!primary_host_.empty() || Missed(told)) return told;
-  return sync_.AwaitCommitted(deadline) ? told : Told::kTooLate;
+  for (;;) {
+    const std::set<uint64_t> online = OnlineReplicas();
+    const Told told = TellOnline(words, timeout);
+    if (told == Told::kAllLeft && sync_.enabled()) return Told::kTooLate;
+    if (!primary_host_.empty() || Missed(told)) return told;
+    if (!sync_.AwaitCommitted(deadline)) return Told::kTooLate;
+    // A member that linked meanwhile may have acknowledged a full copy, which holds no orders.
+    if (!sync_.enabled() || std::ranges::includes(online, OnlineReplicas())) return told;
+    if (Now() >= deadline) return Told::kTooLate;
+  }
 }
 
 Replication::Told Replication::TellOnline(std::span<const std::string_view> words,
