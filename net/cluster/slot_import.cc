@@ -99,7 +99,9 @@ void SlotImports::OnOrder(const ClusterCall& call) {
     for (const SlotId slot : *slots) ground_.granted_at[slot] = *epoch;
     ground_.member().Do(cluster::input::GiveUp{.slots = *slots, .to = *other, .now = call.now});
   } else if (WordIs(call.words[2], "gone")) {
-    ground_.member().Do(cluster::input::LetGo{.slots = *slots});
+    // Elected a moment ago, this node has spared the keys, and the deletions may never arrive: it asks for the outcome itself.
+    const bool elected = ground_.view().self().is_primary();
+    if (!elected) ground_.member().Do(cluster::input::LetGo{.slots = *slots});
   } else {
     ground_.member().Do(
         cluster::input::TakeBack{.slots = *slots, .above_epoch = 0, .now = call.now});
