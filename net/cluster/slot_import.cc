@@ -44,6 +44,15 @@ std::optional<SlotSet> SlotsFrom(const ClusterCall& call, size_t at) {
   return slots.empty() ? std::nullopt : std::optional(slots);
 }
 
+// CLAIM tells the grant's epoch in the form of a node id, which is what 0.3.0 expects, and ignores, in that place.
+std::string EpochAsId(uint64_t epoch) { return fmt::format("{:040}", epoch); }
+
+// 0: it is a real id.
+uint64_t EpochOfId(std::string_view id) {
+  const size_t zeros = std::min(id.find_first_not_of('0'), id.size());
+  return ParseUint64(id.substr(zeros)).value_or(0);
+}
+
 }  // namespace
 
 std::shared_ptr<SlotImports::Import> SlotImports::FindImport(std::string_view name) {
@@ -62,6 +71,16 @@ void SlotImports::Tick(Duration silence) {
     due |= job->hidden && !job->machine.active() && !job->cleaning;
   }
   if (due) SpawnFiber(ground_.node.env().executor(), [this] { CleanUpAll(); });
+  OutbidGrant();
+}
+
+// G4 for a replica that ran CLAIM: the ballot that elected it may be older than the grant.
+void SlotImports::OutbidGrant() {
+  if (claimed_after_ == 0 || !ground_.MayWrite()) return;
+  const uint64_t granted_at = std::exchange(claimed_after_, 0);
+  if (ground_.view().self().config_epoch > granted_at) return;
+  ground_.member().Do(cluster::input::ClaimAbove{.epoch = granted_at});
+  ground_.member().Do(cluster::input::TellAll{.now = ground_.Now()});
 }
 
 SlotSet SlotImports::importing() const {
@@ -88,8 +107,8 @@ void SlotImports::OnSync(const ClusterCall& call) {
   call.reply.Error("ERR syntax error");
 }
 
-// Of this node's primary, about slots that it gives up, keeps after all, or gets: GRANT target epoch range ..., the others verb node
-// range ...
+// Of this node's primary, about slots that it gives up, keeps after all, or gets: GRANT target epoch range ..., CLAIM epoch
+// range ..., the others verb node range ...
 void SlotImports::OnOrder(const ClusterCall& call) {
   const bool grant = WordIs(call.words[2], "grant");
   const std::optional<SlotSet> slots = SlotsFrom(call, grant ? 5 : 4);
@@ -106,6 +125,9 @@ void SlotImports::OnOrder(const ClusterCall& call) {
   } else {
     ground_.member().Do(
         cluster::input::TakeBack{.slots = *slots, .above_epoch = 0, .now = call.now});
+    if (WordIs(call.words[2], "claim")) {
+      claimed_after_ = std::max(claimed_after_, EpochOfId(call.words[3]));
+    }
   }
   call.reply.Ok();
 }
@@ -370,8 +392,8 @@ std::string_view SlotImports::TakeOver(Import& job, uint64_t end, uint64_t epoch
   ground_.node.AwaitAnswerable();
   const SlotSet& slots = job.machine.row().slots;
   std::vector<std::string> room;
-  ground_.replication.TellReplicas(
-      SlotOrder("CLAIM", slots, ground_.member()->view().self().id.view(), room), kTellMax);
+  const std::string granted_at = EpochAsId(epoch_max - cluster::kTakeEpochRoom);
+  ground_.replication.TellReplicas(SlotOrder("CLAIM", slots, granted_at, room), kTellMax);
   if (!ground_.Leads()) return kUnclear;
   job.hidden = false;
   HideKeys();
@@ -419,6 +441,7 @@ void SlotImports::OnDrop(const ClusterCall& call) {
     }
     active.push_back(job);
   }
+  OutbidGrant();
   const std::string_view outcome = ground_.OutcomeOf(*slots, ground_.view().Find(*source), *epoch);
   if (outcome.empty()) return call.reply.Error("ERR their new owner has yet to claim them");
   if (outcome == kSlotsMixed)

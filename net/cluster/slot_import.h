@@ -58,6 +58,7 @@ class SlotImports : private ReplySink {
   std::string_view TakeOver(Import& job, uint64_t end, uint64_t epoch_max);
   void CleanUp(Import& job);
   void CleanUpAll();
+  void OutbidGrant();
   cluster::SlotSet HiddenSlots();
   std::shared_ptr<Import> FindImport(std::string_view name);
   void Report(Import& job);
@@ -75,6 +76,8 @@ class SlotImports : private ReplySink {
   ByteBuffer replies_;
   bool out_of_memory_ = false;  // a command of a migration was refused for that
   bool running_ = false;
+  uint64_t claimed_after_ =
+      0;  // the greatest epoch of a grant whose CLAIM ran here; 0: none is left
 };
 
 }  // namespace norn::net

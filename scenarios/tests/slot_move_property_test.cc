@@ -8,12 +8,6 @@
 //   V4  A counter never goes back, and a deleted key never returns.
 //   V5  After healing, all nodes name one owner, none has a mark or a migration, and only the owner's shard has the keys. The operator
 //       does no more for that than server/manual/cluster.md says.
-//
-// About 2 worlds in 1,000 break V1, by faults that are not mended:
-//   - A replica has run SETSLOT NODE, and then hears an older claim of its primary. It counts the slot as its shard's again, without
-//     the mark. Elected before it hears the target's claim, it serves the slot.
-//   - The target's replica has run CLAIM, and is elected with an epoch that the source knew at the grant. It serves the slot, and
-//     answers DROPPED (MigrationGround::OutcomeOf), so the source takes the slot back.
 
 #include <gtest/gtest.h>
 

@@ -71,6 +71,18 @@ TEST_P(SlotOrdersInTheStream, APrimaryThatIsToldThatASlotHasGoneDeletesItsKeys) 
   EXPECT_TRUE(RunUntil(kSettles, [this] { return !Has(0, "{s}") && !Has(3, "{s}"); }));
 }
 
+TEST_P(SlotOrdersInTheStream, AReplicaThatRanAClaimLeadsWithAnEpochAboveTheGrant) {
+  Spawn(MachineAt(2), [this] {
+    const std::string epoch = fmt::format("{:040}", 500);
+    const std::string_view args[] = {"CLUSTER", "SYNCSLOTS", "CLAIM", epoch, "16383-16383"};
+    const StreamCommand claim{.words = args};
+    At(2)->replication().RunAsOrder({&claim, 1});
+  });
+  RunUntil(Duration::Millis(100), [] { return false; });
+  Crash(1, sim::UnsyncedFate::kAll);
+  EXPECT_TRUE(RunUntil(kSettles, [this] { return MemberAt(2).view().self().config_epoch > 500; }));
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, SlotOrdersInTheStream, ::testing::Range<uint64_t>(1, 4));
 
 }  // namespace

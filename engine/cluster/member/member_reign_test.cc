@@ -163,6 +163,20 @@ TEST(Member, AClaimThatPredatesAGrantDoesNotUndoItAtAReplica) {
   EXPECT_TRUE(room.Of(4).slots().GivenUp().contains(Node(2)));
 }
 
+TEST(Member, AReplicaKeepsToSetSlotNodeUntilItsPrimarySaysMore) {
+  for (const bool says_more : {false, true}) {
+    MemberRoom room(6);
+    room.Form(3);  // 4 follows 1
+    room.Of(1).slots().ClaimAbove(0);
+    ASSERT_TRUE(room.RunUntil(8000, [&] { return room.Of(4).view().UsesTables(); }));
+    room.Run(1000);
+    room.Of(4).slots().SetOwner(Slots(3, 3), Node(2), room.now());
+    if (says_more) room.Of(4).slots().SetStable(SlotId{3});
+    room.Run(1000);
+    EXPECT_EQ(room.Of(4).view().OwnerOf(SlotId{3})->id, Node(says_more ? 1 : 2));
+  }
+}
+
 TEST(Member, AnOpenSlotFollowsTheLeaderOfItsOtherEnd) {
   MemberRoom room(6);
   room.Form(3);  // 5 follows 2

@@ -12,6 +12,13 @@ namespace {
 // An epoch that nobody voted for is chosen so far above the known ones: ballots may be under way with the next few numbers.
 constexpr uint64_t kBallotsUnderWay = 16;
 
+// A primary may fail to run a SETSLOT NODE that its replica has run. After a further order about the slot its claim counts again.
+void EndPromiseAtReplica(Topology& view, SlotId slot) {
+  const ClusterNode* const owner = view.OwnerOf(slot);
+  if (view.self().is_primary() || view.ClaimedWith(slot) || !owner->is_primary()) return;
+  view.SetOwner(SlotSet::OfRange({slot, slot}), owner->id);
+}
+
 }  // namespace
 
 void OwnSlots::SetOwner(const SlotSet& slots, const NodeId& owner, Instant now) {
@@ -33,6 +40,7 @@ void OwnSlots::SetOwner(const SlotSet& slots, const NodeId& owner, Instant now) 
 }
 
 void OwnSlots::SetMigrating(SlotId slot, const NodeId& to, AnswerWhen answer) {
+  EndPromiseAtReplica(*ground_.view, slot);
   open_slots_.SetMigrating(slot, to);
   ChangedOpenSlot(slot, answer);
 }
@@ -49,6 +57,7 @@ void OwnSlots::SetImporting(SlotId slot, const NodeId& from, AnswerWhen answer) 
 }
 
 void OwnSlots::SetStable(SlotId slot, AnswerWhen answer) {
+  EndPromiseAtReplica(*ground_.view, slot);
   if (open_slots_.Close(slot)) ChangedOpenSlot(slot, answer);
 }
 

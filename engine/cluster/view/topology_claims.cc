@@ -265,6 +265,12 @@ void Topology::ApplySlots(ClusterNode& claimant, ClaimEpochs epochs, const SlotS
     // Whom this node was told to hold for the owner (SETSLOT), and who does not say so himself, has no claim to compare with.
     const bool claimed = owner != nullptr && !unclaimed_by_owner_.Contains(slot);
     if (claimed && owner->config_epoch >= epochs.now) continue;
+    // T7 at a replica: its primary tells it first that the slot is given away, and claims it a moment longer.
+    if (claimant.id == self_->primary && promised_.Contains(slot) &&
+        epochs.now == epochs.claimed_before && UsesTables()) {
+      heard.Clear(slot);
+      continue;
+    }
     const auto last = last_claims_.find(slot);
     if (last != last_claims_.end() && last->second >= epochs.now &&
         (electorate().norn_rules || WasReplaced(claimant))) {
