@@ -47,10 +47,12 @@ void DamageAndRepairLog(Site& site, size_t node) {
   CHECK(site.host(node).node()->state() == sim::NodeState::kDown);
   sim::SimDisk& disk = site.host(node).disk();
   const std::string path = LastLogFile(disk);
-  const size_t bytes = path.empty() || !disk.Exists(path) ? 0 : disk.Contents(path).size();
-  if (bytes == 0) return;
-  const uint64_t offset = site.prng().Below(bytes);
-  site.Outside([&] { CHECK(disk.FlipBit(path, offset, static_cast<int>(offset % 8))); });
+  const std::string bytes = path.empty() || !disk.Exists(path) ? "" : disk.Contents(path);
+  // A repair keeps a changed word that can still be read, and says so. It cuts the log at a command that has no beginning.
+  const size_t line_end = bytes.find("\r\n*", site.prng().Below(bytes.size() + 1));
+  if (line_end == std::string::npos) return;
+  const size_t offset = line_end + 2;
+  site.Outside([&] { CHECK(disk.FlipBit(path, offset, 7)); });
   const Site::ToolRun run = site.CheckFiles(node, std::string(kLogFolder), true, kRepairWithin);
   if (run.result == FileCheck::Result::kWhole) return;
   site.Abort(CheckId::kCopiesEqual, fmt::format("unrepaired: offset {} of {} on node{}: {}", offset,

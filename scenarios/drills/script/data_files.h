@@ -16,7 +16,7 @@ using DataFiles = std::vector<std::pair<std::string, std::string>>;  // path and
 DataFiles CopyDataFiles(const sim::SimDisk& disk);
 // Replaces them all. Parks.
 void PutDataFiles(env::Env& env, const DataFiles& files);
-// Flips a bit of the log's latest commands, and runs `norn-server --repair`. Requires: the node is down.
+// Makes a command in the log's last file unreadable, and runs `norn-server --repair`. Requires: the node is down.
 void DamageAndRepairLog(Site& site, size_t node);
 
 }  // namespace norn::scenarios::drills
