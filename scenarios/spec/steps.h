@@ -84,7 +84,7 @@ struct ScriptStep {
   Duration at = {};
   // From then on the step waits until its node has logged a line or changed its nodes.conf so often.
   size_t moments = 0;
-  // "2s@3": only the moments count in which a node passes another rare branch (engine/base/cover.h); the step hits that node.
+  // "2s@3": only the moments count in which a node passes another rare branch (engine/base/cover.h); nodes count from it.
   bool at_marks = false;
   Act act = Act::kKill;
   size_t node = 0;
