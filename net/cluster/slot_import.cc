@@ -74,7 +74,7 @@ void SlotImports::Tick(Duration silence) {
   OutbidGrant();
 }
 
-// G4 for a replica that ran CLAIM: the ballot that elected it may be older than the grant.
+// The ballot that elected a replica which ran CLAIM may be older than the grant (slot_migration.h, G4).
 void SlotImports::OutbidGrant() {
   if (claimed_after_ == 0 || !ground_.MayWrite()) return;
   const uint64_t granted_at = std::exchange(claimed_after_, 0);
