@@ -257,11 +257,11 @@ TEST_F(ObserverTest, AnOrderToLeadWithoutDataEmptiesTheShard) {
   BeginAll();
   const NodeNumber replica = ReplicaOf(0);
   ASSERT_FALSE(members_[replica]->view().self().history.has_data);
-  EXPECT_FALSE(observer_->WasEmptied(now().ns));
+  EXPECT_FALSE(observer_->losses().WasEmptied(now().ns));
   observer_->MayLackWrites(replica);
-  EXPECT_TRUE(observer_->WasEmptied(now().ns));
+  EXPECT_TRUE(observer_->losses().WasEmptied(now().ns));
   const int64_t later_ns = now().ns + 3'600'000'000'000;
-  EXPECT_FALSE(observer_->WasEmptied(later_ns));
+  EXPECT_FALSE(observer_->losses().WasEmptied(later_ns));
 }
 
 // Its last claim may have an epoch that nobody heard of, above that of whoever replaces it.

@@ -531,9 +531,10 @@ class ClusterRun final : private WorldRun {
              std::any_of(operator_->emptied().begin(), operator_->emptied().end(), within);
     };
     judge.hurt = [this](std::optional<NodeNumber> node, int64_t from_ns, int64_t to_ns) {
-      return DiedUntold(node, from_ns, to_ns) || WasCutOff(to_ns) || observer_->WasEmptied(to_ns);
+      return DiedUntold(node, from_ns, to_ns) || WasCutOff(to_ns) ||
+             observer_->losses().WasEmptied(to_ns);
     };
-    judge.old_data_forced = std::bind_front(&Observer::OldDataLed, observer_.get());
+    judge.old_data_forced = std::bind_front(&LossBook::OldDataLed, &observer_->losses());
     judge.restarts_lose = !LogsAlways() && !scenario_.cluster.restarts_keep;
     judge.ended_in_order = [this](NodeNumber node, int64_t at_ns) {
       return orderly_ends_.contains({node, at_ns});
@@ -570,7 +571,7 @@ class ClusterRun final : private WorldRun {
   // when it lost its connection, or had just started.
   bool WasCutOff(int64_t to_ns) const {
     const int64_t since_ns = to_ns - kCutOffMatters.ns;
-    const bool forced = observer_->WasForced(to_ns);
+    const bool forced = observer_->losses().WasForced(to_ns);
     if (forced && DiedUntold(std::nullopt, since_ns, to_ns)) return true;
     return std::ranges::any_of(drawn_.plan, [&](const faults::PlannedFault& fault) {
       const int64_t at_ns = faults_at_.ns + fault.at.ns;

@@ -1,0 +1,47 @@
+#pragma once
+// When a node was allowed to lead without all writes of its shard: by the order of an operator, or because the node with later data
+// stayed down. The checks excuse losses by it.
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <vector>
+
+#include "scenarios/checks/seen_cluster.h"
+
+namespace norn::scenarios {
+
+class LossBook {
+ public:
+  explicit LossBook(const SeenCluster& seen) : seen_(seen) {}
+
+  // The node is told to take over without votes. Requires: it is up.
+  void MayTakeOver(NodeNumber node);
+  // The node is told to take over without waiting for its primary's last writes. Requires: it is up.
+  void MayLackWrites(NodeNumber node);
+  // The node is elected while one with later data stays down.
+  void Outlives(NodeNumber node) { outlived_ns_[node].push_back(seen_.now_ns()); }
+
+  bool NeedsVotes(NodeNumber node) const { return !unasked_.contains(node); }
+  // Tells whether an order to this node may have its effect now.
+  bool IsForced(NodeNumber node) const;
+  // Tells whether an order to any node may have had its effect at that time.
+  bool WasForced(int64_t at_ns) const;
+  // Likewise, of a node that had no copy of its shard's data: then all of it is lost.
+  bool WasEmptied(int64_t at_ns) const;
+  // Tells whether old data began to lead in that time: by such an order, or since the node with later data stayed down.
+  bool OldDataLed(int64_t from_ns, int64_t to_ns) const;
+
+ private:
+  using Times = std::map<NodeNumber, std::vector<int64_t>>;
+
+  static bool HasAny(const Times& times, int64_t from_ns, int64_t to_ns);
+
+  const SeenCluster& seen_;
+  std::set<NodeNumber> unasked_;
+  Times forced_ns_;
+  Times emptied_ns_;  // of those, at nodes without the data
+  Times outlived_ns_;
+};
+
+}  // namespace norn::scenarios
