@@ -43,14 +43,19 @@ bool LossBook::WasEmptied(int64_t at_ns) const {
   return HasAny(emptied_ns_, at_ns - kOrderNs + 1, at_ns);
 }
 
-bool LossBook::OldDataLed(int64_t from_ns, int64_t to_ns) const {
-  return HasAny(emptied_ns_, from_ns, to_ns) || HasAny(outlived_ns_, from_ns, to_ns);
+bool LossBook::MayLeadOldData(NodeNumber node, int64_t from_ns, int64_t to_ns) const {
+  return Has(emptied_ns_, node, from_ns, to_ns) || Has(outlived_ns_, node, from_ns, to_ns);
+}
+
+bool LossBook::Has(const Times& times, NodeNumber node, int64_t from_ns, int64_t to_ns) {
+  const auto within = [&](int64_t at_ns) { return from_ns <= at_ns && at_ns <= to_ns; };
+  const auto of_node = times.find(node);
+  return of_node != times.end() && std::ranges::any_of(of_node->second, within);
 }
 
 bool LossBook::HasAny(const Times& times, int64_t from_ns, int64_t to_ns) {
-  const auto within = [&](int64_t at_ns) { return from_ns <= at_ns && at_ns <= to_ns; };
   return std::ranges::any_of(
-      times, [&](const auto& of_node) { return std::ranges::any_of(of_node.second, within); });
+      times, [&](const auto& of_node) { return Has(times, of_node.first, from_ns, to_ns); });
 }
 
 }  // namespace norn::scenarios

@@ -29,12 +29,13 @@ class LossBook {
   bool WasForced(int64_t at_ns) const;
   // Likewise, of a node that had no copy of its shard's data: then all of it is lost.
   bool WasEmptied(int64_t at_ns) const;
-  // Tells whether old data began to lead in that time: by such an order, or since the node with later data stayed down.
-  bool OldDataLed(int64_t from_ns, int64_t to_ns) const;
+  // Tells whether the node was allowed in that time to lead with old data: by such an order, or since one with later data stayed down.
+  bool MayLeadOldData(NodeNumber node, int64_t from_ns, int64_t to_ns) const;
 
  private:
   using Times = std::map<NodeNumber, std::vector<int64_t>>;
 
+  static bool Has(const Times& times, NodeNumber node, int64_t from_ns, int64_t to_ns);
   static bool HasAny(const Times& times, int64_t from_ns, int64_t to_ns);
 
   const SeenCluster& seen_;

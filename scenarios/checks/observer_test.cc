@@ -260,6 +260,8 @@ TEST_F(ObserverTest, AnOrderToLeadWithoutDataEmptiesTheShard) {
   EXPECT_FALSE(observer_->losses().WasEmptied(now().ns));
   observer_->MayLackWrites(replica);
   EXPECT_TRUE(observer_->losses().WasEmptied(now().ns));
+  EXPECT_TRUE(observer_->losses().MayLeadOldData(replica, 0, now().ns));
+  EXPECT_FALSE(observer_->losses().MayLeadOldData(ReplicaOf(1), 0, now().ns));
   const int64_t later_ns = now().ns + 3'600'000'000'000;
   EXPECT_FALSE(observer_->losses().WasEmptied(later_ns));
 }

@@ -168,11 +168,8 @@ class KeyJudge {
     const KeyReign& after = line_[index];
     ++Tally(CheckId::kLossModel).examined;
     ++Tally(CheckId::kNoResurrection).examined;
-    const bool forced =
-        options_.old_data_forced && options_.old_data_forced(reigns_.all()[before.reign].begin_ns,
-                                                             reigns_.all()[after.reign].begin_ns);
     if (NodeOf(before) != NodeOf(after)) TakeBack(after);
-    if (forced) lost_.clear();
+    if (OldDataLed(before, after)) lost_.clear();
     for (const WriteId id : after.list) {
       if (id == 0 || !lost_.contains(id)) continue;
       Fail(CheckId::kNoResurrection, fmt::format("was lost, and came back: {}\n  in the {}",
@@ -193,6 +190,18 @@ class KeyJudge {
       Lose(id, before, after);
     }
     JudgeHeld(before, common, after);
+  }
+
+  // Tells whether a node began to lead this key's slot with old data, from the one reign to the other.
+  bool OldDataLed(const KeyReign& before, const KeyReign& after) const {
+    if (!options_.may_lead_old_data) return false;
+    const int64_t from_ns = reigns_.all()[before.reign].begin_ns;
+    const int64_t to_ns = reigns_.all()[after.reign].begin_ns;
+    return std::ranges::any_of(reigns_.all(), [&](const Reign& reign) {
+      return from_ns <= reign.begin_ns && reign.begin_ns <= to_ns &&
+             reign.slots.Contains(key_.slot) &&
+             options_.may_lead_old_data(reign.node, from_ns, reign.begin_ns);
+    });
   }
 
   // What a primary came back without, its replica still has, and may follow it before it took a new copy: no other way back.

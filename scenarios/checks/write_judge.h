@@ -30,8 +30,9 @@ struct JudgeOptions {
   bool restarts_lose = false;
   // Whether the node's process ended at that time because it was told to: then nothing may be lost, whatever leads next.
   std::function<bool(NodeNumber node, int64_t at_ns)> ended_in_order = nullptr;
-  // Whether a node without a copy of its primary's data began to lead in that time, by order or as the last one left: its own data is back then.
-  std::function<bool(int64_t from_ns, int64_t to_ns)> old_data_forced = nullptr;
+  // Whether that node was allowed in that time to lead with old data, by order or as the last one left. If it then leads a slot, its
+  // data of that slot is back.
+  std::function<bool(NodeNumber node, int64_t from_ns, int64_t to_ns)> may_lead_old_data = nullptr;
 };
 
 WriteFate JudgeWrites(const ClusterHistory& history, const Reigns& reigns,

@@ -234,8 +234,26 @@ TEST_F(WriteJudge, WhatWasLostStaysLost) {
   Rules(kOld, 3);
   Read(kOld, {a, b});
   EXPECT_EQ(Verdict(), "no_resurrection ");
-  options_.old_data_forced = [](int64_t, int64_t) { return true; };
+  options_.may_lead_old_data = [](NodeNumber node, int64_t, int64_t) { return node == kOld; };
   EXPECT_EQ(Verdict(), "");
+}
+
+TEST_F(WriteJudge, OldDataThatLeadsAnotherShardBringsNothingBack) {
+  constexpr NodeNumber kOfAnotherShard = 2;
+  const WriteId a = Write(kOld, 1);
+  const WriteId b = Write(kOld, 2);
+  FailsOver();
+  Read(kNew, {a});
+  cluster::SlotSet others;
+  others.Set(SlotId{8});
+  reigns_.Rules(kOfAnotherShard, 3, others, Tick());
+  options_.may_lead_old_data = [](NodeNumber node, int64_t, int64_t) {
+    return node == kOfAnotherShard;
+  };
+  Ends(kNew);
+  Rules(kOld, 4);
+  Read(kOld, {a, b});
+  EXPECT_EQ(Verdict(), "no_resurrection ");
 }
 
 TEST_F(WriteJudge, WhatARestartLostMayComeBackWithTheReplica) {

@@ -534,7 +534,7 @@ class ClusterRun final : private WorldRun {
       return DiedUntold(node, from_ns, to_ns) || WasCutOff(to_ns) ||
              observer_->losses().WasEmptied(to_ns);
     };
-    judge.old_data_forced = std::bind_front(&LossBook::OldDataLed, &observer_->losses());
+    judge.may_lead_old_data = std::bind_front(&LossBook::MayLeadOldData, &observer_->losses());
     judge.restarts_lose = !LogsAlways() && !scenario_.cluster.restarts_keep;
     judge.ended_in_order = [this](NodeNumber node, int64_t at_ns) {
       return orderly_ends_.contains({node, at_ns});
