@@ -18,7 +18,7 @@
 //   T4  a claim that is older than what is known of its sender's shard changes neither role nor slots (B28).
 //   T6  under norn rules a primary does not yield its slots to a node of its shard whose data is of an earlier reign, whatever
 //       epoch that shows: it claims them again with a greater one (an old primary may have raised its epoch unheard).
-//       Told so by a third node, it does this only while it has its lease; otherwise it waits for that node's own claim.
+//       Told so by a third node, it yields if a replica of that node has later data; else it claims with a lease, or waits without one.
 //   T7  a slot that its owner stopped claiming is on its way to another node. A claim that is older than that owner's last one was
 //       overtaken on its way, and does not bring it back to who had it before: a norn node that gets a slot by hand (ADDSLOTS,
 //       SETSLOT) takes a greater epoch with it. Valkey: whoever claims it next has it. Among nodes of both kinds, which may claim

@@ -374,9 +374,18 @@ TopologyEffects Topology::ApplyUpdate(const NodeId& owner, uint64_t config_epoch
                                       const SlotSet& slots, bool has_lease) {
   TopologyEffects effects;
   ClusterNode* const node = Mutable(owner);
-  if (node == nullptr || node == self_ || node->config_epoch >= config_epoch) return effects;
+  if (node == nullptr || node == self_ || node->config_epoch > config_epoch) return effects;
+  // T6: a node whose replica has later data than this one has replaced it. That replica may have told its epoch, but not its slots.
+  const auto shows_later_term = [&](const ClusterNode* member) {
+    return member->primary == owner && member->history.has_data &&
+           member->history.reign > self_->history.reign;
+  };
+  const bool replaced =
+      self_->owns_slots() && std::ranges::any_of(MembersOf(self_->shard), shows_later_term);
+  const uint64_t known_epoch = replaced ? node->slots_epoch : node->config_epoch;
+  if (known_epoch >= config_epoch) return effects;
   // Who is a replica as far as is known here took over since, and with later data than it is known to have.
-  if (node->is_primary() && Outranks(*node, config_epoch, slots)) {
+  if (!replaced && node->is_primary() && Outranks(*node, config_epoch, slots)) {
     // Others came to believe an old primary that had raised its epoch unheard; its own word may be long in coming.
     ObserveEpoch(config_epoch);
     // An UPDATE names no reign, so it may be about a later election. Only the lease rules that out.

@@ -285,6 +285,38 @@ TEST_F(TopologyTest, AWinnerWithoutALeaseDoesNotOutbidOnHearsay) {  // T6
   EXPECT_TRUE(winner.ApplyClaim(claim, At(2)).follow.has_value());
 }
 
+// Were it to wait, it would keep its vote for itself, and that replica could not replace a winner that stays away.
+TEST_F(TopologyTest, APrimaryYieldsOnHearsayToOneWhoseReplicaHasLaterData) {  // T6
+  Topology deposed(Node(1), Shard(1), TopologyOptions{});
+  Fill(deposed, 1, 1);
+  deposed.DescribeSelf({.norn_level = 1}, {.has_data = true, .reign = 8}, true, At(0));
+  deposed.Add(MemberNode(4, 1, 0, 1), At(0));
+  deposed.Add(MemberNode(5, 1, 4, 1), At(0));
+  const auto yields = [&](uint64_t term_of_replica) {
+    deposed.ApplyNews(*deposed.Find(Node(5)), {.has_data = true, .reign = term_of_replica}, true,
+                      At(1));
+    return deposed.ApplyUpdate(Node(4), 50, ThirdOf(1), /*has_lease=*/false).follow.has_value();
+  };
+  EXPECT_FALSE(yields(8));
+  EXPECT_TRUE(yields(50));
+  EXPECT_EQ(deposed.OwnerOf(SlotId{0})->id, Node(4));
+}
+
+TEST_F(TopologyTest, AnUpdateBringsTheSlotsOfAWinnerWhoseEpochItsReplicaHasTold) {  // T6
+  Topology deposed(Node(1), Shard(1), TopologyOptions{});
+  Fill(deposed, 1, 1);
+  deposed.DescribeSelf({.norn_level = 1}, {.has_data = true, .reign = 8}, true, At(0));
+  deposed.Add(MemberNode(4, 1, 1, 1), At(0));
+  deposed.Add(MemberNode(5, 1, 0, 1), At(0));  // the primary before this one
+  Claim claim = ReplicaClaim(5, 4, 50, 1);
+  claim.description.norn_level = 1;
+  claim.history = {.has_data = true, .reign = 50};
+  deposed.ApplyClaim(claim, At(1));
+  ASSERT_EQ(deposed.Find(Node(4))->config_epoch, 50u);
+  EXPECT_TRUE(deposed.ApplyUpdate(Node(4), 50, ThirdOf(1), /*has_lease=*/false).follow.has_value());
+  EXPECT_EQ(deposed.OwnerOf(SlotId{0})->id, Node(4));
+}
+
 TEST_F(TopologyTest, OfTwoWinnersOfOneReignTheOneWithMoreDataDoesNotYield) {  // T6
   Topology winner(Node(1), Shard(1), TopologyOptions{});
   Fill(winner, 1, 1);
