@@ -18,7 +18,7 @@ Observer::Observer(sim::World& world, std::vector<ServerHost*> hosts, std::vecto
       epochs_never_fall_(seen_, tallies),
       vote_once_(seen_, tallies),
       forgotten_stays_(seen_, tallies),
-      one_claimant_(seen_, reigns_, tallies),
+      one_claimant_(seen_, tallies),
       copied_promotions_(seen_, copies_, tallies),
       best_promotions_(seen_, data_, losses_, tallies),
       backed_promotions_(seen_, vote_once_, tallies),
@@ -53,6 +53,7 @@ void Observer::Look() {
 // A node that adopts the verdict of another logs other words.
 void Observer::Hear(NodeNumber node, std::string_view line) {
   if (line.starts_with("Starting a full synchronization")) ++full_copies_;
+  if (line.starts_with("Node configuration loaded")) availability_.Returned(node);
   copies_.Hear(node, line);
   constexpr std::string_view kMarks = "Marking node ";
   constexpr std::string_view kClears = "Clear FAIL state for node ";
@@ -71,7 +72,7 @@ void Observer::Hear(NodeNumber node, std::string_view line) {
   verdicts_told_.Declared(node, *id);
 }
 
-void Observer::Died(NodeNumber node) {
+void Observer::Died(NodeNumber node, FilesKeep files) {
   SeeSuspicions(node);  // it may have told those that began since the last look
   seen_.Died(node);
   reigns_.Ends(node, seen_.now_ns());
@@ -79,6 +80,7 @@ void Observer::Died(NodeNumber node) {
   best_promotions_.Died(node);
   verdicts_told_.Cleared(seen_[node].id);
   ties_go_to_data_.Died(node);
+  availability_.Died(node, files);
   copies_.Died(node);
   data_.Died(node);
   rivals_ = FindRivals(seen_);

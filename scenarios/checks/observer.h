@@ -41,7 +41,7 @@ class Observer {
   // A line of the node's log.
   void Hear(NodeNumber node, std::string_view line);
   // The node's process has ended.
-  void Died(NodeNumber node);
+  void Died(NodeNumber node, FilesKeep files = FilesKeep::kSome);
   // This node never comes back: its last claim, with an epoch that it may have told no other node, no longer counts.
   void GiveUp(NodeNumber node) { seen_.GiveUp(node); }
   // A takeover without votes was asked of it.
@@ -52,6 +52,9 @@ class Observer {
   void MayMeet(NodeNumber node, const cluster::NodeId& id) { forgotten_stays_.MayMeet(node, id); }
   // An operator begins to move the slot; `by_key`: key by key.
   void MoveBegins(SlotId slot, bool by_key) { reigns_.MoveBegins(slot, seen_.now_ns(), by_key); }
+  // Of a move key by key: the slot is about to be opened at both ends; it is closed everywhere.
+  void KeyMoveOpens(const KeyMove& move) { one_claimant_.MoveOpens(move); }
+  void KeyMoveCloses(SlotId slot) { one_claimant_.MoveCloses(slot); }
   // The cluster is whole: from now on it has to serve.
   void BeginService() { availability_.Begin(); }
   // Some fault is at work.

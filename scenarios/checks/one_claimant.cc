@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -9,7 +10,16 @@ namespace norn::scenarios {
 
 void OneClaimant::See(const Sighting& sighting) {
   JudgeOwners(sighting);
-  if (sighting.new_claim) JudgeClaim(sighting.node);
+  if (sighting.new_claim) JudgeClaim(sighting);
+}
+
+void OneClaimant::MoveOpens(const KeyMove& move) {
+  const Shards ends = {seen_[move.source].shard, seen_[move.target].shard};
+  if (ends.size() == 2) closed_ns_[move.slot][ends] = kNeverNs;
+}
+
+void OneClaimant::MoveCloses(SlotId slot) {
+  for (auto& [ends, closed_ns] : closed_ns_[slot]) closed_ns = std::min(closed_ns, seen_.now_ns());
 }
 
 // A replica may have slots that it had as a primary, until its successor's claim comes; never more than these (T1 of topology.h).
@@ -31,28 +41,44 @@ void OneClaimant::JudgeOwners(const Sighting& sighting) {
   }
 }
 
-void OneClaimant::JudgeClaim(NodeNumber node) {
-  const SeenNode& claimant = seen_[node];
+void OneClaimant::JudgeClaim(const Sighting& sighting) {
+  const SeenNode& claimant = seen_[sighting.node];
   ++tally_.examined;
   auto& claims = claims_[claimant.config_epoch];
-  for (const auto& [id, slots] : claims) {
-    if (id == claimant.id || !slots.Intersects(claimant.slots)) continue;
-    if (SharesOnlyByKeyMove(node, id, slots)) continue;
-    seen_.Fail(tally_, node,
+  Claim& own = claims[claimant.id];
+  const int64_t since_ns = seen_.now_ns() - sighting.view->node_timeout().ns;
+  for (const auto& [id, other] : claims) {
+    if (id == claimant.id || !other.slots.Intersects(claimant.slots)) continue;
+    // A slot that this node claimed before was judged then, and is settled unless the other still claims it too.
+    cluster::SlotSet settled = own.slots;
+    settled -= PresentClaim(id, claimant.config_epoch);
+    cluster::SlotSet shared = other.slots;
+    shared &= claimant.slots;
+    shared -= settled;
+    if (MovedSince(shared, {claimant.shard, other.shard}, since_ns)) continue;
+    seen_.Fail(tally_, sighting.node,
                fmt::format("claims slots with epoch {}, with which {} claimed them",
                            claimant.config_epoch, id.short_name()));
   }
-  claims[claimant.id] |= claimant.slots;
+  own.shard = claimant.shard;
+  own.slots |= claimant.slots;
 }
 
-// SETSLOT takes an epoch without asking, and the source may have taken the same unheard (T8 of topology.h).
-bool OneClaimant::SharesOnlyByKeyMove(NodeNumber node, const cluster::NodeId& other,
-                                      cluster::SlotSet slots) const {
-  const std::optional<NodeNumber> source = seen_.NumberOf(other);
-  if (!source || seen_[*source].shard == seen_[node].shard) return false;
-  slots &= seen_[node].slots;
+// Returns the slots that the node claims with that epoch now.
+cluster::SlotSet OneClaimant::PresentClaim(const cluster::NodeId& id, uint64_t epoch) const {
+  const std::optional<NodeNumber> node = seen_.NumberOf(id);
+  if (!node || !seen_.Rules(*node) || seen_[*node].config_epoch != epoch) return {};
+  return seen_[*node].slots;
+}
+
+// Tells whether each slot had a move between these shards open at that time or later.
+bool OneClaimant::MovedSince(const cluster::SlotSet& slots, const Shards& ends,
+                             int64_t since_ns) const {
   for (const SlotId slot : slots) {
-    if (!reigns_.WasMovedByKey(slot)) return false;
+    const auto moves = closed_ns_.find(slot);
+    if (moves == closed_ns_.end()) return false;
+    const auto move = moves->second.find(ends);
+    if (move == moves->second.end() || move->second < since_ns) return false;
   }
   return true;
 }

@@ -1,44 +1,61 @@
 #pragma once
 // The check one_claimant: no two nodes ever claim a slot with the same config epoch, and no node gives slots to a replica.
+//
+// One excuse: SETSLOT takes an epoch without asking, and the source may have taken the same unheard (T8 of topology.h). So the two
+// shards between which a slot moves key by key may share an epoch for that slot, while the move is open and for one node timeout
+// after it: within that time every node has heard from every other.
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <vector>
 
 #include "scenarios/checks/seen_cluster.h"
-#include "scenarios/history/reigns.h"
 
 namespace norn::scenarios {
 
+struct KeyMove {
+  SlotId slot;
+  NodeNumber source = 0;
+  NodeNumber target = 0;
+};
+
 class OneClaimant {
  public:
-  OneClaimant(const SeenCluster& seen, const Reigns& reigns, CheckTallies& tallies)
-      : seen_(seen),
-        reigns_(reigns),
-        tally_(At(tallies, CheckId::kOneClaimant)),
-        owners_(seen.size()) {}
+  OneClaimant(const SeenCluster& seen, CheckTallies& tallies)
+      : seen_(seen), tally_(At(tallies, CheckId::kOneClaimant)), owners_(seen.size()) {}
 
   void See(const Sighting& sighting);
+  // An operator opens the slot at these two primaries, for the first time or again.
+  void MoveOpens(const KeyMove& move);
+  // The slot is open at no primary any more.
+  void MoveCloses(SlotId slot);
 
  private:
+  using Shards = std::set<cluster::ClusterShardId>;
   // What one node saw of another at the last look.
   struct Owner {
     uint32_t slots = 0;
     uint64_t epoch = 0;
     bool was_primary = false;
   };
+  // All that a node ever claimed with one epoch.
+  struct Claim {
+    cluster::ClusterShardId shard;
+    cluster::SlotSet slots;
+  };
 
   void JudgeOwners(const Sighting& sighting);
-  void JudgeClaim(NodeNumber node);
-  bool SharesOnlyByKeyMove(NodeNumber node, const cluster::NodeId& other,
-                           cluster::SlotSet slots) const;
+  void JudgeClaim(const Sighting& sighting);
+  cluster::SlotSet PresentClaim(const cluster::NodeId& id, uint64_t epoch) const;
+  bool MovedSince(const cluster::SlotSet& slots, const Shards& ends, int64_t since_ns) const;
 
   const SeenCluster& seen_;
-  const Reigns& reigns_;
   CheckTally& tally_;
-  std::vector<std::map<cluster::NodeId, Owner>> owners_;  // by the node that sees them
-  // By epoch: the nodes that ever claimed slots with it.
-  std::map<uint64_t, std::map<cluster::NodeId, cluster::SlotSet>> claims_;
+  std::vector<std::map<cluster::NodeId, Owner>> owners_;         // by the node that sees them
+  std::map<uint64_t, std::map<cluster::NodeId, Claim>> claims_;  // by epoch
+  // When the last move of a slot between two shards was closed; kNeverNs: it is open.
+  std::map<SlotId, std::map<Shards, int64_t>> closed_ns_;
 };
 
 }  // namespace norn::scenarios

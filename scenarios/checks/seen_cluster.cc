@@ -117,7 +117,10 @@ bool SeenCluster::MayWrite(NodeNumber node) const {
 }
 
 bool SeenCluster::Reaches(NodeNumber one, NodeNumber other, Duration latency_max) const {
-  if (!Runs(one) || !Runs(other)) return false;
+  return Runs(one) && Runs(other) && Passes(one, other, latency_max);
+}
+
+bool SeenCluster::Passes(NodeNumber one, NodeNumber other, Duration latency_max) const {
   const auto passes = [&](NodeNumber from, NodeNumber to) {
     const sim::LinkOptions& link =
         world_.fabric().GetLink(hosts_[from]->node()->index(), hosts_[to]->node()->index());

@@ -78,7 +78,9 @@ class SeenCluster {
     return nodes_[node].primary_with_slots && !nodes_[node].gone;
   }
   bool MayWrite(NodeNumber node) const;
-  // Tells whether both run, and messages pass in both directions.
+  // Tells whether messages pass between the two machines in both directions.
+  bool Passes(NodeNumber one, NodeNumber other, Duration latency_max) const;
+  // Likewise, and both nodes run.
   bool Reaches(NodeNumber one, NodeNumber other, Duration latency_max) const;
   bool HasHalfOpen(NodeNumber one, NodeNumber other) const;
   // Tells whether the node has just started, and may have died before it saved or told what it came to at `since_ns`.

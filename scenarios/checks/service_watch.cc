@@ -38,6 +38,8 @@ int64_t ServiceWatch::BoundOf(SlotService::Wait wait) const {
     case SlotService::Wait::kLaterData:
       return bounds_.outage_ns + bounds_.old_data_ns;
     case SlotService::Wait::kComeback:
+    case SlotService::Wait::kUnfit:
+    case SlotService::Wait::kReplicas:
       return bounds_.outage_ns + bounds_.comeback_ns;
   }
   return bounds_.outage_ns;
@@ -63,7 +65,10 @@ void ServiceWatch::LookAt(size_t index, const SlotService& service, int64_t now_
     return;
   }
   const bool waits_anew = std::exchange(slot.wait, service.wait) != service.wait;
-  if (slot.able_since_ns < 0 || waits_anew) slot.able_since_ns = latest_wait_ns_ = now_ns;
+  if (slot.able_since_ns < 0 || waits_anew) {
+    slot.able_since_ns = now_ns;
+    if (service.wait != SlotService::Wait::kReplicas) latest_wait_ns_ = now_ns;
+  }
   // A primary that runs waits for the slots of all others, and so for the last that was hurt.
   if (service.wait == SlotService::Wait::kComeback) slot.able_since_ns = latest_wait_ns_;
   const int64_t lasted_ns = now_ns - slot.able_since_ns;

@@ -25,6 +25,8 @@ struct SlotService {
     kNothing,
     kLaterData,  // a replica: its data is of an earlier reign than the last (election.h, "Old data")
     kComeback,   // the primary itself
+    kUnfit,      // a member of the in-sync set: until the primary, which is none, has given way
+    kReplicas,   // the primary, which holds its lease: until enough replicas have caught up
   };
   Wait wait = Wait::kNothing;
   size_t node = 0;       // that one
@@ -33,7 +35,7 @@ struct SlotService {
 
 struct ServiceBounds {
   int64_t outage_ns = 0;
-  // A primary that came back waits before it takes writes.
+  // A primary that came back waits before it takes writes or gives way; a replica that came back connects and catches up.
   int64_t comeback_ns = 3'000'000'000;
   // Old data waits for a later reign's (E3 of election.h).
   int64_t old_data_ns = 10'000'000'000;

@@ -49,7 +49,6 @@ class Reigns {
   bool MovedUnhurt(SlotId slot, const Reign& before, const Reign& after) const;
   // In the first of these, or before the second, somebody began to move the slot to another shard key by key.
   bool KeyMovesBetween(SlotId slot, const Reign& before, const Reign& after) const;
-  bool WasMovedByKey(SlotId slot) const { return key_moves_.contains(slot); }
   // After from_ns and by to_ns somebody began to move the slot to another shard.
   bool MoveBeganWithin(SlotId slot, int64_t from_ns, int64_t to_ns) const {
     return BeganWithin(moves_, slot, from_ns, to_ns);

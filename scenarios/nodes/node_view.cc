@@ -57,4 +57,11 @@ bool MemberView::paused() const { return member_.election().paused(); }
 bool MemberView::needs_term() const { return member_.election().needs_term(); }
 Instant MemberView::writable_until() const { return member_.Fence().until; }
 
+const cluster::SyncSet* MemberView::SyncSetOf(const cluster::ClusterShardId& shard) const {
+  const cluster::SyncSet& set = member_.election().record().SetOf(shard);
+  return set.live() ? &set : nullptr;
+}
+int64_t MemberView::min_sync_replicas() const { return member_.options().election.sync.minimum; }
+bool MemberView::lacks_replicas() const { return member_.Fence().StopsCommits(); }
+
 }  // namespace norn::scenarios

@@ -58,6 +58,15 @@ class NodeView {
   // The latest file_version that is on disk. A view that cannot tell says that all is.
   virtual uint64_t saved_version() const { return UINT64_MAX; }
 
+  // ---- synchronous replication; a view that cannot tell says that it is off ----
+  // The latest in-sync set of that shard that the node has stored. Null: none, or it has ended.
+  virtual const cluster::SyncSet* SyncSetOf(const cluster::ClusterShardId&) const {
+    return nullptr;
+  }
+  virtual int64_t min_sync_replicas() const { return 0; }
+  // Tells whether this primary refuses writes because too few replicas answer, or a member is silent.
+  virtual bool lacks_replicas() const { return false; }
+
   // Null: not known.
   const cluster::ClusterNode* Find(const cluster::NodeId& id) const {
     const auto node = nodes().find(id);
@@ -94,6 +103,9 @@ class MemberView final : public NodeView {
   bool needs_term() const override;
   Instant writable_until() const override;
   uint64_t saved_version() const override;
+  const cluster::SyncSet* SyncSetOf(const cluster::ClusterShardId& shard) const override;
+  int64_t min_sync_replicas() const override;
+  bool lacks_replicas() const override;
 
  private:
   const cluster::Member& member_;

@@ -69,7 +69,7 @@ class NornServer : public Server {
   DataPlace data() override {
     if (!view_) return {};
     const PrimaryStream& stream = host_->replication().stream();
-    return {stream.lineage().id(), stream.offset()};
+    return {stream.lineage().id(), stream.offset(), host_->replication().sync().data_id().value()};
   }
 
  private:

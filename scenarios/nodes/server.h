@@ -30,6 +30,7 @@ inline constexpr int kServerPort = 6379;
 struct DataPlace {
   std::string_view history;  // valid until the next step
   int64_t offset = 0;
+  uint64_t id = 0;  // by which in-sync sets name this data; 0: none, or the server cannot tell
 };
 
 // One life of the node's process. Made and started in the first fiber of an incarnation; destroyed from outside of all

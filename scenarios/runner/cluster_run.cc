@@ -315,7 +315,8 @@ class ClusterRun final : private WorldRun {
   }
 
   void Kill(NodeNumber node, const sim::CrashOptions& how) {
-    observer_->Died(node);
+    const bool keeps = LogsAlways() && !hosts_[node]->MayRefuse();
+    observer_->Died(node, keeps ? FilesKeep::kAll : FilesKeep::kSome);
     deaths_.push_back({node, world_.now().ns});
     hosts_[node]->Crash(how);
   }
@@ -324,7 +325,7 @@ class ClusterRun final : private WorldRun {
     const bool keeps_all = hosts_[node]->keeps_all_at_end();
     hosts_[node]->Stop([this, node, keeps_all, done = std::move(done)](bool ended) {
       if (ended) {
-        observer_->Died(node);
+        observer_->Died(node, SavesAtEnd() ? FilesKeep::kAll : FilesKeep::kSome);
         deaths_.push_back({node, world_.now().ns});
         if (keeps_all) orderly_ends_.insert({node, world_.now().ns});
       }
@@ -616,6 +617,14 @@ class ClusterRun final : private WorldRun {
       });
     };
     return has("appendonly", "yes") && has("appendfsync", "always");
+  }
+
+  // Whether a node that ends in order has a log or save points.
+  bool SavesAtEnd() const {
+    return std::ranges::any_of(drawn_.options, [](const auto& option) {
+      return option.first == "appendonly" ? option.second == "yes"
+                                          : option.first == "save" && !option.second.empty();
+    });
   }
 
   void JudgeElections() {

@@ -86,6 +86,7 @@ const Range& Resharder::DrawKind() {
 
 void Resharder::MoveByKey() {
   while (!GoOn()) Pause(kAgainMin, kAgainMax);
+  observer_.KeyMoveCloses(move_->slot);
 }
 
 void Resharder::Begin() {
@@ -170,6 +171,7 @@ bool Resharder::GoOn() {
   const std::optional<NodeNumber> to = observer_.LeaderOf(move_->to);
   if (!from || !to || !Answers(*from) || !Answers(*to)) return false;
   if (*from == *to) return CloseEverywhere(*to);
+  observer_.KeyMoveOpens({.slot = move_->slot, .source = *from, .target = *to});
   if (!Order(*to, SetSlot("IMPORTING", *from))) return false;
   if (!Order(*from, SetSlot("MIGRATING", *to))) return false;
   if (!MoveKeys(*from, *to)) return false;
