@@ -31,6 +31,7 @@ inline constexpr int kServerPort = 6379;
 struct DataPlace {
   std::string_view history;  // valid until the next step
   int64_t offset = 0;
+  uint64_t id = 0;  // by which in-sync sets name this data; 0: none, or the server cannot tell
 };
 
 // What a node of a cluster shows to the inner rules (scenarios/checks/inner_rules.h). Valid until the next step.

@@ -309,7 +309,8 @@ class ClusterRun final : private WorldRun {
   }
 
   void Kill(NodeNumber node, const sim::CrashOptions& how) {
-    observer_->Died(node);
+    const bool keeps = LogsAlways() && !hosts_[node]->MayRefuse();
+    observer_->Died(node, keeps ? FilesKeep::kAll : FilesKeep::kSome);
     deaths_.push_back({node, world_.now().ns});
     hosts_[node]->Crash(how);
   }
@@ -318,7 +319,7 @@ class ClusterRun final : private WorldRun {
     const bool keeps_all = hosts_[node]->keeps_all_at_end();
     hosts_[node]->Stop([this, node, keeps_all, done = std::move(done)](bool ended) {
       if (ended) {
-        observer_->Died(node);
+        observer_->Died(node, SavesAtEnd() ? FilesKeep::kAll : FilesKeep::kSome);
         deaths_.push_back({node, world_.now().ns});
         if (keeps_all) orderly_ends_.insert({node, world_.now().ns});
       }
@@ -526,9 +527,10 @@ class ClusterRun final : private WorldRun {
              std::any_of(operator_->emptied().begin(), operator_->emptied().end(), within);
     };
     judge.hurt = [this](std::optional<NodeNumber> node, int64_t from_ns, int64_t to_ns) {
-      return DiedUntold(node, from_ns, to_ns) || WasCutOff(to_ns) || observer_->WasEmptied(to_ns);
+      return DiedUntold(node, from_ns, to_ns) || WasCutOff(to_ns) ||
+             observer_->losses().WasEmptied(to_ns);
     };
-    judge.old_data_forced = std::bind_front(&Observer::OldDataLed, observer_.get());
+    judge.may_lead_old_data = std::bind_front(&LossBook::MayLeadOldData, &observer_->losses());
     judge.restarts_lose = !LogsAlways() && !scenario_.cluster.restarts_keep;
     judge.ended_in_order = [this](NodeNumber node, int64_t at_ns) {
       return orderly_ends_.contains({node, at_ns});
@@ -565,7 +567,7 @@ class ClusterRun final : private WorldRun {
   // when it lost its connection, or had just started.
   bool WasCutOff(int64_t to_ns) const {
     const int64_t since_ns = to_ns - kCutOffMatters.ns;
-    const bool forced = observer_->WasForced(to_ns);
+    const bool forced = observer_->losses().WasForced(to_ns);
     if (forced && DiedUntold(std::nullopt, since_ns, to_ns)) return true;
     return std::ranges::any_of(drawn_.plan, [&](const faults::PlannedFault& fault) {
       const int64_t at_ns = faults_at_.ns + fault.at.ns;
@@ -610,6 +612,14 @@ class ClusterRun final : private WorldRun {
       });
     };
     return has("appendonly", "yes") && has("appendfsync", "always");
+  }
+
+  // Whether a node that ends in order has a log or save points.
+  bool SavesAtEnd() const {
+    return std::ranges::any_of(drawn_.options, [](const auto& option) {
+      return option.first == "appendonly" ? option.second == "yes"
+                                          : option.first == "save" && !option.second.empty();
+    });
   }
 
   void JudgeElections() {
