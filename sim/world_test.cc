@@ -274,5 +274,28 @@ TEST(WorldDeathTest, AFailedCheckTellsSeedNodeTimeAndEvents) {
       "seed 4711, virtual time 0\\.25.*in node unlucky, executor 0.*last events");
 }
 
+TEST(World, MachinesChangeAndExchangeTheirAddresses) {
+  World world({.seed = 1});
+  Node* const one = world.AddNode({.ip = "10.0.0.1"});
+  Node* const two = world.AddNode({.ip = "10.0.0.2"});
+  world.Readdress(one, "10.0.0.9");
+  world.Readdress(two, "10.0.0.9");
+  EXPECT_EQ(one->ip(), "10.0.0.2");
+  EXPECT_EQ(two->ip(), "10.0.0.9");
+  world.Start(one, [](env::Env& env) {
+    const auto listener = env.network().Listen("10.0.0.2:80", {});
+    env.executor().Park(env.clock().Now() + Duration::Millis(500));
+  });
+  world.RunFor(Duration::Millis(1));
+  std::vector<bool> reached;
+  world.Start(two, [&](env::Env& env) {
+    for (const char* const address : {"10.0.0.1:80", "10.0.0.2:80", "10.0.0.9:80"}) {
+      reached.push_back(env.network().Connect(address, Instant::Never()).ok());
+    }
+  });
+  world.RunFor(Duration::Seconds(1));
+  EXPECT_EQ(reached, (std::vector<bool>{false, true, false}));
+}
+
 }  // namespace
 }  // namespace norn::sim

@@ -18,8 +18,9 @@ namespace {
 absl::StatusOr<const abi::Engine*> Open(const std::string& path, const std::string& release) {
   std::error_code error;
   if (!std::filesystem::exists(path, error)) {
-    return absl::NotFoundError(
-        fmt::format("release {}: {} is missing; ci/releases builds it", release, path));
+    return absl::NotFoundError(fmt::format(
+        "release {}: {} is missing; ci/releases builds it, and NORN_RELEASES names another folder",
+        release, path));
   }
   // Never closed: nodes of it may live as long as the process.
   void* const object = ::dlopen(std::filesystem::absolute(path).c_str(), RTLD_NOW | RTLD_LOCAL);

@@ -13,6 +13,7 @@ namespace norn::scenarios {
 namespace {
 
 constexpr uint64_t kStepNumberMax = 999;
+constexpr Duration kStepAtMax = Duration::Seconds(600);
 constexpr Duration kStepLastsMax = Duration::Seconds(60);
 
 bool ReadStepNumber(const std::string& word, size_t* number) {
@@ -48,13 +49,23 @@ absl::StatusOr<ScriptStep> ParseStep(std::string_view line) {
   if (row == kActRows.end()) return wrong("and one of " + StepForms());
   ScriptStep step{.act = static_cast<Act>(row - kActRows.begin())};
   const size_t fixed = 3U + (row->other ? 1U : 0U) + (row->lasts ? 1U : 0U);
-  if (words.size() < fixed + row->words_min || words.size() > fixed + row->words_max ||
-      !ReadStepTime(words[0], &step) || !ReadStepNumber(words[2], &step.node) ||
-      (row->other && !ReadStepNumber(words[3], &step.other)) ||
-      (row->lasts && !ParseDuration(words[fixed - 1], &step.lasts.ns))) {
+  if (words.size() < fixed + row->words_min || words.size() > fixed + row->words_max) {
     return wrong(row->form);
   }
-  if (step.lasts > kStepLastsMax) return wrong(fmt::format("{}, for at most 60s", row->form));
+  const auto wrong_word = [&](size_t at, std::string_view what) {
+    return wrong(fmt::format("{}, and {} is no {}", row->form, words[at], what));
+  };
+  if (!ReadStepTime(words[0], &step) || step.at > kStepAtMax) {
+    return wrong_word(0, "time such as 1500ms, 2s+3 or 2s@3, up to 600s and 999 moments");
+  }
+  for (size_t at = 2; at < (row->other ? 4U : 3U); ++at) {
+    if (ReadStepNumber(words[at], at == 2 ? &step.node : &step.other)) continue;
+    return wrong_word(at, "number from 0 to 999");
+  }
+  if (row->lasts &&
+      (!ParseDuration(words[fixed - 1], &step.lasts.ns) || step.lasts > kStepLastsMax)) {
+    return wrong_word(fixed - 1, "length such as 200ms, of at most 60s");
+  }
   step.words.assign(words.begin() + static_cast<std::ptrdiff_t>(fixed), words.end());
   return step;
 }

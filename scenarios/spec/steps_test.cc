@@ -28,9 +28,28 @@ TEST(ScriptSteps, SayWhatIsExpected) {
   EXPECT_THAT(error("1s melt 0"), ::testing::HasSubstr("one of kill NODE LASTS, power"));
   for (const char* const line :
        {"1s kill 0", "soon kill 0 1s", "1s kill -1 1s", "1s kill 0 1s x"}) {
-    EXPECT_THAT(error(line), ::testing::EndsWith("expected TIME kill NODE LASTS"));
+    EXPECT_THAT(error(line), ::testing::HasSubstr("expected TIME kill NODE LASTS"));
   }
-  EXPECT_THAT(error("1s pause 0 2m"), ::testing::EndsWith("for at most 60s"));
+  EXPECT_THAT(error("1s pause 0 2m"), ::testing::HasSubstr("2m is no length"));
+  EXPECT_THAT(error("1s+x pause 0 1s"), ::testing::HasSubstr("1s+x is no time"));
+  EXPECT_THAT(error("601s pause 0 1s"), ::testing::HasSubstr("601s is no time"));
+  EXPECT_THAT(error("1s cut 0 b 1s"), ::testing::HasSubstr("b is no number"));
+}
+
+TEST(ScriptSteps, MayWaitForMoments) {
+  for (const char* const line : {"1s+3 kill 0 1s", "1s@3 kill 0 1s"}) {
+    EXPECT_EQ(ParseStep(line)->moments, 3U);
+    EXPECT_EQ(StepText(*ParseStep(line)), line);
+  }
+}
+
+TEST(ScriptKnobs, AreReadByNameWithinTheirRange) {
+  const std::vector<std::string> lines = {"feed-piece-bytes 200"};
+  EXPECT_EQ((*ParseKnobs(lines))[FindKnob("feed-piece-bytes")], 200U);
+  EXPECT_THAT(CheckDrillLine("knobs", "feed-piece-bytes 2").ToString(),
+              ::testing::HasSubstr("from 128 to"));
+  EXPECT_FALSE(CheckDrillLine("knobs", "feed-piece 200").ok());
+  EXPECT_FALSE(CheckDrillLine("watchers", "job").ok());
 }
 
 }  // namespace

@@ -65,6 +65,8 @@ struct SeedRange {
 };
 
 struct Arguments {
+  std::string Again() const { return plant.empty() ? file : file + " --plant " + plant; }
+
   std::string program;
   std::string file;
   std::string seed;
@@ -186,7 +188,7 @@ Played PlaySeed(const Scenario& scenario, const Arguments& arguments, const RunO
   const RunResult result = RunScenario(scenario, ServersOfAllReleases(), watched);
   const double wall_s = Now() - begun;
   if (!result.passed()) {
-    fmt::print(stderr, "{}", FailureText(result, arguments.program, arguments.file));
+    fmt::print(stderr, "{}", FailureText(result, arguments.program, arguments.Again()));
   }
   return {ResultLine(result, wall_s), result.hash, Totals::Of(result, wall_s)};
 }
@@ -362,7 +364,7 @@ class Crew {
     crashed.failed_check = "crash";
     crashed.message = "the process that played it ended: " + died_of;
     Print(ResultLine(crashed, 0));
-    fmt::print(stderr, "{}", FailureText(crashed, arguments_.program, arguments_.file));
+    fmt::print(stderr, "{}", FailureText(crashed, arguments_.program, arguments_.Again()));
     totals->Add(Totals::Of(crashed, 0));
     const uint64_t next = seed + workers_.size();
     return next > seeds_.last || StartFrom(index, next);

@@ -24,6 +24,12 @@ constexpr int64_t kLinkDelayShare = 10;
 
 constexpr Costs kAbsence = cost::kOutage | cost::kAway | cost::kFault;
 
+std::string StepOutcome(const Words& command, const Answer& answer) {
+  const std::string reply =
+      answer.answered() ? QuoteWord(answer.text().substr(0, 200)) : "no reply";
+  return fmt::format("node{} to {}: {}", answer.node, QuoteWord(Shown(command)), reply);
+}
+
 bool HasFlag(const ScriptStep& step, std::string_view flag) {
   return std::ranges::any_of(step.words, [flag](const auto& word) { return WordIs(word, flag); });
 }
@@ -33,7 +39,8 @@ bool HasFlag(const ScriptStep& step, std::string_view flag) {
 void ScriptSteps::Perform(ScriptStep step) {
   step.node %= site_.nodes();
   const std::optional<size_t> hit = AwaitMoments(step);
-  if (!hit) return;
+  if (!hit) return stage_.Tell("left out, as its moment did not come: " + StepText(step));
+  stage_.Tell(fmt::format("at node{}: {}", *hit, StepText(step)));
   step.node = *hit;
   std::vector<size_t> all;
   for (size_t i = 0; i < site_.nodes(); ++i) all.push_back((step.node + i) % site_.nodes());
@@ -154,6 +161,7 @@ bool ScriptSteps::Shutdown(const ScriptStep& step) {
   command.insert(command.begin(), "SHUTDOWN");
   host.ExpectEnd(true);
   const Answer answer = Caller(site_, kStopWithin).Ask(step.node, Commands{command});
+  stage_.Tell(StepOutcome(command, answer));
   const auto ended = [&host] { return host.node()->state() == sim::NodeState::kDown; };
   // Without a reply it ends, unless somebody closed the connection before it was read.
   const Instant until = site_.Now() + (answer.answered() ? Duration() : kStopWithin / 2);
@@ -190,7 +198,9 @@ void ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& whil
                        Costs more) {
   ServerHost& host = site_.host(step.node);
   const bool in_order = step.act == Act::kTerm || step.act == Act::kShutdown;
-  if ((in_order && !host.serving()) || !stopped_.insert(step.node).second) return;
+  if ((in_order && !host.serving()) || !stopped_.insert(step.node).second) {
+    return stage_.Tell(fmt::format("node{} is down already", step.node));
+  }
   Deed& deed = stage_.Begin(step.node, CostOfStop(step) | more);
   if (EndProcess(step)) {
     deed.costs |= CostOfStop(step);
@@ -223,8 +233,10 @@ void ScriptSteps::Restore(ScriptStep step) {
 void ScriptSteps::Readdress(const ScriptStep& step) {
   const size_t other = step.other % site_.nodes();
   const bool swaps = step.act == Act::kSwap;
-  if (!site_.is_cluster() || (swaps && (other == step.node || stopped_.contains(other)))) return;
-  if (stopped_.contains(step.node)) return;
+  const bool pair_runs = other != step.node && !stopped_.contains(other);
+  if (!site_.is_cluster() || stopped_.contains(step.node) || (swaps && !pair_runs)) {
+    return stage_.Tell("no address changes: that takes a cluster, and different nodes that run");
+  }
   address_changes_ += swaps ? 2 : 1;
   const bool alone = address_changes_ == (swaps ? 2U : 1U) && address_changes_ < site_.nodes();
   const Costs more = alone ? cost::kNothing : cost::kMending;
@@ -334,6 +346,7 @@ void ScriptSteps::Send(size_t node, const Words& command) {
   Deed& deed = stage_.Begin(node, costs | ((costs & cost::kOverrules) != 0 ? cost::kWarned : 0));
   NoteWholeMove(stage_, words);
   const Answer answer = caller.Ask(node, Commands{words});
+  stage_.Tell(StepOutcome(words, answer));
   if (!answer.sent || !answer.error().empty()) deed.costs = cost::kNothing;
   if (answer.ok() && answer.text().find("may lack") == std::string::npos) {
     deed.costs &= ~cost::kWarned;
@@ -361,12 +374,15 @@ void ScriptSteps::Set(const std::vector<size_t>& nodes, const ScriptStep& step) 
   for (const size_t node : nodes) {
     Caller caller(site_, kOrderTimeout);
     const Answer got = caller.Ask(node, Commands{{"CONFIG", "GET", name}});
-    if (!got.ok() || got.replies[0].elements.size() != 2) continue;
+    if (!got.ok() || got.replies[0].elements.size() != 2) {
+      stage_.Tell(fmt::format("node{} does not show the option {}", node, name));
+      continue;
+    }
     const auto [entry, fresh] = changed_.try_emplace({node, name});
     if (!fresh) continue;
     entry->second = {got.replies[0].elements[1].text, &stage_.Begin(node, CostOfOption(name))};
     done.push_back(entry->first);
-    caller.Ask(node, Commands{set});
+    stage_.Tell(StepOutcome(set, caller.Ask(node, Commands{set})));
   }
   site_.Sleep(step.lasts);
   for (const NodeOption& option : done) Undo(option);

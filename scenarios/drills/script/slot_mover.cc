@@ -102,10 +102,11 @@ class SlotMover {
 }  // namespace
 
 void BeginMove(Stage& stage, size_t tag, size_t to, Duration pause) {
-  if (!stage.site.is_cluster()) return;
   const SlotMover mover(stage, tag);
   const std::optional<size_t> target = mover.PrimaryOf(to);
-  if (!target || !mover.Owner() || mover.Owner() == target) return;
+  if (!target || !mover.Owner() || mover.Owner() == target) {
+    return stage.Tell("no slot moves: that takes one owner, and another primary with slots");
+  }
   if (!stage.open_moves.try_emplace(tag, *target).second) return;
   ContinueMove(stage, tag, pause);
 }

@@ -27,6 +27,8 @@ struct Stage {
 
   // Notes an action that begins now.
   Deed& Begin(size_t node, Costs costs);
+  // A line for `norn-sim run --log`.
+  void Tell(const std::string& line) const { site.env().Log(env::LogLevel::kNotice, line); }
   bool Happened(Costs costs) const;
   // At that node, at some moment since then.
   bool HappenedAt(size_t node, Costs costs, Instant since) const;

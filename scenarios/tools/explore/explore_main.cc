@@ -33,8 +33,8 @@ class Explorer {
   Explorer(const ExploreCommand& command, std::vector<KnownFinding> known)
       : command_(command), known_(std::move(known)) {}
 
-  // Returns false if a process or a file could not be made.
-  bool Explore() {
+  // Returns what could not be done, or "".
+  std::string Explore() {
     const uint64_t jobs =
         command_.jobs != 0 ? command_.jobs : std::max(1U, std::thread::hardware_concurrency());
     // Outcomes are taken in the order of their seeds, so the output does not depend on the jobs.
@@ -43,13 +43,13 @@ class Explorer {
       auto running = static_cast<uint64_t>(std::ranges::count_if(workers, &Worker::running));
       for (; running < jobs && IsWanted(next); ++running, ++next) {
         workers.push_back({.seed = next});
-        if (!workers.back().process.Start(WorkerWords(next), {})) return false;
+        if (!workers.back().process.Start(WorkerWords(next), {})) return "start a worker process";
       }
-      if (workers.empty()) return true;
+      if (workers.empty()) return "";
       ReadSome(workers);
       for (; !workers.empty() && !workers.front().running(); workers.pop_front()) {
-        if (!Take(workers.front().seed, workers.front().outcome)) return false;
-        if (command_.first_failure && !passed()) return true;
+        if (!Take(workers.front().seed, workers.front().outcome)) return "write to " + command_.out;
+        if (command_.first_failure && !passed()) return "";
       }
       TellProgress();
     }
@@ -194,15 +194,17 @@ CLI::App* ExploreCommand::AddTo(CLI::App& app, std::string& seeds) {
       "explore", "draw whole stories and play them; a failure is minimised and written as a file");
   const std::map<std::string, double> units = {{"s", 1}, {"m", 60}, {"h", 3600}};
   verb->add_option("--for", for_s, "end after this time: 90s, 2h (default: 10m, or the seeds)")
-      ->transform(CLI::AsNumberWithUnit(units));
+      ->transform(CLI::AsNumberWithUnit(units))
+      ->check(CLI::PositiveNumber);
   verb->add_option("--seeds", seeds, "play seeds FIRST..LAST (default: from 1 on)");
   verb->add_option("--jobs", jobs, "worker processes (default: one for each core)")
       ->check(CLI::Range(uint64_t{1}, uint64_t{1024}));
   verb->add_option("--out", out, "the folder for stories that fail (default: explored)");
   verb->add_option("--known", known,
-                   "the folder of failures that are only counted (default: scenarios/known)");
-  verb->add_option("--minimise", minimise_runs,
-                   "runs to spend on a failure (default 150; 0: none)");
+                   "the folder of failures that are only counted (default: scenarios/known)")
+      ->check(CLI::ExistingDirectory);
+  verb->add_option("--minimise", minimise_runs, "runs to spend on a failure (default 150; 0: none)")
+      ->check(CLI::Range(uint64_t{0}, uint64_t{1'000'000}));
   verb->add_option("--release", release,
                    "the engine of the nodes, as 0.3.0 (ci/releases); with several, as \"0.3.0 "
                    "this\", each start takes one");
@@ -234,8 +236,8 @@ int ExploreCommand::Run(const Load& load) const {
   }
   std::ranges::sort(findings, {}, &KnownFinding::name);
   Explorer explorer(*this, std::move(findings));
-  if (!explorer.Explore()) {
-    return RefuseToExplore(fmt::format("cannot start a worker process, or write to {}", out));
+  if (const std::string failed = explorer.Explore(); !failed.empty()) {
+    return RefuseToExplore("cannot " + failed);
   }
   explorer.Summarise();
   return explorer.passed() ? 0 : 1;

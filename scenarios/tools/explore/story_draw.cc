@@ -59,7 +59,7 @@ class StoryDrawer {
   }
 
   Scenario Draw(std::string_view release) {
-    marks_ = release.empty();
+    own_engine_ = release.empty();
     DrawLayout();
     DrawOptions();
     DrawKnobs();
@@ -211,7 +211,7 @@ class StoryDrawer {
     const ActRow& row = kActRows[static_cast<size_t>(kind.act)];
     ScriptStep step{.at = at, .act = kind.act, .node = DrawNode()};
     if (prng_.OneIn(3)) {
-      step.at_marks = marks_ && layout_.shards > 0 && !prng_.OneIn(3);
+      step.at_marks = own_engine_ && layout_.shards > 0 && !prng_.OneIn(3);
       step.moments = static_cast<size_t>(prng_.Between(1, step.at_marks ? 3 : 6));
       if (step.at_marks) step.node = 0;
     }
@@ -273,7 +273,7 @@ class StoryDrawer {
   size_t nodes_ = 1;
   bool promised_ = false;
   bool tls_ = false;
-  bool marks_ = false;                       // a loaded engine does not show its marks
+  bool own_engine_ = false;  // a loaded one shows no marks, and gets no certificates
   std::vector<const config::Row*> options_;  // that may be drawn
 };
 
