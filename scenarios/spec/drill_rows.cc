@@ -48,7 +48,7 @@ std::string DrillContradiction(const Scenario& scenario) {
   if (row->name != "script" && (!drill.steps.empty() || !drill.watchers.empty() || drill.witness)) {
     return "drill: steps, watchers and witness are for the drill script";
   }
-  if (row->name == "script" && scenario.checks.empty()) {
+  if (row->name == "script" && scenario.checks.empty() && !scenario.judges_all) {
     return "checks: is missing, so nothing would judge the script; \"all\" takes every check";
   }
   for (const FaultRow& fault : kFaultRows) {
