@@ -88,7 +88,7 @@ endif()
 set(NORN_ALONE engine/structs/score_tree.cc engine/cluster/vote/fitting_voters.cc scenarios/tools/serve/served_cluster.cc
     scenarios/tools/explain/log_lines.cc scenarios/tools/explain/check/run_logs.cc
     scenarios/checks/actions.cc scenarios/history/ledger.cc scenarios/history/model_commands.cc
-    scenarios/history/timeline.cc engine/cluster/names/slot_set_property_test.cc faults/injector_test.cc
+    scenarios/history/timeline.cc engine/base/slot_set_property_test.cc faults/injector_test.cc
     scenarios/tools/explain/clocks_test.cc engine/cluster/member/member_old_peers_test.cc
     engine/cluster/view/slot_orders_test.cc engine/cluster/view/topology_test.cc engine/families/geo/geo_model_test.cc
     engine/cluster/view/topology_property_test.cc engine/cluster/bus/norn_words_test.cc)

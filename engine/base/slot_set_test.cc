@@ -1,8 +1,8 @@
-#include "engine/cluster/names/slot_set.h"
+#include "engine/base/slot_set.h"
 
 #include <gtest/gtest.h>
 
-namespace norn::cluster {
+namespace norn {
 namespace {
 
 TEST(SlotSet, TheWholeRingIsOneRange) {
@@ -32,4 +32,4 @@ TEST(SlotSet, TheLastSlotIsAMemberLikeOthers) {
 }
 
 }  // namespace
-}  // namespace norn::cluster
+}  // namespace norn

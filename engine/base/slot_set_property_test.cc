@@ -8,9 +8,9 @@
 #include <set>
 #include <vector>
 
-#include "engine/cluster/names/slot_set.h"
+#include "engine/base/slot_set.h"
 
-namespace norn::cluster {
+namespace norn {
 namespace {
 
 using Model = std::set<uint16_t>;
@@ -102,4 +102,4 @@ RC_GTEST_PROP(SlotSetProperty, CombinesAsSetsDo, ()) {
 }
 
 }  // namespace
-}  // namespace norn::cluster
+}  // namespace norn
