@@ -12,6 +12,8 @@
 #include <cstring>
 #include <optional>
 #include <span>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "engine/base/check.h"
@@ -46,6 +48,15 @@ class SlotSet {
   }
   void ToWire(std::span<char, kWireBytes> bytes) const {
     std::memcpy(bytes.data(), words_.data(), kWireBytes);
+  }
+  // The wire form, but no bytes for the empty set. FromBytes returns nullopt for any other length.
+  std::string ToBytes() const {
+    return {reinterpret_cast<const char*>(words_.data()), empty() ? 0 : kWireBytes};
+  }
+  static std::optional<SlotSet> FromBytes(std::string_view bytes) {
+    if (bytes.empty()) return SlotSet();
+    if (bytes.size() != kWireBytes) return std::nullopt;
+    return FromWire(std::span<const char, kWireBytes>(bytes.data(), kWireBytes));
   }
 
   // Requires, here and below: slots below kSlotCount.
@@ -114,6 +125,15 @@ class SlotSet {
     for (size_t i = 0; i < kWords; ++i) words_[i] &= ~other.words_[i];
     Recount();
     return *this;
+  }
+  friend SlotSet operator|(SlotSet a, const SlotSet& b) { return a |= b; }
+  friend SlotSet operator&(SlotSet a, const SlotSet& b) { return a &= b; }
+  friend SlotSet operator-(SlotSet a, const SlotSet& b) { return a -= b; }
+  bool IsSubsetOf(const SlotSet& other) const {
+    for (size_t i = 0; i < kWords; ++i) {
+      if ((words_[i] & ~other.words_[i]) != 0) return false;
+    }
+    return true;
   }
   bool Intersects(const SlotSet& other) const {
     for (size_t i = 0; i < kWords; ++i) {

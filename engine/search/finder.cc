@@ -24,7 +24,7 @@ class Finder {
         selection_(selection),
         scratch_(scratch),
         pace_(pace),
-        listed_(scope != nullptr && scope->listed.any() ? &scope->listed : nullptr),
+        listed_(scope != nullptr && !scope->listed.empty() ? &scope->listed : nullptr),
         // Listing the keys of a ranking takes a second walk, which must see the same index.
         stretch_(listed_ != nullptr && !selection.query.terms.empty() ? nullptr : stretch),
         measured_(Bind(measured)),
@@ -260,7 +260,7 @@ class Finder {
   }
 
   void List(DocId doc) {
-    if (listed_ != nullptr && (*listed_)[KeySlot(index_.doc(doc).key).value]) {
+    if (listed_ != nullptr && listed_->Contains(KeySlot(index_.doc(doc).key))) {
       page_.listed.push_back(index_.doc(doc).key);
     }
   }
@@ -311,8 +311,8 @@ class Finder {
   const Selection& selection_;
   WalkScratch& scratch_;
   Pace& pace_;
-  const Slots* const listed_;  // null: none
-  Stretch* const stretch_;     // null: all documents
+  const SlotSet* const listed_;  // null: none
+  Stretch* const stretch_;       // null: all documents
   std::set<DocId> changed_;
   const TrueDistances measured_;
   Matcher matcher_;

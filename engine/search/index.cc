@@ -56,12 +56,16 @@ void Index::CountInSlot(std::string_view key, int change) {
   const uint16_t slot = KeySlot(key).value;
   uint32_t& count = slots_->documents[slot];
   count += static_cast<uint32_t>(change);
-  slots_->occupied[slot] = count > 0;
-  if (count == 0) slots_->documents.erase(slot);
+  if (count > 0) {
+    slots_->occupied.Set(SlotId{slot});
+  } else {
+    slots_->occupied.Clear(SlotId{slot});
+    slots_->documents.erase(slot);
+  }
 }
 
 bool Index::Exceeds(const Scope& scope) const {
-  return slots_ == nullptr || !scope.excluded.empty() || (slots_->occupied & ~scope.slots).any();
+  return slots_ == nullptr || !scope.excluded.empty() || !slots_->occupied.IsSubsetOf(scope.slots);
 }
 
 void Index::Extend(const Definition& definition) {

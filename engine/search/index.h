@@ -111,7 +111,7 @@ class Index {
 
   struct SlotCounts {
     absl::flat_hash_map<uint16_t, uint32_t> documents;
-    Slots occupied;
+    SlotSet occupied;
   };
 
   void CountInSlot(std::string_view key, int change);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cmath>
-#include <cstring>
 #include <utility>
 
 #include "engine/search/codec.h"
@@ -13,22 +12,10 @@ namespace {
 constexpr uint64_t kPartFormat = 1;
 constexpr size_t kStepsPerRow = 16;
 
-static_assert(sizeof(Slots) == kSlotCount / 8);
-
-// An empty set, which most are, takes one byte.
-void PutSlots(Encoder& out, const Slots& slots) {
-  out.Text({reinterpret_cast<const char*>(&slots), slots.none() ? 0 : sizeof(slots)});
-}
-
-Slots TakeSlots(Decoder& in) {
-  Slots slots;
-  const std::string_view bytes = in.Text();
-  if (bytes.size() == sizeof(slots)) {
-    std::memcpy(static_cast<void*>(&slots), bytes.data(), sizeof(slots));
-  } else if (!bytes.empty()) {
-    in.Fail();
-  }
-  return slots;
+SlotSet TakeSlots(Decoder& in) {
+  const std::optional<SlotSet> slots = SlotSet::FromBytes(in.Text());
+  if (!slots) in.Fail();
+  return slots.value_or(SlotSet());
 }
 
 // Appends the rows of one payload, of which only the distance of KNN is kept.
@@ -71,8 +58,8 @@ std::string PartRequest::Encode() const {
   out.Text(index);
   out.Uint(stamp);
   out.Uint(static_cast<uint64_t>(timeout_ms));
-  PutSlots(out, slots);
-  PutSlots(out, invited);
+  out.Text(slots.ToBytes());
+  out.Text(invited.ToBytes());
   out.Texts(excluded);
   out.Uint(wants_statistics ? 1 : 0);
   out.Text(statistics);
@@ -101,7 +88,7 @@ std::string PartAnswer::Encode() const {
   Encoder out;
   out.Text(ledger);
   out.Text(error);
-  PutSlots(out, finished);
+  out.Text(finished.ToBytes());
   out.Texts(counted);
   out.Uint(targets.size());
   for (const auto& [slot, node] : targets) {

@@ -35,8 +35,8 @@ struct PartRequest {
   std::string index = {};  // as the client named it
   uint64_t stamp = 0;      // StampOf the index; of kDefinitions: the digest of the ledger
   int64_t timeout_ms = 0;  // 0: none
-  Slots slots = {};
-  Slots invited = {};  // of those: their owner sends keys to this node, as with ASKING
+  SlotSet slots = {};
+  SlotSet invited = {};  // of those: their owner sends keys to this node, as with ASKING
   std::vector<std::string> excluded = {};
   // A query that scores words takes two rounds. The first asks for the statistics of each node, and the second brings their sum.
   bool wants_statistics = false;
@@ -51,7 +51,7 @@ struct PartAnswer {
   std::string ledger = {};  // the node has another stamp
   std::string error = {};   // the command fails
 
-  Slots finished = {};  // the payload has all documents of these
+  SlotSet finished = {};  // the payload has all documents of these
   // Of other slots it has a part: the documents with these keys. If a slot is open, the rest is at its target.
   std::vector<std::string> counted = {};
   std::map<uint16_t, std::string> targets = {};

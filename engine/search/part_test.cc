@@ -57,7 +57,7 @@ TEST(Ledger, HasAFixedFormat) {
 
 TEST(Part, NoPrefixOfAMessageIsAccepted) {
   PartAnswer answer{.counted = {"key"}, .targets = {{7, "node"}}, .payload = "rows"};
-  answer.finished.set(16383);
+  answer.finished.Set(SlotId{16383});
   const std::string bytes = answer.Encode();
   EXPECT_EQ(PartAnswer::Decode(bytes)->Encode(), bytes);
   for (size_t size = 0; size < bytes.size(); ++size) {

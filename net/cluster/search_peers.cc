@@ -3,8 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
-#include <bit>
 #include <optional>
 #include <utility>
 
@@ -26,12 +24,6 @@ constexpr Duration kPeerIdleMax = Duration::Seconds(10);
 constexpr Duration kPeerHealthPeriod = Duration::Millis(100);
 // An idle connection does not keep the buffer of a longer reply.
 constexpr size_t kPeerKeptBytesMax = 16 * 1024;
-
-search::Slots BitsOf(const cluster::SlotSet& slots) {
-  std::array<char, cluster::SlotSet::kWireBytes> bytes{};
-  slots.ToWire(bytes);
-  return std::bit_cast<search::Slots>(bytes);
-}
 
 // Returns the slots by owner.
 std::map<cluster::RouteIndex, cluster::SlotSet> SlotsByRoute(const cluster::SlotRoutes& routes) {
@@ -223,11 +215,11 @@ ExecutorState& SearchPeers::state() {
   return node_.state(static_cast<uint32_t>(node_.env().executor().Current()));
 }
 
-std::map<std::string, search::Slots> SearchPeers::Owners() {
+std::map<std::string, SlotSet> SearchPeers::Owners() {
   const cluster::SlotRoutes& routes = state().routes;
-  std::map<std::string, search::Slots> owners;
+  std::map<std::string, SlotSet> owners;
   for (const auto& [route, slots] : SlotsByRoute(routes)) {
-    owners[routes.nodes[route].id.str()] = BitsOf(slots);
+    owners[routes.nodes[route].id.str()] = slots;
   }
   return owners;
 }
@@ -246,11 +238,11 @@ SearchLinks::Holding SearchPeers::Held(Use use) {
     holding.migrating[slot.value] = routes.nodes[target].id.str();
   }
   for (const auto& [slot, source] : routes.importing) {
-    holding.importing[slot.value] = !routes.held.Contains(slot);
+    if (!routes.held.Contains(slot)) holding.importing.Set(slot);
     if (routes.ShardServes(slot)) owned.Set(slot);
   }
   owned -= routes.held;
-  holding.owned = BitsOf(owned);
+  holding.owned = owned;
   return holding;
 }
 
@@ -260,11 +252,11 @@ bool SearchPeers::Keeps(SlotId slot) {
          !routes.held.Contains(slot);
 }
 
-search::Slots SearchPeers::OfOwnShard() {
+SlotSet SearchPeers::OfOwnShard() {
   const cluster::SlotRoutes& routes = state().routes;
   cluster::SlotSet slots = SlotsByRoute(routes)[routes.is_primary ? routes.self : routes.primary];
   for (const auto& [slot, source] : routes.importing) slots.Set(slot);
-  return BitsOf(slots);
+  return slots;
 }
 
 SearchLinks::Members SearchPeers::ListMembers() {

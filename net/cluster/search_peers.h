@@ -25,10 +25,10 @@ class SearchPeers final : public SearchLinks {
   SearchPeers(Node& node, Cluster& cluster, TlsEndpoint& tls);
   ~SearchPeers();
 
-  std::map<std::string, search::Slots> Owners() override;
+  std::map<std::string, SlotSet> Owners() override;
   Holding Held(Use use) override;
   bool Keeps(SlotId slot) override;
-  search::Slots OfOwnShard() override;
+  SlotSet OfOwnShard() override;
   Members ListMembers() override;
   std::vector<absl::StatusOr<std::string>> Send(std::vector<Call> calls, Instant deadline) override;
 

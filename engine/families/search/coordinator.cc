@@ -19,12 +19,6 @@ constexpr Duration kSlotPatience = Duration::Seconds(2);
 constexpr Duration kFirstPause = Duration::Millis(1);
 constexpr Duration kPauseMax = Duration::Millis(50);
 
-size_t FirstSlotOf(const Slots& slots) {
-  size_t slot = 0;
-  while (slot < slots.size() && !slots[slot]) ++slot;
-  return slot;
-}
-
 }  // namespace
 
 absl::StatusOr<Catalog> CatalogOf(const Ledger& ledger, const Catalog& before) {
@@ -79,7 +73,7 @@ Coordinator::Statuses Coordinator::Push(const std::vector<std::string>& nodes) {
 }
 
 absl::Status Coordinator::NeedMajority(const Statuses& statuses) {
-  const std::map<std::string, Slots> owners = links_.Owners();
+  const std::map<std::string, SlotSet> owners = links_.Owners();
   if (owners.empty()) return absl::UnavailableError("no node owns slots");
   size_t answered = 0;
   std::string reason = "the shards have changed";
@@ -131,20 +125,20 @@ class Coordinator::Gathering {
  public:
   Gathering(Coordinator& coordinator, const Question& question)
       : coordinator_(coordinator), question_(question), stamp_(StampOf(question.entry)) {
-    pending_.set();
+    pending_ = SlotSet::All();
   }
 
   absl::StatusOr<Gathered> Run() {
     Instant progressed_at = Now();
     Duration pause = kFirstPause;
-    for (bool first = true; pending_.any(); first = false) {
+    for (bool first = true; !pending_.empty(); first = false) {
       const size_t pending_before = pending_.count();
       const bool follows_keys = !targets_.empty();
       if (!first) coordinator_.control_.Count(SearchEvent::kRepeatedPart);
       if (absl::Status status = AskOnce(); !status.ok()) return status;
       if (pending_.count() < pending_before) progressed_at = Now();
       if (Now() >= question_.deadline || Now() >= progressed_at + kSlotPatience) break;
-      if (pending_.none() || (!follows_keys && !targets_.empty())) continue;
+      if (pending_.empty() || (!follows_keys && !targets_.empty())) continue;
       const Instant until = std::min(Now() + pause, question_.deadline);
       while (Now() < until) coordinator_.env_.executor().Park(until);
       pause = std::min(pause + pause, kPauseMax);
@@ -154,7 +148,7 @@ class Coordinator::Gathering {
 
  private:
   struct Part {
-    Slots asked;
+    SlotSet asked;
     std::string node;
     std::string payload;
   };
@@ -164,17 +158,18 @@ class Coordinator::Gathering {
   // Returns what to ask of each node.
   std::map<std::string, PartRequest> Plan() {
     std::map<std::string, PartRequest> requests;
-    Slots left = pending_;
+    SlotSet left = pending_;
     for (const auto& [slot, node] : std::exchange(targets_, {})) {
       PartRequest& request = requests[node];
-      request.slots[slot] = request.invited[slot] = true;
-      left[slot] = false;
+      request.slots.Set(SlotId{slot});
+      request.invited.Set(SlotId{slot});
+      left.Clear(SlotId{slot});
     }
     for (const auto& [node, slots] : coordinator_.links_.Owners()) {
-      if ((slots & left).any()) requests[node].slots |= slots & left;
-      left &= ~slots;
+      if (slots.Intersects(left)) requests[node].slots |= slots & left;
+      left -= slots;
     }
-    if (left.any()) Fail(left, "some slots have no owner");
+    if (!left.empty()) Fail(left, "some slots have no owner");
     for (auto& [node, request] : requests) {
       request.kind = question_.kind;
       request.db = question_.entry.db.value;
@@ -188,7 +183,7 @@ class Coordinator::Gathering {
               ? 0
               : std::max<int64_t>((question_.deadline - Now()).millis() * 9 / 10, 1);
       for (const std::string& key : counted_) {
-        if (request.slots[KeySlot(key).value]) request.excluded.push_back(key);
+        if (request.slots.Contains(KeySlot(key))) request.excluded.push_back(key);
       }
     }
     return requests;
@@ -221,23 +216,24 @@ class Coordinator::Gathering {
   }
 
   // A query that may be partial does not wait for a node to come back.
-  void Fail(const Slots& slots, std::string_view reason) {
+  void Fail(const SlotSet& slots, std::string_view reason) {
     coordinator_.control_.Count(SearchEvent::kShardFailure);
     reason_ = reason;
-    if (NORN_PLANTED("search-unanswered")) pending_ &= ~slots;
+    if (NORN_PLANTED("search-unanswered")) pending_ -= slots;
     if (!question_.may_be_partial) return;
     missing_ |= slots;
-    pending_ &= ~slots;
+    pending_ -= slots;
   }
 
   absl::Status Take(const std::string& node, const PartRequest& request, PartAnswer answer) {
     if (!answer.error.empty()) return absl::InvalidArgumentError(answer.error);
     if (!answer.ledger.empty()) return Reconcile(node, request, answer.ledger);  // C2
-    pending_ &= ~(answer.finished & request.slots);                              // C1
+    pending_ -= answer.finished & request.slots;                                 // C1
     counted_.insert(answer.counted.begin(), answer.counted.end());
     for (const auto& [slot, target] : answer.targets) {
-      if (NORN_PLANTED("search-lost")) pending_[slot] = false;
-      if (request.slots[slot] && pending_[slot]) targets_[slot] = target;
+      if (NORN_PLANTED("search-lost")) pending_.Clear(SlotId{slot});
+      if (request.slots.Contains(SlotId{slot}) && pending_.Contains(SlotId{slot}))
+        targets_[slot] = target;
     }
     timed_out_ |= answer.timed_out;
     if (!answer.payload.empty()) parts_.push_back({request.slots, node, std::move(answer.payload)});
@@ -263,13 +259,13 @@ class Coordinator::Gathering {
     missing_ |= pending_;
     Gathered gathered;
     gathered.timed_out = timed_out_;
-    if (missing_.any()) {
+    if (!missing_.empty()) {
       gathered.warning =
           fmt::format("No answer for {} of {} slots: {}", missing_.count(), kSlotCount, reason_);
       if (!question_.may_be_partial) return absl::UnavailableError(gathered.warning);
     }
     std::vector<std::pair<size_t, size_t>> order;
-    for (const Part& part : parts_) order.emplace_back(FirstSlotOf(part.asked), order.size());
+    for (const Part& part : parts_) order.emplace_back((*part.asked.begin()).value, order.size());
     std::sort(order.begin(), order.end());
     for (const auto& [slot, at] : order) {
       gathered.nodes.push_back(std::move(parts_[at].node));
@@ -281,8 +277,8 @@ class Coordinator::Gathering {
   Coordinator& coordinator_;
   const Question& question_;
   const uint64_t stamp_;
-  Slots pending_;
-  Slots missing_;
+  SlotSet pending_;
+  SlotSet missing_;
   std::map<uint16_t, std::string> targets_;  // of pending slots whose source has answered
   std::set<std::string> counted_;
   std::vector<Part> parts_;

@@ -169,7 +169,7 @@ void UseIndex(CommandContext& c, Freshness freshness, KeyRight right,
   }
 }
 
-void DeleteDocuments(CommandContext& c, const CatalogEntry& entry, const Slots* slots) {
+void DeleteDocuments(CommandContext& c, const CatalogEntry& entry, const SlotSet* slots) {
   const Definition& definition = *entry.definition;
   for (uint32_t shard = 0; shard < c.keys.shard_count(); ++shard) {
     Db* const db = c.keys.shard(shard).FindDb(entry.db);
@@ -177,7 +177,7 @@ void DeleteDocuments(CommandContext& c, const CatalogEntry& entry, const Slots* 
     std::vector<std::string> names;
     db->ForEach([&](const Entry& key) {
       if (!definition.Covers(key.key())) return;
-      if (slots != nullptr && !(*slots)[KeySlot(key.key()).value]) return;
+      if (slots != nullptr && !slots->Contains(KeySlot(key.key()))) return;
       const KeyReader reader(definition, key, c.moment.expired_up_to_ms());
       if (reader.IsMember() && reader.Read().ok()) names.emplace_back(key.key());
     });

@@ -71,7 +71,7 @@ absl::Status NotInTransaction();
 
 // Deletes the keys that are in the index, or will be when its backfill is over; with `slots` only those there. Replicas and the log are
 // told each key. Requires every token.
-void DeleteDocuments(CommandContext& c, const CatalogEntry& entry, const Slots* slots);
+void DeleteDocuments(CommandContext& c, const CatalogEntry& entry, const SlotSet* slots);
 
 // Queries and expressions are parsed and run recursively, and a connection's stack has room for a few levels only.
 // Both run their function on a larger stack.

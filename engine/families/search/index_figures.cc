@@ -71,7 +71,7 @@ absl::StatusOr<IndexFigures> ReadFigures(CommandContext& c, const OpenIndex& ind
         });
         const Scope* const counted = scope();
         Page all{view.index.size()};
-        if (counted != nullptr && (counted->listed.any() || view.index.Exceeds(*counted))) {
+        if (counted != nullptr && (!counted->listed.empty() || view.index.Exceeds(*counted))) {
           all = FindPage(view.index, {}, INT64_MIN, view.scratch, pace, counted);
         }
         if (listed != nullptr) *listed = std::move(all.listed);

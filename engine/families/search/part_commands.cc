@@ -20,7 +20,6 @@ namespace {
 
 using search::PartAnswer;
 using search::PartRequest;
-using search::Slots;
 
 // One part of a command at the node that answers it.
 class PartRun {
@@ -35,12 +34,12 @@ class PartRun {
     const bool purges = request_.kind == PartRequest::Kind::kPurge;
     // A slot must be here before the index catches up, and still be here when the index is read.
     Narrow(purges ? SearchLinks::Use::kWrite : SearchLinks::Use::kRead);
-    if (scope_.slots.none()) return {};
+    if (scope_.slots.empty()) return {};
     const absl::Status status = Run();
     // The index was flushed or replaced meanwhile.
     if (absl::IsNotFound(status)) return {};
     if (!status.ok()) return {.error = std::string(MessageOf(status))};
-    answer_.finished = scope_.slots & ~scope_.listed;
+    answer_.finished = scope_.slots - scope_.listed;
     return std::move(answer_);
   }
 
@@ -48,11 +47,11 @@ class PartRun {
   void Narrow(SearchLinks::Use use) {
     const SearchLinks::Holding holding = links_.Held(use);
     scope_.slots &= holding.owned | (holding.importing & request_.invited);
-    scope_.listed.reset();
+    scope_.listed.ClearAll();
     answer_.targets.clear();
     for (const auto& [slot, target] : holding.migrating) {
-      if (!scope_.slots[slot]) continue;
-      scope_.listed[slot] = true;
+      if (!scope_.slots.Contains(SlotId{slot})) continue;
+      scope_.listed.Set(SlotId{slot});
       answer_.targets[slot] = target;
     }
   }
@@ -99,7 +98,7 @@ class PartRun {
   void NoteGone(const std::string& key) {
     gone_.insert(key);
     const SlotId slot = KeySlot(key);
-    if (!scope_.listed[slot.value] && !links_.Keeps(slot)) unsettled_[slot.value] = true;
+    if (!scope_.listed.Contains(slot) && !links_.Keeps(slot)) unsettled_.Set(slot);
   }
 
   void SetCounted(std::vector<std::string> keys) {
@@ -144,7 +143,7 @@ class PartRun {
       if (row) found.rows.push_back({std::move(hit), *std::move(row)});
     }
     // The total counts documents that are not on the page, and so cannot be listed any more.
-    if (unsettled_.any()) return absl::NotFoundError("");
+    if (!unsettled_.empty()) return absl::NotFoundError("");
     if (run.pace().stopped() && run.was_rebuilding()) return run.Timeout();
     found.total -= gone_.size();
     SetCounted(std::move(page->listed));
@@ -159,7 +158,7 @@ class PartRun {
     absl::Status status = AggregateOnce(request, rows_max, /*in_batches=*/true);
     if (!absl::IsAborted(status)) return status;
     gone_.clear();
-    unsettled_.reset();
+    unsettled_.ClearAll();
     return AggregateOnce(request, rows_max, /*in_batches=*/false);
   }
 
@@ -190,7 +189,7 @@ class PartRun {
     if (!page.ok()) return page.status();
     const bool has_all_hits = !was_fed;
     feed(page->hits);
-    if (unsettled_.any() && !has_all_hits) return search::ScopeChanged();
+    if (!unsettled_.empty() && !has_all_hits) return search::ScopeChanged();
     if (!stages.empty() && stages.back().kind == search::Stage::Kind::kGroup) {
       answer_.payload = pipeline.EncodeGroups(stages.size() - 1);
     } else {
@@ -200,9 +199,9 @@ class PartRun {
     }
     if (run.pace().stopped()) return run.Timeout();
     if (pipeline.has_too_many_rows()) return search::TooManyRows(rows_max);
-    if (unsettled_.any()) {
+    if (!unsettled_.empty()) {
       for (const search::Hit& hit : page->hits) {
-        if (unsettled_[KeySlot(hit.key).value]) page->listed.push_back(hit.key);
+        if (unsettled_.Contains(KeySlot(hit.key))) page->listed.push_back(hit.key);
       }
       scope_.listed |= unsettled_;
     }
@@ -228,7 +227,7 @@ class PartRun {
     if (!request.ok()) return request.status();
     request->timeout_ms = request_.timeout_ms;
     std::erase_if(request->dictionaries, [this](const auto& dictionary) {
-      return !scope_.slots[KeySlot(dictionary.key).value];
+      return !scope_.slots.Contains(KeySlot(dictionary.key));
     });
     const auto spellings = search::QueryRun(c_, index_, *request).Spell(*request);
     if (!spellings.ok()) return spellings.status();
@@ -252,7 +251,7 @@ class PartRun {
   SearchLinks& links_;
   search::Scope scope_;
   std::set<std::string> gone_;
-  Slots unsettled_;
+  SlotSet unsettled_;
   PartAnswer answer_;
 };
 

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "engine/base/slot_set.h"
 #include "engine/base/time.h"
-#include "engine/search/scope.h"
 
 namespace norn {
 
@@ -17,12 +17,12 @@ class SearchLinks {
  public:
   // ---- never park ----
   // Returns the slots of each node that owns any.
-  virtual std::map<std::string, search::Slots> Owners() = 0;
+  virtual std::map<std::string, SlotSet> Owners() = 0;
 
   enum class Use : uint8_t { kRead, kWrite };
   struct Holding {
-    search::Slots owned;
-    search::Slots importing;
+    SlotSet owned;
+    SlotSet importing;
     std::map<uint16_t, std::string> migrating;  // of `owned`, with their targets
   };
   // Returns the slots that this node may serve now. It is empty at a replica, without a lease, and while the cluster is down.
@@ -30,7 +30,7 @@ class SearchLinks {
   // Returns whether the slot is this node's, and none of its keys can have moved away.
   virtual bool Keeps(SlotId slot) = 0;
   // Returns the slots of this node's shard, also at a replica and while the cluster is down.
-  virtual search::Slots OfOwnShard() = 0;
+  virtual SlotSet OfOwnShard() = 0;
 
   // ---- park; require no token ----
   struct Members {

@@ -8,8 +8,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
-#include <bit>
 #include <map>
 #include <utility>
 
@@ -27,30 +25,15 @@
 namespace norn::timeseries {
 namespace {
 
-using search::Slots;
-using SlotBytes = std::array<char, kSlotCount / 8>;
-
 constexpr Duration kSelectionPatience = Duration::Seconds(5);
 constexpr Duration kSelectionPauseMax = Duration::Millis(50);
-
-std::string BytesOfSlots(const Slots& slots) {
-  const auto bytes = std::bit_cast<SlotBytes>(slots);
-  return slots.none() ? "" : std::string(bytes.data(), bytes.size());
-}
-
-std::optional<Slots> SlotsOfBytes(std::string_view text) {
-  SlotBytes bytes = {};
-  if (!text.empty() && text.size() != bytes.size()) return std::nullopt;
-  std::copy(text.begin(), text.end(), bytes.begin());
-  return std::bit_cast<Slots>(bytes);
-}
 
 // What a primary answers.
 struct PartSelection {
   std::string Encode() const {
     search::Encoder out;
     out.Text(error);
-    out.Text(BytesOfSlots(finished));
+    out.Text(finished.ToBytes());
     out.Uint(targets.size());
     for (const auto& [slot, node] : targets) {
       out.Uint(slot);
@@ -75,7 +58,7 @@ struct PartSelection {
   static std::optional<PartSelection> Decode(std::string_view bytes, size_t columns) {
     search::Decoder in(bytes);
     PartSelection part{std::string(in.Text())};
-    const std::optional<Slots> finished = SlotsOfBytes(in.Text());
+    const std::optional<SlotSet> finished = SlotSet::FromBytes(in.Text());
     for (size_t left = in.Count(); left > 0; --left) {
       const auto slot = static_cast<uint16_t>(in.Uint(kSlotCount - 1));
       part.targets[slot] = in.Text();
@@ -98,7 +81,7 @@ struct PartSelection {
   }
 
   std::string error = {};
-  Slots finished = {};
+  SlotSet finished = {};
   std::map<uint16_t, std::string> targets = {};  // of slots that migrate
   Selection selection = {};
 };
@@ -110,7 +93,7 @@ class SelectionGathering {
         env_(c.node.env()),
         links_(*ClusterLinksOf(c)),
         columns_(std::max<size_t>(query.range.aggregators.size(), 1)) {
-    pending_.set();
+    pending_ = SlotSet::All();
   }
 
   absl::StatusOr<Selection> Run() {
@@ -118,7 +101,7 @@ class SelectionGathering {
     for (Duration pause = Duration::Millis(1);;) {
       const bool followed_keys = !targets_.empty();
       if (absl::Status status = AskOnce(deadline); !status.ok()) return status;
-      if (pending_.none()) break;
+      if (pending_.empty()) break;
       if (env_.clock().Now() >= deadline) {
         return absl::UnavailableError(
             fmt::format("No answer for {} of {} slots: {}", pending_.count(), kSlotCount, reason_));
@@ -135,19 +118,20 @@ class SelectionGathering {
 
  private:
   struct SlotRequest {
-    Slots slots;
-    Slots invited;  // of those: their owner has named this node as its target
+    SlotSet slots;
+    SlotSet invited;  // of those: their owner has named this node as its target
   };
 
   std::map<std::string, SlotRequest> Plan() {
     std::map<std::string, SlotRequest> requests;
-    Slots left = pending_;
+    SlotSet left = pending_;
     for (const auto& [slot, node] : std::exchange(targets_, {})) {
-      requests[node].slots[slot] = requests[node].invited[slot] = true;
-      left[slot] = false;
+      requests[node].slots.Set(SlotId{slot});
+      requests[node].invited.Set(SlotId{slot});
+      left.Clear(SlotId{slot});
     }
     for (const auto& [node, slots] : links_.Owners()) {
-      if ((slots & left).any()) requests[node].slots |= slots & left;
+      if (slots.Intersects(left)) requests[node].slots |= slots & left;
     }
     return requests;
   }
@@ -156,8 +140,8 @@ class SelectionGathering {
     const std::map<std::string, SlotRequest> requests = Plan();
     std::vector<SearchLinks::Call> calls;
     for (const auto& [node, request] : requests) {
-      std::vector<std::string> args = {"TS._PART", BytesOfSlots(request.slots),
-                                       BytesOfSlots(request.invited), std::string(c_.spec->name)};
+      std::vector<std::string> args = {"TS._PART", request.slots.ToBytes(),
+                                       request.invited.ToBytes(), std::string(c_.spec->name)};
       args.insert(args.end(), c_.words.begin() + 1, c_.words.end());
       calls.push_back({node, std::move(args), c_.session.db.value, AsksForCommits(c_.session)});
     }
@@ -178,10 +162,11 @@ class SelectionGathering {
   }
 
   void Take(const SlotRequest& request, PartSelection& part) {
-    pending_ &= ~(part.finished & request.slots);
+    pending_ -= part.finished & request.slots;
     for (const auto& [slot, target] : part.targets) {
-      if (NORN_PLANTED("series-lost")) pending_[slot] = false;
-      if (request.slots[slot] && pending_[slot]) targets_[slot] = target;
+      if (NORN_PLANTED("series-lost")) pending_.Clear(SlotId{slot});
+      if (request.slots.Contains(SlotId{slot}) && pending_.Contains(SlotId{slot}))
+        targets_[slot] = target;
     }
     for (SelectedSeries& series : part.selection) {
       SelectedSeries& kept = by_key_[series.key];
@@ -193,14 +178,15 @@ class SelectionGathering {
   env::Env& env_;
   SearchLinks& links_;
   const size_t columns_;
-  Slots pending_;
+  SlotSet pending_;
   std::map<uint16_t, std::string> targets_;  // of pending slots whose source has answered
   std::map<std::string, SelectedSeries> by_key_;
   std::string reason_ = "no primary serves them now";
 };
 
 PartSelection SelectPart(CommandContext& c, SearchLinks& links) {
-  const std::optional<Slots> asked = SlotsOfBytes(c.word(1)), invited = SlotsOfBytes(c.word(2));
+  const std::optional<SlotSet> asked = SlotSet::FromBytes(c.word(1)),
+                               invited = SlotSet::FromBytes(c.word(2));
   if (!asked || !invited) return {"the request of a node is damaged"};
   const absl::StatusOr<SeriesQuery> query = ParseLabelQuery(c.word(3), c.words.subspan(4));
   if (!query.ok()) return {std::string(MessageOf(query.status()))};
@@ -209,14 +195,14 @@ PartSelection SelectPart(CommandContext& c, SearchLinks& links) {
   c.moment.deletes_expired = false;
   if (ErasesExpired(c)) c.moment.expires = false;
   const SearchLinks::Holding holding = links.Held(SearchLinks::Use::kRead);
-  const Slots slots = *asked & (holding.owned | (holding.importing & *invited));
+  const SlotSet slots = *asked & (holding.owned | (holding.importing & *invited));
   absl::StatusOr<Selection> selection =
-      SelectHere(c, *query, [&](const Key& key) { return slots[key.slot.value]; });
+      SelectHere(c, *query, [&](const Key& key) { return slots.Contains(key.slot); });
   if (!selection.ok()) return {std::string(MessageOf(selection.status()))};
   PartSelection part{.finished = slots, .selection = *std::move(selection)};
   for (const auto& [slot, target] : holding.migrating) {
-    if (!slots[slot]) continue;
-    part.finished[slot] = false;
+    if (!slots.Contains(SlotId{slot})) continue;
+    part.finished.Clear(SlotId{slot});
     part.targets[slot] = target;
   }
   return part;
