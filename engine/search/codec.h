@@ -1,58 +1,24 @@
 #pragma once
-// The bytes in which nodes of a cluster exchange definitions and results. Integers are varints, as in Protocol Buffers.
+// The bytes in which nodes of a cluster exchange definitions and results. Adds values to the varints.
 
-#include <cstddef>
-#include <cstdint>
-#include <string>
-#include <string_view>
-#include <utility>
-
+#include "engine/base/varint_codec.h"
 #include "engine/search/value.h"
 
 namespace norn::search {
 
-class Encoder {
+class Encoder : public VarintEncoder {
  public:
-  void Uint(uint64_t number);
-  void Double(double number);
-  void Text(std::string_view text);
   void Put(const Value& value);
-  template <typename Range>
-  void Texts(const Range& texts) {
-    Uint(texts.size());
-    for (const auto& text : texts) Text(text);
-  }
-
-  std::string Take() { return std::move(bytes_); }
-
- private:
-  std::string bytes_;
 };
 
-// The first error sticks and ends the input, so a parser checks once, at its end.
-class Decoder {
+class Decoder : public VarintDecoder {
  public:
-  // `bytes` outlive it and the views that it returns.
-  explicit Decoder(std::string_view bytes) : rest_(bytes) {}
+  using VarintDecoder::VarintDecoder;
 
-  bool ok() const { return ok_; }
-  bool done() const { return rest_.empty(); }
-  void Fail();
-
-  uint64_t Uint(uint64_t max = UINT64_MAX);
-  // Reads the number of items that follow, each of at least one byte.
-  size_t Count() { return Uint(rest_.size()); }
-  double Double();
-  std::string_view Bytes(size_t count);
-  std::string_view Text() { return Bytes(Count()); }
   Value TakeValue() { return ValueAt(0); }
-  std::vector<std::string> Texts();
 
  private:
   Value ValueAt(int depth);
-
-  std::string_view rest_;
-  bool ok_ = true;
 };
 
 }  // namespace norn::search

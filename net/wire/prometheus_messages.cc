@@ -4,7 +4,7 @@
 #include <bit>
 
 #include "absl/functional/function_ref.h"
-#include "engine/search/codec.h"
+#include "engine/base/varint_codec.h"
 
 namespace norn::net {
 namespace {
@@ -26,7 +26,7 @@ struct ProtoField {
 
 // Calls `take` for each field of a message. Returns false if the message is malformed, or `take` has returned false.
 bool ForEachField(std::string_view message, absl::FunctionRef<bool(const ProtoField&)> take) {
-  search::Decoder in(message);
+  VarintDecoder in(message);
   while (!in.done()) {
     ProtoField field{in.Uint()};
     switch (field.tag & 7) {
@@ -138,15 +138,15 @@ std::optional<std::vector<Item>> ParseProtoList(std::string_view bytes,
   return ok ? std::optional(std::move(items)) : std::nullopt;
 }
 
-void PutProtoBytes(search::Encoder& out, uint64_t field, std::string_view bytes) {
+void PutProtoBytes(VarintEncoder& out, uint64_t field, std::string_view bytes) {
   out.Uint(ProtoTag(field, kProtoBytes));
   out.Text(bytes);
 }
 
 std::string EncodeProtoSeries(const PrometheusSeries& series) {
-  search::Encoder out;
+  VarintEncoder out;
   for (const Label& label : series.labels) {
-    search::Encoder pair;
+    VarintEncoder pair;
     PutProtoBytes(pair, 1, label.name);
     PutProtoBytes(pair, 2, label.value);
     PutProtoBytes(out, 1, pair.Take());
@@ -175,7 +175,7 @@ std::optional<std::vector<PrometheusQuery>> ParseReadRequest(std::string_view by
 }
 
 void AppendQueryResult(std::span<const PrometheusSeries> result, std::string* response) {
-  search::Encoder all, out;
+  VarintEncoder all, out;
   for (const PrometheusSeries& series : result) PutProtoBytes(all, 1, EncodeProtoSeries(series));
   PutProtoBytes(out, 1, all.Take());
   response->append(out.Take());

@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "engine/base/check.h"
-#include "engine/search/codec.h"
+#include "engine/base/varint_codec.h"
 #include "net/wire/http.h"
 #include "net/wire/prometheus_messages.h"
 
@@ -20,7 +20,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (!series) return 0;
   std::string response;
   net::AppendQueryResult(*series, &response);
-  norn::search::Decoder in(response);
+  norn::VarintDecoder in(response);
   in.Uint();
   const auto again = net::ParseWriteRequest(in.Text());  // a result has the fields of a request
   CHECK(again && again->size() == series->size());

@@ -13,13 +13,13 @@
 
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/base/varint_codec.h"
 #include "engine/command/node_control.h"
 #include "engine/families/cluster_links.h"
 #include "engine/families/expired_fields.h"
 #include "engine/families/timeseries/selection.h"
 #include "engine/families/timeseries/series_handlers.h"
 #include "engine/families/timeseries/series_keys.h"
-#include "engine/search/codec.h"
 #include "engine/session/client_registry.h"
 
 namespace norn::timeseries {
@@ -31,7 +31,7 @@ constexpr Duration kSelectionPauseMax = Duration::Millis(50);
 // What a primary answers.
 struct PartSelection {
   std::string Encode() const {
-    search::Encoder out;
+    VarintEncoder out;
     out.Text(error);
     out.Text(finished.ToBytes());
     out.Uint(targets.size());
@@ -56,7 +56,7 @@ struct PartSelection {
   }
 
   static std::optional<PartSelection> Decode(std::string_view bytes, size_t columns) {
-    search::Decoder in(bytes);
+    VarintDecoder in(bytes);
     PartSelection part{std::string(in.Text())};
     const std::optional<SlotSet> finished = SlotSet::FromBytes(in.Text());
     for (size_t left = in.Count(); left > 0; --left) {

@@ -6,12 +6,12 @@
 #include <vector>
 
 #include "engine/base/check.h"
+#include "engine/base/varint_codec.h"
 #include "engine/base/words.h"
 #include "engine/families/timeseries/compaction.h"
 #include "engine/families/timeseries/frame.h"
 #include "engine/families/timeseries/gorilla.h"
 #include "engine/families/timeseries/series_args.h"
-#include "engine/search/codec.h"
 
 namespace norn::timeseries {
 namespace {
@@ -30,7 +30,7 @@ class FuzzedFields final : public ValueReader {
   std::string_view String() override { return in_.Text(); }
 
  private:
-  search::Decoder in_;
+  VarintDecoder in_;
 };
 
 void FuzzSnapshot(std::string_view bytes) {
