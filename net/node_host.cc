@@ -14,7 +14,7 @@
 #include "engine/fiber/spawn.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/index_service.h"
-#include "net/cluster/search_peers.h"
+#include "net/cluster/routed_links.h"
 #include "net/cluster/stop_carrier.h"
 #include "net/connection.h"
 #include "net/wire/address_text.h"
@@ -102,8 +102,8 @@ NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
     node_.SetCluster(*cluster_);
     stop_carrier_ = std::make_unique<StopCarrier>(node_, *cluster_, *replication_);
     node_.SetClusterExit(*stop_carrier_);
-    search_peers_ = std::make_unique<SearchPeers>(node_, *cluster_, tls_);
-    node_.state(0).indexes->set_links(*search_peers_);
+    routed_links_ = std::make_unique<RoutedLinks>(node_, *cluster_, tls_);
+    node_.state(0).indexes->set_links(*routed_links_);
     metrics_.storage().set_peers(cluster_->peers());
   }
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {

@@ -23,7 +23,7 @@
 
 namespace norn::net {
 
-class SearchPeers;
+class RoutedLinks;
 class StopCarrier;
 
 // What only the process around a node can do. Empty functions: there is nothing to do in this world.
@@ -115,7 +115,7 @@ class NodeHost {
   TlsEndpoint tls_;
   std::unique_ptr<Replication> replication_;
   std::unique_ptr<Cluster> cluster_;
-  std::unique_ptr<SearchPeers> search_peers_;
+  std::unique_ptr<RoutedLinks> routed_links_;
   std::unique_ptr<StopCarrier> stop_carrier_;
   MetricsServer metrics_{node_, tls_, MakeEntrance()};
   std::vector<Attendance*> attendances_;  // of executors_

@@ -1,13 +1,13 @@
 #pragma once
 // The links to the other nodes of a cluster, which search keeps, and the rights that a node needs at their other end.
 
-#include "engine/families/search/search_links.h"
+#include "engine/command/peer_links.h"
 #include "engine/families/search_control.h"
 
 namespace norn {
 
 // Returns null outside a cluster.
-inline SearchLinks* ClusterLinksOf(const CommandContext& c) {
+inline PeerLinks* ClusterLinksOf(const CommandContext& c) {
   SearchControl* const search = SearchOf(c);
   return search == nullptr ? nullptr : search->links();
 }

@@ -15,7 +15,7 @@
 
 namespace norn {
 
-class SearchLinks;
+class PeerLinks;
 
 namespace search {
 class Cursors;
@@ -74,7 +74,7 @@ class SearchControl {
   virtual void UseCursors(absl::FunctionRef<void(search::Cursors&)> use) = 0;
 
   // Returns null outside a cluster, and for data that is being loaded.
-  virtual SearchLinks* links() = 0;
+  virtual PeerLinks* links() = 0;
 
   struct Totals {
     uint64_t indexes = 0;

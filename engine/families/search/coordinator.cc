@@ -52,7 +52,7 @@ absl::StatusOr<bool> Coordinator::Learn(std::string_view ledger_bytes) {
 
 Coordinator::Statuses Coordinator::Exchange(const std::vector<std::string>& nodes,
                                             const std::vector<std::string>& args) {
-  std::vector<SearchLinks::Call> calls;
+  std::vector<PeerLinks::Call> calls;
   calls.reserve(nodes.size());
   for (const std::string& node : nodes) calls.push_back({node, args, 0, durable_});
   const auto replies = links_.Send(std::move(calls), env_.clock().Now() + kDefinitionsTimeout);
@@ -88,7 +88,7 @@ absl::Status Coordinator::NeedMajority(const Statuses& statuses) {
 }
 
 absl::Status Coordinator::Refresh() {
-  const SearchLinks::Members members = links_.ListMembers();
+  const PeerLinks::Members members = links_.ListMembers();
   const std::shared_ptr<const Catalog> before = catalog_;
   const Statuses statuses = Pull(members.primaries);
   if (catalog_ != before && statuses.contains(members.self)) Push({members.self});
@@ -109,7 +109,7 @@ absl::Status Coordinator::Commit(const Catalog& before, const Catalog& changed) 
 }
 
 void Coordinator::Spread(uint64_t turn) {
-  SearchLinks::Members members = links_.ListMembers();
+  PeerLinks::Members members = links_.ListMembers();
   if (std::erase(members.primaries, members.self) == 0 || members.primaries.empty()) return;
   const std::string& peer = members.primaries[turn % members.primaries.size()];
   const PartRequest request{.stamp = Ledger::Of(*catalog_).Digest()};
@@ -192,7 +192,7 @@ class Coordinator::Gathering {
   absl::Status AskOnce() {
     const std::map<std::string, PartRequest> requests = Plan();
     const bool purges = question_.kind == PartRequest::Kind::kPurge;
-    std::vector<SearchLinks::Call> calls;
+    std::vector<PeerLinks::Call> calls;
     for (const auto& [node, request] : requests) {
       calls.push_back({node,
                        {purges ? "FT._PURGE" : "FT._PART", request.Encode()},

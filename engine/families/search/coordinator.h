@@ -21,8 +21,8 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/command/peer_links.h"
 #include "engine/env/env.h"
-#include "engine/families/search/search_links.h"
 #include "engine/families/search_control.h"
 #include "engine/search/ledger.h"
 #include "engine/search/part.h"
@@ -31,7 +31,7 @@ namespace norn::search {
 
 class Coordinator {
  public:
-  // Requires control.links(). `durable`: as in SearchLinks::Call.
+  // Requires control.links(). `durable`: as in PeerLinks::Call.
   Coordinator(env::Env& env, SearchControl& control, bool durable = false);
 
   // The node's own, merged with what other nodes have told this coordinator.
@@ -79,7 +79,7 @@ class Coordinator {
 
   env::Env& env_;
   SearchControl& control_;
-  SearchLinks& links_;
+  PeerLinks& links_;
   const bool durable_;
   std::shared_ptr<const Catalog> catalog_;
 };

@@ -33,7 +33,7 @@ class PartRun {
   PartAnswer Answer() {
     const bool purges = request_.kind == PartRequest::Kind::kPurge;
     // A slot must be here before the index catches up, and still be here when the index is read.
-    Narrow(purges ? SearchLinks::Use::kWrite : SearchLinks::Use::kRead);
+    Narrow(purges ? PeerLinks::Use::kWrite : PeerLinks::Use::kRead);
     if (scope_.slots.empty()) return {};
     const absl::Status status = Run();
     // The index was flushed or replaced meanwhile.
@@ -44,8 +44,8 @@ class PartRun {
   }
 
  private:
-  void Narrow(SearchLinks::Use use) {
-    const SearchLinks::Holding holding = links_.Held(use);
+  void Narrow(PeerLinks::Use use) {
+    const PeerLinks::Holding holding = links_.Held(use);
     scope_.slots &= holding.owned | (holding.importing & request_.invited);
     scope_.listed.ClearAll();
     answer_.targets.clear();
@@ -84,7 +84,7 @@ class PartRun {
   }
 
   const search::Scope* CurrentScope() {
-    Narrow(SearchLinks::Use::kRead);
+    Narrow(PeerLinks::Use::kRead);
     return NORN_PLANTED("search-doubled") ? nullptr : &scope_;
   }
 
@@ -214,7 +214,7 @@ class PartRun {
     request.timeout_ms = request_.timeout_ms;
     const auto tags = search::QueryRun(c_, index_, request).Tags(field);
     if (!tags.ok()) return tags.status();
-    Narrow(SearchLinks::Use::kRead);
+    Narrow(PeerLinks::Use::kRead);
     search::Encoder out;
     out.Texts(*tags);
     answer_.payload = out.Take();
@@ -231,14 +231,14 @@ class PartRun {
     });
     const auto spellings = search::QueryRun(c_, index_, *request).Spell(*request);
     if (!spellings.ok()) return spellings.status();
-    Narrow(SearchLinks::Use::kRead);
+    Narrow(PeerLinks::Use::kRead);
     answer_.payload = spellings->Encode();
     return absl::OkStatus();
   }
 
   absl::Status Figures() {
     const auto figures = search::ReadFigures(c_, index_, &answer_.counted, [this] {
-      Narrow(SearchLinks::Use::kRead);
+      Narrow(PeerLinks::Use::kRead);
       return &scope_;
     });
     if (figures.ok()) answer_.payload = figures->Encode();
@@ -248,7 +248,7 @@ class PartRun {
   CommandContext& c_;
   const search::OpenIndex& index_;
   const PartRequest& request_;
-  SearchLinks& links_;
+  PeerLinks& links_;
   search::Scope scope_;
   std::set<std::string> gone_;
   SlotSet unsettled_;

@@ -269,7 +269,7 @@ class Answerer {
 
   // Returns null outside a cluster.
   std::unique_ptr<search::Scope> OwnScope() const {
-    SearchLinks* const links = index_.control.links();
+    PeerLinks* const links = index_.control.links();
     if (links == nullptr) return nullptr;
     auto own = std::make_unique<search::Scope>();
     own->slots = links->OfOwnShard();

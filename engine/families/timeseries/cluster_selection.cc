@@ -138,7 +138,7 @@ class SelectionGathering {
 
   absl::Status AskOnce(Instant deadline) {
     const std::map<std::string, SlotRequest> requests = Plan();
-    std::vector<SearchLinks::Call> calls;
+    std::vector<PeerLinks::Call> calls;
     for (const auto& [node, request] : requests) {
       std::vector<std::string> args = {"TS._PART", request.slots.ToBytes(),
                                        request.invited.ToBytes(), std::string(c_.spec->name)};
@@ -176,7 +176,7 @@ class SelectionGathering {
 
   CommandContext& c_;
   env::Env& env_;
-  SearchLinks& links_;
+  PeerLinks& links_;
   const size_t columns_;
   SlotSet pending_;
   std::map<uint16_t, std::string> targets_;  // of pending slots whose source has answered
@@ -184,7 +184,7 @@ class SelectionGathering {
   std::string reason_ = "no primary serves them now";
 };
 
-PartSelection SelectPart(CommandContext& c, SearchLinks& links) {
+PartSelection SelectPart(CommandContext& c, PeerLinks& links) {
   const std::optional<SlotSet> asked = SlotSet::FromBytes(c.word(1)),
                                invited = SlotSet::FromBytes(c.word(2));
   if (!asked || !invited) return {"the request of a node is damaged"};
@@ -194,7 +194,7 @@ PartSelection SelectPart(CommandContext& c, SearchLinks& links) {
   // engine/cluster/vote/sync_keeper.h), shows it.
   c.moment.deletes_expired = false;
   if (ErasesExpired(c)) c.moment.expires = false;
-  const SearchLinks::Holding holding = links.Held(SearchLinks::Use::kRead);
+  const PeerLinks::Holding holding = links.Held(PeerLinks::Use::kRead);
   const SlotSet slots = *asked & (holding.owned | (holding.importing & *invited));
   absl::StatusOr<Selection> selection =
       SelectHere(c, *query, [&](const Key& key) { return slots.Contains(key.slot); });
@@ -220,7 +220,7 @@ namespace norn::handlers {
 
 void TsPart(CommandContext& c) {
   if (!NeedNodeRights(c)) return;
-  SearchLinks* const links = ClusterLinksOf(c);
+  PeerLinks* const links = ClusterLinksOf(c);
   if (links == nullptr) {
     return timeseries::ReplySeriesError(c, "this node is in no cluster");
   }

@@ -1,4 +1,4 @@
-#include "net/cluster/search_peers.h"
+#include "net/cluster/routed_links.h"
 
 #include <fmt/format.h>
 
@@ -54,7 +54,7 @@ absl::StatusOr<std::string> TextOfReply(std::optional<Reply> reply) {
 }  // namespace
 
 // The links of one executor.
-class SearchPeers::Pool final : private ReplySink {
+class RoutedLinks::Pool final : private ReplySink {
  public:
   Pool(ExecutorState& state, Cluster& cluster, TlsEndpoint& tls)
       : state_(state), executor_(state.env.executor()), cluster_(cluster), tls_(tls) {}
@@ -202,20 +202,20 @@ class SearchPeers::Pool final : private ReplySink {
   bool closing_ = false;                           // a fiber closes them in time
 };
 
-SearchPeers::SearchPeers(Node& node, Cluster& cluster, TlsEndpoint& tls)
+RoutedLinks::RoutedLinks(Node& node, Cluster& cluster, TlsEndpoint& tls)
     : node_(node), cluster_(cluster) {
   for (uint32_t i = 0; i < node.executor_count(); ++i) {
     pools_.push_back(std::make_unique<Pool>(node.state(i), cluster, tls));
   }
 }
 
-SearchPeers::~SearchPeers() = default;
+RoutedLinks::~RoutedLinks() = default;
 
-ExecutorState& SearchPeers::state() {
+ExecutorState& RoutedLinks::state() {
   return node_.state(static_cast<uint32_t>(node_.env().executor().Current()));
 }
 
-std::map<std::string, SlotSet> SearchPeers::Owners() {
+std::map<std::string, SlotSet> RoutedLinks::Owners() {
   const cluster::SlotRoutes& routes = state().routes;
   std::map<std::string, SlotSet> owners;
   for (const auto& [route, slots] : SlotsByRoute(routes)) {
@@ -224,7 +224,7 @@ std::map<std::string, SlotSet> SearchPeers::Owners() {
   return owners;
 }
 
-SearchLinks::Holding SearchPeers::Held(Use use) {
+PeerLinks::Holding RoutedLinks::Held(Use use) {
   const ExecutorState& here = state();
   const cluster::SlotRoutes& routes = here.routes;
   const bool up = routes.state.ok && node_.env().clock().Now() < here.fence.until;
@@ -246,20 +246,20 @@ SearchLinks::Holding SearchPeers::Held(Use use) {
   return holding;
 }
 
-bool SearchPeers::Keeps(SlotId slot) {
+bool RoutedLinks::Keeps(SlotId slot) {
   const cluster::SlotRoutes& routes = state().routes;
   return routes.is_primary && routes.ShardServes(slot) && !routes.migrating.contains(slot) &&
          !routes.held.Contains(slot);
 }
 
-SlotSet SearchPeers::OfOwnShard() {
+SlotSet RoutedLinks::OfOwnShard() {
   const cluster::SlotRoutes& routes = state().routes;
   cluster::SlotSet slots = SlotsByRoute(routes)[routes.is_primary ? routes.self : routes.primary];
   for (const auto& [slot, source] : routes.importing) slots.Set(slot);
   return slots;
 }
 
-SearchLinks::Members SearchPeers::ListMembers() {
+PeerLinks::Members RoutedLinks::ListMembers() {
   Members members;
   if (state().routes.owners.empty()) return members;  // the data is loaded before the view is there
   OnExecutor(node_.env().executor(), 0, [&] {
@@ -273,7 +273,7 @@ SearchLinks::Members SearchPeers::ListMembers() {
   return members;
 }
 
-std::vector<absl::StatusOr<std::string>> SearchPeers::Send(std::vector<Call> calls,
+std::vector<absl::StatusOr<std::string>> RoutedLinks::Send(std::vector<Call> calls,
                                                            Instant deadline) {
   // Shared, because the fibers of a node that ends are unwound in any order.
   struct Round {

@@ -1,6 +1,6 @@
 #pragma once
 // What search asks of the cluster: who has which slots, and a way to send commands to other nodes. Implemented by
-// net/cluster/search_peers.h. Nodes go by their ids. Calls may come from any executor and use its copy of the routes.
+// net/cluster/routed_links.h. Nodes go by their ids. Calls may come from any executor and use its copy of the routes.
 
 #include <cstdint>
 #include <map>
@@ -13,7 +13,7 @@
 
 namespace norn {
 
-class SearchLinks {
+class PeerLinks {
  public:
   // ---- never park ----
   // Returns the slots of each node that owns any.
@@ -50,7 +50,7 @@ class SearchLinks {
                                                         Instant deadline) = 0;
 
  protected:
-  ~SearchLinks() = default;
+  ~PeerLinks() = default;
 };
 
 }  // namespace norn

@@ -7,7 +7,7 @@
 #include <memory>
 #include <vector>
 
-#include "engine/families/search/search_links.h"
+#include "engine/command/peer_links.h"
 
 namespace norn {
 class Node;
@@ -19,11 +19,11 @@ namespace norn::net {
 class Cluster;
 class TlsEndpoint;
 
-class SearchPeers final : public SearchLinks {
+class RoutedLinks final : public PeerLinks {
  public:
   // All arguments outlive it.
-  SearchPeers(Node& node, Cluster& cluster, TlsEndpoint& tls);
-  ~SearchPeers();
+  RoutedLinks(Node& node, Cluster& cluster, TlsEndpoint& tls);
+  ~RoutedLinks();
 
   std::map<std::string, SlotSet> Owners() override;
   Holding Held(Use use) override;
