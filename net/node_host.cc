@@ -13,7 +13,6 @@
 #include "engine/families/timeseries/series_defaults.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/gather.h"
-#include "engine/shard/index_service.h"
 #include "net/cluster/routed_links.h"
 #include "net/cluster/stop_carrier.h"
 #include "net/connection.h"
@@ -103,7 +102,7 @@ NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
     stop_carrier_ = std::make_unique<StopCarrier>(node_, *cluster_, *replication_);
     node_.SetClusterExit(*stop_carrier_);
     routed_links_ = std::make_unique<RoutedLinks>(node_, *cluster_, tls_);
-    node_.state(0).indexes->set_links(*routed_links_);
+    node_.SetPeers(*routed_links_);
     metrics_.storage().set_peers(cluster_->peers());
   }
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {

@@ -36,6 +36,7 @@
 namespace norn {
 
 class AccessControl;
+class PeerLinks;
 
 // What else holds writes back, as bits. Each lets go of its own hold only: neither CLIENT UNPAUSE nor a failover that is over lets
 // clients write while the node ends.
@@ -184,6 +185,7 @@ class NodeControl {
   virtual ReplicationControl& replication() = 0;  // replication_control.h
   virtual MigrationControl& migration() = 0;      // of the current executor; migration_control.h
   virtual ClusterControl* cluster() = 0;  // cluster_control.h; null: this node is in no cluster
+  virtual PeerLinks* peers() { return nullptr; }  // peer_links.h; null likewise
 };
 
 }  // namespace norn

@@ -1,6 +1,6 @@
 #pragma once
-// What search asks of the cluster: who has which slots, and a way to send commands to other nodes. Implemented by
-// net/cluster/routed_links.h. Nodes go by their ids. Calls may come from any executor and use its copy of the routes.
+// What a command that spans a cluster asks of it: which node has which slots, and a way to send commands to other nodes.
+// Implemented by net/cluster/routed_links.h. Nodes go by their ids. Calls may come from any executor and use its copy of the routes.
 
 #include <cstdint>
 #include <map>
@@ -45,7 +45,8 @@ class PeerLinks {
     uint32_t db = 0;       // in which it runs
     bool durable = false;  // for a client that has said CLIENT DURABILITY SYNC
   };
-  // Sends all calls at once, and returns the text of each reply. Unavailable: says which node replied an error or nothing.
+  // Sends all calls at once, and returns the text of each reply. A call may run twice. Unavailable: says which node replied an error
+  // or nothing.
   virtual std::vector<absl::StatusOr<std::string>> Send(std::vector<Call> calls,
                                                         Instant deadline) = 0;
 

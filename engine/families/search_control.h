@@ -15,8 +15,6 @@
 
 namespace norn {
 
-class PeerLinks;
-
 namespace search {
 class Cursors;
 class Index;
@@ -72,9 +70,6 @@ class SearchControl {
 
   // Calls `use`, which must not park, with the node's cursors. Parks.
   virtual void UseCursors(absl::FunctionRef<void(search::Cursors&)> use) = 0;
-
-  // Returns null outside a cluster, and for data that is being loaded.
-  virtual PeerLinks* links() = 0;
 
   struct Totals {
     uint64_t indexes = 0;

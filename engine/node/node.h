@@ -72,6 +72,7 @@ class Node : public NodeControl {
   void SetMigration(std::vector<MigrationControl*> migration) { migration_ = std::move(migration); }
   // Likewise, where cluster-enabled is yes.
   void SetCluster(ClusterControl& cluster) { cluster_ = &cluster; }
+  void SetPeers(PeerLinks& peers) { peers_ = &peers; }
   void SetClusterExit(ClusterExit& exit) { shutdown_->SetCluster(exit); }
   // Effects are wanted for slots that move, or no longer; `listener` is told of all of them, wanted or not. Executor 0; the first
   // parks.
@@ -127,6 +128,7 @@ class Node : public NodeControl {
   ReplicationControl& replication() override { return *replication_; }
   MigrationControl& migration() override { return *migration_[env_.executor().Current()]; }
   ClusterControl* cluster() override { return cluster_; }
+  PeerLinks* peers() override { return peers_; }
 
  private:
   // A shard that an executor keeps, as it was when it was last looked after.
@@ -213,6 +215,7 @@ class Node : public NodeControl {
   ReplicationControl* replication_ = nullptr;
   std::vector<MigrationControl*> migration_;
   ClusterControl* cluster_ = nullptr;
+  PeerLinks* peers_ = nullptr;
   Instant start_instant_;
   WallTime start_wall_;
   std::string run_id_;

@@ -393,7 +393,7 @@ void IndexService::Work() {
       busy = true;
     }
     bool needed = !catalog->entries.empty();
-    if (needed && links_ != nullptr) SpreadDefinitions();
+    if (needed && first_.node.peers() != nullptr) SpreadDefinitions();
     UseCursors([&](search::Cursors& cursors) {
       cursors.Expire(first_.env.clock().Now());
       needed |= !cursors.empty();
@@ -416,7 +416,7 @@ void IndexService::SpreadDefinitions() {
   spread_at_ = Instant::Never();
   spread_turn_ = spread_turn_ ? *spread_turn_ + 1 : first_.env.entropy().Next() >> 1;
   SpawnFiber(executor_, [this] {
-    if (!first_.condition.replica) search::Coordinator(first_.env, *this).Spread(*spread_turn_);
+    if (!first_.condition.replica) search::Coordinator(first_.node, *this).Spread(*spread_turn_);
     spread_at_ = first_.env.clock().Now() + kSpreadPeriod;
   });
 }

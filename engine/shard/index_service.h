@@ -46,9 +46,6 @@ class IndexService final : public SearchControl {
   // Estimates how much of that belongs to keys which are gone, and comes back when the queues are applied.
   uint64_t BytesToBeFreed();
 
-  // Before the node serves. `links` outlive its fibers.
-  void set_links(PeerLinks& links) { links_ = &links; }
-
   // Applies what this executor has queued. Requires no token. Parks.
   void CatchUp();
 
@@ -72,7 +69,6 @@ class IndexService final : public SearchControl {
   void VisitShard(uint32_t shard, HeldTokens held, uint64_t mark,
                   absl::FunctionRef<void(bool unchanged)> visit) override;
   void UseCursors(absl::FunctionRef<void(search::Cursors&)> use) override;
-  PeerLinks* links() override { return links_; }
   Totals Sum() override;
   void Count(SearchEvent event) override;
 
@@ -93,7 +89,6 @@ class IndexService final : public SearchControl {
 
   ExecutorState& first_;
   env::Executor& executor_;
-  PeerLinks* links_ = nullptr;
   std::vector<std::unique_ptr<Feed>> feeds_;    // by shard
   std::vector<std::unique_ptr<Local>> locals_;  // by executor
 

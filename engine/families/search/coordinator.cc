@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "engine/base/check.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/families/search/index_access.h"
@@ -19,6 +20,11 @@ constexpr Duration kSlotPatience = Duration::Seconds(2);
 constexpr Duration kFirstPause = Duration::Millis(1);
 constexpr Duration kPauseMax = Duration::Millis(50);
 
+PeerLinks& LinksOfNode(NodeControl& node) {
+  CHECK(node.peers() != nullptr);
+  return *node.peers();
+}
+
 }  // namespace
 
 absl::StatusOr<Catalog> CatalogOf(const Ledger& ledger, const Catalog& before) {
@@ -27,10 +33,10 @@ absl::StatusOr<Catalog> CatalogOf(const Ledger& ledger, const Catalog& before) {
   return catalog;
 }
 
-Coordinator::Coordinator(env::Env& env, SearchControl& control, bool durable)
-    : env_(env),
+Coordinator::Coordinator(NodeControl& node, SearchControl& control, bool durable)
+    : env_(node.env()),
       control_(control),
-      links_(*control.links()),
+      links_(LinksOfNode(node)),
       durable_(durable),
       catalog_(control.CurrentCatalog(HeldTokens::kNone)) {}
 

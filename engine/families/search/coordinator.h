@@ -21,6 +21,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/command/node_control.h"
 #include "engine/command/peer_links.h"
 #include "engine/env/env.h"
 #include "engine/families/search_control.h"
@@ -31,8 +32,8 @@ namespace norn::search {
 
 class Coordinator {
  public:
-  // Requires control.links(). `durable`: as in PeerLinks::Call.
-  Coordinator(env::Env& env, SearchControl& control, bool durable = false);
+  // Requires node.peers(). `durable`: as in PeerLinks::Call.
+  Coordinator(NodeControl& node, SearchControl& control, bool durable = false);
 
   // The node's own, merged with what other nodes have told this coordinator.
   const std::shared_ptr<const Catalog>& catalog() const { return catalog_; }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/command/module_replies.h"
+#include "engine/families/cluster_links.h"
 #include "engine/families/search/index_figures.h"
 #include "engine/families/search/query_run.h"
 #include "engine/families/search/search_handlers.h"
@@ -154,7 +155,7 @@ absl::StatusOr<search::IndexFigures> FiguresOf(CommandContext& c, const search::
                                                const search::OpenIndex& index,
                                                const search::Request& request,
                                                std::string* warning) {
-  if (index.control.links() == nullptr || request.local_only) {
+  if (ClusterLinksOf(c) == nullptr || request.local_only) {
     return ReadFigures(c, index, nullptr, [] { return nullptr; });
   }
   if (indexes.cluster == nullptr) return search::NotInTransaction();

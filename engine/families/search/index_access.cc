@@ -10,6 +10,7 @@
 #include "engine/base/status.h"
 #include "engine/command/access_control.h"
 #include "engine/command/node_control.h"
+#include "engine/families/cluster_links.h"
 #include "engine/families/search/coordinator.h"
 #include "engine/families/search/key_reader.h"
 #include "engine/fiber/side_stack.h"
@@ -100,7 +101,7 @@ absl::Status NotInTransaction() {
 std::optional<Indexes> NeedIndexes(CommandContext& c, Freshness freshness) {
   SearchControl* const control = NeedSearch(c);
   if (control == nullptr) return std::nullopt;
-  const bool in_cluster = control->links() != nullptr && !c.session.from_primary;
+  const bool in_cluster = ClusterLinksOf(c) != nullptr;
   if (!in_cluster || TokensOf(c) == HeldTokens::kAll) {
     if (!in_cluster || freshness != Freshness::kAgreed) {
       return Indexes{*control, control->CurrentCatalog(TokensOf(c)), nullptr};
@@ -108,8 +109,7 @@ std::optional<Indexes> NeedIndexes(CommandContext& c, Freshness freshness) {
     ReplyError(c, NotInTransaction());
     return std::nullopt;
   }
-  const auto cluster =
-      std::make_shared<Coordinator>(c.node.env(), *control, AsksForCommits(c.session));
+  const auto cluster = std::make_shared<Coordinator>(c.node, *control, AsksForCommits(c.session));
   const absl::Status status = freshness == Freshness::kOwn ? absl::OkStatus() : cluster->Refresh();
   if (!status.ok() && freshness == Freshness::kAgreed) {
     c.reply.Error(fmt::format("CLUSTERDOWN No index was changed, as {}", MessageOf(status)));

@@ -25,7 +25,7 @@ using search::PartRequest;
 class PartRun {
  public:
   PartRun(CommandContext& c, const search::OpenIndex& index, const PartRequest& request)
-      : c_(c), index_(index), request_(request), links_(*index.control.links()) {
+      : c_(c), index_(index), request_(request), links_(*ClusterLinksOf(c)) {
     scope_.slots = request.slots;
     scope_.excluded.insert(request.excluded.begin(), request.excluded.end());
   }
@@ -263,7 +263,7 @@ void ReplyLedger(CommandContext& c, const search::Ledger& ledger, uint64_t diges
 void AnswerPart(CommandContext& c) {
   SearchControl* const control = search::NeedSearch(c);
   if (control == nullptr || !NeedNodeRights(c)) return;
-  if (control->links() == nullptr) return search::ReplyError(c, "This node is in no cluster");
+  if (ClusterLinksOf(c) == nullptr) return search::ReplyError(c, "This node is in no cluster");
   const std::optional<PartRequest> request = PartRequest::Decode(c.word(1));
   const bool purges = request && request->kind == PartRequest::Kind::kPurge;
   if (!request || purges != c.spec->Has(kWrite) || (purges && request->db != c.session.db.value)) {

@@ -14,6 +14,7 @@
 #include "engine/command/access.h"
 #include "engine/command/module_replies.h"
 #include "engine/command/node_control.h"
+#include "engine/families/cluster_links.h"
 #include "engine/families/search/coordinator.h"
 #include "engine/families/search/query_profile.h"
 #include "engine/families/search/query_run.h"
@@ -262,14 +263,14 @@ class Answerer {
   }
 
  private:
-  bool is_local() const { return index_.control.links() == nullptr || request_.local_only; }
+  bool is_local() const { return ClusterLinksOf(c_) == nullptr || request_.local_only; }
   bool may_be_partial() const {
     return request_.partial.value_or(c_.options.search_enable_partial_results);
   }
 
   // Returns null outside a cluster.
   std::unique_ptr<search::Scope> OwnScope() const {
-    PeerLinks* const links = index_.control.links();
+    PeerLinks* const links = ClusterLinksOf(c_);
     if (links == nullptr) return nullptr;
     auto own = std::make_unique<search::Scope>();
     own->slots = links->OfOwnShard();

@@ -1,4 +1,4 @@
-// A selection across a cluster, over the links that search has to the other nodes.
+// A selection across a cluster.
 //
 // The node that received the command asks each primary for the slots that its routes give it: TS._PART slots invited command args...
 // A primary answers under all its tokens, and says which slots it has finished. Of a slot that migrates key by key it sends the keys that
@@ -91,7 +91,7 @@ class SelectionGathering {
   SelectionGathering(CommandContext& c, const SeriesQuery& query)
       : c_(c),
         env_(c.node.env()),
-        links_(*ClusterLinksOf(c)),
+        links_(*c.node.peers()),
         columns_(std::max<size_t>(query.range.aggregators.size(), 1)) {
     pending_ = SlotSet::All();
   }
