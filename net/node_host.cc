@@ -16,6 +16,7 @@
 #include "net/cluster/routed_links.h"
 #include "net/cluster/stop_carrier.h"
 #include "net/connection.h"
+#include "net/peer/peer_pool.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {
@@ -101,7 +102,8 @@ NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
     node_.SetCluster(*cluster_);
     stop_carrier_ = std::make_unique<StopCarrier>(node_, *cluster_, *replication_);
     node_.SetClusterExit(*stop_carrier_);
-    routed_links_ = std::make_unique<RoutedLinks>(node_, *cluster_, tls_);
+    peer_pool_ = std::make_unique<PeerPool>(node_, tls_, cluster_->peers());
+    routed_links_ = std::make_unique<RoutedLinks>(node_, *cluster_, *peer_pool_);
     node_.SetPeers(*routed_links_);
     metrics_.storage().set_peers(cluster_->peers());
   }

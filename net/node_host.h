@@ -23,6 +23,7 @@
 
 namespace norn::net {
 
+class PeerPool;
 class RoutedLinks;
 class StopCarrier;
 
@@ -115,6 +116,7 @@ class NodeHost {
   TlsEndpoint tls_;
   std::unique_ptr<Replication> replication_;
   std::unique_ptr<Cluster> cluster_;
+  std::unique_ptr<PeerPool> peer_pool_;
   std::unique_ptr<RoutedLinks> routed_links_;
   std::unique_ptr<StopCarrier> stop_carrier_;
   MetricsServer metrics_{node_, tls_, MakeEntrance()};

@@ -1,10 +1,9 @@
 #pragma once
-// The links over which search commands reach the other nodes of a cluster. They are connections to the client port
-// (net/peer/login.h).
-//
-// Each executor keeps its own, one for each call that is under way, and closes those that stay idle.
+// Gives commands the slots of each node, from the routes of their executor, and carries their calls: to other nodes over the pool
+// (net/peer/peer_pool.h), to this one through a dispatcher.
 
-#include <memory>
+#include <map>
+#include <string>
 #include <vector>
 
 #include "engine/command/peer_links.h"
@@ -17,13 +16,13 @@ struct ExecutorState;
 namespace norn::net {
 
 class Cluster;
-class TlsEndpoint;
+class PeerPool;
 
 class RoutedLinks final : public PeerLinks {
  public:
   // All arguments outlive it.
-  RoutedLinks(Node& node, Cluster& cluster, TlsEndpoint& tls);
-  ~RoutedLinks();
+  RoutedLinks(Node& node, Cluster& cluster, PeerPool& pool)
+      : node_(node), cluster_(cluster), pool_(pool) {}
 
   std::map<std::string, SlotSet> Owners() override;
   Holding Held(Use use) override;
@@ -33,13 +32,16 @@ class RoutedLinks final : public PeerLinks {
   std::vector<absl::StatusOr<std::string>> Send(std::vector<Call> calls, Instant deadline) override;
 
  private:
-  class Pool;
-
   ExecutorState& state();
+  // These may park.
+  absl::StatusOr<std::string> Ask(const Call& call, Instant deadline);
+  bool IsSelf(const std::string& node);
+  absl::StatusOr<std::string> AskSelf(const Call& call);
+  absl::StatusOr<std::string> AskOther(const Call& call, Instant deadline);
 
   Node& node_;
   Cluster& cluster_;
-  std::vector<std::unique_ptr<Pool>> pools_;  // by executor
+  PeerPool& pool_;
 };
 
 }  // namespace norn::net
