@@ -11,6 +11,7 @@
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/cluster/names/redirect.h"
 #include "engine/keyspace/effect_log.h"
 #include "net/peer/login.h"
 #include "net/wire/address_text.h"
@@ -57,6 +58,16 @@ bool IsBoundForClients(const config::Options& options, std::string_view address)
 }
 
 using RemoteCommand = std::vector<std::string>;
+
+// Commands that were redirected to the same endpoint.
+struct RemoteBatch {
+  cluster::Redirect to;
+  std::vector<RemoteCommand> commands;
+};
+
+std::optional<cluster::Redirect> RedirectIn(const Reply& reply) {
+  return reply.IsError() ? cluster::Redirect::FromError(reply.text) : std::nullopt;
+}
 
 }  // namespace
 
@@ -183,7 +194,7 @@ class PrometheusStorage::Exchange {
     Put(client_, std::move(commands), /*forwarded=*/false);
     for (int round = 0; round < kForwardRoundsMax; ++round) {
       for (auto& [endpoint, batch] : std::exchange(redirected_, {}))
-        Forward(endpoint, std::move(batch));
+        Forward(batch.to, std::move(batch.commands));
     }
     if (!redirected_.empty()) NoteFailure(503, "the nodes disagree about the owner of a slot");
     if (failure_) throw RemoteRefusal(*failure_);
@@ -199,11 +210,12 @@ class PrometheusStorage::Exchange {
     const std::vector<Reply> replies = Pipeline(client, commands);
     for (size_t i = 0; i < replies.size(); ++i) {
       const std::string& text = replies[i].text;
-      if (text.starts_with("MOVED ") || text.starts_with("ASK ")) {
+      if (const std::optional<cluster::Redirect> redirect = RedirectIn(replies[i])) {
         if (forwarded && NORN_PLANTED("forwarded-once")) continue;
-        std::vector<RemoteCommand>& batch = redirected_[text.substr(text.rfind(' ') + 1)];
-        if (text.starts_with("ASK ")) batch.push_back({"ASKING"});
-        batch.push_back(std::move(commands[i]));
+        RemoteBatch& batch = redirected_[redirect->endpoint];
+        batch.to = *redirect;
+        if (redirect->kind == cluster::Redirect::Kind::kAsk) batch.commands.push_back({"ASKING"});
+        batch.commands.push_back(std::move(commands[i]));
       } else if (replies[i].IsError()) {
         const int status = StatusOfError(text);
         NoteFailure(forwarded && status != 400 ? 503 : status, text);
@@ -213,10 +225,9 @@ class PrometheusStorage::Exchange {
     }
   }
 
-  void Forward(std::string_view endpoint, std::vector<RemoteCommand> commands) {
-    const size_t colon = endpoint.rfind(':');
-    const std::optional<PeerNode> node = storage_.peers_->FindAt(
-        endpoint.substr(0, colon), ParseInt64(endpoint.substr(colon + 1)).value_or(0));
+  void Forward(const cluster::Redirect& to, std::vector<RemoteCommand> commands) {
+    const std::string& endpoint = to.endpoint;
+    const std::optional<PeerNode> node = storage_.peers_->FindAt(to.host(), to.port());
     if (!node) return NoteFailure(503, fmt::format("{}: no node is known there", endpoint));
     Login login{.credentials = NodeCredentials(options_)};
     if (const int64_t db = ParseInt64(db_).value_or(0); db != 0) login.db = db;
@@ -293,7 +304,7 @@ class PrometheusStorage::Exchange {
   const std::string db_;
   const Instant deadline_;
   RespClient client_;
-  std::map<std::string, std::vector<RemoteCommand>> redirected_;  // by endpoint
+  std::map<std::string, RemoteBatch> redirected_;  // by endpoint
   std::optional<RemoteRefusal> failure_;
 };
 

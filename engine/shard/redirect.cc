@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "engine/base/check.h"
@@ -214,16 +215,20 @@ SlotVerdict JudgeSlot(const SlotRoutes& routes, const SlotQuery& query, const Wh
   return {SlotAnswer::kMoved, NORN_PLANTED("first-route") ? RouteIndex{0} : owner};
 }
 
+cluster::Redirect RedirectOf(const SlotVerdict& verdict, SlotId slot, const SlotRoutes& routes,
+                             const Session& session) {
+  using Kind = cluster::Redirect::Kind;
+  CHECK(verdict.answer == SlotAnswer::kMoved || verdict.answer == SlotAnswer::kAsk);
+  return {verdict.answer == SlotAnswer::kAsk ? Kind::kAsk : Kind::kMoved, slot,
+          routes.nodes.at(verdict.to).EndpointFor(session.came_by_ipv6(), session.tls)};
+}
+
 std::string VerdictText(const SlotVerdict& verdict, SlotId slot, const SlotRoutes& routes,
                         const Session& session) {
-  const auto endpoint = [&]() -> const std::string& {
-    return routes.nodes.at(verdict.to).EndpointFor(session.came_by_ipv6(), session.tls);
-  };
   switch (verdict.answer) {
     case SlotAnswer::kMoved:
-      return fmt::format("MOVED {} {}", slot.value, endpoint());
     case SlotAnswer::kAsk:
-      return fmt::format("ASK {} {}", slot.value, endpoint());
+      return RedirectOf(verdict, slot, routes, session).ErrorText();
     case SlotAnswer::kTryAgain:
       return "TRYAGAIN Multiple keys request during rehashing of slot";
     case SlotAnswer::kInDoubt:
@@ -388,10 +393,13 @@ std::string TextInScript(SlotAnswer answer, const CommandSpec& spec) {
   }
 }
 
-}  // namespace
+struct SlotRefusal {
+  SlotAnswer answer = SlotAnswer::kServe;  // also kServe if only the fence refuses
+  std::string text = {};                   // empty: the command may run
+};
 
-std::string RedirectUnderTokensSlow(const CommandRef& command, const Session& session,
-                                    ExecutorState& state, Moment moment, Instant now) {
+SlotRefusal SlotRefusalUnderTokens(const CommandRef& command, const Session& session,
+                                   ExecutorState& state, Moment moment, Instant now) {
   const std::optional<Surveyed> surveyed = Survey(command, session);
   if (!surveyed) return {};
   SlotVerdict verdict = JudgeUnderTokens(*surveyed, state, moment, now);
@@ -402,17 +410,25 @@ std::string RedirectUnderTokensSlow(const CommandRef& command, const Session& se
   const bool write =
       surveyed->query.write || ErasesInVain(command, *surveyed, session, state, moment);
   std::string fenced = FenceTextAfter(verdict, write, session, state, now);
-  if (!fenced.empty() || !Refuses(verdict)) return fenced;
-  return VerdictText(verdict, surveyed->query.slot, state.routes, session);
+  if (!fenced.empty() || !Refuses(verdict)) return {verdict.answer, std::move(fenced)};
+  return {verdict.answer, VerdictText(verdict, surveyed->query.slot, state.routes, session)};
+}
+
+}  // namespace
+
+std::string RedirectUnderTokensSlow(const CommandRef& command, const Session& session,
+                                    ExecutorState& state, Moment moment, Instant now) {
+  return SlotRefusalUnderTokens(command, session, state, moment, now).text;
 }
 
 std::string RedirectOfQueued(const CommandRef& command, const Session& session,
                              ExecutorState& state, Moment moment, Instant now) {
-  std::string refusal = RedirectUnderTokens(command, session, state, moment, now);
-  if (!refusal.starts_with("ASK ")) return refusal;
+  if (ServesAtAGlance(command, state, now)) return {};
+  SlotRefusal refusal = SlotRefusalUnderTokens(command, session, state, moment, now);
+  if (refusal.answer != SlotAnswer::kAsk) return std::move(refusal.text);
   const SlotId slot{command.slot};
   const Keyspace& keyspace = state.shards[state.key_map.ShardOfSlot(slot)]->keyspace();
-  return keyspace.MayHaveDuplicateIn(slot) ? std::string() : refusal;
+  return keyspace.MayHaveDuplicateIn(slot) ? std::string() : std::move(refusal.text);
 }
 
 std::string RedirectInScript(const CommandRef& command, const Session& session,

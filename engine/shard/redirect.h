@@ -16,6 +16,7 @@
 #include <string_view>
 
 #include "absl/container/inlined_vector.h"
+#include "engine/cluster/names/redirect.h"
 #include "engine/cluster/view/slot_routes.h"
 #include "engine/session/session.h"
 #include "engine/shard/command_ref.h"
@@ -72,6 +73,9 @@ struct WhenDown {
 // The decision itself.
 SlotVerdict JudgeSlot(const cluster::SlotRoutes& routes, const SlotQuery& query,
                       const WhenDown& when_down);
+// Returns where the verdict sends this client. Requires kMoved or kAsk.
+cluster::Redirect RedirectOf(const SlotVerdict& verdict, SlotId slot,
+                             const cluster::SlotRoutes& routes, const Session& session);
 // The error that says so to this client. Requires: an answer that refuses.
 std::string VerdictText(const SlotVerdict& verdict, SlotId slot, const cluster::SlotRoutes& routes,
                         const Session& session);
