@@ -105,7 +105,7 @@ NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
     peer_pool_ = std::make_unique<PeerPool>(node_, tls_, cluster_->peers());
     routed_links_ = std::make_unique<RoutedLinks>(node_, *cluster_, *peer_pool_);
     node_.SetPeers(*routed_links_);
-    metrics_.storage().set_peers(cluster_->peers());
+    metrics_.storage().set_peers(*peer_pool_);
   }
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     executors_.push_back(

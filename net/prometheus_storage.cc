@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
@@ -57,7 +58,7 @@ bool IsBoundForClients(const config::Options& options, std::string_view address)
   });
 }
 
-using RemoteCommand = std::vector<std::string>;
+using RemoteCommand = PeerCommand;
 
 // Commands that were redirected to the same endpoint.
 struct RemoteBatch {
@@ -110,23 +111,23 @@ class PrometheusStorage::Exchange {
 
   // ---- as a client ----
 
-  std::vector<Reply> Pipeline(RespClient& client, std::span<const RemoteCommand> commands) const {
+  std::vector<Reply> Pipeline(std::span<const RemoteCommand> commands) {
     ByteBuffer bytes;
     for (const RemoteCommand& command : commands) {
       AppendCommand(&bytes, std::vector<std::string_view>(command.begin(), command.end()));
     }
     std::vector<Reply> replies;
-    if (!commands.empty() && client.connected()) client.Send(bytes.view(), deadline_);
+    if (!commands.empty() && client_.connected()) client_.Send(bytes.view(), deadline_);
     while (replies.size() < commands.size()) {
-      std::optional<Reply> reply = client.connected() ? client.Read(deadline_) : std::nullopt;
+      std::optional<Reply> reply = client_.connected() ? client_.Read(deadline_) : std::nullopt;
       if (!reply) throw RemoteRefusal{503, "a node has closed the connection, or is too slow"};
       replies.push_back(*std::move(reply));
     }
     return replies;
   }
 
-  Reply Call(RespClient& client, const RemoteCommand& command) const {
-    Reply reply = std::move(Pipeline(client, {&command, 1})[0]);
+  Reply Call(const RemoteCommand& command) {
+    Reply reply = std::move(Pipeline({&command, 1})[0]);
     if (reply.IsError()) throw RemoteRefusal{StatusOfError(reply.text), reply.text};
     return reply;
   }
@@ -139,10 +140,10 @@ class PrometheusStorage::Exchange {
     client_ = RespClient(std::move(ours));
     // The client's own AUTH, which may have an empty password.
     if (const std::optional<HttpRequest::Login> login = request_.BasicLogin()) {
-      Call(client_, {"AUTH", login->user.empty() ? "default" : login->user, login->password});
+      Call({"AUTH", login->user.empty() ? "default" : login->user, login->password});
     }
-    if (!db_.empty() && db_ != "0") Call(client_, {"SELECT", db_});
-    Call(client_, {"HELLO"});  // which every user may send
+    if (!db_.empty() && db_ != "0") Call({"SELECT", db_});
+    Call({"HELLO"});  // which every user may send
   }
 
   std::string ReadMessage() {
@@ -191,7 +192,7 @@ class PrometheusStorage::Exchange {
         command.emplace_back(label.value);
       }
     }
-    Put(client_, std::move(commands), /*forwarded=*/false);
+    NoteReplies(Pipeline(commands), commands, /*forwarded=*/false);
     for (int round = 0; round < kForwardRoundsMax; ++round) {
       for (auto& [endpoint, batch] : std::exchange(redirected_, {}))
         Forward(batch.to, std::move(batch.commands));
@@ -206,8 +207,9 @@ class PrometheusStorage::Exchange {
     if (!failure_ || status > failure_->status) failure_ = {status, std::string(reason)};
   }
 
-  void Put(RespClient& client, std::vector<RemoteCommand> commands, bool forwarded) {
-    const std::vector<Reply> replies = Pipeline(client, commands);
+  // Moves the commands that were redirected to redirected_.
+  void NoteReplies(std::span<const Reply> replies, std::span<RemoteCommand> commands,
+                   bool forwarded) {
     for (size_t i = 0; i < replies.size(); ++i) {
       const std::string& text = replies[i].text;
       if (const std::optional<cluster::Redirect> redirect = RedirectIn(replies[i])) {
@@ -226,20 +228,17 @@ class PrometheusStorage::Exchange {
   }
 
   void Forward(const cluster::Redirect& to, std::vector<RemoteCommand> commands) {
-    const std::string& endpoint = to.endpoint;
-    const std::optional<PeerNode> node = storage_.peers_->FindAt(to.host(), to.port());
-    if (!node) return NoteFailure(503, fmt::format("{}: no node is known there", endpoint));
-    Login login{.credentials = NodeCredentials(options_)};
-    if (const int64_t db = ParseInt64(db_).value_or(0); db != 0) login.db = db;
-    auto peer = DialPeer(storage_.tls_, *storage_.peers_, *node, std::move(login), deadline_);
-    if (!peer.ok()) {
-      return NoteFailure(503, fmt::format("{}: {}", endpoint, MessageOf(peer.status())));
+    CHECK(storage_.peers_ != nullptr);  // only a cluster redirects
+    PeerPool& pool = *storage_.peers_;
+    const std::optional<PeerNode> node = pool.directory().FindAt(to.host(), to.port());
+    if (!node) return NoteFailure(503, fmt::format("{}: no node is known there", to.endpoint));
+    const auto db = static_cast<uint32_t>(ParseUint64(db_).value_or(0));
+    // The pool may repeat the writes, as Prometheus itself does after a failure.
+    const auto replies = pool.Ask({.node = node->id, .db = db}, commands, deadline_);
+    if (!replies.ok()) {
+      return NoteFailure(503, fmt::format("{} {}", to.endpoint, MessageOf(replies.status())));
     }
-    try {
-      Put(*peer, std::move(commands), /*forwarded=*/true);
-    } catch (const RemoteRefusal& refusal) {
-      NoteFailure(503, fmt::format("{}: {}", endpoint, refusal.reason));
-    }
+    NoteReplies(*replies, commands, /*forwarded=*/true);
   }
 
   // ---- remote read ----
@@ -270,7 +269,7 @@ class PrometheusStorage::Exchange {
     std::string response;
     size_t samples = 0;
     for (const PrometheusQuery& query : *queries) {
-      const Reply fetched = Call(client_, FetchOf(query));
+      const Reply fetched = Call(FetchOf(query));
       std::vector<PrometheusSeries> result;
       for (const Reply& series : fetched.elements) {
         result.push_back(SeriesOfReply(series));

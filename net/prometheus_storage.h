@@ -3,7 +3,7 @@
 //
 // Each request becomes an ordinary client of its node, over a connection in memory, and sends TS._PUT or TS._FETCH. So users, protected
 // mode, maxmemory, appendfsync and synchronous replication apply as they do to any client. In a cluster, a write that the node
-// redirects has passed the user's rules, and is forwarded as `primaryuser`.
+// redirects has passed the user's rules, and is forwarded as `primaryuser`, over the pool of links.
 //
 // Lives on executor 0.
 
@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "engine/node/node.h"
-#include "net/peer/directory.h"
+#include "net/peer/peer_pool.h"
 #include "net/wire/http.h"
 #include "net/wire/tls_endpoint.h"
 
@@ -42,7 +42,7 @@ class PrometheusStorage {
 
   const ClientEntrance& entrance() const { return entrance_; }
   // In a cluster, before the first request.
-  void set_peers(PeerDirectory& peers) { peers_ = &peers; }
+  void set_peers(PeerPool& peers) { peers_ = &peers; }
 
   static bool Serves(const HttpRequest& request);
   // Reads the body from the connection, and answers. Requires Serves. Parks.
@@ -54,7 +54,7 @@ class PrometheusStorage {
   Node& node_;
   TlsEndpoint& tls_;
   const ClientEntrance entrance_;
-  PeerDirectory* peers_ = nullptr;
+  PeerPool* peers_ = nullptr;
 };
 
 }  // namespace norn::net
