@@ -9,6 +9,7 @@
 #include "engine/base/check.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/command/slot_gather.h"
 #include "engine/families/search/index_access.h"
 
 namespace norn::search {
@@ -17,8 +18,6 @@ namespace {
 constexpr Duration kDefinitionsTimeout = Duration::Seconds(2);
 // A query gives up on slots for which no node has answered for so long. The failover of a killed process takes less.
 constexpr Duration kSlotPatience = Duration::Seconds(2);
-constexpr Duration kFirstPause = Duration::Millis(1);
-constexpr Duration kPauseMax = Duration::Millis(50);
 
 PeerLinks& LinksOfNode(NodeControl& node) {
   CHECK(node.peers() != nullptr);
@@ -127,127 +126,80 @@ void Coordinator::Spread(uint64_t turn) {
 
 // ---- queries ----
 
-class Coordinator::Gathering {
+class Coordinator::Gathering final : private SlotQuestion {
  public:
   Gathering(Coordinator& coordinator, const Question& question)
-      : coordinator_(coordinator), question_(question), stamp_(StampOf(question.entry)) {
-    pending_ = SlotSet::All();
-  }
+      : coordinator_(coordinator), question_(question), stamp_(StampOf(question.entry)) {}
 
   absl::StatusOr<Gathered> Run() {
-    Instant progressed_at = Now();
-    Duration pause = kFirstPause;
-    for (bool first = true; !pending_.empty(); first = false) {
-      const size_t pending_before = pending_.count();
-      const bool follows_keys = !targets_.empty();
-      if (!first) coordinator_.control_.Count(SearchEvent::kRepeatedPart);
-      if (absl::Status status = AskOnce(); !status.ok()) return status;
-      if (pending_.count() < pending_before) progressed_at = Now();
-      if (Now() >= question_.deadline || Now() >= progressed_at + kSlotPatience) break;
-      if (pending_.empty() || (!follows_keys && !targets_.empty())) continue;
-      const Instant until = std::min(Now() + pause, question_.deadline);
-      while (Now() < until) coordinator_.env_.executor().Park(until);
-      pause = std::min(pause + pause, kPauseMax);
+    absl::StatusOr<std::string> warning =
+        GatherSlots(coordinator_.env_, coordinator_.links_, *this,
+                    {question_.deadline, kSlotPatience, question_.may_be_partial});
+    if (!warning.ok()) return warning.status();
+    Gathered gathered{{}, {}, *std::move(warning), timed_out_};
+    for (auto& [first_slot, part] : parts_) {
+      gathered.nodes.push_back(std::move(part.node));
+      gathered.payloads.push_back(std::move(part.payload));
     }
-    return Finish();
+    return gathered;
   }
 
  private:
   struct Part {
-    SlotSet asked;
     std::string node;
     std::string payload;
   };
 
-  Instant Now() { return coordinator_.env_.clock().Now(); }
-
-  // Returns what to ask of each node.
-  std::map<std::string, PartRequest> Plan() {
-    std::map<std::string, PartRequest> requests;
-    SlotSet left = pending_;
-    for (const auto& [slot, node] : std::exchange(targets_, {})) {
-      PartRequest& request = requests[node];
-      request.slots.Set(SlotId{slot});
-      request.invited.Set(SlotId{slot});
-      left.Clear(SlotId{slot});
+  PeerLinks::Call CallFor(const std::string& node, const SlotRequest& asked) override {
+    PartRequest request{.kind = question_.kind,
+                        .db = question_.entry.db.value,
+                        .index = std::string(question_.name),
+                        .stamp = stamp_,
+                        .timeout_ms = PartTimeoutMs(),
+                        .slots = asked.slots,
+                        .invited = asked.invited,
+                        .wants_statistics = question_.wants_statistics,
+                        .statistics = std::string(question_.statistics)};
+    for (const std::string& key : counted_) {
+      if (asked.slots.Contains(KeySlot(key))) request.excluded.push_back(key);
     }
-    for (const auto& [node, slots] : coordinator_.links_.Owners()) {
-      if (slots.Intersects(left)) requests[node].slots |= slots & left;
-      left -= slots;
-    }
-    if (!left.empty()) Fail(left, "some slots have no owner");
-    for (auto& [node, request] : requests) {
-      request.kind = question_.kind;
-      request.db = question_.entry.db.value;
-      request.index = question_.name;
-      request.stamp = stamp_;
-      request.wants_statistics = question_.wants_statistics;
-      request.statistics = question_.statistics;
-      // A tenth of the time is left for the way back.
-      request.timeout_ms =
-          question_.deadline == Instant::Never()
-              ? 0
-              : std::max<int64_t>((question_.deadline - Now()).millis() * 9 / 10, 1);
-      for (const std::string& key : counted_) {
-        if (request.slots.Contains(KeySlot(key))) request.excluded.push_back(key);
-      }
-    }
-    return requests;
-  }
-
-  absl::Status AskOnce() {
-    const std::map<std::string, PartRequest> requests = Plan();
     const bool purges = question_.kind == PartRequest::Kind::kPurge;
-    std::vector<PeerLinks::Call> calls;
-    for (const auto& [node, request] : requests) {
-      calls.push_back({node,
-                       {purges ? "FT._PURGE" : "FT._PART", request.Encode()},
-                       purges ? request.db : 0,
-                       coordinator_.durable_});
-      for (const std::string_view arg : question_.args) calls.back().args.emplace_back(arg);
-    }
-    const auto replies = coordinator_.links_.Send(std::move(calls), question_.deadline);
-    size_t at = 0;
-    for (const auto& [node, request] : requests) {
-      const absl::StatusOr<std::string>& reply = replies[at++];
-      std::optional<PartAnswer> answer = reply.ok() ? PartAnswer::Decode(*reply) : std::nullopt;
-      if (!answer) {
-        Fail(request.slots,
-             reply.ok() ? "a node sent a damaged answer" : MessageOf(reply.status()));
-      } else if (absl::Status status = Take(node, request, *std::move(answer)); !status.ok()) {
-        return status;
-      }
-    }
-    return absl::OkStatus();
+    PeerLinks::Call call{node,
+                         {purges ? "FT._PURGE" : "FT._PART", request.Encode()},
+                         purges ? request.db : 0,
+                         coordinator_.durable_};
+    for (const std::string_view arg : question_.args) call.args.emplace_back(arg);
+    return call;
   }
 
-  // A query that may be partial does not wait for a node to come back.
-  void Fail(const SlotSet& slots, std::string_view reason) {
-    coordinator_.control_.Count(SearchEvent::kShardFailure);
-    reason_ = reason;
-    if (NORN_PLANTED("search-unanswered")) pending_ -= slots;
-    if (!question_.may_be_partial) return;
-    missing_ |= slots;
-    pending_ -= slots;
+  // A tenth of the time is left for the way back.
+  int64_t PartTimeoutMs() const {
+    if (question_.deadline == Instant::Never()) return 0;
+    const Duration left = question_.deadline - coordinator_.env_.clock().Now();
+    return std::max<int64_t>(left.millis() * 9 / 10, 1);
   }
 
-  absl::Status Take(const std::string& node, const PartRequest& request, PartAnswer answer) {
-    if (!answer.error.empty()) return absl::InvalidArgumentError(answer.error);
-    if (!answer.ledger.empty()) return Reconcile(node, request, answer.ledger);  // C2
-    pending_ -= answer.finished & request.slots;                                 // C1
-    counted_.insert(answer.counted.begin(), answer.counted.end());
-    for (const auto& [slot, target] : answer.targets) {
-      if (NORN_PLANTED("search-lost")) pending_.Clear(SlotId{slot});
-      if (request.slots.Contains(SlotId{slot}) && pending_.Contains(SlotId{slot}))
-        targets_[slot] = target;
+  absl::StatusOr<SlotCoverage> Take(const std::string& node, const SlotRequest& asked,
+                                    const std::string& reply) override {
+    std::optional<PartAnswer> answer = PartAnswer::Decode(reply);
+    if (!answer) return SlotCoverage::Damaged();
+    if (!answer->error.empty()) return absl::InvalidArgumentError(answer->error);
+    if (!answer->ledger.empty()) return Reconcile(node, answer->ledger);  // C1
+    counted_.insert(answer->counted.begin(), answer->counted.end());
+    timed_out_ |= answer->timed_out;
+    if (!answer->payload.empty()) {
+      parts_.emplace(*asked.slots.begin(), Part{node, std::move(answer->payload)});
     }
-    timed_out_ |= answer.timed_out;
-    if (!answer.payload.empty()) parts_.push_back({request.slots, node, std::move(answer.payload)});
-    return absl::OkStatus();
+    SlotCoverage coverage{answer->finished};
+    for (auto& [slot, target] : answer->targets) {
+      if (NORN_PLANTED("search-lost")) coverage.finished.Set(SlotId{slot});
+      coverage.targets[SlotId{slot}] = std::move(target);
+    }
+    return coverage;
   }
 
-  absl::Status Reconcile(const std::string& node, const PartRequest& request,
-                         std::string_view ledger) {
+  // Covers no slot, so the node is asked again.
+  absl::StatusOr<SlotCoverage> Reconcile(const std::string& node, std::string_view ledger) {
     const absl::StatusOr<bool> learned = coordinator_.Learn(ledger);
     if (!learned.ok()) return learned.status();
     const absl::Status pushed = coordinator_.Push({node}).begin()->second;
@@ -257,43 +209,23 @@ class Coordinator::Gathering {
       coordinator_.Push({coordinator_.links_.ListMembers().self});
       return absl::AbortedError("The index has changed");
     }
-    if (!pushed.ok()) Fail(request.slots, MessageOf(pushed));
-    return absl::OkStatus();
+    if (!pushed.ok()) return SlotCoverage::Failed(std::string(MessageOf(pushed)));
+    return SlotCoverage();
   }
 
-  absl::StatusOr<Gathered> Finish() {
-    missing_ |= pending_;
-    Gathered gathered;
-    gathered.timed_out = timed_out_;
-    if (!missing_.empty()) {
-      gathered.warning =
-          fmt::format("No answer for {} of {} slots: {}", missing_.count(), kSlotCount, reason_);
-      if (!question_.may_be_partial) return absl::UnavailableError(gathered.warning);
-    }
-    std::vector<std::pair<size_t, size_t>> order;
-    for (const Part& part : parts_) order.emplace_back((*part.asked.begin()).value, order.size());
-    std::sort(order.begin(), order.end());
-    for (const auto& [slot, at] : order) {
-      gathered.nodes.push_back(std::move(parts_[at].node));
-      gathered.payloads.push_back(std::move(parts_[at].payload));
-    }
-    return gathered;
-  }
+  void OnRepeat() override { coordinator_.control_.Count(SearchEvent::kRepeatedPart); }
+  void OnFailure() override { coordinator_.control_.Count(SearchEvent::kShardFailure); }
 
   Coordinator& coordinator_;
   const Question& question_;
   const uint64_t stamp_;
-  SlotSet pending_;
-  SlotSet missing_;
-  std::map<uint16_t, std::string> targets_;  // of pending slots whose source has answered
   std::set<std::string> counted_;
-  std::vector<Part> parts_;
-  std::string reason_ = "their primary does not serve them now";
+  std::multimap<SlotId, Part> parts_;  // by the first slot that was asked for, then as they came
   bool timed_out_ = false;
 };
 
 absl::StatusOr<Coordinator::Gathered> Coordinator::Gather(const Question& question) {
-  return std::make_unique<Gathering>(*this, question)->Run();
+  return Gathering(*this, question).Run();
 }
 
 }  // namespace norn::search

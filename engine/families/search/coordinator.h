@@ -1,12 +1,10 @@
 #pragma once
 // Coordinator: runs one search command across a cluster, at the node that received it.
 //
-// Queries. Each primary is asked for an explicit set of slots, and says which of them it has answered for. The rest is asked again, by
-// the routes of that moment. Of a slot that moves key by key, the source answers first and lists the keys that it has counted; the target
-// then answers for all others. A key is at the target before it leaves the source, so this order misses none.
+// Queries are gathered from all slots (engine/command/slot_gather.h). Of a slot that moves key by key, the source lists the keys that it
+// has counted, and the target answers for all others.
 //
-//   C1  A complete result has each of the 16384 slots finished by exactly one answer.
-//   C2  All answers come from the same definition of the index.
+//   C1  All answers come from the same definition of the index.
 //
 // Definitions. A change first merges the ledgers (engine/search/ledger.h) of a majority of the shards, and is acknowledged once a majority
 // has it. Primaries also exchange ledgers with each other in turn, and whenever a query meets a difference.

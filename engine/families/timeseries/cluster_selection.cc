@@ -1,20 +1,19 @@
-// A selection across a cluster.
+// A selection across a cluster (engine/command/slot_gather.h).
 //
-// The node that received the command asks each primary for the slots that its routes give it: TS._PART slots invited command args...
-// A primary answers under all its tokens, and says which slots it has finished. Of a slot that migrates key by key it sends the keys that
-// it still has, and names the target, which is asked next. A key is at the target before it leaves the source, so this order misses none;
-// one that both have sent counts once. Slots without an answer are asked for again, by the routes of that moment.
-
-#include <fmt/format.h>
+// The node that received the command sends each primary: TS._PART slots invited command args...
+// A primary answers under all its tokens. Of a slot that migrates key by key it sends the keys that it still has; a key that the target
+// sends too counts once.
 
 #include <algorithm>
 #include <map>
 #include <utility>
 
+#include "engine/base/check.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/base/varint_codec.h"
 #include "engine/command/node_control.h"
+#include "engine/command/slot_gather.h"
 #include "engine/families/cluster_links.h"
 #include "engine/families/expired_fields.h"
 #include "engine/families/timeseries/selection.h"
@@ -26,7 +25,6 @@ namespace norn::timeseries {
 namespace {
 
 constexpr Duration kSelectionPatience = Duration::Seconds(5);
-constexpr Duration kSelectionPauseMax = Duration::Millis(50);
 
 // What a primary answers.
 struct PartSelection {
@@ -86,30 +84,36 @@ struct PartSelection {
   Selection selection = {};
 };
 
-class SelectionGathering {
+class SelectionQuestion final : public SlotQuestion {
  public:
-  SelectionGathering(CommandContext& c, const SeriesQuery& query)
-      : c_(c),
-        env_(c.node.env()),
-        links_(*c.node.peers()),
-        columns_(std::max<size_t>(query.range.aggregators.size(), 1)) {
-    pending_ = SlotSet::All();
+  SelectionQuestion(CommandContext& c, const SeriesQuery& query)
+      : c_(c), columns_(std::max<size_t>(query.range.aggregators.size(), 1)) {}
+
+  PeerLinks::Call CallFor(const std::string& node, const SlotRequest& request) override {
+    std::vector<std::string> args = {"TS._PART", request.slots.ToBytes(), request.invited.ToBytes(),
+                                     std::string(c_.spec->name)};
+    args.insert(args.end(), c_.words.begin() + 1, c_.words.end());
+    return {node, std::move(args), c_.session.db.value, AsksForCommits(c_.session)};
   }
 
-  absl::StatusOr<Selection> Run() {
-    const Instant deadline = env_.clock().Now() + kSelectionPatience;
-    for (Duration pause = Duration::Millis(1);;) {
-      const bool followed_keys = !targets_.empty();
-      if (absl::Status status = AskOnce(deadline); !status.ok()) return status;
-      if (pending_.empty()) break;
-      if (env_.clock().Now() >= deadline) {
-        return absl::UnavailableError(
-            fmt::format("No answer for {} of {} slots: {}", pending_.count(), kSlotCount, reason_));
-      }
-      if (!followed_keys && !targets_.empty()) continue;
-      env_.executor().Park(env_.clock().Now() + pause);
-      pause = std::min(pause + pause, kSelectionPauseMax);
+  absl::StatusOr<SlotCoverage> Take(const std::string&, const SlotRequest&,
+                                    const std::string& reply) override {
+    std::optional<PartSelection> part = PartSelection::Decode(reply, columns_);
+    if (!part) return SlotCoverage::Damaged();
+    if (!part->error.empty()) return absl::InvalidArgumentError(part->error);
+    for (SelectedSeries& series : part->selection) {
+      SelectedSeries& kept = by_key_[series.key];
+      kept = std::move(series);
     }
+    SlotCoverage coverage{part->finished};
+    for (auto& [slot, target] : part->targets) {
+      if (NORN_PLANTED("series-lost")) coverage.finished.Set(SlotId{slot});
+      coverage.targets[SlotId{slot}] = std::move(target);
+    }
+    return coverage;
+  }
+
+  Selection TakeSelection() {
     Selection selection;
     selection.reserve(by_key_.size());
     for (auto& [key, series] : by_key_) selection.push_back(std::move(series));
@@ -117,71 +121,9 @@ class SelectionGathering {
   }
 
  private:
-  struct SlotRequest {
-    SlotSet slots;
-    SlotSet invited;  // of those: their owner has named this node as its target
-  };
-
-  std::map<std::string, SlotRequest> Plan() {
-    std::map<std::string, SlotRequest> requests;
-    SlotSet left = pending_;
-    for (const auto& [slot, node] : std::exchange(targets_, {})) {
-      requests[node].slots.Set(SlotId{slot});
-      requests[node].invited.Set(SlotId{slot});
-      left.Clear(SlotId{slot});
-    }
-    for (const auto& [node, slots] : links_.Owners()) {
-      if (slots.Intersects(left)) requests[node].slots |= slots & left;
-    }
-    return requests;
-  }
-
-  absl::Status AskOnce(Instant deadline) {
-    const std::map<std::string, SlotRequest> requests = Plan();
-    std::vector<PeerLinks::Call> calls;
-    for (const auto& [node, request] : requests) {
-      std::vector<std::string> args = {"TS._PART", request.slots.ToBytes(),
-                                       request.invited.ToBytes(), std::string(c_.spec->name)};
-      args.insert(args.end(), c_.words.begin() + 1, c_.words.end());
-      calls.push_back({node, std::move(args), c_.session.db.value, AsksForCommits(c_.session)});
-    }
-    const auto replies = links_.Send(std::move(calls), deadline);
-    size_t at = 0;
-    for (const auto& [node, request] : requests) {
-      const absl::StatusOr<std::string>& reply = replies[at++];
-      auto part = reply.ok() ? PartSelection::Decode(*reply, columns_) : std::nullopt;
-      if (!part) {
-        reason_ = reply.ok() ? "a node sent a damaged answer" : MessageOf(reply.status());
-      } else if (!part->error.empty()) {
-        return absl::InvalidArgumentError(part->error);
-      } else {
-        Take(request, *part);
-      }
-    }
-    return absl::OkStatus();
-  }
-
-  void Take(const SlotRequest& request, PartSelection& part) {
-    pending_ -= part.finished & request.slots;
-    for (const auto& [slot, target] : part.targets) {
-      if (NORN_PLANTED("series-lost")) pending_.Clear(SlotId{slot});
-      if (request.slots.Contains(SlotId{slot}) && pending_.Contains(SlotId{slot}))
-        targets_[slot] = target;
-    }
-    for (SelectedSeries& series : part.selection) {
-      SelectedSeries& kept = by_key_[series.key];
-      kept = std::move(series);
-    }
-  }
-
   CommandContext& c_;
-  env::Env& env_;
-  PeerLinks& links_;
   const size_t columns_;
-  SlotSet pending_;
-  std::map<uint16_t, std::string> targets_;  // of pending slots whose source has answered
   std::map<std::string, SelectedSeries> by_key_;
-  std::string reason_ = "no primary serves them now";
 };
 
 PartSelection SelectPart(CommandContext& c, PeerLinks& links) {
@@ -211,7 +153,13 @@ PartSelection SelectPart(CommandContext& c, PeerLinks& links) {
 }  // namespace
 
 absl::StatusOr<Selection> SelectInCluster(CommandContext& c, const SeriesQuery& query) {
-  return std::make_unique<SelectionGathering>(c, query)->Run();
+  CHECK(c.node.peers() != nullptr);
+  env::Env& env = c.node.env();
+  SelectionQuestion question(c, query);
+  const GatherLimits limits{env.clock().Now() + kSelectionPatience, kSelectionPatience};
+  const absl::Status status = GatherSlots(env, *c.node.peers(), question, limits).status();
+  if (!status.ok()) return status;
+  return question.TakeSelection();
 }
 
 }  // namespace norn::timeseries
