@@ -8,6 +8,7 @@
 #include "engine/base/words.h"
 #include "engine/families/connection/authentication.h"
 #include "engine/families/connection/client_filter.h"
+#include "engine/shard/runner.h"
 #include "engine/shard/subscriptions.h"
 #include "engine/shard/transaction.h"
 
@@ -338,7 +339,7 @@ bool Connection::RunBatch(WorkArea& area) {
   TakePushes(area.replies);
   LimitReplies(area);
   ReplyWriter reply(area.replies, session_.resp);
-  area.dispatcher.Run(area.commands, session_, reply, *this);
+  area.service->Run(area.commands, session_, reply, *this);
   if (area.replies.exceeded()) CloseOverLimit();
   return !closing_;
 }

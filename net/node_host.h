@@ -12,6 +12,7 @@
 #include "engine/env/env.h"
 #include "engine/fiber/wait_queue.h"
 #include "engine/node/node.h"
+#include "engine/shard/dispatcher.h"
 #include "net/attendance.h"
 #include "net/cluster/cluster.h"
 #include "net/metrics_server.h"
@@ -67,7 +68,7 @@ class NodeHost {
   struct PerExecutor {
     PerExecutor(Node& node, ExecutorState& state, TlsEndpoint& tls, Cluster* cluster,
                 const std::vector<Attendance*>& all)
-        : pool(state),
+        : pool([&state] { return std::make_unique<Dispatcher>(state); }),
           attendance(node, state, pool, all),
           migrator(state, tls, cluster),
           opening(state.env.executor()) {}

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "engine/shard/command_ref.h"
+#include "engine/shard/command_service.h"
 #include "engine/shard/executor_state.h"
 #include "engine/shard/name_cache.h"
 #include "engine/shard/runner.h"
@@ -24,44 +25,16 @@
 namespace norn {
 
 class CommandGroup;
-class HeldReplies;
 class ScriptCall;
 
-// CLIENT DURABILITY: whether the replies of a connection wait for the in-sync set.
-enum class Durability : uint8_t { kDefault, kSync, kAsync };
-
-// What the dispatcher asks of the connection while it runs.
-class ReplySink {
- public:
-  virtual ~ReplySink() = default;
-  // Called when much is written, or too much (ByteBuffer::exceeded). Sends what it can; false: the client must be closed (over its
-  // limit or gone). May park.
-  virtual bool Drain() = 0;
-  // The client is gone: what is made for it only is not worth going on with.
-  virtual bool Gone() const { return false; }
-  // The client says what only a browser says (IsHttp): it is to be closed now, without a reply. Never parks.
-  virtual void OnHttp() {}
-  // Returns where to note what the next replies depend on; null: they do not wait for a commit.
-  virtual HeldReplies* held_replies() { return nullptr; }
-  virtual void SetDurability(Durability) {}
-};
-
-// A command as parsed.
-struct RawCommand {
-  const std::string_view* words;
-  uint32_t word_count;
-  size_t request_bytes;
-};
-
 // Belongs to a connection (or is lent to it from a pool); keeps its vectors between pipelines.
-class Dispatcher {
+class Dispatcher final : public CommandService {
  public:
   // `state` outlives it; it is the current executor's.
   explicit Dispatcher(ExecutorState& state);
 
-  // Runs `commands` in order. Stops early when the session is to be closed or the sink says so. Parks.
   void Run(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
-           ReplySink& sink);
+           ReplySink& sink) override;
 
   // Commands so far that ended in an error; those who waited for keys and were served are not counted.
   uint64_t errors() const { return runner_.errors(); }

@@ -1,18 +1,20 @@
 #pragma once
-// What a connection needs only while it has commands to run: buffers, vectors, a dispatcher. Lent from a pool of the
+// What a connection needs only while it has commands to run: buffers, vectors, a service. Lent from a pool of the
 // executor, last used first, so that idle connections hold none and busy ones find theirs in the cache.
 
+#include <functional>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "engine/base/byte_buffer.h"
-#include "engine/shard/dispatcher.h"
+#include "engine/shard/command_service.h"
 #include "net/wire/resp_parser.h"
 
 namespace norn::net {
 
 struct WorkArea {
-  explicit WorkArea(ExecutorState& state) : dispatcher(state) {
+  explicit WorkArea(std::unique_ptr<CommandService> own_service) : service(std::move(own_service)) {
     replies.set_limit(&reply_limit);
     replies.set_lent(&lent);
   }
@@ -23,15 +25,18 @@ struct WorkArea {
   ByteLimit reply_limit;  // what its client may have unsent, less what it has
   CommandBatch batch;
   std::vector<RawCommand> commands;
-  Dispatcher dispatcher;
+  const std::unique_ptr<CommandService> service;
 };
 
 class WorkAreaPool {
  public:
-  explicit WorkAreaPool(ExecutorState& state) : state_(state) {}
+  // Is called once for each new area, on the pool's executor.
+  using ServiceMaker = std::function<std::unique_ptr<CommandService>()>;
+
+  explicit WorkAreaPool(ServiceMaker make_service) : make_service_(std::move(make_service)) {}
 
   std::unique_ptr<WorkArea> Take() {
-    if (free_.empty()) free_.push_back(std::make_unique<WorkArea>(state_));
+    if (free_.empty()) free_.push_back(std::make_unique<WorkArea>(make_service_()));
     if (first_ == nullptr) first_ = free_.back().get();
     std::unique_ptr<WorkArea> area = std::move(free_.back());
     free_.pop_back();
@@ -60,7 +65,7 @@ class WorkAreaPool {
   static constexpr size_t kKeptWords = 4096;
   static constexpr size_t kKeptAreas = 64;
 
-  ExecutorState& state_;
+  const ServiceMaker make_service_;
   std::vector<std::unique_ptr<WorkArea>> free_;  // the first area is last, while it is here
   const WorkArea* first_ = nullptr;
 };

@@ -1,0 +1,53 @@
+#pragma once
+// Between a connection and whatever runs its commands. The connection reads, parses and sends; a service writes the replies.
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "engine/session/reply.h"
+#include "engine/session/session.h"
+
+namespace norn {
+
+class HeldReplies;
+
+// CLIENT DURABILITY: whether the replies of a connection wait for the in-sync set.
+enum class Durability : uint8_t { kDefault, kSync, kAsync };
+
+// What a service asks of the connection while it runs.
+class ReplySink {
+ public:
+  virtual ~ReplySink() = default;
+  // Called when much is written, or too much (ByteBuffer::exceeded). Sends what it can; false: the client must be closed (over its
+  // limit or gone). May park.
+  virtual bool Drain() = 0;
+  // The client is gone: what is made for it only is not worth going on with.
+  virtual bool Gone() const { return false; }
+  // The client says what only a browser says (IsHttp): it is to be closed now, without a reply. Never parks.
+  virtual void OnHttp() {}
+  // Returns where to note what the next replies depend on; null: they do not wait for a commit.
+  virtual HeldReplies* held_replies() { return nullptr; }
+  virtual void SetDurability(Durability) {}
+};
+
+// A command as parsed.
+struct RawCommand {
+  const std::string_view* words;
+  uint32_t word_count;
+  size_t request_bytes;
+};
+
+// Belongs to one executor, and serves one client at a time. It may serve another client after each batch, so a client's state
+// belongs in its session.
+class CommandService {
+ public:
+  virtual ~CommandService() = default;
+
+  // Runs `commands` in order, and replies in that order. Stops early when the session is to be closed or the sink says so. Parks.
+  virtual void Run(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
+                   ReplySink& sink) = 0;
+};
+
+}  // namespace norn
