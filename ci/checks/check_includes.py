@@ -40,6 +40,11 @@ ORDER = {
 }
 # Headers that include nothing else of their area, and which all of its folders may use.
 BELOW_ORDER = {"engine/search/doc_id.h", "engine/search/pace.h", "engine/search/stretch.h"}
+# Includes that the tables above allow, but which would undo a seam: pattern of the includer -> beginning of the header.
+NEVER = [
+    (re.compile(r"^net/(wire|peer)/|^engine/families/timeseries/"), ("engine/search/", "engine/families/search_control.h")),
+    (re.compile(r"^net/(wire/|connection\.)"), ("engine/shard/dispatcher.h",)),
+]
 
 # Families stand beside each other: one may look at values of another's type, and at nothing else of it.
 FAMILIES = "engine/families"
@@ -121,6 +126,8 @@ def _check_own(root, path, header):
         return _check_foreign(path, header)
     if not os.path.isfile(os.path.join(root, header)):
         return f'"{header}" is not a path from the root of the house'
+    if any(who.match(path) and header.startswith(what) for who, what in NEVER):
+        return f'must not include "{header}" (NEVER in ci/checks/check_includes.py)'
     mine, other = folder_of(path), folder_of(header)
     if mine == other:
         if _MAY_CLIMB.search(path):

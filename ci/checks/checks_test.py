@@ -135,6 +135,11 @@ class Includes(PlantedTree):
         self.plant("net/b.cc", "#include <gtest/gtest.h>\n")
         self.assert_found(check_includes.check, "belongs in engine/fiber only", "belongs in tests")
 
+    def test_an_include_across_a_seam_is_found(self):
+        self.plant("engine/search/codec.h", "#pragma once\n")
+        self.plant("net/wire/b.cc", '#include "engine/search/codec.h"\n')
+        self.assert_found(check_includes.check, "NEVER")
+
     def test_a_commented_include_is_no_include(self):
         self.plant("engine/base/a.cc", "// #include <thread>\n/*\n#include <mutex>\n*/\n#include <map>\n")
         self.assert_clean(check_includes.check)
