@@ -141,6 +141,23 @@ class RemoteStorage(ClusterCase):
         self.assertTrue(all(server.ask("DBSIZE") > 0 for server in servers))
         self.assertEqual(post(ports[1], "read", snappy(query(EQUAL, "__name__", "up"))), (200, field(1, everything)))
 
+    def test_forwarded_writes_keep_their_link_and_replace_a_closed_one(self):
+        servers = [self.node(flags={"metrics-port": str(port)}) for port in (self.port, free_port(), free_port())]
+        self.create(servers, 0)
+
+        def links_after_write(time_ms):
+            body = b"".join(series({"__name__": "up", "n": str(n)}, [(time_ms, ONE)]) for n in range(40))
+            self.assertEqual(post(self.port, "write", snappy(body)), (200, b""))
+            return [line.split()[0] for line in servers[1].ask("CLIENT", "LIST").decode().splitlines() if "cmd=ts._put" in line]
+
+        [link] = links_after_write(1)
+        self.assertEqual(links_after_write(2), [link])
+        self.assertEqual(servers[1].ask("CLIENT", "KILL", "ID", link.removeprefix("id=")), 1)
+        [another] = links_after_write(3)
+        self.assertNotEqual(another, link)
+        key = servers[1].ask("KEYS", "*")[0]
+        self.assertEqual([t for t, _ in servers[1].ask("TS.RANGE", key, "-", "+")], [1, 2, 3])
+
 
 if __name__ == "__main__":
     unittest.main()
