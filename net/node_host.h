@@ -12,6 +12,7 @@
 #include "engine/env/env.h"
 #include "engine/fiber/wait_queue.h"
 #include "engine/node/node.h"
+#include "engine/shard/dispatcher.h"
 #include "net/attendance.h"
 #include "net/cluster/cluster.h"
 #include "net/metrics_server.h"
@@ -23,7 +24,8 @@
 
 namespace norn::net {
 
-class SearchPeers;
+class PeerPool;
+class RoutedLinks;
 class StopCarrier;
 
 // What only the process around a node can do. Empty functions: there is nothing to do in this world.
@@ -66,7 +68,7 @@ class NodeHost {
   struct PerExecutor {
     PerExecutor(Node& node, ExecutorState& state, TlsEndpoint& tls, Cluster* cluster,
                 const std::vector<Attendance*>& all)
-        : pool(state),
+        : pool([&state] { return std::make_unique<Dispatcher>(state); }),
           attendance(node, state, pool, all),
           migrator(state, tls, cluster),
           opening(state.env.executor()) {}
@@ -115,7 +117,8 @@ class NodeHost {
   TlsEndpoint tls_;
   std::unique_ptr<Replication> replication_;
   std::unique_ptr<Cluster> cluster_;
-  std::unique_ptr<SearchPeers> search_peers_;
+  std::unique_ptr<PeerPool> peer_pool_;
+  std::unique_ptr<RoutedLinks> routed_links_;
   std::unique_ptr<StopCarrier> stop_carrier_;
   MetricsServer metrics_{node_, tls_, MakeEntrance()};
   std::vector<Attendance*> attendances_;  // of executors_

@@ -8,9 +8,11 @@
 #include <optional>
 #include <utility>
 
+#include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/cluster/names/redirect.h"
 #include "engine/keyspace/effect_log.h"
 #include "net/peer/login.h"
 #include "net/wire/address_text.h"
@@ -56,7 +58,17 @@ bool IsBoundForClients(const config::Options& options, std::string_view address)
   });
 }
 
-using RemoteCommand = std::vector<std::string>;
+using RemoteCommand = PeerCommand;
+
+// Commands that were redirected to the same endpoint.
+struct RemoteBatch {
+  cluster::Redirect to;
+  std::vector<RemoteCommand> commands;
+};
+
+std::optional<cluster::Redirect> RedirectIn(const Reply& reply) {
+  return reply.IsError() ? cluster::Redirect::FromError(reply.text) : std::nullopt;
+}
 
 }  // namespace
 
@@ -99,23 +111,23 @@ class PrometheusStorage::Exchange {
 
   // ---- as a client ----
 
-  std::vector<Reply> Pipeline(RespClient& client, std::span<const RemoteCommand> commands) const {
+  std::vector<Reply> Pipeline(std::span<const RemoteCommand> commands) {
     ByteBuffer bytes;
     for (const RemoteCommand& command : commands) {
       AppendCommand(&bytes, std::vector<std::string_view>(command.begin(), command.end()));
     }
     std::vector<Reply> replies;
-    if (!commands.empty() && client.connected()) client.Send(bytes.view(), deadline_);
+    if (!commands.empty() && client_.connected()) client_.Send(bytes.view(), deadline_);
     while (replies.size() < commands.size()) {
-      std::optional<Reply> reply = client.connected() ? client.Read(deadline_) : std::nullopt;
+      std::optional<Reply> reply = client_.connected() ? client_.Read(deadline_) : std::nullopt;
       if (!reply) throw RemoteRefusal{503, "a node has closed the connection, or is too slow"};
       replies.push_back(*std::move(reply));
     }
     return replies;
   }
 
-  Reply Call(RespClient& client, const RemoteCommand& command) const {
-    Reply reply = std::move(Pipeline(client, {&command, 1})[0]);
+  Reply Call(const RemoteCommand& command) {
+    Reply reply = std::move(Pipeline({&command, 1})[0]);
     if (reply.IsError()) throw RemoteRefusal{StatusOfError(reply.text), reply.text};
     return reply;
   }
@@ -128,10 +140,10 @@ class PrometheusStorage::Exchange {
     client_ = RespClient(std::move(ours));
     // The client's own AUTH, which may have an empty password.
     if (const std::optional<HttpRequest::Login> login = request_.BasicLogin()) {
-      Call(client_, {"AUTH", login->user.empty() ? "default" : login->user, login->password});
+      Call({"AUTH", login->user.empty() ? "default" : login->user, login->password});
     }
-    if (!db_.empty() && db_ != "0") Call(client_, {"SELECT", db_});
-    Call(client_, {"HELLO"});  // which every user may send
+    if (!db_.empty() && db_ != "0") Call({"SELECT", db_});
+    Call({"HELLO"});  // which every user may send
   }
 
   std::string ReadMessage() {
@@ -180,10 +192,10 @@ class PrometheusStorage::Exchange {
         command.emplace_back(label.value);
       }
     }
-    Put(client_, std::move(commands), /*forwarded=*/false);
+    NoteReplies(Pipeline(commands), commands, /*forwarded=*/false);
     for (int round = 0; round < kForwardRoundsMax; ++round) {
       for (auto& [endpoint, batch] : std::exchange(redirected_, {}))
-        Forward(endpoint, std::move(batch));
+        Forward(batch.to, std::move(batch.commands));
     }
     if (!redirected_.empty()) NoteFailure(503, "the nodes disagree about the owner of a slot");
     if (failure_) throw RemoteRefusal(*failure_);
@@ -195,15 +207,17 @@ class PrometheusStorage::Exchange {
     if (!failure_ || status > failure_->status) failure_ = {status, std::string(reason)};
   }
 
-  void Put(RespClient& client, std::vector<RemoteCommand> commands, bool forwarded) {
-    const std::vector<Reply> replies = Pipeline(client, commands);
+  // Moves the commands that were redirected to redirected_.
+  void NoteReplies(std::span<const Reply> replies, std::span<RemoteCommand> commands,
+                   bool forwarded) {
     for (size_t i = 0; i < replies.size(); ++i) {
       const std::string& text = replies[i].text;
-      if (text.starts_with("MOVED ") || text.starts_with("ASK ")) {
+      if (const std::optional<cluster::Redirect> redirect = RedirectIn(replies[i])) {
         if (forwarded && NORN_PLANTED("forwarded-once")) continue;
-        std::vector<RemoteCommand>& batch = redirected_[text.substr(text.rfind(' ') + 1)];
-        if (text.starts_with("ASK ")) batch.push_back({"ASKING"});
-        batch.push_back(std::move(commands[i]));
+        RemoteBatch& batch = redirected_[redirect->endpoint];
+        batch.to = *redirect;
+        if (redirect->kind == cluster::Redirect::Kind::kAsk) batch.commands.push_back({"ASKING"});
+        batch.commands.push_back(std::move(commands[i]));
       } else if (replies[i].IsError()) {
         const int status = StatusOfError(text);
         NoteFailure(forwarded && status != 400 ? 503 : status, text);
@@ -213,22 +227,18 @@ class PrometheusStorage::Exchange {
     }
   }
 
-  void Forward(std::string_view endpoint, std::vector<RemoteCommand> commands) {
-    const size_t colon = endpoint.rfind(':');
-    const std::optional<PeerNode> node = storage_.peers_->FindAt(
-        endpoint.substr(0, colon), ParseInt64(endpoint.substr(colon + 1)).value_or(0));
-    if (!node) return NoteFailure(503, fmt::format("{}: no node is known there", endpoint));
-    Login login{.credentials = NodeCredentials(options_)};
-    if (const int64_t db = ParseInt64(db_).value_or(0); db != 0) login.db = db;
-    auto peer = DialPeer(storage_.tls_, *storage_.peers_, *node, std::move(login), deadline_);
-    if (!peer.ok()) {
-      return NoteFailure(503, fmt::format("{}: {}", endpoint, MessageOf(peer.status())));
+  void Forward(const cluster::Redirect& to, std::vector<RemoteCommand> commands) {
+    CHECK(storage_.peers_ != nullptr);  // only a cluster redirects
+    PeerPool& pool = *storage_.peers_;
+    const std::optional<PeerNode> node = pool.directory().FindAt(to.host(), to.port());
+    if (!node) return NoteFailure(503, fmt::format("{}: no node is known there", to.endpoint));
+    const auto db = static_cast<uint32_t>(ParseUint64(db_).value_or(0));
+    // The pool may repeat the writes, as Prometheus itself does after a failure.
+    const auto replies = pool.Ask({.node = node->id, .db = db}, commands, deadline_);
+    if (!replies.ok()) {
+      return NoteFailure(503, fmt::format("{} {}", to.endpoint, MessageOf(replies.status())));
     }
-    try {
-      Put(*peer, std::move(commands), /*forwarded=*/true);
-    } catch (const RemoteRefusal& refusal) {
-      NoteFailure(503, fmt::format("{}: {}", endpoint, refusal.reason));
-    }
+    NoteReplies(*replies, commands, /*forwarded=*/true);
   }
 
   // ---- remote read ----
@@ -259,7 +269,7 @@ class PrometheusStorage::Exchange {
     std::string response;
     size_t samples = 0;
     for (const PrometheusQuery& query : *queries) {
-      const Reply fetched = Call(client_, FetchOf(query));
+      const Reply fetched = Call(FetchOf(query));
       std::vector<PrometheusSeries> result;
       for (const Reply& series : fetched.elements) {
         result.push_back(SeriesOfReply(series));
@@ -293,7 +303,7 @@ class PrometheusStorage::Exchange {
   const std::string db_;
   const Instant deadline_;
   RespClient client_;
-  std::map<std::string, std::vector<RemoteCommand>> redirected_;  // by endpoint
+  std::map<std::string, RemoteBatch> redirected_;  // by endpoint
   std::optional<RemoteRefusal> failure_;
 };
 

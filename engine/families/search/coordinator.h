@@ -1,12 +1,10 @@
 #pragma once
 // Coordinator: runs one search command across a cluster, at the node that received it.
 //
-// Queries. Each primary is asked for an explicit set of slots, and says which of them it has answered for. The rest is asked again, by
-// the routes of that moment. Of a slot that moves key by key, the source answers first and lists the keys that it has counted; the target
-// then answers for all others. A key is at the target before it leaves the source, so this order misses none.
+// Queries are gathered from all slots (engine/command/slot_gather.h). Of a slot that moves key by key, the source lists the keys that it
+// has counted, and the target answers for all others.
 //
-//   C1  A complete result has each of the 16384 slots finished by exactly one answer.
-//   C2  All answers come from the same definition of the index.
+//   C1  All answers come from the same definition of the index.
 //
 // Definitions. A change first merges the ledgers (engine/search/ledger.h) of a majority of the shards, and is acknowledged once a majority
 // has it. Primaries also exchange ledgers with each other in turn, and whenever a query meets a difference.
@@ -21,8 +19,9 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/command/node_control.h"
+#include "engine/command/peer_links.h"
 #include "engine/env/env.h"
-#include "engine/families/search/search_links.h"
 #include "engine/families/search_control.h"
 #include "engine/search/ledger.h"
 #include "engine/search/part.h"
@@ -31,8 +30,8 @@ namespace norn::search {
 
 class Coordinator {
  public:
-  // Requires control.links(). `durable`: as in SearchLinks::Call.
-  Coordinator(env::Env& env, SearchControl& control, bool durable = false);
+  // Requires node.peers(). `durable`: as in PeerLinks::Call.
+  Coordinator(NodeControl& node, SearchControl& control, bool durable = false);
 
   // The node's own, merged with what other nodes have told this coordinator.
   const std::shared_ptr<const Catalog>& catalog() const { return catalog_; }
@@ -79,7 +78,7 @@ class Coordinator {
 
   env::Env& env_;
   SearchControl& control_;
-  SearchLinks& links_;
+  PeerLinks& links_;
   const bool durable_;
   std::shared_ptr<const Catalog> catalog_;
 };

@@ -10,6 +10,7 @@
 #include "engine/base/status.h"
 #include "engine/command/access_control.h"
 #include "engine/command/node_control.h"
+#include "engine/families/cluster_links.h"
 #include "engine/families/search/coordinator.h"
 #include "engine/families/search/key_reader.h"
 #include "engine/fiber/side_stack.h"
@@ -100,7 +101,7 @@ absl::Status NotInTransaction() {
 std::optional<Indexes> NeedIndexes(CommandContext& c, Freshness freshness) {
   SearchControl* const control = NeedSearch(c);
   if (control == nullptr) return std::nullopt;
-  const bool in_cluster = control->links() != nullptr && !c.session.from_primary;
+  const bool in_cluster = ClusterLinksOf(c) != nullptr;
   if (!in_cluster || TokensOf(c) == HeldTokens::kAll) {
     if (!in_cluster || freshness != Freshness::kAgreed) {
       return Indexes{*control, control->CurrentCatalog(TokensOf(c)), nullptr};
@@ -108,8 +109,7 @@ std::optional<Indexes> NeedIndexes(CommandContext& c, Freshness freshness) {
     ReplyError(c, NotInTransaction());
     return std::nullopt;
   }
-  const auto cluster =
-      std::make_shared<Coordinator>(c.node.env(), *control, AsksForCommits(c.session));
+  const auto cluster = std::make_shared<Coordinator>(c.node, *control, AsksForCommits(c.session));
   const absl::Status status = freshness == Freshness::kOwn ? absl::OkStatus() : cluster->Refresh();
   if (!status.ok() && freshness == Freshness::kAgreed) {
     c.reply.Error(fmt::format("CLUSTERDOWN No index was changed, as {}", MessageOf(status)));
@@ -169,7 +169,7 @@ void UseIndex(CommandContext& c, Freshness freshness, KeyRight right,
   }
 }
 
-void DeleteDocuments(CommandContext& c, const CatalogEntry& entry, const Slots* slots) {
+void DeleteDocuments(CommandContext& c, const CatalogEntry& entry, const SlotSet* slots) {
   const Definition& definition = *entry.definition;
   for (uint32_t shard = 0; shard < c.keys.shard_count(); ++shard) {
     Db* const db = c.keys.shard(shard).FindDb(entry.db);
@@ -177,7 +177,7 @@ void DeleteDocuments(CommandContext& c, const CatalogEntry& entry, const Slots* 
     std::vector<std::string> names;
     db->ForEach([&](const Entry& key) {
       if (!definition.Covers(key.key())) return;
-      if (slots != nullptr && !(*slots)[KeySlot(key.key()).value]) return;
+      if (slots != nullptr && !slots->Contains(KeySlot(key.key()))) return;
       const KeyReader reader(definition, key, c.moment.expired_up_to_ms());
       if (reader.IsMember() && reader.Read().ok()) names.emplace_back(key.key());
     });

@@ -1,6 +1,6 @@
 #pragma once
-// What search asks of the cluster: who has which slots, and a way to send commands to other nodes. Implemented by
-// net/cluster/search_peers.h. Nodes go by their ids. Calls may come from any executor and use its copy of the routes.
+// What a command that spans a cluster asks of it: which node has which slots, and a way to send commands to other nodes.
+// Implemented by net/cluster/routed_links.h. Nodes go by their ids. Calls may come from any executor and use its copy of the routes.
 
 #include <cstdint>
 #include <map>
@@ -8,21 +8,21 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "engine/base/slot_set.h"
 #include "engine/base/time.h"
-#include "engine/search/scope.h"
 
 namespace norn {
 
-class SearchLinks {
+class PeerLinks {
  public:
   // ---- never park ----
   // Returns the slots of each node that owns any.
-  virtual std::map<std::string, search::Slots> Owners() = 0;
+  virtual std::map<std::string, SlotSet> Owners() = 0;
 
   enum class Use : uint8_t { kRead, kWrite };
   struct Holding {
-    search::Slots owned;
-    search::Slots importing;
+    SlotSet owned;
+    SlotSet importing;
     std::map<uint16_t, std::string> migrating;  // of `owned`, with their targets
   };
   // Returns the slots that this node may serve now. It is empty at a replica, without a lease, and while the cluster is down.
@@ -30,7 +30,7 @@ class SearchLinks {
   // Returns whether the slot is this node's, and none of its keys can have moved away.
   virtual bool Keeps(SlotId slot) = 0;
   // Returns the slots of this node's shard, also at a replica and while the cluster is down.
-  virtual search::Slots OfOwnShard() = 0;
+  virtual SlotSet OfOwnShard() = 0;
 
   // ---- park; require no token ----
   struct Members {
@@ -45,12 +45,13 @@ class SearchLinks {
     uint32_t db = 0;       // in which it runs
     bool durable = false;  // for a client that has said CLIENT DURABILITY SYNC
   };
-  // Sends all calls at once, and returns the text of each reply. Unavailable: says which node replied an error or nothing.
+  // Sends all calls at once, and returns the text of each reply. A call may run twice. Unavailable: says which node replied an error
+  // or nothing.
   virtual std::vector<absl::StatusOr<std::string>> Send(std::vector<Call> calls,
                                                         Instant deadline) = 0;
 
  protected:
-  ~SearchLinks() = default;
+  ~PeerLinks() = default;
 };
 
 }  // namespace norn
