@@ -96,21 +96,24 @@ void ScriptClients::KeepWriting(size_t tag) {
 
 void ScriptClients::Probe(size_t node) {
   Caller caller(site_, kSteadyTimeout);
-  Commands commands;
-  for (size_t tag = 0; tag < kScriptTags; ++tag) {
-    commands.push_back({"LRANGE", stage_.ListOf(tag), "-100", "-1"});
-  }
-  commands.insert(commands.begin(), {{"READONLY"}, {"ROLE"}});
   for (; !stage_.ended; site_.Sleep(kProbePause)) {
+    Commands commands = {{"READONLY"}, {"ROLE"}};
+    std::array<size_t, kScriptTags> places = {};
+    for (size_t tag = 0; tag < kScriptTags; ++tag) {
+      if (stage_.open_moves.contains(tag)) commands.push_back({"ASKING"});
+      places[tag] = commands.size();
+      commands.push_back({"LRANGE", stage_.ListOf(tag), "-100", "-1"});
+    }
     const Instant asked = site_.Now();
     const Answer answer = caller.Ask(node, commands);
     if (!answer.answered()) continue;
     const std::vector<Reply>& role = answer.replies[1].elements;
     if (!role.empty() && role[0].text != "master") stage_.was_replica[node] = true;
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
-      const Reply& list = answer.replies[2 + tag];
+      const Reply& list = answer.replies[places[tag]];
       const bool imports = stage_.open_moves.contains(tag);
-      if (list.IsError() && (ErrorCode(list.text) != "MOVED" || imports)) continue;
+      const bool elsewhere = ErrorCode(list.text) == (imports ? "ASK" : "MOVED");
+      if (list.IsError() && !elsewhere) continue;
       stage_.book.SetMember(tag, node, !list.IsError(), site_.Now());
       stage_.book.SawAt(node, NumbersOf(list), asked);
     }

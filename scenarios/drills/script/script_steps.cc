@@ -250,17 +250,17 @@ void ScriptSteps::Readdress(const ScriptStep& step) {
     return Stop(
         step, [&] { take(fresh); }, more);
   }
-  bool swapped = false;
+  // Another step may get to one of the two first.
+  int down = 0;
+  bool settled = false;
   site_.Together(2, [&](size_t i) {
-    const ScriptStep one{.act = step.act, .node = i == 0 ? step.node : other, .lasts = step.lasts};
     const auto swap = [&] {
-      while (i != 0 && !swapped) site_.Sleep(kStopLook);
-      if (i != 0) return;
-      site_.Sleep(kStopLook);  // until both are down
-      take(site_.host(other).node()->ip());
-      swapped = true;
+      if (++down == 2 && !settled) take(site_.host(other).node()->ip());
+      settled |= down == 2;
+      while (!settled) site_.Sleep(kStopLook);
     };
-    Stop(one, swap, more);
+    Stop({.act = step.act, .node = i == 0 ? step.node : other, .lasts = step.lasts}, swap, more);
+    settled = true;
   });
 }
 

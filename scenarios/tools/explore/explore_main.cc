@@ -176,7 +176,7 @@ class Explorer {
 
 void PlayOneStory(const Scenario& story) {
   // A story takes about a second: one that spins ends as a crash.
-  constexpr rlimit kCpuSeconds{.rlim_cur = 120, .rlim_max = 120};
+  constexpr rlimit kCpuSeconds{.rlim_cur = 60, .rlim_max = 60};
   ::setrlimit(RLIMIT_CPU, &kCpuSeconds);
   const RunOptions options{.seed = static_cast<uint64_t>(story.seed)};
   fmt::print("{}", StoryOutcome::Of(RunScenario(story, ServersOfAllReleases(), options)).Encode());
