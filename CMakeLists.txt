@@ -145,6 +145,7 @@ function(norn_rung FOLDER)
   foreach(PART ${FOLDER} ${NORN_PARTS_${NAME}})
     file(GLOB FOUND CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${PART}/*.cc)
     list(APPEND SOURCES ${FOUND})
+    file(GLOB FOUND CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${PART}/*.plants)  # so that a new one is noticed
   endforeach()
   set(TESTS ${SOURCES})
   list(FILTER TESTS INCLUDE REGEX "_test\\.cc$")

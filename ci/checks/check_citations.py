@@ -39,7 +39,7 @@ def check(root: str) -> tuple[list[str], int]:
     ids = set(re.findall(r'\{"([^"]+)",', tree.read(root, PLANTS))) if PLANTS in lists else set()
     plants = {row.partition("-")[0] for row in ids if row.startswith("B")}
     problems, examined = [], 0
-    for path in tree.files(root, (".h", ".cc")):
+    for path in tree.files(root, (".h", ".cc", ".plants")):
         for number, line in enumerate(tree.read(root, path).splitlines(), 1):
             for row in _PLANTED.findall(line):
                 examined += 1

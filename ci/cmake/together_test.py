@@ -21,7 +21,7 @@ endforeach()
 """
 
 
-class Groups(unittest.TestCase):
+class Project(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
@@ -33,6 +33,8 @@ class Groups(unittest.TestCase):
         with open(os.path.join(self.root, path), "w", encoding="utf-8") as handle:
             handle.write(text)
 
+
+class Groups(Project):
     def groups(self):
         """The files of each group."""
         made = subprocess.run(["cmake", "-S", self.root, "-B", f"{self.root}/build"], capture_output=True, text=True, check=True)
@@ -61,6 +63,39 @@ class Groups(unittest.TestCase):
         for name in ("a", "b"):
             self.write(f"part/{name}.cc", "namespace {\nint Same() { return 1; }\n}\n")
         self.assertEqual(self.groups(), [("part/a.cc",), ("part/b.cc",)])
+
+
+class PlantedCopies(Project):
+    SOURCE = "int a[2];\nbool Wanted() { return a[0] > 0; }  // why\n"
+    PLANTS = '# A comment.\n\n- return a[0] > 0;\n+ return a[0] > 0 &&\n+ !NORN_PLANTED("x");\n- int a[2];\n+ int a[3];\n'
+
+    def configure(self, source, plants, *flags):
+        self.write("part/a.cc", source)
+        self.write("part/a.plants", plants)
+        return subprocess.run(["cmake", "-S", self.root, "-B", f"{self.root}/build", "-DNORN_PLANTS=ON", *flags],
+                              capture_output=True, text=True, check=False)
+
+    def test_the_copy_has_the_replacements_and_the_lines_of_the_source(self):
+        self.assertIn("build/planted/part/a.cc", self.configure(self.SOURCE, self.PLANTS).stdout)
+        self.assertEqual(tree.read(self.root, "build/planted/part/a.cc").splitlines()[1:],
+                         ['#line 1 "part/a.cc"', " int a[3];", 'bool Wanted() {  return a[0] > 0 && !NORN_PLANTED("x"); }  // why'])
+
+    def test_a_group_includes_the_copy(self):
+        self.write("part/b.cc", '#include "engine/base/plant.h"\n')
+        self.configure(self.SOURCE, self.PLANTS)
+        self.assertEqual(tree.read(self.root, "build/together/part_a.cc").split('"')[1::2], ["../planted/part/a.cc", "part/b.cc"])
+
+    def test_other_builds_compile_the_source(self):
+        self.assertIn(f"group {self.root}/part/a.cc", self.configure(self.SOURCE, self.PLANTS, "-DNORN_PLANTS=OFF").stdout)
+
+    def test_a_text_that_is_missing_or_there_twice_fails(self):
+        for source in ("int a[2];\n", self.SOURCE + self.SOURCE):
+            made = self.configure(source, self.PLANTS)
+            self.assertNotEqual(made.returncode, 0)
+            self.assertIn("return a[0] > 0;", made.stderr)
+
+    def test_a_line_of_another_form_fails(self):
+        self.assertNotEqual(self.configure(self.SOURCE, self.PLANTS + "int b;\n").returncode, 0)
 
 
 if __name__ == "__main__":

@@ -1,11 +1,24 @@
 #pragma once
 // Mistakes that real servers shipped, planted on purpose, so that the simulator can prove that it finds them.
 //
-//   if (NORN_PLANTED("B63")) return last_command_end;  // instead of the last transaction's
+// The presets `plants` and `debug` compile them in (-DNORN_PLANTS) and `norn-sim run --plant ID` chooses one; in every other
+// build the condition is the constant false and nothing of the mistake remains. Each id has a row in plant_table.h.
 //
-// The preset `plants` compiles them in (-DNORN_PLANTS) and `norn-sim run --plant ID` chooses one; in every other build
-// the condition is the constant false and nothing of the mistake remains. Each id has a row in plant_table.h
-// (ci/check_citations.py).
+// A mistake has no member or method of its own, and takes one of two forms (ci/checks/check_plants.py):
+//
+// 1. One plain line, which a reader can skip:
+//
+//      if (NORN_PLANTED("B63")) return last_command_end;  // instead of the last transaction's
+//
+// 2. A replacement in foo.plants, beside foo.cc. Builds with NORN_PLANTS compile a copy of foo.cc in which the text after `- `,
+//    a part of one line, is replaced by the `+ ` lines, joined into one. They fail unless foo.cc has that text exactly once.
+//    Where no mistake is chosen, the new text must do what the old one does.
+//
+//      # A comment.
+//      - if (set.live()) {
+//      + if (set.live() && !NORN_PLANTED("sync-outsider")) {
+//
+// Older files also have mistakes inside of conditions; ci/checks/plants_old.txt counts them, and only shrinks.
 
 #include <cstdint>
 #include <string_view>
