@@ -186,7 +186,6 @@ absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
   CommandRef command{
       .spec = &spec, .words = words.data(), .word_count = static_cast<uint32_t>(words.size())};
   RouteToOneShard(command, state_->view());
-  if (NORN_PLANTED("B64")) ReusePlace(command);
   if (applied_++ % kAppliedAtOnce.value() == 0) {
     state_->env.executor().Yield();
     runner_->RestartClock();
@@ -212,19 +211,6 @@ absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
     return absl::InvalidArgumentError(fmt::format("'{}' failed: {}", words[0], line));
   }
   return absl::OkStatus();
-}
-
-// The planted mistake: until the next SELECT, the place of the first key is taken for that of every key.
-void StagedDataset::ReusePlace(CommandRef& command) {
-  if (!command.has_first_key_hash) {
-    first_place_.reset();
-  } else if (first_place_.has_value()) {
-    command.shard = first_place_->shard;
-    command.first_key_hash = first_place_->first_key_hash;
-    command.first_key_slot = first_place_->first_key_slot;
-  } else {
-    first_place_ = command;
-  }
 }
 
 void StagedDataset::Adopt(const std::function<void()>& at_swap) {

@@ -75,10 +75,8 @@ class StagedDataset {
   absl::Status LoadLibrary(std::string_view code);
   absl::Status DefineIndex(std::string_view record);
   void RunScript(const CommandRef& command, ReplyWriter& reply);
-  void ReusePlace(CommandRef& command);
 
   uint64_t applied_ = 0;
-  std::optional<CommandRef> first_place_;  // for ReusePlace only
 };
 
 // Summed over the shards. Requires every token.

@@ -229,7 +229,7 @@ bool Dispatcher::MayJoinWave(const Prepared& prepared, const Session& session) c
                                                 Session& session) {
   wave_.clear();
   // The last pipeline, of another client, may have ended between a wave and the command after it.
-  if (!NORN_PLANTED("inherited-command")) has_next_ = false;
+  has_next_ = false;
   size_t at = begin;
   for (; at < commands.size() && wave_.size() < kWaveCommandsMax; ++at) {
     Prepare(commands[at], session, &next_);
@@ -267,12 +267,11 @@ size_t Dispatcher::RunWave(Session& session, ReplyWriter& reply) {
         state_.env.executor().Yield();
         HasPauses(*command.spec) ? RunLongRead(command, session, reply)
                                  : RunAgain(command, session, reply);
-        return NORN_PLANTED("wave-rest") ? wave_.size() : ran + 1;
+        if (NORN_PLANTED("wave-rest")) return wave_.size();
+        return ran + 1;
       }
-      if (NORN_PLANTED("late-shard")) SettleLate(command.shard, false);
       stops = runner_.TakeGaveWay() || IsMuch(reply.out());
     }
-    if (NORN_PLANTED("late-shard")) SettleLate(wave_[ran - 1].shard, true);
     if (NORN_PLANTED("release-first")) wave_tokens_.Release();
     runner_.Settle();
     wave_tokens_.Release();
@@ -319,18 +318,6 @@ void Dispatcher::RunLongRead(CommandRef command, Session& session, ReplyWriter& 
     runner_.HoldShards({});
     runner_.Settle();
     if (done) return;
-  }
-}
-
-// The planted mistake: effects on shards that another executor keeps are handed over behind the others.
-void Dispatcher::SettleLate(uint32_t shard, bool last) {
-  if (last && !late_.empty()) {
-    runner_.Settle();
-    state_.effect_sink->Accept(late_);
-  } else if (shard % state_.env.executor().Count() == state_.index) {
-    runner_.Settle();
-  } else {
-    late_.TakeFrom(state_.effects);
   }
 }
 
@@ -672,7 +659,6 @@ void Dispatcher::RunOnShards(CommandRef command, const std::vector<uint32_t>& sh
   runner_.HoldShards(shards);
   runner_.Run(command, session, reply, may_wait ? &wait : nullptr, next);
   runner_.HoldShards({});
-  if (NORN_PLANTED("release-first-multi") && !wait.asked) tokens.Release();
   runner_.Settle();
   if (wait.asked) AwaitKeys(command, std::move(wait), tokens, session, reply);
 }

@@ -94,7 +94,6 @@ class Dispatcher {
   bool RunInWave(const CommandRef& command, Session& session, ReplyWriter& reply);
   // Requires HasPauses.
   void RunLongRead(CommandRef command, Session& session, ReplyWriter& reply);
-  void SettleLate(uint32_t shard, bool last);
   void RunSingle(Prepared& prepared, Session& session, ReplyWriter& reply);
   // Brings held_ up to date, and returns whether it is set.
   bool HoldsReplies();
@@ -151,7 +150,6 @@ class Dispatcher {
   HeldReplies* held_ = nullptr;         // likewise
   std::span<const RawCommand> behind_;  // the single command that runs, in its pipeline
   size_t reply_begin_ = 0;              // of the single command that runs
-  EffectLog late_;                      // for SettleLate only
   Prepared next_;
   bool has_next_ = false;
   bool script_fenced_ =

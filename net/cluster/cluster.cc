@@ -229,10 +229,8 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
   const Duration timeout =
       Duration::Millis(std::clamp<int64_t>(o.cluster_node_timeout, 1, kTimeMaxMs));
   result.topology.node_timeout = timeout;
-  result.topology.allow_replica_migration =
-      o.cluster_allow_replica_migration || NORN_PLANTED("always-migrates");
-  result.topology.require_full_coverage =
-      o.cluster_require_full_coverage || NORN_PLANTED("always-covered");
+  result.topology.allow_replica_migration = o.cluster_allow_replica_migration;
+  result.topology.require_full_coverage = o.cluster_require_full_coverage;
   result.topology.ping_interval =
       std::min(Duration::Millis(std::min<int64_t>(o.cluster_ping_interval, kTimeMaxMs)), timeout);
   result.topology.forget_ttl = Duration::Seconds(
@@ -241,9 +239,9 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
   result.election.manual_timeout = Duration::Millis(o.cluster_manual_failover_timeout);
   result.election.validity_factor = o.cluster_replica_validity_factor;
   result.election.replica_ping_period = Duration::Seconds(o.repl_ping_replica_period);
-  result.no_failover = o.cluster_replica_no_failover && !NORN_PLANTED("always-stands");
+  result.no_failover = o.cluster_replica_no_failover;
   result.election.sync = {.target = o.target_sync_replicas, .minimum = o.min_sync_replicas};
-  result.witness = o.cluster_witness && !NORN_PLANTED("no-witness");
+  result.witness = o.cluster_witness;
   result.old_bus = o.cluster_old_bus;
   result.allow_replica_migration = o.cluster_allow_replica_migration;
   result.migration_barrier =
@@ -255,13 +253,9 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
                       .port = port(o.cluster_announce_port, o.port),
                       .tls_port = port(o.cluster_announce_tls_port, o.tls_port),
                       .bus_port = port(o.cluster_announce_bus_port, BusPort())};
-  if (NORN_PLANTED("usual-bus-port") && o.cluster_announce_bus_port == 0) {
-    result.announced.bus_port = port(0, ClientPort(o) + kBusPortOffset);
-  }
-  if (NORN_PLANTED("unannounced-ip")) result.announced.ip.clear();
   result.hostname = o.cluster_announce_hostname;
   result.human_name = o.cluster_announce_human_nodename;
-  if (!NORN_PLANTED("unannounced-client-ip")) result.client_ipv4 = o.cluster_announce_client_ipv4;
+  result.client_ipv4 = o.cluster_announce_client_ipv4;
   result.client_ipv6 = o.cluster_announce_client_ipv6;
   result.tls = o.tls_cluster;
   result.preferred_endpoint = o.cluster_preferred_endpoint_type == config::EndpointType::kHostname

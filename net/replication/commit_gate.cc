@@ -141,10 +141,8 @@ void CommitGate::Restart(StreamOffset offset) {
   if (++generation_ == 1 && generations_.size() > 1) clean_.Allocate();
   clean_.Restart(generation_);
   batch_ends_.clear();
-  if (!NORN_PLANTED("sync-old-offsets")) {  // C2
-    if (latest_ > committed_) first_valid_generation_ = generation_;
-    DecideIf(Outcome::kLost, [](const Ticket&) { return true; });
-  }
+  if (latest_ > committed_) first_valid_generation_ = generation_;  // C2
+  DecideIf(Outcome::kLost, [](const Ticket&) { return true; });
   slot_ends_.assign(kSlotCount, -1);
   all_end_ = latest_ = offset;
   committed_ = -1;

@@ -649,7 +649,6 @@ bool ReadPart(std::string_view part, NornMemory& memory) {
   const std::string_view value = part.substr(1);
   if (const auto read = ReadTablePart(part[0], value, memory.record.voters)) return *read;
   if (part[0] == kLeaderPart) return ReadLeader(value, memory.record);
-  if (NORN_PLANTED("file-letter") && ReadLeader(value, memory.record)) return true;
   if (part[0] == kPromisePart) return ReadPromise(value, memory.record);
   if (part[0] == kSyncSetPart) return ReadSyncSet(value, memory.record);
   if (part[0] == kGrantedPart) return ReadGranted(value, memory.record);
@@ -769,8 +768,7 @@ std::string NornMemoryText(const NornMemory& memory) {
     fmt::format_to(std::back_inserter(text), ",{}{}:{}", kGrantedPart, shard.view(), reign);
   }
   for (const auto& [shard, leader] : memory.record.leaders) {
-    const char part = NORN_PLANTED("file-letter") ? kPromisePart : kLeaderPart;
-    fmt::format_to(std::back_inserter(text), ",{}{}:{}", part, shard.view(), leader.view());
+    fmt::format_to(std::back_inserter(text), ",{}{}:{}", kLeaderPart, shard.view(), leader.view());
   }
   for (const auto& [shard, set] : memory.record.sets) {
     fmt::format_to(std::back_inserter(text), ",{}{}:{}:{}", kSyncSetPart, shard.view(), set.term,

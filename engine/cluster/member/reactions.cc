@@ -151,12 +151,8 @@ void Reactions::Follow(bool same_shard) {
   });
   // Open slots are the shard's: elected without them, this node would delete imported keys, and deny that moved ones exist.
   if (!same_shard) open_slots_.EndAllImporting();
-  ground_.lineage.OnFollow(same_shard || NORN_PLANTED("B01"));
+  ground_.lineage.OnFollow(same_shard);
   ground_.data.synced_since = false;  // until replication says so of this primary
-  const ClusterNode* primary = ground_.view->Find(ground_.self().primary);
-  if (NORN_PLANTED("B01") && !same_shard && primary != nullptr) {
-    ground_.lineage.RaiseReign(primary->history.reign);
-  }
   ConnectToPrimary(same_shard);
 }
 

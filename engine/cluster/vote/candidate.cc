@@ -65,7 +65,8 @@ Duration Candidate::Delay(Mission mission, const History& own, ElectionActions& 
         sibling->history == own ? sibling->id < view_.self().id : sibling->history > own;
     rank += before ? 1 : 0;
   }
-  if (!siblings || NORN_PLANTED("any-replica")) return Duration{};
+  if (NORN_PLANTED("any-replica")) return Duration{};
+  if (!siblings) return Duration{};
   if (rank > 0) NORN_COVER("candidate_ranked");
   actions.push_back(TellOffset{});
   return kNewsDelay + kRankDelay * rank;

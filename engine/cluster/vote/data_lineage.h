@@ -45,7 +45,6 @@ class DataLineage {
     kept_.of_shard &= now_.of_shard;
     shares_ = false;
   }
-  void RaiseReign(uint64_t reign) { now_.reign = std::max(now_.reign, reign); }
   // A restart would find what is here. False: it would have anyway.
   bool Keep() {
     if (kept_ == now_) return false;

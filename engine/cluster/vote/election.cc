@@ -133,7 +133,6 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
   ElectionActions actions;
   const bool deposed = manual_.paused() && !view_.self().is_primary();
   if (deposed) manual_.Stop();  // the failover is done: clients need not wait for the pause's end
-  if (deposed && NORN_PLANTED("fails-back")) manual_.Start(ManualMode::kNormal, true, now);
   EndPauseForFailed(actions);
   const bool ran = manual_.running();
   if (manual_.Step(now) || ran != manual_.running()) {
@@ -350,7 +349,8 @@ ElectionActions Election::OnMessage(const ElectionMessage& message, Instant now)
 }
 
 void Election::OnOvertaken(uint64_t epoch) {
-  if (!NORN_PLANTED("B06")) legacy_.OnOvertaken(epoch);
+  if (NORN_PLANTED("B06")) return;
+  legacy_.OnOvertaken(epoch);
 }
 
 void Election::OnFollow() {
@@ -393,8 +393,7 @@ Instant Election::WritableUntil() const {
 
 WriteFence Election::Fence() const {
   const bool fenced = view_.self().is_primary() && view_.electorate().norn_rules;
-  const bool awaits = fenced && !NORN_PLANTED("lease-unawaited");
-  const WriteFence fence{WritableUntil(), awaits ? lease_.AwaitedUntil() : Instant::Past()};
+  const WriteFence fence{WritableUntil(), fenced ? lease_.AwaitedUntil() : Instant::Past()};
   return KeepsSet() && Leads() ? SetFence(fence) : fence;
 }
 

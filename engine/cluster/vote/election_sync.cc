@@ -82,10 +82,11 @@ void Election::BeginSet(Instant now) {
   keeper_.Stop();
   if (!KeepsSet() || !Leads() || old_nodes_) return;
   keeper_.Begin(OwnMember(), record_.reign, accepts_loss_, now);
+  if (NORN_PLANTED("sync-outsider")) return;
   // A primary that restarted with another data id need not bind the voters to learn that it is unfit.
   const bool lost_data =
       (needs_term_ || known_set().term == record_.reign) && !known_set().Admits(OwnMember());
-  if (lost_data && !accepts_loss_ && !NORN_PLANTED("sync-outsider")) keeper_.GiveUp();
+  if (lost_data && !accepts_loss_) keeper_.GiveUp();
 }
 
 void Election::StepSet(const SyncFacts& facts, ElectionActions& actions, Instant now) {
@@ -185,8 +186,9 @@ void Election::StepSuccessor(ElectionActions& actions, Instant now) {
 
 void Election::OnSetGranted(const LeaseGrant& grant, ElectionActions& actions, Instant now) {
   if (keeper_.phase() == SyncPhase::kIdle) {
+    if (NORN_PLANTED("sync-unread")) return;
     // The option is off here, and this node must end a set that it did not know of.
-    if (grant.set.IsAfter(known_set()) && grant.set.live() && !NORN_PLANTED("sync-unread")) {
+    if (grant.set.IsAfter(known_set()) && grant.set.live()) {
       LearnSet(view_.self().shard, grant.set, actions);
       BeginSet(now);
     }

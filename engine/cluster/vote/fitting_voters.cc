@@ -143,7 +143,8 @@ Entries FittingVoters(const Topology& view, Instant now, const NodeId& leaving) 
   Entries up = TableOf(members, Presence::kUp);
   if (up.size() == members.size() || !AllBePatient(members)) return up;
   const Entries full = TableOf(members, Presence::kGone);
-  if (NORN_PLANTED("hasty-tables") || Fits(members, full, up)) return up;  // W7
+  if (NORN_PLANTED("hasty-tables")) return up;
+  if (Fits(members, full, up)) return up;  // W7
   NORN_COVER("voters_kept");
   Entries lately = TableOf(members, Presence::kLately);
   if (Fits(members, full, lately)) return lately;

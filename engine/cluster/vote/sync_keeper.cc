@@ -43,7 +43,7 @@ bool SyncKeeper::OnGrant(const NodeId& voter, const SyncSet& stored, SyncSet& kn
     if (stored == proposal_) heard_.insert(voter);  // S3
     return false;
   }
-  const bool later = stored.IsAfter(known) && !NORN_PLANTED("sync-unread");
+  const bool later = stored.IsAfter(known);
   if (later && !stored.Admits(self_) && !accepts_loss_) {  // S2
     if (stored.IsAfter(objection_)) objection_ = stored;
     return false;
@@ -96,7 +96,7 @@ bool SyncKeeper::Step(const Inputs& in, SyncSet& known, Instant now) {
 
 // Proposes the first set of the term: the inherited one, so that no member loses its right to follow this node.
 bool SyncKeeper::Open(const Inputs& in, SyncSet& known, Instant now) {
-  if (!known.Admits(self_) && !accepts_loss_ && !NORN_PLANTED("sync-outsider")) {  // S2
+  if (!known.Admits(self_) && !accepts_loss_) {  // S2
     GiveUp();
     return false;
   }
@@ -196,20 +196,16 @@ std::vector<SyncMember> SyncKeeper::Wanted(const Inputs& in, Instant now) {
 void SyncKeeper::AddCaughtUp(const Inputs& in, std::vector<SyncMember>& replicas, Instant now) {
   const auto answers = [&](const SyncMember& member) { return Answers(member, kStall, now); };
   int64_t healthy = std::ranges::count_if(replicas, answers);
-  const bool short_log = NORN_PLANTED("sync-short-log");
-  const StreamOffset inherited = short_log ? -1 : inherited_end_;
-  const StreamOffset recent = short_log ? in.facts.committed : offset_before_;
-  const StreamOffset needed = std::max({in.facts.committed, inherited, StreamOffset{0}});
+  const StreamOffset needed = std::max({in.facts.committed, inherited_end_, StreamOffset{0}});
   std::vector<SyncMember> counted = replicas;
   for (const SyncAck& ack : in.facts.acks) {
     const bool room = in.options.target < 0 || healthy < in.options.target;
     if (IsAmong(replicas, ack.member) || (!room && ack.member.node != in.successor)) continue;
     // A silent replica holds all that is committed for as long as another silent one keeps the commit point still.
     const bool keeps_up =
-        IsAmong(rule_.counted, ack.member) ? answers(ack.member) : ack.offset >= recent;
-    const bool planted = NORN_PLANTED("sync-lagging-joins");
-    if (!keeps_up && !planted) continue;
-    if (ack.offset >= needed || planted) {  // S5
+        IsAmong(rule_.counted, ack.member) ? answers(ack.member) : ack.offset >= offset_before_;
+    if (!keeps_up) continue;
+    if (ack.offset >= needed) {  // S5
       std::erase_if(replicas, [&](const SyncMember& old) { return old.node == ack.member.node; });
       replicas.push_back(ack.member);
     } else {

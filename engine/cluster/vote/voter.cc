@@ -144,7 +144,7 @@ ElectionActions Voter::OnLeaseRequest(const LeaseRequest& request, Instant now) 
   }
   if (answer.granted && request.set.IsAfter(record_.SetOf(request.shard))) {  // S1 of sync_keeper.h
     record_.sets[request.shard] = request.set;
-    if (actions.empty() && !NORN_PLANTED("sync-unsaved-set")) actions.push_back(Persist{});
+    if (actions.empty()) actions.push_back(Persist{});
   }
   if (answer.granted) answer.set = record_.SetOf(request.shard);
   actions.push_back(Send{request.primary, answer});
@@ -155,8 +155,9 @@ ElectionActions Voter::OnLeaseRequest(const LeaseRequest& request, Instant now) 
 
 // The primary itself said that it writes no more, and this node granted it nothing since.
 bool Voter::WasReleased(const BallotRequest& request) const {
+  if (NORN_PLANTED("release-unheard")) return false;
   const auto given = given_.find(request.shard);
-  if (!request.manual || given == given_.end() || NORN_PLANTED("release-unheard")) return false;
+  if (!request.manual || given == given_.end()) return false;
   const bool released = given->second.stamp.boot == request.released.boot &&
                         given->second.stamp.number <= request.released.number;
   if (released) NORN_COVER("vote_released");
@@ -255,8 +256,7 @@ std::optional<DenialReason> Voter::WhyNot(const BallotRequest& request, Instant 
   const auto promise = record_.promises.find(request.shard);
   if (promise != record_.promises.end()) {
     const ShardPromise& promised = promise->second;
-    const bool again = promised.ballot == request.ballot &&
-                       (promised.candidate == request.candidate || NORN_PLANTED("votes-twice"));
+    const bool again = promised.ballot == request.ballot && promised.candidate == request.candidate;
     if (request.ballot <= promised.ballot && !again) return DenialReason::kOldBallot;  // V1
   }
   const ClusterNode* primary = view_.PrimaryOfShard(request.shard);
@@ -272,7 +272,7 @@ std::optional<DenialReason> Voter::WhyNot(const BallotRequest& request, Instant 
   if (!request.manual && !request.history.has_data) return DenialReason::kNoData;  // V4
   const SyncSet& stored = record_.SetOf(request.shard);
   const SyncSet& set = request.set.IsAfter(stored) ? request.set : stored;
-  if (set.live() && !NORN_PLANTED("sync-outsider")) {  // V7
+  if (set.live()) {  // V7
     if (request.accepts_loss || set.Has({request.candidate, request.data_id})) return std::nullopt;
     return DenialReason::kNotInSync;
   }
@@ -294,7 +294,7 @@ ElectionActions Voter::OnBallotRequest(const BallotRequest& request, Instant now
   if (const std::optional<DenialReason> reason = WhyNot(request, now)) {
     Mark(*reason);
     const auto promise = record_.promises.find(request.shard);
-    if (*reason == DenialReason::kStaleConfig && !NORN_PLANTED("B11")) {
+    if (*reason == DenialReason::kStaleConfig) {
       const ClusterNode* primary = view_.PrimaryOfShard(request.shard);
       actions.push_back(TellConfig{request.candidate, primary->id});
     }
@@ -356,7 +356,6 @@ ElectionActions Voter::OnLegacyRequest(const LegacyVoteRequest& request, Instant
   const auto voted = legacy_voted_at_.find(primary->id);
   if (voted != legacy_voted_at_.end() && now - voted->second < spacing) return actions;
   const std::vector<NodeId> later = LaterOwners(request);
-  if (!later.empty() && NORN_PLANTED("B11")) return actions;
   for (const NodeId& owner : later) actions.push_back(TellConfig{request.candidate, owner});
   if (!later.empty()) return actions;
   record_.last_vote_epoch = view_.current_epoch();
