@@ -15,6 +15,7 @@ import check_format
 import check_house
 import check_includes
 import check_options
+import check_plants
 import check_sizes
 import check_symbols
 import check_tests
@@ -352,6 +353,49 @@ class Citations(PlantedTree):
         self.assert_clean(check_citations.check)
         self.plant("net/b.cc", 'if (NORN_PLANTED("unknown")) return;\n')
         self.assert_found(check_citations.check, "has no row for unknown")
+
+
+class Plants(PlantedTree):
+    PLAIN = '  if (NORN_PLANTED("known")) return;  // why\n'
+    INSIDE = '  if (ready && !NORN_PLANTED("known")) return;\n'
+
+    def setUp(self):
+        super().setUp()
+        self.plant(check_plants.TABLE, '    {"known", "a mistake"},\n')
+        self.plant("net/a.cc", self.PLAIN)
+
+    def test_only_a_plain_line_is_clean(self):
+        self.assert_clean(check_plants.check)
+        for text in (self.INSIDE, '  if (!NORN_PLANTED("known")) Save();\n', '  if (NORN_PLANTED("known") && ready) return;\n',
+                     '  if (NORN_PLANTED("known")) {\n    return;\n  }\n', '  return NORN_PLANTED("known") ? 0 : 1;\n',
+                     '  if (NORN_PLANTED("known")) Drop();\n  else Save();\n', '  if (NORN_PLANTED("known")) Drop(); Save();\n'):
+            self.plant("net/b.cc", text)
+            self.assert_found(check_plants.check, "net/b.cc:1: 1 mistakes are no plain lines")
+
+    def test_the_list_of_other_forms_only_shrinks(self):
+        self.plant("net/b.cc", self.INSIDE)
+        self.plant(check_plants.OLD, "net/b.cc 1\n")
+        self.assert_clean(check_plants.check)
+        self.plant("net/b.cc", self.INSIDE * 2)
+        self.assert_found(check_plants.check, "net/b.cc:1,2: 2 mistakes")
+        self.plant("net/b.cc", self.PLAIN)
+        self.assert_found(check_plants.check, "net/b.cc is down to 0")
+        self.plant(check_plants.OLD, f"engine/cluster/vote/voter.cc {check_plants.OLD_MAX + 1}\n")
+        self.assert_found(check_plants.check, "voter.cc may have plain lines only", "at most")
+
+    def test_a_replacement_has_its_text_exactly_once(self):
+        self.plant("net/a.cc", "Save();\n")
+        self.assert_found(check_plants.check, "known is planted nowhere")
+        self.plant("net/a.plants", '# Why.\n- Save();\n+ if (!NORN_PLANTED("known"))\n+ Save();\n')
+        self.assert_clean(check_plants.check)
+        for text, count in (("Keep();\n", 0), ("Save();\nSave();\n", 2)):
+            self.plant("net/a.cc", text)
+            self.assert_found(check_plants.check, f"net/a.cc has this {count} times")
+
+    def test_a_replacement_that_no_build_can_use_is_found(self):
+        self.plant("net/a.plants", "- return;\n+ // why\n+ return;\nstray\n")
+        self.plant("net/gone.plants", "- a\n+ b\n")
+        self.assert_found(check_plants.check, "a comment would hide", "after it: stray", "there is no net/gone.cc")
 
 
 class House(PlantedTree):

@@ -103,7 +103,7 @@ def tested_script_folders() -> list[str]:
 def stage_checks(run):
     """layers, format, sizes, tests that assert, READMEs, linters on new files; and the checks themselves on planted violations"""
     run.together([*(functools.partial(run.step, f"check {name}", [sys.executable, f"ci/checks/check_{name}.py"])
-                    for name in ("house", "includes", "format", "sizes", "tests", "options", "citations", "abi")),
+                    for name in ("house", "includes", "format", "sizes", "tests", "options", "citations", "plants", "abi")),
                   *(functools.partial(run.step, f"the tests of {folder}",
                                       [sys.executable, "-m", "unittest", "discover", "-s", folder, "-p", "*_test.py"], parse=steps.unittest_counts)
                     for folder in tested_script_folders()),
