@@ -1,7 +1,7 @@
 // Synchronous replication: carries the member's decisions about the in-sync set to the data path, and back.
 
 #include "engine/base/plant.h"
-#include "engine/cluster/bus/norn_words.h"
+#include "engine/cluster/file/norn_memory.h"
 #include "net/cluster/cluster.h"
 
 #include <fmt/format.h>

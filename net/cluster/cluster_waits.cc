@@ -7,7 +7,7 @@
 
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
-#include "engine/cluster/bus/norn_words.h"
+#include "engine/cluster/file/norn_memory.h"
 #include "net/cluster/cluster.h"
 
 namespace norn::net {

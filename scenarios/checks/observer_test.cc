@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/cluster/bus/norn_words.h"
+#include "engine/cluster/file/norn_memory.h"
 #include "engine/cluster/member/member.h"
 #include "scenarios/nodes/layout.h"
 #include "scenarios/nodes/server.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "engine/cluster/bus/norn_words.h"
+#include "engine/cluster/file/norn_memory.h"
 #include "scenarios/nodes/server.h"
 
 namespace norn::scenarios {

@@ -8,6 +8,7 @@
 
 #include "engine/base/check.h"
 #include "engine/cluster/bus/norn_words.h"
+#include "engine/cluster/file/norn_memory.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace norn::cluster;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "engine/cluster/bus/norn_words.h"
+#include "engine/cluster/file/norn_memory.h"
 
 namespace norn::cluster {
 namespace {

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "engine/cluster/file/norn_memory.h"
 #include "engine/cluster/view/topology_testing.h"
 
 namespace norn::cluster {

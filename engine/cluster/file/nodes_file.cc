@@ -13,7 +13,7 @@
 #include "engine/base/plain_text.h"
 #include "engine/base/status.h"
 #include "engine/base/words.h"
-#include "engine/cluster/bus/norn_words.h"
+#include "engine/cluster/file/norn_memory.h"
 #include "engine/cluster/view/slot_orders.h"
 #include "engine/persist/atomic_file.h"
 #include "engine/persist/file_source.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "engine/base/plant.h"
-#include "engine/cluster/bus/norn_words.h"
+#include "engine/cluster/file/norn_memory.h"
 
 namespace norn::cluster {
 namespace {

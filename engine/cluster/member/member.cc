@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "engine/base/plant.h"
-#include "engine/cluster/bus/norn_words.h"
+#include "engine/cluster/file/norn_memory.h"
 
 namespace norn::cluster {
 

@@ -18,7 +18,7 @@
 
 #include "engine/base/check.h"
 #include "engine/cluster/bus/bus_codec.h"
-#include "engine/cluster/bus/norn_words.h"
+#include "engine/cluster/file/norn_memory.h"
 #include "engine/cluster/flight/inputs.h"
 #include "engine/cluster/member/member.h"
 #include "engine/cluster/view/topology_testing.h"

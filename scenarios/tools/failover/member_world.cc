@@ -9,7 +9,7 @@
 
 #include "engine/base/check.h"
 #include "engine/cluster/bus/bus_codec.h"
-#include "engine/cluster/bus/norn_words.h"
+#include "engine/cluster/file/norn_memory.h"
 #include "engine/structs/prefetch.h"
 
 namespace norn::scenarios {
