@@ -27,7 +27,6 @@ namespace input = cluster::input;
 namespace {
 
 constexpr Duration kTick = Duration::Millis(100);
-constexpr Duration kSettleMax = Duration::Seconds(2);
 constexpr int64_t kBusPortOffset = 10000;
 // Of times that an option may make longer than any clock: eleven days, and what is derived from them still fits.
 constexpr int64_t kTimeMaxMs = 1'000'000'000;
@@ -52,11 +51,8 @@ Cluster::Cluster(Node& node, Replication& replication, TlsEndpoint& tls)
       flight_(node),
       origin_(node, member_),
       migrations_(node, replication, tls, peers_, *this),
-      notes_(node.env().disk(), node.state(0).options().cluster_config_file),
-      clock_(node.env().executor()),
-      saver_(node.env().executor()),
-      noter_(node.env().executor()),
-      saved_(node.env().executor()) {
+      saver_(node.state(0), member_, [this] { PublishRoutes(); }),
+      clock_(node.env().executor()) {
   replication.SetCopyListener([this](const LoadedSnapshot& copy) {
     told_slots_.OnCopy(copy.open_slots);
     if (member_ != nullptr) Pump();
@@ -179,13 +175,12 @@ absl::Status Cluster::Start() {
   });
   JoinSync();
   env::Executor& executor = node_.env().executor();
-  SpawnFiber(executor, [this] { RunSaver(); });
-  SpawnFiber(executor, [this] { RunNotes(); });
+  saver_.Start();
   SpawnFiber(executor, [this] { RunClock(); });
   SpawnFiber(executor, [this, boot] { flight_.Run(member_, boot); });
   Pump();
   // A client that comes before the first view would be told nonsense.
-  while (!routes_posted_ || saved_version_ == 0) saved_.Wait(Now() + kTick);
+  while (!routes_posted_ || saver_.saved_version() == 0) saver_.AwaitProgress(Now() + kTick);
   migrations_.imports().HideKeys();
   return absl::OkStatus();
 }
@@ -206,18 +201,12 @@ void Cluster::SettleFile() {
   member_.Do(input::Step{.data = Data(), .now = Now(), .wall = Wall()});
   Pump();
   flight_.Settle();
-  const uint64_t version = member_->file_versions().now;
-  if (saved_version_ >= version) return;
-  wanted_version_ = urgent_version_ = version;
-  saver_.WakeAll();
-  for (const Instant until = Now() + kSettleMax; saved_version_ < version && Now() < until;) {
-    saved_.Wait(until);
-  }
+  saver_.Settle();
 }
 
 void Cluster::Stop() {
   ended_ = true;
-  saved_.WakeAll();
+  saver_.Stop();
   migrations_.Stop();
   flight_.Stop();
   bus_.StopListening();
@@ -390,7 +379,7 @@ void Cluster::SaveInTurn(uint64_t version) {
   links_behind_.clear();
   for (const cluster::MemberAction& behind : actions_) NoteBehind(behind);
   saving_since_ = Now();
-  AwaitSaved(version);
+  saver_.AwaitSaved(version);
   saving_since_.reset();
 }
 
@@ -427,10 +416,8 @@ bool Cluster::DoNow(const cluster::MemberAction& next) {
         return true;
       },
       [this](const action::Save& save) {
-        wanted_version_ = std::max(wanted_version_, save.version);
-        if (save.durable) urgent_version_ = std::max(urgent_version_, save.version);
-        saver_.WakeAll();
-        return !save.durable || saved_version_ >= save.version;
+        saver_.Save(save);
+        return !save.durable || saver_.saved_version() >= save.version;
       },
       [this](const action::Deliver& deliver) {
         node_.pubsub().DeliverFromBus(deliver.sharded, deliver.channel, deliver.message);
@@ -468,7 +455,7 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
   ByteBuffer said;
   OnFiberAtZero(node_.env().executor(), [&] {
     // Clients are let in a moment before.
-    while (member_ == nullptr) saved_.Wait(Now() + kTick);
+    while (member_ == nullptr) saver_.AwaitProgress(Now() + kTick);
     ReplyWriter writer(said, reply.resp());
     cluster::AnswerWhen answer = cluster::AnswerWhen::kSaved;
     const uint64_t before = member_->file_versions().now;
@@ -495,16 +482,16 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
     // A replica's keys are gone when it answers.
     if (order == ClusterOrder::kReset || leaves_shard) CarryOut();
     if (answer == cluster::AnswerWhen::kSaved) {
-      AwaitSaved(member_->file_versions().durable);
+      saver_.AwaitSaved(member_->file_versions().durable);
     } else if (member_->file_versions().now != before &&
                replication_.sync().data_id().needs_sync()) {
-      AwaitSaved(
-          member_->file_versions().now);  // its data id outlives a power failure, so the order must
+      // its data id outlives a power failure, so the order must
+      saver_.AwaitSaved(member_->file_versions().now);
     } else if (member_->file_versions().now != before) {
       // A primary waits for its replica here, which need not outlive its process for the order to last: the primary's notes do.
       const bool from_primary = session.from_primary;
-      from_primary ? NoteSoon(member_->file_versions().now)
-                   : AwaitNoted(member_->file_versions().now);
+      from_primary ? saver_.NoteSoon(member_->file_versions().now)
+                   : saver_.AwaitNoted(member_->file_versions().now);
     }
   });
   reply.Raw(said.view());
@@ -716,8 +703,8 @@ void Cluster::RouteByNow() {
 
 void Cluster::CarryOut() {
   Pump();
-  while (acting() && !ended_) saved_.Wait(Now() + Duration::Millis(1));
-  AwaitSaved(member_->file_versions().durable);
+  while (acting() && !ended_) saver_.AwaitProgress(Now() + Duration::Millis(1));
+  saver_.AwaitSaved(member_->file_versions().durable);
   PublishRoutes();
 }
 

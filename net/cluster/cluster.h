@@ -14,13 +14,13 @@
 #include "absl/status/status.h"
 #include "engine/cluster/commands/cluster_commands.h"
 #include "engine/cluster/flight/recorded_member.h"
-#include "engine/cluster/view/slot_orders.h"
 #include "engine/command/cluster_control.h"
 #include "engine/fiber/wait_queue.h"
 #include "engine/node/node.h"
 #include "net/cluster/bus_links.h"
 #include "net/cluster/cluster_peers.h"
 #include "net/cluster/flight_recorder.h"
+#include "net/cluster/nodes_file_saver.h"
 #include "net/cluster/shard_origin.h"
 #include "net/cluster/slot_migration.h"
 #include "net/cluster/told_slots.h"
@@ -118,8 +118,6 @@ class Cluster : public ClusterControl,
   cluster::MemberOptions OptionsFrom(const config::Options& options);
   cluster::DataFacts Data();
   void RunClock();
-  cluster::NodesFileName FileName();
-  void RunSaver();
   void RunActions();
   // False: it parks, and so must be carried out on the actions' fiber.
   bool DoNow(const cluster::MemberAction& action);
@@ -127,12 +125,6 @@ class Cluster : public ClusterControl,
   bool LeavesAhead(const cluster::MemberAction& next);
   void NoteBehind(const cluster::MemberAction& behind);
   void SaveInTurn(uint64_t version);
-  void AwaitSaved(uint64_t version);
-  // Until it outlives this process, though perhaps not the machine.
-  void AwaitNoted(uint64_t version);
-  // Has it noted without waiting for that.
-  void NoteSoon(uint64_t version);
-  void RunNotes();
   void Follow(const cluster::member_action::Follow& follow);
   // After a change of tls-replication: the primary has another port for it.
   void FollowAtOtherPort();
@@ -178,6 +170,7 @@ class Cluster : public ClusterControl,
   FlightRecorder flight_;
   ShardOrigin origin_;
   SlotMigrations migrations_;
+  NodesFileSaver saver_;
   std::deque<cluster::MemberAction> actions_;
   std::deque<cluster::MemberAction>
       turns_;  // taken from there, and waiting for a long script to end
@@ -191,13 +184,6 @@ class Cluster : public ClusterControl,
   bool ended_ = false;
   bool follows_by_tls_ = false;
   bool step_due_ = false;  // replication has news for the member
-  uint64_t wanted_version_ = 0;
-  uint64_t urgent_version_ = 0;  // somebody waits for it
-  uint64_t saved_version_ = 0;
-  uint64_t answered_version_ = 0;  // orders wait until it is noted
-  uint64_t noted_version_ = 0;
-  Instant noted_at_ = Instant::Past();
-  cluster::OrderNotes notes_;
   bool routes_posted_ = false;
   uint64_t routes_version_ = 0;
   cluster::WriteFence fence_;          // as it was published
@@ -205,9 +191,6 @@ class Cluster : public ClusterControl,
   std::set<SlotId> open_at_replicas_;  // perhaps; no order in the stream has closed them
   int slot_orders_ = 0;                // SETSLOTs that replicas hear of before they are done here
   WaitQueue clock_;
-  WaitQueue saver_;
-  WaitQueue noter_;
-  WaitQueue saved_;
   StreamOffset open_slots_told_at_ = -1;  // the end of the orders to told_replicas_
 };
 

@@ -50,9 +50,9 @@ void Cluster::GiveWay() {
       "cluster for {:.1f} s so that one of them can take over",
       replicas, static_cast<double>(wait.ns) / 1e9);
   // The next start would take the empty log of this one for the data. The member saves again, and reports an error.
-  cluster::SaveNodesFile(node_.env().disk(), FileName(), cluster::NodesFileText(*file_))
+  cluster::SaveNodesFile(node_.env().disk(), saver_.FileName(), cluster::NodesFileText(*file_))
       .IgnoreError();
-  while (!ended_ && Now() < until) saved_.Wait(until);
+  while (!ended_ && Now() < until) saver_.AwaitProgress(until);
 }
 
 void Cluster::TakeVoteFirst(ClusterOrder order, std::span<const std::string_view> words) {
@@ -72,10 +72,10 @@ void Cluster::TakeVoteFirst(ClusterOrder order, std::span<const std::string_view
   Pump();
   const Instant until = Now() + kDismissalMax;
   while (!ended_ && Now() < until && member_->election().proposes_voters()) {
-    saved_.Wait(std::min(until, Now() + kDismissalLook));
+    saver_.AwaitProgress(std::min(until, Now() + kDismissalLook));
   }
   // A reset closes the links, so the new table must have left.
-  while (!ended_ && Now() < until && acting()) saved_.Wait(Now() + kDismissalLook);
+  while (!ended_ && Now() < until && acting()) saver_.AwaitProgress(Now() + kDismissalLook);
 }
 
 }  // namespace norn::net

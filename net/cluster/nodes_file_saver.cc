@@ -1,12 +1,14 @@
-// The members' file and the notes beside it: when they are written, and who waits for that.
+#include "net/cluster/nodes_file_saver.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <string>
+#include <utility>
 
 #include "engine/base/line_pace.h"
 #include "engine/base/status.h"
-#include "net/cluster/cluster.h"
+#include "engine/fiber/spawn.h"
 
 namespace norn::net {
 namespace {
@@ -19,10 +21,47 @@ constexpr Duration kSaveDelayOfHeld = Duration::Millis(10);
 constexpr Duration kNotesKept = Duration::Seconds(1);
 constexpr uint64_t kNotesBytesMax = 4 * 1024 * 1024;
 constexpr Duration kSaveRetry = Duration::Millis(100);
+constexpr Duration kSettleMax = Duration::Seconds(2);
 
 }  // namespace
 
-void Cluster::AwaitSaved(uint64_t version) {
+NodesFileSaver::NodesFileSaver(ExecutorState& state, cluster::RecordedMember& member,
+                               std::function<void()> on_saved)
+    : state_(state),
+      member_(member),
+      on_saved_(std::move(on_saved)),
+      notes_(state.env.disk(), state.options().cluster_config_file),
+      saver_(state.env.executor()),
+      noter_(state.env.executor()),
+      saved_(state.env.executor()) {}
+
+void NodesFileSaver::Start() {
+  SpawnFiber(state_.env.executor(), [this] { RunSaver(); });
+  SpawnFiber(state_.env.executor(), [this] { RunNotes(); });
+}
+
+void NodesFileSaver::Stop() {
+  ended_ = true;
+  saved_.WakeAll();
+}
+
+void NodesFileSaver::Save(const cluster::member_action::Save& save) {
+  wanted_version_ = std::max(wanted_version_, save.version);
+  if (save.durable) urgent_version_ = std::max(urgent_version_, save.version);
+  saver_.WakeAll();
+}
+
+void NodesFileSaver::Settle() {
+  const uint64_t version = member_->file_versions().now;
+  if (saved_version_ >= version) return;
+  wanted_version_ = urgent_version_ = version;
+  saver_.WakeAll();
+  for (const Instant until = Now() + kSettleMax; saved_version_ < version && Now() < until;) {
+    saved_.Wait(until);
+  }
+}
+
+void NodesFileSaver::AwaitSaved(uint64_t version) {
   if (saved_version_ >= version) return;
   wanted_version_ = std::max(wanted_version_, version);
   urgent_version_ = std::max(urgent_version_, version);
@@ -30,19 +69,19 @@ void Cluster::AwaitSaved(uint64_t version) {
   while (saved_version_ < version && !ended_) saved_.Wait(Instant::Never());
 }
 
-void Cluster::NoteSoon(uint64_t version) {
+void NodesFileSaver::NoteSoon(uint64_t version) {
   answered_version_ = std::max(answered_version_, version);
   noter_.WakeAll();
 }
 
-void Cluster::AwaitNoted(uint64_t version) {
+void NodesFileSaver::AwaitNoted(uint64_t version) {
   const auto kept = [this] { return std::max(noted_version_, saved_version_); };
   if (kept() >= version) return;
   NoteSoon(version);
   while (kept() < version && !ended_) saved_.Wait(Instant::Never());
 }
 
-void Cluster::RunNotes() {
+void NodesFileSaver::RunNotes() {
   while (!ended_) {
     // A life before may have left a file and notes, which only a save replaces.
     const bool may_clear = saved_version_ != 0 && saved_version_ >= answered_version_;
@@ -58,8 +97,8 @@ void Cluster::RunNotes() {
     const uint64_t version = member_->file_versions().now;
     const absl::Status noted = notes_.Add(cluster::NodesFileText(member_->report().File()));
     if (!noted.ok()) {
-      state().log.Warning("Could not write the orders file next to the cluster config file: {}",
-                          MessageOf(noted));
+      state_.log.Warning("Could not write the orders file next to the cluster config file: {}",
+                         MessageOf(noted));
       AwaitSaved(version);
       continue;
     }
@@ -69,12 +108,12 @@ void Cluster::RunNotes() {
   }
 }
 
-cluster::NodesFileName Cluster::FileName() {
-  const std::string& path = options().cluster_config_file;
-  return {.path = path, .temporary_name = fmt::format("{}.tmp-{}", path, node_.env().Stats().pid)};
+cluster::NodesFileName NodesFileSaver::FileName() {
+  const std::string& path = state_.options().cluster_config_file;
+  return {.path = path, .temporary_name = fmt::format("{}.tmp-{}", path, state_.env.Stats().pid)};
 }
 
-void Cluster::RunSaver() {
+void NodesFileSaver::RunSaver() {
   LinePace pace;
   const cluster::NodesFileName name = FileName();
   while (!ended_) {
@@ -89,21 +128,21 @@ void Cluster::RunSaver() {
     const std::string text = cluster::NodesFileText(member_->report().File());
     notes_.OnSaving(text);
     const Instant began = Now();
-    const absl::Status saved = cluster::SaveNodesFile(node_.env().disk(), name, text);
+    const absl::Status saved = cluster::SaveNodesFile(state_.env.disk(), name, text);
     if (!saved.ok()) {
       // What waits for it stays unsaid. A node that cannot keep its promises makes none.
       if (pace.Due(MessageOf(saved), Now())) {
-        state().log.Warning("Could not save the cluster config file: {}", MessageOf(saved));
+        state_.log.Warning("Could not save the cluster config file: {}", MessageOf(saved));
       }
-      node_.env().executor().Park(Now() + kSaveRetry);
+      state_.env.executor().Park(Now() + kSaveRetry);
       continue;
     }
-    if (pace.Over()) state().log.Notice("The cluster config file is saved again");
+    if (pace.Over()) state_.log.Notice("The cluster config file is saved again");
     saved_version_ = version;
     notes_.OnSaved();
     noter_.WakeAll();
     member_.Do(cluster::input::Saved{.version = version, .took = Now() - began});
-    PublishRoutes();
+    on_saved_();
     saved_.WakeAll();
   }
 }
