@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/base/hash.h"
 #include "engine/base/number.h"
 #include "engine/base/overloaded.h"
 #include "engine/base/plant.h"
@@ -468,6 +467,7 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
     RunHere({.member = member_,
              .entropy = node_.env().entropy(),
              .host = *this,
+             .keys = keys_,
              .session = session,
              .order = order,
              .words = words,
@@ -603,50 +603,7 @@ void Cluster::Publish(bool sharded, std::string_view channel, std::string_view m
            });
 }
 
-// ---- keys; whoever asks holds every token ----
-
-Keyspace& Cluster::KeyspaceOf(SlotId slot) {
-  return *state().keyspaces[state().key_map.ShardOfSlot(slot)];
-}
-
-uint64_t Cluster::KeysInSlot(SlotId slot, std::optional<DbIndex> db) {
-  const Keyspace& keyspace = KeyspaceOf(slot);
-  uint64_t count = 0;
-  for (uint32_t i = 0; i < keyspace.database_count(); ++i) {
-    const Db* found = keyspace.FindDb(DbIndex{i});
-    if (found != nullptr && (!db || db->value == i)) count += found->CountInSlot(slot);
-  }
-  return count;
-}
-
-void Cluster::VisitKeys(SlotId slot, DbIndex db, size_t count_max,
-                        absl::FunctionRef<void(std::string_view key)> visit) {
-  const Db* found = KeyspaceOf(slot).FindDb(db);
-  if (found == nullptr) return;
-  found->VisitSlot(slot, count_max, [&](const Entry& entry) { visit(entry.key()); });
-}
-
-uint64_t Cluster::KeyCount() {
-  uint64_t count = 0;
-  node_.OnEveryShard([&](uint32_t, Keyspace& keyspace) { count += keyspace.KeyCount(); });
-  return count;
-}
-
-uint64_t Cluster::ScanSlot(SlotId slot, DbIndex db, uint64_t position, size_t count,
-                           absl::FunctionRef<void(const Entry& entry)> visit) {
-  const Db* found = KeyspaceOf(slot).FindDb(db);
-  if (found == nullptr || found->CountInSlot(slot) == 0) return 0;
-  constexpr uint64_t kPositions = uint64_t{1} << Db::kScanCursorBits;
-  if (position >= kPositions) return 0;
-  const uint64_t place = uint64_t{slot.value} * kPositions;
-  // Goes on into the next slot of the shard where this one is short.
-  const uint64_t next = found->Scan(place + position, count, [&](const Entry& entry) {
-    if (KeySlot(entry.key()) == slot) visit(entry);
-  });
-  return next / kPositions == slot.value ? next % kPositions : 0;
-}
-
-uint64_t Cluster::ScanFingerprint() { return HashBytes("clusterscan", state().key_map.hash_seed); }
+// ---- what executors know ----
 
 // What executors go by, which is older than the view while actions wait for a save.
 bool Cluster::TakesWrites() {
@@ -654,27 +611,6 @@ bool Cluster::TakesWrites() {
   const bool leads = routes.is_primary && routes.self != cluster::kNoRoute;
   return routes.state.ok && (!leads || Now() < state().fence.until);
 }
-
-std::optional<std::vector<Cluster::SlotUsage>> Cluster::SlotUsages() {
-  if (state().slot_counters == nullptr) return std::nullopt;
-  // Each executor has its own counters. The caller holds every token, so none of them counts while they are asked in turn.
-  std::vector<std::vector<SlotCost>> parts(node_.executor_count());
-  OnEveryExecutor(node_.env().executor(), node_.executor_count(),
-                  [&](uint32_t i) { parts[i] = node_.state(i).slot_counters->slots; });
-  std::vector<SlotUsage> usages(kSlotCount);
-  for (size_t slot = 0; slot < usages.size(); ++slot) {
-    uint64_t cpu_nanos = 0;
-    for (const std::vector<SlotCost>& part : parts) {
-      cpu_nanos += part[slot].cpu_nanos;
-      usages[slot].input_bytes += part[slot].input_bytes;
-      usages[slot].output_bytes += part[slot].output_bytes;
-    }
-    usages[slot].cpu_us = cpu_nanos / 1000;
-  }
-  return usages;
-}
-
-// ---- what executors know ----
 
 void Cluster::PublishRoutes() {
   if (routes_posted_ && routes_version_ == member_->routes_version()) return;

@@ -17,6 +17,7 @@
 #include "engine/command/cluster_control.h"
 #include "engine/fiber/wait_queue.h"
 #include "engine/node/node.h"
+#include "engine/node/node_slot_keys.h"
 #include "net/cluster/bus_links.h"
 #include "net/cluster/cluster_peers.h"
 #include "net/cluster/flight_recorder.h"
@@ -82,14 +83,6 @@ class Cluster : public ClusterControl,
                  std::string_view bytes) override;
 
   // ---- cluster::ClusterHost ----
-  uint64_t KeysInSlot(SlotId slot, std::optional<DbIndex> db) override;
-  void VisitKeys(SlotId slot, DbIndex db, size_t count_max,
-                 absl::FunctionRef<void(std::string_view key)> visit) override;
-  uint64_t KeyCount() override;
-  uint64_t ScanSlot(SlotId slot, DbIndex db, uint64_t position, size_t count,
-                    absl::FunctionRef<void(const Entry& entry)> visit) override;
-  uint64_t ScanFingerprint() override;
-  std::optional<std::vector<SlotUsage>> SlotUsages() override;
   SendBuffer SendBufferOf(cluster::LinkId link) override {
     return {bus_.BufferBytes(link), bus_.PendingBytes(link)};
   }
@@ -155,7 +148,6 @@ class Cluster : public ClusterControl,
   void TellOpenSlots();
   uint16_t BusPort();
   ExecutorState& state() { return node_.state(0); }
-  Keyspace& KeyspaceOf(SlotId slot);
   const config::Options& options() { return node_.state(0).options(); }
   Instant Now() { return node_.env().clock().Now(); }
   WallTime Wall() { return node_.env().clock().Wall(); }
@@ -165,6 +157,7 @@ class Cluster : public ClusterControl,
   BusLinks bus_;
   std::optional<cluster::NodesFile> file_;  // until Start
   cluster::RecordedMember member_;
+  NodeSlotKeys keys_{node_};
   ClusterPeers peers_{node_, member_};
   ToldSlots told_slots_{member_, replication_};
   FlightRecorder flight_;

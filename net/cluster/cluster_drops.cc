@@ -52,7 +52,7 @@ bool Cluster::IsChangingHands(SlotId slot) {
     const auto* drop = std::get_if<cluster::member_action::DropSlots>(&next);
     return drop != nullptr && cluster::ToSet(drop->slots).Contains(slot);
   };
-  return KeysInSlot(slot, std::nullopt) > 0 &&
+  return keys_.KeysInSlot(slot, std::nullopt) > 0 &&
          (std::ranges::any_of(dropping_, has_it) || std::ranges::any_of(actions_, drops_it) ||
           std::ranges::any_of(turns_, drops_it));
 }
@@ -77,7 +77,7 @@ void Cluster::DropSlots(const cluster::SlotSet& slots, Spare spare) {
         spare == Spare::kImports ? migrations_.imports().importing() : cluster::SlotSet();
     for (size_t left = kDropKeys; next && left > 0;) {
       const SlotId slot = *next;
-      Keyspace& keyspace = KeyspaceOf(slot);
+      Keyspace& keyspace = keys_.KeyspaceOf(slot);
       const bool may = MayDrop(slot) && !imports.Contains(slot);
       const size_t cleared = may ? ClearSomeOf(keyspace, slot, left) : 0;
       if (!keyspace.deletions().empty()) state().effects.TakeFrom(keyspace.deletions());

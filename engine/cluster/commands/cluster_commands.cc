@@ -226,7 +226,7 @@ void Replicate(const ClusterCall& call) {
   if (self.primary != node->id && (self.told.witness || node->told.witness)) {
     return call.reply.Error(kWitnessHoldsNoData);
   }
-  if (self.is_primary() && (self.owns_slots() || call.host.KeyCount() > 0)) {
+  if (self.is_primary() && (self.owns_slots() || call.keys.KeyCount() > 0)) {
     return call.reply.Error(
         "ERR To set a master the node must be empty and without assigned slots.");
   }
@@ -240,7 +240,7 @@ void Reset(const ClusterCall& call) {
     hard = WordIs(call.words[2], "hard");
     if (!hard && !WordIs(call.words[2], "soft")) return call.reply.Error(kSyntaxError);
   }
-  if (call.member->view().self().is_primary() && call.host.KeyCount() > 0) {
+  if (call.member->view().self().is_primary() && call.keys.KeyCount() > 0) {
     return call.reply.Error("ERR CLUSTER RESET can't be called with master nodes containing keys");
   }
   const NodeId id = NodeId::Random(call.entropy);

@@ -15,14 +15,13 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "engine/base/ids.h"
 #include "engine/base/time.h"
+#include "engine/cluster/commands/slot_keys.h"
 #include "engine/cluster/flight/recorded_member.h"
 #include "engine/cluster/member/member.h"
 #include "engine/command/cluster_order.h"
 #include "engine/env/entropy.h"
-#include "engine/keyspace/entry.h"
 #include "engine/session/session.h"
 
 namespace norn::cluster {
@@ -31,33 +30,10 @@ namespace norn::cluster {
 inline constexpr std::string_view kWitnessHoldsNoData =
     "ERR A witness (cluster-witness) holds no data: it takes no slots and does not replicate";
 
-// What subcommands ask of the node around the member. Those about keys are asked only by subcommands of Placement::kAllShards (engine/command/command.h), so that
-// every shard's token is held.
+// What subcommands ask of the node around the member.
 class ClusterHost {
  public:
   virtual ~ClusterHost() = default;
-
-  // In one database; nullopt: in all of them. Expired keys that are still there count.
-  virtual uint64_t KeysInSlot(SlotId slot, std::optional<DbIndex> db) = 0;
-  virtual void VisitKeys(SlotId slot, DbIndex db, size_t count_max,
-                         absl::FunctionRef<void(std::string_view key)> visit) = 0;
-  // In all databases.
-  virtual uint64_t KeyCount() = 0;
-  // Calls visit(entry) for at least `count` entries of the slot, or all that are left, from `position` on (0: the start), expired
-  // ones too; returns where to go on, 0 at the end. As Db::Scan.
-  virtual uint64_t ScanSlot(SlotId slot, DbIndex db, uint64_t position, size_t count,
-                            absl::FunctionRef<void(const Entry& entry)> visit) = 0;
-  // The same as long as positions of ScanSlot mean the same, and another number at any other node.
-  virtual uint64_t ScanFingerprint() = 0;
-
-  // What commands on a slot's keys cost since it is this shard's.
-  struct SlotUsage {
-    uint64_t cpu_us = 0;
-    uint64_t input_bytes = 0;
-    uint64_t output_bytes = 0;
-  };
-  // By slot; nullopt: nobody counts (cluster-slot-stats-enabled). Parks.
-  virtual std::optional<std::vector<SlotUsage>> SlotUsages() = 0;
 
   // Of a bus link's unsent bytes.
   struct SendBuffer {
@@ -80,6 +56,7 @@ struct ClusterCall {
   RecordedMember& member;
   env::Entropy& entropy;
   ClusterHost& host;
+  SlotKeys& keys;
   const Session& session;
   ClusterOrder order;
   std::span<const std::string_view>

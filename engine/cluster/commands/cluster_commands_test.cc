@@ -31,7 +31,7 @@ using ::testing::IsEmpty;
 using testing::Node;
 using testing::Shard;
 
-class FakeHost : public ClusterHost {
+class FakeHost : public ClusterHost, public SlotKeys {
  public:
   uint64_t KeysInSlot(SlotId slot, std::optional<DbIndex> db) override {
     uint64_t count = 0;
@@ -159,6 +159,7 @@ class ClusterCommands : public ::testing::Test {
     RunClusterCommand({.member = member_,
                        .entropy = entropy_,
                        .host = host_,
+                       .keys = host_,
                        .session = session_,
                        .order = OrderOf(*command.spec),
                        .words = words,

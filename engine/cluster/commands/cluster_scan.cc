@@ -38,7 +38,7 @@ struct ScanWords {
 };
 
 std::string FingerprintOf(const ClusterCall& call) {
-  return fmt::format("{:08x}", static_cast<uint32_t>(call.host.ScanFingerprint()));
+  return fmt::format("{:08x}", static_cast<uint32_t>(call.keys.ScanFingerprint()));
 }
 
 std::string CursorText(const ClusterCall& call, ScanPoint at) {
@@ -129,7 +129,7 @@ void ClusterScan(const ClusterCall& call) {
   ScanPoint at = words->from;
   bool done = false;
   while (!done && visited < words->count && ServesHere(call, at.slot)) {
-    at.position = call.host.ScanSlot(
+    at.position = call.keys.ScanSlot(
         at.slot, call.session.db, at.position, words->count - visited, [&](const Entry& entry) {
           ++visited;
           if (words->type && !words->type->Has(entry)) return;

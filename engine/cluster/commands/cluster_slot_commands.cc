@@ -177,7 +177,7 @@ bool MayAssign(const ClusterCall& call, SetSlotWords& words) {
   words.node = TargetAt(call, "Unknown node", /*opens=*/false);
   if (words.node.empty()) return false;
   const bool leaves = view.OwnerOf(words.slot) == &view.self() && words.node != view.self().id;
-  if (!leaves || call.host.KeysInSlot(words.slot, std::nullopt) == 0) return true;
+  if (!leaves || call.keys.KeysInSlot(words.slot, std::nullopt) == 0) return true;
   call.reply.Error(
       fmt::format("ERR Can't assign hashslot {} to a different node while I still hold keys for "
                   "this hash slot.",
@@ -239,7 +239,7 @@ void Assign(const ClusterCall& call, SlotId slot, const NodeId& owner) {
   const bool sure =
       from != member->slots().importing().end() && member->slots().AwaitsClaims(from->second);
   const bool closes_here =
-      member->slots().migrating().contains(slot) && call.host.KeysInSlot(slot, std::nullopt) == 0;
+      member->slots().migrating().contains(slot) && call.keys.KeysInSlot(slot, std::nullopt) == 0;
   // The primary may yet refuse the order, so an import stays open until it claims the slot (Reactions::Apply).
   const bool closes_at_replica = !view.self().is_primary() && to_mine &&
                                  (was_mine || !member->slots().importing().contains(slot));
@@ -283,7 +283,7 @@ void DelSlotsRange(const ClusterCall& call) {
 }
 
 void FlushSlots(const ClusterCall& call) {
-  if (call.host.KeyCount() > 0) {
+  if (call.keys.KeyCount() > 0) {
     return call.reply.Error("ERR DB must be empty to perform CLUSTER FLUSHSLOTS.");
   }
   const SlotSet slots = ToSet(call.member->view().self().slots);
@@ -296,7 +296,7 @@ void SetSlot(const ClusterCall& call) {
   const std::optional<SetSlotWords> words = ParseSetSlot(call);
   if (!words) return;
   // Clients of a slot with keys are not to wait for the disk: the operator does.
-  const bool in_use = call.host.KeysInSlot(words->slot, std::nullopt) > 0;
+  const bool in_use = call.keys.KeysInSlot(words->slot, std::nullopt) > 0;
   call.answer = in_use ? AnswerWhen::kSaved : AnswerWhen::kAtOnce;
   switch (words->action) {
     case SetSlotWords::Action::kMigrating:
@@ -325,7 +325,7 @@ void CountKeysInSlot(const ClusterCall& call) {
   const std::optional<int64_t> slot = ParseInt64(call.words[2]);
   if (!slot) return call.reply.Error(kNotAnInteger);
   if (*slot < 0 || *slot >= kSlotCount) return call.reply.Error("ERR Invalid slot");
-  const uint64_t keys = call.host.KeysInSlot(SlotId{static_cast<uint16_t>(*slot)}, call.session.db);
+  const uint64_t keys = call.keys.KeysInSlot(SlotId{static_cast<uint16_t>(*slot)}, call.session.db);
   call.reply.Integer(static_cast<int64_t>(keys));
 }
 
@@ -340,7 +340,7 @@ void GetKeysInSlot(const ClusterCall& call) {
   const ReplyWriter::Deferred begun = call.reply.BeginDeferred();
   size_t count = 0;
   if (*count_max > 0) {
-    call.host.VisitKeys(SlotId{static_cast<uint16_t>(*slot)}, call.session.db,
+    call.keys.VisitKeys(SlotId{static_cast<uint16_t>(*slot)}, call.session.db,
                         static_cast<size_t>(*count_max), [&](std::string_view key) {
                           call.reply.Bulk(key);
                           ++count;
@@ -356,10 +356,10 @@ namespace {
 struct SlotCount {
   SlotId slot;
   uint64_t keys = 0;
-  std::optional<ClusterHost::SlotUsage> usage = {};
+  std::optional<SlotKeys::SlotUsage> usage = {};
 };
 
-using SlotUsages = std::optional<std::vector<ClusterHost::SlotUsage>>;
+using SlotUsages = std::optional<std::vector<SlotKeys::SlotUsage>>;
 
 std::vector<SlotCount> CountsOfShard(const ClusterCall& call, const SlotUsages& usages,
                                      SlotRange range) {
@@ -368,7 +368,7 @@ std::vector<SlotCount> CountsOfShard(const ClusterCall& call, const SlotUsages& 
   if (primary == nullptr) return counts;
   for (const SlotId slot : ToSet(primary->slots)) {
     if (slot < range.first || slot > range.last) continue;
-    counts.push_back({slot, call.host.KeysInSlot(slot, std::nullopt)});
+    counts.push_back({slot, call.keys.KeysInSlot(slot, std::nullopt)});
     if (usages) counts.back().usage = (*usages)[slot.value];
   }
   return counts;
@@ -419,7 +419,7 @@ void SlotStatsOfRange(const ClusterCall& call) {
     return call.reply.Error(fmt::format(
         "ERR Start slot number {} is greater than end slot number {}", first->value, last->value));
   }
-  ReplyCounts(call, CountsOfShard(call, call.host.SlotUsages(), {*first, *last}), kSlotCount);
+  ReplyCounts(call, CountsOfShard(call, call.keys.SlotUsages(), {*first, *last}), kSlotCount);
 }
 
 struct OrderWords {
@@ -457,7 +457,7 @@ std::optional<OrderWords> ParseOrder(const ClusterCall& call) {
 }
 
 void SlotStatsInOrder(const ClusterCall& call) {
-  const SlotUsages usages = call.host.SlotUsages();
+  const SlotUsages usages = call.keys.SlotUsages();
   const Metric metric = MetricOf(call.words[3], usages.has_value());
   if (metric == nullptr) {
     return call.reply.Error("ERR Unrecognized sort metric for ORDERBY.");
