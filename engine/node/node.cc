@@ -7,15 +7,9 @@
 
 #include "engine/base/check.h"
 #include "engine/base/hash.h"
-#include "engine/base/plain_text.h"
 #include "engine/base/plant.h"
-#include "engine/base/status.h"
-#include "engine/config/rewrite.h"
-#include "engine/families/acl/configured_users.h"
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/deletion_word.h"
-#include "engine/node/config_files.h"
-#include "engine/persist/file_source.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/index_service.h"
 #include "engine/shard/room.h"
@@ -52,11 +46,6 @@ void AddKeyspace(const KeyspaceStats& from, KeyspaceStats* to) {
   to->expired_stale_percent = std::max(to->expired_stale_percent, from.expired_stale_percent);
 }
 
-uint64_t SumOf(MemoryAccount& memory, env::Executor& executor) {
-  MemoryShare none;
-  return memory.Count(executor, none, 0);
-}
-
 }  // namespace
 
 Node::Node(env::Env& env, config::Config config, HostFacts host)
@@ -67,9 +56,7 @@ Node::Node(env::Env& env, config::Config config, HostFacts host)
       run_id_(RandomHex40(env.entropy())),
       client_memory_(*this, env.executor().Count()),
       tracking_limit_(env.executor()),
-      journal_(env.executor()),
-      config_turn_(env.executor()),
-      rewrite_turn_(env.executor()) {
+      journal_(env.executor()) {
   const KeyMap key_map = MakeShards(config.options);
   MakeChannels(key_map);
   MakeExecutors(config, key_map);
@@ -123,6 +110,7 @@ Node::Node(env::Env& env, config::Config config, HostFacts host)
                 if (hooks_.stop_listening) hooks_.stop_listening();
                 env_.Exit(0);
               }});
+  MakeConfig();
 }
 
 Node::~Node() = default;
@@ -206,87 +194,17 @@ uint64_t Node::ClientMemoryBytes(PerExecutor& here, Replicas replicas) {
 
 // ---- configuration ----
 
+void Node::MakeConfig() {
+  const auto apply_effect = [this](config::Effect effect, const config::Config& after) {
+    return hooks_.apply_effect ? hooks_.apply_effect(effect, after) : absl::OkStatus();
+  };
+  const auto adopt = [this](const config::Config& after) { AdoptConfig(after); };
+  config_ =
+      std::make_unique<NodeConfig>(states_, *persistence_, *access_,
+                                   NodeConfig::Hooks{.apply_effect = apply_effect, .adopt = adopt});
+}
+
 const config::Config& Node::config() { return Here().state.config; }
-
-absl::Status Node::SetConfig(const std::vector<std::pair<std::string, std::string>>& pairs,
-                             bool by_local_client) {
-  std::vector<std::string_view> words;
-  for (const auto& [name, value] : pairs) {
-    words.push_back(name);
-    words.push_back(value);
-  }
-  // Changes happen one after another, on a fiber of executor 0.
-  absl::Status status;
-  OnExecutorFiber(env_.executor(), 0, [&] { status = SetConfigAtZero(words, by_local_client); });
-  return status;
-}
-
-absl::Status Node::SetConfigAtZero(const std::vector<std::string_view>& pairs,
-                                   bool by_local_client) {
-  while (config_changing_) config_turn_.Wait(Instant::Never());
-  config_changing_ = true;
-  const config::Config before = executors_[0]->state.config;
-  auto change = config::Set(before, pairs,
-                            {.loading = persistence_->loading(), .local_client = by_local_client});
-  absl::Status status = change.status();
-  if (status.ok()) status = ApplyEffects(*change, before);
-  if (status.ok()) {
-    TellUnused(before.options, change->after.options);
-    AdoptConfig(change->after);
-    TellMaxmemory(before.options, change->after.options);
-    if (change->after.options.requirepass != before.options.requirepass) access_->OnRequirePass();
-  }
-  config_changing_ = false;
-  config_turn_.WakeOne();
-  return status;
-}
-
-// Of the options that were just given a value.
-void Node::TellUnused(const config::Options& before, const config::Options& after) {
-  for (const std::string_view name : config::UnusedButSet(after)) {
-    const config::Row& row = *config::FindOption(name);
-    if (config::Format(row, before) == config::Format(row, after)) continue;
-    executors_[0]->state.log.Notice("{}", config::UnusedLine(name));
-  }
-}
-
-void Node::TellMaxmemory(const config::Options& before, const config::Options& after) {
-  if (after.maxmemory == 0 || after.maxmemory == before.maxmemory) return;
-  const uint64_t used = SumOf(memory_, env_.executor());
-  if (after.maxmemory >= used) return;
-  executors_[0]->state.log.Warning(
-      "WARNING: the new maxmemory value set via CONFIG SET ({}) is smaller than the current memory "
-      "usage ({}). This will result in key eviction and/or the inability to accept new write "
-      "commands depending on the maxmemory-policy.",
-      after.maxmemory, used);
-}
-
-// Those that can fail come first, so that taking them back leaves no trace: a backlog that shrank would not get its bytes back.
-absl::Status Node::ApplyEffects(const config::Change& change, const config::Config& before) {
-  using config::Effect;
-  constexpr Effect kMayFail[] = {Effect::kDir,      Effect::kAppendOnly, Effect::kMaxClients,
-                                 Effect::kProcess,  Effect::kTls,        Effect::kMetrics,
-                                 Effect::kListeners};
-  std::vector<config::PendingEffect> effects = change.effects;
-  std::ranges::stable_sort(effects, {}, [&](const config::PendingEffect& pending) {
-    return std::ranges::find(kMayFail, pending.effect) - std::begin(kMayFail);
-  });
-  for (size_t i = 0; i < effects.size(); ++i) {
-    const absl::Status applied = ApplyEffect(effects[i].effect, change.after);
-    if (applied.ok()) continue;
-    for (size_t done = i; done > 0; --done) {
-      ApplyEffect(effects[done - 1].effect, before).IgnoreError();
-    }
-    return absl::InvalidArgumentError(config::SetFailed(effects[i].option, MessageOf(applied)));
-  }
-  return absl::OkStatus();
-}
-
-absl::Status Node::ApplyEffect(config::Effect effect, const config::Config& after) {
-  if (effect == config::Effect::kDir) return env_.disk().List(after.options.dir).status();
-  if (effect == config::Effect::kAppendOnly) return persistence_->MakeLogFolder(after.options);
-  return hooks_.apply_effect ? hooks_.apply_effect(effect, after) : absl::OkStatus();
-}
 
 // Whoever changes the configuration holds every token.
 void Node::AdoptConfig(const config::Config& config) {
@@ -319,44 +237,6 @@ void Node::ApplyToKeyspace(Keyspace& keyspace, const config::Options& options) {
   keyspace.set_deletion_words({.expired = DeletionWord(options.lazyfree_lazy_expire),
                                .evicted = DeletionWord(options.lazyfree_lazy_eviction)});
   keyspace.events().set_wanted(options.notify_keyspace_events);
-}
-
-// One after another: each begins with what the one before has written.
-absl::Status Node::RewriteConfig() {
-  absl::Status status;
-  OnExecutorFiber(env_.executor(), 0, [&] {
-    while (rewriting_config_) rewrite_turn_.Wait(Instant::Never());
-    rewriting_config_ = true;
-    status = RewriteConfigAtZero();
-    rewriting_config_ = false;
-    rewrite_turn_.WakeOne();
-  });
-  return status;
-}
-
-absl::Status Node::RewriteConfigAtZero() {
-  config::Config config = executors_[0]->state.config;
-  if (config.file.empty())
-    return absl::FailedPreconditionError("The server is running without a config file");
-  const absl::StatusOr<std::string> old_text = persist::ReadWhole(env_.disk(), config.file);
-  if (!old_text.ok() && !absl::IsNotFound(old_text.status())) return old_text.status();
-  const absl::StatusOr<std::string> plain = PlainText(old_text.value_or(""));
-  if (!plain.ok()) return plain.status();
-  const config::FileAccess files = ConfigFiles(env_.disk(), config.working_dir);
-  config.users = config::UsersOfNextStart(*plain, config, files);
-  const auto user_lines = UserLinesToWrite(config, *executors_[0]->state.users);
-  if (!user_lines.ok()) return user_lines.status();
-  return env_.disk().Replace(config.file, config::Rewrite(*plain, config, *user_lines, &files));
-}
-
-void Node::NoteReplicaOf(const config::ReplicaOf& primary) {
-  if (executors_[0]->state.options().replicaof == primary) return;
-  while (config_changing_) config_turn_.Wait(Instant::Never());
-  config_changing_ = true;
-  OnEveryExecutor(env_.executor(), executor_count(),
-                  [&](uint32_t i) { executors_[i]->state.config.options.replicaof = primary; });
-  config_changing_ = false;
-  config_turn_.WakeOne();
 }
 
 // ---- statistics ----

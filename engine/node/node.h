@@ -20,6 +20,7 @@
 #include "engine/node/event_barrier.h"
 #include "engine/node/journal.h"
 #include "engine/node/node_clients.h"
+#include "engine/node/node_config.h"
 #include "engine/node/node_files.h"
 #include "engine/node/node_performance_log.h"
 #include "engine/node/node_replication.h"
@@ -67,7 +68,7 @@ class Node : public NodeControl {
   void SetReplication(ReplicationControl& replication) { replication_ = &replication; }
   // Whom this node follows now (an empty host: nobody), whoever ordered it: CONFIG GET replicaof says so, and CONFIG REWRITE
   // writes it. Executor 0; parks.
-  void NoteReplicaOf(const config::ReplicaOf& primary);
+  void NoteReplicaOf(const config::ReplicaOf& primary) { config_->NoteReplicaOf(primary); }
   // By executor; they outlive the node's use of them. Before the first connection.
   void SetMigration(std::vector<MigrationControl*> migration) { migration_ = std::move(migration); }
   // Likewise, where cluster-enabled is yes.
@@ -99,8 +100,10 @@ class Node : public NodeControl {
   std::string ListeningPortText() override { return port_; }
   const HostFacts& host() override { return host_; }
   absl::Status SetConfig(const std::vector<std::pair<std::string, std::string>>& pairs,
-                         bool by_local_client) override;
-  absl::Status RewriteConfig() override;
+                         bool by_local_client) override {
+    return config_->Set(pairs, by_local_client);
+  }
+  absl::Status RewriteConfig() override { return config_->Rewrite(); }
   NodeStats GatherStats() override { return Gather(Looks::kUnderTokens); }
   // The same for those who hold no token, and need not be told all of one moment: it waits for no script. Parks.
   NodeStats GatherStatsInPassing() { return Gather(Looks::kInPassing); }
@@ -180,16 +183,11 @@ class Node : public NodeControl {
   // On whatever executor that may look.
   void DescribeShard(uint32_t shard, NodeStats* out);
   static void AddDb(const DbStats& from, DbStats* to);
-  absl::Status RewriteConfigAtZero();
-  absl::Status SetConfigAtZero(const std::vector<std::string_view>& pairs, bool by_local_client);
-  void TellUnused(const config::Options& before, const config::Options& after);
-  void TellMaxmemory(const config::Options& before, const config::Options& after);
-  absl::Status ApplyEffects(const config::Change& change, const config::Config& before);
-  absl::Status ApplyEffect(config::Effect effect, const config::Config& after);
   void JoinScriptHomes();
   KeyMap MakeShards(const config::Options& options);
   void MakeChannels(const KeyMap& key_map);
   void MakeExecutors(const config::Config& config, const KeyMap& key_map);
+  void MakeConfig();
   void AdoptConfig(const config::Config& config);
   void ApplyToEngine(PerExecutor& here);
   void ApplyToKeyspace(Keyspace& keyspace, const config::Options& options);
@@ -244,15 +242,12 @@ class Node : public NodeControl {
   std::unique_ptr<AnswerGate> answers_;
   std::unique_ptr<NodeReplication> node_replication_;
   std::unique_ptr<ShutdownSequence> shutdown_;
+  std::unique_ptr<NodeConfig> config_;
   std::array<bool, 3> journal_listeners_ = {};  // by Listener
   bool told_replica_ = false;                   // what on_role was told last
   RateSampler repl_input_rate_;
   RateSampler repl_output_rate_;
   TlsFacts tls_facts_;
-  bool config_changing_ = false;
-  WaitQueue config_turn_;
-  bool rewriting_config_ = false;
-  WaitQueue rewrite_turn_;
 };
 
 }  // namespace norn

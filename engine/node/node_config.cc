@@ -1,0 +1,153 @@
+#include "engine/node/node_config.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "engine/base/plain_text.h"
+#include "engine/base/status.h"
+#include "engine/config/rewrite.h"
+#include "engine/families/acl/configured_users.h"
+#include "engine/node/config_files.h"
+#include "engine/persist/file_source.h"
+#include "engine/shard/gather.h"
+#include "engine/shard/room.h"
+
+namespace norn {
+namespace {
+
+uint64_t SumOf(MemoryAccount& memory, env::Executor& executor) {
+  MemoryShare none;
+  return memory.Count(executor, none, 0);
+}
+
+}  // namespace
+
+NodeConfig::NodeConfig(std::vector<ExecutorState*> states, Persistence& persistence,
+                       NodeAccess& access, Hooks hooks)
+    : states_(std::move(states)),
+      env_(states_[0]->env),
+      persistence_(persistence),
+      access_(access),
+      hooks_(std::move(hooks)),
+      change_turn_(env_.executor()),
+      rewrite_turn_(env_.executor()) {}
+
+absl::Status NodeConfig::Set(const std::vector<std::pair<std::string, std::string>>& pairs,
+                             bool by_local_client) {
+  std::vector<std::string_view> words;
+  for (const auto& [name, value] : pairs) {
+    words.push_back(name);
+    words.push_back(value);
+  }
+  // Changes happen one after another, on a fiber of executor 0.
+  absl::Status status;
+  OnExecutorFiber(env_.executor(), 0, [&] { status = SetAtZero(words, by_local_client); });
+  return status;
+}
+
+absl::Status NodeConfig::SetAtZero(const std::vector<std::string_view>& pairs,
+                                   bool by_local_client) {
+  while (changing_) change_turn_.Wait(Instant::Never());
+  changing_ = true;
+  const config::Config before = states_[0]->config;
+  auto change = config::Set(before, pairs,
+                            {.loading = persistence_.loading(), .local_client = by_local_client});
+  absl::Status status = change.status();
+  if (status.ok()) status = ApplyEffects(*change, before);
+  if (status.ok()) {
+    TellUnused(before.options, change->after.options);
+    hooks_.adopt(change->after);
+    TellMaxmemory(before.options, change->after.options);
+    if (change->after.options.requirepass != before.options.requirepass) access_.OnRequirePass();
+  }
+  changing_ = false;
+  change_turn_.WakeOne();
+  return status;
+}
+
+// Of the options that were just given a value.
+void NodeConfig::TellUnused(const config::Options& before, const config::Options& after) {
+  for (const std::string_view name : config::UnusedButSet(after)) {
+    const config::Row& row = *config::FindOption(name);
+    if (config::Format(row, before) == config::Format(row, after)) continue;
+    states_[0]->log.Notice("{}", config::UnusedLine(name));
+  }
+}
+
+void NodeConfig::TellMaxmemory(const config::Options& before, const config::Options& after) {
+  if (after.maxmemory == 0 || after.maxmemory == before.maxmemory) return;
+  const uint64_t used = SumOf(*states_[0]->memory, env_.executor());
+  if (after.maxmemory >= used) return;
+  states_[0]->log.Warning(
+      "WARNING: the new maxmemory value set via CONFIG SET ({}) is smaller than the current memory "
+      "usage ({}). This will result in key eviction and/or the inability to accept new write "
+      "commands depending on the maxmemory-policy.",
+      after.maxmemory, used);
+}
+
+// Those that can fail come first, so that taking them back leaves no trace: a backlog that shrank would not get its bytes back.
+absl::Status NodeConfig::ApplyEffects(const config::Change& change, const config::Config& before) {
+  using config::Effect;
+  constexpr Effect kMayFail[] = {Effect::kDir,      Effect::kAppendOnly, Effect::kMaxClients,
+                                 Effect::kProcess,  Effect::kTls,        Effect::kMetrics,
+                                 Effect::kListeners};
+  std::vector<config::PendingEffect> effects = change.effects;
+  std::ranges::stable_sort(effects, {}, [&](const config::PendingEffect& pending) {
+    return std::ranges::find(kMayFail, pending.effect) - std::begin(kMayFail);
+  });
+  for (size_t i = 0; i < effects.size(); ++i) {
+    const absl::Status applied = ApplyEffect(effects[i].effect, change.after);
+    if (applied.ok()) continue;
+    for (size_t done = i; done > 0; --done) {
+      ApplyEffect(effects[done - 1].effect, before).IgnoreError();
+    }
+    return absl::InvalidArgumentError(config::SetFailed(effects[i].option, MessageOf(applied)));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status NodeConfig::ApplyEffect(config::Effect effect, const config::Config& after) {
+  if (effect == config::Effect::kDir) return env_.disk().List(after.options.dir).status();
+  if (effect == config::Effect::kAppendOnly) return persistence_.MakeLogFolder(after.options);
+  return hooks_.apply_effect(effect, after);
+}
+
+// One after another: each begins with what the one before has written.
+absl::Status NodeConfig::Rewrite() {
+  absl::Status status;
+  OnExecutorFiber(env_.executor(), 0, [&] {
+    while (rewriting_) rewrite_turn_.Wait(Instant::Never());
+    rewriting_ = true;
+    status = RewriteAtZero();
+    rewriting_ = false;
+    rewrite_turn_.WakeOne();
+  });
+  return status;
+}
+
+absl::Status NodeConfig::RewriteAtZero() {
+  config::Config config = states_[0]->config;
+  if (config.file.empty())
+    return absl::FailedPreconditionError("The server is running without a config file");
+  const absl::StatusOr<std::string> old_text = persist::ReadWhole(env_.disk(), config.file);
+  if (!old_text.ok() && !absl::IsNotFound(old_text.status())) return old_text.status();
+  const absl::StatusOr<std::string> plain = PlainText(old_text.value_or(""));
+  if (!plain.ok()) return plain.status();
+  const config::FileAccess files = ConfigFiles(env_.disk(), config.working_dir);
+  config.users = config::UsersOfNextStart(*plain, config, files);
+  const auto user_lines = UserLinesToWrite(config, *states_[0]->users);
+  if (!user_lines.ok()) return user_lines.status();
+  return env_.disk().Replace(config.file, config::Rewrite(*plain, config, *user_lines, &files));
+}
+
+void NodeConfig::NoteReplicaOf(const config::ReplicaOf& primary) {
+  if (states_[0]->options().replicaof == primary) return;
+  while (changing_) change_turn_.Wait(Instant::Never());
+  changing_ = true;
+  OnEveryExecutor(env_.executor(), static_cast<uint32_t>(states_.size()),
+                  [&](uint32_t i) { states_[i]->config.options.replicaof = primary; });
+  changing_ = false;
+  change_turn_.WakeOne();
+}
+
+}  // namespace norn
