@@ -43,6 +43,17 @@ Found Look(ClientRegistry& clients, uint32_t executor) {
 
 }  // namespace
 
+uint64_t ClientMemoryBytes(const ClientRegistry& clients, ReplicaBuffers replicas) {
+  uint64_t bytes = 0;
+  for (const auto& [id, client] : clients) {
+    const bool is_replica = client->session().client_class == ClientClass::kReplica;
+    if (is_replica && replicas == ReplicaBuffers::kLeaveOut) continue;
+    client->RefreshSizes();
+    bytes += client->session().memory_bytes;
+  }
+  return bytes;
+}
+
 uint64_t ClientMemoryLimit(const config::Options& options) {
   const int64_t value = options.maxmemory_clients;
   if (value == 0 || (value < 0 && options.maxmemory == 0)) return UINT64_MAX;

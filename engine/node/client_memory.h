@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "engine/config/options.h"
+#include "engine/session/client_registry.h"
 
 namespace norn {
 
@@ -17,6 +18,10 @@ class Node;
 
 // Bytes; UINT64_MAX: no limit. Valkey: a limit below 128 KiB would leave nobody to lift it.
 uint64_t ClientMemoryLimit(const config::Options& options);
+
+enum class ReplicaBuffers : uint8_t { kCount, kLeaveOut };
+// Measures the buffers of the calling executor's clients.
+uint64_t ClientMemoryBytes(const ClientRegistry& clients, ReplicaBuffers replicas);
 
 class ClientMemory {
  public:

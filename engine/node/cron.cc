@@ -61,7 +61,7 @@ void Node::RunCron() {
     KeepHouse(here);
     if (now >= next_sample) {
       next_sample = now + kSamplePeriod;
-      Sample(here, now);
+      statistics_->Sample(here.state, now);
       balancer_.Sample(here.state, env_.clock().Now(), std::max(period, kSamplePeriod));
       CountClientMemory(here);
       TickBlocked(here.clients);
@@ -105,7 +105,7 @@ void Node::KeepHouse(PerExecutor& here) {
               here.kept.end());
   uint64_t used_bytes = 0;
   for (const KeptShard& kept : here.kept) used_bytes += kept.used_bytes;
-  here.used_memory_peak_bytes = std::max(here.used_memory_peak_bytes, used_bytes);
+  statistics_->NoteUsedBytes(here.state, used_bytes);
   tracking_limit_.Tell(here.tracked_keys,
                        static_cast<size_t>(here.state.options().tracking_table_max_keys));
   Reclaim(here, time.until);
@@ -200,7 +200,7 @@ void Node::ExpireSome(PerExecutor& here, Keyspace& keyspace, const HouseTime& ti
 // Valkey: what replicas have not taken yet does not count, or evicting, which tells them of more, would go on for ever.
 void Node::CountClientMemory(PerExecutor& here) {
   if (here.state.options().maxmemory == 0) return;
-  const uint64_t bytes = ClientMemoryBytes(here, Replicas::kLeaveOut);
+  const uint64_t bytes = ClientMemoryBytes(here.clients, ReplicaBuffers::kLeaveOut);
   if (NORN_PLANTED("gone-clients") && bytes < here.clients_memory.counted) return;
   memory_.Count(env_.executor(), here.clients_memory, bytes);
 }
@@ -212,17 +212,6 @@ void Node::TellChanges(PerExecutor& here) {
   PostCall(env_.executor(), 0, [this, executor = here.state.index, changes] {
     persistence_->NoteChanges(executor, changes);
   });
-}
-
-void Node::Sample(PerExecutor& here, Instant now) {
-  const ExecutorStats& stats = here.state.stats;
-  here.commands_rate.Sample(stats.commands_processed, now);
-  here.input_rate.Sample(stats.net_input_bytes, now);
-  here.output_rate.Sample(stats.net_output_bytes, now);
-  if (here.state.index != 0 || replication_ == nullptr) return;
-  const ReplicationStats replication = replication_->Stats();
-  repl_input_rate_.Sample(replication.received_bytes, now);
-  repl_output_rate_.Sample(replication.sent_bytes, now);
 }
 
 void Node::TickClients(PerExecutor& here) {

@@ -36,16 +36,6 @@ std::string RandomHex40(env::Entropy& entropy) {
   return text;
 }
 
-void AddKeyspace(const KeyspaceStats& from, KeyspaceStats* to) {
-  to->hits += from.hits;
-  to->misses += from.misses;
-  to->expired_keys += from.expired_keys;
-  to->expired_fields += from.expired_fields;
-  to->evicted_keys += from.evicted_keys;
-  to->changes += from.changes;
-  to->expired_stale_percent = std::max(to->expired_stale_percent, from.expired_stale_percent);
-}
-
 }  // namespace
 
 Node::Node(env::Env& env, config::Config config, HostFacts host)
@@ -111,6 +101,8 @@ Node::Node(env::Env& env, config::Config config, HostFacts host)
                 env_.Exit(0);
               }});
   MakeConfig();
+  statistics_ = std::make_unique<NodeStatistics>(
+      states_, NodeStatistics::Sources{*clients_, balancer_, *persistence_, *access_, *shutdown_});
 }
 
 Node::~Node() = default;
@@ -157,9 +149,10 @@ KeyMap Node::MakeShards(const config::Options& options) {
 }
 
 absl::Status Node::Start() {
-  startup_memory_bytes_ = std::min(env_.Stats().allocated_bytes, kStartupBytesMax);
+  const uint64_t startup_bytes = std::min(env_.Stats().allocated_bytes, kStartupBytesMax);
+  statistics_->SetStartupBytes(startup_bytes);
   MemoryShare from_now_on;  // maxmemory limits all that used_memory shows
-  memory_.Count(env_.executor(), from_now_on, startup_memory_bytes_);
+  memory_.Count(env_.executor(), from_now_on, startup_bytes);
   if (absl::Status loaded = persistence_->Load(); !loaded.ok()) return loaded;
   answers_->Start();
   OnEveryExecutor(env_.executor(), executor_count(),
@@ -179,17 +172,6 @@ void Node::MakeChannels(const KeyMap& key_map) {
       env_.executor(), *pubsub_, [this](bool monitored) { Here().state.monitored = monitored; });
   invalidations_ = std::make_unique<Invalidations>(
       env_.executor(), *pubsub_, [this](ClientId id) { return Here().clients.Find(id); });
-}
-
-uint64_t Node::ClientMemoryBytes(PerExecutor& here, Replicas replicas) {
-  uint64_t bytes = 0;
-  for (const auto& [id, client] : here.clients) {
-    const bool is_replica = client->session().client_class == ClientClass::kReplica;
-    if (is_replica && replicas == Replicas::kLeaveOut) continue;
-    client->RefreshSizes();
-    bytes += client->session().memory_bytes;
-  }
-  return bytes;
 }
 
 // ---- configuration ----
@@ -237,197 +219,6 @@ void Node::ApplyToKeyspace(Keyspace& keyspace, const config::Options& options) {
   keyspace.set_deletion_words({.expired = DeletionWord(options.lazyfree_lazy_expire),
                                .evicted = DeletionWord(options.lazyfree_lazy_eviction)});
   keyspace.events().set_wanted(options.notify_keyspace_events);
-}
-
-// ---- statistics ----
-
-void Node::DescribeExecutor(PerExecutor& here, NodeStats* part) {
-  part->totals = here.state.stats;
-  part->scripts = here.state.scripts->stats();
-  part->active_threads = balancer_.is_active(here.state.index) ? 1 : 0;
-  for (const auto& [id, client] : here.clients) {
-    const Session& session = client->session();
-    part->connected_clients += session.client_class != ClientClass::kReplica ? 1 : 0;
-    part->paused_clients += session.paused ? 1 : 0;
-    part->blocked_clients += session.blocked || session.paused ? 1 : 0;
-    part->watching_clients += session.watched.empty() ? 0 : 1;
-    part->pubsub_clients += session.client_class == ClientClass::kPubSub ? 1 : 0;
-  }
-  part->tracking_clients = invalidations_->clients();
-  part->tracked_prefixes = invalidations_->prefixes();
-  part->client_memory_bytes = ClientMemoryBytes(here, Replicas::kCount);
-  for (const auto& [id, client] : here.clients) {
-    const Session& session = client->session();
-    part->largest_input_buffer_bytes =
-        std::max<uint64_t>(part->largest_input_buffer_bytes, session.query_buffer_bytes);
-    part->largest_output_buffer_bytes =
-        std::max<uint64_t>(part->largest_output_buffer_bytes, session.output_pending_bytes);
-  }
-  part->used_memory_peak_bytes = here.used_memory_peak_bytes;
-  part->migrate_cached_sockets = migration_[here.state.index]->cached_connections();
-  part->instantaneous_ops_per_s = here.commands_rate.PerSecond();
-  part->instantaneous_input_kbps = here.input_rate.PerSecond() / 1024;
-  part->instantaneous_output_kbps = here.output_rate.PerSecond() / 1024;
-}
-
-void Node::AddExecutor(const NodeStats& part, NodeStats* sum) {
-  sum->totals.Add(part.totals);
-  const ScriptStats before = sum->scripts;
-  sum->scripts = part.scripts;
-  sum->scripts.vm_eval_bytes += before.vm_eval_bytes;
-  sum->scripts.vm_functions_bytes += before.vm_functions_bytes;
-  sum->active_threads += part.active_threads;
-  sum->connected_clients += part.connected_clients;
-  sum->paused_clients += part.paused_clients;
-  sum->blocked_clients += part.blocked_clients;
-  sum->watching_clients += part.watching_clients;
-  sum->pubsub_clients += part.pubsub_clients;
-  sum->tracking_clients += part.tracking_clients;
-  sum->tracked_prefixes += part.tracked_prefixes;
-  sum->client_memory_bytes += part.client_memory_bytes;
-  sum->used_memory_peak_bytes += part.used_memory_peak_bytes;
-  sum->migrate_cached_sockets += part.migrate_cached_sockets;
-  sum->largest_input_buffer_bytes =
-      std::max(sum->largest_input_buffer_bytes, part.largest_input_buffer_bytes);
-  sum->largest_output_buffer_bytes =
-      std::max(sum->largest_output_buffer_bytes, part.largest_output_buffer_bytes);
-  sum->instantaneous_ops_per_s += part.instantaneous_ops_per_s;
-  sum->instantaneous_input_kbps += part.instantaneous_input_kbps;
-  sum->instantaneous_output_kbps += part.instantaneous_output_kbps;
-}
-
-NodeStats Node::Gather(Looks looks) {
-  std::vector<NodeStats> parts(executor_count());
-  {
-    const NodeClients::InPlace in_place(*clients_);
-    OnEveryExecutor(env_.executor(), executor_count(),
-                    [&](uint32_t i) { DescribeExecutor(*executors_[i], &parts[i]); });
-  }
-  NodeStats sum;
-  for (const NodeStats& part : parts) AddExecutor(part, &sum);
-  std::vector<NodeStats> of_shards(shard_count());
-  for (uint32_t i = 0; i < shard_count(); ++i) {
-    Token& token = shards_[i]->token();
-    const auto look = [&] { DescribeShard(i, &of_shards[i]); };
-    if (looks == Looks::kInPassing) {
-      token.Visit(env_.executor(), look);
-    } else {
-      CHECK(token.IsHeld(env_.executor()));  // by the caller, or this would be a race
-      look();
-    }
-  }
-  for (const NodeStats& part : of_shards) {
-    AddKeyspace(part.keyspace, &sum.keyspace);
-    sum.named.AddAll(part.named);
-    sum.used_memory_bytes += part.used_memory_bytes;
-    sum.watched_keys += part.watched_keys;
-    sum.tracked_keys += part.tracked_keys;
-    sum.unfreed_objects += part.unfreed_objects;
-    sum.lazily_freed_objects += part.lazily_freed_objects;
-    sum.tracked_items += part.tracked_items;
-    sum.blocking_keys += part.blocking_keys;
-    sum.blocking_keys_nokey += part.blocking_keys_nokey;
-    sum.shard_waits += part.shard_waits;
-    sum.shard_wait_us += part.shard_wait_us;
-    sum.pubsub_channels += part.pubsub_channels;
-    sum.pubsub_patterns += part.pubsub_patterns;
-    sum.pubsub_shard_channels += part.pubsub_shard_channels;
-    if (sum.dbs.size() < part.dbs.size()) sum.dbs.resize(part.dbs.size());
-    for (size_t db = 0; db < part.dbs.size(); ++db) AddDb(part.dbs[db], &sum.dbs[db]);
-  }
-  OnExecutor(env_.executor(), 0, [&] {
-    sum.tls = tls_facts_;
-    sum.persistence = persistence_->Stats(sum.keyspace.changes);
-    sum.denials = access_->log().totals();
-    const std::optional<Instant> ends_by = shutdown_->deadline();
-    if (ends_by) sum.shutdown_in_ms = (*ends_by - env_.clock().Now()).millis();
-    sum.instantaneous_repl_input_kbps = repl_input_rate_.PerSecond() / 1024;
-    sum.instantaneous_repl_output_kbps = repl_output_rate_.PerSecond() / 1024;
-  });
-  if (replication_ != nullptr) sum.replication = replication_->Stats();
-  if (cluster_ != nullptr) {
-    const ClusterLinks links = cluster_->Links();
-    sum.cluster_links = links.count;
-    sum.cluster_link_bytes = links.buffer_bytes;
-  }
-  sum.process = env_.Stats();
-  sum.startup_memory_bytes = startup_memory_bytes_;
-  sum.used_memory_bytes += sum.client_memory_bytes + startup_memory_bytes_;
-  sum.used_memory_peak_bytes =
-      std::max(sum.used_memory_peak_bytes + startup_memory_bytes_, sum.used_memory_bytes);
-  return sum;
-}
-
-void Node::DescribeShard(uint32_t shard, NodeStats* out) {
-  Keyspace& keyspace = shards_[shard]->keyspace();
-  out->shard_waits = shards_[shard]->token().waits().count;
-  out->shard_wait_us = shards_[shard]->token().waits().nanos / 1000;
-  out->pubsub_channels = pubsub_->CountAt(shard, ChannelKind::kChannel);
-  out->pubsub_patterns = pubsub_->CountAt(shard, ChannelKind::kPattern);
-  out->pubsub_shard_channels = pubsub_->CountAt(shard, ChannelKind::kShardChannel);
-  out->keyspace = keyspace.stats();
-  out->used_memory_bytes = keyspace.UsedBytes() + (shard == 0 ? indexes_->UsedBytes() : 0);
-  out->watched_keys = keyspace.watch().size();
-  out->tracked_keys = keyspace.tracking().keys();
-  out->unfreed_objects = keyspace.reclaimer().PendingCount();
-  out->lazily_freed_objects = keyspace.reclaimer().ReclaimedCount();
-  out->tracked_items = keyspace.tracking().readers();
-  out->blocking_keys = keyspace.waits().KeyCount();
-  out->blocking_keys_nokey = keyspace.waits().OnAnyChangeCount();
-  const auto databases = static_cast<uint32_t>(Here().state.options().databases);
-  out->dbs.resize(databases);
-  for (uint32_t i = 0; i < databases; ++i) {
-    const Db* db = keyspace.FindDb(DbIndex{i});
-    if (db == nullptr) continue;
-    out->named.AddAll(db->NamedSums());
-    out->dbs[i] = DbStats{.keys = keyspace.CountShown(DbIndex{i}),
-                          .expires = keyspace.CountShownDeadlines(DbIndex{i}),
-                          .avg_ttl_ms = db->AverageTtlMs(),
-                          .timed_objects = db->TimedObjectCount(),
-                          .used_bytes = db->UsedBytes(),
-                          .overhead_bytes = db->OverheadBytes()};
-  }
-}
-
-void Node::AddDb(const DbStats& from, DbStats* to) {
-  // The mean of shards' means, weighted by their keys with a deadline.
-  const uint64_t expires = to->expires + from.expires;
-  if (expires > 0) {
-    to->avg_ttl_ms = (to->avg_ttl_ms * static_cast<int64_t>(to->expires) +
-                      from.avg_ttl_ms * static_cast<int64_t>(from.expires)) /
-                     static_cast<int64_t>(expires);
-  }
-  to->keys += from.keys;
-  to->expires = expires;
-  to->timed_objects += from.timed_objects;
-  to->used_bytes += from.used_bytes;
-  to->overhead_bytes += from.overhead_bytes;
-}
-
-void Node::ResetStats() {
-  OnEveryExecutor(env_.executor(), executor_count(), [this](uint32_t i) {
-    PerExecutor& here = *executors_[i];
-    const size_t commands = here.state.stats.commands.size();
-    here.state.stats = ExecutorStats();
-    here.state.stats.commands.resize(commands);
-    here.used_memory_peak_bytes = 0;
-  });
-  if (replication_ != nullptr) replication_->ResetStats();
-  OnEveryShard([](uint32_t, Keyspace& keyspace) {
-    // Not a counter of work but a fact about the data.
-    const uint64_t changes = keyspace.stats().changes;
-    keyspace.stats() = KeyspaceStats();
-    keyspace.stats().changes = changes;
-  });
-}
-
-void Node::ResetLatency(const std::vector<uint32_t>& command_ids) {
-  OnEveryExecutor(env_.executor(), executor_count(), [&](uint32_t i) {
-    std::vector<CommandStats>& commands = executors_[i]->state.stats.commands;
-    for (const uint32_t id : command_ids) commands[id].latency = {};
-    if (!command_ids.empty()) return;
-    for (CommandStats& command : commands) command.latency = {};
-  });
 }
 
 // ---- shards ----

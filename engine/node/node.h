@@ -24,8 +24,8 @@
 #include "engine/node/node_files.h"
 #include "engine/node/node_performance_log.h"
 #include "engine/node/node_replication.h"
+#include "engine/node/node_statistics.h"
 #include "engine/node/persistence.h"
-#include "engine/node/rate_sampler.h"
 #include "engine/node/shutdown.h"
 #include "engine/node/snapshot.h"
 #include "engine/node/tracking_limit.h"
@@ -65,7 +65,10 @@ class Node : public NodeControl {
   // What replication needs of this node.
   NodeReplication& replication_host() { return *node_replication_; }
   // Before the first connection; `replication` outlives the node's use of it.
-  void SetReplication(ReplicationControl& replication) { replication_ = &replication; }
+  void SetReplication(ReplicationControl& replication) {
+    replication_ = &replication;
+    statistics_->SetReplication(replication);
+  }
   // Whom this node follows now (an empty host: nobody), whoever ordered it: CONFIG GET replicaof says so, and CONFIG REWRITE
   // writes it. Executor 0; parks.
   void NoteReplicaOf(const config::ReplicaOf& primary) { config_->NoteReplicaOf(primary); }
@@ -82,7 +85,7 @@ class Node : public NodeControl {
   void SetHooks(NodeHooks hooks) { hooks_ = std::move(hooks); }
   void SetListeningPort(std::string port) { port_ = std::move(port); }
   // Executor 0.
-  void SetTlsFacts(TlsFacts facts) { tls_facts_ = std::move(facts); }
+  void SetTlsFacts(TlsFacts facts) { statistics_->SetTlsFacts(std::move(facts)); }
 
   uint32_t executor_count() const { return static_cast<uint32_t>(executors_.size()); }
   uint32_t shard_count() const { return static_cast<uint32_t>(shards_.size()); }
@@ -104,11 +107,17 @@ class Node : public NodeControl {
     return config_->Set(pairs, by_local_client);
   }
   absl::Status RewriteConfig() override { return config_->Rewrite(); }
-  NodeStats GatherStats() override { return Gather(Looks::kUnderTokens); }
+  NodeStats GatherStats() override {
+    return statistics_->Gather(NodeStatistics::Looks::kUnderTokens);
+  }
   // The same for those who hold no token, and need not be told all of one moment: it waits for no script. Parks.
-  NodeStats GatherStatsInPassing() { return Gather(Looks::kInPassing); }
-  void ResetStats() override;
-  void ResetLatency(const std::vector<uint32_t>& command_ids) override;
+  NodeStats GatherStatsInPassing() {
+    return statistics_->Gather(NodeStatistics::Looks::kInPassing);
+  }
+  void ResetStats() override { statistics_->Reset(); }
+  void ResetLatency(const std::vector<uint32_t>& command_ids) override {
+    statistics_->ResetLatency(command_ids);
+  }
   void OnEveryShard(const std::function<void(uint32_t shard, Keyspace&)>& work) override;
   absl::Status Shutdown(const ShutdownRequest& request) override;
   void SetActiveExpire(bool on) override;
@@ -154,13 +163,9 @@ class Node : public NodeControl {
 
     ExecutorState state;
     ClientRegistry clients;
-    RateSampler commands_rate;
-    RateSampler input_rate;
-    RateSampler output_rate;
     std::vector<KeptShard> kept;
     size_t tracked_keys = 0;     // of them
     MemoryShare clients_memory;  // what its clients hold, for maxmemory
-    uint64_t used_memory_peak_bytes = 0;
     size_t expire_cursor_db = 0;
     bool logs_writes = false;  // the append-only log is on, or about to be
     bool active_expire = true;
@@ -174,15 +179,9 @@ class Node : public NodeControl {
   void KeepShard(PerExecutor& here, uint32_t shard, HouseTime& time);
   void ExpireSome(PerExecutor& here, Keyspace& keyspace, const HouseTime& time);
   void EvictSome(PerExecutor& here, Runner& runner, uint32_t shard, const HouseTime& time);
-  void Sample(PerExecutor& here, Instant now);
   void TickClients(PerExecutor& here);
   void TellChanges(PerExecutor& here);
   void CountClientMemory(PerExecutor& here);
-  void DescribeExecutor(PerExecutor& here, NodeStats* part);
-  static void AddExecutor(const NodeStats& part, NodeStats* sum);
-  // On whatever executor that may look.
-  void DescribeShard(uint32_t shard, NodeStats* out);
-  static void AddDb(const DbStats& from, DbStats* to);
   void JoinScriptHomes();
   KeyMap MakeShards(const config::Options& options);
   void MakeChannels(const KeyMap& key_map);
@@ -191,8 +190,6 @@ class Node : public NodeControl {
   void AdoptConfig(const config::Config& config);
   void ApplyToEngine(PerExecutor& here);
   void ApplyToKeyspace(Keyspace& keyspace, const config::Options& options);
-  enum class Replicas : uint8_t { kCount, kLeaveOut };
-  uint64_t ClientMemoryBytes(PerExecutor& here, Replicas replicas);
   enum class Listener : uint8_t { kLog, kStream, kMigration };
   void SetJournaling(Listener listener, bool on);
   NodeCondition ConditionNow();
@@ -201,8 +198,6 @@ class Node : public NodeControl {
   void HoldWrites(WriteHold hold, bool on);
   bool AwaitWrites(Instant deadline);
   void StopEvents(bool on);
-  enum class Looks : uint8_t { kUnderTokens, kInPassing };
-  NodeStats Gather(Looks looks);
 
   env::Env& env_;
   Balancer balancer_{env_.executor()};
@@ -215,7 +210,6 @@ class Node : public NodeControl {
   WallTime start_wall_;
   std::string run_id_;
   std::string port_ = "0";
-  uint64_t startup_memory_bytes_ = 0;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::vector<Shard*> shard_pointers_;
   std::vector<Keyspace*> keyspace_pointers_;
@@ -231,6 +225,8 @@ class Node : public NodeControl {
   TrackingLimit tracking_limit_;
   std::unique_ptr<NodeClients> clients_;
   std::unique_ptr<NodePerformanceLog> performance_log_;
+  std::unique_ptr<NodeConfig> config_;
+  std::unique_ptr<NodeStatistics> statistics_;
 
   // ---- executor 0's own ----
   Journal journal_;
@@ -242,12 +238,8 @@ class Node : public NodeControl {
   std::unique_ptr<AnswerGate> answers_;
   std::unique_ptr<NodeReplication> node_replication_;
   std::unique_ptr<ShutdownSequence> shutdown_;
-  std::unique_ptr<NodeConfig> config_;
   std::array<bool, 3> journal_listeners_ = {};  // by Listener
   bool told_replica_ = false;                   // what on_role was told last
-  RateSampler repl_input_rate_;
-  RateSampler repl_output_rate_;
-  TlsFacts tls_facts_;
 };
 
 }  // namespace norn

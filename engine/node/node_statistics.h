@@ -1,0 +1,83 @@
+#pragma once
+// The figures of INFO and of the metrics: sums over executors and shards, rates, and the peak of memory.
+
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "engine/command/node_control.h"
+#include "engine/node/access_control.h"
+#include "engine/node/balancer.h"
+#include "engine/node/node_clients.h"
+#include "engine/node/persistence.h"
+#include "engine/node/rate_sampler.h"
+#include "engine/node/shutdown.h"
+#include "engine/shard/executor_state.h"
+
+namespace norn {
+
+class NodeStatistics {
+ public:
+  // The parts of a node that count for themselves.
+  struct Sources {
+    NodeClients& clients;
+    Balancer& balancer;
+    Persistence& persistence;
+    NodeAccess& access;
+    ShutdownSequence& shutdown;
+  };
+
+  // `states` by executor. All outlive it.
+  NodeStatistics(std::vector<ExecutorState*> states, const Sources& sources);
+
+  // Both before the first connection.
+  void SetReplication(ReplicationControl& replication) { replication_ = &replication; }
+  void SetStartupBytes(uint64_t bytes) { startup_memory_bytes_ = bytes; }
+  // Executor 0.
+  void SetTlsFacts(TlsFacts facts) { tls_facts_ = std::move(facts); }
+
+  // Both take the calling executor's state, and never park. `used_bytes`: of the shards that it keeps.
+  void Sample(const ExecutorState& state, Instant now);
+  void NoteUsedBytes(const ExecutorState& state, uint64_t used_bytes);
+
+  // kUnderTokens: the caller holds every token. kInPassing: it holds none, and the figures are not all of one moment. Parks.
+  enum class Looks : uint8_t { kUnderTokens, kInPassing };
+  NodeStats Gather(Looks looks);
+  // As NodeControl::ResetStats and ResetLatency.
+  void Reset();
+  void ResetLatency(const std::vector<uint32_t>& command_ids);
+
+ private:
+  struct PerExecutor {  // its own
+    RateSampler commands_rate;
+    RateSampler input_rate;
+    RateSampler output_rate;
+    uint64_t used_memory_peak_bytes = 0;
+  };
+
+  uint32_t executor_count() const { return static_cast<uint32_t>(states_.size()); }
+  // On that executor.
+  void DescribeExecutor(uint32_t executor, NodeStats* part);
+  // On whatever executor that may look.
+  void DescribeShard(uint32_t shard, NodeStats* out);
+
+  const std::vector<ExecutorState*> states_;
+  env::Env& env_;
+  NodeControl& node_;
+  Shard* const* const shards_;
+  NodeClients& clients_;
+  Balancer& balancer_;
+  Persistence& persistence_;
+  NodeAccess& access_;
+  ShutdownSequence& shutdown_;
+  ReplicationControl* replication_ = nullptr;
+  uint64_t startup_memory_bytes_ = 0;
+  std::vector<PerExecutor> executors_;
+
+  // ---- executor 0's own ----
+  RateSampler repl_input_rate_;
+  RateSampler repl_output_rate_;
+  TlsFacts tls_facts_;
+};
+
+}  // namespace norn
