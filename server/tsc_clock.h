@@ -29,8 +29,6 @@ class TscClock : public env::Clock {
   // Compares the line with the kernel's clock now and then. Call it often, from one thread.
   void Discipline(Instant now);
 
-  bool uses_tsc() const { return uses_tsc_; }
-
   // How far Now() is ahead of CLOCK_MONOTONIC, for tests.
   Duration Ahead();
 

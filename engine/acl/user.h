@@ -27,8 +27,6 @@ class User {
   bool needs_no_password() const { return no_password_; }
   // Nothing is refused to this user, whatever it is.
   bool allows_all() const { return selectors_.front().allows_all(); }
-  // Its payloads of RESTORE are checked in depth.
-  bool sanitizes_payload() const { return sanitizes_payload_; }
 
   bool Accepts(std::string_view password) const;
 

@@ -34,10 +34,6 @@ inline uint64_t LruIdleMs(uint32_t access, int64_t now_ms) {
   const uint32_t seconds = clock >= access ? clock - access : clock + (kLruClockMax - access);
   return uint64_t{seconds} * 1000;
 }
-// The access bits of an entry idle for so long (RESTORE IDLETIME, RDB).
-inline uint32_t LruFromIdleMs(uint64_t idle_ms, int64_t now_ms) {
-  return (LruClock(now_ms) - static_cast<uint32_t>(idle_ms / 1000)) & kLruClockMax;
-}
 
 // ---- LFU: 16 bits of unix minutes, 8 bits of logarithmic count ----
 

@@ -20,8 +20,6 @@ class Reclaimer {
   void Discard(DbContents contents);
   void Discard(std::unique_ptr<Object> object);
 
-  // Whether objects wait: ReclaimSome gets on with them.
-  bool HasObjects() const { return !objects_.empty(); }
   // Frees about `effort` allocations; true when nothing is left that may be freed now.
   bool ReclaimSome(size_t effort);
 
@@ -32,7 +30,6 @@ class Reclaimer {
   uint64_t UsedBytes() const;
   size_t PendingCount() const;                            // keys and objects
   uint64_t ReclaimedCount() const { return reclaimed_; }  // since the start
-  void ResetReclaimedCount() { reclaimed_ = 0; }
 
  private:
   struct Pending {

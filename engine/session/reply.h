@@ -22,7 +22,6 @@ class ReplyWriter {
   Resp resp() const { return resp_; }
   void set_resp(Resp resp) { resp_ = resp; }
   ByteBuffer& out() { return *out_; }
-  void set_out(ByteBuffer& out) { out_ = &out; }
 
   void Ok() { out_->Append("+OK\r\n"); }
   void Simple(std::string_view text);  // without CR or LF

@@ -106,7 +106,6 @@ class ScoreTree {
   Leaf* NewLeaf();
   Inner* NewInner();
   void FreeNode(Node* node);
-  void FreeAll();
 
   // To the leaf that holds the member of `order`, or would.
   Way Descend(const Order& order) const;

@@ -77,12 +77,12 @@ void Closing::TryAllSlots(env::Env& env) {
     while (!(served = client_.WriteList(env, key)) && world_.now() < deadline) {
       env.executor().Park(env.clock().Now() + Duration::Millis(10));
     }
-    served_after_ = world_.now() - settings_.healed_at;
     if (served) continue;
+    const Duration waited = world_.now() - settings_.healed_at;
     const ListWrite& last = record_.history.writes.back();
     Tally(CheckId::kSlotsServed)
         .Fail(fmt::format("slot {} takes no writes {} s after the last fault (asked node {}: {})",
-                          slot.value, served_after_.seconds(), last.node,
+                          slot.value, waited.seconds(), last.node,
                           client_.last_refusal().empty() ? "no reply" : client_.last_refusal()));
   }
 }

@@ -33,8 +33,6 @@ class Closing {
   void MayRead() { may_read_ = true; }
   bool tried() const { return tried_; }
   bool read() const { return read_; }
-  // How long the last slot took.
-  Duration served_after() const { return served_after_; }
 
  private:
   void TryAllSlots(env::Env& env);
@@ -53,7 +51,6 @@ class Closing {
   ClusterClient client_;
   std::vector<Wire> wires_;
   HistoryBook histories_;
-  Duration served_after_{0};
   bool tried_ = false;
   bool may_read_ = false;
   bool read_ = false;

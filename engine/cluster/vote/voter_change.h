@@ -107,7 +107,6 @@ class VoterChange {
   Duration Patience() const;
   ElectionActions Begin(Instant now);
   ElectionActions Ask(Instant now);
-  ElectionActions AskForAccept(Instant now);
   void Stop(Instant now);
   void Fail(Instant now);
   TableAnswer AnswerTo(const ProposalNumber& about, uint64_t version) const;

@@ -31,7 +31,6 @@ inline constexpr ErrorText kCommandSyntax = "SYNTAXERR Command syntax error";
 inline constexpr ErrorText kMultiplicationOverflow = "OVERFLOW Multiplication would overflow";
 inline constexpr ErrorText kAdditionOverflow = "OVERFLOW Addition would overflow";
 inline constexpr ErrorText kOutOfBounds = "OUTOFBOUNDARIES Array index is out of bounds";
-inline constexpr ErrorText kUnknownSubcommand = "SYNTAXERR Unknown subcommand";
 inline constexpr ErrorText kDocumentTooLarge = "LIMIT Document size limit is exceeded";
 inline constexpr ErrorText kDocumentTooDeep = "LIMIT Document path nesting limit is exceeded";
 inline constexpr ErrorText kPathTooDeep = "LIMIT Parser recursion depth is exceeded";

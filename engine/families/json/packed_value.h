@@ -79,7 +79,6 @@ inline constexpr std::array<uint8_t, 256> kTokenBytes = AllTokenBytes();
 }  // namespace packed_detail
 
 inline uint8_t TokenAt(const char* at) { return static_cast<uint8_t>(*at); }
-inline bool IsKeyToken(uint8_t token) { return token >= kKeyToken && token < kSmallToken; }
 
 // Of a token with a length.
 inline size_t BodyBytes(const char* token) {

@@ -60,7 +60,6 @@ class MemberWorld {
   size_t size() const { return nodes_.size(); }
   cluster::Member& member(size_t node) { return *nodes_[node].member; }
   bool IsUp(size_t node) const { return nodes_[node].state == State::kUp; }
-  bool IsPaused(size_t node) const { return nodes_[node].paused; }
 
   // The host is gone without a word: links to it stay up, nothing answers.
   void Silence(size_t node);
