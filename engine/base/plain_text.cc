@@ -46,24 +46,6 @@ std::optional<WideForm> FormOf(std::string_view bytes) {
   return std::nullopt;
 }
 
-void AppendUtf8(uint32_t c, std::string& text) {
-  const auto add = [&text](uint32_t byte) { text += static_cast<char>(byte); };
-  const auto add_rest = [&](int shift) { add(0x80 | (c >> shift & 0x3f)); };
-  if (c < 0x80) {
-    add(c);
-  } else if (c < 0x800) {
-    add(0xc0 | c >> 6);
-  } else if (c < 0x10000) {
-    add(0xe0 | c >> 12);
-    add_rest(6);
-  } else {
-    add(0xf0 | c >> 18);
-    add_rest(12);
-    add_rest(6);
-  }
-  if (c >= 0x80) add_rest(0);
-}
-
 bool IsSurrogate(uint32_t unit) { return unit >= 0xd800 && unit < 0xe000; }
 
 absl::StatusOr<std::string> FromWide(std::string_view bytes, const WideForm& form) {

@@ -20,4 +20,13 @@ bool IsUtf8(std::string_view text);
 // Bytes of the character that begins `text`, which is not empty; 0: none does.
 size_t Utf8CharacterBytes(std::string_view text);
 
+// Appends a code point as UTF-8. A surrogate is encoded like any other.
+inline void AppendUtf8(char32_t code, std::string& text) {
+  if (code < 0x80) return text.push_back(static_cast<char>(code));
+  const int more = code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
+  text.push_back(static_cast<char>(0xff80 >> more | code >> 6 * more));
+  for (int i = more - 1; i >= 0; --i)
+    text.push_back(static_cast<char>(0x80 | (code >> 6 * i & 0x3f)));
+}
+
 }  // namespace norn

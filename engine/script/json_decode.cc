@@ -2,8 +2,10 @@
 #include <cstdint>
 #include <cstdlib>
 #include <cstring>
+#include <string>
 
 #include "engine/base/byte_buffer.h"
+#include "engine/base/plain_text.h"
 #include "engine/script/json_options.h"
 #include "engine/script/letters.h"
 #include "engine/script/vm.h"
@@ -45,14 +47,6 @@ int ReadHex4(const char* at) {
     value = value << 4 | digit;
   }
   return value;
-}
-
-void AppendUtf8(ByteBuffer& out, uint32_t c) {
-  if (c < 0x80) return out.Append(static_cast<char>(c));
-  const int more = c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
-  constexpr uint8_t kFirst[] = {0, 0xc0, 0xe0, 0xf0};
-  out.Append(static_cast<char>(kFirst[more] | c >> (6 * more)));
-  for (int i = more - 1; i >= 0; --i) out.Append(static_cast<char>(0x80 | ((c >> (6 * i)) & 0x3f)));
 }
 
 // Reads a text that ends with a zero byte, as those of Lua do; an earlier one ends it, too.
@@ -222,7 +216,9 @@ class Decoder {
       SetError("invalid unicode escape code");
       return false;
     }
-    AppendUtf8(unescaped_, static_cast<uint32_t>(character));
+    std::string bytes;
+    AppendUtf8(static_cast<char32_t>(character), bytes);
+    unescaped_.Append(bytes);
     at_ += length;
     return true;
   }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "engine/base/plain_text.h"
+
 namespace norn::search::text {
 namespace {
 
@@ -33,15 +35,6 @@ const Row* RowWith(const Row (&rows)[kRows], char32_t code) {
   const Row* const row = std::partition_point(std::begin(rows), std::end(rows),
                                               [&](const Row& some) { return some.last < code; });
   return row != std::end(rows) && row->first <= code ? row : nullptr;
-}
-
-void AppendUtf8(char32_t code, std::string* out) {
-  if (code < 0x80) return out->push_back(static_cast<char>(code));
-  const int more = code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  out->push_back(static_cast<char>(0xff80 >> more | code >> 6 * more));
-  for (int i = more - 1; i >= 0; --i) {
-    out->push_back(static_cast<char>(0x80 | (code >> 6 * i & 0x3f)));
-  }
 }
 
 }  // namespace
@@ -75,20 +68,20 @@ CharClass ClassOf(char32_t code) {
 }
 
 void AppendFolded(char32_t code, std::string* out) {
-  if (code < 0x80) return AppendUtf8(code >= 'A' && code <= 'Z' ? code + ('a' - 'A') : code, out);
+  if (code < 0x80) return AppendUtf8(code >= 'A' && code <= 'Z' ? code + ('a' - 'A') : code, *out);
   if (code >= Char::kInvalid) return out->push_back(static_cast<char>(code - Char::kInvalid));
   const CaseShift* const row = RowWith(kCaseShifts, code);
   if (row != nullptr && (code - row->first) % row->step == 0) {
-    return AppendUtf8(code + static_cast<char32_t>(row->shift), out);
+    return AppendUtf8(code + static_cast<char32_t>(row->shift), *out);
   }
   const CaseExpansion* const expansion =
       std::partition_point(std::begin(kCaseExpansions), std::end(kCaseExpansions),
                            [&](const CaseExpansion& some) { return some.code < code; });
   if (expansion == std::end(kCaseExpansions) || expansion->code != code) {
-    return AppendUtf8(code, out);
+    return AppendUtf8(code, *out);
   }
   for (const char32_t part : expansion->folded) {
-    if (part != 0) AppendUtf8(part, out);
+    if (part != 0) AppendUtf8(part, *out);
   }
 }
 

@@ -2,24 +2,10 @@
 
 #include <cstdint>
 
+#include "engine/base/plain_text.h"
+
 namespace norn::scenarios {
 namespace {
-
-void AppendUtf8(std::string& text, uint32_t point) {
-  const auto add = [&text](uint32_t byte) { text += static_cast<char>(byte); };
-  if (point < 0x80) return add(point);
-  if (point < 0x800) {
-    add(0xc0 | point >> 6);
-  } else if (point < 0x10000) {
-    add(0xe0 | point >> 12);
-    add(0x80 | (point >> 6 & 0x3f));
-  } else {
-    add(0xf0 | point >> 18);
-    add(0x80 | (point >> 12 & 0x3f));
-    add(0x80 | (point >> 6 & 0x3f));
-  }
-  add(0x80 | (point & 0x3f));
-}
 
 class Reader {
  public:
@@ -86,7 +72,7 @@ class Reader {
         Skip();
         point = 0x10000 + ((point - 0xd800) << 10) + (Hex4() - 0xdc00) % 0x400;
       }
-      AppendUtf8(text, point);
+      AppendUtf8(point, text);
     }
   }
 
