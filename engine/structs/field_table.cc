@@ -7,30 +7,10 @@
 
 #include "engine/base/allocation.h"
 #include "engine/base/check.h"
+#include "engine/base/varint.h"
 
 namespace norn {
 namespace {
-
-size_t LengthBytes(size_t length) {
-  size_t bytes = 1;
-  for (; length >= 128; length >>= 7) ++bytes;
-  return bytes;
-}
-
-char* WriteLength(size_t length, char* out) {
-  for (; length >= 128; length >>= 7) *out++ = static_cast<char>(length | 0x80);
-  *out++ = static_cast<char>(length);
-  return out;
-}
-
-const char* ReadLength(const char* at, size_t* length) {
-  *length = 0;
-  for (int shift = 0;; shift += 7) {
-    const auto byte = static_cast<uint8_t>(*at++);
-    *length |= size_t{byte & 0x7fu} << shift;
-    if ((byte & 0x80) == 0) return at;
-  }
-}
 
 char* CopyText(std::string_view text, char* out) {
   if (!text.empty()) std::memcpy(out, text.data(), text.size());
@@ -44,16 +24,16 @@ char* CopyText(std::string_view text, char* out) {
 Field* Field::New(const Parts& parts) {
   const bool has_value = !parts.value.empty();
   const bool has_deadline = parts.deadline_ms != kNoDeadline;
-  const size_t bytes = 1 + LengthBytes(parts.name.size()) +
-                       (has_value ? LengthBytes(parts.value.size()) : 0) + (has_deadline ? 8 : 0) +
+  const size_t bytes = 1 + VarintBytes(parts.name.size()) +
+                       (has_value ? VarintBytes(parts.value.size()) : 0) + (has_deadline ? 8 : 0) +
                        parts.name.size() + parts.value.size();
   void* memory = std::malloc(AllocationBytes(bytes));
   CHECK(memory != nullptr);
   Field* field = new (memory) Field;
   field->head_ =
       static_cast<uint8_t>((has_value ? kHasValue : 0) | (has_deadline ? kHasDeadline : 0));
-  char* out = WriteLength(parts.name.size(), static_cast<char*>(memory) + 1);
-  if (has_value) out = WriteLength(parts.value.size(), out);
+  char* out = PutVarint(parts.name.size(), static_cast<char*>(memory) + 1);
+  if (has_value) out = PutVarint(parts.value.size(), out);
   if (has_deadline) {
     std::memcpy(out, &parts.deadline_ms, sizeof(parts.deadline_ms));
     out += sizeof(parts.deadline_ms);
@@ -68,10 +48,9 @@ void Field::Free(Field* field) { std::free(field); }
 
 Field::Parts Field::Read() const {
   Parts parts;
-  size_t name_bytes = 0;
-  size_t value_bytes = 0;
-  const char* at = ReadLength(reinterpret_cast<const char*>(this) + 1, &name_bytes);
-  if ((head_ & kHasValue) != 0) at = ReadLength(at, &value_bytes);
+  const char* at = reinterpret_cast<const char*>(this) + 1;
+  const size_t name_bytes = TakeVarint(at);
+  const size_t value_bytes = (head_ & kHasValue) != 0 ? TakeVarint(at) : 0;
   if ((head_ & kHasDeadline) != 0) {
     std::memcpy(&parts.deadline_ms, at, sizeof(parts.deadline_ms));
     at += sizeof(parts.deadline_ms);

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "engine/base/check.h"
+#include "engine/base/varint.h"
 #include "engine/structs/listpack.h"
 
 namespace norn {
@@ -18,30 +19,7 @@ constexpr size_t kBehindMore = 7;
 constexpr size_t kOwnMore = 31;
 constexpr unsigned kOwnShift = 3;
 // The numbers before the own bytes of an element: two bytes and three varints.
-constexpr size_t kPrefixBytesMax = 2 + 3 * 10;
-
-// ---- numbers of any length, 7 bits a byte, the lowest first ----
-
-char* PutVarint(uint64_t value, char* out) {
-  for (; value >= 0x80; value >>= 7) *out++ = static_cast<char>(value | 0x80);
-  *out++ = static_cast<char>(value);
-  return out;
-}
-
-uint64_t TakeVarint(const char*& at) {
-  uint64_t value = 0;
-  for (unsigned shift = 0;; shift += 7) {
-    const auto byte = static_cast<uint8_t>(*at++);
-    value |= uint64_t{byte & 0x7fu} << shift;
-    if (byte < 0x80) return value;
-  }
-}
-
-uint64_t ZigZag(uint64_t difference) {
-  return difference << 1 ^ (difference >> 63 != 0 ? ~uint64_t{0} : 0);
-}
-
-uint64_t UnZigZag(uint64_t value) { return value >> 1 ^ ((value & 1) != 0 ? ~uint64_t{0} : 0); }
+constexpr size_t kPrefixBytesMax = 2 + 3 * kVarintBytesMax;
 
 // ---- what two texts share ----
 

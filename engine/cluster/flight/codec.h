@@ -30,6 +30,7 @@
 #include <vector>
 
 #include "engine/base/time.h"
+#include "engine/base/varint.h"
 #include "engine/cluster/flight/aggregate.h"
 
 namespace norn::cluster::flight {
@@ -52,9 +53,8 @@ class Writer {
     (Code(*this, values), ...);
   }
   void Number(uint64_t& value) {
-    uint64_t left = value;
-    for (; left >= 0x80; left >>= 7) out_.push_back(static_cast<char>(left | 0x80));
-    out_.push_back(static_cast<char>(left));
+    char bytes[kVarintBytesMax];
+    out_.append(bytes, static_cast<size_t>(PutVarint(value, bytes) - bytes));
   }
   void Bytes(std::string_view bytes) {
     uint64_t size = bytes.size();
@@ -126,26 +126,18 @@ class Reader {
   Fault fault_ = Fault::kNone;
 };
 
-// Small numbers of either sign have few bytes.
-constexpr uint64_t ZigZag(int64_t value) {
-  return (static_cast<uint64_t>(value) << 1) ^ static_cast<uint64_t>(value >> 63);
-}
-constexpr int64_t UnZigZag(uint64_t value) {
-  return static_cast<int64_t>((value >> 1) ^ (~(value & 1) + 1));
-}
-
 template <typename Codec, typename T>
 requires std::is_arithmetic_v<T> || std::is_enum_v<T>
 void Code(Codec& codec, T& value) {
   static_assert(!std::is_floating_point_v<T>);
   uint64_t number = 0;
   if constexpr (!Codec::kReads) {
-    number =
-        std::is_signed_v<T> ? ZigZag(static_cast<int64_t>(value)) : static_cast<uint64_t>(value);
+    number = static_cast<uint64_t>(value);
+    if (std::is_signed_v<T>) number = ZigZag(number);
   }
   codec.Number(number);
   if constexpr (Codec::kReads) {
-    value = static_cast<T>(std::is_signed_v<T> ? static_cast<uint64_t>(UnZigZag(number)) : number);
+    value = static_cast<T>(std::is_signed_v<T> ? UnZigZag(number) : number);
   }
 }
 

@@ -9,6 +9,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/plant.h"
+#include "engine/base/varint.h"
 
 namespace norn::timeseries {
 namespace {
@@ -29,22 +30,8 @@ uint64_t LoadWord(const char* at) {
 
 void StoreWord(char* at, uint64_t word) { std::memcpy(at, &word, sizeof(word)); }
 
-// Writes a two's complement number in zigzag form, 7 bits a byte.
-char* PutVarint(char* out, uint64_t number) {
-  uint64_t rest = number << 1 ^ (0 - (number >> 63));
-  for (; rest >= 0x80; rest >>= 7) *out++ = static_cast<char>(rest | 0x80);
-  *out++ = static_cast<char>(rest);
-  return out;
-}
-
-uint64_t TakeVarint(const char*& in) {
-  uint64_t zigzag = 0;
-  for (unsigned shift = 0;; shift += 7) {
-    const auto byte = static_cast<uint8_t>(*in++);
-    zigzag |= uint64_t{byte & 0x7fu} << shift;
-    if (byte < 0x80) return zigzag >> 1 ^ (0 - (zigzag & 1));
-  }
-}
+char* PutSigned(char* out, uint64_t number) { return PutVarint(ZigZag(number), out); }
+uint64_t TakeSigned(const char*& in) { return UnZigZag(TakeVarint(in)); }
 
 // ---- columns; their arithmetic is modulo 2^64 ----
 
@@ -95,7 +82,7 @@ char* PutResiduals(char* out, std::span<const uint64_t> residuals, unsigned widt
 
 char* PutPlainColumn(char* out, std::span<const uint64_t> numbers) {
   *out++ = 64;
-  return PutResiduals(PutVarint(PutVarint(out, 0), 1), numbers, 64);
+  return PutResiduals(PutSigned(PutSigned(out, 0), 1), numbers, 64);
 }
 
 // Overwrites `numbers`.
@@ -110,9 +97,9 @@ char* PutColumn(char* out, std::span<uint64_t> numbers) {
   const SignedExtent& extent = delta ? deltas : direct;
   char* const kind = out++;
   *kind = static_cast<char>(delta ? kDeltaColumn : 0);
-  if (delta) out = PutVarint(out, numbers[0]);
+  if (delta) out = PutSigned(out, numbers[0]);
   const uint64_t base = extent.base();
-  out = PutVarint(out, base);
+  out = PutSigned(out, base);
   if (extent.span() == 0) return out;
 
   const std::span<uint64_t> residuals = numbers.first(numbers.size() - (delta ? 1 : 0));
@@ -123,7 +110,7 @@ char* PutColumn(char* out, std::span<uint64_t> numbers) {
   auto width = static_cast<unsigned>(std::bit_width(extent.span() / step));
   if (width > kPackedWidthMax) width = 64;
   *kind = static_cast<char>(static_cast<uint8_t>(*kind) | width);
-  return PutResiduals(PutVarint(out, step), residuals, width);
+  return PutResiduals(PutSigned(out, step), residuals, width);
 }
 
 // Calls put(sample, number) for each sample, and returns the end of the column.
@@ -134,16 +121,16 @@ const char* TakeColumn(const char* in, std::span<Sample> samples, Put put) {
   const bool delta = (kind & kDeltaColumn) != 0;
   uint64_t number = 0;
   if (delta) {
-    number = TakeVarint(in);
+    number = TakeSigned(in);
     put(samples[0], number);
     samples = samples.subspan(1);
   }
-  const uint64_t base = TakeVarint(in);
+  const uint64_t base = TakeSigned(in);
   if (width == 0) {
     for (Sample& sample : samples) put(sample, delta ? number += base : base);
     return in;
   }
-  const uint64_t step = TakeVarint(in);
+  const uint64_t step = TakeSigned(in);
   const uint64_t mask = UINT64_MAX >> (64 - width);
   size_t bit = 0;
   const auto next = [&] {
@@ -220,7 +207,7 @@ char* PutDecimalValues(char* out, std::span<const Sample> samples, size_t decima
   *out++ = static_cast<char>(count);
   for (size_t i = 0; i < count; ++i) {
     *out++ = static_cast<char>(corrected[i]);
-    out = PutVarint(out, corrections[i]);
+    out = PutSigned(out, corrections[i]);
   }
   return out;
 }
@@ -250,7 +237,7 @@ void TakeValues(const char* in, std::span<Sample> samples) {
   });
   for (auto left = static_cast<uint8_t>(*in++); left > 0; --left) {
     double& value = samples[static_cast<uint8_t>(*in++)].value;
-    value = std::bit_cast<double>(std::bit_cast<uint64_t>(value) + TakeVarint(in));
+    value = std::bit_cast<double>(std::bit_cast<uint64_t>(value) + TakeSigned(in));
   }
 }
 
@@ -273,7 +260,7 @@ size_t EncodeFrame(std::span<const Sample> samples, bool compress, char* out) {
   for (size_t i = 0; i < samples.size(); ++i) {
     numbers[i] = static_cast<uint64_t>(samples[i].time_ms) - first - i * interval;
   }
-  char* end = PutVarint(out + kFrameHeaderBytes, interval);
+  char* end = PutSigned(out + kFrameHeaderBytes, interval);
   end = compress ? PutColumn(end, numbers) : PutPlainColumn(end, numbers);
   end = PutValues(end, samples, compress, numbers);
 
@@ -288,7 +275,7 @@ std::span<Sample> DecodeFrame(const char* frame, Sample* out) {
   const FrameHeader header = HeaderOfFrame(frame);
   const std::span<Sample> samples(out, header.count);
   const char* in = frame + kFrameHeaderBytes;
-  const uint64_t interval = TakeVarint(in);
+  const uint64_t interval = TakeSigned(in);
   auto expected = static_cast<uint64_t>(header.first_ms);
   in = TakeColumn(in, samples, [expected, interval](Sample& sample, uint64_t jitter) mutable {
     sample.time_ms = static_cast<int64_t>(expected + jitter);
