@@ -3,33 +3,16 @@
 #include <fmt/format.h>
 
 #include "engine/base/number.h"
-#include "engine/base/words.h"
 
 namespace norn::search {
 
-void Args::Fail(std::string_view message) {
-  if (status_.ok()) status_ = absl::InvalidArgumentError(std::string(message));
-  args_ = {};
-}
-
 void Args::FailUnknown() {
-  Fail(done() ? "Missing argument" : "Unknown argument " + Quoted(args_[0]));
-}
-
-bool Args::Accept(std::string_view keyword) {
-  if (done() || !WordIs(args_[0], keyword)) return false;
-  args_ = args_.subspan(1);
-  return true;
+  Fail(done() ? "Missing argument" : "Unknown argument " + Quoted(Peek()));
 }
 
 std::string_view Args::Text(std::string_view what) {
-  if (done()) {
-    Fail(fmt::format("Missing argument for {}", what));
-    return "";
-  }
-  const std::string_view text = args_[0];
-  args_ = args_.subspan(1);
-  return text;
+  if (done()) Fail(fmt::format("Missing argument for {}", what));
+  return Next();
 }
 
 int64_t Args::Integer(std::string_view what, int64_t min, int64_t max) {
@@ -47,13 +30,11 @@ double Args::Number(std::string_view what) {
 
 std::span<const std::string_view> Args::Counted(std::string_view what) {
   const std::optional<uint64_t> count = ParseUint64(Text(what));
-  if (!count || *count > args_.size()) {
+  if (!count || *count > left()) {
     Fail(fmt::format("{} needs a count and that many arguments", what));
     return {};
   }
-  const std::span<const std::string_view> part = args_.first(*count);
-  args_ = args_.subspan(*count);
-  return part;
+  return Next(*count);
 }
 
 void Args::Merge(const Args& part) {

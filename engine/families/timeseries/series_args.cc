@@ -7,6 +7,7 @@
 #include <string>
 #include <tuple>
 
+#include "engine/base/arg_cursor.h"
 #include "engine/base/number.h"
 #include "engine/base/words.h"
 #include "engine/families/timeseries/time_zone.h"
@@ -31,29 +32,13 @@ bool IsWriteKeyword(std::string_view arg) {
          std::end(kWriteKeywords);
 }
 
-// Walks over args. The first error sticks and ends them, so a parser checks once, at its end.
-class ArgCursor {
+// A cursor with the numbers and errors of the TS commands.
+class SeriesArgs : public ArgCursor {
  public:
-  explicit ArgCursor(ArgList args) : rest_(args) {}
-
-  bool done() const { return rest_.empty(); }
-  // Both return "" at the end, which no option accepts.
-  std::string_view Peek() const { return done() ? std::string_view("") : rest_[0]; }
-  std::string_view Next() {
-    const std::string_view arg = Peek();
-    if (!done()) rest_ = rest_.subspan(1);
-    return arg;
-  }
-  bool Take(std::string_view lower) {
-    if (!WordIs(Peek(), lower)) return false;
-    Next();
-    return true;
-  }
+  using ArgCursor::ArgCursor;
 
   void Need(bool holds, std::string_view error) {
-    if (holds || !error_.empty()) return;
-    error_ = error;
-    rest_ = {};
+    if (!holds) Fail(error);
   }
   template <typename T>
   T Need(std::optional<T> parsed, std::string_view error) {
@@ -77,13 +62,9 @@ class ArgCursor {
 
   template <typename T>
   absl::StatusOr<T> Finish(T result) const {
-    if (!error_.empty()) return absl::InvalidArgumentError(error_);
+    if (!status().ok()) return status();
     return result;
   }
-
- private:
-  ArgList rest_;
-  std::string error_;
 };
 
 template <typename T, typename Value>
@@ -93,24 +74,24 @@ void KeepFirst(std::optional<T>& option, Value&& value) {
 
 // ---- writes ----
 
-DuplicatePolicy TakePolicy(ArgCursor& args) {
+DuplicatePolicy TakePolicy(SeriesArgs& args) {
   args.Need(!args.done(), "Couldn't parse DUPLICATE_POLICY");
   return args.Need(ParsePolicy(args.Next()), "Unknown DUPLICATE_POLICY");
 }
 
-uint32_t TakeChunkSize(ArgCursor& args) {
+uint32_t TakeChunkSize(SeriesArgs& args) {
   const int64_t bytes = args.Integer(INT64_MIN, "Couldn't parse CHUNK_SIZE");
   args.Need(bytes >= kChunkSizeMin && bytes <= kChunkSizeMax && bytes % 8 == 0,
             "CHUNK_SIZE value must be a multiple of 8 in the range [48 .. 1048576]");
   return static_cast<uint32_t>(bytes);
 }
 
-std::optional<bool> TakeEncoding(ArgCursor& args) {
-  if (args.Take("compressed")) return true;
-  return args.Take("uncompressed") ? std::optional(false) : std::nullopt;
+std::optional<bool> TakeEncoding(SeriesArgs& args) {
+  if (args.Accept("compressed")) return true;
+  return args.Accept("uncompressed") ? std::optional(false) : std::nullopt;
 }
 
-LabelSet TakeLabels(ArgCursor& args) {
+LabelSet TakeLabels(SeriesArgs& args) {
   LabelSet labels;
   while (!args.done() && !IsWriteKeyword(args.Peek())) {
     const std::string_view name = args.Next();
@@ -121,10 +102,10 @@ LabelSet TakeLabels(ArgCursor& args) {
   return labels;
 }
 
-bool TakeSampleOption(ArgCursor& args, WriteOptions* options) {
-  if (args.Take("on_duplicate")) {
+bool TakeSampleOption(SeriesArgs& args, WriteOptions* options) {
+  if (args.Accept("on_duplicate")) {
     KeepFirst(options->on_duplicate, TakePolicy(args));
-  } else if (args.Take("timestamp")) {
+  } else if (args.Accept("timestamp")) {
     KeepFirst(options->timestamp, args.Next());
   } else {
     return false;
@@ -134,7 +115,7 @@ bool TakeSampleOption(ArgCursor& args, WriteOptions* options) {
 
 // ---- aggregation ----
 
-std::vector<Aggregator> TakeAggregators(ArgCursor& args) {
+std::vector<Aggregator> TakeAggregators(SeriesArgs& args) {
   args.Need(!args.done(), "Couldn't parse AGGREGATION");
   const std::string_view list = args.Next();
   std::vector<Aggregator> aggregators;
@@ -148,19 +129,19 @@ std::vector<Aggregator> TakeAggregators(ArgCursor& args) {
   return aggregators;
 }
 
-Buckets TakeBuckets(ArgCursor& args) {
+Buckets TakeBuckets(SeriesArgs& args) {
   const Buckets buckets = args.Need(Buckets::Parse(args.Next()), "Couldn't parse AGGREGATION");
   args.Need(buckets.length > 0, "bucketDuration must be greater than zero");
   return buckets;
 }
 
-const TimeZone* TakeZone(ArgCursor& args) {
+const TimeZone* TakeZone(SeriesArgs& args) {
   const TimeZone* const zone = FindTimeZone(args.Next());
   args.Need(zone != nullptr, "unknown TIMEZONE; it takes a name such as Europe/Berlin");
   return zone;
 }
 
-void CheckBuckets(ArgCursor& args, const Buckets& buckets) {
+void CheckBuckets(SeriesArgs& args, const Buckets& buckets) {
   args.Need(buckets.zone == nullptr || buckets.by_calendar(),
             "TIMEZONE needs buckets by calendar, such as 1day or 1month");
   args.Need(buckets.align_ms == 0 || !buckets.by_calendar(),
@@ -214,24 +195,24 @@ class SeriesQueryParser {
   }
 
   bool ReadRangeOption() {
-    if (args_.Take("latest")) {
+    if (args_.Accept("latest")) {
       query_.latest = true;
-    } else if (args_.Take("filter_by_ts")) {
+    } else if (args_.Accept("filter_by_ts")) {
       ReadTimes();
-    } else if (args_.Take("filter_by_value")) {
+    } else if (args_.Accept("filter_by_value")) {
       const double min = args_.Number("Couldn't parse MIN");
       KeepFirst(query_.range.only_values, std::pair(min, args_.Number("Couldn't parse MAX")));
-    } else if (args_.Take("count")) {
+    } else if (args_.Accept("count")) {
       KeepFirst(count_, args_.Integer(1, "Couldn't parse COUNT"));
-    } else if (args_.Take("align")) {
+    } else if (args_.Accept("align")) {
       KeepFirst(align_, args_.Next());
-    } else if (args_.Take("aggregation")) {
+    } else if (args_.Accept("aggregation")) {
       ReadAggregation();
-    } else if (args_.Take("buckettimestamp")) {
+    } else if (args_.Accept("buckettimestamp")) {
       KeepFirst(stamp_, ReadStamp());
-    } else if (args_.Take("timezone")) {
+    } else if (args_.Accept("timezone")) {
       KeepFirst(zone_, TakeZone(args_));
-    } else if (args_.Take("empty")) {
+    } else if (args_.Accept("empty")) {
       query_.range.fills_gaps = true;
     } else {
       return false;
@@ -259,9 +240,9 @@ class SeriesQueryParser {
   }
 
   RangeQuery::Stamp ReadStamp() {
-    if (args_.Take("+") || args_.Take("end")) return RangeQuery::Stamp::kEnd;
-    if (args_.Take("~") || args_.Take("mid")) return RangeQuery::Stamp::kMiddle;
-    args_.Need(args_.Take("-") || args_.Take("start"), "unknown BUCKETTIMESTAMP parameter");
+    if (args_.Accept("+") || args_.Accept("end")) return RangeQuery::Stamp::kEnd;
+    if (args_.Accept("~") || args_.Accept("mid")) return RangeQuery::Stamp::kMiddle;
+    args_.Need(args_.Accept("-") || args_.Accept("start"), "unknown BUCKETTIMESTAMP parameter");
     return RangeQuery::Stamp::kStart;
   }
 
@@ -297,15 +278,15 @@ class SeriesQueryParser {
 
   void ReadLabelListing() {
     query_.shape = SeriesQuery::Shape::kLabelNames;
-    if (args_.Take("values")) {
+    if (args_.Accept("values")) {
       query_.shape = SeriesQuery::Shape::kLabelValues;
       args_.Need(!args_.done(), "wrong number of arguments for VALUES");
       query_.label = args_.Next();
     } else {
-      args_.Need(args_.Take("labels"), "unknown subtype, must be one of LABELS|VALUES");
+      args_.Need(args_.Accept("labels"), "unknown subtype, must be one of LABELS|VALUES");
     }
     if (args_.done()) return;
-    args_.Need(args_.Take("filter"), "unknown argument, expected FILTER");
+    args_.Need(args_.Accept("filter"), "unknown argument, expected FILTER");
     args_.Need(!args_.done(), "FILTER given with no filter expressions");
     ReadFilter();
   }
@@ -321,7 +302,7 @@ class SeriesQueryParser {
     using Function = Aggregator::Function;
     args_.Need(!query_.filter.empty(), "GROUPBY should always come after filter");
     const std::string_view label = args_.Next();
-    args_.Need(args_.Take("reduce"), "GROUPBY needs a label and REDUCE");
+    args_.Need(args_.Accept("reduce"), "GROUPBY needs a label and REDUCE");
     const Aggregator reducer = args_.Need(Aggregator::Parse(args_.Next()), "Invalid reducer type");
     args_.Need(reducer.function != Function::kFirst && reducer.function != Function::kLast &&
                    reducer.function != Function::kTwa,
@@ -330,8 +311,8 @@ class SeriesQueryParser {
   }
 
   void ReadFetchOptions() {
-    if (args_.Take("prefix")) query_.key_prefix = args_.Next();
-    if (!args_.Take("limit")) return;
+    if (args_.Accept("prefix")) query_.key_prefix = args_.Next();
+    if (!args_.Accept("limit")) return;
     query_.total_rows_max = static_cast<size_t>(args_.Integer(0, "Couldn't parse LIMIT"));
   }
 
@@ -343,17 +324,17 @@ class SeriesQueryParser {
     if (ranges && ParseInt64(args_.Peek())) args_.Next();
     if (command == "ts._fetch") ReadFetchOptions();
     while (!args_.done()) {
-      if (args_.Take("filter")) {
+      if (args_.Accept("filter")) {
         ReadFilter();
-      } else if (args_.Take("withlabels")) {
+      } else if (args_.Accept("withlabels")) {
         query_.with_labels = true;
-      } else if (args_.Take("selected_labels")) {
+      } else if (args_.Accept("selected_labels")) {
         ReadSelectedLabels();
-      } else if (args_.Take("latest")) {
+      } else if (args_.Accept("latest")) {
         query_.latest = true;
-      } else if (ranges && args_.Take("groupby")) {
+      } else if (ranges && args_.Accept("groupby")) {
         ReadGrouping();
-      } else if (ranges && args_.Take("excludeempty")) {
+      } else if (ranges && args_.Accept("excludeempty")) {
         query_.excludes_empty = true;
       } else if (!ranges || !ReadRangeOption()) {
         args_.FailAtUnknown();
@@ -369,7 +350,7 @@ class SeriesQueryParser {
     args_.Need(!query_.excludes_empty, "EXCLUDEEMPTY is not allowed with GROUPBY");
   }
 
-  ArgCursor args_;
+  SeriesArgs args_;
   SeriesQuery query_;
   size_t key_count_ = 1;
   std::string_view from_, to_;
@@ -429,26 +410,26 @@ void WriteOptions::ApplyTo(SeriesSettings& settings) const {
 }
 
 absl::StatusOr<WriteOptions> ParseWriteOptions(ArgList list) {
-  ArgCursor args(list);
+  SeriesArgs args(list);
   WriteOptions options;
   std::optional<bool> bare_encoding;  // of old clients
   while (!args.done()) {
-    if (args.Take("retention")) {
+    if (args.Accept("retention")) {
       KeepFirst(options.retention_ms, args.Integer(0, "Couldn't parse RETENTION"));
-    } else if (args.Take("chunk_size")) {
+    } else if (args.Accept("chunk_size")) {
       KeepFirst(options.chunk_bytes, TakeChunkSize(args));
-    } else if (args.Take("encoding")) {
+    } else if (args.Accept("encoding")) {
       KeepFirst(options.compressed, args.Need(TakeEncoding(args), "unknown ENCODING parameter"));
     } else if (const std::optional<bool> compressed = TakeEncoding(args)) {
       KeepFirst(bare_encoding, compressed);
-    } else if (args.Take("duplicate_policy")) {
+    } else if (args.Accept("duplicate_policy")) {
       KeepFirst(options.policy, TakePolicy(args));
-    } else if (args.Take("ignore")) {
+    } else if (args.Accept("ignore")) {
       const int64_t time_ms = args.Integer(0, "Couldn't parse IGNORE");
       const double value = args.Number("Couldn't parse IGNORE");
       args.Need(value >= 0, "Couldn't parse IGNORE");
       KeepFirst(options.ignore, std::pair(time_ms, value));
-    } else if (args.Take("labels")) {
+    } else if (args.Accept("labels")) {
       KeepFirst(options.labels, TakeLabels(args));
     } else if (!TakeSampleOption(args, &options)) {
       args.FailAtUnknown();
@@ -459,10 +440,10 @@ absl::StatusOr<WriteOptions> ParseWriteOptions(ArgList list) {
 }
 
 absl::StatusOr<WriteOptions> ParseSampleOptions(ArgList list) {
-  ArgCursor args(list);
+  SeriesArgs args(list);
   WriteOptions options;
   while (!args.done()) {
-    if (args.Take("labels")) {
+    if (args.Accept("labels")) {
       while (!args.done() && !IsWriteKeyword(args.Peek())) {
         args.Next();
         args.Next();
@@ -475,15 +456,15 @@ absl::StatusOr<WriteOptions> ParseSampleOptions(ArgList list) {
 }
 
 absl::StatusOr<CompactionRule> ParseRule(ArgList list) {
-  ArgCursor args(list);
-  args.Need(args.Take("aggregation"), "Couldn't parse AGGREGATION");
+  SeriesArgs args(list);
+  args.Need(args.Accept("aggregation"), "Couldn't parse AGGREGATION");
   const std::vector<Aggregator> aggregators = TakeAggregators(args);
   args.Need(aggregators.size() == 1, "CREATERULE requires exactly one aggregation type");
   CompactionRule rule{"", aggregators[0], TakeBuckets(args)};
   if (!args.done() && !WordIs(args.Peek(), "timezone")) {
     rule.buckets.align_ms = args.Integer(0, "Couldn't parse alignTimestamp");
   }
-  if (args.Take("timezone")) rule.buckets.zone = TakeZone(args);
+  if (args.Accept("timezone")) rule.buckets.zone = TakeZone(args);
   if (!args.done()) args.FailAtUnknown();
   CheckBuckets(args, rule.buckets);
   return args.Finish(std::move(rule));
@@ -498,14 +479,14 @@ absl::StatusOr<SeriesQuery> ParseLabelQuery(std::string_view command, ArgList ar
 }
 
 absl::StatusOr<ReadOptions> ParseReadOptions(ArgList list) {
-  ArgCursor args(list);
+  SeriesArgs args(list);
   ReadOptions options;
   while (!args.done()) {
-    if (!options.block_ms && args.Take("block")) {
+    if (!options.block_ms && args.Accept("block")) {
       options.block_ms = args.Integer(0, "BLOCK milliseconds must be a non-negative integer");
       options.count_min =
           static_cast<size_t>(args.Integer(1, "BLOCK min_count must be a positive integer"));
-    } else if (options.count_max == SIZE_MAX && args.Take("max_count")) {
+    } else if (options.count_max == SIZE_MAX && args.Accept("max_count")) {
       options.count_max =
           static_cast<size_t>(args.Integer(1, "MAX_COUNT must be a positive integer"));
     } else {
