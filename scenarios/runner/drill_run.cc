@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <optional>
+#include <string_view>
 
 #include "engine/base/check.h"
 #include "scenarios/checks/inner_rules.h"
@@ -20,23 +22,64 @@ namespace {
 // Every wait of a drill has a shorter bound of its own.
 constexpr Duration kDrillMax = Duration::Seconds(86400);
 
-// In the order of kDrillRows.
-constexpr std::array<void (*)(drills::Site&), kDrillRows.size()> kDrills = {
-    drills::LongReads,      drills::BigValues,       drills::BigSlots,
-    drills::Propagation,    drills::Contention,      drills::Memory,
-    drills::Caches,         drills::Subscribers,     drills::Functions,
-    drills::Scans,          drills::Edits,           drills::DamagedFiles,
-    drills::Connections,    drills::MovingClients,   drills::Users,
-    drills::Certificates,   drills::Refusals,        drills::ClusterOptions,
-    drills::TypedSlots,     drills::Addresses,       drills::WitnessVotes,
-    drills::EmptyPrimaries, drills::LogSwitches,     drills::DataTranscripts,
-    drills::ServerSessions, drills::ClusterSessions, drills::SyncWindows,
-    drills::SyncChanges,    drills::SyncMassLoss,    drills::SyncMinimum,
-    drills::SyncOldNodes,   drills::SyncForced,      drills::SyncVoters,
-    drills::SyncExpiry,     drills::SyncCleanSlots,  drills::SyncOff,
-    drills::SearchUpgrade,  drills::SearchCluster,   drills::SearchDefinitions,
-    drills::SearchGraph,    drills::SearchQueries,   drills::SearchLongQueries,
-    drills::SeriesCluster,  drills::SeriesQueries,   drills::Script};
+struct NamedDrill {
+  std::string_view name;  // of its row in kDrillRows
+  void (*play)(drills::Site&);
+};
+
+constexpr auto kDrills = std::to_array<NamedDrill>({
+    {"long_reads", drills::LongReads},
+    {"big_values", drills::BigValues},
+    {"big_slots", drills::BigSlots},
+    {"propagation", drills::Propagation},
+    {"contention", drills::Contention},
+    {"memory", drills::Memory},
+    {"caches", drills::Caches},
+    {"subscribers", drills::Subscribers},
+    {"functions", drills::Functions},
+    {"scans", drills::Scans},
+    {"edits", drills::Edits},
+    {"damaged_files", drills::DamagedFiles},
+    {"connections", drills::Connections},
+    {"moving_clients", drills::MovingClients},
+    {"users", drills::Users},
+    {"certificates", drills::Certificates},
+    {"refusals", drills::Refusals},
+    {"cluster_options", drills::ClusterOptions},
+    {"typed_slots", drills::TypedSlots},
+    {"addresses", drills::Addresses},
+    {"witness", drills::WitnessVotes},
+    {"empty_primaries", drills::EmptyPrimaries},
+    {"log_switches", drills::LogSwitches},
+    {"data_transcripts", drills::DataTranscripts},
+    {"server_transcripts", drills::ServerSessions},
+    {"cluster_transcripts", drills::ClusterSessions},
+    {"sync_windows", drills::SyncWindows},
+    {"sync_changes", drills::SyncChanges},
+    {"sync_mass_loss", drills::SyncMassLoss},
+    {"sync_minimum", drills::SyncMinimum},
+    {"sync_old_nodes", drills::SyncOldNodes},
+    {"sync_forced", drills::SyncForced},
+    {"sync_voters", drills::SyncVoters},
+    {"sync_expiry", drills::SyncExpiry},
+    {"sync_clean_slots", drills::SyncCleanSlots},
+    {"sync_off", drills::SyncOff},
+    {"search_upgrade", drills::SearchUpgrade},
+    {"search_cluster", drills::SearchCluster},
+    {"search_definitions", drills::SearchDefinitions},
+    {"search_graph", drills::SearchGraph},
+    {"search_queries", drills::SearchQueries},
+    {"search_long_queries", drills::SearchLongQueries},
+    {"series_cluster", drills::SeriesCluster},
+    {"series_queries", drills::SeriesQueries},
+    {"script", drills::Script},
+});
+
+constexpr bool HasOneDrill(const DrillRow& row) {
+  return std::ranges::count(kDrills, row.name, &NamedDrill::name) == 1;
+}
+static_assert(std::ranges::all_of(kDrillRows, HasOneDrill), "a row of kDrillRows needs one drill");
+static_assert(kDrills.size() == kDrillRows.size(), "a drill needs one row of kDrillRows");
 
 class DrillRun final : private WorldRun {
  public:
@@ -133,8 +176,7 @@ class DrillRun final : private WorldRun {
         return reply.IsError() ? "a new cluster replies " + reply.text : "";
       });
     }
-    const auto* const row = std::ranges::find(kDrillRows, scenario_.drill.kind, &DrillRow::name);
-    kDrills[static_cast<size_t>(row - kDrillRows.begin())](site);
+    std::ranges::find(kDrills, scenario_.drill.kind, &NamedDrill::name)->play(site);
     done_ = true;
   }
 
