@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/base/hash.h"
 #include "engine/base/number.h"
 #include "engine/base/overloaded.h"
 #include "engine/base/plant.h"
@@ -28,7 +27,6 @@ namespace input = cluster::input;
 namespace {
 
 constexpr Duration kTick = Duration::Millis(100);
-constexpr Duration kSettleMax = Duration::Seconds(2);
 constexpr int64_t kBusPortOffset = 10000;
 // Of times that an option may make longer than any clock: eleven days, and what is derived from them still fits.
 constexpr int64_t kTimeMaxMs = 1'000'000'000;
@@ -58,11 +56,8 @@ Cluster::Cluster(Node& node, Replication& replication, TlsEndpoint& tls)
       flight_(node),
       origin_(node, member_),
       migrations_(node, replication, tls, peers_, *this),
-      notes_(node.env().disk(), node.state(0).options().cluster_config_file),
-      clock_(node.env().executor()),
-      saver_(node.env().executor()),
-      noter_(node.env().executor()),
-      saved_(node.env().executor()) {
+      saver_(node.state(0), member_, [this] { PublishRoutes(); }),
+      clock_(node.env().executor()) {
   replication.SetCopyListener([this](const LoadedSnapshot& copy) {
     told_slots_.OnCopy(copy.open_slots);
     if (member_ != nullptr) Pump();
@@ -185,13 +180,12 @@ absl::Status Cluster::Start() {
   });
   JoinSync();
   env::Executor& executor = node_.env().executor();
-  SpawnFiber(executor, [this] { RunSaver(); });
-  SpawnFiber(executor, [this] { RunNotes(); });
+  saver_.Start();
   SpawnFiber(executor, [this] { RunClock(); });
   SpawnFiber(executor, [this, boot] { flight_.Run(member_, boot); });
   Pump();
   // A client that comes before the first view would be told nonsense.
-  while (!routes_posted_ || saved_version_ == 0) saved_.Wait(Now() + kTick);
+  while (!routes_posted_ || saver_.saved_version() == 0) saver_.AwaitProgress(Now() + kTick);
   migrations_.imports().HideKeys();
   return absl::OkStatus();
 }
@@ -212,18 +206,12 @@ void Cluster::SettleFile() {
   member_.Do(input::Step{.data = Data(), .now = Now(), .wall = Wall()});
   Pump();
   flight_.Settle();
-  const uint64_t version = member_->file_versions().now;
-  if (saved_version_ >= version) return;
-  wanted_version_ = urgent_version_ = version;
-  saver_.WakeAll();
-  for (const Instant until = Now() + kSettleMax; saved_version_ < version && Now() < until;) {
-    saved_.Wait(until);
-  }
+  saver_.Settle();
 }
 
 void Cluster::Stop() {
   ended_ = true;
-  saved_.WakeAll();
+  saver_.Stop();
   migrations_.Stop();
   flight_.Stop();
   bus_.StopListening();
@@ -235,10 +223,8 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
   const Duration timeout =
       Duration::Millis(std::clamp<int64_t>(o.cluster_node_timeout, 1, kTimeMaxMs));
   result.topology.node_timeout = timeout;
-  result.topology.allow_replica_migration =
-      o.cluster_allow_replica_migration || NORN_PLANTED("always-migrates");
-  result.topology.require_full_coverage =
-      o.cluster_require_full_coverage || NORN_PLANTED("always-covered");
+  result.topology.allow_replica_migration = o.cluster_allow_replica_migration;
+  result.topology.require_full_coverage = o.cluster_require_full_coverage;
   result.topology.ping_interval =
       std::min(Duration::Millis(std::min<int64_t>(o.cluster_ping_interval, kTimeMaxMs)), timeout);
   result.topology.forget_ttl = Duration::Seconds(
@@ -247,9 +233,9 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
   result.election.manual_timeout = Duration::Millis(o.cluster_manual_failover_timeout);
   result.election.validity_factor = o.cluster_replica_validity_factor;
   result.election.replica_ping_period = Duration::Seconds(o.repl_ping_replica_period);
-  result.no_failover = o.cluster_replica_no_failover && !NORN_PLANTED("always-stands");
+  result.no_failover = o.cluster_replica_no_failover;
   result.election.sync = {.target = o.target_sync_replicas, .minimum = o.min_sync_replicas};
-  result.witness = o.cluster_witness && !NORN_PLANTED("no-witness");
+  result.witness = o.cluster_witness;
   result.old_bus = o.cluster_old_bus;
   result.allow_replica_migration = o.cluster_allow_replica_migration;
   result.migration_barrier =
@@ -261,13 +247,9 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
                       .port = port(o.cluster_announce_port, o.port),
                       .tls_port = port(o.cluster_announce_tls_port, o.tls_port),
                       .bus_port = port(o.cluster_announce_bus_port, BusPort())};
-  if (NORN_PLANTED("usual-bus-port") && o.cluster_announce_bus_port == 0) {
-    result.announced.bus_port = port(0, ClientPort(o) + kBusPortOffset);
-  }
-  if (NORN_PLANTED("unannounced-ip")) result.announced.ip.clear();
   result.hostname = o.cluster_announce_hostname;
   result.human_name = o.cluster_announce_human_nodename;
-  if (!NORN_PLANTED("unannounced-client-ip")) result.client_ipv4 = o.cluster_announce_client_ipv4;
+  result.client_ipv4 = o.cluster_announce_client_ipv4;
   result.client_ipv6 = o.cluster_announce_client_ipv6;
   result.tls = o.tls_cluster;
   result.preferred_endpoint = o.cluster_preferred_endpoint_type == config::EndpointType::kHostname
@@ -402,7 +384,7 @@ void Cluster::SaveInTurn(uint64_t version) {
   links_behind_.clear();
   for (const cluster::MemberAction& behind : actions_) NoteBehind(behind);
   saving_since_ = Now();
-  AwaitSaved(version);
+  saver_.AwaitSaved(version);
   saving_since_.reset();
 }
 
@@ -439,10 +421,8 @@ bool Cluster::DoNow(const cluster::MemberAction& next) {
         return true;
       },
       [this](const action::Save& save) {
-        wanted_version_ = std::max(wanted_version_, save.version);
-        if (save.durable) urgent_version_ = std::max(urgent_version_, save.version);
-        saver_.WakeAll();
-        return !save.durable || saved_version_ >= save.version;
+        saver_.Save(save);
+        return !save.durable || saver_.saved_version() >= save.version;
       },
       [this](const action::Deliver& deliver) {
         node_.pubsub().DeliverFromBus(deliver.sharded, deliver.channel, deliver.message);
@@ -484,7 +464,7 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
       return ReplyWriter(said, reply.resp()).Error("LOADING norn is loading the dataset in memory");
     }
     // Clients are let in a moment before.
-    while (member_ == nullptr) saved_.Wait(Now() + kTick);
+    while (member_ == nullptr) saver_.AwaitProgress(Now() + kTick);
     ReplyWriter writer(said, reply.resp());
     cluster::AnswerWhen answer = cluster::AnswerWhen::kSaved;
     const uint64_t before = member_->file_versions().now;
@@ -497,6 +477,7 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
     RunHere({.member = member_,
              .entropy = node_.env().entropy(),
              .host = *this,
+             .keys = keys_,
              .session = session,
              .order = order,
              .words = words,
@@ -511,16 +492,16 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
     // A replica's keys are gone when it answers.
     if (order == ClusterOrder::kReset || leaves_shard) CarryOut();
     if (answer == cluster::AnswerWhen::kSaved) {
-      AwaitSaved(member_->file_versions().durable);
+      saver_.AwaitSaved(member_->file_versions().durable);
     } else if (member_->file_versions().now != before &&
                replication_.sync().data_id().needs_sync()) {
-      AwaitSaved(
-          member_->file_versions().now);  // its data id outlives a power failure, so the order must
+      // its data id outlives a power failure, so the order must
+      saver_.AwaitSaved(member_->file_versions().now);
     } else if (member_->file_versions().now != before) {
       // A primary waits for its replica here, which need not outlive its process for the order to last: the primary's notes do.
       const bool from_primary = session.from_primary;
-      from_primary ? NoteSoon(member_->file_versions().now)
-                   : AwaitNoted(member_->file_versions().now);
+      from_primary ? saver_.NoteSoon(member_->file_versions().now)
+                   : saver_.AwaitNoted(member_->file_versions().now);
     }
   });
   reply.Raw(said.view());
@@ -632,50 +613,7 @@ void Cluster::Publish(bool sharded, std::string_view channel, std::string_view m
            });
 }
 
-// ---- keys; whoever asks holds every token ----
-
-Keyspace& Cluster::KeyspaceOf(SlotId slot) {
-  return *state().keyspaces[state().key_map.ShardOfSlot(slot)];
-}
-
-uint64_t Cluster::KeysInSlot(SlotId slot, std::optional<DbIndex> db) {
-  const Keyspace& keyspace = KeyspaceOf(slot);
-  uint64_t count = 0;
-  for (uint32_t i = 0; i < keyspace.database_count(); ++i) {
-    const Db* found = keyspace.FindDb(DbIndex{i});
-    if (found != nullptr && (!db || db->value == i)) count += found->CountInSlot(slot);
-  }
-  return count;
-}
-
-void Cluster::VisitKeys(SlotId slot, DbIndex db, size_t count_max,
-                        absl::FunctionRef<void(std::string_view key)> visit) {
-  const Db* found = KeyspaceOf(slot).FindDb(db);
-  if (found == nullptr) return;
-  found->VisitSlot(slot, count_max, [&](const Entry& entry) { visit(entry.key()); });
-}
-
-uint64_t Cluster::KeyCount() {
-  uint64_t count = 0;
-  node_.OnEveryShard([&](uint32_t, Keyspace& keyspace) { count += keyspace.KeyCount(); });
-  return count;
-}
-
-uint64_t Cluster::ScanSlot(SlotId slot, DbIndex db, uint64_t position, size_t count,
-                           absl::FunctionRef<void(const Entry& entry)> visit) {
-  const Db* found = KeyspaceOf(slot).FindDb(db);
-  if (found == nullptr || found->CountInSlot(slot) == 0) return 0;
-  constexpr uint64_t kPositions = uint64_t{1} << Db::kScanCursorBits;
-  if (position >= kPositions) return 0;
-  const uint64_t place = uint64_t{slot.value} * kPositions;
-  // Goes on into the next slot of the shard where this one is short.
-  const uint64_t next = found->Scan(place + position, count, [&](const Entry& entry) {
-    if (KeySlot(entry.key()) == slot) visit(entry);
-  });
-  return next / kPositions == slot.value ? next % kPositions : 0;
-}
-
-uint64_t Cluster::ScanFingerprint() { return HashBytes("clusterscan", state().key_map.hash_seed); }
+// ---- what executors know ----
 
 // What executors go by, which is older than the view while actions wait for a save.
 bool Cluster::TakesWrites() {
@@ -683,27 +621,6 @@ bool Cluster::TakesWrites() {
   const bool leads = routes.is_primary && routes.self != cluster::kNoRoute;
   return routes.state.ok && (!leads || Now() < state().fence.until);
 }
-
-std::optional<std::vector<Cluster::SlotUsage>> Cluster::SlotUsages() {
-  if (state().slot_counters == nullptr) return std::nullopt;
-  // Each executor has its own counters. The caller holds every token, so none of them counts while they are asked in turn.
-  std::vector<std::vector<SlotCost>> parts(node_.executor_count());
-  OnEveryExecutor(node_.env().executor(), node_.executor_count(),
-                  [&](uint32_t i) { parts[i] = node_.state(i).slot_counters->slots; });
-  std::vector<SlotUsage> usages(kSlotCount);
-  for (size_t slot = 0; slot < usages.size(); ++slot) {
-    uint64_t cpu_nanos = 0;
-    for (const std::vector<SlotCost>& part : parts) {
-      cpu_nanos += part[slot].cpu_nanos;
-      usages[slot].input_bytes += part[slot].input_bytes;
-      usages[slot].output_bytes += part[slot].output_bytes;
-    }
-    usages[slot].cpu_us = cpu_nanos / 1000;
-  }
-  return usages;
-}
-
-// ---- what executors know ----
 
 void Cluster::PublishRoutes() {
   if (routes_posted_ && routes_version_ == member_->routes_version()) return;
@@ -732,8 +649,8 @@ void Cluster::RouteByNow() {
 
 void Cluster::CarryOut() {
   Pump();
-  while (acting() && !ended_) saved_.Wait(Now() + Duration::Millis(1));
-  AwaitSaved(member_->file_versions().durable);
+  while (acting() && !ended_) saver_.AwaitProgress(Now() + Duration::Millis(1));
+  saver_.AwaitSaved(member_->file_versions().durable);
   PublishRoutes();
 }
 
