@@ -5,7 +5,7 @@
 //
 // The preset `plants` compiles them in (-DNORN_PLANTS) and `norn-sim run --plant ID` chooses one; in every other build
 // the condition is the constant false and nothing of the mistake remains. Each id has a row in plant_table.h
-// (ci/check_citations.py).
+// (ci/checks/check_citations.py).
 
 #include <cstdint>
 #include <string_view>

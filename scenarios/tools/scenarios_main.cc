@@ -569,7 +569,7 @@ int StoriesCommand(const std::vector<std::string>& files) {
   const std::optional<std::string> table = ReadFile(kReachedTable);
   if (!table) return Usage(fmt::format("{}: cannot be read from here", kReachedTable));
   const std::optional<ReachedFiles> reached = FindReached(*table, files);
-  if (!reached) return Usage(fmt::format("{}: is no table of ci/reached.py", kReachedTable));
+  if (!reached) return Usage(fmt::format("{}: is no table of ci/stages/reached.py", kReachedTable));
   for (const std::string& file : reached->unknown) {
     fmt::print(stderr, "norn-sim: {}: {} does not name it (it has engine/ and net/)\n", file,
                kReachedTable);
@@ -705,7 +705,8 @@ CLI::App* AddStories(CLI::App& app, std::vector<std::string>& sources) {
   CLI::App* stories = app.add_subcommand(
       "stories",
       "which stories run these source files, and how many of their lines: as measured, with one "
-      "seed of each story and a breakpoint at every line (ci/reached.py; ci/nightly compares)");
+      "seed of each story and a breakpoint at every line (ci/stages/reached.py; ci/nightly "
+      "compares)");
   stories->add_option("FILE", sources, "of engine/ or net/: voter.cc, engine/cluster/vote/voter.cc")
       ->required();
   return stories;

@@ -5,7 +5,7 @@
 // A world is an Env as functions (world_calls.h), which the engine makes an Env of again (called_env.h). An engine is a node as
 // functions (net/module/engine_module.cc). Objects are passed as pointers that only their maker looks into.
 //
-// Never changed, but replaced as a whole by one with the next kAbiVersion; ci/check_abi.py holds this. Exceptions pass through: a
+// Never changed, but replaced as a whole by one with the next kAbiVersion; ci/checks/check_abi.py holds this. Exceptions pass through: a
 // killed fiber unwinds by one.
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// One contestant of ci/bench_text.py, which describes the files: norn's index, or Xapian if NORN_WITH_XAPIAN is defined.
+// One contestant of ci/benchmarks/bench_text.py, which describes the files: norn's index, or Xapian if NORN_WITH_XAPIAN is defined.
 //
 //   text_bench norn|norn-counting|xapian rank|time DOCUMENTS QUERIES
 
