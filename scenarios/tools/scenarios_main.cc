@@ -571,7 +571,7 @@ int StoriesCommand(const std::vector<std::string>& files) {
   const std::optional<std::string> table = ReadFile(kReachedTable);
   if (!table) return Usage(fmt::format("{}: cannot be read from here", kReachedTable));
   const std::optional<ReachedFiles> reached = FindReached(*table, files);
-  if (!reached) return Usage(fmt::format("{}: is no table of ci/reached.py", kReachedTable));
+  if (!reached) return Usage(fmt::format("{}: is no table of ci/stages/reached.py", kReachedTable));
   for (const std::string& file : reached->unknown) {
     fmt::print(stderr, "norn-sim: {}: {} does not name it (it has engine/ and net/)\n", file,
                kReachedTable);
