@@ -16,7 +16,7 @@ struct PlantRow {
 inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"B01", "a replica that follows another shard's primary goes on to count its old data"},
     {"B03", "two primaries of a shard with one epoch: the smaller id moves on, whatever its data"},
-    {"B06", "who lost an election to another shard's winner waits for its next turn"},
+    {"B06", "a candidate that lost to another shard's winner waits for its next turn"},
     {"B11", "a candidate with an old config epoch is denied and not told of the newer one"},
     {"B12", "a replica that finds a quorum of suspicions keeps the verdict to itself"},
     {"B21", "suspected nodes have no precedence in gossip, which is 3 entries a beat"},

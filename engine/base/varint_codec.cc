@@ -2,11 +2,13 @@
 
 #include <cstring>
 
+#include "engine/base/varint.h"
+
 namespace norn {
 
 void VarintEncoder::Uint(uint64_t number) {
-  for (; number >= 0x80; number >>= 7) bytes_ += static_cast<char>(number | 0x80);
-  bytes_ += static_cast<char>(number);
+  char room[kVarintBytesMax];
+  bytes_.append(room, static_cast<size_t>(PutVarint(number, room) - room));
 }
 
 void VarintEncoder::Double(double number) {

@@ -80,7 +80,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"B68", "scenarios/cluster/old_nodes.toml", "form"},
     {"B69", "scenarios/cluster/old_nodes.toml", "bounded_outage", 81},
     {"B73", "scenarios/regress/B73.corrupt_bus.toml", "crash"},
-    {"any-replica", "scenarios/cluster/uneven_replicas.toml", "best_promotions", 20},
+    {"any-replica", "scenarios/cluster/uneven_replicas.toml", "best_promotions", 38},
     {"stop-early", "scenarios/replication/planned_end.toml", "end_keeps_all"},
     {"torn-transaction", "scenarios/replication/torn_transactions.toml", "continue_along_history"},
     {"migrate-unheard", "scenarios/cluster/torn_moves.toml", "loss_model or one_order", 13},
