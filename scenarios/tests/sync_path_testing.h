@@ -10,6 +10,7 @@
 #include "engine/cluster/vote/sync_keeper.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/node.h"
+#include "engine/shard/dispatcher.h"
 #include "engine/shard/gather.h"
 #include "net/attendance.h"
 #include "net/module/simulated_options.h"
@@ -96,7 +97,8 @@ class SyncPathProcess {
  private:
   struct Door {
     Door(Node& node, ExecutorState& state, const std::vector<net::Attendance*>& all)
-        : pool(state), attendance(node, state, pool, all) {}
+        : pool([&state] { return std::make_unique<Dispatcher>(state); }),
+          attendance(node, state, pool, all) {}
     net::WorkAreaPool pool;
     net::Attendance attendance;
   };
