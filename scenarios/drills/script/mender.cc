@@ -19,7 +19,14 @@ void Mender::Round() {
   for (size_t tag = 0; tag < kScriptTags; ++tag) {
     if (stage_.open_moves.contains(tag)) ContinueMove(stage_, tag);
     const bool waits = site_.Now() - std::max(began_, stage_.served_at[tag]) > kForceAfter;
-    if (waits && stage_.outages.NeedsOperator()) Force(tag);
+    for (size_t node = 0; waits && stage_.outages.NeedsOperator() && node < site_.nodes(); ++node) {
+      if (stage_.book.IsMember(tag, node)) Force(node);
+    }
+  }
+  // No client misses a shard whose tags have all moved away.
+  if (site_.Now() - began_ <= kForceAfter || !stage_.outages.NeedsOperator()) return;
+  for (size_t node = 0; node < site_.nodes(); ++node) {
+    if (caller_.Info(node, "replication", "sync_state") == "may-lack-writes") Force(node);
   }
 }
 
@@ -65,19 +72,16 @@ void Mender::Rejoin(size_t node, const std::vector<ListedNode>& listed) {
 }
 
 // "A majority is lost for good", "No write commits" and "No member has all writes" of recovery.md.
-void Mender::Force(size_t tag) {
-  for (size_t node = 0; node < site_.nodes(); ++node) {
-    if (!stage_.book.IsMember(tag, node)) continue;
-    const std::string state = caller_.Info(node, "replication", "sync_state");
-    if (state == "too-few-replicas") caller_.Ask(node, "CONFIG SET min-sync-replicas 0");
-    // Only a primary without a majority accepts that.
-    const bool takes_over = stage_.Happened(cost::kVote) && state != "may-lack-writes" &&
-                            caller_.Info(node, "replication", "role") == "master";
-    if (state != "may-lack-writes" && !takes_over) continue;
-    Deed& deed = stage_.Begin(node, cost::kOverrules | cost::kWarned | cost::kOutage);
-    caller_.Ask(node, takes_over ? "CLUSTER FAILOVER TAKEOVER" : "CLUSTER FAILOVER FORCE");
-    deed.ended = site_.Now();
-  }
+void Mender::Force(size_t node) {
+  const std::string state = caller_.Info(node, "replication", "sync_state");
+  if (state == "too-few-replicas") caller_.Ask(node, "CONFIG SET min-sync-replicas 0");
+  // Only a primary without a majority accepts that.
+  const bool takes_over = stage_.Happened(cost::kVote) && state != "may-lack-writes" &&
+                          caller_.Info(node, "replication", "role") == "master";
+  if (state != "may-lack-writes" && !takes_over) return;
+  Deed& deed = stage_.Begin(node, cost::kOverrules | cost::kWarned | cost::kOutage);
+  caller_.Ask(node, takes_over ? "CLUSTER FAILOVER TAKEOVER" : "CLUSTER FAILOVER FORCE");
+  deed.ended = site_.Now();
 }
 
 // Outside a cluster the configuration files say who leads.

@@ -19,7 +19,7 @@ class Mender {
  private:
   void Reunite();
   void Rejoin(size_t node, const std::vector<ListedNode>& listed);
-  void Force(size_t tag);
+  void Force(size_t node);
   void RestoreRoles();
 
   Stage& stage_;
