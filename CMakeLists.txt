@@ -138,6 +138,7 @@ set(NORN_PARTS_scenarios scenarios/spec scenarios/history scenarios/recordings s
 # the families, so that no library names a higher one, and the test of a lower rung is built without them. NORN_TEST_LIBS_<name>: what
 # its tests need beyond their own rung.
 set(NORN_CATALOGUE ${PROJECT_SOURCE_DIR}/engine/families/catalog.cc ${PROJECT_SOURCE_DIR}/engine/families/table.cc)
+set(NORN_TEST_LIBS_engine_command engine_families)
 set(NORN_TEST_LIBS_engine_persist engine_families)
 function(norn_rung FOLDER)
   string(REPLACE "/" "_" NAME ${FOLDER})
