@@ -174,7 +174,7 @@ inline constexpr std::array<CheckRow, kCheckCount> kChecks = {{
      "drill: limits, ACL rules, certificates and cluster options have the effect that they "
      "promise"},
     {CheckId::kInnerRules, "inner_rules",
-     "drill, at every step: no node acknowledges more than its disk has, a data id returns only "
+     "drill: at every step, no node acknowledges more than its disk has, a data id returns only "
      "with its data, and a voter table has one successor"},
 }};
 

@@ -62,7 +62,7 @@ TEST(ScriptOrders, EveryOptionIsDrawnWithValuesThatItTakesOrHasAReason) {
 }
 
 TEST(ScriptOrders, AnOrderCostsWhatItsFormDoes) {
-  EXPECT_EQ(CostOfOrder({"CLUSTER", "FAILOVER"}), cost::kNothing);
+  EXPECT_EQ(CostOfOrder({"CLUSTER", "FAILOVER"}), cost::kHandOver);
   EXPECT_EQ(CostOfOrder({"cluster", "Failover", "force"}), cost::kOutage | cost::kOverrules);
   EXPECT_EQ(CostOfOption("min-slaves-to-write"), cost::kOutage);
   EXPECT_EQ(CostOfOption("requirepass"), cost::kRuin);
