@@ -51,22 +51,22 @@ def seconds_of(text):
     return float(match.group(1)) * _UNITS[match.group(2)]
 
 
-def campaign_counts(code, output):
-    """The last line that counts; what says nothing has failed."""
-    last = re.findall(r"^(\d+) seeds finished, (\d+) failed", output, re.M)
+def last_counts(pattern, code, output):
+    """(passed, failed) from the last line that `pattern` reads as all and failed; what says nothing has failed."""
+    last = re.findall(pattern, output, re.M)
     if not last:
         return 0, 1
     finished, failed = map(int, last[-1])
     return finished - failed, max(failed, 0 if code == 0 and finished else 1)
 
 
+def campaign_counts(code, output):
+    return last_counts(r"^(\d+) seeds finished, (\d+) failed", code, output)
+
+
 def explore_counts(code, output):
     """Failures that are known count as passed."""
-    last = re.findall(r"^(\d+) stories in \d+ s, (\d+) failed", output, re.M)
-    if not last:
-        return 0, 1
-    stories, failed = map(int, last[-1])
-    return stories - failed, max(failed, 0 if code == 0 and stories else 1)
+    return last_counts(r"^(\d+) stories in \d+ s, (\d+) failed", code, output)
 
 
 def gtest_counts(code, output):
