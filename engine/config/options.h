@@ -138,6 +138,7 @@ struct Options {
 
   // Memory
   uint64_t maxmemory = 0;  // bytes; 0: no limit
+  int64_t maxmemory_request = 0;  // bytes
   MaxmemoryPolicy maxmemory_policy{};
   int64_t maxmemory_samples = 0;
   int64_t maxmemory_eviction_tenacity = 0;

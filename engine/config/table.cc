@@ -289,6 +289,7 @@ constexpr Row kTable[] = {
     {"min-string-size-avoid-copy-reply-threaded", "", kHidden | kUnused, Int(&O::min_string_size_avoid_copy_reply_threaded, 65536, 0, kIntMax), E::kNone, G::kThreads, "Bytes from which a value is sent without a copy, with many I/O threads."},
 
     {"maxmemory", "", kMutable, Uint(&O::maxmemory, 0, Unit::kBytes), E::kMemory, G::kMemory, "Memory above which keys are evicted, or writes refused, as maxmemory-policy says; 0: no limit."},
+    {"maxmemory-request", "", kMutable, Bytes(&O::maxmemory_request, 512 * kMb, kMb, kLongMax), E::kNone, G::kMemory, "Memory that one query, script or Prometheus request may build while it runs; above it the request ends with an error."},
     {"maxmemory-policy", "", kMutable, Enum<&O::maxmemory_policy>(kPolicies, MaxmemoryPolicy::kNoEviction), E::kNone, G::kMemory, "Which keys are evicted: volatile-lru, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, or noeviction."},
     {"maxmemory-samples", "", kMutable, Int(&O::maxmemory_samples, 5, 1, 64), E::kNone, G::kMemory, "Keys looked at to find one to evict; more is closer to true LRU or LFU, and slower."},
     {"maxmemory-eviction-tenacity", "", kMutable, Int(&O::maxmemory_eviction_tenacity, 10, 0, 100), E::kNone, G::kMemory, "How long eviction may delay commands, from 0 (least) to 100 (until it is done)."},

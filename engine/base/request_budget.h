@@ -1,0 +1,53 @@
+#pragma once
+// The bytes that one request may build while it runs: rows of a query, values of a script, decoded messages. Whoever builds takes the
+// bytes first, and ends the request with `error()` if they are refused. Used by one fiber at a time.
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+
+#include "engine/base/check.h"
+
+namespace norn {
+
+class RequestBudget {
+ public:
+  // Grants everything: for work that no client asked for, and tests.
+  RequestBudget() = default;
+  RequestBudget(const RequestBudget&) = delete;
+  RequestBudget& operator=(const RequestBudget&) = delete;
+  virtual ~RequestBudget() = default;
+
+  // False: nothing was taken, and error() says why.
+  [[nodiscard]] bool Take(uint64_t bytes) {
+    if (bytes > granted_ - used_ && !Grow(bytes)) return false;
+    used_ += bytes;
+    return true;
+  }
+  // Of what was taken. What is left goes back when the budget ends.
+  void Give(uint64_t bytes) {
+    CHECK(bytes <= used_);
+    used_ -= bytes;
+  }
+
+  uint64_t used() const { return used_; }
+  // The reply to the last refusal, without "-"; empty if there was none.
+  const std::string& error() const { return error_; }
+
+ protected:
+  // Asks for `needed` bytes in all. Returns what is granted in all, `needed` or more; or 0, with the reason in `*error`.
+  virtual uint64_t Reserve(uint64_t /*needed*/, std::string* /*error*/) { return UINT64_MAX; }
+
+ private:
+  bool Grow(uint64_t bytes) {
+    const uint64_t granted = Reserve(used_ + std::min(bytes, UINT64_MAX - used_), &error_);
+    granted_ = std::max(granted_, granted);
+    return bytes <= granted_ - used_;
+  }
+
+  uint64_t used_ = 0;
+  uint64_t granted_ = 0;
+  std::string error_;
+};
+
+}  // namespace norn
