@@ -287,7 +287,7 @@ def campaign(night, folder, share, require_cover, fresh=False):
 
 
 def explore(night, folder):
-    if not night.builds("explore", "release", "norn-sim"):
+    if not night.builds("explore", "release", "norn-sim", releases=True):
         return
     if night.left_s() < 1:
         night.leave_out("explore", "the time is up")

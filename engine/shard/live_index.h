@@ -63,6 +63,12 @@ class LiveIndex {
   // Frees a part of a dropped index. Returns true when nothing is left. Parks.
   bool FreeSome();
 
+  // For a look from outside, while no executor runs. Null if a change is queued or under way.
+  const State* StateAtRest() const {
+    const bool changes = !gates_[0].token.IsFreeAtRest() && !gates_[0].is_open;
+    return changes || dropped_ || unapplied_.AtRest() != 0 ? nullptr : state_.get();
+  }
+
   // The scan of the keys that were there before the index, shard by shard.
   struct Backfill {
     // Queries wait for the scan unless a command of this node began it.

@@ -30,6 +30,8 @@ class SharedSum {
     }
   }
   uint64_t Load(env::Executor& executor) { return LoadWord(executor, &sum_) - bias_; }
+  // For a look from outside, while no executor runs.
+  uint64_t AtRest() const { return sum_.bits - bias_; }
 
  private:
   static constexpr uint64_t kBias = uint64_t{1} << 62;

@@ -62,6 +62,9 @@ class Token {
     return executor.CompareAndSwap(&word_, kHeld, kHeld) != 0;
   }
 
+  // For a look from outside, while no executor runs.
+  bool IsFreeAtRest() const { return word_.bits == 0; }
+
   // Requires: held by the caller.
   const TokenWaits& waits() const { return waits_; }
   void set_clock(env::Clock* clock) { clock_ = clock; }

@@ -6,6 +6,8 @@
 //   id         A node that starts from a snapshot with its old data id has every write that it acknowledged.
 //   tables     Once a majority has accepted a successor of a voter table, no other successor is accepted in a later round.
 //
+// The check has one more rule, `index`, which needs the node itself: scenarios/nodes/index_audit.h.
+//
 // Pure.
 
 #include <cstddef>

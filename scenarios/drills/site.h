@@ -22,6 +22,7 @@
 #include "scenarios/nodes/server_host.h"
 #include "scenarios/spec/checks.h"
 #include "scenarios/spec/scenario.h"
+#include "scenarios/spec/script_counts.h"
 
 namespace norn::scenarios::drills {
 
@@ -114,11 +115,7 @@ class Site {
   void Judge(CheckId check, const std::string& wrong);
   // Fails a check after which the drill cannot go on.
   [[noreturn]] void Abort(CheckId check, const std::string& why);
-  // Notes that something wrong was allowed, for that reason.
-  void CountExcuse(std::string_view excuse, uint64_t count) {
-    excuses_[std::string(excuse)] += count;
-  }
-  const std::map<std::string, uint64_t>& excuses() const { return excuses_; }
+  ScriptCounts& script_counts() { return script_counts_; }
   void CountCommand() { ++commands_; }
   uint64_t commands() const { return commands_; }
   // The drill has stopped at a failure.
@@ -142,7 +139,7 @@ class Site {
   ErrorJudge errors_;
   Prng prng_;
   uint64_t commands_ = 0;  // answered
-  std::map<std::string, uint64_t> excuses_;
+  ScriptCounts script_counts_;
   std::vector<StepWaiter*> step_waiters_;
   bool stopped_ = false;
 };

@@ -16,6 +16,7 @@
 #include "engine/tls/materials.h"
 #include "net/module/simulated_options.h"
 #include "net/node_host.h"
+#include "scenarios/nodes/index_audit.h"
 #include "scenarios/nodes/tls_room.h"
 
 namespace norn::scenarios {
@@ -95,6 +96,10 @@ class NornServer : public Server {
     return state;
   }
 
+  std::optional<std::string> AuditIndexes() override {
+    return index_audit_.Look(host_->node().state(0));
+  }
+
  private:
   // A replica that is about to end, or is not eligible, signs no acknowledgement.
   StreamOffset Acknowledged(net::Replication& replication) {
@@ -132,6 +137,7 @@ class NornServer : public Server {
   env::Env& env_;
   const ServerOptions options_;
   std::unique_ptr<net::NodeHost> host_;
+  IndexAudit index_audit_;
   bool from_snapshot_ = false;
   StreamOffset safe_ = -1;  // at the last look
   StreamOffset acknowledged_ = -1;

@@ -70,6 +70,8 @@ class Server {
   virtual DataPlace data() { return {}; }
   // Likewise. A loaded engine shows none.
   virtual std::optional<InnerState> inner() { return std::nullopt; }
+  // Likewise: what IndexAudit::Look finds.
+  virtual std::optional<std::string> AuditIndexes() { return std::nullopt; }
 };
 
 // Options as (name, value); their count of executors is the env's.

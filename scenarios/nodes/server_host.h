@@ -51,6 +51,9 @@ class ServerHost {
   // Requires: view() is there.
   DataPlace data() const { return server_->data(); }
   std::optional<InnerState> inner() const { return serving() ? server_->inner() : std::nullopt; }
+  std::optional<std::string> AuditIndexes() const {
+    return serving() ? server_->AuditIndexes() : std::nullopt;
+  }
   // This life ended by itself without being told to, or its Start failed; Bury it.
   bool failed() const {
     return !start_error_.empty() || (node_->state() == sim::NodeState::kDown && EndedUntold());

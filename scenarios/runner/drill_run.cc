@@ -107,7 +107,7 @@ class DrillRun final : private WorldRun {
       Fail("start", contradiction);
     }
     result_.commands = result_.operations = site_ ? site_->commands() : 0;
-    if (site_) result_.excuses = site_->excuses();
+    if (site_) result_.script = site_->script_counts();
     Summarise(checks_);
     return std::move(result_);
   }
@@ -182,13 +182,18 @@ class DrillRun final : private WorldRun {
 
   bool KeepsRules(InnerRules& rules) {
     CheckTally& tally = At(checks_, CheckId::kInnerRules);
-    for (size_t node = 0; node < hosts_.size(); ++node) {
-      const std::optional<InnerState> state = hosts_[node]->inner();
-      if (!state) continue;
+    const auto judge = [&](const std::string& broken) {
       ++tally.examined;
-      const std::string broken = rules.Look(node, hosts_[node]->deaths(), *state);
-      if (broken.empty()) continue;
+      if (broken.empty()) return;
       tally.Fail(fmt::format("at {:.6f} s {}", static_cast<double>(world_.now().ns) / 1e9, broken));
+    };
+    for (size_t node = 0; node < hosts_.size(); ++node) {
+      if (const std::optional<InnerState> state = hosts_[node]->inner()) {
+        judge(rules.Look(node, hosts_[node]->deaths(), *state));
+      }
+      if (const std::optional<std::string> wrong = hosts_[node]->AuditIndexes()) {
+        judge(wrong->empty() ? "" : fmt::format("index: on node{} {}", node, *wrong));
+      }
     }
     return tally.failures == 0;
   }

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <iterator>
-#include <map>
 #include <string>
 #include <string_view>
 
@@ -14,6 +13,7 @@
 #include "scenarios/nodes/server.h"
 #include "scenarios/spec/checks.h"
 #include "scenarios/spec/scenario.h"
+#include "scenarios/spec/script_counts.h"
 #include "scenarios/trace/interruption_rows.h"
 #include "sim/trace.h"
 
@@ -70,7 +70,7 @@ struct RunResult : RunCounts {
   FaultCounts faults;
   CoverCounts covers{};  // marks passed in this run, if they are counted
   InterruptionCounts interruptions{};
-  std::map<std::string, uint64_t> excuses;  // of the drill `script`: how often each was needed
+  ScriptCounts script;
 
   bool passed() const { return failed_check.empty(); }
 };

@@ -175,7 +175,7 @@ inline constexpr std::array<CheckRow, kCheckCount> kChecks = {{
      "promise"},
     {CheckId::kInnerRules, "inner_rules",
      "drill: at every step, no node acknowledges more than its disk has, a data id returns only "
-     "with its data, and a voter table has one successor"},
+     "with its data, a voter table has one successor, and a search index equals its keys"},
 }};
 
 // What one check did in one run.

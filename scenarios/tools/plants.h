@@ -160,7 +160,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"search-text-scores", "scenarios/search/cluster.toml", "replies_true"},
     {"search-graph", "scenarios/search/graph.toml", "copies_equal"},
     {"search-readded", "scenarios/search/long_queries.toml", "replies_true"},
-    {"search-persist", "scenarios/regress/search-persist.script.toml", "replies_true"},
+    {"search-persist", "scenarios/regress/search-persist.script.toml", "inner_rules"},
     {"search-unawaited", "scenarios/regress/search-unawaited.script.toml", "replies_true"},
     {"search-undropped", "scenarios/search/definitions.toml", "replies_true"},
     {"slot-deadline", "scenarios/production/typed_slots.toml", "copies_equal or replies_true"},

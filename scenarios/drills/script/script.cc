@@ -41,9 +41,10 @@ class ScriptDrill {
       clients_.Work(i - 2 - kScriptTags - nodes);
     });
     if (!stage_.Happened(cost::kRuin)) Conclude();
-    for (const auto& [excuse, count] : stage_.book.excuses()) site_.CountExcuse(excuse, count);
-    if (mended_) site_.CountExcuse("mended", 1);
-    if (interrupted_) site_.CountExcuse("outage", 1);
+    ScriptCounts::ByName& excuses = site_.script_counts().excuses;
+    for (const auto& [excuse, count] : stage_.book.excuses()) excuses[std::string(excuse)] += count;
+    if (mended_) ++excuses["mended"];
+    if (interrupted_) ++excuses["outage"];
   }
 
  private:
@@ -88,7 +89,9 @@ class ScriptDrill {
       }
       const ScriptStep step = ParseStep(lines[i]).value();
       site_.Sleep(step.at - (site_.Now() - began));
-      steps_.Perform(step);
+      const std::string verb(kActRows[static_cast<size_t>(step.act)].name);
+      ++site_.script_counts().steps[verb];
+      if (!steps_.Perform(step)) ++site_.script_counts().idle_steps[verb];
     });
     if (!stage_.Happened(cost::kRuin)) Heal();
     stage_.ended = true;

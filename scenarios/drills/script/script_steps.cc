@@ -36,10 +36,10 @@ bool HasFlag(const ScriptStep& step, std::string_view flag) {
 
 }  // namespace
 
-void ScriptSteps::Perform(ScriptStep step) {
+bool ScriptSteps::Perform(ScriptStep step) {
   step.node %= site_.nodes();
   const std::optional<size_t> hit = AwaitMoments(step);
-  if (!hit) return stage_.Tell("left out, as its moment did not come: " + StepText(step));
+  if (!hit) return stage_.Idle("left out, as its moment did not come: " + StepText(step));
   stage_.Tell(fmt::format("at node{}: {}", *hit, StepText(step)));
   step.node = *hit;
   std::vector<size_t> all;
@@ -60,7 +60,8 @@ void ScriptSteps::Perform(ScriptStep step) {
     case Act::kSwap:
       return Readdress(step);
     case Act::kSlowDisk:
-      return SlowDisk(step);
+      SlowDisk(step);
+      return true;
     case Act::kLag:
       return Lag(step);
     case Act::kPause:
@@ -79,10 +80,11 @@ void ScriptSteps::Perform(ScriptStep step) {
     case Act::kMove:
       return BeginMove(stage_, step.other % kScriptTags, step.node, step.lasts);
     case Act::kForget:
-      for (const size_t node : all) {
-        if (node != step.node) Send(node, Args("CLUSTER FORGET $id({})", step.node));
-      }
+      return std::ranges::count_if(all, [&](size_t node) {
+               return node != step.node && Send(node, Args("CLUSTER FORGET $id({})", step.node));
+             }) > 0;
   }
+  return false;
 }
 
 // Returns the node that the step is for; nullopt: the moment did not come.
@@ -194,15 +196,16 @@ bool ScriptSteps::EndProcess(const ScriptStep& step) {
   return true;
 }
 
-void ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& while_down,
+bool ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& while_down,
                        Costs more) {
   ServerHost& host = site_.host(step.node);
   const bool in_order = step.act == Act::kTerm || step.act == Act::kShutdown;
   if ((in_order && !host.serving()) || !stopped_.insert(step.node).second) {
-    return stage_.Tell(fmt::format("node{} is down already", step.node));
+    return stage_.Idle(fmt::format("node{} is down already", step.node));
   }
   Deed& deed = stage_.Begin(step.node, CostOfStop(step) | more);
-  if (EndProcess(step)) {
+  const bool ended = EndProcess(step);
+  if (ended) {
     deed.costs |= CostOfStop(step);
     site_.Sleep(step.lasts);
     if (while_down) while_down();
@@ -215,27 +218,28 @@ void ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& whil
   const bool undoes_roles = !site_.is_cluster() && (deed.costs & cost::kMending) != 0;
   if (!undoes_roles) deed.ended = site_.Now();
   stopped_.erase(step.node);
+  return ended;
 }
 
-void ScriptSteps::Replace(const ScriptStep& step, const DataFiles& files) {
+bool ScriptSteps::Replace(const ScriptStep& step, const DataFiles& files) {
   const auto put = [files](env::Env& env) { PutDataFiles(env, files); };
-  Stop(step, [&] { site_.host(step.node).PrepareWith(put); });
+  return Stop(step, [&] { site_.host(step.node).PrepareWith(put); });
 }
 
-void ScriptSteps::Restore(ScriptStep step) {
-  if (!site_.host(step.node).serving()) return;
+bool ScriptSteps::Restore(ScriptStep step) {
+  if (!site_.host(step.node).serving()) return stage_.Idle("there are no files to copy");
   const DataFiles files = CopyDataFiles(site_.host(step.node).disk());
   site_.Sleep(std::exchange(step.lasts, kRestoreTakes));
-  Replace(step, files);
+  return Replace(step, files);
 }
 
 // A node tells the others its new address, as long as it finds one of them at the old one.
-void ScriptSteps::Readdress(const ScriptStep& step) {
+bool ScriptSteps::Readdress(const ScriptStep& step) {
   const size_t other = step.other % site_.nodes();
   const bool swaps = step.act == Act::kSwap;
   const bool pair_runs = other != step.node && !stopped_.contains(other);
   if (!site_.is_cluster() || stopped_.contains(step.node) || (swaps && !pair_runs)) {
-    return stage_.Tell("no address changes: that takes a cluster, and different nodes that run");
+    return stage_.Idle("no address changes: that takes a cluster, and different nodes that run");
   }
   address_changes_ += swaps ? 2 : 1;
   const bool alone = address_changes_ == (swaps ? 2U : 1U) && address_changes_ < site_.nodes();
@@ -253,28 +257,36 @@ void ScriptSteps::Readdress(const ScriptStep& step) {
   // Another step may get to one of the two first.
   int down = 0;
   bool settled = false;
+  bool swapped = false;
   site_.Together(2, [&](size_t i) {
     const auto swap = [&] {
-      if (++down == 2 && !settled) take(site_.host(other).node()->ip());
+      if (++down == 2 && !settled) {
+        take(site_.host(other).node()->ip());
+        swapped = true;
+      }
       settled |= down == 2;
       while (!settled) site_.Sleep(kStopLook);
     };
     Stop({.act = step.act, .node = i == 0 ? step.node : other, .lasts = step.lasts}, swap, more);
     settled = true;
   });
+  return swapped;
 }
 
-void ScriptSteps::Pause(const ScriptStep& step) {
+bool ScriptSteps::Pause(const ScriptStep& step) {
   sim::Node* const node = site_.host(step.node).node();
   Deed& deed = stage_.Begin(step.node, kAbsence);
+  bool ran = false;
   site_.Outside([&] {
-    if (node->state() == sim::NodeState::kRunning) site_.world().Pause(node);
+    ran = node->state() == sim::NodeState::kRunning;
+    if (ran) site_.world().Pause(node);
   });
   site_.Sleep(step.lasts);
   site_.Outside([&] {
     if (node->state() == sim::NodeState::kPaused) site_.world().Resume(node);
   });
   deed.ended = site_.Now();
+  return ran;
 }
 
 void ScriptSteps::SlowDisk(const ScriptStep& step) {
@@ -288,9 +300,9 @@ void ScriptSteps::SlowDisk(const ScriptStep& step) {
 
 // ---- links ----
 
-void ScriptSteps::Lag(const ScriptStep& step) {
+bool ScriptSteps::Lag(const ScriptStep& step) {
   const size_t other = step.other % site_.nodes();
-  if (other == step.node) return;
+  if (other == step.node) return stage_.Idle("a node has no link to itself");
   const Duration delay = step.lasts / kLinkDelayShare;
   constexpr Costs kLate = cost::kOutage | cost::kAway | cost::kSlow;
   Deed& sender = stage_.Begin(step.node, kLate);
@@ -299,9 +311,10 @@ void ScriptSteps::Lag(const ScriptStep& step) {
   site_.Sleep(step.lasts);
   site_.ChangeLink(step.node, other, [&](auto& link) { link.latency = link.latency - delay; });
   sender.ended = receiver.ended = site_.Now() + delay;
+  return true;
 }
 
-void ScriptSteps::Separate(const ScriptStep& step) {
+bool ScriptSteps::Separate(const ScriptStep& step) {
   const size_t other = step.other % site_.nodes();
   const bool one_link = step.act == Act::kCut || step.act == Act::kBlock;
   const auto inside = [&](size_t node) {
@@ -329,11 +342,12 @@ void ScriptSteps::Separate(const ScriptStep& step) {
     if (--blocked_[link] == 0) site_.Block(link.first, link.second, false);
   }
   for (Deed* const deed : deeds) deed->ended = site_.Now();
+  return !links.empty();
 }
 
 // ---- orders ----
 
-void ScriptSteps::Send(size_t node, const Words& command) {
+bool ScriptSteps::Send(size_t node, const Words& command) {
   const Words words = stage_.Expand(command);
   Costs costs = CostOfOrder(words);
   Caller caller(site_, kOrderTimeout);
@@ -347,7 +361,8 @@ void ScriptSteps::Send(size_t node, const Words& command) {
   NoteWholeMove(stage_, words);
   const Answer answer = caller.Ask(node, Commands{words});
   stage_.Tell(StepOutcome(words, answer));
-  if (!answer.sent || !answer.error().empty()) deed.costs = cost::kNothing;
+  const bool may_run = answer.sent && answer.error().empty();
+  if (!may_run) deed.costs = cost::kNothing;
   if (answer.ok() && answer.text().find("may lack") == std::string::npos) {
     deed.costs &= ~cost::kWarned;
   }
@@ -365,12 +380,14 @@ void ScriptSteps::Send(size_t node, const Words& command) {
     deed.ended = Instant::Never();
   }
   if ((deed.costs & cost::kCopy) != 0) stage_.LearnId(caller, node);
+  return may_run;
 }
 
-void ScriptSteps::Set(const std::vector<size_t>& nodes, const ScriptStep& step) {
+bool ScriptSteps::Set(const std::vector<size_t>& nodes, const ScriptStep& step) {
   const std::string& name = step.words[0];
   const Words set = stage_.Expand({"CONFIG", "SET", name, step.words[1]});
   std::vector<NodeOption> done;
+  bool taken = false;
   for (const size_t node : nodes) {
     Caller caller(site_, kOrderTimeout);
     const Answer got = caller.Ask(node, Commands{{"CONFIG", "GET", name}});
@@ -382,10 +399,13 @@ void ScriptSteps::Set(const std::vector<size_t>& nodes, const ScriptStep& step) 
     if (!fresh) continue;
     entry->second = {got.replies[0].elements[1].text, &stage_.Begin(node, CostOfOption(name))};
     done.push_back(entry->first);
-    stage_.Tell(StepOutcome(set, caller.Ask(node, Commands{set})));
+    const Answer answer = caller.Ask(node, Commands{set});
+    stage_.Tell(StepOutcome(set, answer));
+    taken |= answer.ok();
   }
   site_.Sleep(step.lasts);
   for (const NodeOption& option : done) Undo(option);
+  return taken;
 }
 
 bool ScriptSteps::Undo(const NodeOption& option) {

@@ -21,8 +21,8 @@ class ScriptSteps {
  public:
   explicit ScriptSteps(Stage& stage) : stage_(stage), site_(stage.site) {}
 
-  // Returns when the step is over, and undone where it has a length.
-  void Perform(ScriptStep step);
+  // Returns when the step is over, and undone where it has a length. False, here and below: it had no effect.
+  bool Perform(ScriptStep step);
   // Undoes the options that a node was not there to have undone. Returns true if none is left.
   bool UndoOptions();
 
@@ -30,20 +30,20 @@ class ScriptSteps {
   using NodeOption = std::pair<size_t, std::string>;
 
   std::optional<size_t> AwaitMoments(const ScriptStep& step);
-  void Stop(const ScriptStep& step, const std::function<void()>& while_down = nullptr,
+  bool Stop(const ScriptStep& step, const std::function<void()>& while_down = nullptr,
             Costs more = cost::kNothing);
-  void Replace(const ScriptStep& step, const DataFiles& files);
-  void Restore(ScriptStep step);
-  void Readdress(const ScriptStep& step);
+  bool Replace(const ScriptStep& step, const DataFiles& files);
+  bool Restore(ScriptStep step);
+  bool Readdress(const ScriptStep& step);
   bool EndProcess(const ScriptStep& step);
   bool Shutdown(const ScriptStep& step);
   Costs CostOfStop(const ScriptStep& step) const;
-  void Pause(const ScriptStep& step);
+  bool Pause(const ScriptStep& step);
   void SlowDisk(const ScriptStep& step);
-  void Lag(const ScriptStep& step);
-  void Separate(const ScriptStep& step);
-  void Send(size_t node, const Words& command);
-  void Set(const std::vector<size_t>& nodes, const ScriptStep& step);
+  bool Lag(const ScriptStep& step);
+  bool Separate(const ScriptStep& step);
+  bool Send(size_t node, const Words& command);
+  bool Set(const std::vector<size_t>& nodes, const ScriptStep& step);
   bool Undo(const NodeOption& option);
 
   struct Changed {

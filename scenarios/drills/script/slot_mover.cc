@@ -101,14 +101,15 @@ class SlotMover {
 
 }  // namespace
 
-void BeginMove(Stage& stage, size_t tag, size_t to, Duration pause) {
+bool BeginMove(Stage& stage, size_t tag, size_t to, Duration pause) {
   const SlotMover mover(stage, tag);
   const std::optional<size_t> target = mover.PrimaryOf(to);
   if (!target || !mover.Owner() || mover.Owner() == target) {
-    return stage.Tell("no slot moves: that takes one owner, and another primary with slots");
+    return stage.Idle("no slot moves: that takes one owner, and another primary with slots");
   }
-  if (!stage.open_moves.try_emplace(tag, *target).second) return;
+  if (!stage.open_moves.try_emplace(tag, *target).second) return stage.Idle("it moves already");
   ContinueMove(stage, tag, pause);
+  return true;
 }
 
 void ContinueMove(Stage& stage, size_t tag, Duration pause) {

@@ -8,7 +8,8 @@
 namespace norn::scenarios::drills {
 
 // To the shard of node `to`, with a pause after the first keys. The first refusal breaks it off, and it stays in Stage::open_moves.
-void BeginMove(Stage& stage, size_t tag, size_t to, Duration pause);
+// False: no move began.
+bool BeginMove(Stage& stage, size_t tag, size_t to, Duration pause);
 // One more attempt at a move that is open.
 void ContinueMove(Stage& stage, size_t tag, Duration pause = {});
 // Tells the judge of a CLUSTER MIGRATESLOTS among these words.

@@ -29,6 +29,11 @@ struct Stage {
   Deed& Begin(size_t node, Costs costs);
   // A line for `norn-sim run --log`.
   void Tell(const std::string& line) const { site.env().Log(env::LogLevel::kNotice, line); }
+  // Tells why a step does nothing, and returns false.
+  bool Idle(const std::string& why) const {
+    Tell(why);
+    return false;
+  }
   bool Happened(Costs costs) const;
   // At that node, at some moment since then.
   bool HappenedAt(size_t node, Costs costs, Instant since) const;

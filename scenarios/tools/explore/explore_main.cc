@@ -41,7 +41,12 @@ class Explorer {
     std::deque<Worker> workers;
     for (uint64_t next = command_.first_seed;;) {
       auto running = static_cast<uint64_t>(std::ranges::count_if(workers, &Worker::running));
-      for (; running < jobs && IsWanted(next); ++running, ++next) {
+      for (; running < jobs && IsWanted(next); ++next) {
+        if (!can_mix_ && MixesReleases(next, command_.release)) {
+          ++left_out_;
+          continue;
+        }
+        ++running;
         workers.push_back({.seed = next});
         if (!workers.back().process.Start(WorkerWords(next), {})) return "start a worker process";
       }
@@ -59,6 +64,16 @@ class Explorer {
 
   void Summarise() const {
     for (const auto& [name, count] : met_again_) fmt::print("known: {} {} times\n", name, count);
+    if (left_out_ > 0) {
+      fmt::print("{} seeds left out, which mix this release with {}: ci/releases builds it\n",
+                 left_out_, kLastRelease);
+    }
+    std::string idle;
+    for (const auto& [verb, count] : idle_steps_) {
+      idle += fmt::format(" {}={}/{}", verb, count, steps_.at(verb));
+    }
+    fmt::print("{} steps, {} without effect{}{}\n", Sum(steps_), Sum(idle_steps_),
+               idle.empty() ? "" : ":", idle);
     std::string excuses;
     for (const auto& [name, count] : excuses_) excuses += fmt::format(" {}={}", name, count);
     fmt::print("{} stories in {:.0f} s, {} failed, {} known; stories with an excuse:{}\n", stories_,
@@ -120,14 +135,15 @@ class Explorer {
       const OwnProcess::End end = worker.process.Finish();
       worker.outcome = StoryOutcome::Decode(worker.text);
       if (end.signal == 0 && end.code == 0) continue;
-      worker.outcome = {
-          .check = "crash", .message = "its process ended by " + end.Text(), .excuses = {}};
+      worker.outcome = {.check = "crash", .message = "its process ended by " + end.Text()};
     }
   }
 
   bool Take(uint64_t seed, const StoryOutcome& outcome) {
     ++stories_;
-    for (const auto& [name, count] : outcome.excuses) ++excuses_[name];
+    for (const auto& [name, count] : outcome.counts.excuses) ++excuses_[name];
+    for (const auto& [verb, count] : outcome.counts.steps) steps_[verb] += count;
+    for (const auto& [verb, count] : outcome.counts.idle_steps) idle_steps_[verb] += count;
     if (outcome.check.empty()) return true;
     Scenario story = DrawStory(seed, command_.release);
     for (const KnownFinding& known : known_) {
@@ -167,9 +183,14 @@ class Explorer {
   const ExploreCommand& command_;
   const std::vector<KnownFinding> known_;
   const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
+  const bool can_mix_ =
+      CheckNodeOption(std::string(kReleaseOption), std::string(kLastRelease)).ok();
   double told_s_ = 0;
   uint64_t stories_ = 0;
+  uint64_t left_out_ = 0;
   Counts excuses_;
+  Counts steps_;
+  Counts idle_steps_;
   Counts failed_;     // by kind
   Counts met_again_;  // by the name of the known finding
 };

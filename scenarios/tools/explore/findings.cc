@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 
 #include "engine/base/number.h"
@@ -11,6 +12,9 @@
 
 namespace norn::scenarios {
 namespace {
+
+constexpr std::array kCountLines = {&ScriptCounts::excuses, &ScriptCounts::steps,
+                                    &ScriptCounts::idle_steps};
 
 std::vector<std::string> ShapesOf(const Scenario& scenario) {
   std::vector<std::string> shapes;
@@ -23,22 +27,28 @@ std::vector<std::string> ShapesOf(const Scenario& scenario) {
 }  // namespace
 
 StoryOutcome StoryOutcome::Of(const RunResult& result) {
-  return {.check = result.failed_check, .message = result.message, .excuses = result.excuses};
+  return {.check = result.failed_check, .message = result.message, .counts = result.script};
 }
 
 std::string StoryOutcome::Encode() const {
   std::string text = check + "\n";
-  for (const auto& [name, count] : excuses) text += fmt::format("{} {} ", name, count);
-  return text + "\n" + message;
+  for (const auto line : kCountLines) {
+    for (const auto& [name, count] : counts.*line) text += fmt::format("{} {} ", name, count);
+    text += "\n";
+  }
+  return text + message;
 }
 
 StoryOutcome StoryOutcome::Decode(std::string_view text) {
-  std::vector<std::string> parts = absl::StrSplit(std::string(text), absl::MaxSplits('\n', 2));
-  parts.resize(3);
-  StoryOutcome outcome{.check = parts[0], .message = parts[2], .excuses = {}};
-  const std::vector<std::string> words = absl::StrSplit(parts[1], ' ', absl::SkipEmpty());
-  for (size_t i = 0; i + 1 < words.size(); i += 2) {
-    outcome.excuses[words[i]] = ParseUint64(words[i + 1]).value_or(0);
+  std::vector<std::string> parts =
+      absl::StrSplit(std::string(text), absl::MaxSplits('\n', kCountLines.size() + 1));
+  parts.resize(kCountLines.size() + 2);
+  StoryOutcome outcome{.check = parts.front(), .message = parts.back()};
+  for (size_t line = 0; line < kCountLines.size(); ++line) {
+    const std::vector<std::string> words = absl::StrSplit(parts[line + 1], ' ', absl::SkipEmpty());
+    for (size_t i = 0; i + 1 < words.size(); i += 2) {
+      (outcome.counts.*kCountLines[line])[words[i]] = ParseUint64(words[i + 1]).value_or(0);
+    }
   }
   return outcome;
 }

@@ -1,8 +1,6 @@
 #pragma once
 // What `norn-sim explore` counts: stories, excuses, and failures by their kind; and the list of known ones.
 
-#include <cstdint>
-#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,7 +13,7 @@ namespace norn::scenarios {
 struct StoryOutcome {
   std::string check;  // "": it passed
   std::string message;
-  std::map<std::string, uint64_t> excuses;
+  ScriptCounts counts = {};
 
   static StoryOutcome Of(const RunResult& result);
   std::string Encode() const;

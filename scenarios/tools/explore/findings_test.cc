@@ -8,7 +8,9 @@ namespace {
 StoryOutcome LostWrite() {
   return {.check = "replies_true",
           .message = "at 5.1 s lost: node1 lacks write 7\n  why: unknown",
-          .excuses = {{"forced", 2}, {"no-copy", 40}}};
+          .counts = {.excuses = {{"forced", 2}, {"no-copy", 40}},
+                     .steps = {{"kill", 3}, {"send", 2}},
+                     .idle_steps = {{"send", 1}}}};
 }
 
 TEST(StoryOutcome, TravelsAsText) {
@@ -25,7 +27,7 @@ TEST(KnownFinding, ExplainsOnlyItsKindInAStoryWithAllItsSteps) {
   Scenario story;
   story.drill.steps = {"1s send 4 CLUSTER FORGET $id(2)", "2s pause 1 1s", "3s kill 2 5ms"};
   EXPECT_TRUE(known.Explains(story, LostWrite()));
-  EXPECT_FALSE(known.Explains(story, {.check = "crash", .message = "", .excuses = {}}));
+  EXPECT_FALSE(known.Explains(story, {.check = "crash", .message = ""}));
   story.drill.steps.pop_back();
   EXPECT_FALSE(known.Explains(story, LostWrite()));
 }

@@ -32,6 +32,25 @@ constexpr auto kActWeights = std::to_array<ActWeight>({
 });
 static_assert(kActWeights.size() == kActRows.size());
 
+constexpr std::array kLinkActs = {Act::kIsolate, Act::kCut, Act::kBlock, Act::kLag, Act::kSplit};
+
+// An earlier release keeps its faults, which would hide new ones. So stories with mixed releases have only what may happen during an
+// upgrade: nodes that keep their files, no change of options, and no orders but failovers.
+constexpr uint64_t kMixedOneIn = 16;
+constexpr auto kMixedActWeights = std::to_array<ActWeight>({
+    {Act::kKill, 10},
+    {Act::kTerm, 20},
+    {Act::kPause, 4},
+    {Act::kIsolate, 6},
+    {Act::kCut, 4},
+    {Act::kBlock, 2},
+    {Act::kSend, 10},
+    {Act::kSlowDisk, 3},
+    {Act::kLag, 3},
+    {Act::kSplit, 3},
+});
+constexpr std::string_view kMixedOrder = "CLUSTER FAILOVER";
+
 constexpr std::string_view kShutdownForm = "|SAVE|NOSAVE |NOW |||FORCE |||SAFE|FAILOVER";
 
 constexpr auto kTlsOptions = std::to_array<std::pair<const char*, const char*>>({
@@ -47,7 +66,10 @@ constexpr auto kTlsOptions = std::to_array<std::pair<const char*, const char*>>(
 
 class StoryDrawer {
  public:
-  explicit StoryDrawer(uint64_t seed) : prng_(seed ^ 0x6578706c6f7265ULL) {
+  StoryDrawer(uint64_t seed, std::string_view release)
+      : prng_(seed ^ 0x6578706c6f7265ULL),
+        mixed_(MixesReleases(seed, release)),
+        release_(mixed_ ? fmt::format("{} {}", kLastRelease, kThisRelease) : std::string(release)) {
     story_.name = fmt::format("explored_{}", seed);
     story_.description = "drawn by norn-sim explore";
     story_.seed = static_cast<int64_t>(seed);
@@ -58,14 +80,13 @@ class StoryDrawer {
     }
   }
 
-  Scenario Draw(std::string_view release) {
-    own_engine_ = release.empty();
+  Scenario Draw() {
     DrawLayout();
     DrawOptions();
     DrawKnobs();
     DrawAccess();
-    DrawWatchers();
-    if (!release.empty()) SetOption(std::string(kReleaseOption), std::string(release));
+    if (!mixed_) DrawWatchers();
+    if (!own_engine_) SetOption(std::string(kReleaseOption), release_);
     story_.clients.count = One(prng_.OneIn(10) ? prng_.Between(13, 60) : prng_.Between(3, 12));
     story_.duration_ns = Duration::Millis(prng_.Between(3000, 6000)).ns;
     DrawSteps();
@@ -107,7 +128,7 @@ class StoryDrawer {
 
   void DrawLayout() {
     story_.node.threads = {1, prng_.Between(1, 3)};
-    const uint64_t shape = prng_.Below(12);
+    const uint64_t shape = mixed_ ? 2 + prng_.Below(10) : prng_.Below(12);
     if (shape < 2) {
       story_.node.replicas = One(prng_.Between(0, 2));
       nodes_ = 1 + static_cast<size_t>(story_.node.replicas.low);
@@ -124,13 +145,13 @@ class StoryDrawer {
   }
 
   void DrawOptions() {
-    for (int64_t count = prng_.Between(0, 8); count > 0; --count) {
+    for (int64_t count = mixed_ ? 0 : prng_.Between(0, 8); count > 0; --count) {
       const config::Row& option = *Pick(options_);
       if (drills::CostOfOption(option.name) != drills::cost::kNothing) continue;
       SetOption(std::string(option.name), Pick(drills::ValuesOf(option)));
     }
     SetOption("repl-diskless-sync-delay", "0");
-    const uint64_t files = prng_.Below(5);
+    const uint64_t files = mixed_ ? 2 + prng_.Below(3) : prng_.Below(5);
     SetOption("save", files == 1 ? "3600 1" : "");
     SetOption("appendonly", files >= 2 ? "yes" : "no");
     if (files >= 3) SetOption("appendfsync", "always");
@@ -175,10 +196,15 @@ class StoryDrawer {
   }
 
   Kind DrawKind() {
+    if (mixed_) {
+      const Act act = PickWeighted<ActWeight>(kMixedActWeights).act;
+      return {.act = act, .form = act == Act::kSend ? kMixedOrder : ""};
+    }
     const bool cluster = layout_.shards > 0;
     for (;;) {
       Kind kind{.act = PickWeighted<ActWeight>(kActWeights).act};
       if (kind.act == Act::kMove && layout_.shards < 2) continue;
+      if (nodes_ == 1 && std::ranges::count(kLinkActs, kind.act) > 0) continue;
       const bool of_cluster =
           kind.act == Act::kForget || kind.act == Act::kReaddress || kind.act == Act::kSwap;
       if (of_cluster && !cluster) continue;
@@ -207,19 +233,25 @@ class StoryDrawer {
     }
   }
 
-  ScriptStep DrawStep(const Kind& kind, Duration at) {
+  // A calm cluster has no moments, so only a step that follows another one may wait for them.
+  ScriptStep DrawStep(const Kind& kind, Duration at, bool follows) {
     const ActRow& row = kActRows[static_cast<size_t>(kind.act)];
     ScriptStep step{.at = at, .act = kind.act, .node = DrawNode()};
-    if (prng_.OneIn(3)) {
+    if (follows && prng_.OneIn(3)) {
       step.at_marks = own_engine_ && layout_.shards > 0 && !prng_.OneIn(3);
       step.moments = static_cast<size_t>(prng_.Between(1, step.at_marks ? 3 : 6));
       if (step.at_marks) step.node = 0;
     }
     if (row.other) step.other = DrawNode();
+    if (row.other && step.other == step.node && nodes_ > 1) {
+      step.other = (step.node + 1 + prng_.Below(nodes_ - 1)) % nodes_;
+    }
     if (row.lasts) step.lasts = Span(Duration::Millis(1), Duration::Seconds(4));
     if (kind.act == Act::kMove) {
-      step.node = prng_.Below(nodes_);
       step.other = prng_.Below(drills::kScriptTags);
+      // Mostly away from where the tag begins; else it may come back.
+      const size_t further = prng_.OneIn(5) ? 0 : 1 + prng_.Below(layout_.shards - 1);
+      step.node = (step.other + further) % layout_.shards;
     }
     if (!kind.form.empty()) step.words = drills::DrawForm(kind.form, prng_, nodes_);
     if (kind.option != nullptr) {
@@ -252,8 +284,8 @@ class StoryDrawer {
     std::vector<ScriptStep> steps;
     for (int64_t bursts = prng_.Between(1, 3); bursts > 0; --bursts) {
       Duration at = Duration::Millis(prng_.Between(300, story_.duration_ns / 1'000'000 - 1000));
-      for (int64_t count = prng_.Between(2, 4); count > 0; --count) {
-        ScriptStep step = steps.emplace_back(DrawStep(Pick(kinds), at));
+      for (int64_t i = 0, count = prng_.Between(2, 4); i < count; ++i) {
+        ScriptStep step = steps.emplace_back(DrawStep(Pick(kinds), at, i > 0));
         for (const size_t fellow : DrawFellows(step)) {
           step.node = fellow;
           if (!step.at_marks) step.moments = 0;
@@ -268,19 +300,26 @@ class StoryDrawer {
   }
 
   Prng prng_;
+  const bool mixed_;
+  const std::string release_;
+  const bool own_engine_ =
+      release_.empty();  // a loaded one shows no marks, and gets no certificates
   Scenario story_;
   ClusterLayout layout_;
   size_t nodes_ = 1;
   bool promised_ = false;
   bool tls_ = false;
-  bool own_engine_ = false;  // a loaded one shows no marks, and gets no certificates
   std::vector<const config::Row*> options_;  // that may be drawn
 };
 
 }  // namespace
 
 Scenario DrawStory(uint64_t seed, std::string_view release) {
-  return StoryDrawer(seed).Draw(release);
+  return StoryDrawer(seed, release).Draw();
+}
+
+bool MixesReleases(uint64_t seed, std::string_view release) {
+  return release.empty() && seed % kMixedOneIn == 0;
 }
 
 }  // namespace norn::scenarios

@@ -10,7 +10,12 @@
 
 namespace norn::scenarios {
 
-// `release`: the value of the nodes' option of that name; "": this one.
+// The last row of ci/releases.txt.
+inline constexpr std::string_view kLastRelease = "0.3.0";
+
+// `release`: the value of the nodes' option of that name; "": as the seed draws it.
 Scenario DrawStory(uint64_t seed, std::string_view release = "");
+// Whether the seed draws a cluster in which each start takes this release or the last one.
+bool MixesReleases(uint64_t seed, std::string_view release = "");
 
 }  // namespace norn::scenarios

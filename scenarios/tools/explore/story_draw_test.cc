@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <set>
 
 #include "scenarios/spec/scenario_file.h"
@@ -23,6 +24,21 @@ TEST(DrawStory, WritesOrdinaryScenariosWithEveryKindOfStep) {
   }
   EXPECT_EQ(acts.size(), kActRows.size());
   EXPECT_EQ(shards, (std::set<int64_t>{0, 1, 2, 3, 4}));
+}
+
+TEST(DrawStory, MixesReleasesInSomeClustersUnlessOneIsNamed) {
+  const auto release_of = [](const Scenario& story) {
+    const auto found = std::ranges::find(story.node.options, "release", &OptionChoice::name);
+    return found == story.node.options.end() ? "" : found->values[0];
+  };
+  int mixed = 0;
+  for (uint64_t seed = 1; seed <= 160; ++seed) {
+    const Scenario story = DrawStory(seed);
+    EXPECT_EQ(release_of(story), MixesReleases(seed) ? std::string(kLastRelease) + " this" : "");
+    EXPECT_EQ(release_of(DrawStory(seed, "0.2.0")), "0.2.0");
+    mixed += MixesReleases(seed) && story.cluster.shards.low > 0 ? 1 : 0;
+  }
+  EXPECT_EQ(mixed, 10);
 }
 
 }  // namespace

@@ -1,0 +1,21 @@
+#pragma once
+// What a run of the drill `script` counts beside its checks: a green run is worth little if its steps did nothing, or all was excused.
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+namespace norn::scenarios {
+
+struct ScriptCounts {
+  using ByName = std::map<std::string, uint64_t>;
+
+  ByName excuses;  // how often each was needed
+  ByName steps;    // by their verb
+  ByName
+      idle_steps;  // those of them that had no effect: left out, refused, or unfit for the moment
+
+  bool operator==(const ScriptCounts&) const = default;
+};
+
+}  // namespace norn::scenarios
