@@ -104,6 +104,16 @@ const Options& Defaults() {
 void Settle(Options& options) {
   options.hz = std::clamp(options.hz, kHzMin, kHzMax);
   if (options.cluster_enabled) options.databases = options.cluster_databases;
+  if (options.maxmemory_percent != 0) {
+    options.maxmemory = PercentOfMemory(options, options.maxmemory_percent);
+  }
+}
+
+uint64_t PercentOfMemory(const Options& options, int64_t percent) {
+  CHECK(percent >= 0 && percent <= 100);
+  const uint64_t bytes = options.usable_memory_bytes;
+  const auto share = static_cast<uint64_t>(percent);
+  return bytes / 100 * share + bytes % 100 * share / 100;
 }
 
 std::vector<std::pair<std::string, std::string>> Get(const Config& config,

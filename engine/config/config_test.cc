@@ -196,5 +196,23 @@ TEST(UnusedButSet, NamesEachOptionWithoutEffectThatIsSet) {
   EXPECT_GT(unused, 0u);
 }
 
+TEST(ConfigSet, MaxmemoryIsASizeOrAShareOfTheMemory) {
+  Config config;
+  config.options.usable_memory_bytes = 1000;
+  config = Set(config, Pairs{"maxmemory", "75%"}, {})->after;
+  EXPECT_THAT(Get(config, Pairs{"maxmemory"}), ElementsAre(Pair("maxmemory", "750")));
+  config.options.usable_memory_bytes = 2002;
+  Settle(config.options);
+  EXPECT_EQ(config.options.maxmemory, 1501u);
+  for (const std::string_view wrong : {"0%", "101%", "-5%", "7.5%", "%", "5 %", "1Pi", "Mi"}) {
+    EXPECT_FALSE(Set(config, Pairs{"maxmemory", wrong}, {}).ok()) << wrong;
+  }
+  int shift = 0;
+  for (const std::string_view size : {"3Ki", "3Mi", "3gi", "3Ti"}) {
+    shift += 10;
+    EXPECT_EQ(Set(config, Pairs{"maxmemory", size}, {})->after.options.maxmemory, 3ull << shift);
+  }
+}
+
 }  // namespace
 }  // namespace norn::config

@@ -16,6 +16,8 @@ enum class MaxmemoryPolicy : uint8_t {
   kAllKeysLfu,
   kAllKeysRandom,
   kNoEviction,
+  kVolatileAdaptive,
+  kAllKeysAdaptive,
 };
 enum class SyslogFacility : uint8_t {
   kUser,

@@ -137,8 +137,10 @@ struct Options {
   int64_t min_string_size_avoid_copy_reply_threaded = 0;
 
   // Memory
-  uint64_t maxmemory = 0;  // bytes; 0: no limit
-  int64_t maxmemory_request = 0;  // bytes
+  uint64_t maxmemory = 0;            // bytes; 0: no limit
+  int64_t maxmemory_percent = 0;     // of usable_memory_bytes; 0: maxmemory was given as a size
+  uint64_t usable_memory_bytes = 0;  // of the cgroup or machine; no option, the node sets it
+  int64_t maxmemory_request = 0;     // bytes
   MaxmemoryPolicy maxmemory_policy{};
   int64_t maxmemory_samples = 0;
   int64_t maxmemory_eviction_tenacity = 0;

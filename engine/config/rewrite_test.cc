@@ -314,6 +314,17 @@ Config ArbitraryConfig() {
   return config;
 }
 
+TEST(RewriteMaxmemory, KeepsAPercentage) {
+  Config config = Started("maxmemory 75%\n");
+  config.options.usable_memory_bytes = 4096;
+  Settle(config.options);
+  EXPECT_THAT(Rewrite("maxmemory 75%\n", config), StartsWith("maxmemory 75%\n"));
+  EXPECT_THAT(Rewrite("maxmemory 3kb\n", config), StartsWith("maxmemory 75%\n"));
+  EXPECT_THAT(Rewrite("", config), HasSubstr("maxmemory 75%\n"));
+  EXPECT_THAT(Rewrite("maxmemory 75%\n", Started("maxmemory 3Ki\n")),
+              StartsWith("maxmemory 3kb\n"));
+}
+
 TEST(RewriteProperty, TheNewFileLoadsToTheSameOptions) {
   EXPECT_TRUE(rc::check("Parse(Rewrite(old, config)) == config", [] {
     const Config before = ArbitraryConfig();

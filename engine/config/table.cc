@@ -33,6 +33,10 @@ constexpr Kind Uint(uint64_t Options::*field, uint64_t initial, Unit unit) {
   return UintKind{field, initial, 0, UINT64_MAX, unit};
 }
 
+constexpr Kind BytesOrShare(uint64_t Options::*field, int64_t Options::*percent) {
+  return UintKind{field, 0, 0, UINT64_MAX, Unit::kBytes, percent};
+}
+
 using TextCheck = Reason (*)(const Options&, std::string_view);
 
 constexpr Kind Text(std::string Options::*field, std::string_view initial,
@@ -84,7 +88,9 @@ constexpr EnumName kPolicies[] = {Name("volatile-lru", MaxmemoryPolicy::kVolatil
                                   Name("allkeys-lru", MaxmemoryPolicy::kAllKeysLru),
                                   Name("allkeys-lfu", MaxmemoryPolicy::kAllKeysLfu),
                                   Name("allkeys-random", MaxmemoryPolicy::kAllKeysRandom),
-                                  Name("noeviction", MaxmemoryPolicy::kNoEviction)};
+                                  Name("noeviction", MaxmemoryPolicy::kNoEviction),
+                                  Name("volatile-adaptive", MaxmemoryPolicy::kVolatileAdaptive),
+                                  Name("allkeys-adaptive", MaxmemoryPolicy::kAllKeysAdaptive)};
 
 constexpr EnumName kFacilities[] = {
     Name("user", SyslogFacility::kUser),     Name("local0", SyslogFacility::kLocal0),
@@ -277,7 +283,7 @@ constexpr Row kTable[] = {
     {"enable-debug-command", "", kFixed, Enum<&O::enable_debug_command>(kProtections, ProtectedAction::kNo), E::kNone, G::kSecurity, "Who may use DEBUG: no, yes, or local (clients of this machine)."},
     {"enable-module-command", "", kFixed | kUnused, Enum<&O::enable_module_command>(kProtections, ProtectedAction::kNo), E::kNone, G::kSecurity, "Who may use MODULE: no, yes, or local (clients of this machine)."},
 
-    {"threads", "io-threads", kFixed | kOldName, Int(&O::threads, 0, 0, 256), E::kNone, G::kThreads, "Threads that serve clients; 0: one for each core. io-threads is an alias."},
+    {"threads", "io-threads", kFixed | kOldName, Int(&O::threads, 0, 0, 256), E::kNone, G::kThreads, "Threads that serve clients; 0: one for each CPU that the affinity and the cgroup's quota allow. io-threads is an alias."},
     {"shards-per-thread", "", kFixed | kHidden, Int(&O::shards_per_thread, 64, 1, 64), E::kNone, G::kThreads, "Partitions of the keyspace for each thread, if there are several threads. More reduce contention; fewer speed up commands that visit all (norn's own)."},
     {"event-loop", "", kFixed, Enum<&O::event_loop>(kEventLoops, EventLoopKind::kAuto), E::kNone, G::kThreads, "How threads wait for sockets: io_uring, epoll, or auto: io_uring where the kernel and the sandbox allow it (norn's own)."},
     {"fiber-stack-size", "", kFixed, Bytes(&O::fiber_stack_size, 64 * kKb, 32 * kKb, kGb), E::kNone, G::kThreads, "Stack of one connection's fiber (norn's own)."},
@@ -288,10 +294,10 @@ constexpr Row kTable[] = {
     {"min-string-size-avoid-copy-reply", "", kHidden | kUnused, Int(&O::min_string_size_avoid_copy_reply, 16384, 0, kIntMax), E::kNone, G::kThreads, "Bytes from which a value is sent without a copy, with few I/O threads."},
     {"min-string-size-avoid-copy-reply-threaded", "", kHidden | kUnused, Int(&O::min_string_size_avoid_copy_reply_threaded, 65536, 0, kIntMax), E::kNone, G::kThreads, "Bytes from which a value is sent without a copy, with many I/O threads."},
 
-    {"maxmemory", "", kMutable, Uint(&O::maxmemory, 0, Unit::kBytes), E::kMemory, G::kMemory, "Memory above which keys are evicted, or writes refused, as maxmemory-policy says; 0: no limit."},
+    {"maxmemory", "", kMutable, BytesOrShare(&O::maxmemory, &O::maxmemory_percent), E::kMemory, G::kMemory, "Memory above which keys are evicted, or writes refused, as maxmemory-policy says: a size (512mb, 512Mi), or a percentage of the cgroup's or machine's memory (75%); 0: no limit."},
     {"maxmemory-request", "", kMutable, Bytes(&O::maxmemory_request, 512 * kMb, kMb, kLongMax), E::kNone, G::kMemory, "Memory that one query, script or Prometheus request may build while it runs; above it the request ends with an error."},
-    {"maxmemory-policy", "", kMutable, Enum<&O::maxmemory_policy>(kPolicies, MaxmemoryPolicy::kNoEviction), E::kNone, G::kMemory, "Which keys are evicted: volatile-lru, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, or noeviction."},
-    {"maxmemory-samples", "", kMutable, Int(&O::maxmemory_samples, 5, 1, 64), E::kNone, G::kMemory, "Keys looked at to find one to evict; more is closer to true LRU or LFU, and slower."},
+    {"maxmemory-policy", "", kMutable, Enum<&O::maxmemory_policy>(kPolicies, MaxmemoryPolicy::kNoEviction), E::kNone, G::kMemory, "Which keys are evicted: volatile-lru, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, noeviction, or norn's own volatile-adaptive and allkeys-adaptive, which weigh recency against frequency by themselves."},
+    {"maxmemory-samples", "", kMutable, Int(&O::maxmemory_samples, 5, 1, 64), E::kNone, G::kMemory, "Keys looked at to find one to evict; more is closer to true LRU or LFU, and slower. The adaptive policies look at twice as many."},
     {"maxmemory-eviction-tenacity", "", kMutable, Int(&O::maxmemory_eviction_tenacity, 10, 0, 100), E::kNone, G::kMemory, "How long eviction may delay commands, from 0 (least) to 100 (until it is done)."},
     {"lfu-log-factor", "", kMutable, Int(&O::lfu_log_factor, 10, 0, kIntMax), E::kNone, G::kMemory, "Higher: more hits are needed to saturate a key's LFU counter."},
     {"lfu-decay-time", "", kMutable, Int(&O::lfu_decay_time, 1, 0, kIntMax), E::kNone, G::kMemory, "Minutes after which a key's LFU counter is lowered by one; 0: never."},

@@ -99,6 +99,8 @@ struct UintKind {
   uint64_t Options::*field;
   uint64_t initial, min, max;
   Unit unit;
+  // Not null: it also takes a percentage of usable_memory_bytes. That is kept here, and `field` has the bytes.
+  int64_t Options::*percent = nullptr;
 };
 
 struct TextKind {

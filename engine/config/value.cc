@@ -113,6 +113,19 @@ Reason ParseUint(const UintKind& kind, std::string_view word, uint64_t& value) {
   return {};
 }
 
+Reason AssignUint(const UintKind& kind, std::string_view word, Options& options) {
+  if (kind.percent == nullptr) return ParseUint(kind, word, options.*kind.field);
+  const int64_t percent = -ParsePercent(word).value_or(0);
+  if (word.ends_with('%')) {
+    if (percent < 1 || percent > 100) return "percentage argument must be between 1 and 100";
+    options.*kind.field = PercentOfMemory(options, percent);
+  } else if (Reason reason = ParseUint(kind, word, options.*kind.field); !reason.empty()) {
+    return reason;
+  }
+  options.*kind.percent = percent;
+  return {};
+}
+
 std::optional<int> FindEnum(const EnumKind& kind, std::string_view word) {
   const std::string name = Lower(word);
   for (const EnumName& candidate : kind.names) {
@@ -222,9 +235,7 @@ Reason Assign(const Row& row, Words words, Options& options, bool append) {
     Reason operator()(const IntKind& kind) const {
       return ParseInt(kind, words[0], options.*kind.field);
     }
-    Reason operator()(const UintKind& kind) const {
-      return ParseUint(kind, words[0], options.*kind.field);
-    }
+    Reason operator()(const UintKind& kind) const { return AssignUint(kind, words[0], options); }
     Reason operator()(const TextKind& kind) const { return AssignText(kind, words[0], options); }
     Reason operator()(const EnumKind& kind) const { return AssignEnum(kind, words, options); }
     Reason operator()(const SpecialKind& kind) const { return kind.set(options, words, append); }
@@ -236,6 +247,11 @@ Reason Assign(const Row& row, Words words, Options& options, bool append) {
 std::vector<RewriteLine> RewriteLines(const Row& row, const Options& options) {
   if (const auto* special = std::get_if<SpecialKind>(&row.kind)) {
     return special->lines(options, row.FileName());
+  }
+  // The file may be read on another machine, so it keeps the percentage.
+  const auto* size = std::get_if<UintKind>(&row.kind);
+  if (size != nullptr && size->percent != nullptr && options.*size->percent != 0) {
+    return {{fmt::format("{} {}%", row.FileName(), options.*size->percent), true}};
   }
   const std::string value = Format(row, options);
   const auto* text = std::get_if<TextKind>(&row.kind);
