@@ -12,7 +12,6 @@
 #include <iostream>
 #include <iterator>
 #include <sstream>
-#include <thread>
 
 #include "engine/base/status.h"
 #include "engine/base/version.h"
@@ -22,6 +21,7 @@
 #include "engine/families/acl/configured_users.h"
 #include "engine/fiber/spawn.h"
 #include "net/node_host.h"
+#include "server/container.h"
 #include "server/crash_report.h"
 #include "server/file_check.h"
 #include "server/leftovers.h"
@@ -102,7 +102,7 @@ int Fail(const std::string& message) {
 
 size_t ThreadCount(const config::Options& options) {
   if (options.threads > 0) return static_cast<size_t>(options.threads);
-  return std::max(1u, std::thread::hardware_concurrency());
+  return UsableCpus();
 }
 
 // The lines that tools (and Valkey's own test harness) wait for.

@@ -1,0 +1,27 @@
+#pragma once
+// How much of its machine this process may use: its CPU affinity, and the limits of its control group and of all groups above it,
+// in cgroup v1 and v2.
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace norn::server {
+
+// nullopt: no group sets one, or none can be read.
+struct CgroupLimits {
+  std::optional<uint64_t> cpus;  // the quota, rounded up
+  std::optional<uint64_t> memory_bytes;
+};
+
+// `root` stands before every path: "" for this process.
+CgroupLimits ReadCgroupLimits(const std::string& root);
+
+// The CPUs of the affinity mask, or the quota if that is less. At least 1.
+size_t UsableCpus();
+
+// The machine's memory, or the limit if that is less, as it was at the first call.
+uint64_t UsableMemoryBytes();
+
+}  // namespace norn::server
