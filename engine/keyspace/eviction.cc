@@ -17,7 +17,12 @@ constexpr int kDrawsMax = 500;
 bool VolatileOnly(EvictionPolicy policy) {
   if (policy == EvictionPolicy::kVolatileLfu && NORN_PLANTED("evicts-lasting")) return false;
   return policy == EvictionPolicy::kVolatileLru || policy == EvictionPolicy::kVolatileLfu ||
-         policy == EvictionPolicy::kVolatileRandom || policy == EvictionPolicy::kVolatileTtl;
+         policy == EvictionPolicy::kVolatileRandom || policy == EvictionPolicy::kVolatileTtl ||
+         policy == EvictionPolicy::kVolatileAdaptive;
+}
+
+bool IsAdaptive(EvictionPolicy policy) {
+  return policy == EvictionPolicy::kAllkeysAdaptive || policy == EvictionPolicy::kVolatileAdaptive;
 }
 
 bool IsRandom(EvictionPolicy policy) {
@@ -25,8 +30,11 @@ bool IsRandom(EvictionPolicy policy) {
 }
 
 uint64_t ScoreOf(const Entry& entry, EvictionPolicy policy, const AccessPolicy& access,
-                 int64_t now_ms) {
+                 const AdaptiveJudge& judge, int64_t now_ms) {
   switch (policy) {
+    case EvictionPolicy::kAllkeysAdaptive:
+    case EvictionPolicy::kVolatileAdaptive:
+      return judge.Score(entry.access(), now_ms);
     case EvictionPolicy::kAllkeysLru:
     case EvictionPolicy::kVolatileLru:
       return LruIdleMs(entry.access(), now_ms);
@@ -41,24 +49,35 @@ uint64_t ScoreOf(const Entry& entry, EvictionPolicy policy, const AccessPolicy& 
   }
 }
 
-void Populate(Keyspace& keyspace, uint32_t shard, EvictionPool& pool, EvictionPolicy policy,
-              size_t samples, Prng& prng, int64_t now_ms) {
-  for (uint32_t i = 0; i < keyspace.database_count(); ++i) {
+// Returns how many keys it looked at.
+size_t Populate(Keyspace& keyspace, uint32_t shard, EvictionPool& pool, EvictionPolicy policy,
+                size_t samples, Prng& prng, int64_t now_ms) {
+  // Keys without uses may be a small part of all, and have to be found early.
+  if (IsAdaptive(policy)) samples *= 2;
+  size_t sampled = 0;
+  for (uint32_t i = 0; i < keyspace.databases_used(); ++i) {
     Db* db = keyspace.FindDb({i});
     for (size_t s = 0; db != nullptr && s < samples; ++s) {
       const EntryRef entry = db->Sample(prng, VolatileOnly(policy));
       if (!entry) break;
+      ++sampled;
       if (keyspace.Hides(entry->key())) continue;
-      pool.Offer(ScoreOf(*entry, policy, keyspace.access_policy(), now_ms), shard, {i},
-                 entry->key());
+      pool.Offer(ScoreOf(*entry, policy, keyspace.access_policy(), pool.judge(), now_ms), shard,
+                 {i}, entry->key(), entry->access());
     }
   }
+  return sampled;
 }
 
 Eviction Evict(Keyspace& keyspace, Db& db, std::string key, EntryRef found) {
   Eviction eviction;
   const uint64_t before = keyspace.UsedBytes();
-  db.Evict(keyspace.MakeKey(key), found);
+  const Key made = keyspace.MakeKey(key);
+  const uint32_t uses = UsesOf(found->access());
+  db.Evict(made, found);
+  if (keyspace.access_policy().adaptive) {
+    keyspace.evicted_keys().Remember(db.index(), made.hash, uses, keyspace.KeyCount());
+  }
   const uint64_t after = keyspace.UsedBytes();
   eviction.freed_bytes = before > after ? before - after : 0;
   eviction.evicted = true;
@@ -115,7 +134,8 @@ Eviction EvictBest(EvictionSource& source, EvictionPool& pool, EvictionPolicy po
   Db* const db = keyspace->FindDb(best.db);
   const EntryRef found = db == nullptr ? EntryRef() : db->FindAny(keyspace->MakeKey(best.key));
   const bool fits = found && (!VolatileOnly(policy) || found->has_deadline());
-  if (fits && !keyspace->Hides(best.key)) {
+  const bool used_since = fits && IsAdaptive(policy) && found->access() != best.access;
+  if (fits && !used_since && !keyspace->Hides(best.key)) {
     eviction = Evict(*keyspace, *db, std::move(best.key), found);
   }
   source.Leave(best.shard);
@@ -124,17 +144,26 @@ Eviction EvictBest(EvictionSource& source, EvictionPool& pool, EvictionPolicy po
 
 }  // namespace
 
-void EvictionPool::Offer(uint64_t score, uint32_t shard, DbIndex db, std::string_view key) {
+void EvictionPool::Offer(uint64_t score, uint32_t shard, DbIndex db, std::string_view key,
+                         uint32_t access) {
+  if (candidates_.size() == kSize && score <= candidates_.front().score) return;
   for (const Candidate& candidate : candidates_) {
     if (candidate.shard == shard && candidate.db == db && candidate.key == key) return;
   }
-  if (candidates_.size() == kSize) {
-    if (score <= candidates_.front().score) return;
-    candidates_.erase(candidates_.begin());
-  }
+  if (candidates_.size() == kSize) candidates_.erase(candidates_.begin());
   auto place = candidates_.begin();
   while (place != candidates_.end() && place->score < score) ++place;
-  candidates_.insert(place, Candidate{score, shard, db, std::string(key)});
+  candidates_.insert(place, Candidate{score, shard, db, std::string(key), access});
+}
+
+void EvictionPool::Rescore(int64_t now_ms) {
+  // An insertion sort: the order is nearly right, and ties keep theirs.
+  for (size_t i = 0; i < candidates_.size(); ++i) {
+    candidates_[i].score = judge_.Score(candidates_[i].access, now_ms);
+    for (size_t at = i; at > 0 && candidates_[at].score < candidates_[at - 1].score; --at) {
+      std::swap(candidates_[at], candidates_[at - 1]);
+    }
+  }
 }
 
 EvictionPool::Candidate EvictionPool::TakeBest() {
@@ -163,15 +192,20 @@ Eviction EvictOne(EvictionSource& source, EvictionPool& pool, EvictionPolicy pol
       if (eviction.evicted) return eviction;
       continue;
     }
+    if (IsAdaptive(policy)) {
+      pool.judge().Meet(keyspace->evicted_keys(), keyspace->KeyCount() * count);
+      pool.Rescore(now_ms);
+    }
     // A round that finds only keys that have gone empties the pool; the next begins with samples of now.
     int rounds = keyspace->hides_some() ? kRoundsMax : 1;
     do {
-      Populate(*keyspace, shard, pool, policy, samples, prng, now_ms);
+      none.sampled += Populate(*keyspace, shard, pool, policy, samples, prng, now_ms);
     } while (pool.empty() && --rounds > 0);
     source.Leave(shard);
     bool gone = false;
     while (!pool.empty()) {
       Eviction eviction = EvictBest(source, pool, policy);
+      eviction.sampled = none.sampled;
       if (eviction.evicted) return eviction;
       none.missed_some |= eviction.missed_some;
       gone = true;

@@ -12,6 +12,7 @@
 
 #include "engine/base/ids.h"
 #include "engine/base/prng.h"
+#include "engine/keyspace/adaptive.h"
 
 namespace norn {
 
@@ -27,6 +28,8 @@ enum class EvictionPolicy : uint8_t {
   kVolatileLfu,
   kVolatileRandom,
   kVolatileTtl,
+  kAllkeysAdaptive,  // adaptive.h
+  kVolatileAdaptive,
 };
 
 // Candidates of earlier samples, worst first. Keys may have gone meanwhile.
@@ -39,21 +42,29 @@ class EvictionPool {
     uint32_t shard;
     DbIndex db;
     std::string key;
+    uint32_t access;  // its bits when it was sampled
   };
 
-  void Offer(uint64_t score, uint32_t shard, DbIndex db, std::string_view key);
+  void Offer(uint64_t score, uint32_t shard, DbIndex db, std::string_view key, uint32_t access = 0);
   bool empty() const { return candidates_.empty(); }
   Candidate TakeBest();
   void Clear() { candidates_.clear(); }
 
+  // ---- adaptive policies ----
+  AdaptiveJudge& judge() { return judge_; }
+  // Their scores grow at different speeds, so those of earlier samples are computed again.
+  void Rescore(int64_t now_ms);
+
  private:
   std::vector<Candidate> candidates_;  // ascending by score
+  AdaptiveJudge judge_;
 };
 
 struct Eviction {
   size_t freed_bytes = 0;  // 0 with an empty key: nothing to evict under this policy
   bool evicted = false;
   bool missed_some = false;  // a shard could not be looked at
+  size_t sampled = 0;        // keys that were looked at
   DbIndex db;
   std::string key;
 };

@@ -1,5 +1,6 @@
 #include "engine/keyspace/keyspace.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "engine/base/check.h"
@@ -18,6 +19,7 @@ Keyspace::~Keyspace() = default;
 
 Db& Keyspace::MakeDb(DbIndex index) {
   dbs_[index.value] = std::make_unique<Db>(*this, index);
+  databases_used_ = std::max(databases_used_, index.value + 1);
   return *dbs_[index.value];
 }
 
@@ -57,6 +59,7 @@ void Keyspace::SwapDb(DbIndex a, DbIndex b, const Moment& moment) {
 
 size_t Keyspace::Flush(Db::Free when) {
   const size_t keys = KeyCount();
+  if (when == Db::Free::kNow) evicted_keys_.Clear();  // else ReclaimSome does
   for (auto& db : dbs_) {
     if (db != nullptr) db->Clear(when);
   }
@@ -78,23 +81,45 @@ void Keyspace::Adopt(Keyspace& staged) {
     if (staged.dbs_[i] == nullptr) continue;
     dbs_[i] = std::move(staged.dbs_[i]);
     dbs_[i]->keyspace_ = this;
+    databases_used_ = std::max(databases_used_, i + 1);
   }
 }
 
+void Keyspace::set_hidden_slots(std::vector<bool> by_slot) {
+  if (by_slot != hidden_slots_) open_reads_.BeforeAll();
+  hidden_slots_ = std::move(by_slot);
+}
+
+uint32_t Keyspace::RecallUses(DbIndex db, const Key& key, uint32_t access) {
+  const std::optional<uint32_t> uses = evicted_keys_.Recall(db, key.hash);
+  return uses ? WithUses(access, std::max({*uses, UsesOf(access), 1u})) : access;
+}
+
+size_t Keyspace::RememberedFor() const { return access_policy_.adaptive ? KeyCount() : 0; }
+
 uint64_t Keyspace::UsedBytes() const {
-  uint64_t bytes = reclaimer_.UsedBytes();
-  for (const auto& db : dbs_) bytes += db == nullptr ? 0 : db->UsedBytes();
+  uint64_t bytes = reclaimer_.UsedBytes() + evicted_keys_.UsedBytes();
+  for (const auto& db : UsedDbs()) bytes += db == nullptr ? 0 : db->UsedBytes();
   return bytes;
 }
 
 size_t Keyspace::KeyCount() const {
   size_t count = 0;
-  for (const auto& db : dbs_) count += db == nullptr ? 0 : db->Size();
+  for (const auto& db : UsedDbs()) count += db == nullptr ? 0 : db->Size();
   return count;
 }
 
+bool Keyspace::HasDeleted() const {
+  if (!reclaimer_.empty() || evicted_keys_.Exceeds(RememberedFor())) return true;
+  return std::ranges::any_of(UsedDbs(), [](const auto& db) {
+    const SlotTables* slots = db == nullptr ? nullptr : db->contents_.tables.slots();
+    return slots != nullptr && slots->has_detached();
+  });
+}
+
 bool Keyspace::ReclaimSome(size_t effort) {
-  for (auto& db : dbs_) {
+  if (!evicted_keys_.Trim(RememberedFor(), effort)) return false;
+  for (const auto& db : UsedDbs()) {
     if (db != nullptr && !db->ReclaimSome(effort)) return false;
   }
   return reclaimer_.ReclaimSome(effort);

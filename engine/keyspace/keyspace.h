@@ -19,6 +19,7 @@
 #include "engine/base/key_slot.h"
 #include "engine/base/prng.h"
 #include "engine/keyspace/access.h"
+#include "engine/keyspace/adaptive.h"
 #include "engine/keyspace/change_listener.h"
 #include "engine/keyspace/db.h"
 #include "engine/keyspace/effect_log.h"
@@ -69,6 +70,8 @@ class Keyspace {
 
   // ---- databases ----
   uint32_t database_count() const { return static_cast<uint32_t>(dbs_.size()); }
+  // No database from this index on was ever used.
+  uint32_t databases_used() const { return databases_used_; }
   // The database, made on first use. Requires index < database_count().
   Db& db(DbIndex index) {
     CHECK(index.value < dbs_.size());
@@ -88,7 +91,7 @@ class Keyspace {
 
   // ---- keys of slots that are on their way here and are not this node's yet: not listed, counted, drawn, expired, evicted ----
   // By slot; empty: none.
-  void set_hidden_slots(std::vector<bool> by_slot) { hidden_slots_ = std::move(by_slot); }
+  void set_hidden_slots(std::vector<bool> by_slot);
   bool hides_some() const { return !hidden_slots_.empty(); }
   bool Hides(std::string_view key) const {
     return hides_some() && hidden_slots_[KeySlot(key).value];
@@ -135,6 +138,12 @@ class Keyspace {
   Reclaimer& reclaimer() { return reclaimer_; }
   const AccessPolicy& access_policy() const { return access_policy_; }
   void set_access_policy(const AccessPolicy& policy) { access_policy_ = policy; }
+  // Empty unless the policy is adaptive.
+  EvictedKeys& evicted_keys() { return evicted_keys_; }
+  // The access bits of a key that is new and would get `access`: one that was evicted lately keeps its uses.
+  uint32_t AccessOfNewKey(DbIndex db, const Key& key, uint32_t access) {
+    return __builtin_expect(access_policy_.adaptive, 0) ? RecallUses(db, key, access) : access;
+  }
 
   // ---- what nobody asked for: keys deleted because they expired or to make room ----
   // Whether they are recorded as commands, for whoever repeats them.
@@ -167,6 +176,8 @@ class Keyspace {
   size_t KeyCount() const;
   // Frees about `effort` allocations of what was deleted lazily; true when nothing is left that may be freed now.
   bool ReclaimSome(size_t effort);
+  // False: ReclaimSome has nothing to do.
+  bool HasDeleted() const;
 
   // ---- snapshot: one at a time ----
   // A consistent cut of all databases at this instant: every entry as it now is comes to visit(db, entry) exactly once,
@@ -181,6 +192,9 @@ class Keyspace {
 
  private:
   Db& MakeDb(DbIndex index);
+  size_t RememberedFor() const;  // the keys that evicted_keys_ is sized for
+  uint32_t RecallUses(DbIndex db, const Key& key, uint32_t access);
+  std::span<const std::unique_ptr<Db>> UsedDbs() const { return {dbs_.data(), databases_used_}; }
   size_t HiddenSum(absl::FunctionRef<size_t(SlotId)> count) const;
 
   const KeyMap key_map_;
@@ -203,6 +217,8 @@ class Keyspace {
   std::set<SlotId> duplicated_slots_;
   std::unique_ptr<SnapshotVisit> snapshot_visit_;
   std::vector<std::unique_ptr<Db>> dbs_;
+  uint32_t databases_used_ = 0;
+  EvictedKeys evicted_keys_;
   KeyspaceStats own_stats_;
 };
 

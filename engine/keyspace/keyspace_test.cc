@@ -7,6 +7,8 @@
 #include <string>
 #include <utility>
 
+#include "engine/base/work.h"
+
 namespace norn {
 namespace {
 
@@ -148,6 +150,22 @@ TEST_P(KeyspaceTest, ReclaimSomeFreesAsManyObjectsAsItsEffortAllows) {
   EXPECT_TRUE(keyspace_.ReclaimSome(5000));
   EXPECT_EQ(piles_, 0);
   EXPECT_GE(keyspace_.UsedBytes(), empty_bytes);
+}
+
+TEST_P(KeyspaceTest, BigObjectsOfAFlushedDatabaseAreFreedInStepsToo) {
+  for (const char* key : {"a", "b", "c"}) SetPile(0, key, 10'000);
+  const uint64_t reclaimed = keyspace_.reclaimer().ReclaimedCount();
+  keyspace_.Flush(Db::Free::kLater);
+  for (bool done = false; !done;) {
+    const uint64_t before = keyspace_.UsedBytes();
+    const WorkMeter work;
+    done = keyspace_.ReclaimSome(1000);
+    EXPECT_LE(work.units(), 2000u);
+    EXPECT_LE(keyspace_.UsedBytes(), before);
+    EXPECT_EQ(keyspace_.reclaimer().PendingCount(), done ? 0u : 3u);
+  }
+  EXPECT_EQ(piles_, 0);
+  EXPECT_EQ(keyspace_.reclaimer().ReclaimedCount(), reclaimed + 3);
 }
 
 TEST_P(KeyspaceTest, ChangedObjectsAreAccountedFor) {

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
+
+#include "engine/base/work.h"
 
 namespace norn {
 
@@ -10,35 +13,58 @@ void Reclaimer::Discard(DbContents contents) {
   databases_.push_back({std::move(contents), keys});
 }
 
-void Reclaimer::Discard(std::unique_ptr<Object> object) {
+void Reclaimer::Discard(std::unique_ptr<Object> object) { objects_.Push(std::move(object)); }
+
+void Reclaimer::ObjectQueue::Push(std::unique_ptr<Object> object) {
   const size_t effort = object->FreeEffort();
   const size_t used_bytes = object->UsedBytes();
   if (!objects_.empty()) behind_first_bytes_ += used_bytes;
   objects_.push_back({std::move(object), effort, used_bytes});
 }
 
-bool Reclaimer::ReclaimObjects(size_t* effort) {
+size_t Reclaimer::ObjectQueue::FreeSome(size_t* effort) {
+  size_t freed = 0;
   while (!objects_.empty() && *effort > 0) {
-    PendingObject& first = objects_.front();
-    const size_t spent = std::min(*effort, std::max<size_t>(first.effort, 1));
-    first.effort -= std::min(first.effort, spent);
+    Pending& first = objects_.front();
     const bool gone = first.object->FreeSome(*effort);
-    *effort -= spent;
+    // An object that is still there has used all that it was given, even where its own estimate has run out.
+    const size_t estimate = std::max<size_t>(first.effort, 1);
+    const size_t spent = gone ? std::min(*effort, estimate) : *effort;
+    NoteWork(*effort == SIZE_MAX ? estimate : spent);
+    first.effort -= std::min(first.effort, spent);
+    // SIZE_MAX asks for everything, and some objects need several calls even for that.
+    if (*effort != SIZE_MAX) *effort -= spent;
     if (!gone) continue;
     objects_.pop_front();
-    ++reclaimed_;
+    ++freed;
     if (!objects_.empty()) behind_first_bytes_ -= objects_.front().used_bytes;
   }
-  return objects_.empty();
+  return freed;
+}
+
+uint64_t Reclaimer::ObjectQueue::UsedBytes() const {
+  return objects_.empty() ? 0 : behind_first_bytes_ + objects_.front().object->UsedBytes();
 }
 
 bool Reclaimer::ReclaimSome(size_t effort) {
-  if (!ReclaimObjects(&effort)) return false;
-  if (databases_.empty() || databases_.front().contents.tables.snapshot_running()) return true;
-  if (!databases_.front().contents.FreeSome(effort)) return false;
-  reclaimed_ += databases_.front().keys;
-  databases_.pop_front();
-  return databases_.empty();
+  reclaimed_ += objects_.FreeSome(&effort);
+  values_.FreeSome(&effort);
+  if (objects_.size() + values_.size() > 0) return false;
+  while (!databases_.empty() && !databases_.front().contents.tables.snapshot_running()) {
+    if (effort == 0) return false;
+    DbContents& contents = databases_.front().contents;
+    const size_t keys = contents.tables.size();
+    if (contents.outside_count > 0) NoteWork(std::min(keys, effort));
+    std::vector<std::unique_ptr<Object>> values;
+    const bool cleared = contents.FreeSome(effort, &values);
+    for (std::unique_ptr<Object>& value : values) values_.Push(std::move(value));
+    if (effort == SIZE_MAX) values_.FreeSome(&effort);
+    if (!cleared || values_.size() > 0) return false;
+    reclaimed_ += databases_.front().keys;
+    databases_.pop_front();
+    if (effort != SIZE_MAX) effort = 0;
+  }
+  return true;
 }
 
 bool Reclaimer::SaveSome(size_t lines) {
@@ -56,9 +82,8 @@ void Reclaimer::EndSnapshot() {
 }
 
 uint64_t Reclaimer::UsedBytes() const {
-  uint64_t bytes = behind_first_bytes_;
+  uint64_t bytes = objects_.UsedBytes() + values_.UsedBytes();
   for (const Pending& pending : databases_) bytes += pending.contents.UsedBytes();
-  if (!objects_.empty()) bytes += objects_.front().object->UsedBytes();
   return bytes;
 }
 

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <list>
 #include <memory>
 
 #include "engine/keyspace/db_contents.h"
@@ -27,27 +28,40 @@ class Reclaimer {
   bool SaveSome(size_t lines);
   void EndSnapshot();
 
+  bool empty() const { return databases_.empty() && objects_.size() == 0; }
   uint64_t UsedBytes() const;
   size_t PendingCount() const;                            // keys and objects
   uint64_t ReclaimedCount() const { return reclaimed_; }  // since the start
 
  private:
+  // Objects that are freed one after the other.
+  class ObjectQueue {
+   public:
+    void Push(std::unique_ptr<Object> object);
+    // Takes what it spends off `*effort`; returns how many objects are gone.
+    size_t FreeSome(size_t* effort);
+    size_t size() const { return objects_.size(); }
+    uint64_t UsedBytes() const;
+
+   private:
+    struct Pending {
+      std::unique_ptr<Object> object;
+      size_t effort;  // that is left
+      size_t used_bytes;
+    };
+
+    std::list<Pending> objects_;
+    size_t behind_first_bytes_ = 0;  // of all objects but the first, which may be half gone
+  };
+
   struct Pending {
     DbContents contents;
     size_t keys;
   };
 
-  struct PendingObject {
-    std::unique_ptr<Object> object;
-    size_t effort;  // that is left
-    size_t used_bytes;
-  };
-
-  bool ReclaimObjects(size_t* effort);
-
   std::deque<Pending> databases_;
-  std::deque<PendingObject> objects_;
-  size_t behind_first_bytes_ = 0;  // of all objects but the first, which may be half gone
+  ObjectQueue objects_;
+  ObjectQueue values_;  // out of the first database, and counted with its keys
   uint64_t reclaimed_ = 0;
 };
 
