@@ -12,10 +12,17 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "engine/base/time.h"
+
 namespace norn {
 
 // Half of the 10 ms that a client may wait, because a unit is only an estimate.
 inline constexpr uint64_t kWorkPerTurnMax = 50'000;
+
+// For code that paces itself by units where the clock stands still.
+constexpr Duration TimeOfWork(uint64_t units) {
+  return Duration::Nanos(static_cast<int64_t>(units) * 100);
+}
 
 namespace work_internal {
 inline constinit bool counts = false;

@@ -158,6 +158,8 @@ struct ExecutorState {
   bool monitored = false;                       // some client sees what runs here (MONITOR)
   Prng eviction_random;
   EvictionPool eviction_pool;
+  // While the node is far above maxmemory: the bytes that commands keep it to (room.h). Else 0.
+  uint64_t eviction_ceiling = 0;
   MemoryAccount own_memory;
   MemoryAccount* memory = &own_memory;  // the node's, where this state is one of a node
   IndexService* indexes = nullptr;      // the node's search indexes

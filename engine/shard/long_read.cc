@@ -23,7 +23,9 @@ LongRead::LongRead(ExecutorState& state, Runner& runner, TokenSet& tokens,
       reply_(reply),
       many_keys_(command.spec->Has(kPausesBetweenKeys)),
       // What a client caches must still be so when it is noted that it does.
-      keeps_tokens_(keeps_tokens || (many_keys_ && session.tracking != nullptr)),
+      keeps_tokens_(keeps_tokens ||
+                    (many_keys_ && session.tracking != nullptr && command.spec->first_key > 0)),
+      moment_(runner.MomentOf(command, session)),
       paused_at_bytes_(reply.out().size()) {
   runner_.set_read_pause(this);
 }
@@ -55,14 +57,41 @@ void LongRead::Open() {
   }
 }
 
+void LongRead::Exchange(const std::vector<uint32_t>& shards, bool yields) {
+  runner_.Aside([&] {
+    for (const uint32_t shard : *held_) runner_.PassOnDeletions(shard);
+    tokens_.Release();
+    if (yields) state_.env.executor().Yield();
+    tokens_.Collect(shards);
+  });
+}
+
+void LongRead::HoldOnly(uint32_t shard, bool yields) {
+  Exchange({shard}, yields);
+  only_ = {shard};
+  held_ = &only_;
+  runner_.HoldShards(only_);
+  // The node has another role, or is paused: it may no longer delete what has expired.
+  const Moment now = runner_.MomentOf(command_, session_);
+  if (now.expires != moment_.expires || now.deletes_expired != moment_.deletes_expired)
+    StartAgain();
+}
+
+void LongRead::HoldAll() {
+  if (held_ == &shards_) return;
+  Exchange(shards_, /*yields=*/false);
+  held_ = &shards_;
+  runner_.HoldShards(shards_);
+}
+
+void LongRead::StartAgain() {
+  HoldAll();
+  throw ReadIsOutdated();
+}
+
 void LongRead::Pause() {
   if (writes_.empty()) Open();
-  runner_.Aside([this] {
-    for (const uint32_t shard : shards_) runner_.PassOnDeletions(shard);
-    tokens_.Release();
-    state_.env.executor().Yield();
-    tokens_.Collect(shards_);
-  });
+  Exchange(shards_, /*yields=*/true);
   paused_at_bytes_ = reply_.out().size();
   if (std::ranges::any_of(writes_, &Writes::outdated)) throw ReadIsOutdated();
 }

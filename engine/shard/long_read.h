@@ -11,6 +11,7 @@
 //                        away and starts again; the last of some starts keeps the token to its end.
 //   a read of many keys  gives them back between two keys only. Who writes to one of its shards first leaves a copy of the string that
 //                        was there, so the reply says what all keys held at the first pause.
+//   a walk of all keys   keeps only the token of the shard where it is, and follows the writes itself (KEYS).
 
 #include <deque>
 #include <functional>
@@ -73,6 +74,11 @@ class LongRead final : public ReadPause, private KeyByKey {
 
   void NextKey() override;
   std::optional<Past> PastOf(const Key& key) const override;
+  void HoldOnly(uint32_t shard, bool yields) override;
+  void HoldAll() override;
+  [[noreturn]] void StartAgain() override;
+  // Gives back the tokens that it holds, and takes those of `shards`.
+  void Exchange(const std::vector<uint32_t>& shards, bool yields);
   void Open();
   void Pause();
 
@@ -85,6 +91,9 @@ class LongRead final : public ReadPause, private KeyByKey {
   ReplyWriter& reply_;
   const bool many_keys_;
   const bool keeps_tokens_;
+  const Moment moment_;  // at the start
+  const std::vector<uint32_t>* held_ = &shards_;
+  std::vector<uint32_t> only_;
   size_t paused_at_bytes_;
   std::deque<Writes> writes_;  // by place in shards_; empty until the first pause
 };

@@ -4,13 +4,17 @@
 #include <optional>
 
 #include "engine/base/plant.h"
+#include "engine/base/work.h"
 #include "engine/shard/runner.h"
 
 namespace norn {
 namespace {
 
 constexpr int kStepsBetweenLooks = 16;
-constexpr size_t kReclaimEffort = 250;  // allocations, a step
+constexpr size_t kReclaimEffort = 250;     // allocations, a step
+constexpr uint64_t kUnitsPerEviction = 8;  // beside its samples
+// Up to here the limit is that of the default tenacity; a longer one was asked for.
+constexpr Duration kUsualLimitMax = Duration::Micros(500);
 
 EvictionPolicy PolicyOf(const ExecutorState& state) {
   const config::Options& options = state.options();
@@ -30,6 +34,10 @@ EvictionPolicy PolicyOf(const ExecutorState& state) {
       return EvictionPolicy::kAllkeysLfu;
     case config::MaxmemoryPolicy::kAllKeysRandom:
       return EvictionPolicy::kAllkeysRandom;
+    case config::MaxmemoryPolicy::kVolatileAdaptive:
+      return EvictionPolicy::kVolatileAdaptive;
+    case config::MaxmemoryPolicy::kAllKeysAdaptive:
+      return EvictionPolicy::kAllkeysAdaptive;
     case config::MaxmemoryPolicy::kNoEviction:
       break;
   }
@@ -57,13 +65,26 @@ bool Draw(ExecutorState& state, uint32_t shard) {
   return state.memory->Count(executor, share, used) < maxmemory;
 }
 
+uint64_t NodeBytes(ExecutorState& state) {
+  MemoryShare none;
+  return state.memory->Count(state.env.executor(), none, 0);
+}
+
 // Search indexes free the memory of an evicted key only later. Until then, further keys must not be evicted in its place.
 bool FitsOnceIndexesCatchUp(ExecutorState& state) {
   if (state.indexes == nullptr) return false;
   const uint64_t freed = state.indexes->BytesToBeFreed();
-  MemoryShare none;
-  return freed != 0 &&
-         state.memory->Count(state.env.executor(), none, 0) < state.options().maxmemory + freed;
+  return freed != 0 && NodeBytes(state) < state.options().maxmemory + freed;
+}
+
+// Whether a command may leave the rest to upkeep: the node is behind, and has not grown since.
+bool LeavesBacklog(ExecutorState& state, RoomFor purpose) {
+  if (state.eviction_ceiling == 0 || purpose == RoomFor::kUpkeep) return false;
+  if (PolicyOf(state) == EvictionPolicy::kNoEviction) return false;
+  const uint64_t bytes = NodeBytes(state);
+  if (bytes > state.eviction_ceiling) return purpose == RoomFor::kOther;
+  state.eviction_ceiling = bytes;
+  return true;
 }
 
 // The node's shards as this fiber can reach them: those whose tokens it holds, and others that are free.
@@ -125,6 +146,42 @@ class ReachableShards final : public EvictionSource {
   bool missed_some_ = false;
 };
 
+// For the shards of `held` from `first` on.
+Room EvictFor(ExecutorState& state, Runner& runner, std::span<const uint32_t> held, size_t first,
+              Duration limit, RoomFor purpose) {
+  ReachableShards shards(state, runner, held);
+  const auto samples = static_cast<size_t>(state.options().maxmemory_samples);
+  const Instant began = state.env.clock().Now();
+  uint64_t units = 0;
+  int steps = 0;
+  for (const uint32_t shard : held.subspan(first)) {
+    for (; !Draw(state, shard); ++steps) {
+      if (limit != kUntilItFits && LeavesBacklog(state, purpose)) return {Room::kBehind, units};
+      const bool looks = steps > 0 && steps % kStepsBetweenLooks == 0;
+      if (looks && std::max(state.env.clock().Now() - began, TimeOfWork(units)) >= limit) {
+        if (state.eviction_ceiling == 0 && purpose != RoomFor::kUpkeep)
+          state.eviction_ceiling = NodeBytes(state);
+        return {Room::kBehind, units};
+      }
+      if (shards.Reclaim()) {
+        units += kReclaimEffort;
+        continue;
+      }
+      if (FitsOnceIndexesCatchUp(state)) return {Room::kFits, units};
+      const Eviction eviction = EvictOne(shards, state.eviction_pool, PolicyOf(state), samples,
+                                         state.eviction_random, runner.wall().unix_ms());
+      NoteWork(kUnitsPerEviction + eviction.sampled);
+      units += kUnitsPerEviction + eviction.sampled;
+      // What others hold now may have what has to go.
+      if (!eviction.evicted) {
+        return {eviction.missed_some || shards.missed_some() ? Room::kFits : Room::kFull, units};
+      }
+      if (state.indexes != nullptr && state.indexes->active()) state.indexes->Publish(held);
+    }
+  }
+  return {Room::kFits, units};
+}
+
 }  // namespace
 
 // Valkey's steps: up to 10 they are of 50 us, from there on each is 15% more, and 100 has no end.
@@ -136,28 +193,16 @@ Duration EvictionLimit(int64_t tenacity) {
   return Duration::Micros(limit_us);
 }
 
-bool MakeRoom(ExecutorState& state, Runner& runner, uint32_t shard, std::span<const uint32_t> held,
-              Duration limit) {
-  if (__builtin_expect(Draw(state, shard), 1)) return true;
-  const config::Options& options = state.options();
-  ReachableShards shards(state, runner, held);
-  std::optional<Instant> began;
-  for (int step = 0; !Draw(state, shard); ++step) {
-    if (step % kStepsBetweenLooks == 0 && limit != kUntilItFits) {
-      const Instant now = state.env.clock().Now();
-      if (began && now - *began >= limit) return true;  // cron goes on
-      if (!began) began = now;
-    }
-    if (shards.Reclaim()) continue;
-    if (FitsOnceIndexesCatchUp(state)) return true;
-    const Eviction eviction = EvictOne(shards, state.eviction_pool, PolicyOf(state),
-                                       static_cast<size_t>(options.maxmemory_samples),
-                                       state.eviction_random, runner.wall().unix_ms());
-    // What others hold now may have what has to go.
-    if (!eviction.evicted) return eviction.missed_some || shards.missed_some();
-    if (state.indexes != nullptr && state.indexes->active()) state.indexes->Publish(held);
-  }
-  return true;
+Room MakeRoom(ExecutorState& state, Runner& runner, std::span<const uint32_t> held, Duration limit,
+              RoomFor purpose) {
+  size_t first = 0;
+  while (first < held.size() && __builtin_expect(Draw(state, held[first]), 1)) ++first;
+  if (first == held.size() && purpose != RoomFor::kUpkeep) return {};
+  std::optional<ExcusedWork> by_tenacity;
+  if (purpose != RoomFor::kUpkeep && limit > kUsualLimitMax) by_tenacity.emplace();
+  const Room room = EvictFor(state, runner, held, first, limit, purpose);
+  if (room.outcome != Room::kBehind) state.eviction_ceiling = 0;
+  return room;
 }
 
 void ReturnRoom(ExecutorState& state, uint32_t shard) {

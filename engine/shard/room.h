@@ -16,10 +16,26 @@ inline constexpr Duration kUntilItFits{INT64_MAX};
 // How long a command may evict, by maxmemory-eviction-tenacity.
 Duration EvictionLimit(int64_t tenacity);
 
-// `shard` may grow: evicts until it may, or the time is up: the rest is cron's. False: nothing more can go. Requires the tokens of
-// `held`, `shard` among them, and maxmemory.
-bool MakeRoom(ExecutorState& state, Runner& runner, uint32_t shard, std::span<const uint32_t> held,
-              Duration limit);
+enum class RoomFor : uint8_t {
+  kGrowth,  // a command that may need more memory
+  kOther,   // any other command
+  kUpkeep,
+};
+
+struct Room {
+  enum Outcome : uint8_t {
+    kFits,    // or what has to go may lie in a shard that others hold
+    kBehind,  // more has to go, and can
+    kFull,    // nothing more can go
+  };
+  Outcome outcome = kFits;
+  uint64_t units = 0;  // of work (engine/base/work.h)
+};
+
+// The shards of `held` may grow: evicts until they may, or for `limit` in all. Once a command has run out of time, the backlog is left
+// to upkeep.h, and commands evict only as much as the node grows. Requires the tokens of `held`, and maxmemory.
+Room MakeRoom(ExecutorState& state, Runner& runner, std::span<const uint32_t> held, Duration limit,
+              RoomFor purpose);
 
 // Gives back what `shard` no longer needs, and counts what it took without asking. Requires its token.
 void ReturnRoom(ExecutorState& state, uint32_t shard);

@@ -7,6 +7,7 @@
 
 #include "engine/base/plant.h"
 #include "engine/base/words.h"
+#include "engine/base/work.h"
 #include "engine/command/access.h"
 #include "engine/families/server/command_log.h"
 #include "engine/shard/access_gate.h"
@@ -49,7 +50,7 @@ bool CannotEraseExpired(const CommandSpec& spec, bool node_deletes, bool stuck) 
   return !node_deletes || TakesOwnTokens(spec, /*in_cluster=*/false);
 }
 
-// A transaction gives way after so long.
+// A transaction, and a pipeline that evicts, give way after so long.
 constexpr Duration kTurn = Duration::Millis(1);
 
 }  // namespace
@@ -122,6 +123,14 @@ constexpr Duration kTurn = Duration::Millis(1);
   }
   if (!session.executing) ServeReady(HeldBy(command));
   if (__builtin_expect(session.executing, 0)) PauseTransaction(took);
+  if (__builtin_expect(TimeOfWork(evicted_units_) >= kTurn, 0) && !session.executing)
+    PauseAfterEviction();
+}
+
+// Each command of a pipeline may evict up to its own limit.
+[[gnu::noinline]] void Runner::PauseAfterEviction() {
+  evicted_units_ = 0;
+  if (pace_ == Pace::kParks) GiveWay();
 }
 
 // Between two of its commands.
@@ -367,20 +376,20 @@ bool Runner::HasMemory(const CommandRef& command, ReplyWriter& reply) {
 }
 
 bool Runner::FitsMemory(const CommandSpec& spec, std::span<const uint32_t> shards) {
-  return spec.placement == Placement::kHome || HasRoom(shards) || !spec.Has(kDenyOom);
+  const bool grows = spec.Has(kDenyOom);
+  return spec.placement == Placement::kHome || HasRoom(shards, grows) || !grows;
 }
 
-[[gnu::noinline]] bool Runner::HasRoom(std::span<const uint32_t> shards) {
+[[gnu::noinline]] bool Runner::HasRoom(std::span<const uint32_t> shards, bool grows) {
   const config::Options& options = state_.options();
   if (options.maxmemory == 0) return true;
   // A replica has what its primary has, however much that is.
   if (state_.condition.replica && options.replica_ignore_maxmemory) return true;
-  const Duration limit = EvictionLimit(options.maxmemory_eviction_tenacity);
-  bool fits = true;
-  for (const uint32_t shard : shards) {
-    fits = MakeRoom(state_, *this, shard, shards, limit) && fits;
-  }
-  return fits;
+  const Room room =
+      MakeRoom(state_, *this, shards, EvictionLimit(options.maxmemory_eviction_tenacity),
+               grows ? RoomFor::kGrowth : RoomFor::kOther);
+  evicted_units_ += room.units;
+  return room.outcome != Room::kFull;
 }
 
 void Runner::Account(const CommandRef& command, const Session& session, Duration took,

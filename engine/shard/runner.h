@@ -138,7 +138,7 @@ class Runner final : private ReplyPace {
   bool FitsMemory(const CommandSpec& spec, std::span<const uint32_t> shards);
 
   // The same for a script that may need more of it.
-  bool HasRoom(std::span<const uint32_t> shards);
+  bool HasRoom(std::span<const uint32_t> shards, bool grows = true);
 
   // Refuses without running: the error, and its counters.
   void Refuse(const CommandSpec* spec, std::string_view text, ReplyWriter& reply);
@@ -196,6 +196,7 @@ class Runner final : private ReplyPace {
   void Handle(CommandContext& context, const CommandRef& command);
   void ServeWaitersOf(std::span<const uint32_t> shards);
   void PauseTransaction(Duration took);
+  void PauseAfterEviction();
   void OnStep() override;
   // The shards whose tokens it runs under.
   std::span<const uint32_t> HeldBy(const CommandRef& command) const;
@@ -230,6 +231,7 @@ class Runner final : private ReplyPace {
   const CommandRef* reading_ = nullptr;  // a read whose handler runs
   Duration worked_;                      // on the command that runs, before it last gave way
   Duration unpaused_;                    // since a transaction began, or last gave way
+  uint64_t evicted_units_ = 0;           // work of eviction since it last gave way for that
   NodeCondition began_in_;
   std::optional<WallTime> stopped_;
   WallTime told_;  // by TIME, while the clock is stopped

@@ -1,6 +1,8 @@
 // The commands about whole databases, which hold every shard: DBSIZE, FLUSHDB, FLUSHALL, SWAPDB, RANDOMKEY; and MEMORY USAGE.
 
+#include "engine/base/knob.h"
 #include "engine/base/plant.h"
+#include "engine/base/work.h"
 #include "engine/command/arguments.h"
 #include "engine/command/node_control.h"
 #include "engine/families/keys/key_handlers.h"
@@ -10,6 +12,10 @@ namespace norn::handlers {
 namespace {
 
 constexpr int kRandomDraws = 100;
+// Expired keys that RANDOMKEY deletes between two pauses.
+constexpr size_t kDrawnExpiredInSlice = 256;
+// A flush that has to free its memory does so in one piece up to here.
+constexpr Knob kFlushedAtOnceBytes("flush-at-once-bytes", 256 * 1024);
 
 // Whether to free now or later; nullopt: the error is replied.
 std::optional<Db::Free> ReadFree(CommandContext& c) {
@@ -17,6 +23,54 @@ std::optional<Db::Free> ReadFree(CommandContext& c) {
   if (c.count() == 2 && WordIs(c.word(1), "sync")) return Db::Free::kNow;
   if (c.count() == 2 && WordIs(c.word(1), "async")) return Db::Free::kLater;
   c.reply.Error(kSyntaxError);
+  return std::nullopt;
+}
+
+// Calls flush(shard, when) for each shard. Where the client waits for much memory to be freed, others need not: the dispatcher frees
+// it in slices before the reply leaves. A transaction or script cannot do that.
+void FlushShards(CommandContext& c, Db::Free when,
+                 absl::FunctionRef<void(Keyspace&, Db::Free)> flush) {
+  if (when == Db::Free::kNow && c.next != nullptr) {
+    uint64_t bytes = 0;
+    for (const Keyspace* shard : c.keys.shards()) bytes += shard->UsedBytes();
+    c.next->awaits_freeing = bytes > kFlushedAtOnceBytes.value();
+    if (c.next->awaits_freeing) when = Db::Free::kLater;
+  }
+  std::optional<ExcusedWork> in_one_piece;
+  if (c.next == nullptr) in_one_piece.emplace();
+  for (uint32_t shard = 0; shard < c.keys.shard_count(); ++shard) flush(c.keys.shard(shard), when);
+}
+
+// As Db::Random, but others run while it deletes many expired keys. Requires the token of `shard`.
+EntryRef DrawLiveKey(CommandContext& c, uint32_t shard, size_t* deleted) {
+  Keyspace& keyspace = c.keys.shard(shard);
+  if (c.by_key == nullptr || !c.moment.deletes_expired) {
+    return keyspace.db(c.session.db).Random(keyspace.prng(), WithoutTouch(c));
+  }
+  if (*deleted >= kDrawnExpiredInSlice) c.by_key->HoldOnly(shard, /*yields=*/false);
+  for (;;) {
+    Db& db = keyspace.db(c.session.db);
+    const EntryRef found = db.Sample(keyspace.prng(), /*volatile_only=*/false);
+    if (!found || !found->ExpiredAt(c.moment.expired_up_to_ms())) return found;
+    const std::string key(found->key());
+    db.FindForWrite(c.keys.MakeKey(key), WithoutTouch(c));
+    NoteWork(8);
+    if (++*deleted % kDrawnExpiredInSlice == 0) c.by_key->HoldOnly(shard, /*yields=*/true);
+  }
+}
+
+// The chosen shard may turn out to hold expired keys only: then another one answers.
+std::optional<std::string> DrawShownKey(CommandContext& c, uint32_t first) {
+  size_t deleted = 0;
+  for (uint32_t i = 0; i < c.keys.shard_count(); ++i) {
+    const uint32_t shard = (first + i) % c.keys.shard_count();
+    // Slots that are on their way here give up soon: a few draws find another key, as a rule.
+    for (int draw = 0; draw < kRandomDraws; ++draw) {
+      const EntryRef found = DrawLiveKey(c, shard, &deleted);
+      if (!found) break;
+      if (!c.keys.shard(shard).Hides(found->key())) return std::string(found->key());
+    }
+  }
   return std::nullopt;
 }
 
@@ -44,9 +98,8 @@ void DbSize(CommandContext& c) {
 void FlushDb(CommandContext& c) {
   const std::optional<Db::Free> when = ReadFree(c);
   if (!when) return;
-  for (uint32_t shard = 0; shard < c.keys.shard_count(); ++shard) {
-    c.keys.shard(shard).db(c.session.db).Clear(*when);
-  }
+  FlushShards(c, *when,
+              [&c](Keyspace& shard, Db::Free free) { shard.db(c.session.db).Clear(free); });
   DropIndexesOf(c, c.session.db);
   c.effect.Always();  // a replica that has what we have not must lose it too
   c.reply.Ok();
@@ -55,9 +108,7 @@ void FlushDb(CommandContext& c) {
 void FlushAll(CommandContext& c) {
   const std::optional<Db::Free> when = ReadFree(c);
   if (!when) return;
-  for (uint32_t shard = 0; shard < c.keys.shard_count(); ++shard) {
-    c.keys.shard(shard).Flush(*when);
-  }
+  FlushShards(c, *when, [](Keyspace& shard, Db::Free free) { shard.Flush(free); });
   DropIndexesOf(c, std::nullopt);
   c.node.persistence().NoteFlushed();
   c.effect.Always();
@@ -87,18 +138,9 @@ void RandomKey(CommandContext& c) {
   size_t keys = 0;
   for (uint32_t shard = 0; shard < c.keys.shard_count(); ++shard) keys += KeysIn(c, shard);
   if (keys == 0) return c.reply.Null();
-  const uint32_t first = RandomShard(c, keys);
-  // The chosen shard may turn out to hold expired keys only: then another one answers.
-  for (uint32_t i = 0; i < c.keys.shard_count(); ++i) {
-    Keyspace& shard = c.keys.shard((first + i) % c.keys.shard_count());
-    // Slots that are on their way here give up soon: a few draws find another key, as a rule.
-    for (int draw = 0; draw < kRandomDraws; ++draw) {
-      const EntryRef found = shard.db(c.session.db).Random(shard.prng(), WithoutTouch(c));
-      if (!found) break;
-      if (!shard.Hides(found->key())) return c.reply.Bulk(found->key());
-    }
-  }
-  c.reply.Null();
+  const std::optional<std::string> key = DrawShownKey(c, RandomShard(c, keys));
+  if (c.by_key != nullptr) c.by_key->HoldAll();
+  key ? c.reply.Bulk(*key) : c.reply.Null();
 }
 
 // The samples are for values of many parts; a string has one.

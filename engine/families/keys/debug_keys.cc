@@ -133,7 +133,7 @@ void DebugObject(CommandContext& c) {
   if (!fast && found->IsString()) {
     text += fmt::format(" serializedlength:{}", SerializedBytes(*found));
   }
-  const uint32_t access = found->access();
+  const uint32_t access = found->access() & kLruClockMax;  // the bits that Valkey has
   const int64_t now_ms = c.moment.now_ms;
   text += fmt::format(" lru:{} lru_seconds_idle:{}", access, LruIdleMs(access, now_ms) / 1000);
   text += fmt::format(" lfu_freq:{} lfu_access_time_minutes:{}",

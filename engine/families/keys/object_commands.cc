@@ -41,6 +41,7 @@ void ObjectFreq(CommandContext& c) {
   const EntryRef found = FindOrReplyNull(c);
   if (!found) return;
   const AccessPolicy policy = AccessPolicyOf(c.options);
+  if (policy.adaptive) return c.reply.Integer(UsesOf(found->access()));
   if (!policy.lfu) {
     return c.reply.Error(
         "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note "

@@ -11,7 +11,6 @@
 #include "engine/base/knob.h"
 #include "engine/base/number.h"
 #include "engine/command/arguments.h"
-#include "engine/families/expired_fields.h"
 #include "engine/families/keys/key_handlers.h"
 #include "engine/types/named_object.h"
 
@@ -185,27 +184,6 @@ void Scan(CommandContext& c) {
   found.position = cursor;
   found.shard = *shard;
   found.asked = true;
-}
-
-void Keys(CommandContext& c) {
-  const Filter filter{.type = std::nullopt, .pattern = c.word(1)};
-  const ReplyWriter::Deferred begun = c.reply.BeginDeferred();
-  size_t count = 0;
-  for (uint32_t shard = 0; shard < c.keys.shard_count(); ++shard) {
-    Db& db = c.keys.shard(shard).db(c.session.db);
-    std::vector<std::string> expired;
-    std::as_const(db).Scan(0, SIZE_MAX, [&](const Entry& entry) {
-      if (!filter.Names(entry) || c.keys.shard(shard).Hides(entry.key())) return;
-      if (!entry.ExpiredAt(c.moment.expired_up_to_ms())) {
-        c.reply.Bulk(entry.key());
-        ++count;
-      } else if (ErasesExpired(c)) {
-        expired.emplace_back(entry.key());
-      }
-    });
-    for (const std::string& key : expired) db.Find(c.keys.MakeKey(key), WithoutTouch(c));
-  }
-  c.reply.EndArray(begun, count);
 }
 
 }  // namespace handlers

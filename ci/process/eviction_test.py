@@ -1,0 +1,110 @@
+#!/usr/bin/env python3
+"""A server fits its container, the adaptive policies keep what is popular, and KEYS shows one moment while it gives way."""
+
+import os
+import tempfile
+import threading
+import time
+import unittest
+
+from harness import Server, wait_for
+from wire import ErrorReply, encode
+
+
+def pipeline(wire, commands):
+    for first in range(0, len(commands), 1000):
+        part = commands[first:first + 1000]
+        wire.send(b"".join(encode(command) for command in part))
+        for _ in part:
+            wire.read_raw()
+
+
+class Container(unittest.TestCase):
+    def test_threads_follow_the_affinity(self):
+        with Server({"save": ""}, threads=0, cores={min(os.sched_getaffinity(0))}) as server:
+            self.assertIn("threads=1,", server.log())
+
+    def test_a_percentage_survives_a_rewrite(self):
+        with Server(config='save ""\nmaxmemory 75%\n') as server, server.wire() as wire:
+            total = int(server.info("memory")["total_system_memory"])
+            self.assertEqual(int(server.info("memory")["maxmemory"]), total * 75 // 100)
+            for value, size, written in (("10%", total // 10, "10%"), ("512Mi", 512 << 20, "512mb")):
+                self.assertEqual(wire.run("CONFIG", "SET", "maxmemory", value), "OK")
+                self.assertEqual(int(wire.run("CONFIG", "GET", "maxmemory")[1]), size)
+                self.assertEqual(wire.run("CONFIG", "REWRITE"), "OK")
+                with open(os.path.join(server.folder, "server.conf"), encoding="utf-8") as file:
+                    self.assertIn(f"maxmemory {written}\n", file.read())
+            self.assertIsInstance(wire.run("CONFIG", "SET", "maxmemory", "101%"), ErrorReply)
+
+
+class Adaptive(unittest.TestCase):
+    VALUE = "v" * 1000
+
+    def test_popular_keys_outlive_a_scan(self):
+        hot = [f"hot{i}" for i in range(300)]
+        with Server({"save": "", "maxmemory": "4mb", "maxmemory-policy": "allkeys-adaptive"}) as server, server.wire() as wire:
+            pipeline(wire, [("SET", key, self.VALUE) for key in hot])
+            for _ in range(7):
+                time.sleep(0.04)
+                wire.run("TOUCH", *hot)
+            self.assertEqual(wire.run("OBJECT", "FREQ", "hot0"), 7)
+            for turn in range(10):
+                pipeline(wire, [("SET", f"scan{turn}:{i}", self.VALUE) for i in range(600)])
+                time.sleep(0.04)
+            self.assertGreater(int(server.info("stats")["evicted_keys"]), 2500)
+            self.assertGreater(wire.run("EXISTS", *hot), 280)
+
+    def test_volatile_spares_keys_without_a_deadline(self):
+        lasting = [f"lasting{i}" for i in range(500)]
+        with Server({"save": "", "maxmemory": "3mb", "maxmemory-policy": "volatile-adaptive"}) as server, server.wire() as wire:
+            pipeline(wire, [("SET", key, self.VALUE) for key in lasting])
+            pipeline(wire, [("SET", f"k{i}", self.VALUE, "EX", 1000) for i in range(4000)])
+            self.assertGreater(int(server.info("stats")["evicted_keys"]), 1000)
+            self.assertEqual(wire.run("EXISTS", *lasting), 500)
+
+    def test_idle_times_reach_a_server_with_lru(self):
+        with tempfile.TemporaryDirectory() as folder:
+            with Server({"save": "", "maxmemory-policy": "allkeys-adaptive"}, folder=folder) as server, server.wire() as wire:
+                wire.run("SET", "k", "v")
+                wire.run("RESTORE", "old", 0, wire.run("DUMP", "k"), "IDLETIME", 5000)
+                self.assertAlmostEqual(wire.run("OBJECT", "IDLETIME", "old"), 5000, delta=60)
+                self.assertEqual(wire.run("SAVE"), "OK")
+            with Server({"save": "", "maxmemory-policy": "allkeys-lru"}, folder=folder) as server, server.wire() as wire:
+                self.assertAlmostEqual(wire.run("OBJECT", "IDLETIME", "old"), 5000, delta=60)
+
+
+class Keys(unittest.TestCase):
+    def test_a_key_that_is_renamed_all_the_time_shows_once(self):
+        cluster = {"cluster-enabled": "yes"}
+        for threads, flags in ((1, {}), (2, {}), (1, cluster)):
+            with self.subTest(threads=threads, flags=flags), Server({"save": "", **flags}, threads=threads) as server:
+                with server.wire() as wire, server.wire() as writer:
+                    if flags:
+                        wire.run("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+                        wait_for(lambda w=wire: w.run("SET", "k0", "v") == "OK", "the cluster serves")
+                    pipeline(wire, [("SET", f"k{i}", "v") for i in range(20_000)])
+                    self.list_while_renamed(wire, writer, "{tag}" if flags else "")
+
+    def list_while_renamed(self, wire, writer, tag):
+        wire.run("SET", f"mark{tag}0", "v")
+        done = threading.Event()
+
+        def rename():
+            number = 0
+            while not done.is_set():
+                pipeline(writer, [("RENAME", f"mark{tag}{i}", f"mark{tag}{i + 1}") for i in range(number, number + 10)])
+                number += 10
+        thread = threading.Thread(target=rename)
+        thread.start()
+        try:
+            for _ in range(30):
+                self.assertEqual(len(wire.run("KEYS", "mark*")), 1)
+            keys = wire.run("KEYS", "*")
+            self.assertEqual((len(keys), len(set(keys))), (20_001, 20_001))
+        finally:
+            done.set()
+            thread.join()
+
+
+if __name__ == "__main__":
+    unittest.main()

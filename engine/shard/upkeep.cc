@@ -1,0 +1,232 @@
+#include "engine/shard/upkeep.h"
+
+#include <algorithm>
+
+#include "engine/base/knob.h"
+#include "engine/base/plant.h"
+#include "engine/base/work.h"
+#include "engine/families/hashes/field_expiry.h"
+#include "engine/shard/room.h"
+#include "engine/shard/runner.h"
+#include "engine/shard/token_set.h"
+
+namespace norn {
+namespace {
+
+constexpr Knob kUpkeepSliceUs("upkeep-slice-us", 500);
+constexpr Knob kFreedInSlice("free-slice", 1000);  // allocations
+
+// After so many lines of a table, expiry decides whether it finds enough to go on.
+constexpr Knob kExpirePassLines("expire-buckets", 512);
+// Between two looks at the clock. A line has up to 7 keys or fields.
+constexpr size_t kKeyLinesAtOnce = 64;
+constexpr size_t kFieldLinesAtOnce = 256;
+// Of a database and round, while few fields are due.
+constexpr size_t kQuietFieldLinesMax = 4096;
+// What expiry may cost in a round while it finds little.
+constexpr Duration kQuietExpiryMax = Duration::Millis(1);
+
+constexpr uint64_t kUnitsPerDeletion = 4;
+
+Duration UpkeepSlice() { return Duration::Micros(static_cast<int64_t>(kUpkeepSliceUs.value())); }
+
+Duration RoundPeriod(const config::Options& options) {
+  return Duration::Micros(1000000 / options.hz);
+}
+
+// What expiry and freeing may cost in a round while they find much, by active-expire-effort.
+Duration RoundBudget(const config::Options& options) {
+  const int64_t percent = 25 + 2 * (options.active_expire_effort - 1);
+  return Duration::Micros(RoundPeriod(options).micros() * percent / 100);
+}
+
+// While writes are held back, so is every deletion: a pause ends with the stream where it began.
+bool IsPaused(const ExecutorState& state) { return state.PauseInForce().mode != PauseMode::kNone; }
+
+bool MayExpire(const ExecutorState& state, const Keyspace& keyspace) {
+  // A deletion that cannot be committed would fail every reply that waits for all writes.
+  if (state.fence.StopsCommits()) return false;
+  // The source of what is on its way here says when a key of it is gone.
+  if (keyspace.hides_some()) return false;
+  return !state.condition.replica && !state.options().import_mode && !IsPaused(state);
+}
+
+bool MayEvict(const ExecutorState& state) {
+  const config::Options& options = state.options();
+  if (options.maxmemory == 0 || options.maxmemory_policy == config::MaxmemoryPolicy::kNoEviction) {
+    return false;
+  }
+  if (state.condition.loading || IsPaused(state)) return false;
+  if (NORN_PLANTED("replica-evicts")) return true;
+  return !state.condition.replica || !options.replica_ignore_maxmemory;
+}
+
+}  // namespace
+
+Upkeep::Upkeep(ExecutorState& state, bool expires, uint64_t round)
+    : state_(state),
+      expires_(expires),
+      round_(round),
+      until_(state.env.clock().Now() + RoundPeriod(state.options())) {}
+
+void Upkeep::Begin(uint32_t shard, Runner& runner) {
+  // Rounds begin at different databases, so that a busy one cannot starve the others.
+  const uint32_t dbs = state_.keyspaces[shard]->databases_used();
+  Job job{.shard = shard,
+          .db = dbs == 0 ? 0 : static_cast<uint32_t>(round_ % dbs),
+          .dbs_left = expires_ ? dbs : 0};
+  Slice(job, runner);
+  if (!job.done()) jobs_.push_back(job);
+}
+
+void Upkeep::GiveWayIfDue() {
+  if (unyielded_ < UpkeepSlice()) return;
+  if (NORN_PLANTED("upkeep-at-once")) return;
+  unyielded_ = {};
+  state_.env.executor().Yield();
+}
+
+bool Upkeep::HasHadItsShare() const { return spent_ >= RoundBudget(state_.options()); }
+
+void Upkeep::CatchUp() {
+  while (!jobs_.empty()) {
+    for (Job& job : jobs_) {
+      GiveWayIfDue();
+      if (state_.env.clock().Now() >= until_) return;
+      // Eviction has no such bound: until it is done, the node holds more than it may.
+      if (HasHadItsShare()) job = {.shard = job.shard, .evicts = job.evicts, .frees = false};
+      if (job.done()) continue;
+      TokenSet token(state_.env.executor(), state_.shards);
+      if (!token.TryTake(job.shard)) {  // the next round will find it
+        job = {.evicts = false, .frees = false};
+        continue;
+      }
+      Runner runner(state_);
+      runner.RestartClock();
+      Slice(job, runner);
+      runner.TellTrackers({&job.shard, 1}, ClientId{});
+      if (state_.options().maxmemory != 0) ReturnRoom(state_, job.shard);
+    }
+    std::erase_if(jobs_, [](const Job& job) { return job.done(); });
+  }
+}
+
+// The node's role may have changed since the last slice, so each part asks again whether it may run.
+void Upkeep::Slice(Job& job, Runner& runner) {
+  if (job.dbs_left > 0) Expire(job, runner);
+  if (job.evicts) Evict(job, runner);
+  Free(job);
+}
+
+Duration Upkeep::Charge(Instant began, uint64_t units) {
+  const Duration cost = std::max(state_.env.clock().Now() - began, TimeOfWork(units));
+  unyielded_ = unyielded_ + cost;
+  return cost;
+}
+
+// ---- expiry ----
+
+void Upkeep::Expire(Job& job, Runner& runner) {
+  Keyspace& keyspace = *state_.keyspaces[job.shard];
+  if (!MayExpire(state_, keyspace)) job.dbs_left = 0;
+  const int64_t now_ms = runner.wall().unix_ms();
+  Duration slice;
+  while (job.dbs_left > 0 && slice < UpkeepSlice()) {
+    Db* const db = keyspace.FindDb(DbIndex{job.db});
+    const bool has_fields = db != nullptr && !job.fields_done && db->TimedObjectCount() > 0;
+    if (!has_fields && (db == nullptr || db->DeadlineCount() == 0)) {
+      NextDb(job);
+      continue;
+    }
+    const Instant began = state_.env.clock().Now();
+    const uint64_t units =
+        has_fields ? ExpireFields(job, *db, now_ms) : ExpireKeys(job, *db, now_ms);
+    NoteWork(units);
+    const Duration cost = Charge(began, units);
+    slice = slice + cost;
+    expiring_ = expiring_ + cost;
+    longest_expiry_ = std::max(longest_expiry_, state_.env.clock().Now() - runner.instant());
+  }
+  if (slice == Duration{}) return;
+  spent_ = spent_ + slice;
+  runner.RecordDeletions({&job.shard, 1});
+  runner.ServeReady({&job.shard, 1});
+  runner.Settle();
+}
+
+uint64_t Upkeep::ExpireFields(Job& job, Db& db, int64_t now_ms) {
+  const size_t erased = ExpireFieldsSome(*state_.keyspaces[job.shard], db, state_.options(), now_ms,
+                                         kFieldLinesAtOnce);
+  job.field_lines += kFieldLinesAtOnce;
+  // Sixteen hashes of one field each are much, too.
+  const bool much = erased >= kFieldLinesAtOnce / 64;
+  job.fields_done =
+      !much && (expiring_ >= kQuietExpiryMax || job.field_lines >= kQuietFieldLinesMax);
+  return kFieldLinesAtOnce + erased * kUnitsPerDeletion;
+}
+
+// Goes round the database about twice at most, unless it keeps finding much.
+uint64_t Upkeep::ExpireKeys(Job& job, Db& db, int64_t now_ms) {
+  const size_t lines = std::min(kKeyLinesAtOnce, kExpirePassLines.value());
+  const size_t met = std::min(lines * 5, db.DeadlineCount());
+  const size_t deleted = db.ExpireSome(lines, now_ms);
+  job.key_lines += lines;
+  job.pass_lines += lines;
+  job.pass_deleted += deleted;
+  const bool been_round = job.key_lines > db.Size() / 2;
+  if (been_round || job.pass_lines >= kExpirePassLines.value()) {
+    const bool much = job.pass_deleted > job.pass_lines / 4;
+    job.pass_lines = job.pass_deleted = 0;
+    if (!much && (been_round || expiring_ >= kQuietExpiryMax)) NextDb(job);
+  }
+  return met + deleted * kUnitsPerDeletion;
+}
+
+void Upkeep::NextDb(Job& job) const {
+  job = {.shard = job.shard,
+         .db = (job.db + 1) % state_.keyspaces[job.shard]->databases_used(),
+         .dbs_left = job.dbs_left - 1,
+         .evicts = job.evicts,
+         .frees = job.frees};
+}
+
+// ---- memory ----
+
+// What commands left to do, because none of them may evict for long, or because maxmemory was lowered.
+void Upkeep::Evict(Job& job, Runner& runner) {
+  job.evicts = false;
+  if (!MayEvict(state_)) {
+    state_.eviction_ceiling = 0;
+    return;
+  }
+  TakeBackRoom(state_, job.shard);  // clients may have grown, who do not ask
+  if (nothing_to_evict_) return;
+  const Instant began = state_.env.clock().Now();
+  const Room room = MakeRoom(state_, runner, {&job.shard, 1}, UpkeepSlice(), RoomFor::kUpkeep);
+  runner.Settle();
+  Charge(began, room.units);
+  job.evicts = room.outcome == Room::kBehind;
+  nothing_to_evict_ = room.outcome == Room::kFull;
+}
+
+void Upkeep::Free(Job& job) {
+  Keyspace& keyspace = *state_.keyspaces[job.shard];
+  job.frees = false;
+  if (!keyspace.HasDeleted()) return;
+  const Instant began = state_.env.clock().Now();
+  job.frees = !keyspace.ReclaimSome(kFreedInSlice.value());
+  spent_ = spent_ + Charge(began, kFreedInSlice.value());
+}
+
+void FreeAllDeleted(ExecutorState& state) {
+  for (uint32_t shard = 0; shard < state.shard_count; ++shard) {
+    for (bool done = false; !done; state.env.executor().Yield()) {
+      TokenSet token(state.env.executor(), state.shards);
+      token.Collect({shard});
+      done = state.keyspaces[shard]->ReclaimSome(kFreedInSlice.value());
+      if (state.options().maxmemory != 0) ReturnRoom(state, shard);
+    }
+  }
+}
+
+}  // namespace norn
