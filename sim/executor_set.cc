@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/base/work.h"
 #include "engine/fiber/no_park.h"
 #include "engine/fiber/sanitizer.h"
 #include "sim/seed.h"
@@ -425,6 +426,7 @@ Duration ExecutorSet::RunOne(size_t index) {
   if (run_task && lane.fibers->HasReady()) run_task = (choice_prng_.Next() & 1) != 0;
   if (lane.preempted) run_task = false;
   current_ = index;
+  const WorkMeter work(lane.preempted ? lane.preempted_work : 0);
   if (run_task) {
     trace_.Add(TraceKind::kTaskStep, node_, static_cast<uint16_t>(index),
                static_cast<uint64_t>(cost.ns), lane.tasks_in - lane.tasks_out);
@@ -436,6 +438,8 @@ Duration ExecutorSet::RunOne(size_t index) {
                static_cast<uint64_t>(cost.ns), lane.fibers->ReadyCount());
     lane.fibers->RunOne(std::exchange(lane.preempted, false) ? lane.preempted_at : 0);
   }
+  lane.preempted_work = work.units();
+  if (work.units() > longest_turn_.units) longest_turn_ = {work.units(), index, scheduler_.now()};
   current_ = kNone;
   return cost;
 }

@@ -105,6 +105,13 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
     uint64_t posts = 0;  // to another executor
   };
   const SharedWrites& shared_writes() const { return shared_writes_; }
+  // The most work (engine/base/work.h) that an executor has done without a yield, in any incarnation.
+  struct Turn {
+    uint64_t units = 0;
+    size_t executor = 0;
+    Instant at;
+  };
+  const Turn& longest_turn() const { return longest_turn_; }
   SimClock& clock() { return clock_; }
 
   // Wakes a fiber of executor `lane`, from anywhere.
@@ -143,8 +150,9 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
     Instant waiting_since;
     int64_t priority = 0;  // kPct: the highest goes first
     bool preempted = false;
-    size_t preempted_at = 0;  // of the ready fibers, the one that stands in CompareAndSwap
-    Duration busy;            // invented, up to busy_until
+    size_t preempted_at = 0;      // of the ready fibers, the one that stands in CompareAndSwap
+    uint64_t preempted_work = 0;  // of that fiber: a preemption is no yield
+    Duration busy;                // invented, up to busy_until
     Instant busy_until;
     bool Runnable() const { return !inbox.empty() || fibers->HasReady(); }
   };
@@ -198,6 +206,7 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
   std::vector<Core> cores_;
   std::vector<WorldSleep> sleeps_;
   SharedWrites shared_writes_;
+  Turn longest_turn_;
   size_t current_ = kNone;
   uint32_t incarnation_ = 0;
   bool running_ = false;

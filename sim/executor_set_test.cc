@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/base/work.h"
 #include "sim/room_testing.h"
 
 namespace norn::sim {
@@ -41,6 +42,23 @@ std::set<std::string> Orders(const ExecutorOptions& options) {
   std::set<std::string> orders;
   for (uint64_t seed = 0; seed < 60; ++seed) orders.insert(Order(seed, options));
   return orders;
+}
+
+TEST(ExecutorSet, SumsWorkUpToAYieldAndThroughPreemptions) {
+  World world({.seed = 1});
+  Node* node = world.AddNode({.executors = {.executors = 2, .takings_per_preemption = 1}});
+  env::SharedWord word;
+  world.Start(node, [&](env::Env& env) {
+    NoteWork(20);
+    env.executor().Yield();
+    NoteWork(10);
+    env.executor().CompareAndSwap(&word, 0, 1);
+    NoteWork(15);
+    const ExcusedWork excused;
+    NoteWork(1000);
+  });
+  world.RunFor(Duration::Seconds(1));
+  EXPECT_EQ(node->executors().longest_turn().units, 25u);
 }
 
 TEST(ExecutorSet, SeedsExploreDifferentOrders) {
