@@ -165,6 +165,7 @@ void Db::Store(const Key& key, EntryRef found, const ValueView& value, int64_t d
                uint32_t access) {
   if (!found) {
     TellReads(key.bytes, nullptr);
+    access = keyspace_->AccessOfNewKey(index_, key, access);
     Entry* entry = EntryBuilder::New(contents_.pool, key.bytes, deadline_ms, access, value);
     contents_.AddOutside(*entry);
     contents_.tables.Insert(entry, key, entry->has_deadline());

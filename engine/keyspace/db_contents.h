@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "engine/keyspace/entry.h"
 #include "engine/keyspace/entry_builder.h"
@@ -69,8 +70,8 @@ struct DbContents {
   void ForgetTimed(std::string_view key);
 
   // Frees in steps of about `effort` allocations; true when nothing is left. Nothing else may be done with it then. A
-  // snapshot of the table ends.
-  bool FreeSome(size_t effort);
+  // snapshot of the table ends. With `later`, objects of many allocations go there instead of being freed.
+  bool FreeSome(size_t effort, std::vector<std::unique_ptr<Object>>* later = nullptr);
 
   EntryPool pool;
   EntryTables tables;

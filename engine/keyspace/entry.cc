@@ -3,7 +3,9 @@
 #include <cstdlib>
 
 #include "engine/base/check.h"
+#include "engine/base/work.h"
 #include "engine/keyspace/entry_builder.h"
+#include "engine/keyspace/reclaimer.h"
 
 namespace norn {
 namespace {
@@ -152,14 +154,13 @@ Entry* EntryBuilder::New(EntryPool& pool, std::string_view key, int64_t deadline
   const bool has_deadline = deadline_ms != kNoDeadline;
   void* memory = pool.Allocate(BytesFor(key.size(), has_deadline, value));
   Entry* entry = new (memory) Entry();
-  entry->access_ = access & 0xffffff;
+  entry->set_access(access);
   entry->kind_ = static_cast<uint32_t>(value.type) << 4 | static_cast<uint32_t>(value.encoding);
   entry->flags_ = static_cast<uint8_t>((has_deadline ? Entry::kHasDeadline : 0) |
                                        (key.size() > 255 ? Entry::kWide : 0) |
                                        (value.modified ? Entry::kModified : 0));
   entry->key_bytes_ = static_cast<uint8_t>(key.size() > 255 ? 0 : key.size());
   entry->value_bytes_ = 0;
-  entry->reserved_ = 0;
   if (key.size() > 255) entry->StoreWord(8, key.size());
   if (has_deadline) entry->StoreWord(entry->DeadlineOffset(), static_cast<uint64_t>(deadline_ms));
   if (entry->has_word()) entry->StoreWord(entry->WordOffset(), value.word);
@@ -219,7 +220,11 @@ void EntryBuilder::Free(EntryPool& pool, Entry* entry) {
 
 void EntryBuilder::FreeOutside(const ValueView& value) {
   if (value.encoding == Encoding::kOutside) StringBlock::Free(value.block());
-  if (value.encoding == Encoding::kObject) delete value.object();
+  if (value.encoding != Encoding::kObject) return;
+  // A command may delete any number of small values.
+  const size_t effort = value.object()->FreeEffort();
+  if (effort > Reclaimer::kEffortAtOnce) NoteWork(effort);
+  delete value.object();
 }
 
 }  // namespace norn

@@ -3,7 +3,7 @@
 //
 //     0        3      4       5        6        7        8
 //     | access | kind | flags | key_n  | val_n  | ...
-//     | 24 bit | 4+4  |       |  u8    |  u8    |
+//     | 24 bit | 4+4  |       |  u8    |  u8    | 8 more access bits
 //
 //   access   LRU clock (seconds, 24 bits) or LFU (16 bits minutes, 8 bits logarithmic counter), as maxmemory-policy says
 //   kind     ValueType in the high, Encoding in the low four bits
@@ -144,9 +144,12 @@ class Entry {
   // (APPEND, SETRANGE). Requires IsString().
   std::string_view EncodingName() const;
 
-  // The raw 24 bits (access.h gives them meaning).
-  uint32_t access() const { return access_; }
-  void set_access(uint32_t access) { access_ = access & 0xffffff; }
+  // The raw 32 bits (access.h gives them meaning).
+  uint32_t access() const { return access_ | uint32_t{access_high_} << 24; }
+  void set_access(uint32_t access) {
+    access_ = access & 0xffffff;
+    access_high_ = static_cast<uint8_t>(access >> 24);
+  }
 
   // Bytes of this allocation as the pool sees it; without an outside value's.
   size_t SizeBytes() const;
@@ -186,7 +189,7 @@ class Entry {
   uint8_t flags_;
   uint8_t key_bytes_;
   uint8_t value_bytes_;
-  uint8_t reserved_;
+  uint8_t access_high_;
 };
 static_assert(sizeof(Entry) == 8);
 

@@ -126,6 +126,7 @@ class SlotTables {
   // Visits and forgets the entries of about `segments` segments of what was detached; true when none is left, or what is left
   // is still needed by a snapshot. The entries are the caller's to free.
   bool ClearDetachedSome(size_t segments, VisitEntry visit);
+  bool has_detached() const { return !cleared_.empty(); }
   void ForEachDetached(VisitEntry visit) const;
   // As HashTable's, detached tables included. No snapshot may run.
   bool ClearSome(size_t segments, const VisitEntry* visit);

@@ -15,6 +15,8 @@ RdbEncodeOptions::Access AccessWrittenFor(config::MaxmemoryPolicy policy) {
   switch (policy) {
     case MaxmemoryPolicy::kVolatileLru:
     case MaxmemoryPolicy::kAllKeysLru:
+    case MaxmemoryPolicy::kVolatileAdaptive:
+    case MaxmemoryPolicy::kAllKeysAdaptive:
       return RdbEncodeOptions::Access::kIdle;
     case MaxmemoryPolicy::kVolatileLfu:
     case MaxmemoryPolicy::kAllKeysLfu:
