@@ -234,6 +234,7 @@ struct NextStep {
   size_t done = 0;
   size_t listed = 0;
   ByteBuffer kept;
+  bool awaits_freeing = false;  // of a flush: the reply leaves when what it deleted is freed
   // The runner's: what the steps so far have cost.
   Duration took;
   size_t reply_bytes = 0;
@@ -252,6 +253,14 @@ class KeyByKey {
   virtual void NextKey() = 0;
   // As the key was when the command began, if it was written to since then.
   virtual std::optional<Past> PastOf(const Key& key) const = 0;
+
+  // For a read without keys, which goes from shard to shard. All three may park.
+  // Gives its tokens back, lets others run if `yields`, and takes that of `shard`. May start the command again.
+  virtual void HoldOnly(uint32_t shard, bool yields) = 0;
+  // Takes every token again. Required before the handler returns.
+  virtual void HoldAll() = 0;
+  // Leaves the handler under every token; its reply is thrown away, and it runs again.
+  [[noreturn]] virtual void StartAgain() = 0;
 
  protected:
   ~KeyByKey() = default;

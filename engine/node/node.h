@@ -49,6 +49,8 @@ struct NodeHooks {
   std::function<void(bool replica)> on_role;
 };
 
+class Upkeep;
+
 class Node : public NodeControl {
  public:
   Node(env::Env& env, config::Config config, HostFacts host);
@@ -149,14 +151,6 @@ class Node : public NodeControl {
     uint64_t changes = 0;
     uint64_t used_bytes = 0;
     size_t tracked_keys = 0;
-    bool reclaims = false;  // memory of what was deleted
-  };
-  // What a round may take, over all shards that an executor keeps.
-  struct HouseTime {
-    Instant until;
-    Instant quiet_until;        // for expiry, while it finds few
-    Duration expired{};         // spent on expiry
-    size_t tracked_excess = 0;  // keys that clients track, to be given up
   };
   struct PerExecutor {
     PerExecutor(env::Env& env, NodeControl& node, uint32_t index, config::Config config,
@@ -168,7 +162,7 @@ class Node : public NodeControl {
     std::vector<KeptShard> kept;
     size_t tracked_keys = 0;     // of them
     MemoryShare clients_memory;  // what its clients hold, for maxmemory
-    size_t expire_cursor_db = 0;
+    uint64_t house_rounds = 0;
     bool logs_writes = false;  // the append-only log is on, or about to be
     bool active_expire = true;
     config::MaxmemoryPolicy adopted_policy = config::MaxmemoryPolicy::kNoEviction;
@@ -177,10 +171,7 @@ class Node : public NodeControl {
   PerExecutor& Here() { return *executors_[env_.executor().Current()]; }
   void RunCron();
   void KeepHouse(PerExecutor& here);
-  void Reclaim(PerExecutor& here, Instant until);
-  void KeepShard(PerExecutor& here, uint32_t shard, HouseTime& time);
-  void ExpireSome(PerExecutor& here, Keyspace& keyspace, const HouseTime& time);
-  void EvictSome(PerExecutor& here, Runner& runner, uint32_t shard, const HouseTime& time);
+  void KeepShard(PerExecutor& here, uint32_t shard, Upkeep& upkeep, size_t* tracked_excess);
   void TickClients(PerExecutor& here);
   void TellChanges(PerExecutor& here);
   void CountClientMemory(PerExecutor& here);

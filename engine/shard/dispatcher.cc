@@ -23,6 +23,7 @@
 #include "engine/shard/script_home.h"
 #include "engine/shard/script_run.h"
 #include "engine/shard/transaction.h"
+#include "engine/shard/upkeep.h"
 
 namespace norn {
 namespace {
@@ -626,6 +627,12 @@ void Dispatcher::RunScript(CommandRef command, Session& session, ReplyWriter& re
 void Dispatcher::RunWithTokens(CommandRef command, Session& session, ReplyWriter& reply) {
   if (HasPauses(*command.spec)) return RunLongRead(command, session, reply);
   const std::vector<uint32_t> shards = OwnShardsOf(command, state_.view());
+  if (command.spec->Has(kWholeDbs)) {
+    NextStep flush;
+    RunOnShards(command, shards, &flush, session, reply);
+    if (flush.awaits_freeing && !session.from_primary) FreeAllDeleted(state_);
+    return;
+  }
   if (!MayFollowLinks(*command.spec, state_.key_map) || shards.size() == state_.shard_count) {
     return RunOnShards(command, shards, nullptr, session, reply);
   }

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "engine/base/work.h"
 #include "engine/command/node_control.h"
 #include "engine/command/replies.h"
 #include "engine/families/server/memory_report.h"
@@ -136,7 +137,10 @@ void MemoryMallocStats(CommandContext& c) {
 
 // What norn itself holds back goes to the allocator, which returns pages to the system on its own schedule.
 void MemoryPurge(CommandContext& c) {
-  c.node.OnEveryShard([](uint32_t, Keyspace& keyspace) { keyspace.ReclaimSome(SIZE_MAX); });
+  c.node.OnEveryShard([](uint32_t, Keyspace& keyspace) {
+    const ExcusedWork asked_for;
+    keyspace.ReclaimSome(SIZE_MAX);
+  });
   c.reply.Ok();
 }
 
