@@ -6,6 +6,8 @@
 #include <cstddef>
 #include <cstdio>
 
+#include "server/container.h"
+
 // Weak: null where the program was linked without jemalloc.
 extern "C" __attribute__((weak)) int mallctl(const char* name, void* old_value, size_t* old_bytes,
                                              void* new_value, size_t new_bytes);
@@ -50,7 +52,7 @@ env::ProcessStats ReadProcessStats() {
   const uint64_t page_bytes = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
   stats.resident_bytes = ResidentBytes(page_bytes);
   ReadJemalloc(stats);
-  stats.total_memory_bytes = static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES)) * page_bytes;
+  stats.total_memory_bytes = UsableMemoryBytes();
   rusage usage{};
   getrusage(RUSAGE_SELF, &usage);
   stats.cpu_user_us = MicrosOf(usage.ru_utime);

@@ -98,6 +98,7 @@ void Node::Exit(int code) {
 
 env::ProcessStats Node::Stats() {
   env::ProcessStats stats;
+  stats.total_memory_bytes = 200 << 20;  // `maxmemory 1%` is within the reach of a story
   stats.pid = 1000 + static_cast<int64_t>(index_.value) + 10000 * static_cast<int64_t>(starts_);
   return stats;
 }

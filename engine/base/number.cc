@@ -165,6 +165,10 @@ std::optional<uint64_t> ParseMemory(std::string_view text) {
   if (unit == "mb") factor = 1024 * 1024;
   if (unit == "g") factor = 1000 * 1000 * 1000;
   if (unit == "gb") factor = 1024 * 1024 * 1024;
+  if (unit == "ki") factor = uint64_t{1} << 10;
+  if (unit == "mi") factor = uint64_t{1} << 20;
+  if (unit == "gi") factor = uint64_t{1} << 30;
+  if (unit == "ti") factor = uint64_t{1} << 40;
   uint64_t value = 0;
   if (factor == 0 || digits == 0) return std::nullopt;
   const auto [end, error] = std::from_chars(text.data(), text.data() + digits, value);

@@ -61,8 +61,8 @@ class DoubleText {
 // INCRBYFLOAT's replies.
 std::string FormatLongDoubleHuman(long double value);
 
-// "100", "1kb" (1024), "1k" (1000), "1mb", "1m", "1gb", "1g", "10b"; any case. nullopt: not of that
-// form, or overflow.
+// "100", "1kb" (1024), "1k" (1000), "1mb", "1m", "1gb", "1g", "10b", and Kubernetes' "1Ki" (1024),
+// "1Mi", "1Gi", "1Ti"; any case. nullopt: not of that form, or overflow.
 std::optional<uint64_t> ParseMemory(std::string_view text);
 
 }  // namespace norn

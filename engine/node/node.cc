@@ -47,6 +47,8 @@ Node::Node(env::Env& env, config::Config config, HostFacts host)
       client_memory_(*this, env.executor().Count()),
       tracking_limit_(env.executor()),
       journal_(env.executor()) {
+  config.options.usable_memory_bytes = env.Stats().total_memory_bytes;
+  config::Settle(config.options);
   const KeyMap key_map = MakeShards(config.options);
   MakeChannels(key_map);
   MakeExecutors(config, key_map);
