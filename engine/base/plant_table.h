@@ -197,6 +197,8 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"tls-any-primary", "a node does not verify the certificate of a node that it connects to"},
     {"evicts-latest", "volatile-ttl evicts the keys with the latest deadlines first"},
     {"evicts-lasting", "volatile-lfu evicts keys without a deadline too"},
+    {"upkeep-at-once", "expiry, eviction and freeing do not yield between their slices"},
+    {"keys-torn", "KEYS does not notice what is written while it gives way"},
     {"log-without-base", "CONFIG SET appendonly yes does not write the data that is there already"},
     {"monitor-stays", "a client keeps its MONITOR after its user has lost that command"},
     {"first-key-rights", "all keys of a command need the rights that its first key needs"},

@@ -11,6 +11,7 @@ void BigSlots(Site& site);
 void Propagation(Site& site);
 void Contention(Site& site);
 void Memory(Site& site);
+void Housekeeping(Site& site);
 void Caches(Site& site);
 void Subscribers(Site& site);
 void Functions(Site& site);

@@ -9,6 +9,7 @@
 
 #include "engine/base/check.h"
 #include "scenarios/checks/inner_rules.h"
+#include "scenarios/checks/short_turns.h"
 #include "scenarios/drills/drills.h"
 #include "scenarios/drills/link.h"
 #include "scenarios/nodes/tls_room.h"
@@ -34,6 +35,7 @@ constexpr auto kDrills = std::to_array<NamedDrill>({
     {"propagation", drills::Propagation},
     {"contention", drills::Contention},
     {"memory", drills::Memory},
+    {"housekeeping", drills::Housekeeping},
     {"caches", drills::Caches},
     {"subscribers", drills::Subscribers},
     {"functions", drills::Functions},
@@ -207,6 +209,7 @@ class DrillRun final : private WorldRun {
       Fail(failed->node()->exit_code() ? "exit" : "start",
            fmt::format("{}: {}", failed->node()->name(), failed->LastWords()));
     }
+    for (const auto& host : hosts_) JudgeTurns(*host->node(), At(checks_, CheckId::kShortTurns));
     std::string unasked = "the drill hangs";
     for (const CheckRow& row : kChecks) {
       const CheckTally& tally = At(checks_, row.id);

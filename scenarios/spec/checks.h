@@ -56,8 +56,9 @@ enum class CheckId : uint8_t {
   kCopiesEqual,
   kOptionsHold,
   kInnerRules,
+  kShortTurns,
 };
-inline constexpr size_t kCheckCount = 46;
+inline constexpr size_t kCheckCount = 47;
 
 struct CheckRow {
   CheckId id;
@@ -176,6 +177,8 @@ inline constexpr std::array<CheckRow, kCheckCount> kChecks = {{
     {CheckId::kInnerRules, "inner_rules",
      "drill: at every step, no node acknowledges more than its disk has, a data id returns only "
      "with its data, and a voter table has one successor"},
+    {CheckId::kShortTurns, "short_turns",
+     "drill: between two yields no thread does more housekeeping than its clients may wait for"},
 }};
 
 // What one check did in one run.

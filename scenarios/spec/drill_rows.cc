@@ -28,6 +28,7 @@ std::string MissingNodes(const DrillRow& row, const Scenario& scenario) {
 
 bool JudgesDrill(CheckId check, const Scenario& scenario) {
   if (check == CheckId::kConnection || check == CheckId::kErrorsJustified) return true;
+  if (check == CheckId::kShortTurns) return true;
   const DrillRow* const row = FindDrillRow(scenario.drill.kind);
   const std::string_view name = kChecks[static_cast<size_t>(check)].name;
   return row != nullptr && row->checks.find(name) != std::string_view::npos;

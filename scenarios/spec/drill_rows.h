@@ -16,7 +16,8 @@ struct DrillRow {
   int64_t replicas_min;  // of the primary, or of each shard
   int64_t shards_min;    // in a cluster; 0: it is not for a cluster
   bool needs_cluster;
-  std::string_view checks;  // beside `connection` and `errors_justified`, which judge every drill
+  std::string_view
+      checks;  // beside `connection`, `errors_justified` and `short_turns`, which judge all
 };
 
 inline constexpr auto kDrillRows = std::to_array<DrillRow>({
@@ -26,6 +27,7 @@ inline constexpr auto kDrillRows = std::to_array<DrillRow>({
     {"propagation", 1, 0, false, "copies_equal"},
     {"contention", 1, 0, false, "replies_true copies_equal"},
     {"memory", 1, 0, false, "options_hold copies_equal"},
+    {"housekeeping", 0, 0, false, "replies_true options_hold"},
     {"caches", 1, 0, false, "replies_true copies_equal"},
     {"subscribers", 1, 0, false, "replies_true copies_equal"},
     {"functions", 1, 0, false, "replies_true copies_equal"},

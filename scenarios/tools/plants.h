@@ -179,6 +179,8 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"tls-any-primary", "scenarios/production/certificates.toml", "options_hold"},
     {"evicts-latest", "scenarios/production/memory.toml", "options_hold"},
     {"evicts-lasting", "scenarios/production/memory.toml", "options_hold", 45},
+    {"upkeep-at-once", "scenarios/production/housekeeping.toml", "short_turns"},
+    {"keys-torn", "scenarios/production/housekeeping.toml", "replies_true"},
     {"log-without-base", "scenarios/production/log_switches.toml", "copies_equal or options_hold or connection"},
     {"monitor-stays", "scenarios/production/server_transcripts.toml", "replies_true"},
     {"first-key-rights", "scenarios/production/users.toml", "options_hold or errors_justified"},

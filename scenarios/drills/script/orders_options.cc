@@ -19,8 +19,9 @@ struct OptionCost {
 };
 
 constexpr auto kOptionCosts = std::to_array<OptionCost>({
-    {"maxmemory", cost::kOutage, "1|2mb"},
-    {"maxmemory-policy", cost::kNothing, "noeviction|volatile-lru|volatile-lfu|volatile-ttl"},
+    {"maxmemory", cost::kOutage, "1|2mb|2Mi|1%"},
+    {"maxmemory-policy", cost::kNothing,
+     "noeviction|volatile-lru|volatile-lfu|volatile-ttl|volatile-adaptive"},
     {"maxmemory-clients", cost::kOutage, "1mb"},
     {"maxclients", cost::kNothing, "2000"},
     {"timeout", cost::kNothing, "1|2"},

@@ -51,7 +51,8 @@ class StoryDrawer {
     story_.name = fmt::format("explored_{}", seed);
     story_.description = "drawn by norn-sim explore";
     story_.seed = static_cast<int64_t>(seed);
-    story_.checks = {"connection", "replies_true", "copies_equal", "options_hold", "inner_rules"};
+    story_.checks = {"connection",   "replies_true", "copies_equal",
+                     "options_hold", "inner_rules",  "short_turns"};
     story_.drill.kind = "script";
     for (const config::Row& row : config::OptionTable()) {
       if (!drills::ValuesOf(row).empty()) options_.push_back(&row);
