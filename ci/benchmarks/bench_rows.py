@@ -16,6 +16,7 @@ import time
 import bench_access
 import bench_bloom
 import bench_data
+import bench_hits
 import bench_json
 import bench_search
 import bench_series
@@ -186,13 +187,14 @@ def version(path):
 def parse_arguments():
     parser = argparse.ArgumentParser(prog="ci/bench", description=__doc__)
     parser.add_argument("--quick", action="store_true", help="fewer requests, repetitions and keys; a hint, not a figure")
-    parser.add_argument("--row", action="append", choices=ROWS, help="run this row only (repeatable)")
+    parser.add_argument("--row", action="append", choices=[*ROWS, *bench_hits.ROWS], help="run this row only (repeatable)")
     parser.add_argument("--norn", default=os.path.join(ROOT, "build/release/norn-server"), help="norn-server to measure")
     parser.add_argument("--redis", default="redis-server", help="the server to compare with")
     parser.add_argument("--peer", help="a further server (valkey-server) to measure beside them")
     parser.add_argument("--tls", action="store_true", help="the row over TLS alone; the servers must speak it")
     parser.add_argument("--wide", action="store_true", help="many kinds of work, long values, default threads, start and full copy")
     parser.add_argument("--keys", type=int, help="keys of the snapshot and replica rows instead of their own numbers")
+    parser.add_argument("--traces", help="a folder of recorded traces for the row `misses` (bench_hits.py)")
     parser.add_argument("--json", default=os.path.join(ROOT, "build/bench.json"), help="where the figures go")
     parser.add_argument("--check", action="store_true", help="exit 1 when a target is missed")
     return parser.parse_args()
@@ -224,6 +226,7 @@ def main():
     bench_json.run(bench, wanted, SERVER_CORES, LOAD_CORES)
     bench_search.run(bench, arguments.row or ())  # only when named: they take minutes, and need packages of their own
     bench_text.run(bench, arguments.row or ())  # the same
+    bench_hits.run(bench, arguments.row or (), SERVER_CORES, arguments.traces)  # only when named: 40 s a trace
     bench_series.run(bench, wanted, SERVER_CORES, LOAD_CORES)
     bench_sync.run(bench, wanted, SERVER_CORES, LOAD_CORES)
     print(table(bench.rows, list(contestants)))
