@@ -7,6 +7,7 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -17,6 +18,7 @@
 #include "absl/status/status.h"
 #include "engine/acl/access.h"
 #include "engine/base/ids.h"
+#include "engine/base/request_budget.h"
 #include "engine/base/time.h"
 #include "engine/command/client_control.h"
 #include "engine/command/cluster_control.h"
@@ -95,6 +97,7 @@ struct NodeStats {
   std::array<uint64_t, acl::kDenialCount> denials = {};  // by acl::Denial
   uint64_t migrate_cached_sockets = 0;
   uint64_t client_memory_bytes = 0;
+  uint64_t request_memory_bytes = 0;        // that running requests have reserved
   uint64_t largest_input_buffer_bytes = 0;  // of any client now
   uint64_t largest_output_buffer_bytes = 0;
   uint64_t shard_waits = 0;  // for shards that another command held
@@ -151,6 +154,8 @@ class NodeControl {
   virtual std::string_view run_id() = 0;        // 40 hexadecimal characters
   virtual std::string ListeningPortText() = 0;  // the TCP port in use
   virtual const HostFacts& host() = 0;
+  // Returns a budget on the node's memory, for the current executor. Handlers use it through command_budget.h. Never parks.
+  virtual std::unique_ptr<RequestBudget> NewBudget() { return std::make_unique<RequestBudget>(); }
 
   // All or nothing, on every executor and shard when it returns. The error names the parameter and reason as CONFIG SET
   // replies it; Unavailable: not while the data is being loaded. `by_local_client`: asked from this machine. Requires: the caller

@@ -28,6 +28,7 @@ void ExecutorStats::Add(const ExecutorStats& other) {
   query_buffer_limit_disconnections += other.query_buffer_limit_disconnections;
   output_buffer_limit_disconnections += other.output_buffer_limit_disconnections;
   evicted_clients += other.evicted_clients;
+  requests_rejected_memory += other.requests_rejected_memory;
   reads_processed += other.reads_processed;
   writes_processed += other.writes_processed;
   connections_moved += other.connections_moved;

@@ -35,6 +35,9 @@ struct ExecutorStats {
   uint64_t query_buffer_limit_disconnections = 0;
   uint64_t output_buffer_limit_disconnections = 0;
   uint64_t evicted_clients = 0;  // by maxmemory-clients
+  uint64_t requests_rejected_memory = 0;
+  // The most that the node's requests have held, as this executor saw it since its last round of housekeeping. Is not summed.
+  uint64_t request_peak_bytes = 0;
   uint64_t reads_processed = 0;
   uint64_t writes_processed = 0;
   uint64_t multi_shard_commands = 0;  // that collected several tokens

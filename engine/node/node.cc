@@ -12,6 +12,7 @@
 #include "engine/keyspace/deletion_word.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/index_service.h"
+#include "engine/shard/request_memory.h"
 #include "engine/shard/room.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/script_home.h"
@@ -187,6 +188,10 @@ void Node::MakeConfig() {
 }
 
 const config::Config& Node::config() { return Here().state.config; }
+
+std::unique_ptr<RequestBudget> Node::NewBudget() {
+  return std::make_unique<RequestMemory>(Here().state);
+}
 
 // Whoever changes the configuration holds every token.
 void Node::AdoptConfig(const config::Config& config) {

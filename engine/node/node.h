@@ -138,6 +138,7 @@ class Node : public NodeControl {
   Invalidations& invalidations() override { return *invalidations_; }
   Monitors& monitors() override { return *monitors_; }
   ReplicationControl& replication() override { return *replication_; }
+  std::unique_ptr<RequestBudget> NewBudget() override;
   MigrationControl& migration() override { return *migration_[env_.executor().Current()]; }
   ClusterControl* cluster() override { return cluster_; }
   PeerLinks* peers() override { return peers_; }

@@ -135,6 +135,7 @@ struct Session {
 
   Transaction transaction;
   bool executing = false;                // EXEC runs its queue: commands must not block
+  bool in_script = false;                // so does a script, which acts on their replies
   BlockedCall* blocked_call = nullptr;   // while `blocked`
   std::shared_ptr<ReplicaSide> replica;  // since its first REPLCONF, PSYNC or SYNC
   std::vector<WatchedKey> watched;

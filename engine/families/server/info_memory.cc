@@ -66,6 +66,7 @@ std::string InfoMemory(const InfoFacts& facts) {
       .Add("mem_total_replication_buffers", memory.backlog_bytes + memory.replicas_bytes)
       .Add("mem_clients_slaves", memory.replicas_bytes)
       .Add("mem_clients_normal", memory.clients_bytes)
+      .Add("mem_requests", facts.stats.request_memory_bytes)
       .Add("mem_cluster_links", facts.stats.cluster_link_bytes)
       .Add("mem_aof_buffer", memory.aof_buffer_bytes)
       .Add("mem_allocator", memory.mapped_bytes > 0 ? "jemalloc" : "libc");

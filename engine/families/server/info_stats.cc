@@ -47,6 +47,7 @@ void AddKeys(InfoLines& lines, const NodeStats& stats) {
       .AddDecimal("expired_stale_perc", keyspace.expired_stale_percent)
       .Add("evicted_keys", keyspace.evicted_keys)
       .Add("evicted_scripts", stats.scripts.evicted_scripts)
+      .Add("rejected_requests_memory", stats.totals.requests_rejected_memory)
       .Add("evicted_clients", stats.totals.evicted_clients)
       .Add("keyspace_hits", keyspace.hits)
       .Add("keyspace_misses", keyspace.misses)

@@ -30,8 +30,8 @@ MemoryReport ReportMemory(const NodeStats& stats) {
     report.tables_bytes += db.overhead_bytes;
     report.keys += db.keys;
   }
-  report.overhead_bytes =
-      report.startup_bytes + report.clients_bytes + report.tables_bytes + buffers_bytes;
+  report.overhead_bytes = report.startup_bytes + report.clients_bytes + report.tables_bytes +
+                          buffers_bytes + stats.request_memory_bytes;
   report.dataset_bytes = Less(report.used_bytes, report.overhead_bytes);
   const uint64_t net_bytes = Less(report.used_bytes, report.startup_bytes);
   report.bytes_per_key = report.keys == 0 ? 0 : net_bytes / report.keys;
