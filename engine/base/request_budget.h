@@ -5,10 +5,19 @@
 #include <algorithm>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "engine/base/check.h"
+#include "engine/base/knob.h"
 
 namespace norn {
+
+// So much is granted to every request without a look at any limit.
+inline constexpr Knob kSmallRequestBytes("small-request-bytes", 64 * 1024);
+
+// The reply where the operating system has refused memory.
+inline constexpr std::string_view kAllocationFailed =
+    "OOM the operating system has no memory for the request";
 
 class RequestBudget {
  public:

@@ -111,8 +111,11 @@ void NodeStatistics::Sample(const ExecutorState& state, Instant now) {
 }
 
 void NodeStatistics::NoteUsedBytes(const ExecutorState& state, uint64_t used_bytes) {
-  uint64_t& peak_bytes = executors_[state.index].used_memory_peak_bytes;
-  peak_bytes = std::max(peak_bytes, used_bytes);
+  PerExecutor& here = executors_[state.index];
+  here.used_memory_peak_bytes = std::max(here.used_memory_peak_bytes, used_bytes);
+  const uint64_t request_bytes = std::exchange(states_[state.index]->stats.request_peak_bytes, 0);
+  here.peak_with_requests_bytes =
+      std::max(here.peak_with_requests_bytes, used_bytes + request_bytes);
 }
 
 void NodeStatistics::DescribeExecutor(uint32_t executor, NodeStats* part) {
@@ -141,6 +144,8 @@ void NodeStatistics::DescribeExecutor(uint32_t executor, NodeStats* part) {
         std::max<uint64_t>(part->largest_output_buffer_bytes, session.output_pending_bytes);
   }
   part->used_memory_peak_bytes = here.used_memory_peak_bytes;
+  part->request_memory_bytes = std::max(here.peak_with_requests_bytes - here.used_memory_peak_bytes,
+                                        state.stats.request_peak_bytes);
   part->migrate_cached_sockets = node_.migration().cached_connections();
   part->instantaneous_ops_per_s = here.commands_rate.PerSecond();
   part->instantaneous_input_kbps = here.input_rate.PerSecond() / 1024;
@@ -155,7 +160,14 @@ NodeStats NodeStatistics::Gather(Looks looks) {
                     [&](uint32_t i) { DescribeExecutor(i, &parts[i]); });
   }
   NodeStats sum;
-  for (const NodeStats& part : parts) AddExecutor(part, &sum);
+  // Each executor has seen the requests of all, so only the most that one of them adds to its peak counts.
+  uint64_t request_peak_bytes = 0;
+  for (const NodeStats& part : parts) {
+    AddExecutor(part, &sum);
+    request_peak_bytes = std::max(request_peak_bytes, part.request_memory_bytes);
+  }
+  sum.used_memory_peak_bytes += request_peak_bytes;
+  sum.request_memory_bytes = states_[0]->memory->requests().Load(env_.executor());
   std::vector<NodeStats> of_shards(states_[0]->shard_count);
   for (uint32_t i = 0; i < states_[0]->shard_count; ++i) {
     Token& token = shards_[i]->token();
@@ -185,7 +197,8 @@ NodeStats NodeStatistics::Gather(Looks looks) {
   }
   sum.process = env_.Stats();
   sum.startup_memory_bytes = startup_memory_bytes_;
-  sum.used_memory_bytes += sum.client_memory_bytes + startup_memory_bytes_;
+  sum.used_memory_bytes +=
+      sum.client_memory_bytes + sum.request_memory_bytes + startup_memory_bytes_;
   sum.used_memory_peak_bytes =
       std::max(sum.used_memory_peak_bytes + startup_memory_bytes_, sum.used_memory_bytes);
   return sum;
@@ -229,7 +242,7 @@ void NodeStatistics::Reset() {
     const size_t commands = stats.commands.size();
     stats = ExecutorStats();
     stats.commands.resize(commands);
-    executors_[i].used_memory_peak_bytes = 0;
+    executors_[i].used_memory_peak_bytes = executors_[i].peak_with_requests_bytes = 0;
   });
   if (replication_ != nullptr) replication_->ResetStats();
   node_.OnEveryShard([](uint32_t, Keyspace& keyspace) {

@@ -52,6 +52,7 @@ class NodeStatistics {
     RateSampler commands_rate;
     RateSampler input_rate;
     RateSampler output_rate;
+    uint64_t peak_with_requests_bytes = 0;  // never below the next
     uint64_t used_memory_peak_bytes = 0;
   };
 

@@ -36,8 +36,15 @@ class MemoryAccount {
   }
   bool HasGarbage(env::Executor& executor) { return shards_with_garbage_.Add(executor, 0) != 0; }
 
+  // What running requests have reserved (request_memory.h), and the part of that which lies beyond maxmemory.
+  SharedSum& requests() { return requests_; }
+  SharedSum& allowance_used() { return allowance_used_; }
+
  private:
-  SharedSum sum_;
+  // Lua's allocator and destructors add to the first three.
+  SharedSum sum_{SharedSum::NeverZero()};
+  SharedSum requests_{SharedSum::NeverZero()};
+  SharedSum allowance_used_{SharedSum::NeverZero()};
   SharedSum shards_with_garbage_;
 };
 

@@ -1,0 +1,35 @@
+#pragma once
+// The budget of a command whose arguments can make it build much more than it was sent: rows, copies, tables.
+//
+//   CommandBudget budget(c);
+//   if (!budget.Take(bytes)) return c.reply.Error(budget.error());
+//
+// It allocates nothing while the command is small. What a primary or a log sends is never refused.
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "engine/base/request_budget.h"
+#include "engine/command/command.h"
+
+namespace norn {
+
+class CommandBudget final : public RequestBudget {
+ public:
+  // The first `free_bytes` do not count: a stored value can be read whole, however full the node is.
+  explicit CommandBudget(const CommandContext& c, uint64_t free_bytes = 0)
+      : c_(c), free_bytes_(free_bytes) {}
+
+  // Takes what is missing to `bytes` in all, for a command that builds one growing thing.
+  [[nodiscard]] bool Reach(uint64_t bytes) { return bytes <= used() || Take(bytes - used()); }
+
+ private:
+  uint64_t Reserve(uint64_t needed, std::string* error) override;
+
+  const CommandContext& c_;
+  const uint64_t free_bytes_;
+  std::unique_ptr<RequestBudget> of_node_;
+};
+
+}  // namespace norn
