@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <new>
 #include <optional>
 #include <vector>
 
@@ -144,9 +145,18 @@ void Runner::Handle(CommandContext& context, const CommandRef& command) {
     reading_ = nullptr;
     if (limit != nullptr) limit->throws = false;
   };
+  ByteBuffer& out = context.reply.out();
+  const size_t reply_begin = out.size();
   try {
     spec.handler(context);
   } catch (const TooManyBytes&) {  // `exceeded` says so
+  } catch (const std::bad_alloc&) {
+    done();
+    if (!reads) throw;  // a write may be half done
+    if (context.next != nullptr) context.next->asked = false;
+    out.Truncate(std::min(reply_begin, out.size()));
+    context.reply.Error(kAllocationFailed);
+    ++state_.stats.requests_rejected_memory;
   } catch (...) {
     done();
     throw;
