@@ -1,6 +1,8 @@
 #include "engine/script/call.h"
 
+#include <algorithm>
 #include <cstring>
+#include <new>
 #include <optional>
 #include <string>
 
@@ -22,6 +24,7 @@ struct Request {
   size_t reply_begin;
   Debugger* debugger;
   ScriptOutcome outcome;
+  bool replies = false;  // the script has ended
 };
 
 void PushWords(lua_State* lua, std::span<const std::string_view> words) {
@@ -35,6 +38,12 @@ bool HasField(lua_State* lua, Name name) {
   const bool is_text = lua_isstring(lua, -1) != 0;
   if (!is_text) lua_pop(lua, 1);
   return is_text;
+}
+
+// Keeps the code ERR: OOM would tell the client that nothing was written.
+std::string LackOfMemory(std::string_view name, std::string_view refusal) {
+  return fmt::format("ERR Error running script {}, not enough memory:{}", name,
+                     refusal.substr(refusal.find(' ')));
 }
 
 // For the error on top of the stack.
@@ -109,7 +118,11 @@ void RunFunction(lua_State* lua, Run& run, void* argument) {
     PushError(lua, TextOfEnd(lua, run));
   }
   request.reply_begin = request.reply->out().size();
-  if (status != 0 || run.ended_by_force) {
+  request.replies = !run.thrown;
+  if (status != 0 && run.refused && !run.ended_by_force) {
+    request.outcome.error = true;
+    request.reply->Error(LackOfMemory(request.name, run.budget->error()));
+  } else if (status != 0 || run.ended_by_force) {
     WriteError(lua, request);
   } else {
     WriteResult(lua, run, request);
@@ -156,9 +169,19 @@ ScriptOutcome Call(Vm& vm, int function, std::string_view name, std::string_view
   Request request{
       &vm, function, name, &input, &reply, reply.out().size(), debugger ? &*debugger : nullptr, {}};
   std::string error;
-  if (!vm.Do(&host, RunFunction, &request, &error)) {
-    reply.out().Truncate(request.reply_begin);
-    reply.Error(fmt::format("ERR Error running script {}, {}", name, error));
+  std::string_view refusal;
+  bool done = false;
+  try {
+    done = vm.Do(&host, RunFunction, &request, &error);
+    if (!done && host.budget() != nullptr) refusal = host.budget()->error();
+  } catch (const std::bad_alloc&) {
+    if (!request.replies) throw;  // a command may be half done
+    refusal = kAllocationFailed;
+  }
+  if (!done) {
+    reply.out().Truncate(std::min(request.reply_begin, reply.out().size()));
+    reply.Error(refusal.empty() ? fmt::format("ERR Error running script {}, {}", name, error)
+                                : LackOfMemory(name, refusal));
     request.outcome = {.error = true};
   }
   if (debugger) console->End(debugger->TakeLines());

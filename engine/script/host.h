@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/base/request_budget.h"
 #include "engine/base/time.h"
 #include "engine/session/reply.h"
 
@@ -56,6 +57,9 @@ class ScriptHost {
 
   // Whether Interrupt should be called before the next instruction: a command took as long as many of them.
   virtual bool IsOverdue() { return false; }
+
+  // Pays for what the run adds to Lua's heap, and for its reply. Never parks. Null: only the limit of the interpreter holds.
+  virtual RequestBudget* budget() { return nullptr; }
 
   // Null: nobody debugs it.
   virtual DebugConsole* console() { return nullptr; }

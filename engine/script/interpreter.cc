@@ -1,5 +1,6 @@
 #include "engine/script/interpreter.h"
 
+#include <new>
 #include <string>
 #include <utility>
 #include <vector>
@@ -44,13 +45,14 @@ class Interpreter::Impl {
 
   explicit Impl(const InterpreterOptions& options) : options_(options) {}
 
-  std::shared_ptr<Scripts> scripts() {
-    if (scripts_ == nullptr) scripts_ = std::make_shared<Scripts>(options_);
-    return scripts_;
-  }
-  std::shared_ptr<Libraries> libraries() {
-    if (libraries_ == nullptr) libraries_ = std::make_shared<Libraries>(options_);
-    return libraries_;
+  // Both return null if there is no memory for a state.
+  std::shared_ptr<Scripts> scripts() { return Made(scripts_); }
+  std::shared_ptr<Libraries> libraries() { return Made(libraries_); }
+
+  // Scripts and libraries are compiled again when they are next needed.
+  void CloseBloated() {
+    if (scripts_ != nullptr && scripts_->vm.is_bloated()) ResetScripts();
+    if (libraries_ != nullptr && libraries_->vm.is_bloated()) ResetLibraries();
   }
 
   void ResetScripts() { scripts_.reset(); }
@@ -67,12 +69,29 @@ class Interpreter::Impl {
   }
 
  private:
+  template <typename State>
+  std::shared_ptr<State> Made(std::shared_ptr<State>& state) {
+    try {
+      if (state == nullptr) state = std::make_shared<State>(options_);
+    } catch (const std::bad_alloc&) {
+      return nullptr;
+    }
+    return state;
+  }
+
   InterpreterOptions options_;
   std::shared_ptr<Scripts> scripts_;
   std::shared_ptr<Libraries> libraries_;
 };
 
 namespace {
+
+absl::Status NoState() { return absl::InvalidArgumentError("not enough memory for Lua"); }
+
+ScriptOutcome FailWith(const absl::Status& status, ReplyWriter& reply) {
+  reply.Error(fmt::format("ERR {}", std::string(status.message())));
+  return {.error = true};
+}
 
 // The registry's number of the compiled script.
 absl::StatusOr<int> Reference(Vm& vm, Compiled<Script, int>& functions, const ScriptPtr& script) {
@@ -98,6 +117,7 @@ Interpreter::~Interpreter() = default;
 
 absl::Status Interpreter::Compile(const ScriptPtr& script) {
   const auto scripts = impl_->scripts();
+  if (scripts == nullptr) return NoState();
   return Reference(scripts->vm, scripts->functions, script).status();
 }
 
@@ -105,12 +125,13 @@ ScriptOutcome Interpreter::Run(const ScriptPtr& script, const ScriptInput& input
                                ReplyWriter& reply) {
   const ScriptPtr held = script;  // the caller's may go while this is parked
   const auto scripts = impl_->scripts();
+  if (scripts == nullptr) return FailWith(NoState(), reply);
   const absl::StatusOr<int> function = Reference(scripts->vm, scripts->functions, held);
-  if (!function.ok()) {
-    reply.Error(fmt::format("ERR {}", std::string(function.status().message())));
-    return {.error = true};
-  }
-  return script::Call(scripts->vm, *function, View(held->sha), held->body, input, host, reply);
+  if (!function.ok()) return FailWith(function.status(), reply);
+  const ScriptOutcome outcome =
+      script::Call(scripts->vm, *function, View(held->sha), held->body, input, host, reply);
+  impl_->CloseBloated();
+  return outcome;
 }
 
 ScriptOutcome Interpreter::Call(const LibrarySet::Found& function, const ScriptInput& input,
@@ -118,8 +139,14 @@ ScriptOutcome Interpreter::Call(const LibrarySet::Found& function, const ScriptI
   const LibrarySet::Found held = function;  // as in Run
   CHECK(held.library != nullptr);
   const auto libraries = impl_->libraries();
+  if (libraries == nullptr) return FailWith(NoState(), reply);
+  const auto call = [&](const std::vector<int>& references) {
+    const ScriptOutcome outcome = CallIn(libraries->vm, references, held, input, host, reply);
+    impl_->CloseBloated();
+    return outcome;
+  };
   if (const std::vector<int>* const known = libraries->functions.Find(held.library)) {
-    return CallIn(libraries->vm, *known, held, input, host, reply);
+    return call(*known);
   }
   // Its code ran through when FUNCTION LOAD took it; here only a lack of memory or time can end it.
   absl::StatusOr<std::vector<Registered>> loaded =
@@ -127,17 +154,14 @@ ScriptOutcome Interpreter::Call(const LibrarySet::Found& function, const ScriptI
   if (loaded.ok() && loaded->size() != held.library->functions.size()) {
     loaded = absl::InternalError("the library registers other functions than before");
   }
-  if (!loaded.ok()) {
-    reply.Error(fmt::format("ERR {}", std::string(loaded.status().message())));
-    return {.error = true};
-  }
-  const std::vector<int>& references = libraries->Add(held.library, *loaded);
-  return CallIn(libraries->vm, references, held, input, host, reply);
+  if (!loaded.ok()) return FailWith(loaded.status(), reply);
+  return call(libraries->Add(held.library, *loaded));
 }
 
 absl::StatusOr<LibraryPtr> Interpreter::Load(std::string_view name, std::string_view code,
                                              ScriptHost& host) {
   const auto libraries = impl_->libraries();
+  if (libraries == nullptr) return NoState();
   const absl::StatusOr<std::vector<Registered>> loaded =
       script::LoadLibrary(libraries->vm, code, host);
   if (!loaded.ok()) return loaded.status();

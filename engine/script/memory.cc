@@ -35,13 +35,35 @@ constexpr size_t kFirstArenaBytes = size_t{256} << 10;
 constexpr size_t kArenaBytesMax = size_t{256} << 20;
 constexpr size_t kArenaGrowth = 8;
 
+// Asks for one aligned address after the other, downwards from where the kernel would put the arena. Needs no more addresses than the
+// arena has. Null when there is no room.
+char* ProbeForArena(size_t bytes) {
+  constexpr int kProbesMax = 8192;
+  uintptr_t hint = 0;
+  for (int probe = 0; probe < kProbesMax; ++probe) {
+    // NOLINTNEXTLINE(performance-no-int-to-ptr)
+    void* const found = mmap(reinterpret_cast<void*>(hint), bytes, PROT_READ | PROT_WRITE,
+                             MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (found == MAP_FAILED) return nullptr;
+    const auto address = reinterpret_cast<uintptr_t>(found);
+    if (address % kArenaAlignment == 0) {
+      BeginSearch(static_cast<char*>(found), bytes);
+      return static_cast<char*>(found);
+    }
+    munmap(found, bytes);
+    hint = hint == 0 ? address - address % kArenaAlignment : hint - kArenaAlignment;
+    if (hint == 0) break;
+  }
+  return nullptr;
+}
+
 // Null when there is no room. An aligned allocation would do the same, but keep the addresses that it skips: those count for
 // `ulimit -v` and strict overcommit, and AddressSanitizer writes shadow bytes for all of them.
 char* MapArena(size_t bytes) {
   const size_t reserved = bytes + kArenaAlignment;
   void* const found =
       mmap(nullptr, reserved, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-  if (found == MAP_FAILED) return nullptr;
+  if (found == MAP_FAILED) return ProbeForArena(bytes);
   char* const first = static_cast<char*>(found);
   const size_t skipped = -reinterpret_cast<uintptr_t>(first) % kArenaAlignment;
   char* const arena = first + skipped;
@@ -106,6 +128,7 @@ void* Memory::FromArena(size_t size_class) {
     arena_at_ = arena;
     arena_end_ = arena_at_ + arena_bytes;
   }
+  arena_bytes_ += bytes;
   return std::exchange(arena_at_, arena_at_ + bytes);
 }
 

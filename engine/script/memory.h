@@ -26,6 +26,8 @@ class Memory {
 
   size_t bytes() const { return bytes_; }
   size_t bytes_left() const { return bytes_max_ - std::min(bytes_, bytes_max_); }
+  // What small blocks have taken at most. It goes back only with the whole state.
+  size_t arena_bytes() const { return arena_bytes_; }
 
  private:
   static constexpr size_t kUnitBytes = 16;
@@ -56,6 +58,7 @@ class Memory {
 
   const size_t bytes_max_;
   size_t bytes_ = 0;
+  size_t arena_bytes_ = 0;
   FreeBlock* free_[kSmallBytesMax / kUnitBytes + 1] = {};
   char* arena_at_ = nullptr;
   char* arena_end_ = nullptr;

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "engine/base/check.h"
+#include "engine/script/vm.h"
 
 namespace norn::script {
 namespace {
@@ -135,7 +136,10 @@ const char* PushBehindAttribute(lua_State* lua, const char* at) {
 bool PushField(lua_State* lua, Name name, int type) {
   PushName(lua, name);
   lua_rawget(lua, -2);
-  if (lua_type(lua, -1) == type) return true;
+  if (lua_type(lua, -1) == type) {
+    if (type == LUA_TSTRING) TakeRoom(lua, lua_objlen(lua, -1));
+    return true;
+  }
   lua_pop(lua, 1);
   return false;
 }
@@ -299,8 +303,12 @@ void WriteReply(lua_State* lua, Resp resp, ReplyWriter& reply) {
     reply.Error("ERR reached lua stack limit");
     return lua_pop(lua, 1);
   }
+  // A value that lies in many places is written as often.
+  constexpr size_t kFrameBytes = 8;
+  TakeRoom(lua, kFrameBytes);
   switch (lua_type(lua, -1)) {
     case LUA_TSTRING:
+      TakeRoom(lua, lua_objlen(lua, -1));
       reply.Bulk(ToView(lua, -1));
       break;
     case LUA_TNUMBER:

@@ -1,5 +1,6 @@
 #include "engine/script/vm.h"
 
+#include <algorithm>
 #include <new>
 #include <utility>
 
@@ -15,6 +16,12 @@ namespace {
 // be a pattern or a nested value of the greatest allowed depth (globals.cc; Lua's own stack ends at 8000 values).
 // Address space, of which little is touched; frames of a sanitizer are several times as large.
 constexpr size_t kStackBytes = size_t{16} << 20;
+
+// Lua's collector does a fixed amount of work for each allocation, however large, and none when an allocation fails. So a script that
+// reads long values one after the other would be refused for its garbage, unless that is collected in time.
+constexpr size_t kLargeBlockBytes = 16 << 10;
+constexpr size_t kGarbageBytesMin = size_t{2} << 20;
+constexpr size_t kBloatBytesMin = size_t{8} << 20;
 
 struct Task {
   Vm::Body body;
@@ -50,7 +57,7 @@ Vm::Vm(Kind kind, const InterpreterOptions& options)
       random_(options.random_seed),
       collect_at_(options.memory_bytes_max / 2) {
   const auto reallocate = [](void* vm, void* block, size_t old_bytes, size_t new_bytes) {
-    return static_cast<Vm*>(vm)->memory_.Reallocate(block, old_bytes, new_bytes);
+    return static_cast<Vm*>(vm)->Reallocate(block, old_bytes, new_bytes);
   };
   lua_ = lua_newstate(reallocate, this);
   if (lua_ == nullptr) throw std::bad_alloc();
@@ -64,6 +71,43 @@ Vm::Vm(Kind kind, const InterpreterOptions& options)
 Vm::~Vm() {
   CHECK(under_way_ == 0);
   lua_close(lua_);
+}
+
+void* Vm::Reallocate(void* block, size_t old_bytes, size_t new_bytes) {
+  if (payer_ == nullptr) return memory_.Reallocate(block, old_bytes, new_bytes);
+  Run& run = *payer_;
+  const size_t had_bytes = block == nullptr ? 0 : old_bytes;
+  if (new_bytes <= had_bytes) {
+    const size_t freed = std::min(had_bytes - new_bytes, run.heap_bytes);
+    run.heap_bytes -= freed;
+    run.budget->Give(freed);
+    return memory_.Reallocate(block, old_bytes, new_bytes);
+  }
+  const size_t more = new_bytes - had_bytes;
+  if (!run.budget->Take(more)) {
+    run.refused = true;
+    return nullptr;
+  }
+  run.heap_bytes += more;
+  if (more >= kLargeBlockBytes) {
+    large_bytes_ += more;
+    if (HasLargeGarbage() && run.debugger == nullptr) {
+      lua_sethook(run.lua, Interrupt, LUA_MASKCOUNT, 1);
+    }
+  }
+  return memory_.Reallocate(block, old_bytes, new_bytes);
+}
+
+bool Vm::HasLargeGarbage() const { return large_bytes_ > std::max(kGarbageBytesMin, bytes() / 2); }
+
+void Vm::CollectLargeGarbage(lua_State* lua) {
+  if (!HasLargeGarbage()) return;
+  large_bytes_ = 0;
+  lua_gc(lua, LUA_GCCOLLECT, 0);
+}
+
+bool Vm::is_bloated() const {
+  return under_way_ == 0 && memory_.arena_bytes() > std::max(kBloatBytesMin, 4 * bytes());
 }
 
 Vm& Vm::Of(lua_State* lua) {
@@ -137,20 +181,29 @@ std::unique_ptr<Run> Vm::TakeRun() {
     idle_.pop_back();
     return run;
   }
-  run = std::make_unique<Run>();
+  try {
+    run = std::make_unique<Run>();
+  } catch (const std::bad_alloc&) {
+    return nullptr;
+  }
   if (lua_cpcall(lua_, OpenRun, run.get()) == 0) return run;
   lua_settop(lua_, 0);
   return nullptr;
 }
 
 bool Vm::Do(ScriptHost* host, Body body, void* argument, std::string* error) {
+  Run* const parked = std::exchange(payer_, nullptr);
   if (memory_.bytes() > collect_at_) Collect();
   std::unique_ptr<Run> run = TakeRun();
+  payer_ = parked;
   if (run == nullptr) {
     *error = "not enough memory";
     return false;
   }
   run->host = host;
+  run->budget = host == nullptr ? nullptr : host->budget();
+  run->heap_bytes = run->packed_bytes = 0;
+  run->refused = false;
   run->resp = Resp::k2;
   run->ended_by_force = false;
   run->registered = nullptr;
@@ -172,7 +225,10 @@ bool Vm::Do(ScriptHost* host, Body body, void* argument, std::string* error) {
   if (status != 0) *error = ToView(lua, -1);
   lua_settop(lua, 1);
   if (current_ == run.get()) current_ = nullptr;
-  if (status == LUA_ERRMEM) Collect();
+  if (payer_ == run.get()) payer_ = nullptr;
+  // What the run leaves behind no longer counts for any request.
+  const bool leaves_much = run->heap_bytes > std::max(kGarbageBytesMin, bytes() / 2);
+  if (status == LUA_ERRMEM || leaves_much) Collect();
   const std::exception_ptr thrown = std::exchange(run->thrown, nullptr);
   constexpr size_t kKeptBytes = 64 * 1024;
   run->packed.Release(kKeptBytes);
@@ -182,11 +238,15 @@ bool Vm::Do(ScriptHost* host, Body body, void* argument, std::string* error) {
 }
 
 void Vm::Collect() {
+  Run* const parked = std::exchange(payer_, nullptr);
   lua_gc(lua_, LUA_GCCOLLECT, 0);
+  payer_ = parked;
+  large_bytes_ = 0;
   collect_at_ = memory_.bytes() + memory_.bytes_left() / 2;
 }
 
 void Vm::Enter(lua_State* lua, Run& run) {
+  payer_ = run.budget == nullptr ? nullptr : &run;
   luaL_checkstack(lua, 8, "globals");
   if (kind_ == Kind::kEval) {
     if (current_ != nullptr && current_ != &run) KeepGlobals(lua, *current_);
@@ -267,6 +327,17 @@ void SetWords(lua_State* lua, std::span<const std::string_view> words) {
 
 void CheckRoom(lua_State* lua, const ByteBuffer& packed, size_t more) {
   if (packed.size() + more > Vm::Of(lua).bytes_left()) luaL_error(lua, "not enough memory");
+  Run* const run = Vm::Of(lua).current();
+  if (run == nullptr || packed.size() + more <= run->packed_bytes) return;
+  TakeRoom(lua, packed.size() + more - run->packed_bytes);
+  run->packed_bytes = packed.size() + more;
+}
+
+void TakeRoom(lua_State* lua, size_t bytes) {
+  Run* const run = Vm::Of(lua).current();
+  if (run == nullptr || run->budget == nullptr || run->budget->Take(bytes)) return;
+  run->refused = true;
+  luaL_error(lua, "not enough memory");
 }
 
 const char* TextOfEnd(lua_State* lua, const Run& run) {
@@ -293,6 +364,7 @@ void Interrupt(lua_State* lua, lua_Debug*) {
   if (lua_gethookcount(lua) != kInstructionsPerInterrupt) {  // it was overdue
     lua_sethook(lua, Interrupt, LUA_MASKCOUNT, kInstructionsPerInterrupt);
   }
+  Vm::Of(lua).CollectLargeGarbage(lua);
   AskHost(lua, run, [&] {
     if (run.host->Interrupt() == ScriptHost::Verdict::kKill) run.ended_by_force = true;
   });

@@ -43,6 +43,11 @@ struct Run {
   Debugger* debugger = nullptr;                   // null: nobody debugs it
   std::optional<uint64_t> random;                 // the state of math.random, once it was used
 
+  RequestBudget* budget = nullptr;  // the host's
+  size_t heap_bytes = 0;            // by which it has grown Lua's heap; taken from the budget
+  size_t packed_bytes = 0;          // the same for `packed`
+  bool refused = false;             // the budget has refused something
+
   // The words of redis.call, and the digits of those that are numbers. Here because an error of Lua skips destructors.
   std::span<const std::string_view> args;
   std::vector<std::string_view> arg_room;
@@ -73,6 +78,10 @@ class Vm {
   bool insecure_api() const { return insecure_api_; }
   size_t bytes() const { return memory_.bytes(); }
   size_t bytes_left() const { return memory_.bytes_left(); }
+  // Whether most of its memory is unused, and comes back only if the state is closed.
+  bool is_bloated() const;
+  // Collects if large blocks may have become much garbage. May raise an error.
+  void CollectLargeGarbage(lua_State* lua);
 
   // Calls body(lua, run, argument) in a run of its own: on its C stack and Lua thread, with the names of values.h as upvalues. False: an
   // error of Lua left it, such as the end of the memory; its text is in `*error`. Throws what `body` or the host threw. Parks as the
@@ -108,6 +117,8 @@ class Vm {
     size_t count = SIZE_MAX;  // words in it; SIZE_MAX: not known
   };
 
+  void* Reallocate(void* block, size_t old_bytes, size_t new_bytes);
+  bool HasLargeGarbage() const;
   static int Open(lua_State* lua);
   static int OpenRun(lua_State* lua);
   std::unique_ptr<Run> TakeRun();
@@ -127,7 +138,9 @@ class Vm {
   size_t collect_at_;
   lua_State* lua_ = nullptr;
   Run* current_ = nullptr;
-  GlobalWords keys_;  // kEval
+  Run* payer_ = nullptr;    // whose budget pays for the heap; null: none
+  size_t large_bytes_ = 0;  // allocated in large blocks since the last full collection
+  GlobalWords keys_;        // kEval
   GlobalWords args_;
   std::vector<std::unique_ptr<Run>> idle_;
   size_t under_way_ = 0;
@@ -147,6 +160,9 @@ void SetWords(lua_State* lua, std::span<const std::string_view> words);
 // Raises an error where `more` bytes behind run.packed would not fit into the memory of the state. Modules ask for each string and each
 // table: one that lies in many places is written as often.
 void CheckRoom(lua_State* lua, const ByteBuffer& packed, size_t more);
+
+// Raises an error if the budget of the current run refuses so many bytes.
+void TakeRoom(lua_State* lua, size_t bytes);
 
 // Calls `ask` for the host of `run`, which may park. Does not return where that ended the script: then it raises an error in `lua`.
 template <typename Ask>

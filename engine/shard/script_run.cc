@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/key_slot.h"
 #include "engine/base/number.h"
@@ -14,6 +15,7 @@
 #include "engine/shard/debug_session.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/redirect.h"
+#include "engine/shard/request_memory.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/script_keys.h"
 
@@ -49,12 +51,13 @@ class BorrowedSession {
  public:
   explicit BorrowedSession(Session& session)
       : session_(session), db_(session.db), resp_(session.resp), executing_(session.executing) {
-    session.executing = true;
+    session.executing = session.in_script = true;
   }
   ~BorrowedSession() {
     session_.db = db_;
     session_.resp = resp_;
     session_.executing = executing_;
+    session_.in_script = false;
   }
   BorrowedSession(const BorrowedSession&) = delete;
   BorrowedSession& operator=(const BorrowedSession&) = delete;
@@ -242,7 +245,7 @@ bool QueuesWritingScript(const Session& session, const ExecutorState& state) {
 
 // ---- a run ----
 
-class ScriptRun final : public ScriptHost, public ScriptProgress {
+class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyPace {
  public:
   ScriptRun(const ScriptCall& call, std::span<const uint32_t> held, CommandGroup& group,
             Session& session, ExecutorState& state, Runner& runner, DebugSession* debug)
@@ -253,7 +256,13 @@ class ScriptRun final : public ScriptHost, public ScriptProgress {
         state_(state),
         runner_(runner),
         debug_(debug),
-        may_write_(held.size() == state.shard_count) {
+        may_write_(held.size() == state.shard_count),
+        memory_(state) {
+    if (!session.from_primary) {
+      reply_limit_.bytes_max = RequestBytesMax(state.options());
+      reply_.set_limit(&reply_limit_);
+      reply_.set_pace(this);
+    }
     is_function = call.function_.function != nullptr;
     from_primary = session.from_primary;
     name = is_function ? std::string_view(call.function_.function->name) : View(call.script_->sha);
@@ -279,6 +288,7 @@ class ScriptRun final : public ScriptHost, public ScriptProgress {
   void SetPropagation(bool to_aof, bool to_replicas) override {
     if (debug_ == nullptr || !debug_->apart()) group_.SetPropagation(to_aof, to_replicas);
   }
+  RequestBudget* budget() override { return from_primary ? nullptr : &memory_; }
   DebugConsole* console() override { return debug_; }
   Duration ProcessorTime() override { return state_.env.clock().Now() - Instant(); }
   Verdict Interrupt() override;
@@ -290,9 +300,17 @@ class ScriptRun final : public ScriptHost, public ScriptProgress {
 
   // What Call returns; a zero byte stands behind it, as those who read it line by line ask for.
   std::string_view Reply() {
+    ByteLimit* const limit = reply_.limit();
+    reply_.set_limit(nullptr);  // the reply is complete, and stays so
     *reply_.Reserve(1) = '\0';
+    reply_.set_limit(limit);
     return reply_.view();
   }
+  // The reply of a command has grown.
+  void OnStep() override;
+  void DropLongReply();
+  // Replaces a reply that was cut off by the reason.
+  void RefuseReply(Resp resp);
   const CommandSpec* FindSpec(std::span<const std::string_view> args);
   // Why the script may not run this command now; empty: it may.
   std::string Refusal(const CommandRef& command);
@@ -312,8 +330,36 @@ class ScriptRun final : public ScriptHost, public ScriptProgress {
   bool busy_ = false;
   Instant paused_at_;
   ScriptSlots slots_;
+  RequestMemory memory_;
+  ByteLimit reply_limit_;
   ByteBuffer reply_;
+  size_t reply_taken_bytes_ = 0;  // of memory_
 };
+
+void ScriptRun::OnStep() {
+  if (reply_.size() <= reply_taken_bytes_) return;
+  if (memory_.Take(reply_.size() - reply_taken_bytes_)) {
+    reply_taken_bytes_ = reply_.size();
+  } else {
+    reply_limit_.bytes_max = 0;
+  }
+}
+
+void ScriptRun::DropLongReply() {
+  reply_.Release();
+  memory_.Give(std::exchange(reply_taken_bytes_, 0));
+  reply_limit_ = {.bytes_max = RequestBytesMax(state_.options())};
+}
+
+void ScriptRun::RefuseReply(Resp resp) {
+  // A reply that announces its length is cut off before the budget has seen it.
+  if (reply_limit_.bytes_max != 0) CHECK(!memory_.Take(UINT64_MAX));
+  DropLongReply();
+  const std::string_view reason = std::string_view(memory_.error()).substr(sizeof("OOM"));
+  ReplyWriter reply(reply_, resp);
+  runner_.Refuse(nullptr, fmt::format("ERR The reply of the command is too long: {}", reason),
+                 reply);
+}
 
 // Null: there is none.
 const CommandSpec* ScriptRun::FindSpec(std::span<const std::string_view> args) {
@@ -328,6 +374,7 @@ const CommandSpec* ScriptRun::FindSpec(std::span<const std::string_view> args) {
 }
 
 std::string_view ScriptRun::Call(std::span<const std::string_view> args, Resp resp) {
+  if (__builtin_expect(reply_taken_bytes_ != 0 || reply_limit_.bytes_max == 0, 0)) DropLongReply();
   reply_.Clear();
   ReplyWriter reply(reply_, resp);
   const CommandSpec* const spec = FindSpec(args);
@@ -347,8 +394,10 @@ std::string_view ScriptRun::Call(std::span<const std::string_view> args, Resp re
     return Reply();
   }
   wrote |= command.spec->Has(kWrite);
+  if (wrote) memory_.Insist();
   session_.resp = resp;
   runner_.Run(command, session_, reply);
+  if (__builtin_expect(reply_limit_.exceeded || reply_limit_.bytes_max == 0, 0)) RefuseReply(resp);
   return Reply();
 }
 
