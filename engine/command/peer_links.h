@@ -3,6 +3,7 @@
 // Implemented by net/cluster/routed_links.h. Nodes go by their ids. Calls may come from any executor and use its copy of the routes.
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -44,6 +45,8 @@ class PeerLinks {
     std::vector<std::string> args;
     uint32_t db = 0;       // in which it runs
     bool durable = false;  // for a client that has said CLIENT DURABILITY SYNC
+    // Is asked on the caller's fiber about every 100 ms. After false, the call fails and its node is made to stop. Empty: always.
+    std::function<bool()> is_wanted = {};
   };
   // Sends all calls at once, and returns the text of each reply. A call may run twice. Unavailable: says which node replied an error
   // or nothing.

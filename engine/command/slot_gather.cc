@@ -20,7 +20,9 @@ constexpr Duration kGatherPauseMax = Duration::Millis(50);
 class SlotGather {
  public:
   SlotGather(env::Env& env, PeerLinks& links, SlotQuestion& question, const GatherLimits& limits)
-      : env_(env), links_(links), question_(question), limits_(limits) {}
+      : env_(env), links_(links), question_(question), limits_(limits) {
+    if (limits.slots != nullptr) pending_ = *limits.slots;
+  }
 
   absl::StatusOr<std::string> Run() {
     Instant progressed_at = Now();
@@ -69,7 +71,9 @@ class SlotGather {
     std::vector<PeerLinks::Call> calls;
     calls.reserve(requests.size());
     for (const auto& [node, request] : requests) calls.push_back(question_.CallFor(node, request));
+    for (PeerLinks::Call& call : calls) call.is_wanted = [this] { return question_.IsWanted(); };
     const auto replies = links_.Send(std::move(calls), limits_.deadline);
+    if (!question_.IsWanted()) return absl::CancelledError("The client has gone");
     CHECK(replies.size() == requests.size());
     size_t at = 0;
     for (const auto& [node, request] : requests) {

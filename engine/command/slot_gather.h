@@ -46,6 +46,9 @@ class SlotQuestion {
   virtual absl::StatusOr<SlotCoverage> Take(const std::string& node, const SlotRequest& request,
                                             const std::string& reply) = 0;
 
+  // False ends the gather with Cancelled, and stops the calls under way. May park.
+  virtual bool IsWanted() { return true; }
+
   // For statistics: a further round begins; some slots have no owner, or their node gave no answer.
   virtual void OnRepeat() {}
   virtual void OnFailure() {}
@@ -59,6 +62,7 @@ struct GatherLimits {
   Duration patience;  // no round begins after so long without a finished slot; positive
   // Slots whose node fails are left out at once, and missing slots are no error.
   bool may_be_partial = false;
+  const SlotSet* slots = nullptr;  // only these are asked for; null: all
 };
 
 // Returns a warning that says which slots are missing, or an empty one. Unavailable: says the same, if the result may not be

@@ -16,6 +16,8 @@
 namespace norn::net {
 namespace {
 
+constexpr Duration kWantedLookPeriod = Duration::Millis(100);
+
 // Returns the slots by owner.
 std::map<cluster::RouteIndex, cluster::SlotSet> SlotsByRoute(const cluster::SlotRoutes& routes) {
   std::map<cluster::RouteIndex, cluster::SlotSet> slots;
@@ -105,17 +107,30 @@ PeerLinks::Members RoutedLinks::ListMembers() {
   return members;
 }
 
+struct RoutedLinks::Outgoing {
+  // A command notices that its client has gone by the closed link, or on this node by its session.
+  void Abandon() {
+    abandoned = true;
+    if (session != nullptr) session->close_after_reply = true;
+  }
+
+  Call call;
+  bool abandoned = false;
+  std::unique_ptr<Session> session = {};  // of a call to this node
+};
+
 std::vector<absl::StatusOr<std::string>> RoutedLinks::Send(std::vector<Call> calls,
                                                            Instant deadline) {
   // Shared, because the fibers of a node that ends are unwound in any order.
   struct Round {
-    std::vector<Call> calls;
+    std::vector<Outgoing> calls;
     std::vector<absl::StatusOr<std::string>> replies;
     size_t outstanding;
   };
   env::Executor& executor = node_.env().executor();
   const size_t count = calls.size();
-  const auto round = std::make_shared<Round>(Round{std::move(calls), {}, count});
+  const auto round = std::make_shared<Round>(Round{{}, {}, count});
+  for (Call& call : calls) round->calls.push_back({std::move(call)});
   round->replies.resize(count);
   for (size_t i = 0; i < count; ++i) {
     SpawnFiber(executor, [this, &executor, round, i, deadline, waiter = executor.Self()] {
@@ -123,12 +138,20 @@ std::vector<absl::StatusOr<std::string>> RoutedLinks::Send(std::vector<Call> cal
       if (--round->outstanding == 0) executor.Wake(waiter);
     });
   }
-  while (round->outstanding > 0) executor.Park(Instant::Never());
+  while (round->outstanding > 0) {
+    executor.Park(node_.env().clock().Now() + kWantedLookPeriod);
+    for (Outgoing& outgoing : round->calls) {
+      const bool asks = round->outstanding > 0 && outgoing.call.is_wanted != nullptr;
+      if (asks && !outgoing.call.is_wanted()) outgoing.Abandon();
+    }
+  }
   return std::move(round->replies);
 }
 
-absl::StatusOr<std::string> RoutedLinks::Ask(const Call& call, Instant deadline) {
-  absl::StatusOr<std::string> reply = IsSelf(call.node) ? AskSelf(call) : AskOther(call, deadline);
+absl::StatusOr<std::string> RoutedLinks::Ask(Outgoing& outgoing, Instant deadline) {
+  const Call& call = outgoing.call;
+  absl::StatusOr<std::string> reply =
+      IsSelf(call.node) ? AskSelf(outgoing) : AskOther(outgoing, deadline);
   if (reply.ok()) return reply;
   return absl::UnavailableError(
       fmt::format("node {} {}", call.node.substr(0, 8), MessageOf(reply.status())));
@@ -144,8 +167,10 @@ bool RoutedLinks::IsSelf(const std::string& node) {
 }
 
 // Runs the command through the gates that a peer's would pass: pauses, the role, the fence.
-absl::StatusOr<std::string> RoutedLinks::AskSelf(const Call& call) {
-  Session session;
+absl::StatusOr<std::string> RoutedLinks::AskSelf(Outgoing& outgoing) {
+  const Call& call = outgoing.call;
+  outgoing.session = std::make_unique<Session>();
+  Session& session = *outgoing.session;
   session.LogIn(nullptr);
   session.db = DbIndex{call.db};
   session.executor = state().index;
@@ -158,8 +183,10 @@ absl::StatusOr<std::string> RoutedLinks::AskSelf(const Call& call) {
   return TextOfReply(ParseReply(bytes.view()));
 }
 
-absl::StatusOr<std::string> RoutedLinks::AskOther(const Call& call, Instant deadline) {
-  auto replies = pool_.Ask({call.node, call.db, call.durable}, {&call.args, 1}, deadline);
+absl::StatusOr<std::string> RoutedLinks::AskOther(const Outgoing& outgoing, Instant deadline) {
+  const Call& call = outgoing.call;
+  auto replies =
+      pool_.Ask({call.node, call.db, call.durable, &outgoing.abandoned}, {&call.args, 1}, deadline);
   if (!replies.ok()) return replies.status();
   return TextOfReply(std::move(replies->front()));
 }

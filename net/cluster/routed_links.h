@@ -32,12 +32,14 @@ class RoutedLinks final : public PeerLinks {
   std::vector<absl::StatusOr<std::string>> Send(std::vector<Call> calls, Instant deadline) override;
 
  private:
+  struct Outgoing;
+
   ExecutorState& state();
   // These may park.
-  absl::StatusOr<std::string> Ask(const Call& call, Instant deadline);
+  absl::StatusOr<std::string> Ask(Outgoing& outgoing, Instant deadline);
   bool IsSelf(const std::string& node);
-  absl::StatusOr<std::string> AskSelf(const Call& call);
-  absl::StatusOr<std::string> AskOther(const Call& call, Instant deadline);
+  absl::StatusOr<std::string> AskSelf(Outgoing& outgoing);
+  absl::StatusOr<std::string> AskOther(const Outgoing& outgoing, Instant deadline);
 
   Node& node_;
   Cluster& cluster_;

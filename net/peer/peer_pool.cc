@@ -43,14 +43,16 @@ class PeerPool::Links {
     const Terms terms{target.node, tls_.Secures(PeerLinkPurpose(tls_)),
                       NodeCredentials(state_.options()), target.db, target.durable};
     if (std::unique_ptr<Link> kept = TakeIdle(terms)) {
-      absl::StatusOr<std::vector<Reply>> replies = Exchange(*kept, commands, deadline);
+      absl::StatusOr<std::vector<Reply>> replies =
+          Exchange(*kept, commands, deadline, target.abandoned);
       Keep(std::move(kept));
       // The other side may have closed an idle link.
       if (!absl::IsAborted(replies.status())) return replies;
     }
     auto link = std::make_unique<Link>(Link{terms});
     if (absl::Status status = Connect(*link, deadline); !status.ok()) return status;
-    absl::StatusOr<std::vector<Reply>> replies = Exchange(*link, commands, deadline);
+    absl::StatusOr<std::vector<Reply>> replies =
+        Exchange(*link, commands, deadline, target.abandoned);
     Keep(std::move(link));
     return replies;
   }
@@ -110,13 +112,13 @@ class PeerPool::Links {
 
   // Aborted: the link has ended.
   absl::StatusOr<std::vector<Reply>> Exchange(Link& link, std::span<const PeerCommand> commands,
-                                              Instant deadline) {
+                                              Instant deadline, const bool* abandoned) {
     if (!Send(link, commands, deadline)) return absl::AbortedError("closed the connection");
     std::vector<Reply> replies;
     replies.reserve(commands.size());
     size_t text_bytes = 0;
     while (replies.size() < commands.size()) {
-      absl::StatusOr<Reply> reply = Read(link, deadline);
+      absl::StatusOr<Reply> reply = Read(link, deadline, abandoned);
       if (!reply.ok()) return reply.status();
       text_bytes += reply->text.size();
       replies.push_back(*std::move(reply));
@@ -134,11 +136,14 @@ class PeerPool::Links {
     return link.client.Send(out.view(), std::min(deadline, Now() + kPeerIdleMax));
   }
 
-  absl::StatusOr<Reply> Read(Link& link, Instant deadline) {
+  absl::StatusOr<Reply> Read(Link& link, Instant deadline, const bool* abandoned) {
     bool patient = true;
-    std::optional<Reply> reply =
-        link.client.Read([&] { return std::min(deadline, Now() + kPeerHealthPeriod); },
-                         [&] { return patient = Now() < deadline && FindLiving(link.terms.node); });
+    std::optional<Reply> reply = link.client.Read(
+        [&] { return std::min(deadline, Now() + kPeerHealthPeriod); },
+        [&] {
+          const bool wanted = abandoned == nullptr || !*abandoned;
+          return patient = wanted && Now() < deadline && FindLiving(link.terms.node);
+        });
     if (reply) return *std::move(reply);
     link.client.Close();  // L2
     if (link.client.ended_there()) return absl::AbortedError("closed the connection");

@@ -28,7 +28,8 @@ namespace norn::net {
 struct PeerTarget {
   std::string node;  // its id
   uint32_t db = 0;
-  bool durable = false;  // as in Login
+  bool durable = false;             // as in Login
+  const bool* abandoned = nullptr;  // once it is true, Ask soon closes the link and fails
 };
 
 using PeerCommand = std::vector<std::string>;
