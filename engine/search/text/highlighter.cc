@@ -92,11 +92,16 @@ void Highlighter::AppendMarked(std::string_view text, std::span<const Word> word
 std::string Highlighter::Apply(std::string_view text, const Job& job) {
   constexpr size_t kStepsPerStem = 8;
   std::vector<Word> words;
+  Claim claim(pace_);
+  const size_t mark_bytes =
+      (job.highlight == nullptr ? 0 : job.highlight->open.size() + job.highlight->close.size()) +
+      (job.summary == nullptr ? 0 : job.summary->separator.size());
   for (Tokenizer tokenizer(*options_.analyzer, text);
        pace_.Step(kStepsPerStem) && tokenizer.Next();) {
     words.push_back({tokenizer.begin(), tokenizer.end(), TermOf(tokenizer.word(), job)});
+    claim.Add(sizeof(Word) + (words.back().term == kNoTerm ? 0 : mark_bytes));
   }
-  if (words.empty()) return std::string(text);
+  if (words.empty() || pace_.refused()) return std::string(text);
   std::string out;
   if (job.summary == nullptr) {
     out = text.substr(0, words.front().begin);
