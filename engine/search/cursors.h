@@ -1,19 +1,45 @@
 #pragma once
-// Cursors: the rows of FT.AGGREGATE ... WITHCURSOR that were not read yet. They are computed at once, so later writes do not show.
+// Cursors: what FT.AGGREGATE ... WITHCURSOR has not replied yet.
+//
+// A cursor has rows that are ready, and may have a Rest from which further rows are computed as they are read. Only a query that sorts
+// or groups computes all its rows at once.
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "engine/base/ids.h"
+#include "engine/base/slot_set.h"
 #include "engine/base/time.h"
+#include "engine/search/finder.h"
 #include "engine/search/pipeline.h"
 
 namespace norn::search {
+
+// Hits in their order, in a dozen bytes each beside the part of a key that differs from the key before. Keeps no sort values or reasons.
+class HitQueue {
+ public:
+  void PushBack(std::span<const Hit> hits);
+  // Puts back what is left of PopFront's hits.
+  void PushFront(std::span<const Hit> hits);
+  // Removes a few hits, and at least one. Requires !empty().
+  std::vector<Hit> PopFront();
+
+  bool empty() const { return chunks_.empty(); }
+  size_t UsedBytes() const { return used_bytes_; }
+
+ private:
+  std::string Pack(std::span<const Hit> hits);
+
+  std::deque<std::string> chunks_;
+  size_t used_bytes_ = 0;
+};
 
 class Cursors {
  public:
@@ -27,23 +53,43 @@ class Cursors {
 
     friend bool operator==(const Owner&, const Owner&) = default;
   };
+  struct Rest {
+    size_t UsedBytes() const;
+
+    std::vector<std::string> args;  // of FT.AGGREGATE, from the query on
+    std::vector<size_t> progress;   // of its pipeline
+    // Of this node's index: what matched when the cursor was opened, and as of which state.
+    HitQueue hits;
+    uint64_t mark = 0;
+    std::string statistics;
+    // Of a cluster: the slots that were not gathered yet, and how many of them to gather next.
+    SlotSet slots;
+    size_t window_slots = 0;
+  };
   struct Cursor {
+    void Add(NamedValues row);
+    // Removes `count` rows, or all if there are fewer.
+    std::vector<NamedValues> TakeBatch();
+    bool is_over() const { return rows.empty() && rest == nullptr; }
+    size_t UsedBytes() const { return row_bytes + (rest == nullptr ? 0 : rest->UsedBytes()); }
+
     Owner owner;
-    std::deque<NamedValues> rows;
     size_t count = 0;  // of a read that names none
     Duration idle_max;
-    Instant used;
-  };
-  struct Batch {
-    std::vector<NamedValues> rows;
-    bool more = false;
+    std::deque<NamedValues> rows = {};
+    size_t row_bytes = 0;
+    std::unique_ptr<Rest> rest = {};
   };
 
-  // Returns the id, made from `random`; nullopt if there are too many cursors.
-  std::optional<uint64_t> Open(Cursor cursor, uint64_t random);
-  // Takes `count` rows (0: as many as the last time), and closes the cursor after the last. Returns nullopt if there is no such cursor.
-  std::optional<Batch> Read(uint64_t id, const Owner& owner, size_t count, Instant now);
-  bool Close(uint64_t id, const Owner& owner);
+  // Returns the id, made from `random`; nullopt if there are too many cursors. Leaves `cursor` as it was in that case.
+  std::optional<uint64_t> Open(std::unique_ptr<Cursor>& cursor, uint64_t random, Instant now);
+  bool Has(uint64_t id, const Owner& owner) const;
+  // Hands the cursor to one reader. Returns null if another has it. It stays open, and its bytes count. Requires Has.
+  std::unique_ptr<Cursor> Borrow(uint64_t id);
+  // Takes it back, unless it was closed meanwhile: then returns false and leaves `cursor` as it was.
+  bool Return(uint64_t id, std::unique_ptr<Cursor>& cursor, Instant now);
+  // Returns the cursor, so that the caller can free it at leisure; null if a reader has it. Requires Has.
+  std::unique_ptr<Cursor> Close(uint64_t id);
   // Closes those that were idle for too long.
   void Expire(Instant now);
 
@@ -51,11 +97,14 @@ class Cursors {
   size_t UsedBytes() const { return used_bytes_; }
 
  private:
-  using ById = std::map<uint64_t, Cursor>;
+  struct Entry {
+    Owner owner;
+    std::unique_ptr<Cursor> cursor = {};  // null: a reader has it
+    size_t bytes = 0;
+    Instant expires_at = Instant::Never();
+  };
 
-  ById::iterator Erase(ById::iterator cursor);
-
-  ById open_;
+  std::map<uint64_t, Entry> open_;
   size_t used_bytes_ = 0;
 };
 

@@ -140,19 +140,36 @@ absl::StatusOr<Expression> Expression::Parse(std::string_view text, const Params
   return Parser(text, params, resolve).Parse();
 }
 
-Value Expression::Evaluate(std::span<const Value> row) const {
+Value Expression::Evaluate(std::span<const Value> row, Pace& pace) const {
   absl::InlinedVector<Value, 4> stack;
+  Claim claim(pace);  // for the stack
+  const auto may_build = [&](size_t bytes) {
+    return bytes == 0 || (claim.Add(bytes) && pace.Step(bytes / Pace::kBytesPerStep));
+  };
   for (const Step& step : steps_) {
     if (step.function == nullptr) {
-      stack.push_back(step.operand ? row[*step.operand] : step.constant);
+      const Value& value = step.operand ? row[*step.operand] : step.constant;
+      if (!may_build(value.HeldBytes())) return {};
+      stack.push_back(value);
       continue;
     }
     const size_t first = stack.size() - *step.operand;
-    Value result = step.function->call({stack.data() + first, *step.operand});
+    const std::span<const Value> args(stack.data() + first, *step.operand);
+    size_t kept_bytes = claim.bytes();
+    for (const Value& arg : args) kept_bytes -= arg.HeldBytes();
+    const auto needed = step.function->bytes_needed;
+    if (needed != nullptr && !may_build(needed(args))) return {};
+    Value result = step.function->call(args);
     stack.resize(first);
+    if (!claim.Set(kept_bytes + result.HeldBytes())) return {};
     stack.push_back(std::move(result));
   }
   return std::move(stack.back());
+}
+
+Value Expression::Evaluate(std::span<const Value> row) const {
+  Pace unlimited;
+  return Evaluate(row, unlimited);
 }
 
 }  // namespace norn::search

@@ -13,6 +13,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "engine/search/functions.h"
+#include "engine/search/pace.h"
 #include "engine/search/scanner.h"
 
 namespace norn::search {
@@ -25,6 +26,9 @@ class Expression {
   static absl::StatusOr<Expression> Parse(std::string_view text, const Params& params,
                                           Resolver resolve);
 
+  // Takes the bytes of what it builds while it runs, and counts steps for them. Returns nil if the pace stops.
+  Value Evaluate(std::span<const Value> row, Pace& pace) const;
+  // The same without a limit. Never parks.
   Value Evaluate(std::span<const Value> row) const;
   size_t size() const { return steps_.size(); }
 

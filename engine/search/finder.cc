@@ -32,7 +32,8 @@ class Finder {
                  stretch == nullptr ? UINT64_MAX : stretch->start().additions),
         sorts_(selection.order ||
                (selection.is_ranked() && matcher_.terms() == nullptr && !index.scores().empty())),
-        vectors_(selection.query.vectors.size()) {
+        vectors_(selection.query.vectors.size()),
+        claim_(pace) {
     if (selection.only_keys) {
       std::vector<DocId> docs;
       for (const std::string_view key : *selection.only_keys) {
@@ -199,6 +200,14 @@ class Finder {
             .doc_score_max = index_.score_max()};
   }
 
+  // An explained score has a line for each term.
+  bool ClaimReasons(size_t hits) {
+    constexpr size_t kReasonBytes = 128;
+    if (!selection_.scoring.explains) return true;
+    const size_t terms = selection_.query.terms.size();
+    return claim_.Add(std::min({hits, matcher_.estimate(), index_.size()}) * terms * kReasonBytes);
+  }
+
   void RankByWords() {
     text::RankOptions options = RankOptionsFor(selection_.count == 0 ? 0 : End());
     text::Reach reach{index_.doc_limit()};
@@ -206,10 +215,11 @@ class Finder {
     if (!only_) reach.stretch = stretch_;
     // The keys that are listed must be part of the total.
     options.needs_total |= listed_ != nullptr;
+    if (!ClaimReasons(options.count)) return;
     text::Ranking ranking = matcher_.Rank(reach, options);
     page_.total = ranking.total;
     page_.counted_ahead = ranking.counted_ahead;
-    for (size_t at = Begin(); at < ranking.best.size(); ++at) {
+    for (size_t at = Begin(); at < ranking.best.size() && !pace_.refused(); ++at) {
       SetScore(page_.hits.emplace_back(HitOf(ranking.best[at].doc, {})), ranking.best[at]);
     }
     if (listed_ == nullptr) return;
@@ -225,6 +235,7 @@ class Finder {
     for (size_t at = 0; at < page_.hits.size() && pace_.Step(kStepsPerHit); ++at) {
       hits[*index_.Find(page_.hits[at].key)] = &page_.hits[at];
     }
+    if (!ClaimReasons(hits.size())) return;
     std::vector<DocId> docs;
     for (const auto& [doc, hit] : hits) docs.push_back(doc);
     text::Ranking ranking = matcher_.Rank({index_.doc_limit(), docs}, RankOptionsFor(docs.size()));
@@ -278,8 +289,10 @@ class Finder {
     if (heap_.size() == End()) {
       if (!RankOrder()(ranked, heap_.front())) return true;
       std::pop_heap(heap_.begin(), heap_.end(), RankOrder());
+      claim_.Set(claim_.bytes() - sizeof(Ranked) - heap_.back().value.HeldBytes());
       heap_.pop_back();
     }
+    claim_.Add(sizeof(Ranked) + ranked.value.HeldBytes());
     heap_.push_back(std::move(ranked));
     std::push_heap(heap_.begin(), heap_.end(), RankOrder());
     return pace_.Step(kStepsPerHit);
@@ -287,7 +300,7 @@ class Finder {
 
   // Also completes the page after the pace stopped, so that a partial result is in order.
   void FinishSorted() {
-    for (; heap_.size() > Begin(); heap_.pop_back()) {
+    for (; heap_.size() > Begin() && !pace_.refused(); heap_.pop_back()) {
       std::pop_heap(heap_.begin(), heap_.end(), RankOrder());
       page_.hits.push_back(HitOf(heap_.back().doc, std::move(heap_.back().value)));
     }
@@ -297,6 +310,7 @@ class Finder {
   Hit HitOf(DocId doc, Value sort_value) const {
     pace_.Step(kStepsPerHit);
     Hit hit{index_.doc(doc).key, index_.doc(doc).fingerprint, {}, {}};
+    claim_.Add(BytesOf(hit));
     if (selection_.order) hit.sort_value = std::move(sort_value);
     if (matcher_.terms() == nullptr) hit.score = index_.ScoreOf(doc);
     hit.doubtful = changed_.contains(doc);
@@ -321,9 +335,23 @@ class Finder {
   std::optional<std::vector<DocId>> only_;  // the matches among Selection::only_keys
   std::vector<Ranked> heap_;                // the last of the page at its front
   Page page_;
+  mutable Claim claim_;  // for heap_ and the hits
 };
 
 }  // namespace
+
+size_t BytesOf(const Hit& hit) {
+  size_t bytes = sizeof(Hit) + hit.key.size() + hit.sort_value.HeldBytes() +
+                 hit.distances.size() * sizeof(std::optional<float>);
+  for (const std::string& reason : hit.reasons) bytes += sizeof(std::string) + reason.size();
+  return bytes;
+}
+
+size_t BytesOf(const std::vector<Hit>& hits) {
+  size_t bytes = 0;
+  for (const Hit& hit : hits) bytes += BytesOf(hit);
+  return bytes;
+}
 
 std::vector<Candidate> FindCandidates(const Index& index, const Selection& selection, size_t clause,
                                       int64_t now_ms, WalkScratch& scratch, Pace& pace,

@@ -62,6 +62,9 @@ struct Hit {
   std::vector<std::string> reasons = {};  // for the score, if it is explained
 };
 
+size_t BytesOf(const Hit& hit);
+size_t BytesOf(const std::vector<Hit>& hits);
+
 struct Candidate {
   std::string key;
   uint64_t fingerprint = 0;            // of the document that was measured

@@ -123,18 +123,30 @@ std::string DistinctBytes(std::string_view text) {
   return distinct;
 }
 
-Value SplitText(Operands v) {
-  if (!AllText(v)) return Value::Null();
+// Requires text arguments.
+template <typename Visit>
+void ForEachPart(Operands v, Visit visit) {
   const std::string separators = v.size() > 1 ? DistinctBytes(v[1].text) : ",";
   const std::string stripped = v.size() > 2 ? DistinctBytes(v[2].text) : " ";
-  std::vector<Value> parts;
   for (std::string_view rest = v[0].text; !rest.empty();) {
     std::string_view part = rest.substr(0, rest.find_first_of(separators));
     rest.remove_prefix(std::min(part.size() + 1, rest.size()));
     part = part.substr(0, part.find_last_not_of(stripped) + 1);
-    if (part.empty()) continue;
-    parts.push_back(Value::Text(std::string(part.substr(part.find_first_not_of(stripped)))));
+    if (!part.empty()) visit(part.substr(part.find_first_not_of(stripped)));
   }
+}
+
+size_t CountParts(Operands v) {
+  size_t count = 0;
+  if (AllText(v)) ForEachPart(v, [&](std::string_view) { ++count; });
+  return count;
+}
+
+Value SplitText(Operands v) {
+  if (!AllText(v)) return Value::Null();
+  std::vector<Value> parts;
+  parts.reserve(CountParts(v));
+  ForEachPart(v, [&](std::string_view part) { parts.push_back(Value::Text(std::string(part))); });
   return Value::List(std::move(parts));
 }
 
@@ -177,6 +189,7 @@ Value StartOf(Operands v) {
 }
 
 constexpr std::string_view kIsoTime = "%FT%TZ";
+constexpr size_t kTimeBytesPerFormatByte = 16;  // of %c
 
 Value TimeText(Operands v) {
   const std::optional<int64_t> seconds = SecondsOf(v[0]);
@@ -225,11 +238,11 @@ constexpr Function kFunctions[] = {
     {"upper", 1, 1, [](Operands v) { return AllText(v) ? Value::Text(ToUpper(v[0].text)) : Value::Null(); }},
     {"strlen", 1, 1, [](Operands v) { return AllText(v) ? Value::Number(static_cast<double>(v[0].text.size())) : Value::Null(); }},
     {"startswith", 2, 2, [](Operands v) { return AllText(v) ? Truth(v[0].text.starts_with(v[1].text)) : Value::Null(); }},
-    {"contains", 2, 2, Occurrences},
+    {"contains", 2, 2, Occurrences, [](Operands v) { return v[1].text.size() * sizeof(size_t); }},
     {"substr", 3, 3, Substring},
     {"concat", 0, 50, Concatenated},
     {"format", 1, 50, Formatted},
-    {"split", 1, 3, SplitText},
+    {"split", 1, 3, SplitText, [](Operands v) { return v[0].text.size() + CountParts(v) * sizeof(Value); }},
     {"geodistance", 2, 4, GeoDistance},
     {"minute", 1, 1, StartOf<absl::CivilMinute>},
     {"hour", 1, 1, StartOf<absl::CivilHour>},
@@ -240,7 +253,7 @@ constexpr Function kFunctions[] = {
     {"dayofyear", 1, 1, [](Operands v) { return OfTime(v, [](absl::CivilSecond t) { return absl::GetYearDay(t) - 1; }); }},
     {"monthofyear", 1, 1, [](Operands v) { return OfTime(v, [](absl::CivilSecond t) { return t.month() - 1; }); }},
     {"year", 1, 1, [](Operands v) { return OfTime(v, [](absl::CivilSecond t) { return t.year(); }); }},
-    {"timefmt", 1, 2, TimeText},
+    {"timefmt", 1, 2, TimeText, [](Operands v) { return v.back().text.size() * kTimeBytesPerFormatByte; }},
     {"parsetime", 1, 2, TimeOfText},
 };
 // clang-format on

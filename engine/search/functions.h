@@ -14,6 +14,8 @@ struct Function {
   size_t args_min;
   size_t args_max;
   Value (*call)(std::span<const Value> args);
+  // Returns the most bytes that a call builds. Null: not much more than its arguments have.
+  size_t (*bytes_needed)(std::span<const Value> args) = nullptr;
 };
 
 // Returns null if there is none. Unary minus is "neg".

@@ -25,7 +25,8 @@ PageFinder::PageFinder(const Selection& selection, int64_t now_ms, Pace& pace, B
       now_ms_(now_ms),
       pace_(pace),
       breaks_(breaks),
-      measured_(selection.query.vectors.size()) {}
+      measured_(selection.query.vectors.size()),
+      claim_(pace) {}
 
 // Each stretch of KNN brings k candidates, which must stay few beside the vectors that it compares.
 size_t PageFinder::StepsMin() const {
@@ -97,16 +98,22 @@ void PageFinder::Add(const Index& index, Page part) {
     rest_->count -= part.hits.size();
   }
   MoveBehind(part.listed, page_.listed);
+  claim_.Add(BytesOf(part.hits));
   MoveBehind(part.hits, page_.hits);
-  if (sorts_ && page_.hits.size() / 2 > rest_->count) KeepBest(selection_, &page_.hits, pace_);
+  if (!sorts_ || page_.hits.size() / 2 <= rest_->count) return;
+  KeepBest(selection_, &page_.hits, pace_);
+  claim_.Set(BytesOf(page_.hits));
 }
 
 std::vector<Hit> PageFinder::TakeBatch() {
-  return sorts_ ? std::vector<Hit>() : std::exchange(page_.hits, {});
+  if (sorts_) return {};
+  claim_.Set(0);
+  return std::exchange(page_.hits, {});
 }
 
 Page PageFinder::Finish() {
-  if (!sorts_ || page_.too_broad) return std::move(page_);
+  claim_.Set(0);
+  if (!sorts_ || page_.too_broad || pace_.refused()) return std::move(page_);
   std::vector<Hit>& hits = page_.hits;
   KeepBest(selection_, &hits, pace_);
   // A total that was counted ahead lacks the later changes.

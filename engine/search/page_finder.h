@@ -55,6 +55,7 @@ class PageFinder {
   std::optional<Selection> rest_;      // what later stretches look for
   bool sorts_ = false;                 // page_ has the unordered hits of several stretches
   Page page_;
+  Claim claim_;  // for the hits of earlier stretches
 };
 
 // Sorts hits by the selection's order, and drops those behind its page. Ties keep their order.

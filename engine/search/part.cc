@@ -19,10 +19,10 @@ SlotSet TakeSlots(Decoder& in) {
 }
 
 // Appends the rows of one payload, of which only the distance of KNN is kept.
-bool DecodeFound(std::string_view payload, size_t columns, Found* found, Pace& pace) {
+bool DecodeFound(std::string_view payload, size_t columns, Found* found, Pace& pace, Claim& claim) {
   Decoder in(payload);
   found->total += in.Uint(UINT32_MAX);
-  while (!in.done()) {
+  while (!in.done() && !pace.refused()) {
     pace.Step(kStepsPerRow);
     FoundRow& next = found->rows.emplace_back();
     next.hit.key = in.Text();
@@ -38,8 +38,17 @@ bool DecodeFound(std::string_view payload, size_t columns, Found* found, Pace& p
     }
     if (std::isnan(*next.hit.distances[0]) || std::isnan(next.hit.score))
       in.Fail();  // NaN has no order
+    claim.Add(BytesOf(next));
   }
   return in.ok();
+}
+
+constexpr size_t kFrameBytes = 12;
+
+size_t WireBytesOfValue(const Value& value) {
+  size_t bytes = kFrameBytes + value.text.size();
+  for (const Value& item : value.list) bytes += WireBytesOfValue(item);
+  return bytes;
 }
 
 bool IsOrderedByKnn(const Selection& selection) {
@@ -137,6 +146,23 @@ std::string EncodeFound(const Found& found) {
   return out.Take();
 }
 
+size_t WireBytesOf(const NamedValues& values) {
+  size_t bytes = kFrameBytes;
+  for (const auto& [name, value] : values) {
+    bytes += kFrameBytes + name.size() + WireBytesOfValue(value);
+  }
+  return bytes;
+}
+
+size_t WireBytesOf(const Found& found) {
+  size_t bytes = 0;
+  for (const auto& [hit, row] : found.rows) {
+    bytes += BytesOf(hit) - sizeof(Hit) + 2 * kFrameBytes + WireBytesOf(row.others);
+    for (const Value& value : row.values) bytes += WireBytesOfValue(value);
+  }
+  return bytes;
+}
+
 std::string EncodeStatistics(const text::Statistics& statistics) {
   Encoder out;
   out.Uint(statistics.documents);
@@ -168,9 +194,11 @@ std::optional<Found> MergeFound(const Request& request, const std::vector<std::s
                                 Pace& pace) {
   const Selection& selection = request.selection;
   Found found;
+  Claim claim(pace);
   for (const std::string& payload : payloads) {
-    if (!DecodeFound(payload, request.sources.size(), &found, pace)) return std::nullopt;
+    if (!DecodeFound(payload, request.sources.size(), &found, pace, claim)) return std::nullopt;
   }
+  if (pace.refused()) return Found();
   std::vector<size_t> places(found.rows.size());
   for (size_t i = 0; i < places.size(); ++i) places[i] = i;
   if (selection.query.knn) {
@@ -187,8 +215,10 @@ std::optional<Found> MergeFound(const Request& request, const std::vector<std::s
     });
   }
   Found page{found.total};
+  claim.Set(0);
   for (size_t at = selection.offset; at < places.size() && page.rows.size() < selection.count;
        ++at) {
+    pace.Take(BytesOf(found.rows[places[at]]));
     page.rows.push_back(std::move(found.rows[places[at]]));
   }
   return page;
@@ -226,6 +256,7 @@ bool MergeAggregated(const AggregateRequest& request, const std::vector<std::str
   std::optional<Found> found = MergeFound(request, payloads, pace);
   if (!found) return false;
   for (FoundRow& next_row : found->rows) {
+    pace.Give(BytesOf(next_row));
     if (!pipeline.PushFrom(next, std::move(next_row.row))) break;
   }
   return true;

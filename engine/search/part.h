@@ -64,12 +64,17 @@ struct FoundRow {
   Row row;
 };
 
+inline size_t BytesOf(const FoundRow& found) { return BytesOf(found.hit) + BytesOf(found.row); }
+
 struct Found {
   size_t total = 0;
   std::vector<FoundRow> rows = {};
 };
 
 std::string EncodeFound(const Found& found);
+// Estimates the bytes of that, or of the rows in a reply.
+size_t WireBytesOf(const Found& found);
+size_t WireBytesOf(const NamedValues& values);
 
 std::string EncodeStatistics(const text::Statistics& statistics);
 // Returns nullopt if the bytes are damaged, or of another query.
@@ -78,6 +83,7 @@ std::optional<text::Statistics> DecodeStatistics(std::string_view bytes, const Q
 // Widens a selection to all that one shard may contribute to its page.
 void WidenForPart(Selection* selection);
 // Merges what the shards found into the request's page. Ties keep the order of `payloads`. Returns nullopt if one is damaged.
+// Takes the bytes of the page; it is void if the pace refuses them.
 std::optional<Found> MergeFound(const Request& request, const std::vector<std::string>& payloads,
                                 Pace& pace);
 

@@ -1,5 +1,6 @@
 #pragma once
 // Pipeline: the stages of FT.AGGREGATE. Rows pass through one at a time; only GROUPBY and SORTBY keep any.
+// The bytes of each row are taken from the pace while it passes or is kept, and those of the result stay taken.
 
 #include <cstddef>
 #include <cstdint>
@@ -22,6 +23,9 @@ struct Row {
   std::vector<Value> values;  // by column
   NamedValues others = {};    // what LOAD * adds
 };
+
+size_t BytesOf(const NamedValues& values);
+size_t BytesOf(const Row& row);
 
 struct SortKey {
   size_t column = 0;
@@ -57,6 +61,14 @@ class Pipeline {
   bool MergeGroups(size_t at, std::string_view bytes);
   // Returns the result. It is incomplete if the pace stopped or there were too many rows.
   std::vector<Row> Finish();
+
+  // A pipeline without SORTBY and GROUPBY can hand over its result in parts, and be continued by another with the same stages.
+  size_t result_size() const { return result_.size(); }
+  std::vector<size_t> Progress() const;
+  void Resume(const std::vector<size_t>& progress);
+  // Whether a LIMIT has passed its last row.
+  bool IsExhausted() const;
+
   bool has_too_many_rows() const { return too_many_; }
 
  private:
@@ -73,6 +85,9 @@ class Pipeline {
   bool Fits(size_t rows);
   bool Sort(size_t at, Row row);
   bool Group(size_t at, const Row& row);
+  // Calls change(reduction, reducer) for each reducer of the key's group, and takes the bytes by which that grows.
+  template <typename Change>
+  bool ChangeGroup(size_t at, Value key, Change change);
   void FinishSort(size_t at);
   void FinishGroup(size_t at);
 
@@ -83,5 +98,8 @@ class Pipeline {
   std::vector<Row> result_;
   bool too_many_ = false;
 };
+
+// Returns whether a stage needs all rows before it passes one on.
+bool KeepsRows(const std::vector<Stage>& stages);
 
 }  // namespace norn::search

@@ -46,7 +46,7 @@ void Reduction::Add(const Reducer& reducer, std::span<const Value> row) {
   for (const Value& value : is_list ? std::span(source.list) : std::span(&source, 1)) {
     if (value.is_nil()) continue;
     if (reducer.kind == Kind::kCountDistinct || reducer.kind == Kind::kToList) {
-      distinct_.insert(value);
+      AddDistinct(value);
     } else if (reducer.kind == Kind::kSample) {
       AddSample(value, static_cast<size_t>(reducer.parameter));
     } else if (const std::optional<double> number = value.ToNumber()) {
@@ -73,18 +73,34 @@ void Reduction::AddNumber(Reducer::Kind kind, double number) {
   }
 }
 
+void Reduction::AddDistinct(const Value& value) {
+  constexpr size_t kNodeBytes = 32;
+  if (distinct_.insert(value).second) value_bytes_ += kNodeBytes + value.UsedBytes();
+}
+
+void Reduction::CountValues() {
+  value_bytes_ = 0;
+  for (const Value& value : values_) value_bytes_ += value.UsedBytes();
+}
+
 // Samples a reservoir. The draws are a fixed sequence, so the same rows give the same sample.
 void Reduction::AddSample(const Value& value, size_t size) {
   ++count_;
-  if (values_.size() < size) return values_.push_back(value);
+  if (values_.size() < size) {
+    value_bytes_ += value.UsedBytes();
+    return values_.push_back(value);
+  }
   // A string, not Int64Text: gcc 12 warns of the hash's reads for lengths that its buffer cannot have.
   const uint64_t place = HashBytes(std::to_string(count_), 0) % count_;
-  if (place < size) values_[place] = value;
+  if (place >= size) return;
+  value_bytes_ += value.UsedBytes() - values_[place].UsedBytes();
+  values_[place] = Value(value);  // assigning would keep the capacity
 }
 
 void Reduction::AddFirst(const Reducer& reducer, const Value& value, const Value& by) {
   if (values_.empty() || CompareForSort(by, values_[1], reducer.descending) < 0) {
-    values_ = {value, by};
+    values_ = std::vector<Value>{value, by};
+    CountValues();
   }
 }
 
@@ -112,7 +128,7 @@ void Reduction::Merge(const Reducer& reducer, Decoder& in) {
   for (size_t left = in.Count(); left > 0 && in.ok(); --left) {
     other.values_.push_back(in.TakeValue());
   }
-  for (size_t left = in.Count(); left > 0 && in.ok(); --left) distinct_.insert(in.TakeValue());
+  for (size_t left = in.Count(); left > 0 && in.ok(); --left) AddDistinct(in.TakeValue());
   const auto size = static_cast<size_t>(reducer.parameter);
   if (reducer.kind == Kind::kFirstValue) {
     if (other.values_.size() != 2) return in.Fail();
@@ -120,6 +136,7 @@ void Reduction::Merge(const Reducer& reducer, Decoder& in) {
   } else if (reducer.kind == Kind::kSample) {
     if (other.values_.size() != std::min<uint64_t>(other.count_, size)) return in.Fail();
     MergeSample(std::move(other), size);
+    CountValues();
   } else if (other.count_ > 0) {
     MergeNumber(reducer.kind, other);
   }
@@ -180,7 +197,11 @@ Value Reduction::Finish(const Reducer& reducer) {
     case Kind::kDeviation:
       return Value::Number(count_ < 2 ? 0 : std::sqrt(squares_ / (count - 1)));
     case Kind::kToList:
-      return Value::List({distinct_.begin(), distinct_.end()});
+      values_.reserve(distinct_.size());
+      while (!distinct_.empty()) {
+        values_.push_back(std::move(distinct_.extract(distinct_.begin()).value()));
+      }
+      return Value::List(std::move(values_));
     case Kind::kSample:
       return Value::List(std::move(values_));
     case Kind::kFirstValue:

@@ -47,9 +47,13 @@ class Reduction {
   // Adds the rows of another reduction, which Encode wrote. Finish requires that the decoder has not failed.
   void Merge(const Reducer& reducer, Decoder& in);
   Value Finish(const Reducer& reducer);
+  // What it has outside of itself, before Finish.
+  size_t HeldBytes() const { return numbers_.capacity() * sizeof(double) + value_bytes_; }
 
  private:
   void AddNumber(Reducer::Kind kind, double number);
+  void AddDistinct(const Value& value);
+  void CountValues();
   void AddSample(const Value& value, size_t size);
   void AddFirst(const Reducer& reducer, const Value& value, const Value& by);
   void MergeNumber(Reducer::Kind kind, const Reduction& other);
@@ -61,6 +65,7 @@ class Reduction {
   std::vector<double> numbers_;
   std::vector<Value> values_;  // the sample; or the first value and what it is ordered by
   std::set<Value, ValueLess> distinct_;
+  size_t value_bytes_ = 0;  // of those two, of which a reducer uses one
 };
 
 }  // namespace norn::search

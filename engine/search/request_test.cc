@@ -151,6 +151,36 @@ TEST(Aggregations, StagesRunInTheirOrder) {
   EXPECT_THAT(Aggregated("GROUPBY 1 @t FILTER @n"), HasSubstr("Property 'n' not loaded"));
 }
 
+TEST(Aggregations, OnlyTheBytesOfTheResultStayTaken) {
+  for (const char* const stages :
+       {"APPLY concat(@t,@t) AS c FILTER @n>3 LIMIT 2 5",
+        "APPLY split(@t,'e') AS l SORTBY 2 @n DESC MAX 3",
+        "APPLY split(@t,'e') AS l GROUPBY 2 @l @t REDUCE TOLIST 1 @n REDUCE QUANTILE 2 @n 0.5 "
+        "REDUCE RANDOM_SAMPLE 2 @t 3 REDUCE FIRST_VALUE 4 @t BY @n DESC"}) {
+    const std::string text = std::string("* LOAD 2 n t ") + stages;
+    std::vector<std::string_view> args;
+    for (std::string_view rest = text; !rest.empty();) {
+      args.push_back(rest.substr(0, rest.find(' ')));
+      rest.remove_prefix(std::min(args.back().size() + 1, rest.size()));
+    }
+    const auto request = ParseAggregate(args, SampleDefinition(), {});
+    ASSERT_TRUE(request.ok()) << request.status();
+    RequestBudget budget;
+    Pace pace;
+    pace.set_budget(&budget);
+    Pipeline pipeline(request->stages, 100, pace);
+    for (int n = 0; n < 20; ++n) {
+      Row row{{Value::Number(n), Value::Text(n % 2 == 0 ? "seventeen" : "one")}};
+      row.values.resize(request->sources.size());
+      pipeline.Push(std::move(row));
+    }
+    size_t bytes = 0;
+    for (const Row& row : pipeline.Finish()) bytes += BytesOf(row);
+    EXPECT_GT(bytes, 0u) << stages;
+    EXPECT_EQ(budget.used(), bytes) << stages;
+  }
+}
+
 TEST(Aggregations, Reducers) {
   EXPECT_EQ(
       Aggregated("GROUPBY 0 REDUCE MIN 1 @n REDUCE MAX 1 @n REDUCE AVG 1 @n REDUCE STDDEV 1 @n "

@@ -29,8 +29,8 @@ std::string Value::ToText() const {
   return fmt::format("{:.12g}", number);
 }
 
-size_t Value::UsedBytes() const {
-  size_t bytes = sizeof(Value) + text.size();
+size_t Value::ListBytes() const {
+  size_t bytes = 0;
   for (const Value& item : list) bytes += item.UsedBytes();
   return bytes;
 }

@@ -31,7 +31,10 @@ struct Value {
   std::optional<double> ToNumber() const;
   // Prints a number with 12 digits, or with all if it is an integer. Returns "" for nil and lists.
   std::string ToText() const;
-  size_t UsedBytes() const;
+  size_t UsedBytes() const { return sizeof(Value) + HeldBytes(); }
+  // What it has outside of itself.
+  size_t HeldBytes() const { return text.size() + (list.empty() ? 0 : ListBytes()); }
+  size_t ListBytes() const;
 
   Kind kind = Kind::kAbsent;
   double number = 0;

@@ -134,7 +134,7 @@ class Coordinator::Gathering final : private SlotQuestion {
   absl::StatusOr<Gathered> Run() {
     absl::StatusOr<std::string> warning =
         GatherSlots(coordinator_.env_, coordinator_.links_, *this,
-                    {question_.deadline, kSlotPatience, question_.may_be_partial});
+                    {question_.deadline, kSlotPatience, question_.may_be_partial, question_.slots});
     if (!warning.ok()) return warning.status();
     Gathered gathered{{}, {}, *std::move(warning), timed_out_};
     for (auto& [first_slot, part] : parts_) {
@@ -185,6 +185,9 @@ class Coordinator::Gathering final : private SlotQuestion {
     if (!answer) return SlotCoverage::Damaged();
     if (!answer->error.empty()) return absl::InvalidArgumentError(answer->error);
     if (!answer->ledger.empty()) return Reconcile(node, answer->ledger);  // C1
+    if (question_.budget != nullptr && !question_.budget->Take(answer->payload.size())) {
+      return absl::ResourceExhaustedError(question_.budget->error());
+    }
     counted_.insert(answer->counted.begin(), answer->counted.end());
     timed_out_ |= answer->timed_out;
     if (!answer->payload.empty()) {
@@ -213,6 +216,10 @@ class Coordinator::Gathering final : private SlotQuestion {
     return SlotCoverage();
   }
 
+  bool IsWanted() override {
+    return question_.client == nullptr ||
+           !question_.client->HasGone(coordinator_.env_.clock().Now());
+  }
   void OnRepeat() override { coordinator_.control_.Count(SearchEvent::kRepeatedPart); }
   void OnFailure() override { coordinator_.control_.Count(SearchEvent::kShardFailure); }
 

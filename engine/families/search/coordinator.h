@@ -19,9 +19,11 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/base/request_budget.h"
 #include "engine/command/node_control.h"
 #include "engine/command/peer_links.h"
 #include "engine/env/env.h"
+#include "engine/families/search/query_pace.h"
 #include "engine/families/search_control.h"
 #include "engine/search/ledger.h"
 #include "engine/search/part.h"
@@ -53,6 +55,9 @@ class Coordinator {
     bool may_be_partial;
     bool wants_statistics = false;  // as in PartRequest
     std::string_view statistics = {};
+    const SlotSet* slots = nullptr;   // null: all
+    RequestBudget* budget = nullptr;  // from which the bytes of the payloads are taken
+    ClientWatch* client = nullptr;    // Cancelled ends the question when it has gone
   };
   struct Gathered {
     std::vector<std::string> nodes;     // of each payload; a node may have several
@@ -60,8 +65,8 @@ class Coordinator {
     std::string warning;                // says what is missing
     bool timed_out = false;
   };
-  // Aborted: catalog() has newer definitions, with which the command must begin again. Unavailable: some slots have no answer. Other
-  // errors are those of the command at a shard.
+  // Aborted: catalog() has newer definitions, with which the command must begin again. Unavailable: some slots have no answer.
+  // ResourceExhausted: the budget is spent. Other errors are those of the command at a shard.
   absl::StatusOr<Gathered> Gather(const Question& question);
 
  private:

@@ -198,25 +198,27 @@ void RunOnLargeStack(CommandContext& c, Handler handler) {
   OnLargeStack([&] { handler(c); });
 }
 
-void RunWithRoomToNest(CommandContext& c, Handler handler) {
+bool MayNestDeeply(std::span<const std::string_view> args) {
   const auto may_nest = [](char sign) {
     return sign == '(' || sign == '-' || sign == '~' || sign == '!' || sign == '+';
   };
-  for (size_t at = 2; at < c.count(); ++at) {
-    const bool parsed =
-        at == 2 || WordIs(c.word(at - 1), "apply") || WordIs(c.word(at - 1), "search");
+  for (size_t at = 2; at < args.size(); ++at) {
+    const bool parsed = at == 2 || WordIs(args[at - 1], "apply") || WordIs(args[at - 1], "search");
     // In FT.SEARCH these two become query text with all their values.
-    const bool rewritten = WordIs(c.word(at), "geofilter") || WordIs(c.word(at), "filter");
-    const std::string_view text = c.word(at);
-    if (rewritten ||
-        (parsed && std::count_if(text.begin(), text.end(), may_nest) > kShallowLevelsMax)) {
-      return RunOnLargeStack(c, handler);
-    }
+    if (WordIs(args[at], "geofilter") || WordIs(args[at], "filter")) return true;
+    const std::string_view text = args[at];
+    if (parsed && std::count_if(text.begin(), text.end(), may_nest) > kShallowLevelsMax)
+      return true;
   }
-  handler(c);
+  return false;
+}
+
+void RunWithRoomToNest(CommandContext& c, Handler handler) {
+  MayNestDeeply(c.words) ? RunOnLargeStack(c, handler) : handler(c);
 }
 
 void ReplyError(CommandContext& c, const absl::Status& status) {
+  if (MessageOf(status).starts_with("OOM ")) return c.reply.Error(MessageOf(status));
   const bool down = absl::IsUnavailable(status) && c.options.cluster_enabled;
   c.reply.Error(fmt::format("{} {}", down ? "CLUSTERDOWN" : "ERR", MessageOf(status)));
 }

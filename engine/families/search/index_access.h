@@ -79,8 +79,9 @@ void OnLargeStack(absl::FunctionRef<void()> work);
 void RunOnLargeStack(CommandContext& c, Handler handler);
 // The same, but only if the query in argument 2 or an expression may be nested deeply.
 void RunWithRoomToNest(CommandContext& c, Handler handler);
+bool MayNestDeeply(std::span<const std::string_view> args);
 
-// Unavailable becomes CLUSTERDOWN in a cluster.
+// Unavailable becomes CLUSTERDOWN in a cluster. A message that begins with "OOM " has its code already, also if another node sent it.
 void ReplyError(CommandContext& c, const absl::Status& status);
 void ReplyError(CommandContext& c, std::string_view message);
 

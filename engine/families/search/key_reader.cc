@@ -132,7 +132,7 @@ std::optional<text::Language> KeyReader::ReadLanguage() const {
       Load({.name = {}, .identifier = definition_.language_field}, false).text);
 }
 
-Value KeyReader::Load(const Source& source, bool all_values) const {
+Value KeyReader::Load(const Source& source, bool all_values, Pace* pace) const {
   if (hash_) {
     const std::optional<HashField> found = hash_->Find(source.identifier);
     if (!found) return {};
@@ -144,7 +144,10 @@ Value KeyReader::Load(const Source& source, bool all_values) const {
   if (values.empty()) return {};
   if (all_values) {
     std::string text;
+    Pace unlimited;
+    Claim claim(pace != nullptr ? *pace : unlimited);
     for (const json::Value value : values) {
+      if (!claim.Set(text.size())) break;
       text += (text.empty() ? "[" : ",") + json::TextOf(*json_, value);
     }
     return Value::Text(text + "]");

@@ -33,7 +33,8 @@ class KeyReader {
   }
 
   // Loads a source of kind kDocument. Of a JSON path it takes the first value, or with `all_values` all of them as an array's text.
-  Value Load(const Source& source, bool all_values) const;
+  // A path can name one value many times: the text is cut short if `pace` refuses its bytes, which do not stay taken.
+  Value Load(const Source& source, bool all_values, Pace* pace = nullptr) const;
   // Appends every field of a hash, or the whole JSON document as "$".
   void LoadAll(bool all_values, NamedValues* out) const;
 

@@ -6,6 +6,7 @@
 
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/command/command_budget.h"
 #include "engine/command/node_control.h"
 #include "engine/families/cluster_links.h"
 #include "engine/families/search/coordinator.h"
@@ -25,7 +26,7 @@ using search::PartRequest;
 class PartRun {
  public:
   PartRun(CommandContext& c, const search::OpenIndex& index, const PartRequest& request)
-      : c_(c), index_(index), request_(request), links_(*ClusterLinksOf(c)) {
+      : c_(c), index_(index), request_(request), links_(*ClusterLinksOf(c)), budget_(c) {
     scope_.slots = request.slots;
     scope_.excluded.insert(request.excluded.begin(), request.excluded.end());
   }
@@ -40,6 +41,9 @@ class PartRun {
     if (absl::IsNotFound(status)) return {};
     if (!status.ok()) return {.error = std::string(MessageOf(status))};
     answer_.finished = scope_.slots - scope_.listed;
+    // The answer is copied twice on its way, when the rows are gone.
+    budget_.Give(budget_.used());
+    if (!budget_.Take(3 * answer_.payload.size())) return {.error = budget_.error()};
     return std::move(answer_);
   }
 
@@ -124,7 +128,7 @@ class PartRun {
 
   absl::Status Statistics(const search::Request& request) {
     if (request.selection.query.terms.empty()) return search::DamagedAnswer();
-    const auto statistics = search::QueryRun(c_, index_, request).Statistics();
+    const auto statistics = search::QueryRun(c_, index_, request, budget_).Statistics();
     if (statistics.ok()) answer_.payload = search::EncodeStatistics(*statistics);
     return statistics.status();
   }
@@ -133,18 +137,17 @@ class PartRun {
     Adopt(request);
     if (request_.wants_statistics) return Statistics(request);
     search::WidenForPart(&request.selection);
-    search::QueryRun run(c_, index_, request);
+    search::QueryRun run(c_, index_, request, budget_);
     absl::StatusOr<search::Page> page = run.Find([this] { return CurrentScope(); });
     if (!page.ok()) return page.status();
     for (const std::string& key : run.vanished()) NoteGone(key);
-    search::Found found{page->total};
-    for (search::Hit& hit : page->hits) {
-      std::optional<search::Row> row = Load(run, hit);
-      if (row) found.rows.push_back({std::move(hit), *std::move(row)});
-    }
+    search::Found found = run.LoadPage(*page, /*may_stop=*/false,
+                                       [this](const search::Hit& hit) { NoteGone(hit.key); });
+    run.pace().Take(WireBytesOf(found));
+    if (run.is_cut_off()) return run.WhyStopped();
     // The total counts documents that are not on the page, and so cannot be listed any more.
     if (!unsettled_.empty()) return absl::NotFoundError("");
-    if (run.pace().stopped() && run.was_rebuilding()) return run.Timeout();
+    if (run.pace().stopped() && run.was_rebuilding()) return run.WhyStopped();
     found.total -= gone_.size();
     SetCounted(std::move(page->listed));
     answer_.timed_out = run.pace().stopped();
@@ -159,13 +162,14 @@ class PartRun {
     if (!absl::IsAborted(status)) return status;
     gone_.clear();
     unsettled_.ClearAll();
+    budget_.Give(budget_.used());
     return AggregateOnce(request, rows_max, /*in_batches=*/false);
   }
 
   // Aborted: slots have moved, and the keys of the batches that were counted are no longer known.
   absl::Status AggregateOnce(const search::AggregateRequest& request, size_t rows_max,
                              bool in_batches) {
-    search::QueryRun run(c_, index_, request);
+    search::QueryRun run(c_, index_, request, budget_);
     const std::vector<search::Stage> stages = StagesOfPart(request);
     search::Pipeline pipeline(stages, rows_max, run.pace());
     search::Found found;
@@ -177,6 +181,7 @@ class PartRun {
         std::optional<search::Row> row = Load(run, hits[at]);
         if (row && request.selection.query.knn) {
           found.rows.push_back({hits[at], *std::move(row)});
+          wants_more = run.pace().Take(BytesOf(found.rows.back()));
         } else {
           wants_more = !run.pace().stopped() && (!row || pipeline.Push(*std::move(row)));
         }
@@ -193,11 +198,13 @@ class PartRun {
     if (!stages.empty() && stages.back().kind == search::Stage::Kind::kGroup) {
       answer_.payload = pipeline.EncodeGroups(stages.size() - 1);
     } else {
-      for (search::Row& row : pipeline.Finish())
+      for (search::Row& row : pipeline.Finish()) {
+        if (!run.pace().Take(sizeof(search::Hit))) break;
         found.rows.push_back(FoundRowOf(request, std::move(row)));
-      answer_.payload = EncodeFound(found);
+      }
+      if (run.pace().Take(WireBytesOf(found))) answer_.payload = EncodeFound(found);
     }
-    if (run.pace().stopped()) return run.Timeout();
+    if (run.pace().stopped()) return run.WhyStopped();
     if (pipeline.has_too_many_rows()) return search::TooManyRows(rows_max);
     if (!unsettled_.empty()) {
       for (const search::Hit& hit : page->hits) {
@@ -212,7 +219,7 @@ class PartRun {
   absl::Status Tags(std::string_view field) {
     search::Request request;
     request.timeout_ms = request_.timeout_ms;
-    const auto tags = search::QueryRun(c_, index_, request).Tags(field);
+    const auto tags = search::QueryRun(c_, index_, request, budget_).Tags(field);
     if (!tags.ok()) return tags.status();
     Narrow(PeerLinks::Use::kRead);
     search::Encoder out;
@@ -229,7 +236,7 @@ class PartRun {
     std::erase_if(request->dictionaries, [this](const auto& dictionary) {
       return !scope_.slots.Contains(KeySlot(dictionary.key));
     });
-    const auto spellings = search::QueryRun(c_, index_, *request).Spell(*request);
+    const auto spellings = search::QueryRun(c_, index_, *request, budget_).Spell(*request);
     if (!spellings.ok()) return spellings.status();
     Narrow(PeerLinks::Use::kRead);
     answer_.payload = spellings->Encode();
@@ -249,6 +256,7 @@ class PartRun {
   const search::OpenIndex& index_;
   const PartRequest& request_;
   PeerLinks& links_;
+  CommandBudget budget_;
   search::Scope scope_;
   std::set<std::string> gone_;
   SlotSet unsettled_;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <new>
 #include <utility>
 
 #include "engine/base/plant.h"
@@ -35,20 +36,59 @@ absl::Status TooManyRows(size_t rows_max) {
       fmt::format("The aggregation has more than {} rows (search.max-results)", rows_max));
 }
 
-QueryRun::QueryRun(CommandContext& c, const OpenIndex& index, const Request& request)
+QueryRun::QueryRun(CommandContext& c, const OpenIndex& index, const Request& request,
+                   RequestBudget& budget)
     : c_(c),
       index_(index),
       request_(request),
-      pace_(PaceOfQuery(c.node.env(), DeadlineOf(c, request), TokensOf(c))) {}
+      budget_(budget),
+      was_closing_(c.session.close_after_reply),
+      pace_(PaceOfQuery(c, DeadlineOf(c, request), TokensOf(c))) {
+  pace_.set_budget(&budget);
+}
+
+void QueryRun::Resume(uint64_t mark, std::optional<text::Statistics> statistics) {
+  mark_ = mark;
+  statistics_ = std::move(statistics);
+}
+
+void QueryRun::Guarded(absl::FunctionRef<void()> work) {
+  try {
+    work();
+  } catch (const std::bad_alloc&) {
+    pace_.Refuse();
+  }
+}
 
 absl::Status QueryRun::Read(absl::FunctionRef<void(const SearchControl::View&)> read) {
-  absl::Status whole = index_.control.AwaitRebuild(index_.entry, TokensOf(c_), pace_);
-  if (!whole.ok()) return whole;
-  return index_.control.Read(index_.entry, TokensOf(c_), [&](const SearchControl::View& view) {
+  try {
+    return AwaitAndRead(read);
+  } catch (const std::bad_alloc&) {  // not in `read`, so the index is half changed and locked
+    CHECK_MSG(false, "no memory to update a search index");
+    throw;
+  }
+}
+
+absl::Status QueryRun::AwaitAndRead(absl::FunctionRef<void(const SearchControl::View&)> read) {
+  const HeldTokens held = TokensOf(c_);
+  // Under every token, all other clients would wait with the query.
+  Pace impatient([] { return false; }, 1);
+  absl::Status status =
+      index_.control.AwaitRebuild(index_.entry, held, held == HeldTokens::kAll ? impatient : pace_);
+  if (!status.ok()) return status;
+  std::optional<double> unawaited;
+  status = index_.control.Read(index_.entry, held, [&](const SearchControl::View& view) {
     if (!mark_) mark_ = view.mark;
     if (pace_.stopped() && view.backfilling) rebuilt_ = view.scanned;
-    read(view);
+    if (impatient.stopped() && view.backfilling) unawaited = view.scanned;
+    if (!unawaited) Guarded([&] { read(view); });
   });
+  if (!status.ok()) return status;
+  if (is_cut_off()) return WhyStopped();
+  if (!unawaited) return absl::OkStatus();
+  return absl::FailedPreconditionError(fmt::format(
+      "The index is being rebuilt, {}% done, and a transaction or script does not wait for that",
+      static_cast<int>(*unawaited * 100)));
 }
 
 absl::StatusOr<Page> QueryRun::Find(ScopeSource scope) {
@@ -101,10 +141,13 @@ absl::StatusOr<Page> QueryRun::Walk(const Selection& selection, ScopeSource scop
       ++clause;
     } else if (breaks == PageFinder::Breaks::kForBatches) {
       std::vector<Hit> batch = finder.TakeBatch();
-      if (!take(batch)) break;
+      Claim claim(pace_);
+      if (!claim.Add(BytesOf(batch)) || !take(batch)) break;
     }
   }
   Page page = finder.Finish();
+  pace_.Take(BytesOf(page.hits));
+  if (is_cut_off()) return WhyStopped();
   if (!page.too_broad) return page;
   return absl::InvalidArgumentError(fmt::format(
       "The patterns of the query match more than {} words", text::BoundTerms::kFormsMax));
@@ -119,6 +162,7 @@ absl::StatusOr<Page> QueryRun::SortByKeys(ScopeSource scope, PageFinder::Breaks 
   all.count = SIZE_MAX;
   all.scoring.ranks = false;
   std::vector<Hit> best;
+  Claim claim(pace_);  // for those
   vanished_.clear();
   const auto take = [&](std::vector<Hit>& hits) {
     for (size_t at = 0; at < hits.size() && pace_.Step(kStepsPerLoad); ++at) {
@@ -131,17 +175,24 @@ absl::StatusOr<Page> QueryRun::SortByKeys(ScopeSource scope, PageFinder::Breaks 
         vanished_.push_back(std::move(hits[at].key));
         continue;
       }
+      claim.Add(BytesOf(hits[at]));
       best.push_back(std::move(hits[at]));
-      if (best.size() / 2 > selection.offset + selection.count) KeepBest(selection, &best, pace_);
+      if (best.size() / 2 <= selection.offset + selection.count) continue;
+      KeepBest(selection, &best, pace_);
+      claim.Set(BytesOf(best));
     }
     return true;
   };
   absl::StatusOr<Page> page = Walk(all, scope, breaks, take);
   if (!page.ok()) return page;
+  pace_.Give(BytesOf(page->hits));
   take(page->hits);
+  if (is_cut_off()) return WhyStopped();
   KeepBest(selection, &best, pace_);
   best.erase(best.begin(),
              best.begin() + static_cast<ptrdiff_t>(std::min(selection.offset, best.size())));
+  claim.Set(BytesOf(best));
+  claim.Keep();
   page->hits = std::move(best);
   return page;
 }
@@ -193,7 +244,9 @@ absl::StatusOr<std::vector<std::string>> QueryRun::Tags(std::string_view field_n
   const absl::Status status = Read(
       [&](const SearchControl::View& view) { tags = view.index.column(*field).tags.All(pace_); });
   if (!status.ok()) return status;
-  if (pace_.stopped()) return Timeout();
+  for (const std::string& tag : tags)
+    pace_.Take(sizeof(std::string) + 2 * tag.size());  // and its reply
+  if (pace_.stopped()) return WhyStopped();
   return tags;
 }
 
@@ -207,7 +260,7 @@ absl::StatusOr<text::Spellings> QueryRun::Spell(const SpellingRequest& request) 
   for (const SpellingRequest::Dictionary& dictionary : request.dictionaries) {
     if (absl::Status status = ReadDictionary(dictionary, &spellings); !status.ok()) return status;
   }
-  if (pace_.stopped()) return Timeout();
+  if (pace_.stopped()) return WhyStopped();
   if (!spellings.has_too_many()) return spellings;
   return absl::InvalidArgumentError(fmt::format(
       "The words of the query have more than {} suggestions", text::Spellings::kSuggestionsMax));
@@ -243,7 +296,7 @@ void QueryRun::VisitEntry(std::string_view name,
     const EntryRef found = db == nullptr ? EntryRef() : db->FindAny(key);
     if (!found || (found->has_deadline() && found->deadline_ms() <= c_.moment.expired_up_to_ms()))
       return;
-    visit(*found, unchanged);
+    Guarded([&] { visit(*found, unchanged); });
   });
 }
 
@@ -263,8 +316,29 @@ std::optional<Row> QueryRun::Load(Hit& hit) {
     row = LoadFrom(reader, unchanged || NORN_PLANTED("search-stale"), hit);
     if (request_.markup) language = reader.ReadLanguage();
   });
-  if (row && request_.markup) Mark(*row, language.value_or(index_.definition().text.language));
+  if (!row) return row;
+  Claim claim(pace_);
+  claim.Add(BytesOf(*row));
+  pace_.Step(claim.bytes() / Pace::kBytesPerStep);
+  if (request_.markup) Mark(*row, language.value_or(index_.definition().text.language));
   return row;
+}
+
+Found QueryRun::LoadPage(Page& page, bool may_stop, absl::FunctionRef<void(const Hit&)> on_gone) {
+  Found found{page.total};
+  for (Hit& hit : page.hits) {
+    if (pace_.stopped() && (may_stop || is_cut_off())) break;
+    pace_.Give(BytesOf(hit));
+    std::optional<Row> row = Load(hit);
+    if (!row) {
+      on_gone(hit);
+      continue;
+    }
+    found.rows.push_back({std::move(hit), *std::move(row)});
+    pace_.Take(BytesOf(found.rows.back()));
+  }
+  page.hits = std::vector<Hit>();
+  return found;
 }
 
 void QueryRun::Mark(Row& row, text::Language language) {
@@ -272,19 +346,21 @@ void QueryRun::Mark(Row& row, text::Language language) {
   const Markup& markup = *request_.markup;
   const text::FieldSet marked = markup.highlighted | markup.summarized;
   text::Highlighter highlighter(definition.text, request_.selection.query.terms, pace_);
+  Claim claim(pace_);  // for the marked texts
   const auto mark = [&](std::string_view identifier, Value& value) {
     size_t at = 0;
     while (at < definition.fields.size() &&
            !(marked[at] && definition.fields[at].identifier == identifier)) {
       ++at;
     }
-    if (at == definition.fields.size() || !value.is_text()) return;
+    if (at == definition.fields.size() || !value.is_text() || pace_.refused()) return;
     value.text = highlighter.Apply(
         value.text, {.field = at,
                      .language = language,
                      .stemmed = !definition.fields[at].no_stem,
                      .highlight = markup.highlighted[at] ? &markup.highlight : nullptr,
                      .summary = markup.summarized[at] ? &markup.summary : nullptr});
+    claim.Add(value.text.size());
   };
   for (size_t i = 0; i < row.values.size(); ++i) {
     const Source& source = request_.sources[i];
@@ -293,7 +369,7 @@ void QueryRun::Mark(Row& row, text::Language language) {
   for (auto& [name, value] : row.others) mark(name, value);
 }
 
-std::optional<Row> QueryRun::LoadFrom(const KeyReader& reader, bool unchanged, Hit& hit) const {
+std::optional<Row> QueryRun::LoadFrom(const KeyReader& reader, bool unchanged, Hit& hit) {
   const Definition& definition = index_.definition();
   if (!unchanged || hit.doubtful) {
     const absl::StatusOr<Document> document = reader.Read();
@@ -309,21 +385,33 @@ std::optional<Row> QueryRun::LoadFrom(const KeyReader& reader, bool unchanged, H
   }
   const bool all_values = request_.dialect >= 3;
   Row row;
+  Claim claim(pace_);
   row.values.reserve(request_.sources.size());
   for (const Source& source : request_.sources) {
     Value& value = row.values.emplace_back();
-    if (source.kind == Source::Kind::kDocument) value = reader.Load(source, all_values);
+    if (source.kind == Source::Kind::kDocument) value = reader.Load(source, all_values, &pace_);
     if (source.kind == Source::Kind::kKey) value = Value::Text(hit.key);
     if (source.kind == Source::Kind::kScore) value = Value::Number(hit.score);
     if (source.kind == Source::Kind::kDistance && hit.distances[source.clause]) {
       value = Value::Number(*hit.distances[source.clause]);
     }
+    if (!claim.Add(value.HeldBytes())) return std::nullopt;
   }
   if (request_.whole_document) reader.LoadAll(all_values, &row.others);
   return row;
 }
 
-absl::Status QueryRun::Timeout() const {
+bool QueryRun::is_cut_off() const {
+  const bool has_gone = c_.session.close_after_reply && !was_closing_ && !c_.session.in_script;
+  return pace_.refused() || (pace_.stopped() && has_gone);
+}
+
+absl::Status QueryRun::WhyStopped() const {
+  if (pace_.refused()) {
+    const std::string& error = budget_.error();
+    return absl::ResourceExhaustedError(error.empty() ? std::string(kAllocationFailed) : error);
+  }
+  if (is_cut_off()) return ClientHasGone();
   index_.control.Count(SearchEvent::kTimeout);
   std::string text = "Search operation cancelled due to timeout";
   if (rebuilt_) {

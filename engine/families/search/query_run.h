@@ -11,6 +11,7 @@
 #include "engine/families/search/index_access.h"
 #include "engine/families/search/query_pace.h"
 #include "engine/search/page_finder.h"
+#include "engine/search/part.h"
 #include "engine/search/request.h"
 #include "engine/search/spelling/spelling.h"
 
@@ -21,15 +22,16 @@ class KeyReader;
 class QueryRun {
  public:
   // All arguments outlive it.
-  QueryRun(CommandContext& c, const OpenIndex& index, const Request& request);
+  QueryRun(CommandContext& c, const OpenIndex& index, const Request& request,
+           RequestBudget& budget);
   QueryRun(const QueryRun&) = delete;
   QueryRun& operator=(const QueryRun&) = delete;
 
-  // Gives way to other clients, and stops when the query's time is up.
+  // Gives way to other clients, and stops when the query's time is up, its budget is spent or its client has gone.
   Pace& pace() { return pace_; }
 
-  // These five wait for an index that is being rebuilt. Park.
-  // The page is incomplete if the pace stopped.
+  // These five wait for an index that is being rebuilt, or fail at once under every token. Park.
+  // The page is incomplete if the time was up. The bytes of its hits stay taken.
   absl::StatusOr<Page> Find(ScopeSource scope);
   // The same, but hands `take` the first hits in batches while it holds no lock, until that returns false. So a query with millions of
   // hits needs no memory for them. Aborted: the scope has changed meanwhile, and the batches are void.
@@ -40,18 +42,31 @@ class QueryRun {
   absl::StatusOr<std::vector<std::string>> Tags(std::string_view field_name);
   // Looks up the words of the query, in the index and in the dictionaries whose keys are on this node.
   absl::StatusOr<text::Spellings> Spell(const SpellingRequest& request);
-  // Returns nullopt if the document is gone or no longer matches; else brings the hit up to date. Parks.
+  // Returns nullopt if the document is gone or no longer matches; else brings the hit up to date. The row is void if the pace refused its
+  // bytes, which do not stay taken. Parks.
   std::optional<Row> Load(Hit& hit);
+  // Loads the hits of a page, and takes the bytes of their rows. Calls `on_gone` for the others. `may_stop`: ends when the time is up.
+  Found LoadPage(Page& page, bool may_stop, absl::FunctionRef<void(const Hit&)> on_gone);
+
+  // By these two another run can load the hits of this one.
+  uint64_t mark() const { return mark_.value_or(0); }
+  const std::optional<text::Statistics>& statistics() const { return statistics_; }
+  void Resume(uint64_t mark, std::optional<text::Statistics> statistics);
 
   // Matches of the last Find that count in its total, but whose keys were gone when their sort values were read.
   const std::vector<std::string>& vanished() const { return vanished_; }
   // Whether the time was up before the index was whole.
   bool was_rebuilding() const { return rebuilt_.has_value(); }
-  // Counts that the pace stopped, and returns the error.
-  absl::Status Timeout() const;
+  // Whether the pace stopped for another reason than time, so that not even a partial result is left.
+  bool is_cut_off() const;
+  // Returns why the pace stopped, and counts a timeout.
+  absl::Status WhyStopped() const;
 
  private:
   absl::Status Read(absl::FunctionRef<void(const SearchControl::View&)> read);
+  absl::Status AwaitAndRead(absl::FunctionRef<void(const SearchControl::View&)> read);
+  // Calls `work`, and stops the pace if an allocation fails. For code under a lock or token, which an exception would leave taken.
+  void Guarded(absl::FunctionRef<void()> work);
   absl::StatusOr<Page> Walk(const Selection& selection, ScopeSource scope,
                             PageFinder::Breaks breaks, BatchTaker take);
   absl::StatusOr<Page> SortByKeys(ScopeSource scope, PageFinder::Breaks breaks);
@@ -65,13 +80,15 @@ class QueryRun {
   void VisitKey(const std::string& name,
                 absl::FunctionRef<void(const KeyReader&, bool unchanged)> visit);
   void Measure(const VectorClause& clause, std::vector<Candidate>& candidates);
-  std::optional<Row> LoadFrom(const KeyReader& reader, bool unchanged, Hit& hit) const;
+  std::optional<Row> LoadFrom(const KeyReader& reader, bool unchanged, Hit& hit);
   // Highlights and summarizes the row's TEXT fields.
   void Mark(Row& row, text::Language language);
 
   CommandContext& c_;
   const OpenIndex& index_;
   const Request& request_;
+  RequestBudget& budget_;
+  const bool was_closing_;  // the client, before the query
   Pace pace_;
   std::vector<std::string> vanished_;
   std::optional<text::Statistics> statistics_;  // of the page
