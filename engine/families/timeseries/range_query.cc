@@ -83,10 +83,17 @@ class FilteredSamples {
   const RangeQuery& query_;
 };
 
+// A row has a time and its values, once in the table and once as text.
+bool TakeRows(const RangeQuery& query, size_t rows, size_t columns) {
+  constexpr size_t kBytesPerNumber = 24;
+  return query.budget == nullptr || query.budget->Take(rows * (1 + columns) * kBytesPerNumber);
+}
+
 SampleTable ListSamples(const FilteredSamples& samples, const RangeQuery& query) {
   const bool forward = query.direction == Direction::kForward;
   SampleTable table;
   samples.Scan(query.from_ms, query.to_ms, query.direction, [&](std::span<const Sample> run) {
+    if (!TakeRows(query, std::min(run.size(), query.rows_max - table.rows()), 1)) return false;
     for (size_t i = 0; i < run.size() && table.rows() < query.rows_max; ++i) {
       const Sample& sample = run[forward ? i : run.size() - 1 - i];
       table.times.push_back(sample.time_ms);
@@ -239,6 +246,7 @@ class BucketScan {
       if (too_many_) return false;
       *fills_left_ -= FillsOfGap();
     }
+    if (!TakeRows(query_, 1, table_.columns + (twa_column_ ? 3 : 0))) return false;
     if (table_.rows() == 0) first_row_ = bucket_;
     last_row_ = bucket_;
     if (twa_column_) {
@@ -379,6 +387,7 @@ std::optional<SampleTable> JoinByTime(std::span<const SampleTable> tables, const
   MergeByTime(
       tables, query, [](size_t, std::span<const double>) {}, [&](int64_t) { ++rows; });
   if (rows > values_max / joined.columns) return std::nullopt;
+  if (!TakeRows(query, rows, joined.columns)) return joined;
   joined.values.assign(rows * joined.columns, kNoValue);
   MergeByTime(
       tables, query,

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/request_budget.h"
 #include "engine/families/timeseries/aggregator.h"
 #include "engine/families/timeseries/buckets.h"
 #include "engine/families/timeseries/sample_store.h"
@@ -40,6 +41,8 @@ struct RangeQuery {
   Stamp stamp = Stamp::kStart;  // which time of its bucket a row shows
   bool fills_gaps = false;
   bool ends_with_bucket = false;  // to_ms ends a bucket, and twa runs up to the next one
+  // Pays for the rows and their reply. If it refuses, the result is cut short. Null: none.
+  RequestBudget* budget = nullptr;
 };
 
 // Rows of a time and `columns` values.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/command/command_budget.h"
 #include "engine/families/timeseries/series_keys.h"
 #include "engine/families/timeseries/series_replies.h"
 
@@ -52,7 +53,9 @@ absl::StatusOr<Selection> SelectHere(CommandContext& c, const SeriesQuery& query
   Selection selection;
   size_t fills_left = kFilledValuesMax;
   size_t rows_left = query.total_rows_max;
+  CommandBudget budget(c);
   RangeQuery range = query.range;
+  range.budget = &budget;
   for (const MatchingSeries& match : FindMatching(c, query.filter, wanted)) {
     if (!match.key.bytes.starts_with(query.key_prefix)) continue;
     const Series& series = *match.series;
@@ -62,6 +65,7 @@ absl::StatusOr<Selection> SelectHere(CommandContext& c, const SeriesQuery& query
     } else if (query.shape == SeriesQuery::Shape::kRange) {
       range.rows_max = std::min(query.range.rows_max, rows_left + 1);
       auto table = RunQuery(SamplesOf(c, match.key, series, query.latest), range, &fills_left);
+      if (!budget.error().empty()) return absl::ResourceExhaustedError(budget.error());
       if (!table) return absl::InvalidArgumentError(std::string(kTooManyEmptyBuckets));
       if (table->rows() > rows_left) {
         return absl::InvalidArgumentError("more than " + std::to_string(query.total_rows_max) +

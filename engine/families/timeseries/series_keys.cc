@@ -49,6 +49,7 @@ void ReplySeriesError(CommandContext& c, std::string_view message) {
 }
 
 void ReplySeriesError(CommandContext& c, const absl::Status& status) {
+  if (MessageOf(status).starts_with("OOM ")) return c.reply.Error(MessageOf(status));
   ReplySeriesError(c, MessageOf(status));
 }
 

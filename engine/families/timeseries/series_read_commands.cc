@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "engine/command/arguments.h"
+#include "engine/command/command_budget.h"
 #include "engine/command/node_control.h"
 #include "engine/families/timeseries/series_args.h"
 #include "engine/families/timeseries/series_defaults.h"
@@ -30,7 +31,7 @@ std::optional<SampleSource> NeedSamplesAt(CommandContext& c, size_t at, bool lat
 
 // Runs the query behind `key_count` keys on each. Returns false if the command has replied, or runs again.
 bool QueryKeys(CommandContext& c, size_t first_key, size_t key_count, Direction direction,
-               RangeQuery* range, std::vector<SampleTable>* tables) {
+               RequestBudget& budget, RangeQuery* range, std::vector<SampleTable>* tables) {
   absl::StatusOr<SeriesQuery> query =
       ParseKeyQuery(c.words.subspan(first_key + key_count), key_count, direction);
   if (!query.ok()) {
@@ -38,6 +39,7 @@ bool QueryKeys(CommandContext& c, size_t first_key, size_t key_count, Direction 
     return false;
   }
   *range = std::move(query->range);
+  range->budget = &budget;
   size_t fills_left = kFilledValuesMax;
   size_t columns = query->aggregators_by_key.empty() ? key_count : 0;
   for (const std::vector<Aggregator>& of_key : query->aggregators_by_key) columns += of_key.size();
@@ -46,6 +48,10 @@ bool QueryKeys(CommandContext& c, size_t first_key, size_t key_count, Direction 
     if (!samples) return false;
     if (!query->aggregators_by_key.empty()) range->aggregators = query->aggregators_by_key[key];
     std::optional<SampleTable> table = RunQuery(*samples, *range, &fills_left);
+    if (!budget.error().empty()) {
+      c.reply.Error(budget.error());
+      return false;
+    }
     if (!table || (key_count > 1 && table->rows() > kJoinedCellsMax / columns)) {
       ReplySeriesError(c, table ? kTooManyJoinedCells : kTooManyEmptyBuckets);
       return false;
@@ -58,7 +64,8 @@ bool QueryKeys(CommandContext& c, size_t first_key, size_t key_count, Direction 
 void RangeOfKey(CommandContext& c, Direction direction) {
   RangeQuery range;
   std::vector<SampleTable> tables;
-  if (QueryKeys(c, 1, 1, direction, &range, &tables)) ReplyRows(c.reply, tables[0]);
+  CommandBudget budget(c);
+  if (QueryKeys(c, 1, 1, direction, budget, &range, &tables)) ReplyRows(c.reply, tables[0]);
 }
 
 void RangeOfKeys(CommandContext& c, Direction direction) {
@@ -67,9 +74,11 @@ void RangeOfKeys(CommandContext& c, Direction direction) {
   if (static_cast<uint64_t>(*key_count) > c.count() - 4) return ReplyWrongArity(c);
   RangeQuery range;
   std::vector<SampleTable> tables;
-  if (!QueryKeys(c, 2, static_cast<size_t>(*key_count), direction, &range, &tables)) return;
+  CommandBudget budget(c);
+  if (!QueryKeys(c, 2, static_cast<size_t>(*key_count), direction, budget, &range, &tables)) return;
   const std::optional<SampleTable> joined = JoinByTime(tables, range, kJoinedCellsMax);
   if (!joined) return ReplySeriesError(c, kTooManyJoinedCells);
+  if (!budget.error().empty()) return c.reply.Error(budget.error());
   c.reply.Array(joined->rows());
   for (size_t row = 0; row < joined->rows(); ++row) {
     c.reply.Array(2);
@@ -199,8 +208,11 @@ void TsRead(CommandContext& c) {
   const bool has_timed_out = c.wait == nullptr && !c.session.executing;
   if (count >= options->count_min || was_deleted || has_timed_out) {
     if (count == 0) return c.reply.Array(0);
-    const ts::RangeQuery query{.from_ms = from_ms, .rows_max = options->count_max};
-    return ts::ReplyRows(c.reply, ts::RunQuery((*series)->Visible(), query));
+    CommandBudget budget(c);
+    const ts::RangeQuery query{
+        .from_ms = from_ms, .rows_max = options->count_max, .budget = &budget};
+    const ts::SampleTable table = ts::RunQuery((*series)->Visible(), query);
+    return budget.error().empty() ? ts::ReplyRows(c.reply, table) : c.reply.Error(budget.error());
   }
   if (c.wait == nullptr) {
     return ts::ReplySeriesError(c, "blocking TS.READ is not allowed in a transaction or script");
