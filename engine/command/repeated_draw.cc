@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "engine/command/command_budget.h"
+
 namespace norn {
 namespace {
 
@@ -25,7 +27,13 @@ void ReplyRepeatedDraw(CommandContext& c, int64_t count, size_t parts,
   }
   const size_t bytes_before = c.reply.out().size();
   const size_t end = c.next != nullptr ? std::min(wanted, drawn.done + kDrawnAtOnce) : wanted;
+  CommandBudget budget(c);
   while (drawn.done < end) {
+    // Each step answers for the whole reply so far.
+    if (drawn.done > 0 && !budget.Reach(c.reply.out().size() - drawn.position)) {
+      if (c.next == nullptr) c.reply.out().Truncate(drawn.position);
+      return c.reply.Error(budget.error());
+    }
     if (!reply_one()) {
       return c.reply.ShortenArray({drawn.position}, wanted * parts, drawn.done * parts);
     }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "engine/command/command_budget.h"
+
 namespace norn::json {
 namespace {
 
@@ -59,6 +61,10 @@ size_t DepthMax(const CommandContext& c) {
 bool IsTooLarge(const CommandContext& c, size_t bytes) {
   const auto bytes_max = static_cast<size_t>(c.options.json_max_document_size);
   return bytes_max > 0 && !c.session.from_primary && bytes > bytes_max;
+}
+
+bool AreTooManyCopies(const CommandContext& c, size_t places, size_t bytes) {
+  return places > 1 && !CommandBudget(c).Take((places - 1) * bytes);
 }
 
 ErrorText FindValues(const Document& document, std::string_view text, Found* found,

@@ -37,6 +37,8 @@ inline bool IsRootText(std::string_view path) { return path == "." || path == "$
 size_t DepthMax(const CommandContext& c);
 // Whether a client may not make a document of so many bytes.
 bool IsTooLarge(const CommandContext& c, size_t bytes);
+// Whether a client may not put a value of so many bytes at so many places.
+bool AreTooManyCopies(const CommandContext& c, size_t places, size_t bytes);
 
 // ---- reading ----
 

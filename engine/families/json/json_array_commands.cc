@@ -32,6 +32,7 @@ ErrorText ReadValues(CommandContext& c, size_t first, const Targets& targets, Do
   size_t depth = 0;
   for (const Place& place : targets.places) depth = std::max(depth, place.size());
   size_t bytes = 0;
+  size_t text_bytes = 0;
   ErrorText error = kNoError;
   for (size_t i = first; i < c.count() && error.empty(); ++i) {
     Packed packed;
@@ -42,9 +43,12 @@ ErrorText ReadValues(CommandContext& c, size_t first, const Targets& targets, Do
     }
     if (depth + packed.depth > DepthMax(c)) error = kDocumentTooDeep;
     bytes += packed.bytes.size();
+    text_bytes += c.word(i).size();
     values->push_back(std::move(packed.bytes));
   }
   if (error.empty() && IsTooLarge(c, document.UsedBytes() + bytes)) error = kDocumentTooLarge;
+  const auto arrays = static_cast<size_t>(std::ranges::count(targets.wanted, true));
+  if (error.empty() && AreTooManyCopies(c, arrays, text_bytes)) error = kTooManyCopies;
   if (error.empty()) return error;
   for (const std::string& value : *values) document.Drop(value);
   return error;

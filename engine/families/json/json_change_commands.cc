@@ -202,6 +202,8 @@ void StrAppend(CommandContext& c) {
     }
     const Value more(packed.bytes.data());
     if (IsTooLarge(c, document.UsedBytes() + json.size())) error = kDocumentTooLarge;
+    const auto strings = static_cast<size_t>(std::ranges::count(targets->wanted, true));
+    if (AreTooManyCopies(c, strings, json.size())) error = kTooManyCopies;
     if (more.kind() != Kind::kString) error = kValueNotString;
     bool changed = false;
     for (size_t i = 0; error.empty() && i < lengths.size(); ++i) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/command/command_budget.h"
 #include "engine/command/module_replies.h"
 #include "engine/families/json/json_access.h"
 #include "engine/families/json/json_handlers.h"
@@ -10,6 +11,9 @@
 
 namespace norn::json {
 namespace {
+
+// So much of a text does not count for a request's limit, so that a document can be read whole in a full cache.
+uint64_t FreeBytesOf(const Document& document) { return 4 * uint64_t{document.UsedBytes()}; }
 
 // Values as one array, on lines of their own if the format has any.
 void PrintValues(const Document& document, const std::vector<Value>& values, const Format& format,
@@ -44,7 +48,7 @@ ErrorText PrintAtAll(const Document& document, const std::vector<std::string_vie
   const bool legacy = std::none_of(paths.begin(), paths.end(),
                                    [](std::string_view path) { return path.starts_with('$'); });
   *out += '{';
-  for (size_t i = 0; i < paths.size(); ++i) {
+  for (size_t i = 0; i < paths.size() && MayGrow(format, *out); ++i) {
     Found found;
     const ErrorText error = FindValues(document, paths[i], &found, !legacy);
     if (legacy ? !error.empty() : IsFatal(error)) return error;
@@ -135,26 +139,41 @@ void Get(CommandContext& c) {
   if (!key) return;
   if (key->document == nullptr) return c.reply.Null();
   if (paths.empty()) paths.emplace_back(".");
+  CommandBudget budget(c, FreeBytesOf(*key->document));
+  format.budget = &budget;
   std::string text;
   const ErrorText error = paths.size() == 1 ? PrintAt(*key->document, paths[0], format, &text)
                                             : PrintAtAll(*key->document, paths, format, &text);
+  if (!budget.error().empty()) return c.reply.Error(budget.error());
   error.empty() ? c.reply.Bulk(text) : c.reply.Error(error);
 }
 
 void MGet(CommandContext& c) {
   const std::string_view path = c.word(c.count() - 1);
-  std::vector<std::string> texts(c.count() - 2);
-  for (size_t i = 0; i < texts.size(); ++i) {
-    const std::optional<DocumentKey> key = FindDocument(c, i + 1);
+  std::vector<const Document*> documents;
+  for (size_t at = 1; at + 1 < c.count(); ++at) {
+    const std::optional<DocumentKey> key = FindDocument(c, at);
     if (!key) return;
-    if (key->document == nullptr) continue;
-    const ErrorText error = PrintAt(*key->document, path, {}, &texts[i]);
-    if (error.empty()) continue;
-    texts[i].clear();
-    if (error != kInvalidPath && error != kPathNotThere) return c.reply.Error(error);
+    documents.push_back(key->document);
   }
-  c.reply.Array(texts.size());
-  for (const std::string& text : texts) text.empty() ? c.reply.Null() : c.reply.Bulk(text);
+  const size_t reply_begin = c.reply.out().size();
+  const auto fail = [&](std::string_view error) {
+    c.reply.out().Truncate(reply_begin);
+    c.reply.Error(error);
+  };
+  c.reply.Array(documents.size());
+  for (const Document* const document : documents) {
+    if (document == nullptr) {
+      c.reply.Null();
+      continue;
+    }
+    CommandBudget budget(c, FreeBytesOf(*document));
+    std::string text;
+    const ErrorText error = PrintAt(*document, path, {.budget = &budget}, &text);
+    if (!budget.error().empty()) return fail(budget.error());
+    if (!error.empty() && error != kInvalidPath && error != kPathNotThere) return fail(error);
+    error.empty() ? c.reply.Bulk(text) : c.reply.Null();
+  }
 }
 
 void Resp(CommandContext& c) {

@@ -58,11 +58,13 @@ void PutAt(Document& document, const Selector& selector, const Packed& packed) {
   if (!once) document.Drop(packed.bytes);
 }
 
-// Of a document with a value of `value_depth` put at the places found, and so many bytes then.
+// Of a document with a value of `value_depth` and a text of `text_bytes` put at the places found, and so many bytes then.
 ErrorText LimitError(const CommandContext& c, const Selector& selector, size_t value_depth,
-                     size_t bytes) {
+                     size_t text_bytes, size_t bytes) {
   if (selector.DepthMax() + value_depth > DepthMax(c)) return kDocumentTooDeep;
-  return IsTooLarge(c, bytes) ? kDocumentTooLarge : kNoError;
+  if (IsTooLarge(c, bytes)) return kDocumentTooLarge;
+  const size_t places = selector.matches().size() + selector.insertions().size();
+  return AreTooManyCopies(c, places, text_bytes) ? kTooManyCopies : kNoError;
 }
 
 // Returns why `text` cannot be set at a path of a document, which does not change.
@@ -82,7 +84,7 @@ ErrorText WhyNotWithin(const CommandContext& c, const Document& document,
   const std::string packed = packer.Take();
   const size_t bytes =
       document.UsedBytes() + heap.used_bytes() + keys.UsedBytes() - key_bytes + packed.size();
-  const ErrorText error = LimitError(c, selector, packer.depth_max(), bytes);
+  const ErrorText error = LimitError(c, selector, packer.depth_max(), text.size(), bytes);
   FreeWithin(heap, packed);
   return error;
 }
@@ -102,8 +104,8 @@ SetResult SetWithin(CommandContext& c, const DocumentKey& key, std::string_view 
     result.error = ErrorOf(document.Parse(text, DepthMax(c), &packed));
     if (!result.error.empty()) return false;
     result.refused = selector.matches().empty() && selector.insertions().empty();
-    result.error =
-        LimitError(c, selector, packed.depth, document.UsedBytes() + packed.bytes.size());
+    result.error = LimitError(c, selector, packed.depth, text.size(),
+                              document.UsedBytes() + packed.bytes.size());
     if (result.refused || !result.error.empty()) {
       document.Drop(packed.bytes);
       return false;
@@ -256,7 +258,7 @@ void Merge(CommandContext& c) {
   Selector selector(*key->document, Purpose::kSet);
   error = selector.Select(path);
   if (!error.empty()) return c.reply.Error(error);
-  error = LimitError(c, selector, DepthOf(patch->root()),
+  error = LimitError(c, selector, DepthOf(patch->root()), c.word(3).size(),
                      key->document->UsedBytes() + patch->UsedBytes());
   if (!error.empty()) return c.reply.Error(error);
   if (selector.matches().empty() && selector.insertions().empty()) return c.reply.Null();

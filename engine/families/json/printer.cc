@@ -87,13 +87,23 @@ void PrintDouble(double value, std::string* out) {
   }
 }
 
+bool MayGrow(const Format& format, const std::string& text, size_t more) {
+  RequestBudget* const budget = format.budget;
+  if (budget == nullptr) return true;
+  const size_t bytes = text.size() + more;
+  return budget->error().empty() &&
+         (bytes <= budget->used() || budget->Take(bytes - budget->used()));
+}
+
 void PrintLineEnd(const Format& format, size_t level, std::string* out) {
+  if (!MayGrow(format, *out, format.newline.size() + level * format.indent.size())) return;
   *out += format.newline;
   for (; level > 0; --level) *out += format.indent;
 }
 
 void Print(Value value, const KeyTable& keys, const Format& format, std::string* out,
            size_t level) {
+  if (!MayGrow(format, *out)) return;
   if (!value.IsContainer()) return PrintScalar(value, out);
   const bool lines = !format.IsShortest();
   std::vector<Items> open;
@@ -102,7 +112,7 @@ void Print(Value value, const KeyTable& keys, const Format& format, std::string*
     *out += open.back().keyed() ? '{' : '[';
   };
   begin(value);
-  for (bool first = true; !open.empty();) {
+  for (bool first = true; !open.empty() && MayGrow(format, *out);) {
     Items& items = open.back();
     if (!items.Next()) {
       const char bracket = items.keyed() ? '}' : ']';

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/base/request_budget.h"
 #include "engine/families/json/far_value.h"
 #include "engine/families/json/key_table.h"
 
@@ -15,9 +16,14 @@ struct Format {
   std::string_view indent = {};   // in front of each line, once a level
   std::string_view newline = {};  // behind each item and each bracket that opens
   std::string_view space = {};    // behind a colon
+  // Pays for one text, which is cut short once it has refused. Null: none.
+  RequestBudget* budget = nullptr;
 
   bool IsShortest() const { return indent.empty() && newline.empty() && space.empty(); }
 };
+
+// Returns whether the format's budget grants the text and so many bytes more.
+bool MayGrow(const Format& format, const std::string& text, size_t more = 0);
 
 // Appends. `level`: of the line on which the value begins.
 void Print(Value value, const KeyTable& keys, const Format& format, std::string* out,

@@ -7,6 +7,8 @@ namespace norn::json {
 namespace {
 
 constexpr size_t kRecursionMax = 100;
+// Unions such as [0,0][0,0] multiply their matches, which the size of the document then does not bound.
+constexpr size_t kRepeatedStepsMax = 100'000;
 
 std::vector<Value> ValuesIn(Value container) {
   std::vector<Value> values;
@@ -65,6 +67,7 @@ size_t Selector::DepthMax() const {
 
 ErrorText Selector::From(Value node, size_t at) {
   if (recursion_ == kRecursionMax) return kPathTooDeep;
+  if (repeats_ > 0 && ++repeated_steps_ > kRepeatedStepsMax) return kTooManyRepeats;
   ++recursion_;
   const size_t depth = place_.size();
   const ErrorText error = Walk(node, at);
@@ -144,15 +147,24 @@ ErrorText Selector::FromItem(Value item, uint32_t step, size_t at) {
   return error;
 }
 
+ErrorText Selector::FromNamed(Value item, uint32_t step, size_t at, std::set<uint32_t>* named) {
+  const size_t repeats = repeats_;
+  if (!named->insert(step).second) ++repeats_;
+  const ErrorText error = FromItem(item, step, at);
+  repeats_ = repeats;
+  return error;
+}
+
 ErrorText Selector::FromMembers(Value node, size_t at) {
   if (node.kind() != Kind::kObject) {
     return purpose_ == Purpose::kRead || purpose_ == Purpose::kChange ? kNoError
                                                                       : kMemberOfNoObject;
   }
+  std::set<uint32_t> named;
   for (const std::string& name : path_->steps[at].names) {
     const Member member = FindNamed(document_, node, name);
     if (!member.value) continue;
-    if (const ErrorText error = FromItem(member.value, member.key, at); IsFatal(error))
+    if (const ErrorText error = FromNamed(member.value, member.key, at, &named); IsFatal(error))
       return error;
   }
   return kNoError;
@@ -161,13 +173,14 @@ ErrorText Selector::FromMembers(Value node, size_t at) {
 ErrorText Selector::FromIndexes(Value node, size_t at) {
   if (node.kind() != Kind::kArray) return kElementNotArray;
   const auto size = static_cast<int64_t>(CountItems(node));
+  std::set<uint32_t> named;
   for (int64_t index : path_->steps[at].indexes) {
     if (size == 0 && index >= 0)
       return kOutOfBounds;  // Valkey: though others outside are left away
     if (index < 0) index += size;
     if (index < 0 || index >= size) continue;
     const Value element = FindElement(node, static_cast<size_t>(index));
-    const ErrorText error = FromItem(element, static_cast<uint32_t>(index), at);
+    const ErrorText error = FromNamed(element, static_cast<uint32_t>(index), at, &named);
     if (!error.empty()) return error;
   }
   return kNoError;

@@ -76,6 +76,8 @@ class Selector {
   ErrorText FromFiltered(Value node, size_t at);
   ErrorText Descend(Value node, size_t at);
   ErrorText FromItem(Value item, uint32_t step, size_t at);
+  // The same for an item of a union, whose earlier ones are in `named`.
+  ErrorText FromNamed(Value item, uint32_t step, size_t at, std::set<uint32_t>* named);
 
   ErrorText ResolveOperands(const Filter& filter);
   ErrorText ResolveOperand(const Test& test);
@@ -95,6 +97,8 @@ class Selector {
   Place place_;  // of the node at hand
   size_t recursion_ = 0;
   size_t descents_ = 0;  // that are under way
+  size_t repeats_ = 0;   // items that a union names again, and that are being walked
+  size_t repeated_steps_ = 0;
   bool descended_ = false;
   bool several_descents_ = false;
   std::set<std::pair<const char*, size_t>> visited_;  // by descents: a node, and the step

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "engine/command/arguments.h"
+#include "engine/command/command_budget.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/expired_fields.h"
 #include "engine/families/hashes/hash_value.h"
@@ -96,13 +97,14 @@ std::optional<std::string> LookUp(CommandContext& c, const SortPattern& pattern,
   return field ? std::optional(field->value.ToString()) : std::nullopt;
 }
 
-// False: an element has no number where one is needed.
-bool Weigh(CommandContext& c, const SortWords& sort, Items* items) {
+// False: an element has no number where one is needed. Ends early if the budget refuses.
+bool Weigh(CommandContext& c, const SortWords& sort, RequestBudget& budget, Items* items) {
   bool numbers = true;
   for (SortItem& item : *items) {
     if (sort.alpha && !sort.by) continue;
     std::optional<std::string> weight = sort.by ? LookUp(c, *sort.by, item.element) : item.element;
     if (sort.alpha) {
+      if (weight && !budget.Take(weight->size())) break;
       item.text = std::move(weight);
     } else if (weight) {
       const std::optional<double> number = SortNumber(*weight);
@@ -131,7 +133,8 @@ Items ItemsOf(const Entry& entry, const SortWords& sort) {
 }
 
 // The elements that are asked for, in order. nullopt: the error is replied.
-std::optional<Items> Sorted(CommandContext& c, EntryRef found, SortWords& sort) {
+std::optional<Items> Sorted(CommandContext& c, EntryRef found, SortWords& sort,
+                            RequestBudget& budget) {
   if (!found) return Items();
   const bool is_set = found->type() == ValueType::kSet;
   // What is stored must be the same wherever this is repeated, and scripts rely on it too; a set has no order of its own.
@@ -145,8 +148,10 @@ std::optional<Items> Sorted(CommandContext& c, EntryRef found, SortWords& sort) 
   if (!sort.unsorted) {
     // Equal texts stay as they came, and a set's members come in another order on each node.
     if (is_set && OrderOf(sort) == SortBy::kText) SortItems(items, SortBy::kElement, false);
-    if (!Weigh(c, sort, &items)) {
-      c.reply.Error("ERR One or more scores can't be converted into double");
+    const bool numbers = Weigh(c, sort, budget, &items);
+    if (!numbers || !budget.error().empty()) {
+      c.reply.Error(numbers ? budget.error()
+                            : "ERR One or more scores can't be converted into double");
       return std::nullopt;
     }
     SortItems(items, OrderOf(sort), sort.descending);
@@ -159,23 +164,34 @@ std::optional<Items> Sorted(CommandContext& c, EntryRef found, SortWords& sort) 
 
 // ---- what becomes of them ----
 
-void ReplySorted(CommandContext& c, const SortWords& sort, const Items& items) {
+void ReplySorted(CommandContext& c, const SortWords& sort, const Items& items,
+                 RequestBudget& budget) {
+  constexpr size_t kFrameBytes = 8;
+  const size_t reply_begin = c.reply.out().size();
   c.reply.Array(items.size() * std::max<size_t>(sort.gets.size(), 1));
   for (const SortItem& item : items) {
     if (sort.gets.empty()) c.reply.Bulk(item.element);
     for (const SortPattern& get : sort.gets) {
       const std::optional<std::string> value = LookUp(c, get, item.element);
+      if (!budget.Take(kFrameBytes + (value ? value->size() : 0))) {
+        c.reply.out().Truncate(std::min(reply_begin, c.reply.out().size()));
+        return c.reply.Error(budget.error());
+      }
       value ? c.reply.Bulk(*value) : c.reply.Null();
     }
   }
 }
 
-std::vector<std::string> Results(CommandContext& c, const SortWords& sort, Items&& items) {
+// Ends early if the budget refuses.
+std::vector<std::string> Results(CommandContext& c, const SortWords& sort, Items&& items,
+                                 RequestBudget& budget) {
   std::vector<std::string> results;
   for (SortItem& item : items) {
     if (sort.gets.empty()) results.push_back(std::move(item.element));
     for (const SortPattern& get : sort.gets) {
       results.push_back(LookUp(c, get, item.element).value_or(""));
+      // The list gets a copy.
+      if (!budget.Take(sizeof(std::string) + 2 * results.back().size())) return results;
     }
   }
   return results;
@@ -191,8 +207,9 @@ void RepeatList(CommandContext& c, std::string_view key, const std::vector<std::
   command.Finish();
 }
 
-void StoreSorted(CommandContext& c, const SortWords& sort, Items&& items) {
-  const std::vector<std::string> elements = Results(c, sort, std::move(items));
+void StoreSorted(CommandContext& c, const SortWords& sort, Items&& items, RequestBudget& budget) {
+  const std::vector<std::string> elements = Results(c, sort, std::move(items), budget);
+  if (!budget.error().empty()) return c.reply.Error(budget.error());
   const Key key = c.keys.MakeKey(c.word(sort.destination_at));
   const bool replaces = static_cast<bool>(c.DbFor(key).FindForWrite(key, c.moment));
   LoosePlace list;
@@ -215,10 +232,11 @@ void RunSort(CommandContext& c, bool may_store) {
   const Key key = c.KeyAt(1);
   const EntryRef found = c.DbFor(key).Find(key, c.moment);
   if (found && !IsSortable(*found)) return c.reply.Error(kWrongType);
-  std::optional<Items> items = Sorted(c, found, *sort);
+  CommandBudget budget(c);
+  std::optional<Items> items = Sorted(c, found, *sort, budget);
   if (!items) return;
-  if (sort->destination_at == 0) return ReplySorted(c, *sort, *items);
-  StoreSorted(c, *sort, std::move(*items));
+  if (sort->destination_at == 0) return ReplySorted(c, *sort, *items, budget);
+  StoreSorted(c, *sort, std::move(*items), budget);
 }
 
 }  // namespace

@@ -1,4 +1,5 @@
 #include "engine/command/arguments.h"
+#include "engine/command/command_budget.h"
 #include "engine/families/strings/lcs.h"
 #include "engine/families/strings/string_handlers.h"
 
@@ -77,6 +78,8 @@ void ReplyLcs(CommandContext& c, std::string_view a, std::string_view b,
               const LcsOptions& options) {
   const ErrorText error = CheckSizes(a.size(), b.size(), c.options.proto_max_bulk_len);
   if (!error.empty()) return c.reply.Error(error);
+  CommandBudget budget(c);
+  if (!budget.Take(lcs::TableBytes(a.size(), b.size()))) return c.reply.Error(budget.error());
   const lcs::Result result = lcs::Find(a, b, options.length);
   if (options.indexes) return ReplyIndexes(c, result, options);
   if (options.length) return c.reply.Integer(result.length);
