@@ -48,6 +48,7 @@ class SearchLongQueriesDrill {
       }
       if (role <= kLongWriters) return;
       for (size_t i = 0; i < kLongQueriesPerRound; ++i) Query(links);
+      ReadByCursor(links);
       asking = false;
     });
     site_.Sleep(Duration::Millis(100));  // a slot cannot move back before its source has deleted it
@@ -104,6 +105,27 @@ class SearchLongQueriesDrill {
       default:
         return JudgeKeys(Ask(links, "FT.SEARCH", "", Args("NOCONTENT LIMIT 0 1000")));
     }
+  }
+
+  // The rows are so long that the cursor gathers the slots in several reads.
+  void ReadByCursor(MovingCluster::Links& links) {
+    Link& link = links[site_.prng().Below(links.size())];
+    Words query =
+        Args("FT.AGGREGATE idx * LOAD 1 __key WITHCURSOR COUNT {}", site_.prng().Between(20, 200));
+    query.insert(query.end(), {"APPLY", "'" + std::string(4096, 'x') + "'", "AS", "padding"});
+    Reply batch = link.Call(query);
+    Reply keys;
+    keys.elements.emplace_back();
+    for (; !batch.IsError();
+         batch = link.Call(Args("FT.CURSOR READ idx {}", batch.elements[1].text))) {
+      for (const Reply& row : batch.elements.at(0).elements) {
+        if (!row.elements.empty()) keys.elements.push_back(row.elements.at(1));
+      }
+      if (batch.elements.at(1).text != "0") continue;
+      keys.elements[0].text = std::to_string(keys.elements.size() - 1);
+      return JudgeKeys(keys);
+    }
+    site_.JudgeError(link.node(), batch.text);
   }
 
   void JudgeKeys(const Reply& reply) {

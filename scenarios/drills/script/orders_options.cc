@@ -22,6 +22,7 @@ constexpr auto kOptionCosts = std::to_array<OptionCost>({
     {"maxmemory", cost::kOutage, "1|2mb"},
     {"maxmemory-policy", cost::kNothing, "noeviction|volatile-lru|volatile-lfu|volatile-ttl"},
     {"maxmemory-clients", cost::kOutage, "1mb"},
+    {"maxmemory-request", cost::kNothing, "1mb"},
     {"maxclients", cost::kNothing, "2000"},
     {"timeout", cost::kNothing, "1|2"},
     {"busy-reply-threshold", cost::kOutage},

@@ -43,6 +43,10 @@ class DocumentWatch {
     const size_t first = commands.size();
     const int64_t least = site_.prng().Between(-2, kNumberMax / 2);
     Words query = Args("FT.SEARCH documents @n:[{}~+inf] NOCONTENT LIMIT 0 1000", least);
+    const bool by_cursor = site_.prng().OneIn(4);
+    if (by_cursor) {
+      query = Args("FT.AGGREGATE documents @n:[{}~+inf] LOAD 1 __key WITHCURSOR COUNT 1000", least);
+    }
     if (site_.is_cluster() && site_.prng().OneIn(2)) query.emplace_back("LOCALONLY");
     for (size_t i = 0; i < 2 * kDocuments; ++i) {
       if (i == kDocuments) commands.push_back(stage_.Expand(query));
@@ -52,7 +56,7 @@ class DocumentWatch {
     // What was left behind may still run.
     if (answer.sent && !answer.answered()) ++generation_;
     if (answer.error().find("ndex") != std::string_view::npos) defined_ = false;
-    if (answer.answered() && answer.error().empty()) Judge(answer, first, least);
+    if (answer.answered() && answer.error().empty()) Judge(answer, first, least, by_cursor);
   }
 
  private:
@@ -84,8 +88,12 @@ class DocumentWatch {
     return commands;
   }
 
-  void Judge(const Answer& answer, size_t first, int64_t least) {
-    const std::vector<Reply>& found = answer.replies[first + kDocuments].elements;
+  void Judge(const Answer& answer, size_t first, int64_t least, bool by_cursor) {
+    std::vector<Reply> found = answer.replies[first + kDocuments].elements;
+    if (by_cursor) {
+      found = std::vector<Reply>(found.at(0).elements);
+      for (Reply& row : found) row.text = row.elements.empty() ? "" : row.elements.back().text;
+    }
     for (size_t i = 0; i < kDocuments; ++i) {
       const std::string& value = answer.replies[first + i].text;
       if (value != answer.replies[first + kDocuments + 1 + i].text) continue;
