@@ -31,7 +31,7 @@ for _index, _rung in enumerate(LADDER):
 # The ladder inside other folders, "" being the files that lie in them directly. Tests and what they share may climb it.
 ORDER = {
     "engine/cluster": ["names", "view", "slots", "vote", "bus", "file", "member", "flight", "commands"],
-    "engine/search": ["text", "", "hybrid", "spelling"],
+    "engine/search": ["text", "", "graphs", "hybrid", "spelling"],
     "net": ["wire", "peer", "replication", "cluster", "", "module"],
     "scenarios": ["spec", "history", "recordings", "clients", "nodes", "trace", "checks", "drills", "drills/cluster", "drills/sync",
                   "drills/script", "drills/transcripts", "runner", "page", "tools/processes", "tools/failover", "tools/minimise",
@@ -39,7 +39,8 @@ ORDER = {
                   "tools/replay", "tools"],
 }
 # Headers that include nothing else of their area, and which all of its folders may use.
-BELOW_ORDER = {"engine/search/doc_id.h", "engine/search/pace.h", "engine/search/stretch.h"}
+BELOW_ORDER = {"engine/search/doc_id.h", "engine/search/mover.h", "engine/search/pace.h", "engine/search/sparse_array.h",
+               "engine/search/stretch.h"}
 # Includes that the tables above allow, but which would undo a seam: pattern of the includer -> beginning of the header.
 NEVER = [
     (re.compile(r"^net/(wire|peer)/|^engine/families/timeseries/"), ("engine/search/", "engine/families/search_control.h")),

@@ -24,6 +24,9 @@ struct KnobRow {
 inline constexpr auto kKnobs = std::to_array<KnobRow>({
     {"index-scan-keys", 1, "keys that a new or loaded index reads at once; the rest is backfilled"},
     {"index-step-keys", 1, "keys of one step of a backfill"},
+    {"index-move-steps", 1, "steps of one slice of an index's compaction"},
+    {"graph-piece-steps", 1, "steps that go into one stored piece of a vector graph"},
+    {"graph-restore-steps", 1, "steps of one slice of restoring a stored graph"},
     {"expire-buckets", 1, "buckets of one slice of expiry"},
     {"free-at-once", 1, "allocations of a value that is freed at once; a larger one is freed in slices"},
     {"free-slice", 1, "allocations of such a slice"},

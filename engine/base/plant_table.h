@@ -175,6 +175,8 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
      "a query that resumes counts a key again that was deleted and added meanwhile"},
     {"search-persist", "an index keeps the deadline that PERSIST has removed"},
     {"search-unawaited", "queries do not wait for an index that is rebuilt after a load"},
+    {"search-early-failover",
+     "a planned failover goes to a replica whose indexes cannot answer yet"},
     {"search-undropped", "a node that was away brings a dropped index back"},
     {"series-rounded",
      "a frame of a time series rounds the values that have more decimals than the others"},
