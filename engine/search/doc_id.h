@@ -1,5 +1,5 @@
 #pragma once
-// A document's number within one index. Numbers are dense, and those of deleted documents are used again.
+// A document's number within one index. A new document gets the lowest free one, and keeps it.
 
 #include <cstdint>
 

@@ -41,6 +41,16 @@ uint64_t Document::Fingerprint() const {
   return hash;
 }
 
+size_t Document::Bytes() const {
+  size_t bytes = 0;
+  for (const FieldValues& values : fields) {
+    bytes += values.bytes.size() + values.numbers.size() * sizeof(double);
+    for (const std::string& tag : values.tags) bytes += sizeof(tag) + tag.size();
+    for (const std::string& text : values.texts) bytes += sizeof(text) + text.size();
+  }
+  return bytes;
+}
+
 bool AddText(const Field& field, std::string_view text, FieldValues* values) {
   const bool first = !values->present;
   values->present = true;

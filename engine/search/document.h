@@ -31,6 +31,8 @@ struct Document {
 
   // Returns a hash of the fields, by which a reader tells whether the index has their current values.
   uint64_t Fingerprint() const;
+  // Of its values.
+  size_t Bytes() const;
 };
 
 // Adds a hash's value, or a JSON string. Returns false if it is no value of the field's type.

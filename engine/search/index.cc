@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 #include "engine/base/check.h"
 #include "engine/base/hash.h"
@@ -11,12 +12,13 @@
 namespace norn::search {
 namespace {
 
-constexpr size_t kTableEntryBytes = 40;
+constexpr size_t kTableEntryBytes = 16;
 constexpr size_t kSlotEntryBytes = 16;
 constexpr size_t kStepsPerField = 16;
-constexpr size_t kDocsFreedAtOnce = 512;
 
+// Its low bits choose the table, which gets the high ones.
 uint64_t HashOfKey(std::string_view key) { return HashBytes(key, 0); }
+uint32_t HighHalf(uint64_t hash) { return static_cast<uint32_t>(hash >> 32); }
 
 text::FieldOptions TextOptionsOf(const Field& field) {
   return {.weight = static_cast<text::Frequency>(std::lround(field.weight * text::kOneOccurrence)),
@@ -80,27 +82,35 @@ void Index::Extend(const Definition& definition) {
 }
 
 std::optional<DocId> Index::Find(std::string_view key) const {
-  const auto& table = by_key_[HashOfKey(key) % kTables];
-  const auto found = table.find(key);
-  return found == table.end() ? std::nullopt : std::optional(found->second);
+  const uint64_t hash = HashOfKey(key);
+  const KeyTable& table = by_key_[hash % kTables];
+  const auto found = table.find(Sought{*this, key, HighHalf(hash)});
+  return found == table.end() ? std::nullopt : std::optional(found->doc);
 }
 
 DocId Index::Allocate(std::string_view key) {
-  if (free_.empty()) {
-    CHECK(docs_.size() < UINT32_MAX);
-    free_.push_back(doc_limit());
-    docs_.emplace_back();
-    used_.push_back(false);
-  }
-  const DocId doc = free_.back();
-  free_.pop_back();
-  used_[doc] = true;
-  docs_[doc].key = key;
-  docs_[doc].addition = additions_++;
-  by_key_[HashOfKey(key) % kTables].emplace(docs_[doc].key, doc);
+  const DocId doc = docs_.LowestFree();
+  docs_.Add(doc) = {.key = std::string(key), .addition = additions_++};
+  const uint64_t hash = HashOfKey(key);
+  by_key_[hash % kTables].insert(Listed{doc, HighHalf(hash)});
   CountInSlot(key, 1);
-  key_bytes_ += kTableEntryBytes + key.size();
+  key_bytes_ += kTableEntryBytes + StringHeapBytes(key.size());
   return doc;
+}
+
+// Requires that the document has no values any more.
+void Index::Release(DocId doc) {
+  const std::string& key = docs_[doc].key;
+  CountInSlot(key, -1);
+  key_bytes_ -= kTableEntryBytes + StringHeapBytes(key.size());
+  const uint64_t hash = HashOfKey(key);
+  KeyTable& table = by_key_[hash % kTables];
+  table.erase(Listed{doc, HighHalf(hash)});
+  if (table.size() * 4 < table.capacity()) table.rehash(0);
+  SetDeadline(docs_[doc], Document::kNeverExpires);
+  docs_.Erase(doc);
+  TrimTo(scores_, doc_limit());
+  for (const auto& column : columns_) TrimTo(column->present, doc_limit());
 }
 
 void Index::SetDeadline(Doc& doc, int64_t deadline_ms) {
@@ -110,7 +120,7 @@ void Index::SetDeadline(Doc& doc, int64_t deadline_ms) {
 }
 
 void Index::SetScore(DocId doc, double score) {
-  scores_.resize(docs_.size());
+  scores_.resize(doc_limit());
   scores_[doc] = score;
   score_max_ = std::max(score_max_, score);
 }
@@ -134,9 +144,10 @@ void Index::SetValues(Column& column, DocId doc, const FieldValues& values, uint
   if (column.vectors && values.present) column.vectors->Put(doc, values.bytes, key_hash, pace);
   if (column.vectors && !values.present) column.vectors->Erase(doc, pace);
   if (column.sorts_by_text) {
-    if (doc >= column.sort_texts.size()) column.sort_texts.resize(size_t{doc} + 1);
-    column.sort_text_bytes += values.bytes.size() - column.sort_texts[doc].size();
-    std::string(values.bytes).swap(column.sort_texts[doc]);  // assigning would keep the capacity
+    std::string& text = column.sort_texts.Add(doc);
+    column.sort_text_bytes += StringHeapBytes(values.bytes.size()) - StringHeapBytes(text.size());
+    std::string(values.bytes).swap(text);  // assigning would keep the capacity
+    if (!values.present) column.sort_texts.Erase(doc);
   }
   pace.Step(kStepsPerField * (1 + values.numbers.size() + values.tags.size()));
 }
@@ -149,7 +160,10 @@ void Index::Put(std::string_view key, const Document& document, Pace& pace) {
   int64_t deadline_ms = document.deadline_ms;
   if (NORN_PLANTED("search-persist")) deadline_ms = persists ? docs_[doc].deadline_ms : deadline_ms;
   SetDeadline(docs_[doc], deadline_ms);
-  docs_[doc].fingerprint = document.Fingerprint();
+  const uint64_t fingerprint = document.Fingerprint();
+  pace.Step(kStepsPerField + document.Bytes() / 256);
+  // A deadline or a field outside the index has changed.
+  if (std::exchange(docs_[doc].fingerprint, fingerprint) == fingerprint && found) return;
   for (size_t i = 0; i < document.fields.size(); ++i) {
     SetValues(*columns_[i], doc, document.fields[i], HashBytes(key, settings_.level_seed), pace);
   }
@@ -162,13 +176,8 @@ void Index::Erase(std::string_view key, Pace& pace) {
   if (!doc) return;
   for (const auto& column : columns_) SetValues(*column, *doc, {}, 0, pace);
   SetText(*doc, {}, pace);
-  CountInSlot(key, -1);
-  key_bytes_ -= kTableEntryBytes + key.size();
-  by_key_[HashOfKey(key) % kTables].erase(key);
-  SetDeadline(docs_[*doc], Document::kNeverExpires);
-  std::string().swap(docs_[*doc].key);
-  used_[*doc] = false;
-  free_.push_back(*doc);
+  Release(*doc);
+  pace.Step(kStepsPerField);
 }
 
 bool Index::FreeSome() {
@@ -176,14 +185,33 @@ bool Index::FreeSome() {
     if (column->vectors && !column->vectors->FreeSome()) return false;
   }
   if (text_ != nullptr && !text_->FreeSome()) return false;
-  free_.clear();
-  Pace pace;
-  for (size_t i = 0; i < kDocsFreedAtOnce && !docs_.empty(); ++i) {
+  for (Pace pace; pace.steps() < Pace::kStepsPerPause && size() > 0; pace.Step(kStepsPerField)) {
     for (const auto& column : columns_) SetValues(*column, doc_limit() - 1, {}, 0, pace);
-    by_key_[HashOfKey(docs_.back().key) % kTables].erase(docs_.back().key);
-    docs_.pop_back();
+    Release(doc_limit() - 1);
   }
-  return docs_.empty();
+  return size() == 0;
+}
+
+bool Index::Move(uint32_t number, Mover& mover) {
+  if (Doc* const doc = docs_.Move(number, mover)) mover.Move(doc->key);
+  bool more = number < doc_limit();
+  for (const auto& column : columns_) {
+    more |= column->numbers.Move(number, mover);
+    more |= column->tags.Move(number, mover);
+    if (column->vectors) column->vectors->Move(number, mover);
+    if (std::string* const text = column->sort_texts.Move(number, mover)) mover.Move(*text);
+  }
+  if (text_ != nullptr) more |= text_->Move(number, mover);
+  return more;
+}
+
+size_t Index::ValueBytes() const {
+  size_t bytes = 0;
+  for (const auto& column : columns_) {
+    bytes += column->numbers.UsedBytes() + column->tags.UsedBytes() +
+             column->sort_texts.UsedBytes() + column->sort_text_bytes + column->present.size() / 8;
+  }
+  return bytes;
 }
 
 size_t Index::VectorBytes() const {
@@ -193,14 +221,10 @@ size_t Index::VectorBytes() const {
 }
 
 size_t Index::UsedBytes() const {
-  size_t bytes = sizeof(*this) + DocBytes() + KeyBytes() + VectorBytes();
+  size_t bytes = sizeof(*this) + DocBytes() + KeyBytes() + ValueBytes() + VectorBytes();
   if (text_ != nullptr) bytes += text_->UsedBytes();
   if (slots_ != nullptr) bytes += sizeof(SlotCounts) + slots_->documents.size() * kSlotEntryBytes;
-  for (const auto& column : columns_) {
-    bytes += sizeof(Column) + column->numbers.UsedBytes() + column->tags.UsedBytes() +
-             column->sort_texts.size() * sizeof(std::string) + column->sort_text_bytes;
-  }
-  return bytes;
+  return bytes + columns_.size() * sizeof(Column);
 }
 
 size_t Index::RecordCount() const {

@@ -5,7 +5,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -15,6 +14,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "engine/search/definition.h"
 #include "engine/search/document.h"
 #include "engine/search/scope.h"
@@ -46,7 +46,7 @@ class Index {
     NumberIndex numbers;
     TagIndex tags;
     std::optional<VectorIndex> vectors;
-    std::deque<std::string> sort_texts;
+    SparseArray<std::string> sort_texts;  // of the documents that have the field
     size_t sort_text_bytes = 0;
   };
 
@@ -68,11 +68,16 @@ class Index {
   void Erase(std::string_view key, Pace& pace);
   // Frees a part of an index that is no longer used. Returns true when the rest is quick to destroy.
   bool FreeSome();
+  // Offers the mover the blocks of the document, tag and word with this number, and a share of the others. Calls from 0 upwards reach all
+  // blocks; false says that no higher number has one.
+  bool Move(uint32_t number, Mover& mover);
 
-  size_t size() const { return docs_.size() - free_.size(); }
+  size_t size() const { return docs_.size(); }
   size_t UsedBytes() const;
   size_t VectorBytes() const;
-  size_t DocBytes() const { return docs_.size() * sizeof(Doc) + scores_.size() * sizeof(double); }
+  size_t DocBytes() const { return docs_.UsedBytes() + scores_.size() * sizeof(double); }
+  // Of tags, numbers, points, and the texts by which fields sort.
+  size_t ValueBytes() const;
   size_t KeyBytes() const { return key_bytes_; }
   // The values of all documents in all fields.
   size_t RecordCount() const;
@@ -81,7 +86,7 @@ class Index {
   bool Exceeds(const Scope& scope) const;
 
   // One above the highest document.
-  DocId doc_limit() const { return static_cast<DocId>(docs_.size()); }
+  DocId doc_limit() const { return docs_.limit(); }
   // Counts the keys that were ever added.
   uint64_t additions() const { return additions_; }
   // Returns whether a change waits for the running searches to end.
@@ -89,13 +94,15 @@ class Index {
     return settings_.is_change_waiting != nullptr && settings_.is_change_waiting();
   }
   bool has_deadlines() const { return timed_ > 0; }
-  // Requires doc < doc_limit().
   bool IsLive(DocId doc, int64_t now_ms) const {
-    return used_[doc] && (timed_ == 0 || docs_[doc].deadline_ms > now_ms);
+    return docs_.Has(doc) && (timed_ == 0 || docs_[doc].deadline_ms > now_ms);
   }
+  // Requires a document that exists.
   const Doc& doc(DocId doc) const { return docs_[doc]; }
   std::optional<DocId> Find(std::string_view key) const;
   const Column& column(size_t field) const { return *columns_[field]; }
+  // Requires a VECTOR field.
+  VectorIndex& vectors(size_t field) { return *columns_[field]->vectors; }
   // The words of all TEXT fields; null if there is none.
   const text::TextIndex* text() const { return text_.get(); }
 
@@ -114,8 +121,32 @@ class Index {
     SlotSet occupied;
   };
 
+  // With a part of its key's hash, so that resizing a table reads no key.
+  struct Listed {
+    DocId doc;
+    uint32_t hash;
+  };
+  struct Sought {
+    const Index& index;
+    std::string_view key;
+    uint32_t hash;
+  };
+  struct ListedHash {
+    using is_transparent = void;
+    size_t operator()(const auto& entry) const { return absl::HashOf(entry.hash); }
+  };
+  struct ListedEqual {
+    using is_transparent = void;
+    bool operator()(Listed a, Listed b) const { return a.doc == b.doc; }
+    bool operator()(Listed a, const Sought& b) const {
+      return a.hash == b.hash && b.index.docs_[a.doc].key == b.key;
+    }
+  };
+  using KeyTable = absl::flat_hash_set<Listed, ListedHash, ListedEqual>;
+
   void CountInSlot(std::string_view key, int change);
   DocId Allocate(std::string_view key);
+  void Release(DocId doc);
   void SetDeadline(Doc& doc, int64_t deadline_ms);
   void SetScore(DocId doc, double score);
   void SetText(DocId doc, const Document& document, Pace& pace);
@@ -127,10 +158,8 @@ class Index {
   const double default_score_;
   const bool has_score_field_;
   const std::unique_ptr<SlotCounts> slots_;  // null unless by_slot
-  std::deque<Doc> docs_;
-  std::vector<bool> used_;
-  std::vector<DocId> free_;
-  std::array<absl::flat_hash_map<std::string_view, DocId>, kTables> by_key_;  // keys lie in docs_
+  SparseArray<Doc> docs_;
+  std::array<KeyTable, kTables> by_key_;
   std::vector<std::unique_ptr<Column>> columns_;
   std::unique_ptr<text::TextIndex> text_;
   std::vector<double> scores_;

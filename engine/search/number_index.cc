@@ -12,7 +12,15 @@ constexpr size_t kBlockEntriesMax = 512;
 // No document has this number, so it lies behind all entries of a value.
 constexpr DocId kBehindAllDocs = UINT32_MAX;
 
+size_t BytesOfNumbers(size_t count) {
+  return count <= 1 ? 0 : AllocationBytes(count * sizeof(double));
+}
+
 }  // namespace
+
+size_t NumberIndex::BytesOf(const std::vector<Entry>& block) {
+  return block.capacity() == 0 ? 0 : AllocationBytes(block.capacity() * sizeof(Entry));
+}
 
 NumberIndex::Position NumberIndex::LowerBound(Entry entry) const {
   const auto block = std::partition_point(blocks_.begin(), blocks_.end(),
@@ -25,15 +33,20 @@ NumberIndex::Position NumberIndex::LowerBound(Entry entry) const {
 
 void NumberIndex::Insert(Entry entry) {
   ++size_;
-  if (blocks_.empty()) return blocks_.push_back({entry});
   Position place = LowerBound(entry);
+  if (blocks_.empty()) blocks_.emplace_back();
   if (place.block == blocks_.size()) place = {place.block - 1, blocks_.back().size()};
   std::vector<Entry>& block = blocks_[place.block];
+  heap_bytes_ -= BytesOf(block);
   block.insert(block.begin() + static_cast<ptrdiff_t>(place.at), entry);
-  if (block.size() < kBlockEntriesMax) return;
+  if (block.size() < kBlockEntriesMax) {
+    heap_bytes_ += BytesOf(block);
+    return;
+  }
   std::vector<Entry> upper(block.begin() + kBlockEntriesMax / 2, block.end());
   block.resize(kBlockEntriesMax / 2);
   block.shrink_to_fit();
+  heap_bytes_ += BytesOf(block) + BytesOf(upper);
   blocks_.insert(blocks_.begin() + static_cast<ptrdiff_t>(place.block) + 1, std::move(upper));
 }
 
@@ -43,12 +56,15 @@ void NumberIndex::Remove(Entry entry) {
   std::vector<Entry>& block = blocks_[place.block];
   CHECK(block[place.at].doc == entry.doc);
   --size_;
+  heap_bytes_ -= BytesOf(block);
   block.erase(block.begin() + static_cast<ptrdiff_t>(place.at));
   if (block.empty()) {
     blocks_.erase(blocks_.begin() + static_cast<ptrdiff_t>(place.block));
-  } else if (block.size() * 3 < block.capacity()) {
-    block.shrink_to_fit();
+    if (blocks_.size() * 3 < blocks_.capacity()) blocks_.shrink_to_fit();
+    return;
   }
+  if (block.size() * 5 < block.capacity() * 2) block.shrink_to_fit();
+  heap_bytes_ += BytesOf(block);
 }
 
 void NumberIndex::Set(DocId doc, std::span<const double> numbers) {
@@ -56,9 +72,11 @@ void NumberIndex::Set(DocId doc, std::span<const double> numbers) {
   if (std::equal(before.begin(), before.end(), numbers.begin(), numbers.end())) return;
   for (size_t at = 0; at < before.size(); at += width_) Remove({before[at], doc});
   for (size_t at = 0; at < numbers.size(); at += width_) Insert({numbers[at], doc});
-  if (doc >= column_.size()) column_.resize(size_t{doc} + 1);
-  column_[doc].clear();  // which frees
-  column_[doc].assign(numbers.begin(), numbers.end());
+  heap_bytes_ += BytesOfNumbers(numbers.size()) - BytesOfNumbers(before.size());
+  if (numbers.empty()) return column_.Erase(doc);
+  Values& values = column_.Add(doc);
+  values.clear();  // which frees
+  values.assign(numbers.begin(), numbers.end());
 }
 
 size_t NumberIndex::Count(Range range) const {
@@ -80,10 +98,14 @@ void NumberIndex::List(Range range, std::vector<DocId>* docs, Pace& pace) const 
   }
 }
 
-// Blocks are two thirds full on average.
 size_t NumberIndex::UsedBytes() const {
-  return column_.size() * sizeof(Values) +
-         size_ * (sizeof(Entry) * 3 / 2 + (width_ - 1) * 2 * sizeof(double));
+  return column_.UsedBytes() + blocks_.size() * sizeof(blocks_[0]) + heap_bytes_;
+}
+
+bool NumberIndex::Move(uint32_t number, Mover& mover) {
+  if (Values* const values = column_.Move(number, mover)) mover.Move(*values);
+  if (number < blocks_.size()) mover.Move(blocks_[number]);
+  return number < column_.limit() || number < blocks_.size();
 }
 
 }  // namespace norn::search

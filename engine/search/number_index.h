@@ -9,6 +9,7 @@
 #include "absl/container/inlined_vector.h"
 #include "engine/search/doc_id.h"
 #include "engine/search/pace.h"
+#include "engine/search/sparse_array.h"
 
 namespace norn::search {
 
@@ -24,8 +25,9 @@ class NumberIndex {
   explicit NumberIndex(size_t width = 1) : width_(width) {}
 
   std::span<const double> Of(DocId doc) const {
-    if (doc >= column_.size()) return {};
-    return {column_[doc].data(), column_[doc].size()};
+    const Values* const values = column_.Find(doc);
+    if (values == nullptr) return {};
+    return {values->data(), values->size()};
   }
   // Replaces the document's values. Requires that none is NaN.
   void Set(DocId doc, std::span<const double> numbers);
@@ -36,6 +38,8 @@ class NumberIndex {
 
   size_t size() const { return size_; }
   size_t UsedBytes() const;
+  // Moves the blocks with this number (Index::Move). Returns false if none has it or a higher one.
+  bool Move(uint32_t number, Mover& mover);
 
  private:
   struct Entry {
@@ -54,13 +58,15 @@ class NumberIndex {
 
   // Finds the first entry that is not less; past the end is {blocks_.size(), 0}.
   Position LowerBound(Entry entry) const;
+  static size_t BytesOf(const std::vector<Entry>& block);
   void Insert(Entry entry);
   void Remove(Entry entry);
 
   const size_t width_;
-  std::vector<Values> column_;
+  SparseArray<Values> column_;
   std::vector<std::vector<Entry>> blocks_;  // ascending; none is empty
   size_t size_ = 0;
+  size_t heap_bytes_ = 0;  // of the blocks, and of documents with several numbers
 };
 
 }  // namespace norn::search

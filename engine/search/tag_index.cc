@@ -5,22 +5,19 @@
 namespace norn::search {
 namespace {
 
-// The node of the map and the place in by_id_.
-constexpr size_t kTagOverheadBytes = 88;
+// A node of the map.
+constexpr size_t kTagNodeBytes = 80;
+
+size_t BytesOfTag(std::string_view text) { return kTagNodeBytes + StringHeapBytes(text.size()); }
 
 }  // namespace
 
 uint32_t TagIndex::Acquire(const std::string& text) {
   const auto [tag, added] = tags_.try_emplace(text, Tag{0, 0});
   if (added) {
-    if (free_ids_.empty()) {
-      free_ids_.push_back(static_cast<uint32_t>(by_id_.size()));
-      by_id_.push_back(tag);
-    }
-    tag->second.id = free_ids_.back();
-    free_ids_.pop_back();
-    by_id_[tag->second.id] = tag;
-    text_bytes_ += kTagOverheadBytes + text.size();
+    tag->second.id = by_id_.LowestFree();
+    by_id_.Add(tag->second.id) = tag;
+    text_bytes_ += BytesOfTag(text);
   }
   ++tag->second.uses;
   return tag->second.id;
@@ -29,9 +26,8 @@ uint32_t TagIndex::Acquire(const std::string& text) {
 void TagIndex::Release(uint32_t id) {
   const Tags::iterator tag = by_id_[id];
   if (--tag->second.uses > 0) return;
-  text_bytes_ -= kTagOverheadBytes + tag->first.size();
-  free_ids_.push_back(id);
-  by_id_[id] = tags_.end();
+  text_bytes_ -= BytesOfTag(tag->first);
+  by_id_.Erase(id);
   tags_.erase(tag);
 }
 
@@ -40,6 +36,19 @@ void TagIndex::Set(DocId doc, std::span<const std::string> tags) {
   for (const std::string& text : tags) ids.push_back(Acquire(text));
   for (const double id : ids_.Of(doc)) Release(static_cast<uint32_t>(id));
   ids_.Set(doc, {ids.data(), ids.size()});
+}
+
+bool TagIndex::Move(uint32_t number, Mover& mover) {
+  if (Tags::iterator* const tag = by_id_.Move(number, mover)) {
+    const std::string& text = (*tag)->first;
+    if (mover.ShouldMove(&**tag, kTagNodeBytes) ||
+        mover.ShouldMove(text.data(), StringHeapBytes(text.size()))) {
+      const Tags::iterator next = std::next(*tag);
+      const Tags::node_type old = tags_.extract(*tag);
+      *tag = tags_.emplace_hint(next, old.key(), old.mapped());
+    }
+  }
+  return ids_.Move(number, mover) || number < by_id_.limit();
 }
 
 const std::string* TagIndex::FirstOf(DocId doc) const {

@@ -27,13 +27,15 @@ class TagIndex {
   const NumberIndex& ids() const { return ids_; }
   // Returns null if the document has no tag.
   const std::string* FirstOf(DocId doc) const;
-  uint32_t id_limit() const { return static_cast<uint32_t>(by_id_.size()); }
+  uint32_t id_limit() const { return by_id_.limit(); }
   // Appends the ids of the tags that match.
   void Find(const TagPattern& pattern, std::vector<uint32_t>* ids, Pace& pace) const;
   // Returns the distinct tags in ascending order.
   std::vector<std::string> All(Pace& pace) const;
 
-  size_t UsedBytes() const { return ids_.UsedBytes() + text_bytes_; }
+  size_t UsedBytes() const { return ids_.UsedBytes() + by_id_.UsedBytes() + text_bytes_; }
+  // As NumberIndex::Move.
+  bool Move(uint32_t number, Mover& mover);
 
  private:
   struct Tag {
@@ -46,8 +48,7 @@ class TagIndex {
   void Release(uint32_t id);
 
   Tags tags_;
-  std::vector<Tags::iterator> by_id_;
-  std::vector<uint32_t> free_ids_;
+  SparseArray<Tags::iterator> by_id_;
   NumberIndex ids_;
   size_t text_bytes_ = 0;
 };

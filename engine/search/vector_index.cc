@@ -7,6 +7,8 @@
 #include <functional>
 #include <utility>
 
+#include "engine/base/hash.h"
+
 namespace norn::search {
 namespace {
 
@@ -27,7 +29,7 @@ constexpr size_t kLineBytes = 64;
 constexpr size_t kPrefetchBytesMax = 256;
 // Up to this width, moving the candidates of a sorted array costs less than two heaps.
 constexpr size_t kSortedWidthMax = 1024;
-constexpr size_t kUpperEntryBytes = 48;
+constexpr size_t kUpperPagesFreedAtOnce = 512;
 constexpr DocId kScanAheadDocs = 2;
 
 // Packs a neighbour into an integer of the same order, so that heaps compare once.
@@ -259,7 +261,7 @@ char* VectorIndex::NodeAt(DocId doc, uint32_t level) const {
 
 const uint32_t* VectorIndex::LinksAt(DocId doc, uint32_t level) const {
   if (level == 0) return store_.LinksOf(store_.Find(doc));
-  return &upper_.find(doc)->second[size_t{level - 1} * (1 + options_.m)];
+  return &upper_[doc][size_t{level - 1} * (1 + options_.m)];
 }
 
 uint32_t* VectorIndex::LinksAt(DocId doc, uint32_t level) {
@@ -501,13 +503,13 @@ void VectorIndex::Put(DocId doc, std::string_view stored, uint64_t key_hash, Pac
   const uint32_t level = options_.hnsw ? LevelOf(key_hash, options_.m) : 0;
   store_.Add(doc, kept, level);
   if (level > 0) {
-    std::vector<uint32_t>& lists = upper_[doc];
+    std::vector<uint32_t>& lists = upper_.Add(doc);
     lists.assign(size_t{level} * (1 + options_.m), 0);
-    upper_bytes_ += kUpperEntryBytes + lists.size() * sizeof(uint32_t);
+    upper_bytes_ += AllocationBytes(lists.size() * sizeof(uint32_t));
   }
   if (size() == 1) {
     entry_ = doc;
-  } else if (options_.hnsw) {
+  } else if (options_.hnsw && !suspended_) {
     Insert(doc, level, pace);
   }
 }
@@ -615,19 +617,69 @@ void VectorIndex::Erase(DocId doc, Pace& pace) {
   const uint32_t level = store_.HeaderOf(record).level;
   for (uint32_t at = 0; options_.hnsw && at <= level; ++at) Bypass(doc, at);
   if (level > 0) {
-    upper_bytes_ -= kUpperEntryBytes + upper_[doc].size() * sizeof(uint32_t);
-    upper_.erase(doc);
+    upper_bytes_ -= AllocationBytes(upper_[doc].size() * sizeof(uint32_t));
+    upper_.Erase(doc);
   }
   store_.Erase(doc);
   if (doc == entry_ && size() > 0) ChooseEntry();
+  if (size() == 0) std::vector<uint64_t>().swap(scratch_.visited);
   pace.Step((scratch_.distances - distances_before) * steps_per_distance_);
 }
 
-// Takes the highest document of the highest level, so the order of the map does not matter (I1).
+// Takes the highest document of the highest level.
 void VectorIndex::ChooseEntry() {
   std::pair<size_t, DocId> best = {0, store_.HeaderOf(store_.At(0)).doc};
-  for (const auto& [doc, lists] : upper_) best = std::max(best, {lists.size(), doc});
+  for (DocId doc = upper_.NextFrom(0); doc < upper_.limit(); doc = upper_.NextFrom(doc + 1)) {
+    best = std::max(best, {upper_[doc].size(), doc});
+  }
   entry_ = best.second;
+}
+
+bool VectorIndex::FreeSome() {
+  return store_.FreeSome() && upper_.FreeSome(kUpperPagesFreedAtOnce);
+}
+
+void VectorIndex::Move(DocId doc, Mover& mover) {
+  store_.Move(doc, mover);
+  if (std::vector<uint32_t>* const lists = upper_.Move(doc, mover)) mover.Move(*lists);
+}
+
+// ---- stored graphs ----
+
+std::optional<VectorIndex::Node> VectorIndex::NodeOf(DocId doc) const {
+  char* const record = store_.Find(doc);
+  if (record == nullptr) return std::nullopt;
+  return Node{store_.HeaderOf(record).level,
+              static_cast<uint32_t>(HashBytes({record, space().stored_bytes()}, 0))};
+}
+
+size_t VectorIndex::AdoptLinks(DocId doc, uint32_t level, std::span<const DocId> links) {
+  CHECK(options_.hnsw && NodeAt(doc, level) != nullptr);
+  uint32_t* const own = LinksAt(doc, level);
+  uint32_t count = 0;
+  for (const DocId to : links) {
+    // On the lowest level this reads no record, which would miss the cache.
+    if (count < LinksMax(level) && to != doc && NodeAt(to, level) != nullptr) own[++count] = to;
+  }
+  return own[0] = count;
+}
+
+void VectorIndex::ResumeLinking(std::optional<DocId> entry) {
+  suspended_ = false;
+  if (entry && Has(*entry)) entry_ = *entry;
+}
+
+void VectorIndex::Relink(DocId doc, Pace& pace) {
+  CHECK(options_.hnsw && !suspended_);
+  if (!Has(doc) || doc == entry_) return;
+  const uint32_t level = store_.HeaderOf(store_.Find(doc)).level;
+  std::vector<std::vector<DocId>> before;
+  for (uint32_t at = 0; at <= level; ++at) before.push_back(LiveLinks(doc, at));
+  Insert(doc, level, pace);
+  // They may be the only way to their targets.
+  for (uint32_t at = 0; at <= level; ++at) {
+    for (const DocId to : before[at]) Link(doc, to, at);
+  }
 }
 
 uint64_t VectorIndex::GraphDigest() const {

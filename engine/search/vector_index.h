@@ -18,7 +18,6 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/functional/function_ref.h"
 #include "engine/search/stretch.h"
 #include "engine/search/vector_store.h"
@@ -84,14 +83,17 @@ class VectorIndex {
   std::string ProbeForm(std::string_view stored) const;
   bool has_graph() const { return options_.hnsw; }
   size_t size() const { return store_.size(); }
-  size_t UsedBytes() const { return store_.UsedBytes() + upper_bytes_; }
+  size_t UsedBytes() const { return store_.UsedBytes() + upper_.UsedBytes() + upper_bytes_; }
   size_t steps_per_distance() const { return steps_per_distance_; }
   std::optional<float> DistanceTo(VectorRef vector, DocId doc) const;
 
   // Sets the vector, given in its stored form. The graph is not touched if it is the same. `key_hash` decides the level.
   void Put(DocId doc, std::string_view stored, uint64_t key_hash, Pace& pace);
   void Erase(DocId doc, Pace& pace);
-  bool FreeSome() { return store_.FreeSome(); }
+  // Frees a part of an index that is no longer used. Returns true when the rest is quick to destroy.
+  bool FreeSome();
+  // Moves the blocks of a document (Index::Move).
+  void Move(DocId doc, Mover& mover);
 
   // Searches return the nearest first, and a part of their result if the pace stops them.
   // Compares every vector, those of `docs`, or those that `list` visits. Ignores the filter.
@@ -103,6 +105,28 @@ class VectorIndex {
   std::optional<std::vector<Neighbor>> Walk(const Probe& probe, size_t ef, size_t passing) const;
   // Finds the vectors up to `radius` away, in no order. Ignores k and the filter.
   std::vector<DocId> Within(const Probe& probe, double radius, double epsilon) const;
+
+  // ---- for graphs that are stored (graphs/stored_graph.h); all require has_graph() ----
+  struct Node {
+    uint32_t level;
+    uint32_t vector_hash;
+
+    friend bool operator==(const Node&, const Node&) = default;
+  };
+  std::optional<Node> NodeOf(DocId doc) const;
+  bool Has(DocId doc) const { return store_.Find(doc) != nullptr; }
+  // Where walks begin. Requires size() > 0.
+  DocId entry() const { return entry_; }
+  // Requires a node of that level.
+  std::vector<DocId> LiveLinks(DocId doc, uint32_t level) const;
+  // Until ResumeLinking, Put adds nodes without links.
+  void SuspendLinking() { suspended_ = true; }
+  // Keeps those of `links` that lead to other nodes of the level, as far as they fit, and returns their count. Requires a node of that level.
+  size_t AdoptLinks(DocId doc, uint32_t level, std::span<const DocId> links);
+  // Walks begin at `entry` if that is a node.
+  void ResumeLinking(std::optional<DocId> entry);
+  // Links a node as Put does, in addition to the links that it has. Does nothing for entry(), or for a document without a vector.
+  void Relink(DocId doc, Pace& pace);
 
   // Returns a hash of all links, for tests of I1.
   uint64_t GraphDigest() const;
@@ -120,7 +144,6 @@ class VectorIndex {
   char* NodeAt(DocId doc, uint32_t level) const;
   const uint32_t* LinksAt(DocId doc, uint32_t level) const;
   uint32_t* LinksAt(DocId doc, uint32_t level);
-  std::vector<DocId> LiveLinks(DocId doc, uint32_t level) const;
   float Between(DocId a, DocId b);
 
   class Shortlist;
@@ -146,10 +169,11 @@ class VectorIndex {
   const size_t steps_per_distance_;
   VectorStore store_;
   // The lists of levels 1 and up, each a count and m places.
-  absl::flat_hash_map<DocId, std::vector<uint32_t>> upper_;
+  SparseArray<std::vector<uint32_t>> upper_;
   size_t upper_bytes_ = 0;
   DocId entry_ = 0;      // a node of the highest level
   WalkScratch scratch_;  // of changes
+  bool suspended_ = false;
 };
 
 }  // namespace norn::search

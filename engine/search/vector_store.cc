@@ -11,6 +11,7 @@ namespace {
 constexpr size_t kChunkBytes = 64 * 1024;
 constexpr size_t kRecordAlignment = 32;
 constexpr size_t kChunksFreedAtOnce = 16;
+constexpr size_t kRecordPagesFreedAtOnce = 2048;
 
 }  // namespace
 
@@ -28,8 +29,8 @@ char* VectorStore::Add(DocId doc, std::string_view stored, uint32_t level) {
     const size_t lines = (per_chunk_ * record_bytes_ + sizeof(Line) - 1) / sizeof(Line);
     chunks_.push_back(std::make_unique_for_overwrite<Line[]>(lines));
   }
-  if (doc >= records_.size()) records_.resize(size_t{doc} + 1);
-  char* const record = records_[doc] = At(size_++);
+  doc_limit_ = std::max(doc_limit_, size_t{doc} + 1);
+  char* const record = records_.Add(doc) = At(size_++);
   const float inverse_norm = space_.Ref(stored).inverse_norm;
   std::memcpy(record, stored.data(), stored.size());
   HeaderOf(record) = {inverse_norm, doc, level};
@@ -45,12 +46,13 @@ void VectorStore::Erase(DocId doc) {
     std::memcpy(hole, last, record_bytes_);
     records_[HeaderOf(hole).doc] = hole;
   }
-  records_[doc] = nullptr;
-  if (size_ % per_chunk_ == 0) chunks_.pop_back();
+  records_.Erase(doc);
+  if (size_ == 0) doc_limit_ = 0;
+  if (size_ % per_chunk_ == 0) TrimTo(chunks_, size_ / per_chunk_);
 }
 
 bool VectorStore::FreeSome() {
-  records_.clear();
+  if (!records_.FreeSome(kRecordPagesFreedAtOnce)) return false;
   size_ = 0;
   chunks_.resize(chunks_.size() - std::min(chunks_.size(), kChunksFreedAtOnce));
   return chunks_.empty();

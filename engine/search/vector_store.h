@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "engine/search/doc_id.h"
+#include "engine/search/sparse_array.h"
 #include "engine/search/vector_space.h"
 
 namespace norn::search {
@@ -30,13 +31,13 @@ class VectorStore {
   const VectorSpace& space() const { return space_; }
   size_t size() const { return size_; }
   size_t UsedBytes() const {
-    return chunks_.size() * per_chunk_ * record_bytes_ + records_.size() * sizeof(char*);
+    return chunks_.size() * AllocationBytes(per_chunk_ * record_bytes_) + records_.UsedBytes();
   }
-  // One above the highest document that was ever added.
-  size_t doc_limit() const { return records_.size(); }
+  // One above the highest document since it was last empty: links may still name that.
+  size_t doc_limit() const { return doc_limit_; }
 
   // Returns null if the document has no vector. A record moves with the next Erase.
-  char* Find(DocId doc) const { return doc < records_.size() ? records_[doc] : nullptr; }
+  char* Find(DocId doc) const { return records_.Has(doc) ? records_[doc] : nullptr; }
   // Requires position < size().
   char* At(size_t position) const {
     return reinterpret_cast<char*>(chunks_[position / per_chunk_].get()) +
@@ -59,6 +60,8 @@ class VectorStore {
   void Erase(DocId doc);
   // Frees some chunks of a store that is no longer used. Returns true when none is left.
   bool FreeSome();
+  // Chunks have pages of their own, and stay.
+  void Move(DocId doc, Mover& mover) { records_.Move(doc, mover); }
 
  private:
   struct alignas(64) Line {
@@ -70,7 +73,8 @@ class VectorStore {
   const size_t record_bytes_;
   const size_t per_chunk_;
   std::vector<std::unique_ptr<Line[]>> chunks_;
-  std::vector<char*> records_;  // by document
+  SparseArray<char*> records_;  // by document
+  size_t doc_limit_ = 0;
   size_t size_ = 0;
 };
 

@@ -1,20 +1,20 @@
 #pragma once
 // Dictionary: gives dense ids to pairs of a text and a tag, and keeps a value with each. Ids of removed entries are used again.
+// References and keys are valid until the next change.
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <optional>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/container/inlined_vector.h"
 #include "absl/hash/hash.h"
 #include "engine/base/allocation.h"
+#include "engine/search/sparse_array.h"
 
 namespace norn::search::text {
 
@@ -42,13 +42,8 @@ class Dictionary {
 
   // Requires that the key is new. Its value is a default one.
   Id Add(Key key) {
-    if (free_.empty()) {
-      free_.push_back(id_limit());
-      entries_.emplace_back();
-    }
-    const Id id = free_.back();
-    free_.pop_back();
-    entries_[id].text.assign(key.text.begin(), key.text.end());
+    const Id id = entries_.LowestFree();
+    entries_.Add(id).text.assign(key.text.begin(), key.text.end());
     entries_[id].tag = key.tag;
     std::unique_ptr<Table>& table = tables_[TableOf(key)];
     if (table == nullptr) table = std::make_unique<Table>(0, Hash{this}, Equal{this});
@@ -57,21 +52,26 @@ class Dictionary {
     return id;
   }
 
-  // Leaves a default value behind.
   void Remove(Id id) {
-    tables_[TableOf(key(id))]->erase(id);
+    Table& table = *tables_[TableOf(key(id))];
+    table.erase(id);
+    if (table.size() * 4 < table.capacity()) table.rehash(0);
     entry_bytes_ -= BytesOf(key(id));
-    std::destroy_at(&entries_[id]);  // assigning could keep its allocations
-    std::construct_at(&entries_[id]);
-    free_.push_back(id);
+    entries_.Erase(id);
   }
 
-  // Destroys up to `count` entries, and returns true if none is left. After it, only destruction is allowed.
-  bool FreeSome(size_t count) {
-    for (; count > 0 && !entries_.empty(); --count) entries_.pop_back();
-    return entries_.empty();
+  // Destroys the entry with the highest id. After it, only destruction is allowed.
+  void FreeLast() { entries_.Erase(id_limit() - 1); }
+
+  // Moves the entry's own blocks. Returns its value, or null if there is none.
+  Value* Move(Id id, Mover& mover) {
+    Entry* const entry = entries_.Move(id, mover);
+    if (entry == nullptr) return nullptr;
+    mover.Move(entry->text);
+    return &entry->value;
   }
 
+  // These three require an id in use.
   Key key(Id id) const {
     const Entry& entry = entries_[id];
     return {{entry.text.data(), entry.text.size()}, entry.tag};
@@ -79,17 +79,17 @@ class Dictionary {
   Value& operator[](Id id) { return entries_[id].value; }
   const Value& operator[](Id id) const { return entries_[id].value; }
 
-  size_t size() const { return entries_.size() - free_.size(); }
-  Id id_limit() const { return static_cast<Id>(entries_.size()); }
-  size_t UsedBytes() const {
-    return kTables * sizeof(Table) + entries_.size() * sizeof(Entry) + entry_bytes_;
-  }
+  size_t size() const { return entries_.size(); }
+  Id id_limit() const { return entries_.limit(); }
+  // Returns the lowest id in use from `id` on, or id_limit().
+  Id NextFrom(Id id) const { return entries_.NextFrom(id); }
+  size_t UsedBytes() const { return entries_.UsedBytes() + entry_bytes_; }
 
  private:
   // Many tables, so that growing one is a short pause.
-  static constexpr size_t kTables = 64;
+  static constexpr size_t kTables = 256;
   static constexpr size_t kInlineBytes = 16;
-  static constexpr size_t kTableBytesPerEntry = 8;
+  static constexpr size_t kTableBytesPerEntry = 10;
 
   struct Entry {
     absl::InlinedVector<char, kInlineBytes> text;
@@ -110,18 +110,14 @@ class Dictionary {
   };
   using Table = absl::flat_hash_set<Id, Hash, Equal>;
 
-  static size_t TableOf(Key key) {
-    if (key.text.empty()) return 0;
-    const auto byte = [&](size_t at) { return size_t{static_cast<uint8_t>(key.text[at])}; };
-    return (byte(0) * 31 + byte(key.text.size() / 2) * 7 + byte(key.text.size() - 1)) % kTables;
-  }
+  // The hash differs between processes, so nothing else may depend on it.
+  static size_t TableOf(Key key) { return absl::HashOf(key.text) % kTables; }
   static size_t BytesOf(Key key) {
     const size_t bytes = key.text.size();
     return kTableBytesPerEntry + (bytes > kInlineBytes ? AllocationBytes(bytes) : 0);
   }
 
-  std::deque<Entry> entries_;
-  std::vector<Id> free_;
+  SparseArray<Entry> entries_;
   std::array<std::unique_ptr<Table>, kTables> tables_;  // each is made on first use
   size_t entry_bytes_ = 0;
 };

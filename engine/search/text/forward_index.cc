@@ -9,7 +9,7 @@
 namespace norn::search::text {
 namespace {
 
-constexpr size_t kPagesFreedAtOnce = 2048;
+constexpr size_t kPageGroupsFreedAtOnce = 32;
 
 size_t BytesOfUnits(size_t units) {
   return units == 0 ? 0 : AllocationBytes(units * sizeof(uint16_t));
@@ -18,8 +18,7 @@ size_t BytesOfUnits(size_t units) {
 }  // namespace
 
 void ForwardIndex::Set(DocId doc, std::span<const FormId> words) {
-  if (doc / kPageDocs >= pages_.size()) pages_.resize(doc / kPageDocs + 1);
-  Page& page = pages_[doc / kPageDocs];
+  Page& page = pages_.Add(doc / kPageDocs);
   const size_t at = doc % kPageDocs;
   size_t size = 0;
   for (const FormId form : words) size += form + 1 < kLongCode ? 1 : 2;
@@ -41,18 +40,20 @@ void ForwardIndex::Set(DocId doc, std::span<const FormId> words) {
   const auto new_end = static_cast<uint32_t>(page.Begin(at) + size);
   for (size_t i = at; i < kPageDocs; ++i) page.ends[i] += new_end - old_end;
   page.units = std::move(units);
+  if (total == 0) pages_.Erase(doc / kPageDocs);
 }
 
 ForwardIndex::Record ForwardIndex::Of(DocId doc) const {
-  if (doc / kPageDocs >= pages_.size()) return Record({});
+  if (!pages_.Has(doc / kPageDocs)) return Record({});
   const Page& page = pages_[doc / kPageDocs];
   const size_t at = doc % kPageDocs;
   return Record({page.units.get() + page.Begin(at), page.units.get() + page.ends[at]});
 }
 
-bool ForwardIndex::FreeSome() {
-  pages_.resize(pages_.size() - std::min(pages_.size(), kPagesFreedAtOnce));
-  return pages_.empty();
+bool ForwardIndex::FreeSome() { return pages_.FreeSome(kPageGroupsFreedAtOnce); }
+
+void ForwardIndex::Move(uint32_t number, Mover& mover) {
+  if (Page* const page = pages_.Move(number, mover)) mover.Move(page->units, page->ends.back());
 }
 
 }  // namespace norn::search::text

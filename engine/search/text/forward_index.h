@@ -6,12 +6,12 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <span>
 #include <vector>
 
 #include "engine/search/doc_id.h"
+#include "engine/search/sparse_array.h"
 
 namespace norn::search::text {
 
@@ -48,8 +48,12 @@ class ForwardIndex {
   Record Of(DocId doc) const;
   // Frees a part. Returns true when the rest is quick to destroy.
   bool FreeSome();
+  // Moves the page with this number.
+  void Move(uint32_t number, Mover& mover);
 
-  size_t UsedBytes() const { return pages_.size() * sizeof(Page) + unit_bytes_; }
+  // No document from here on has words.
+  size_t doc_limit() const { return pages_.limit() * kPageDocs; }
+  size_t UsedBytes() const { return pages_.UsedBytes() + unit_bytes_; }
 
  private:
   // A word's code is its form plus 1, which wraps to 0 for kNoForm. Codes from here on take two units.
@@ -64,7 +68,7 @@ class ForwardIndex {
     uint32_t Begin(size_t at) const { return at == 0 ? 0 : ends[at - 1]; }
   };
 
-  std::deque<Page> pages_;
+  SparseArray<Page> pages_;  // none is empty
   size_t unit_bytes_ = 0;
 };
 

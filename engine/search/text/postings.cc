@@ -177,6 +177,17 @@ ptrdiff_t PostingList::Replace(size_t at, size_t count, std::span<const Posting>
   return growth;
 }
 
+size_t PostingList::FreeSome(size_t count) {
+  count = std::min(count, blocks_.size());
+  blocks_.erase(blocks_.end() - count, blocks_.end());
+  return count;
+}
+
+void PostingList::Move(Mover& mover) {
+  mover.Move(blocks_);
+  for (PostingBlock& block : blocks_) mover.Move(block.bytes_, block.BytesFor(block.size_));
+}
+
 // ---- PostingCursor ----
 
 void PostingCursor::SkipAhead(DocId target) {

@@ -21,6 +21,7 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/functional/function_ref.h"
 #include "engine/search/doc_id.h"
+#include "engine/search/mover.h"
 #include "engine/search/text/scoring.h"
 
 namespace norn::search::text {
@@ -82,6 +83,10 @@ class PostingList {
 
   // Replaces the document's postings; none removes it. Returns by how many bytes the list has grown.
   ptrdiff_t Put(DocId doc, std::span<const Posting> postings, ImpactOf impact_of);
+
+  // Frees up to `count` blocks of a list that is no longer used, and returns how many.
+  size_t FreeSome(size_t count);
+  void Move(Mover& mover);
 
   uint32_t documents() const { return documents_; }
   std::span<const PostingBlock> blocks() const { return {blocks_.data(), blocks_.size()}; }

@@ -121,6 +121,7 @@ void TextIndex::Set(DocId doc, std::span<const FieldText> values, Language langu
     if (--vocabulary_.form(tally.form).documents == 0) vocabulary_.Remove(tally.form);
     pace.Step(kStepsPerWord);
   }
+  TrimTo(lengths_, forward_.doc_limit());
 }
 
 }  // namespace norn::search::text

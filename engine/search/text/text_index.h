@@ -29,6 +29,11 @@ class TextIndex {
   void Set(DocId doc, std::span<const FieldText> values, Language language, Pace& pace);
   // Frees a part of an index that is no longer used. Returns true when the rest is quick to destroy.
   bool FreeSome() { return vocabulary_.FreeSome() && forward_.FreeSome(); }
+  // Moves the blocks with this number. Returns false if no word has it or a higher one.
+  bool Move(uint32_t number, Mover& mover) {
+    forward_.Move(number, mover);
+    return vocabulary_.Move(number, mover);
+  }
 
   const Vocabulary& vocabulary() const { return vocabulary_; }
   const ForwardIndex& forward() const { return forward_; }

@@ -83,7 +83,28 @@ void Vocabulary::Remove(FormId id) {
 }
 
 bool Vocabulary::FreeSome() {
-  return lexemes_.FreeSome(kWordsFreedAtOnce) && forms_.FreeSome(kWordsFreedAtOnce);
+  size_t freed = 0;
+  for (SortedForms* const sorted : {&by_prefix_, &by_suffix_}) {
+    for (; freed < kWordsFreedAtOnce && !sorted->empty(); ++freed) {
+      sorted->erase(std::prev(sorted->end()));
+    }
+  }
+  while (freed < kWordsFreedAtOnce && lexemes_.size() > 0) {
+    PostingList& postings = lexemes_[lexemes_.id_limit() - 1].postings;
+    freed += 1 + postings.FreeSome(kWordsFreedAtOnce);
+    if (postings.blocks().empty()) lexemes_.FreeLast();
+  }
+  for (; freed < kWordsFreedAtOnce && forms_.size() > 0; ++freed) forms_.FreeLast();
+  return freed < kWordsFreedAtOnce;
+}
+
+bool Vocabulary::Move(uint32_t id, Mover& mover) {
+  forms_.Move(id, mover);
+  if (Lexeme* const lexeme = lexemes_.Move(id, mover)) {
+    mover.Move(lexeme->slots);
+    lexeme->postings.Move(mover);
+  }
+  return id < forms_.id_limit() || id < lexemes_.id_limit();
 }
 
 size_t Vocabulary::UsedBytes() const {
@@ -137,7 +158,7 @@ void Vocabulary::ForEachPatternMatch(const Term& term, Pace& pace, Visit visit) 
     auto at = by_prefix_.lower_bound(prefix);
     while (at != by_prefix_.end() && WordOf(*at).starts_with(prefix) && test(*at)) ++at;
   } else {
-    for (FormId id = 0; id < forms_.id_limit(); ++id) {
+    for (FormId id = forms_.NextFrom(0); id < forms_.id_limit(); id = forms_.NextFrom(id + 1)) {
       if (forms_[id].documents > 0 && !test(id)) return;
     }
   }

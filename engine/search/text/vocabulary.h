@@ -58,6 +58,8 @@ class Vocabulary {
   void Remove(FormId id);
   // Frees a part. Returns true when the rest is quick to destroy.
   bool FreeSome();
+  // Moves the blocks of the form and lexeme with this id. Returns false if none has it or a higher one.
+  bool Move(uint32_t id, Mover& mover);
 
   Form& form(FormId id) { return forms_[id]; }
   const Form& form(FormId id) const { return forms_[id]; }
