@@ -26,6 +26,7 @@ std::string SearchInfo(const CommandContext& c) {
       {"total_indexed_documents", totals.documents},
       {"used_memory_bytes", totals.used_bytes},
       {"backfilling_indexes", totals.backfilling},
+      {"rebuilding_indexes", totals.rebuilding},
       {"paused_backfills", totals.paused},
       {"indexing_failures", totals.failures},
       {"query_timeouts", count(SearchEvent::kTimeout)},

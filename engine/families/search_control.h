@@ -74,6 +74,7 @@ class SearchControl {
   struct Totals {
     uint64_t indexes = 0;
     uint64_t backfilling = 0;
+    uint64_t rebuilding = 0;  // those of them that were loaded, and cannot answer yet
     uint64_t paused = 0;
     uint64_t documents = 0;
     uint64_t failures = 0;

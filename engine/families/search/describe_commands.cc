@@ -125,6 +125,11 @@ void DescribeFigures(CommandContext& c, InfoPairs& pairs, const search::IndexFig
   ratio("vector_index_sz_mb", figures.vector_bytes, kMegabyte);
   ratio("doc_table_size_mb", figures.doc_bytes, kMegabyte);
   ratio("key_table_size_mb", figures.key_bytes, kMegabyte);
+  // Tags, numbers, points and the texts by which fields sort.
+  const uint64_t named_bytes = figures.inverted_bytes + figures.forward_bytes +
+                               figures.vector_bytes + figures.doc_bytes + figures.key_bytes;
+  ratio("value_index_sz_mb", figures.used_bytes - std::min(named_bytes, figures.used_bytes),
+        kMegabyte);
   ratio("total_index_memory_sz_mb", figures.used_bytes, kMegabyte);
   ratio("records_per_doc_avg", figures.records, figures.documents);
   ratio("bytes_per_record_avg", figures.inverted_bytes, figures.postings);
