@@ -33,8 +33,18 @@ void AppendIndexCommand(const IndexService::Command& command, ByteBuffer* out) {
   AppendCommand(out, std::vector<std::string_view>(command.args.begin(), command.args.end()));
 }
 
+absl::Status WriteGraphRecords(IndexService& indexes, const persist::RdbEncoder& encoder,
+                               absl::FunctionRef<absl::Status(std::string_view bytes)> write) {
+  return indexes.WriteGraphs([&](std::string_view record) {
+    ByteBuffer field;
+    encoder.Aux(kGraphRecordName, record, field);
+    return write(field.view());
+  });
+}
+
 absl::Status IndexRecordLoader::OnAux(std::string_view key, std::string_view value) {
   if (key == kIndexRecordName) records_.emplace_back(value);
+  if (key == kGraphRecordName && !indexes_.OfferGraph(value)) ++graphs_skipped_;
   return RdbLoader::OnAux(key, value);
 }
 

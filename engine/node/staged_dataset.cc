@@ -90,13 +90,19 @@ absl::StatusOr<StagedDataset::Loaded> StagedDataset::ReadSnapshot(
   persist::RdbLoadOptions with_functions = load;
   with_functions.on_function = [this](std::string_view code) { return LoadLibrary(code); };
   with_functions.executor = &state_->env.executor();
-  IndexRecordLoader loader(pointers_, with_functions);
+  IndexRecordLoader loader(pointers_, with_functions, *indexes_);
   persist::RdbReadOptions options = read;
   options.rules.hash_seed = pointers_[0]->hash_seed();
   persist::RdbReader reader(yielding, options);
   if (absl::Status status = reader.Read(loader); !status.ok()) {
     loader.Settle();
     return status;
+  }
+  if (loader.graphs_skipped() > 0) {
+    states_[0]->log.Warning(
+        "Skipped {} stored pieces of vector graphs, which are damaged or of another version: the "
+        "rebuild takes longer",
+        loader.graphs_skipped());
   }
   for (const std::string& record : loader.records()) {
     if (absl::Status status = DefineIndex(record); !status.ok()) return status;

@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "engine/base/check.h"
 #include "engine/base/knob.h"
 #include "engine/base/plant.h"
 #include "engine/families/search/coordinator.h"
@@ -22,9 +23,18 @@ namespace {
 constexpr Knob kBackfillStepKeys("index-step-keys", 32);
 // Keys that FT.CREATE reads itself, so that an index over little data is complete when it replies.
 constexpr Knob kKeysScannedAtOnce("index-scan-keys", 1024);
+// Documents of so many bytes end a step, and the part that is read at once.
+constexpr size_t kBackfillStepBytes = 256 * 1024;
+constexpr size_t kBytesScannedAtOnce = 1024 * 1024;
+// A load with more indexes reads less of each at once.
+constexpr size_t kIndexesScannedAtOnce = 4;
+constexpr size_t kKeysPerLook = 4;
 constexpr Duration kWorkerPeriod = Duration::Millis(100);
 // Between two exchanges of definitions with another primary.
 constexpr Duration kSpreadPeriod = Duration::Seconds(1);
+
+// Of a rebuild with stored graphs, as FT.INFO shows it.
+constexpr double kShareOfScan = 0.9;
 
 using Cause = LiveIndex::Backfill::Cause;
 
@@ -67,6 +77,36 @@ double ShareOf(const LiveIndex::Progress& progress) {
   if (progress.done) return 1;
   return static_cast<double>(progress.keys_seen) /
          static_cast<double>(std::max(progress.keys_total, progress.keys_seen + 1));
+}
+
+// Calls `take`, outside the index's lock, until it returns false. A piece may be empty. Parks.
+void ForEachGraphPiece(const search::CatalogEntry& entry,
+                       absl::FunctionRef<bool(std::string_view piece)> take) {
+  const search::Definition& definition = *entry.definition;
+  if (std::ranges::none_of(definition.fields, search::HasGraph)) return;
+  // While graphs are being restored, the pieces that were loaded say more.
+  std::shared_ptr<const search::GraphPieces> loaded;
+  entry.live->Read([&](const LiveIndex::State& state) {
+    if (state.restorer != nullptr) loaded = state.restorer->pieces();
+  });
+  if (loaded != nullptr) {
+    for (size_t at = 0; at < loaded->size() && take((*loaded)[at]);) ++at;
+    return;
+  }
+  for (size_t field = 0; field < definition.fields.size(); ++field) {
+    if (!search::HasGraph(definition.fields[field])) continue;
+    // Documents that come meanwhile must not keep it from ending.
+    search::DocId end = UINT32_MAX;
+    for (search::DocId next = 0; next < end;) {
+      std::string piece;
+      const bool there = entry.live->Read([&](const LiveIndex::State& state) {
+        search::Pace pace;
+        end = std::min(end, state.index.doc_limit());
+        piece = search::EncodeGraphPiece(state.index, definition, field, &next, pace);
+      });
+      if (!there || !take(piece)) return;
+    }
+  }
 }
 
 absl::Status IndexDropped() {
@@ -230,9 +270,10 @@ void IndexService::Install(search::Catalog catalog, bool rebuilds) {
              before.definition->fields.size() == entry.definition->fields.size();
     };
     if (std::none_of(catalog_->entries.begin(), catalog_->entries.end(), unchanged)) {
-      Begin(entry, rebuilds);
+      Begin(entry, rebuilds, rebuilds ? 1 + catalog.entries.size() / kIndexesScannedAtOnce : 1);
     }
   }
+  for (const std::shared_ptr<LiveIndex>& live : dropped) live->EndRebuild();
   catalog_ = std::make_shared<const search::Catalog>(std::move(catalog));
   active_ = !catalog_->entries.empty();
   catalog_version_.Add(executor_, 1);
@@ -244,8 +285,9 @@ void IndexService::Install(search::Catalog catalog, bool rebuilds) {
   WakeWorker(std::move(dropped));
 }
 
-// Makes the index of a new entry, or extends it by a new definition, and begins its backfill. Requires every token.
-void IndexService::Begin(search::CatalogEntry& entry, bool rebuilds) {
+// Makes the index of a new entry, or extends it by a new definition, and begins its backfill. So many indexes share what
+// is read at once. Requires every token.
+void IndexService::Begin(search::CatalogEntry& entry, bool rebuilds, size_t sharers) {
   const uint32_t shard_count = first_.shard_count;
   Cause cause = rebuilds ? Cause::kLoad : Cause::kCommand;
   if (entry.live == nullptr) {
@@ -258,26 +300,36 @@ void IndexService::Begin(search::CatalogEntry& entry, bool rebuilds) {
     entry.live = std::make_shared<LiveIndex>(executor_, *first_.memory, used_bytes_,
                                              *entry.definition, settings);
     entry.live->backfill().shard.bits = shard_count;
+    if (rebuilds) {
+      auto stored = graphs_.extract({entry.db.value, entry.name});
+      entry.live->BeginRebuild(
+          rebuilding_, *entry.definition,
+          stored ? std::make_shared<search::GraphPieces>(std::move(stored.mapped())) : nullptr);
+    }
   }
   if (entry.definition->skip_initial_scan && !rebuilds) {
     return entry.live->Queue({entry.definition});
   }
   LiveIndex::Backfill& backfill = entry.live->backfill();
   if (NORN_PLANTED("search-unawaited")) cause = rebuilds ? Cause::kCommand : cause;
-  if (backfill.progress.done) StoreWord(executor_, &backfill.cause, cause);
+  if (backfill.progress.done && (rebuilds || !entry.live->IsRebuilding()))
+    StoreWord(executor_, &backfill.cause, cause);
   StoreWord(executor_, &backfill.shard, 0);
   backfill.cursor = 0;
   backfill.progress = {.done = false};
   for (uint32_t shard = 0; shard < shard_count; ++shard) {
     backfill.progress.keys_total += first_.keyspaces[shard]->CountShown(entry.db);
   }
-  while (!backfill.progress.done && backfill.progress.keys_seen < kKeysScannedAtOnce.value()) {
-    ScanSome(entry, static_cast<uint32_t>(LoadWord(executor_, &backfill.shard)));
+  for (size_t bytes = 0; !backfill.progress.done && bytes < kBytesScannedAtOnce / sharers &&
+                         backfill.progress.keys_seen < kKeysScannedAtOnce.value() / sharers;) {
+    bytes += ScanSome(entry, static_cast<uint32_t>(LoadWord(executor_, &backfill.shard)));
   }
 }
 
-void IndexService::Adopt(const IndexService& loaded) {
+void IndexService::Adopt(IndexService& loaded) {
+  graphs_.swap(loaded.graphs_);
   Install(*loaded.catalog_, /*rebuilds=*/true);
+  graphs_.swap(loaded.graphs_);  // those of indexes that the log has dropped
   for (const search::CatalogEntry& entry : catalog_->entries) {
     first_.log.Notice("Rebuilding the search index {} of database {}; FT.INFO shows the progress",
                       QuoteWord(entry.name), entry.db.value);
@@ -301,22 +353,30 @@ std::vector<IndexService::Command> IndexService::DefiningCommands() const {
 
 // ---- backfill ----
 
-// Queues the next keys of the shard at which the backfill stands. Requires that shard's token.
-void IndexService::ScanSome(const search::CatalogEntry& entry, uint32_t shard) {
+// Queues the next keys of the shard at which the backfill stands. Requires that shard's token. Returns their bytes.
+size_t IndexService::ScanSome(const search::CatalogEntry& entry, uint32_t shard) {
   LiveIndex::Backfill& backfill = entry.live->backfill();
   LiveIndex::Batch batch{entry.definition};
   const Db* const db = first_.keyspaces[shard]->FindDb(entry.db);
+  size_t bytes = 0;
   const auto visit = [&](const Entry& key) {
     ++backfill.progress.keys_seen;
     if (!entry.definition->Covers(key.key())) return;
     batch.updates.push_back(UpdateOf(*entry.definition, key.key(), &key));
+    if (batch.updates.back().document) bytes += batch.updates.back().document->Bytes();
   };
-  backfill.cursor = db == nullptr ? 0 : db->Scan(backfill.cursor, kBackfillStepKeys.value(), visit);
+  size_t left = kBackfillStepKeys.value();
+  do {
+    const size_t count = std::min(left, kKeysPerLook);
+    backfill.cursor = db == nullptr ? 0 : db->Scan(backfill.cursor, count, visit);
+    left -= count;
+  } while (backfill.cursor != 0 && left > 0 && bytes < kBackfillStepBytes);
   const uint32_t next = backfill.cursor == 0 ? shard + 1 : shard;
   backfill.progress.done = next == first_.shard_count;
   batch.progress = backfill.progress;
   entry.live->Queue(std::move(batch));
   StoreWord(executor_, &backfill.shard, next);
+  return bytes;
 }
 
 // Returns false when there is nothing left to do. Parks.
@@ -336,21 +396,35 @@ bool IndexService::BackfillSome(LiveIndex& live, HeldTokens held) {
   return listed;
 }
 
+// Follows the scan of a rebuild. Returns false when there is nothing left to do. Parks.
+bool IndexService::RestoreSome(const search::CatalogEntry& entry) {
+  if (!entry.live->IsRebuilding()) return false;
+  if (const std::optional<LiveIndex::Restored> restored = entry.live->RestoreSome()) {
+    PostCall(executor_, 0, [this, name = QuoteWord(entry.name), counts = *restored] {
+      first_.log.Notice(
+          "The search index {} has its stored graph: {} vectors kept their links, {} were linked "
+          "again",
+          name, counts.kept, counts.mended);
+    });
+  }
+  return entry.live->IsRebuilding();
+}
+
 absl::Status IndexService::AwaitRebuild(const search::CatalogEntry& entry, HeldTokens held,
                                         search::Pace& pace) {
   if (entry.live == nullptr) return absl::OkStatus();
   LiveIndex::Backfill& backfill = entry.live->backfill();
   if (LoadWord(executor_, &backfill.cause) == Cause::kCommand) return absl::OkStatus();
-  while (LoadWord(executor_, &backfill.shard) != first_.shard_count) {
-    if (LoadWord(executor_, &backfill.paused) != 0) {
+  for (;;) {
+    if (LoadWord(executor_, &backfill.shard) == first_.shard_count) {
+      if (!RestoreSome(entry)) break;
+    } else if (LoadWord(executor_, &backfill.paused) != 0) {
       return absl::ResourceExhaustedError(
           "The index is incomplete, and its backfill waits for memory (maxmemory)");
-    }
-    if (!BackfillSome(*entry.live, held)) {
+    } else if (!BackfillSome(*entry.live, held)) {
       if (LoadWord(executor_, &backfill.shard) != first_.shard_count) return IndexDropped();
-    } else if (!pace.Step(search::Pace::kStepsPerPause)) {
-      break;
     }
+    if (!pace.Step(search::Pace::kStepsPerPause)) break;
   }
   return absl::OkStatus();
 }
@@ -384,8 +458,11 @@ void IndexService::Work() {
       // What was loaded had its room before.
       const bool paused = LoadWord(executor_, &backfill.cause) != Cause::kLoad && IsOutOfMemory();
       StoreWord(executor_, &backfill.paused, paused ? 1 : 0);
-      if (!paused) busy |= BackfillSome(*entry.live, HeldTokens::kNone);
+      const bool worked =
+          !paused && (BackfillSome(*entry.live, HeldTokens::kNone) || RestoreSome(entry));
       entry.live->CatchUp();
+      if (worked && catalog->entries.size() > 1) executor_.Yield();
+      busy |= worked;
     }
     if (!dropped_.empty()) {
       const std::shared_ptr<LiveIndex> live = dropped_.back();
@@ -426,7 +503,9 @@ SearchControl::Totals IndexService::Sum() {
   if (catalog_version_.Load(executor_) == 0) return totals;
   for (const search::CatalogEntry& entry : catalog_->entries) {
     LiveIndex::Backfill& backfill = entry.live->backfill();
-    totals.backfilling += backfill.progress.done ? 0 : 1;
+    const bool rebuilds = entry.live->IsRebuilding();
+    totals.rebuilding += rebuilds ? 1 : 0;
+    totals.backfilling += backfill.progress.done && !rebuilds ? 0 : 1;
     totals.paused += backfill.progress.done ? 0 : LoadWord(executor_, &backfill.paused);
     totals.documents += entry.live->Documents();
     totals.failures += entry.live->Failures();
@@ -437,6 +516,50 @@ SearchControl::Totals IndexService::Sum() {
 
 void IndexService::Count(SearchEvent event) {
   events_[static_cast<size_t>(event)].Add(executor_, 1);
+}
+
+// ---- stored graphs ----
+
+bool IndexService::OfferGraph(std::string_view record) {
+  CHECK(first_.shards == nullptr);
+  const std::optional<search::GraphRecord> parsed = search::GraphRecord::Parse(record);
+  if (parsed) graphs_[{parsed->db.value, std::string(parsed->index)}].emplace_back(parsed->piece);
+  return parsed.has_value();
+}
+
+absl::Status IndexService::WriteGraphs(
+    absl::FunctionRef<absl::Status(std::string_view record)> write) {
+  if (catalog_version_.Load(executor_) == 0) return absl::OkStatus();  // X4
+  const std::shared_ptr<const search::Catalog> catalog = CurrentCatalog(HeldTokens::kNone);
+  absl::Status status;
+  for (const search::CatalogEntry& entry : catalog->entries) {
+    ForEachGraphPiece(entry, [&](std::string_view piece) {
+      if (!piece.empty()) status = write(search::GraphRecord{entry.db, entry.name, piece}.Encode());
+      executor_.Yield();
+      return status.ok();
+    });
+    if (!status.ok()) break;
+  }
+  return status;
+}
+
+// ---- compaction ----
+
+bool IndexService::CompactSome(absl::FunctionRef<bool(const void*, size_t)> is_stranded,
+                               absl::FunctionRef<void(bool)> set_moving) {
+  CHECK(executor_.Current() == 0);
+  if (catalog_version_.Load(executor_) == 0) return false;  // X4
+  const std::shared_ptr<const search::Catalog> catalog = CurrentCatalog(HeldTokens::kNone);
+  if (compacted_entries_ >= catalog->entries.size()) {
+    compacted_entries_ = compacted_numbers_ = 0;
+    return false;
+  }
+  if (!catalog->entries[compacted_entries_].live->MoveSome(&compacted_numbers_, is_stranded,
+                                                           set_moving)) {
+    ++compacted_entries_;
+    compacted_numbers_ = 0;
+  }
+  return true;
 }
 
 // ---- queries ----
@@ -452,11 +575,11 @@ absl::Status IndexService::Read(const search::CatalogEntry& entry, HeldTokens he
     if (scratches.empty()) scratches.push_back(std::make_unique<search::WalkScratch>());
     std::unique_ptr<search::WalkScratch> scratch = std::move(scratches.back());
     scratches.pop_back();
-    const bool backfilling = !state.progress.done;
+    const bool backfilling = !state.progress.done || state.restorer != nullptr;
     read({.index = state.index,
           .scratch = *scratch,
           .mark = mark,
-          .scanned = ShareOf(state.progress),
+          .scanned = ShareOf(state.progress) * (state.restorer == nullptr ? 1 : kShareOfScan),
           .backfilling = backfilling,
           .paused = backfilling && LoadWord(executor_, &entry.live->backfill().paused) != 0,
           .failures = state.failures,

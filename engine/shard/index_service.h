@@ -18,9 +18,12 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "engine/families/search_control.h"
@@ -49,9 +52,25 @@ class IndexService final : public SearchControl {
   // Applies what this executor has queued. Requires no token. Parks.
   void CatchUp();
 
+  // Returns whether some index cannot answer yet, because it is rebuilt after a load or a full copy. On any fiber of any executor;
+  // needs no token and never parks.
+  bool Rebuilding() { return rebuilding_.Load(executor_) != 0; }
+
+  // ---- require no token; park ----
+  // Hands `write` the vector graphs as records of engine/search/graphs/stored_graph.h, and holds nothing meanwhile. Ends with its first error.
+  absl::Status WriteGraphs(absl::FunctionRef<absl::Status(std::string_view record)> write);
+  // Takes a slice of a pass over the blocks of all indexes, and moves those whose address and size `is_stranded` names. `set_moving`
+  // is told when moves begin and end; the fiber does not park between. Returns false when the pass is complete; the next call begins
+  // another. Requires executor 0, and one caller at a time.
+  bool CompactSome(absl::FunctionRef<bool(const void*, size_t)> is_stranded,
+                   absl::FunctionRef<void(bool)> set_moving);
+
+  // While the data is being loaded: keeps such a record for the rebuild. Returns false if it is damaged or of another version.
+  bool OfferGraph(std::string_view record);
+
   // ---- under every token; never park ----
   // Replaces all indexes by those that were loaded with the data, and begins to rebuild them.
-  void Adopt(const IndexService& loaded);
+  void Adopt(IndexService& loaded);
   struct Command {
     DbIndex db;
     std::vector<std::string> args;
@@ -79,8 +98,9 @@ class IndexService final : public SearchControl {
   Local& Here();
   void WithToken(uint32_t shard, HeldTokens held, absl::FunctionRef<void()> work);
   void Install(search::Catalog catalog, bool rebuilds);
-  void Begin(search::CatalogEntry& entry, bool rebuilds);
-  void ScanSome(const search::CatalogEntry& entry, uint32_t shard);
+  void Begin(search::CatalogEntry& entry, bool rebuilds, size_t sharers);
+  size_t ScanSome(const search::CatalogEntry& entry, uint32_t shard);
+  bool RestoreSome(const search::CatalogEntry& entry);
   bool BackfillSome(LiveIndex& live, HeldTokens held);
   bool IsOutOfMemory();
   void WakeWorker(std::vector<std::shared_ptr<LiveIndex>> dropped);
@@ -95,10 +115,13 @@ class IndexService final : public SearchControl {
   // ---- change under every token, and are read under any ----
   std::shared_ptr<const search::Catalog> catalog_;
   bool active_ = false;
+  // By database and name: the pieces that were loaded, until a rebuild takes them.
+  std::map<std::pair<uint32_t, std::string>, std::vector<std::string>> graphs_;
 
   SharedSum catalog_version_;
   SharedSum publications_;
   SharedSum used_bytes_;
+  SharedSum rebuilding_;  // indexes
   std::array<SharedSum, kSearchEvents> events_;
 
   Token cursors_token_;
@@ -112,6 +135,9 @@ class IndexService final : public SearchControl {
   env::FiberId worker_;
   Instant spread_at_ = Instant::Past();  // Never() while a round is under way
   std::optional<uint64_t> spread_turn_;
+  // Where the pass of CompactSome stands.
+  size_t compacted_entries_ = 0;
+  uint32_t compacted_numbers_ = 0;
 };
 
 }  // namespace norn

@@ -3,13 +3,32 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/check.h"
+#include "engine/base/knob.h"
+
 namespace norn {
 namespace {
+
+constexpr Knob kMoveSliceSteps("index-move-steps", 8192);
 
 int64_t RemovalsIn(const LiveIndex::Batch& batch) {
   return std::count_if(batch.updates.begin(), batch.updates.end(),
                        [](const LiveIndex::Update& update) { return !update.document; });
 }
+
+uint64_t BytesOf(const LiveIndex::State& state) {
+  return state.index.UsedBytes() + (state.restorer == nullptr ? 0 : state.restorer->UsedBytes());
+}
+
+// A pace that never stops the work.
+class NotedPace : public search::Pace {
+ public:
+  explicit NotedPace(std::function<void()> give_way)
+      : Pace([give_way = std::move(give_way)] {
+          give_way();
+          return true;
+        }) {}
+};
 
 }  // namespace
 
@@ -64,7 +83,7 @@ void LiveIndex::Exclusively(absl::FunctionRef<void()> change) {
   for (Gate& gate : gates_) gate.token.Take(executor_, /*refusable=*/false);
   claims_.Add(executor_, -1);
   change();
-  const uint64_t bytes = state_ == nullptr ? 0 : state_->index.UsedBytes();
+  const uint64_t bytes = state_ == nullptr ? 0 : BytesOf(*state_);
   if (bytes != share_.counted) {
     index_bytes_.Add(executor_, static_cast<int64_t>(bytes - share_.counted));
     node_memory_.Count(executor_, share_, bytes);
@@ -93,12 +112,11 @@ void LiveIndex::CatchUp() {
   if (unapplied_.Load(executor_) == 0) return;
   int64_t removals = 0;
   Exclusively([&] {
-    search::Pace pace([this] {
-      executor_.Yield();
-      return true;
-    });
+    NotedPace pace([this] { executor_.Yield(); });
     std::vector<std::unique_ptr<Batch>> batches = TakeQueue();
+    bool scanned = false;
     for (std::unique_ptr<Batch>& batch : batches) {
+      scanned |= batch->progress.has_value();
       removals += RemovalsIn(*batch);
       if (!dropped_) Apply(*batch, pace);
       batch = nullptr;
@@ -106,6 +124,7 @@ void LiveIndex::CatchUp() {
     if (!dropped_) {
       StoreWord(executor_, &documents_, state_->index.size());
       StoreWord(executor_, &failures_, state_->failures);
+      if (scanned && state_->progress.done && state_->restorer == nullptr) EndRebuild();
     }
     unapplied_.Add(executor_, -static_cast<int64_t>(batches.size()));
   });
@@ -135,7 +154,8 @@ bool LiveIndex::Read(absl::FunctionRef<void(const State&)> read) {
   CatchUp();
   Gate& gate = gates_[executor_.Current()];
   Enter(gate);
-  const bool there = !dropped_;
+  // A rebuild that was ended from outside leaves graphs without links.
+  const bool there = !dropped_ && (state_->restorer == nullptr || IsRebuilding());
   if (there) read(*state_);
   if (--gate.readers == 0) {
     gate.is_open = false;
@@ -148,10 +168,61 @@ bool LiveIndex::FreeSome() {
   bool freed = false;
   Exclusively([&] {
     dropped_ = true;
+    if (state_ != nullptr) state_->restorer = nullptr;
     freed = state_ == nullptr || state_->index.FreeSome();
     if (freed) state_ = nullptr;
   });
   return freed;
+}
+
+bool LiveIndex::MoveSome(uint32_t* number, search::Mover::IsStranded is_stranded,
+                         absl::FunctionRef<void(bool)> set_moving) {
+  bool more = false;
+  Exclusively([&] {
+    NotedPace pace([&] {
+      set_moving(false);
+      executor_.Yield();
+      set_moving(true);
+    });
+    search::Mover mover(is_stranded, pace);
+    set_moving(true);
+    for (more = !dropped_; more && pace.steps() < kMoveSliceSteps.value(); pace.Step()) {
+      more = state_->index.Move((*number)++, mover);
+    }
+    set_moving(false);
+  });
+  return more;
+}
+
+void LiveIndex::BeginRebuild(SharedSum& rebuilding, const search::Definition& definition,
+                             std::shared_ptr<const search::GraphPieces> graphs) {
+  CHECK(rebuilding_ == nullptr && newest_.bits == 0);
+  rebuilding_ = &rebuilding;
+  rebuilding.Add(executor_, 1);
+  rebuilds_.bits = 1;
+  state_->progress.done = false;
+  if (graphs == nullptr) return;
+  state_->restorer =
+      std::make_unique<search::GraphRestorer>(state_->index, definition, std::move(graphs));
+}
+
+void LiveIndex::EndRebuild() {
+  if (executor_.CompareAndSwap(&rebuilds_, 1, 0) == 1) rebuilding_->Add(executor_, -1);
+}
+
+std::optional<LiveIndex::Restored> LiveIndex::RestoreSome() {
+  CatchUp();
+  if (!IsRebuilding()) return std::nullopt;
+  std::optional<Restored> restored;
+  Exclusively([&] {
+    if (dropped_ || state_->restorer == nullptr || !state_->progress.done) return;
+    NotedPace pace([this] { executor_.Yield(); });
+    if (!state_->restorer->RestoreSome(pace)) return;
+    restored = {state_->restorer->kept(), state_->restorer->mended()};
+    state_->restorer = nullptr;
+    EndRebuild();
+  });
+  return restored;
 }
 
 }  // namespace norn

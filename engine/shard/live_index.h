@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "engine/search/graphs/graph_restorer.h"
 #include "engine/search/index.h"
 #include "engine/shard/memory_account.h"
 #include "engine/shard/token.h"
@@ -45,6 +46,7 @@ class LiveIndex {
     uint64_t failures = 0;
     std::string last_failure = {};
     std::string last_failed_key = {};
+    std::unique_ptr<search::GraphRestorer> restorer = {};  // until the stored graphs are in place
   };
 
   // The index counts in both sums. All references outlive it.
@@ -58,10 +60,28 @@ class LiveIndex {
   void Queue(Batch batch);
   // Applies all that was queued before. Parks.
   void CatchUp();
-  // Catches up and calls `read`, which may park. Returns false, without a call, once FreeSome has begun.
+  // Catches up and calls `read`, which may park. Returns false, without a call, once FreeSome has begun or a restore was cut short.
   bool Read(absl::FunctionRef<void(const State&)> read);
   // Frees a part of a dropped index. Returns true when nothing is left. Parks.
   bool FreeSome();
+  // Offers some blocks for a move, from `*number` on (Index::Move), and advances that. Returns false after the last. Parks, but not
+  // between set_moving(true) and set_moving(false).
+  bool MoveSome(uint32_t* number, search::Mover::IsStranded is_stranded,
+                absl::FunctionRef<void(bool)> set_moving);
+
+  // Says that the index was loaded with the data: it counts in `rebuilding` until it can answer. `graphs` may be null. Requires that
+  // nothing was queued yet.
+  void BeginRebuild(SharedSum& rebuilding, const search::Definition& definition,
+                    std::shared_ptr<const search::GraphPieces> graphs);
+  // It no longer counts. Never parks.
+  void EndRebuild();
+  bool IsRebuilding() { return LoadWord(executor_, &rebuilds_) != 0; }
+  struct Restored {
+    uint64_t kept;
+    uint64_t mended;
+  };
+  // Takes a step of a rebuild whose scan is complete. Returns the counts of GraphRestorer if that step completed the graphs. Parks.
+  std::optional<Restored> RestoreSome();
 
   // The scan of the keys that were there before the index, shard by shard.
   struct Backfill {
@@ -108,6 +128,8 @@ class LiveIndex {
   env::SharedWord bytes_;
   env::SharedWord documents_;
   env::SharedWord failures_;
+  env::SharedWord rebuilds_;         // a flag: it counts in the next
+  SharedSum* rebuilding_ = nullptr;  // the node's
 
   // ---- under the lock ----
   std::unique_ptr<State> state_;
