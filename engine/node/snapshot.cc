@@ -272,6 +272,12 @@ absl::Status SnapshotWriter::WriteParts(Run& run, const SnapshotRequest& request
     walking -= handed.last ? 1 : 0;
     Credit(handed.executor, handed.bytes.size());
   }
+  if (status.ok() && rdb && request.content == CopyContent::kAll) {
+    status = WriteGraphRecords(*states_[0]->indexes, run.parts[0]->encoder, [&](auto bytes) {
+      return request.cancelled && request.cancelled() ? absl::CancelledError("cancelled")
+                                                      : write(bytes);
+    });
+  }
   if (status.ok() && rdb) status = stream.Finish();
   return status;
 }
