@@ -68,6 +68,7 @@ std::string AckCommand(const Ack& ack) {
   };
   add({"REPLCONF", "ACK", text(applied)});
   if (ack.on_disk >= 0) add({"FACK", text(on_disk)});
+  if (ack.rebuilding) add({"REBUILDING", "1"});
   if (!ack.node.empty()) add({"SYNC", ack.node, text(data_id), text(safe)});
   ByteBuffer command;
   AppendCommand(&command, args);
@@ -82,6 +83,8 @@ std::optional<Ack> ReadAck(std::span<const std::string_view> words) {
   if (words.size() > 4 && WordIs(words[3], "fack")) {
     ack.on_disk = ParseInt64(words[4]).value_or(-1);
   }
+  const size_t behind_fack = words.size() > 4 && WordIs(words[3], "fack") ? 5 : 3;
+  ack.rebuilding = words.size() > behind_fack && WordIs(words[behind_fack], "rebuilding");
   if (words.size() >= 7 && WordIs(words[words.size() - 4], "sync")) {
     const std::span<const std::string_view> sync = words.last(3);
     ack.node = sync[0];

@@ -52,7 +52,7 @@ std::optional<StreamOffset> ReadCommit(std::span<const std::string_view> words);
 // Returns the offset of REPLCONF GETCOMMIT; nullopt: it is another command.
 std::optional<StreamOffset> ReadGetCommit(std::span<const std::string_view> words);
 
-// REPLCONF ACK <applied> [FACK <on disk>] [SYNC <node> <data id> <safe>]
+// REPLCONF ACK <applied> [FACK <on disk>] [REBUILDING 1] [SYNC <node> <data id> <safe>]
 struct Ack {
   StreamOffset applied = 0;
   StreamOffset on_disk = -1;  // -1: no log to sync
@@ -60,6 +60,7 @@ struct Ack {
   std::string node = {};  // empty: it takes no part
   uint64_t data_id = 0;   // 0: it is not eligible
   StreamOffset safe = -1;
+  bool rebuilding = false;  // its search indexes; Valkey and releases before 0.4.0 ignore that
   bool operator==(const Ack&) const = default;
 };
 std::string AckCommand(const Ack& ack);

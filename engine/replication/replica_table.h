@@ -37,6 +37,7 @@ struct Replica {
   StreamOffset acked_on_disk = -1;
   Instant last_ack;  // or when it came online, if it sent none since
   Instant state_since;
+  bool rebuilding = false;  // its search indexes, by its last acknowledgement
 };
 
 class ReplicaTable {

@@ -54,6 +54,15 @@ TEST(ReplicaTest, SynchronousReplicasNameThemselvesAndHearOfCommits) {
   EXPECT_EQ(ReadCommit(Words{"SET", "COMMIT", "12"}), std::nullopt);
 }
 
+TEST(ReplicaTest, ARebuildIsToldBetweenTheFieldsThatOlderReleasesRead) {
+  const Ack ack{12, 7, "n", 5, 7, true};
+  EXPECT_THAT(AckCommand(ack), HasSubstr("7\r\n$10\r\nREBUILDING\r\n$1\r\n1\r\n$4\r\nSYNC"));
+  EXPECT_EQ(ReadAck(Words{"REPLCONF", "ACK", "12", "FACK", "7", "REBUILDING", "1", "SYNC", "n", "5",
+                          "7"}),
+            ack);
+  EXPECT_TRUE(ReadAck(Words{"REPLCONF", "ACK", "12", "REBUILDING", "1"})->rebuilding);
+}
+
 TEST(ReplicaTest, AcknowledgementsAreReadAsWritten) {
   EXPECT_EQ(ReadAck(Words{"replconf", "ack", "12"}), (Ack{12, -1}));
   EXPECT_EQ(ReadAck(Words{"REPLCONF", "ACK", "12", "FACK", "7"}), (Ack{12, 7}));

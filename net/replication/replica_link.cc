@@ -12,6 +12,7 @@
 #include "engine/base/status.h"
 #include "engine/base/words.h"
 #include "engine/fiber/spawn.h"
+#include "engine/shard/index_service.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {
@@ -439,6 +440,11 @@ void ReplicaLink::Tick() {
   if (status_.state == LinkState::kTransfer && copy_link_ == nullptr) Send(*link_, "\n");
 }
 
+void ReplicaLink::ReportRebuilt() {
+  if (!told_rebuilding_ || link_ == nullptr || status_.state != LinkState::kConnected) return;
+  if (!node_.state(0).indexes->Rebuilding()) Acknowledge();
+}
+
 void ReplicaLink::AskCommit(StreamOffset offset) {
   if (link_ == nullptr || status_.state != LinkState::kConnected) return;
   Send(*link_, RespCommand({"REPLCONF", "GETCOMMIT", std::to_string(offset)}));
@@ -476,6 +482,7 @@ void ReplicaLink::Acknowledge() {
 
 void ReplicaLink::SendAck(Link& link) {
   Ack ack{.applied = logged_offset_, .on_disk = host_.LogSyncedOffset()};
+  ack.rebuilding = told_rebuilding_ = node_.state(0).indexes->Rebuilding();
   sync_.Sign(ack, safe_offset_);
   Send(link, AckCommand(ack));
 }

@@ -75,6 +75,8 @@ class ReplicaLink {
   void ResetReceivedBytes() { received_bytes_ = 0; }
   // Once a second: acknowledges, or tells a primary whose copy is being loaded that we live.
   void Tick();
+  // Tells the primary soon after the search indexes can answer again, so that it accepts FAILOVER.
+  void ReportRebuilt();
   // Sends GETCOMMIT (sync_replication.h), if the stream is being applied. Never parks.
   void AskCommit(StreamOffset offset);
 
@@ -163,8 +165,9 @@ class ReplicaLink {
   StreamOffset logged_offset_ = 0;
   StreamOffset safe_offset_ = -1;  // for the in-sync set (D1 of data_id.h)
   bool ack_due_ = false;
-  bool acknowledging_ = false;  // a fiber waits for the log
-  ByteBuffer uncounted_;        // bytes of the stream behind the last point that counts
+  bool told_rebuilding_ = false;  // in the last acknowledgement
+  bool acknowledging_ = false;    // a fiber waits for the log
+  ByteBuffer uncounted_;          // bytes of the stream behind the last point that counts
 };
 
 }  // namespace norn::net

@@ -9,6 +9,7 @@
 #include "engine/command/errors.h"
 #include "engine/fiber/spawn.h"
 #include "engine/session/watched_wait.h"
+#include "engine/shard/index_service.h"
 #include "net/wire/zero.h"
 
 namespace norn::net {
@@ -149,6 +150,7 @@ void Replication::OnDataMissed() {
 
 void Replication::OnAck(ClientId id, const Ack& ack) {
   feeds_.OnAck(id, ack.applied, ack.on_disk);
+  if (Replica* const replica = stream_.replicas().Find(id)) replica->rebuilding = ack.rebuilding;
   sync_.OnAck(id, ack);
   waits_.Check(host_.LogSyncedOffset());
   acked_.WakeAll();
@@ -159,6 +161,10 @@ std::string Replication::TakeOver(const std::string& id) {
   if (primary_host_.empty()) return "-ERR PSYNC FAILOVER can't be sent to a master.\r\n";
   if (id != stream_.lineage().id()) {
     return "-ERR PSYNC FAILOVER replid must match my replid.\r\n";
+  }
+  if (state().indexes->Rebuilding()) {
+    state().log.Warning("Failover request refused: the search indexes are being rebuilt.");
+    return "-ERR PSYNC FAILOVER refused: this replica is rebuilding its search indexes.\r\n";
   }
   ChangeRole("", 0, "failover request");
   return "";
@@ -177,6 +183,7 @@ void Replication::Tick(Instant now) {
   feeds_.Tick(now);
   sync_.Tick(now);
   if (!state().options().appendonly) waits_.EndThoseForLog();
+  link_.ReportRebuilt();
   StepFailover(now);
   if (now < next_second_) return;
   next_second_ = now + Duration::Seconds(1);
