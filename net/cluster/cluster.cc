@@ -280,6 +280,8 @@ cluster::DataFacts Cluster::Data() {
   };
   const bool turns =
       turning_ || std::ranges::any_of(actions_, follows) || std::ranges::any_of(turns_, follows);
+  bool rebuilds = node_.state(0).indexes->Rebuilding();
+  if (NORN_PLANTED("search-early-failover")) rebuilds = false;
   return {.has_data = data.has_data,
           .offset = data.offset,
           .data_age = data.age,
@@ -287,7 +289,8 @@ cluster::DataFacts Cluster::Data() {
           .link_up = data.link_up && !turns,
           .survives_restart = node_.replication_host().DataIsKept(),
           .sync = SyncData(),
-          .may_join_set = MayJoinSyncSet()};
+          .may_join_set = MayJoinSyncSet(),
+          .rebuilds_indexes = rebuilds};
 }
 
 void Cluster::RunClock() {

@@ -4,12 +4,22 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "engine/base/plant.h"
 #include "engine/fiber/spawn.h"
 #include "net/replication/replication.h"
 #include "net/wire/zero.h"
 
 namespace norn::net {
+namespace {
+
+bool AllRebuild(const ReplicaTable& replicas) {
+  return std::ranges::all_of(replicas.all(),
+                             [](const auto& entry) { return entry.second.rebuilding; });
+}
+
+}  // namespace
 
 std::string Replication::ReplicaOf(const std::string& host, int64_t port, std::string_view who) {
   std::string reply;
@@ -135,7 +145,10 @@ std::string Replication::BeginFailover(const FailoverRequest& request) {
     if (target->state != ReplicaState::kOnline) {
       return "-ERR FAILOVER target replica is not online.";
     }
+    if (target->rebuilding) return "-ERR FAILOVER target replica is rebuilding its search indexes.";
     state().log.Notice("FAILOVER requested to {}:{}.", request.host, request.port);
+  } else if (AllRebuild(stream_.replicas())) {
+    return "-ERR FAILOVER has no target: all replicas are rebuilding their search indexes.";
   } else {
     state().log.Notice("FAILOVER requested to any replica.");
   }
@@ -162,8 +175,10 @@ void Replication::StepFailover(Instant now) {
   RequestAcks();
   const Replica* target = nullptr;
   if (failover_request_.host.empty()) {
-    const std::vector<ClientId> ready = stream_.replicas().CaughtUp(stream_.offset());
-    if (!ready.empty()) target = stream_.replicas().Find(ready.front());
+    for (const ClientId id : stream_.replicas().CaughtUp(stream_.offset())) {
+      const Replica* const replica = stream_.replicas().Find(id);
+      if (target == nullptr && !replica->rebuilding) target = replica;
+    }
   } else {
     target = stream_.replicas().FindByAddress(failover_request_.host, failover_request_.port);
     if (target != nullptr && target->acked != stream_.offset()) target = nullptr;
@@ -174,6 +189,11 @@ void Replication::StepFailover(Instant now) {
                         : stream_.replicas().FindByAddress(failover_request_.host,
                                                            failover_request_.port) == nullptr;
   if (left && !failover_request_.force) return EndFailover("The replica has disconnected", true);
+  // A replica may say so only after the command. Writes must not wait for its rebuild.
+  if (failover_request_.host.empty() ? AllRebuild(stream_.replicas())
+                                     : target != nullptr && target->rebuilding) {
+    return EndFailover("The replica is rebuilding its search indexes", true);
+  }
   if (target == nullptr && !timed_out) return;
   if (target != nullptr) {
     failover_request_.host = target->facts.ip();

@@ -1,14 +1,18 @@
-// Two drills about the indexes themselves.
+// Three drills about the indexes themselves.
 //
 // Definitions: indexes, aliases and synonyms are made, extended and dropped while one primary of a cluster is down. Queries meanwhile fail, or say
 // that they are partial. When the node is back it must learn all changes, with or without a query that shows it the difference.
 //
 // Graph: a primary and its replica apply the same writes in the same order, also in transactions, so even a poor approximate search must reply the same.
+//
+// Failover: a replica loads its data and is told at once to take over. It must refuse while it rebuilds its index, and afterwards find
+// every vector, also those that were written while its graph was saved or restored.
 
 #include <map>
 
 #include "scenarios/drills/copies.h"
 #include "scenarios/drills/drills.h"
+#include "scenarios/drills/moving_cluster.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -122,7 +126,100 @@ std::string DrawVector(Prng& prng, size_t bytes) {
   return vector;
 }
 
+class SearchFailoverDrill {
+ public:
+  explicit SearchFailoverDrill(Site& site) : site_(site), cluster_(site, /*tags=*/1) {
+    Link primary(site, cluster_.PrimaryOf(0));
+    primary.Call(
+        "FT.CREATE idx SCHEMA v VECTOR HNSW 10 TYPE UINT8 DIM 2 DISTANCE_METRIC L2 M 6 "
+        "EF_CONSTRUCTION 24");
+    Commands writes;
+    for (size_t n = 0; n < kDocuments; ++n) writes.push_back(Write(n));
+    primary.Pipeline(writes);
+  }
+
+  void Round() {
+    cluster_.AwaitReplicas();
+    Link replica(site_, cluster_.ReplicaOf(0), Link::Errors::kAllPass);
+    bool loading = true;
+    site_.Together(2, [&](size_t role) {
+      if (role == 0) {
+        replica.Call("DEBUG RELOAD");
+        loading = false;
+      }
+      Link primary(site_, cluster_.PrimaryOf(0));
+      for (size_t left = site_.prng().Below(20); role == 1 && loading && left > 0; --left) {
+        primary.Call(Write(site_.prng().Below(kDocuments)));
+      }
+    });
+    cluster_.AwaitReplicas();
+    AwaitRebuild(replica);
+    if (site_.prng().OneIn(4)) {
+      cluster_.FailOver(0, /*kills=*/true, Args("FT.SEARCH idx * LIMIT 0 0"));
+    } else {
+      FailOverEarly(replica);
+    }
+    JudgeNeighbors();
+  }
+
+ private:
+  static constexpr size_t kDocuments = 1500;  // more than a load reads at once
+  static constexpr std::string_view kRebuilding = "search_rebuilding_indexes";
+
+  static std::string KeyOf(size_t n) { return fmt::format("{}{}", MovingCluster::Tag(0), n); }
+  // No two documents have the same vector.
+  Words Write(size_t n) {
+    vectors_[n] = {static_cast<char>(n % 40 * 4 + site_.prng().Below(2)),
+                   static_cast<char>(n / 40 * 4 + site_.prng().Below(2))};
+    return {"HSET", KeyOf(n), "v", vectors_[n]};
+  }
+
+  void AwaitRebuild(Link& link) {
+    site_.Await(CheckId::kRepliesTrue, kSpreadWithin, [&] {
+      return link.Info("search", kRebuilding) == "0" ? "" : "an index is rebuilt for ever";
+    });
+  }
+
+  void FailOverEarly(Link& replica) {
+    const std::vector<Reply> replies = replica.Pipeline(
+        {{"DEBUG", "RELOAD"}, {"INFO", "search"}, {"CLUSTER", "FAILOVER"}, {"INFO", "search"}});
+    const bool refused = replies[2].text.find("rebuilding") != std::string::npos;
+    std::string wrong;
+    if (refused && InfoField(replies[1].text, kRebuilding) == "0") {
+      wrong = "a replica refuses a failover for a rebuild that INFO does not show";
+    } else if (!replies[2].IsError() && InfoField(replies[3].text, kRebuilding) != "0") {
+      wrong = "a replica accepts a planned failover while it rebuilds its index";
+    }
+    site_.Judge(CheckId::kRepliesTrue, wrong);
+    if (replies[2].IsError()) AwaitRebuild(replica);
+    cluster_.FailOver(0, /*kills=*/false, Args("FT.SEARCH idx * LIMIT 0 0"));
+  }
+
+  void JudgeNeighbors() {
+    Link link(site_, cluster_.PrimaryOf(0));
+    for (int i = 0; i < 30; ++i) {
+      const size_t n = site_.prng().Below(kDocuments);
+      const std::string found =
+          FlatText(link.Call(Words{"FT.SEARCH", "idx", "*=>[KNN 1 @v $q EF_RUNTIME 40]",
+                                   "NOCONTENT", "PARAMS", "2", "q", vectors_[n]}));
+      site_.Judge(CheckId::kRepliesTrue,
+                  found == "1 " + KeyOf(n)
+                      ? ""
+                      : fmt::format("the vector of {} finds '{}'", KeyOf(n), found));
+    }
+  }
+
+  Site& site_;
+  MovingCluster cluster_;
+  std::map<size_t, std::string> vectors_;
+};
+
 }  // namespace
+
+void SearchFailover(Site& site) {
+  SearchFailoverDrill drill(site);
+  for (int64_t round = 0; round < site.settings().rounds; ++round) drill.Round();
+}
 
 void SearchDefinitions(Site& site) {
   SearchDefinitionsDrill drill(site);

@@ -162,6 +162,11 @@ void Failover(const ClusterCall& call) {
         "ERR This replica cannot join the in-sync set: set target-sync-replicas and sync-eligible "
         "on it");
   }
+  if (mode == ManualMode::kNormal && call.member->data().rebuilds_indexes) {
+    return call.reply.Error(
+        "ERR This replica is rebuilding its search indexes: wait until INFO has "
+        "search_rebuilding_indexes:0, or use CLUSTER FAILOVER FORCE");
+  }
   start();
 }
 

@@ -173,7 +173,8 @@ void Member::Step(const DataFacts& data, Instant now, WallTime wall) {
                   .synced = data.synced_since,
                   .saving = ground_.IsSaving(),
                   .save_took = ground_.file.save_took,
-                  .sync = data.sync.value_or(SyncFacts())};
+                  .sync = data.sync.value_or(SyncFacts()),
+                  .rebuilds_indexes = data.rebuilds_indexes};
   facts.sync.ends = stop_.phase() == StopPhase::kEnding;
   failover_log_.Step(facts, now);
   reactions_.Apply(ground_.election->Step(facts, now), now);

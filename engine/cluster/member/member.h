@@ -121,6 +121,7 @@ class Member {
   const Election& election() const { return *ground_.election; }
   const EmptyStart& empty_start() const { return empty_start_; }
   const PlannedStop& stop() const { return stop_; }
+  const DataFacts& data() const { return ground_.data; }
   const MemberOptions& options() const { return ground_.options; }
   const FileVersions& file_versions() const { return ground_.file; }
   bool IsSaving() const { return ground_.IsSaving(); }

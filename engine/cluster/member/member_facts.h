@@ -52,6 +52,7 @@ struct DataFacts {
   bool survives_restart = true;
   std::optional<SyncFacts> sync = {};  // once this node has a data id
   bool may_join_set = true;            // its options let it be a member of an in-sync set
+  bool rebuilds_indexes = false;  // a search index cannot answer yet: no planned failover goes here
 };
 
 // A row of CLUSTER LINKS.

@@ -166,6 +166,11 @@ void PlannedStop::OnNotice(const ClusterNode& from, const StopNotice& notice, In
   }
   if (notice.left == Duration()) return;
   const ClusterNode& self = ground_.self();
+  if (news && self.primary == from.id && ground_.data.rebuilds_indexes) {
+    ground_.Note(member_action::Log::Level::kWarning,
+                 "The primary is shutting down. This replica does not take over before its search "
+                 "indexes are rebuilt.");
+  }
   const StopAnswer answer{
       .round = notice.round,
       .needed = Needs(from, now + notice.left, now),
@@ -183,7 +188,7 @@ Readiness PlannedStop::OwnReadiness() const {
   const bool barred = ground_.election->known_set().live() && !ground_.data.may_join_set;
   if (phase_ != StopPhase::kNone || ground_.options.no_failover || barred) return Readiness::kNever;
   const bool in_step = ground_.data.link_up && ground_.OwnHistory().has_data;
-  return in_step ? Readiness::kReady : Readiness::kNotYet;
+  return in_step && !ground_.data.rebuilds_indexes ? Readiness::kReady : Readiness::kNotYet;
 }
 
 bool PlannedStop::Needs(const ClusterNode& leaver, Instant until, Instant now) const {

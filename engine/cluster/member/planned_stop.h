@@ -8,7 +8,8 @@
 // The design. The node repeats a notice to all norn nodes while it serves on, and each answers whether it still needs the node.
 //
 //   P1  A primary names a replica that says it is ready and, where the shard has an in-sync set, holds its data safely. That replica
-//       runs an ordinary manual failover (vote/manual_failover.h), so all rules of elections hold.
+//       runs an ordinary manual failover (vote/manual_failover.h), so all rules of elections hold. A replica is not ready while it
+//       rebuilds search indexes.
 //   P2  A node is needed while the nodes that stay are no majority without it, if they are one of the table that fits by its deadline.
 //   P3  A primary needs a member of its shard until it may write, and until a replica has caught up that min-sync-replicas requires
 //       in that member's place.

@@ -93,7 +93,9 @@ Candidate::Mission Election::Mission(const SelfFacts& facts, Instant now) const 
   }
   const ClusterNode* primary = view_.Find(self.primary);
   if (primary == nullptr || !primary->owns_slots()) return Candidate::Mission::kNone;
-  if (manual_.MayStand(facts.history)) return Candidate::Mission::kReplaceByHand;
+  // Only FORCE goes to a node that has come to rebuild its indexes since the order.
+  const bool early = facts.rebuilds_indexes && manual_.HasCaughtUp(facts.history);
+  if (manual_.MayStand(facts.history) && !early) return Candidate::Mission::kReplaceByHand;
   const Obstacle obstacle = ObstacleOf(facts, now);
   const bool able = obstacle == Obstacle::kNone || obstacle == Obstacle::kDataTooOld;
   const bool failed = primary->health == Health::kFailed && obstacle == Obstacle::kNone;
@@ -144,7 +146,7 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
     lease_.Resume();
     actions.push_back(ResumeWrites{});
   }
-  if (manual_.AsksNow(facts.synced)) {
+  if (manual_.AsksNow(facts.synced && !facts.rebuilds_indexes)) {
     actions.push_back(Send{view_.self().primary, ManualStart{.replica = view_.self().id}});
   }
   NoteOutdated(facts, now);

@@ -298,6 +298,7 @@ struct SelfFacts {
   bool saving = false;      // what is said now waits for a save
   Duration save_took = {};  // the last one of what must be durable before it is said
   SyncFacts sync = {};
+  bool rebuilds_indexes = false;  // a manual failover without FORCE waits for that
 };
 
 }  // namespace norn::cluster
