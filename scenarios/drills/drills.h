@@ -44,6 +44,7 @@ void SyncOff(Site& site);
 void SearchUpgrade(Site& site);
 void SearchCluster(Site& site);
 void SearchDefinitions(Site& site);
+void SearchFailover(Site& site);
 void SearchGraph(Site& site);
 void SearchQueries(Site& site);
 void SearchLongQueries(Site& site);

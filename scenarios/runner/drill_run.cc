@@ -67,6 +67,7 @@ constexpr auto kDrills = std::to_array<NamedDrill>({
     {"search_upgrade", drills::SearchUpgrade},
     {"search_cluster", drills::SearchCluster},
     {"search_definitions", drills::SearchDefinitions},
+    {"search_failover", drills::SearchFailover},
     {"search_graph", drills::SearchGraph},
     {"search_queries", drills::SearchQueries},
     {"search_long_queries", drills::SearchLongQueries},

@@ -59,6 +59,7 @@ inline constexpr auto kDrillRows = std::to_array<DrillRow>({
     {"search_upgrade", 1, 3, true, "replies_true"},
     {"search_cluster", 1, 3, true, "replies_true"},
     {"search_definitions", 0, 3, true, "replies_true"},
+    {"search_failover", 1, 1, true, "replies_true"},
     {"search_graph", 1, 0, false, "copies_equal"},
     {"search_queries", 1, 0, false, "replies_true copies_equal"},
     {"search_long_queries", 0, 2, true, "replies_true"},

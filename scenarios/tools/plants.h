@@ -158,6 +158,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"search-doubled", "scenarios/search/cluster.toml", "replies_true"},
     {"search-text-order", "scenarios/search/cluster.toml", "replies_true"},
     {"search-text-scores", "scenarios/search/cluster.toml", "replies_true"},
+    {"search-early-failover", "scenarios/search/failover.toml", "replies_true"},
     {"search-graph", "scenarios/search/graph.toml", "copies_equal"},
     {"search-readded", "scenarios/search/long_queries.toml", "replies_true"},
     {"search-persist", "scenarios/regress/search-persist.script.toml", "replies_true"},

@@ -37,14 +37,16 @@ class StatusWatch {
 
  private:
   std::string Contradiction() {
-    const Answer answer =
-        asker_.Ask(node_, Commands{{"INFO", "clients", "replication"}, {"CLUSTER", "INFO"}});
+    const Answer answer = asker_.Ask(
+        node_, Commands{{"INFO", "clients", "replication", "search"}, {"CLUSTER", "INFO"}});
     if (!answer.answered() || !answer.error().empty()) return "";
     const std::string& info = answer.replies[0].text;
     const bool up = InfoField("\n" + answer.text(), "cluster_state") == "ok";
     const bool linked = InfoField(info, "master_link_status") != "down";
+    const std::string rebuilding = InfoField(info, "search_rebuilding_indexes");
+    const bool answers = rebuilding.empty() || rebuilding == "0";
     const std::optional<bool> ready = IsReady();
-    if (ready && *ready != (up && linked)) {
+    if (ready && *ready != (up && linked && answers)) {
       return *ready ? "is /ready, and its INFO says otherwise" : "is not /ready without a cause";
     }
     if (InfoField(info, "role") != "master" || InfoField(info, "paused_actions") != "none")
