@@ -11,6 +11,7 @@
 #include "engine/shard/runner.h"
 #include "engine/shard/subscriptions.h"
 #include "engine/shard/transaction.h"
+#include "net/wire/local_streams.h"
 
 namespace norn::net {
 namespace {
@@ -342,6 +343,10 @@ bool Connection::RunBatch(WorkArea& area) {
   area.service->Run(area.commands, session_, reply, *this);
   if (area.replies.exceeded()) CloseOverLimit();
   return !closing_;
+}
+
+void Connection::OnRedirect(const cluster::Redirect& redirect) {
+  PassRedirect(*stream_, session_.commands_processed, redirect);
 }
 
 void Connection::OnHttp() {

@@ -104,6 +104,7 @@ class Connection : public ClientHandle, private ReplySink {
   bool ProcessAhead(WorkArea& area);
   void CountInput(size_t bytes);
   void OnHttp() override;
+  void OnRedirect(const cluster::Redirect& redirect) override;
   HeldReplies* held_replies() override;
   void SetDurability(Durability durability) override;
   // Parks until the replies may leave, or replaces them with errors.

@@ -66,10 +66,6 @@ struct RemoteBatch {
   std::vector<RemoteCommand> commands;
 };
 
-std::optional<cluster::Redirect> RedirectIn(const Reply& reply) {
-  return reply.IsError() ? cluster::Redirect::FromError(reply.text) : std::nullopt;
-}
-
 }  // namespace
 
 // One request. Its functions throw RemoteRefusal.
@@ -116,6 +112,7 @@ class PrometheusStorage::Exchange {
     for (const RemoteCommand& command : commands) {
       AppendCommand(&bytes, std::vector<std::string_view>(command.begin(), command.end()));
     }
+    commands_before_ = std::exchange(commands_sent_, commands_sent_ + commands.size());
     std::vector<Reply> replies;
     if (!commands.empty() && client_.connected()) client_.Send(bytes.view(), deadline_);
     while (replies.size() < commands.size()) {
@@ -126,6 +123,18 @@ class PrometheusStorage::Exchange {
     return replies;
   }
 
+  // Returns the redirect of command `i` of the last pipeline. A commit that fails replaces the reply, and so voids it.
+  std::optional<cluster::Redirect> RedirectHere(size_t i, const Reply& reply) const {
+    const auto found = redirects_->find(commands_before_ + i + 1);
+    if (found == redirects_->end() || found->second.ErrorText() != reply.text) return std::nullopt;
+    return found->second;
+  }
+
+  // Another node's redirect is text on the wire.
+  static std::optional<cluster::Redirect> RedirectOfPeer(const Reply& reply) {
+    return reply.IsError() ? cluster::Redirect::FromError(reply.text) : std::nullopt;
+  }
+
   Reply Call(const RemoteCommand& command) {
     Reply reply = std::move(Pipeline({&command, 1})[0]);
     if (reply.IsError()) throw RemoteRefusal{StatusOfError(reply.text), reply.text};
@@ -134,7 +143,7 @@ class PrometheusStorage::Exchange {
 
   // Refuses a stranger before its body takes any memory.
   void Enter() {
-    auto [ours, theirs] = MakeStreamPair(env_.executor(), *connection_.stream);
+    auto [ours, theirs] = MakeStreamPair(env_.executor(), *connection_.stream, redirects_);
     storage_.entrance_.admit(std::move(theirs), connection_.names,
                              storage_.tls_.Secures(PeerLinkPurpose(storage_.tls_)));
     client_ = RespClient(std::move(ours));
@@ -212,7 +221,8 @@ class PrometheusStorage::Exchange {
                    bool forwarded) {
     for (size_t i = 0; i < replies.size(); ++i) {
       const std::string& text = replies[i].text;
-      if (const std::optional<cluster::Redirect> redirect = RedirectIn(replies[i])) {
+      if (const auto redirect =
+              forwarded ? RedirectOfPeer(replies[i]) : RedirectHere(i, replies[i])) {
         if (forwarded && NORN_PLANTED("forwarded-once")) continue;
         RemoteBatch& batch = redirected_[redirect->endpoint];
         batch.to = *redirect;
@@ -303,6 +313,9 @@ class PrometheusStorage::Exchange {
   const std::string db_;
   const Instant deadline_;
   RespClient client_;
+  const std::shared_ptr<RedirectsByCommand> redirects_ = std::make_shared<RedirectsByCommand>();
+  uint64_t commands_sent_ = 0;
+  uint64_t commands_before_ = 0;                   // the last pipeline
   std::map<std::string, RemoteBatch> redirected_;  // by endpoint
   std::optional<RemoteRefusal> failure_;
 };

@@ -230,17 +230,17 @@ void BlockedCommand::Unblock(End end) {
   if (ended_ || served_here_) return;
   ended_ = true;
   end_ = end;
-  if (end == End::kError) error_ = kUnblockedByClient;
+  if (end == End::kError) error_.text = kUnblockedByClient;
   state_.env.executor().Wake(fiber_);
 }
 
 void BlockedCommand::AskForRedirect() {
   if (ended_ || served_here_) return;
   const SlotId slot = KeySlot(wanted_.front().key);
-  std::string text = RedirectOfBlocked(slot, command_.spec->Has(kWrite), session_, state_);
-  if (text.empty()) return;
+  Refusal refusal = RedirectOfBlocked(slot, command_.spec->Has(kWrite), session_, state_);
+  if (refusal.empty()) return;
   Unblock(End::kError);
-  error_ = std::move(text);
+  error_ = std::move(refusal);
 }
 
 }  // namespace norn

@@ -33,6 +33,7 @@
 #include <vector>
 
 #include "engine/shard/executor_state.h"
+#include "engine/shard/refusal.h"
 #include "engine/shard/runner.h"
 
 namespace norn {
@@ -59,7 +60,7 @@ class BlockedCommand final : public BlockedCall, private KeyWaiter, private env:
   std::string_view reply() const { return reply_.view(); }
   End end() const { return end_; }
   // Of End::kError.
-  const std::string& error() const { return error_; }
+  const Refusal& error() const { return error_; }
 
   // ---- at home, while it waits ----
   void Unblock(End end) override;
@@ -107,7 +108,7 @@ class BlockedCommand final : public BlockedCall, private KeyWaiter, private env:
   uint32_t wakes_arrived_ = 0;
   bool ended_ = false;
   End end_ = End::kTimeout;
-  std::string error_;
+  Refusal error_;
   std::list<BlockedCommand*>::iterator listed_;
 };
 

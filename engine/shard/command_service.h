@@ -11,6 +11,9 @@
 
 namespace norn {
 
+namespace cluster {
+struct Redirect;
+}
 class HeldReplies;
 
 // CLIENT DURABILITY: whether the replies of a connection wait for the in-sync set.
@@ -27,6 +30,8 @@ class ReplySink {
   virtual bool Gone() const { return false; }
   // The client says what only a browser says (IsHttp): it is to be closed now, without a reply. Never parks.
   virtual void OnHttp() {}
+  // The reply to the command that runs sends the client to another node. Never parks.
+  virtual void OnRedirect(const cluster::Redirect&) {}
   // Returns where to note what the next replies depend on; null: they do not wait for a commit.
   virtual HeldReplies* held_replies() { return nullptr; }
   virtual void SetDurability(Durability) {}

@@ -117,6 +117,7 @@ Dispatcher::Dispatcher(ExecutorState& state) : state_(state), runner_(state), wa
 void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
                      ReplySink& sink) {
   sink_ = &sink;
+  runner_.set_sink(&sink);
   clock_is_fresh_ = false;
   held_ = sink.held_replies();
   const PacedReplies paced(reply.out(), runner_);
@@ -157,7 +158,7 @@ void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, Rep
   if (resolved.spec == nullptr && session.from_primary) resolved = ResolveCommand(words);
   if (resolved.spec == nullptr || resolved.unknown_subcommand) {
     out->refused = true;
-    out->refusal = UnknownCommandText(words, resolved.unknown_subcommand);
+    out->refusal = Refusal(UnknownCommandText(words, resolved.unknown_subcommand));
     return nullptr;
   }
   const CommandSpec* const spec = resolved.spec;
@@ -196,23 +197,23 @@ void Dispatcher::Ask(const Session& session, Prepared* out) {
   const CommandSpec& spec = *out->ref.spec;
   if (!out->refused && session.authenticated && MayRun(out->ref, session, state_)) return;
   // The gates said no at a glance; the text decides (a protected command may yet be allowed).
-  out->refusal = RefusalText(spec, out->ref.Words(), session, state_);
-  if (out->refusal.empty()) out->refusal = AccessText(out->ref, session, state_);
+  out->refusal = Refusal(RefusalText(spec, out->ref.Words(), session, state_));
+  if (out->refusal.empty()) out->refusal.text = AccessText(out->ref, session, state_);
   if (out->refusal.empty() && state_.cluster_mode) {
     out->refusal = RedirectBeforeTokens(out->ref, session, state_);
     out->redirected = !out->refusal.empty();
   }
   if (out->refusal.empty()) {
-    out->refusal = RedirectToPrimaryText(spec, session, state_.condition);
+    out->refusal.text = RedirectToPrimaryText(spec, session, state_.condition);
     out->redirected = !out->refusal.empty();
   }
-  if (out->refusal.empty()) out->refusal = SubscriberText(spec, session);
+  if (out->refusal.empty()) out->refusal.text = SubscriberText(spec, session);
   if (out->refusal.empty() && !(out->ref.has_slot() && AwaitsRole(spec))) {
-    out->refusal = ConditionText(spec, session, state_.condition);
+    out->refusal.text = ConditionText(spec, session, state_.condition);
   }
-  if (out->refusal.empty()) out->refusal = HealthText(spec, session, state_);
+  if (out->refusal.empty()) out->refusal.text = HealthText(spec, session, state_);
   if (state_.fence.reads && out->refusal.empty() && !IsFencedLater(out->ref, session, state_)) {
-    out->refusal = EarlyFenceText(out->ref, session);
+    out->refusal.text = EarlyFenceText(out->ref, session);
   }
   out->refused = !out->refusal.empty();
 }
@@ -438,9 +439,9 @@ void Dispatcher::RefuseSingle(Prepared& prepared, Session& session, ReplyWriter&
   if (spec != nullptr && spec->Has(kRunsMulti)) {
     AbandonTransaction(session, state_);
     if (!prepared.redirected) {
-      std::string_view reason = prepared.refusal;
+      std::string_view reason = prepared.refusal.text;
       if (reason.starts_with("ERR ")) reason.remove_prefix(4);
-      prepared.refusal = fmt::format("EXECABORT Transaction discarded because of: {}", reason);
+      prepared.refusal.text = fmt::format("EXECABORT Transaction discarded because of: {}", reason);
     }
   }
   runner_.Refuse(spec, prepared.refusal, reply);
@@ -454,12 +455,12 @@ bool Dispatcher::MayQueue(const CommandRef& command, Session& session, ReplyWrit
   TokenSet tokens(state_.env.executor(), state_.shards);
   tokens.Collect(shards);
   runner_.RestartClock();
-  std::string refusal;
+  Refusal refusal;
   if (asks_slot) {
     refusal = RedirectOfQueued(command, session, state_, runner_.MomentOf(command, session),
                                runner_.instant());
   }
-  if (refusal.empty() && !runner_.FitsMemory(*command.spec, shards)) refusal = kOutOfMemory;
+  if (refusal.empty() && !runner_.FitsMemory(*command.spec, shards)) refusal.text = kOutOfMemory;
   runner_.Settle();
   if (refusal.empty()) return true;
   BreakTransaction(session);
@@ -604,7 +605,7 @@ void Dispatcher::RunScript(CommandRef command, Session& session, ReplyWriter& re
     if (!TakeTokens(command, shards, tokens, session, reply)) return;
     if (shards.size() > 1) ++state_.stats.multi_shard_commands;
     runner_.RestartClock();
-    const std::string redirect = RedirectUnderTokens(
+    const Refusal redirect = RedirectUnderTokens(
         command, session, state_, runner_.MomentOf(command, session), runner_.instant());
     if (!redirect.empty()) return runner_.Refuse(command.spec, redirect, reply);
     call->Prefetch(ScriptCall::Part::kPlaces, session, state_);

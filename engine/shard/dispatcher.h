@@ -42,7 +42,7 @@ class Dispatcher final : public CommandService {
  private:
   struct Prepared {
     CommandRef ref;
-    std::string refusal;  // with `refused`
+    Refusal refusal;  // with `refused`
     bool refused = false;
     bool redirected = false;  // `refusal` sends the client elsewhere
     bool single_shard = false;

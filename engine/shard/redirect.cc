@@ -223,12 +223,11 @@ cluster::Redirect RedirectOf(const SlotVerdict& verdict, SlotId slot, const Slot
           routes.nodes.at(verdict.to).EndpointFor(session.came_by_ipv6(), session.tls)};
 }
 
-std::string VerdictText(const SlotVerdict& verdict, SlotId slot, const SlotRoutes& routes,
-                        const Session& session) {
-  switch (verdict.answer) {
-    case SlotAnswer::kMoved:
-    case SlotAnswer::kAsk:
-      return RedirectOf(verdict, slot, routes, session).ErrorText();
+namespace {
+
+// Requires an answer that refuses, and names no other node.
+std::string TextOfAnswer(SlotAnswer answer, const SlotRoutes& routes) {
+  switch (answer) {
     case SlotAnswer::kTryAgain:
       return "TRYAGAIN Multiple keys request during rehashing of slot";
     case SlotAnswer::kInDoubt:
@@ -243,6 +242,8 @@ std::string VerdictText(const SlotVerdict& verdict, SlotId slot, const SlotRoute
       return "CLUSTERDOWN The cluster is down";
     case SlotAnswer::kDownForWrites:
       return "CLUSTERDOWN The cluster is down and only accepts read commands";
+    case SlotAnswer::kMoved:
+    case SlotAnswer::kAsk:
     case SlotAnswer::kServe:
     case SlotAnswer::kNeedsCensus:
       break;
@@ -251,8 +252,18 @@ std::string VerdictText(const SlotVerdict& verdict, SlotId slot, const SlotRoute
   return {};
 }
 
-std::string RedirectBeforeTokens(CommandRef& command, const Session& session,
-                                 const ExecutorState& state) {
+}  // namespace
+
+Refusal RefusalOf(const SlotVerdict& verdict, SlotId slot, const SlotRoutes& routes,
+                  const Session& session) {
+  if (verdict.answer == SlotAnswer::kMoved || verdict.answer == SlotAnswer::kAsk) {
+    return Refusal(RedirectOf(verdict, slot, routes, session));
+  }
+  return Refusal(TextOfAnswer(verdict.answer, routes));
+}
+
+Refusal RedirectBeforeTokens(CommandRef& command, const Session& session,
+                             const ExecutorState& state) {
   command.slot = CommandRef::kNoSlot;
   if (session.from_primary) return {};
   if (HasOneKeyOnly(command)) {
@@ -268,29 +279,29 @@ std::string RedirectBeforeTokens(CommandRef& command, const Session& session,
     return {};
   }
   const SlotVerdict verdict = Judge(surveyed->query, state);
-  if (Refuses(verdict)) return VerdictText(verdict, surveyed->query.slot, state.routes, session);
+  if (Refuses(verdict)) return RefusalOf(verdict, surveyed->query.slot, state.routes, session);
   command.slot = surveyed->query.slot.value;
   return {};
 }
 
 std::string FenceText(bool write, const Session& session, const ExecutorState& state, Instant now) {
-  using Refusal = cluster::WriteFence::Refusal;
+  using Why = cluster::WriteFence::Refusal;
   const cluster::WriteFence& fence = state.fence;
   if (!fence.reads || !state.routes.is_primary) return {};
-  if (fence.refusal == Refusal::kOldNodes) {
+  if (fence.refusal == Why::kOldNodes) {
     return "CLUSTERDOWN Synchronous replication needs every node to be norn 0.3.0 or later";
   }
-  if (fence.refusal == Refusal::kUnfit) {
+  if (fence.refusal == Why::kUnfit) {
     return "CLUSTERDOWN This primary may lack acknowledged writes: see its log";
   }
   if (now >= fence.until && (write || !NORN_PLANTED("sync-unfenced-read"))) {
     return "CLUSTERDOWN The cluster is down";
   }
-  if (!write || fence.refusal == Refusal::kNone) return {};
-  if (fence.refusal == Refusal::kStalled) {
+  if (!write || fence.refusal == Why::kNone) return {};
+  if (fence.refusal == Why::kStalled) {
     return session.skips_commits ? "" : "CLUSTERDOWN A member of the in-sync set does not answer";
   }
-  return fence.refusal == Refusal::kLagging
+  return fence.refusal == Why::kLagging
              ? "CLUSTERDOWN The in-sync set lags by more than durability-max-lag"
              : "CLUSTERDOWN Fewer synchronous replicas than min-sync-replicas";
 }
@@ -395,7 +406,7 @@ std::string TextInScript(SlotAnswer answer, const CommandSpec& spec) {
 
 struct SlotRefusal {
   SlotAnswer answer = SlotAnswer::kServe;  // also kServe if only the fence refuses
-  std::string text = {};                   // empty: the command may run
+  Refusal told = {};                       // empty: the command may run
 };
 
 SlotRefusal SlotRefusalUnderTokens(const CommandRef& command, const Session& session,
@@ -410,25 +421,25 @@ SlotRefusal SlotRefusalUnderTokens(const CommandRef& command, const Session& ses
   const bool write =
       surveyed->query.write || ErasesInVain(command, *surveyed, session, state, moment);
   std::string fenced = FenceTextAfter(verdict, write, session, state, now);
-  if (!fenced.empty() || !Refuses(verdict)) return {verdict.answer, std::move(fenced)};
-  return {verdict.answer, VerdictText(verdict, surveyed->query.slot, state.routes, session)};
+  if (!fenced.empty() || !Refuses(verdict)) return {verdict.answer, Refusal(std::move(fenced))};
+  return {verdict.answer, RefusalOf(verdict, surveyed->query.slot, state.routes, session)};
 }
 
 }  // namespace
 
-std::string RedirectUnderTokensSlow(const CommandRef& command, const Session& session,
-                                    ExecutorState& state, Moment moment, Instant now) {
-  return SlotRefusalUnderTokens(command, session, state, moment, now).text;
+Refusal RedirectUnderTokensSlow(const CommandRef& command, const Session& session,
+                                ExecutorState& state, Moment moment, Instant now) {
+  return SlotRefusalUnderTokens(command, session, state, moment, now).told;
 }
 
-std::string RedirectOfQueued(const CommandRef& command, const Session& session,
-                             ExecutorState& state, Moment moment, Instant now) {
+Refusal RedirectOfQueued(const CommandRef& command, const Session& session, ExecutorState& state,
+                         Moment moment, Instant now) {
   if (ServesAtAGlance(command, state, now)) return {};
   SlotRefusal refusal = SlotRefusalUnderTokens(command, session, state, moment, now);
-  if (refusal.answer != SlotAnswer::kAsk) return std::move(refusal.text);
+  if (refusal.answer != SlotAnswer::kAsk) return std::move(refusal.told);
   const SlotId slot{command.slot};
   const Keyspace& keyspace = state.shards[state.key_map.ShardOfSlot(slot)]->keyspace();
-  return keyspace.MayHaveDuplicateIn(slot) ? std::string() : std::move(refusal.text);
+  return keyspace.MayHaveDuplicateIn(slot) ? Refusal() : std::move(refusal.told);
 }
 
 std::string RedirectInScript(const CommandRef& command, const Session& session,
@@ -471,21 +482,21 @@ bool AwaitLeaveToWrite(Session& session, ExecutorState& state) {
   return true;
 }
 
-std::string RedirectOfBlocked(SlotId slot, bool write, const Session& session,
-                              const ExecutorState& state) {
+Refusal RedirectOfBlocked(SlotId slot, bool write, const Session& session,
+                          const ExecutorState& state) {
   const SlotRoutes& routes = state.routes;
   // Valkey: also where reads are allowed, because only a write could end the wait.
-  if (!routes.state.ok) return VerdictText({SlotAnswer::kDown}, slot, routes, session);
+  if (!routes.state.ok) return RefusalOf({SlotAnswer::kDown}, slot, routes, session);
   const RouteIndex owner = routes.OwnerOf(slot);
   const bool reads_here =
       session.readonly && !write && !routes.is_primary && owner == routes.primary;
   const bool mine = routes.is_primary && owner == routes.self;
   if (owner == kNoRoute) {
     if (routes.importing.contains(slot)) return {};
-    return VerdictText({SlotAnswer::kUnbound}, slot, routes, session);
+    return RefusalOf({SlotAnswer::kUnbound}, slot, routes, session);
   }
   if (mine || reads_here || routes.importing.contains(slot)) return {};
-  return VerdictText({SlotAnswer::kMoved, owner}, slot, routes, session);
+  return RefusalOf({SlotAnswer::kMoved, owner}, slot, routes, session);
 }
 
 }  // namespace norn

@@ -21,6 +21,7 @@
 #include "engine/session/session.h"
 #include "engine/shard/command_ref.h"
 #include "engine/shard/executor_state.h"
+#include "engine/shard/refusal.h"
 
 namespace norn {
 
@@ -76,14 +77,14 @@ SlotVerdict JudgeSlot(const cluster::SlotRoutes& routes, const SlotQuery& query,
 // Returns where the verdict sends this client. Requires kMoved or kAsk.
 cluster::Redirect RedirectOf(const SlotVerdict& verdict, SlotId slot,
                              const cluster::SlotRoutes& routes, const Session& session);
-// The error that says so to this client. Requires: an answer that refuses.
-std::string VerdictText(const SlotVerdict& verdict, SlotId slot, const cluster::SlotRoutes& routes,
-                        const Session& session);
+// What this client is told. Requires: an answer that refuses.
+Refusal RefusalOf(const SlotVerdict& verdict, SlotId slot, const cluster::SlotRoutes& routes,
+                  const Session& session);
 
 // Before the tokens. Empty: go on; command.slot is then set where RedirectUnderTokens has something to ask. Requires
 // state.cluster_mode.
-std::string RedirectBeforeTokens(CommandRef& command, const Session& session,
-                                 const ExecutorState& state);
+Refusal RedirectBeforeTokens(CommandRef& command, const Session& session,
+                             const ExecutorState& state);
 
 // Returns the error with which the fence of synchronous replication refuses a command that touches data; empty: it may run.
 std::string FenceText(bool write, const Session& session, const ExecutorState& state, Instant now);
@@ -92,12 +93,12 @@ std::string FenceText(bool write, const Session& session, const ExecutorState& s
 bool HasOpenSlot(const CommandRef& command, const ExecutorState& state);
 // That question. ASK makes a client repeat its whole transaction at the target, where a key that MIGRATE left in both places is
 // stale. So in such a slot ASK is left to EXEC, which sees all keys. Valkey: answers ASK, and the writes to that key are lost.
-std::string RedirectOfQueued(const CommandRef& command, const Session& session,
-                             ExecutorState& state, Moment moment, Instant now);
+Refusal RedirectOfQueued(const CommandRef& command, const Session& session, ExecutorState& state,
+                         Moment moment, Instant now);
 
 // Under the tokens of all keys. Empty: run it. For EXEC it looks at the queued commands.
-std::string RedirectUnderTokensSlow(const CommandRef& command, const Session& session,
-                                    ExecutorState& state, Moment moment, Instant now);
+Refusal RedirectUnderTokensSlow(const CommandRef& command, const Session& session,
+                                ExecutorState& state, Moment moment, Instant now);
 
 // The glance under tokens that nearly every command passes: a stable slot of this primary, which may write.
 inline bool ServesAtAGlance(const CommandRef& command, const ExecutorState& state, Instant now) {
@@ -105,8 +106,8 @@ inline bool ServesAtAGlance(const CommandRef& command, const ExecutorState& stat
          (state.stable_slots.Contains(SlotId{command.slot}) && now < state.fence.until &&
           state.fence.refusal == cluster::WriteFence::Refusal::kNone);
 }
-inline std::string RedirectUnderTokens(const CommandRef& command, const Session& session,
-                                       ExecutorState& state, Moment moment, Instant now) {
+inline Refusal RedirectUnderTokens(const CommandRef& command, const Session& session,
+                                   ExecutorState& state, Moment moment, Instant now) {
   if (ServesAtAGlance(command, state, now)) return {};
   return RedirectUnderTokensSlow(command, session, state, moment, now);
 }
@@ -131,7 +132,7 @@ bool AwaitLeaveToWrite(Session& session, ExecutorState& state);
 
 // For a client that waits in a blocking call for keys of `slot`, after the routes changed: the error that ends its wait; empty:
 // it may go on waiting.
-std::string RedirectOfBlocked(SlotId slot, bool write, const Session& session,
-                              const ExecutorState& state);
+Refusal RedirectOfBlocked(SlotId slot, bool write, const Session& session,
+                          const ExecutorState& state);
 
 }  // namespace norn

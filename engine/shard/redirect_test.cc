@@ -10,6 +10,7 @@
 #include <initializer_list>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/base/words.h"
@@ -48,7 +49,12 @@ class TestEnv : public OneExecutorEnv, private env::Entropy {
 };
 
 class EndlessSink : public ReplySink {
+ public:
+  std::vector<cluster::Redirect> redirects;
+
+ private:
   bool Drain() override { return true; }
+  void OnRedirect(const cluster::Redirect& redirect) override { redirects.push_back(redirect); }
 };
 
 // Leaves during each wait.
@@ -134,8 +140,7 @@ class Redirect : public ::testing::Test {
     }
     ByteBuffer out;
     ReplyWriter reply(out, session_.resp);
-    EndlessSink sink;
-    dispatcher_.Run(commands, session_, reply, sink);
+    dispatcher_.Run(commands, session_, reply, sink_);
     std::vector<std::string> replies;
     for (std::string_view rest = out.view(); !rest.empty();) {
       replies.push_back(Show(reply_value_detail::Cut(rest)));
@@ -145,6 +150,7 @@ class Redirect : public ::testing::Test {
   std::string Run(std::string_view line) { return Pipeline({line}).at(0); }
 
   TestEnv env_;
+  EndlessSink sink_;
   FakeNode node_;
   Shard shard_;
   Shard* shards_[1] = {&shard_};
@@ -495,21 +501,32 @@ TEST_F(Redirect, MigrateIsServedOnBothSides) {
   EXPECT_EQ(JudgeSlot(routes_, query, {}).answer, SlotAnswer::kServe);
 }
 
+TEST_F(Redirect, TheSinkGetsEachRedirectAsAValue) {
+  using Kind = cluster::Redirect::Kind;
+  const cluster::Redirect moved{Kind::kMoved, SlotOf("{o}"), "10.0.0.1:7000"};
+  const cluster::Redirect ask{Kind::kAsk, SlotOf("{m}"), "10.0.0.2:7000"};
+  Pipeline({"SET {m}a 1", "GET {o}a", "GET {n}a", "MULTI", "GET {m}b"});
+  EXPECT_THAT(std::exchange(sink_.redirects, {}), ElementsAre(moved));
+  Migrate("{m}");
+  Pipeline({"EXEC", "GET {m}a", "GET {m}b", "WATCH {m}b", "MULTI", "GET {m}b", "DISCARD"});
+  EXPECT_THAT(sink_.redirects, ElementsAre(ask, ask, ask, ask));
+}
+
 TEST_F(Redirect, BlockedClientsAreSentAway) {
   const SlotId mine = SlotOf("{m}");
   const SlotId others = SlotOf("{o}");
-  EXPECT_EQ(RedirectOfBlocked(mine, true, session_, state_), "");
-  EXPECT_EQ("-" + RedirectOfBlocked(others, true, session_, state_), kMovedO);
-  EXPECT_EQ("-" + RedirectOfBlocked(SlotOf("{n}"), true, session_, state_), kUnboundText);
+  EXPECT_EQ(RedirectOfBlocked(mine, true, session_, state_).text, "");
+  EXPECT_EQ("-" + RedirectOfBlocked(others, true, session_, state_).text, kMovedO);
+  EXPECT_EQ("-" + RedirectOfBlocked(SlotOf("{n}"), true, session_, state_).text, kUnboundText);
   Import("{o}");
-  EXPECT_EQ(RedirectOfBlocked(others, true, session_, state_), "");
+  EXPECT_EQ(RedirectOfBlocked(others, true, session_, state_).text, "");
   BecomeReplicaOf(kOther);
   session_.readonly = true;
-  EXPECT_EQ(RedirectOfBlocked(mine, false, session_, state_), "");
-  EXPECT_EQ("-" + RedirectOfBlocked(mine, true, session_, state_), kMovedM);
+  EXPECT_EQ(RedirectOfBlocked(mine, false, session_, state_).text, "");
+  EXPECT_EQ("-" + RedirectOfBlocked(mine, true, session_, state_).text, kMovedM);
   routes_.state.ok = false;
   Adopt();
-  EXPECT_EQ("-" + RedirectOfBlocked(mine, false, session_, state_), kDownText);
+  EXPECT_EQ("-" + RedirectOfBlocked(mine, false, session_, state_).text, kDownText);
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include "engine/families/server/command_log.h"
 #include "engine/shard/access_gate.h"
 #include "engine/shard/blocking.h"
+#include "engine/shard/command_service.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/redirect.h"
 #include "engine/shard/room.h"
@@ -61,7 +62,7 @@ constexpr Duration kTurn = Duration::Millis(1);
                            command.has_slot() ||
                            (!ConditionFor(session).usual() && command.spec->Has(kWrite));
   if (__builtin_expect(asked_again, 0)) {
-    const std::string refusal = LateRefusal(command, session);
+    const Refusal refusal = LateRefusal(command, session);
     if (!refusal.empty()) return Refuse(command.spec, refusal, reply);
   }
   // EXEC has asked for all that it runs.
@@ -200,18 +201,17 @@ void Runner::ServeReady(std::span<const uint32_t> shards) {
 }
 
 // What may have changed since the command was let in.
-[[gnu::noinline]] std::string Runner::LateRefusal(const CommandRef& command,
-                                                  const Session& session) {
-  std::string refusal;
+[[gnu::noinline]] Refusal Runner::LateRefusal(const CommandRef& command, const Session& session) {
+  Refusal refusal;
   if (command.rights != session.rights && !session.unrestricted) {
-    refusal = LateAccessText(command, session, state_);
+    refusal.text = LateAccessText(command, session, state_);
   }
   if (refusal.empty() && command.has_slot()) {
     refusal = RedirectUnderTokens(command, session, state_, MomentOf(command, session), instant());
   }
   const NodeCondition& condition = ConditionFor(session);
   if (refusal.empty() && !condition.usual() && command.spec->Has(kWrite)) {
-    refusal = ConditionText(*command.spec, session, condition);
+    refusal.text = ConditionText(*command.spec, session, condition);
   }
   return refusal;
 }
@@ -347,6 +347,12 @@ std::span<const uint32_t> Runner::HeldBy(const CommandRef& command) const {
   reply.Error(text);
   if (spec != nullptr) ++state_.stats.commands[spec->id].rejected;
   CountErrors(reply);
+}
+
+[[gnu::noinline]] void Runner::Refuse(const CommandSpec* spec, const Refusal& refusal,
+                                      ReplyWriter& reply) {
+  if (refusal.redirect && sink_ != nullptr) sink_->OnRedirect(*refusal.redirect);
+  Refuse(spec, refusal.text, reply);
 }
 
 void Runner::Fail(const CommandSpec& spec, std::string_view text, ReplyWriter& reply) {

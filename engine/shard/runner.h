@@ -9,11 +9,14 @@
 #include "engine/shard/command_ref.h"
 #include "engine/shard/executor_state.h"
 #include "engine/shard/index_service.h"
+#include "engine/shard/refusal.h"
 
 namespace norn {
 
 inline constexpr std::string_view kOutOfMemory =
     "OOM command not allowed when used memory > 'maxmemory'.";
+
+class ReplySink;
 
 // Tokens that are held for commands that come next.
 class TokenSpares {
@@ -142,6 +145,10 @@ class Runner final : private ReplyPace {
 
   // Refuses without running: the error, and its counters.
   void Refuse(const CommandSpec* spec, std::string_view text, ReplyWriter& reply);
+  // The same, and tells the sink of a redirect.
+  void Refuse(const CommandSpec* spec, const Refusal& refusal, ReplyWriter& reply);
+  // Null: redirects are only replies.
+  void set_sink(ReplySink* sink) { sink_ = sink; }
 
   // A command that the dispatcher itself ran and that failed: the error, counted as a failed call.
   void Fail(const CommandSpec& spec, std::string_view text, ReplyWriter& reply);
@@ -188,7 +195,7 @@ class Runner final : private ReplyPace {
   const NodeCondition& ConditionFor(const Session& session) const {
     return __builtin_expect(session.executing, 0) ? began_in_ : state_.condition;
   }
-  std::string LateRefusal(const CommandRef& command, const Session& session);
+  Refusal LateRefusal(const CommandRef& command, const Session& session);
   // Clients that listen to events, commands or changes of what they cached.
   void TellOthers(const CommandRef& command, const Session& session, DbIndex db);
   void RememberReads(const CommandRef& command, const Session& session);
@@ -220,6 +227,7 @@ class Runner final : private ReplyPace {
   TimeBase time_;
   Pace pace_ = Pace::kNone;
   TokenSpares* spares_ = nullptr;
+  ReplySink* sink_ = nullptr;
   ReadPause* read_pause_ = nullptr;
   bool long_reads_apart_ = false;
   bool gave_way_ = false;

@@ -178,9 +178,10 @@ void Exec(const CommandRef& command, Session& session, ExecutorState& state, Run
   if (shards.size() > 1) ++state.stats.multi_shard_commands;
   runner.RestartClock();
   const Runner::StoppedClock stopped(runner);  // no key expires between two of its commands
-  std::string redirect = RedirectUnderTokens(command, session, state,
-                                             runner.MomentOf(command, session), runner.instant());
-  if (redirect.empty()) redirect = RedirectToPrimaryText(*command.spec, session, state.condition);
+  Refusal redirect = RedirectUnderTokens(command, session, state, runner.MomentOf(command, session),
+                                         runner.instant());
+  if (redirect.empty())
+    redirect.text = RedirectToPrimaryText(*command.spec, session, state.condition);
   std::string refusal = ConditionText(*command.spec, session, state.condition);
   const bool hold = WatchesHold(session, state, Moment{.now_ms = runner.wall().unix_ms()});
   const bool broken = transaction.broken;
@@ -223,8 +224,7 @@ bool Watch(const CommandRef& command, Session& session, ExecutorState& state, Ru
   runner.RestartClock();
   const Moment moment{.now_ms = runner.wall().unix_ms(),
                       .deletes_expired = !state.condition.replica && !state.options().import_mode};
-  const std::string redirect =
-      RedirectUnderTokens(command, session, state, moment, runner.instant());
+  const Refusal redirect = RedirectUnderTokens(command, session, state, moment, runner.instant());
   if (!redirect.empty()) {
     runner.Refuse(command.spec, redirect, reply);
     return false;

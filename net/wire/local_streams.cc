@@ -23,9 +23,10 @@ struct MemoryPipe {
 class MemoryStream final : public env::Stream {
  public:
   MemoryStream(std::shared_ptr<MemoryPipe> in, std::shared_ptr<MemoryPipe> out,
-               const env::Stream& origin)
+               const env::Stream& origin, std::shared_ptr<RedirectsByCommand> redirects)
       : in_(std::move(in)),
         out_(std::move(out)),
+        redirects_(std::move(redirects)),
         peer_(origin.PeerAddress()),
         local_(origin.LocalAddress()) {}
   ~MemoryStream() override { Close(); }
@@ -59,9 +60,12 @@ class MemoryStream final : public env::Stream {
   std::string LocalAddress() const override { return local_; }
   void SetKeepAlive(env::KeepAlive) override {}
 
+  RedirectsByCommand& redirects() { return *redirects_; }
+
  private:
   const std::shared_ptr<MemoryPipe> in_;
   const std::shared_ptr<MemoryPipe> out_;
+  const std::shared_ptr<RedirectsByCommand> redirects_;
   const std::string peer_;
   const std::string local_;
   bool closed_ = false;
@@ -95,11 +99,16 @@ class UnreadStream final : public env::Stream {
 }  // namespace
 
 std::pair<std::unique_ptr<env::Stream>, std::unique_ptr<env::Stream>> MakeStreamPair(
-    env::Executor& executor, const env::Stream& origin) {
+    env::Executor& executor, const env::Stream& origin,
+    const std::shared_ptr<RedirectsByCommand>& redirects) {
   const auto there = std::make_shared<MemoryPipe>(executor);
   const auto back = std::make_shared<MemoryPipe>(executor);
-  return {std::make_unique<MemoryStream>(back, there, origin),
-          std::make_unique<MemoryStream>(there, back, origin)};
+  return {std::make_unique<MemoryStream>(back, there, origin, redirects),
+          std::make_unique<MemoryStream>(there, back, origin, redirects)};
+}
+
+void PassRedirect(env::Stream& stream, uint64_t command, const cluster::Redirect& redirect) {
+  if (auto* const end = dynamic_cast<MemoryStream*>(&stream)) end->redirects()[command] = redirect;
 }
 
 std::unique_ptr<env::Stream> Unread(std::string bytes, std::unique_ptr<env::Stream> stream) {
