@@ -11,12 +11,27 @@ void AddCommand(CommandStats& to, const CommandStats& from) {
   for (size_t i = 0; i < kLatencyBuckets; ++i) to.latency[i] += from.latency[i];
 }
 
+void AddHttp(HttpStats& to, const HttpStats& from) {
+  to.writes += from.writes;
+  to.written_samples += from.written_samples;
+  to.dropped_writes += from.dropped_writes;
+  to.deferred_writes += from.deferred_writes;
+  to.reads += from.reads;
+  to.read_samples += from.read_samples;
+  to.failed_reads += from.failed_reads;
+  to.queued_requests += from.queued_requests;
+  to.abandoned_requests += from.abandoned_requests;
+  to.rejected_connections += from.rejected_connections;
+  to.browser_requests += from.browser_requests;
+}
+
 }  // namespace
 
 void ExecutorStats::Add(const ExecutorStats& other) {
   if (commands.size() < other.commands.size()) commands.resize(other.commands.size());
   for (size_t i = 0; i < other.commands.size(); ++i) AddCommand(commands[i], other.commands[i]);
   for (const auto& [code, count] : other.errors) errors[code] += count;
+  AddHttp(http, other.http);
   commands_processed += other.commands_processed;
   connections_received += other.connections_received;
   connections_rejected += other.connections_rejected;

@@ -20,9 +20,25 @@ struct CommandStats {
   std::array<uint32_t, kLatencyBuckets> latency = {};
 };
 
+// Of `metrics-port`. "Writes" and "reads" are the requests of Prometheus.
+struct HttpStats {
+  uint64_t writes = 0;
+  uint64_t written_samples = 0;
+  uint64_t dropped_writes = 0;   // status 4xx
+  uint64_t deferred_writes = 0;  // status 5xx
+  uint64_t reads = 0;
+  uint64_t read_samples = 0;
+  uint64_t failed_reads = 0;
+  uint64_t queued_requests = 0;
+  uint64_t abandoned_requests = 0;    // their caller left
+  uint64_t rejected_connections = 0;  // for lack of room
+  uint64_t browser_requests = 0;      // refused
+};
+
 struct ExecutorStats {
   std::vector<CommandStats> commands;      // by CommandSpec::id
   std::map<std::string, uint64_t> errors;  // by code; bounded (kErrorCodesMax)
+  HttpStats http;
   uint64_t commands_processed = 0;
   uint64_t connections_received = 0;
   uint64_t connections_rejected = 0;

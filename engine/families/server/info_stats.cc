@@ -40,6 +40,20 @@ void AddTraffic(InfoLines& lines, const NodeStats& stats) {
       .Add("sync_partial_err", stats.replication.refused_partial_syncs);
 }
 
+void AddHttpPort(InfoLines& lines, const HttpStats& http) {
+  lines.Add("remote_write_requests", http.writes)
+      .Add("remote_write_samples", http.written_samples)
+      .Add("remote_write_dropped_requests", http.dropped_writes)
+      .Add("remote_write_deferred_requests", http.deferred_writes)
+      .Add("remote_read_requests", http.reads)
+      .Add("remote_read_samples", http.read_samples)
+      .Add("remote_read_failed_requests", http.failed_reads)
+      .Add("http_queued_requests", http.queued_requests)
+      .Add("http_abandoned_requests", http.abandoned_requests)
+      .Add("http_rejected_connections", http.rejected_connections)
+      .Add("http_rejected_browser_requests", http.browser_requests);
+}
+
 void AddKeys(InfoLines& lines, const NodeStats& stats) {
   const KeyspaceStats& keyspace = stats.keyspace;
   lines.Add("expired_keys", keyspace.expired_keys)
@@ -82,6 +96,7 @@ std::string InfoStats(const InfoFacts& facts) {
   InfoLines lines("Stats");
   AddTraffic(lines, facts.stats);
   AddKeys(lines, facts.stats);
+  AddHttpPort(lines, totals.http);
   lines.Add("tracking_total_keys", facts.stats.tracked_keys)
       .Add("tracking_total_items", facts.stats.tracked_items)
       .Add("tracking_total_prefixes", facts.stats.tracked_prefixes)
