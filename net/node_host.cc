@@ -157,6 +157,7 @@ absl::Status NodeHost::Start() {
   if (cluster_ != nullptr) {
     if (absl::Status started = cluster_->Start(); !started.ok()) return started;
   }
+  metrics_.OnStarted();
   OpenDoors();
   return absl::OkStatus();
 }

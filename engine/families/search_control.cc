@@ -19,7 +19,10 @@ std::string SearchInfo(const CommandContext& c) {
   if (std::none_of(c.words.begin() + 1, c.words.end(), asks)) return {};
   SearchControl* const search = SearchOf(c);
   if (search == nullptr) return {};
-  const SearchControl::Totals totals = search->Sum();
+  return SearchFigures(search->Sum());
+}
+
+std::string SearchFigures(const SearchControl::Totals& totals) {
   const auto count = [&](SearchEvent event) { return totals.events[static_cast<size_t>(event)]; };
   const std::pair<std::string_view, uint64_t> fields[] = {
       {"number_of_indexes", totals.indexes},

@@ -96,7 +96,9 @@ class SearchListener : public ChangeListener {
 // Returns null where keyspaces belong to no node. Needs no token: the listener does not change while a node runs.
 SearchControl* SearchOf(const CommandContext& c);
 
-// Returns INFO's lines about search, if its arguments ask for them. Requires every token.
+// Returns INFO's lines about search.
+std::string SearchFigures(const SearchControl::Totals& totals);
+// Returns those lines of INFO, if its arguments ask for them. Requires every token.
 std::string SearchInfo(const CommandContext& c);
 
 // Indexes go with their keys. Both require every token.

@@ -95,6 +95,10 @@ class Node : public NodeControl {
   ClientMemory& client_memory() { return client_memory_; }
   Balancer& balancer() { return balancer_; }
 
+  // As INFO tells them. Executor 0; never park.
+  bool IsLoading() const { return persistence_->loading(); }
+  bool IsShuttingDown() const { return shutdown_->deadline().has_value(); }
+
   // ---- NodeControl ----
   env::Env& env() override { return env_; }
   const config::Config& config() override;
