@@ -34,6 +34,8 @@ inline constexpr auto kKnobs = std::to_array<KnobRow>({
     {"load-turn-commands", 1, "commands of a log that are loaded before others get a turn"},
     {"copy-read-bytes", 16, "bytes of a full copy that are loaded before others get a turn"},
     {"log-unsynced-bytes", 1, "unsynced bytes at which appendfsync everysec syncs early"},
+    {"remote-batch-bytes", 1, "memory of the commands of a remote write that run as one batch"},
+    {"remote-page-samples", 1, "samples that a remote read fetches at once"},
     {"client-batch-commands", 1, "commands of a connection that run as one batch"},
     {"push-bytes", 1, "waiting messages at which a subscriber is written to at once"},
     {"feed-piece-bytes", 128, "what a primary sends to a replica at once"},
