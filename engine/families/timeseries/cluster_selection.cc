@@ -19,6 +19,7 @@
 #include "engine/families/timeseries/selection.h"
 #include "engine/families/timeseries/series_handlers.h"
 #include "engine/families/timeseries/series_keys.h"
+#include "engine/families/timeseries/series_list.h"
 #include "engine/session/client_registry.h"
 
 namespace norn::timeseries {
@@ -87,7 +88,9 @@ struct PartSelection {
 class SelectionQuestion final : public SlotQuestion {
  public:
   SelectionQuestion(CommandContext& c, const SeriesQuery& query)
-      : c_(c), columns_(std::max<size_t>(query.range.aggregators.size(), 1)) {}
+      : c_(c),
+        columns_(std::max<size_t>(query.range.aggregators.size(), 1)),
+        listed_bytes_max_(query.listed_bytes_max) {}
 
   PeerLinks::Call CallFor(const std::string& node, const SlotRequest& request) override {
     std::vector<std::string> args = {"TS._PART", request.slots.ToBytes(), request.invited.ToBytes(),
@@ -102,6 +105,9 @@ class SelectionQuestion final : public SlotQuestion {
     if (!part) return SlotCoverage::Damaged();
     if (!part->error.empty()) return absl::InvalidArgumentError(part->error);
     for (SelectedSeries& series : part->selection) {
+      listed_bytes_ += ListedBytes(series.key, series.labels);
+      if (listed_bytes_ > listed_bytes_max_)
+        return absl::InvalidArgumentError(std::string(kListTooLong));
       SelectedSeries& kept = by_key_[series.key];
       kept = std::move(series);
     }
@@ -123,6 +129,8 @@ class SelectionQuestion final : public SlotQuestion {
  private:
   CommandContext& c_;
   const size_t columns_;
+  const size_t listed_bytes_max_;
+  size_t listed_bytes_ = 0;
   std::map<std::string, SelectedSeries> by_key_;
 };
 

@@ -12,6 +12,7 @@
 #include "engine/families/timeseries/selection.h"
 #include "engine/families/timeseries/series_handlers.h"
 #include "engine/families/timeseries/series_keys.h"
+#include "engine/families/timeseries/series_list.h"
 #include "engine/families/timeseries/series_replies.h"
 
 namespace norn::timeseries {
@@ -138,6 +139,15 @@ void ReplyGroups(ReplyWriter& reply, const SeriesQuery& query, Selection& select
   }
 }
 
+void ReplySeriesList(ReplyWriter& reply, const Selection& selection) {
+  VarintEncoder list;
+  for (const SelectedSeries& series : selection) {
+    const double samples = series.table.values.empty() ? 0 : series.table.values[0];
+    AppendListed(series.key, static_cast<uint64_t>(samples), series.labels, list);
+  }
+  reply.Bulk(list.Take());
+}
+
 }  // namespace
 }  // namespace norn::timeseries
 
@@ -183,10 +193,13 @@ void TsQueryLabels(CommandContext& c) {
   });
 }
 
-// TS._FETCH from to [PREFIX prefix] [LIMIT samples] args...: TS.MRANGE for Prometheus. Replies [[key, labels, samples as bytes]...], so
-// that values keep every bit.
+// TS._FETCH from to [PREFIX prefix] [LIMIT samples] [LIST bytes | KEYS count key...] args...: TS.MRANGE for Prometheus. Replies
+// [[key, labels, samples as bytes]...], so that values keep every bit. A reader that streams asks for the LIST (series_list.h), and then
+// for a few KEYS at a time.
 void TsFetch(CommandContext& c) {
-  ts::Select(c, [&](const ts::SeriesQuery&, const ts::Selection& selection) {
+  ts::Select(c, [&](const ts::SeriesQuery& query, const ts::Selection& selection) {
+    if (query.shape == ts::SeriesQuery::Shape::kCount)
+      return ts::ReplySeriesList(c.reply, selection);
     c.reply.Array(selection.size());
     std::vector<ts::Sample> samples;
     for (const ts::SelectedSeries& series : selection) {

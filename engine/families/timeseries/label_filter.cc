@@ -9,8 +9,6 @@
 namespace norn::timeseries {
 namespace {
 
-constexpr size_t kPatternBytesMax = 64 * 1024;
-
 bool StartsQuoted(std::string_view text) { return text.starts_with('"') || text.starts_with('\''); }
 
 // Cuts a quoted text off the front, or else all up to one of `stops`.
@@ -48,14 +46,40 @@ std::optional<std::vector<std::string>> ValuesOfMatcher(std::string_view rest) {
   return values;
 }
 
-std::shared_ptr<const re2::RE2> PatternOfMatcher(std::string_view rest) {
-  const std::optional<std::string> text = CutText(rest, "");
-  if (!text || !rest.empty() || text->size() > kPatternBytesMax) return nullptr;
+// Returns the values of "a|b|c" or "(a|b|c)", which dashboards make of a variable; nullopt for any other pattern.
+std::optional<std::vector<std::string>> ValuesOfPattern(std::string_view pattern) {
+  constexpr std::string_view kSpecial = "\\.+*?()|[]{}^$";
+  constexpr std::string_view kAlsoEscaped = "-/:";
+  if (pattern.starts_with('(') && pattern.ends_with(')')) {
+    pattern = pattern.substr(1, pattern.size() - 2);
+  }
+  std::vector<std::string> values(1);
+  for (size_t at = 0; at < pattern.size(); ++at) {
+    char c = pattern[at];
+    if (c == '|') {
+      values.emplace_back();
+      continue;
+    }
+    const bool escaped = c == '\\' && at + 1 < pattern.size();
+    if (escaped) c = pattern[++at];
+    const bool special = kSpecial.find(c) != std::string_view::npos;
+    const bool literal =
+        escaped ? special || kAlsoEscaped.find(c) != std::string_view::npos : !special;
+    if (!literal) return std::nullopt;
+    values.back() += c;
+  }
+  std::sort(values.begin(), values.end());
+  values.erase(std::unique(values.begin(), values.end()), values.end());
+  return values;
+}
+
+std::shared_ptr<const re2::RE2> CompiledPattern(const std::string& text) {
+  if (text.size() > kPatternBytesMax) return nullptr;
   re2::RE2::Options options;
   options.set_log_errors(false);
   options.set_dot_nl(true);
   options.set_never_capture(true);
-  auto pattern = std::make_shared<const re2::RE2>(*text, options);
+  auto pattern = std::make_shared<const re2::RE2>(text, options);
   return pattern->ok() ? pattern : nullptr;
 }
 
@@ -73,8 +97,15 @@ bool LabelFilter::Add(std::string_view text) {
   matcher.name = *std::move(name);
   matcher.negated = text.starts_with('!');
   if (text.size() > 2 && text[1] == '~' && StartsQuoted(text.substr(2))) {
-    matcher.pattern = PatternOfMatcher(text.substr(2));
-    if (matcher.pattern == nullptr || (text[0] != '=' && !matcher.negated)) return false;
+    std::string_view rest = text.substr(2);
+    const std::optional<std::string> pattern = CutText(rest, "");
+    if (!pattern || !rest.empty() || (text[0] != '=' && !matcher.negated)) return false;
+    if (auto values = ValuesOfPattern(*pattern)) {
+      matcher.values = *std::move(values);
+    } else {
+      matcher.pattern = CompiledPattern(*pattern);
+      if (matcher.pattern == nullptr) return false;
+    }
   } else {
     const std::string_view sign = matcher.negated ? "!=" : "=";
     auto values = text.starts_with(sign) ? ValuesOfMatcher(text.substr(sign.size())) : std::nullopt;

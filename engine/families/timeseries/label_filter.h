@@ -19,6 +19,9 @@ class RE2;
 
 namespace norn::timeseries {
 
+// A pattern that only lists values, "a|b|c", needs no RE2 and may be longer.
+inline constexpr size_t kPatternBytesMax = 256 * 1024;
+
 class LabelFilter {
  public:
   // Returns false if the matcher is malformed.

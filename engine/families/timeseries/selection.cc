@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/families/timeseries/series_keys.h"
+#include "engine/families/timeseries/series_list.h"
 #include "engine/families/timeseries/series_replies.h"
 
 namespace norn::timeseries {
@@ -15,18 +16,27 @@ struct MatchingSeries {
 };
 
 // Changes nothing, so the index holds still.
-std::vector<MatchingSeries> FindMatching(CommandContext& c, const LabelFilter& filter,
+std::vector<MatchingSeries> FindMatching(CommandContext& c, const SeriesQuery& query,
                                          absl::FunctionRef<bool(const Key&)> wanted) {
   std::vector<MatchingSeries> matches;
+  // `indexed`: what the index has under that key, or null.
+  const auto add = [&](const Db* db, const Key& key, const Labelled* indexed) {
+    if (db == nullptr || !key.bytes.starts_with(query.key_prefix)) return;
+    const EntryRef found = db->FindAny(key);
+    const Series* const series = kSeriesKeys.Find(found);
+    if (series == nullptr || (indexed != nullptr && series != indexed)) return;
+    if (found->ExpiredAt(c.moment.expired_up_to_ms()) || !wanted(key)) return;
+    matches.push_back({{found->key(), key.hash, key.slot}, series});
+  };
+  for (const std::string_view name : query.keys) {
+    const Key key = c.keys.MakeKey(name);
+    add(c.keys.ShardFor(key).FindDb(c.session.db), key, nullptr);
+  }
   for (const Keyspace* shard : c.keys.shards()) {
     const Db* const db = shard->FindDb(c.session.db);
-    if (db == nullptr) continue;
-    filter.Search(db->label_index(), [&](std::string_view name, const Labelled& value) {
-      const Key key = c.keys.MakeKey(name);
-      const EntryRef found = db->FindAny(key);
-      const Series* const series = kSeriesKeys.Find(found);
-      const bool lives = series == &value && !found->ExpiredAt(c.moment.expired_up_to_ms());
-      if (lives && wanted(key)) matches.push_back({{found->key(), key.hash, key.slot}, series});
+    if (db == nullptr || !query.keys.empty()) continue;
+    query.filter.Search(db->label_index(), [&](std::string_view name, const Labelled& value) {
+      add(db, c.keys.MakeKey(name), &value);
     });
   }
   std::sort(matches.begin(), matches.end(),
@@ -45,16 +55,43 @@ LabelSet LabelsFor(const SeriesQuery& query, const LabelSet& all) {
   return labels;
 }
 
+size_t CountInRange(const Series& series, const RangeQuery& range) {
+  const int64_t from_ms = std::max(range.from_ms, series.floor_ms());
+  if (from_ms > range.to_ms || series.last_ms() < from_ms) return 0;
+  const size_t later =
+      series.last_ms() <= range.to_ms ? 0 : series.samples().CountFrom(range.to_ms + 1);
+  return series.samples().CountFrom(from_ms) - later;
+}
+
+// The table of each series has one value: the number of its samples. Leaves out those that have none.
+absl::StatusOr<Selection> CountSamples(std::span<const MatchingSeries> matches,
+                                       const SeriesQuery& query) {
+  Selection selection;
+  size_t bytes = 0;
+  for (const MatchingSeries& match : matches) {
+    const size_t count = CountInRange(*match.series, query.range);
+    if (count == 0) continue;
+    bytes += ListedBytes(match.key.bytes, match.series->labels());
+    if (bytes > query.listed_bytes_max)
+      return absl::InvalidArgumentError(std::string(kListTooLong));
+    selection.push_back({std::string(match.key.bytes),
+                         match.series->labels(),
+                         {.times = {0}, .values = {static_cast<double>(count)}}});
+  }
+  return selection;
+}
+
 }  // namespace
 
 absl::StatusOr<Selection> SelectHere(CommandContext& c, const SeriesQuery& query,
                                      absl::FunctionRef<bool(const Key&)> wanted) {
+  const std::vector<MatchingSeries> matches = FindMatching(c, query, wanted);
+  if (query.shape == SeriesQuery::Shape::kCount) return CountSamples(matches, query);
   Selection selection;
   size_t fills_left = kFilledValuesMax;
   size_t rows_left = query.total_rows_max;
   RangeQuery range = query.range;
-  for (const MatchingSeries& match : FindMatching(c, query.filter, wanted)) {
-    if (!match.key.bytes.starts_with(query.key_prefix)) continue;
+  for (const MatchingSeries& match : matches) {
     const Series& series = *match.series;
     SelectedSeries selected{std::string(match.key.bytes), LabelsFor(query, series.labels())};
     if (query.shape == SeriesQuery::Shape::kLastSample) {

@@ -272,7 +272,11 @@ class SeriesQueryParser {
   void ReadFilter() {
     args_.Need(!args_.done() && !AtKeyword(), "missing labels for filter argument");
     while (!args_.done() && !AtKeyword()) {
-      args_.Need(query_.filter.Add(args_.Next()), "failed parsing labels");
+      const std::string_view matcher = args_.Next();
+      args_.Need(query_.filter.Add(matcher), matcher.size() > kPatternBytesMax
+                                                 ? "failed parsing labels: a pattern has at most "
+                                                   "262144 bytes, unless it only lists values"
+                                                 : "failed parsing labels");
     }
   }
 
@@ -312,8 +316,19 @@ class SeriesQueryParser {
 
   void ReadFetchOptions() {
     if (args_.Accept("prefix")) query_.key_prefix = args_.Next();
-    if (!args_.Accept("limit")) return;
-    query_.total_rows_max = static_cast<size_t>(args_.Integer(0, "Couldn't parse LIMIT"));
+    if (args_.Accept("limit")) {
+      query_.total_rows_max = static_cast<size_t>(args_.Integer(0, "Couldn't parse LIMIT"));
+    }
+    if (args_.Accept("list")) {
+      query_.shape = SeriesQuery::Shape::kCount;
+      query_.listed_bytes_max = static_cast<size_t>(args_.Integer(0, "Couldn't parse LIST"));
+    } else if (args_.Accept("keys")) {
+      const int64_t count = args_.Integer(1, "Couldn't parse KEYS");
+      for (int64_t i = 0; i < count && args_.status().ok(); ++i) {
+        args_.Need(!args_.done(), "Couldn't parse KEYS");
+        query_.keys.push_back(args_.Next());
+      }
+    }
   }
 
   void ReadSamplesByLabels(std::string_view command) {
@@ -341,7 +356,7 @@ class SeriesQueryParser {
       }
     }
     FinishRange();
-    args_.Need(!query_.filter.empty(), "missing FILTER argument");
+    args_.Need(!query_.filter.empty() || !query_.keys.empty(), "missing FILTER argument");
     args_.Need(!query_.with_labels || query_.selected_labels.empty(),
                "cannot accept WITHLABELS and SELECT_LABELS together");
     if (!query_.grouping) return;

@@ -49,7 +49,7 @@ absl::StatusOr<CompactionRule> ParseRule(ArgList args);
 // ---- queries ----
 
 struct SeriesQuery {
-  enum class Shape : uint8_t { kRange, kLastSample, kKeys, kLabelNames, kLabelValues };
+  enum class Shape : uint8_t { kRange, kLastSample, kKeys, kLabelNames, kLabelValues, kCount };
   struct Grouping {
     std::string_view label;
     Aggregator reducer;
@@ -70,7 +70,9 @@ struct SeriesQuery {
 
   // ---- of TS._FETCH ----
   std::string_view key_prefix;
-  size_t total_rows_max = INT64_MAX;  // of all series at one node; more is an error
+  size_t total_rows_max = INT64_MAX;   // of all series at one node; more is an error
+  size_t listed_bytes_max = SIZE_MAX;  // of kCount, by ListedBytes; likewise
+  std::vector<std::string_view> keys;  // if there are any, they take the place of the filter
 };
 
 // Reads from `from` on, for TS.RANGE, TS.NRANGE and their reverses. The result has views of `args`.

@@ -5,6 +5,7 @@
 
 #include "engine/command/effect_testing.h"
 #include "engine/families/timeseries/sample.h"
+#include "engine/families/timeseries/series_list.h"
 #include "engine/types/dataset_digest.h"
 
 namespace norn {
@@ -283,6 +284,79 @@ TEST_F(TimeSeries, KeepsTheBitsOfAStalenessMarker) {
   const std::string_view bytes = timeseries::BytesOfSamples(samples);
   EXPECT_THAT(RunWords({"TS._PUT", "up{}", "", bytes, "__name__", "up"}), IsInt(0));
   EXPECT_EQ(Run("TS._FETCH - + FILTER __name__!=").items.at(0).items.at(2).text, bytes);
+}
+
+TEST_F(TimeSeries, FetchListsSeriesAndTakesTheirKeys) {
+  Fill("a", "1 1 2 2 3 3 4 4", "LABELS job x at z");
+  Fill("b", "9 1", "LABELS job x");
+  const std::string list = Run("TS._FETCH 2 3 LIST 1000 FILTER job=x").text;
+  VarintDecoder in(list);
+  const timeseries::ListedSeries listed = timeseries::ReadListed(in);
+  EXPECT_TRUE(in.ok() && in.done());
+  EXPECT_EQ(listed.key, "a");
+  EXPECT_EQ(listed.samples, 2);
+  EXPECT_EQ(timeseries::LabelsOfListed(listed).at(0).name, "at");
+  EXPECT_EQ(Run("TS._FETCH - + LIST 300 FILTER job=x").text,
+            "ERR TSDB: the list of series is too long");
+  const ReplyValue page = Run("TS._FETCH 2 + KEYS 3 b filter a COUNT 2");
+  ASSERT_EQ(page.items.size(), 2);
+  EXPECT_EQ(page.items[0].items[2].text.size(), 2 * sizeof(timeseries::Sample));
+  EXPECT_EQ(Run("TS._FETCH - + KEYS 3 a").text, "ERR TSDB: Couldn't parse KEYS");
+}
+
+TEST_F(TimeSeries, APatternThatListsValuesMayBeLong) {
+  Fill("a", "", "LABELS job x pod p.1");
+  Fill("b", "", "LABELS job x pod px1");
+  Fill("c", "", "LABELS job x");
+  std::string many;
+  for (int i = 0; i < 50'000; ++i) many += "pod-" + std::to_string(i) + "|";
+  const auto keys = [&](const std::string& matcher) {
+    return Bare(RunWords({"TS.QUERYINDEX", "job=x", matcher}));
+  };
+  EXPECT_EQ(keys("pod=~\"(" + many + "p\\.1)\""), "a");
+  EXPECT_EQ(keys("pod!~\"" + many + "\""), "a b");
+  EXPECT_EQ(keys("pod=~\"p.1|q\""), "a b");
+  EXPECT_EQ(keys("pod=~\"(px1)|(q)\""), "b");
+  EXPECT_THAT(keys("pod=~\"" + many + "p.1\""), ::testing::HasSubstr("at most 262144 bytes"));
+}
+
+TEST_F(TimeSeries, OnlyRemoteWriteMarksASeriesToEnd) {
+  constexpr int64_t kDayMs = 86'400'000;
+  const timeseries::Sample sample{1, 2};
+  const auto put = [&](std::string_view key, std::string_view retention) {
+    EXPECT_THAT(
+        RunWords({"TS._PUT", key, retention, timeseries::BytesOfSamples({&sample, 1}), "a", "b"}),
+        IsInt(0));
+  };
+  const auto days_left = [&](const std::string& key) {
+    return Run("PTTL " + key).integer / kDayMs;
+  };
+  Fill("manual", "1 1", "RETENTION 86400000");
+  put("for-ever", "");
+  put("marked", "86400000");
+  EXPECT_EQ(days_left("marked"), 1);
+  Run("TS.ALTER marked RETENTION 432000000");
+  EXPECT_EQ(days_left("marked"), 5);
+  Run("TS.ALTER marked RETENTION 0");
+  ExpectReplies({{"PTTL manual", "-1"}, {"PTTL for-ever", "-1"}, {"PTTL marked", "-1"}});
+  Run("EXPIRE manual 100");
+  put("manual", "");
+  Run("TS.ALTER manual RETENTION 0");
+  ExpectReplies({{"TTL manual", "100"}});
+}
+
+TEST_F(TimeSeries, RemoteWriteMarksAutomaticCompactionsAndResumesThem) {
+  Configure({"loadmodule", "redistimeseries.so", "COMPACTION_POLICY", "max:1s:2d"});
+  const auto put = [&](int64_t time_ms) {
+    const timeseries::Sample sample{time_ms, 2};
+    RunWords({"TS._PUT", "k", "60000", timeseries::BytesOfSamples({&sample, 1}), "a", "b"});
+  };
+  put(0);
+  EXPECT_EQ(Run("PTTL k_MAX_1000").integer / 86'400'000, 2);
+  Run("DEL k");
+  put(5000);
+  put(6000);
+  ExpectReplies({{"TS.RANGE k_MAX_1000 - +", "5000 2"}});
 }
 
 TEST_F(TimeSeries, AnEmptySeriesCostsLittle) {

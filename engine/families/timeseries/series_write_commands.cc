@@ -13,6 +13,7 @@
 #include "engine/command/arguments.h"
 #include "engine/command/keys_ahead.h"
 #include "engine/command/node_control.h"
+#include "engine/families/timeseries/end_mark.h"
 #include "engine/families/timeseries/series_args.h"
 #include "engine/families/timeseries/series_defaults.h"
 #include "engine/families/timeseries/series_handlers.h"
@@ -56,12 +57,23 @@ std::string AutomaticName(std::string_view source, const SeriesDefaults::Automat
   return name;
 }
 
+// What becomes of an automatic compaction that has outlived its source, when the source is created again.
+enum class OldCompactions : uint8_t { kLeave, kResume };
+
 // Creates the destination of an automatic rule, unless its name is taken.
 void AddAutomaticRule(CommandContext& c, const Key& key, const SeriesDefaults& defaults,
-                      const SeriesDefaults::AutomaticRule& rule, Series& source) {
+                      const SeriesDefaults::AutomaticRule& rule, OldCompactions old,
+                      Series& source) {
   const std::string name = AutomaticName(key.bytes, rule);
   const Key destination_key = c.keys.MakeKey(name);
-  if (c.DbFor(destination_key).FindForWrite(destination_key, c.moment)) return;
+  if (const EntryRef taken = c.DbFor(destination_key).FindForWrite(destination_key, c.moment)) {
+    const Series* const series = kSeriesKeys.Find(taken);
+    if (old == OldCompactions::kResume && series != nullptr &&
+        series->links().source == key.bytes) {
+      source.links().rules.push_back({name, rule.aggregator, rule.buckets});
+    }
+    return;
+  }
   auto destination = std::make_unique<Series>(
       SeriesSettings{.retention_ms = rule.retention_ms, .layout = defaults.settings.layout});
   LabelSet labels = source.labels();
@@ -74,7 +86,8 @@ void AddAutomaticRule(CommandContext& c, const Key& key, const SeriesDefaults& d
 }
 
 // Creates a series for its first sample, with the automatic rules. Returns null if the command has replied, or runs again.
-const Series* CreateForSample(CommandContext& c, const Key& key, const WriteOptions& options) {
+const Series* CreateForSample(CommandContext& c, const Key& key, const WriteOptions& options,
+                              OldCompactions old) {
   const SeriesDefaults defaults = DefaultsOf(c);
   if (!defaults.rules.empty() && !HoldsEveryShard(c)) return nullptr;
   for (const SeriesDefaults::AutomaticRule& rule : defaults.rules) {
@@ -83,7 +96,7 @@ const Series* CreateForSample(CommandContext& c, const Key& key, const WriteOpti
     return nullptr;
   }
   std::unique_ptr<Series> series = NewSeries(defaults, options);
-  for (const auto& rule : defaults.rules) AddAutomaticRule(c, key, defaults, rule, *series);
+  for (const auto& rule : defaults.rules) AddAutomaticRule(c, key, defaults, rule, old, *series);
   const Series* const created = series.get();
   StoreNew(c, key, std::move(series));
   return created;
@@ -212,7 +225,7 @@ class TargetSeries {
   // Writes and replies. Returns false if it has not stored the sample.
   bool Write(const WriteOptions& options, std::string_view event, SampleWrite* write) {
     if (series_ == nullptr) {
-      series_ = CreateForSample(c_, key_, options);
+      series_ = CreateForSample(c_, key_, options, OldCompactions::kLeave);
       if (series_ == nullptr) return false;
       found_ = c_.DbFor(key_).FindAny(key_);
     }
@@ -343,7 +356,9 @@ void TsAlter(CommandContext& c) {
   const Key key = c.KeyAt(1);
   Db& db = c.DbFor(key);
   const EntryRef found = db.FindForWrite(key, c.moment);
-  if (ts::kSeriesKeys.Need(c, found) == nullptr) return;
+  const ts::Series* const altered = ts::kSeriesKeys.Need(c, found);
+  if (altered == nullptr) return;
+  const int64_t old_retention_ms = altered->settings().retention_ms;
   db.ChangeLabels(found, [&](Object& object) {
     auto& series = static_cast<ts::Series&>(object);
     ts::SeriesSettings settings = series.settings();
@@ -352,6 +367,7 @@ void TsAlter(CommandContext& c) {
     if (options->labels) series.set_labels(*options->labels);
   });
   db.NoteChanges(key, 1);
+  ts::AdaptEndMark(c, key, *ts::kSeriesKeys.Find(db.FindAny(key)), old_retention_ms);
   c.Notify(config::kNotifyModule, "ts.alter", key.bytes);
   c.reply.Ok();
 }
@@ -421,10 +437,14 @@ void TsPut(CommandContext& c) {
   if (series == nullptr) {
     const std::optional<ts::WriteOptions> options = ts::ReadPutOptions(c);
     if (!options) return ts::ReplySeriesError(c, "invalid retention or labels");
-    series = ts::CreateForSample(c, key, *options);
+    series = ts::CreateForSample(c, key, *options, ts::OldCompactions::kResume);
     if (series == nullptr) return;
   }
-  const bool holds = samples->size() == 1
+  int64_t written_ms = c.moment.now_ms;
+  for (const ts::Sample& sample : *samples) written_ms = std::max(written_ms, sample.time_ms);
+  const bool marks =
+      !c.session.from_primary && ts::EndMarkIsDue(*db.FindAny(key), *series, written_ms);
+  const bool holds = samples->size() == 1 && !marks
                          ? ts::HoldsDestinations(c, *series, samples->front().time_ms)
                          : series->links().rules.empty() || ts::HoldsEveryShard(c);
   if (!holds) return;
@@ -439,6 +459,7 @@ void TsPut(CommandContext& c) {
       c.effect.Instead({"TS._PUT", key.bytes, "", ts::BytesOfSamples({&sample, 1})});
     }
   }
+  if (marks) ts::MoveEndMark(c, key, *series, written_ms);
   c.Notify(config::kNotifyModule, "ts.add", key.bytes);
   c.reply.Integer(too_old);
 }
