@@ -3,43 +3,48 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <new>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "engine/base/byte_buffer.h"
 #include "engine/base/status.h"
 #include "engine/config/words.h"
 #include "engine/fiber/spawn.h"
 #include "engine/metrics/node_metrics.h"
+#include "engine/shard/index_service.h"
 #include "net/wire/local_streams.h"
 #include "net/wire/write_all.h"
 
 namespace norn::net {
 namespace {
 
-constexpr size_t kConnectionsMax = 16;
+constexpr size_t kIdleConnectionsMax = 512;
+constexpr size_t kScrapesMax = 32;
 constexpr size_t kRequestBytesMax = 8192;
 constexpr Duration kRequestTime = Duration::Seconds(5);
 constexpr Duration kReplyTime = Duration::Seconds(10);
-constexpr Duration kOutOfDescriptorsPause = Duration::Millis(100);
+constexpr Duration kHttpAcceptPause = Duration::Millis(100);
 
 constexpr std::string_view kPrometheusType = "text/plain; version=0.0.4; charset=utf-8";
 constexpr std::string_view kOpenMetricsType =
     "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-// Up to the empty line; empty: none came, or it was too long. Puts back what it has read of the body.
-std::string ReadHead(std::unique_ptr<env::Stream>& stream, Instant until) {
+// Returns the bytes up to the empty line, or kRequestBytesMax and more; nullopt if they did not come. Puts back what it has read of
+// the body.
+std::optional<std::string> ReadHead(std::unique_ptr<env::Stream>& stream, Instant until) {
   std::string head;
   char bytes[1024];
   while (head.size() < kRequestBytesMax) {
     const env::IoResult read = stream->Read(bytes, until);
-    if (!read.ok()) return {};
+    if (!read.ok()) return std::nullopt;
     head.append(bytes, read.bytes);
     const size_t end = head.find("\r\n\r\n");
     if (end == std::string::npos) continue;
     stream = Unread(head.substr(end + 4), std::move(stream));
     return head.substr(0, end);
   }
-  return {};
+  return head;
 }
 
 // The bulk string of a reply.
@@ -50,6 +55,23 @@ std::string BulkOf(std::string_view reply) {
 }
 
 }  // namespace
+
+// While it lives, the connection may be closed to make room.
+class MetricsServer::Idle {
+ public:
+  Idle(MetricsServer& server, const std::shared_ptr<env::Stream>& transport)
+      : server_(server), number_(++server.idle_count_) {
+    if (server.idle_.size() == kIdleConnectionsMax) server.CloseOldestIdle();
+    server.idle_[number_] = transport;
+  }
+  Idle(const Idle&) = delete;
+  Idle& operator=(const Idle&) = delete;
+  ~Idle() { server_.idle_.erase(number_); }
+
+ private:
+  MetricsServer& server_;
+  const uint64_t number_;
+};
 
 absl::Status MetricsServer::Listen(const config::Options& options) {
   std::vector<BindAddress> places;
@@ -101,91 +123,141 @@ void MetricsServer::AcceptLoop(std::shared_ptr<env::Listener> listener) {
     auto accepted = listener->Accept();
     if (!accepted.ok()) {
       if (!absl::IsResourceExhausted(accepted.status())) return;
-      env.executor().Park(env.clock().Now() + kOutOfDescriptorsPause);
+      CloseOldestIdle();
+      env.executor().Park(env.clock().Now() + kHttpAcceptPause);
       continue;
     }
-    if (connections_ == kConnectionsMax) continue;  // closes it
-    ++connections_;
-    const auto connection = std::make_shared<HttpConnection>(HttpConnection{*std::move(accepted)});
-    SpawnFiber(env.executor(), [this, connection] {
-      Serve(std::move(*connection));
-      --connections_;
-    });
+    try {
+      SpawnFiber(env.executor(), [this, transport = std::shared_ptr<env::Stream>(
+                                            *std::move(accepted))] { Serve(transport); });
+    } catch (const std::bad_alloc&) {
+      CountRejected();
+    }
+    env.executor().Yield();  // a request that is there does not count as idle
   }
 }
 
-bool MetricsServer::Greet(HttpConnection& connection) {
+void MetricsServer::CloseOldestIdle() {
+  if (idle_.empty()) return;
+  idle_.extract(idle_.begin()).mapped()->Close();
+  CountRejected();
+}
+
+void MetricsServer::CountRejected() {
+  ExecutorStats& stats = node_.state(0).stats;
+  ++stats.http.rejected_connections;
+  ++stats.connections_rejected;
+}
+
+HttpConnection MetricsServer::Greet(const std::shared_ptr<env::Stream>& transport,
+                                    Instant deadline) {
   constexpr char kTlsHandshake = 0x16;
   char first = 0;
-  if (!connection.stream->Read({&first, 1}, node_.env().clock().Now() + kRequestTime).ok()) {
-    return false;
-  }
-  connection.stream = Unread({first}, std::move(connection.stream));
+  if (!transport->Read({&first, 1}, deadline).ok()) return {};
+  HttpConnection connection{Unread({first}, transport)};
   connection.tls = first == kTlsHandshake && node_.state(0).options().tls_port != 0;
   if (connection.tls) {
     connection.stream = storage_.entrance().secure(std::move(connection.stream), &connection.names);
   }
-  return connection.stream != nullptr;
+  return connection;
 }
 
-void MetricsServer::Serve(HttpConnection connection) {
-  if (!Greet(connection)) return;
-  env::Clock& clock = node_.env().clock();
-  const std::string head = ReadHead(connection.stream, clock.Now() + kRequestTime);
-  const std::optional<HttpRequest> request = HttpRequest::Parse(head);
-  HttpResponse response{.status = 400, .body = "not an HTTP request\n"};
-  if (request) {
-    response = PrometheusStorage::Serves(*request) ? storage_.Answer(*request, connection)
-                                                   : Answer(*request);
-  }
+void MetricsServer::Serve(const std::shared_ptr<env::Stream>& transport) {
+  env::Env& env = node_.env();
+  std::optional<Idle> idle(std::in_place, *this, transport);
+  const Instant began = env.clock().Now();
+  HttpConnection connection = Greet(transport, began + kRequestTime);
+  if (connection.stream == nullptr) return;
+  // A handshake has its own limit.
+  const Instant greeted = connection.tls ? env.clock().Now() : began;
+  const std::optional<std::string> head = ReadHead(connection.stream, greeted + kRequestTime);
+  if (!head) return;  // without a status, for which Prometheus could drop its samples
+  idle.reset();
+  const std::optional<HttpResponse> response = Answer(*head, connection);
+  idle.emplace(*this, transport);
   env::Stream& stream = *connection.stream;
-  std::string text = response.Head();
-  if (!head.starts_with("HEAD ")) text += response.body;
-  WriteAll(stream, text, clock.Now() + kReplyTime);
+  if (response) {
+    const std::string text = response->Head() + (head->starts_with("HEAD ") ? "" : response->body);
+    if (!WriteAll(stream, text, env.clock().Now() + kReplyTime)) return;
+  }
   stream.ShutdownWrite();
   // Until the peer has read it: what it sent and nobody read would reset the connection.
-  char rest[1024];
-  while (stream.Read(rest, clock.Now() + kRequestTime).ok()) {
-  }
+  const Instant until = env.clock().Now() + kRequestTime;
+  char rest[8192];
+  while (stream.Read(rest, until).ok() && env.clock().Now() < until) env.executor().Yield();
 }
 
-HttpResponse MetricsServer::Answer(const HttpRequest& request) {
-  if (request.method != "GET" && request.method != "HEAD") {
-    return {.status = 405, .body = "GET only\n"};
+std::optional<HttpResponse> MetricsServer::Answer(std::string_view head,
+                                                  HttpConnection& connection) {
+  if (head.size() >= kRequestBytesMax) {
+    return HttpResponse{.status = 431, .body = "the head of the request is too long\n"};
   }
-  const std::string_view path = request.path;
-  if (path == "/health") return {.body = "ok\n"};
-  if (path != "/metrics" && path != "/ready") {
-    return {.status = 404, .body = "/metrics, /health and /ready are here\n"};
+  const std::optional<HttpRequest> request = HttpRequest::Parse(head);
+  if (!request) return HttpResponse{.status = 400, .body = "not an HTTP request\n"};
+  const std::string_view path = request->path;
+  // Uptime checkers look like browsers, and a probe tells next to nothing.
+  const bool probes = path == "/health" || path == "/ready";
+  if (request->IsFromPage() || (!probes && request->IsFromBrowserByName())) {
+    ++node_.state(0).stats.http.browser_requests;
+    return HttpResponse{
+        .status = 403,
+        .body = "web pages may not use this port; in a browser, open it by its IP address\n"};
   }
-  const std::string cluster = ClusterInfo();
+  if (PrometheusStorage::Serves(*request)) return storage_.Answer(*request, connection);
+  if (request->method != "GET" && request->method != "HEAD") {
+    return HttpResponse{.status = 405, .body = "GET only\n"};
+  }
+  if (path == "/health") return HttpResponse{.body = "ok\n"};
+  if (path == "/ready") return Ready();
+  if (path == "/metrics") return Scrape(*request);
+  return HttpResponse{.status = 404, .body = "/metrics, /health and /ready are here\n"};
+}
+
+HttpResponse MetricsServer::Ready() {
+  const std::string reasons = WhyNotReady({.loading = !started_ || node_.IsLoading(),
+                                           .shutting_down = node_.IsShuttingDown(),
+                                           .replication = node_.replication().View().info,
+                                           .cluster = ClusterInfo()});
+  if (reasons.empty()) return {.body = "ready\n"};
+  return {.status = 503, .body = reasons};
+}
+
+HttpResponse MetricsServer::Scrape(const HttpRequest& request) {
+  if (scrapes_ == kScrapesMax) {
+    CountRejected();
+    return {.status = 503, .body = "too many requests at once\n"};
+  }
+  ++scrapes_;
+  const absl::Cleanup leave = [this] { --scrapes_; };
+  std::string more_info = ClusterInfo();
+  more_info += SearchInfo();
+  const bool open =
+      config::Lower(request.headers).find("application/openmetrics-text") != std::string::npos;
+  HttpResponse response{.type = open ? kOpenMetricsType : kPrometheusType};
+  const NodeStats stats = node_.GatherStatsInPassing();
   env::Clock& clock = node_.env().clock();
-  HttpResponse response;
-  UseInfo(node_, node_.GatherStatsInPassing(), clock.Wall(), clock.Now(),
-          [&](const InfoFacts& facts) {
-            if (path == "/ready") {
-              response.body = WhyNotReady(facts, cluster);
-              response.status = response.body.empty() ? 200 : 503;
-              if (response.body.empty()) response.body = "ready\n";
-              return;
-            }
-            const bool open = config::Lower(request.headers).find("application/openmetrics-text") !=
-                              std::string::npos;
-            response.type = open ? kOpenMetricsType : kPrometheusType;
-            response.body = NodeMetrics(
-                facts, cluster, open ? MetricFormat::kOpenMetrics : MetricFormat::kPrometheus);
-          });
+  UseInfo(node_, stats, clock.Wall(), clock.Now(), [&](const InfoFacts& facts) {
+    response.body = NodeMetrics(facts, more_info,
+                                open ? MetricFormat::kOpenMetrics : MetricFormat::kPrometheus);
+  });
   return response;
 }
 
 std::string MetricsServer::ClusterInfo() {
-  if (node_.cluster() == nullptr) return {};
+  if (node_.cluster() == nullptr || !started_) return {};  // it would wait for the start
   constexpr std::string_view kWords[] = {"CLUSTER", "INFO"};
   Session session;
   ByteBuffer out;
   ReplyWriter reply(out, Resp::k2);
   node_.cluster()->Run(ClusterOrder::kInfo, kWords, session, reply);
   return BulkOf(out.view());
+}
+
+std::string MetricsServer::SearchInfo() {
+  ExecutorState& state = node_.state(0);
+  SearchControl::Totals totals;
+  state.shards[0]->token().Visit(state.env.executor(), [&] { totals = state.indexes->Sum(); });
+  return SearchFigures(totals);
 }
 
 }  // namespace norn::net

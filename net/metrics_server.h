@@ -1,10 +1,16 @@
 #pragma once
 // The HTTP side of a node, for monitoring and orchestrators: /metrics, /health, /ready at `metrics-port`, and the remote storage of
-// Prometheus. One request a connection, a few connections at once. Where the node has a `tls-port`, a connection may begin with TLS.
+// Prometheus. One request a connection. Where the node has a `tls-port`, a connection may begin with TLS.
+//
+// No kind of request can crowd out another. Writes, reads and scrapes have a limit each. Probes need none: they ask only what
+// executor 0 knows, and so never wait. A connection without a request is closed when newer ones need its place.
 //
 // Lives on executor 0.
 
+#include <cstdint>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,7 +19,7 @@
 #include "engine/config/options.h"
 #include "engine/env/env.h"
 #include "engine/node/node.h"
-#include "net/prometheus_storage.h"
+#include "net/http/prometheus_storage.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {
@@ -25,23 +31,37 @@ class MetricsServer {
 
   // Listens where `options` say and nowhere else. After an error, which names the address, it listens where it did before. Parks.
   absl::Status Listen(const config::Options& options);
+  // The node has loaded its data, and has joined its cluster.
+  void OnStarted() { started_ = true; }
   void Stop();
   PrometheusStorage& storage() { return storage_; }
 
  private:
+  class Idle;
+
   absl::Status Open(const std::vector<BindAddress>& places);
   void AcceptLoop(std::shared_ptr<env::Listener> listener);
-  void Serve(HttpConnection connection);
-  // Makes the TLS handshake if the client begins one. Returns false if the connection has ended.
-  bool Greet(HttpConnection& connection);
-  HttpResponse Answer(const HttpRequest& request);
+  void CloseOldestIdle();
+  void CountRejected();
+  void Serve(const std::shared_ptr<env::Stream>& transport);
+  // Makes the TLS handshake if the client begins one. The result has no stream if the connection has ended.
+  HttpConnection Greet(const std::shared_ptr<env::Stream>& transport, Instant deadline);
+  // Returns nullopt if the response is sent already.
+  std::optional<HttpResponse> Answer(std::string_view head, HttpConnection& connection);
+  HttpResponse Ready();
+  HttpResponse Scrape(const HttpRequest& request);
   std::string ClusterInfo();
+  std::string SearchInfo();
 
   Node& node_;
   PrometheusStorage storage_;
   std::vector<BindAddress> places_;
   std::vector<std::shared_ptr<env::Listener>> listeners_;
-  size_t connections_ = 0;
+  // Connections before their request or after their response, oldest first.
+  std::map<uint64_t, std::shared_ptr<env::Stream>> idle_;
+  uint64_t idle_count_ = 0;  // ever
+  size_t scrapes_ = 0;
+  bool started_ = false;
 };
 
 }  // namespace norn::net

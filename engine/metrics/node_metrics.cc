@@ -11,6 +11,7 @@
 
 #include "engine/base/version.h"
 #include "engine/command/table.h"
+#include "engine/families/server/modules.h"
 
 namespace norn {
 namespace {
@@ -42,6 +43,13 @@ constexpr Row kRows[] = {
     {"mem_clients_normal", "norn_memory_clients_bytes", kGauge, "Buffers of clients."},
     {"mem_total_replication_buffers", "norn_memory_replication_bytes", kGauge, "Backlog and what replicas have yet to read."},
     {"mem_aof_buffer", "norn_memory_aof_buffer_bytes", kGauge, "Log entries that are not on disk yet."},
+    {"mem_requests", "norn_memory_requests_bytes", kGauge, "Memory that running queries, scripts and requests of Prometheus hold."},
+    {"rejected_requests_memory", "norn_requests_rejected_memory", kCounter, "Requests that maxmemory or maxmemory-request ended."},
+    {"allocator_frag_ratio", "norn_memory_fragmentation_ratio", kGauge, "Memory of the allocator's pages in use, for each byte allocated."},
+    {"allocator_frag_bytes", "norn_memory_fragmentation_bytes", kGauge, "Free memory within the allocator's pages in use."},
+    {"active_defrag_running", "norn_defrag_running", kGauge, "Above 0 while allocations are moved to free pages."},
+    {"active_defrag_hits", "norn_defrag_moved", kCounter, "Allocations that defragmentation has moved."},
+    {"active_defrag_misses", "norn_defrag_skipped", kCounter, "Allocations that defragmentation has left in place."},
     {"loading", "norn_loading", kGauge, "1 while the data is being loaded."},
     {"rdb_changes_since_last_save", "norn_changes_since_last_save", kGauge, "Writes that no snapshot holds yet."},
     {"rdb_last_save_time", "norn_last_save_timestamp_seconds", kGauge, "When the last snapshot was complete, in Unix time."},
@@ -53,7 +61,7 @@ constexpr Row kRows[] = {
     {"aof_current_size", "norn_aof_size_bytes", kGauge, "Size of the append-only log."},
     {"aof_delayed_fsync", "norn_aof_delayed_syncs", kCounter, "Writes that waited for a slow sync of the log."},
     {"total_connections_received", "norn_connections_received", kCounter, "Connections accepted."},
-    {"rejected_connections", "norn_connections_rejected", kCounter, "Connections refused: maxclients, or protected mode."},
+    {"rejected_connections", "norn_connections_rejected", kCounter, "Connections refused: maxclients, protected mode, or no room at metrics-port."},
     {"total_commands_processed", "norn_commands_processed", kCounter, "Commands that ran."},
     {"total_error_replies", "norn_error_replies", kCounter, "Replies that were errors."},
     {"total_net_input_bytes", "norn_network_received_bytes", kCounter, "Bytes read from clients."},
@@ -80,6 +88,34 @@ constexpr Row kRows[] = {
     {"sync_lag_milliseconds", "norn_sync_lag_seconds", kGauge, "Age of the oldest write that is not committed.", 1e-3},
     {"sync_clients_waiting", "norn_sync_clients_waiting", kGauge, "Clients whose replies wait for a commit."},
     {"sync_uncommitted_errors", "norn_sync_uncommitted_errors", kCounter, "Waits for a commit that ended in -UNCOMMITTED."},
+    {"sync_committed_offset", "norn_sync_committed_offset_bytes", kGauge, "Position in the replication stream up to which writes are committed."},
+    {"sync_set_version", "norn_sync_set_version", kGauge, "Grows with each change of the shard's in-sync set."},
+    {"search_number_of_indexes", "norn_search_indexes", kGauge, "Search indexes."},
+    {"search_total_indexed_documents", "norn_search_documents", kGauge, "Documents in all search indexes."},
+    {"search_used_memory_bytes", "norn_search_memory_bytes", kGauge, "Memory of search indexes."},
+    {"search_backfilling_indexes", "norn_search_backfilling_indexes", kGauge, "Indexes that still scan the keys that predate them."},
+    {"search_rebuilding_indexes", "norn_search_rebuilding_indexes", kGauge, "Indexes that do not answer yet after a load."},
+    {"search_paused_backfills", "norn_search_paused_backfills", kGauge, "Backfills that wait for memory."},
+    {"search_indexing_failures", "norn_search_indexing_failures", kCounter, "Documents that the present indexes could not take."},
+    {"search_query_timeouts", "norn_search_query_timeouts", kCounter, "Queries that ran out of time."},
+    {"search_partial_replies", "norn_search_partial_replies", kCounter, "Queries answered without some of their results."},
+    {"search_shard_failures", "norn_search_shard_failures", kCounter, "Parts of cluster queries that got no answer."},
+    {"search_repeated_rounds", "norn_search_repeated_rounds", kCounter, "Further rounds that cluster queries needed."},
+    {"timeseries_num_series", "norn_timeseries_series", kGauge, "Time series."},
+    {"timeseries_stored_samples", "norn_timeseries_samples", kGauge, "Samples in all time series."},
+    {"timeseries_sealed_chunks", "norn_timeseries_chunks", kGauge, "Compressed chunks of samples."},
+    {"timeseries_total_memory_bytes", "norn_timeseries_memory_bytes", kGauge, "Memory of time series."},
+    {"remote_write_requests", "norn_remote_write_requests", kCounter, "Remote writes of Prometheus."},
+    {"remote_write_samples", "norn_remote_write_samples", kCounter, "Samples that remote writes to this node have stored, here or at other primaries."},
+    {"remote_write_dropped_requests", "norn_remote_write_dropped_requests", kCounter, "Remote writes that got 4xx: Prometheus does not send them again."},
+    {"remote_write_deferred_requests", "norn_remote_write_deferred_requests", kCounter, "Remote writes that got 5xx: Prometheus sends them again."},
+    {"remote_read_requests", "norn_remote_read_requests", kCounter, "Remote reads of Prometheus."},
+    {"remote_read_samples", "norn_remote_read_samples", kCounter, "Samples that remote reads have read."},
+    {"remote_read_failed_requests", "norn_remote_read_failed_requests", kCounter, "Remote reads that were refused or broke off."},
+    {"http_queued_requests", "norn_http_queued_requests", kCounter, "Remote writes and reads that waited for their turn."},
+    {"http_abandoned_requests", "norn_http_abandoned_requests", kCounter, "Remote writes and reads whose caller left before the response."},
+    {"http_rejected_connections", "norn_http_rejected_connections", kCounter, "Connections to metrics-port that were refused or closed for lack of room."},
+    {"http_rejected_browser_requests", "norn_http_rejected_browser_requests", kCounter, "Requests to metrics-port that were refused because a web page may have sent them."},
     {"cluster_state", "norn_cluster_ok", kGauge, "1: this node serves its cluster's slots."},
     {"cluster_slots_assigned", "norn_cluster_slots_assigned", kGauge, "Slots that have an owner, of 16384."},
     {"cluster_slots_ok", "norn_cluster_slots_ok", kGauge, "Slots whose owner is not suspected to have failed."},
@@ -239,17 +275,18 @@ void AddReplicas(const Fields& fields, Exposition& out) {
 }
 
 std::string AllFields(const InfoFacts& facts) {
-  return InfoText(facts, ~(Bit(InfoSection::kCommandStats) | Bit(InfoSection::kErrorStats) |
+  constexpr std::string_view kModules[] = {"modules"};
+  return ModuleFigures(facts.stats.named, kModules) +
+         InfoText(facts, ~(Bit(InfoSection::kCommandStats) | Bit(InfoSection::kErrorStats) |
                            Bit(InfoSection::kLatencyStats) | Bit(InfoSection::kKeyspace)));
 }
 
 }  // namespace
 
-std::string NodeMetrics(const InfoFacts& facts, std::string_view cluster_info,
-                        MetricFormat format) {
+std::string NodeMetrics(const InfoFacts& facts, std::string_view more_info, MetricFormat format) {
   const std::string info = AllFields(facts);
   Fields fields = FieldsOf(info);
-  fields.merge(FieldsOf(cluster_info));
+  fields.merge(FieldsOf(more_info));
   Exposition out(format);
   AddIdentity(facts, fields, out);
   AddFields(fields, out);
@@ -260,18 +297,18 @@ std::string NodeMetrics(const InfoFacts& facts, std::string_view cluster_info,
   return out.Take();
 }
 
-std::string WhyNotReady(const InfoFacts& facts, std::string_view cluster_info) {
-  const std::string info = InfoText(facts, Bit(InfoSection::kReplication));
-  const Fields replication = FieldsOf(info);
-  const Fields cluster = FieldsOf(cluster_info);
+std::string WhyNotReady(const Readiness& node) {
+  const Fields replication = FieldsOf(node.replication);
+  const Fields cluster = FieldsOf(node.cluster);
   std::string reasons;
-  if (facts.stats.persistence.loading) reasons += "loading the data\n";
+  if (node.loading) reasons += "loading the data\n";
+  if (node.rebuilding) reasons += "rebuilding search indexes\n";
   const auto link = replication.find("master_link_status");
   if (link != replication.end() && link->second != "up")
     reasons += "not connected to the primary\n";
   const auto state = cluster.find("cluster_state");
   if (state != cluster.end() && state->second != "ok") reasons += "the cluster does not serve\n";
-  if (facts.stats.shutdown_in_ms) reasons += "shutting down\n";
+  if (node.shutting_down) reasons += "shutting down\n";
   return reasons;
 }
 

@@ -9,11 +9,19 @@
 
 namespace norn {
 
-// `cluster_info`: the text of CLUSTER INFO; empty: the node is in no cluster.
-std::string NodeMetrics(const InfoFacts& facts, std::string_view cluster_info, MetricFormat format);
+// `more_info`: the lines of CLUSTER INFO and of INFO search, which `facts` lack.
+std::string NodeMetrics(const InfoFacts& facts, std::string_view more_info, MetricFormat format);
+
+struct Readiness {
+  bool loading = false;
+  bool rebuilding = false;  // a search index does not answer yet
+  bool shutting_down = false;
+  std::string replication = {};  // the lines of INFO replication
+  std::string cluster = {};      // of CLUSTER INFO; empty: the node is in no cluster
+};
 
 // Why clients should not be sent to this node now, one reason a line; empty: it is ready. A node is ready once its data is loaded, its
-// primary, if it has one, is followed, and its cluster serves.
-std::string WhyNotReady(const InfoFacts& facts, std::string_view cluster_info);
+// indexes answer, its primary, if it has one, is followed, and its cluster serves.
+std::string WhyNotReady(const Readiness& node);
 
 }  // namespace norn

@@ -78,17 +78,24 @@ TEST_F(NodeMetricsTest, ReplicasSayHowFarBehindTheyAre) {
   EXPECT_THAT(Metrics(), HasSubstr("norn_replica_behind_bytes{replica=\"10.0.0.2:7\"} 10\n"));
 }
 
+TEST_F(NodeMetricsTest, SeriesSearchAndRefusalsAreMetrics) {
+  stats.totals.http.dropped_writes = 13;
+  cluster = "search_total_indexed_documents:41\r\n";
+  const std::string text = Metrics();
+  EXPECT_THAT(text, HasSubstr("\nnorn_remote_write_dropped_requests_total 13\n"));
+  EXPECT_THAT(text, HasSubstr("\nnorn_search_documents 41\n"));
+  EXPECT_THAT(text, HasSubstr("\nnorn_timeseries_series 0\n"));
+}
+
 TEST_F(NodeMetricsTest, ReadyOnceLoadedInStepAndServing) {
-  EXPECT_EQ(WhyNotReady(Facts(), ""), "");
-  EXPECT_EQ(WhyNotReady(Facts(), "cluster_state:ok\r\n"), "");
-  EXPECT_EQ(WhyNotReady(Facts(), "cluster_state:fail\r\n"), "the cluster does not serve\n");
-  stats.persistence.loading = true;
-  replication = "role:slave\r\nmaster_link_status:down\r\n";
-  EXPECT_EQ(WhyNotReady(Facts(), ""), "loading the data\nnot connected to the primary\n");
-  stats.persistence.loading = false;
-  stats.shutdown_in_ms = 10;
-  replication = "role:slave\r\nmaster_link_status:up\r\n";
-  EXPECT_EQ(WhyNotReady(Facts(), ""), "shutting down\n");
+  EXPECT_EQ(WhyNotReady({}), "");
+  EXPECT_EQ(WhyNotReady({.cluster = "cluster_state:ok\r\n"}), "");
+  EXPECT_EQ(WhyNotReady({.cluster = "cluster_state:fail\r\n"}), "the cluster does not serve\n");
+  EXPECT_EQ(WhyNotReady({.loading = true, .replication = "master_link_status:down\r\n"}),
+            "loading the data\nnot connected to the primary\n");
+  EXPECT_EQ(WhyNotReady({.rebuilding = true}), "rebuilding search indexes\n");
+  EXPECT_EQ(WhyNotReady({.shutting_down = true, .replication = "master_link_status:up\r\n"}),
+            "shutting down\n");
 }
 
 }  // namespace

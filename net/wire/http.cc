@@ -6,6 +6,7 @@
 #include <charconv>
 #include <cstdint>
 
+#include "engine/base/check.h"
 #include "engine/base/words.h"
 
 namespace norn::net {
@@ -68,9 +69,23 @@ std::string_view HttpPhrase(int status) {
       return "Content Too Large";
     case 415:
       return "Unsupported Media Type";
+    case 417:
+      return "Expectation Failed";
+    case 422:
+      return "Unprocessable Content";
+    case 431:
+      return "Request Header Fields Too Large";
     default:
       return "Service Unavailable";
   }
+}
+
+// Returns whether no DNS server decides where this Host points.
+bool IsFixedHost(std::string_view host) {
+  if (host.starts_with('[')) return true;
+  host = host.substr(0, host.find(':'));
+  return WordIs(host, "localhost") ||
+         host.find_first_not_of("0123456789.") == std::string_view::npos;
 }
 
 }  // namespace
@@ -82,7 +97,7 @@ std::optional<HttpRequest> HttpRequest::Parse(std::string_view head) {
   if (target_end == std::string_view::npos) return std::nullopt;
   std::string_view target = line.substr(0, target_end);
   const std::string_view path = CutHttpPart(target, "?");
-  return HttpRequest{method, path, target, head};
+  return HttpRequest{method, path, target, head, line.ends_with("1.0")};
 }
 
 std::string_view HttpRequest::Header(std::string_view name) const {
@@ -113,11 +128,71 @@ std::optional<HttpRequest::Login> HttpRequest::BasicLogin() const {
   return Login{std::string(user), std::string(password)};
 }
 
-std::string HttpResponse::Head() const {
+// Browsers add Origin to each POST and to what a script asks of another origin; a page cannot remove it (the Fetch standard).
+bool HttpRequest::IsFromPage() const {
+  if (!Header("origin").empty()) return true;
+  const std::string_view site = Header("sec-fetch-site");
+  const bool follows_link = method == "GET" && Header("sec-fetch-dest") == "document";
+  return !site.empty() && site != "none" && !follows_link;
+}
+
+// A script can change some of these headers, but cannot keep its browser from sending Accept-Language.
+bool HttpRequest::IsFromBrowserByName() const {
+  if (IsFixedHost(Header("host"))) return false;
+  // Node.js sends it too, and a browser's POST has Origin.
+  for (std::string_view rest = headers; !rest.empty() && method != "POST";) {
+    std::string_view line = CutHttpPart(rest, "\r\n");
+    if (WordIs(CutHttpPart(line, ":"), "accept-language")) return true;
+  }
+  return !Header("referer").empty() || !Header("sec-fetch-site").empty() ||
+         Header("user-agent").starts_with("Mozilla/");
+}
+
+ChunkDecoder::Result ChunkDecoder::Feed(std::string_view bytes, std::string* body) {
+  constexpr size_t kLineBytesMax = 4096;
+  while (!bytes.empty()) {
+    if (data_left_ > 0) {
+      const std::string_view data = bytes.substr(0, data_left_);
+      body->append(data);
+      data_left_ -= data.size();
+      bytes.remove_prefix(data.size());
+      continue;
+    }
+    const bool ends = bytes.find('\n') != std::string_view::npos;
+    line_ += CutHttpPart(bytes, "\n");
+    if (line_.size() > kLineBytesMax) return Result::kMalformed;
+    if (!ends) break;
+    if (!line_.ends_with('\r')) return Result::kMalformed;
+    line_.pop_back();
+    if (const Result result = TakeLine(line_); result != Result::kMore) return result;
+    line_.clear();
+  }
+  return Result::kMore;
+}
+
+ChunkDecoder::Result ChunkDecoder::TakeLine(std::string_view line) {
+  CHECK(data_left_ == 0);
+  if (part_ == Part::kTrailer) return line.empty() ? Result::kDone : Result::kMore;
+  if (part_ == Part::kDataEnd) {
+    part_ = Part::kSize;
+    return line.empty() ? Result::kMore : Result::kMalformed;
+  }
+  const std::string_view digits = line.substr(0, line.find_first_of("; \t"));
+  const char* const end = digits.data() + digits.size();
+  const auto [stop, error] = std::from_chars(digits.data(), end, data_left_, 16);
+  if (error != std::errc() || stop != end) return Result::kMalformed;
+  part_ = data_left_ == 0 ? Part::kTrailer : Part::kDataEnd;
+  return Result::kMore;
+}
+
+std::string HttpResponse::Head(Framing framing) const {
+  std::string end;
+  if (framing == Framing::kLength) end = fmt::format("Content-Length: {}\r\n", body.size());
+  if (framing == Framing::kChunks) end = "Transfer-Encoding: chunked\r\n";
   return fmt::format(
-      "HTTP/1.1 {} {}\r\nContent-Type: {}\r\nContent-Length: {}\r\n{}Cache-Control: no-store\r\n"
+      "HTTP/1.1 {} {}\r\nContent-Type: {}\r\n{}{}Cache-Control: no-store\r\n"
       "Connection: close\r\n\r\n",
-      status, HttpPhrase(status), type, body.size(), more_headers);
+      status, HttpPhrase(status), type, end, more_headers);
 }
 
 }  // namespace norn::net

@@ -1,6 +1,7 @@
 #pragma once
-// The head of an HTTP/1 request, and a whole response. Pure.
+// The head of an HTTP/1 request, a body in chunks, and a response. Pure.
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,15 +24,43 @@ struct HttpRequest {
   // Returns what basic authentication (RFC 7617) has sent.
   std::optional<Login> BasicLogin() const;
 
+  // Returns whether a browser says that a script or a form of some page has sent it.
+  bool IsFromPage() const;
+  // Returns whether a browser has sent it to a host name. A page whose name now points here (DNS rebinding) has this server's
+  // origin, and its GET shows no other sign.
+  bool IsFromBrowserByName() const;
+
   std::string_view method;
   std::string_view path;
   std::string_view query;
   std::string_view headers;
+  bool is_1_0 = false;  // knows neither chunks nor 100 Continue
+};
+
+// Decodes a body in the chunked coding (RFC 9112, 7.1) as it arrives. Skips extensions and trailers.
+class ChunkDecoder {
+ public:
+  enum class Result : uint8_t { kMore, kDone, kMalformed };
+
+  // Appends the data in `bytes` to `*body`. Requires that the last result was kMore.
+  Result Feed(std::string_view bytes, std::string* body);
+
+ private:
+  enum class Part : uint8_t { kSize, kDataEnd, kTrailer };
+
+  Result TakeLine(std::string_view line);
+
+  Part part_ = Part::kSize;
+  uint64_t data_left_ = 0;
+  std::string line_;
 };
 
 struct HttpResponse {
+  // How the client finds the end of the body.
+  enum class Framing : uint8_t { kLength, kChunks, kClose };
+
   // Returns the bytes before the body. They announce that the connection closes.
-  std::string Head() const;
+  std::string Head(Framing framing = Framing::kLength) const;
 
   int status = 200;
   std::string_view type = "text/plain; charset=utf-8";

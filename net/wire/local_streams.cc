@@ -73,7 +73,7 @@ class MemoryStream final : public env::Stream {
 
 class UnreadStream final : public env::Stream {
  public:
-  UnreadStream(std::string bytes, std::unique_ptr<env::Stream> stream)
+  UnreadStream(std::string bytes, std::shared_ptr<env::Stream> stream)
       : bytes_(std::move(bytes)), stream_(std::move(stream)) {}
 
   env::IoResult Read(std::span<char> buf, Instant deadline) override {
@@ -93,7 +93,7 @@ class UnreadStream final : public env::Stream {
 
  private:
   std::string bytes_;
-  const std::unique_ptr<env::Stream> stream_;
+  const std::shared_ptr<env::Stream> stream_;
 };
 
 }  // namespace
@@ -111,7 +111,7 @@ void PassRedirect(env::Stream& stream, uint64_t command, const cluster::Redirect
   if (auto* const end = dynamic_cast<MemoryStream*>(&stream)) end->redirects()[command] = redirect;
 }
 
-std::unique_ptr<env::Stream> Unread(std::string bytes, std::unique_ptr<env::Stream> stream) {
+std::unique_ptr<env::Stream> Unread(std::string bytes, std::shared_ptr<env::Stream> stream) {
   return std::make_unique<UnreadStream>(std::move(bytes), std::move(stream));
 }
 

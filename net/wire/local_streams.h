@@ -24,6 +24,6 @@ std::pair<std::unique_ptr<env::Stream>, std::unique_ptr<env::Stream>> MakeStream
 void PassRedirect(env::Stream& stream, uint64_t command, const cluster::Redirect& redirect);
 
 // Returns `stream` with bytes that were read from it put back.
-std::unique_ptr<env::Stream> Unread(std::string bytes, std::unique_ptr<env::Stream> stream);
+std::unique_ptr<env::Stream> Unread(std::string bytes, std::shared_ptr<env::Stream> stream);
 
 }  // namespace norn::net

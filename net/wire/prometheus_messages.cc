@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <bit>
+#include <cstring>
 
-#include "absl/functional/function_ref.h"
 #include "engine/base/varint_codec.h"
 
 namespace norn::net {
@@ -50,15 +50,12 @@ bool ForEachField(std::string_view message, absl::FunctionRef<bool(const ProtoFi
   return true;
 }
 
-// Drops a label without a value, which Prometheus treats as absent.
-bool ParseProtoLabel(std::string_view message, std::vector<Label>* labels) {
-  Label label;
+bool ParseProtoLabel(std::string_view message, Label& label) {
   const bool ok = ForEachField(message, [&](const ProtoField& field) {
     if (field.tag == ProtoTag(1, kProtoBytes)) label.name = field.bytes;
     if (field.tag == ProtoTag(2, kProtoBytes)) label.value = field.bytes;
     return true;
   });
-  if (!label.value.empty()) labels->push_back(label);
   return ok && !label.name.empty();
 }
 
@@ -72,16 +69,26 @@ bool ParseProtoSample(std::string_view message, timeseries::Sample* sample) {
   });
 }
 
-bool ParseProtoSeries(std::string_view message, PrometheusSeries* series) {
+// Drops a label without a value, which Prometheus treats as absent.
+template <typename TakeLabel, typename TakeSample>
+bool WalkProtoSeries(std::string_view message, TakeLabel take_label, TakeSample take_sample,
+                     bool* has_histograms) {
+  bool has_labels = false;
   const bool ok = ForEachField(message, [&](const ProtoField& field) {
-    series->has_histograms |= field.tag == ProtoTag(4, kProtoBytes);
-    if (field.tag == ProtoTag(1, kProtoBytes)) return ParseProtoLabel(field.bytes, &series->labels);
-    return field.tag != ProtoTag(2, kProtoBytes) ||
-           ParseProtoSample(field.bytes, &series->samples.emplace_back());
+    *has_histograms |= field.tag == ProtoTag(4, kProtoBytes);
+    if (field.tag == ProtoTag(1, kProtoBytes)) {
+      Label label;
+      if (!ParseProtoLabel(field.bytes, label)) return false;
+      if (!label.value.empty()) take_label(label);
+      has_labels |= !label.value.empty();
+    } else if (field.tag == ProtoTag(2, kProtoBytes)) {
+      timeseries::Sample sample{};
+      if (!ParseProtoSample(field.bytes, &sample)) return false;
+      take_sample(sample);
+    }
+    return true;
   });
-  std::stable_sort(series->labels.begin(), series->labels.end(),
-                   [](const Label& a, const Label& b) { return a.name < b.name; });
-  return ok && !series->labels.empty();
+  return ok && has_labels;
 }
 
 std::string InDoubleQuotes(std::string_view text) {
@@ -122,20 +129,10 @@ bool ParseProtoQuery(std::string_view message, PrometheusQuery* query) {
     if (field.tag == ProtoTag(1, kProtoVarint)) query->from_ms = static_cast<int64_t>(field.number);
     if (field.tag == ProtoTag(2, kProtoVarint)) query->to_ms = static_cast<int64_t>(field.number);
     return field.tag != ProtoTag(3, kProtoBytes) ||
-           ParseProtoMatcher(field.bytes, &query->matchers.emplace_back());
+           (query->matchers.size() < kReadMatchersMax &&
+            ParseProtoMatcher(field.bytes, &query->matchers.emplace_back()));
   });
   return ok && !query->matchers.empty();
-}
-
-// Parses a message whose field 1 repeats.
-template <typename Item>
-std::optional<std::vector<Item>> ParseProtoList(std::string_view bytes,
-                                                bool (*parse)(std::string_view, Item*)) {
-  std::vector<Item> items;
-  const bool ok = ForEachField(bytes, [&](const ProtoField& field) {
-    return field.tag != ProtoTag(1, kProtoBytes) || parse(field.bytes, &items.emplace_back());
-  });
-  return ok ? std::optional(std::move(items)) : std::nullopt;
 }
 
 void PutProtoBytes(VarintEncoder& out, uint64_t field, std::string_view bytes) {
@@ -143,40 +140,124 @@ void PutProtoBytes(VarintEncoder& out, uint64_t field, std::string_view bytes) {
   out.Text(bytes);
 }
 
-std::string EncodeProtoSeries(const PrometheusSeries& series) {
+// Of a Sample, without its own tag and length.
+size_t ProtoSampleBytes(const timeseries::Sample& sample) {
+  const auto time_bits =
+      static_cast<size_t>(std::bit_width(static_cast<uint64_t>(sample.time_ms) | 1));
+  return 1 + sizeof(double) + 1 + (time_bits + 6) / 7;
+}
+
+}  // namespace
+
+bool ForEachWrittenSeries(std::string_view request,
+                          absl::FunctionRef<bool(std::string_view)> take) {
+  return ForEachField(request, [&](const ProtoField& field) {
+    return field.tag != ProtoTag(1, kProtoBytes) || take(field.bytes);
+  });
+}
+
+std::optional<SeriesCounts> CountSeries(std::string_view message) {
+  SeriesCounts counts;
+  bool has_histograms = false;
+  const bool ok = WalkProtoSeries(
+      message, [&](const Label&) { ++counts.labels; },
+      [&](const timeseries::Sample&) { ++counts.samples; }, &has_histograms);
+  return ok ? std::optional(counts) : std::nullopt;
+}
+
+bool ParseSeries(std::string_view message, PrometheusSeries* series) {
+  std::vector<Label>& labels = series->labels;
+  labels.clear();
+  series->samples.clear();
+  series->has_histograms = false;
+  const bool ok = WalkProtoSeries(
+      message, [&](const Label& label) { labels.push_back(label); },
+      [&](const timeseries::Sample& sample) { series->samples.push_back(sample); },
+      &series->has_histograms);
+  const auto by_name = [](const Label& a, const Label& b) { return a.name < b.name; };
+  if (!std::is_sorted(labels.begin(), labels.end(), by_name)) {
+    std::stable_sort(labels.begin(), labels.end(), by_name);
+  }
+  return ok;
+}
+
+std::optional<std::vector<PrometheusSeries>> ParseWriteRequest(std::string_view bytes) {
+  std::vector<PrometheusSeries> all;
+  const bool ok = ForEachWrittenSeries(
+      bytes, [&](std::string_view series) { return ParseSeries(series, &all.emplace_back()); });
+  return ok ? std::optional(std::move(all)) : std::nullopt;
+}
+
+std::optional<PrometheusRead> ParseReadRequest(std::string_view bytes) {
+  constexpr uint64_t kStreamedXorChunks = 1;
+  PrometheusRead read;
+  size_t matchers = 0;
+  std::optional<uint64_t> preferred;  // the first of the accepted types that is known
+  const auto accept = [&](uint64_t type) {
+    if (!preferred && type <= kStreamedXorChunks) preferred = type;
+  };
+  const bool ok = ForEachField(bytes, [&](const ProtoField& field) {
+    if (field.tag == ProtoTag(2, kProtoVarint)) accept(field.number);
+    if (field.tag == ProtoTag(2, kProtoBytes)) {
+      for (VarintDecoder packed(field.bytes); !packed.done();) accept(packed.Uint());
+    }
+    if (field.tag != ProtoTag(1, kProtoBytes)) return true;
+    if (!ParseProtoQuery(field.bytes, &read.queries.emplace_back())) return false;
+    matchers += read.queries.back().matchers.size();
+    return matchers <= kReadMatchersMax;
+  });
+  read.streams = preferred == kStreamedXorChunks;
+  return ok ? std::optional(std::move(read)) : std::nullopt;
+}
+
+std::string ProtoFieldHead(uint64_t field, uint64_t bytes) {
   VarintEncoder out;
-  for (const Label& label : series.labels) {
+  out.Uint(ProtoTag(field, kProtoBytes));
+  out.Uint(bytes);
+  return out.Take();
+}
+
+std::string EncodeLabels(std::span<const Label> labels) {
+  VarintEncoder out;
+  for (const Label& label : labels) {
     VarintEncoder pair;
     PutProtoBytes(pair, 1, label.name);
     PutProtoBytes(pair, 2, label.value);
     PutProtoBytes(out, 1, pair.Take());
   }
-  for (const timeseries::Sample& sample : series.samples) {
-    const auto time_ms = static_cast<uint64_t>(sample.time_ms);
-    const auto time_bytes = (static_cast<uint64_t>(std::bit_width(time_ms | 1)) + 6) / 7;
-    out.Uint(ProtoTag(2, kProtoBytes));
-    out.Uint(1 + sizeof(double) + 1 + time_bytes);
-    out.Uint(ProtoTag(1, kProtoFixed64));
-    out.Double(sample.value);
-    out.Uint(ProtoTag(2, kProtoVarint));
-    out.Uint(time_ms);
-  }
   return out.Take();
 }
 
-}  // namespace
-
-std::optional<std::vector<PrometheusSeries>> ParseWriteRequest(std::string_view bytes) {
-  return ParseProtoList(bytes, ParseProtoSeries);
+void AppendSamples(std::span<const timeseries::Sample> samples, std::string* series) {
+  const size_t begin = series->size();
+  series->resize(begin + EncodedBytesOf(samples));
+  char* out = series->data() + begin;
+  for (const timeseries::Sample& sample : samples) {
+    *out++ = static_cast<char>(ProtoTag(2, kProtoBytes));
+    *out++ = static_cast<char>(ProtoSampleBytes(sample));
+    *out++ = static_cast<char>(ProtoTag(1, kProtoFixed64));
+    std::memcpy(out, &sample.value, sizeof(double));
+    out += sizeof(double);
+    *out++ = static_cast<char>(ProtoTag(2, kProtoVarint));
+    auto time_ms = static_cast<uint64_t>(sample.time_ms);
+    for (; time_ms >= 0x80; time_ms >>= 7) *out++ = static_cast<char>(time_ms | 0x80);
+    *out++ = static_cast<char>(time_ms);
+  }
 }
 
-std::optional<std::vector<PrometheusQuery>> ParseReadRequest(std::string_view bytes) {
-  return ParseProtoList(bytes, ParseProtoQuery);
+uint64_t EncodedBytesOf(std::span<const timeseries::Sample> samples) {
+  uint64_t bytes = 0;
+  for (const timeseries::Sample& sample : samples) bytes += 2 + ProtoSampleBytes(sample);
+  return bytes;
 }
 
 void AppendQueryResult(std::span<const PrometheusSeries> result, std::string* response) {
   VarintEncoder all, out;
-  for (const PrometheusSeries& series : result) PutProtoBytes(all, 1, EncodeProtoSeries(series));
+  for (const PrometheusSeries& series : result) {
+    std::string encoded = EncodeLabels(series.labels);
+    AppendSamples(series.samples, &encoded);
+    PutProtoBytes(all, 1, encoded);
+  }
   PutProtoBytes(out, 1, all.Take());
   response->append(out.Take());
 }

@@ -1,4 +1,4 @@
-// Any bytes as an HTTP head and as both requests of Prometheus. Series that were read come back from their encoding.
+// Any bytes as an HTTP head, as a body in chunks, and as both requests of Prometheus. Series that were read come back from their encoding.
 
 #include <cstddef>
 #include <cstdint>
@@ -14,7 +14,13 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (const auto request = net::HttpRequest::Parse(bytes)) {
     CHECK(request->Parameter("prefix").size() <= size);
     CHECK(!request->BasicLogin() || !request->Header("authorization").empty());
+    CHECK(!request->IsFromBrowserByName() || !request->Header("host").empty());
   }
+  std::string body;
+  net::ChunkDecoder().Feed(bytes, &body);
+  CHECK(body.size() <= size);
+  net::PrometheusSeries one;
+  CHECK(net::CountSeries(bytes).has_value() == net::ParseSeries(bytes, &one));
   net::ParseReadRequest(bytes);
   const auto series = net::ParseWriteRequest(bytes);
   if (!series) return 0;

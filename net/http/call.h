@@ -1,0 +1,109 @@
+#pragma once
+// HttpCall: one request of Prometheus, from its head to its response. It has one deadline and one budget of memory.
+//
+// Whoever waits or works for long on its behalf calls Check now and then. Functions that can fail throw HttpError.
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/env/env.h"
+#include "engine/shard/executor_state.h"
+#include "engine/shard/request_memory.h"
+#include "net/wire/http.h"
+
+namespace norn::net {
+
+struct HttpConnection {
+  std::unique_ptr<env::Stream> stream;
+  bool tls = false;
+  std::vector<std::string> names = {};  // in the client's certificate
+};
+
+// Ends a request.
+struct HttpError {
+  int status;
+  std::string reason;
+};
+
+class HttpCall {
+ public:
+  // The arguments outlive it.
+  HttpCall(ExecutorState& state, const HttpRequest& request, HttpConnection& connection,
+           Duration time_max);
+
+  ExecutorState& state() const { return state_; }
+  const HttpRequest& request() const { return request_; }
+  HttpConnection& connection() const { return connection_; }
+  Instant Now() const { return state_.env.clock().Now(); }
+  Instant deadline() const { return deadline_; }
+
+  // ---- time ----
+  // Throws if the deadline has passed or the caller has left. Never parks.
+  void Check();
+  // Returns until when a wait may last before the next Check.
+  Instant NextCheck() const;
+  // Lets other fibers run, and checks.
+  void GiveWay();
+
+  // ---- memory ----
+  // Bytes of the request's budget, while it lives.
+  class Share {
+   public:
+    explicit Share(HttpCall& call, uint64_t bytes = 0) : call_(call) { Grow(bytes); }
+    Share(const Share&) = delete;
+    Share& operator=(const Share&) = delete;
+    ~Share() { call_.memory_.Give(bytes_); }
+
+    // Throws 503 if the node has no memory now, and 4xx if it never has that much for one request.
+    void Grow(uint64_t bytes);
+    void Resize(uint64_t bytes);
+    uint64_t bytes() const { return bytes_; }
+
+   private:
+    HttpCall& call_;
+    uint64_t bytes_ = 0;
+  };
+  // Returns the most that one request can have.
+  uint64_t BytesMax() const;
+  // From here on it is the response that takes memory, not the request.
+  void BeginResult() { too_large_status_ = 422; }
+
+  // ---- the request; parks ----
+  // Returns the body, which `share` grows with.
+  std::string ReadBody(uint64_t bytes_max, Share& share);
+
+  // ---- a response that is sent while it is made ----
+  // `head` has no body. Until bytes have left, the call can still fail with a status.
+  void BeginResponse(HttpResponse head);
+  // Sends as much as the connection takes now. Returns false if AwaitSent has to follow.
+  [[nodiscard]] bool Send(std::string_view bytes);
+  void AwaitSent();
+  // Returns the response if none of it has left; else sends the rest, and returns nullopt. Parks.
+  std::optional<HttpResponse> EndResponse();
+  // Ends a response of which a part has left, so that the client takes it for broken. Returns false if none has.
+  bool BreakResponse();
+
+ private:
+  std::optional<uint64_t> AnnouncedLength(uint64_t bytes_max) const;
+  void FrameBody();
+  bool WriteUnsent(Instant deadline);
+  [[noreturn]] void Abandon();
+
+  ExecutorState& state_;
+  const HttpRequest& request_;
+  HttpConnection& connection_;
+  const Instant deadline_;
+  Instant look_at_;  // for the end of the connection
+  RequestMemory memory_;
+  int too_large_status_ = 413;
+  bool body_read_ = false;
+  HttpResponse response_;  // its body is what has not been framed yet
+  bool responding_ = false;
+  std::string unsent_;
+};
+
+}  // namespace norn::net
