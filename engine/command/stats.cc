@@ -29,6 +29,7 @@ void ExecutorStats::Add(const ExecutorStats& other) {
   output_buffer_limit_disconnections += other.output_buffer_limit_disconnections;
   evicted_clients += other.evicted_clients;
   reads_processed += other.reads_processed;
+  args_read_in_place += other.args_read_in_place;
   writes_processed += other.writes_processed;
   connections_moved += other.connections_moved;
   multi_shard_commands += other.multi_shard_commands;

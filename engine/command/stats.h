@@ -36,6 +36,7 @@ struct ExecutorStats {
   uint64_t output_buffer_limit_disconnections = 0;
   uint64_t evicted_clients = 0;  // by maxmemory-clients
   uint64_t reads_processed = 0;
+  uint64_t args_read_in_place = 0;
   uint64_t writes_processed = 0;
   uint64_t multi_shard_commands = 0;  // that collected several tokens
 

@@ -121,6 +121,9 @@ class Db {
   // The same, over an entry that the caller has just found (saves the second lookup). `found` may be empty.
   void SetString(const Key& key, EntryRef found, std::string_view value,
                  const SetStringOptions& options, const Moment& moment);
+  // The same with a block that holds the value already, which the entry takes. Requires more than kEmbeddedBytesMax bytes.
+  void SetBlock(const Key& key, EntryRef found, StringBlock* block, const SetStringOptions& options,
+                const Moment& moment);
   // INCR and friends: the value becomes `value`, the deadline stays. Requires found->IsString().
   void SetInteger(const Key& key, EntryRef found, int64_t value);
   // APPEND, SETRANGE, SETBIT: makes the string `size_bytes` long (new bytes zero), in place where there is room, and returns

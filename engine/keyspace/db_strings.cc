@@ -97,6 +97,16 @@ void Db::SetString(const Key& key, EntryRef found, std::string_view value,
   }
 }
 
+void Db::SetBlock(const Key& key, EntryRef found, StringBlock* block,
+                  const SetStringOptions& options, const Moment& moment) {
+  CHECK(block->size_bytes > kEmbeddedBytesMax);
+  NoteChange(key);
+  int64_t deadline_ms = options.deadline_ms;
+  if (options.keep_deadline) deadline_ms = found ? found->deadline_ms() : kNoDeadline;
+  const uint32_t access = found ? 0 : InitialAccess(moment.now_ms, keyspace_->access_policy());
+  Store(key, found, BlockView(block), deadline_ms, access);
+}
+
 // A long string over one in a block of the very size that it would get anyway: no allocation.
 bool Db::OverwriteBlock(EntryRef found, std::string_view value, int64_t deadline_ms) {
   Entry* entry = found.entry_;

@@ -12,6 +12,9 @@
 
 namespace norn {
 
+struct StringBlock;
+class StringLender;
+
 // What the node may do to a client of its own executor. Implemented by the connection.
 class ClientHandle {
  public:
@@ -33,6 +36,12 @@ class ClientHandle {
 
   // Within a command of the client: sends what it was replied so far, and waits for its next words. None: it has gone. Parks.
   virtual std::vector<std::string> Converse() = 0;
+
+  // Returns the block that `arg` of the running command was read into, or null if it has none. The caller must store the block in the
+  // shard of `lender`, which lends it back until the command has run. Requires that shard's token. Never parks.
+  virtual StringBlock* GiveBlock(std::string_view /*arg*/, StringLender& /*lender*/) {
+    return nullptr;
+  }
 
   // ---- what the client did not ask for just now: messages of channels ----
   // Keeps `bytes` to be sent behind what it was told so far; true when nothing was waiting so before. Never parks.

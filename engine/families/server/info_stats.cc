@@ -89,6 +89,7 @@ std::string InfoStats(const InfoFacts& facts) {
       .Add("total_error_replies", totals.total_errors)
       .Add("total_reads_processed", totals.reads_processed)
       .Add("total_writes_processed", totals.writes_processed)
+      .Add("args_read_in_place", totals.args_read_in_place)
       .Add("connections_moved", totals.connections_moved)
       .Add("multi_shard_commands", totals.multi_shard_commands)
       .Add("shard_waits", facts.stats.shard_waits)
