@@ -1,5 +1,6 @@
 #include "server/event_loop.h"
 
+#include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -22,6 +23,9 @@ constexpr Duration kPollInterval = Duration::Micros(50);
 
 // Sleeping longer than this at once gains nothing, and keeps the conversions below in range.
 constexpr Duration kSleepMax = Duration::Seconds(3600);
+
+// The kernel may end a sleep so much later than asked, and usually does (prctl(2), PR_SET_TIMERSLACK).
+constexpr Duration kTimerSlack = Duration::Micros(50);
 
 // Remembers who is parked for a descriptor, and forgets it however the park ends: a fiber that was
 // killed must not be woken.
@@ -142,6 +146,7 @@ void EventLoop::Poll() {
   const int count = in_ring ? WaitInRing(deadline, may_sleep) : WaitForEvents(deadline, may_sleep);
   mailbox_.MoveTo(tasks_);  // first, so that senders stop waking us
   polled_at_ = now_ = clock_.Now();
+  if (may_sleep) pace_.BeginTurn(now_);
   trace_.Add(now_.ns, LoopStep::kWoke, static_cast<uint64_t>(std::max(count, 0)));
   for (int i = 0; i < count; ++i) Deal(events_[static_cast<size_t>(i)]);
   if (fibers_.NextDeadline() <= now_) {
@@ -166,6 +171,10 @@ int EventLoop::WaitForEvents(Instant deadline, bool may_sleep) {
 }
 
 int EventLoop::WaitInRing(Instant deadline, bool may_sleep) {
+  if (may_sleep && pace_.next_turn() > now_) {
+    PauseRing(std::min(deadline, pace_.next_turn()));
+    may_sleep = !HasWork();
+  }
   ring_->SubmitAndWait(may_sleep && !ring_->epoll_ready() ? TimeUntil(deadline) : Duration{});
   mailbox_.MoveTo(tasks_);
   ring_->Harvest();
@@ -173,6 +182,16 @@ int EventLoop::WaitInRing(Instant deadline, bool may_sleep) {
   const int count = WaitForEvents(deadline, /*may_sleep=*/false);
   ring_->set_epoll_ready(count < 0 || count == static_cast<int>(kEventsMax));
   return count;
+}
+
+void EventLoop::PauseRing(Instant until) {
+  if (TimeUntil(until) <= kTimerSlack) return;
+  ring_->Flush();
+  const Duration left = TimeUntil(until);
+  if (left <= kTimerSlack || ring_->epoll_ready()) return;
+  pollfd events{.fd = epoll_fd_, .events = POLLIN, .revents = 0};
+  const timespec timeout{0, left.ns - kTimerSlack.ns};
+  ppoll(&events, 1, &timeout, nullptr);
 }
 
 Duration EventLoop::TimeUntil(Instant deadline) {
@@ -199,6 +218,7 @@ void EventLoop::Deal(const epoll_event& event) {
 
 void EventLoop::OnRingNews(FdWatch& watch) {
   watch.broken |= !Register(watch);
+  if (!watch.received.empty()) pace_.NoteArrival(&watch.seen_in);
   if (watch.has_news()) TellReader(watch);
   if (watch.broken) TellWriter(watch);
 }

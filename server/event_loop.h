@@ -21,6 +21,7 @@
 #include "server/mailbox.h"
 #include "server/socket_ring.h"
 #include "server/tsc_clock.h"
+#include "server/turn_pace.h"
 
 #include <sys/epoll.h>
 
@@ -92,6 +93,9 @@ class EventLoop final : private SocketRing::Owner {
   // Stops that, so that another loop can Watch it. Returns false if bytes are still on their way through this one.
   bool Unwatch(FdWatch& watch);
 
+  // env::MeteredExecutor's. Only requests in the ring are left to wait.
+  void FavorBatches() { pace_.FavorBatches(); }
+
   // Moves a socket to the ring, if the policy says so. Requires that its last read has emptied it.
   void ConsiderRing(FdWatch& watch, uint32_t short_reads);
   // Takes `bytes` to send them with the other writes of this turn. Returns false if the caller has to write them itself.
@@ -128,6 +132,8 @@ class EventLoop final : private SocketRing::Owner {
   // These return the count of events_.
   int WaitForEvents(Instant deadline, bool may_sleep);
   int WaitInRing(Instant deadline, bool may_sleep);
+  // Sends the queued replies and sleeps until `until`. Whatever epoll watches ends the sleep, posts too; the ring's sockets do not.
+  void PauseRing(Instant until);
   Duration TimeUntil(Instant deadline);
   void WakeUp();
   bool stopped() const { return stop_.load(std::memory_order_relaxed); }
@@ -146,6 +152,7 @@ class EventLoop final : private SocketRing::Owner {
   Instant polled_at_;
   TaskList tasks_;
   FiberSet fibers_;
+  TurnPace pace_;
   LoopTrace trace_;
   std::array<epoll_event, kEventsMax> events_;
   Mailbox mailbox_;

@@ -37,6 +37,7 @@ struct FdWatch {
 
   // ---- with io_uring (socket_ring.h) ----
   uint32_t ring_slot = kNotInRing;
+  uint32_t seen_in = 0;  // TurnPace's
   bool has_queued_send = false;
   bool ends_after_unsent = false;  // ShutdownWrite waits for `unsent`
   bool write_refused = false;      // since `unsent` was last empty

@@ -75,6 +75,7 @@ class RealEnv : public env::Env, private env::MeteredExecutor {
   void Yield() override;
   uint64_t CompareAndSwap(env::SharedWord* word, uint64_t expected, uint64_t desired) override;
   Duration BusyTime() override;
+  void FavorBatches() override { Here().FavorBatches(); }
 
   static EventLoop& Here();
   void RunLoop(size_t index);

@@ -16,6 +16,10 @@ class MeteredExecutor : public Executor {
 
   // Returns the processor time that the current executor has used, from any origin. It never falls. Costs a system call.
   virtual Duration BusyTime() = 0;
+
+  // Tells the current executor that this round has a cost which more requests could share. If many clients keep it busy, it may leave
+  // their next requests unread for a fraction of a millisecond. Posts and deadlines do not wait.
+  virtual void FavorBatches() {}
 };
 
 }  // namespace norn::env

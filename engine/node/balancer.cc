@@ -53,6 +53,12 @@ void Balancer::Sample(const ExecutorState& state, Instant now, Duration period) 
   lane.credit = kFirstCredit;
 }
 
+void Balancer::FavorBatches(const ExecutorState& state) {
+  const config::Options& options = state.options();
+  if (meter_ == nullptr || options.io_threads_always_active) return;
+  if (options.target_sync_replicas == 0) meter_->FavorBatches();
+}
+
 void Balancer::Measure(Lane& lane, Instant now) {
   const Duration busy = meter_->BusyTime();
   if (lane.sampled_at != Instant::Past()) {

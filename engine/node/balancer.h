@@ -27,6 +27,10 @@ class Balancer {
 
   void NoteArrival(uint32_t executor) { lanes_[executor].took_at = lanes_[executor].sampled_at; }
 
+  // Asks for larger batches of requests, as env::MeteredExecutor::FavorBatches does. Not where latency comes first, and not under
+  // synchronous replication, whose acknowledgements would wait too.
+  void FavorBatches(const ExecutorState& state);
+
   // Tells whether its clients kept it working lately.
   bool is_active(uint32_t executor) const { return lanes_[executor].load.steady; }
 

@@ -129,6 +129,13 @@ class Node : public NodeControl {
   void AwaitAnswerable() {
     if (Here().logs_writes) answers_->Await();
   }
+  // The same for a client's replies. Those of many clients share a write to the log.
+  void AwaitAnswerableInBatch() {
+    const auto& here = Here();
+    if (!here.logs_writes) return;
+    balancer().FavorBatches(here.state);
+    answers_->Await();
+  }
   AccessControl& access() override { return *access_; }
   NodeClients& clients() override { return *clients_; }
   NodeFiles& persistence() override { return *files_; }
