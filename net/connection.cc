@@ -20,6 +20,12 @@ constexpr size_t kReadBytes = 16 * 1024;
 constexpr size_t kReadBytesMax = 1024 * 1024;
 // Requests from this length on are few for a read, however long it is, so that other clients do not wait for many.
 constexpr size_t kLongRequestBytes = 1024;
+// An arg from this length on is read into a block of its own. For a shorter one, a read of its own costs more than the copy.
+constexpr Knob kPlacedBytesMin("client-placed-bytes", 32 * 1024);
+// A length is only a claim: a block is at most so many times as long as all that its client has sent.
+constexpr size_t kPlacedPerSentMax = 4;
+// While long args arrive without a gap, replies leave together after so much input.
+constexpr Knob kUnansweredBytesMax("client-unanswered-bytes", 1024 * 1024);
 // Read behind a command that waits. A client that sends more is held back by its transport.
 constexpr size_t kAheadBytesMax = 1024 * 1024;
 constexpr Knob kCommandsAtOnce("client-batch-commands", 1024);
@@ -50,6 +56,13 @@ void MoveInput(ByteBuffer& from, ByteBuffer& to) {
   if (from.size() > kReadBytes) return to.Swap(from);
   to.Append(from.view());
   from.Clear();
+}
+
+bool HasLongArg(const CommandBatch& batch, const ParsedCommand& command) {
+  if (command.request_bytes < kPlacedBytesMin.value()) return false;
+  return std::ranges::any_of(
+      std::span(batch.words).subspan(command.first_word, command.word_count),
+      [](std::string_view arg) { return arg.size() >= kPlacedBytesMin.value(); });
 }
 
 // What it watches and listens to.
@@ -226,10 +239,14 @@ void Connection::ReadAhead() {
 
 bool Connection::ProcessAhead(WorkArea& area) {
   while (!input_.empty()) {
-    area.input.Append(input_.view());
+    if (placed_ != nullptr) {
+      placed_->Append(input_.view(), area.input);
+    } else {
+      area.input.Append(input_.view());
+    }
     input_.Clear();
     if (WantsFeed() || session_.close_after_reply) break;
-    if (!Process(area)) return false;
+    if (!Process(area, /*more=*/false)) return false;
   }
   return true;
 }
@@ -254,6 +271,7 @@ void Connection::OnArrival() {
 // To what is in them.
 void Connection::ShrinkBuffers() {
   if (pushes_.empty()) pushes_.Release();
+  if (!HasPlacedArgs()) placed_.reset();
   if (input_.capacity() < 2 * input_.size()) return;
   ByteBuffer fitting;
   fitting.Append(input_.view());
@@ -275,7 +293,9 @@ bool Connection::ServeInput() {
   MoveInput(input_, area->input);
   bool alive = true;
   for (bool more = true; alive && more && !WantsFeed();) {
-    alive = ReadOnce(*area, &more) && Process(*area) && ProcessAhead(*area);
+    const bool has_read = ReadOnce(*area, &more);
+    if (!has_read && !closing_ && !area->replies.empty()) Drain();  // they were deferred
+    alive = has_read && Process(*area, more) && ProcessAhead(*area);
     if (alive && more) state_->env.executor().Yield();
   }
   area_ = nullptr;
@@ -287,24 +307,53 @@ bool Connection::ServeInput() {
   return alive;
 }
 
-bool Connection::ReadOnce(WorkArea& area, bool* more) {
+// Where most of the arg is in the input already, moving it would save nothing.
+bool Connection::ShouldPlaceArg(const ByteBuffer& input) const {
+  const std::optional<RespParser::OpenArg> arg = parser_.open_arg();
+  if (!arg || arg->bytes < kPlacedBytesMin.value()) return false;
+  return session_.authenticated && 2 * (input.size() - arg->at) <= arg->bytes &&
+         arg->bytes <= kPlacedPerSentMax * session_.net_input_bytes &&
+         (placed_ == nullptr || !placed_->full());
+}
+
+std::span<char> Connection::RoomToRead(WorkArea& area) {
+  if (ShouldPlaceArg(area.input)) {
+    if (placed_ == nullptr) placed_ = std::make_unique<PlacedArgs>();
+    placed_->Place(parser_, area.input);
+    ++state_->stats.args_read_in_place;
+  }
+  if (FillsPlacedArg()) {
+    const std::span<char> room = placed_->Room();
+    return room.first(std::min(room.size(), kReadBytesMax));
+  }
   // A long request, or a client that sent one last, gets all the room that the buffer has, and the room grows with the request.
+  // Not after a long arg: the next one would arrive in the buffer whole.
   const size_t held = area.input.size();
-  const size_t room = held > kReadBytes || sends_long_ ? area.input.Free().size() : 0;
+  const bool is_long = held > kReadBytes || last_request_ == Request::kLong;
+  const size_t room = is_long ? area.input.Free().size() : 0;
   const size_t wanted =
       std::clamp(std::max(parser_.BytesWanted(held) + 1, room), kReadBytes, kReadBytesMax);
-  char* to = area.input.Reserve(wanted);
-  const env::IoResult result = stream_->Read({to, wanted}, Instant::Past());
-  *more = result.ok() && result.bytes == wanted;
+  return {area.input.Reserve(wanted), wanted};
+}
+
+bool Connection::ReadOnce(WorkArea& area, bool* more) {
+  const std::span<char> room = RoomToRead(area);
+  const env::IoResult result = stream_->Read(room, Instant::Past());
+  *more = result.ok() && result.bytes == room.size();
   if (result.code == env::IoCode::kDeadline) return true;
   if (!result.ok()) return false;
-  area.input.Commit(result.bytes);
+  if (FillsPlacedArg()) {
+    placed_->Commit(result.bytes, area.input);
+  } else {
+    area.input.Commit(result.bytes);
+  }
   CountInput(result.bytes);
-  if (area.input.size() > kReadBytes) CountMemory();  // a long request, not a moment's work
+  // A long request, not a moment's work.
+  if (area.input.size() > kReadBytes || HasPlacedArgs()) CountMemory();
   return WithinQueryLimit(area);
 }
 
-bool Connection::Process(WorkArea& area) {
+bool Connection::Process(WorkArea& area, bool more) {
   for (;;) {
     const ParseLimits limits{.bulk_bytes_max = state_->options().proto_max_bulk_len,
                              .authenticated = session_.authenticated};
@@ -323,12 +372,25 @@ bool Connection::Process(WorkArea& area) {
     if (outcome != RespParser::Outcome::kFull || session_.close_after_reply) break;
     if (WantsFeed()) break;
   }
+  if (more && MayDeferReplies()) return true;
   return Drain() && !closing_;
+}
+
+// A read brings one long arg at most, and a write for each short reply would cost a quarter of the command.
+bool Connection::MayDeferReplies() const {
+  if (closing_ || session_.close_after_reply || WantsFeed()) return false;
+  const std::optional<RespParser::OpenArg> arg = parser_.open_arg();
+  const bool sends_long_args = last_request_ == Request::kWithLongArg || HasPlacedArgs() ||
+                               (arg && arg->bytes >= kPlacedBytesMin.value());
+  return sends_long_args && session_.net_input_bytes - drained_at_ < kUnansweredBytesMax.value();
 }
 
 bool Connection::RunBatch(WorkArea& area) {
   was_authenticated_ |= session_.authenticated;
-  sends_long_ = area.batch.commands.back().request_bytes >= kLongRequestBytes;
+  if (HasPlacedArgs()) placed_->Complete(area.batch);
+  const ParsedCommand& last = area.batch.commands.back();
+  last_request_ = last.request_bytes >= kLongRequestBytes ? Request::kLong : Request::kShort;
+  if (HasLongArg(area.batch, last)) last_request_ = Request::kWithLongArg;
   area.commands.clear();
   for (const ParsedCommand& parsed : area.batch.commands) {
     area.commands.push_back(
@@ -340,8 +402,13 @@ bool Connection::RunBatch(WorkArea& area) {
   LimitReplies(area);
   ReplyWriter reply(area.replies, session_.resp);
   area.service->Run(area.commands, session_, reply, *this);
+  if (HasPlacedArgs()) placed_->Clear();
   if (area.replies.exceeded()) CloseOverLimit();
   return !closing_;
+}
+
+StringBlock* Connection::GiveBlock(std::string_view arg, StringLender& lender) {
+  return placed_ == nullptr ? nullptr : placed_->Give(arg, lender);
 }
 
 void Connection::OnHttp() {
@@ -368,7 +435,8 @@ void Connection::FailProtocol(WorkArea& area) {
 }
 
 bool Connection::WithinQueryLimit(const WorkArea& area) {
-  const size_t held = area.input.size() + session_.transaction.queued_bytes;
+  const size_t placed = placed_ == nullptr ? 0 : placed_->arrived_bytes();
+  const size_t held = area.input.size() + placed + session_.transaction.queued_bytes;
   const auto limit = static_cast<size_t>(state_->options().client_query_buffer_limit);
   if (held <= limit && (session_.authenticated || held <= kUnauthenticatedBytesMax)) return true;
   ++state_->stats.query_buffer_limit_disconnections;
@@ -409,10 +477,11 @@ void Connection::AwaitCommit() {
 }
 
 bool Connection::Drain() {
+  drained_at_ = session_.net_input_bytes;
   if (session_.wrote) {
     session_.wrote = false;
     session_.wrote_before = true;
-    node_.AwaitAnswerable();
+    node_.AwaitAnswerableInBatch();
   }
   if (held_ != nullptr) AwaitCommit();
   TakePushes(area_->replies);
@@ -574,10 +643,15 @@ void Connection::RefreshSizes() {
   session_.query_buffer_free_bytes = input_bytes - input.size();
   const size_t ahead_bytes = area_ != nullptr ? input_.size() : 0;
   session_.query_buffer_bytes += ahead_bytes;
+  const size_t placed_bytes = placed_ == nullptr ? 0 : placed_->capacity_bytes();
+  if (placed_bytes > 0 && running_bytes_ == 0) {
+    session_.query_buffer_bytes += placed_->arrived_bytes();
+    session_.query_buffer_free_bytes += placed_bytes - placed_->arrived_bytes();
+  }
   session_.output_pending_bytes = UnsentBytes();
   session_.output_buffer_bytes = output_.capacity_bytes() + pushes_.capacity();
   session_.output_buffer_peak_bytes = output_.peak_bytes();
-  session_.memory_bytes = sizeof(Connection) + input_bytes + ahead_bytes +
+  session_.memory_bytes = sizeof(Connection) + input_bytes + placed_bytes + ahead_bytes +
                           session_.output_buffer_bytes + session_.transaction.queued_bytes +
                           NameBytes();
 }

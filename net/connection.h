@@ -15,6 +15,7 @@
 #include "engine/shard/held_replies.h"
 #include "net/replication/replication.h"
 #include "net/wire/output.h"
+#include "net/wire/placed_args.h"
 #include "net/wire/resp_parser.h"
 #include "net/wire/work_area.h"
 
@@ -70,6 +71,7 @@ class Connection : public ClientHandle, private ReplySink {
   bool Push(std::string_view bytes) override;
   void FlushPushes() override;
   void TakePushes(ByteBuffer& replies) override;
+  StringBlock* GiveBlock(std::string_view arg, StringLender& lender) override;
 
  private:
   // Posted when a client that rests, is about to, or waits in a command has something to read.
@@ -90,7 +92,14 @@ class Connection : public ClientHandle, private ReplySink {
   void CloseIfIdle();
   bool ServeInput();
   bool ReadOnce(WorkArea& area, bool* more);
-  bool Process(WorkArea& area);
+  // Returns where the next read goes: into the input, or into the block of a long arg.
+  std::span<char> RoomToRead(WorkArea& area);
+  bool ShouldPlaceArg(const ByteBuffer& input) const;
+  bool HasPlacedArgs() const { return placed_ != nullptr && !placed_->empty(); }
+  bool FillsPlacedArg() const { return placed_ != nullptr && placed_->is_filling(); }
+  // `more`: another read follows at once.
+  bool Process(WorkArea& area, bool more);
+  bool MayDeferReplies() const;
   bool RunBatch(WorkArea& area);
   void LimitReplies(WorkArea& area);
   void FailProtocol(WorkArea& area);
@@ -131,6 +140,9 @@ class Connection : public ClientHandle, private ReplySink {
   Session session_;
   RespParser parser_;
   ByteBuffer input_;  // an incomplete command's bytes; while commands run, what was read ahead
+  std::unique_ptr<PlacedArgs>
+      placed_;               // that command's long args; null while the client rests without any
+  uint64_t drained_at_ = 0;  // of net_input_bytes, when replies last left
   Output output_;
   OutputLimiter limiter_;
   WorkArea* area_ = nullptr;   // while commands run
@@ -151,7 +163,8 @@ class Connection : public ClientHandle, private ReplySink {
   bool was_authenticated_ = false;  // once at least
   bool closing_ = false;
   bool in_transit_ = false;
-  bool sends_long_ = false;  // its last request was long
+  enum class Request : uint8_t { kShort, kLong, kWithLongArg };
+  Request last_request_ = Request::kShort;
   Durability durability_ = Durability::kDefault;
   struct Held {
     HeldReplies replies;

@@ -6,6 +6,7 @@
 #include <climits>
 #include <cstring>
 
+#include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "engine/base/words.h"
 
@@ -229,6 +230,12 @@ RespParser::Step RespParser::Fail(std::string_view reply, std::string_view log_r
   error_ = fmt::format("ERR Protocol error: {}", reply);
   log_reason_ = log_reason;
   return Step::kError;
+}
+
+size_t RespParser::SkipOpenArg() {
+  CHECK(open_arg().has_value());
+  bulk_bytes_ = 0;
+  return partial_.size();
 }
 
 size_t RespParser::BytesWanted(size_t input_bytes) const {

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -63,6 +64,18 @@ class RespParser {
 
   // Bytes that the command under way surely still needs, as far as known (a hint for the read buffer's size).
   size_t BytesWanted(size_t input_bytes) const;
+
+  // An arg whose length is known and whose end has not arrived. `at`: where its bytes begin in the next input.
+  struct OpenArg {
+    size_t at;
+    size_t bytes;
+  };
+  std::optional<OpenArg> open_arg() const {
+    if (bulk_bytes_ <= 0) return std::nullopt;
+    return OpenArg{at_, static_cast<size_t>(bulk_bytes_)};
+  }
+  // Takes that arg as empty, because the caller keeps its bytes out of the input. Returns its index in the command.
+  size_t SkipOpenArg();
 
  private:
   struct Word {

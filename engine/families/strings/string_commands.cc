@@ -5,13 +5,27 @@
 #include "engine/command/keys_ahead.h"
 #include "engine/command/past_deadline.h"
 #include "engine/families/strings/string_handlers.h"
-#include "engine/families/strings/string_ops.h"
 #include "engine/families/strings/string_options.h"
+#include "engine/session/client_registry.h"
 
 namespace norn::handlers {
 namespace {
 
-using string_ops::Store;
+// Returns the block that the client's connection read `value` into, which must be stored under `key`; null: there is none.
+StringBlock* TakeBlock(CommandContext& c, const Key& key, std::string_view value) {
+  if (value.size() <= kEmbeddedBytesMax || c.session.handle == nullptr) return nullptr;
+  StringLender* const lender = c.keys.ShardFor(key).lender();
+  return lender == nullptr ? nullptr : c.session.handle->GiveBlock(value, *lender);
+}
+
+// Stores an arg of the command, without a copy if it was read into place.
+void StoreArg(CommandContext& c, Db& db, const Key& key, EntryRef found, std::string_view value,
+              const SetStringOptions& options) {
+  if (StringBlock* const block = TakeBlock(c, key, value)) {
+    return db.SetBlock(key, found, block, options, c.moment);
+  }
+  db.SetString(key, found, value, options, c.moment);
+}
 
 // Replies the string or null. False: it is no string, and the error is replied.
 bool ReplyFound(CommandContext& c, const EntryRef& found) {
@@ -87,7 +101,8 @@ void StoreAndTell(CommandContext& c, Db& db, const Key& key, EntryRef found, std
   const bool existed = static_cast<bool>(found);
   const bool timed = options.deadline_ms != kNoDeadline && !options.keep_deadline;
   const bool past = timed && options.deadline_ms <= c.moment.expired_up_to_ms();
-  Store(db, key, found, value, options, c.moment);
+  if (!past) StoreArg(c, db, key, found, value, options);
+  if (past && existed) db.Erase(key, found);
   RepeatStore(c, key.bytes, existed, value, options);
   if (past && !existed) return;
   if (past) {
@@ -119,7 +134,7 @@ void SetWithOptions(CommandContext& c, const Key& key, std::string_view value,
 
 // A key without options.
 void SetPlainly(CommandContext& c, const Key& key, EntryRef found, std::string_view value) {
-  c.DbFor(key).SetString(key, found, value, {}, c.moment);
+  StoreArg(c, c.DbFor(key), key, found, value, {});
   c.Notify(config::kNotifyString, "set", key.bytes);
 }
 
@@ -174,7 +189,8 @@ uint32_t SetKeyFlags(std::span<const std::string_view> words) {
 void Set(CommandContext& c) {
   const Key key = c.KeyAt(1);
   if (c.count() == 3) {
-    c.DbFor(key).SetString(key, c.word(2), {}, c.moment);
+    Db& db = c.DbFor(key);
+    StoreArg(c, db, key, db.FindForWrite(key, c.moment), c.word(2), {});
     c.Notify(config::kNotifyString, "set", key.bytes);
     return c.reply.Ok();
   }

@@ -42,8 +42,4 @@ Length SetRange(Db& db, const Key& key, int64_t offset, std::string_view bytes, 
 // GETRANGE: both ends included, negative from the end.
 std::string_view Range(std::string_view text, int64_t first, int64_t last);
 
-// Stores with a deadline, or, when that has passed already, deletes what is there.
-void Store(Db& db, const Key& key, EntryRef found, std::string_view value,
-           const SetStringOptions& options, const Moment& moment);
-
 }  // namespace norn::string_ops
