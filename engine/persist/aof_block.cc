@@ -1,7 +1,5 @@
 #include "engine/persist/aof_block.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "engine/base/check.h"
@@ -19,6 +17,13 @@ uint32_t HashOf(std::string_view payload, uint64_t offset) {
 
 uint32_t CheckOf(std::string_view fields, uint64_t offset) {
   return static_cast<uint32_t>(HashBytes(fields, offset) & 0xffff);
+}
+
+// Returns the place behind the digits.
+char* PutHex(char* at, uint64_t value, size_t digits) {
+  for (size_t i = digits; i-- > 0; value >>= 4) at[i] = "0123456789abcdef"[value & 15];
+  CHECK(value == 0);
+  return at + digits;
 }
 
 std::optional<uint64_t> ParseHex(std::string_view digits) {
@@ -39,10 +44,20 @@ AofBlockLine AofBlockLine::For(std::string_view payload, uint64_t offset, uint64
 }
 
 std::string AofBlockLine::Format(uint64_t offset) const {
-  const std::string fields = fmt::format("{:010x}{:08x}{:08x}", length, back, hash);
-  std::string line = fmt::format("{}{}{:04x}\r\n", kPrefix, fields, CheckOf(fields, offset));
-  CHECK(line.size() == kBytes);
+  std::string line(kBytes, '#');
+  FormatTo(line.data(), offset);
   return line;
+}
+
+void AofBlockLine::FormatTo(char* line, uint64_t offset) const {
+  static_assert(kPrefix.size() + kFieldsBytes + 4 + 2 == kBytes);
+  char* const fields = line + kPrefix.copy(line, kPrefix.size());
+  char* at = PutHex(fields, length, 10);
+  at = PutHex(at, back, 8);
+  at = PutHex(at, hash, 8);
+  at = PutHex(at, CheckOf({fields, kFieldsBytes}, offset), 4);
+  at[0] = '\r';
+  at[1] = '\n';
 }
 
 std::optional<AofBlockLine> AofBlockLine::Parse(std::string_view line, uint64_t offset) {

@@ -32,6 +32,7 @@ struct AofBlockLine {
   static AofBlockLine For(std::string_view payload, uint64_t offset, uint64_t safe_offset);
   // kBytes bytes, with the line's end.
   std::string Format(uint64_t offset) const;
+  void FormatTo(char* line, uint64_t offset) const;
   // `line`: without its end. nullopt: not such a line, or not written at this offset.
   static std::optional<AofBlockLine> Parse(std::string_view line, uint64_t offset);
 

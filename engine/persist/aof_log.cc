@@ -95,8 +95,13 @@ uint64_t AofLog::Append(DbIndex db, std::string_view commands) {
 
 // ---- waiting ----
 
-// From now on the bytes are at risk; those of about one moment share an entry.
+// From now on the bytes are at risk; those of about one moment share an entry. So do those of a chunk, which becomes safe as a whole.
 void AofLog::NoteAppended() {
+  const uint64_t chunk = buffer_.last_chunk_begin();
+  if (std::exchange(timed_chunk_, chunk) == chunk && !batches_.empty()) {
+    batches_.back().end = appended();
+    return;
+  }
   const Instant now = Now();
   if (!batches_.empty() && now - batches_.back().began < kBatchGrain) {
     batches_.back().end = appended();

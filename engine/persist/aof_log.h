@@ -257,6 +257,7 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   uint64_t synced_when_off_ = 0;
   uint64_t force_sync_to_ = 0;  // asked for whatever the options say
   std::deque<Batch> batches_;   // not yet synced
+  uint64_t timed_chunk_ = 0;    // the begin of the last chunk whose time is in them
 
   // ---- the file ----
   std::unique_ptr<env::File> file_;       // the writer's

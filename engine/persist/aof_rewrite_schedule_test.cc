@@ -4,6 +4,9 @@
 
 #include <gtest/gtest.h>
 
+#include <string>
+#include <vector>
+
 #include "engine/persist/aof_buffer.h"
 
 namespace norn::persist {
@@ -66,6 +69,40 @@ TEST(AofBuffer, DropsWholeChunksOnly) {
   EXPECT_EQ(buffer.begin(), 2 * second);
   buffer.Append("g");
   EXPECT_EQ(buffer.ChunkAt(2 * second, 0, 0).substr(kLine), "g");
+}
+
+TEST(AofBuffer, KeepsEachAppendWholeAcrossSlabs) {
+  const size_t slab = AofBuffer::kSlabBytes.value();
+  AofBuffer buffer;
+  std::vector<std::string> appends;
+  for (const size_t size : {slab / 2, slab / 2, 3 * slab, size_t{1}}) {
+    appends.emplace_back(size, static_cast<char>('a' + appends.size()));
+    buffer.Append(appends.back());
+  }
+  for (const std::string& bytes : appends) {
+    const uint64_t at = buffer.begin();
+    const std::string_view chunk = buffer.ChunkAt(at, at, 0);
+    EXPECT_TRUE(chunk.substr(kLine) == bytes);
+    const auto line = AofBlockLine::Parse(chunk.substr(0, kLine - 2), at);
+    EXPECT_TRUE(line.has_value() && line->Matches(bytes, at));
+    buffer.DropBefore(at + chunk.size());
+  }
+  EXPECT_EQ(buffer.begin(), buffer.end());
+}
+
+TEST(AofBuffer, UsesSlabsAgainWhileBusyAndFreesThemAfterwards) {
+  const size_t slab = AofBuffer::kSlabBytes.value();
+  const std::string filling(slab - kLine, 'x');
+  AofBuffer buffer;
+  for (int i = 0; i < 10; ++i) buffer.Append(filling);
+  buffer.DropBefore(9 * slab);
+  for (int i = 0; i < 9; ++i) buffer.Append(filling);
+  EXPECT_EQ(buffer.memory_bytes(), 10 * slab);
+  buffer.DropBefore(buffer.end());
+  EXPECT_EQ(buffer.memory_bytes(), slab);
+  buffer.Append(filling + filling);
+  buffer.DropBefore(buffer.end());
+  EXPECT_EQ(buffer.memory_bytes(), 0u);
 }
 
 }  // namespace
