@@ -1,13 +1,58 @@
 #include "engine/node/journal.h"
 
+#include <new>
+#include <optional>
 #include <utility>
 
+#include "engine/base/knob.h"
 #include "engine/fiber/no_park.h"
 #include "engine/fiber/spawn.h"
 
 namespace norn {
+namespace {
 
-// The effects of one handing-over, under way to executor 0.
+constexpr Knob kParcelBytesMax("journal-parcel-bytes", 8 * 1024);
+
+// Returns the only run of `effects`, if it is short, for all listeners, and no transaction.
+std::optional<EffectLog::Run> PlainRunOf(const EffectLog& effects) {
+  std::optional<EffectLog::Run> plain;
+  if (effects.bytes() > kParcelBytesMax.value()) return plain;
+  effects.ForEachRun([&](const EffectLog::Run& run) {
+    const bool is_all = run.bytes.size() == effects.bytes();
+    if (is_all && run.audience == EffectLog::Audience::kAll && !run.begins_group) plain = run;
+  });
+  return plain;
+}
+
+}  // namespace
+
+// The usual handing-over: a plain run, whose bytes follow this header. Executor 0 reads and frees one allocation instead of three,
+// and the sender keeps its buffers.
+struct Journal::Parcel : env::Task {
+  Journal* journal;
+  DbIndex db;
+  uint32_t size_bytes;
+
+  char* bytes() { return reinterpret_cast<char*>(this + 1); }
+
+  static Parcel* Of(Journal& journal, const EffectLog::Run& run) {
+    auto* const parcel = new (::operator new(sizeof(Parcel) + run.bytes.size())) Parcel{
+        {.run = Arrive, .drop = Drop}, &journal, run.db, static_cast<uint32_t>(run.bytes.size())};
+    run.bytes.copy(parcel->bytes(), run.bytes.size());
+    return parcel;
+  }
+  static void Arrive(env::Task* task) {
+    auto* const parcel = static_cast<Parcel*>(task);
+    const NoPark one_after_another;
+    for (JournalListener* listener : parcel->journal->listeners_) {
+      listener->OnEffects(parcel->db, {parcel->bytes(), parcel->size_bytes});
+    }
+    Drop(task);
+  }
+  static void Drop(env::Task* task) { ::operator delete(static_cast<Parcel*>(task)); }
+};
+
+// Any other handing-over, under way to executor 0.
 struct Journal::Chunk : env::Task {
   Journal* journal;
   EffectLog effects;
@@ -28,6 +73,11 @@ class Journal::Sink : public EffectSink {
       journal_.Accept(effects);
       effects.Clear();
       return;
+    }
+    if (const std::optional<EffectLog::Run> run = PlainRunOf(effects)) {
+      Parcel* const parcel = Parcel::Of(journal_, *run);
+      effects.Clear();
+      return executor_.Post(0, parcel);
     }
     Chunk* chunk = new Chunk;
     chunk->run = Chunk::Arrive;

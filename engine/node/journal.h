@@ -47,6 +47,7 @@ class Journal {
  private:
   class Sink;
   struct Chunk;
+  struct Parcel;
 
   static void Tell(JournalListener& listener, const EffectLog& effects);
 
