@@ -24,6 +24,7 @@ import bench_text
 import bench_threads
 import bench_types
 import bench_wide
+import bench_writes
 from bench_server import IdleConnections, Server
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -45,7 +46,7 @@ MEMORY_ROWS = {"memory": (False, 56), "memory-ttl": (True, 66)}
 MEMORY_SIZES = (1_000_000, 3_000_000, 5_000_000, 10_000_000)
 IDLE_CONNECTIONS, IDLE_TARGET = 10_000, 4 * 1024
 ROWS = [*CPU_ROWS, *TLS_ROWS, *bench_threads.ROWS, *MEMORY_ROWS, "idle", "connect", *bench_data.ROWS, *bench_types.ROWS, *bench_access.ROWS, *bench_bloom.ROWS,
-        *bench_json.ROWS, *bench_sync.ROWS, *bench_search.ROWS, *bench_text.ROWS, *bench_series.ROWS, *bench_wide.ROWS]
+        *bench_json.ROWS, *bench_sync.ROWS, *bench_search.ROWS, *bench_text.ROWS, *bench_series.ROWS, *bench_wide.ROWS, *bench_writes.ROWS]
 
 
 def say(text):
@@ -191,7 +192,7 @@ def parse_arguments():
     parser.add_argument("--redis", default="redis-server", help="the server to compare with")
     parser.add_argument("--peer", help="a further server (valkey-server) to measure beside them")
     parser.add_argument("--tls", action="store_true", help="the row over TLS alone; the servers must speak it")
-    parser.add_argument("--wide", action="store_true", help="many kinds of work, long values, default threads, start and full copy")
+    parser.add_argument("--wide", action="store_true", help="many kinds of work, long values, default threads, the log, start and full copy")
     parser.add_argument("--keys", type=int, help="keys of the snapshot and replica rows instead of their own numbers")
     parser.add_argument("--json", default=os.path.join(ROOT, "build/bench.json"), help="where the figures go")
     parser.add_argument("--check", action="store_true", help="exit 1 when a target is missed")
@@ -207,7 +208,7 @@ def main():
     contestants = {"norn": os.path.abspath(arguments.norn), "redis": arguments.redis}
     if arguments.peer:
         contestants["valkey"] = arguments.peer
-    wide = [*bench_wide.ROWS, *bench_threads.WIDE_ROWS]
+    wide = [*bench_wide.ROWS, *bench_threads.WIDE_ROWS, *bench_writes.ROWS]
     usual = TLS_ROWS if arguments.tls else [*wide, "connect"] if arguments.wide else set(ROWS) - {*TLS_ROWS, *wide}
     bench, wanted, started = Bench(contestants, arguments.quick), set(arguments.row or usual), time.monotonic()
     for part in (bench.cpu, bench.tls, bench.memory, bench.idle, bench.connect):
@@ -218,6 +219,7 @@ def main():
     bench_types.memory(bench, wanted, SERVER_CORES)
     bench_types.cpu(bench, wanted, SERVER_CORES, LOAD_CORES)
     bench_wide.run(bench, wanted, SERVER_CORES, LOAD_CORES, arguments.keys)
+    bench_writes.run(bench, wanted, SERVER_CORES, LOAD_CORES)
     bench_access.cpu(bench, wanted, SERVER_CORES, LOAD_CORES)
     bench_bloom.memory_and_errors(bench, wanted, SERVER_CORES)
     bench_bloom.cpu(bench, wanted, SERVER_CORES, LOAD_CORES)
