@@ -45,6 +45,7 @@ void ExecutorStats::Add(const ExecutorStats& other) {
   evicted_clients += other.evicted_clients;
   requests_rejected_memory += other.requests_rejected_memory;
   reads_processed += other.reads_processed;
+  args_read_in_place += other.args_read_in_place;
   writes_processed += other.writes_processed;
   connections_moved += other.connections_moved;
   multi_shard_commands += other.multi_shard_commands;

@@ -55,6 +55,7 @@ struct ExecutorStats {
   // The most that the node's requests have held, as this executor saw it since its last round of housekeeping. Is not summed.
   uint64_t request_peak_bytes = 0;
   uint64_t reads_processed = 0;
+  uint64_t args_read_in_place = 0;
   uint64_t writes_processed = 0;
   uint64_t multi_shard_commands = 0;  // that collected several tokens
 
