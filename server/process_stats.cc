@@ -59,4 +59,10 @@ env::ProcessStats ReadProcessStats() {
   return stats;
 }
 
+uint64_t ReadAllocatorWaste() {
+  env::ProcessStats stats;
+  ReadJemalloc(stats);
+  return stats.active_bytes > stats.allocated_bytes ? stats.active_bytes - stats.allocated_bytes : 0;
+}
+
 }  // namespace norn::server

@@ -7,5 +7,7 @@ namespace norn::server {
 
 // Allocator figures are zero in a build without jemalloc (sanitizers). Any thread.
 env::ProcessStats ReadProcessStats();
+// Returns the unused bytes in pages that hold a live allocation; 0 without jemalloc. Any thread.
+uint64_t ReadAllocatorWaste();
 
 }  // namespace norn::server

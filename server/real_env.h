@@ -16,6 +16,7 @@
 #include "server/real_entropy.h"
 #include "server/real_network.h"
 #include "server/tsc_clock.h"
+#include "server/real_allocator.h"
 
 #include <atomic>
 #include <condition_variable>
@@ -40,7 +41,7 @@ struct RealEnvOptions {
   std::function<void(env::LogLevel, std::string_view)> log_sink;
 };
 
-class RealEnv : public env::Env, private env::MeteredExecutor {
+class RealEnv : public env::Env, public RealAllocator, private env::MeteredExecutor {
  public:
   explicit RealEnv(RealEnvOptions options);
   ~RealEnv() override;

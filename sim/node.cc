@@ -39,7 +39,8 @@ uint64_t Node::SimEntropy::Next() {
 
 Node::Node(Scheduler& scheduler, Trace& trace, Fabric& fabric, const LogSink& log_sink,
            NodeIndex index, const NodeOptions& options, uint64_t seed)
-    : trace_(trace),
+    : SimAllocator(SeedFor(seed, "allocator")),
+      trace_(trace),
       fabric_(fabric),
       log_sink_(log_sink),
       index_(index),

@@ -11,6 +11,7 @@
 #include "sim/sim_disk.h"
 #include "sim/sim_network.h"
 #include "sim/trace.h"
+#include "sim/sim_allocator.h"
 
 #include <cstdint>
 #include <functional>
@@ -36,7 +37,7 @@ using LogSink = std::function<void(const Node&, env::LogLevel, std::string_view 
 // The first fiber of an incarnation.
 using NodeBody = std::function<void(env::Env&)>;
 
-class Node final : public env::Env, private StopHandler {
+class Node final : public env::Env, public SimAllocator, private StopHandler {
  public:
   Node(Scheduler& scheduler, Trace& trace, Fabric& fabric, const LogSink& log_sink, NodeIndex index,
        const NodeOptions& options, uint64_t seed);

@@ -74,6 +74,20 @@ void Db::BeforeWrite(const Entry& entry, EntryTables::Position at) {
   contents_.tables.BeforeWrite(entry, at);
 }
 
+void Db::BeforeObjectWrite(EntryRef found) {
+  BeforeWrite(*found, found.at_);
+  HeldValues& held = keyspace_->held();
+  if (__builtin_expect(!held.empty(), 0)) held.Finish(*found);
+}
+
+std::shared_ptr<HeldValue> Db::HoldBeforeWrite(const Key& key) {
+  if (!keyspace_->MayHoldValues()) return nullptr;
+  const EntryRef found = FindAny(key);
+  if (!found) return nullptr;
+  if (HeldValues::IsLarge(*found)) contents_.tables.BeforeWrite(*found, found.at_);
+  return keyspace_->held().Find(*found);
+}
+
 void Db::NoteChanges(const Key& key, size_t changes) {
   keyspace_->stats().changes += changes;
   keyspace_->NoteKeyChange(index_, key.bytes);
@@ -103,6 +117,7 @@ void Db::DropOutside(Entry* entry) {
 
 void Db::FreeOutside(Entry* entry) {
   constexpr Knob kFreedAtOnce("free-at-once", Reclaimer::kEffortAtOnce);
+  if (keyspace_->held().Keep(*entry)) return;
   if (entry->encoding() == Encoding::kObject &&
       entry->object()->FreeEffort() > kFreedAtOnce.value()) {
     keyspace_->reclaimer().Discard(std::unique_ptr<Object>(entry->object()));
@@ -196,7 +211,7 @@ EntryRef Db::SetObject(const Key& key, EntryRef found, ValueType type,
 }
 
 void Db::ChangeObject(EntryRef found, absl::FunctionRef<void(Object&)> change) {
-  BeforeWrite(*found, found.at_);
+  BeforeObjectWrite(found);
   Object& object = *found->object();
   const bool was_timed = object.HasDeadlines();
   const bool is_named = found->type() == ValueType::kNamed;
@@ -265,7 +280,7 @@ DetachedValue DetachedValue::OfObject(ValueType type, std::unique_ptr<Object> ob
 }
 
 DetachedValue Db::Take(const Key& key, EntryRef found) {
-  TellReads(key.bytes, &*found);
+  BeforeObjectWrite(found);
   const ValueView view = found->value();
   DetachedValue value;
   value.type_ = view.type;
@@ -354,6 +369,7 @@ void Db::Clear(Free when) {
   keyspace_->NoteDbChange(index_);
   keyspace_->stats().changes += Size();
   DbContents old(std::move(contents_));
+  old.held = &keyspace_->held();
   expire_walk_ = {};
   average_ttl_ms_ = 0;
   const bool snapshot_needs_it = old.tables.snapshot_running();

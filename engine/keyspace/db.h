@@ -182,6 +182,9 @@ class Db {
   bool Load(const Key& key, const ValueView& value, uint32_t access, int64_t deadline_ms,
             OnDuplicate on_duplicate);
 
+  // Shows a large value to a running snapshot, as a write would. Returns a hold that its change would have to wait for, or null.
+  std::shared_ptr<HeldValue> HoldBeforeWrite(const Key& key);
+
   // ---- WATCH ----
   // Begins to watch `key`; the version to compare at EXEC. A key that has expired already is deleted first, so that its
   // deletion is not taken for a change.
@@ -263,6 +266,7 @@ class Db {
   void CheckInvariants() const;  // for tests; walks everything
 
  private:
+  friend class Defragmenter;
   friend class Keyspace;
 
   EntryRef Lookup(const Key& key, const Moment& moment);
@@ -271,6 +275,8 @@ class Db {
   // Call before an entry comes, changes or goes. BeforeWrite does, for what changes in place.
   void TellReads(std::string_view key, const Entry* before);
   void BeforeWrite(const Entry& entry, EntryTables::Position at);
+  // Call before an object changes in place or leaves the shard.
+  void BeforeObjectWrite(EntryRef found);
   // Takes the entry out of the table and frees it; a big object goes to the reclaimer.
   enum class Table { kMayShrink, kKeepSize };
   void Remove(EntryRef ref, Table table);

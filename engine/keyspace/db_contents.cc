@@ -28,7 +28,7 @@ bool DbContents::FreeSome(size_t effort) {
   const bool look = outside_count > 0 || pool.LargeCount() > 0;
   const auto free_one = [this](Entry& entry) {
     RemoveOutside(entry);
-    EntryBuilder::FreeOutside(entry.value());
+    if (held == nullptr || !held->Keep(entry)) EntryBuilder::FreeOutside(entry.value());
     if (entry.SizeBytes() > EntryPool::kCellBytesMax) EntryBuilder::FreeShell(pool, &entry);
   };
   const size_t segments = look ? std::max<size_t>(effort / 256, 1) : effort;

@@ -15,6 +15,7 @@
 #include "engine/keyspace/entry_tables.h"
 #include "engine/keyspace/label_index.h"
 #include "engine/keyspace/object_sums.h"
+#include "engine/keyspace/held_values.h"
 
 namespace norn {
 
@@ -30,7 +31,8 @@ struct DbContents {
         timed_objects(std::exchange(other.timed_objects, {})),
         timed_bytes(std::exchange(other.timed_bytes, 0)),
         named_sums(std::exchange(other.named_sums, {})),
-        labels(std::move(other.labels)) {}
+        labels(std::move(other.labels)),
+        held(other.held) {}
   DbContents& operator=(DbContents&&) = delete;
   ~DbContents() { FreeSome(SIZE_MAX); }
 
@@ -82,6 +84,7 @@ struct DbContents {
   uint64_t timed_bytes = 0;
   SumsByType named_sums;  // of values of kNamed
   LabelIndex labels;
+  HeldValues* held = nullptr;  // of discarded contents: it may keep objects instead of FreeSome
 };
 
 }  // namespace norn

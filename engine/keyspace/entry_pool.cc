@@ -1,11 +1,14 @@
 #include "engine/keyspace/entry_pool.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstdlib>
+#include <cstring>
 #include <utility>
 
 #include "engine/base/check.h"
 #include "engine/base/sanitizer.h"
+#include "engine/structs/block_mover.h"
 
 #ifdef NORN_ASAN
 #include <sanitizer/asan_interface.h>
@@ -36,13 +39,16 @@ struct EntryPool::Chunk {
   uint32_t used;   // slabs that a class has, or the spare
   uint32_t index;  // in chunks_
   bool linked;     // in with_free_
-  Slab* free;
+  // A bit for each slab: a free one has no header, so that all its pages can go.
+  uint32_t free;
+  uint32_t dirty;  // free, and used since it was discarded
+  uint32_t discarded;  // free, and not resident; a new slab may be
   Chunk* next;
   Chunk* previous;
 };
 
 struct EntryPool::Slab {
-  Slab* next;  // in its class's list of slabs with room, or its chunk's of free ones
+  Slab* next;  // in one of its class's lists
   Slab* previous;
   Chunk* chunk;
   FreeCell* free;
@@ -50,12 +56,22 @@ struct EntryPool::Slab {
   uint32_t cell_bytes;
   uint32_t live;
   bool linked;
+  bool draining;
+  bool tail_discarded;  // what lies behind bump_bytes
 
   bool HasRoom() const { return free != nullptr || bump_bytes + cell_bytes <= kSlabBytes; }
 };
 
 namespace {
 constexpr uint32_t kFirstCellBytes = 64;  // behind the header, a cache line of its own
+// A class keeps fewer bytes of holes than this, and a slab fewer holes than one in so many cells.
+constexpr uint64_t kHoleBytesMin = 4096;
+constexpr uint32_t kSparseCellPart = 16;
+
+template <typename Slab>
+uint32_t CellsCut(const Slab* slab) {
+  return (slab->bump_bytes - kFirstCellBytes) / slab->cell_bytes;
+}
 
 template <typename Node>
 void LinkFirst(Node*& head, Node* node) {
@@ -92,6 +108,8 @@ EntryPool::EntryPool(EntryPool&& other) noexcept : EntryPool() {
   std::swap(spare_, other.spare_);
   std::swap(used_bytes_, other.used_bytes_);
   std::swap(large_bytes_, other.large_bytes_);
+  std::swap(cut_bytes_, other.cut_bytes_);
+  std::swap(dirty_free_slabs_, other.dirty_free_slabs_);
   std::swap(live_, other.live_);
   std::swap(large_, other.large_);
   std::swap(quarantine_, other.quarantine_);
@@ -115,7 +133,26 @@ void* EntryPool::Allocate(size_t bytes) {
     return memory;
   }
   Slab* slab = classes_[bytes / 8 - 1].with_room;
-  if (slab == nullptr) slab = AddSlab(bytes);
+  return TakeCell(slab != nullptr ? slab : SlabWithRoom(bytes));
+}
+
+inline EntryPool::Class& EntryPool::ClassOf(const Slab* slab) {
+  return classes_[slab->cell_bytes / 8 - 1];
+}
+
+EntryPool::Slab* EntryPool::SlabWithRoom(size_t cell_bytes) {
+  Class& of_size = classes_[cell_bytes / 8 - 1];
+  Slab* const slab = of_size.draining;
+  if (slab == nullptr) return AddSlab(cell_bytes);
+  Unlink(of_size.draining, slab);  // I4
+  slab->draining = false;
+  of_size.cut += CellsCut(slab);
+  LinkWithRoom(slab);
+  return slab;
+}
+
+inline void* EntryPool::TakeCell(Slab* slab) {
+  const size_t bytes = slab->cell_bytes;
   void* cell;
   if (slab->free != nullptr) {
     cell = slab->free;
@@ -124,9 +161,12 @@ void* EntryPool::Allocate(size_t bytes) {
   } else {
     cell = reinterpret_cast<char*>(slab) + slab->bump_bytes;
     slab->bump_bytes += static_cast<uint32_t>(bytes);
+    ++ClassOf(slab).cut;
+    cut_bytes_ += bytes;
     ASAN_UNPOISON_MEMORY_REGION(cell, bytes);
   }
   ++slab->live;
+  ++ClassOf(slab).live;
   if (!slab->HasRoom()) UnlinkWithRoom(slab);
   return cell;
 }
@@ -158,8 +198,12 @@ void EntryPool::ReturnCell(void* cell) {
   free->next = slab->free;
   slab->free = free;
   if (!slab->linked) LinkWithRoom(slab);
+  Class& of_size = ClassOf(slab);
+  --of_size.live;
   if (--slab->live > 0) return;
-  UnlinkWithRoom(slab);
+  Unlink(slab->draining ? of_size.draining : of_size.with_room, slab);
+  if (!slab->draining) of_size.cut -= CellsCut(slab);
+  cut_bytes_ -= slab->bump_bytes - kFirstCellBytes;
   if (spare_ == nullptr) {
     spare_ = slab;
   } else {
@@ -174,6 +218,8 @@ EntryPool::Slab* EntryPool::AddSlab(size_t cell_bytes) {
   slab->cell_bytes = static_cast<uint32_t>(cell_bytes);
   slab->live = 0;
   slab->linked = false;
+  slab->draining = false;
+  slab->tail_discarded = false;
   ASAN_POISON_MEMORY_REGION(reinterpret_cast<char*>(slab) + kFirstCellBytes,
                             kSlabBytes - kFirstCellBytes);
   LinkWithRoom(slab);
@@ -183,17 +229,26 @@ EntryPool::Slab* EntryPool::AddSlab(size_t cell_bytes) {
 EntryPool::Slab* EntryPool::TakeFreeSlab() {
   if (with_free_ == nullptr) AddChunk();
   Chunk* chunk = with_free_;
-  Slab* slab = chunk->free;
-  chunk->free = slab->next;
+  const auto index =
+      static_cast<size_t>(std::countr_zero(chunk->dirty != 0 ? chunk->dirty : chunk->free));
+  dirty_free_slabs_ -= chunk->dirty != 0 ? 1 : 0;
+  chunk->free &= ~(1u << index);
+  chunk->dirty &= ~(1u << index);
+  chunk->discarded &= ~(1u << index);
+  Slab* slab = reinterpret_cast<Slab*>(chunk->slabs + index * kSlabBytes);
+  ASAN_UNPOISON_MEMORY_REGION(slab, kFirstCellBytes);
+  slab->chunk = chunk;
   ++chunk->used;
-  if (chunk->free == nullptr) Unlink(with_free_, chunk);
+  if (chunk->free == 0) Unlink(with_free_, chunk);
   return slab;
 }
 
 void EntryPool::ReleaseSlab(Slab* slab) {
   Chunk* chunk = slab->chunk;
-  slab->next = chunk->free;
-  chunk->free = slab;
+  const auto index = static_cast<size_t>(reinterpret_cast<char*>(slab) - chunk->slabs) / kSlabBytes;
+  chunk->free |= 1u << index;
+  chunk->dirty |= 1u << index;
+  ++dirty_free_slabs_;
   if (!chunk->linked) LinkFirst(with_free_, chunk);
   if (--chunk->used == 0) ReleaseChunk(chunk);
 }
@@ -205,12 +260,7 @@ void EntryPool::AddChunk() {
   CHECK(chunk->slabs != nullptr);
   chunk->slab_count = static_cast<uint32_t>(slabs);
   chunk->index = static_cast<uint32_t>(chunks_.size());
-  for (size_t i = slabs; i-- > 0;) {  // lowest address first in the list
-    Slab* slab = reinterpret_cast<Slab*>(chunk->slabs + i * kSlabBytes);
-    slab->chunk = chunk;
-    slab->next = chunk->free;
-    chunk->free = slab;
-  }
+  chunk->free = (1u << slabs) - 1;
   chunks_.push_back(chunk);
   slab_count_ += slabs;
   LinkFirst(with_free_, chunk);
@@ -222,6 +272,7 @@ void EntryPool::ReleaseChunk(Chunk* chunk) {
   chunks_[chunk->index]->index = chunk->index;
   chunks_.pop_back();
   slab_count_ -= chunk->slab_count;
+  dirty_free_slabs_ -= static_cast<size_t>(std::popcount(chunk->dirty));
   ASAN_UNPOISON_MEMORY_REGION(chunk->slabs, chunk->slab_count * kSlabBytes);
   std::free(chunk->slabs);
   delete chunk;
@@ -237,6 +288,64 @@ void EntryPool::UnlinkWithRoom(Slab* slab) {
 
 uint64_t EntryPool::ReservedBytes() const { return slab_count_ * kSlabBytes + large_bytes_; }
 
+uint64_t EntryPool::WastedBytes() const {
+  return cut_bytes_ - (used_bytes_ - large_bytes_) + dirty_free_slabs_ * kSlabBytes;
+}
+
+// The cells that must still move are counted as live, so the holes that are left are promised to none.
+bool EntryPool::Drains(Slab* slab) {
+  if (slab->draining) return true;
+  Class& of_size = ClassOf(slab);
+  if (of_size.cut < of_size.live + kHoleBytesMin / slab->cell_bytes) return false;
+  const uint32_t cut = CellsCut(slab);
+  if ((cut - slab->live) * kSparseCellPart <= cut) return false;
+  UnlinkWithRoom(slab);
+  LinkFirst(of_size.draining, slab);
+  slab->draining = true;
+  of_size.cut -= cut;
+  return true;
+}
+
+void* EntryPool::Move(void* cell, size_t bytes, BlockMover& mover) {
+  bytes = RoundUp(bytes);
+  if (bytes > kCellBytesMax) return mover.Move(static_cast<char*>(cell), bytes);
+  if (!mover.WantsCell(Drains(SlabOf(cell)), bytes)) return cell;
+  Slab* slab = classes_[bytes / 8 - 1].with_room;
+  if (slab == nullptr) slab = AddSlab(bytes);
+  if (slab->free == nullptr && slab->next != nullptr) slab = slab->next;  // I2
+  void* const moved = TakeCell(slab);
+  used_bytes_ += bytes;
+  ++live_;
+  std::memcpy(moved, cell, bytes);
+  Free(cell, bytes);
+  return moved;
+}
+
+bool EntryPool::DiscardSome(size_t* chunk, env::Allocator& allocator) {
+  if (spare_ != nullptr) ReleaseSlab(std::exchange(spare_, nullptr));
+  if (*chunk < chunks_.size()) DiscardUnused(chunks_[(*chunk)++], allocator);
+  return *chunk >= chunks_.size();
+}
+
+void EntryPool::DiscardUnused(Chunk* chunk, env::Allocator& allocator) {
+  for (size_t index = 0; index < chunk->slab_count; ++index) {
+    char* const begin = chunk->slabs + index * kSlabBytes;
+    size_t used_bytes = 0;
+    if ((chunk->free >> index & 1) == 0) {
+      Slab* const slab = reinterpret_cast<Slab*>(begin);
+      used_bytes = slab->bump_bytes;
+      if (used_bytes + kCellBytesMax > kSlabBytes || std::exchange(slab->tail_discarded, true)) continue;
+    } else if ((chunk->discarded >> index & 1) != 0) {
+      continue;
+    }
+    ASAN_UNPOISON_MEMORY_REGION(begin + used_bytes, kSlabBytes - used_bytes);
+    allocator.Discard(begin + used_bytes, kSlabBytes - used_bytes);
+    ASAN_POISON_MEMORY_REGION(begin + used_bytes, kSlabBytes - used_bytes);
+  }
+  chunk->discarded = chunk->free;
+  dirty_free_slabs_ -= static_cast<size_t>(std::popcount(std::exchange(chunk->dirty, 0u)));
+}
+
 bool EntryPool::DropSome(size_t slabs) {
   CHECK(large_ == 0);
   while (!chunks_.empty()) {
@@ -247,6 +356,7 @@ bool EntryPool::DropSome(size_t slabs) {
   classes_ = {};
   spare_ = nullptr;
   used_bytes_ = 0;
+  cut_bytes_ = 0;
   live_ = 0;
   quarantine_.assign(quarantine_.size(), nullptr);
   return true;
@@ -259,20 +369,26 @@ void EntryPool::CheckInvariants() const {
   for (const Chunk* chunk : chunks_) {
     CHECK(chunk->used > 0);  // I3
     used_slabs += chunk->used;
-    size_t free = 0;
-    for (const Slab* slab = chunk->free; slab != nullptr; slab = slab->next) ++free;
+    const auto free = static_cast<size_t>(std::popcount(chunk->free));
+    CHECK((chunk->dirty & ~chunk->free) == 0);
     CHECK(free + chunk->used == chunk->slab_count);
     CHECK(chunk->linked == (free > 0));
   }
   size_t met = spare_ == nullptr ? 0 : 1;
   for (const Class& with_one_size : classes_) {
-    for (const Slab* slab = with_one_size.with_room; slab != nullptr; slab = slab->next) {
-      CHECK(slab->HasRoom());  // I1
-      CHECK(slab->live > 0);   // I3
-      live += slab->live;
-      live_bytes += uint64_t{slab->live} * slab->cell_bytes;
-      ++met;
+    uint64_t holes = 0, leaving = 0;
+    for (const Slab* first : {with_one_size.with_room, with_one_size.draining}) {
+      for (const Slab* slab = first; slab != nullptr; slab = slab->next) {
+        CHECK(slab->HasRoom());  // I1
+        CHECK(slab->live > 0);   // I3
+        CHECK(slab->draining == (first == with_one_size.draining));
+        (slab->draining ? leaving : holes) += slab->draining ? slab->live : CellsCut(slab) - slab->live;
+        live += slab->live;
+        live_bytes += uint64_t{slab->live} * slab->cell_bytes;
+        ++met;
+      }
     }
+    CHECK(with_one_size.cut + leaving == with_one_size.live + holes);
   }
   // Full slabs are in no list; what the lists lack is theirs.
   CHECK(met <= used_slabs);

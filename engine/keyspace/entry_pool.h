@@ -9,10 +9,13 @@
 // Slabs are taken from the allocator by the chunk, of 1 to 16 slabs as the pool is small or big: alone, each would leave a
 // hole before the next aligned address.
 //
-//   I1  A slab is in its class's list exactly if it has room.
+// Deletions leave holes. Move empties sparse slabs: it marks one as draining while the others have holes for all that must move.
+//
+//   I1  A slab is in one of its class's two lists exactly if it has room.
 //   I2  Freed cells are reused before untouched ones, so that untouched memory stays unmapped.
 //   I3  At most one slab without live cells is kept for the next class that needs one; the others are free slabs of their
 //       chunk, and a chunk of free slabs only goes back to the allocator.
+//   I4  A draining slab is used again before Allocate takes another slab.
 //
 // One pool a database: no locks, and a database is thrown away slab by slab. Under AddressSanitizer freed cells are poisoned
 // and rest a while before they are used again.
@@ -23,6 +26,11 @@
 #include <vector>
 
 namespace norn {
+
+class BlockMover;
+namespace env {
+class Allocator;
+}
 
 class EntryPool {
  public:
@@ -48,6 +56,13 @@ class EntryPool {
   uint64_t ReservedBytes() const;
   size_t LiveCount() const { return live_; }
 
+  // What Move and DiscardSome may give back: holes, and free slabs that are resident.
+  uint64_t WastedBytes() const;
+  // Returns where the allocation is from now on. Requires its `bytes`, as Free does.
+  void* Move(void* cell, size_t bytes, BlockMover& mover);
+  // Discards the unused pages of a few chunks from `*chunk` on (0: the start); true at the end.
+  bool DiscardSome(size_t* chunk, env::Allocator& allocator);
+
   // Frees about `slabs` slabs whatever lives in them; true when none is left. The pool takes no further Allocate or Free
   // until it answered true. Requires: no allocation above kCellBytesMax is live.
   bool DropSome(size_t slabs);
@@ -60,12 +75,20 @@ class EntryPool {
   struct Chunk;
   struct Class {
     Slab* with_room = nullptr;  // doubly linked, most recently freed into first
+    uint64_t live = 0;          // cells, in all of its slabs
+    uint64_t cut = 0;           // cells ever used, live or not, in those that do not drain
+    Slab* draining = nullptr;   // doubly linked
   };
   static constexpr size_t kClasses = kCellBytesMax / 8;
   static constexpr size_t kChunkSlabsMax = 16;
   static constexpr size_t kQuarantine = 256;
 
   static Slab* SlabOf(void* cell);
+  Class& ClassOf(const Slab* slab);
+  void* TakeCell(Slab* slab);
+  Slab* SlabWithRoom(size_t cell_bytes);
+  bool Drains(Slab* slab);
+  void DiscardUnused(Chunk* chunk, env::Allocator& allocator);
   Slab* AddSlab(size_t cell_bytes);
   Slab* TakeFreeSlab();
   void ReleaseSlab(Slab* slab);
@@ -82,6 +105,8 @@ class EntryPool {
   Slab* spare_ = nullptr;
   uint64_t used_bytes_ = 0;
   uint64_t large_bytes_ = 0;
+  uint64_t cut_bytes_ = 0;       // of cells ever used, in all slabs that have live ones
+  size_t dirty_free_slabs_ = 0;  // used since they were discarded
   size_t live_ = 0;
   size_t large_ = 0;
   std::vector<void*> quarantine_;  // ring of kQuarantine, only under AddressSanitizer

@@ -89,6 +89,11 @@ class EntryTables {
     if (one()) return one_.VisitMarked(&walk->point, lines, visit);
     return slots_->VisitMarked(walk, lines, visit);
   }
+  template <typename Move>
+  void MoveSome(MarkedWalk* walk, BlockMover& mover, Move&& move) {
+    if (!one()) return slots_->MoveSome(walk, mover, move);
+    walk->point = one_.MoveSome(walk->point, mover, move);
+  }
   // For one table; those of slots are small.
   void Reserve(size_t entries) {
     if (one()) one_.Reserve(entries);

@@ -80,6 +80,15 @@ void LabelIndex::Remove(const Entry& entry) {
   }
 }
 
+void LabelIndex::NoteMoved(const Entry& entry) {
+  const Labelled* const value = LabelledOf(entry);
+  if (value == nullptr) return;
+  CHECK(value->member_ < members_.size() && members_[value->member_].key == entry.key());
+  Indexed& member = members_[value->member_];
+  std::string(entry.key()).swap(member.key);  // its block moves too
+  member.value = value;
+}
+
 size_t LabelIndex::Estimate(Label label) const {
   const auto list = postings_.find(HashOf(label));
   return list == postings_.end() ? 0 : list->second.size();

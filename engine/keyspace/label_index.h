@@ -89,6 +89,8 @@ class LabelIndex {
   // Both ignore values without labels.
   void Add(const Entry& entry);
   void Remove(const Entry& entry);
+  // The value of `entry` is a copy of the one that was added, and takes its place.
+  void NoteMoved(const Entry& entry);
 
   // Returns an upper bound of the values with this label.
   size_t Estimate(Label label) const;

@@ -8,6 +8,9 @@
 
 namespace norn {
 
+class BlockMover;
+class MoveCursor;
+
 class Object {
  public:
   virtual ~Object() = default;
@@ -25,6 +28,14 @@ class Object {
   virtual bool HasDeadlines() const { return false; }
   // Its part of what INFO sums up by type. Asked only of values of kNamed, before and after each change.
   virtual ObjectSums Sums() const { return {}; }
+
+  // Moves some of the blocks that it owns (structs/block_mover.h); true at the end. The value and UsedBytes stay as they are.
+  virtual bool MoveSome(MoveCursor&, BlockMover&) { return true; }
+  // Returns an equal object in new memory, which takes its place; null: it stays. By default a small object is copied whole.
+  virtual std::unique_ptr<Object> Moved(BlockMover& mover);
+
+ protected:
+  bool IsCopiedToMove() const { return UsedBytes() <= size_t{64} * 1024; }
 };
 
 }  // namespace norn

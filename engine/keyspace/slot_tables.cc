@@ -132,6 +132,17 @@ size_t SlotTables::NextWithMarked(size_t place) const {
   return NextWhere(place, marked_, [](const EntryTable& table) { return table.marked_size() > 0; });
 }
 
+void SlotTables::MoveSome(MarkedWalk* walk, BlockMover& mover,
+                          absl::FunctionRef<Entry*(Entry&)> move) {
+  const size_t place = walk->place < places() ? NextWithKeys(walk->place) : places();
+  if (place == places()) {
+    *walk = {};
+    return;
+  }
+  walk->point = TableAt(place).MoveSome(place == walk->place ? walk->point : 0, mover, move);
+  walk->place = walk->point == 0 ? place + 1 : place;
+}
+
 uint64_t SlotTables::Scan(uint64_t cursor, size_t count, VisitEntry visit) const {
   const uint64_t slot = cursor >> kTableCursorBits;
   // Clients may give back what they like.

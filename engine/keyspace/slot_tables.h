@@ -53,7 +53,7 @@ struct SlotShare {
   }
 };
 
-// Where a walk over marked entries has come to.
+// Where a walk over segments has come to.
 struct MarkedWalk {
   uint64_t point = 0;  // within the table of `place`
   size_t place = 0;
@@ -113,6 +113,9 @@ class SlotTables {
   // Shrinks a slot's table; goes round all of them and does so, for up to `segments` segments.
   void CompactSlot(SlotId slot, size_t segments);
   void CompactSome(size_t segments);
+
+  // As HashTable's, for one segment; `walk` is at its start again after the last one.
+  void MoveSome(MarkedWalk* walk, BlockMover& mover, absl::FunctionRef<Entry*(Entry&)> move);
 
   // ---- snapshot ----
   void BeginSnapshot(SnapshotVisit visit);

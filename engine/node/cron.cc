@@ -12,6 +12,7 @@
 #include "engine/shard/room.h"
 #include "engine/shard/runner.h"
 #include "engine/shard/token_set.h"
+#include "engine/keyspace/defragmenter.h"
 
 namespace norn {
 namespace {
@@ -74,6 +75,7 @@ void Node::RunCron() {
       next_tick = now + kTickPeriod;
       TickClients(here);
       TellChanges(here);
+      TellUsage(here);
     }
   }
 }
@@ -95,6 +97,7 @@ void Node::KeepHouse(PerExecutor& here) {
     kept.reclaims = !keyspace.ReclaimSome(kReclaimSlice.value());
     kept.changes = keyspace.stats().changes;
     kept.used_bytes = keyspace.UsedBytes();
+    kept.wasted_bytes = Defragmenter::WastedBytes(keyspace);
     here.tracked_keys -= std::exchange(kept.tracked_keys, keyspace.tracking().keys());
     here.tracked_keys += kept.tracked_keys;
   }
@@ -212,6 +215,15 @@ void Node::TellChanges(PerExecutor& here) {
   PostCall(env_.executor(), 0, [this, executor = here.state.index, changes] {
     persistence_->NoteChanges(executor, changes);
   });
+}
+
+void Node::TellUsage(PerExecutor& here) {
+  ActiveDefrag::Usage usage;
+  for (const KeptShard& kept : here.kept) {
+    usage.used_bytes += kept.used_bytes;
+    usage.wasted_bytes += kept.wasted_bytes;
+  }
+  defrag_->Tell(here.state, usage);
 }
 
 void Node::TickClients(PerExecutor& here) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <optional>
 
 #include "engine/base/check.h"
 #include "engine/base/knob.h"
@@ -15,13 +16,18 @@
 #include "engine/shard/script_home.h"
 #include "engine/shard/token_set.h"
 #include "engine/types/value_types.h"
+#include "engine/persist/paced_commands.h"
 
 namespace norn {
 namespace {
 
 constexpr Knob kHandedBytes("snapshot-piece-bytes", 64 * 1024);
 constexpr Knob kUnwrittenBytesMax("snapshot-queue-bytes", 1024 * 1024);
-constexpr size_t kLinesAtOnce = 8;
+constexpr size_t kLinesAtOnce = 4;
+// Of a buffer that writes have filled while the walker waited.
+constexpr size_t kWrittenAtOnceBytes = 1024 * 1024;
+// While a client encodes the value that the walker is at.
+constexpr Duration kHeldPoll = Duration::Millis(1);
 constexpr Duration kSlice = Duration::Micros(200);
 // While commands fill an executor, a snapshot gets one such part of its time, and in proportion more while they do not. Writes show
 // what they are about to change at once and without asking; the walker waits until that is made up for.
@@ -41,8 +47,9 @@ struct SnapshotWriter::Part {
         has_keys(request.content == CopyContent::kAll),
         encoder(request.encode) {}
 
-  void Add(DbIndex db, const Entry& entry) {
+  void Add(DbIndex db, const Entry& entry, HeldValues& values) {
     if (!has_keys) return;
+    if (HeldValues::IsLarge(entry)) return held.push_back(values.Hold(entry, EncoderOf(db)));
     const bool select = !selected || selected_db != db;
     selected = true;
     selected_db = db;
@@ -54,6 +61,26 @@ struct SnapshotWriter::Part {
     }
     if (select) encoder.SelectDb(db, buffer);
     encoder.AddEntry(entry, buffer);
+  }
+
+  // Its pieces may stand anywhere, as a buffer may. It may outlive the part.
+  HeldValue::Encode EncoderOf(DbIndex db) const {
+    return [db, as = format, options = encoder.options()](const Entry& entry, ByteBuffer& out,
+                                                          HeldValue::Step cut) {
+      if (as == SnapshotFormat::kRdb) {
+        persist::RdbEncoder own(options);
+        own.SelectDb(db, out);
+        return own.AddEntry(entry, out, kHandedBytes.value(), cut);
+      }
+      const Int64Text number(db.value);
+      const std::string_view select[] = {"SELECT", number.view()};
+      AppendCommand(&out, select);
+      persist::AppendPacedCommands(entry, persist::CommandCuts::kAnywhere, kHandedBytes.value(), out,
+                                   cut);
+      const Int64Text deadline(entry.deadline_ms());
+      const std::string_view expire[] = {"PEXPIREAT", entry.key(), deadline.view()};
+      if (entry.has_deadline()) AppendCommand(&out, expire);
+    };
   }
 
   void AppendWords(std::initializer_list<std::string_view> words) {
@@ -72,6 +99,7 @@ struct SnapshotWriter::Part {
 
   persist::RdbEncoder encoder;
   ByteBuffer buffer;
+  std::deque<std::shared_ptr<HeldValue>> held;  // shown, and not handed on yet
   DbIndex selected_db;
   bool selected = false;
   uint64_t keys = 0;   // since the last handing-over
@@ -84,6 +112,7 @@ struct SnapshotWriter::Walker {
   uint64_t unwritten_bytes = 0;
   env::FiberId fiber;
   bool stop = false;
+  bool in_value = false;  // S4: it hands on nothing else
   uint64_t commands_seen = 0;
   uint64_t shown_seen = 0;  // of the shard that it is at
   Instant looked;           // at those two
@@ -102,7 +131,28 @@ struct SnapshotWriter::Run {
     ByteBuffer bytes;
     uint64_t keys;
     bool last;
+    bool continues = false;  // S4: its executor's next one has more of the same value
   };
+  // Requires the walker's executor.
+  static void Post(const std::shared_ptr<Run>& run, ExecutorState& state, Handed handed) {
+    run->walkers[state.index].unwritten_bytes += handed.bytes.size();
+    PostCall(state.env.executor(), 0, [run, handed = std::move(handed)]() mutable {
+      run->queue.push_back(std::move(handed));
+      run->arrived.WakeAll();
+    });
+  }
+  // Returns the next one that may be written.
+  std::optional<Handed> Take() {
+    const auto next = std::ranges::find_if(queue, [this](const Handed& handed) {
+      return !continuing || handed.executor == *continuing;
+    });
+    if (next == queue.end()) return std::nullopt;
+    std::optional<Handed> handed = std::move(*next);
+    queue.erase(next);
+    continuing = handed->continues ? std::optional(handed->executor) : std::nullopt;
+    return handed;
+  }
+  std::optional<uint32_t> continuing;  // an executor
   std::deque<Handed> queue;
   WaitQueue arrived;
   SnapshotProgress progress;
@@ -171,9 +221,10 @@ absl::Status SnapshotWriter::BeginParts(const std::shared_ptr<Run>& run,
   }
   if (request.content == CopyContent::kAll) Describe(*run, head);
   for (uint32_t i = 0; i < shards_; ++i) {
-    states_[0]->keyspaces[i]->BeginSnapshot(
-        [run, part = run->parts[i].get()](DbIndex db, const Entry& entry) {
-          part->Add(db, entry);
+    Keyspace* const keyspace = states_[0]->keyspaces[i];
+    keyspace->BeginSnapshot(
+        [run, keyspace, part = run->parts[i].get()](DbIndex db, const Entry& entry) {
+          part->Add(db, entry, keyspace->held());
         });
   }
   return absl::OkStatus();
@@ -261,16 +312,18 @@ absl::Status SnapshotWriter::WriteParts(Run& run, const SnapshotRequest& request
       StopWalkers();
       stopped = true;
     }
-    if (run.queue.empty()) {
+    const std::optional<Run::Handed> handed = run.Take();
+    if (!handed) {
       run.arrived.Wait(Instant::Never());
       continue;
     }
-    const Run::Handed handed = std::move(run.queue.front());
-    run.queue.pop_front();
-    if (status.ok() && !handed.bytes.empty()) status = write(handed.bytes.view());
-    run.progress.keys_done += handed.keys;
-    walking -= handed.last ? 1 : 0;
-    Credit(handed.executor, handed.bytes.size());
+    for (size_t at = 0; status.ok() && at < handed->bytes.size(); at += kWrittenAtOnceBytes) {
+      if (at > 0) states_[0]->env.executor().Yield();
+      status = write(handed->bytes.view().substr(at, kWrittenAtOnceBytes));
+    }
+    run.progress.keys_done += handed->keys;
+    walking -= handed->last ? 1 : 0;
+    Credit(handed->executor, handed->bytes.size());
   }
   if (status.ok() && rdb) status = stream.Finish();
   return status;
@@ -279,7 +332,7 @@ absl::Status SnapshotWriter::WriteParts(Run& run, const SnapshotRequest& request
 // Runs under the token. True: every entry of the shard was shown.
 bool SnapshotWriter::WalkSlice(const Part& part, Keyspace& keyspace, env::Clock& clock) {
   const Instant until = clock.Now() + kSlice;
-  while (part.buffer.size() < kHandedBytes.value()) {
+  while (part.buffer.size() < kHandedBytes.value() && part.held.empty()) {
     if (keyspace.SaveSome(kLinesAtOnce)) return true;
     if (clock.Now() >= until) return false;
   }
@@ -309,11 +362,7 @@ void SnapshotWriter::Hand(const std::shared_ptr<Run>& run, uint32_t shard, Execu
   part.buffer = ByteBuffer();
   part.keys = 0;
   part.selected = false;  // a buffer may stand anywhere: each names its database
-  run->walkers[state.index].unwritten_bytes += handed.bytes.size();
-  PostCall(state.env.executor(), 0, [run, handed = std::move(handed)]() mutable {
-    run->queue.push_back(std::move(handed));
-    run->arrived.WakeAll();
-  });
+  Run::Post(run, state, std::move(handed));
 }
 
 // Meanwhile what writes show is handed on. Ends early when the commands have gone: nobody is left to rest for.
@@ -330,6 +379,7 @@ void SnapshotWriter::Rest(const std::shared_ptr<Run>& run, ExecutorState& state,
       commands = state.stats.commands_processed;
     }
     executor.Park(std::min(until, turn + kRestTurn));
+    if (walker.in_value) continue;
     for (const uint32_t shard : walker.left) {
       TokenSet token(executor, state.shards);
       if (!token.TryTake(shard)) continue;  // the next turn finds it
@@ -354,38 +404,77 @@ void SnapshotWriter::Walk(const std::shared_ptr<Run>& run, ExecutorState& state)
   walker.fiber = {};
 }
 
-// True: the shard that it is at is done.
-bool SnapshotWriter::WalkSome(const std::shared_ptr<Run>& run, ExecutorState& state) {
-  Walker& walker = run->walkers[state.index];
-  env::Executor& executor = state.env.executor();
-  env::Clock& clock = state.env.clock();
-  const uint32_t shard = walker.left.back();
-  Part& part = *run->parts[shard];
+void SnapshotWriter::AwaitCredit(Walker& walker, env::Executor& executor) {
   while (walker.unwritten_bytes > kUnwrittenBytesMax.value() && !walker.stop) {
     executor.Park(Instant::Never());
   }
-  Instant begin;
-  uint64_t by_writes = 0;
-  {
-    TokenSet token(executor, state.shards);
+}
+
+// After a slice that began at `begin`. Requires no token.
+void SnapshotWriter::GiveWay(const std::shared_ptr<Run>& run, ExecutorState& state, Instant begin,
+                             uint64_t by_writes) {
+  const Instant now = state.env.clock().Now();
+  const Instant until = RestAfter(run->walkers[state.index], state, now - begin, by_writes, now);
+  until > now ? Rest(run, state, until) : state.env.executor().Yield();
+}
+
+// Hands on the first held value of the shard that it is at. Holds `token` before and after, and gives it back in between.
+void SnapshotWriter::WalkHeld(const std::shared_ptr<Run>& run, ExecutorState& state,
+                              TokenSet& token) {
+  Walker& walker = run->walkers[state.index];
+  env::Executor& executor = state.env.executor();
+  const uint32_t shard = walker.left.back();
+  const std::shared_ptr<HeldValue> value = run->parts[shard]->held.front();
+  Instant begin = state.env.clock().Now();
+  walker.in_value = true;
+  const auto hand_piece_and_pause = [&] {
+    const bool has_piece = value->piece_count() > 0;
+    if (has_piece) Run::Post(run, state, {state.index, value->TakePiece(), 0, false, true});
+    token.Release();
+    if (has_piece) GiveWay(run, state, begin, 0);
+    if (!has_piece) executor.Park(state.env.clock().Now() + kHeldPoll);
+    AwaitCredit(walker, executor);
     token.Collect({shard});
-    begin = clock.Now();
-    // Writes fall on all shards alike; those that were walked through show no more.
-    by_writes = (part.shown - walker.shown_seen) * walker.left.size();
-    Keyspace& keyspace = *state.keyspaces[shard];
-    const bool done = walker.stop || WalkSlice(part, keyspace, clock);
-    walker.shown_seen = part.shown;
-    if (done) keyspace.EndSnapshot();
-    if (done || part.buffer.size() >= kHandedBytes.value()) Hand(run, shard, state, done);
-    if (done) return true;
+    begin = state.env.clock().Now();
+    if (walker.stop) value->Abandon();
+  };
+  if (!value->writer_reads()) value->Read(hand_piece_and_pause);
+  while (!walker.stop && (!value->ended() || value->piece_count() > 1)) hand_piece_and_pause();
+  value->Abandon();
+  Run::Post(run, state, {state.index, walker.stop ? ByteBuffer() : value->TakePiece(), 1, false});
+  walker.in_value = false;
+  run->parts[shard]->held.pop_front();
+}
+
+// True: the shard that it is at is done.
+bool SnapshotWriter::WalkSome(const std::shared_ptr<Run>& run, ExecutorState& state) {
+  Walker& walker = run->walkers[state.index];
+  env::Clock& clock = state.env.clock();
+  const uint32_t shard = walker.left.back();
+  Part& part = *run->parts[shard];
+  AwaitCredit(walker, state.env.executor());
+  TokenSet token(state.env.executor(), state.shards);
+  token.Collect({shard});
+  const Instant begin = clock.Now();
+  if (!part.held.empty() && !walker.stop) {
+    WalkHeld(run, state, token);
+    token.Release();
+    GiveWay(run, state, std::max(begin, clock.Now() - kSlice), 0);  // only its last slice is new
+    return false;
   }
-  const Instant now = clock.Now();
-  const Instant rest_until = RestAfter(walker, state, now - begin, by_writes, now);
-  if (rest_until > now) {
-    Rest(run, state, rest_until);
-  } else {
-    executor.Yield();
+  // Writes fall on all shards alike; those that were walked through show no more.
+  const uint64_t by_writes = (part.shown - walker.shown_seen) * walker.left.size();
+  Keyspace& keyspace = *state.keyspaces[shard];
+  const bool done = walker.stop || (WalkSlice(part, keyspace, clock) && part.held.empty());
+  walker.shown_seen = part.shown;
+  if (done) {
+    keyspace.EndSnapshot();
+    for (const std::shared_ptr<HeldValue>& value : part.held) value->Abandon();
   }
+  if (done || part.buffer.size() >= kHandedBytes.value()) Hand(run, shard, state, done);
+  if (done) return true;
+  token.Release();
+  GiveWay(run, state, begin, by_writes);
   return false;
 }
 

@@ -14,6 +14,8 @@
 //       what commands change meanwhile.
 //   S3  While commands fill an executor, what a snapshot does there takes a tenth of its time on average, counting the entries that
 //       the commands show themselves: the walker waits for that. While they do not, it takes what is free.
+//   S4  A large value is held when it is shown (keyspace/held_values.h), and the walker encodes it in pieces. Executor 0 writes
+//       nothing else between them.
 
 #include <cstdint>
 #include <functional>
@@ -28,6 +30,7 @@
 #include "engine/persist/rdb_encoder.h"
 #include "engine/session/replica_facts.h"
 #include "engine/shard/executor_state.h"
+#include "engine/shard/token_set.h"
 
 namespace norn {
 
@@ -109,6 +112,10 @@ class SnapshotWriter {
   void Describe(Run& run, ByteBuffer* head);
   static void Walk(const std::shared_ptr<Run>& run, ExecutorState& state);
   static bool WalkSome(const std::shared_ptr<Run>& run, ExecutorState& state);
+  static void WalkHeld(const std::shared_ptr<Run>& run, ExecutorState& state, TokenSet& token);
+  static void AwaitCredit(Walker& walker, env::Executor& executor);
+  static void GiveWay(const std::shared_ptr<Run>& run, ExecutorState& state, Instant begin,
+                      uint64_t by_writes);
   static bool WalkSlice(const Part& part, Keyspace& keyspace, env::Clock& clock);
   static void Rest(const std::shared_ptr<Run>& run, ExecutorState& state, Instant until);
   static Instant RestAfter(Walker& walker, const ExecutorState& state, Duration walked,

@@ -36,6 +36,13 @@ class ModuleWriter final : public ValueWriter {
     out_.String(bytes);
   }
   std::string_view key() const override { return key_; }
+  bool is_paced() const override { return out_.is_paced(); }
+  void NoteWork(size_t bytes) override { out_.NoteWork(bytes); }
+  void BeginString(size_t bytes) override {
+    out_.Length(kRdbModuleString);
+    out_.Length(bytes);
+  }
+  void StringPart(std::string_view bytes) override { out_.Raw(bytes); }
 
  private:
   std::string_view key_;

@@ -80,6 +80,17 @@ void RdbEncoder::Sizes(uint64_t keys, uint64_t deadlines, ByteBuffer& out) const
 
 void RdbEncoder::AddEntry(const Entry& entry, ByteBuffer& out) {
   RdbOutput to(out, compressor());
+  AddEntryTo(entry, to);
+}
+
+void RdbEncoder::AddEntry(const Entry& entry, ByteBuffer& out, size_t piece_bytes,
+                          absl::FunctionRef<void()> cut) {
+  RdbOutput to(out, compressor());
+  to.Pace(piece_bytes, cut);
+  AddEntryTo(entry, to);
+}
+
+void RdbEncoder::AddEntryTo(const Entry& entry, RdbOutput& to) const {
   if (entry.has_deadline()) {
     to.Byte(kRdbDeadlineMs);
     to.LittleEndian(static_cast<uint64_t>(entry.deadline_ms()), 8);

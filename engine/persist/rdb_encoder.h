@@ -14,6 +14,7 @@
 #include "engine/keyspace/access.h"
 #include "engine/keyspace/entry.h"
 #include "engine/persist/rdb_format.h"
+#include "engine/persist/rdb_output.h"
 
 namespace norn::persist {
 
@@ -48,6 +49,9 @@ class RdbEncoder {
   void Sizes(uint64_t keys, uint64_t deadlines, ByteBuffer& out) const;
   // Key, value, deadline, and access bits as the options say.
   void AddEntry(const Entry& entry, ByteBuffer& out);
+  // The same bytes in pieces, as RdbOutput::Pace makes them. Parks or throws if `cut` does.
+  void AddEntry(const Entry& entry, ByteBuffer& out, size_t piece_bytes,
+                absl::FunctionRef<void()> cut);
 
   // Type byte and value alone: what DUMP has.
   void Value(const Entry& entry, ByteBuffer& out);
@@ -55,6 +59,7 @@ class RdbEncoder {
   const RdbEncodeOptions& options() const { return options_; }
 
  private:
+  void AddEntryTo(const Entry& entry, RdbOutput& to) const;
   LzfCompressor* compressor() { return options_.compress ? &compressor_ : nullptr; }
 
   RdbEncodeOptions options_;

@@ -11,8 +11,24 @@ constexpr size_t kCompressBytesMin = 21;  // shorter strings are not worth the a
 constexpr size_t kCompressBytesMax = 2 * 1024 * 1024;
 constexpr size_t kSmallIntegerCharsMax = 11;  // -2147483648
 constexpr uint8_t kSpecial = 0xc0;
+// Reaching an element costs as much as writing so many bytes.
+constexpr size_t kElementWorkBytes = 16;
 
 }  // namespace
+
+void RdbOutput::Cut() {
+  work_bytes_ = 0;
+  (*cut_)();
+}
+
+void RdbOutput::Raw(std::string_view bytes) {
+  while (!bytes.empty()) {
+    const std::string_view part = bytes.substr(0, piece_bytes_);
+    out_.Append(part);
+    bytes.remove_prefix(part.size());
+    NoteWork(part.size());
+  }
+}
 
 void RdbOutput::LittleEndian(uint64_t value, int bytes) {
   for (int i = 0; i < bytes; ++i) Byte(static_cast<uint8_t>(value >> 8 * i));
@@ -20,6 +36,7 @@ void RdbOutput::LittleEndian(uint64_t value, int bytes) {
 
 void RdbOutput::BigEndian(uint64_t value, int bytes) {
   for (int i = bytes - 1; i >= 0; --i) Byte(static_cast<uint8_t>(value >> 8 * i));
+  NoteWork(static_cast<size_t>(bytes));
 }
 
 void RdbOutput::Length(uint64_t length) {
@@ -37,6 +54,7 @@ void RdbOutput::Length(uint64_t length) {
 }
 
 void RdbOutput::String(std::string_view text) {
+  NoteWork(kElementWorkBytes);
   if (text.size() <= kSmallIntegerCharsMax) {
     const std::optional<int64_t> integer = ParseInt64(text);
     if (integer && SmallInteger(*integer)) return;
@@ -79,6 +97,7 @@ bool RdbOutput::Compressed(std::string_view text) {
   Length(small.size());
   Length(text.size());
   Raw(small);
+  NoteWork(text.size() - small.size());
   return true;
 }
 

@@ -8,6 +8,7 @@
 #include "engine/base/allocation.h"
 #include "engine/base/check.h"
 #include "engine/base/varint.h"
+#include "engine/structs/block_mover.h"
 
 namespace norn {
 namespace {
@@ -146,6 +147,12 @@ bool FieldTable::Erase(std::string_view name) {
 }
 
 const Field* FieldTable::Random(Prng& prng) const { return table_.Random(prng).item; }
+
+bool FieldTable::MoveSome(MoveCursor& cursor, BlockMover& mover) {
+  cursor[0] = table_.MoveSome(
+      cursor[0], mover, [&](Field& field) { return mover.Move(&field, field.AllocatedBytes()); });
+  return cursor[0] == 0;
+}
 
 bool FieldTable::FreeSome(size_t effort) {
   // A segment has some 300 fields at most.

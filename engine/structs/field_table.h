@@ -25,6 +25,9 @@
 
 namespace norn {
 
+class BlockMover;
+class MoveCursor;
+
 class Field {
  public:
   static constexpr int64_t kNoDeadline = -1;
@@ -63,7 +66,8 @@ class FieldTable {
  public:
   explicit FieldTable(uint64_t hash_seed) : table_(ByName<Field>{hash_seed}) {}
   FieldTable(const FieldTable& other);
-  FieldTable(FieldTable&&) = delete;
+  // Leaves `other` good for its destructor only.
+  FieldTable(FieldTable&& other) noexcept = default;
   FieldTable& operator=(FieldTable&&) = delete;
   ~FieldTable();
 
@@ -101,6 +105,8 @@ class FieldTable {
   // about `lines` lines of it. True at the end of a round, which may miss some: the table shrinks meanwhile, and moves fields.
   template <typename Visit>
   bool EraseDue(int64_t now_ms, size_t lines, Visit&& visit);
+
+  bool MoveSome(MoveCursor& cursor, BlockMover& mover);  // block_mover.h
 
   // Frees about `effort` fields of a table that is good for nothing else any more; true when none is left.
   bool FreeSome(size_t effort);

@@ -152,6 +152,14 @@ class HashTable : private HashTableCore {
   using HashTableCore::Reserve;
   using HashTableCore::shrinking;
 
+  // Moves the segment at hash-order point `point` if it should (block_mover.h); move(Item&) returns where each of its items is from
+  // now on. Returns the next point, 0 at the end. Positions die; order, cursors and a running snapshot are not affected.
+  template <typename Move>
+  uint64_t MoveSome(uint64_t point, BlockMover& mover, Move&& move) {
+    return HashTableCore::MoveSome(
+        point, mover, [&](void* item) -> void* { return move(*static_cast<Item*>(item)); });
+  }
+
   // ---- snapshot, one at a time (I5) ----
 
   // From now on visit(Item&) is called from SaveSome and from whatever is about to change an item not yet visited. It must

@@ -1,4 +1,5 @@
 #include "engine/structs/hash_table_core.h"
+#include "engine/structs/block_mover.h"
 
 #include <cstdlib>
 #include <cstring>
@@ -97,6 +98,31 @@ void HashTableCore::FreeSegment(Segment* segment) {
   lines_ -= segment->lines;
   --segments_;
   std::free(segment);
+}
+
+uint64_t HashTableCore::MoveSome(uint64_t point, BlockMover& mover,
+                                 absl::FunctionRef<void*(void* item)> move) {
+  if (point == 0 && depth_ > 0) directory_ = mover.Move(directory_, DirectoryBytes());
+  Segment* segment = SegmentOf(WordAt(point));
+  if (segment == nullptr) return 0;
+  if (mover.Wants(segment, segment->Bytes())) {
+    void* const memory = std::aligned_alloc(kLineBytes, segment->Bytes());
+    CHECK(memory != nullptr && (reinterpret_cast<uint64_t>(memory) & ~kSegmentMask) == 0);
+    std::memcpy(memory, segment, segment->Bytes());
+    std::free(std::exchange(segment, static_cast<Segment*>(memory)));
+    PointDirectoryAt(segment);
+  }
+  for (uint32_t index = 0; index < segment->lines; ++index) {
+    Line* const line = segment->line(index);
+    for (uint32_t used = MatchUsed(line->meta); used != 0; used &= used - 1) {
+      Prefetch(ItemOf(line->cells[std::countr_zero(used)]));
+    }
+    for (uint32_t used = MatchUsed(line->meta); used != 0; used &= used - 1) {
+      Cell& cell = line->cells[std::countr_zero(used)];
+      cell = MakeCell(move(ItemOf(cell)), PositionOf(cell), IsMarked(cell));
+    }
+  }
+  return PointBehind(point, segment->depth);
 }
 
 void HashTableCore::Place(Segment* segment, Cell cell, uint8_t tag) {

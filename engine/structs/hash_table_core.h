@@ -18,6 +18,8 @@
 
 namespace norn {
 
+class BlockMover;
+
 struct HashTableStats {
   uint64_t items = 0;
   uint64_t marked = 0;
@@ -111,6 +113,9 @@ class HashTableCore {
   void CompactSome(size_t segments);
   // Tells whether CompactSome has stopped in the middle of the segments.
   bool shrinking() const { return sweep_ == Sweep::kShrink; }
+
+  // As HashTable's.
+  uint64_t MoveSome(uint64_t point, BlockMover& mover, absl::FunctionRef<void*(void* item)> move);
 
   void BeginSnapshot(SnapshotVisit visit);
   bool SaveSome(size_t lines);

@@ -10,6 +10,7 @@
 #include "engine/base/lzf.h"
 #include "engine/structs/listpack.h"
 #include "engine/structs/listpack_fold.h"
+#include "engine/structs/block_mover.h"
 
 namespace norn {
 namespace {
@@ -233,5 +234,7 @@ void PackedNode::Storage::SpliceBack(size_t at, size_t removed, size_t inserted)
   std::memmove(begin + at + inserted, begin + at + removed, behind);
   if (inserted < removed) resize();
 }
+
+void PackedNode::Move(BlockMover& mover) { data_ = mover.Move(data_, UsedBytes()); }
 
 }  // namespace norn

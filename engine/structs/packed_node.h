@@ -21,6 +21,9 @@
 
 namespace norn {
 
+class BlockMover;
+class MoveCursor;
+
 class PackedNode {
  public:
   // An empty listpack.
@@ -53,6 +56,8 @@ class PackedNode {
   void Compress(size_t bytes_max);
   void Fold(size_t bytes_max);
   void Open();
+  // Moves the bytes if they should (block_mover.h).
+  void Move(BlockMover& mover);
 
   // An element before the first, or behind the last, if there is room for it: then UsedBytes stays what it was. False: nothing
   // changed. Require that the node is open and not large.

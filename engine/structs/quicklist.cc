@@ -5,6 +5,8 @@
 
 #include "engine/base/allocation.h"
 #include "engine/base/check.h"
+#include "engine/structs/block_mover.h"
+#include <iterator>
 
 namespace norn {
 namespace {
@@ -37,6 +39,18 @@ size_t Quicklist::RowBytes(size_t nodes) {
   constexpr size_t kDequeBlockBytes = 512;
   const size_t blocks = nodes * sizeof(Node) / kDequeBlockBytes + 1;
   return blocks * kDequeBlockBytes + AllocationBytes(8 * (blocks + 4));
+}
+
+bool Quicklist::MoveSome(MoveCursor& cursor, BlockMover& mover) {
+  constexpr size_t kNodesAtOnce = 32;
+  // The blocks of a short row weigh beside its nodes, and cannot be asked about.
+  if (nodes_.size() <= kNodesAtOnce) {
+    nodes_ = std::deque<Node>(std::make_move_iterator(nodes_.begin()),
+                              std::make_move_iterator(nodes_.end()));
+  }
+  uint64_t& node = cursor[0];
+  for (size_t i = 0; i < kNodesAtOnce && node < nodes_.size(); ++i) nodes_[node++].Move(mover);
+  return node >= nodes_.size();
 }
 
 bool Quicklist::FreeSome(size_t effort) {

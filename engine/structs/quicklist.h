@@ -86,6 +86,8 @@ class Quicklist {
   void AppendListpack(std::string_view listpack);
   void AppendLarge(std::string_view element);
 
+  bool MoveSome(MoveCursor& cursor, BlockMover& mover);  // block_mover.h
+
   // Frees about `effort` nodes of a list that is good for nothing else any more; true when none is left.
   bool FreeSome(size_t effort);
 

@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/structs/block_mover.h"
+#include "engine/structs/prefetch.h"
 
 namespace norn {
 namespace {
@@ -197,6 +199,31 @@ ScoreTree::Way ScoreTree::Descend(const Order& order) const {
   }
   way.at = begin;
   return way;
+}
+
+size_t ScoreTree::MoveLeaf(size_t rank, BlockMover& mover,
+                           absl::FunctionRef<ScoredMember*(ScoredMember& member)> move) {
+  CHECK(rank < size_);
+  Way way;
+  Node** link = &root_;
+  size_t within = rank;
+  for (size_t level = 0; level < depth_; ++level) {
+    if (within == 0) *link = mover.Move(*link, kNodeBytes);  // with its first leaf
+    Inner* const inner = static_cast<Inner*>(*link);
+    size_t index = 0;
+    for (; within >= inner->children[index].size; ++index) within -= inner->children[index].size;
+    way.inner[level] = inner;
+    way.index[level] = index;
+    link = &inner->children[index].node;
+  }
+  *link = mover.Move(*link, kNodeBytes);
+  Leaf* const leaf = way.leaf = static_cast<Leaf*>(*link);
+  if (leaf->previous != nullptr) leaf->previous->next = leaf;
+  if (leaf->next != nullptr) leaf->next->previous = leaf;
+  for (size_t i = 0; i < leaf->count; ++i) Prefetch(leaf->members[i]);
+  for (size_t i = 0; i < leaf->count; ++i) leaf->members[i] = move(*leaf->members[i]);
+  Refresh(way);  // I2
+  return rank - within + leaf->count;
 }
 
 // ---- changes ----

@@ -26,6 +26,8 @@
 
 namespace norn {
 
+class BlockMover;
+
 // A member of a sorted set with its score. Allocated with its bytes behind it, by New.
 struct ScoredMember {
   double score;
@@ -83,6 +85,11 @@ class ScoreTree {
   Place AtRank(size_t rank) const;  // nowhere when rank >= size()
   Place Next(Place at) const;
   Place Previous(Place at) const;
+
+  // Moves the leaf of that rank and its parents if they should (block_mover.h); `move` returns where each of its members is from now
+  // on. Returns the rank behind the leaf. Requires rank < size().
+  size_t MoveLeaf(size_t rank, BlockMover& mover,
+                  absl::FunctionRef<ScoredMember*(ScoredMember& member)> move);
 
   // Frees up to `effort` nodes of a tree that is good for nothing else any more; true when none is left.
   bool FreeSome(size_t effort);

@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "engine/base/check.h"
+#include "engine/structs/block_mover.h"
 
 namespace norn {
 
@@ -61,6 +62,23 @@ void SortedMembers::EraseRanks(size_t first, size_t count) {
 }
 
 const ScoredMember* SortedMembers::Random(Prng& prng) const { return table_.Random(prng).item; }
+
+// The cursor has a rank for the tree and the members, and then a point for the table's segments.
+bool SortedMembers::MoveSome(MoveCursor& cursor, BlockMover& mover) {
+  if (cursor[0] >= size()) {
+    cursor[0] = UINT64_MAX;
+    cursor[1] = table_.MoveSome(cursor[1], mover, [](ScoredMember& member) { return &member; });
+    return cursor[1] == 0;
+  }
+  cursor[0] = tree_.MoveLeaf(cursor[0], mover, [&](ScoredMember& member) {
+    if (!mover.Wants(&member, member.AllocatedBytes())) return &member;
+    ScoredMember* const moved = ScoredMember::New(member.score, member.name());
+    table_.Replace(table_.Find(member.name(), table_.traits().Hash(member)).at, moved, false);
+    ScoredMember::Free(&member);
+    return moved;
+  });
+  return false;
+}
 
 bool SortedMembers::FreeSome(size_t effort) {
   if (!tree_.FreeSome(effort)) return false;

@@ -15,11 +15,15 @@
 
 namespace norn {
 
+class BlockMover;
+class MoveCursor;
+
 class SortedMembers {
  public:
   explicit SortedMembers(uint64_t hash_seed) : table_(ByName<ScoredMember>{hash_seed}) {}
   SortedMembers(const SortedMembers& other);
-  SortedMembers(SortedMembers&&) = delete;
+  // Leaves `other` good for its destructor only.
+  SortedMembers(SortedMembers&& other) noexcept = default;
   SortedMembers& operator=(SortedMembers&&) = delete;
   ~SortedMembers();
 
@@ -47,6 +51,8 @@ class SortedMembers {
   uint64_t Scan(uint64_t cursor, size_t count, Visit&& visit) const {
     return table_.Scan(cursor, count, [&](const ScoredMember& member) { visit(member); });
   }
+
+  bool MoveSome(MoveCursor& cursor, BlockMover& mover);  // block_mover.h
 
   // Frees about `effort` allocations of what is good for nothing else any more; true when none is left.
   bool FreeSome(size_t effort);

@@ -7,6 +7,7 @@
 
 #include "absl/container/fixed_array.h"
 #include "engine/base/check.h"
+#include "engine/structs/block_mover.h"
 
 namespace norn {
 namespace {
@@ -501,6 +502,17 @@ void StreamLog::Visit(StreamId min, StreamId max, StreamDirection direction,
       if (item.id <= max && !item.is_deleted() && !visit(AsEntry(view, head, item))) return;
     }
   }
+}
+
+bool StreamLog::MoveSome(MoveCursor& cursor, BlockMover& mover) {
+  constexpr size_t kNodesAtOnce = 32;
+  const uint64_t ms = cursor[0];
+  auto node = nodes_.lower_bound(StreamId{ms, cursor[1]});
+  for (size_t i = 0; i < kNodesAtOnce && node != nodes_.end(); ++i, ++node) node->second.Move(mover);
+  if (node == nodes_.end()) return true;
+  cursor[0] = node->first.ms;
+  cursor[1] = node->first.seq;
+  return false;
 }
 
 // ---- codecs ----

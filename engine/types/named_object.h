@@ -27,6 +27,14 @@ class ValueWriter {
   virtual void String(std::string_view bytes) = 0;
   // Returns the key of the value, for a format that repeats it.
   virtual std::string_view key() const { return {}; }
+
+  // Whether any call may park or throw, so that others have their turn during a long value.
+  virtual bool is_paced() const { return false; }
+  // Counts work that writes nothing, as that of writing so many bytes.
+  virtual void NoteWork(size_t) {}
+  // A string of so many bytes, which the next calls of StringPart give. Both require is_paced().
+  virtual void BeginString(size_t) { CHECK(is_paced()); }
+  virtual void StringPart(std::string_view) { CHECK(is_paced()); }
 };
 
 // Where it is read from, in the same order. After the first failure every call returns zero or nothing and reads no more.

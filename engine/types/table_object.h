@@ -2,10 +2,12 @@
 // A big hash or set, as the keyspace owns it.
 
 #include <cstddef>
+#include <utility>
 #include <memory>
 
 #include "engine/keyspace/object.h"
 #include "engine/structs/field_table.h"
+#include "engine/structs/block_mover.h"
 
 namespace norn {
 
@@ -13,11 +15,19 @@ class TableObject final : public Object {
  public:
   explicit TableObject(uint64_t hash_seed) : table(hash_seed) {}
   explicit TableObject(const FieldTable& other) : table(other) {}
+  explicit TableObject(FieldTable&& other) : table(std::move(other)) {}
 
   size_t UsedBytes() const override { return sizeof(Object) + table.UsedBytes(); }
   std::unique_ptr<Object> Copy() const override { return std::make_unique<TableObject>(table); }
   size_t FreeEffort() const override { return table.size(); }
   bool FreeSome(size_t effort) override { return table.FreeSome(effort); }
+  bool MoveSome(MoveCursor& cursor, BlockMover& mover) override {
+    return table.MoveSome(cursor, mover);
+  }
+  std::unique_ptr<Object> Moved(BlockMover& mover) override {
+    if (!mover.Wants(this, sizeof(*this))) return nullptr;
+    return std::make_unique<TableObject>(std::move(table));
+  }
   bool HasDeadlines() const override { return table.DeadlineCount() > 0; }
 
   static TableObject& Of(Object& object) { return static_cast<TableObject&>(object); }

@@ -60,7 +60,9 @@ size_t ExpireFieldsSome(Keyspace& keyspace, Db& db, const config::Options& optio
     }
     at = *next;
     const std::string name = at;
-    if (ExpireFieldsOf(keyspace, db, name, rules, now_ms, &erased)) {
+    // A change would have to encode all of it at once for whatever copies it. Its fields are hidden meanwhile.
+    const bool held = db.HoldBeforeWrite(keyspace.MakeKey(name)) != nullptr;
+    if (held || ExpireFieldsOf(keyspace, db, name, rules, now_ms, &erased)) {
       at += '\0';  // the first that comes behind this name
       --keys_left;
     }

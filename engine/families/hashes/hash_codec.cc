@@ -33,9 +33,10 @@ uint8_t TypeOf(const Entry& entry, int rdb_version) {
                                                                    : kRdbTypeHash;
 }
 
-int64_t EarliestDeadline(const HashReader& reader) {
+int64_t EarliestDeadline(const HashReader& reader, RdbOutput& out) {
   int64_t earliest_ms = INT64_MAX;
   reader.ForEach([&](const HashField& field) {
+    out.NoteWork(sizeof(field));
     if (field.deadline_ms != Field::kNoDeadline) {
       earliest_ms = std::min(earliest_ms, field.deadline_ms);
     }
@@ -53,7 +54,7 @@ void Encode(const Entry& entry, uint8_t rdb_type, RdbOutput& out) {
   const HashReader reader = All(entry);
   if (rdb_type == kRdbTypeHashListpack) return out.String(reader.packed());
   const bool redis = rdb_type == kRdbTypeHashRedis;
-  const int64_t earliest_ms = redis ? EarliestDeadline(reader) : 0;
+  const int64_t earliest_ms = redis ? EarliestDeadline(reader, out) : 0;
   if (redis) out.LittleEndian(static_cast<uint64_t>(earliest_ms), 8);
   out.Length(reader.size());
   reader.ForEach([&](const HashField& field) {

@@ -33,6 +33,10 @@ std::unique_ptr<Object> Document::Copy() const {
   return copy;
 }
 
+bool Document::MoveSome(MoveCursor& cursor, BlockMover& mover) {
+  return IsCopiedToMove() || MoveWithin(root_, cursor, mover);
+}
+
 bool Document::FreeSome(size_t effort) {
   if (dying_ == nullptr) {
     dying_ = std::make_unique<std::vector<FarValue*>>();

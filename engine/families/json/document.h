@@ -87,6 +87,7 @@ class Document final : public NamedObject {
   std::unique_ptr<Object> Copy() const override;
   size_t FreeEffort() const override { return heap_.blocks(); }
   bool FreeSome(size_t effort) override;
+  bool MoveSome(MoveCursor& cursor, BlockMover& mover) override;
 
  private:
   // A piece, and the arrays and objects in it that lie around what is to change, the outermost first.

@@ -227,9 +227,19 @@ const NamedType kDocumentType = {"ReJSON-RL", kTextVersion, Load};
 const NamedType& Document::type() const { return kDocumentType; }
 
 void Document::Save(ValueWriter& out) const {
+  constexpr size_t kPartBytes = 16 * 1024;
+  constexpr size_t kCompressedBytesMax = 256 * 1024;
+  // The length comes first, so a long text is printed twice.
   std::string text;
-  Print(root(), keys_, {}, &text);
-  out.String(text);
+  size_t bytes = 0;
+  PrintInParts(root(), keys_, kPartBytes, [&](std::string_view part) {
+    bytes += part.size();
+    if (bytes <= kCompressedBytesMax || !out.is_paced()) text += part;
+    out.NoteWork(part.size());
+  });
+  if (text.size() == bytes) return out.String(text);
+  out.BeginString(bytes);
+  PrintInParts(root(), keys_, kPartBytes, [&](std::string_view part) { out.StringPart(part); });
 }
 
 void Document::EmitRebuild(std::string_view key, EmitCommand emit) const {

@@ -167,6 +167,62 @@ void CopyWithin(Heap& heap, char* bytes, size_t size) {
   }
 }
 
+namespace {
+
+// Moves the piece's bytes and the blocks of the far values that it names, but not their pieces.
+void MovePiece(Piece& piece, BlockMover& mover) {
+  piece.data = mover.Move(piece.data, AllocationBytes(piece.size_bytes));
+  mover.NoteCopy(piece.size_bytes);
+  for (const char* at = piece.data; at != piece.data + piece.size_bytes;) {
+    const uint8_t token = TokenAt(at);
+    auto* const far = token == kFarToken ? const_cast<FarValue*>(Value(at).far()) : nullptr;
+    if (far != nullptr && far->kind >= Kind::kArray) {
+      mover.Move(static_cast<FarTree*>(far)->pieces);
+    } else if (far != nullptr) {
+      auto* const text = static_cast<FarText*>(far);
+      const FarValue* const moved =
+          mover.Move(text, AllocationBytes(sizeof(FarText) + text->size_bytes));
+      std::memcpy(const_cast<char*>(at) + 1, &moved, kFarTokenBytes - 1);
+    }
+    at = token == kArrayToken || token == kObjectToken ? at + kHeadBytes : Behind(at);
+  }
+}
+
+}  // namespace
+
+// The cursor has a depth, and for each level the number of a far value in its piece and of a piece in that value. It names the
+// piece that is moved next.
+bool MoveWithin(Piece& root, MoveCursor& cursor, BlockMover& mover) {
+  const uint64_t depth = cursor[0];
+  Piece* piece = &root;
+  std::vector<FarValue*> found;
+  for (uint64_t level = 1; level <= depth; ++level) {
+    found.clear();
+    FindFar(piece->bytes(), &found);
+    mover.NoteCopy(piece->size_bytes);
+    const auto pieces_of = [&found](size_t far) {
+      return found[far]->kind < Kind::kArray ? 0 : static_cast<FarTree*>(found[far])->pieces.size();
+    };
+    uint64_t far = cursor[2 * level - 1];
+    uint64_t index = cursor[2 * level];
+    for (; far < found.size() && index >= pieces_of(far); ++far) index = 0;
+    if (far >= found.size()) {
+      if (level == 1) return true;
+      cursor[0] = level - 1;
+      ++cursor[2 * level - 2];
+      return false;
+    }
+    cursor[2 * level - 1] = far;
+    cursor[2 * level] = index;
+    piece = &static_cast<FarTree*>(found[far])->pieces[index];
+  }
+  MovePiece(*piece, mover);
+  cursor[0] = depth + 1;
+  cursor[2 * depth + 1] = 0;
+  cursor[2 * depth + 2] = 0;
+  return false;
+}
+
 Items::Items(Value container) : keyed_(container.kind() == Kind::kObject) {
   if (const FarValue* far = container.far()) {
     const std::vector<Piece>& pieces = static_cast<const FarTree*>(far)->pieces;

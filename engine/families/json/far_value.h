@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "engine/families/json/packed_value.h"
+#include "engine/structs/block_mover.h"
 
 namespace norn::json {
 
@@ -85,6 +86,9 @@ void FindFar(std::string_view bytes, std::vector<FarValue*>* found);
 void FreeWithin(Heap& heap, std::string_view bytes);
 // Puts copies in the place of the far values that `bytes` name.
 void CopyWithin(Heap& heap, char* bytes, size_t size);
+
+// Moves some of the far values that `root` names and of all within them (structs/block_mover.h); true at the end.
+bool MoveWithin(Piece& root, MoveCursor& cursor, BlockMover& mover);
 
 // The values in an array or an object, in order.
 class Items {

@@ -92,8 +92,11 @@ void PrintLineEnd(const Format& format, size_t level, std::string* out) {
   for (; level > 0; --level) *out += format.indent;
 }
 
-void Print(Value value, const KeyTable& keys, const Format& format, std::string* out,
-           size_t level) {
+namespace {
+
+template <typename AfterItem>
+void PrintItems(Value value, const KeyTable& keys, const Format& format, std::string* out,
+                size_t level, AfterItem after_item) {
   if (!value.IsContainer()) return PrintScalar(value, out);
   const bool lines = !format.IsShortest();
   std::vector<Items> open;
@@ -126,7 +129,26 @@ void Print(Value value, const KeyTable& keys, const Format& format, std::string*
     } else {
       PrintScalar(item, out);
     }
+    after_item();
   }
+}
+
+}  // namespace
+
+void Print(Value value, const KeyTable& keys, const Format& format, std::string* out,
+           size_t level) {
+  PrintItems(value, keys, format, out, level, [] {});
+}
+
+void PrintInParts(Value value, const KeyTable& keys, size_t part_bytes,
+                  absl::FunctionRef<void(std::string_view part)> take) {
+  std::string part;
+  PrintItems(value, keys, {}, &part, 0, [&] {
+    if (part.size() < part_bytes) return;
+    take(part);
+    part.clear();
+  });
+  take(part);
 }
 
 }  // namespace norn::json

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
 #include "engine/families/json/far_value.h"
 #include "engine/families/json/key_table.h"
 
@@ -22,6 +23,9 @@ struct Format {
 // Appends. `level`: of the line on which the value begins.
 void Print(Value value, const KeyTable& keys, const Format& format, std::string* out,
            size_t level = 0);
+// Gives the shortest text to `take` in parts of about `part_bytes`. `take` may park or throw.
+void PrintInParts(Value value, const KeyTable& keys, size_t part_bytes,
+                  absl::FunctionRef<void(std::string_view part)> take);
 // The fewest digits that read back as the number, as valkey-json lays them out: 2.0, 1e-7. Requires it to be finite.
 void PrintDouble(double value, std::string* out);
 void PrintString(std::string_view text, std::string* out);

@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 #include <memory>
 #include <span>
 #include <string>
@@ -19,6 +20,7 @@
 #include "engine/structs/quicklist.h"
 #include "engine/types/type_rules.h"
 #include "engine/types/value_place.h"
+#include "engine/structs/block_mover.h"
 
 namespace norn {
 
@@ -27,11 +29,19 @@ class ListObject final : public Object {
  public:
   explicit ListObject(const QuicklistLimits& limits) : list(limits) {}
   explicit ListObject(const Quicklist& other) : list(other) {}
+  explicit ListObject(Quicklist&& other) : list(std::move(other)) {}
 
   size_t UsedBytes() const override { return sizeof(Object) + list.UsedBytes(); }
   std::unique_ptr<Object> Copy() const override { return std::make_unique<ListObject>(list); }
   size_t FreeEffort() const override { return list.node_count(); }
   bool FreeSome(size_t effort) override { return list.FreeSome(effort); }
+  bool MoveSome(MoveCursor& cursor, BlockMover& mover) override {
+    return list.MoveSome(cursor, mover);
+  }
+  std::unique_ptr<Object> Moved(BlockMover& mover) override {
+    if (!mover.Wants(this, sizeof(*this))) return nullptr;
+    return std::make_unique<ListObject>(std::move(list));
+  }
 
   Quicklist list;
 };

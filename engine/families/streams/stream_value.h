@@ -30,6 +30,7 @@ class Stream {
   size_t UsedBytes() const { return sizeof(*this) + log_.UsedBytes() + group_bytes_; }
   size_t FreeEffort() const;
   bool FreeSome(size_t effort);
+  bool MoveSome(MoveCursor& cursor, BlockMover& mover) { return log_.MoveSome(cursor, mover); }
 
   // ---- entries ----
   const StreamLog& log() const { return log_; }
@@ -92,6 +93,9 @@ class StreamObject final : public Object {
   std::unique_ptr<Object> Copy() const override { return std::make_unique<StreamObject>(stream); }
   size_t FreeEffort() const override { return stream.FreeEffort(); }
   bool FreeSome(size_t effort) override { return stream.FreeSome(effort); }
+  bool MoveSome(MoveCursor& cursor, BlockMover& mover) override {
+    return IsCopiedToMove() || stream.MoveSome(cursor, mover);
+  }
 
   Stream stream;
 };

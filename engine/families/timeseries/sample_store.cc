@@ -240,6 +240,18 @@ size_t SampleStore::Erase(int64_t from_ms, int64_t to_ms, StoreLayout layout) {
   return before - size();
 }
 
+bool SampleStore::MoveSome(MoveCursor& cursor, BlockMover& mover) {
+  constexpr size_t kChunksAtOnce = 32;
+  uint64_t& chunk = cursor[0];
+  for (size_t i = 0; i < kChunksAtOnce && chunk < chunks_.size(); ++i) {
+    mover.Move(chunks_[chunk++].frames);
+  }
+  if (chunk < chunks_.size()) return false;
+  mover.Move(chunks_);
+  mover.Move(head_);
+  return true;
+}
+
 bool SampleStore::FreeChunks(size_t count) {
   chunks_.resize(chunks_.size() - std::min(count, chunks_.size()));
   return chunks_.empty();

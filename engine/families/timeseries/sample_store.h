@@ -17,6 +17,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "engine/families/timeseries/sample.h"
+#include "engine/structs/block_mover.h"
 
 namespace norn::timeseries {
 
@@ -72,6 +73,7 @@ class SampleStore {
   std::vector<ChunkFacts> Describe() const;
   // Frees up to `count` chunks, and returns whether none is left. The store may only be destroyed afterwards.
   bool FreeChunks(size_t count);
+  bool MoveSome(MoveCursor& cursor, BlockMover& mover);  // structs/block_mover.h
 
   void CheckInvariants() const;
 

@@ -107,6 +107,9 @@ class Series final : public NamedObject, public Labelled {
   std::unique_ptr<Object> Copy() const override { return std::make_unique<Series>(*this); }
   size_t FreeEffort() const override { return 1 + samples_.chunk_count(); }
   bool FreeSome(size_t effort) override { return samples_.FreeChunks(effort); }
+  bool MoveSome(MoveCursor& cursor, BlockMover& mover) override {
+    return IsCopiedToMove() || samples_.MoveSome(cursor, mover);
+  }
   ObjectSums Sums() const override;
   const NamedType& type() const override { return kSeriesType; }
   void Save(ValueWriter& out) const override;  // series_codec.cc

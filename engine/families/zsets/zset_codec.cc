@@ -57,9 +57,17 @@ double ReadTextScore(RdbInput& in) {
 }
 
 void DecodeMembers(uint8_t rdb_type, RdbInput& in, ZsetWriter& writer) {
+  constexpr size_t kMembersAtOnce = 1024;
   std::vector<std::pair<double, std::string>> members;
   const uint64_t count = in.Length();
   size_t longest_bytes = 0;
+  const auto store = [&] {
+    if (writer.size() == 0) writer.Expect(count, longest_bytes);
+    for (const auto& [score, name] : members) {
+      if (!writer.Set(name, score)) return in.Fail("a sorted set has a member twice");
+    }
+    members.clear();
+  };
   for (uint64_t i = 0; i < count && in.ok(); ++i) {
     std::string name(in.String());
     const double score =
@@ -68,14 +76,13 @@ void DecodeMembers(uint8_t rdb_type, RdbInput& in, ZsetWriter& writer) {
     if (std::isnan(score)) return in.Fail("a score that is no number");
     longest_bytes = std::max(longest_bytes, name.size());
     members.emplace_back(score, std::move(name));
+    // What comes upwards, as norn writes it, is stored between two reads, where others have their turn.
+    if (members.size() == kMembersAtOnce && std::ranges::is_sorted(members)) store();
   }
   if (!in.ok() || members.empty()) return;
   // Ascending: others write them downwards, and what comes upwards fills the tree.
   std::sort(members.begin(), members.end());
-  writer.Expect(members.size(), longest_bytes);
-  for (const auto& [score, name] : members) {
-    if (!writer.Set(name, score)) return in.Fail("a sorted set has a member twice");
-  }
+  store();
 }
 
 void DecodePacked(uint8_t rdb_type, RdbInput& in, ZsetWriter& writer) {

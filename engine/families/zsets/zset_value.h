@@ -11,6 +11,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 #include <optional>
 #include <string_view>
 
@@ -21,6 +22,7 @@
 #include "engine/structs/sorted_members.h"
 #include "engine/types/type_rules.h"
 #include "engine/types/value_place.h"
+#include "engine/structs/block_mover.h"
 
 namespace norn {
 
@@ -29,11 +31,19 @@ class SortedObject final : public Object {
  public:
   explicit SortedObject(uint64_t hash_seed) : members(hash_seed) {}
   explicit SortedObject(const SortedMembers& other) : members(other) {}
+  explicit SortedObject(SortedMembers&& other) : members(std::move(other)) {}
 
   size_t UsedBytes() const override { return sizeof(Object) + members.UsedBytes(); }
   std::unique_ptr<Object> Copy() const override { return std::make_unique<SortedObject>(members); }
   size_t FreeEffort() const override { return members.size(); }
   bool FreeSome(size_t effort) override { return members.FreeSome(effort); }
+  bool MoveSome(MoveCursor& cursor, BlockMover& mover) override {
+    return members.MoveSome(cursor, mover);
+  }
+  std::unique_ptr<Object> Moved(BlockMover& mover) override {
+    if (!mover.Wants(this, sizeof(*this))) return nullptr;
+    return std::make_unique<SortedObject>(std::move(members));
+  }
 
   SortedMembers members;
 };

@@ -1,0 +1,158 @@
+#include "engine/node/active_defrag.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/knob.h"
+#include "engine/fiber/spawn.h"
+#include "engine/keyspace/defragmenter.h"
+#include "engine/shard/index_service.h"
+#include "engine/shard/room.h"
+#include "engine/shard/token_set.h"
+
+namespace norn {
+namespace {
+
+// Of one slice, whatever active-defrag-cycle-us says.
+constexpr Knob kDefragSliceBlocks("defrag-slice", 8192);
+constexpr Duration kDefragRestMin = Duration::Micros(100);
+// For a read that has paused in the shard.
+constexpr Duration kOpenReadWait = Duration::Millis(5);
+constexpr int kOpenReadWaitsMax = 200;
+// A pass is idle if it moves less than one block in so many.
+constexpr uint64_t kIdlePassPart = 32;
+// After an idle pass: so many times its work, doubled for each further one.
+constexpr int64_t kHoldFactor = 50;
+constexpr Duration kHoldMin = Duration::Seconds(3);
+constexpr int kHoldDoublingsMax = 5;
+
+// Returns the share of an executor's time for so much waste, or 0 if it is too little.
+int64_t DefragPercent(const config::Options& options, uint64_t wasted_bytes, uint64_t used_bytes) {
+  const auto waste = static_cast<int64_t>(wasted_bytes * 100 / std::max<uint64_t>(used_bytes, 1));
+  const int64_t lower = options.active_defrag_threshold_lower;
+  const int64_t upper = options.active_defrag_threshold_upper;
+  if (wasted_bytes < static_cast<uint64_t>(options.active_defrag_ignore_bytes) || waste < lower) {
+    return 0;
+  }
+  const int64_t most = options.active_defrag_cycle_max;
+  const int64_t least = std::min(options.active_defrag_cycle_min, most);
+  return waste >= upper ? most : least + (most - least) * (waste - lower) / (upper - lower);
+}
+
+}  // namespace
+
+ActiveDefrag::ActiveDefrag(std::vector<ExecutorState*> states)
+    : states_(std::move(states)),
+      env_(states_[0]->env),
+      allocator_(env::Allocator::Of(env_)),
+      usages_(states_.size()) {}
+
+void ActiveDefrag::Tell(const ExecutorState& state, const Usage& usage) {
+  if (allocator_ == nullptr || !state.options().activedefrag) return;
+  if (state.index != 0) {
+    return PostCall(env_.executor(), 0, [this, from = state.index, usage] { usages_[from] = usage; });
+  }
+  usages_[0] = usage;
+  if (walking_ == 0 && !state.condition.loading) Decide();
+}
+
+void ActiveDefrag::Decide() {
+  Usage all;
+  for (const Usage& usage : usages_) {
+    all.used_bytes += usage.used_bytes;
+    all.wasted_bytes += usage.wasted_bytes;
+  }
+  const uint64_t wasted_bytes = allocator_->WastedBytes(all.wasted_bytes);
+  const int64_t percent = DefragPercent(states_[0]->options(), wasted_bytes, all.used_bytes);
+  wasted_at_begin_bytes_ = std::min(wasted_at_begin_bytes_, wasted_bytes);
+  const bool grown = wasted_bytes > wasted_at_begin_bytes_ + wasted_at_begin_bytes_ / 4;
+  if (percent == 0 || (!grown && env_.clock().Now() < held_until_)) return;
+  if (grown) idle_passes_ = 0;
+  wasted_at_begin_bytes_ = wasted_bytes;
+  outcome_ = {};
+  walking_ = states_.size();
+  for (ExecutorState* state : states_) {
+    PostCall(env_.executor(), state->index, [this, state, percent] {
+      SpawnFiber(env_.executor(), [this, state, percent] { RunPass(*state, percent); });
+    });
+  }
+}
+
+void ActiveDefrag::End(const Outcome& part) {
+  outcome_.hits += part.hits;
+  outcome_.misses += part.misses;
+  outcome_.worked = std::max(outcome_.worked, part.worked);
+  if (--walking_ > 0) return;
+  if (outcome_.hits * kIdlePassPart > outcome_.misses) {
+    idle_passes_ = 0;
+    held_until_ = Instant::Past();
+    return;
+  }
+  const int64_t times = int64_t{1} << std::min(idle_passes_++, kHoldDoublingsMax);
+  held_until_ = env_.clock().Now() + std::max(outcome_.worked * kHoldFactor, kHoldMin) * times;
+}
+
+void ActiveDefrag::RunPass(ExecutorState& state, int64_t percent) {
+  BlockMover mover(*allocator_);
+  Outcome outcome;
+  for (const uint32_t shard : state.KeptShards()) {
+    outcome.worked = outcome.worked + WalkShard(state, shard, percent, mover);
+  }
+  state.stats.defrag.percent = 0;
+  outcome.hits = mover.hits();
+  outcome.misses = mover.misses();
+  PostCall(env_.executor(), 0, [this, outcome] { End(outcome); });
+}
+
+Duration ActiveDefrag::WalkShard(ExecutorState& state, uint32_t shard, int64_t percent,
+                                 BlockMover& mover) {
+  Defragmenter walk(*state.keyspaces[shard], mover);
+  Duration worked;
+  int waits = 0;
+  for (bool done = false; !done && state.options().activedefrag;) {
+    percent = std::min(percent, state.options().active_defrag_cycle_max);
+    state.stats.defrag.percent = static_cast<uint64_t>(percent);
+    TokenSet token(env_.executor(), state.shards);
+    token.Collect({shard});
+    const Instant began = env_.clock().Now();
+    Duration rest = kOpenReadWait;
+    if (walk.MayStep()) {
+      waits = 0;
+      done = RunSlice(state, walk, mover);
+      if (state.options().maxmemory != 0) ReturnRoom(state, shard);
+      const Duration took = env_.clock().Now() - began;
+      worked = worked + took;
+      rest = std::max(took * (100 - percent) / percent, kDefragRestMin);
+    } else {
+      done = ++waits == kOpenReadWaitsMax;  // the next pass comes back
+    }
+    token.Release();
+    const Instant until = env_.clock().Now() + rest;
+    while (env_.clock().Now() < until) env_.executor().Park(until);
+  }
+  return worked;
+}
+
+bool ActiveDefrag::RunSlice(ExecutorState& state, Defragmenter& walk, BlockMover& mover) {
+  DefragStats& stats = state.stats.defrag;
+  const DefragStats before{.hits = mover.hits(),
+                           .misses = mover.misses(),
+                           .key_hits = walk.key_hits(),
+                           .key_misses = walk.key_misses()};
+  const uint64_t work_max = mover.work() + kDefragSliceBlocks.value();
+  allocator_->BeginMoves();
+  const Instant until =
+      env_.clock().Now() + Duration::Micros(state.options().active_defrag_cycle_us);
+  bool done = false;
+  do {
+    done = walk.Step();
+  } while (!done && mover.work() < work_max && env_.clock().Now() < until);
+  allocator_->EndMoves();
+  stats.hits += mover.hits() - before.hits;
+  stats.misses += mover.misses() - before.misses;
+  stats.key_hits += walk.key_hits() - before.key_hits;
+  stats.key_misses += walk.key_misses() - before.key_misses;
+  return done;
+}
+
+}  // namespace norn
