@@ -22,6 +22,7 @@
 #include "engine/keyspace/change_listener.h"
 #include "engine/keyspace/db.h"
 #include "engine/keyspace/effect_log.h"
+#include "engine/keyspace/held_values.h"
 #include "engine/keyspace/key_events.h"
 #include "engine/keyspace/key_waits.h"
 #include "engine/keyspace/open_reads.h"
@@ -119,6 +120,9 @@ class Keyspace {
   const KeyWaits& waits() const { return waits_; }
   TrackingTable& tracking() { return tracking_; }
   OpenReads& open_reads() { return open_reads_; }
+  HeldValues& held() { return held_; }
+  // Whether a value is held, or a write would make it so.
+  bool MayHoldValues() const { return snapshot_running() || !held_.empty(); }
   // Null, as it is unless somebody follows every change: then a change costs no more than this look.
   ChangeListener* change_listener() const { return change_listener_; }
   void set_change_listener(ChangeListener* listener) { change_listener_ = listener; }
@@ -193,6 +197,7 @@ class Keyspace {
   TrackingTable tracking_;
   OpenReads open_reads_;
   ChangeListener* change_listener_ = nullptr;
+  HeldValues held_{reclaimer_};  // outlives what reclaimer_ frees
   Reclaimer reclaimer_;
   EffectLog deletions_;
   bool records_deletions_ = false;
