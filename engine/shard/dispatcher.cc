@@ -16,6 +16,7 @@
 #include "engine/shard/debug_session.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/held_replies.h"
+#include "engine/shard/held_writes.h"
 #include "engine/shard/key_prefetch.h"
 #include "engine/shard/long_read.h"
 #include "engine/shard/redirect.h"
@@ -261,6 +262,12 @@ size_t Dispatcher::RunWave(Session& session, ReplyWriter& reply) {
     for (const size_t end = ran + together; ran < end && !stops; ++ran) {
       const CommandRef& command = wave_[ran];
       NoteCommand(*command.spec, session);
+      if (ChangesHeldValue(command, session.db, state_)) {
+        runner_.Settle();
+        wave_tokens_.Release();
+        RunWithTokens(command, session, reply);
+        return ran + 1;
+      }
       if (!RunInWave(command, session, reply)) {
         runner_.Settle();
         wave_tokens_.Release();
@@ -548,12 +555,14 @@ bool Dispatcher::TakeTokens(CommandRef& command, const std::vector<uint32_t>& sh
   while (true) {
     if (session.from_primary) {
       tokens.Collect(shards);
+      if (AwaitHeldValue(command, session, shards, tokens, state_)) continue;
       return true;
     }
     if (const BusyWith busy = tokens.TryCollect(shards); busy != BusyWith::kNothing) {
       runner_.Refuse(command.spec, BusyText(busy), reply);
       return false;
     }
+    if (AwaitHeldValue(command, session, shards, tokens, state_)) continue;
     // A pause that began while the tokens were collected waits for those who hold them, not for us. Likewise its slot.
     const PauseMode pause = state_.PauseInForce().mode;
     if (pause != PauseMode::kNone && HeldByPause(FlagsOf(command, session), pause)) {

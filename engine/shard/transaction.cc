@@ -11,6 +11,7 @@
 #include "engine/session/watched_wait.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/gates.h"
+#include "engine/shard/held_writes.h"
 #include "engine/shard/redirect.h"
 #include "engine/shard/script_run.h"
 #include "engine/shard/token_set.h"
@@ -117,6 +118,7 @@ bool CollectForExec(const CommandRef& command, const std::vector<uint32_t>& shar
                     reply);
       return false;
     }
+    if (AwaitHeldValue(command, session, shards, tokens, state)) continue;
     // What is held back since then waits for those who hold tokens, not for us.
     if (session.from_primary) return true;
     const Pause pause = state.PauseInForce();
