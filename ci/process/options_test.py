@@ -24,8 +24,8 @@ def refusal(config: bytes, *flags: str) -> str:
 
 class Promises(unittest.TestCase):
     def test_what_has_no_effect_is_named_in_the_log(self) -> None:
-        with Server({"activedefrag": "yes", "jemalloc-bg-thread": "no"}) as server, server.wire() as wire:
-            for option in ("activedefrag", "jemalloc-bg-thread"):
+        with Server({"active-defrag-max-scan-fields": "7", "jemalloc-bg-thread": "no"}) as server, server.wire() as wire:
+            for option in ("active-defrag-max-scan-fields", "jemalloc-bg-thread"):
                 self.assertIn(f"option '{option}' is accepted for compatibility and has no effect", server.log())
             self.assertNotIn("'locale-collate'", server.log())
             self.assertEqual(wire.run("CONFIG", "SET", "locale-collate", "C"), "OK")

@@ -1,5 +1,7 @@
 #include "engine/command/stats.h"
 
+#include <algorithm>
+
 namespace norn {
 namespace {
 
@@ -28,6 +30,11 @@ void ExecutorStats::Add(const ExecutorStats& other) {
   query_buffer_limit_disconnections += other.query_buffer_limit_disconnections;
   output_buffer_limit_disconnections += other.output_buffer_limit_disconnections;
   evicted_clients += other.evicted_clients;
+  defrag.hits += other.defrag.hits;
+  defrag.misses += other.defrag.misses;
+  defrag.key_hits += other.defrag.key_hits;
+  defrag.key_misses += other.defrag.key_misses;
+  defrag.percent = std::max(defrag.percent, other.defrag.percent);
   reads_processed += other.reads_processed;
   writes_processed += other.writes_processed;
   connections_moved += other.connections_moved;

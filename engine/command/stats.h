@@ -20,6 +20,15 @@ struct CommandStats {
   std::array<uint32_t, kLatencyBuckets> latency = {};
 };
 
+// Of activedefrag.
+struct DefragStats {
+  uint64_t hits = 0;  // blocks moved
+  uint64_t misses = 0;
+  uint64_t key_hits = 0;
+  uint64_t key_misses = 0;
+  uint64_t percent = 0;  // of the executor's time that the running pass may take; 0: none runs
+};
+
 struct ExecutorStats {
   std::vector<CommandStats> commands;      // by CommandSpec::id
   std::map<std::string, uint64_t> errors;  // by code; bounded (kErrorCodesMax)
@@ -38,6 +47,7 @@ struct ExecutorStats {
   uint64_t reads_processed = 0;
   uint64_t writes_processed = 0;
   uint64_t multi_shard_commands = 0;  // that collected several tokens
+  DefragStats defrag;
 
   void Add(const ExecutorStats& other);
 };

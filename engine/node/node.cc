@@ -103,6 +103,7 @@ Node::Node(env::Env& env, config::Config config, HostFacts host)
   MakeConfig();
   statistics_ = std::make_unique<NodeStatistics>(
       states_, NodeStatistics::Sources{*clients_, balancer_, *persistence_, *access_, *shutdown_});
+  defrag_ = std::make_unique<ActiveDefrag>(states_);
 }
 
 Node::~Node() = default;

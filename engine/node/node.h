@@ -14,6 +14,7 @@
 #include "engine/command/node_control.h"
 #include "engine/command/replication_control.h"
 #include "engine/node/access_control.h"
+#include "engine/node/active_defrag.h"
 #include "engine/node/answer_gate.h"
 #include "engine/node/balancer.h"
 #include "engine/node/client_memory.h"
@@ -148,6 +149,7 @@ class Node : public NodeControl {
     uint32_t shard;
     uint64_t changes = 0;
     uint64_t used_bytes = 0;
+    uint64_t wasted_bytes = 0;  // in entry pools
     size_t tracked_keys = 0;
     bool reclaims = false;  // memory of what was deleted
   };
@@ -183,6 +185,7 @@ class Node : public NodeControl {
   void EvictSome(PerExecutor& here, Runner& runner, uint32_t shard, const HouseTime& time);
   void TickClients(PerExecutor& here);
   void TellChanges(PerExecutor& here);
+  void TellUsage(PerExecutor& here);
   void CountClientMemory(PerExecutor& here);
   void JoinScriptHomes();
   KeyMap MakeShards(const config::Options& options);
@@ -230,6 +233,7 @@ class Node : public NodeControl {
   std::unique_ptr<NodePerformanceLog> performance_log_;
   std::unique_ptr<NodeConfig> config_;
   std::unique_ptr<NodeStatistics> statistics_;
+  std::unique_ptr<ActiveDefrag> defrag_;
 
   // ---- executor 0's own ----
   Journal journal_;

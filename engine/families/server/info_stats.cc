@@ -53,7 +53,11 @@ void AddKeys(InfoLines& lines, const NodeStats& stats) {
       .Add("pubsub_channels", stats.pubsub_channels)
       .Add("pubsub_patterns", stats.pubsub_patterns)
       .Add("pubsubshard_channels", stats.pubsub_shard_channels)
-      .Add("migrate_cached_sockets", stats.migrate_cached_sockets);
+      .Add("migrate_cached_sockets", stats.migrate_cached_sockets)
+      .Add("active_defrag_hits", stats.totals.defrag.hits)
+      .Add("active_defrag_misses", stats.totals.defrag.misses)
+      .Add("active_defrag_key_hits", stats.totals.defrag.key_hits)
+      .Add("active_defrag_key_misses", stats.totals.defrag.key_misses);
 }
 
 std::string Percentiles(const CommandStats& stats, const std::vector<double>& percentiles) {
