@@ -8,6 +8,7 @@
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/persist/dump_payload.h"
+#include "engine/persist/paced_commands.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/token_set.h"
@@ -26,39 +27,58 @@ constexpr size_t kCopySlotBytes = 1024 * 1024;
 // Of one token's time, and of slots that go in one go.
 constexpr Knob kCopyBytes("move-portion-bytes", 64 * 1024);
 constexpr size_t kCopySlots = 64;
+constexpr Knob kHeldBytesMin("move-value-bytes", 256 * 1024);
+
+using Copy = SlotExports::Copy;
+
+void AppendAsCommands(const Entry& entry, ByteBuffer& out, HeldValue::Step cut) {
+  const std::string_view erase[] = {"DEL", entry.key()};
+  AppendCommand(&out, erase);
+  // The target runs a piece at once, and a command costs it more than a RESTORE of as many bytes.
+  persist::AppendPacedCommands(entry, persist::CommandCuts::kBetweenCommands,
+                               kCopyBytes.value() / 4, out, cut);
+  const Int64Text deadline(entry.deadline_ms());
+  const std::string_view expire[] = {"PEXPIREAT", entry.key(), deadline.view()};
+  if (entry.has_deadline()) AppendCommand(&out, expire);
+}
 
 // Makes the key, as it is.
-void CopyKey(DbIndex db, const Entry& entry, const persist::RdbEncodeOptions& encode,
-             EffectLog& log) {
+void CopyKey(Keyspace& keyspace, DbIndex db, const Entry& entry,
+             const persist::RdbEncodeOptions& encode, Copy& copy) {
+  if (HeldValues::IsLarge(entry) && entry.OutsideBytes() >= kHeldBytesMin.value()) {
+    return copy.held.push_back(
+        {db, {}, keyspace.held().Hold(entry, AppendAsCommands), copy.shard, entry.OutsideBytes()});
+  }
   ByteBuffer payload;
   persist::AppendDumpPayload(entry, encode, payload);
   const Int64Text deadline(
       entry.has_deadline() && !NORN_PLANTED("slot-deadline") ? entry.deadline_ms() : 0);
-  log.Add(db, {"RESTORE", entry.key(), deadline.view(), payload.view(), "REPLACE", "ABSTTL"});
+  copy.log.Add(db, {"RESTORE", entry.key(), deadline.view(), payload.view(), "REPLACE", "ABSTTL"});
 }
 
 void CopySlot(Keyspace& keyspace, SlotId slot, const persist::RdbEncodeOptions& encode,
-              EffectLog& log) {
+              Copy& copy) {
   for (uint32_t i = 0; i < keyspace.database_count(); ++i) {
     const DbIndex index{i};
     const Db* db = keyspace.FindDb(index);
     if (db == nullptr) continue;
-    db->VisitSlot(slot, SIZE_MAX, [&](const Entry& entry) { CopyKey(index, entry, encode, log); });
+    db->VisitSlot(slot, SIZE_MAX,
+                  [&](const Entry& entry) { CopyKey(keyspace, index, entry, encode, copy); });
   }
 }
 
 // In all databases, there or not.
 void CopyName(Keyspace& keyspace, const std::string& key, const persist::RdbEncodeOptions& encode,
-              EffectLog& log) {
+              Copy& copy) {
   for (uint32_t i = 0; i < keyspace.database_count(); ++i) {
     const DbIndex index{i};
     const Db* db = keyspace.FindDb(index);
     if (db == nullptr) continue;
     const EntryRef found = db->FindAny(keyspace.MakeKey(key));
     if (found) {
-      CopyKey(index, *found, encode, log);
+      CopyKey(keyspace, index, *found, encode, copy);
     } else {
-      log.Add(index, {"DEL", key});
+      copy.log.Add(index, {"DEL", key});
     }
   }
 }
@@ -77,21 +97,21 @@ bool IsBig(const Keyspace& keyspace, SlotId slot) {
 }
 
 // A few keys of the slot, from `cursor` on (0: from the first); returns the cursor to go on from, 0 at the end.
-uint64_t CopyFrom(const Db& db, DbIndex index, SlotId slot, uint64_t cursor,
-                  const persist::RdbEncodeOptions& encode, EffectLog& log) {
+uint64_t CopyFrom(Keyspace& keyspace, const Db& db, DbIndex index, SlotId slot, uint64_t cursor,
+                  const persist::RdbEncodeOptions& encode, Copy& copy) {
   const uint64_t begin = uint64_t{slot.value} << Db::kScanCursorBits;
   uint64_t next = begin + cursor;
   size_t keys = 0;
-  // One step even if `log` is full: a cursor that is still 0 would mean the end.
+  // One step even if `copy` is full: a cursor that is still 0 would mean the end.
   do {
-    if (log.bytes() >= kCopyBytes.value() && NORN_PLANTED("slot-skips-db")) break;
+    if (copy.log.bytes() >= kCopyBytes.value() && NORN_PLANTED("slot-skips-db")) break;
     next = db.Scan(next, 1, [&](const Entry& entry) {
       if (KeySlot(entry.key()) != slot) return;  // it has gone on into the next one
-      CopyKey(index, entry, encode, log);
+      CopyKey(keyspace, index, entry, encode, copy);
       ++keys;
     });
     if (next >> Db::kScanCursorBits != slot.value || next == begin) return 0;
-  } while (keys < kCopyKeys.value() && log.bytes() < kCopyBytes.value());
+  } while (keys < kCopyKeys.value() && copy.log.bytes() < kCopyBytes.value());
   return next - begin;
 }
 
@@ -108,7 +128,7 @@ void SlotExports::CopySome(Export& job) {
     if (slot.value % shards == shard && next.size() < kCopySlots) next.push_back(slot);
   }
   bool big = false;
-  CopyUnderToken(job, shard, [&](ExecutorState& state, EffectLog& copy) {
+  CopyUnderToken(job, shard, [&](ExecutorState& state, Copy& copy) {
     Keyspace& keyspace = *state.keyspaces[shard];
     SlotSet copied;
     const auto encode =
@@ -118,7 +138,7 @@ void SlotExports::CopySome(Export& job) {
       if (big) break;
       CopySlot(keyspace, slot, encode, copy);
       copied.Set(slot);
-      if (copy.bytes() >= kCopyBytes.value()) break;
+      if (copy.log.bytes() >= kCopyBytes.value()) break;
     }
     return copied;
   });
@@ -138,7 +158,7 @@ void SlotExports::CopyPortion(Export& job) {
     again.insert(part.again.begin(), end);
     part.again.erase(part.again.begin(), end);
   }
-  CopyUnderToken(job, shard, [&](ExecutorState& state, EffectLog& copy) {
+  CopyUnderToken(job, shard, [&](ExecutorState& state, Copy& copy) {
     Keyspace& keyspace = *state.keyspaces[shard];
     const auto encode =
         persist::RdbEncodeOptionsOf(state.options(), state.env.clock().Wall().unix_ms());
@@ -146,7 +166,8 @@ void SlotExports::CopyPortion(Export& job) {
     while (part.db < keyspace.database_count()) {
       const DbIndex index{part.db};
       const Db* db = keyspace.FindDb(index);
-      part.cursor = db == nullptr ? 0 : CopyFrom(*db, index, part.slot, part.cursor, encode, copy);
+      part.cursor =
+          db == nullptr ? 0 : CopyFrom(keyspace, *db, index, part.slot, part.cursor, encode, copy);
       if (part.cursor != 0 && !NORN_PLANTED("slot-portion")) break;
       ++part.db;
     }
@@ -158,7 +179,7 @@ void SlotExports::CopyPortion(Export& job) {
 void SlotExports::FinishPart(Export& job) {
   const Part& part = *job.part;
   const uint32_t shard = part.slot.value % ground_.node.shard_count();
-  EffectLog copy;
+  Copy copy{.shard = shard};
   TokenSet tokens(ground_.node.env().executor(), ground_.node.state(0).shards);
   tokens.Collect({shard});
   ground_.node.journal().Settle();
@@ -174,9 +195,8 @@ void SlotExports::FinishPart(Export& job) {
 }
 
 // Hands on what `copy` makes of the shard, between the effects before it and behind it. The slots that it returns are copied.
-void SlotExports::CopyUnderToken(
-    Export& job, uint32_t shard,
-    const std::function<SlotSet(ExecutorState&, EffectLog&)>& copy_some) {
+void SlotExports::CopyUnderToken(Export& job, uint32_t shard,
+                                 const std::function<SlotSet(ExecutorState&, Copy&)>& copy_some) {
   env::Executor& executor = ground_.node.env().executor();
   const env::FiberId self = executor.Self();
   bool arrived = false;
@@ -184,11 +204,11 @@ void SlotExports::CopyUnderToken(
   const auto keeper = static_cast<uint32_t>(shard % executor.Count());
   OnExecutorFiber(executor, keeper, [&] {
     ExecutorState& state = ground_.node.state(keeper);
-    EffectLog copy;
+    Copy copy{.shard = shard};
     TokenSet tokens(executor, state.shards);
     tokens.Collect({shard});
     const SlotSet copied = copy_some(state, copy);
-    const auto hand = [this, &job](const SlotSet& slots, const EffectLog& what) {
+    const auto hand = [this, &job](const SlotSet& slots, const Copy& what) {
       job.uncopied -= slots;
       job.live |= slots;
       if (job.part && !NORN_PLANTED("slot-not-live")) job.live.Set(job.part->slot);
@@ -209,11 +229,61 @@ void SlotExports::CopyUnderToken(
   while (!arrived) executor.Park(Instant::Never());
 }
 
-void SlotExports::Hand(Export& job, const EffectLog& copy) {
-  copy.ForEach([&](DbIndex db, std::string_view resp, bool, bool) {
+void SlotExports::Hand(Export& job, const Copy& copy) {
+  copy.log.ForEach([&](DbIndex db, std::string_view resp, bool, bool) {
     job.pieces.push_back({db, std::string(resp)});
     job.queued_bytes += resp.size();
   });
+  for (const Piece& piece : copy.held) {
+    job.pieces.push_back(piece);
+    job.queued_bytes += piece.value_bytes;
+  }
+}
+
+// Sends all of the value that comes first. False: the job has ended meanwhile.
+bool SlotExports::SendHeld(Export& job) {
+  constexpr Duration kPoll = Duration::Millis(1);
+  const Piece first = job.pieces.front();
+  HeldValue& value = *first.value;
+  env::Executor& executor = ground_.node.env().executor();
+  const auto step = job.machine.next();
+  const Int64Text number(first.db.value);
+  const std::string_view select[] = {"SELECT", number.view()};
+  bool goes_on = true;
+  TokenSet token(executor, ground_.node.state(0).shards);
+  token.Collect({first.shard});
+  const auto send_piece = [&] {
+    ByteBuffer message;
+    const bool has_piece = value.piece_count() > 0;
+    const ByteBuffer piece = has_piece ? value.TakePiece() : ByteBuffer();
+    token.Release();
+    // Without a piece, a client that wants to change the value is making them.
+    if (!has_piece) executor.Park(ground_.Now() + kPoll);
+    if (has_piece && piece.empty()) executor.Yield();
+    if (!piece.empty()) AppendCommand(&message, select);
+    message.Append(piece.view());
+    goes_on = SendData(job, message.view()) && !ground_.ended;
+    if (const std::string lost = goes_on ? WhyLost(job) : ""; !lost.empty()) {
+      job.machine.Abort(lost, false);
+    }
+    goes_on = goes_on && job.machine.next() == step;
+    token.Collect({first.shard});
+    if (!goes_on) value.Abandon();
+  };
+  if (!value.writer_reads()) value.Read(send_piece);
+  while (goes_on && (!value.ended() || value.piece_count() > 0)) send_piece();
+  job.pieces.pop_front();
+  job.queued_bytes -= first.value_bytes;
+  return goes_on;
+}
+
+void SlotExports::Abandon(const std::deque<Piece>& unsent) {
+  for (const Piece& piece : unsent) {
+    if (piece.value == nullptr) continue;
+    TokenSet token(ground_.node.env().executor(), ground_.node.state(0).shards);
+    token.Collect({piece.shard});
+    piece.value->Abandon();
+  }
 }
 
 }  // namespace norn::net

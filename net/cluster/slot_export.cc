@@ -70,13 +70,14 @@ void SlotExports::RunExport(Export& job) {
   if (ground_.ended) return;
   ground_.CountEnded(row);
   job.client.Close();
-  job.pieces.clear();
+  const std::deque<Piece> unsent = std::exchange(job.pieces, {});
   job.queued_bytes = 0;
   ground_.log().Notice("Slot migration {}: {}; {} bytes sent{}{}", row.name,
                        cluster::MigrationStateName(row.state), job.sent_bytes,
                        row.message.empty() ? "" : ": ", row.message);
   ground_.list.WatchJournal();
   ground_.list.TrimLog();
+  Abandon(unsent);  // parks, and the job may be gone
 }
 
 void SlotExports::Advance(Export& job) {
@@ -183,7 +184,7 @@ void SlotExports::Establish(Export& job) {
 std::string SlotExports::ComposeMessage(Export& job) {
   ByteBuffer out;
   std::optional<DbIndex> selected;
-  while (!job.pieces.empty() && out.size() < kMessageBytes) {
+  while (!job.pieces.empty() && job.pieces.front().value == nullptr && out.size() < kMessageBytes) {
     const Piece& piece = job.pieces.front();
     if (selected != piece.db) {
       const Int64Text number(piece.db.value);
@@ -200,7 +201,11 @@ std::string SlotExports::ComposeMessage(Export& job) {
 
 // False: it was ended by that.
 bool SlotExports::SendMessage(Export& job) {
-  const std::string message = ComposeMessage(job);
+  if (!job.pieces.empty() && job.pieces.front().value != nullptr) return SendHeld(job);
+  return SendData(job, ComposeMessage(job));
+}
+
+bool SlotExports::SendData(Export& job, std::string_view message) {
   if (message.empty()) return true;
   const MigrationRow& row = job.machine.row();
   const std::string offset = fmt::format("{}", job.sent_bytes);
@@ -446,6 +451,7 @@ void SlotExports::OnEffect(DbIndex db, Words words, std::span<const size_t> keys
 // A piece is no longer than a message, but for its last command.
 void SlotExports::Queue(Export& job, DbIndex db, std::string_view command) {
   const bool next = job.pieces.empty() || job.pieces.back().db != db ||
+                    job.pieces.back().value != nullptr ||
                     job.pieces.back().bytes.size() >= kPieceBytes.value();
   if (next) job.pieces.push_back({db, {}});
   job.pieces.back().bytes += command;

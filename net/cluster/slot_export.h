@@ -10,6 +10,9 @@
 // SUNIONSTORE), the target may lack some, and what it makes of the others would stay: so all of them are sent again at the end,
 // under the token and with all that ran before in the stream.
 //
+// A large value is held as it is at its place in the stream (keyspace/held_values.h), and goes as many short commands: neither
+// node handles all of it at once.
+//
 //     shard k   slot 7's keys as RESTORE ──┐                       DATA (one at a time, answered)
 //     journal   effects on copied slots  ──┴──► pieces, in order ────────────────────────────────► target: 64 commands at once
 //
@@ -25,8 +28,10 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/keyspace/effect_log.h"
+#include "engine/keyspace/held_values.h"
 #include "net/cluster/migration_ground.h"
 #include "net/wire/resp_client.h"
 #include "net/wire/tls_endpoint.h"
@@ -40,6 +45,16 @@ class SlotExports {
   struct Piece {
     DbIndex db;
     std::string bytes;
+    // Instead of the bytes: a large value, whose commands are made when its turn comes. Touched under the token of `shard`.
+    std::shared_ptr<HeldValue> value = nullptr;
+    uint32_t shard = 0;
+    uint64_t value_bytes = 0;  // its share of queued_bytes
+  };
+  // What makes some keys of a shard as they are.
+  struct Copy {
+    uint32_t shard = 0;
+    EffectLog log = {};
+    std::vector<Piece> held = {};
   };
   struct Part {
     SlotId slot;
@@ -97,6 +112,7 @@ class SlotExports {
   void Release(Export& job);
   void AwaitStragglers(const Export& job);
   bool SendMessage(Export& job);
+  bool SendData(Export& job, std::string_view message);
   std::string WhyNotGrant(const cluster::NodeId& target);
   void Grant(Export& job);
   void Take(Export& job);
@@ -118,8 +134,10 @@ class SlotExports {
   void CopyPortion(Export& job);
   void FinishPart(Export& job);
   void CopyUnderToken(Export& job, uint32_t shard,
-                      const std::function<cluster::SlotSet(ExecutorState&, EffectLog&)>& copy);
-  void Hand(Export& job, const EffectLog& copy);
+                      const std::function<cluster::SlotSet(ExecutorState&, Copy&)>& copy);
+  void Hand(Export& job, const Copy& copy);
+  bool SendHeld(Export& job);
+  void Abandon(const std::deque<Piece>& unsent);
 
   MigrationGround& ground_;
   TlsEndpoint& tls_;
