@@ -62,7 +62,8 @@ env::ProcessStats ReadProcessStats() {
 uint64_t ReadAllocatorWaste() {
   env::ProcessStats stats;
   ReadJemalloc(stats);
-  return stats.active_bytes > stats.allocated_bytes ? stats.active_bytes - stats.allocated_bytes : 0;
+  return stats.active_bytes > stats.allocated_bytes ? stats.active_bytes - stats.allocated_bytes
+                                                    : 0;
 }
 
 }  // namespace norn::server

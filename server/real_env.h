@@ -12,11 +12,11 @@
 #include "server/event_loop.h"
 #include "server/io_pool.h"
 #include "server/log_file.h"
+#include "server/real_allocator.h"
 #include "server/real_disk.h"
 #include "server/real_entropy.h"
 #include "server/real_network.h"
 #include "server/tsc_clock.h"
-#include "server/real_allocator.h"
 
 #include <atomic>
 #include <condition_variable>

@@ -7,11 +7,11 @@
 #include "engine/env/env.h"
 #include "sim/executor_set.h"
 #include "sim/fabric.h"
+#include "sim/sim_allocator.h"
 #include "sim/sim_clock.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_network.h"
 #include "sim/trace.h"
-#include "sim/sim_allocator.h"
 
 #include <cstdint>
 #include <functional>

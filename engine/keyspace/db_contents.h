@@ -13,9 +13,9 @@
 #include "engine/keyspace/entry_builder.h"
 #include "engine/keyspace/entry_pool.h"
 #include "engine/keyspace/entry_tables.h"
+#include "engine/keyspace/held_values.h"
 #include "engine/keyspace/label_index.h"
 #include "engine/keyspace/object_sums.h"
-#include "engine/keyspace/held_values.h"
 
 namespace norn {
 

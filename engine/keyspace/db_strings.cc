@@ -103,9 +103,9 @@ bool Db::OverwriteBlock(EntryRef found, std::string_view value, int64_t deadline
   if (entry->encoding() != Encoding::kOutside) return false;
   if (entry->has_deadline() != (deadline_ms != kNoDeadline)) return false;
   StringBlock* block = entry->value().block();
-  if (block->IsLent() && !NORN_PLANTED("lent-value")) return false;
   if (AllocationBytes(sizeof(StringBlock) + value.size()) != block->UsedBytes()) return false;
-  BeforeWrite(*found, found.at_);
+  BeforeWrite(*found, found.at_);  // first: a snapshot may borrow the block
+  if (block->IsLent() && !NORN_PLANTED("lent-value")) return false;
   std::memmove(block->bytes(), value.data(), value.size());
   block->size_bytes = value.size();
   EntryBuilder::Overwrite(entry, BlockView(block));

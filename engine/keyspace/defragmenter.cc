@@ -50,7 +50,8 @@ Entry* Defragmenter::MoveEntry(Db& db, Entry& entry) {
     EntryBuilder::SetWord(&entry,
                           reinterpret_cast<uint64_t>(mover_.Move(block, block->UsedBytes())));
   }
-  auto* const moved = static_cast<Entry*>(db.contents_.pool.Move(&entry, entry.SizeBytes(), mover_));
+  auto* const moved =
+      static_cast<Entry*>(db.contents_.pool.Move(&entry, entry.SizeBytes(), mover_));
   if (moved->encoding() == Encoding::kObject) {
     objects_.emplace_back(moved->key());
   } else {

@@ -41,7 +41,7 @@ struct EntryPool::Chunk {
   bool linked;     // in with_free_
   // A bit for each slab: a free one has no header, so that all its pages can go.
   uint32_t free;
-  uint32_t dirty;  // free, and used since it was discarded
+  uint32_t dirty;      // free, and used since it was discarded
   uint32_t discarded;  // free, and not resident; a new slab may be
   Chunk* next;
   Chunk* previous;
@@ -334,7 +334,8 @@ void EntryPool::DiscardUnused(Chunk* chunk, env::Allocator& allocator) {
     if ((chunk->free >> index & 1) == 0) {
       Slab* const slab = reinterpret_cast<Slab*>(begin);
       used_bytes = slab->bump_bytes;
-      if (used_bytes + kCellBytesMax > kSlabBytes || std::exchange(slab->tail_discarded, true)) continue;
+      if (used_bytes + kCellBytesMax > kSlabBytes || std::exchange(slab->tail_discarded, true))
+        continue;
     } else if ((chunk->discarded >> index & 1) != 0) {
       continue;
     }
@@ -382,7 +383,8 @@ void EntryPool::CheckInvariants() const {
         CHECK(slab->HasRoom());  // I1
         CHECK(slab->live > 0);   // I3
         CHECK(slab->draining == (first == with_one_size.draining));
-        (slab->draining ? leaving : holes) += slab->draining ? slab->live : CellsCut(slab) - slab->live;
+        (slab->draining ? leaving : holes) +=
+            slab->draining ? slab->live : CellsCut(slab) - slab->live;
         live += slab->live;
         live_bytes += uint64_t{slab->live} * slab->cell_bytes;
         ++met;

@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "engine/base/prng.h"
+#include "engine/base/sanitizer.h"
+#include "engine/structs/block_mover.h"
 
 namespace norn {
 namespace {
@@ -107,6 +109,44 @@ RC_GTEST_PROP(EntryPoolProperty, CellsNeverOverlap, (uint64_t seed)) {
   for (const Cell& cell : cells) pool.Free(cell.bytes, cell.size);
   RC_ASSERT(pool.UsedBytes() == 0u);
   pool.CheckInvariants();
+}
+
+class PoolsOwnOpinion final : public env::Allocator {
+ public:
+  uint64_t WastedBytes(uint64_t in_pools) override { return in_pools; }
+  void BeginMoves() override {}
+  void EndMoves() override {}
+  bool ShouldMove(const void*) override { return false; }
+  bool ShouldMoveCell(bool pool_says) override { return pool_says; }
+  void Discard(void* begin, size_t bytes) override { std::memset(begin, 0xdb, bytes); }
+};
+
+TEST(EntryPoolMoves, OnePassClosesTheHolesAndASecondMovesLittle) {
+  constexpr size_t kBytes = 40;
+  EntryPool pool;
+  Prng prng(1);
+  std::vector<void*> all, live;
+  for (int i = 0; i < 200'000; ++i) all.push_back(pool.Allocate(kBytes));
+  for (size_t i = all.size(); i > 1; --i) std::swap(all[i - 1], all[prng.Below(i)]);
+  for (void* cell : all) prng.OneIn(5) ? live.push_back(cell) : pool.Free(cell, kBytes);
+  for (size_t i = 0; i < live.size(); ++i) std::memcpy(live[i], &i, sizeof(i));
+  ASSERT_GT(pool.WastedBytes(), 3 * pool.UsedBytes());
+  PoolsOwnOpinion allocator;
+  const auto pass = [&] {
+    BlockMover mover(allocator);
+    for (void*& cell : live) cell = pool.Move(cell, kBytes, mover);
+    for (size_t chunk = 0; !pool.DiscardSome(&chunk, allocator);) {
+    }
+    pool.CheckInvariants();
+    return mover.hits();
+  };
+  EXPECT_LE(pass(), live.size());
+  // Under AddressSanitizer the cells that rest keep their slabs.
+#ifndef NORN_ASAN
+  EXPECT_LT(pool.WastedBytes(), pool.UsedBytes() / 20);
+  EXPECT_LT(pass(), live.size() / 20);
+#endif
+  for (size_t i = 0; i < live.size(); ++i) ASSERT_EQ(std::memcmp(live[i], &i, sizeof(i)), 0);
 }
 
 }  // namespace

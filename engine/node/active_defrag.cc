@@ -50,7 +50,8 @@ ActiveDefrag::ActiveDefrag(std::vector<ExecutorState*> states)
 void ActiveDefrag::Tell(const ExecutorState& state, const Usage& usage) {
   if (allocator_ == nullptr || !state.options().activedefrag) return;
   if (state.index != 0) {
-    return PostCall(env_.executor(), 0, [this, from = state.index, usage] { usages_[from] = usage; });
+    return PostCall(env_.executor(), 0,
+                    [this, from = state.index, usage] { usages_[from] = usage; });
   }
   usages_[0] = usage;
   if (walking_ == 0 && !state.condition.loading) Decide();

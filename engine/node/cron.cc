@@ -8,11 +8,11 @@
 #include "engine/base/plant.h"
 #include "engine/families/hashes/field_expiry.h"
 #include "engine/fiber/spawn.h"
+#include "engine/keyspace/defragmenter.h"
 #include "engine/node/node.h"
 #include "engine/shard/room.h"
 #include "engine/shard/runner.h"
 #include "engine/shard/token_set.h"
-#include "engine/keyspace/defragmenter.h"
 
 namespace norn {
 namespace {

@@ -11,12 +11,12 @@
 #include "engine/fiber/spawn.h"
 #include "engine/node/event_barrier.h"
 #include "engine/node/index_records.h"
+#include "engine/persist/paced_commands.h"
 #include "engine/persist/rdb_stream.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/script_home.h"
 #include "engine/shard/token_set.h"
 #include "engine/types/value_types.h"
-#include "engine/persist/paced_commands.h"
 
 namespace norn {
 namespace {
@@ -75,8 +75,8 @@ struct SnapshotWriter::Part {
       const Int64Text number(db.value);
       const std::string_view select[] = {"SELECT", number.view()};
       AppendCommand(&out, select);
-      persist::AppendPacedCommands(entry, persist::CommandCuts::kAnywhere, kHandedBytes.value(), out,
-                                   cut);
+      persist::AppendPacedCommands(entry, persist::CommandCuts::kAnywhere, kHandedBytes.value(),
+                                   out, cut);
       const Int64Text deadline(entry.deadline_ms());
       const std::string_view expire[] = {"PEXPIREAT", entry.key(), deadline.view()};
       if (entry.has_deadline()) AppendCommand(&out, expire);

@@ -2,8 +2,12 @@
 
 #include <span>
 #include <string_view>
+#include <utility>
 
 #include "engine/base/number.h"
+#include "engine/persist/crc64.h"
+#include "engine/persist/rdb_encoder.h"
+#include "engine/types/named_object.h"
 #include "engine/types/value_types.h"
 
 namespace norn::persist {
@@ -29,10 +33,63 @@ void EmitStringInRanges(const Entry& entry, size_t range_bytes, EmitCommand emit
   }
 }
 
+// Gives the payload of EmitRestore to `take`, and returns its length.
+size_t DumpInParts(const Entry& entry, size_t part_bytes, HeldValue::Step cut,
+                   absl::FunctionRef<void(std::string_view part)> take) {
+  const RdbEncoder encoder({});
+  ByteBuffer part;
+  uint64_t crc = 0;
+  size_t bytes = 0;
+  const auto give = [&] {
+    crc = Crc64(crc, part.view());
+    bytes += part.size();
+    take(part.view());
+    part.Clear();
+  };
+  const auto give_and_cut = [&] {
+    give();
+    cut();
+  };
+  RdbOutput to(part, nullptr);
+  to.Pace(part_bytes, give_and_cut);
+  encoder.Value(entry, to);
+  to.LittleEndian(static_cast<uint64_t>(encoder.options().version), 2);
+  give();
+  to.LittleEndian(crc, sizeof(crc));
+  give();
+  return bytes;
+}
+
+void AppendPacedRestore(const Entry& entry, CommandCuts cuts, size_t piece_bytes, ByteBuffer& out,
+                        HeldValue::Step cut) {
+  // The length comes first, so the payload is made twice.
+  const size_t bytes = DumpInParts(entry, piece_bytes, cut, [](std::string_view) {});
+  cut();
+  // A command that may not be cut grows apart, and then is a piece by itself.
+  ByteBuffer whole;
+  ByteBuffer& to = cuts == CommandCuts::kAnywhere ? out : whole;
+  constexpr size_t kFramingBytesMax = 128;
+  if (&to == &whole) whole.Reserve(entry.key().size() + bytes + kFramingBytesMax);
+  to.Append("*4\r\n$7\r\nRESTORE\r\n");
+  AppendRespHead('$', entry.key().size(), to);
+  to.Append(entry.key());
+  to.Append("\r\n$1\r\n0\r\n");
+  AppendRespHead('$', bytes, to);
+  DumpInParts(entry, piece_bytes, cut, [&to](std::string_view part) { to.Append(part); });
+  to.Append("\r\n");
+  if (&to != &whole) return;
+  CHECK(out.empty());
+  out = std::move(whole);
+  cut();
+}
+
 }  // namespace
 
 void AppendPacedCommands(const Entry& entry, CommandCuts cuts, size_t piece_bytes, ByteBuffer& out,
                          HeldValue::Step cut) {
+  if (entry.type() == ValueType::kNamed && NamedObjectOf(entry).RebuildsByRestore()) {
+    return AppendPacedRestore(entry, cuts, piece_bytes, out, cut);
+  }
   const bool anywhere = cuts == CommandCuts::kAnywhere;
   const auto append = [&](std::span<const std::string_view> args) {
     AppendRespHead('*', args.size(), out);

@@ -111,6 +111,10 @@ void RdbEncoder::AddEntryTo(const Entry& entry, RdbOutput& to) const {
 
 void RdbEncoder::Value(const Entry& entry, ByteBuffer& out) {
   RdbOutput to(out, compressor());
+  Value(entry, to);
+}
+
+void RdbEncoder::Value(const Entry& entry, RdbOutput& to) const {
   const ValueCodec& codec = CodecOf(entry.type());
   const uint8_t rdb_type = codec.rdb_type_of(entry, options_.version);
   to.Byte(rdb_type);

@@ -55,6 +55,7 @@ class RdbEncoder {
 
   // Type byte and value alone: what DUMP has.
   void Value(const Entry& entry, ByteBuffer& out);
+  void Value(const Entry& entry, RdbOutput& to) const;
 
   const RdbEncodeOptions& options() const { return options_; }
 

@@ -8,9 +8,9 @@
 #include "engine/base/allocation.h"
 #include "engine/base/check.h"
 #include "engine/base/lzf.h"
+#include "engine/structs/block_mover.h"
 #include "engine/structs/listpack.h"
 #include "engine/structs/listpack_fold.h"
-#include "engine/structs/block_mover.h"
 
 namespace norn {
 namespace {

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include <iterator>
 #include "engine/base/allocation.h"
 #include "engine/base/check.h"
 #include "engine/structs/block_mover.h"
-#include <iterator>
 
 namespace norn {
 namespace {

@@ -508,7 +508,8 @@ bool StreamLog::MoveSome(MoveCursor& cursor, BlockMover& mover) {
   constexpr size_t kNodesAtOnce = 32;
   const uint64_t ms = cursor[0];
   auto node = nodes_.lower_bound(StreamId{ms, cursor[1]});
-  for (size_t i = 0; i < kNodesAtOnce && node != nodes_.end(); ++i, ++node) node->second.Move(mover);
+  for (size_t i = 0; i < kNodesAtOnce && node != nodes_.end(); ++i, ++node)
+    node->second.Move(mover);
   if (node == nodes_.end()) return true;
   cursor[0] = node->first.ms;
   cursor[1] = node->first.seq;

@@ -105,8 +105,8 @@ class StreamLog {
 
   uint64_t size() const { return size_; }
   size_t node_count() const { return nodes_.size(); }
-  size_t UsedBytes() const;      // without the log itself
-  bool FreeSome(size_t effort);  // as Object's
+  size_t UsedBytes() const;                              // without the log itself
+  bool FreeSome(size_t effort);                          // as Object's
   bool MoveSome(MoveCursor& cursor, BlockMover& mover);  // block_mover.h
   StreamId first_id() const { return first_id_; }
   StreamId last_id() const;  // the highest of a live entry, zero when there is none

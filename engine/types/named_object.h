@@ -75,6 +75,8 @@ class NamedObject : public Object {
   virtual void MixInto(DatasetDigest& digest) const = 0;
   // Commands that make the value again where `key` is not, of modest length each.
   virtual void EmitRebuild(std::string_view key, EmitCommand emit) const = 0;
+  // Whether EmitRebuild is EmitRestore, whose payload can then be made in pieces.
+  virtual bool RebuildsByRestore() const { return false; }
 };
 
 // The command RESTORE with the value as DUMP gives it: EmitRebuild of a type that has no command of its own for that.

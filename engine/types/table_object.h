@@ -2,12 +2,12 @@
 // A big hash or set, as the keyspace owns it.
 
 #include <cstddef>
-#include <utility>
 #include <memory>
+#include <utility>
 
 #include "engine/keyspace/object.h"
-#include "engine/structs/field_table.h"
 #include "engine/structs/block_mover.h"
+#include "engine/structs/field_table.h"
 
 namespace norn {
 

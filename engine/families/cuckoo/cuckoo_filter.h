@@ -67,6 +67,7 @@ class CuckooFilter final : public NamedObject {
   void Save(ValueWriter& out) const override;
   void MixInto(DatasetDigest& digest) const override;
   void EmitRebuild(std::string_view key, EmitCommand emit) const override;
+  bool RebuildsByRestore() const override { return true; }
 
   static std::unique_ptr<NamedObject> Load(int version, ValueReader& in, const TypeRules& rules);
 

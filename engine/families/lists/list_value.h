@@ -8,19 +8,19 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <utility>
 #include <memory>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/functional/function_ref.h"
 #include "engine/keyspace/db.h"
+#include "engine/structs/block_mover.h"
 #include "engine/structs/listpack.h"
 #include "engine/structs/quicklist.h"
 #include "engine/types/type_rules.h"
 #include "engine/types/value_place.h"
-#include "engine/structs/block_mover.h"
 
 namespace norn {
 

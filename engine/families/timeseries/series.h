@@ -115,6 +115,7 @@ class Series final : public NamedObject, public Labelled {
   void Save(ValueWriter& out) const override;  // series_codec.cc
   void MixInto(DatasetDigest& digest) const override;
   void EmitRebuild(std::string_view key, EmitCommand emit) const override;
+  bool RebuildsByRestore() const override { return true; }
 
  private:
   bool Ignores(Sample sample) const;

@@ -11,18 +11,18 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <utility>
 #include <optional>
 #include <string_view>
+#include <utility>
 
 #include "absl/functional/function_ref.h"
 #include "engine/base/prng.h"
 #include "engine/keyspace/db.h"
+#include "engine/structs/block_mover.h"
 #include "engine/structs/listpack.h"
 #include "engine/structs/sorted_members.h"
 #include "engine/types/type_rules.h"
 #include "engine/types/value_place.h"
-#include "engine/structs/block_mover.h"
 
 namespace norn {
 
