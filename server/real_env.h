@@ -12,6 +12,7 @@
 #include "server/event_loop.h"
 #include "server/io_pool.h"
 #include "server/log_file.h"
+#include "server/real_allocator.h"
 #include "server/real_disk.h"
 #include "server/real_entropy.h"
 #include "server/real_network.h"
@@ -40,7 +41,7 @@ struct RealEnvOptions {
   std::function<void(env::LogLevel, std::string_view)> log_sink;
 };
 
-class RealEnv : public env::Env, private env::MeteredExecutor {
+class RealEnv : public env::Env, public RealAllocator, private env::MeteredExecutor {
  public:
   explicit RealEnv(RealEnvOptions options);
   ~RealEnv() override;

@@ -1,5 +1,7 @@
 #include "engine/command/stats.h"
 
+#include <algorithm>
+
 namespace norn {
 namespace {
 
@@ -44,6 +46,11 @@ void ExecutorStats::Add(const ExecutorStats& other) {
   output_buffer_limit_disconnections += other.output_buffer_limit_disconnections;
   evicted_clients += other.evicted_clients;
   requests_rejected_memory += other.requests_rejected_memory;
+  defrag.hits += other.defrag.hits;
+  defrag.misses += other.defrag.misses;
+  defrag.key_hits += other.defrag.key_hits;
+  defrag.key_misses += other.defrag.key_misses;
+  defrag.percent = std::max(defrag.percent, other.defrag.percent);
   reads_processed += other.reads_processed;
   args_read_in_place += other.args_read_in_place;
   writes_processed += other.writes_processed;

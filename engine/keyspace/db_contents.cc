@@ -38,7 +38,7 @@ bool DbContents::FreeSome(size_t effort, std::vector<std::unique_ptr<Object>>* l
   const bool look = outside_count > 0 || pool.LargeCount() > 0;
   const auto free_one = [this, later](Entry& entry) {
     RemoveOutside(entry);
-    FreeValueOf(entry, later);
+    if (held == nullptr || !held->Keep(entry)) FreeValueOf(entry, later);
     if (entry.SizeBytes() > EntryPool::kCellBytesMax) EntryBuilder::FreeShell(pool, &entry);
   };
   const size_t segments = look ? std::max<size_t>(effort / 256, 1) : effort;
