@@ -2,6 +2,7 @@
 """The flight recorder of real clusters: what six nodes recorded while a primary was killed is run again, by `norn-sim replay`."""
 
 import os
+import re
 import subprocess
 import unittest
 
@@ -80,9 +81,13 @@ class FlightRecorder(cluster.ClusterCase):
         wait_for(lambda: server.info("cluster")["cluster_flight_recorder"] == "on", "it records")
         noted = int(server.info("cluster")["cluster_flight_recorder_inputs"])
         wait_for(lambda: int(server.info("cluster")["cluster_flight_recorder_inputs"]) > noted + 5, "it has recorded something")
+        noted = int(server.info("cluster")["cluster_flight_recorder_inputs"])
+        server.ask("CONFIG", "SET", "flight-recorder", "no")
+        wait_for(lambda: server.info("cluster")["cluster_flight_recorder"] == "off", "it has stopped")
         server.stop()
         code, said = replay(server.folder)
         self.assertEqual(code, 0, said)
+        self.assertGreaterEqual(int(re.search(r"(\d+) inputs", said).group(1)), noted, said)
 
     def test_a_folder_that_cannot_be_written_turns_it_off(self):
         folder = self.path("taken")

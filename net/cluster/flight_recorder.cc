@@ -46,6 +46,8 @@ uint64_t FlightRecorder::FileBytesMax() const {
 void FlightRecorder::Run(const cluster::RecordedMember& member, uint64_t boot) {
   while (!ended_) {
     if (!options().flight_recorder) {
+      // What was noted while it was on still belongs into the file.
+      if (file_ != nullptr && !log_.overflowed()) Append(log_.TakeFrame()).IgnoreError();
       TurnOff(State::kOff);
       turn_.Wait(Instant::Never());
       continue;
