@@ -221,6 +221,11 @@ def pages_open(run):
     run.check("the page of an incident opens in a browser", pages.incident_opens)
 
 
+def all_explored(code, output):
+    """Seeds are left out if kLastRelease in story_draw.h is not the last row of ci/releases.txt."""
+    return steps.one(code or int("seeds left out" in output), output)
+
+
 def stage_simulate(run):
     """fixed seeds of most stories and of explore, upgrades from the last release (--long: all stories and releases); pages, campaigns"""
     if not build(run, "release", "norn-sim") or not build_releases(run, every=False):
@@ -229,7 +234,8 @@ def stage_simulate(run):
                   functools.partial(run.check, "the minimised failures of scenarios/regress pass",
                                     functools.partial(replay.corpus_passes, "release")),
                   functools.partial(run.step, f"norn-sim explore, seeds {EXPLORE_SEEDS}",
-                                    ["build/release/norn-sim", "explore", "--seeds", EXPLORE_SEEDS, "--jobs", "1", "--out", "build/ci/explored"]),
+                                    ["build/release/norn-sim", "explore", "--seeds", EXPLORE_SEEDS, "--jobs", "1", "--out", "build/ci/explored"],
+                                    parse=all_explored),
                   functools.partial(run.step, "scenarios/reached.tsv has every story", [sys.executable, "ci/stages/reached.py", "--names"])])
     began, before = time.monotonic(), run.passed + run.failed
     played = {scenario if run.long else with_last_release(scenario): seeds_of(scenario, run.long) for scenario in played_stories(run.long)}
