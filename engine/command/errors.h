@@ -11,6 +11,7 @@ using ErrorText = std::string_view;
 // clang-format off
 inline constexpr ErrorText kNoError = "";
 inline constexpr ErrorText kWrongType = "WRONGTYPE Operation against a key holding the wrong kind of value";
+inline constexpr ErrorText kStillLoading = "LOADING norn is loading the dataset in memory";
 inline constexpr ErrorText kSyntaxError = "ERR syntax error";
 inline constexpr ErrorText kNoSuchKey = "ERR no such key";
 inline constexpr ErrorText kBusyKey = "BUSYKEY Target key name already exists.";

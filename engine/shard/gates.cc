@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "engine/command/errors.h"
 #include "engine/families/scripting/script_errors.h"
 
 namespace norn {
@@ -136,7 +137,7 @@ std::string ConditionText(const CommandSpec& spec, const Session& session,
     return "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
   }
   if (condition.loading && !spec.Has(kLoading)) {
-    return "LOADING norn is loading the dataset in memory";
+    return std::string(kStillLoading);
   }
   return {};
 }

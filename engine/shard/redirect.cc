@@ -10,6 +10,7 @@
 #include "engine/base/key_slot.h"
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
+#include "engine/command/errors.h"
 #include "engine/command/table.h"
 #include "engine/families/expired_fields.h"
 #include "engine/session/watched_wait.h"
@@ -237,7 +238,7 @@ std::string VerdictText(const SlotVerdict& verdict, SlotId slot, const SlotRoute
       return "CROSSSLOT Keys in request don't hash to the same slot";
     case SlotAnswer::kUnbound:
       // Its data is there a moment before it knows which slots it has; clients try again, as while data is loaded.
-      return routes.owners.empty() ? "LOADING norn is loading the dataset in memory"
+      return routes.owners.empty() ? std::string(kStillLoading)
                                    : "CLUSTERDOWN Hash slot not served";
     case SlotAnswer::kDown:
       return "CLUSTERDOWN The cluster is down";

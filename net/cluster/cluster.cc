@@ -9,6 +9,7 @@
 #include "engine/base/overloaded.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/command/errors.h"
 #include "engine/command/table.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/gather.h"
@@ -461,7 +462,7 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
   OnFiberAtZero(node_.env().executor(), [&] {
     // The start needs every token, so it is not waited for with one.
     if (member_ == nullptr && HoldsTokens(words, session)) {
-      return ReplyWriter(said, reply.resp()).Error("LOADING norn is loading the dataset in memory");
+      return ReplyWriter(said, reply.resp()).Error(kStillLoading);
     }
     // Clients are let in a moment before.
     while (member_ == nullptr) saver_.AwaitProgress(Now() + kTick);

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/command/errors.h"
 #include "engine/command/node_control.h"
 #include "engine/command/replies.h"
 #include "engine/config/config.h"
@@ -31,8 +32,7 @@ void ConfigSet(CommandContext& c) {
   std::vector<std::pair<std::string, std::string>> pairs;
   for (size_t at = 2; at < c.count(); at += 2) pairs.emplace_back(c.word(at), c.word(at + 1));
   const absl::Status done = c.node.SetConfig(pairs, c.session.is_local());
-  if (absl::IsUnavailable(done))
-    return c.reply.Error("LOADING norn is loading the dataset in memory");
+  if (absl::IsUnavailable(done)) return c.reply.Error(kStillLoading);
   if (!done.ok()) return ReplyFailure(c, "ERR ", done);
   c.reply.Ok();
 }
