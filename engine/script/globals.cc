@@ -14,9 +14,11 @@ namespace {
 // Lua's matcher calls itself once for each of these in a pattern, and does not count.
 constexpr size_t kPatternItemsMax = 1000;
 
+// Upvalues: Lua's function, and whether its fourth argument asks for a plain search.
 int GuardPattern(lua_State* lua) {
   const std::string_view pattern = ToView(lua, 2);
-  if (pattern.size() > kPatternItemsMax &&
+  const bool plain = lua_toboolean(lua, lua_upvalueindex(2)) != 0 && lua_toboolean(lua, 4) != 0;
+  if (!plain && pattern.size() > kPatternItemsMax &&
       static_cast<size_t>(std::count_if(pattern.begin(), pattern.end(), [](char c) {
         return c == '*' || c == '+' || c == '-' || c == '?';
       })) > kPatternItemsMax) {
@@ -202,7 +204,8 @@ void OpenOwnLibraries(lua_State* lua) {
   SetFunctions(lua, {{"rep", Repeat}});
   for (const char* const matcher : {"find", "match", "gmatch", "gfind", "gsub"}) {
     lua_getfield(lua, -1, matcher);
-    lua_pushcclosure(lua, GuardPattern, 1);
+    lua_pushboolean(lua, std::string_view(matcher) == "find");
+    lua_pushcclosure(lua, GuardPattern, 2);
     lua_setfield(lua, -2, matcher);
   }
   lua_pop(lua, 3);

@@ -264,6 +264,12 @@ TEST_F(EvalTest, DeepNestingIsAnErrorAndNoCrash) {
               HasSubstr("-ERR reached lua stack limit"));
 }
 
+TEST_F(EvalTest, APlainSearchIsNoPattern) {
+  EXPECT_THAT(Run("return (('b' .. ('-'):rep(1001)):find(('-'):rep(1001), 1, true))"),
+              HasSubstr(":2"));
+  EXPECT_THAT(Run("return ('b'):gsub(('-'):rep(1001), '', 1)"), HasSubstr("pattern too complex"));
+}
+
 TEST_F(EvalTest, TwoInterpretersIterateAlike) {
   constexpr std::string_view kOrder =
       "local t, s = {}, {} for i = 1, 100 do t[{}] = i t[function() return i end] = -i "
