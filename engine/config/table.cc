@@ -317,7 +317,7 @@ constexpr Row kTable[] = {
     {"search.enable-partial-results", "", kMutable, Bool(&O::search_enable_partial_results, false), E::kNone, G::kKeys, "Return partial results instead of an error when FT.SEARCH times out or a shard does not answer."},
     {"search.max-indexes", "", kMutable, Int(&O::search_max_indexes, 1000, 0, kIntMax), E::kNone, G::kKeys, "Search indexes that clients may create, in all databases together."},
     {"search.max-vector-knn", "", kMutable, Int(&O::search_max_vector_knn, 10000, 1, kIntMax), E::kNone, G::kKeys, "Neighbours that a KNN query may ask for."},
-    {"search.max-results", "", kMutable, Int(&O::search_max_results, 1000000, 1, kIntMax), E::kNone, G::kKeys, "Rows that a search query may return, skip, sort or keep as groups."},
+    {"search.max-results", "", kMutable, Int(&O::search_max_results, 1000000, 1, kIntMax), E::kNone, G::kKeys, "The most that offset and count of a query's LIMIT may add up to, and rows that it may sort or keep as groups."},
     {"search.query-string-bytes", "", kMutable, Int(&O::search_query_string_bytes, 10240, 1, kIntMax), E::kNone, G::kKeys, "Length of a search query's text, without its parameters."},
 
     {"hash-max-listpack-entries", "hash-max-ziplist-entries", kMutable, Int(&O::hash_max_listpack_entries, 512, 0, kLongMax), E::kNone, G::kEncodings, "Fields up to which a hash stays compact."},
@@ -352,7 +352,7 @@ constexpr Row kTable[] = {
     {"bf.bloom-defrag-enabled", "", kUnused, Bool(&O::bf_bloom_defrag_enabled, true), E::kNone, G::kBloom, "Defragmentation moves Bloom filters too."},
 
 
-    {"notify-keyspace-events", "", kMutable, Special(kEventsForm, ""), E::kNone, G::kEvents, "Events published to clients: K keyspace, E keyevent, and g $ l s h z x e t d n m by kind, A for all but m and n; empty: none."},
+    {"notify-keyspace-events", "", kMutable, Special(kEventsForm, ""), E::kNone, G::kEvents, "Events published to clients: K keyspace, E keyevent, g generic, $ strings, l lists, s sets, h hashes, z sorted sets, t streams, d other types, x expired, e evicted, n new keys, m misses, A all but m and n; empty: none."},
 
     {"commandlog-execution-slower-than", "slowlog-log-slower-than", kOldName, Int(&O::commandlog_execution_slower_than, 10000, -1, kLongMax), E::kNone, G::kLatency, "Microseconds from which a command is logged as slow; 0: all, -1: none."},
     {"commandlog-slow-execution-max-len", "slowlog-max-len", kOldName, Int(&O::commandlog_slow_execution_max_len, 128, 0, kLongMax), E::kNone, G::kLatency, "Slow commands kept."},
@@ -363,7 +363,7 @@ constexpr Row kTable[] = {
     {"latency-tracking", "", kMutable, Bool(&O::latency_tracking, true), E::kNone, G::kLatency, "Keep a latency histogram of every command."},
     {"latency-tracking-info-percentiles", "", kMulti, Special(kPercentilesForm, "50 99 99.9"), E::kNone, G::kLatency, "Percentiles that INFO latencystats shows."},
     {"latency-monitor-threshold", "", kMutable, Int(&O::latency_monitor_threshold, 0, 0, kLongMax), E::kNone, G::kLatency, "Milliseconds from which LATENCY records an event; 0: none."},
-    {"busy-reply-threshold", "lua-time-limit", kMutable, Int(&O::busy_reply_threshold, 5000, 0, kLongMax), E::kNone, G::kLatency, "Milliseconds a script may run before other clients get BUSY; 0: no limit."},
+    {"busy-reply-threshold", "lua-time-limit", kMutable, Int(&O::busy_reply_threshold, 5000, 0, kLongMax), E::kNone, G::kLatency, "Milliseconds a script may run before clients that wait for it get BUSY; 0: no limit."},
     {"lua-enable-insecure-api", "lua-enable-deprecated-api", kMutable | kHidden, Bool(&O::lua_enable_insecure_api, false), E::kNone, G::kLatency, "Let scripts use getfenv, setfenv and newproxy, which can run code with the rights of other users."},
 
     {"save", "", kMulti, Special(kSaveForm, "3600 1 300 100 60 10000"), E::kNone, G::kSnapshots, "When to take a snapshot: pairs of seconds and changes; empty: never."},
@@ -371,7 +371,7 @@ constexpr Row kTable[] = {
     {"stop-writes-on-bgsave-error", "", kMutable, Bool(&O::stop_writes_on_bgsave_error, true), E::kNone, G::kSnapshots, "Refuse writes after a failed snapshot, until one succeeds."},
     {"rdbcompression", "", kMutable, Bool(&O::rdbcompression, true), E::kNone, G::kSnapshots, "Compress strings in snapshots and DUMP payloads."},
     {"rdbchecksum", "", kFixed, Bool(&O::rdbchecksum, true), E::kNone, G::kSnapshots, "Put a checksum at the end of snapshots, and check it."},
-    {"rdb-write-version", "", kMutable, Int(&O::rdb_write_version, 11, 9, 12), E::kNone, G::kSnapshots, "Version of the snapshots and DUMP payloads that are written: 12 (Redis 7.4 and 8.0), 11 (Redis 7.2, Valkey 7.2 and later), 10 (Redis 7.0) or 9 (Redis 5 and 6, whose commands replicas and logs then get)."},
+    {"rdb-write-version", "", kMutable, Int(&O::rdb_write_version, 11, 9, 12), E::kNone, G::kSnapshots, "Version of the snapshots and DUMP payloads that are written: 12 (Redis 7.4 and 8.0), 11 (Redis 7.2, Valkey 7.2 and later), 10 (Redis 7.0) or 9 (Redis 5 and 6; replicas and logs then get only commands that those know)."},
     {"rdb-version-check", "", kMutable, Enum<&O::rdb_version_check>(kVersionChecks, RdbVersionCheck::kStrict), E::kNone, G::kSnapshots, "Refuse snapshots and DUMP payloads of versions that norn does not know (strict), or try to read them (relaxed)."},
     {"rdb-del-sync-files", "", kUnused, Bool(&O::rdb_del_sync_files, false), E::kNone, G::kSnapshots, "Delete snapshots that only served replication, where nothing else persists."},
     {"rdb-save-incremental-fsync", "", kMutable, Bool(&O::rdb_save_incremental_fsync, true), E::kNone, G::kSnapshots, "Sync a snapshot in pieces while it is written."},
@@ -417,7 +417,7 @@ constexpr Row kTable[] = {
     {"target-sync-replicas", "", kMutable, Int(&O::target_sync_replicas, 0, -1, kIntMax), E::kCluster, G::kReplication, "In a cluster, answer a write only when this many replicas have it; 0: off, -1: all that are eligible. Set it on every node."},
     {"min-sync-replicas", "", kMutable, Int(&O::min_sync_replicas, 0, 0, kIntMax), E::kCluster, G::kReplication, "Refuse writes with fewer synchronous replicas than this; 0: a primary may continue alone."},
     {"sync-eligible", "", kMutable, Bool(&O::sync_eligible, true), E::kNone, G::kReplication, "This replica may join the in-sync set; no: it never slows a write, and is not elected."},
-    {"durability-max-lag", "", kMutable, Int(&O::durability_max_lag, 0, 0, 86400), E::kCluster, G::kReplication, "Answer writes at once, and refuse them while the in-sync set lacks one that is this many seconds old; 0: every reply waits."},
+    {"durability-max-lag", "", kMutable, Int(&O::durability_max_lag, 0, 0, 86400), E::kCluster, G::kReplication, "Answer writes at once, but refuse new ones while a member of the in-sync set is this many seconds behind; 0: every reply waits for the commit."},
     {"propagation-error-behavior", "", kMutable, Enum<&O::propagation_error_behavior>(kPropagationErrors, PropagationError::kIgnore), E::kNone, G::kReplication, "What a replica does when it cannot apply a write: ignore fetches a new copy, or keeps the link down until REPLICAOF is sent again (INFO has master_link_error); panic and panic-on-replicas end the process."},
 
     {"cluster-enabled", "", kFixed, Bool(&O::cluster_enabled, false), E::kNone, G::kCluster, "Be a node of a cluster."},
@@ -427,7 +427,7 @@ constexpr Row kTable[] = {
     {"cluster-node-timeout", "", kMutable, Int(&O::cluster_node_timeout, 15000, 0, kLongMax), E::kCluster, G::kCluster, "Milliseconds after which a silent node is suspected to have failed."},
     {"cluster-manual-failover-timeout", "", kMutable, Int(&O::cluster_manual_failover_timeout, 5000, 1, kIntMax), E::kCluster, G::kCluster, "Milliseconds that CLUSTER FAILOVER may take, and for which clients of migrating slots may wait for the last of their data to arrive."},
     {"cluster-slot-migration-log-max-len", "", kMutable, Int(&O::cluster_slot_migration_log_max_len, 1000, 0, kIntMax), E::kNone, G::kCluster, "Finished slot migrations that CLUSTER GETSLOTMIGRATIONS shows."},
-    {"slot-migration-max-failover-repl-bytes", "", kMutable, Int(&O::slot_migration_max_failover_repl_bytes, 0, -1, kLongMax), E::kNone, G::kCluster, "Unsent bytes at which a slot migration pauses its clients and hands the slots over; 0: one message; -1: no limit."},
+    {"slot-migration-max-failover-repl-bytes", "", kMutable, Int(&O::slot_migration_max_failover_repl_bytes, 0, -1, kLongMax), E::kNone, G::kCluster, "Unsent bytes at which a slot migration pauses its clients and hands the slots over; 0: no more than one message of the migration; -1: no limit."},
     {"cluster-port", "", kFixed, Int(&O::cluster_port, 0, 0, kPort), E::kNone, G::kCluster, "Port of the cluster bus; 0: port + 10000."},
     {"cluster-bus-port-protected-mode", "", kFixed, Bool(&O::cluster_bus_port_protected_mode, false), E::kNone, G::kCluster, "Refuse to start as a cluster node without tls-cluster, because a client that reaches the bus port can change the cluster."},
     {"cluster-replica-validity-factor", "cluster-slave-validity-factor", kMutable, Int(&O::cluster_replica_validity_factor, 10, 0, kIntMax), E::kCluster, G::kCluster, "How many node timeouts old a replica's data may be for it to stand for election; 0: any age."},
@@ -454,7 +454,7 @@ constexpr Row kTable[] = {
     {"cluster-announce-bus-port", "", kMutable, Int(&O::cluster_announce_bus_port, 0, 0, kPort), E::kCluster, G::kCluster, "Bus port to announce; 0: the real one."},
     {"flight-recorder", "", kMutable, Bool(&O::flight_recorder, true), E::kCluster, G::kCluster, "Record this node's cluster messages and decisions, without keys or values, in the folder `flight`, for `norn-sim replay`."},
     {"flight-recorder-size", "", kMutable, Bytes(&O::flight_recorder_size, 64 * kMb, kMb, kLongMax), E::kNone, G::kCluster, "Total size of the flight recorder's files; the oldest is deleted first."},
-    {"cluster-ping-interval", "", kHidden, Int(&O::cluster_ping_interval, 0, 0, kLongMax), E::kCluster, G::kCluster, "Milliseconds between pings to one node; 0: half the node timeout, among norn nodes a tenth, or up to a quarter in a large cluster."},
+    {"cluster-ping-interval", "", kHidden, Int(&O::cluster_ping_interval, 0, 0, kLongMax), E::kCluster, G::kCluster, "Milliseconds between pings to one node; 0: a tenth of the node timeout, up to a quarter in a large cluster, and half of it for Redis and Valkey nodes."},
     {"cluster-message-gossip-perc", "", kHidden | kUnused, Int(&O::cluster_message_gossip_perc, 10, 1, 100), E::kNone, G::kCluster, "Percentage of all nodes that a bus message gossips about."},
     {"cluster-old-bus", "", kFixed | kHidden, Bool(&O::cluster_old_bus, false), E::kNone, G::kCluster, "Use the cluster bus protocol of servers before 7.0, to test clusters with such nodes."},
 
