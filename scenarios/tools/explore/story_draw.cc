@@ -233,11 +233,10 @@ class StoryDrawer {
     }
   }
 
-  // A calm cluster has no moments, so only a step that follows another one may wait for them.
-  ScriptStep DrawStep(const Kind& kind, Duration at, bool follows) {
+  ScriptStep DrawStep(const Kind& kind, Duration at) {
     const ActRow& row = kActRows[static_cast<size_t>(kind.act)];
     ScriptStep step{.at = at, .act = kind.act, .node = DrawNode()};
-    if (follows && prng_.OneIn(3)) {
+    if (prng_.OneIn(3)) {
       step.at_marks = own_engine_ && layout_.shards > 0 && !prng_.OneIn(3);
       step.moments = static_cast<size_t>(prng_.Between(1, step.at_marks ? 3 : 6));
       if (step.at_marks) step.node = 0;
@@ -284,8 +283,8 @@ class StoryDrawer {
     std::vector<ScriptStep> steps;
     for (int64_t bursts = prng_.Between(1, 3); bursts > 0; --bursts) {
       Duration at = Duration::Millis(prng_.Between(300, story_.duration_ns / 1'000'000 - 1000));
-      for (int64_t i = 0, count = prng_.Between(2, 4); i < count; ++i) {
-        ScriptStep step = steps.emplace_back(DrawStep(Pick(kinds), at, i > 0));
+      for (int64_t count = prng_.Between(2, 4); count > 0; --count) {
+        ScriptStep step = steps.emplace_back(DrawStep(Pick(kinds), at));
         for (const size_t fellow : DrawFellows(step)) {
           step.node = fellow;
           if (!step.at_marks) step.moments = 0;
