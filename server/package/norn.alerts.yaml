@@ -40,7 +40,7 @@ groups:
       - alert: NornConnectionsRefused
         expr: increase(norn_connections_rejected_total[5m]) > 0
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} refuses clients (maxclients, protected mode)"}
+        annotations: {summary: "{{ $labels.instance }} refuses clients (maxclients, protected mode, a full metrics-port)"}
       - alert: NornFailovers
         expr: increase(norn_cluster_elections_won_total[15m]) > 2
         labels: {severity: warning}
@@ -55,3 +55,58 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has the only copy of its acknowledged writes"}
+      - alert: NornSyncLagging
+        expr: norn_sync_lag_seconds > 1
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has writes that wait {{ $value }} s for their commit"}
+      - alert: NornSyncUncommitted
+        expr: increase(norn_sync_uncommitted_errors_total[5m]) > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has answered writes with UNCOMMITTED"}
+      - alert: NornMemoryFragmented
+        expr: norn_memory_fragmentation_ratio > 1.5 and norn_memory_fragmentation_bytes > 100e6
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} holds memory that it does not use: see activedefrag"}
+      - alert: NornRequestsOutOfMemory
+        expr: increase(norn_requests_rejected_memory_total[5m]) > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} ends requests at maxmemory or maxmemory-request"}
+      - alert: NornSearchRebuilding
+        expr: norn_search_rebuilding_indexes > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} still rebuilds search indexes, and is not ready"}
+      - alert: NornSearchBackfillPaused
+        expr: norn_search_paused_backfills > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} lacks the memory to complete a search index"}
+      - alert: NornSearchQueriesFailing
+        expr: increase(norn_search_query_timeouts_total[5m]) > 0 or increase(norn_search_partial_replies_total[5m]) > 0 or increase(norn_search_shard_failures_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} answers search queries late or in part"}
+      - alert: NornSearchIndexingFailures
+        expr: increase(norn_search_indexing_failures_total[15m]) > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has documents that do not fit their index: see FT.INFO"}
+      - alert: NornSeriesGrowing
+        expr: norn_timeseries_series > 100000 and norn_timeseries_series > 2 * (norn_timeseries_series offset 1d)
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has twice as many time series as a day ago"}
+      - alert: NornRemoteWritesDropped
+        expr: increase(norn_remote_write_dropped_requests_total[5m]) > 0
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} refuses samples that Prometheus does not send again"}
+      - alert: NornRemoteWritesDeferred
+        expr: increase(norn_remote_write_deferred_requests_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} keeps asking Prometheus to repeat its writes"}
+      - alert: NornRemoteReadsFailing
+        expr: increase(norn_remote_read_failed_requests_total[5m]) > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} fails remote reads, so PromQL results lack its series"}
