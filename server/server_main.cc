@@ -12,7 +12,6 @@
 #include <iostream>
 #include <iterator>
 #include <sstream>
-#include <thread>
 
 #include "engine/base/status.h"
 #include "engine/base/version.h"
@@ -22,6 +21,7 @@
 #include "engine/families/acl/configured_users.h"
 #include "engine/fiber/spawn.h"
 #include "net/node_host.h"
+#include "server/container.h"
 #include "server/crash_report.h"
 #include "server/file_check.h"
 #include "server/leftovers.h"
@@ -36,7 +36,10 @@
 // jemalloc reads it before main: freed pages go back after a second, from a thread of its own. With the default ten
 // seconds a node that has just loaded its data holds a tenth more than it uses.
 extern "C" const char* const malloc_conf =
-    "background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0";
+    "background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,"
+    // A slab's 128 bytes of metadata are never freed: with slabs of one page, that is 3% of the peak.
+    "slab_sizes:16-16:2|32-32:4|64-64:8|128-128:8|256-256:8|512-512:8|1024-1024:8|2048-2048:8|"
+    "4096-4096:8|48-48:6|96-96:9|192-192:9|384-384:9|768-768:9|1536-1536:9|3072-3072:9";
 
 namespace norn::server {
 namespace {
@@ -102,7 +105,7 @@ int Fail(const std::string& message) {
 
 size_t ThreadCount(const config::Options& options) {
   if (options.threads > 0) return static_cast<size_t>(options.threads);
-  return std::max(1u, std::thread::hardware_concurrency());
+  return UsableCpus();
 }
 
 // The lines that tools (and Valkey's own test harness) wait for.

@@ -39,7 +39,8 @@ uint64_t Node::SimEntropy::Next() {
 
 Node::Node(Scheduler& scheduler, Trace& trace, Fabric& fabric, const LogSink& log_sink,
            NodeIndex index, const NodeOptions& options, uint64_t seed)
-    : trace_(trace),
+    : SimAllocator(SeedFor(seed, "allocator")),
+      trace_(trace),
       fabric_(fabric),
       log_sink_(log_sink),
       index_(index),
@@ -98,6 +99,7 @@ void Node::Exit(int code) {
 
 env::ProcessStats Node::Stats() {
   env::ProcessStats stats;
+  stats.total_memory_bytes = 200 << 20;  // `maxmemory 1%` is within the reach of a story
   stats.pid = 1000 + static_cast<int64_t>(index_.value) + 10000 * static_cast<int64_t>(starts_);
   return stats;
 }

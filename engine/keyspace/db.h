@@ -121,6 +121,9 @@ class Db {
   // The same, over an entry that the caller has just found (saves the second lookup). `found` may be empty.
   void SetString(const Key& key, EntryRef found, std::string_view value,
                  const SetStringOptions& options, const Moment& moment);
+  // The same with a block that holds the value already, which the entry takes. Requires more than kEmbeddedBytesMax bytes.
+  void SetBlock(const Key& key, EntryRef found, StringBlock* block, const SetStringOptions& options,
+                const Moment& moment);
   // INCR and friends: the value becomes `value`, the deadline stays. Requires found->IsString().
   void SetInteger(const Key& key, EntryRef found, int64_t value);
   // APPEND, SETRANGE, SETBIT: makes the string `size_bytes` long (new bytes zero), in place where there is room, and returns
@@ -181,6 +184,9 @@ class Db {
   // Does the same with a view: embedded bytes are copied, and an outside value is the entry's if the answer is true.
   bool Load(const Key& key, const ValueView& value, uint32_t access, int64_t deadline_ms,
             OnDuplicate on_duplicate);
+
+  // Shows a large value to a running snapshot, as a write would. Returns a hold that its change would have to wait for, or null.
+  std::shared_ptr<HeldValue> HoldBeforeWrite(const Key& key);
 
   // ---- WATCH ----
   // Begins to watch `key`; the version to compare at EXEC. A key that has expired already is deleted first, so that its
@@ -263,6 +269,7 @@ class Db {
   void CheckInvariants() const;  // for tests; walks everything
 
  private:
+  friend class Defragmenter;
   friend class Keyspace;
 
   EntryRef Lookup(const Key& key, const Moment& moment);
@@ -271,6 +278,8 @@ class Db {
   // Call before an entry comes, changes or goes. BeforeWrite does, for what changes in place.
   void TellReads(std::string_view key, const Entry* before);
   void BeforeWrite(const Entry& entry, EntryTables::Position at);
+  // Call before an object changes in place or leaves the shard.
+  void BeforeObjectWrite(EntryRef found);
   // Takes the entry out of the table and frees it; a big object goes to the reclaimer.
   enum class Table { kMayShrink, kKeepSize };
   void Remove(EntryRef ref, Table table);

@@ -8,11 +8,13 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "engine/keyspace/entry.h"
 #include "engine/keyspace/entry_builder.h"
 #include "engine/keyspace/entry_pool.h"
 #include "engine/keyspace/entry_tables.h"
+#include "engine/keyspace/held_values.h"
 #include "engine/keyspace/label_index.h"
 #include "engine/keyspace/object_sums.h"
 
@@ -30,7 +32,8 @@ struct DbContents {
         timed_objects(std::exchange(other.timed_objects, {})),
         timed_bytes(std::exchange(other.timed_bytes, 0)),
         named_sums(std::exchange(other.named_sums, {})),
-        labels(std::move(other.labels)) {}
+        labels(std::move(other.labels)),
+        held(other.held) {}
   DbContents& operator=(DbContents&&) = delete;
   ~DbContents() { FreeSome(SIZE_MAX); }
 
@@ -69,8 +72,8 @@ struct DbContents {
   void ForgetTimed(std::string_view key);
 
   // Frees in steps of about `effort` allocations; true when nothing is left. Nothing else may be done with it then. A
-  // snapshot of the table ends.
-  bool FreeSome(size_t effort);
+  // snapshot of the table ends. With `later`, objects of many allocations go there instead of being freed.
+  bool FreeSome(size_t effort, std::vector<std::unique_ptr<Object>>* later = nullptr);
 
   EntryPool pool;
   EntryTables tables;
@@ -82,6 +85,7 @@ struct DbContents {
   uint64_t timed_bytes = 0;
   SumsByType named_sums;  // of values of kNamed
   LabelIndex labels;
+  HeldValues* held = nullptr;  // of discarded contents: it may keep objects instead of FreeSome
 };
 
 }  // namespace norn

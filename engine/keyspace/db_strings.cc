@@ -97,15 +97,25 @@ void Db::SetString(const Key& key, EntryRef found, std::string_view value,
   }
 }
 
+void Db::SetBlock(const Key& key, EntryRef found, StringBlock* block,
+                  const SetStringOptions& options, const Moment& moment) {
+  CHECK(block->size_bytes > kEmbeddedBytesMax);
+  NoteChange(key);
+  int64_t deadline_ms = options.deadline_ms;
+  if (options.keep_deadline) deadline_ms = found ? found->deadline_ms() : kNoDeadline;
+  const uint32_t access = found ? 0 : InitialAccess(moment.now_ms, keyspace_->access_policy());
+  Store(key, found, BlockView(block), deadline_ms, access);
+}
+
 // A long string over one in a block of the very size that it would get anyway: no allocation.
 bool Db::OverwriteBlock(EntryRef found, std::string_view value, int64_t deadline_ms) {
   Entry* entry = found.entry_;
   if (entry->encoding() != Encoding::kOutside) return false;
   if (entry->has_deadline() != (deadline_ms != kNoDeadline)) return false;
   StringBlock* block = entry->value().block();
-  if (block->IsLent() && !NORN_PLANTED("lent-value")) return false;
   if (AllocationBytes(sizeof(StringBlock) + value.size()) != block->UsedBytes()) return false;
-  BeforeWrite(*found, found.at_);
+  BeforeWrite(*found, found.at_);  // first: a snapshot may borrow the block
+  if (block->IsLent() && !NORN_PLANTED("lent-value")) return false;
   std::memmove(block->bytes(), value.data(), value.size());
   block->size_bytes = value.size();
   EntryBuilder::Overwrite(entry, BlockView(block));

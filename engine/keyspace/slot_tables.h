@@ -53,7 +53,7 @@ struct SlotShare {
   }
 };
 
-// Where a walk over marked entries has come to.
+// Where a walk over segments has come to.
 struct MarkedWalk {
   uint64_t point = 0;  // within the table of `place`
   size_t place = 0;
@@ -114,6 +114,9 @@ class SlotTables {
   void CompactSlot(SlotId slot, size_t segments);
   void CompactSome(size_t segments);
 
+  // As HashTable's, for one segment; `walk` is at its start again after the last one.
+  void MoveSome(MarkedWalk* walk, BlockMover& mover, absl::FunctionRef<Entry*(Entry&)> move);
+
   // ---- snapshot ----
   void BeginSnapshot(SnapshotVisit visit);
   bool SaveSome(size_t lines);
@@ -126,6 +129,7 @@ class SlotTables {
   // Visits and forgets the entries of about `segments` segments of what was detached; true when none is left, or what is left
   // is still needed by a snapshot. The entries are the caller's to free.
   bool ClearDetachedSome(size_t segments, VisitEntry visit);
+  bool has_detached() const { return !cleared_.empty(); }
   void ForEachDetached(VisitEntry visit) const;
   // As HashTable's, detached tables included. No snapshot may run.
   bool ClearSome(size_t segments, const VisitEntry* visit);

@@ -14,6 +14,7 @@
 #include "engine/command/node_control.h"
 #include "engine/command/replication_control.h"
 #include "engine/node/access_control.h"
+#include "engine/node/active_defrag.h"
 #include "engine/node/answer_gate.h"
 #include "engine/node/balancer.h"
 #include "engine/node/client_memory.h"
@@ -48,6 +49,8 @@ struct NodeHooks {
   // This node is a replica from here, or no longer. Executor 0; must not park.
   std::function<void(bool replica)> on_role;
 };
+
+class Upkeep;
 
 class Node : public NodeControl {
  public:
@@ -133,6 +136,13 @@ class Node : public NodeControl {
   void AwaitAnswerable() {
     if (Here().logs_writes) answers_->Await();
   }
+  // The same for a client's replies. Those of many clients share a write to the log.
+  void AwaitAnswerableInBatch() {
+    const auto& here = Here();
+    if (!here.logs_writes) return;
+    balancer().FavorBatches(here.state);
+    answers_->Await();
+  }
   AccessControl& access() override { return *access_; }
   NodeClients& clients() override { return *clients_; }
   NodeFiles& persistence() override { return *files_; }
@@ -142,6 +152,7 @@ class Node : public NodeControl {
   Invalidations& invalidations() override { return *invalidations_; }
   Monitors& monitors() override { return *monitors_; }
   ReplicationControl& replication() override { return *replication_; }
+  std::unique_ptr<RequestBudget> NewBudget() override;
   MigrationControl& migration() override { return *migration_[env_.executor().Current()]; }
   ClusterControl* cluster() override { return cluster_; }
   PeerLinks* peers() override { return peers_; }
@@ -152,15 +163,8 @@ class Node : public NodeControl {
     uint32_t shard;
     uint64_t changes = 0;
     uint64_t used_bytes = 0;
+    uint64_t wasted_bytes = 0;  // in entry pools
     size_t tracked_keys = 0;
-    bool reclaims = false;  // memory of what was deleted
-  };
-  // What a round may take, over all shards that an executor keeps.
-  struct HouseTime {
-    Instant until;
-    Instant quiet_until;        // for expiry, while it finds few
-    Duration expired{};         // spent on expiry
-    size_t tracked_excess = 0;  // keys that clients track, to be given up
   };
   struct PerExecutor {
     PerExecutor(env::Env& env, NodeControl& node, uint32_t index, config::Config config,
@@ -172,7 +176,7 @@ class Node : public NodeControl {
     std::vector<KeptShard> kept;
     size_t tracked_keys = 0;     // of them
     MemoryShare clients_memory;  // what its clients hold, for maxmemory
-    size_t expire_cursor_db = 0;
+    uint64_t house_rounds = 0;
     bool logs_writes = false;  // the append-only log is on, or about to be
     bool active_expire = true;
     config::MaxmemoryPolicy adopted_policy = config::MaxmemoryPolicy::kNoEviction;
@@ -181,12 +185,10 @@ class Node : public NodeControl {
   PerExecutor& Here() { return *executors_[env_.executor().Current()]; }
   void RunCron();
   void KeepHouse(PerExecutor& here);
-  void Reclaim(PerExecutor& here, Instant until);
-  void KeepShard(PerExecutor& here, uint32_t shard, HouseTime& time);
-  void ExpireSome(PerExecutor& here, Keyspace& keyspace, const HouseTime& time);
-  void EvictSome(PerExecutor& here, Runner& runner, uint32_t shard, const HouseTime& time);
+  void KeepShard(PerExecutor& here, uint32_t shard, Upkeep& upkeep, size_t* tracked_excess);
   void TickClients(PerExecutor& here);
   void TellChanges(PerExecutor& here);
+  void TellUsage(PerExecutor& here);
   void CountClientMemory(PerExecutor& here);
   void JoinScriptHomes();
   KeyMap MakeShards(const config::Options& options);
@@ -234,6 +236,7 @@ class Node : public NodeControl {
   std::unique_ptr<NodePerformanceLog> performance_log_;
   std::unique_ptr<NodeConfig> config_;
   std::unique_ptr<NodeStatistics> statistics_;
+  std::unique_ptr<ActiveDefrag> defrag_;
 
   // ---- executor 0's own ----
   Journal journal_;

@@ -15,6 +15,8 @@ RdbEncodeOptions::Access AccessWrittenFor(config::MaxmemoryPolicy policy) {
   switch (policy) {
     case MaxmemoryPolicy::kVolatileLru:
     case MaxmemoryPolicy::kAllKeysLru:
+    case MaxmemoryPolicy::kVolatileAdaptive:
+    case MaxmemoryPolicy::kAllKeysAdaptive:
       return RdbEncodeOptions::Access::kIdle;
     case MaxmemoryPolicy::kVolatileLfu:
     case MaxmemoryPolicy::kAllKeysLfu:
@@ -80,6 +82,17 @@ void RdbEncoder::Sizes(uint64_t keys, uint64_t deadlines, ByteBuffer& out) const
 
 void RdbEncoder::AddEntry(const Entry& entry, ByteBuffer& out) {
   RdbOutput to(out, compressor());
+  AddEntryTo(entry, to);
+}
+
+void RdbEncoder::AddEntry(const Entry& entry, ByteBuffer& out, size_t piece_bytes,
+                          absl::FunctionRef<void()> cut) {
+  RdbOutput to(out, compressor());
+  to.Pace(piece_bytes, cut);
+  AddEntryTo(entry, to);
+}
+
+void RdbEncoder::AddEntryTo(const Entry& entry, RdbOutput& to) const {
   if (entry.has_deadline()) {
     to.Byte(kRdbDeadlineMs);
     to.LittleEndian(static_cast<uint64_t>(entry.deadline_ms()), 8);
@@ -100,6 +113,10 @@ void RdbEncoder::AddEntry(const Entry& entry, ByteBuffer& out) {
 
 void RdbEncoder::Value(const Entry& entry, ByteBuffer& out) {
   RdbOutput to(out, compressor());
+  Value(entry, to);
+}
+
+void RdbEncoder::Value(const Entry& entry, RdbOutput& to) const {
   const ValueCodec& codec = CodecOf(entry.type());
   const uint8_t rdb_type = codec.rdb_type_of(entry, options_.version);
   to.Byte(rdb_type);

@@ -16,6 +16,7 @@
 #include "engine/shard/debug_session.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/held_replies.h"
+#include "engine/shard/held_writes.h"
 #include "engine/shard/key_prefetch.h"
 #include "engine/shard/long_read.h"
 #include "engine/shard/redirect.h"
@@ -23,6 +24,7 @@
 #include "engine/shard/script_home.h"
 #include "engine/shard/script_run.h"
 #include "engine/shard/transaction.h"
+#include "engine/shard/upkeep.h"
 
 namespace norn {
 namespace {
@@ -262,6 +264,12 @@ size_t Dispatcher::RunWave(Session& session, ReplyWriter& reply) {
     for (const size_t end = ran + together; ran < end && !stops; ++ran) {
       const CommandRef& command = wave_[ran];
       NoteCommand(*command.spec, session);
+      if (ChangesHeldValue(command, session.db, state_)) {
+        runner_.Settle();
+        wave_tokens_.Release();
+        RunWithTokens(command, session, reply);
+        return ran + 1;
+      }
       if (!RunInWave(command, session, reply)) {
         runner_.Settle();
         wave_tokens_.Release();
@@ -549,12 +557,14 @@ bool Dispatcher::TakeTokens(CommandRef& command, const std::vector<uint32_t>& sh
   while (true) {
     if (session.from_primary) {
       tokens.Collect(shards);
+      if (AwaitHeldValue(command, session, shards, tokens, state_)) continue;
       return true;
     }
     if (const BusyWith busy = tokens.TryCollect(shards); busy != BusyWith::kNothing) {
       runner_.Refuse(command.spec, BusyText(busy), reply);
       return false;
     }
+    if (AwaitHeldValue(command, session, shards, tokens, state_)) continue;
     // A pause that began while the tokens were collected waits for those who hold them, not for us. Likewise its slot.
     const PauseMode pause = state_.PauseInForce().mode;
     if (pause != PauseMode::kNone && HeldByPause(FlagsOf(command, session), pause)) {
@@ -627,6 +637,12 @@ void Dispatcher::RunScript(CommandRef command, Session& session, ReplyWriter& re
 void Dispatcher::RunWithTokens(CommandRef command, Session& session, ReplyWriter& reply) {
   if (HasPauses(*command.spec)) return RunLongRead(command, session, reply);
   const std::vector<uint32_t> shards = OwnShardsOf(command, state_.view());
+  if (command.spec->Has(kWholeDbs)) {
+    NextStep flush;
+    RunOnShards(command, shards, &flush, session, reply);
+    if (flush.awaits_freeing && !session.from_primary) FreeAllDeleted(state_);
+    return;
+  }
   if (!MayFollowLinks(*command.spec, state_.key_map) || shards.size() == state_.shard_count) {
     return RunOnShards(command, shards, nullptr, session, reply);
   }

@@ -9,6 +9,7 @@
 
 #include "engine/base/check.h"
 #include "scenarios/checks/inner_rules.h"
+#include "scenarios/checks/short_turns.h"
 #include "scenarios/drills/drills.h"
 #include "scenarios/drills/link.h"
 #include "scenarios/nodes/tls_room.h"
@@ -34,6 +35,7 @@ constexpr auto kDrills = std::to_array<NamedDrill>({
     {"propagation", drills::Propagation},
     {"contention", drills::Contention},
     {"memory", drills::Memory},
+    {"housekeeping", drills::Housekeeping},
     {"caches", drills::Caches},
     {"subscribers", drills::Subscribers},
     {"functions", drills::Functions},
@@ -67,6 +69,7 @@ constexpr auto kDrills = std::to_array<NamedDrill>({
     {"search_upgrade", drills::SearchUpgrade},
     {"search_cluster", drills::SearchCluster},
     {"search_definitions", drills::SearchDefinitions},
+    {"search_failover", drills::SearchFailover},
     {"search_graph", drills::SearchGraph},
     {"search_queries", drills::SearchQueries},
     {"search_long_queries", drills::SearchLongQueries},
@@ -107,7 +110,7 @@ class DrillRun final : private WorldRun {
       Fail("start", contradiction);
     }
     result_.commands = result_.operations = site_ ? site_->commands() : 0;
-    if (site_) result_.excuses = site_->excuses();
+    if (site_) result_.script = site_->script_counts();
     Summarise(checks_);
     return std::move(result_);
   }
@@ -182,13 +185,18 @@ class DrillRun final : private WorldRun {
 
   bool KeepsRules(InnerRules& rules) {
     CheckTally& tally = At(checks_, CheckId::kInnerRules);
-    for (size_t node = 0; node < hosts_.size(); ++node) {
-      const std::optional<InnerState> state = hosts_[node]->inner();
-      if (!state) continue;
+    const auto judge = [&](const std::string& broken) {
       ++tally.examined;
-      const std::string broken = rules.Look(node, hosts_[node]->deaths(), *state);
-      if (broken.empty()) continue;
+      if (broken.empty()) return;
       tally.Fail(fmt::format("at {:.6f} s {}", static_cast<double>(world_.now().ns) / 1e9, broken));
+    };
+    for (size_t node = 0; node < hosts_.size(); ++node) {
+      if (const std::optional<InnerState> state = hosts_[node]->inner()) {
+        judge(rules.Look(node, hosts_[node]->deaths(), *state));
+      }
+      if (const std::optional<std::string> wrong = hosts_[node]->AuditIndexes()) {
+        judge(wrong->empty() ? "" : fmt::format("index: on node{} {}", node, *wrong));
+      }
     }
     return tally.failures == 0;
   }
@@ -207,6 +215,7 @@ class DrillRun final : private WorldRun {
       Fail(failed->node()->exit_code() ? "exit" : "start",
            fmt::format("{}: {}", failed->node()->name(), failed->LastWords()));
     }
+    for (const auto& host : hosts_) JudgeTurns(*host->node(), At(checks_, CheckId::kShortTurns));
     std::string unasked = "the drill hangs";
     for (const CheckRow& row : kChecks) {
       const CheckTally& tally = At(checks_, row.id);

@@ -56,8 +56,9 @@ enum class CheckId : uint8_t {
   kCopiesEqual,
   kOptionsHold,
   kInnerRules,
+  kShortTurns,
 };
-inline constexpr size_t kCheckCount = 46;
+inline constexpr size_t kCheckCount = 47;
 
 struct CheckRow {
   CheckId id;
@@ -175,7 +176,9 @@ inline constexpr std::array<CheckRow, kCheckCount> kChecks = {{
      "promise"},
     {CheckId::kInnerRules, "inner_rules",
      "drill: at every step, no node acknowledges more than its disk has, a data id returns only "
-     "with its data, and a voter table has one successor"},
+     "with its data, a voter table has one successor, and a search index equals its keys"},
+    {CheckId::kShortTurns, "short_turns",
+     "drill: between two yields no thread does more housekeeping than its clients may wait for"},
 }};
 
 // What one check did in one run.

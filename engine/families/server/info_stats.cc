@@ -61,13 +61,18 @@ void AddKeys(InfoLines& lines, const NodeStats& stats) {
       .AddDecimal("expired_stale_perc", keyspace.expired_stale_percent)
       .Add("evicted_keys", keyspace.evicted_keys)
       .Add("evicted_scripts", stats.scripts.evicted_scripts)
+      .Add("rejected_requests_memory", stats.totals.requests_rejected_memory)
       .Add("evicted_clients", stats.totals.evicted_clients)
       .Add("keyspace_hits", keyspace.hits)
       .Add("keyspace_misses", keyspace.misses)
       .Add("pubsub_channels", stats.pubsub_channels)
       .Add("pubsub_patterns", stats.pubsub_patterns)
       .Add("pubsubshard_channels", stats.pubsub_shard_channels)
-      .Add("migrate_cached_sockets", stats.migrate_cached_sockets);
+      .Add("migrate_cached_sockets", stats.migrate_cached_sockets)
+      .Add("active_defrag_hits", stats.totals.defrag.hits)
+      .Add("active_defrag_misses", stats.totals.defrag.misses)
+      .Add("active_defrag_key_hits", stats.totals.defrag.key_hits)
+      .Add("active_defrag_key_misses", stats.totals.defrag.key_misses);
 }
 
 std::string Percentiles(const CommandStats& stats, const std::vector<double>& percentiles) {
@@ -104,6 +109,7 @@ std::string InfoStats(const InfoFacts& facts) {
       .Add("total_error_replies", totals.total_errors)
       .Add("total_reads_processed", totals.reads_processed)
       .Add("total_writes_processed", totals.writes_processed)
+      .Add("args_read_in_place", totals.args_read_in_place)
       .Add("connections_moved", totals.connections_moved)
       .Add("multi_shard_commands", totals.multi_shard_commands)
       .Add("shard_waits", facts.stats.shard_waits)
