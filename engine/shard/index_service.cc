@@ -505,8 +505,10 @@ SearchControl::Totals IndexService::Sum() {
     LiveIndex::Backfill& backfill = entry.live->backfill();
     const bool rebuilds = entry.live->IsRebuilding();
     totals.rebuilding += rebuilds ? 1 : 0;
-    totals.backfilling += backfill.progress.done && !rebuilds ? 0 : 1;
-    totals.paused += backfill.progress.done ? 0 : LoadWord(executor_, &backfill.paused);
+    // Unlike its progress, this can be read under any token.
+    const bool scanned = LoadWord(executor_, &backfill.shard) == first_.shard_count;
+    totals.backfilling += scanned && !rebuilds ? 0 : 1;
+    totals.paused += scanned ? 0 : LoadWord(executor_, &backfill.paused);
     totals.documents += entry.live->Documents();
     totals.failures += entry.live->Failures();
   }
