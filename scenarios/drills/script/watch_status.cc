@@ -65,7 +65,7 @@ class StatusWatch {
     return stage_.tags[tag] + "status";
   }
 
-  // nullopt: no answer, or the node is about to stop.
+  // nullopt: no answer, or the node is about to stop, or rebuilds an index.
   std::optional<bool> IsReady() {
     const std::string port = site_.Option("metrics-port", "");
     if (port.empty()) return std::nullopt;
@@ -86,6 +86,7 @@ class StatusWatch {
       response.append(piece.data(), got.bytes);
     }
     if (!response.ends_with('\n') || response.ends_with("shutting down\n")) return std::nullopt;
+    if (response.find("rebuilding search indexes") != std::string::npos) return std::nullopt;
     return response.starts_with("HTTP/1.1 200");
   }
 
