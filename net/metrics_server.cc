@@ -215,6 +215,7 @@ std::optional<HttpResponse> MetricsServer::Answer(std::string_view head,
 
 HttpResponse MetricsServer::Ready() {
   const std::string reasons = WhyNotReady({.loading = !started_ || node_.IsLoading(),
+                                           .rebuilding = node_.state(0).indexes->Rebuilding(),
                                            .shutting_down = node_.IsShuttingDown(),
                                            .replication = node_.replication().View().info,
                                            .cluster = ClusterInfo()});

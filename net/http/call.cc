@@ -60,7 +60,7 @@ void HttpCall::Abandon() {
 }
 
 uint64_t HttpCall::BytesMax() const {
-  const auto request_max = static_cast<uint64_t>(state_.options().maxmemory_request);
+  const uint64_t request_max = RequestBytesMax(state_.options());
   const uint64_t maxmemory = state_.options().maxmemory;
   if (maxmemory == 0 || maxmemory >= request_max) return request_max;
   return std::min(request_max, maxmemory + RequestAllowance(maxmemory));

@@ -20,7 +20,7 @@ constexpr Knob kReadPageSamples("remote-page-samples", 16 * 1024);
 constexpr uint64_t kPageSamplesOfKey = 16;
 // Of a reply at one time: in the selection, the node's buffer, the pipe and the parser.
 constexpr uint64_t kReplyCopies = 4;
-constexpr uint64_t kFirstFetchBytes = 64 * 1024;
+constexpr uint64_t kFirstFetchBytes = 128 * 1024;
 constexpr size_t kComparisonsAtOnce = 8192;
 
 constexpr std::string_view kTooManyFetched = "ERR TSDB: more than ";
@@ -75,12 +75,13 @@ class SeriesReader {
 
   // The size of a reply is not known before it is made. So this takes memory for a limit, and raises the limit until the reply fits.
   Reply FetchGrowing(absl::FunctionRef<PeerCommand(uint64_t bytes_max)> command) {
-    for (uint64_t bytes = kFirstFetchBytes;; bytes *= bytes < (1 << 20) ? 4 : 2) {
-      list_share_.Resize(kReplyCopies * bytes);
+    for (uint64_t bytes = kFirstFetchBytes;;) {
+      list_share_.Resize(bytes);
       Reply reply = client_.Ask(command(bytes));
       const bool too_long =
           reply.text.ends_with(timeseries::kListTooLong) || reply.text.starts_with(kTooManyFetched);
       if (!reply.IsError() || !too_long) return reply;
+      bytes += std::min(bytes < (1 << 20) ? 3 * bytes : bytes / 2, call_.BytesMax() / 8);
       call_.GiveWay();
     }
   }
@@ -163,8 +164,8 @@ class SeriesReader {
   // A primary of 0.3.0 knows neither LIST nor KEYS, so all samples come in one reply.
   void RunWhole() {
     const Reply fetched = FetchGrowing([&](uint64_t bytes) {
-      return Filtered({"LIMIT", std::to_string(bytes / sizeof(timeseries::Sample)), "WITHLABELS",
-                       "EXCLUDEEMPTY"});
+      return Filtered({"LIMIT", std::to_string(bytes / (kReplyCopies * sizeof(timeseries::Sample))),
+                       "WITHLABELS", "EXCLUDEEMPTY"});
     });
     NeedSuccess(fetched);
     VarintEncoder encoder;
@@ -173,7 +174,7 @@ class SeriesReader {
       for (const Reply& label : series.elements[1].elements) {
         labels.Add({label.elements[0].text, label.elements[1].text});
       }
-      list_share_.Grow(kReplyCopies * timeseries::ListedBytes(series.elements[0].text, labels));
+      list_share_.Grow(timeseries::ListedBytes(series.elements[0].text, labels));
       timeseries::AppendListed(series.elements[0].text, 0, labels, encoder);
     }
     const std::string list = encoder.Take();

@@ -16,18 +16,21 @@ struct MatchingSeries {
   const Series* series;
 };
 
-// Changes nothing, so the index holds still.
+// Changes nothing, so the index holds still. Ends early, with some of them, once `enough` holds for a match.
 std::vector<MatchingSeries> FindMatching(CommandContext& c, const SeriesQuery& query,
-                                         absl::FunctionRef<bool(const Key&)> wanted) {
+                                         absl::FunctionRef<bool(const Key&)> wanted,
+                                         absl::FunctionRef<bool(const MatchingSeries&)> enough) {
   std::vector<MatchingSeries> matches;
+  bool ended = false;
   // `indexed`: what the index has under that key, or null.
   const auto add = [&](const Db* db, const Key& key, const Labelled* indexed) {
-    if (db == nullptr || !key.bytes.starts_with(query.key_prefix)) return;
+    if (ended || db == nullptr || !key.bytes.starts_with(query.key_prefix)) return;
     const EntryRef found = db->FindAny(key);
     const Series* const series = kSeriesKeys.Find(found);
     if (series == nullptr || (indexed != nullptr && series != indexed)) return;
     if (found->ExpiredAt(c.moment.expired_up_to_ms()) || !wanted(key)) return;
     matches.push_back({{found->key(), key.hash, key.slot}, series});
+    ended = enough(matches.back());
   };
   for (const std::string_view name : query.keys) {
     const Key key = c.keys.MakeKey(name);
@@ -35,7 +38,7 @@ std::vector<MatchingSeries> FindMatching(CommandContext& c, const SeriesQuery& q
   }
   for (const Keyspace* shard : c.keys.shards()) {
     const Db* const db = shard->FindDb(c.session.db);
-    if (db == nullptr || !query.keys.empty()) continue;
+    if (ended || db == nullptr || !query.keys.empty()) continue;
     query.filter.Search(db->label_index(), [&](std::string_view name, const Labelled& value) {
       add(db, c.keys.MakeKey(name), &value);
     });
@@ -65,16 +68,19 @@ size_t CountInRange(const Series& series, const RangeQuery& range) {
 }
 
 // The table of each series has one value: the number of its samples. Leaves out those that have none.
-absl::StatusOr<Selection> CountSamples(std::span<const MatchingSeries> matches,
-                                       const SeriesQuery& query) {
-  Selection selection;
+absl::StatusOr<Selection> CountSamples(CommandContext& c, const SeriesQuery& query,
+                                       absl::FunctionRef<bool(const Key&)> wanted) {
   size_t bytes = 0;
+  const auto matches = FindMatching(c, query, wanted, [&](const MatchingSeries& match) {
+    if (CountInRange(*match.series, query.range) == 0) return false;
+    bytes += ListedBytes(match.key.bytes, match.series->labels());
+    return bytes > query.listed_bytes_max;
+  });
+  if (bytes > query.listed_bytes_max) return absl::InvalidArgumentError(std::string(kListTooLong));
+  Selection selection;
   for (const MatchingSeries& match : matches) {
     const size_t count = CountInRange(*match.series, query.range);
     if (count == 0) continue;
-    bytes += ListedBytes(match.key.bytes, match.series->labels());
-    if (bytes > query.listed_bytes_max)
-      return absl::InvalidArgumentError(std::string(kListTooLong));
     selection.push_back({std::string(match.key.bytes),
                          match.series->labels(),
                          {.times = {0}, .values = {static_cast<double>(count)}}});
@@ -86,15 +92,15 @@ absl::StatusOr<Selection> CountSamples(std::span<const MatchingSeries> matches,
 
 absl::StatusOr<Selection> SelectHere(CommandContext& c, const SeriesQuery& query,
                                      absl::FunctionRef<bool(const Key&)> wanted) {
-  const std::vector<MatchingSeries> matches = FindMatching(c, query, wanted);
-  if (query.shape == SeriesQuery::Shape::kCount) return CountSamples(matches, query);
+  if (query.shape == SeriesQuery::Shape::kCount) return CountSamples(c, query, wanted);
+  const auto never = [](const MatchingSeries&) { return false; };
   Selection selection;
   size_t fills_left = kFilledValuesMax;
   size_t rows_left = query.total_rows_max;
   CommandBudget budget(c);
   RangeQuery range = query.range;
   range.budget = &budget;
-  for (const MatchingSeries& match : matches) {
+  for (const MatchingSeries& match : FindMatching(c, query, wanted, never)) {
     const Series& series = *match.series;
     SelectedSeries selected{std::string(match.key.bytes), LabelsFor(query, series.labels())};
     if (query.shape == SeriesQuery::Shape::kLastSample) {

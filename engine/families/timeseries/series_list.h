@@ -16,9 +16,9 @@ namespace norn::timeseries {
 // The error, behind "ERR TSDB: ", if the series take more bytes than LIST allows.
 inline constexpr std::string_view kListTooLong = "the list of series is too long";
 
-// Returns what a series counts against that limit: about its size in a Selection.
+// Returns what a series counts against that limit: about its memory in a Selection, in the list and in the reply together.
 inline size_t ListedBytes(std::string_view key, const LabelSet& labels) {
-  return 200 + key.size() + labels.bytes();
+  return 200 + 3 * (key.size() + labels.bytes());
 }
 
 // Views of a list.
