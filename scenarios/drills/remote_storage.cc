@@ -70,7 +70,10 @@ bool RemoteWrite(Site& site, const std::string& prefix, const SamplesByJob& seri
   }
   std::string response;
   net::AppendQueryResult(all, &response);
-  return PostToNode(site, "write?prefix=" + prefix, FirstQueryResult(response)).has_value();
+  // No sample is as old, so all stay, and their series get the deadline that replicas and logs must keep.
+  return PostToNode(site, "write?retention=32000000000000&prefix=" + prefix,
+                    FirstQueryResult(response))
+      .has_value();
 }
 
 SamplesByJob RemoteRead(Site& site, const std::string& prefix, const std::string& pattern,
