@@ -30,21 +30,21 @@ constexpr std::string_view kPrometheusType = "text/plain; version=0.0.4; charset
 constexpr std::string_view kOpenMetricsType =
     "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-// Returns the bytes up to the empty line, or kRequestBytesMax and more; nullopt if they did not come. Puts back what it has read of
+// Reads the bytes up to the empty line, or kRequestBytesMax and more. Returns false if they did not come. Puts back what it has read of
 // the body.
-std::optional<std::string> ReadHead(std::unique_ptr<env::Stream>& stream, Instant until) {
-  std::string head;
+bool ReadHead(std::unique_ptr<env::Stream>& stream, Instant until, std::string& head) {
   char bytes[1024];
   while (head.size() < kRequestBytesMax) {
     const env::IoResult read = stream->Read(bytes, until);
-    if (!read.ok()) return std::nullopt;
+    if (!read.ok()) return false;
     head.append(bytes, read.bytes);
     const size_t end = head.find("\r\n\r\n");
     if (end == std::string::npos) continue;
     stream = Unread(head.substr(end + 4), std::move(stream));
-    return head.substr(0, end);
+    head.resize(end);
+    break;
   }
-  return head;
+  return true;
 }
 
 // The bulk string of a reply.
@@ -170,14 +170,16 @@ void MetricsServer::Serve(const std::shared_ptr<env::Stream>& transport) {
   if (connection.stream == nullptr) return;
   // A handshake has its own limit.
   const Instant greeted = connection.tls ? env.clock().Now() : began;
-  const std::optional<std::string> head = ReadHead(connection.stream, greeted + kRequestTime);
-  if (!head) return;  // without a status, for which Prometheus could drop its samples
+  std::string head;
+  // No status then, for which Prometheus could drop its samples.
+  if (!ReadHead(connection.stream, greeted + kRequestTime, head)) return;
   idle.reset();
-  const std::optional<HttpResponse> response = Answer(*head, connection);
+  const std::optional<HttpResponse> response = Answer(head, connection);
   idle.emplace(*this, transport);
   env::Stream& stream = *connection.stream;
   if (response) {
-    const std::string text = response->Head() + (head->starts_with("HEAD ") ? "" : response->body);
+    std::string text = response->Head();
+    if (!head.starts_with("HEAD ")) text += response->body;
     if (!WriteAll(stream, text, env.clock().Now() + kReplyTime)) return;
   }
   stream.ShutdownWrite();

@@ -176,6 +176,15 @@ class HttpPort(ClusterCase):
         self.assertEqual(post(self.port, "write", snappy(series({"a": "b"}, [(1, ONE)]) * 50000))[0], 413)
         self.assertEqual(post(self.port, "write", snappy(series({"a": "b"}, [(1, ONE)]) * 10000))[0], 200)
 
+    def test_large_bodies_wait_in_their_connections(self):
+        self.serve({"maxmemory": "4mb"}).ask("CLIENT", "PAUSE", 60000, "WRITE")
+        body = snappy(series({"a": "b"}, [(1, ONE)]) + field(3, bytes(200000)))  # 40 MB in all, mostly of metadata
+        with ThreadPoolExecutor(200) as pool:
+            statuses = pool.map(lambda _: post(self.port, "write", body)[0], range(200))
+            self.await_count("remote_write_requests", 200)
+            self.server.ask("CLIENT", "UNPAUSE")
+            self.assertEqual(set(statuses), {200})
+
     def test_both_forms_of_a_read_have_all_samples_in_the_order_of_labels(self):
         ports = [self.port, free_port(), free_port()]
         servers = [self.node(flags={"metrics-port": str(port), "maxmemory-request": "1mb"}) for port in ports]

@@ -8,6 +8,7 @@
 #include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "engine/base/words.h"
+#include "net/http/turns.h"
 #include "net/wire/write_all.h"
 
 namespace norn::net {
@@ -18,6 +19,10 @@ constexpr Duration kCallCheckPeriod = Duration::Millis(100);
 constexpr Duration kCallGrace = Duration::Millis(500);
 constexpr Duration kCallStallMax = Duration::Seconds(15);  // of a caller that reads nothing
 constexpr size_t kBodyPieceBytes = 16 * 1024;
+constexpr size_t kSmallBodyBytes = 16 * 1024;
+// A sender is slow after such a silence, or if it takes this long in all.
+constexpr Duration kIntakeSilence = Duration::Millis(50);
+constexpr Duration kIntakeTime = Duration::Seconds(1);
 constexpr size_t kResponseChunkBytes = 64 * 1024;
 
 HttpError BodyTooLarge(uint64_t bytes_max) {
@@ -91,7 +96,19 @@ std::optional<uint64_t> HttpCall::AnnouncedLength(uint64_t bytes_max) const {
   return length;
 }
 
-std::string HttpCall::ReadBody(uint64_t bytes_max, Share& share) {
+size_t HttpCall::ReadPiece(std::span<char> piece, Turn& intake) {
+  while (Now() < deadline_) {
+    if (intake.held() && Now() - intake.taken_at() > kIntakeTime) intake.Release();
+    const env::IoResult read =
+        connection_.stream->Read(piece, intake.held() ? Now() + kIntakeSilence : deadline_);
+    if (read.ok()) return read.bytes;
+    if (read.code != env::IoCode::kDeadline) Abandon();
+    intake.Release();
+  }
+  throw HttpError{503, "the body is incomplete"};
+}
+
+std::string HttpCall::ReadBody(uint64_t bytes_max, Share& share, Turn& intake) {
   env::Stream& stream = *connection_.stream;
   const std::optional<uint64_t> length = AnnouncedLength(bytes_max);
   if (const std::string_view expect = request_.Header("expect"); !expect.empty()) {
@@ -104,12 +121,9 @@ std::string HttpCall::ReadBody(uint64_t bytes_max, Share& share) {
   for (bool done = length == 0; !done;) {
     const size_t wanted =
         std::min<uint64_t>(sizeof(piece), length.value_or(UINT64_MAX) - body.size());
-    const env::IoResult read = stream.Read({piece, wanted}, deadline_);
-    if (read.code == env::IoCode::kDeadline || Now() >= deadline_) {
-      throw HttpError{503, "the body is incomplete"};
-    }
-    if (!read.ok()) Abandon();
-    if (const size_t needed = body.size() + read.bytes; needed > body.capacity()) {
+    const size_t bytes = ReadPiece({piece, wanted}, intake);
+    if (const size_t needed = body.size() + bytes; needed > body.capacity()) {
+      if (needed > kSmallBodyBytes && !intake.held()) intake.Take();
       // Only what has arrived decides how much is taken.
       const uint64_t room =
           std::max<uint64_t>(needed, std::min<uint64_t>(2 * needed, length.value_or(bytes_max)));
@@ -119,9 +133,9 @@ std::string HttpCall::ReadBody(uint64_t bytes_max, Share& share) {
       body = std::move(larger.append(body));
     }
     if (length) {
-      done = body.append(piece, read.bytes).size() == *length;
+      done = body.append(piece, bytes).size() == *length;
     } else {
-      const ChunkDecoder::Result result = chunks.Feed({piece, read.bytes}, &body);
+      const ChunkDecoder::Result result = chunks.Feed({piece, bytes}, &body);
       if (result == ChunkDecoder::Result::kMalformed) throw HttpError{400, "a chunk is malformed"};
       done = result == ChunkDecoder::Result::kDone;
     }

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,6 +23,8 @@ struct HttpConnection {
   bool tls = false;
   std::vector<std::string> names = {};  // in the client's certificate
 };
+
+class Turn;
 
 // Ends a request.
 struct HttpError {
@@ -73,8 +76,9 @@ class HttpCall {
   void BeginResult() { too_large_status_ = 422; }
 
   // ---- the request; parks ----
-  // Returns the body, which `share` grows with.
-  std::string ReadBody(uint64_t bytes_max, Share& share);
+  // Returns the body, which `share` grows with. A large one grows only with `intake` taken, and may be returned so. A slow sender
+  // releases it.
+  std::string ReadBody(uint64_t bytes_max, Share& share, Turn& intake);
 
   // ---- a response that is sent while it is made ----
   // `head` has no body. Until bytes have left, the call can still fail with a status.
@@ -89,6 +93,7 @@ class HttpCall {
 
  private:
   std::optional<uint64_t> AnnouncedLength(uint64_t bytes_max) const;
+  size_t ReadPiece(std::span<char> piece, Turn& intake);
   void FrameBody();
   bool WriteUnsent(Instant deadline);
   [[noreturn]] void Abandon();

@@ -90,8 +90,8 @@ PrometheusStorage::PrometheusStorage(Node& node, TlsEndpoint& tls, ClientEntranc
     : node_(node),
       tls_(tls),
       entrance_(std::move(entrance)),
-      writes_{kRemoteWritesMax, Turns(kRemoteWriteTurns)},
-      reads_{kRemoteReadsMax, Turns(kRemoteReadTurns)} {}
+      writes_{kRemoteWritesMax, Turns(kRemoteWriteTurns), Turns(kRemoteWriteTurns)},
+      reads_{kRemoteReadsMax, Turns(kRemoteReadTurns), Turns(kRemoteReadTurns)} {}
 
 bool PrometheusStorage::Serves(const HttpRequest& request) {
   return request.path == kRemoteWritePath || request.path == kRemoteReadPath;
@@ -130,10 +130,12 @@ std::optional<HttpResponse> PrometheusStorage::Run(HttpCall& call, Room& room) {
   const absl::Cleanup leave = [&room] { --room.admitted; };
   LocalClient client(call, entrance_, tls_.Secures(PeerLinkPurpose(tls_)));
   HttpCall::Share share(call);
-  std::string body = call.ReadBody(kRemoteBodyBytesMax, share);
+  Turn intake(room.intakes, call);
+  std::string body = call.ReadBody(kRemoteBodyBytesMax, share, intake);
   if (room.turns.IsFull()) ++stats.http.queued_requests;
   Turn turn(room.turns, call);
   turn.Take();
+  intake.Release();
   const std::string message = UncompressedMessage(std::move(body), share);
   if (&room == &writes_) {
     StoreWriteRequest(message, call, client, forwarder_ ? &*forwarder_ : nullptr);

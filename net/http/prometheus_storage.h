@@ -4,7 +4,8 @@
 //   admitted -> logged in -> body read -> queue -> running -> answered
 //
 // A request logs in before its body takes any memory, and waits for its turn only when the body is there: a slow sender holds up
-// nobody, and the end of a connection can be seen in the queue. Writes and reads have a queue each.
+// no other, and the end of a connection can be seen in the queue. Only a few large bodies are read ahead, though; the others wait in
+// their transport. Writes and reads have a queue each.
 //
 // Lives on executor 0.
 
@@ -36,6 +37,7 @@ class PrometheusStorage {
   struct Room {
     const size_t admitted_max;
     Turns turns;
+    Turns intakes;  // for large bodies, until their request runs
     size_t admitted = 0;
   };
 

@@ -22,6 +22,7 @@ bool Turn::TakeUnless(absl::FunctionRef<bool()> gives_up) {
     if (place == turns_.queue_.begin() && turns_.taken_ < turns_.places_) {
       ++turns_.taken_;
       held_ = true;
+      taken_at_ = call_.Now();
       break;
     }
     executor.Park(call_.NextCheck());

@@ -38,6 +38,9 @@ class Turn {
   // The same, but returns false without a place once `gives_up` holds.
   bool TakeUnless(absl::FunctionRef<bool()> gives_up);
   void Release();
+  bool held() const { return held_; }
+  // Requires held().
+  Instant taken_at() const { return taken_at_; }
 
  private:
   void WakeNext();
@@ -45,6 +48,7 @@ class Turn {
   Turns& turns_;
   HttpCall& call_;
   bool held_ = false;
+  Instant taken_at_ = {};
 };
 
 }  // namespace norn::net

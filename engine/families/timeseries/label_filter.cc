@@ -9,6 +9,9 @@
 namespace norn::timeseries {
 namespace {
 
+// Each value is looked up in each shard, so more of them cost more than a scan.
+constexpr size_t kLookedUpValuesMax = 4096;
+
 bool StartsQuoted(std::string_view text) { return text.starts_with('"') || text.starts_with('\''); }
 
 // Cuts a quoted text off the front, or else all up to one of `stops`.
@@ -133,6 +136,7 @@ void LabelFilter::Search(const LabelIndex& index, LabelIndex::Visit visit) const
   size_t shortest_count = SIZE_MAX;
   for (const LabelMatcher& matcher : matchers_) {
     if (matcher.negated || matcher.pattern != nullptr || matcher.values[0].empty()) continue;
+    if (matcher.values.size() > kLookedUpValuesMax) continue;
     size_t count = 0;
     for (const std::string& value : matcher.values) count += index.Estimate({matcher.name, value});
     if (count >= shortest_count) continue;
