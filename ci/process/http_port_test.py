@@ -221,9 +221,11 @@ class HttpPort(ClusterCase):
         try:
             began = time.monotonic()
             writers = [self.send_write(up(n=stopped)) for _ in range(200)]
+            readers = [self.send(head("read", Content_Length=len(snappy(ALL_UP))) + snappy(ALL_UP)) for _ in range(24)]
             self.assertEqual(post(self.port, "write", up(n=healthy))[0], 200)
+            self.assertEqual({status_of(reader) for reader in readers}, {503})
             self.assertEqual({status_of(writer) for writer in writers[50:]}, {503})
-            self.assertLess(time.monotonic() - began, 25)  # a request's own deadline has not ended them
+            self.assertLess(time.monotonic() - began, 25)  # no deadline of 30 s has ended them, and the reads have waited side by side
         finally:
             os.kill(servers[2].pid, signal.SIGCONT)
         wait_for(lambda: post(self.port, "write", up(n=stopped))[0] == 200, "the primary takes writes again")

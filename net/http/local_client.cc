@@ -4,6 +4,7 @@
 
 #include "engine/base/number.h"
 #include "engine/keyspace/effect_log.h"
+#include "net/http/turns.h"
 
 namespace norn::net {
 
@@ -42,8 +43,10 @@ std::vector<LocalClient::Answer> LocalClient::Pipeline(std::span<const PeerComma
     }
     client_.Send(bytes.view(), call_.deadline());
   }
-  const auto is_patient = [this] {
+  const Instant late_at = call_.Now() + Duration::Millis(250);
+  const auto is_patient = [&] {
     call_.Check();
+    if (yielding_ != nullptr && call_.Now() >= late_at) yielding_->Release();
     return true;
   };
   std::vector<Answer> answers;
@@ -60,6 +63,7 @@ std::vector<LocalClient::Answer> LocalClient::Pipeline(std::span<const PeerComma
     }
   }
   client_.ReleaseBuffer();
+  if (yielding_ != nullptr && !yielding_->held()) yielding_->Take();
   return answers;
 }
 

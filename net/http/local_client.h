@@ -39,6 +39,8 @@ class LocalClient {
   LocalClient(HttpCall& call, const ClientEntrance& entrance, bool tls_ports);
 
   uint32_t db() const { return db_; }
+  // From now on `turn` is released while a reply is late, as one is that waits for another node.
+  void YieldWhileWaiting(Turn& turn) { yielding_ = &turn; }
 
   struct Answer {
     Reply reply;
@@ -52,6 +54,7 @@ class LocalClient {
 
  private:
   HttpCall& call_;
+  Turn* yielding_ = nullptr;
   RespClient client_;
   const std::shared_ptr<RedirectsByCommand> redirects_ = std::make_shared<RedirectsByCommand>();
   uint64_t answered_ = 0;  // commands

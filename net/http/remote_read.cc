@@ -228,6 +228,7 @@ void AnswerReadRequest(std::string_view message, HttpCall& call, LocalClient& cl
   const std::optional<PrometheusRead> read = ParseReadRequest(message);
   if (!read) throw HttpError{400, "the body is no ReadRequest"};
   call.BeginResult();
+  client.YieldWhileWaiting(turn);
   if (read->streams) {
     call.BeginResponse(
         {.type = "application/x-streamed-protobuf; proto=prometheus.ChunkedReadResponse"});

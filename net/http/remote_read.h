@@ -14,7 +14,7 @@
 namespace norn::net {
 
 // Begins the response of `call` and sends its body; the caller ends it. Requires that `turn` is taken, and releases it while it waits
-// for the client. Parks, and throws HttpError.
+// for the client or for another node. Parks, and throws HttpError.
 void AnswerReadRequest(std::string_view message, HttpCall& call, LocalClient& client, Turn& turn);
 
 }  // namespace norn::net
