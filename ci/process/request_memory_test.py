@@ -69,8 +69,8 @@ def read_all(server, first):
 
 
 class Requests(FolderCase):
-    def indexed(self, count, flags=None, body=""):
-        server = self.start(flags)
+    def indexed(self, count, flags=None, body="", threads=2):
+        server = self.start(flags, threads=threads)
         ask(server, "FT.CREATE i PREFIX 1 k SCHEMA n NUMERIC words TEXT")
         pipeline(server, [("HSET", f"k{i}", "n", i, "body", body) for i in range(count)])
         return server
@@ -127,7 +127,9 @@ class Requests(FolderCase):
         if mapped > 1 << 40:
             # reason: a sanitizer ends the process where an allocation fails. owner: engine/shard
             self.skipTest("a sanitizer ends the process where an allocation fails")
-        resource.prlimit(server.pid, resource.RLIMIT_AS, (mapped + 200 * MB,) * 2)
+        limits = resource.prlimit(server.pid, resource.RLIMIT_AS)
+        resource.prlimit(server.pid, resource.RLIMIT_AS, (mapped + 200 * MB, limits[1]))
+        self.addCleanup(resource.prlimit, server.pid, resource.RLIMIT_AS, limits)
         self.assertEqual(server.ask("EVAL", "return 1", 0), 1)
         self.assertIn("not enough memory", str(server.ask("EVAL", "return #('x'):rep(1e9)", 0)))
         server.ask("HSET", "k0", "body", "x" * MB)
@@ -162,8 +164,8 @@ class Requests(FolderCase):
                 wait_for(lambda: server.info("commandstats").get("cmdstat_ft.aggregate") != calls, "the query has ended", 10)
 
     def test_a_transaction_does_not_wait_for_a_rebuild(self):
-        server = self.indexed(20_000)
-        reloaded = pipeline(server, [("MULTI",), ("DEBUG", "RELOAD"), ("FT.SEARCH", "i", "*", "LIMIT", 0, 0), ("EXEC",)])
+        server = self.indexed(20_000, threads=1)
+        reloaded = pipeline(server, [("DEBUG", "RELOAD"), ("MULTI",), ("FT.SEARCH", "i", "*", "LIMIT", 0, 0), ("EXEC",)])
         self.assertIn(b"-ERR The index is being rebuilt", reloaded[-1])
         self.assertEqual(ask(server, "FT.SEARCH i * LIMIT 0 0"), [20_000])
         self.assertEqual(server.ask("EVAL", "return redis.call('FT.SEARCH', 'i', '*', 'LIMIT', 0, 0)", 0), [20_000])

@@ -48,9 +48,10 @@ bool RequestMemory::GrowTo(uint64_t bytes) {
     const uint64_t allowance = RequestAllowance(maxmemory);
     const uint64_t drawn = account.allowance_used().Add(executor, static_cast<int64_t>(more));
     uint64_t excess = std::min(more, drawn - std::min(drawn, allowance));
+    // What is left keeps the shards, which draw ahead, from finding the node full.
+    const uint64_t sum_max = maxmemory - maxmemory / 50;
     // Looks before it adds: a write on another executor would take a sum that is too high at its word.
-    if (excess != 0 &&
-        account.Count(executor, share_, share_.counted) + excess > maxmemory) {  // Q1
+    if (excess != 0 && account.Count(executor, share_, share_.counted) + excess > sum_max) {  // Q1
       if (!insists_ || bytes > std::max(maxmemory, allowance)) {
         account.allowance_used().Add(executor, -static_cast<int64_t>(more));
         return false;

@@ -57,7 +57,7 @@ TEST_F(RequestsOfANode, TakeTheRoomThatTheDataLeavesAndGiveItBack) {
   {
     RequestMemory request(state_);
     while (request.Take(kMegabyte)) EXPECT_LE(HoldData(40 * kMegabyte), 100 * kMegabyte);
-    EXPECT_EQ(request.used(), 60 * kMegabyte + RequestAllowance(100 * kMegabyte));
+    EXPECT_EQ(request.used(), 58 * kMegabyte + RequestAllowance(100 * kMegabyte));
     EXPECT_EQ(Reserved(), request.used());
   }
   EXPECT_EQ(HoldData(40 * kMegabyte), 40 * kMegabyte);
