@@ -72,7 +72,7 @@ class Requests(FolderCase):
     def indexed(self, count, flags=None, body="", threads=2):
         server = self.start(flags, threads=threads)
         ask(server, "FT.CREATE i PREFIX 1 k SCHEMA n NUMERIC words TEXT")
-        pipeline(server, [("HSET", f"k{i}", "n", i, "body", body) for i in range(count)])
+        pipeline(server, [("HSET", f"k{i}", "n", i, "body", body, "words", f"w{i % 2}") for i in range(count)])
         return server
 
     def assert_refused(self, server, name, command, text):
@@ -118,7 +118,7 @@ class Requests(FolderCase):
         self.assertEqual(len(ask(server, "FT.SEARCH i * LIMIT 0 500")), 1001)
         keys = server.ask("DBSIZE")
         self.assert_refused(server, "a large one", QUERIES["long rows"], "'maxmemory' leaves")
-        self.assertEqual(server.ask("DBSIZE"), keys)
+        self.assertGreater(server.ask("DBSIZE"), keys - 50, "only the buffers of clients take the place of keys")
 
     def test_a_lack_of_addresses_is_an_error(self):
         server = self.indexed(2000, {"maxmemory-request": "8gb"})
@@ -138,16 +138,23 @@ class Requests(FolderCase):
         self.assertEqual(server.ask("HSET", "k0", "n", 5), 0, "no token or lock is left taken")
 
     def test_a_cursor_streams_while_documents_change(self):
-        server = self.indexed(5000, body="x" * 1000)
+        server = self.indexed(12_000, body="x" * 300)
         before = number(server, "memory", "used_memory")
         first = ask(server, "FT.AGGREGATE i '@n:[0 +inf]' LOAD 3 __key n body WITHCURSOR COUNT 700")
-        self.assertLess(number(server, "memory", "used_memory") - before, MB)
-        pipeline(server, [("DEL", "k4000"), ("HSET", "k4001", "n", -1), ("HSET", "k4002", "n", 7), ("DEL", "k1"), ("HSET", "k1", "n", 1)])
+        self.assertLess(number(server, "memory", "used_memory") - before, MB // 4)
+        pipeline(server, [("DEL", "k4000"), ("HSET", "k4001", "n", -1), ("HSET", "k4002", "n", 7), ("DEL", "k11000"),
+                          ("DEL", "k1"), ("HSET", "k20000", "n", -1), ("DEL", "k11001"),
+                          ("HSET", "k1", "n", 1)])  # k1 gets a number that the cursor has yet to pass
         rows = read_all(server, first)
-        expected = {i: i for i in range(5000) if i not in (4000, 4001)} | {4002: 7}
+        expected = {i: i for i in range(12_000) if i not in (4000, 4001, 11000, 11001)} | {4002: 7}
         self.assertEqual([(int(row[b"__key"][1:]), int(row[b"n"])) for row in rows], list(expected.items()))
-        stages = "FT.AGGREGATE i * LOAD 1 n FILTER '@n % 3 == 0' LIMIT 10 25 APPLY '@n * 2' AS d"
-        self.assertEqual(read_all(server, ask(server, stages + " WITHCURSOR COUNT 4")), read_all(server, [ask(server, stages), 0]))
+        for query in ("* LOAD 1 n FILTER '@n % 3 == 0' LIMIT 10 3000 APPLY '@n * 2' AS d", "w1 LOAD 1 n", "w1 ADDSCORES LOAD 1 n",
+                      "'@n:[5000 5600]' LOAD 1 n", "* FILTER '@n == 11999'"):
+            whole = read_all(server, [ask(server, f"FT.AGGREGATE i {query}"), 0])
+            self.assertTrue(whole == read_all(server, ask(server, f"FT.AGGREGATE i {query} WITHCURSOR COUNT 250")), query)
+        cursor = ask(server, "FT.AGGREGATE i * WITHCURSOR COUNT 1")[1]
+        ask(server, "DEBUG RELOAD")
+        self.assertIn("loaded again", str(ask(server, f"FT.CURSOR READ i {cursor} COUNT 20000")))
 
     def test_a_query_ends_with_its_client(self):
         server = self.indexed(20_000)

@@ -58,10 +58,12 @@ class Cursors {
 
     std::vector<std::string> args;  // of FT.AGGREGATE, from the query on
     std::vector<size_t> progress;   // of its pipeline
-    // Of this node's index: what matched when the cursor was opened, and as of which state.
+    // Of this node's index: hits that wait, as of which state, and where the scan for more resumes.
     HitQueue hits;
     uint64_t mark = 0;
     std::string statistics;
+    std::optional<Stretch::Start> scan;
+    std::weak_ptr<const void> scanned_index;
     // Of a cluster: the slots that were not gathered yet, and how many of them to gather next.
     SlotSet slots;
     size_t window_slots = 0;

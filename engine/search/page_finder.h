@@ -34,6 +34,9 @@ class PageFinder {
   const std::optional<text::Statistics>& statistics() const { return page_.statistics; }
   // Removes the hits whose places are certain already.
   std::vector<Hit> TakeBatch();
+  // Where the next stretch begins. For a query without vectors, another finder can resume there on the same index.
+  const Stretch::Start& start() const { return start_; }
+  void ResumeAt(const Stretch::Start& start) { start_ = start; }
   // Returns the page, without the hits that were taken.
   Page Finish();
 

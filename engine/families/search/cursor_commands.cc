@@ -81,15 +81,20 @@ class CursorFeed {
   }
 
   absl::Status FindHits() {
+    // Hits come in batches where their order is that of the index. The candidates of vectors have to be found in one go.
+    const bool may_pause = request_.selection.query.vectors.empty();
     Claim claim(query_.pace());
     const absl::Status status = query_.FindHere([&](std::vector<Hit>& hits) {
       rest_.hits.PushBack(Feed(hits));
-      return claim.Set(rest_.hits.UsedBytes()) && !IsStuck();
+      return claim.Set(rest_.hits.UsedBytes()) && !IsStuck() && (WantsRows() || !may_pause);
     });
+    if (!status.ok()) return status;
     const QueryRun& run = query_.run();
+    rest_.scan = run.rest();
+    rest_.scanned_index = index_.entry.live;
     rest_.mark = run.mark();
     if (run.statistics()) rest_.statistics = EncodeStatistics(*run.statistics());
-    return status.ok() ? TakeRows() : status;
+    return TakeRows();
   }
 
   absl::Status LoadHits() {
@@ -98,7 +103,14 @@ class CursorFeed {
       std::vector<Hit> hits = rest_.hits.PopFront();
       rest_.hits.PushFront(Feed(hits));
     }
-    return TakeRows();
+    absl::Status status = TakeRows();
+    if (!status.ok() || !rest_.scan || !WantsRows()) return status;
+    // Another index numbers its documents differently.
+    if (index_.entry.live == nullptr || rest_.scanned_index.lock() != index_.entry.live) {
+      return absl::NotFoundError("The index of the cursor has been dropped or loaded again");
+    }
+    query_.run().ResumeScan(*rest_.scan);
+    return FindHits();
   }
 
   // Leaves room for some dozens of cursors in their tenth of maxmemory.
@@ -137,7 +149,8 @@ class CursorFeed {
   }
 
   absl::Status End(absl::Status status) {
-    const bool is_over = pipeline_.IsExhausted() || (rest_.hits.empty() && rest_.slots.empty());
+    const bool is_over =
+        pipeline_.IsExhausted() || (rest_.hits.empty() && !rest_.scan && rest_.slots.empty());
     if (status.ok() && is_over) cursor_.rest = nullptr;
     return status;
   }
@@ -151,7 +164,7 @@ class CursorFeed {
   Pipeline pipeline_;
 };
 
-// These errors come before a window's rows do: shards are missing or have a newer definition, or the read is in a transaction.
+// These errors come before any new row does: shards are missing or have a newer definition, or the read is in a transaction.
 bool MayReadAgain(const absl::Status& status) {
   return absl::IsUnavailable(status) || absl::IsAborted(status) ||
          absl::IsFailedPrecondition(status);

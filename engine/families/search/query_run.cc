@@ -52,6 +52,12 @@ void QueryRun::Resume(uint64_t mark, std::optional<text::Statistics> statistics)
   statistics_ = std::move(statistics);
 }
 
+void QueryRun::ResumeScan(const Stretch::Start& start) {
+  CHECK(request_.selection.query.vectors.empty());
+  rest_ = start;
+  mark_.reset();
+}
+
 void QueryRun::Guarded(absl::FunctionRef<void()> work) {
   try {
     work();
@@ -113,6 +119,7 @@ absl::StatusOr<Page> QueryRun::FindInBatches(ScopeSource scope, BatchTaker take)
 absl::StatusOr<Page> QueryRun::Walk(const Selection& selection, ScopeSource scope,
                                     PageFinder::Breaks breaks, BatchTaker take) {
   PageFinder finder(selection, c_.moment.expired_up_to_ms(), pace_, breaks);
+  if (const auto start = std::exchange(rest_, std::nullopt)) finder.ResumeAt(*start);
   std::unique_ptr<Scope> earlier;  // of the stretch before
   for (size_t clause = 0;;) {
     const std::vector<VectorClause>& clauses = selection.query.vectors;
@@ -142,7 +149,9 @@ absl::StatusOr<Page> QueryRun::Walk(const Selection& selection, ScopeSource scop
     } else if (breaks == PageFinder::Breaks::kForBatches) {
       std::vector<Hit> batch = finder.TakeBatch();
       Claim claim(pace_);
-      if (!claim.Add(BytesOf(batch)) || !take(batch)) break;
+      if (claim.Add(BytesOf(batch)) && take(batch)) continue;
+      rest_ = finder.start();
+      break;
     }
   }
   Page page = finder.Finish();

@@ -37,6 +37,10 @@ class QueryRun {
   // hits needs no memory for them. Aborted: the scope has changed meanwhile, and the batches are void.
   using BatchTaker = absl::FunctionRef<bool(std::vector<Hit>& hits)>;
   absl::StatusOr<Page> FindInBatches(ScopeSource scope, BatchTaker take);
+  // Where that scan would have gone on, if `take` ended it.
+  const std::optional<Stretch::Start>& rest() const { return rest_; }
+  // Lets the next scan begin at the rest() of an earlier run on the same index. Requires a query without vectors.
+  void ResumeScan(const Stretch::Start& start);
   // Requires a query with words.
   absl::StatusOr<text::Statistics> Statistics();
   absl::StatusOr<std::vector<std::string>> Tags(std::string_view field_name);
@@ -90,6 +94,7 @@ class QueryRun {
   RequestBudget& budget_;
   const bool was_closing_;  // the client, before the query
   Pace pace_;
+  std::optional<Stretch::Start> rest_;
   std::vector<std::string> vanished_;
   std::optional<text::Statistics> statistics_;  // of the page
   std::optional<uint64_t> mark_;                // of the first read
