@@ -279,7 +279,7 @@ class Search(ServerCase):
         self.refused(self.server, "FT.SEARCH idx @t:{" + "$p|" * 3000 + "a} PARAMS 2 p " + "x" * 1000, "more than 1 MB")
         self.addCleanup(self.server.ask, "CONFIG", "SET", "maxmemory", "0")
         self.server.ask("CONFIG", "SET", "maxmemory", "8mb")
-        self.refused(self.server, "FT.AGGREGATE idx * LOAD * WITHCURSOR COUNT 1", "tenth of 'maxmemory'")
+        self.refused(self.server, "FT.AGGREGATE idx * LOAD * SORTBY 1 @n WITHCURSOR COUNT 1", "tenth of 'maxmemory'")
 
 
 class SearchAcrossLives(ReplicationCase):
