@@ -150,19 +150,16 @@ void Get(CommandContext& c) {
 
 void MGet(CommandContext& c) {
   const std::string_view path = c.word(c.count() - 1);
-  std::vector<const Document*> documents;
-  for (size_t at = 1; at + 1 < c.count(); ++at) {
-    const std::optional<DocumentKey> key = FindDocument(c, at);
-    if (!key) return;
-    documents.push_back(key->document);
-  }
   const size_t reply_begin = c.reply.out().size();
   const auto fail = [&](std::string_view error) {
     c.reply.out().Truncate(reply_begin);
     c.reply.Error(error);
   };
-  c.reply.Array(documents.size());
-  for (const Document* const document : documents) {
+  c.reply.Array(c.count() - 2);
+  for (size_t at = 1; at + 1 < c.count(); ++at) {
+    const std::optional<DocumentKey> key = FindDocument(c, at);
+    if (!key) return fail(kNotDocument);
+    const Document* const document = key->document;
     if (document == nullptr) {
       c.reply.Null();
       continue;
