@@ -76,7 +76,8 @@ void Node::KeepHouse(PerExecutor& here) {
     TokenSet token(env_.executor(), here.state.shards);
     if (!token.TryTake(kept.shard)) continue;  // the next round will find it
     Keyspace& keyspace = *here.state.keyspaces[kept.shard];
-    if (keyspace.databases_used() == 0 && here.state.options().maxmemory == 0) continue;
+    const bool unused = keyspace.databases_used() == 0 && !keyspace.tracking().has_changes();
+    if (unused && here.state.options().maxmemory == 0) continue;
     here.state.shards[kept.shard]->TakeBackLoans();
     KeepShard(here, kept.shard, upkeep, &tracked_excess);
     kept.changes = keyspace.stats().changes;

@@ -43,11 +43,9 @@ Duration RoundBudget(const config::Options& options) {
 // While writes are held back, so is every deletion: a pause ends with the stream where it began.
 bool IsPaused(const ExecutorState& state) { return state.PauseInForce().mode != PauseMode::kNone; }
 
-bool MayExpire(const ExecutorState& state, const Keyspace& keyspace) {
+bool MayExpire(const ExecutorState& state) {
   // A deletion that cannot be committed would fail every reply that waits for all writes.
   if (state.fence.StopsCommits()) return false;
-  // The source of what is on its way here says when a key of it is gone.
-  if (keyspace.hides_some()) return false;
   return !state.condition.replica && !state.options().import_mode && !IsPaused(state);
 }
 
@@ -128,7 +126,12 @@ Duration Upkeep::Charge(Instant began, uint64_t units) {
 
 void Upkeep::Expire(Job& job, Runner& runner) {
   Keyspace& keyspace = *state_.keyspaces[job.shard];
-  if (!MayExpire(state_, keyspace)) job.dbs_left = 0;
+  if (!MayExpire(state_)) {
+    job.dbs_left = 0;
+    return;
+  }
+  // The source of what is on its way here says when a key of it is gone.
+  if (keyspace.hides_some()) job.dbs_left = 0;
   const int64_t now_ms = runner.wall().unix_ms();
   Duration slice;
   while (job.dbs_left > 0 && slice < UpkeepSlice()) {
@@ -147,7 +150,6 @@ void Upkeep::Expire(Job& job, Runner& runner) {
     expiring_ = expiring_ + cost;
     longest_expiry_ = std::max(longest_expiry_, state_.env.clock().Now() - runner.instant());
   }
-  if (slice == Duration{}) return;
   spent_ = spent_ + slice;
   runner.RecordDeletions({&job.shard, 1});
   runner.ServeReady({&job.shard, 1});
