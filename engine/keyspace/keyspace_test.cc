@@ -168,6 +168,23 @@ TEST_P(KeyspaceTest, BigObjectsOfAFlushedDatabaseAreFreedInStepsToo) {
   EXPECT_EQ(keyspace_.reclaimer().ReclaimedCount(), reclaimed + 3);
 }
 
+TEST_P(KeyspaceTest, LongStringsAreFreedInSteps) {
+  Set(0, "long", std::string(17 << 20, 'x'));
+  Set(0, "long", "short");
+  EXPECT_FALSE(keyspace_.ReclaimSome(1000));
+  EXPECT_GT(keyspace_.UsedBytes(), 10u << 20);
+  EXPECT_TRUE(keyspace_.ReclaimSome(SIZE_MAX));
+  EXPECT_LT(keyspace_.UsedBytes(), 1u << 20);
+  Fill(0, 20, 1 << 20);
+  keyspace_.Flush(Db::Free::kLater);
+  for (bool done = false; !done;) {
+    const uint64_t before = keyspace_.UsedBytes();
+    done = keyspace_.ReclaimSome(1000);
+    EXPECT_LT(before - keyspace_.UsedBytes(), 5u << 20);
+  }
+  EXPECT_LT(keyspace_.UsedBytes(), 1u << 20);
+}
+
 TEST_P(KeyspaceTest, ChangedObjectsAreAccountedFor) {
   SetPile(0, "pile", 1);
   Db& db = keyspace_.db({0});

@@ -11,8 +11,9 @@ namespace norn {
 namespace {
 
 constexpr int kStepsBetweenLooks = 16;
-constexpr size_t kReclaimEffort = 250;     // allocations, a step
-constexpr uint64_t kUnitsPerEviction = 8;  // beside its samples
+constexpr size_t kFreedBytesPerStep = 256 * 1024;  // a long value counts for several
+constexpr size_t kReclaimEffort = 250;             // allocations, a step
+constexpr uint64_t kUnitsPerEviction = 8;          // beside its samples
 // Up to here the limit is that of the default tenacity; a longer one was asked for.
 constexpr Duration kUsualLimitMax = Duration::Micros(500);
 
@@ -153,11 +154,12 @@ Room EvictFor(ExecutorState& state, Runner& runner, std::span<const uint32_t> he
   const auto samples = static_cast<size_t>(state.options().maxmemory_samples);
   const Instant began = state.env.clock().Now();
   uint64_t units = 0;
-  int steps = 0;
+  int steps = 0;  // since the last look at the clock
   for (const uint32_t shard : held.subspan(first)) {
     for (; !Draw(state, shard); ++steps) {
       if (limit != kUntilItFits && LeavesBacklog(state, purpose)) return {Room::kBehind, units};
-      const bool looks = steps > 0 && steps % kStepsBetweenLooks == 0;
+      const bool looks = steps >= kStepsBetweenLooks;
+      if (looks) steps = 0;
       if (looks && std::max(state.env.clock().Now() - began, TimeOfWork(units)) >= limit) {
         if (state.eviction_ceiling == 0 && purpose != RoomFor::kUpkeep)
           state.eviction_ceiling = NodeBytes(state);
@@ -165,6 +167,7 @@ Room EvictFor(ExecutorState& state, Runner& runner, std::span<const uint32_t> he
       }
       if (shards.Reclaim()) {
         units += kReclaimEffort;
+        steps += kStepsBetweenLooks / 4;
         continue;
       }
       if (FitsOnceIndexesCatchUp(state)) return {Room::kFits, units};
@@ -172,6 +175,7 @@ Room EvictFor(ExecutorState& state, Runner& runner, std::span<const uint32_t> he
                                          state.eviction_random, runner.wall().unix_ms());
       NoteWork(kUnitsPerEviction + eviction.sampled);
       units += kUnitsPerEviction + eviction.sampled;
+      steps += static_cast<int>(eviction.freed_bytes / kFreedBytesPerStep);
       // What others hold now may have what has to go.
       if (!eviction.evicted) {
         return {eviction.missed_some || shards.missed_some() ? Room::kFits : Room::kFull, units};

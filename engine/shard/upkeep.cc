@@ -20,6 +20,7 @@ constexpr Knob kFreedInSlice("free-slice", 1000);  // allocations
 constexpr Knob kExpirePassLines("expire-buckets", 512);
 // Between two looks at the clock. A line has up to 7 keys or fields.
 constexpr size_t kKeyLinesAtOnce = 64;
+constexpr size_t kExpiredBytesAtOnce = 4 << 20;  // fewer lines where values are long
 constexpr size_t kFieldLinesAtOnce = 256;
 // Of a database and round, while few fields are due.
 constexpr size_t kQuietFieldLinesMax = 4096;
@@ -169,7 +170,9 @@ uint64_t Upkeep::ExpireFields(Job& job, Db& db, int64_t now_ms) {
 
 // Goes round the database about twice at most, unless it keeps finding much.
 uint64_t Upkeep::ExpireKeys(Job& job, Db& db, int64_t now_ms) {
-  const size_t lines = std::min(kKeyLinesAtOnce, kExpirePassLines.value());
+  const size_t line_bytes = 1 + 5 * db.UsedBytes() / db.Size();
+  const size_t lines =
+      std::min({kKeyLinesAtOnce, kExpirePassLines.value(), 1 + kExpiredBytesAtOnce / line_bytes});
   const size_t met = std::min(lines * 5, db.DeadlineCount());
   const size_t deleted = db.ExpireSome(lines, now_ms);
   job.key_lines += lines;
