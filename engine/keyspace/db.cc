@@ -9,6 +9,7 @@
 #include "engine/base/check.h"
 #include "engine/base/knob.h"
 #include "engine/base/plant.h"
+#include "engine/keyspace/deleted_string.h"
 #include "engine/keyspace/keyspace.h"
 
 namespace norn {
@@ -122,6 +123,11 @@ void Db::FreeOutside(Entry* entry) {
       entry->object()->FreeEffort() > kFreedAtOnce.value()) {
     keyspace_->reclaimer().Discard(std::unique_ptr<Object>(entry->object()));
     return;
+  }
+  // Shorter ones go at once, so that a client that keeps overwriting them piles up no garbage.
+  constexpr size_t kBytesPerAllocation = 256 * 1024;
+  if (DeletedString::IsWorthIt(*entry, kFreedAtOnce.value() * kBytesPerAllocation)) {
+    return keyspace_->reclaimer().Discard(std::make_unique<DeletedString>(entry->value().block()));
   }
   EntryBuilder::FreeOutside(entry->value());
 }

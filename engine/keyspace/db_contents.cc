@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "engine/keyspace/deleted_string.h"
+
 namespace norn {
 
 namespace {
@@ -13,6 +15,11 @@ constexpr uint64_t kTimedOverheadBytes = 80;
 constexpr size_t kEffortWithEntry = 8;
 
 void FreeValueOf(const Entry& entry, std::vector<std::unique_ptr<Object>>* later) {
+  if (later != nullptr &&
+      DeletedString::IsWorthIt(entry, kEffortWithEntry * DeletedString::kStepBytes)) {
+    later->push_back(std::make_unique<DeletedString>(entry.value().block()));
+    return;
+  }
   const bool waits = later != nullptr && entry.encoding() == Encoding::kObject &&
                      entry.object()->FreeEffort() > kEffortWithEntry;
   if (!waits) return EntryBuilder::FreeOutside(entry.value());
