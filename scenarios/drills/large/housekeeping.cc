@@ -58,7 +58,7 @@ class HousekeepingDrill {
     bool listed = false;
     site_.Together(4, [&](size_t fiber) {
       if (fiber > 0) return KeepRenaming(fiber - 1, kMarks, listed);
-      for (int listing = 0; listing < 3; ++listing) JudgeMarks(link_.Call("KEYS mark:*"), kMarks);
+      for (int listing = 0; listing < 12; ++listing) JudgeMarks(link_.Call("KEYS mark:*"), kMarks);
       listed = true;
     });
   }
