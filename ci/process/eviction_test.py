@@ -43,6 +43,7 @@ class Adaptive(unittest.TestCase):
     def test_popular_keys_outlive_a_scan(self):
         hot = [f"hot{i}" for i in range(300)]
         with Server({"save": "", "maxmemory": "4mb", "maxmemory-policy": "allkeys-adaptive"}) as server, server.wire() as wire:
+            pipeline(wire, [("SET", f"early{i}", self.VALUE) for i in range(10_000)])  # it learns that new keys do not come back
             pipeline(wire, [("SET", key, self.VALUE) for key in hot])
             for _ in range(7):
                 time.sleep(0.04)
@@ -51,7 +52,7 @@ class Adaptive(unittest.TestCase):
             for turn in range(10):
                 pipeline(wire, [("SET", f"scan{turn}:{i}", self.VALUE) for i in range(600)])
                 time.sleep(0.04)
-            self.assertGreater(int(server.info("stats")["evicted_keys"]), 2500)
+            self.assertLess(wire.run("EXISTS", *(f"scan0:{i}" for i in range(600))), 100)
             self.assertGreater(wire.run("EXISTS", *hot), 280)
 
     def test_volatile_spares_keys_without_a_deadline(self):
