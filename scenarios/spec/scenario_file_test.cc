@@ -131,7 +131,7 @@ TEST(ScenarioFile, AllChecksAreThoseThatCanJudgeIt) {
                           "same_history_same_data", "continue_along_history", "bounded_full_syncs",
                           "replicas_converge", "errors_justified"));
   EXPECT_THAT(checks("[drill]\nkind=\"long_reads\"\n"),
-              ElementsAre("connection", "errors_justified", "replies_true"));
+              ElementsAre("connection", "errors_justified", "replies_true", "short_turns"));
   const std::string cluster = "[cluster]\nshards=3\n[workload]\nread=1\n";
   EXPECT_THAT(checks(cluster), Contains("views_converge"));
   EXPECT_THAT(checks(cluster), Not(Contains("service_level")));
