@@ -37,7 +37,7 @@ struct EvictionEvidence {
 
 // Executors learn it in turn, and hand it to each other through the shards that they sample.
 struct UseWeight {
-  double value = 1;
+  double value = 0.25;  // near LRU, until there is evidence
   uint64_t version = 0;
 };
 
