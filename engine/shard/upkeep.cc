@@ -20,6 +20,7 @@ constexpr Knob kFreedInSlice("free-slice", 1000);  // allocations
 constexpr Knob kExpirePassLines("expire-buckets", 512);
 // Between two looks at the clock. A line has up to 7 keys or fields.
 constexpr size_t kKeyLinesAtOnce = 64;
+constexpr size_t kExpiredBytesAtOnce = 4 << 20;  // fewer lines where values are long
 constexpr size_t kFieldLinesAtOnce = 256;
 // Of a database and round, while few fields are due.
 constexpr size_t kQuietFieldLinesMax = 4096;
@@ -43,11 +44,9 @@ Duration RoundBudget(const config::Options& options) {
 // While writes are held back, so is every deletion: a pause ends with the stream where it began.
 bool IsPaused(const ExecutorState& state) { return state.PauseInForce().mode != PauseMode::kNone; }
 
-bool MayExpire(const ExecutorState& state, const Keyspace& keyspace) {
+bool MayExpire(const ExecutorState& state) {
   // A deletion that cannot be committed would fail every reply that waits for all writes.
   if (state.fence.StopsCommits()) return false;
-  // The source of what is on its way here says when a key of it is gone.
-  if (keyspace.hides_some()) return false;
   return !state.condition.replica && !state.options().import_mode && !IsPaused(state);
 }
 
@@ -128,7 +127,12 @@ Duration Upkeep::Charge(Instant began, uint64_t units) {
 
 void Upkeep::Expire(Job& job, Runner& runner) {
   Keyspace& keyspace = *state_.keyspaces[job.shard];
-  if (!MayExpire(state_, keyspace)) job.dbs_left = 0;
+  if (!MayExpire(state_)) {
+    job.dbs_left = 0;
+    return;
+  }
+  // The source of what is on its way here says when a key of it is gone.
+  if (keyspace.hides_some()) job.dbs_left = 0;
   const int64_t now_ms = runner.wall().unix_ms();
   Duration slice;
   while (job.dbs_left > 0 && slice < UpkeepSlice()) {
@@ -147,7 +151,6 @@ void Upkeep::Expire(Job& job, Runner& runner) {
     expiring_ = expiring_ + cost;
     longest_expiry_ = std::max(longest_expiry_, state_.env.clock().Now() - runner.instant());
   }
-  if (slice == Duration{}) return;
   spent_ = spent_ + slice;
   runner.RecordDeletions({&job.shard, 1});
   runner.ServeReady({&job.shard, 1});
@@ -167,7 +170,9 @@ uint64_t Upkeep::ExpireFields(Job& job, Db& db, int64_t now_ms) {
 
 // Goes round the database about twice at most, unless it keeps finding much.
 uint64_t Upkeep::ExpireKeys(Job& job, Db& db, int64_t now_ms) {
-  const size_t lines = std::min(kKeyLinesAtOnce, kExpirePassLines.value());
+  const size_t line_bytes = 1 + 5 * db.UsedBytes() / db.Size();
+  const size_t lines =
+      std::min({kKeyLinesAtOnce, kExpirePassLines.value(), 1 + kExpiredBytesAtOnce / line_bytes});
   const size_t met = std::min(lines * 5, db.DeadlineCount());
   const size_t deleted = db.ExpireSome(lines, now_ms);
   job.key_lines += lines;
