@@ -58,11 +58,15 @@ void PrefetchElements(const CommandRef* commands, size_t count, const KeyspaceVi
 
 void PrefetchKeys(const CommandRef* commands, size_t count, ExecutorState& state, DbIndex db) {
   const KeyspaceView view = state.view();
+  bool repeats_key = false;
   const auto each_key = [&](auto prefetch) {
     for (size_t i = 0; i < count; ++i) {
       if (!commands[i].has_first_key_hash) continue;
       // Pipelines often go to one list or stream: what was asked for once is on its way.
-      if (i > 0 && SameFirstKey(commands[i - 1], commands[i])) continue;
+      if (i > 0 && SameFirstKey(commands[i - 1], commands[i])) {
+        repeats_key = true;
+        continue;
+      }
       const Key key = commands[i].FirstKey();
       prefetch(view.DbFor(key, db), key);
     }
@@ -70,7 +74,7 @@ void PrefetchKeys(const CommandRef* commands, size_t count, ExecutorState& state
   if (view.map().slots) each_key([](Db& in, const Key& key) { in.PrefetchTable(key); });
   each_key([](Db& in, const Key& key) { in.PrefetchBucket(key); });
   each_key([](Db& in, const Key& key) { in.PrefetchEntry(key); });
-  PrefetchElements(commands, count, view, db);
+  if (repeats_key) PrefetchElements(commands, count, view, db);
 }
 
 }  // namespace norn
