@@ -290,7 +290,8 @@ size_t Dispatcher::RunWave(Session& session, ReplyWriter& reply) {
 }
 
 // False: it should run by itself, and has not replied.
-bool Dispatcher::RunInWave(const CommandRef& command, Session& session, ReplyWriter& reply) {
+[[gnu::always_inline]] inline bool Dispatcher::RunInWave(const CommandRef& command,
+                                                         Session& session, ReplyWriter& reply) {
   if (__builtin_expect(MayFollowLinks(*command.spec, state_.key_map), 0)) {
     NextStep with_every_shard;
     runner_.Run(command, session, reply, nullptr, &with_every_shard);

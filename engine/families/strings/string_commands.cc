@@ -113,8 +113,8 @@ void StoreAndTell(CommandContext& c, Db& db, const Key& key, EntryRef found, std
   if (timed) c.Notify(config::kNotifyGeneric, "expire", key.bytes);
 }
 
-void SetWithOptions(CommandContext& c, const Key& key, std::string_view value,
-                    const StringOptions& options) {
+[[gnu::noinline]] void SetWithOptions(CommandContext& c, const Key& key, std::string_view value,
+                                      const StringOptions& options) {
   const std::optional<int64_t> deadline = DeadlineOrReply(c, options.expiry);
   if (!deadline) return;
   Db& db = c.DbFor(key);
@@ -173,7 +173,8 @@ bool AllExist(CommandContext& c, size_t first, size_t end) {
 
 }  // namespace
 
-void Get(CommandContext& c) {
+// Flattened, as Set is: its steps are shorter than their calls.
+[[gnu::flatten]] void Get(CommandContext& c) {
   const Key key = c.KeyAt(1);
   ReplyFound(c, c.DbFor(key).Find(key, c.moment));
 }
@@ -186,11 +187,15 @@ uint32_t SetKeyFlags(std::span<const std::string_view> words) {
   return kKeyOw | kKeyUpdate;
 }
 
-void Set(CommandContext& c) {
+[[gnu::flatten]] void Set(CommandContext& c) {
   const Key key = c.KeyAt(1);
   if (c.count() == 3) {
     Db& db = c.DbFor(key);
-    StoreArg(c, db, key, db.FindForWrite(key, c.moment), c.word(2), {});
+    if (c.word(2).size() <= kEmbeddedBytesMax) {
+      db.SetString(key, c.word(2), {}, c.moment);
+    } else {
+      StoreArg(c, db, key, db.FindForWrite(key, c.moment), c.word(2), {});
+    }
     c.Notify(config::kNotifyString, "set", key.bytes);
     return c.reply.Ok();
   }
