@@ -7,6 +7,7 @@
 #include "engine/base/check.h"
 #include "engine/base/knob.h"
 #include "engine/base/plant.h"
+#include "engine/base/work.h"
 #include "engine/families/search/coordinator.h"
 #include "engine/families/search/key_reader.h"
 #include "engine/fiber/spawn.h"
@@ -29,6 +30,7 @@ constexpr size_t kBytesScannedAtOnce = 1024 * 1024;
 // A load with more indexes reads less of each at once.
 constexpr size_t kIndexesScannedAtOnce = 4;
 constexpr size_t kKeysPerLook = 4;
+constexpr size_t kWorkPerDocument = 4;
 constexpr Duration kWorkerPeriod = Duration::Millis(100);
 // Between two exchanges of definitions with another primary.
 constexpr Duration kSpreadPeriod = Duration::Seconds(1);
@@ -103,6 +105,7 @@ void ForEachGraphPiece(const search::CatalogEntry& entry,
         search::Pace pace;
         end = std::min(end, state.index.doc_limit());
         piece = search::EncodeGraphPiece(state.index, definition, field, &next, pace);
+        NoteWork(pace.steps() / 2);
       });
       if (!there || !take(piece)) return;
     }
@@ -371,6 +374,8 @@ size_t IndexService::ScanSome(const search::CatalogEntry& entry, uint32_t shard)
     backfill.cursor = db == nullptr ? 0 : db->Scan(backfill.cursor, count, visit);
     left -= count;
   } while (backfill.cursor != 0 && left > 0 && bytes < kBackfillStepBytes);
+  NoteWork(kBackfillStepKeys.value() - left + batch.updates.size() * kWorkPerDocument +
+           bytes / 100);
   const uint32_t next = backfill.cursor == 0 ? shard + 1 : shard;
   backfill.progress.done = next == first_.shard_count;
   batch.progress = backfill.progress;

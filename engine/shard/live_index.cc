@@ -5,11 +5,13 @@
 
 #include "engine/base/check.h"
 #include "engine/base/knob.h"
+#include "engine/base/work.h"
 
 namespace norn {
 namespace {
 
 constexpr Knob kMoveSliceSteps("index-move-steps", 8192);
+constexpr size_t kPaceStepsPerWork = 2;
 
 int64_t RemovalsIn(const LiveIndex::Batch& batch) {
   return std::count_if(batch.updates.begin(), batch.updates.end(),
@@ -20,14 +22,23 @@ uint64_t BytesOf(const LiveIndex::State& state) {
   return state.index.UsedBytes() + (state.restorer == nullptr ? 0 : state.restorer->UsedBytes());
 }
 
-// A pace that never stops the work.
+// A pace that never stops the work, and notes it (engine/base/work.h).
 class NotedPace : public search::Pace {
  public:
   explicit NotedPace(std::function<void()> give_way)
-      : Pace([give_way = std::move(give_way)] {
+      : Pace([this, give_way = std::move(give_way)] {
+          Note();
           give_way();
           return true;
         }) {}
+  ~NotedPace() { Note(); }
+  NotedPace(const NotedPace&) = delete;
+  NotedPace& operator=(const NotedPace&) = delete;
+
+ private:
+  void Note() { NoteWork((steps() - std::exchange(noted_steps_, steps())) / kPaceStepsPerWork); }
+
+  size_t noted_steps_ = 0;
 };
 
 }  // namespace
@@ -169,6 +180,7 @@ bool LiveIndex::FreeSome() {
   Exclusively([&] {
     dropped_ = true;
     if (state_ != nullptr) state_->restorer = nullptr;
+    NoteWork(search::Pace::kStepsPerPause);
     freed = state_ == nullptr || state_->index.FreeSome();
     if (freed) state_ = nullptr;
   });
