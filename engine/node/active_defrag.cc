@@ -39,6 +39,33 @@ int64_t DefragPercent(const config::Options& options, uint64_t wasted_bytes, uin
   return waste >= upper ? most : least + (most - least) * (waste - lower) / (upper - lower);
 }
 
+// Returns how long it worked. Runs on executor 0.
+Duration WalkIndexes(ExecutorState& state, int64_t percent, BlockMover& mover) {
+  env::Clock& clock = state.env.clock();
+  Duration worked;
+  Instant began;
+  const auto is_stranded = [&](const void* block, size_t bytes) {
+    const bool moves = mover.Wants(block, bytes);
+    ++(moves ? state.stats.defrag.hits : state.stats.defrag.misses);
+    return moves;
+  };
+  const auto set_moving = [&](bool moving) {
+    moving ? mover.allocator().BeginMoves() : mover.allocator().EndMoves();
+    if (moving) began = clock.Now();
+    if (!moving) worked = worked + (clock.Now() - began);
+  };
+  for (Duration before;
+       state.options().activedefrag && state.indexes->CompactSome(is_stranded, set_moving);
+       before = worked) {
+    percent = std::min(percent, state.options().active_defrag_cycle_max);
+    state.stats.defrag.percent = static_cast<uint64_t>(percent);
+    const Instant until =
+        clock.Now() + std::max((worked - before) * (100 - percent) / percent, kDefragRestMin);
+    while (clock.Now() < until) state.env.executor().Park(until);
+  }
+  return worked;
+}
+
 }  // namespace
 
 ActiveDefrag::ActiveDefrag(std::vector<ExecutorState*> states)
@@ -99,6 +126,7 @@ void ActiveDefrag::RunPass(ExecutorState& state, int64_t percent) {
   for (const uint32_t shard : state.KeptShards()) {
     outcome.worked = outcome.worked + WalkShard(state, shard, percent, mover);
   }
+  if (state.index == 0) outcome.worked = outcome.worked + WalkIndexes(state, percent, mover);
   state.stats.defrag.percent = 0;
   outcome.hits = mover.hits();
   outcome.misses = mover.misses();
