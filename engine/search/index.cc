@@ -194,7 +194,8 @@ bool Index::FreeSome() {
 
 bool Index::Move(uint32_t number, Mover& mover) {
   if (Doc* const doc = docs_.Move(number, mover)) mover.Move(doc->key);
-  bool more = number < doc_limit();
+  if (number < kTables) mover.MoveTable(by_key_[number]);
+  bool more = number < kTables || number < doc_limit();
   for (const auto& column : columns_) {
     more |= column->numbers.Move(number, mover);
     more |= column->tags.Move(number, mover);

@@ -1,6 +1,6 @@
 #pragma once
 // Mover: copies blocks of memory out of pages that deletions have left nearly empty, so that the allocator can give those back.
-// A move changes no content and no capacity, so no reply and no count of bytes depends on it.
+// No reply and no count of bytes depends on a move.
 
 #include <algorithm>
 #include <cstddef>
@@ -14,7 +14,7 @@ namespace norn::search {
 
 class Mover {
  public:
-  // Is asked with the address and size of an allocation.
+  // Is asked with an address within an allocation, and its size.
   using IsStranded = absl::FunctionRef<bool(const void*, size_t)>;
 
   // Both outlive it.
@@ -43,6 +43,14 @@ class Mover {
     auto fresh = std::make_unique_for_overwrite<Item[]>(count);
     std::copy_n(items.get(), count, fresh.get());
     items = std::move(fresh);
+  }
+
+  // Moves an Abseil hash table that is at least a quarter full. Its capacity differs between processes, so only its size decides.
+  template <typename Table>
+  void MoveTable(Table& table) {
+    if (table.empty()) return;
+    const size_t bytes_max = 4 * table.size() * (sizeof(*table.begin()) + 1);
+    if (ShouldMove(&*table.begin(), bytes_max)) Table(table).swap(table);
   }
 
  private:

@@ -14,6 +14,7 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/hash/hash.h"
 #include "engine/base/allocation.h"
+#include "engine/base/hash.h"
 #include "engine/search/sparse_array.h"
 
 namespace norn::search::text {
@@ -21,6 +22,9 @@ namespace norn::search::text {
 template <typename Value>
 class Dictionary {
  public:
+  // Many tables, so that growing one is a short pause.
+  static constexpr size_t kTables = 256;
+
   using Id = uint32_t;
   struct Key {
     std::string_view text;
@@ -63,8 +67,9 @@ class Dictionary {
   // Destroys the entry with the highest id. After it, only destruction is allowed.
   void FreeLast() { entries_.Erase(id_limit() - 1); }
 
-  // Moves the entry's own blocks. Returns its value, or null if there is none.
+  // Moves the entry's own blocks, and the table with that number. Returns its value, or null if there is none.
   Value* Move(Id id, Mover& mover) {
+    if (id < kTables && tables_[id] != nullptr) mover.MoveTable(*tables_[id]);
     Entry* const entry = entries_.Move(id, mover);
     if (entry == nullptr) return nullptr;
     mover.Move(entry->text);
@@ -86,8 +91,6 @@ class Dictionary {
   size_t UsedBytes() const { return entries_.UsedBytes() + entry_bytes_; }
 
  private:
-  // Many tables, so that growing one is a short pause.
-  static constexpr size_t kTables = 256;
   static constexpr size_t kInlineBytes = 16;
   static constexpr size_t kTableBytesPerEntry = 10;
 
@@ -110,8 +113,7 @@ class Dictionary {
   };
   using Table = absl::flat_hash_set<Id, Hash, Equal>;
 
-  // The hash differs between processes, so nothing else may depend on it.
-  static size_t TableOf(Key key) { return absl::HashOf(key.text) % kTables; }
+  static size_t TableOf(Key key) { return HashBytes(key.text, 0) % kTables; }
   static size_t BytesOf(Key key) {
     const size_t bytes = key.text.size();
     return kTableBytesPerEntry + (bytes > kInlineBytes ? AllocationBytes(bytes) : 0);

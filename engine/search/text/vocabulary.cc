@@ -104,7 +104,7 @@ bool Vocabulary::Move(uint32_t id, Mover& mover) {
     mover.Move(lexeme->slots);
     lexeme->postings.Move(mover);
   }
-  return id < forms_.id_limit() || id < lexemes_.id_limit();
+  return id < Dictionary<Form>::kTables || id < forms_.id_limit() || id < lexemes_.id_limit();
 }
 
 size_t Vocabulary::UsedBytes() const {
