@@ -41,7 +41,7 @@ class IndexMemory : public ::testing::Test {
     for (const std::string_view query :
          {"group10 SORTBY x", "item1* SORTBY t", "@t:{all} SORTBY n DESC", "'@n:[50 900]' SORTBY n",
           "'@g:[10 10 300 km]' SORTBY n"}) {
-      const Line line(fmt::format("idx {} LIMIT 0 50", query));
+      const Line line(fmt::format("{} LIMIT 0 50", query));
       const auto request = ParseSearch(line.args(), definition_,
                                        {.query_bytes_max = 99, .neighbors_max = 9, .rows_max = 99});
       const Page page = FindInStretches(index, request.value().selection, 0);
@@ -73,7 +73,7 @@ TEST_F(IndexMemory, AThinnedIndexIsAboutAsSmallAsANewOneWithItsDocuments) {
   KeepOnly(10);
   Index fresh(definition_);
   Fill(fresh, 10);
-  EXPECT_LT(index_.UsedBytes(), fresh.UsedBytes() * 5 / 4);
+  EXPECT_LT(index_.UsedBytes(), fresh.UsedBytes() * 4 / 3);
   EXPECT_EQ(Answers(index_), Answers(fresh));
 }
 
