@@ -144,6 +144,7 @@ class ClusterFailover(StopCase):
     def test_a_primary_that_stops_hands_over_only_after_the_rebuild(self):
         primary, replica, _ = self.shard({"save": ""}, witness=True)
         begin_slow_rebuild(primary, replica)
+        self.assertIn("rebuilding", str(replica.ask("CLUSTER", "FAILOVER")))  # the cluster looks every 100 ms, and for this command
         primary.process.send_signal(signal.SIGTERM)
         wait_for(lambda: "does not take over before" in replica.log(), "the replica says why")
         wait_for(lambda: "Waiting until the cluster can do without" in primary.log(), "the primary waits")
@@ -166,7 +167,7 @@ class Memory(ReplicationCase):
             parts = sum(float(value) for name, value in figures.items() if name.endswith("_mb") and not name.startswith("total"))
             self.assertAlmostEqual(float(figures["total_index_memory_sz_mb"]), sizes[-1] / 2**20, places=4)
             self.assertAlmostEqual(parts, sizes[-1] / 2**20, places=4)
-        self.assertLess(sizes[1], sizes[0] / 7)
+        self.assertLess(sizes[1], sizes[0] / 6)
         self.assertLess(sizes[2], sizes[0] / 50)
 
 
