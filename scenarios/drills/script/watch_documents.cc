@@ -65,7 +65,10 @@ class DocumentWatch {
 
   // Outside a cluster queries do not wait for the backfill of FT.CREATE.
   void Define() {
-    const Words create = Args("FT.CREATE documents ON HASH PREFIX 1 {} SCHEMA n NUMERIC", Prefix());
+    const Words create = Args(
+        "FT.CREATE documents ON HASH PREFIX 1 {} SCHEMA n NUMERIC other VECTOR HNSW 6 TYPE UINT8 "
+        "DIM 1 DISTANCE_METRIC L2",
+        Prefix());
     Commands commands = {{"DEL", Prefix()}, create};
     if (!site_.is_cluster()) commands.push_back({"FT.INFO", "documents"});
     const Answer answer = seeker_.Try(kWatchedTag, commands);
