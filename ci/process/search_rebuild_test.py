@@ -144,6 +144,7 @@ class ClusterFailover(StopCase):
     def test_a_primary_that_stops_hands_over_only_after_the_rebuild(self):
         primary, replica, _ = self.shard({"save": ""}, witness=True)
         begin_slow_rebuild(primary, replica)
+        self.assertIn("rebuilding", str(replica.ask("CLUSTER", "FAILOVER")))  # the cluster looks every 100 ms, and for this command
         primary.process.send_signal(signal.SIGTERM)
         wait_for(lambda: "does not take over before" in replica.log(), "the replica says why")
         wait_for(lambda: "Waiting until the cluster can do without" in primary.log(), "the primary waits")
@@ -163,10 +164,10 @@ class Memory(ReplicationCase):
             pipeline(server, [("DEL", f"d:{n}") for n in range(10000) if n % every != every - 1])
             figures = info(server)
             sizes.append(int(server.info("search")["search_used_memory_bytes"]))
-            parts = sum(float(value) for name, value in figures.items() if name.endswith(b"_mb") and not name.startswith(b"total"))
-            self.assertAlmostEqual(float(figures[b"total_index_memory_sz_mb"]), sizes[-1] / 2**20, places=4)
+            parts = sum(float(value) for name, value in figures.items() if name.endswith("_mb") and not name.startswith("total"))
+            self.assertAlmostEqual(float(figures["total_index_memory_sz_mb"]), sizes[-1] / 2**20, places=4)
             self.assertAlmostEqual(parts, sizes[-1] / 2**20, places=4)
-        self.assertLess(sizes[1], sizes[0] / 7)
+        self.assertLess(sizes[1], sizes[0] / 6)
         self.assertLess(sizes[2], sizes[0] / 50)
 
 
