@@ -125,10 +125,10 @@ set(NORN_PARTS_engine_cluster engine/cluster/names engine/cluster/view engine/cl
     engine/cluster/bus engine/cluster/file engine/cluster/member engine/cluster/flight engine/cluster/commands)
 set(NORN_PARTS_engine_env engine/env/abi)
 set(NORN_PARTS_engine_persist engine/persist/load)
-set(NORN_PARTS_engine_search engine/search/text engine/search/hybrid engine/search/spelling)
-set(NORN_PARTS_net net/cluster net/peer net/replication net/wire)
+set(NORN_PARTS_engine_search engine/search/text engine/search/graphs engine/search/hybrid engine/search/spelling)
+set(NORN_PARTS_net net/cluster net/http net/peer net/replication net/wire)
 set(NORN_PARTS_scenarios scenarios/spec scenarios/history scenarios/recordings scenarios/clients scenarios/nodes
-    scenarios/trace scenarios/checks scenarios/drills scenarios/drills/cluster scenarios/drills/script scenarios/drills/sync
+    scenarios/trace scenarios/checks scenarios/drills scenarios/drills/cluster scenarios/drills/large scenarios/drills/script scenarios/drills/sync
     scenarios/drills/transcripts scenarios/runner scenarios/page scenarios/tests
     scenarios/tools
     scenarios/tools/campaign scenarios/tools/explain/entry scenarios/tools/explain scenarios/tools/explain/check
@@ -140,6 +140,10 @@ set(NORN_PARTS_scenarios scenarios/spec scenarios/history scenarios/recordings s
 set(NORN_CATALOGUE ${PROJECT_SOURCE_DIR}/engine/families/catalog.cc ${PROJECT_SOURCE_DIR}/engine/families/table.cc)
 set(NORN_TEST_LIBS_engine_command engine_families)
 set(NORN_TEST_LIBS_engine_persist engine_families)
+# The stories and tools are a third of the code, and a run spends its time in the engine: they compile in 60% of the time of -O2.
+if(CMAKE_BUILD_TYPE STREQUAL Release)
+  set(NORN_OPTIONS_scenarios -O1)
+endif()
 function(norn_rung FOLDER)
   string(REPLACE "/" "_" NAME ${FOLDER})
   set(SOURCES)
@@ -164,6 +168,7 @@ function(norn_rung FOLDER)
     norn_together(SOURCES 16 ${SOURCES})
     norn_together(FUZZED 16 ${FUZZED})
     norn_use_precompiled(common ${SOURCES})
+    set_property(SOURCE ${SOURCES} APPEND PROPERTY COMPILE_OPTIONS ${NORN_OPTIONS_${NAME}})
     if(NORN_FUZZ)
       norn_guide_fuzzers(${FUZZED})
     else()
@@ -302,6 +307,7 @@ foreach(PROGRAM norn-server:server norn-sim:scenarios)
   endforeach()
   norn_together(MAINS 8 ${MAINS})
   norn_use_precompiled(common ${MAINS})
+  set_property(SOURCE ${MAINS} APPEND PROPERTY COMPILE_OPTIONS ${NORN_OPTIONS_${RUNG}})
   add_executable(${EXE} ${MAINS})
   target_link_libraries(${EXE} PRIVATE ${RUNG})
   set_target_properties(${EXE} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})

@@ -13,12 +13,27 @@ void AddCommand(CommandStats& to, const CommandStats& from) {
   for (size_t i = 0; i < kLatencyBuckets; ++i) to.latency[i] += from.latency[i];
 }
 
+void AddHttp(HttpStats& to, const HttpStats& from) {
+  to.writes += from.writes;
+  to.written_samples += from.written_samples;
+  to.dropped_writes += from.dropped_writes;
+  to.deferred_writes += from.deferred_writes;
+  to.reads += from.reads;
+  to.read_samples += from.read_samples;
+  to.failed_reads += from.failed_reads;
+  to.queued_requests += from.queued_requests;
+  to.abandoned_requests += from.abandoned_requests;
+  to.rejected_connections += from.rejected_connections;
+  to.browser_requests += from.browser_requests;
+}
+
 }  // namespace
 
 void ExecutorStats::Add(const ExecutorStats& other) {
   if (commands.size() < other.commands.size()) commands.resize(other.commands.size());
   for (size_t i = 0; i < other.commands.size(); ++i) AddCommand(commands[i], other.commands[i]);
   for (const auto& [code, count] : other.errors) errors[code] += count;
+  AddHttp(http, other.http);
   commands_processed += other.commands_processed;
   connections_received += other.connections_received;
   connections_rejected += other.connections_rejected;
@@ -30,12 +45,14 @@ void ExecutorStats::Add(const ExecutorStats& other) {
   query_buffer_limit_disconnections += other.query_buffer_limit_disconnections;
   output_buffer_limit_disconnections += other.output_buffer_limit_disconnections;
   evicted_clients += other.evicted_clients;
+  requests_rejected_memory += other.requests_rejected_memory;
   defrag.hits += other.defrag.hits;
   defrag.misses += other.defrag.misses;
   defrag.key_hits += other.defrag.key_hits;
   defrag.key_misses += other.defrag.key_misses;
   defrag.percent = std::max(defrag.percent, other.defrag.percent);
   reads_processed += other.reads_processed;
+  args_read_in_place += other.args_read_in_place;
   writes_processed += other.writes_processed;
   connections_moved += other.connections_moved;
   multi_shard_commands += other.multi_shard_commands;

@@ -20,6 +20,21 @@ struct CommandStats {
   std::array<uint32_t, kLatencyBuckets> latency = {};
 };
 
+// Of `metrics-port`. "Writes" and "reads" are the requests of Prometheus.
+struct HttpStats {
+  uint64_t writes = 0;
+  uint64_t written_samples = 0;
+  uint64_t dropped_writes = 0;   // status 4xx
+  uint64_t deferred_writes = 0;  // status 5xx
+  uint64_t reads = 0;
+  uint64_t read_samples = 0;
+  uint64_t failed_reads = 0;
+  uint64_t queued_requests = 0;
+  uint64_t abandoned_requests = 0;    // their caller left
+  uint64_t rejected_connections = 0;  // for lack of room
+  uint64_t browser_requests = 0;      // refused
+};
+
 // Of activedefrag.
 struct DefragStats {
   uint64_t hits = 0;  // blocks moved
@@ -32,6 +47,7 @@ struct DefragStats {
 struct ExecutorStats {
   std::vector<CommandStats> commands;      // by CommandSpec::id
   std::map<std::string, uint64_t> errors;  // by code; bounded (kErrorCodesMax)
+  HttpStats http;
   uint64_t commands_processed = 0;
   uint64_t connections_received = 0;
   uint64_t connections_rejected = 0;
@@ -44,7 +60,11 @@ struct ExecutorStats {
   uint64_t query_buffer_limit_disconnections = 0;
   uint64_t output_buffer_limit_disconnections = 0;
   uint64_t evicted_clients = 0;  // by maxmemory-clients
+  uint64_t requests_rejected_memory = 0;
+  // The most that the node's requests have held, as this executor saw it since its last round of housekeeping. Is not summed.
+  uint64_t request_peak_bytes = 0;
   uint64_t reads_processed = 0;
+  uint64_t args_read_in_place = 0;
   uint64_t writes_processed = 0;
   uint64_t multi_shard_commands = 0;  // that collected several tokens
   DefragStats defrag;

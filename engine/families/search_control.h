@@ -74,6 +74,7 @@ class SearchControl {
   struct Totals {
     uint64_t indexes = 0;
     uint64_t backfilling = 0;
+    uint64_t rebuilding = 0;  // those of them that were loaded, and cannot answer yet
     uint64_t paused = 0;
     uint64_t documents = 0;
     uint64_t failures = 0;
@@ -96,7 +97,9 @@ class SearchListener : public ChangeListener {
 // Returns null where keyspaces belong to no node. Needs no token: the listener does not change while a node runs.
 SearchControl* SearchOf(const CommandContext& c);
 
-// Returns INFO's lines about search, if its arguments ask for them. Requires every token.
+// Returns INFO's lines about search.
+std::string SearchFigures(const SearchControl::Totals& totals);
+// Returns those lines of INFO, if its arguments ask for them. Requires every token.
 std::string SearchInfo(const CommandContext& c);
 
 // Indexes go with their keys. Both require every token.

@@ -12,6 +12,7 @@
 #include "engine/keyspace/deletion_word.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/index_service.h"
+#include "engine/shard/request_memory.h"
 #include "engine/shard/room.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/script_home.h"
@@ -47,6 +48,8 @@ Node::Node(env::Env& env, config::Config config, HostFacts host)
       client_memory_(*this, env.executor().Count()),
       tracking_limit_(env.executor()),
       journal_(env.executor()) {
+  config.options.usable_memory_bytes = env.Stats().total_memory_bytes;
+  config::Settle(config.options);
   const KeyMap key_map = MakeShards(config.options);
   MakeChannels(key_map);
   MakeExecutors(config, key_map);
@@ -188,6 +191,10 @@ void Node::MakeConfig() {
 }
 
 const config::Config& Node::config() { return Here().state.config; }
+
+std::unique_ptr<RequestBudget> Node::NewBudget() {
+  return std::make_unique<RequestMemory>(Here().state);
+}
 
 // Whoever changes the configuration holds every token.
 void Node::AdoptConfig(const config::Config& config) {

@@ -50,6 +50,8 @@ struct NodeHooks {
   std::function<void(bool replica)> on_role;
 };
 
+class Upkeep;
+
 class Node : public NodeControl {
  public:
   Node(env::Env& env, config::Config config, HostFacts host);
@@ -96,6 +98,10 @@ class Node : public NodeControl {
   ClientMemory& client_memory() { return client_memory_; }
   Balancer& balancer() { return balancer_; }
 
+  // As INFO tells them. Executor 0; never park.
+  bool IsLoading() const { return persistence_->loading(); }
+  bool IsShuttingDown() const { return shutdown_->deadline().has_value(); }
+
   // ---- NodeControl ----
   env::Env& env() override { return env_; }
   const config::Config& config() override;
@@ -130,6 +136,13 @@ class Node : public NodeControl {
   void AwaitAnswerable() {
     if (Here().logs_writes) answers_->Await();
   }
+  // The same for a client's replies. Those of many clients share a write to the log.
+  void AwaitAnswerableInBatch() {
+    const auto& here = Here();
+    if (!here.logs_writes) return;
+    balancer().FavorBatches(here.state);
+    answers_->Await();
+  }
   AccessControl& access() override { return *access_; }
   NodeClients& clients() override { return *clients_; }
   NodeFiles& persistence() override { return *files_; }
@@ -139,6 +152,7 @@ class Node : public NodeControl {
   Invalidations& invalidations() override { return *invalidations_; }
   Monitors& monitors() override { return *monitors_; }
   ReplicationControl& replication() override { return *replication_; }
+  std::unique_ptr<RequestBudget> NewBudget() override;
   MigrationControl& migration() override { return *migration_[env_.executor().Current()]; }
   ClusterControl* cluster() override { return cluster_; }
   PeerLinks* peers() override { return peers_; }
@@ -151,14 +165,6 @@ class Node : public NodeControl {
     uint64_t used_bytes = 0;
     uint64_t wasted_bytes = 0;  // in entry pools
     size_t tracked_keys = 0;
-    bool reclaims = false;  // memory of what was deleted
-  };
-  // What a round may take, over all shards that an executor keeps.
-  struct HouseTime {
-    Instant until;
-    Instant quiet_until;        // for expiry, while it finds few
-    Duration expired{};         // spent on expiry
-    size_t tracked_excess = 0;  // keys that clients track, to be given up
   };
   struct PerExecutor {
     PerExecutor(env::Env& env, NodeControl& node, uint32_t index, config::Config config,
@@ -170,7 +176,7 @@ class Node : public NodeControl {
     std::vector<KeptShard> kept;
     size_t tracked_keys = 0;     // of them
     MemoryShare clients_memory;  // what its clients hold, for maxmemory
-    size_t expire_cursor_db = 0;
+    uint64_t house_rounds = 0;
     bool logs_writes = false;  // the append-only log is on, or about to be
     bool active_expire = true;
     config::MaxmemoryPolicy adopted_policy = config::MaxmemoryPolicy::kNoEviction;
@@ -179,10 +185,7 @@ class Node : public NodeControl {
   PerExecutor& Here() { return *executors_[env_.executor().Current()]; }
   void RunCron();
   void KeepHouse(PerExecutor& here);
-  void Reclaim(PerExecutor& here, Instant until);
-  void KeepShard(PerExecutor& here, uint32_t shard, HouseTime& time);
-  void ExpireSome(PerExecutor& here, Keyspace& keyspace, const HouseTime& time);
-  void EvictSome(PerExecutor& here, Runner& runner, uint32_t shard, const HouseTime& time);
+  void KeepShard(PerExecutor& here, uint32_t shard, Upkeep& upkeep, size_t* tracked_excess);
   void TickClients(PerExecutor& here);
   void TellChanges(PerExecutor& here);
   void TellUsage(PerExecutor& here);

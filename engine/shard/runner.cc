@@ -2,15 +2,18 @@
 
 #include <algorithm>
 #include <bit>
+#include <new>
 #include <optional>
 #include <vector>
 
 #include "engine/base/plant.h"
 #include "engine/base/words.h"
+#include "engine/base/work.h"
 #include "engine/command/access.h"
 #include "engine/families/server/command_log.h"
 #include "engine/shard/access_gate.h"
 #include "engine/shard/blocking.h"
+#include "engine/shard/command_service.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/redirect.h"
 #include "engine/shard/room.h"
@@ -49,7 +52,7 @@ bool CannotEraseExpired(const CommandSpec& spec, bool node_deletes, bool stuck) 
   return !node_deletes || TakesOwnTokens(spec, /*in_cluster=*/false);
 }
 
-// A transaction gives way after so long.
+// A transaction, and a pipeline that evicts, give way after so long.
 constexpr Duration kTurn = Duration::Millis(1);
 
 }  // namespace
@@ -61,7 +64,7 @@ constexpr Duration kTurn = Duration::Millis(1);
                            command.has_slot() ||
                            (!ConditionFor(session).usual() && command.spec->Has(kWrite));
   if (__builtin_expect(asked_again, 0)) {
-    const std::string refusal = LateRefusal(command, session);
+    const Refusal refusal = LateRefusal(command, session);
     if (!refusal.empty()) return Refuse(command.spec, refusal, reply);
   }
   // EXEC has asked for all that it runs.
@@ -122,6 +125,14 @@ constexpr Duration kTurn = Duration::Millis(1);
   }
   if (!session.executing) ServeReady(HeldBy(command));
   if (__builtin_expect(session.executing, 0)) PauseTransaction(took);
+  if (__builtin_expect(TimeOfWork(evicted_units_) >= kTurn, 0) && !session.executing)
+    PauseAfterEviction();
+}
+
+// Each command of a pipeline may evict up to its own limit.
+[[gnu::noinline]] void Runner::PauseAfterEviction() {
+  evicted_units_ = 0;
+  if (pace_ == Pace::kParks) GiveWay();
 }
 
 // Between two of its commands.
@@ -144,9 +155,18 @@ void Runner::Handle(CommandContext& context, const CommandRef& command) {
     reading_ = nullptr;
     if (limit != nullptr) limit->throws = false;
   };
+  ByteBuffer& out = context.reply.out();
+  const size_t reply_begin = out.size();
   try {
     spec.handler(context);
   } catch (const TooManyBytes&) {  // `exceeded` says so
+  } catch (const std::bad_alloc&) {
+    done();
+    if (!reads) throw;  // a write may be half done
+    if (context.next != nullptr) context.next->asked = false;
+    out.Truncate(std::min(reply_begin, out.size()));
+    context.reply.Error(kAllocationFailed);
+    ++state_.stats.requests_rejected_memory;
   } catch (...) {
     done();
     throw;
@@ -200,18 +220,17 @@ void Runner::ServeReady(std::span<const uint32_t> shards) {
 }
 
 // What may have changed since the command was let in.
-[[gnu::noinline]] std::string Runner::LateRefusal(const CommandRef& command,
-                                                  const Session& session) {
-  std::string refusal;
+[[gnu::noinline]] Refusal Runner::LateRefusal(const CommandRef& command, const Session& session) {
+  Refusal refusal;
   if (command.rights != session.rights && !session.unrestricted) {
-    refusal = LateAccessText(command, session, state_);
+    refusal.text = LateAccessText(command, session, state_);
   }
   if (refusal.empty() && command.has_slot()) {
     refusal = RedirectUnderTokens(command, session, state_, MomentOf(command, session), instant());
   }
   const NodeCondition& condition = ConditionFor(session);
   if (refusal.empty() && !condition.usual() && command.spec->Has(kWrite)) {
-    refusal = ConditionText(*command.spec, session, condition);
+    refusal.text = ConditionText(*command.spec, session, condition);
   }
   return refusal;
 }
@@ -349,6 +368,12 @@ std::span<const uint32_t> Runner::HeldBy(const CommandRef& command) const {
   CountErrors(reply);
 }
 
+[[gnu::noinline]] void Runner::Refuse(const CommandSpec* spec, const Refusal& refusal,
+                                      ReplyWriter& reply) {
+  if (refusal.redirect && sink_ != nullptr) sink_->OnRedirect(*refusal.redirect);
+  Refuse(spec, refusal.text, reply);
+}
+
 void Runner::Fail(const CommandSpec& spec, std::string_view text, ReplyWriter& reply) {
   reply.ResetErrors();
   reply.Error(text);
@@ -367,20 +392,20 @@ bool Runner::HasMemory(const CommandRef& command, ReplyWriter& reply) {
 }
 
 bool Runner::FitsMemory(const CommandSpec& spec, std::span<const uint32_t> shards) {
-  return spec.placement == Placement::kHome || HasRoom(shards) || !spec.Has(kDenyOom);
+  const bool grows = spec.Has(kDenyOom);
+  return spec.placement == Placement::kHome || HasRoom(shards, grows) || !grows;
 }
 
-[[gnu::noinline]] bool Runner::HasRoom(std::span<const uint32_t> shards) {
+[[gnu::noinline]] bool Runner::HasRoom(std::span<const uint32_t> shards, bool grows) {
   const config::Options& options = state_.options();
   if (options.maxmemory == 0) return true;
   // A replica has what its primary has, however much that is.
   if (state_.condition.replica && options.replica_ignore_maxmemory) return true;
-  const Duration limit = EvictionLimit(options.maxmemory_eviction_tenacity);
-  bool fits = true;
-  for (const uint32_t shard : shards) {
-    fits = MakeRoom(state_, *this, shard, shards, limit) && fits;
-  }
-  return fits;
+  const Room room =
+      MakeRoom(state_, *this, shards, EvictionLimit(options.maxmemory_eviction_tenacity),
+               grows ? RoomFor::kGrowth : RoomFor::kOther);
+  evicted_units_ += room.units;
+  return room.outcome != Room::kFull;
 }
 
 void Runner::Account(const CommandRef& command, const Session& session, Duration took,

@@ -16,7 +16,8 @@ struct DrillRow {
   int64_t replicas_min;  // of the primary, or of each shard
   int64_t shards_min;    // in a cluster; 0: it is not for a cluster
   bool needs_cluster;
-  std::string_view checks;  // beside `connection` and `errors_justified`, which judge every drill
+  std::string_view
+      checks;  // beside `connection`, `errors_justified` and `short_turns`, which judge all
 };
 
 inline constexpr auto kDrillRows = std::to_array<DrillRow>({
@@ -26,6 +27,7 @@ inline constexpr auto kDrillRows = std::to_array<DrillRow>({
     {"propagation", 1, 0, false, "copies_equal"},
     {"contention", 1, 0, false, "replies_true copies_equal"},
     {"memory", 1, 0, false, "options_hold copies_equal"},
+    {"housekeeping", 0, 0, false, "replies_true options_hold"},
     {"caches", 1, 0, false, "replies_true copies_equal"},
     {"subscribers", 1, 0, false, "replies_true copies_equal"},
     {"functions", 1, 0, false, "replies_true copies_equal"},
@@ -46,22 +48,23 @@ inline constexpr auto kDrillRows = std::to_array<DrillRow>({
     {"data_transcripts", 1, 0, false, "replies_true copies_equal"},
     {"server_transcripts", 1, 0, false, "replies_true copies_equal"},
     {"cluster_transcripts", 1, 3, true, "replies_true copies_equal"},
-    {"sync_windows", 4, 1, true, "replies_true options_hold"},
-    {"sync_changes", 1, 3, true, "replies_true options_hold"},
-    {"sync_mass_loss", 1, 2, true, "options_hold"},
-    {"sync_minimum", 1, 1, true, "replies_true options_hold"},
+    {"sync_windows", 4, 1, true, "replies_true options_hold inner_rules"},
+    {"sync_changes", 1, 3, true, "replies_true options_hold inner_rules"},
+    {"sync_mass_loss", 1, 2, true, "options_hold inner_rules"},
+    {"sync_minimum", 1, 1, true, "replies_true options_hold inner_rules"},
     {"sync_old_nodes", 1, 3, true, "replies_true options_hold"},
-    {"sync_forced", 1, 3, true, "replies_true options_hold"},
-    {"sync_voters", 2, 1, true, "replies_true options_hold"},
-    {"sync_expiry", 2, 1, true, "replies_true options_hold"},
-    {"sync_clean_slots", 1, 1, true, "replies_true options_hold"},
-    {"sync_off", 1, 1, true, "replies_true options_hold"},
+    {"sync_forced", 1, 3, true, "replies_true options_hold inner_rules"},
+    {"sync_voters", 2, 1, true, "replies_true options_hold inner_rules"},
+    {"sync_expiry", 2, 1, true, "replies_true options_hold inner_rules"},
+    {"sync_clean_slots", 1, 1, true, "replies_true options_hold inner_rules"},
+    {"sync_off", 1, 1, true, "replies_true options_hold inner_rules"},
     {"search_upgrade", 1, 3, true, "replies_true"},
-    {"search_cluster", 1, 3, true, "replies_true"},
-    {"search_definitions", 0, 3, true, "replies_true"},
-    {"search_graph", 1, 0, false, "copies_equal"},
-    {"search_queries", 1, 0, false, "replies_true copies_equal"},
-    {"search_long_queries", 0, 2, true, "replies_true"},
+    {"search_cluster", 1, 3, true, "replies_true inner_rules"},
+    {"search_definitions", 0, 3, true, "replies_true inner_rules"},
+    {"search_failover", 1, 1, true, "replies_true inner_rules"},
+    {"search_graph", 1, 0, false, "copies_equal inner_rules"},
+    {"search_queries", 1, 0, false, "replies_true copies_equal inner_rules"},
+    {"search_long_queries", 0, 2, true, "replies_true inner_rules"},
     {"series_cluster", 1, 3, true, "replies_true copies_equal"},
     {"series_queries", 1, 0, false, "replies_true copies_equal"},
     {"script", 0, 1, false, "replies_true options_hold copies_equal inner_rules"},

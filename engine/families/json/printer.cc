@@ -87,7 +87,16 @@ void PrintDouble(double value, std::string* out) {
   }
 }
 
+bool MayGrow(const Format& format, const std::string& text, size_t more) {
+  RequestBudget* const budget = format.budget;
+  if (budget == nullptr) return true;
+  const size_t bytes = text.size() + more;
+  return budget->error().empty() &&
+         (bytes <= budget->used() || budget->Take(bytes - budget->used()));
+}
+
 void PrintLineEnd(const Format& format, size_t level, std::string* out) {
+  if (!MayGrow(format, *out, format.newline.size() + level * format.indent.size())) return;
   *out += format.newline;
   for (; level > 0; --level) *out += format.indent;
 }
@@ -97,6 +106,7 @@ namespace {
 template <typename AfterItem>
 void PrintItems(Value value, const KeyTable& keys, const Format& format, std::string* out,
                 size_t level, AfterItem after_item) {
+  if (!MayGrow(format, *out)) return;
   if (!value.IsContainer()) return PrintScalar(value, out);
   const bool lines = !format.IsShortest();
   std::vector<Items> open;
@@ -105,7 +115,7 @@ void PrintItems(Value value, const KeyTable& keys, const Format& format, std::st
     *out += open.back().keyed() ? '{' : '[';
   };
   begin(value);
-  for (bool first = true; !open.empty();) {
+  for (bool first = true; !open.empty() && MayGrow(format, *out);) {
     Items& items = open.back();
     if (!items.Next()) {
       const char bracket = items.keyed() ? '}' : ']';

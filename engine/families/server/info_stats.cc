@@ -40,6 +40,20 @@ void AddTraffic(InfoLines& lines, const NodeStats& stats) {
       .Add("sync_partial_err", stats.replication.refused_partial_syncs);
 }
 
+void AddHttpPort(InfoLines& lines, const HttpStats& http) {
+  lines.Add("remote_write_requests", http.writes)
+      .Add("remote_write_samples", http.written_samples)
+      .Add("remote_write_dropped_requests", http.dropped_writes)
+      .Add("remote_write_deferred_requests", http.deferred_writes)
+      .Add("remote_read_requests", http.reads)
+      .Add("remote_read_samples", http.read_samples)
+      .Add("remote_read_failed_requests", http.failed_reads)
+      .Add("http_queued_requests", http.queued_requests)
+      .Add("http_abandoned_requests", http.abandoned_requests)
+      .Add("http_rejected_connections", http.rejected_connections)
+      .Add("http_rejected_browser_requests", http.browser_requests);
+}
+
 void AddKeys(InfoLines& lines, const NodeStats& stats) {
   const KeyspaceStats& keyspace = stats.keyspace;
   lines.Add("expired_keys", keyspace.expired_keys)
@@ -47,6 +61,7 @@ void AddKeys(InfoLines& lines, const NodeStats& stats) {
       .AddDecimal("expired_stale_perc", keyspace.expired_stale_percent)
       .Add("evicted_keys", keyspace.evicted_keys)
       .Add("evicted_scripts", stats.scripts.evicted_scripts)
+      .Add("rejected_requests_memory", stats.totals.requests_rejected_memory)
       .Add("evicted_clients", stats.totals.evicted_clients)
       .Add("keyspace_hits", keyspace.hits)
       .Add("keyspace_misses", keyspace.misses)
@@ -86,6 +101,7 @@ std::string InfoStats(const InfoFacts& facts) {
   InfoLines lines("Stats");
   AddTraffic(lines, facts.stats);
   AddKeys(lines, facts.stats);
+  AddHttpPort(lines, totals.http);
   lines.Add("tracking_total_keys", facts.stats.tracked_keys)
       .Add("tracking_total_items", facts.stats.tracked_items)
       .Add("tracking_total_prefixes", facts.stats.tracked_prefixes)
@@ -93,6 +109,7 @@ std::string InfoStats(const InfoFacts& facts) {
       .Add("total_error_replies", totals.total_errors)
       .Add("total_reads_processed", totals.reads_processed)
       .Add("total_writes_processed", totals.writes_processed)
+      .Add("args_read_in_place", totals.args_read_in_place)
       .Add("connections_moved", totals.connections_moved)
       .Add("multi_shard_commands", totals.multi_shard_commands)
       .Add("shard_waits", facts.stats.shard_waits)
