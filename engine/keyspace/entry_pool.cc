@@ -65,7 +65,7 @@ struct EntryPool::Slab {
 namespace {
 constexpr uint32_t kFirstCellBytes = 64;  // behind the header, a cache line of its own
 // A class keeps fewer bytes of holes than this, and a slab fewer holes than one in so many cells.
-constexpr uint64_t kHoleBytesMin = 4096;
+constexpr uint64_t kHoleBytesMin = 512;
 constexpr uint32_t kSparseCellPart = 16;
 
 template <typename Slab>

@@ -6,6 +6,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/knob.h"
+#include "engine/base/work.h"
 #include "engine/keyspace/reclaimer.h"
 
 namespace norn {
@@ -13,6 +14,10 @@ namespace {
 
 // One write may show all the entries of a segment to a snapshot, some 400.
 constexpr Knob kLargeValueBytes("held-value-bytes", 32 * 1024);
+
+// A short member takes about so many bytes. A piece is long only where a long element was copied, which costs less.
+constexpr size_t kPieceBytesPerUnit = 8;
+constexpr size_t kPieceUnitsMax = 10'000;
 
 // Ends an encoder whose value may be gone.
 struct ReaderIsReplaced {};
@@ -30,6 +35,7 @@ void HeldValue::Read(Step pause) {
   uint64_t piece = 0;
   ByteBuffer out;
   const auto keep_piece = [&] {
+    NoteWork(std::min(out.size() / kPieceBytesPerUnit, kPieceUnitsMax));
     if (piece++ < made_) return out.Clear();  // H2
     ++made_;
     pieces_.push_back(std::exchange(out, ByteBuffer()));

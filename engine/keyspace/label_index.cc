@@ -12,6 +12,8 @@ namespace {
 
 // A hash table node, its bucket, and the smallest vector.
 constexpr uint64_t kPostingListBytes = 64;
+// So many take about a millisecond.
+constexpr size_t kRebuiltMembersMax = 2048;
 
 const Labelled* LabelledOf(const Entry& entry) {
   const auto* const value = dynamic_cast<const Labelled*>(entry.object());
@@ -87,6 +89,22 @@ void LabelIndex::NoteMoved(const Entry& entry) {
   Indexed& member = members_[value->member_];
   std::string(entry.key()).swap(member.key);  // its block moves too
   member.value = value;
+  // The lists of members that are gone hold pages too. A small index is rebuilt without them.
+  if (gaps_ > 0 && members_.size() <= kRebuiltMembersMax) {
+    LabelIndex old(std::move(*this));
+    for (Indexed& kept : old.members_) {
+      if (kept.value != nullptr) Insert(std::move(kept));
+    }
+    return;
+  }
+  // A short list moves with its last member.
+  for (const Label label : value->labels()) {
+    const auto list = postings_.find(HashOf(label));
+    if (list->second.back() != value->member_ || list->second.size() > kRebuiltMembersMax) continue;
+    std::vector<uint32_t> numbers = list->second;
+    postings_.erase(list);
+    postings_.emplace(HashOf(label), std::move(numbers));
+  }
 }
 
 size_t LabelIndex::Estimate(Label label) const {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/knob.h"
+#include "engine/base/work.h"
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/defragmenter.h"
 #include "engine/shard/index_service.h"
@@ -140,7 +141,8 @@ bool ActiveDefrag::RunSlice(ExecutorState& state, Defragmenter& walk, BlockMover
                            .misses = mover.misses(),
                            .key_hits = walk.key_hits(),
                            .key_misses = walk.key_misses()};
-  const uint64_t work_max = mover.work() + kDefragSliceBlocks.value();
+  const uint64_t work_before = mover.work();
+  const uint64_t work_max = work_before + kDefragSliceBlocks.value();
   allocator_->BeginMoves();
   const Instant until =
       env_.clock().Now() + Duration::Micros(state.options().active_defrag_cycle_us);
@@ -149,6 +151,7 @@ bool ActiveDefrag::RunSlice(ExecutorState& state, Defragmenter& walk, BlockMover
     done = walk.Step();
   } while (!done && mover.work() < work_max && env_.clock().Now() < until);
   allocator_->EndMoves();
+  NoteWork(mover.work() - work_before);
   stats.hits += mover.hits() - before.hits;
   stats.misses += mover.misses() - before.misses;
   stats.key_hits += walk.key_hits() - before.key_hits;

@@ -7,6 +7,7 @@
 #include "engine/base/check.h"
 #include "engine/base/knob.h"
 #include "engine/base/number.h"
+#include "engine/base/work.h"
 #include "engine/families/hashes/field_expiry.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/event_barrier.h"
@@ -50,6 +51,8 @@ struct SnapshotWriter::Part {
   void Add(DbIndex db, const Entry& entry, HeldValues& values) {
     if (!has_keys) return;
     if (HeldValues::IsLarge(entry)) return held.push_back(values.Hold(entry, EncoderOf(db)));
+    const bool is_object = entry.encoding() == Encoding::kObject;
+    NoteWork(1 + (is_object ? entry.object()->FreeEffort() : entry.OutsideBytes() / 100));
     const bool select = !selected || selected_db != db;
     selected = true;
     selected_db = db;

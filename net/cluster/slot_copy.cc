@@ -7,6 +7,7 @@
 #include "engine/base/knob.h"
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
+#include "engine/base/work.h"
 #include "engine/persist/dump_payload.h"
 #include "engine/persist/paced_commands.h"
 #include "engine/shard/gather.h"
@@ -49,6 +50,8 @@ void CopyKey(Keyspace& keyspace, DbIndex db, const Entry& entry,
     return copy.held.push_back(
         {db, {}, keyspace.held().Hold(entry, AppendAsCommands), copy.shard, entry.OutsideBytes()});
   }
+  const bool is_object = entry.encoding() == Encoding::kObject;
+  NoteWork(1 + (is_object ? entry.object()->FreeEffort() : entry.OutsideBytes() / 100));
   ByteBuffer payload;
   persist::AppendDumpPayload(entry, encode, payload);
   const Int64Text deadline(
