@@ -184,7 +184,7 @@ void SlotMigrations::OnEffects(DbIndex db, std::string_view resp) {
 }
 
 void SlotMigrations::OnCommand(DbIndex db, Words words, std::string_view raw) {
-  const CommandSpec* spec = FindCommand(words[0]);
+  const CommandSpec* spec = ResolveCommand(words).spec;  // the subcommand has the key of XGROUP
   if (spec == nullptr) return;
   if (spec->Has(kWholeDbs)) {
     const std::string why = fmt::format("{} was called", spec->name);
