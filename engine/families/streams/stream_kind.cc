@@ -33,12 +33,22 @@ std::set<StreamId> FindPendingDeleted(const Stream& stream) {
   for (const auto& [name, group] : stream.groups()) {
     for (const auto& [id, pending] : group->pending()) ids.insert(id);
   }
-  if (ids.empty()) return {};
-  stream.log().Visit(*ids.begin(), *ids.rbegin(), StreamDirection::kUp,
-                     [&](const StreamEntry& one) {
-                       ids.erase(one.id());
-                       return true;
-                     });
+  // Long runs of entries that are not pending are skipped: no command is made here, so a copy cannot pause.
+  constexpr size_t kPassedMax = 100;
+  auto next = ids.begin();
+  for (bool skips = true; skips && next != ids.end();) {
+    size_t passed = 0;
+    skips = false;
+    stream.log().Visit(*next, kStreamIdMax, StreamDirection::kUp, [&](const StreamEntry& one) {
+      while (next != ids.end() && *next < one.id()) ++next;
+      if (next != ids.end() && *next == one.id()) {
+        next = ids.erase(next);
+        passed = 0;
+      }
+      skips = next == ids.end() || ++passed > kPassedMax;
+      return !skips;
+    });
+  }
   return ids;
 }
 
