@@ -235,8 +235,8 @@ TEST(MovedValues, ALargeValueGoesToAnotherNodeAsShortCommands) {
       out.Clear();
     };
     persist::AppendPacedCommands(
-        *source.keyspace().db(DbIndex{0}).FindAny(source.keyspace().MakeKey(key)),
-        persist::CommandCuts::kBetweenCommands, kPieceBytes, out, run);
+        *source.keyspace().db(DbIndex{0}).FindAny(source.keyspace().MakeKey(key)), kPieceBytes, out,
+        run);
     run();
     EXPECT_GT(pieces, 4) << key;
     EXPECT_EQ(digest(target), digest(source)) << key;

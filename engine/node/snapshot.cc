@@ -78,8 +78,7 @@ struct SnapshotWriter::Part {
       const Int64Text number(db.value);
       const std::string_view select[] = {"SELECT", number.view()};
       AppendCommand(&out, select);
-      persist::AppendPacedCommands(entry, persist::CommandCuts::kAnywhere, kHandedBytes.value(),
-                                   out, cut);
+      persist::AppendPacedCommands(entry, kHandedBytes.value(), out, cut);
       const Int64Text deadline(entry.deadline_ms());
       const std::string_view expire[] = {"PEXPIREAT", entry.key(), deadline.view()};
       if (entry.has_deadline()) AppendCommand(&out, expire);
@@ -320,9 +319,11 @@ absl::Status SnapshotWriter::WriteParts(Run& run, const SnapshotRequest& request
       run.arrived.Wait(Instant::Never());
       continue;
     }
-    for (size_t at = 0; status.ok() && at < handed->bytes.size(); at += kWrittenAtOnceBytes) {
+    // A log takes whole commands only.
+    const size_t part_bytes = rdb ? kWrittenAtOnceBytes : handed->bytes.size();
+    for (size_t at = 0; status.ok() && at < handed->bytes.size(); at += part_bytes) {
       if (at > 0) states_[0]->env.executor().Yield();
-      status = write(handed->bytes.view().substr(at, kWrittenAtOnceBytes));
+      status = write(handed->bytes.view().substr(at, part_bytes));
     }
     run.progress.keys_done += handed->keys;
     walking -= handed->last ? 1 : 0;

@@ -1,10 +1,12 @@
 #include "engine/persist/paced_commands.h"
 
+#include <algorithm>
 #include <span>
 #include <string_view>
 #include <utility>
 
 #include "engine/base/number.h"
+#include "engine/keyspace/effect_log.h"
 #include "engine/persist/crc64.h"
 #include "engine/persist/rdb_encoder.h"
 #include "engine/types/named_object.h"
@@ -20,7 +22,8 @@ void AppendRespHead(char kind, size_t count, ByteBuffer& out) {
 }
 
 // The end comes first, so that the receiver allocates the string once.
-void EmitStringInRanges(const Entry& entry, size_t range_bytes, EmitCommand emit) {
+void EmitStringInRanges(const Entry& entry, size_t piece_bytes, EmitCommand emit) {
+  const size_t range_bytes = std::max<size_t>(piece_bytes, 1);
   const std::string_view text = entry.value().block()->view();
   if (text.size() <= range_bytes) return EmitRebuild(entry, emit);
   for (size_t end = text.size(); end > 0;) {
@@ -60,52 +63,39 @@ size_t DumpInParts(const Entry& entry, size_t part_bytes, HeldValue::Step cut,
   return bytes;
 }
 
-void AppendPacedRestore(const Entry& entry, CommandCuts cuts, size_t piece_bytes, ByteBuffer& out,
+// The command grows apart from `out`, and then is a piece by itself.
+void AppendPacedRestore(const Entry& entry, size_t piece_bytes, ByteBuffer& out,
                         HeldValue::Step cut) {
+  constexpr size_t kFramingBytesMax = 128;
   // The length comes first, so the payload is made twice.
   const size_t bytes = DumpInParts(entry, piece_bytes, cut, [](std::string_view) {});
-  cut();
-  // A command that may not be cut grows apart, and then is a piece by itself.
   ByteBuffer whole;
-  ByteBuffer& to = cuts == CommandCuts::kAnywhere ? out : whole;
-  constexpr size_t kFramingBytesMax = 128;
-  if (&to == &whole) whole.Reserve(entry.key().size() + bytes + kFramingBytesMax);
-  to.Append("*4\r\n$7\r\nRESTORE\r\n");
-  AppendRespHead('$', entry.key().size(), to);
-  to.Append(entry.key());
-  to.Append("\r\n$1\r\n0\r\n");
-  AppendRespHead('$', bytes, to);
-  DumpInParts(entry, piece_bytes, cut, [&to](std::string_view part) { to.Append(part); });
-  to.Append("\r\n");
-  if (&to != &whole) return;
-  CHECK(out.empty());
+  whole.Reserve(out.size() + entry.key().size() + bytes + kFramingBytesMax);
+  whole.Append(out.view());
+  out.Clear();
+  whole.Append("*4\r\n$7\r\nRESTORE\r\n");
+  AppendRespHead('$', entry.key().size(), whole);
+  whole.Append(entry.key());
+  whole.Append("\r\n$1\r\n0\r\n");
+  AppendRespHead('$', bytes, whole);
+  DumpInParts(entry, piece_bytes, cut, [&whole](std::string_view part) { whole.Append(part); });
+  whole.Append("\r\n");
   out = std::move(whole);
   cut();
 }
 
 }  // namespace
 
-void AppendPacedCommands(const Entry& entry, CommandCuts cuts, size_t piece_bytes, ByteBuffer& out,
+void AppendPacedCommands(const Entry& entry, size_t piece_bytes, ByteBuffer& out,
                          HeldValue::Step cut) {
   if (entry.type() == ValueType::kNamed && NamedObjectOf(entry).RebuildsByRestore()) {
-    return AppendPacedRestore(entry, cuts, piece_bytes, out, cut);
+    return AppendPacedRestore(entry, piece_bytes, out, cut);
   }
-  const bool anywhere = cuts == CommandCuts::kAnywhere;
   const auto append = [&](std::span<const std::string_view> args) {
-    AppendRespHead('*', args.size(), out);
-    for (std::string_view arg : args) {
-      AppendRespHead('$', arg.size(), out);
-      for (; anywhere && arg.size() > piece_bytes; arg.remove_prefix(piece_bytes)) {
-        out.Append(arg.substr(0, piece_bytes));
-        cut();
-      }
-      out.Append(arg);
-      out.Append("\r\n");
-    }
+    AppendCommand(&out, args);
     if (out.size() >= piece_bytes) cut();
   };
-  if (!anywhere && entry.IsString()) return EmitStringInRanges(entry, piece_bytes, append);
-  EmitRebuild(entry, append);
+  entry.IsString() ? EmitStringInRanges(entry, piece_bytes, append) : EmitRebuild(entry, append);
 }
 
 }  // namespace norn::persist

@@ -36,8 +36,7 @@ void AppendAsCommands(const Entry& entry, ByteBuffer& out, HeldValue::Step cut) 
   const std::string_view erase[] = {"DEL", entry.key()};
   AppendCommand(&out, erase);
   // The target runs a piece at once, and a command costs it more than a RESTORE of as many bytes.
-  persist::AppendPacedCommands(entry, persist::CommandCuts::kBetweenCommands,
-                               kCopyBytes.value() / 4, out, cut);
+  persist::AppendPacedCommands(entry, kCopyBytes.value() / 4, out, cut);
   const Int64Text deadline(entry.deadline_ms());
   const std::string_view expire[] = {"PEXPIREAT", entry.key(), deadline.view()};
   if (entry.has_deadline()) AppendCommand(&out, expire);
