@@ -25,6 +25,7 @@ class MemoryComesBack(FolderCase):
     def test_pages_go_back_only_with_activedefrag(self):
         server = self.start({"save": "", "activedefrag": "no"})
         if server.info("memory")["mem_allocator"] != "jemalloc":
+            # reason: a build with sanitizers has no jemalloc; owner: engine/node/active_defrag.h
             self.skipTest("a sanitizer's allocator keeps what is freed")
         empty = server.rss_bytes()
 
