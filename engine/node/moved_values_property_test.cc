@@ -61,7 +61,7 @@ class MovingServer : public CommandTest {
       Run(fmt::format("XADD stream {}-1 field {}", i, HashBytes(std::to_string(i), 0)));
       Run(fmt::format("APPEND string part:{}", i));
       Run(fmt::format("JSON.ARRAPPEND json $.a '\"{}\"'",
-                      std::string(i % 500 == 0 ? 9000 : 20, 'x')));
+                      std::string(i % 500 == 0 ? 9000 : 200, 'x')));
       Run(fmt::format("TS.ADD series {} {}", i, i));
     }
   }
@@ -235,8 +235,8 @@ TEST(MovedValues, ALargeValueGoesToAnotherNodeAsShortCommands) {
       out.Clear();
     };
     persist::AppendPacedCommands(
-        *source.keyspace().db(DbIndex{0}).FindAny(source.keyspace().MakeKey(key)),
-        persist::CommandCuts::kBetweenCommands, kPieceBytes, out, run);
+        *source.keyspace().db(DbIndex{0}).FindAny(source.keyspace().MakeKey(key)), kPieceBytes, out,
+        run);
     run();
     EXPECT_GT(pieces, 4) << key;
     EXPECT_EQ(digest(target), digest(source)) << key;

@@ -7,6 +7,7 @@
 #include "engine/base/check.h"
 #include "engine/base/knob.h"
 #include "engine/base/number.h"
+#include "engine/base/work.h"
 #include "engine/families/hashes/field_expiry.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/event_barrier.h"
@@ -50,6 +51,8 @@ struct SnapshotWriter::Part {
   void Add(DbIndex db, const Entry& entry, HeldValues& values) {
     if (!has_keys) return;
     if (HeldValues::IsLarge(entry)) return held.push_back(values.Hold(entry, EncoderOf(db)));
+    const bool is_object = entry.encoding() == Encoding::kObject;
+    NoteWork(1 + (is_object ? entry.object()->FreeEffort() : entry.OutsideBytes() / 100));
     const bool select = !selected || selected_db != db;
     selected = true;
     selected_db = db;
@@ -75,8 +78,7 @@ struct SnapshotWriter::Part {
       const Int64Text number(db.value);
       const std::string_view select[] = {"SELECT", number.view()};
       AppendCommand(&out, select);
-      persist::AppendPacedCommands(entry, persist::CommandCuts::kAnywhere, kHandedBytes.value(),
-                                   out, cut);
+      persist::AppendPacedCommands(entry, kHandedBytes.value(), out, cut);
       const Int64Text deadline(entry.deadline_ms());
       const std::string_view expire[] = {"PEXPIREAT", entry.key(), deadline.view()};
       if (entry.has_deadline()) AppendCommand(&out, expire);
@@ -317,9 +319,11 @@ absl::Status SnapshotWriter::WriteParts(Run& run, const SnapshotRequest& request
       run.arrived.Wait(Instant::Never());
       continue;
     }
-    for (size_t at = 0; status.ok() && at < handed->bytes.size(); at += kWrittenAtOnceBytes) {
+    // A log takes whole commands only.
+    const size_t part_bytes = rdb ? kWrittenAtOnceBytes : handed->bytes.size();
+    for (size_t at = 0; status.ok() && at < handed->bytes.size(); at += part_bytes) {
       if (at > 0) states_[0]->env.executor().Yield();
-      status = write(handed->bytes.view().substr(at, kWrittenAtOnceBytes));
+      status = write(handed->bytes.view().substr(at, part_bytes));
     }
     run.progress.keys_done += handed->keys;
     walking -= handed->last ? 1 : 0;

@@ -7,6 +7,7 @@
 #include "engine/base/knob.h"
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
+#include "engine/base/work.h"
 #include "engine/persist/dump_payload.h"
 #include "engine/persist/paced_commands.h"
 #include "engine/shard/gather.h"
@@ -35,8 +36,7 @@ void AppendAsCommands(const Entry& entry, ByteBuffer& out, HeldValue::Step cut) 
   const std::string_view erase[] = {"DEL", entry.key()};
   AppendCommand(&out, erase);
   // The target runs a piece at once, and a command costs it more than a RESTORE of as many bytes.
-  persist::AppendPacedCommands(entry, persist::CommandCuts::kBetweenCommands,
-                               kCopyBytes.value() / 4, out, cut);
+  persist::AppendPacedCommands(entry, kCopyBytes.value() / 4, out, cut);
   const Int64Text deadline(entry.deadline_ms());
   const std::string_view expire[] = {"PEXPIREAT", entry.key(), deadline.view()};
   if (entry.has_deadline()) AppendCommand(&out, expire);
@@ -49,6 +49,8 @@ void CopyKey(Keyspace& keyspace, DbIndex db, const Entry& entry,
     return copy.held.push_back(
         {db, {}, keyspace.held().Hold(entry, AppendAsCommands), copy.shard, entry.OutsideBytes()});
   }
+  const bool is_object = entry.encoding() == Encoding::kObject;
+  NoteWork(1 + (is_object ? entry.object()->FreeEffort() : entry.OutsideBytes() / 100));
   ByteBuffer payload;
   persist::AppendDumpPayload(entry, encode, payload);
   const Int64Text deadline(
