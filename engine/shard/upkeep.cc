@@ -27,6 +27,8 @@ constexpr size_t kQuietFieldLinesMax = 4096;
 // What expiry may cost in a round while it finds little.
 constexpr Duration kQuietExpiryMax = Duration::Millis(1);
 
+constexpr Duration kHeldShardWait = Duration::Millis(1);
+
 constexpr uint64_t kUnitsPerDeletion = 4;
 
 Duration UpkeepSlice() { return Duration::Micros(static_cast<int64_t>(kUpkeepSliceUs.value())); }
@@ -89,6 +91,7 @@ bool Upkeep::HasHadItsShare() const { return spent_ >= RoundBudget(state_.option
 
 void Upkeep::CatchUp() {
   while (!jobs_.empty()) {
+    bool all_held = true;
     for (Job& job : jobs_) {
       GiveWayIfDue();
       if (state_.env.clock().Now() >= until_) return;
@@ -96,10 +99,8 @@ void Upkeep::CatchUp() {
       if (HasHadItsShare()) job = {.shard = job.shard, .evicts = job.evicts, .frees = false};
       if (job.done()) continue;
       TokenSet token(state_.env.executor(), state_.shards);
-      if (!token.TryTake(job.shard)) {  // the next round will find it
-        job = {.evicts = false, .frees = false};
-        continue;
-      }
+      if (!token.TryTake(job.shard)) continue;
+      all_held = false;
       Runner runner(state_);
       runner.RestartClock();
       Slice(job, runner);
@@ -107,6 +108,9 @@ void Upkeep::CatchUp() {
       if (state_.options().maxmemory != 0) ReturnRoom(state_, job.shard);
     }
     std::erase_if(jobs_, [](const Job& job) { return job.done(); });
+    // It does not queue for a token: a script may keep that for seconds, and cron has other duties.
+    if (all_held && !jobs_.empty())
+      state_.env.executor().Park(state_.env.clock().Now() + kHeldShardWait);
   }
 }
 
