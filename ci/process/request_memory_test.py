@@ -95,6 +95,14 @@ class Requests(FolderCase):
         passing = ["FT.AGGREGATE", "i", "@n:[1 20]", *GROW, *COUNT]
         self.assertEqual(server.ask(*passing)[1][1], b"20", "rows that only pass do not add up")
 
+    def test_a_draw_that_is_refused_half_way_replies_the_error_alone(self):
+        server = self.start({"maxmemory-request": "1mb"})
+        pipeline(server, [("SADD", "s", "a" * 10, "b"), ("HSET", "h", "a" * 10, "b"), ("ZADD", "z", 1, "a" * 10)])
+        with server.wire() as wire:
+            for command, key in (("SRANDMEMBER", "s"), ("HRANDFIELD", "h"), ("ZRANDMEMBER", "z")):
+                self.assertIn("'maxmemory-request'", str(wire.run(command, key, -200_000)))
+                self.assertEqual(wire.run("ECHO", command), command.encode())
+
     def test_scripts_and_commands_end_at_the_limit(self):
         server = self.start({"maxmemory-request": "8mb"})
         document = json.dumps({"text": "x" * MB, "numbers": [0] * 500, "arrays": [[]] * 500})

@@ -20,9 +20,10 @@ void ReplyRepeatedDraw(CommandContext& c, int64_t count, size_t parts,
   const size_t wanted = static_cast<size_t>(-count);
   NextStep all_at_once;
   NextStep& drawn = c.next != nullptr ? *c.next : all_at_once;
+  const size_t step_begin = c.reply.out().size();
   if (!drawn.begun) {
     drawn.begun = true;
-    drawn.position = c.reply.out().size();
+    drawn.position = step_begin;
     c.reply.Array(wanted * parts);
   }
   const size_t bytes_before = c.reply.out().size();
@@ -31,7 +32,7 @@ void ReplyRepeatedDraw(CommandContext& c, int64_t count, size_t parts,
   while (drawn.done < end) {
     // Each step answers for the whole reply so far.
     if (drawn.done > 0 && !budget.Reach(c.reply.out().size() - drawn.position)) {
-      if (c.next == nullptr) c.reply.out().Truncate(drawn.position);
+      c.reply.out().Truncate(step_begin);  // the dispatcher takes back what earlier steps replied
       return c.reply.Error(budget.error());
     }
     if (!reply_one()) {
