@@ -47,6 +47,18 @@ class Maxmemory(unittest.TestCase):
             self.assertGreater(most, limit * 0.9)
             self.assertLess(most, limit * 1.02)
 
+    def test_pipelines_are_refused_when_no_key_may_be_evicted(self):
+        for policy in ("volatile-lru", "volatile-random", "volatile-adaptive"):
+            flags = {"save": "", "maxmemory": "5mb", "maxmemory-policy": policy}
+            with self.subTest(policy), Server(flags, threads=2) as server, server.wire() as wire:
+                for start in range(0, 12_000, 100):
+                    deadline = ["EX", 1000] if start < 1000 else []
+                    wire.send(b"".join(encode(["SET", f"k{i}", b"v" * 1000, *deadline]) for i in range(start, start + 100)))
+                    replies = [wire.read_raw() for _ in range(100)]
+                self.assertTrue(all(reply.startswith(b"-OOM") for reply in replies), replies)
+                self.assertEqual(int(server.info("stats")["evicted_keys"]), 1000)
+                self.assertLess(int(server.info("memory")["used_memory"]), 5.5 * MB)
+
     def test_big_values_make_room_as_they_go(self):
         """What is too big to be freed at once is freed before more is evicted."""
         limit, count, fields = 30 * MB, 3000, [word for i in range(1000) for word in (f"f{i}", f"v{i}")]

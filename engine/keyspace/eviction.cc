@@ -14,13 +14,6 @@ namespace {
 constexpr int kRoundsMax = 100;
 constexpr int kDrawsMax = 500;
 
-bool VolatileOnly(EvictionPolicy policy) {
-  if (policy == EvictionPolicy::kVolatileLfu && NORN_PLANTED("evicts-lasting")) return false;
-  return policy == EvictionPolicy::kVolatileLru || policy == EvictionPolicy::kVolatileLfu ||
-         policy == EvictionPolicy::kVolatileRandom || policy == EvictionPolicy::kVolatileTtl ||
-         policy == EvictionPolicy::kVolatileAdaptive;
-}
-
 bool IsAdaptive(EvictionPolicy policy) {
   return policy == EvictionPolicy::kAllkeysAdaptive || policy == EvictionPolicy::kVolatileAdaptive;
 }
@@ -171,6 +164,13 @@ EvictionPool::Candidate EvictionPool::TakeBest() {
   Candidate best = std::move(candidates_.back());
   candidates_.pop_back();
   return best;
+}
+
+bool VolatileOnly(EvictionPolicy policy) {
+  if (policy == EvictionPolicy::kVolatileLfu && NORN_PLANTED("evicts-lasting")) return false;
+  return policy == EvictionPolicy::kVolatileLru || policy == EvictionPolicy::kVolatileLfu ||
+         policy == EvictionPolicy::kVolatileRandom || policy == EvictionPolicy::kVolatileTtl ||
+         policy == EvictionPolicy::kVolatileAdaptive;
 }
 
 Eviction EvictOne(EvictionSource& source, EvictionPool& pool, EvictionPolicy policy, size_t samples,

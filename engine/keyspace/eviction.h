@@ -32,6 +32,9 @@ enum class EvictionPolicy : uint8_t {
   kVolatileAdaptive,
 };
 
+// Whether it evicts only keys with a deadline.
+bool VolatileOnly(EvictionPolicy policy);
+
 // Candidates of earlier samples, worst first. Keys may have gone meanwhile.
 class EvictionPool {
  public:

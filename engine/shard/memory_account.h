@@ -13,9 +13,11 @@ namespace norn {
 
 // A shard's part; under its token.
 struct MemoryShare {
-  uint64_t counted = 0;      // in the sum
-  uint64_t granted = 0;      // up to here it may grow without asking; at most `counted`
-  bool has_garbage = false;  // as the account knows it
+  uint64_t counted = 0;  // in the sum
+  uint64_t granted = 0;  // up to here it may grow without asking; at most `counted`
+  // As the account knows them.
+  bool has_garbage = false;
+  bool has_victims = false;
 };
 
 class MemoryAccount {
@@ -36,6 +38,14 @@ class MemoryAccount {
   }
   bool HasGarbage(env::Executor& executor) { return shards_with_garbage_.Add(executor, 0) != 0; }
 
+  // The shard has keys that the policy may evict, or no longer. Requires its token.
+  void NoteVictims(env::Executor& executor, MemoryShare& share, bool has_victims) {
+    if (__builtin_expect(has_victims == share.has_victims, 1)) return;
+    share.has_victims = has_victims;
+    shards_with_victims_.Add(executor, has_victims ? 1 : -1);
+  }
+  bool HasVictims(env::Executor& executor) { return shards_with_victims_.Load(executor) != 0; }
+
   // What running requests have reserved (request_memory.h), and the part of that which lies beyond maxmemory.
   SharedSum& requests() { return requests_; }
   SharedSum& allowance_used() { return allowance_used_; }
@@ -46,6 +56,7 @@ class MemoryAccount {
   SharedSum requests_{SharedSum::NeverZero()};
   SharedSum allowance_used_{SharedSum::NeverZero()};
   SharedSum shards_with_garbage_;
+  SharedSum shards_with_victims_;
 };
 
 }  // namespace norn

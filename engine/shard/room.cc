@@ -48,6 +48,18 @@ EvictionPolicy PolicyOf(const ExecutorState& state) {
 // Deleted, and still to be freed.
 bool HasGarbage(Keyspace& keyspace) { return keyspace.reclaimer().PendingCount() != 0; }
 
+void NoteVictims(ExecutorState& state, uint32_t shard) {
+  const EvictionPolicy policy = PolicyOf(state);
+  const Keyspace& keyspace = *state.keyspaces[shard];
+  bool has_victims = false;
+  for (uint32_t i = 0; i < keyspace.databases_used() && !has_victims; ++i) {
+    const Db* const db = keyspace.FindDb(DbIndex{i});
+    if (db == nullptr || policy == EvictionPolicy::kNoEviction) continue;
+    has_victims = (VolatileOnly(policy) ? db->DeadlineCount() : db->Size()) > 0;
+  }
+  state.memory->NoteVictims(state.env.executor(), state.shards[shard]->memory(), has_victims);
+}
+
 // What a shard draws ahead. All of them together: 1% of maxmemory.
 uint64_t PieceOf(const ExecutorState& state) {
   return state.options().maxmemory / (uint64_t{state.shard_count} * 100);
@@ -176,9 +188,12 @@ Room EvictFor(ExecutorState& state, Runner& runner, std::span<const uint32_t> he
       NoteWork(kUnitsPerEviction + eviction.sampled);
       units += kUnitsPerEviction + eviction.sampled;
       steps += static_cast<int>(eviction.freed_bytes / kFreedBytesPerStep);
-      // What others hold now may have what has to go.
       if (!eviction.evicted) {
-        return {eviction.missed_some || shards.missed_some() ? Room::kFits : Room::kFull, units};
+        // A shard that others hold is a reason to go on only if the node has something to give: a pipeline always holds some.
+        const bool out_of_reach =
+            shards.missed_some() ||
+            (eviction.missed_some && state.memory->HasVictims(state.env.executor()));
+        return {out_of_reach ? Room::kFits : Room::kFull, units};
       }
       if (state.indexes != nullptr && state.indexes->active()) state.indexes->Publish(held);
     }
@@ -213,6 +228,7 @@ void ReturnRoom(ExecutorState& state, uint32_t shard) {
   MemoryShare& share = state.shards[shard]->memory();
   Keyspace& keyspace = *state.keyspaces[shard];
   state.memory->NoteGarbage(state.env.executor(), share, HasGarbage(keyspace));
+  NoteVictims(state, shard);
   const uint64_t used = keyspace.UsedBytes();
   if (NORN_PLANTED("N14") && used <= share.counted) return;
   if (used <= share.counted && used + 2 * PieceOf(state) >= share.counted) return;
@@ -220,6 +236,7 @@ void ReturnRoom(ExecutorState& state, uint32_t shard) {
 }
 
 void TakeBackRoom(ExecutorState& state, uint32_t shard) {
+  NoteVictims(state, shard);
   state.memory->Count(state.env.executor(), state.shards[shard]->memory(),
                       state.keyspaces[shard]->UsedBytes());
 }
