@@ -73,12 +73,16 @@ class MetricsServer::Idle {
   const uint64_t number_;
 };
 
+absl::Status MetricsServer::CheckPort(const config::Options& options) {
+  const int64_t port = options.metrics_port;
+  if (port == 0 || (port != options.port && port != options.tls_port)) return absl::OkStatus();
+  return absl::InvalidArgumentError("metrics-port is the port of clients");
+}
+
 absl::Status MetricsServer::Listen(const config::Options& options) {
+  if (absl::Status apart = CheckPort(options); !apart.ok()) return apart;
   std::vector<BindAddress> places;
   if (options.metrics_port != 0) {
-    if (options.metrics_port == options.port || options.metrics_port == options.tls_port) {
-      return absl::InvalidArgumentError("metrics-port is the port of clients");
-    }
     for (const std::string& word : options.metrics_bind) {
       places.push_back(ParseBind(word, options.metrics_port));
     }

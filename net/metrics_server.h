@@ -31,6 +31,8 @@ class MetricsServer {
 
   // Listens where `options` say and nowhere else. After an error, which names the address, it listens where it did before. Parks.
   absl::Status Listen(const config::Options& options);
+  // Refuses a port that is also one of clients: the system would share the connections out between both.
+  static absl::Status CheckPort(const config::Options& options);
   // The node has loaded its data, and has joined its cluster.
   void OnStarted() { started_ = true; }
   void Stop();

@@ -343,6 +343,7 @@ absl::Status NodeHost::ApplyEffect(config::Effect effect, const config::Config& 
     if (absl::Status s = process_.apply_effect(effect, after.options); !s.ok()) return s;
   }
   if (effect == config::Effect::kTls || effect == config::Effect::kListeners) {
+    if (absl::Status s = MetricsServer::CheckPort(after.options); !s.ok()) return s;
     if (absl::Status s = ApplyTls(after.options); !s.ok()) return s;
   }
   if (effect == config::Effect::kListeners) {

@@ -64,6 +64,7 @@ class OneNode(unittest.TestCase):
         self.assertRaises(ConnectionRefusedError, get, self.port, "/health")
         refusal = self.server.ask("CONFIG", "SET", "metrics-port", str(self.server.port))
         self.assertIn("metrics-port", str(refusal))
+        self.assertIn("metrics-port", str(self.server.ask("CONFIG", "SET", "port", str(other))))
         self.assertEqual(get(other, "/health")[0], 200)
         self.assertEqual(self.server.ask("CONFIG", "SET", "metrics-port", "0"), "OK")
         self.assertRaises(ConnectionRefusedError, get, other, "/health")
