@@ -113,10 +113,12 @@ class CursorFeed {
     return FindHits();
   }
 
-  // Leaves room for some dozens of cursors in their tenth of maxmemory.
+  // Leaves room for some dozens of cursors in their tenth of maxmemory, and for the copies of a window in one request.
   size_t WindowBytes() const {
     const uint64_t maxmemory = c_.options.maxmemory;
-    return std::min<uint64_t>(kWindowBytes.value(), maxmemory == 0 ? SIZE_MAX : maxmemory / 400);
+    const auto request_bytes = static_cast<uint64_t>(c_.options.maxmemory_request);
+    return std::min<uint64_t>(
+        {kWindowBytes.value(), maxmemory == 0 ? SIZE_MAX : maxmemory / 400, request_bytes / 16});
   }
 
   absl::Status GatherWindows(size_t bytes_min) {
