@@ -59,7 +59,8 @@ std::string InfoMemory(const InfoFacts& facts) {
       .AddDecimal("mem_fragmentation_ratio", memory.Fragmentation())
       .Add("mem_fragmentation_bytes",
            MemoryReport::Excess(memory.resident_bytes, memory.used_bytes))
-      .Add("mem_not_counted_for_evict", memory.aof_buffer_bytes + memory.replicas_bytes)
+      .Add("mem_not_counted_for_evict",
+           memory.aof_buffer_bytes + memory.replicas_bytes + memory.backlog_bytes)
       .Add("active_defrag_running", facts.stats.totals.defrag.percent)
       .Add("lazyfree_pending_objects", facts.stats.unfreed_objects)
       .Add("lazyfreed_objects", facts.stats.lazily_freed_objects)

@@ -162,7 +162,7 @@ TEST_F(InfoCommand, BuffersAreOverhead) {
   EXPECT_EQ(Value("mem_total_replication_buffers"), "70");
   EXPECT_EQ(Value("mem_clients_slaves"), "20");
   EXPECT_EQ(Value("mem_aof_buffer"), "5");
-  EXPECT_EQ(Value("mem_not_counted_for_evict"), "25");
+  EXPECT_EQ(Value("mem_not_counted_for_evict"), "75");
 }
 
 TEST_F(InfoCommand, ReplicationCounters) {
