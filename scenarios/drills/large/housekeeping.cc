@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <set>
 
+#include "absl/functional/function_ref.h"
 #include "engine/base/number.h"
 #include "engine/base/work.h"
 #include "scenarios/drills/copies.h"
@@ -57,15 +58,15 @@ class HousekeepingDrill {
     for (size_t i = 0; i < kMarks; ++i) link_.Call(Args("SET mark:0:{} v", i));
     bool listed = false;
     site_.Together(4, [&](size_t fiber) {
-      if (fiber > 0) return KeepRenaming(fiber - 1, kMarks, listed);
+      if (fiber > 0) return KeepRenaming(fiber - 1, kMarks, [&] { return listed; });
       for (int listing = 0; listing < 12; ++listing) JudgeMarks(link_.Call("KEYS mark:*"), kMarks);
       listed = true;
     });
   }
 
-  void KeepRenaming(size_t writer, size_t marks, const bool& listed) {
+  void KeepRenaming(size_t writer, size_t marks, absl::FunctionRef<bool()> is_listed) {
     Link link(site_, 0);
-    for (int64_t generation = 0; !listed; ++generation) {
+    for (int64_t generation = 0; !is_listed(); ++generation) {
       // The others write keys that do not match.
       if (writer > 0) {
         link.Call(Args("SET e{} w", generation));
