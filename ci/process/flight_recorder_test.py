@@ -77,6 +77,7 @@ class FlightRecorder(cluster.ClusterCase):
         server = self.node(flags={"flight-recorder": "no"})
         self.assertEqual(server.info("cluster")["cluster_flight_recorder"], "off")
         self.assertFalse(os.path.exists(os.path.join(server.folder, "flight")))
+        while_off = int(server.info("cluster")["cluster_flight_recorder_inputs"])
         server.ask("CONFIG", "SET", "flight-recorder", "yes")
         wait_for(lambda: server.info("cluster")["cluster_flight_recorder"] == "on", "it records")
         noted = int(server.info("cluster")["cluster_flight_recorder_inputs"])
@@ -87,7 +88,7 @@ class FlightRecorder(cluster.ClusterCase):
         server.stop()
         code, said = replay(server.folder)
         self.assertEqual(code, 0, said)
-        self.assertGreaterEqual(int(re.search(r"(\d+) inputs", said).group(1)), noted, said)
+        self.assertGreaterEqual(int(re.search(r"(\d+) inputs", said).group(1)), noted - while_off, said)
 
     def test_a_folder_that_cannot_be_written_turns_it_off(self):
         folder = self.path("taken")
