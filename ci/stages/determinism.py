@@ -63,7 +63,8 @@ def loading_changes_nothing(scenario, seeds, jobs, out):
     for engines in ("this this", "one two"):  # each life of a node takes one of these
         copy = f"{LOADED}/{engines.split()[0]}.toml"
         with open(copy, "w", encoding="utf-8") as file:
-            file.write(text.replace("[node.options]\n", f'[node.options]\nrelease = "{engines}"\n', 1))
+            # A loaded engine gets no allocator (engine/env/allocator.h), so it never defragments.
+            file.write(text.replace("[node.options]\n", f'[node.options]\nrelease = "{engines}"\nactivedefrag = "no"\n', 1))
         result = subprocess.run(["build/release/norn-sim", "run", copy, "--seeds", seeds, "--jobs", str(jobs)], capture_output=True,
                                 text=True, check=False, stdin=subprocess.DEVNULL, env={**os.environ, "NORN_RELEASES": LOADED})
         out.write(f"-- engines: {engines}\n{result.stdout}{result.stderr}\n")
