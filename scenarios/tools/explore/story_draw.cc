@@ -173,8 +173,8 @@ class StoryDrawer {
 
   void DrawAccess() {
     story_.drill.users_percent = prng_.OneIn(6) ? 100 : 0;
-    // A handshake costs as much as a thousand commands.
-    tls_ = layout_.shards > 0 && prng_.OneIn(30) && own_engine_;
+    // Its handshakes make a story cost as much as thirty others.
+    tls_ = layout_.shards > 0 && prng_.OneIn(150) && own_engine_;
     if (!tls_) return;
     for (const auto& [name, value] : kTlsOptions) SetOption(name, value);
   }
