@@ -59,6 +59,13 @@ def loading_changes_nothing(scenario, seeds, jobs, out):
         shutil.copy("build/release/norn-engine.so", f"{LOADED}/{name}/norn-engine.so")
     with open(scenario, encoding="utf-8") as file:
         text = file.read()
+    # Only the simulator's own engine reads input that arrives while a command waits (engine/env/quiet_stream.h), and `typed` has
+    # commands that wait. So each of the two is played without the other.
+    stories = [re.sub(r"^pipeline = .*\n", "pipeline = 1\n", text, flags=re.M), re.sub(r"^typed = .*\n", "", text, flags=re.M)]
+    return [problem for story in stories for problem in _differences_when_loaded(story, seeds, jobs, out)]
+
+
+def _differences_when_loaded(text, seeds, jobs, out):
     played = {}
     for engines in ("this this", "one two"):  # each life of a node takes one of these
         copy = f"{LOADED}/{engines.split()[0]}.toml"
