@@ -152,8 +152,10 @@ class StoryDrawer {
       SetOption(std::string(option.name), Pick(drills::ValuesOf(option)));
     }
     SetOption("repl-diskless-sync-delay", "0");
-    const uint64_t files = mixed_ ? 2 + prng_.Below(3) : prng_.Below(5);
-    SetOption("save", files == 1 ? "3600 1" : "");
+    const uint64_t files =
+        mixed_ ? 2 + prng_.Below(3) : Pick(std::array<uint64_t, 6>{0, 1, 1, 2, 3, 4});
+    // Save points that are reached leave a node with an older snapshot, as in real life.
+    SetOption("save", files != 1 ? "" : Pick(std::array{"3600 1", "1 1", "1 1", "1 1"}));
     SetOption("appendonly", files >= 2 ? "yes" : "no");
     if (files >= 3) SetOption("appendfsync", "always");
     if (layout_.replicas == 0 || prng_.OneIn(2)) return;
