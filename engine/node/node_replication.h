@@ -69,6 +69,7 @@ class NodeReplication : public ReplicationHost,
   absl::StatusOr<std::string> SaveAside() { return persistence_.SaveAside(); }
   // The node started from files, be there no key in them.
   bool found_data() const { return persistence_.found_data(); }
+  bool found_ended_log() const { return persistence_.found_ended_log(); }
   // False: the file that the next start would load is still that of other data (Persistence::BeforeSwap).
   bool DataIsKept() const { return persistence_.data_is_kept(); }
   // The data comes from a file that says where in which history it stood.

@@ -49,6 +49,8 @@ class Persistence : private JournalListener {
   absl::Status Load();
   // Load found files, be there no key in them.
   bool found_data() const { return found_data_; }
+  // Load read a log that the server had gone on without.
+  bool found_ended_log() const { return found_ended_log_; }
   // Ten times a second. Never parks.
   void Tick();
   // Before the node ends: the data is safe as the options and the request want it, which may become more urgent meanwhile. An error:
@@ -145,6 +147,7 @@ class Persistence : private JournalListener {
   absl::Status WriteBase(const std::string& path);
   void BeginBackgroundRewrite();
   void SwitchLog(bool on);
+  void MarkLogEnded();
   void TellWhereLogLies();
   void Die(const absl::Status& status);
 
@@ -186,6 +189,7 @@ class Persistence : private JournalListener {
   Instant next_disk_line_;
   uint64_t last_load_keys_ = 0;
   bool found_data_ = false;
+  bool found_ended_log_ = false;
   uint64_t last_load_expired_ = 0;
 };
 

@@ -186,6 +186,14 @@ absl::Status Persistence::Load() {
   if (status.ok()) status = dataset.CheckDatabases();
   if (!status.ok()) return status;
   found_data_ = from_snapshot || !no_log;
+  found_ended_log_ = log.manifest.ended;
+  if (found_ended_log_) {
+    log_lines().Warning(
+        "The server has run with appendonly no since the append-only log was written: writes of "
+        "that time are missing. {} may have them.",
+        InDir(options().dbfilename));
+  }
+  if (!options().appendonly) MarkLogEnded();
   const uint64_t keys = dataset.KeyCount();
   const bool forgets = NORN_PLANTED("B50") && options().replicaof.host.empty();
   if (!forgets) dataset.Adopt([] {});

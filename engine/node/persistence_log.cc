@@ -104,8 +104,19 @@ void Persistence::SwitchLog(bool on) {
     hooks_.set_journaling(true);
     if (!NORN_PLANTED("log-without-base")) BeginBackgroundRewrite();
   } else {
+    MarkLogEnded();
     log_->TurnOff();
     hooks_.set_journaling(false);
+  }
+}
+
+void Persistence::MarkLogEnded() {
+  if (NORN_PLANTED("ended-log-leads")) return;
+  if (const absl::Status marked = log_->MarkEnded(); !marked.ok()) {
+    log_lines().Warning(
+        "Could not note in {} that this log ends here ({}): a start with appendonly yes would "
+        "take it for complete",
+        log_->names().ManifestPath(), MessageOf(marked));
   }
 }
 

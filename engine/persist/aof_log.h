@@ -102,6 +102,8 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   // appendonly no: what was appended is written and synced if the disk can, then the log is off. A rewrite that runs is
   // aborted. Parks.
   void TurnOff();
+  // Notes in the manifest, if there is one, that writes from now on are not in this log (AofManifest::ended). Parks.
+  absl::Status MarkEnded();
 
   void SetOptions(const AofOptions& options);
   // A snapshot or rewrite begins or ends to be written: for no-appendfsync-on-rewrite. Calls come in pairs (DiskInUse).

@@ -27,6 +27,8 @@ bool NeedsQuotes(std::string_view name) {
   });
 }
 
+constexpr std::string_view kEndedLine = "# ended: the server went on without this log";
+
 struct Line {
   AofManifest::FileEntry file;
   char type = 0;
@@ -112,6 +114,7 @@ absl::StatusOr<AofManifest> AofManifest::Parse(std::string_view text, std::strin
     if (end >= kLineBytesMax) return error("the line is too long");
     const std::string_view line_text = text.substr(0, end);
     text.remove_prefix(end + 1);
+    manifest.ended |= line_text.starts_with(kEndedLine);
     if (line_text.starts_with('#')) continue;
     absl::StatusOr<Line> line = ParseLine(line_text);
     if (!line.ok()) return error(MessageOf(line.status()));
@@ -128,6 +131,7 @@ std::string AofManifest::Format() const {
   if (base) AppendLine(*base, 'b', &text);
   for (const FileEntry& file : history) AppendLine(file, 'h', &text);
   for (const FileEntry& file : incrs) AppendLine(file, 'i', &text);
+  if (ended) text.append(kEndedLine).push_back('\n');
   return text;
 }
 

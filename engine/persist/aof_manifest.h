@@ -4,6 +4,7 @@
 //   file appendonly.aof.2.base.rdb seq 2 type b      at most one: what the data was when the log was last rewritten
 //   file appendonly.aof.3.incr.aof seq 3 type h      history: in no use any more, about to be removed
 //   file appendonly.aof.4.incr.aof seq 4 type i      every write since the base, oldest first; seq grows
+//   # ended: ...                                     the server went on without this log, which may lack any number of writes
 //
 // as Redis 7.0 and Valkey write it; names with odd characters are quoted as in config files, and keys that are not known
 // (newer servers) are skipped. This file is the text and its rules; aof_directory.h is the file.
@@ -61,6 +62,7 @@ class AofManifest {
   std::vector<FileEntry> incrs;
   int64_t last_base_seq = 0;  // the highest given to a base, and to an incremental file
   int64_t last_incr_seq = 0;
+  bool ended = false;  // a comment to other servers
 };
 
 }  // namespace norn::persist

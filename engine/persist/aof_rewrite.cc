@@ -104,6 +104,8 @@ absl::Status AofLog::Open(const AofLoadResult& loaded) {
     status = WriteFirstLine(&handles, size);
     if (!status.ok()) return status;
   }
+  if (std::exchange(manifest.ended, false)) status = StoreManifest(env_.disk(), names_, manifest);
+  if (!status.ok()) return status;
   manifest_ = std::move(manifest);
   manifest_loaded_ = true;
   file_ = std::move(handles.write);
@@ -138,6 +140,15 @@ void AofLog::TurnOn() {
   write_ok_ = true;
   sync_ok_ = true;
   WakeAll();
+}
+
+absl::Status AofLog::MarkEnded() {
+  ManifestLock lock(*this);
+  const absl::StatusOr<bool> exists = FileExists(env_.disk(), names_.ManifestPath());
+  if (!exists.ok() || !*exists) return exists.status();
+  if (absl::Status loaded = LoadedManifest(); !loaded.ok()) return loaded;
+  if (std::exchange(manifest_.ended, true)) return absl::OkStatus();
+  return StoreManifest(env_.disk(), names_, manifest_);
 }
 
 void AofLog::TurnOff() {
@@ -360,6 +371,7 @@ absl::Status AofLog::InstallBase(const std::string& temp_path, AofBaseKind kind)
   AofManifest next = manifest_;
   if (state_ == State::kOff) status = RetireUnlistedIncrs(env_.disk(), names_, &next);
   if (!status.ok()) return status;
+  if (state_ != State::kOn) next.ended = state_ == State::kOff;
   std::string incr_name;
   int64_t from_seq = INT64_MAX;  // off: no increments at all
   if (state_ == State::kOn) from_seq = rewrite_from_seq_;

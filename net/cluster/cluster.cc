@@ -172,7 +172,11 @@ absl::Status Cluster::Start() {
                                      .wall = Wall()},
                                     &flight_.log());
   // A snapshot may be older than the order to follow another shard's primary.
-  const std::optional<DataOrigin>& loaded = node_.replication_host().loaded_origin();
+  std::optional<DataOrigin> loaded = node_.replication_host().loaded_origin();
+  // Such a log is a snapshot of unknown age.
+  if (node_.replication_host().found_ended_log()) {
+    loaded = {.shard = loaded ? loaded->shard : member_->view().self().shard.str(), .reign = 0};
+  }
   if (loaded) {
     member_.Do(input::DataLoaded{.shard = loaded->shard, .reign = loaded->reign, .now = Now()});
   }

@@ -6,7 +6,8 @@
 // For a member that is silent it waits old_data_wait(), as a replica with old data does (E3 of election.h).
 //
 // A snapshot may be hours old, so a primary that starts from one asks too. It waits only for the members' first words, and gives way
-// to one that is further in the stream, for old_data_wait() at most. A log tells no offset, and lacks only the last writes.
+// to one that is further in the stream, for old_data_wait() at most. A log tells no offset, and lacks only the last writes;
+// one that was switched off counts as the oldest of snapshots.
 //
 // Where the shard has an in-sync set, the data id decides instead (S2 of sync_keeper.h).
 //
