@@ -77,6 +77,10 @@ bool Migrator::AdmitKey(SlotId slot, ClientId client) {
   return cluster_->migrations().key_discards().AdmitKey(slot, client);
 }
 
+void Migrator::NoteWritten(SlotId slot, DbIndex db, std::string_view key) {
+  cluster_->migrations().key_discards().NoteWritten(slot, db, key);
+}
+
 // An address that the cluster does not know is that of a server outside it, unless the keys leave a slot that migrates.
 std::optional<ExpectedNode> Migrator::ExpectedAt(const MigrationRequest& request,
                                                  const std::string& slot_target) {

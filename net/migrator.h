@@ -31,6 +31,7 @@ class Migrator : public MigrationControl {
   size_t cached_connections() const override { return connections_.size(); }
   bool IsInDoubt(SlotId slot, std::string_view key) override;
   bool AdmitKey(SlotId slot, ClientId client) override;
+  void NoteWritten(SlotId slot, DbIndex db, std::string_view key) override;
   // Closes what nobody used for long. Never parks.
   void Tick();
 

@@ -28,6 +28,7 @@ class FakeMigration : public MigrationControl {
     return in_doubt.contains(std::string(key));
   }
   bool AdmitKey(SlotId /*slot*/, ClientId /*client*/) override { return admits; }
+  void NoteWritten(SlotId /*slot*/, DbIndex /*db*/, std::string_view /*key*/) override {}
 
   size_t cached = 0;
   std::set<std::string> refused;

@@ -95,6 +95,7 @@ bool IsWritingScript(const CommandSpec& spec) {
 struct Surveyed {
   SlotQuery query;
   std::vector<PlacedKey> keys;
+  bool brings_key = false;  // RESTORE-ASKING
 };
 
 // Of a command, or of what waits for this EXEC; nullopt: no keys.
@@ -124,7 +125,7 @@ std::optional<Surveyed> Survey(const CommandRef& command, const Session& session
   query->migrate = command.spec->Has(kMigratesKeys);
   query->asking = session.asking || command.spec->Has(kAsking);
   query->readonly_client = session.readonly;
-  return Surveyed{*query, survey.keys()};
+  return Surveyed{*query, survey.keys(), command.spec->Has(kAsking)};
 }
 
 // One key at a fixed place, as most commands have: no list is made.
@@ -329,6 +330,16 @@ bool MeetsDoubt(const Surveyed& surveyed, SlotAnswer answer, ExecutorState& stat
   });
 }
 
+// F4 of net/cluster/key_discards.h. Requires that the command is served.
+void NoteImportedWrites(const Surveyed& surveyed, ExecutorState& state) {
+  const SlotQuery& query = surveyed.query;
+  if (!query.asking || !query.write || query.keyless || surveyed.brings_key) return;
+  if (!state.routes.is_primary || !state.routes.importing.contains(query.slot)) return;
+  for (const PlacedKey& placed : surveyed.keys) {
+    state.node.migration().NoteWritten(query.slot, placed.db, placed.key);
+  }
+}
+
 SlotVerdict JudgeUnderTokens(const Surveyed& surveyed, ExecutorState& state, Moment moment,
                              Instant now) {
   SlotQuery query = surveyed.query;
@@ -341,6 +352,7 @@ SlotVerdict JudgeUnderTokens(const Surveyed& surveyed, ExecutorState& state, Mom
     verdict.answer = SlotAnswer::kDown;
   }
   if (MeetsDoubt(surveyed, verdict.answer, state)) verdict.answer = SlotAnswer::kInDoubt;
+  if (!Refuses(verdict)) NoteImportedWrites(surveyed, state);
   return verdict;
 }
 

@@ -637,6 +637,7 @@ void Cluster::PublishRoutes() {
   migrations_.imports().OnRoutes();
   cluster::SlotRoutes routes = member_->report().Routes();
   migrations_.key_moves().OnRoutes(routes);
+  migrations_.key_discards().OnRoutes(routes);
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     if (i == 0) {
       state().AdoptRoutes(routes);

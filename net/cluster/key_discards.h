@@ -7,13 +7,20 @@
 //   F2  DISCARD runs only on the connection of the last FENCE, and only if no key of the slot has come since. The source lists its
 //       keys after FENCE, so none of them has moved here.
 //   F3  Both are taken only from the node that owns the slot in this node's view.
+//   F4  A client writes a key here only after the source has said that it lacks it. A source that has the key again has gone back in
+//       time, by an older snapshot or a failover. RECONCILE is DISCARD, but keeps such keys and answers with their names. They are
+//       known only to this process, and while the slot is open.
 //
 // The fence of a slot belongs to whoever holds its token.
 
 #include <map>
+#include <set>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "engine/cluster/commands/cluster_commands.h"
+#include "engine/cluster/view/slot_routes.h"
 #include "net/cluster/migration_ground.h"
 
 namespace norn::net {
@@ -23,25 +30,33 @@ class KeyDiscards {
   explicit KeyDiscards(MigrationGround& ground)
       : ground_(ground), fences_(ground.node.state(0).shard_count) {}
 
-  // Runs SYNCSLOTS FENCE or DISCARD, with exactly one reply. False: it is another verb. Requires: a fiber of executor 0 that holds no
+  // Runs SYNCSLOTS FENCE, DISCARD or RECONCILE, with exactly one reply. False: it is another verb. Requires: a fiber of executor 0 that holds no
   // token. Parks.
   bool Run(const cluster::ClusterCall& call);
   // MigrationControl::AdmitKey. Any executor.
   bool AdmitKey(SlotId slot, ClientId client);
+  // MigrationControl::NoteWritten. Any executor.
+  void NoteWritten(SlotId slot, DbIndex db, std::string_view key);
+  // Forgets the written keys of slots that have closed. Executor 0; never parks.
+  void OnRoutes(const cluster::SlotRoutes& routes);
 
  private:
   struct SlotFence {
     ClientId client = {};
     bool may_discard = false;
+    std::map<uint32_t, std::set<std::string, std::less<>>> written = {};  // F4; by database
   };
 
   std::map<SlotId, SlotFence>& FencesBeside(SlotId slot);
   // Both return the error; empty: there is none.
-  std::string_view RunUnderToken(const cluster::ClusterCall& call, SlotId slot);
-  std::string_view Discard(const cluster::ClusterCall& call, SlotId slot);
+  std::string_view RunUnderToken(const cluster::ClusterCall& call, SlotId slot,
+                                 std::vector<std::string_view>* kept);
+  std::string_view Discard(const cluster::ClusterCall& call, SlotId slot,
+                           std::vector<std::string_view>* kept);
 
   MigrationGround& ground_;
   std::vector<std::map<SlotId, SlotFence>> fences_;  // by shard
+  std::set<SlotId> imported_;                        // executor 0
 };
 
 }  // namespace norn::net

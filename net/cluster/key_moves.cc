@@ -182,7 +182,7 @@ absl::Status KeyMoves::Fence(Attempt& attempt, const Credentials& credentials) {
                          ground_.Now() + attempt.patience);
   if (!client.ok()) return client.status();
   attempt.client = *std::move(client);
-  return Order(attempt, "FENCE", {});
+  return Order(attempt, "FENCE", {}).status();
 }
 
 absl::Status KeyMoves::DiscardDatabase(Attempt& attempt, DbIndex db) {
@@ -192,8 +192,33 @@ absl::Status KeyMoves::DiscardDatabase(Attempt& attempt, DbIndex db) {
     UnderToken(attempt, [&] { args = ListSome(attempt, db, &cursor); });
     if (args.empty()) continue;
     args.insert(args.begin(), std::to_string(db.value));
-    if (absl::Status status = Order(attempt, "DISCARD", args); !status.ok()) return status;
+    const absl::StatusOr<Reply> kept =
+        Order(attempt, attempt.inheritance == 0 ? "DISCARD" : "RECONCILE", args);
+    if (!kept.ok()) return kept.status();
+    if (absl::Status status = DropOlder(attempt, db, *kept); !status.ok()) return status;
   } while (cursor != 0);
+  return absl::OkStatus();
+}
+
+// M5
+absl::Status KeyMoves::DropOlder(const Attempt& attempt, DbIndex db, const Reply& kept) {
+  if (kept.elements.empty()) return absl::OkStatus();
+  // That MIGRATE has packed its keys already. The settler is at work too.
+  if (attempt.holds_token) return absl::UnavailableError("it has newer copies of some");
+  std::vector<std::string_view> names;
+  for (const Reply& key : kept.elements) {
+    if (KeySlot(key.text) == attempt.slot) names.emplace_back(key.text);
+  }
+  std::optional<size_t> dropped;
+  UnderToken(attempt, [&] {
+    const bool current = OpenInheritance(attempt.slot) == attempt.inheritance;
+    if (!current || !ground_.MayWrite() || Here().write_holds != 0) return;
+    dropped = ground_.DropKeys(attempt.slot, db, names);
+  });
+  if (!dropped) return absl::UnavailableError("this node cannot write");
+  ground_.log().Notice(
+      "Deleted {} keys of slot {} that had moved: clients have written them at node {}.", *dropped,
+      attempt.slot.value, attempt.target.id);
   return absl::OkStatus();
 }
 
@@ -220,16 +245,15 @@ std::vector<std::string> KeyMoves::ListSome(const Attempt& attempt, DbIndex db, 
   return keys;
 }
 
-absl::Status KeyMoves::Order(Attempt& attempt, std::string_view verb,
-                             const std::vector<std::string>& rest) {
+absl::StatusOr<Reply> KeyMoves::Order(Attempt& attempt, std::string_view verb,
+                                      const std::vector<std::string>& rest) {
   if (!Leads()) return absl::UnavailableError("this node cannot write");
   const std::string slot = std::to_string(attempt.slot.value);
   std::vector<std::string_view> args = {"CLUSTER", "SYNCSLOTS", verb, attempt.source, slot};
   args.insert(args.end(), rest.begin(), rest.end());
-  const std::optional<Reply> reply =
-      AskPeer(attempt.client, args, ground_.Now() + attempt.patience);
+  std::optional<Reply> reply = AskPeer(attempt.client, args, ground_.Now() + attempt.patience);
   if (!reply) return absl::UnavailableError("it does not answer");
-  if (!reply->IsError()) return absl::OkStatus();
+  if (!reply->IsError()) return *std::move(reply);
   if (reply->text == kMoveOvertaken) return absl::AbortedError("a later attempt has overtaken it");
   if (reply->text.starts_with("NOPERM")) return absl::UnauthenticatedError(reply->text);
   if (reply->text.starts_with("ERR syntax") || reply->text.starts_with("ERR unknown")) {

@@ -16,6 +16,8 @@
 //   M2  Only a key that exists here is discarded there, and only by a primary that holds the lease and whose data is committed.
 //   M3  MIGRATE settles its slot before it sends a key.
 //   M4  A target that cannot take part (Valkey, an older norn, a user without the right) ends the doubt, with a warning.
+//   M5  After a failover or restart this node may have keys again that had left. So it sends RECONCILE for DISCARD, and deletes its
+//       own copy of each key that clients have written at the target (F4).
 //
 // The doubts of a slot belong to whoever holds its token.
 
@@ -71,7 +73,9 @@ class KeyMoves {
   absl::Status Fence(Attempt& attempt, const Credentials& credentials);
   absl::Status DiscardDatabase(Attempt& attempt, DbIndex db);
   std::vector<std::string> ListSome(const Attempt& attempt, DbIndex db, uint64_t* cursor);
-  absl::Status Order(Attempt& attempt, std::string_view verb, const std::vector<std::string>& rest);
+  absl::Status DropOlder(const Attempt& attempt, DbIndex db, const Reply& kept);
+  absl::StatusOr<Reply> Order(Attempt& attempt, std::string_view verb,
+                              const std::vector<std::string>& rest);
 
   // ---- executor 0 ----
   void Watch(SlotId slot);

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "engine/shard/index_service.h"
+
 namespace norn::net {
 
 using cluster::ClusterNode;
@@ -16,6 +18,31 @@ bool MigrationGround::Leads() {
 }
 
 bool MigrationGround::MayWrite() { return Leads() && Now() < member()->Fence().until; }
+
+size_t MigrationGround::DropKeys(SlotId slot, DbIndex index,
+                                 std::span<const std::string_view> names) {
+  CHECK(node.env().executor().Current() == 0);
+  ExecutorState& state = node.state(0);
+  const uint32_t shard = state.key_map.ShardOfSlot(slot);
+  Keyspace& keyspace = *state.keyspaces[shard];
+  Db* const db = index.value < keyspace.database_count() ? keyspace.FindDb(index) : nullptr;
+  if (db == nullptr) return 0;
+  size_t dropped = 0;
+  for (const std::string_view name : names) {
+    const Key key = keyspace.MakeKey(name);
+    const EntryRef found = db->FindAny(key);
+    if (!found) continue;
+    keyspace.RecordDeletion(index, "DEL", name);
+    db->Erase(key, found);
+    ++dropped;
+  }
+  if (dropped == 0) return 0;
+  if (!keyspace.deletions().empty()) state.effects.TakeFrom(keyspace.deletions());
+  if (!state.effects.empty() && state.effect_sink != nullptr)
+    state.effect_sink->Accept(state.effects);
+  if (state.indexes->active()) state.indexes->Publish(std::vector<uint32_t>{shard});
+  return dropped;
+}
 
 std::string_view MigrationGround::OutcomeOf(const SlotSet& slots, const ClusterNode* source,
                                             uint64_t epoch) {

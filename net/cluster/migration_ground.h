@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -87,6 +88,8 @@ struct MigrationGround {
   // nothing yet. Requires MayWrite().
   std::string_view OutcomeOf(const cluster::SlotSet& slots, const cluster::ClusterNode* source,
                              uint64_t epoch);
+  // Deletes these keys of the slot, here and at the replicas, and returns how many there were. Requires: executor 0, the slot's token.
+  size_t DropKeys(SlotId slot, DbIndex index, std::span<const std::string_view> names);
   // Once, when it has ended.
   void CountEnded(const cluster::MigrationRow& row);
 

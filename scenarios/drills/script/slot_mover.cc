@@ -118,8 +118,10 @@ void ContinueMove(Stage& stage, size_t tag, Duration pause) {
   const std::optional<size_t> importer = mover.Importer();
   const std::optional<size_t> to = importer ? importer : mover.PrimaryOf(stage.open_moves.at(tag));
   if (!from || !to) return;
-  stage.book.NoteMove(tag, *to, stage.site.Now());
-  if (mover.Move(*from, *to, pause)) stage.open_moves.erase(tag);
+  stage.book.NoteOpen(tag, *to, stage.site.Now());
+  if (!mover.Move(*from, *to, pause)) return;
+  stage.book.NoteClosed(tag, stage.site.Now());
+  stage.open_moves.erase(tag);
 }
 
 void NoteWholeMove(Stage& stage, const Words& words) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/check.h"
 
@@ -46,6 +47,13 @@ void WriteBook::SawAt(size_t node, std::span<const size_t> numbers, Instant aske
 void WriteBook::NoteMove(size_t tag, size_t to, Instant now) {
   tags_[tag].moved = true;
   SetMember(tag, to, true, now);
+}
+
+void WriteBook::NoteOpen(size_t tag, size_t to, Instant now) {
+  if (std::exchange(tags_[tag].open_until, Instant::Never()) != Instant::Never()) {
+    for (Member& member : tags_[tag].members) member.at_source = member.is;
+  }
+  NoteMove(tag, to, now);
 }
 
 std::string WriteBook::WhatIsForeign(size_t tag, std::span<const size_t> list,
@@ -120,7 +128,18 @@ bool WriteBook::AnyMember(const Write& write, const NodeTest& test) const {
   return false;
 }
 
+// The source of an open slot confirmed the write, and went back to older data. Its copy of a key counts unless the target has confirmed
+// a write to that key, so the write is only as safe as the source's shard makes it.
+bool WriteBook::IsTakenBack(const Write& write) const {
+  const Tag& tag = tags_[write.tag];
+  return tag.members[write.node].at_source && std::ranges::any_of(deeds_, [&](const Deed& deed) {
+           return tag.members[deed.node].at_source && (deed.costs & cost::kOlderCopy) != 0 &&
+                  deed.ended >= write.sent && deed.began <= tag.open_until;
+         });
+}
+
 bool WriteBook::Keeps(const Write& write, size_t node) const {
+  if (!tags_[write.tag].members[node].at_source && IsTakenBack(write)) return false;
   return write.seen_at[node] != Instant::Past() && IsMember(write.tag, node) &&
          !Did(node, cost::kCopy | cost::kOlderCopy, write.seen_at[node]);
 }

@@ -46,6 +46,9 @@ class WriteBook {
   void SawAt(size_t node, std::span<const size_t> numbers, Instant asked);
   // The tag's slot is being given to the shard of that node.
   void NoteMove(size_t tag, size_t to, Instant now);
+  // The same, key by key: the slot is open until NoteClosed.
+  void NoteOpen(size_t tag, size_t to, Instant now);
+  void NoteClosed(size_t tag, Instant now) { tags_[tag].open_until = now; }
   bool IsMember(size_t tag, size_t node) const { return tags_[tag].members[node].is; }
   // Also a node that may have become one while it was away.
   bool MayBeMember(size_t tag, size_t node) const {
@@ -76,11 +79,13 @@ class WriteBook {
   struct Member {
     bool is = false;
     Instant was_at = Instant::Past();
+    bool at_source = false;  // of the last move key by key
   };
   struct Tag {
     std::vector<Member> members;
     std::vector<size_t> writes = {};
     bool moved = false;
+    Instant open_until = Instant::Past();
   };
   using NodeTest = std::function<bool(size_t node)>;
 
@@ -89,6 +94,7 @@ class WriteBook {
   bool Did(size_t node, Costs costs, Instant since) const;
   bool AnyDid(Costs costs) const;
   bool AnyMember(const Write& write, const NodeTest& test) const;
+  bool IsTakenBack(const Write& write) const;
   bool Keeps(const Write& write, size_t node) const;
   std::string_view Excuse(const Write& write) const;
   std::string_view ExcuseWithoutPromise(const Write& write) const;

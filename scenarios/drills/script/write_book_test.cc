@@ -129,5 +129,23 @@ TEST(WriteBook, UnderThePromiseWhatAReadShowedAsDeletedStaysSo) {
   }
 }
 
+TEST(WriteBookOfAnOpenSlot, OnlyTheTargetsOwnWritesSurviveASourceThatGoesBack) {
+  const auto verdict = [](size_t confirmed_by, int64_t closed_in) {
+    const Deeds deeds = {{0, cost::kOlderCopy, AtSecond(12), AtSecond(13)}};
+    WriteBook book({.nodes = 2, .tags = 1, .recovery = Duration::Seconds(1), .unsynced = {}},
+                   deeds);
+    book.SetMember(0, 0, true, AtSecond(0));
+    book.NoteOpen(0, 1, AtSecond(9));
+    const size_t number = book.Begin(0, AtSecond(10));
+    book.End(number, Fate::kAcknowledged, confirmed_by, AtSecond(10));
+    book.SawAt(1, {&number, 1}, AtSecond(11));
+    book.NoteClosed(0, AtSecond(closed_in));
+    return book.Read(0, 1, {}, AtSecond(20), AtSecond(20));
+  };
+  EXPECT_EQ(verdict(0, 15), "");
+  EXPECT_THAT(verdict(1, 15), StartsWith("lost"));
+  EXPECT_THAT(verdict(0, 11), StartsWith("lost"));
+}
+
 }  // namespace
 }  // namespace norn::scenarios::drills
