@@ -274,6 +274,7 @@ struct Options {
   bool cluster_allow_pubsubshard_when_down = false;
   bool cluster_replica_no_failover = false;
   bool cluster_witness = false;
+  bool endpoint_only = false;
   uint64_t cluster_link_sendbuf_limit = 0;
   uint64_t cluster_blacklist_ttl = 0;
   bool cluster_slot_stats_enabled = false;

@@ -445,6 +445,7 @@ constexpr Row kTable[] = {
     {"cluster-allow-pubsubshard-when-down", "", kMutable, Bool(&O::cluster_allow_pubsubshard_when_down, true), E::kNone, G::kCluster, "Serve shard channels while the cluster is down."},
     {"cluster-replica-no-failover", "cluster-slave-no-failover", kMutable, Bool(&O::cluster_replica_no_failover, false), E::kCluster, G::kCluster, "This replica never starts an automatic failover."},
     {"cluster-witness", "", kFixed, Bool(&O::cluster_witness, false), E::kNone, G::kCluster, "This node votes although it has no slots, so that a primary with one replica can fail over."},
+    {"endpoint-only", "", kFixed, Bool(&O::endpoint_only, false), E::kNone, G::kCluster, "This node only forwards for the clients of its endpoint: it holds no data, takes no role and does not vote."},
     {"cluster-link-sendbuf-limit", "", kMutable, Uint(&O::cluster_link_sendbuf_limit, 0, Unit::kBytes), E::kNone, G::kCluster, "Unsent bytes at which a bus link is dropped; 0: no limit."},
     {"cluster-blacklist-ttl", "", kMutable, Uint(&O::cluster_blacklist_ttl, 60, Unit::kNone), E::kCluster, G::kCluster, "Seconds for which gossip cannot re-add a forgotten node."},
     {"cluster-slot-stats-enabled", "", kMutable, Bool(&O::cluster_slot_stats_enabled, false), E::kNone, G::kCluster, "Count CPU and network use by slot."},

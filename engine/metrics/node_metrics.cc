@@ -307,7 +307,11 @@ std::string WhyNotReady(const Readiness& node) {
   if (link != replication.end() && link->second != "up")
     reasons += "not connected to the primary\n";
   const auto state = cluster.find("cluster_state");
-  if (state != cluster.end() && state->second != "ok") reasons += "the cluster does not serve\n";
+  if (const auto routes = cluster.find("cluster_routes_known"); routes != cluster.end()) {
+    if (routes->second != "1") reasons += "the routes are not known\n";  // endpoint-only
+  } else if (state != cluster.end() && state->second != "ok") {
+    reasons += "the cluster does not serve\n";
+  }
   if (node.shutting_down) reasons += "shutting down\n";
   return reasons;
 }

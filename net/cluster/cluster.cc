@@ -155,6 +155,7 @@ absl::Status Cluster::Start() {
   replication_.SetKinship([this](const ReplicaFacts& replica) { return IsNornMember(replica); });
   replication_.SetCopyPermission([this] { return member_ != nullptr && MayGiveCopy(); });
   if (options().cluster_witness) state().log.Notice("This node is a witness: it only votes.");
+  if (absl::Status empty = CheckEndpointOnly(); !empty.ok()) return empty;
   GiveWay();
   if (absl::Status listening = Listen(); !listening.ok()) return listening;
   env::Entropy& entropy = node_.env().entropy();
@@ -237,6 +238,7 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
   result.no_failover = o.cluster_replica_no_failover;
   result.election.sync = {.target = o.target_sync_replicas, .minimum = o.min_sync_replicas};
   result.witness = o.cluster_witness;
+  result.endpoint_only = o.endpoint_only;
   result.old_bus = o.cluster_old_bus;
   result.allow_replica_migration = o.cluster_allow_replica_migration;
   result.migration_barrier =
@@ -591,7 +593,7 @@ std::string Cluster::Info() {
   std::string info;
   AtZero(node_.env().executor(), [&] {
     if (member_ == nullptr) return;  // clients are let in a moment before
-    info = migrations_.Info() + flight_.Info();
+    info = migrations_.Info() + flight_.Info() + EndpointOnlyInfo();
     info += fmt::format("cluster_elections_won:{}\r\n", member_->election().won());
     const auto is_witness = [](const auto& entry) { return entry.second.told.witness; };
     if (const auto witnesses = std::ranges::count_if(member_->view().nodes(), is_witness)) {

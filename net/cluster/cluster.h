@@ -102,6 +102,11 @@ class Cluster : public ClusterControl,
   std::string_view SyncState();
   std::string SyncInfo();
 
+  // ---- endpoint-only (endpoint_only.cc) ----
+  // FailedPrecondition: the option is set, and the node has slots, a primary or keys. Parks.
+  absl::Status CheckEndpointOnly();
+  std::string EndpointOnlyInfo();
+
   // A replica that is a norn node of this cluster.
   bool IsNornMember(const ReplicaFacts& replica) const;
   absl::StatusOr<std::optional<cluster::NodesFile>> LoadFile();

@@ -167,7 +167,8 @@ void SlotImports::OnEstablish(const ClusterCall& call) {
   const std::optional<SlotSet> slots = SlotsFrom(call, 5);
   if (!NodeId::Parse(name) || !source || !slots) return call.reply.Error("ERR syntax error");
   const cluster::Topology& view = ground_.member()->view();
-  if (view.self().told.witness) return call.reply.Error(cluster::kWitnessHoldsNoData);
+  const std::string_view refusal = cluster::RefusalOfData(view.self());
+  if (!refusal.empty()) return call.reply.Error(refusal);
   CloseImportsOfPredecessor(ground_, *source, *slots);
   for (const SlotId slot : *slots) {
     const ClusterNode* owner = view.OwnerOf(slot);

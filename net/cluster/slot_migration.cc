@@ -95,6 +95,7 @@ std::string SlotMigrations::WhyNot(const MigrationRow& row) {
   if (target == &view.self()) return "Target node can not be this node itself";
   if (!target->is_primary()) return "Target node is not a primary";
   if (target->told.witness) return "Target node is a witness (cluster-witness): it holds no data";
+  if (target->told.endpoint_only) return "Target node has endpoint-only: it holds no data";
   SlotSet strange = row.slots;
   strange -= cluster::ToSet(view.self().slots);
   if (!strange.empty()) return "Slots are not served by this node.";

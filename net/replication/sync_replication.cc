@@ -75,6 +75,10 @@ absl::Status CheckSyncOptions(const config::Options& o) {
   const auto refuse = [](const char* why) { return absl::InvalidArgumentError(why); };
   if (o.cluster_witness && !o.cluster_enabled)
     return refuse("cluster-witness needs cluster-enabled");
+  if (o.endpoint_only && !o.cluster_enabled) return refuse("endpoint-only needs cluster-enabled");
+  if (o.endpoint_only && o.cluster_witness) {
+    return refuse("endpoint-only and cluster-witness exclude each other: a witness votes");
+  }
   if (o.target_sync_replicas == 0) {
     if (o.min_sync_replicas > 0) return refuse("min-sync-replicas needs target-sync-replicas");
     if (o.durability_max_lag > 0) return refuse("durability-max-lag needs target-sync-replicas");

@@ -568,13 +568,17 @@ std::optional<NornNews> DecodeNornNews(std::string_view payload) {
   return in.ok() ? news : std::nullopt;
 }
 
+// What a node without slots is for. A reader takes a value that it does not know for none.
+constexpr uint8_t kWitnessDuty = 1;
+constexpr uint8_t kEndpointDuty = 2;
+
 std::string EncodeHeartbeatFacts(const HeartbeatFacts& facts) {
   std::string payload;
   Writer out(payload);
   out.Data(facts.history);
   out.Byte(facts.hears_quorum ? 1 : 0);
   out.Stamp(facts.released);
-  if (facts.witness) out.Byte(1);
+  if (facts.witness || facts.endpoint_only) out.Byte(facts.witness ? kWitnessDuty : kEndpointDuty);
   return payload;
 }
 
@@ -584,7 +588,9 @@ std::optional<HeartbeatFacts> DecodeHeartbeatFacts(std::string_view payload) {
   facts.history = in.Data();
   facts.hears_quorum = in.Byte() != 0;
   facts.released = in.Stamp();
-  if (!in.AtEnd()) facts.witness = in.Byte() == 1;
+  const uint8_t duty = in.AtEnd() ? uint8_t{0} : in.Byte();
+  facts.witness = duty == kWitnessDuty;
+  facts.endpoint_only = duty == kEndpointDuty;
   if (!in.ok()) return std::nullopt;
   return facts;
 }

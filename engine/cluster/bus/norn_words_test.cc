@@ -43,6 +43,15 @@ TEST(NornWords, WhatALaterVersionAppendsIsSkipped) {
   EXPECT_TRUE(ParseNornMemory("r1,d2,zlater"));
 }
 
+// Release 0.3.0 gives a vote to a node whose last byte is 1.
+TEST(NornWords, AnEndpointOnlyNodeIsNoWitnessToOlderNodes) {
+  const HeartbeatFacts facts{.history = {}, .released = {}, .endpoint_only = true};
+  const std::string bytes = EncodeHeartbeatFacts(facts);
+  EXPECT_EQ(DecodeHeartbeatFacts(bytes), facts);
+  EXPECT_EQ(bytes.size(), EncodeHeartbeatFacts({}).size() + 1);
+  EXPECT_NE(bytes.back(), 1);
+}
+
 TEST(NornWords, InSyncSetsTravelAndAreRemembered) {
   const SyncSet set{.term = 3, .version = 9, .members = {{Node(1), 11}, {Node(2), UINT64_MAX}}};
   const auto again = [](const auto& message) {

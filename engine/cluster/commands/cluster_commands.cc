@@ -228,8 +228,8 @@ void Replicate(const ClusterCall& call) {
   if (!node->is_primary()) {
     return call.reply.Error("ERR I can only replicate a master, not a replica.");
   }
-  if (self.primary != node->id && (self.told.witness || node->told.witness)) {
-    return call.reply.Error(kWitnessHoldsNoData);
+  for (const std::string_view refusal : {RefusalOfData(self), RefusalOfData(*node)}) {
+    if (self.primary != node->id && !refusal.empty()) return call.reply.Error(refusal);
   }
   if (self.is_primary() && (self.owns_slots() || call.keys.KeyCount() > 0)) {
     return call.reply.Error(

@@ -26,9 +26,15 @@
 
 namespace norn::cluster {
 
-// The reply to an order that would give a witness slots, a replica or a primary.
-inline constexpr std::string_view kWitnessHoldsNoData =
-    "ERR A witness (cluster-witness) holds no data: it takes no slots and does not replicate";
+// Returns the reply to an order that would give this node slots, a replica or a primary; empty: it may have them.
+inline std::string_view RefusalOfData(const ClusterNode& node) {
+  if (node.told.witness) {
+    return "ERR A witness (cluster-witness) holds no data: it takes no slots and does not "
+           "replicate";
+  }
+  if (!node.told.endpoint_only) return {};
+  return "ERR A node with endpoint-only holds no data: it takes no slots and does not replicate";
+}
 
 // What subcommands ask of the node around the member.
 class ClusterHost {

@@ -208,6 +208,11 @@ std::string ClusterInfo(const Member& member, ClusterHost& host) {
       member.serves() && host.TakesWrites() ? "ok" : "fail", assigned, slots[Health::kUp],
       slots[Health::kSuspected], slots[Health::kFailed], member.report().Lines().size(), owners,
       view.current_epoch(), speaks_for != nullptr ? speaks_for->config_epoch : 0);
+  if (self.told.endpoint_only) {
+    // Unlike cluster_state, this stays true while one shard fails over.
+    const bool complete = assigned == kSlotCount || (assigned > 0 && member.serves());
+    out += fmt::format("cluster_routes_known:{:d}\r\n", complete && self.hears_quorum);
+  }
   AppendCounters(member.counters().sent, "sent", out);
   AppendCounters(member.counters().received, "received", out);
   return out +
@@ -278,7 +283,9 @@ void Replicas(const ClusterCall& call) {
 
 void Shards(const ClusterCall& call) {
   std::map<ClusterShardId, std::vector<const ClusterNode*>> shards;
-  for (const auto& [id, node] : call.member->view().nodes()) shards[node.shard].push_back(&node);
+  for (const auto& [id, node] : call.member->view().nodes()) {
+    if (!node.told.endpoint_only) shards[node.shard].push_back(&node);
+  }
   call.reply.Array(shards.size());
   for (const auto& [id, nodes] : shards) AppendShard(call, nodes);
 }

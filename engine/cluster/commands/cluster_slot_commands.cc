@@ -44,7 +44,8 @@ void Carry(const ClusterCall& call, const SlotSet& slots, Change change) {
   if (!self.is_primary() && change == Change::kAdd) {
     return call.reply.Error("ERR Please use ADDSLOTS only with masters.");
   }
-  if (self.told.witness && change == Change::kAdd) return call.reply.Error(kWitnessHoldsNoData);
+  const std::string_view refusal = RefusalOfData(self);
+  if (!refusal.empty() && change == Change::kAdd) return call.reply.Error(refusal);
   call.member.Do(input::SetOwner{
       .slots = slots, .owner = change == Change::kAdd ? self.id : NodeId(), .now = call.now});
   if (change == Change::kAdd) {
@@ -185,11 +186,12 @@ bool MayAssign(const ClusterCall& call, SetSlotWords& words) {
   return false;
 }
 
-// Tells whether the order would bring the slot to a witness.
-bool GoesToWitness(const Topology& view, const SetSlotWords& words) {
+// Returns the error for an order that would bring the slot to a node that holds no data; else empty.
+std::string_view RefusalOfTaker(const Topology& view, const SetSlotWords& words) {
   const ClusterNode* const taker =
       words.action == SetSlotWords::Action::kImporting ? &view.self() : view.Find(words.node);
-  return taker != nullptr && taker->told.witness && view.OwnerOf(words.slot) != taker;
+  if (taker == nullptr || view.OwnerOf(words.slot) == taker) return {};
+  return RefusalOfData(*taker);
 }
 
 std::optional<SetSlotWords> ParseSetSlot(const ClusterCall& call) {
@@ -221,8 +223,9 @@ std::optional<SetSlotWords> ParseSetSlot(const ClusterCall& call) {
     call.reply.Error("ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP");
   }
   if (!good || !ParseTimeout(call, options_at, &words.timeout)) return std::nullopt;
-  if (!call.session.from_primary && GoesToWitness(call.member->view(), words)) {
-    call.reply.Error(kWitnessHoldsNoData);
+  const std::string_view refusal = RefusalOfTaker(call.member->view(), words);
+  if (!call.session.from_primary && !refusal.empty()) {
+    call.reply.Error(refusal);
     return std::nullopt;
   }
   return words;

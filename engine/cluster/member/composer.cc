@@ -72,7 +72,8 @@ PingExtensions Composer::ExtensionsFor(bool to_norn) {
     extensions.norn = EncodeHeartbeatFacts({.history = ground_.OwnHistory(),
                                             .hears_quorum = ground_.self().hears_quorum,
                                             .released = ground_.election->released(),
-                                            .witness = ground_.options.witness});
+                                            .witness = ground_.options.witness,
+                                            .endpoint_only = ground_.options.endpoint_only});
   }
   return extensions;
 }

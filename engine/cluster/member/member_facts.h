@@ -38,6 +38,7 @@ struct MemberOptions {
   enum class Endpoint : uint8_t { kIp, kHostname, kUnknown };
   Endpoint preferred_endpoint = Endpoint::kIp;
   bool witness = false;  // votes without slots
+  bool endpoint_only = false;
 };
 
 // What replication tells the member about this node, before each event (cheap to make).

@@ -95,6 +95,7 @@ void OwnSlots::Step(Instant now) {
 
 // Only where it is sure that nobody else leads this shard: a claim of one that was replaced would take them from its successor.
 void OwnSlots::OnGivenTo(const NodeId& from, const GivenSlots& given, Instant now) {
+  if (ground_.options.endpoint_only) return;  // an older node does not refuse such an order
   const ClusterNode* const giver = ground_.view->Find(from);
   if (giver == nullptr || !ground_.self().is_primary() || now >= ground_.election->Fence().until) {
     return;

@@ -30,7 +30,8 @@ struct NodeDescription {
   bool no_failover = false;  // does not stand for election
   std::string hostname = {};
   std::string human_name = {};
-  bool witness = false;  // votes although its shard owns no slots
+  bool witness = false;        // votes although its shard owns no slots
+  bool endpoint_only = false;  // only forwards: it gets no slots and no role, and so no vote
   bool operator==(const NodeDescription&) const = default;
 };
 

@@ -61,6 +61,7 @@ constexpr auto kUndrawnOptions = std::to_array<Undrawn>({
     {"cluster-preferred-endpoint-type", "the drill's clients know each node by one address"},
     {"replica-announce-", "the drill's clients know each node by one address"},
     {"cluster-witness", "drill.witness sets it"},
+    {"endpoint-only", "a node that has a role refuses to start with it"},
     {"cluster-allow-reads-when-down", "it allows stale reads, which the judge takes for losses"},
     {"replica-read-only", "outside a cluster the drill's clients find the primary by it"},
     {"replicaof", "REPLICAOF is drawn"},
