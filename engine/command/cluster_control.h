@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "engine/command/cluster_order.h"
+#include "engine/session/peer_proof.h"
 #include "engine/session/session.h"
 
 namespace norn {
@@ -27,6 +28,12 @@ class ClusterControl {
   // Placement::kAllShards) the caller holds every token until it returns: what follows from them and needs tokens comes after.
   virtual void Run(ClusterOrder order, std::span<const std::string_view> words, Session& session,
                    ReplyWriter& reply) = 0;
+
+  // Returns what logins of other nodes are checked against. Parks.
+  virtual NodeKeys Keys() = 0;
+  // Counts a refused link from that address for INFO, and logs it unless that was done lately. `why` holds no bytes of the peer.
+  // Parks.
+  virtual void NoteRefusedLink(std::string_view address, std::string_view why) = 0;
 
   // What is open of the cluster bus. Parks.
   virtual ClusterLinks Links() = 0;

@@ -266,6 +266,13 @@ struct Options {
   int64_t slot_migration_max_failover_repl_bytes = 0;
   int64_t cluster_port = 0;
   bool cluster_bus_port_protected_mode = false;
+  std::string cluster_secret;
+  std::string cluster_secret_previous;
+  std::string cluster_secret_file;
+  bool cluster_secret_required = false;
+  std::string cluster_name;
+  std::vector<std::string> cluster_seeds;
+  int64_t cluster_founders = 0;
   int64_t cluster_replica_validity_factor = 0;
   int64_t cluster_migration_barrier = 0;
   bool cluster_allow_replica_migration = false;

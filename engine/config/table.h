@@ -37,6 +37,7 @@ enum class Effect : uint8_t {
   kReplBacklog,    // resize
   kReplicas,       // count the good replicas again
   kCluster,        // announce what changed about this node
+  kClusterSecret,  // read cluster-secret-file, and log in by the new secrets
   kProcess,        // title, signal handlers, OOM score, allocator threads
   kMetrics,        // close and open metrics-port
 };
@@ -76,6 +77,7 @@ enum : uint32_t {
   kMulti = 1 << 6,        // takes several words
   kUnused = 1 << 7,       // accepted for compatibility; norn does nothing with it (yet)
   kOldName = 1 << 8,      // CONFIG REWRITE writes the alias: Redis 7 knows no other name
+  kWriteOnly = 1 << 9,    // CONFIG GET and --print-config say only whether it is set
 };
 
 // Returns why a value is refused; empty: accepted.

@@ -141,6 +141,13 @@ std::string CheckClusterFile(const Options&, std::string_view text) {
   return text.empty() ? "cluster-config-file can't be empty" : "";
 }
 
+std::string CheckClusterSecret(const Options&, std::string_view text) {
+  constexpr size_t kBytesMin = 16;
+  constexpr size_t kBytesMax = 1024;
+  const bool fits = text.empty() || (text.size() >= kBytesMin && text.size() <= kBytesMax);
+  return fits ? "" : "a cluster secret must have 16 to 1024 bytes";
+}
+
 std::string CheckIpv4(const Options&, std::string_view text) {
   return text.empty() || IsIpv4(text) ? "" : "Invalid IPv4 address";
 }

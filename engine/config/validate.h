@@ -15,6 +15,8 @@ std::string CheckDbFilename(const Options& options, std::string_view text);
 std::string CheckAppendFilename(const Options& options, std::string_view text);
 std::string CheckAppendDirname(const Options& options, std::string_view text);
 std::string CheckClusterFile(const Options& options, std::string_view text);
+// Repeats nothing of the text.
+std::string CheckClusterSecret(const Options& options, std::string_view text);
 std::string CheckIpv4(const Options& options, std::string_view text);
 std::string CheckIpv6(const Options& options, std::string_view text);
 std::string CheckHostname(const Options& options, std::string_view text);

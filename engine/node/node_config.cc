@@ -88,9 +88,9 @@ void NodeConfig::TellMaxmemory(const config::Options& before, const config::Opti
 // Those that can fail come first, so that taking them back leaves no trace: a backlog that shrank would not get its bytes back.
 absl::Status NodeConfig::ApplyEffects(const config::Change& change, const config::Config& before) {
   using config::Effect;
-  constexpr Effect kMayFail[] = {Effect::kDir,      Effect::kAppendOnly, Effect::kMaxClients,
-                                 Effect::kProcess,  Effect::kTls,        Effect::kMetrics,
-                                 Effect::kListeners};
+  constexpr Effect kMayFail[] = {Effect::kDir,       Effect::kAppendOnly,   Effect::kMaxClients,
+                                 Effect::kProcess,   Effect::kTls,          Effect::kMetrics,
+                                 Effect::kListeners, Effect::kClusterSecret};
   std::vector<config::PendingEffect> effects = change.effects;
   std::ranges::stable_sort(effects, {}, [&](const config::PendingEffect& pending) {
     return std::ranges::find(kMayFail, pending.effect) - std::begin(kMayFail);

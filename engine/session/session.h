@@ -25,6 +25,7 @@ class User;
 }
 class ClientHandle;
 struct CommandSpec;
+struct PeerLink;
 
 // A command waiting for EXEC; owns its words.
 struct QueuedCommand {
@@ -138,6 +139,7 @@ struct Session {
   bool in_script = false;                // so does a script, which acts on their replies
   BlockedCall* blocked_call = nullptr;   // while `blocked`
   std::shared_ptr<ReplicaSide> replica;  // since its first REPLCONF, PSYNC or SYNC
+  std::shared_ptr<PeerLink> peer_link;   // since NODEAUTH; ask PeerOf (peer_link.h)
   std::vector<WatchedKey> watched;
   ClientHandle* handle = nullptr;  // its connection; null: a client that no message can reach
   std::shared_ptr<Subscriptions> subscriptions;  // since its first subscription
