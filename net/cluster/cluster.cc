@@ -131,6 +131,7 @@ absl::Status Cluster::Remember() {
   absl::StatusOr<std::optional<cluster::NodesFile>> file = LoadFile();
   if (!file.ok()) return file.status();
   file_ = *std::move(file);
+  if (file_) logins_.SetRememberedId(file_->Myself().id.str());
   if (!file_ || file_->Myself().replica_of.empty()) return absl::OkStatus();
   const cluster::NodeId& primary = file_->Myself().replica_of;
   for (const cluster::NodeLine& line : file_->nodes) {
@@ -579,6 +580,10 @@ void Cluster::TellOpenSlots() {
   for (const auto& [slot, to] : slots.migrating()) tell(slot, "MIGRATING", to.view());
   for (const auto& [slot, from] : slots.importing()) tell(slot, "IMPORTING", from.view());
   open_slots_told_at_ = replication_.stream().offset();
+}
+
+void Cluster::NoteRefusedLink(std::string_view address, std::string_view why) {
+  AtZero(node_.env().executor(), [&] { logins_.NoteRefused(address, why); });
 }
 
 ClusterLinks Cluster::Links() {

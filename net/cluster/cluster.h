@@ -66,6 +66,8 @@ class Cluster : public ClusterControl,
   // ---- ClusterControl: from every executor ----
   void Run(ClusterOrder order, std::span<const std::string_view> words, Session& session,
            ReplyWriter& reply) override;
+  NodeKeys Keys() override { return peers_.Keys(); }
+  void NoteRefusedLink(std::string_view address, std::string_view why) override;
   ClusterLinks Links() override;
   std::string Info() override;
   void Publish(bool sharded, std::string_view channel, std::string_view message) override;
@@ -154,11 +156,12 @@ class Cluster : public ClusterControl,
 
   Node& node_;
   Replication& replication_;
-  BusLinks bus_;
   std::optional<cluster::NodesFile> file_;  // until Start
   cluster::RecordedMember member_;
+  ClusterLogins logins_{node_.state(0), member_};
+  BusLinks bus_;
   NodeSlotKeys keys_{node_};
-  ClusterPeers peers_{node_, member_};
+  ClusterPeers peers_{node_, member_, logins_};
   ToldSlots told_slots_{member_, replication_};
   FlightRecorder flight_;
   ShardOrigin origin_;

@@ -39,6 +39,12 @@ bool ClusterPeers::AnswersOnBus(std::string_view id, std::string_view ip) {
   return answers;
 }
 
+NodeKeys ClusterPeers::Keys() {
+  NodeKeys keys;
+  AtZero(node_.env().executor(), [&] { keys = logins_.Keys(); });
+  return keys;
+}
+
 void ClusterPeers::Warn(std::string text) {
   AtZero(node_.env().executor(), [&] {
     const Instant now = node_.env().clock().Now();

@@ -6,18 +6,22 @@
 
 #include "engine/cluster/flight/recorded_member.h"
 #include "engine/node/node.h"
+#include "net/cluster/cluster_logins.h"
 #include "net/peer/directory.h"
 
 namespace norn::net {
 
 class ClusterPeers final : public PeerDirectory {
  public:
-  // Both outlive it. Until the member has begun, no node is known.
-  ClusterPeers(Node& node, cluster::RecordedMember& member) : node_(node), member_(member) {}
+  // All outlive it. Until the member has begun, no node is known.
+  ClusterPeers(Node& node, cluster::RecordedMember& member, ClusterLogins& logins)
+      : node_(node), member_(member), logins_(logins) {}
 
   std::optional<PeerNode> Find(std::string_view id) override;
   std::optional<PeerNode> FindAt(std::string_view host, int64_t port) override;
   bool AnswersOnBus(std::string_view id, std::string_view ip) override;
+  NodeKeys Keys() override;
+  std::string NewNonce() override { return NewLoginNonce(node_.env().entropy()); }
   void Warn(std::string text) override;
 
  private:
@@ -29,6 +33,7 @@ class ClusterPeers final : public PeerDirectory {
 
   Node& node_;
   cluster::RecordedMember& member_;
+  ClusterLogins& logins_;
   std::map<std::string, Instant> warned_at_;
 };
 

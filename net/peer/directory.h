@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "engine/session/peer_proof.h"
+
 namespace norn::net {
 
 struct PeerNode {
@@ -26,6 +28,10 @@ class PeerDirectory {
   virtual std::optional<PeerNode> FindAt(std::string_view host, int64_t port) = 0;
   // Tells whether the cluster bus reaches that node at this address now.
   virtual bool AnswersOnBus(std::string_view id, std::string_view ip) = 0;
+  // Returns what this node logs in with.
+  virtual NodeKeys Keys() = 0;
+  // Returns a nonce for one login.
+  virtual std::string NewNonce() = 0;
   // Logs a warning, but the same one at most once a minute.
   virtual void Warn(std::string text) = 0;
 

@@ -51,6 +51,71 @@ absl::Status ProveIdentity(const ExpectedNode& node, PeerExchange exchange) {
       "the server is not known to be node {}: CLUSTER MYID gives {}", node.id, ShownReply(*reply)));
 }
 
+// Unimplemented: the peer has no secret, or is too old for one.
+absl::Status ProveSecret(const ExpectedNode& node, LinkKind kind, const NodeKeys& keys,
+                         PeerExchange exchange) {
+  LoginTerms terms{
+      .kind = kind, .from = keys.id, .to = node.id, .from_nonce = node.directory->NewNonce()};
+  const std::optional<Reply> challenge = exchange(std::array<std::string_view, 6>{
+      "NODEAUTH", "HELLO", NameOf(kind), terms.from, terms.to, terms.from_nonce});
+  if (!challenge) return NoAnswerToLogin();
+  const std::string& text = challenge->text;
+  if (text.starts_with("LOADING")) return absl::UnavailableError("it is still starting");
+  if (text.starts_with("NOSECRET") || text.starts_with("NOAUTH") ||
+      text.starts_with("ERR unknown")) {
+    return absl::UnimplementedError("it has no cluster-secret, or is too old to know one");
+  }
+  const auto stranger = [&](std::string_view why) {
+    return absl::FailedPreconditionError(
+        fmt::format("the server is not known to be node {}: {}", node.id, why));
+  };
+  if (challenge->IsError() || !IsLoginHex(text, kLoginNonceBytes)) {
+    return stranger(fmt::format("NODEAUTH gives {}", ShownReply(*challenge)));
+  }
+  terms.to_nonce = text;
+  const std::vector<std::string> offers = OfferProofs(keys, terms);
+  std::vector<std::string_view> args = {"NODEAUTH", "PROVE"};
+  args.insert(args.end(), offers.begin(), offers.end());
+  const std::optional<Reply> answer = exchange(args);
+  if (!answer) return NoAnswerToLogin();
+  if (answer->IsError()) return absl::UnauthenticatedError(answer->text);
+  if (!IsAnswerProof(keys, terms, answer->text)) return stranger("it does not know cluster-secret");
+  return absl::OkStatus();
+}
+
+absl::Status ClaimToBeNode(const ExpectedNode& node, LinkKind kind, const NodeKeys& keys,
+                           PeerExchange exchange) {
+  const std::optional<Reply> reply = exchange(
+      std::array<std::string_view, 5>{"NODEAUTH", "CLAIM", NameOf(kind), keys.id, node.id});
+  if (!reply) return NoAnswerToLogin();
+  if (!reply->IsError()) return absl::OkStatus();
+  if (!reply->text.starts_with("ERR unknown")) return absl::UnauthenticatedError(reply->text);
+  return absl::FailedPreconditionError(
+      fmt::format("node {} is too old for {} links", node.id, NameOf(kind)));
+}
+
+absl::Status LogInAsUser(const Login& login, PeerExchange exchange) {
+  const absl::Status status = Authenticate(login.credentials, exchange);
+  return status.ok() && login.node ? ProveIdentity(*login.node, exchange) : status;
+}
+
+// P3, P4.
+absl::Status LogInAsNode(const Login& login, const ExpectedNode& node, LinkKind kind,
+                         PeerExchange exchange) {
+  const NodeKeys keys = node.directory->Keys();
+  if (keys.id.empty()) return absl::UnavailableError("this node is still starting");
+  if (!keys.secrets.empty()) {
+    absl::Status proven = ProveSecret(node, kind, keys, exchange);
+    if (!absl::IsUnimplemented(proven)) return proven;
+    if (keys.required) {
+      return absl::FailedPreconditionError(
+          fmt::format("the server is not known to be node {}: {}", node.id, MessageOf(proven)));
+    }
+  }
+  const absl::Status status = LogInAsUser(login, exchange);
+  return status.ok() && GrantsRights(kind) ? ClaimToBeNode(node, kind, keys, exchange) : status;
+}
+
 absl::Status AskForCommits(const ExpectedNode& node, PeerExchange exchange) {
   const std::optional<Reply> reply =
       exchange(std::array<std::string_view, 3>{"CLIENT", "DURABILITY", "SYNC"});
@@ -73,8 +138,9 @@ absl::Status SelectDatabase(int64_t db, PeerExchange exchange) {
 }  // namespace
 
 absl::Status LogIn(const Login& login, PeerExchange exchange) {
-  absl::Status status = Authenticate(login.credentials, exchange);
-  if (status.ok() && login.node) status = ProveIdentity(*login.node, exchange);
+  absl::Status status = login.node && login.kind
+                            ? LogInAsNode(login, *login.node, *login.kind, exchange)
+                            : LogInAsUser(login, exchange);
   if (status.ok() && login.node && login.durable) status = AskForCommits(*login.node, exchange);
   if (status.ok() && login.db) status = SelectDatabase(*login.db, exchange);
   return status;

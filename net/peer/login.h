@@ -1,12 +1,16 @@
 #pragma once
 // How every link to another server's client port begins:
 //
-//   [AUTH], [CLUSTER MYID], [CLIENT DURABILITY SYNC], [SELECT]
+//   with cluster-secret   NODEAUTH HELLO, NODEAUTH PROVE,            [CLIENT DURABILITY SYNC], [SELECT]
+//   without               [AUTH], [CLUSTER MYID], [NODEAUTH CLAIM],  [CLIENT DURABILITY SYNC], [SELECT]
 //
 //   P1  Each step is answered before the next is sent, and all before any data. So no data reaches another server or database than
 //       the one that is meant.
 //   P2  A link to a node of the cluster proves that node's id. If the user may not ask for it, the cluster bus must reach that node
 //       at the same host, and the log warns.
+//   P3  A link that has a `kind` is this node's own. It proves the secret both ways (engine/session/peer_proof.h), and sends no
+//       password. It goes the second way only if this node has no secret, or requires none and the peer has none.
+//   P4  After the login of a kind that GrantsRights, PeerOf holds for the session at the other end.
 //
 // Runs on a fiber of any executor; parks.
 
@@ -47,6 +51,8 @@ struct ExpectedNode {
 struct Login {
   Credentials credentials = {};
   std::optional<ExpectedNode> node = {};  // nullopt: the server need not be of this cluster
+  // nullopt: the link acts for a client, and gets only the rights of `credentials`. Ignored without `node`.
+  std::optional<LinkKind> kind = {};
   // Replies are to wait for the node's in-sync set. If it has none, the link works and the log warns. Ignored without `node`.
   bool durable = false;
   std::optional<int64_t> db = {};
@@ -56,7 +62,7 @@ struct Login {
 using PeerExchange = absl::FunctionRef<std::optional<Reply>(std::span<const std::string_view>)>;
 
 // Unavailable: the server did not answer. FailedPrecondition: it is not known to be the expected node. Unauthenticated: it refused
-// the credentials; InvalidArgument: it refused the database; the message of both is its reply.
+// the credentials or the secret; InvalidArgument: it refused the database; the message of both is its reply.
 absl::Status LogIn(const Login& login, PeerExchange exchange);
 // The same over a connected client, which is closed after an error.
 absl::Status LogIn(const Login& login, RespClient& client, Instant deadline);

@@ -33,6 +33,7 @@ class PeerLogin : public ::testing::Test, private PeerDirectory {
                .durable = true,
                .db = 3};
   std::map<std::string, std::string> replies_ = {{"CLUSTER MYID", "$3\r\nabc\r\n"}};
+  NodeKeys keys_ = {.id = std::string(kLoginIdBytes, 'a')};
   bool on_bus_ = true;
   std::vector<std::string> sent_;
   std::vector<std::string> warnings_;
@@ -43,6 +44,8 @@ class PeerLogin : public ::testing::Test, private PeerDirectory {
     return std::nullopt;
   }
   bool AnswersOnBus(std::string_view /*id*/, std::string_view /*ip*/) override { return on_bus_; }
+  NodeKeys Keys() override { return keys_; }
+  std::string NewNonce() override { return std::string(kLoginNonceBytes, '1'); }
   void Warn(std::string text) override { warnings_.push_back(std::move(text)); }
 };
 

@@ -40,8 +40,12 @@ class PeerPool::Links {
 
   absl::StatusOr<std::vector<Reply>> Ask(const PeerTarget& target,
                                          std::span<const PeerCommand> commands, Instant deadline) {
-    const Terms terms{target.node, tls_.Secures(PeerLinkPurpose(tls_)),
-                      NodeCredentials(state_.options()), target.db, target.durable};
+    const Terms terms{target.node,
+                      tls_.Secures(PeerLinkPurpose(tls_)),
+                      NodeCredentials(state_.options()),
+                      target.db,
+                      target.durable,
+                      target.kind};
     if (std::unique_ptr<Link> kept = TakeIdle(terms)) {
       absl::StatusOr<std::vector<Reply>> replies =
           Exchange(*kept, commands, deadline, target.abandoned);
@@ -67,6 +71,7 @@ class PeerPool::Links {
     Credentials credentials;
     uint32_t db;
     bool durable;
+    LinkKind kind;
   };
   struct Link {
     Terms terms;
@@ -96,7 +101,7 @@ class PeerPool::Links {
     const Terms& terms = link.terms;
     const std::optional<PeerNode> peer = FindLiving(terms.node);
     if (!peer) return absl::UnavailableError("is not reachable");
-    Login login{.credentials = terms.credentials, .durable = terms.durable};
+    Login login{.credentials = terms.credentials, .kind = terms.kind, .durable = terms.durable};
     if (terms.db != 0) login.db = terms.db;
     auto client = DialPeer(tls_, directory_, *peer, std::move(login),
                            std::min(deadline, Now() + kPeerConnectMax));

@@ -1,10 +1,10 @@
 #pragma once
-// PeerPool: the links over which a node sends commands to the client ports of its cluster, as `primaryuser` (login.h).
+// PeerPool: the links over which a node sends commands to the client ports of its cluster, as a node (login.h).
 //
 // A link carries one request at a time, so a slow request delays no other. Each executor keeps its own links, and closes those that
 // stay idle.
 //
-//   L1  A link is used again only for the same node, database and durability, and while TLS and the credentials are the same.
+//   L1  A link is used again only for the same node, kind, database and durability, and while TLS and the credentials are the same.
 //   L2  A link is closed after any failure or error reply, so the next request logs in again.
 //
 // Not for commands that must run at most once, or that leave state in their connection.
@@ -30,6 +30,7 @@ struct PeerTarget {
   uint32_t db = 0;
   bool durable = false;             // as in Login
   const bool* abandoned = nullptr;  // once it is true, Ask soon closes the link and fails
+  LinkKind kind = LinkKind::kQuery;
 };
 
 using PeerCommand = std::vector<std::string>;

@@ -21,6 +21,10 @@ class EchoCluster : public ClusterControl {
            ReplyWriter& reply) override {
     reply.Simple(fmt::format("{}", fmt::join(words, " ")));
   }
+  NodeKeys Keys() override { return keys; }
+  void NoteRefusedLink(std::string_view, std::string_view why) override { refused = why; }
+  NodeKeys keys;
+  std::string refused;
   ClusterLinks Links() override { return {}; }
   std::string Info() override { return "lines:1\r\n"; }
   void Publish(bool, std::string_view, std::string_view) override {}

@@ -13,6 +13,8 @@ void Cluster(CommandContext& c) {
   RunInCluster(kOrder, c);
 }
 void ClusterHelp(CommandContext& c);
+void NodeAuth(CommandContext& c);
+bool IsSecretOfNodeAuth(std::span<const std::string_view> words, size_t at);
 void ReadOnly(CommandContext& c);
 void ReadWrite(CommandContext& c);
 

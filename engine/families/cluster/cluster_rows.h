@@ -14,6 +14,7 @@ inline constexpr CommandSpec kClusterRows[] = {
     {"asking", 1, kFast | kAsksForNext, "connection", "", Placement::kHome, handlers::Asking, "cluster", "3.0.0", "O(1)", "Signals that the next command follows an -ASK redirection.", ""},
     {"cluster", -2, 0, "", "", Placement::kHome, nullptr, "cluster", "3.0.0", "That of the subcommand", "Commands for the cluster.", ""},
     {"clusterscan", -2, kReadonly | kTouchesArbitraryKeys, "keyspace", "idx:1>range:0:1:0(NOT_KEY)", Placement::kAllShards, handlers::Cluster<ClusterOrder::kScan>, "cluster", "9.1.0", "O(1) for each call, O(N) for a whole iteration, N the keys of the cluster", "Iterates over the keys of a cluster.", "cursor:string [pattern:pattern=MATCH] [count:integer=COUNT] [type:string=TYPE] [slot:integer=SLOT]", "nondeterministic_output,request_policy:special,response_policy:special"},
+    {"nodeauth", -3, kAdmin | kNoScript | kLoading | kStale | kNoAuth | kNoMulti | kAllowBusy, "", "", Placement::kHome, handlers::NodeAuth, "cluster", "9.1.0", "O(1)", "Logs in another node of the cluster; internal.", "step:string argument:string...", "", {}, {}, nullptr, nullptr, handlers::IsSecretOfNodeAuth},
     {"readonly", 1, kFast | kLoading | kStale, "connection", "", Placement::kHome, handlers::ReadOnly, "cluster", "3.0.0", "O(1)", "Enables read-only queries at a replica.", ""},
     {"readwrite", 1, kFast | kLoading | kStale, "connection", "", Placement::kHome, handlers::ReadWrite, "cluster", "3.0.0", "O(1)", "Disables read-only queries at a replica.", ""},
 };

@@ -1,0 +1,79 @@
+#include "engine/session/peer_proof.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "engine/base/check.h"
+#include "engine/base/sha256.h"
+
+namespace norn {
+namespace {
+
+// By LinkKind. They are sent, so they never change.
+constexpr std::array<std::string_view, 7> kLinkKindNames = {"bus",   "replication", "slots", "keys",
+                                                            "query", "endpoint",    "shared"};
+
+}  // namespace
+
+std::string_view NameOf(LinkKind kind) { return kLinkKindNames.at(static_cast<size_t>(kind)); }
+
+std::optional<LinkKind> ParseLinkKind(std::string_view name) {
+  const auto found = std::ranges::find(kLinkKindNames, name);
+  if (found == kLinkKindNames.end()) return std::nullopt;
+  return static_cast<LinkKind>(found - kLinkKindNames.begin());
+}
+
+bool IsLoginHex(std::string_view text, size_t bytes) {
+  return text.size() == bytes && text.find_first_not_of("0123456789abcdef") == text.npos;
+}
+
+std::string NewLoginNonce(env::Entropy& entropy) {
+  const uint64_t high = entropy.Next();
+  const uint64_t low = entropy.Next();
+  return fmt::format("{:016x}{:016x}", high, low);
+}
+
+std::string LoginProof(std::string_view secret, std::string_view cluster, const LoginTerms& terms,
+                       LoginSide side) {
+  CHECK(terms.from.size() == kLoginIdBytes);
+  CHECK(terms.to.size() == kLoginIdBytes);
+  CHECK(terms.from_nonce.size() == kLoginNonceBytes);
+  CHECK(terms.to_nonce.size() == kLoginNonceBytes);
+  // Only the last part may hold a blank, so different terms give different texts.
+  return HmacSha256Hex(
+      secret, fmt::format("norn-login-1 {} {} {} {} {} {} {}",
+                          side == LoginSide::kConnects ? "connects" : "accepts", NameOf(terms.kind),
+                          terms.from, terms.to, terms.from_nonce, terms.to_nonce, cluster));
+}
+
+std::vector<std::string> OfferProofs(const NodeKeys& keys, const LoginTerms& terms) {
+  std::vector<std::string> offers;
+  offers.reserve(keys.secrets.size());
+  for (const std::string& secret : keys.secrets) {
+    offers.push_back(LoginProof(secret, keys.cluster, terms, LoginSide::kConnects));
+  }
+  return offers;
+}
+
+std::optional<std::string> AnswerProofs(const NodeKeys& keys, const LoginTerms& terms,
+                                        std::span<const std::string_view> offers) {
+  for (const std::string& secret : keys.secrets) {
+    const std::string expected = LoginProof(secret, keys.cluster, terms, LoginSide::kConnects);
+    for (const std::string_view offer : offers) {
+      if (!EqualInConstantTime(offer, expected)) continue;
+      return LoginProof(secret, keys.cluster, terms, LoginSide::kAccepts);
+    }
+  }
+  return std::nullopt;
+}
+
+bool IsAnswerProof(const NodeKeys& keys, const LoginTerms& terms, std::string_view answer) {
+  return std::ranges::any_of(keys.secrets, [&](const std::string& secret) {
+    return EqualInConstantTime(answer,
+                               LoginProof(secret, keys.cluster, terms, LoginSide::kAccepts));
+  });
+}
+
+}  // namespace norn
