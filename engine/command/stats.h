@@ -35,6 +35,15 @@ struct HttpStats {
   uint64_t browser_requests = 0;      // refused
 };
 
+// Of `endpoint-port` and `endpoint-read-port`.
+struct EndpointStats {
+  uint64_t forwarded_commands = 0;  // sent to another node, also again
+  uint64_t repeated_commands = 0;
+  uint64_t unknown_outcomes = 0;  // -UNCOMMITTED after a lost stream
+  uint64_t timeouts = 0;          // no node took the command
+  uint64_t lost_links = 0;
+};
+
 // Of activedefrag.
 struct DefragStats {
   uint64_t hits = 0;  // blocks moved
@@ -48,6 +57,7 @@ struct ExecutorStats {
   std::vector<CommandStats> commands;      // by CommandSpec::id
   std::map<std::string, uint64_t> errors;  // by code; bounded (kErrorCodesMax)
   HttpStats http;
+  EndpointStats endpoint;
   uint64_t commands_processed = 0;
   uint64_t connections_received = 0;
   uint64_t connections_rejected = 0;

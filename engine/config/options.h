@@ -35,6 +35,11 @@ struct Options {
   bool mptcp = false;
   int64_t max_new_connections_per_cycle = 0;
   int64_t max_new_tls_connections_per_cycle = 0;
+  int64_t endpoint_port = 0;
+  int64_t endpoint_read_port = 0;
+  bool endpoint_tls = false;
+  int64_t endpoint_timeout = 0;  // ms; 0: by cluster-node-timeout
+  bool endpoint_strict_order = false;
   int64_t metrics_port = 0;
   std::vector<std::string> metrics_bind;
   std::vector<std::string> rdma_bind;
