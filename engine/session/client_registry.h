@@ -52,6 +52,22 @@ class ClientHandle {
   virtual void TakePushes(ByteBuffer& replies) = 0;
 };
 
+// What a connection keeps for a service besides the session. Of the connection's executor; nothing here parks.
+class ClientExtension {
+ public:
+  virtual ~ClientExtension() = default;
+  // Replies that have not reached the output yet. They count towards its limits.
+  virtual size_t held_bytes() const = 0;
+  virtual size_t memory_bytes() const = 0;
+  // At least once a second.
+  virtual void Tick() = 0;
+  // The connection is closed, and a wait for its sake should end.
+  virtual void OnKill() = 0;
+  virtual bool MayMove() const = 0;
+  // The connection ends, or leaves for another executor.
+  virtual void Leave() = 0;
+};
+
 inline bool AsksForCommits(const Session& session) {
   return session.handle != nullptr && session.handle->AsksForCommits();
 }

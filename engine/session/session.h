@@ -23,6 +23,7 @@ namespace norn {
 namespace acl {
 class User;
 }
+class ClientExtension;
 class ClientHandle;
 struct CommandSpec;
 struct PeerLink;
@@ -141,7 +142,9 @@ struct Session {
   std::shared_ptr<ReplicaSide> replica;  // since its first REPLCONF, PSYNC or SYNC
   std::shared_ptr<PeerLink> peer_link;   // since NODEAUTH; ask PeerOf (peer_link.h)
   std::vector<WatchedKey> watched;
-  ClientHandle* handle = nullptr;  // its connection; null: a client that no message can reach
+  ClientExtension* endpoint = nullptr;  // not null: it came by an endpoint's port (net/endpoint)
+  bool forwarded = false;               // it stands for the client of another node's endpoint
+  ClientHandle* handle = nullptr;       // its connection; null: a client that no message can reach
   std::shared_ptr<Subscriptions> subscriptions;  // since its first subscription
   std::shared_ptr<ClientTracking> tracking;      // null: it does not track
 

@@ -1,0 +1,86 @@
+#pragma once
+// Hub: what the endpoint's clients on one executor share: the map, one link to each node, and the hooks.
+//
+// Belongs to its executor. Only AwaitMap and Run park.
+
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "engine/fiber/wait_queue.h"
+#include "engine/node/node.h"
+#include "net/endpoint/cluster_map.h"
+#include "net/endpoint/frames.h"
+#include "net/endpoint/hook.h"
+#include "net/peer/directory.h"
+#include "net/replication/replication.h"
+#include "net/wire/tls_endpoint.h"
+
+namespace norn::net::endpoint {
+
+class Link;
+
+// All outlive the hubs.
+struct Surroundings {
+  Node& node;
+  Replication& replication;
+  TlsEndpoint& tls;
+  PeerDirectory& directory;
+};
+
+class Hub {
+ public:
+  Hub(const Surroundings& around, uint32_t executor);
+  ~Hub();
+
+  Node& node() const { return around_.node; }
+  const Surroundings& around() const { return around_; }
+  ExecutorState& state() const { return state_; }
+  // The reference dies when the fiber parks; shared_map() does not.
+  const ClusterMap& map() const { return *map_; }
+  std::shared_ptr<const ClusterMap> shared_map() const { return map_; }
+  // How long a command waits for a node that serves it (endpoint-timeout).
+  Duration timeout() const;
+
+  // Before the first client.
+  void AddHook(std::unique_ptr<Hook> hook) { hooks_.push_back(std::move(hook)); }
+  const std::vector<std::unique_ptr<Hook>>& hooks() const { return hooks_; }
+
+  // Returns when the map changes, at the deadline, or when `abandoned` is true and the fiber is woken.
+  void AwaitMap(const bool& abandoned, Instant deadline);
+
+  // ---- for the endpoint itself ----
+  void Adopt(std::shared_ptr<const ClusterMap> map);
+  // Keeps the links, until the node ends.
+  [[noreturn]] void Run();
+  // Returns the node's link, which may still be connecting; for an older node, a new one.
+  std::shared_ptr<Link> LinkTo(const NodeId& node);
+  // Returns the replica of `primary` that this client reads from, or else `primary`. `spread` differs between clients.
+  const MapNode& ReaderOf(const MapNode& primary, uint64_t spread);
+  // The node knows no frames.
+  void NoteOlder(const NodeId& node);
+  // Closes all links, so that they log in again.
+  void DropLinks();
+
+ private:
+  struct Peer {
+    std::shared_ptr<Link> link;
+    Instant older_until = Instant::Past();
+  };
+
+  void Tick();
+  // Returns how well the node suits for reads: 0 not at all, 2 best.
+  int RankAsReader(const MapNode& replica) const;
+
+  const Surroundings around_;
+  ExecutorState& state_;
+  std::shared_ptr<const ClusterMap> map_;
+  std::map<NodeId, Peer> peers_;
+  std::vector<std::weak_ptr<Link>> plain_links_;
+  WaitQueue map_changed_;
+  std::vector<std::unique_ptr<Hook>> hooks_;
+};
+
+}  // namespace norn::net::endpoint

@@ -1,0 +1,75 @@
+#pragma once
+// Outbox: what one side of a link has yet to send. Its fiber runs after those that are runnable, so all that streams add in one turn of
+// the event loop leaves in one write.
+//
+//   B1  A stream's bytes keep their order.
+//   B2  A long message waits in its stream's lane, and takes one frame of each write. So it delays other streams by a frame, not by its
+//       length.
+//
+// Belongs to one executor. Only Run parks.
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "engine/base/byte_buffer.h"
+#include "engine/env/env.h"
+#include "engine/fiber/wait_queue.h"
+#include "net/endpoint/frames.h"
+
+namespace norn::net::endpoint {
+
+// A stream's place in an outbox. Outbox::Close must come before its end.
+struct Lane {
+  uint32_t stream = 0;
+  ByteBuffer backlog;
+};
+
+class Outbox {
+ public:
+  explicit Outbox(env::Executor& executor)
+      : executor_(executor), work_(executor), room_(executor) {}
+
+  // For a connection with one stream and no frames. Before anything is added.
+  void set_plain() { plain_ = true; }
+
+  void Add(Lane& lane, std::string_view bytes);
+  void AddCommand(Lane& lane, std::span<const std::string_view> args);
+  // Overtakes the stream's backlog. Requires a payload of at most kFramePayloadBytesMax.
+  void AddFrame(FrameType type, uint32_t stream, std::string_view payload = {});
+  // Drops the lane's backlog.
+  void Close(Lane& lane);
+
+  // Writes until Stop, or until the connection fails.
+  void Run(env::Stream& connection);
+  void Stop();
+
+  // Writes that have begun.
+  uint64_t turns() const { return turns_; }
+  // Is woken when backlogs have shrunk.
+  WaitQueue& room() { return room_; }
+
+ private:
+  // Returns where `bytes` of data go, or null if they must wait in the lane. CommitData follows.
+  char* RoomForData(const Lane& lane, size_t bytes);
+  void CommitData(size_t bytes);
+  void Enlist(Lane& lane);
+  void TakeFromLanes();
+  char* OpenData(uint32_t stream, size_t bytes);
+
+  static constexpr size_t kNoFrame = SIZE_MAX;
+
+  env::Executor& executor_;
+  ByteBuffer next_;
+  size_t open_at_ = kNoFrame;  // of the last frame in next_, if it holds data
+  uint32_t open_stream_ = 0;
+  std::vector<Lane*> waiting_;  // those with a backlog
+  WaitQueue work_;
+  WaitQueue room_;
+  uint64_t turns_ = 0;
+  bool plain_ = false;
+  bool stopped_ = false;
+};
+
+}  // namespace norn::net::endpoint
