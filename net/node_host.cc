@@ -107,6 +107,9 @@ NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
     node_.SetPeers(*routed_links_);
     metrics_.storage().set_peers(*peer_pool_);
   }
+  snapshot_offer_ = std::make_unique<backup::SnapshotOffer>(
+      node_, *replication_, cluster_ ? &cluster_->peers() : nullptr);
+  node_.SetBackup(*snapshot_offer_);
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     executors_.push_back(
         std::make_unique<PerExecutor>(node_, node_.state(i), tls_, cluster_.get(), attendances_));

@@ -14,6 +14,7 @@
 #include "engine/node/node.h"
 #include "engine/shard/dispatcher.h"
 #include "net/attendance.h"
+#include "net/backup/snapshot_offer.h"
 #include "net/cluster/cluster.h"
 #include "net/metrics_server.h"
 #include "net/migrator.h"
@@ -117,6 +118,7 @@ class NodeHost {
   TlsEndpoint tls_;
   std::unique_ptr<Replication> replication_;
   std::unique_ptr<Cluster> cluster_;
+  std::unique_ptr<backup::SnapshotOffer> snapshot_offer_;
   std::unique_ptr<PeerPool> peer_pool_;
   std::unique_ptr<RoutedLinks> routed_links_;
   std::unique_ptr<StopCarrier> stop_carrier_;

@@ -1,13 +1,31 @@
 #include "server/file_check.h"
 
-#include <cstdio>
-#include <memory>
+#include <fmt/format.h>
 
+#include "engine/base/status.h"
 #include "engine/node/file_check.h"
-#include "engine/node/node.h"
-#include "server/real_env.h"
+#include "net/backup/shard_file.h"
+#include "server/tool_node.h"
 
 namespace norn::server {
+namespace {
+
+FileCheck::Result CheckBackup(env::Disk& disk, const FileCheckRequest& request) {
+  const auto backup = net::backup::VerifyBackup(disk, request.path, PrintLine);
+  if (backup.ok()) {
+    PrintLine(fmt::format("{}: a whole backup: {} keys of {} shards, as of Unix time {}",
+                          request.path, backup->keys(), backup->manifest.shards.size(),
+                          backup->manifest.taken_unix_ms / 1000));
+    return FileCheck::Result::kWhole;
+  }
+  PrintLine(std::string(MessageOf(backup.status())));
+  if (request.repair)
+    PrintLine("A backup is not repaired as a whole; each of its snapshots can be.");
+  return absl::IsDataLoss(backup.status()) ? FileCheck::Result::kDamaged
+                                           : FileCheck::Result::kFailed;
+}
+
+}  // namespace
 
 std::optional<FileCheckRequest> TakeFileCheck(std::vector<std::string>* args) {
   if (args->size() < 2) return std::nullopt;
@@ -19,25 +37,16 @@ std::optional<FileCheckRequest> TakeFileCheck(std::vector<std::string>* args) {
 }
 
 int RunFileCheck(const FileCheckRequest& request, const config::Config& config) {
-  RealEnv env(RealEnvOptions{
-      .executors = 1,
-      .stack_bytes = static_cast<size_t>(config.options.fiber_stack_size),
-      .logfile = "",
-      .log_sink = [](env::LogLevel, std::string_view) {},
-  });
-  std::unique_ptr<Node> node;
-  return env.Run([&](env::Env& world) {
-    node = std::make_unique<Node>(world, config, HostFacts{});
-    FileCheck check(node->states(), [](const std::string& line) {
-      std::printf("%s\n", line.c_str());
-      std::fflush(stdout);
-    });
-    const FileCheck::Result result = check.Run(request.path, request.repair);
-    if (result == FileCheck::Result::kDamaged && !request.repair) {
-      std::printf("To repair it, with no server running on it: norn-server --repair %s\n",
-                  request.path.c_str());
+  return RunWithIdleNode(config, [&](Node& node) {
+    if (net::backup::LooksLikeBackup(node.env().disk(), request.path)) {
+      return static_cast<int>(CheckBackup(node.env().disk(), request));
     }
-    world.Exit(static_cast<int>(result));
+    const FileCheck::Result result =
+        FileCheck(node.states(), PrintLine).Run(request.path, request.repair);
+    if (result == FileCheck::Result::kDamaged && !request.repair) {
+      PrintLine("To repair it, with no server running on it: norn-server --repair " + request.path);
+    }
+    return static_cast<int>(result);
   });
 }
 

@@ -21,6 +21,7 @@
 #include "engine/families/acl/configured_users.h"
 #include "engine/fiber/spawn.h"
 #include "net/node_host.h"
+#include "server/backup_tool.h"
 #include "server/container.h"
 #include "server/crash_report.h"
 #include "server/file_check.h"
@@ -293,6 +294,8 @@ int Serve(const char* program, config::Config config) {
 int Main(int argc, char** argv) {
   std::vector<std::string> args(argv + 1, argv + argc);
   const std::optional<FileCheckRequest> file_check = TakeFileCheck(&args);
+  const auto backup = TakeBackupRequest(&args);
+  if (!backup.ok()) return Fail(std::string(MessageOf(backup.status())));
   const config::CommandLine command_line = config::ParseCommandLine(args);
   switch (command_line.action) {
     case config::Action::kHelp:
@@ -325,6 +328,7 @@ int Main(int argc, char** argv) {
     return Fail(std::string(users.status().message()));
   }
   if (file_check) return RunFileCheck(*file_check, *config);
+  if (*backup) return RunBackupTool(**backup, *config);
   config::Options& options = config->options;
   if (::chdir(options.dir.c_str()) != 0) {
     return Fail(fmt::format("norn-server: cannot enter directory '{}' (option dir): {}",

@@ -42,4 +42,27 @@ bool EqualInConstantTime(std::string_view a, std::string_view b) {
   return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
 }
 
+struct Sha256::State {
+  std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> context{EVP_MD_CTX_new(), EVP_MD_CTX_free};
+};
+
+Sha256::Sha256() : state_(std::make_unique<State>()) {
+  const int begun = EVP_DigestInit_ex(state_->context.get(), EVP_sha256(), nullptr);
+  CHECK(begun == 1);
+}
+
+Sha256::~Sha256() = default;
+
+void Sha256::Add(std::string_view bytes) {
+  const int added = EVP_DigestUpdate(state_->context.get(), bytes.data(), bytes.size());
+  CHECK(added == 1);
+}
+
+std::string Sha256::FinishHex() {
+  Sha256Digest digest = {};
+  const int finished = EVP_DigestFinal_ex(state_->context.get(), digest.data(), nullptr);
+  CHECK(finished == 1);
+  return HexOfDigest(digest);
+}
+
 }  // namespace norn

@@ -38,11 +38,12 @@
 namespace norn {
 
 class AccessControl;
+class BackupControl;
 class PeerLinks;
 
 // What else holds writes back, as bits. Each lets go of its own hold only: neither CLIENT UNPAUSE nor a failover that is over lets
 // clients write while the node ends.
-enum class WriteHold : uint8_t { kFailover = 1, kShutdown = 2 };
+enum class WriteHold : uint8_t { kFailover = 1, kShutdown = 2, kBackup = 4 };
 
 // Per shard and database, gathered for INFO, DBSIZE-like needs and MEMORY STATS.
 struct DbStats {
@@ -186,10 +187,11 @@ class NodeControl {
   virtual Monitors& monitors() = 0;               // monitors.h
   // Returns true if the message waits for a commit, and is published later. Requires the token of the channel's shard. Never parks.
   virtual bool HoldMessage(Session&, const ChannelMessage&) { return false; }
-  virtual AccessControl& access() = 0;            // access_control.h
-  virtual ReplicationControl& replication() = 0;  // replication_control.h
-  virtual MigrationControl& migration() = 0;      // of the current executor; migration_control.h
-  virtual ClusterControl* cluster() = 0;  // cluster_control.h; null: this node is in no cluster
+  virtual AccessControl& access() = 0;                 // access_control.h
+  virtual BackupControl* backup() { return nullptr; }  // backup_control.h; null: there is none
+  virtual ReplicationControl& replication() = 0;       // replication_control.h
+  virtual MigrationControl& migration() = 0;  // of the current executor; migration_control.h
+  virtual ClusterControl* cluster() = 0;      // cluster_control.h; null: this node is in no cluster
   virtual PeerLinks* peers() { return nullptr; }  // peer_links.h; null likewise
 };
 

@@ -90,7 +90,9 @@ constexpr std::string_view kUsage =
     R"(Usage: norn-server [/path/to/norn.conf] [--option value ...] [-]
        norn-server -                 read the configuration from standard input
        norn-server --print-config    print a configuration file with every option at its default
-       norn-server --check PATH      check a snapshot or append-only log: a file, manifest or folder
+       norn-server --backup HOST:PORT FOLDER     save a cluster or server as of one moment
+       norn-server --restore HOST:PORT FOLDER    load that into an empty one of any size
+       norn-server --check PATH      check a snapshot, append-only log or backup: a file or folder
        norn-server --repair PATH     check it, and cut off the damage that prevents a start
        norn-server --check-system    report settings of this machine that limit or slow a server
        norn-server -v, --version

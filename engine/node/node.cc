@@ -252,7 +252,6 @@ absl::Status Node::Shutdown(const ShutdownRequest& request) {
   return status;
 }
 
-// Executor 0. Parks.
 void Node::HoldWrites(WriteHold hold, bool on) {
   const auto bit = static_cast<uint8_t>(hold);
   OnEveryExecutor(env_.executor(), executor_count(), [&](uint32_t i) {

@@ -86,6 +86,15 @@ class Node : public NodeControl {
   void SetMigrationJournal(bool on) { SetJournaling(Listener::kMigration, on); }
   void ListenToJournal(JournalListener* listener) { journal_.Listen(listener); }
   Journal& journal() { return journal_; }
+  // Before the first connection; it outlives the node's use of it.
+  void SetBackup(BackupControl& backup) { backup_ = &backup; }
+  BackupControl* backup() override { return backup_; }
+  // Executor 0.
+  SnapshotWriter& snapshots() { return *snapshots_; }
+  persist::RdbEncodeOptions SnapshotEncodeOptions() const { return persistence_->EncodeOptions(); }
+  // AwaitWrites tells whether those that had begun when the last hold began are over by the deadline. Executor 0; both park.
+  void HoldWrites(WriteHold hold, bool on);
+  bool AwaitWrites(Instant deadline);
   void SetHooks(NodeHooks hooks) { hooks_ = std::move(hooks); }
   void SetListeningPort(std::string port) { port_ = std::move(port); }
   // Executor 0.
@@ -203,14 +212,13 @@ class Node : public NodeControl {
   NodeCondition ConditionNow();
   void PublishCondition();
   void SettleCondition(bool settle);
-  void HoldWrites(WriteHold hold, bool on);
-  bool AwaitWrites(Instant deadline);
   void StopEvents(bool on);
 
   env::Env& env_;
   Balancer balancer_{env_.executor()};
   HostFacts host_;
   NodeHooks hooks_;
+  BackupControl* backup_ = nullptr;
   ReplicationControl* replication_ = nullptr;
   std::vector<MigrationControl*> migration_;
   ClusterControl* cluster_ = nullptr;

@@ -183,7 +183,8 @@ absl::Status SnapshotWriter::Write(const SnapshotRequest& request, persist::Byte
   }
   run_ = std::make_shared<Run>(states_[0]->env.executor());
   run_->progress.running = true;
-  absl::Status status = WriteParts(*run_, request, sink);
+  absl::Status status = request.at_turn != nullptr ? request.at_turn() : absl::OkStatus();
+  if (status.ok()) status = WriteParts(*run_, request, sink);
   run_ = nullptr;
   turn_.WakeOne();
   return status;

@@ -58,6 +58,8 @@ struct SnapshotRequest {
   // Called before at_cut, where a hash has fields with deadlines: its key. An error ends the snapshot there. Nothing: any reader
   // will do.
   std::function<absl::Status(const std::string& key)> at_timed_hash = nullptr;
+  // Called when it is this snapshot's turn, without a token; the cut follows. An error ends the snapshot there. May park.
+  std::function<absl::Status()> at_turn = nullptr;
   // Whether it is wanted no more; asked now and then, and after AskCancelled. Nothing: it always is.
   std::function<bool()> cancelled = nullptr;
 };

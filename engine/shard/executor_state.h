@@ -89,6 +89,12 @@ struct ExecutorState {
     for (uint32_t shard = index; shard < shard_count; shard += executors) kept.push_back(shard);
     return kept;
   }
+  // Whether this is a primary of a cluster, has its shard's data, and knows that no other node can lead the shard now.
+  bool Leads(Instant now) const {
+    return routes.is_primary && !condition.replica && now < fence.until &&
+           fence.refusal != cluster::WriteFence::Refusal::kUnfit;
+  }
+
   // What clients are held back by now: the stricter of `pause` and `write_holds`.
   Pause PauseInForce() const {
     if (pause.mode == PauseMode::kNone && write_holds == 0) return {};

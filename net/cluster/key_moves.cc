@@ -75,11 +75,7 @@ std::string KeyMoves::TargetOf(SlotId slot) {
   return routes.nodes[target->second].id.str();
 }
 
-bool KeyMoves::Leads() {
-  const ExecutorState& here = Here();
-  return here.routes.is_primary && !here.condition.replica && ground_.Now() < here.fence.until &&
-         here.fence.refusal != cluster::WriteFence::Refusal::kUnfit;
-}
+bool KeyMoves::Leads() { return Here().Leads(ground_.Now()); }
 
 uint64_t KeyMoves::OpenInheritance(SlotId slot) {
   const auto& inherited = Here().routes.inherited;

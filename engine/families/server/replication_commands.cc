@@ -7,7 +7,9 @@
 
 #include "engine/base/number.h"
 #include "engine/base/words.h"
+#include "engine/command/access.h"
 #include "engine/command/arguments.h"
+#include "engine/command/backup_control.h"
 #include "engine/command/node_control.h"
 #include "engine/command/replication_control.h"
 #include "engine/families/connection/client_filter.h"
@@ -238,6 +240,16 @@ void Failover(CommandContext& c) {
     request = *std::move(parsed);
   }
   ReplyLine(c, c.node.replication().Failover(request));
+}
+
+void Snapshot(CommandContext& c) {
+  const auto databases = static_cast<uint32_t>(c.options.databases);
+  if (!c.session.unrestricted &&
+      !MayReadEveryKey(*c.session.user, {*c.spec, c.words, c.session.db.value, databases})) {
+    return c.reply.Error("NOPERM SNAPSHOT needs the right to read every key");
+  }
+  if (c.node.backup() == nullptr) return c.reply.Error("ERR this node gives no snapshots");
+  c.node.backup()->Run(c.word(1), c.session, c.reply);
 }
 
 void Wait(CommandContext& c) {

@@ -52,6 +52,7 @@ void PSync(CommandContext& c);
 void ReplConf(CommandContext& c);
 void ReplicaOf(CommandContext& c);
 void Role(CommandContext& c);
+void Snapshot(CommandContext& c);
 void Sync(CommandContext& c);
 void Wait(CommandContext& c);
 void WaitAof(CommandContext& c);

@@ -168,6 +168,7 @@ constexpr auto kUndrawnCommands = std::to_array<Undrawn>({
     {"restore", "MIGRATE sends it"},
     {"restore-asking", "MIGRATE sends it"},
     {"psync", "replicas send it"},
+    {"snapshot", "norn-server --backup sends it"},
     {"sync", "replicas before Redis 2.8 send it"},
     {"replconf", "replicas send it"},
     {"cluster|syncslots", "CLUSTER MIGRATESLOTS sends it"},

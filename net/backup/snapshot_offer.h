@@ -1,0 +1,55 @@
+#pragma once
+// A primary's side of a backup: the command SNAPSHOT, by which one client fetches a snapshot that is cut when it says so.
+//
+//   SOURCES  who has which slots, as this node sees it
+//   PREPARE  takes this node's turn to write a snapshot, so that CUT will not wait for another
+//   HOLD     holds back writes, and answers when those that had begun are over
+//   CUT      cuts the snapshot and lets writes go on; answers with the slots that the node owned, imported and migrated at the cut
+//   READ     the next bytes, perhaps none; null after the last
+//   DROP     ends it all
+//
+//   O1  The data stands still from HOLD's reply to the cut. The client sends no CUT before all nodes have answered HOLD, so there is a
+//       moment at which every node had the data of its cut.
+//   O2  Writes are held for kHoldMax at most; then the offer fails. It fails too when its client is silent, or the node shuts down.
+//   O3  CUT succeeds only if no other node could lead this shard at the cut, and what it shows is committed.
+//
+// Errors that begin with TRYAGAIN or BUSY end the offer, and another attempt may succeed.
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "engine/command/backup_control.h"
+#include "engine/node/node.h"
+#include "net/peer/directory.h"
+#include "net/replication/replication.h"
+
+namespace norn::net::backup {
+
+class SnapshotOffer final : public BackupControl {
+ public:
+  static constexpr Duration kHoldMax = Duration::Millis(500);
+
+  // `peers` is null outside a cluster. All outlive this.
+  SnapshotOffer(Node& node, Replication& replication, PeerDirectory* peers)
+      : node_(node), replication_(replication), peers_(peers) {}
+
+  void Run(std::string_view verb, const Session& session, ReplyWriter& reply) override;
+
+ private:
+  class Offer;
+  struct Answer;
+
+  void ListSources(const Session& session, ReplyWriter& reply);
+  // Executor 0.
+  Answer Step(std::string_view verb, ClientId client);
+  Answer Prepare(ClientId client);
+
+  Node& node_;
+  Replication& replication_;
+  PeerDirectory* const peers_;
+  std::shared_ptr<Offer> offer_;  // the last one
+};
+
+}  // namespace norn::net::backup

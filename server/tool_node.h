@@ -1,0 +1,35 @@
+#pragma once
+// What the tools of norn-server (--check, --repair, --backup, --restore) run in.
+
+#include <cstdio>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "engine/config/config.h"
+#include "engine/node/node.h"
+#include "server/real_env.h"
+
+namespace norn::server {
+
+// Runs `tool` on a fiber, beside a node that is made and not started. Returns the tool's exit code.
+inline int RunWithIdleNode(const config::Config& config, const std::function<int(Node&)>& tool) {
+  RealEnv env(RealEnvOptions{
+      .executors = 1,
+      .stack_bytes = static_cast<size_t>(config.options.fiber_stack_size),
+      .logfile = "",
+      .log_sink = [](env::LogLevel, std::string_view) {},
+  });
+  std::unique_ptr<Node> node;
+  return env.Run([&](env::Env& world) {
+    node = std::make_unique<Node>(world, config, HostFacts{});
+    world.Exit(tool(*node));
+  });
+}
+
+inline void PrintLine(const std::string& line) {
+  std::printf("%s\n", line.c_str());
+  std::fflush(stdout);
+}
+
+}  // namespace norn::server
