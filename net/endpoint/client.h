@@ -8,7 +8,6 @@
 #include <memory>
 #include <optional>
 #include <span>
-#include <string>
 #include <vector>
 
 #include "engine/session/client_registry.h"
@@ -19,9 +18,23 @@ namespace norn::net::endpoint {
 
 class Client final : public ClientExtension, private StreamOwner, private BlockedCall {
  public:
-  // `hubs`: by executor. It and the session outlive the client.
-  Client(std::span<const std::unique_ptr<Hub>> hubs, Session& session, bool reads_at_replicas);
-  ~Client() override;
+  // Where its keys are watched.
+  struct Watch {
+    SlotId slot;
+    NodeId node;
+    bool asking = false;
+    bool broken = false;  // no node can tell any more whether they changed
+  };
+  // A node that has answered a write.
+  struct Written {
+    NodeId node;
+    uint64_t life = 0;     // Exchange::life, of the first write that no WAIT has covered
+    bool awaited = false;  // by a WAIT since the last write
+  };
+
+  // `hubs`: by executor. They and the session outlive the client.
+  Client(std::span<const std::unique_ptr<Hub>> hubs, Session& session, bool reads_at_replicas)
+      : hubs_(hubs), session_(session), reads_at_replicas_(reads_at_replicas) {}
 
   // Returns null unless the session is of an endpoint's client.
   static Client* Of(const Session& session) { return static_cast<Client*>(session.endpoint); }
@@ -30,42 +43,31 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
   Hub& hub() const { return *hubs_[session_.executor]; }
   // It came by endpoint-read-port.
   bool reads_at_replicas() const { return reads_at_replicas_; }
+  bool gone() const { return gone_; }
 
-  // Where its keys are watched.
-  struct Watch {
-    SlotId slot;
-    NodeId node;
-    bool asking = false;
-    bool broken = false;  // the node no longer tells whether they changed
-  };
-  std::optional<Watch> watch;
-  // Ends the watch at another node.
+  std::optional<Watch>& watch() { return watch_; }
+  // Forgets the watch, and ends it at another node.
   void Unwatch();
-
-  // A node that has answered a write.
-  struct Written {
-    NodeId node;
-    uint64_t life = 0;     // Stream::life
-    bool awaited = false;  // by a WAIT since
-  };
-  std::vector<Written> written;
+  std::vector<Written>& written() { return written_; }
   void NoteWrite(const NodeId& node, uint64_t life);
 
   // Opens it if there is none. It stays valid until the fiber parks.
   Stream& StreamTo(const NodeId& node);
-  // Returns null if there is none, or it is lost.
+  // Returns null if there is none, or it is spent.
   Stream* FindStream(const NodeId& node) const;
+  // Lets all its streams run commands again. Requires that none is under way.
+  void ResumeStreams();
   void Send(Stream& stream, std::span<const std::string_view> args, Exchange* exchange,
-            const SendOptions& options);
+            const SendOptions& options) {
+    if (stream.Send(args, exchange, options)) ++under_way_;
+  }
   // Parks until all that was sent has ended. What is under way at the deadline, or when the client leaves, is lost. `blocks`: the
   // client counts as blocked meanwhile.
   void Await(bool blocks, Instant deadline);
-
+  // Parks until the map changes, at most until `until`.
+  void Pause(Instant until);
   // The replies that it held are in the connection's output now.
   void ReleaseReplies() { held_bytes_ = 0; }
-  bool gone() const { return gone_; }
-  // Returns false if the client has left. Parks until the map changes, at most until `until`.
-  bool Pause(Instant until);
 
   // ---- ClientExtension ----
   size_t held_bytes() const override { return held_bytes_; }
@@ -73,7 +75,7 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
   void Tick() override;
   void OnKill() override;
   bool MayMove() const override;
-  void Leave() override;
+  void Leave() override { streams_.clear(); }
 
  private:
   // ---- StreamOwner ----
@@ -82,6 +84,7 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
   // ---- BlockedCall ----
   void Unblock(End end) override;
 
+  bool waits() const { return under_way_ > 0 && !gone_; }
   void AwaitWatched(bool blocks, Instant deadline);
   void Wake();
 
@@ -89,6 +92,8 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
   Session& session_;
   const bool reads_at_replicas_;
   std::vector<std::unique_ptr<Stream>> streams_;
+  std::optional<Watch> watch_;
+  std::vector<Written> written_;
   size_t under_way_ = 0;
   size_t held_bytes_ = 0;
   std::optional<env::FiberId> waiter_;

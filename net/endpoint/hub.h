@@ -1,11 +1,10 @@
 #pragma once
 // Hub: what the endpoint's clients on one executor share: the map, one link to each node, and the hooks.
 //
-// Belongs to its executor. Only AwaitMap and Run park.
+// Belongs to its executor. Only Run parks.
 
 #include <map>
 #include <memory>
-#include <span>
 #include <string>
 #include <vector>
 
@@ -41,6 +40,7 @@ class Hub {
   // The reference dies when the fiber parks; shared_map() does not.
   const ClusterMap& map() const { return *map_; }
   std::shared_ptr<const ClusterMap> shared_map() const { return map_; }
+  WaitQueue& map_changed() { return map_changed_; }
   // How long a command waits for a node that serves it (endpoint-timeout).
   Duration timeout() const;
 
@@ -48,17 +48,20 @@ class Hub {
   void AddHook(std::unique_ptr<Hook> hook) { hooks_.push_back(std::move(hook)); }
   const std::vector<std::unique_ptr<Hook>>& hooks() const { return hooks_; }
 
-  // Returns when the map changes, at the deadline, or when `abandoned` is true and the fiber is woken.
-  void AwaitMap(const bool& abandoned, Instant deadline);
-
   // ---- for the endpoint itself ----
-  void Adopt(std::shared_ptr<const ClusterMap> map);
+  // `own` is what this node tells other endpoints, apart from its zone.
+  void Adopt(std::shared_ptr<const ClusterMap> map, const OwnerStatus& own);
+  OwnerStatus OwnStatus() const;
   // Keeps the links, until the node ends.
   [[noreturn]] void Run();
-  // Returns the node's link, which may still be connecting; for an older node, a new one.
-  std::shared_ptr<Link> LinkTo(const NodeId& node);
-  // Returns the replica of `primary` that this client reads from, or else `primary`. `spread` differs between clients.
-  const MapNode& ReaderOf(const MapNode& primary, uint64_t spread);
+  // Returns the node's link, which may still be connecting. For an older node it is a new one, with the state `plain`.
+  std::shared_ptr<Link> LinkTo(const NodeId& node, const Context& plain);
+  // Tells whether the cluster has declared the node failed, and no link shows otherwise.
+  bool IsDown(const MapNode& node) const {
+    return node.health == cluster::Health::kFailed && UpLink(node.id) == nullptr;
+  }
+  // Returns the replica of `primary` to read from, or else `primary`. `spread` differs between clients.
+  const MapNode& ReaderOf(const MapNode& primary, uint64_t spread) const;
   // The node knows no frames.
   void NoteOlder(const NodeId& node);
   // Closes all links, so that they log in again.
@@ -67,16 +70,21 @@ class Hub {
  private:
   struct Peer {
     std::shared_ptr<Link> link;
+    Instant next_dial = Instant::Past();
     Instant older_until = Instant::Past();
   };
 
   void Tick();
-  // Returns how well the node suits for reads: 0 not at all, 2 best.
+  void LinkToReplicas();
+  void Connect(const NodeId& node, Peer& peer);
+  const Link* UpLink(const NodeId& node) const;
+  // Returns how well the node suits for reads; 0: not at all.
   int RankAsReader(const MapNode& replica) const;
 
   const Surroundings around_;
   ExecutorState& state_;
   std::shared_ptr<const ClusterMap> map_;
+  OwnerStatus own_;
   std::map<NodeId, Peer> peers_;
   std::vector<std::weak_ptr<Link>> plain_links_;
   WaitQueue map_changed_;

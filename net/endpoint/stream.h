@@ -1,6 +1,6 @@
 #pragma once
-// Stream: a conversation with another node, as over a connection of its own, but on a link that it shares (frames.h). The node keeps a
-// session for it. To a node that knows no frames it is a connection of its own.
+// Stream: a client's conversation with another node, as over a connection of its own, but on a link that it shares (frames.h). The node
+// keeps a session for it. To a node that knows no frames it is a connection of its own, with one command at a time.
 //
 //   S1  Commands run in the order of Send, and each exchange ends exactly once, unless the stream is destroyed first.
 //   S2  After a command that was returned, no later one runs until Resume.
@@ -15,7 +15,6 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/base/byte_buffer.h"
 #include "engine/session/session.h"
 #include "net/endpoint/cluster_map.h"
 #include "net/endpoint/frames.h"
@@ -26,7 +25,6 @@ namespace norn::net::endpoint {
 
 class Hub;
 class Link;
-class Stream;
 
 // One command and what became of it.
 struct Exchange {
@@ -35,22 +33,27 @@ struct Exchange {
     kUnderWay,
     kAnswered,  // `reply` is whole
     kReturned,  // it surely did not run; `returned` says why
-    kLost,      // the stream ended, and it may have run
+    kLost,      // it may have run
   };
+
+  void Return(Returned why) {
+    state = State::kReturned;
+    returned = std::make_unique<Returned>(std::move(why));
+  }
 
   State state = State::kIdle;
   std::string reply = {};
   std::unique_ptr<Returned> returned = {};
+  uint64_t life = 0;  // differs for each process that answers; on a plain link, for each link
 
   // ---- the stream's ----
   Exchange* next = nullptr;
-  uint64_t turn = 0;     // of the outbox, when it was sent
-  uint32_t skipped = 0;  // replies that come before its own
+  uint64_t turn = 0;   // of the outbox, when it was sent
+  size_t skipped = 0;  // replies that come before its own
   bool scripted = false;
-  uint64_t life = 0;  // Stream::life, when it was answered
 };
 
-// Calls come from the fiber of the link, never from within a call of the stream. They must not park, nor destroy a stream.
+// Calls come from the fiber of the link, or from Abandon. They must not park, nor destroy a stream.
 class StreamOwner {
  public:
   virtual void OnEnded() = 0;
@@ -64,6 +67,7 @@ class StreamOwner {
 struct SendOptions {
   bool asking = false;
   bool as_node = false;       // with all rights
+  bool at_replica = false;    // as after READONLY
   bool at_primary = false;    // a replica returns it, though it has no keys
   bool after_writes = false;  // for WAIT: it covers all that the node has written so far
   bool scripted = false;      // a script, whose errors say nothing about what ran
@@ -82,9 +86,8 @@ class Stream {
   Stream& operator=(const Stream&) = delete;
 
   // `exchange` stays in place until it has ended. Returns false if it has ended at once, as kReturned and without OnEnded.
-  bool Send(std::span<const std::string_view> args, Exchange* exchange,
-            const SendOptions& options = {});
-  // Ends what is under way as kLost, and the stream with it.
+  bool Send(std::span<const std::string_view> args, Exchange* exchange, const SendOptions& options);
+  // Ends the stream, and what is under way with it.
   void Abandon();
   // Lets commands run again (S2). Requires idle().
   void Resume();
@@ -96,35 +99,33 @@ class Stream {
 
   const NodeId& node() const { return node_; }
   bool idle() const { return first_ == nullptr; }
-  // It stays so: make another.
-  bool lost() const { return link_ == nullptr; }
-  const Link* link() const { return link_.get(); }
+  // It cannot send for the session any more: make another.
+  bool spent() const;
   // The node is older, and runs commands as `primaryuser`.
   bool plain() const { return plain_; }
-  // Differs for each process of the node that has answered; for a plain stream, for each stream.
-  uint64_t life() const { return life_; }
+  size_t memory_bytes() const { return sizeof(*this) + lane_.backlog.capacity(); }
 
  private:
   friend class Link;
 
   // ---- from the link ----
-  // Returns false if the bytes are no replies.
+  // Returns false if the bytes are not the replies that are due.
   bool OnBytes(std::string_view bytes);
-  // `sent_turns`: what was sent in a later turn of the outbox has not left.
-  void OnEnd(uint64_t sent_turns, Returned::Why why, std::string_view error);
+  // What has not left is returned, and the rest is lost.
+  void OnEnd(Returned::Why why, std::string_view error);
 
-  void OnWhole();
-  void OnPlainReply(Exchange& exchange);
-  void ReturnAll(Returned returned);
+  bool OnWhole();
+  void JudgePlainReply(Exchange& exchange);
   Exchange& Pop();
-  void Write(std::span<const std::string_view> args);
-  void WritePrelude(const SendOptions& options, Exchange* exchange);
-  void WritePlainPrelude(const SendOptions& options, Exchange* exchange);
+  void Write(std::initializer_list<std::string_view> args);
+  void WriteContext(const SendOptions& options);
+  void WritePrelude(const SendOptions& options);
+  size_t WritePlainPrelude(const SendOptions& options);
 
   const NodeId node_;
   const Session& session_;
   StreamOwner& owner_;
-  std::shared_ptr<Link> link_;  // null: lost
+  std::shared_ptr<Link> link_;  // null: it has ended
   Lane lane_;
   std::optional<Context> context_;  // as the node has it
   uint32_t rights_ = 0;             // of the session, then
@@ -132,12 +133,10 @@ class Stream {
   Exchange* last_ = nullptr;
   ReplyScanner scanner_;
   char kind_ = 0;        // the first byte of what is arriving
-  std::string refusal_;  // of a plain stream: the first error among the skipped replies
   std::string aside_;    // what is arriving, unless it is the reply of `first_`
-  uint64_t life_ = 0;
+  std::string refusal_;  // the first error among the skipped replies of a plain link
   bool plain_ = false;
   bool stopped_ = false;
-  bool unwatches_ = false;  // before the next command
 };
 
 }  // namespace norn::net::endpoint

@@ -1,0 +1,135 @@
+#include "net/endpoint/client.h"
+
+#include <algorithm>
+
+#include "engine/session/watched_wait.h"
+
+namespace norn::net::endpoint {
+namespace {
+
+// From then on a wait notices that its client has left. Before, that is not worth the system calls.
+constexpr Duration kUnwatchedWait = Duration::Seconds(1);
+constexpr Duration kIdleStreamsLast = Duration::Seconds(10);
+// The limits of the output are checked each time that so many more bytes are held.
+constexpr size_t kHeldBytesPerCheck = 64 * 1024;
+// The command may not have begun to wait when the first request to unblock it arrives.
+constexpr Duration kUnblockAgain = Duration::Millis(50);
+
+}  // namespace
+
+void Client::Unwatch() {
+  if (!watch_) return;
+  if (Stream* const stream = FindStream(watch_->node)) stream->Unwatch();
+  watch_.reset();
+}
+
+void Client::NoteWrite(const NodeId& node, uint64_t life) {
+  const auto found = std::ranges::find(written_, node, &Written::node);
+  if (found == written_.end()) return written_.push_back({node, life});
+  if (found->awaited) *found = {node, life};
+}
+
+Stream& Client::StreamTo(const NodeId& node) {
+  if (Stream* const stream = FindStream(node)) return *stream;
+  std::erase_if(streams_, [&](const auto& stream) { return stream->node() == node; });
+  if (watch_ && watch_->node == node) watch_->broken = true;
+  StreamOwner& owner = *this;
+  return *streams_.emplace_back(std::make_unique<Stream>(hub(), node, session_, owner));
+}
+
+Stream* Client::FindStream(const NodeId& node) const {
+  for (const std::unique_ptr<Stream>& stream : streams_) {
+    if (stream->node() == node) return stream->spent() ? nullptr : stream.get();
+  }
+  return nullptr;
+}
+
+void Client::ResumeStreams() {
+  for (const std::unique_ptr<Stream>& stream : streams_) stream->Resume();
+}
+
+void Client::Await(bool blocks, Instant deadline) {
+  if (under_way_ == 0) return;
+  env::Executor& executor = hub().state().env.executor();
+  waiter_ = executor.Self();
+  waits_long_ = blocks;
+  while (waits() && !waits_long_ && executor.Park(deadline) == env::ParkResult::kWoken) {
+  }
+  if (waits() && waits_long_) AwaitWatched(blocks, deadline);
+  waiter_.reset();
+  if (under_way_ == 0) return;
+  for (const std::unique_ptr<Stream>& stream : streams_) {
+    if (!stream->idle()) stream->Abandon();
+  }
+}
+
+void Client::AwaitWatched(bool blocks, Instant deadline) {
+  env::Env& env = hub().state().env;
+  session_.blocked = blocks;
+  session_.blocked_call = blocks ? this : nullptr;
+  WaitWatched(session_, [&] {
+    while (waits() && env.clock().Now() < deadline) {
+      for (const std::unique_ptr<Stream>& stream : streams_) {
+        if (unblocked_ && !stream->idle()) stream->Unblock(*unblocked_ == End::kError);
+      }
+      env.executor().Park(unblocked_ ? env.clock().Now() + kUnblockAgain : deadline);
+    }
+  });
+  session_.blocked = false;
+  session_.blocked_call = nullptr;
+  unblocked_.reset();
+}
+
+void Client::Pause(Instant until) { WaitWatched(session_, hub().map_changed(), until); }
+
+size_t Client::memory_bytes() const {
+  size_t bytes = sizeof(*this) + written_.capacity() * sizeof(Written);
+  for (const std::unique_ptr<Stream>& stream : streams_) bytes += stream->memory_bytes();
+  return bytes + held_bytes_;
+}
+
+void Client::Tick() {
+  const Duration silent = hub().state().env.clock().Now() - session_.last_interaction;
+  if (waiter_ && !waits_long_ && silent >= kUnwatchedWait) {
+    waits_long_ = true;
+    Wake();
+  }
+  if (!waiter_ && silent >= kIdleStreamsLast && MayMove()) streams_.clear();
+}
+
+void Client::OnKill() {
+  gone_ = true;
+  Wake();
+}
+
+// Only the connection of a plain stream knows what WAIT has to wait for.
+bool Client::MayMove() const {
+  return under_way_ == 0 && !watch_ && std::ranges::none_of(streams_, [](const auto& stream) {
+    return stream->plain() && !stream->spent();
+  });
+}
+
+void Client::OnEnded() {
+  if (--under_way_ == 0) Wake();
+}
+
+void Client::OnGrowth(size_t bytes) {
+  const size_t before = held_bytes_;
+  held_bytes_ += bytes;
+  if (under_way_ > 0 && held_bytes_ / kHeldBytesPerCheck != before / kHeldBytesPerCheck) {
+    session_.handle->Tick();
+  }
+}
+
+// A change of this node's role does not concern a wait at another.
+void Client::Unblock(End end) {
+  if (end != End::kTimeout && end != End::kError) return;
+  unblocked_ = end;
+  Wake();
+}
+
+void Client::Wake() {
+  if (waiter_) hub().state().env.executor().Wake(*waiter_);
+}
+
+}  // namespace norn::net::endpoint

@@ -1,0 +1,73 @@
+#include "net/endpoint/endpoint.h"
+
+#include <utility>
+
+#include "engine/fiber/spawn.h"
+#include "net/endpoint/link.h"
+
+namespace norn::net::endpoint {
+
+Endpoint::Endpoint(const Surroundings& around, const cluster::RecordedMember& member)
+    : around_(around), member_(member) {
+  for (uint32_t i = 0; i < around.node.executor_count(); ++i) {
+    hubs_.push_back(std::make_unique<Hub>(around, i));
+  }
+}
+
+Hub& Endpoint::AwaitHub() {
+  env::Executor& executor = around_.node.env().executor();
+  Hub& here = *hubs_[executor.Current()];
+  if (here.map().self().empty()) PostCall(executor, 0, [this] { Start(); });
+  while (here.map().self().empty()) here.map_changed().Wait(Instant::Never());
+  return here;
+}
+
+void Endpoint::DropLinks() {
+  for (uint32_t i = 0; i < hubs_.size(); ++i) {
+    PostCall(around_.node.env().executor(), i, [this, i] { hubs_[i]->DropLinks(); });
+  }
+}
+
+void Endpoint::Start() {
+  if (std::exchange(started_, true)) return;
+  env::Executor& executor = around_.node.env().executor();
+  SpawnFiber(executor, [this] { KeepMap(); });
+  for (uint32_t i = 0; i < hubs_.size(); ++i) {
+    PostCall(executor, i, [this, i, &executor] { SpawnFiber(executor, [this, i] { hubs_[i]->Run(); }); });
+  }
+}
+
+// New routes wake it at once. What they leave out, such as health and replicas, is seen within a tick.
+void Endpoint::KeepMap() {
+  env::Env& env = around_.node.env();
+  auto map = std::make_shared<const ClusterMap>();
+  OwnerStatus own{.life = env.entropy().Next()};
+  for (;; around_.node.state(0).held_fibers.Wait(env.clock().Now() + kLinkTick)) {
+    if (member_ == nullptr) continue;
+    const bool serves_reads = HasDataToRead(NodeId(member_->view().self().primary));
+    std::vector<MapNode> nodes = ClusterMap::NodesOf(member_->view());
+    const NodeId& self = member_->view().self().id;
+    if (nodes != map->nodes() || self != map->self()) {
+      map = std::make_shared<const ClusterMap>(self, std::move(nodes));
+    } else if (serves_reads == own.serves_reads) {
+      continue;
+    }
+    own.serves_reads = serves_reads;
+    hubs_[0]->Adopt(map, own);
+    for (uint32_t i = 1; i < hubs_.size(); ++i) {
+      PostCall(env.executor(), i, [this, i, map, own] { hubs_[i]->Adopt(map, own); });
+    }
+  }
+}
+
+// A replica that has lost its primary still has the data. One that never reached it would answer that no key exists.
+bool Endpoint::HasDataToRead(const NodeId& primary) {
+  if (primary != copied_primary_) {
+    const ReplicationView view = around_.replication.View();
+    const bool follows = !primary.empty() && view.following && view.offset >= 0;
+    copied_primary_ = follows ? primary : NodeId();
+  }
+  return !copied_primary_.empty();
+}
+
+}  // namespace norn::net::endpoint

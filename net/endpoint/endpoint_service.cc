@@ -1,0 +1,390 @@
+#include "net/endpoint/endpoint_service.h"
+
+#include <utility>
+
+#include "engine/base/check.h"
+#include "engine/base/knob.h"
+#include "engine/shard/access_gate.h"
+#include "engine/shard/gates.h"
+#include "engine/shard/transaction.h"
+
+namespace norn::net::endpoint {
+namespace {
+
+constexpr Knob kEndpointWaveCommands("endpoint-wave-commands", 256);
+// A wave takes no further command once its requests are so long.
+constexpr size_t kWaveRequestBytes = 1024 * 1024;
+// So many bytes of replies leave before the next wave is sent.
+constexpr size_t kWaveReplyBytes = 256 * 1024;
+constexpr size_t kKeptOwnBytes = 16 * 1024;
+
+// No hook is asked about it if its keys lie in one slot.
+bool IsPlainData(const CommandSpec& spec) {
+  return (spec.placement == Placement::kKeys || spec.placement == Placement::kScript) &&
+         !spec.Has(kAsksCluster) && !spec.Has(kPubSub);
+}
+
+void TellOutcomes(std::span<Job> jobs, std::span<Call> calls) {
+  for (size_t i = 0; i < calls.size(); ++i) {
+    calls[i].outcome = *jobs[i].outcome;
+    calls[i].node = jobs[i].node;
+    calls[i].reply = std::move(jobs[i].exchange.reply);
+  }
+}
+
+}  // namespace
+
+EndpointService::EndpointService(Hub& hub)
+    : hub_(hub),
+      state_(hub.state()),
+      local_(state_, hub.around().replication),
+      courier_(hub, local_),
+      own_reply_(own_bytes_, Resp::k2) {}
+
+void EndpointService::Run(std::span<const RawCommand> commands, Session& session,
+                          ReplyWriter& reply, ReplySink& sink) {
+  commands_ = commands;
+  session_ = &session;
+  client_ = Client::Of(session);
+  sink_ = &sink;
+  local_.Begin(session, reply, sink);
+  courier_.Begin(*client_);
+  for (at_ = 0; at_ < commands.size() && !session.close_after_reply;) {
+    if (BeginsWithOwnKey()) {
+      at_ += local_.RunOwnKeys(commands.subspan(at_));
+      if (session.wrote || session.wrote_before) client_->NoteWrite(hub_.map().self(), 0);
+      if (at_ == commands.size() || session.close_after_reply || sink.Gone()) return;
+    }
+    own_bytes_.set_limit(reply.out().limit());
+    own_reply_.set_resp(session.resp);
+    const Plan plan = MakePlan();
+    const bool in_wave = (plan.way == Way::kBySlot || plan.way == Way::kSplit) && RunsInWaves();
+    in_wave ? RunWave(plan) : RunAlone(plan);
+    client_->ReleaseReplies();
+    if (!kept_.empty()) kept_.clear();
+    const bool much = reply.out().whole_bytes() >= kWaveReplyBytes || reply.out().exceeded();
+    if (much && !sink.Drain()) return;
+  }
+}
+
+const CommandSpec* EndpointService::Resolve(std::span<const std::string_view> args) {
+  if (const CommandSpec* const known = names_.Find(args[0])) return known;
+  const Resolved resolved = state_.names.Resolve(args);
+  if (resolved.spec == nullptr || resolved.unknown_subcommand) return nullptr;
+  if (resolved.spec->parent == nullptr && resolved.spec->subcommands.empty()) {
+    names_.Remember(args[0], resolved.spec);
+  }
+  return resolved.spec;
+}
+
+bool EndpointService::PassesOwnGates(const CommandSpec& spec, const RawCommand& command) const {
+  const Session& session = *session_;
+  if (session.unrestricted && PassesGates(spec, command.word_count, session)) return true;
+  const CommandRef ref{.spec = &spec, .words = command.words, .word_count = command.word_count};
+  return RefusalText(spec, ref.Words(), session, state_).empty() &&
+         SubscriberText(spec, session).empty() &&
+         (session.unrestricted || spec.Has(kNoAuth) || MayRun(ref, session, state_));
+}
+
+// The dispatcher would log what it refuses to a user, and that command comes to it again.
+bool EndpointService::BeginsWithOwnKey() {
+  if (!session_->unrestricted || client_->reads_at_replicas()) return false;
+  if (state_.routes.self == cluster::kNoRoute) return false;
+  const RawCommand& command = commands_[at_];
+  const CommandSpec* const spec = names_.Find(command.words[0]);
+  if (spec == nullptr || !spec->simple_keys || spec->first_key <= 0) return false;
+  return static_cast<uint32_t>(spec->first_key) < command.word_count &&
+         state_.stable_slots.Contains(KeySlot(command.words[spec->first_key]));
+}
+
+EndpointService::Plan EndpointService::MakePlan() {
+  spec_ = Resolve(args());
+  Plan plan;
+  plan.spec = spec_;
+  if (spec_ == nullptr || !PassesOwnGates(*spec_, commands_[at_])) return plan;
+  KeySlots slots;
+  slots.Add(*spec_, args(), state_.slot_rules);
+  plan.slot = slots.first;
+  plan.way = WayOfUnclaimed(slots);
+  const bool is_own = (spec_->placement == Placement::kDispatcher && !spec_->Has(kSetsDurability)) ||
+                      plan.way == Way::kWait ||
+                      (slots.first && !slots.several && IsPlainData(*spec_));
+  if (is_own) return plan;
+  for (const std::unique_ptr<Hook>& hook : hub_.hooks()) {
+    const Claim claim = hook->Claims(*this);
+    if (claim == Claim::kNone) continue;
+    if (claim == Claim::kSplit && session_->transaction.open) break;
+    plan.way = claim == Claim::kSplit ? Way::kSplit : Way::kHook;
+    plan.hook = hook.get();
+    break;
+  }
+  return plan;
+}
+
+EndpointService::Way EndpointService::WayOfUnclaimed(const KeySlots& slots) const {
+  const CommandSpec& spec = *spec_;
+  const bool in_multi = session_->transaction.open;
+  if (spec.placement == Placement::kChannels) return in_multi ? Way::kQueue : Way::kHere;
+  if (slots.several) return Way::kCrossSlot;
+  if (in_multi && !spec.Has(kNotQueued)) return Way::kQueue;
+  if (in_multi) return spec.Has(kRunsMulti) ? Way::kExec : Way::kHere;
+  if (!slots.first) {
+    if (spec.Has(kBlocking) && spec.placement == Placement::kHome) return Way::kWait;
+    return NeedsData(spec) ? Way::kForward : Way::kHere;
+  }
+  if (spec.Has(kWatches)) return Way::kWatch;
+  if (spec.Has(kPubSub)) return spec.Has(kNoScript) ? Way::kHere : Way::kForward;
+  return spec.Has(kBlocking) && FindTimeout(spec, args()) ? Way::kForward : Way::kBySlot;
+}
+
+// CLIENT REPLY and CLIENT CACHING speak of one command.
+bool EndpointService::RunsInWaves() const {
+  return session_->reply_mode == ReplyMode::kOn &&
+         (session_->tracking == nullptr || !session_->tracking->caching);
+}
+
+// ---- waves ----
+
+void EndpointService::RunWave(Plan plan) {
+  const size_t begin = at_;
+  size_t request_bytes = 0;
+  while (JoinWave(plan)) {
+    request_bytes += commands_[at_++].request_bytes;
+    if (at_ == commands_.size() || items_.size() >= kEndpointWaveCommands.value()) break;
+    if (request_bytes >= kWaveRequestBytes) break;
+    plan = MakePlan();
+    if (plan.way != Way::kBySlot && plan.way != Way::kSplit) break;
+  }
+  courier_.Send(Instant::Never());
+  courier_.Await();
+  at_ = begin;
+  AnswerWave();
+  courier_.EndRound();
+  items_.clear();
+  calls_.clear();
+}
+
+// The first command always joins.
+bool EndpointService::JoinWave(const Plan& plan) {
+  const bool strict = state_.options().endpoint_strict_order;
+  const bool follows = !items_.empty();
+  if (follows && strict && (plan.way == Way::kSplit || items_[0].hook != nullptr)) return false;
+  // A replica could show a write to a read that came before it.
+  if (follows && client_->reads_at_replicas() &&
+      plan.spec->Has(kReadonly) != items_[0].spec->Has(kReadonly)) {
+    return false;
+  }
+  if (plan.way == Way::kSplit) {
+    const size_t before = calls_.size();
+    plan.hook->Split(*this, &calls_);
+    CHECK(calls_.size() > before);
+    for (size_t i = before; i < calls_.size(); ++i) courier_.Add(ErrandOf(calls_[i]));
+    items_.push_back({plan.spec, plan.hook, calls_.size() - before});
+    return true;
+  }
+  const Job& job = courier_.Add(ErrandTo(Target::Slot(*plan.slot)));
+  if (follows && strict && job.node != courier_.jobs()[0].node) {
+    courier_.DropLast();
+    return false;
+  }
+  items_.push_back({plan.spec});
+  return true;
+}
+
+void EndpointService::AnswerWave() {
+  std::span<Job> jobs = courier_.jobs();
+  std::span<Call> calls = calls_;
+  const size_t begin = at_;
+  for (; at_ < begin + items_.size(); ++at_) {
+    const Item& item = items_[at_ - begin];
+    spec_ = item.spec;
+    if (session_->close_after_reply) continue;
+    if (item.hook != nullptr) {
+      AnswerSplit(item, jobs.first(item.jobs), calls.first(item.jobs));
+      calls = calls.subspan(item.jobs);
+    } else {
+      size_t here = 0;
+      while (here < jobs.size() && jobs[here].place == Job::Place::kHere && !jobs[here].apart &&
+             jobs[here].exchange.state == Exchange::State::kIdle &&
+             jobs[here].options.at_replica == jobs[0].options.at_replica) {
+        ++here;
+      }
+      if (here > 0) courier_.RunHere(jobs.first(here), commands_.subspan(at_, here));
+      if (session_->close_after_reply) continue;
+      courier_.Finish(jobs[0]);
+      if (jobs[0].place != Job::Place::kHere) CountCommand();
+      Emit(jobs[0].exchange.reply);
+    }
+    jobs = jobs.subspan(item.jobs);
+  }
+}
+
+void EndpointService::AnswerSplit(const Item& item, std::span<Job> jobs, std::span<Call> calls) {
+  courier_.RunApart(jobs);
+  for (Job& job : jobs) courier_.Finish(job);
+  TellOutcomes(jobs, calls);
+  item.hook->Merge(*this, calls);
+  CountCommand();
+  EmitOwnReply();
+}
+
+// ---- commands that run alone ----
+
+void EndpointService::RunAlone(const Plan& plan) {
+  Session& session = *session_;
+  const bool was_in_multi = session.transaction.open;
+  reply_mode_ = std::exchange(session.reply_mode, ReplyMode::kOn);
+  ran_here_ = false;
+  Follow(plan);
+  EmitOwnReply();
+  if (!ran_here_) {
+    if (plan.way != Way::kSplit && plan.way != Way::kBySlot) CountCommand();
+    if (reply_mode_ != ReplyMode::kOff) reply_mode_ = ReplyMode::kOn;
+    if (session.tracking != nullptr && !session.transaction.open && !spec_->Has(kKeepsCaching)) {
+      session.tracking->caching = false;
+    }
+  }
+  session.reply_mode = std::exchange(reply_mode_, ReplyMode::kOn);
+  const bool unwatches = plan.way != Way::kRefused && !session.transaction.open &&
+                         (spec_->Has(kResetsClient) || spec_->name == "unwatch");
+  if (unwatches || (was_in_multi && !session.transaction.open)) client_->Unwatch();
+  ++at_;
+}
+
+void EndpointService::Follow(const Plan& plan) {
+  switch (plan.way) {
+    case Way::kRefused:
+    case Way::kHere:
+      return RunHere();
+    case Way::kBySlot:
+    case Way::kSplit:
+      JoinWave(plan);
+      courier_.Send(Instant::Never());
+      courier_.Await();
+      AnswerWave();
+      --at_;
+      courier_.EndRound();
+      items_.clear();
+      return calls_.clear();
+    case Way::kHook:
+      return plan.hook->Run(*this);
+    case Way::kForward:
+      return Forward(plan.slot ? Target::Slot(*plan.slot) : Target::PrimaryOf(AnySlot()));
+    case Way::kCrossSlot:
+      return Refuse(kCrossSlot);
+    case Way::kQueue:
+      return Queue();
+    case Way::kWatch:
+      return Watch(*plan.slot);
+    case Way::kExec:
+      return Exec();
+    case Way::kWait:
+      return Wait();
+  }
+}
+
+void EndpointService::RunHere() {
+  Session& session = *session_;
+  EmitOwnReply();
+  const bool wrote = session.wrote;
+  session.reply_mode = reply_mode_;
+  local_.RunAsIs(commands_[at_]);
+  reply_mode_ = std::exchange(session.reply_mode, ReplyMode::kOn);
+  own_reply_.set_resp(session.resp);
+  ran_here_ = true;
+  // The dispatcher takes MULTI and its kin for writes, and WAIT would ask this node.
+  if (spec_ != nullptr && spec_->placement == Placement::kDispatcher && !spec_->Has(kRunsMulti)) {
+    session.wrote = wrote;
+  }
+}
+
+void EndpointService::Forward(const Target& to) {
+  Errand errand = ErrandTo(to);
+  errand.blocks = FindTimeout(*spec_, args()).has_value();
+  Emit(RunErrand(errand).exchange.reply);
+  courier_.EndRound();
+}
+
+Job& EndpointService::RunErrand(Errand errand) {
+  EmitOwnReply();
+  if (errand.blocks) sink_->Drain();  // what stands before it in the pipeline is answered
+  Job& job = courier_.Add(errand);
+  courier_.RunRound(Instant::Never());
+  return job;
+}
+
+void EndpointService::Ask(std::span<Call> calls, Instant deadline) {
+  for (const Call& call : calls) courier_.Add(ErrandOf(call));
+  courier_.RunRound(deadline);
+  TellOutcomes(courier_.jobs(), calls);
+  courier_.EndRound();
+  client_->ReleaseReplies();
+}
+
+bool EndpointService::TakeNextAlike() {
+  if (at_ + 1 == commands_.size() || reply_mode_ != ReplyMode::kOn) return false;
+  const RawCommand& next = commands_[at_ + 1];
+  if (session_->close_after_reply || Resolve({next.words, next.word_count}) != spec_) return false;
+  if (!PassesOwnGates(*spec_, next)) return false;
+  if (!std::exchange(ran_here_, false)) CountCommand();
+  ++at_;
+  return true;
+}
+
+void EndpointService::Refuse(std::string_view error) {
+  BreakTransaction(*session_);
+  Runner(state_).Refuse(spec_, error, own_reply_);
+}
+
+Errand EndpointService::ErrandTo(const Target& to) const {
+  return {.command = commands_[at_],
+          .spec = spec_,
+          .to = to,
+          .options = {.at_primary = to.kind == Target::Kind::kPrimary,
+                      .scripted = spec_->placement == Placement::kScript},
+          .repeatable = spec_->Has(kReadonly),
+          .apart = reply_mode_ != ReplyMode::kOn};
+}
+
+Errand EndpointService::ErrandOf(const Call& call) {
+  CHECK(!call.args.empty());
+  const CommandSpec* const spec = Resolve(call.args);
+  size_t bytes = 0;
+  for (const std::string_view arg : call.args) bytes += arg.size();
+  return {.command = {call.args.data(), static_cast<uint32_t>(call.args.size()), bytes},
+          .spec = spec,
+          .to = call.to,
+          .options = {.as_node = call.as_node,
+                      .at_primary = call.to.kind == Target::Kind::kPrimary,
+                      .scripted = spec != nullptr && spec->placement == Placement::kScript},
+          .repeatable = call.repeatable || (spec != nullptr && spec->Has(kReadonly)),
+          .apart = true};
+}
+
+SlotId EndpointService::AnySlot() const {
+  const ClusterMap& map = hub_.map();
+  const MapNode* const self = map.Find(map.self());
+  if (self != nullptr && !self->slots.empty()) return self->slots[0].first;
+  for (const MapNode* shard : map.shards()) {
+    if (shard->health == cluster::Health::kUp) return shard->slots[0].first;
+  }
+  return {};
+}
+
+void EndpointService::Emit(std::string_view bytes) {
+  if (reply_mode_ == ReplyMode::kOn && !bytes.empty()) local_.Append(bytes);
+}
+
+void EndpointService::EmitOwnReply() {
+  if (own_bytes_.empty()) return;
+  Emit(own_bytes_.view());
+  own_bytes_.Release(kKeptOwnBytes);
+}
+
+// For CLIENT LIST. Statistics and logs have the command where it runs.
+void EndpointService::CountCommand() {
+  session_->last_command = spec_;
+  ++session_->commands_processed;
+}
+
+}  // namespace norn::net::endpoint

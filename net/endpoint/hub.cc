@@ -1,0 +1,135 @@
+#include "net/endpoint/hub.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/container/inlined_vector.h"
+#include "net/endpoint/link.h"
+
+namespace norn::net::endpoint {
+namespace {
+
+// Between two attempts to connect to a node, however many clients wait for it.
+constexpr Duration kDialPause = Duration::Millis(50);
+// Then an older node is asked again: it may have been upgraded.
+constexpr Duration kOlderFor = Duration::Seconds(10);
+
+}  // namespace
+
+Hub::Hub(const Surroundings& around, uint32_t executor)
+    : around_(around),
+      state_(around.node.state(executor)),
+      map_(std::make_shared<ClusterMap>()),
+      map_changed_(state_.env.executor()) {}
+
+Hub::~Hub() = default;
+
+Duration Hub::timeout() const {
+  const config::Options& options = state_.options();
+  if (options.endpoint_timeout != 0) return Duration::Millis(options.endpoint_timeout);
+  return Duration::Millis(2 * std::min<int64_t>(options.cluster_node_timeout, INT32_MAX) + 5000);
+}
+
+void Hub::Adopt(std::shared_ptr<const ClusterMap> map, const OwnerStatus& own) {
+  map_ = std::move(map);
+  own_ = own;
+  map_changed_.WakeAll();
+  LinkToReplicas();
+}
+
+OwnerStatus Hub::OwnStatus() const {
+  return {own_.life, own_.serves_reads, state_.options().availability_zone};
+}
+
+void Hub::Run() {
+  for (;;) {
+    state_.env.executor().Park(state_.env.clock().Now() + kLinkTick);
+    Tick();
+  }
+}
+
+void Hub::Tick() {
+  for (auto& [id, peer] : peers_) {
+    if (peer.link != nullptr) peer.link->Tick(map_->Find(id));
+  }
+  std::erase_if(peers_, [this](const auto& peer) { return map_->Find(peer.first) == nullptr; });
+  std::erase_if(plain_links_, [this](const std::weak_ptr<Link>& weak) {
+    const std::shared_ptr<Link> link = weak.lock();
+    if (link != nullptr) link->Tick(map_->Find(link->node()));
+    return link == nullptr;
+  });
+  LinkToReplicas();
+}
+
+// Only its link tells a replica's zone, and whether it has data.
+void Hub::LinkToReplicas() {
+  if (state_.options().endpoint_read_port == 0) return;
+  const Instant now = state_.env.clock().Now();
+  for (const MapNode& node : map_->nodes()) {
+    if (node.primary.empty() || node.id == map_->self()) continue;
+    if (node.health != cluster::Health::kUp) continue;
+    Peer& peer = peers_[node.id];
+    if (now >= peer.older_until) Connect(node.id, peer);
+  }
+}
+
+void Hub::Connect(const NodeId& node, Peer& peer) {
+  if (peer.link != nullptr && !peer.link->ended()) return;
+  const Instant at = std::max(state_.env.clock().Now(), peer.next_dial);
+  peer.next_dial = at + kDialPause;
+  peer.link = std::make_shared<Link>(*this, node, std::nullopt);
+  peer.link->Start(at);
+}
+
+std::shared_ptr<Link> Hub::LinkTo(const NodeId& node, const Context& plain) {
+  Peer& peer = peers_[node];
+  if (state_.env.clock().Now() >= peer.older_until) {
+    Connect(node, peer);
+    return peer.link;
+  }
+  const auto link = std::make_shared<Link>(*this, node, plain);
+  plain_links_.push_back(link);
+  link->Start(Instant::Past());
+  return link;
+}
+
+void Hub::NoteOlder(const NodeId& node) {
+  peers_[node].older_until = state_.env.clock().Now() + kOlderFor;
+}
+
+void Hub::DropLinks() {
+  for (auto& [id, peer] : peers_) {
+    if (peer.link != nullptr) peer.link->Close();
+  }
+  for (const std::weak_ptr<Link>& weak : plain_links_) {
+    if (const std::shared_ptr<Link> link = weak.lock()) link->Close();
+  }
+}
+
+const Link* Hub::UpLink(const NodeId& node) const {
+  const auto found = peers_.find(node);
+  if (found == peers_.end() || found->second.link == nullptr) return nullptr;
+  return found->second.link->up() ? found->second.link.get() : nullptr;
+}
+
+int Hub::RankAsReader(const MapNode& replica) const {
+  if (replica.id == map_->self()) return own_.serves_reads ? 3 : 0;
+  const Link* const link = UpLink(replica.id);
+  if (link == nullptr || replica.health != cluster::Health::kUp) return 0;
+  if (!link->status().serves_reads) return 0;
+  return link->status().zone == state_.options().availability_zone ? 2 : 1;
+}
+
+const MapNode& Hub::ReaderOf(const MapNode& primary, uint64_t spread) const {
+  absl::InlinedVector<const MapNode*, 8> best;
+  int best_rank = 1;
+  for (const MapNode* replica : map_->ReplicasOf(primary)) {
+    const int rank = RankAsReader(*replica);
+    if (rank > best_rank) best.clear();
+    best_rank = std::max(best_rank, rank);
+    if (rank == best_rank) best.push_back(replica);
+  }
+  return best.empty() ? primary : *best[spread % best.size()];
+}
+
+}  // namespace norn::net::endpoint

@@ -1,0 +1,32 @@
+#pragma once
+// StandInService: runs the commands of a stream at their owner, in a session that stands in for the endpoint's client, and obeys the
+// stream's directives (frames.h).
+
+#include <span>
+
+#include "engine/shard/command_service.h"
+#include "net/endpoint/local_runner.h"
+
+namespace norn::net::endpoint {
+
+class StandInService final : public CommandService {
+ public:
+  StandInService(ExecutorState& state, Replication& replication)
+      : state_(state), local_(state, replication) {}
+
+  void Run(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
+           ReplySink& sink) override;
+
+ private:
+  // Returns false if it is no directive that this release knows.
+  bool Obey(std::span<const std::string_view> args, Session& session, ReplySink& sink);
+  // Returns the error if the client may not act here.
+  std::string Refusal(const Context& context, const Session& session) const;
+  void Adopt(const Context& context, Session& session, ReplySink& sink);
+  void Return(const Returned& returned, Session& session);
+
+  ExecutorState& state_;
+  LocalRunner local_;
+};
+
+}  // namespace norn::net::endpoint
