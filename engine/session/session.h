@@ -25,6 +25,7 @@ class User;
 }
 class ClientHandle;
 struct CommandSpec;
+struct Hearsay;
 struct PeerLink;
 
 // A command waiting for EXEC; owns its words.
@@ -86,6 +87,8 @@ struct ClientTracking {
   ClientId redirect;     // who is told in its place; 0: nobody else
   uint32_t redirect_executor = 0;
   bool redirect_broken = false;  // that client has gone
+  std::string redirect_node;     // where that client is; empty: at this node
+  bool stands_in = false;        // for a client of an endpoint, which keeps the options
 
   bool WantsReads() const { return !broadcast && (opt_in ? caching : !opt_out || !caching); }
 };
@@ -144,6 +147,9 @@ struct Session {
   ClientHandle* handle = nullptr;  // its connection; null: a client that no message can reach
   std::shared_ptr<Subscriptions> subscriptions;  // since its first subscription
   std::shared_ptr<ClientTracking> tracking;      // null: it does not track
+  // Of an endpoint's client (engine/pubsub/hearsay.h, wants.h).
+  std::shared_ptr<Hearsay> hearsay;
+  bool wants_changed = false;  // and other nodes may not know it yet
 
   // Of synchronous replication.
   bool skips_commits = false;  // CLIENT DURABILITY ASYNC
