@@ -22,9 +22,20 @@ inline Subscriptions::Names& NamesOf(Subscriptions& subscriptions, ChannelKind k
   return kind == ChannelKind::kShardChannel ? subscriptions.shard_channels : subscriptions.channels;
 }
 
+// Which of this node's clients get a message. Those of its endpoint hear of other nodes by feeds (feeds.h), so they must not also get
+// the copy that reaches this node as a member of a shard.
+enum class Hearers : uint8_t { kAll, kOfNormalPort, kOfEndpoint };
+
+inline bool IsAmong(const Session& session, Hearers hearers) {
+  return hearers == Hearers::kAll || IsEndpointClient(session) == (hearers == Hearers::kOfEndpoint);
+}
+
+inline constexpr std::string_view kKeyspacePrefix = "__keyspace@";
+inline constexpr std::string_view kKeyeventPrefix = "__keyevent@";
+
 // "__keyspace@0__:key" and "__keyevent@0__:set".
 inline bool IsKeyEventChannel(std::string_view channel) {
-  return channel.starts_with("__keyspace@") || channel.starts_with("__keyevent@");
+  return channel.starts_with(kKeyspacePrefix) || channel.starts_with(kKeyeventPrefix);
 }
 
 // Whether every shard's directory must know of subscribers to it, and not just the channel's own.

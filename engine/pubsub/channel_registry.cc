@@ -47,16 +47,16 @@ void ChannelRegistry::Remove(ChannelKind kind, std::string_view name, const Clie
 void ChannelRegistry::Forget(const ClientHandle& client) { std::erase(unflushed_, &client); }
 
 void ChannelRegistry::Deliver(ChannelKind kind, std::string_view channel,
-                              std::string_view message) {
+std::string_view message, Hearers hearers) {
   CHECK(kind != ChannelKind::kPattern);
   const Channels& channels = ChannelsOf(kind);
   if (const auto at = channels.find(channel); at != channels.end()) {
-    Tell(at->second, {kind, {}, channel, message});
+    Tell(at->second, {kind, {}, channel, message, hearers});
   }
   if (kind != ChannelKind::kChannel) return;
   for (const auto& [pattern, clients] : patterns_) {
     if (!GlobMatch(pattern, channel)) continue;
-    Tell(clients, {ChannelKind::kPattern, pattern, channel, message});
+    Tell(clients, {ChannelKind::kPattern, pattern, channel, message, hearers});
   }
 }
 
@@ -64,6 +64,7 @@ void ChannelRegistry::Tell(const Clients& clients, const Message& message) {
   ByteBuffer encoded[2];  // RESP2, RESP3; made when a client needs it
   for (const auto& [id, subscriber] : clients) {
     ClientHandle* const client = subscriber.client;
+    if (!IsAmong(client->session(), message.hearers)) continue;
     const Resp resp = client->session().resp;
     ByteBuffer& bytes = encoded[resp == Resp::k3 ? 1 : 0];
     if (bytes.empty()) {

@@ -2,11 +2,15 @@
 
 #include <algorithm>
 #include <iterator>
+#include <optional>
+#include <utility>
 
 #include "engine/acl/user.h"
 #include "engine/base/check.h"
 #include "engine/base/plant.h"
 #include "engine/fiber/spawn.h"
+#include "engine/pubsub/hearsay.h"
+#include "engine/session/endpoint_ids.h"
 
 namespace norn {
 namespace {
@@ -21,6 +25,19 @@ bool MayHear(const ClientTracking& tracking, const TrackingTable::Change& change
 // A client that listens to prefixes hears of keys that it never asked for.
 bool MayKnow(const Session& session, std::string_view key) {
   return session.unrestricted || session.user == nullptr || session.user->MayReadKey(key);
+}
+
+// Tells whether the client hears of changes that do not name it as a reader. A client of the endpoint hears of them from the primaries;
+// if it reads from replicas, also from those, since it may read the old value there once more.
+bool HearsOfAny(const Session& session, const KeyChanges& batch, Hearers hearers) {
+  if (!IsAmong(session, hearers)) return false;
+  if (!IsEndpointClient(session)) return true;
+  return !batch.at_replica || ReadsFromReplicas(session);
+}
+
+// Tells whether its CLIENT TRACKING ON is still under way. The links to other nodes may come up during it.
+bool HasNothingCached(const Session& session) {
+  return session.hearsay != nullptr && session.hearsay->begins_tracking;
 }
 
 // As a push; in RESP2, which has none, as a message of a channel, for clients that listen to it in the place of others.
@@ -51,17 +68,40 @@ Invalidations::Invalidations(env::Executor& executor, PubSub& pubsub, Find find)
 
 void Invalidations::Begin(Session& session, ClientTracking tracking) {
   CHECK(session.handle != nullptr);
+  CountWants(session, tracking, 1);  // first, so that the wants which stay never end
+  if (session.tracking != nullptr) CountWants(session, *session.tracking, -1);
   session.tracking = std::make_shared<ClientTracking>(std::move(tracking));
   session.pinned = true;  // rows of the tracking tables outlive CLIENT TRACKING OFF
   Here()[session.id.value] = session.handle;
+  if (!IsEndpointClient(session)) return;
+  own_tags_.insert(TagOfId(session.id.value));
+  PostCall(executor_, 0, [this, id = session.id.value, executor = session.executor] {
+    endpoint_clients_[id] = executor;
+  });
 }
 
 bool Invalidations::End(Session& session) {
-  if (session.tracking == nullptr) return false;
-  const bool listened = session.tracking->broadcast;
-  session.tracking.reset();
+  const std::shared_ptr<ClientTracking> tracking = std::exchange(session.tracking, nullptr);
+  if (tracking == nullptr || tracking->stands_in) return false;
+  CountWants(session, *tracking, -1);
   Here().erase(session.id.value);
-  return listened;
+  if (IsEndpointClient(session)) {
+    PostCall(executor_, 0, [this, id = session.id.value] { endpoint_clients_.erase(id); });
+  }
+  return tracking->broadcast;
+}
+
+void Invalidations::CountWants(Session& session, const ClientTracking& tracking, int change) {
+  if (!IsEndpointClient(session)) return;
+  Wants& wants = pubsub_.wants();
+  wants.Count(session, {WantKind::kReaders, std::to_string(TagOfId(session.id.value))}, change);
+  if (!tracking.broadcast) return;
+  const auto count = [&](const std::string& prefix) {
+    wants.Count(session, {WantKind::kPrefix, prefix}, change);
+    if (ReadsFromReplicas(session)) wants.Count(session, {WantKind::kReplicaPrefix, prefix}, change);
+  };
+  if (tracking.prefixes.empty()) count("");
+  for (const std::string& prefix : tracking.prefixes) count(prefix);
 }
 
 size_t Invalidations::prefixes() const {
@@ -73,37 +113,100 @@ size_t Invalidations::prefixes() const {
   return count;
 }
 
-void Invalidations::Tell(std::span<TrackingTable* const> tables, ClientId cause) {
+void Invalidations::Tell(std::span<TrackingTable* const> tables, ClientId cause, bool at_replica) {
   std::vector<TrackingTable::Change> changes;
   for (TrackingTable* const table : tables) {
     std::ranges::move(table->Take(), std::back_inserter(changes));
   }
-  auto batch = std::make_shared<const Batch>(Batch{std::move(changes), cause});
+  auto batch = std::make_shared<const KeyChanges>(KeyChanges{std::move(changes), cause, at_replica});
+  PassToEndpoints(batch);
   std::vector<char> reached(clients_.size());
   const bool all = std::ranges::any_of(tables, &TrackingTable::has_listeners) ||
                    std::ranges::any_of(batch->changes, &TrackingTable::Change::everything);
   if (all) std::ranges::fill(reached, 1);
   for (const TrackingTable::Change& change : batch->changes) {
-    for (const TrackingTable::Reader& reader : change.readers) reached[reader.executor] = 1;
+    for (const TrackingTable::Reader& reader : change.readers) {
+      if (reader.executor != TrackingTable::kAtEndpoint) reached[reader.executor] = 1;
+    }
   }
   for (uint32_t i = 0; i < reached.size(); ++i) {
     if (!reached[i]) continue;
     if (i == executor_.Current()) {
-      Deliver(*batch);
+      Deliver(*batch, Hearers::kAll);
     } else if (all || !NORN_PLANTED("cache-own-thread")) {
-      PostCall(executor_, i, [this, batch] { Deliver(*batch); });
+      PostCall(executor_, i, [this, batch] { Deliver(*batch, Hearers::kAll); });
     }
   }
 }
 
-void Invalidations::Deliver(const Batch& batch) {
+// A command of this node's own endpoint may have run for a stand-in too.
+void Invalidations::PassToEndpoints(const std::shared_ptr<const KeyChanges>& batch) {
+  if (!pubsub_.feeds().empty()) pubsub_.feeds().TellChanges(*batch);
+  if (own_tags_.empty()) return;
+  for (const TrackingTable::Change& change : batch->changes) {
+    for (const TrackingTable::Reader& reader : change.readers) {
+      if (reader.executor != TrackingTable::kAtEndpoint) continue;
+      if (!own_tags_.contains(TagOfId(reader.client.value))) continue;
+      KeyChanges own{{{.unasked = change.unasked, .key = change.key, .readers = {reader}}}, batch->cause, batch->at_replica};
+      own.for_readers_only = true;
+      PostCall(executor_, 0, [this, own = std::move(own)]() mutable { Hear(std::move(own)); });
+    }
+  }
+}
+
+void Invalidations::Hear(KeyChanges batch) {
+  const Wants::Counts& wants = pubsub_.wants().counts();
+  const auto prefix = wants.lower_bound({WantKind::kPrefix, ""});
+  const bool listeners = prefix != wants.end() && prefix->first.kind == WantKind::kPrefix;
+  const bool all = (listeners && !batch.for_readers_only) ||
+                   std::ranges::any_of(batch.changes, &TrackingTable::Change::everything);
+  std::vector<char> reached(clients_.size(), all ? 1 : 0);
+  for (TrackingTable::Change& change : batch.changes) {
+    for (TrackingTable::Reader& reader : change.readers) {
+      const auto client = endpoint_clients_.find(reader.client.value);
+      reader.executor = client == endpoint_clients_.end() ? TrackingTable::kAtEndpoint : client->second;
+      if (client != endpoint_clients_.end()) reached[client->second] = 1;
+    }
+  }
+  const auto shared = std::make_shared<const KeyChanges>(std::move(batch));
+  for (uint32_t i = 0; i < reached.size(); ++i) {
+    if (reached[i]) PostCall(executor_, i, [this, shared] { Deliver(*shared, Hearers::kOfEndpoint); });
+  }
+}
+
+void Invalidations::InvalidateAll(bool at_replica) {
+  if (NORN_PLANTED("endpoint-cache-kept")) return;
+  Hear({.changes = {{.everything = true}}, .cause = {}, .at_replica = at_replica});
+}
+
+void Invalidations::CloseRedirectsTo(const std::string& node) {
+  for (uint32_t i = 0; i < clients_.size(); ++i) {
+    PostCall(executor_, i, [this, node] {
+      for (const auto& [id, client] : Here()) {
+        if (client->session().tracking->redirect_node == node) client->Kill(false);
+      }
+    });
+  }
+}
+
+void Invalidations::BreakRedirect(ClientId client) {
+  const auto found = endpoint_clients_.find(client.value);
+  if (found == endpoint_clients_.end()) return;
+  PostCall(executor_, found->second, [this, client] { TellBrokenRedirect(client); });
+}
+
+void Invalidations::Deliver(const KeyChanges& batch, Hearers hearers) {
   for (const TrackingTable::Change& change : batch.changes) {
     if (change.everything) {
-      for (const auto& [id, client] : Here()) Send(*client, nullptr);
+      for (const auto& [id, client] : Here()) {
+        const Session& session = client->session();
+        if (HearsOfAny(session, batch, hearers) && !HasNothingCached(session)) Send(*client, nullptr);
+      }
       continue;
     }
     const std::vector<std::string_view> key = {change.key};
     for (const TrackingTable::Reader& reader : change.readers) {
+      if (reader.executor == TrackingTable::kAtEndpoint) continue;
       const auto client = Here().find(reader.client.value);
       if (client == Here().end()) continue;
       const ClientTracking& tracking = *client->second->session().tracking;
@@ -111,22 +214,22 @@ void Invalidations::Deliver(const Batch& batch) {
       Send(*client->second, &key);
     }
   }
-  DeliverToListeners(batch);
+  if (!batch.for_readers_only) DeliverToListeners(batch, hearers);
 }
 
 // As Valkey: a message for each prefix.
-void Invalidations::DeliverToListeners(const Batch& batch) {
+void Invalidations::DeliverToListeners(const KeyChanges& batch, Hearers hearers) {
   for (const auto& [id, client] : Here()) {
     // Sending may end the client's tracking.
     const std::shared_ptr<ClientTracking> tracking = client->session().tracking;
-    if (!tracking->broadcast) continue;
+    if (!tracking->broadcast || !HearsOfAny(client->session(), batch, hearers)) continue;
     if (tracking->prefixes.empty()) SendOfPrefix(*client, "", batch);
     for (const std::string& prefix : tracking->prefixes) SendOfPrefix(*client, prefix, batch);
   }
 }
 
 void Invalidations::SendOfPrefix(ClientHandle& client, std::string_view prefix,
-                                 const Batch& batch) {
+                                 const KeyChanges& batch) {
   const Session& session = client.session();
   std::vector<std::string_view> keys;
   for (const TrackingTable::Change& change : batch.changes) {
@@ -143,6 +246,11 @@ void Invalidations::SendOfPrefix(ClientHandle& client, std::string_view prefix,
 void Invalidations::Send(ClientHandle& client, const std::vector<std::string_view>* keys) {
   const Session& session = client.session();
   const ClientTracking& tracking = *session.tracking;
+  if (!tracking.redirect_node.empty()) {
+    Relayed relayed{session.id, tracking.redirect_node, tracking.redirect_executor, tracking.redirect, {}};
+    if (keys != nullptr) relayed.keys.assign(keys->begin(), keys->end());
+    return PostCall(executor_, 0, [this, relayed = std::move(relayed)] { relay_(relayed); });
+  }
   if (tracking.redirect.value != 0) {
     return Redirect(session.id, tracking.redirect_executor, tracking.redirect,
                     Encode(Resp::k2, keys), Encode(Resp::k3, keys));
@@ -156,17 +264,36 @@ void Invalidations::Redirect(ClientId from, uint32_t executor, ClientId to, std:
                              std::string message3) {
   const auto home = static_cast<uint32_t>(executor_.Current());
   PostCall(executor_, executor,
-           [this, from, home, executor, to, message2 = std::move(message2),
-            message3 = std::move(message3)] {
-             ClientHandle* const target = find_(to);
-             if (target == nullptr) {
-               return PostCall(executor_, home, [this, from] { TellBrokenRedirect(from); });
-             }
-             const Session& session = target->session();
-             if (session.resp != Resp::k3 && session.client_class != ClientClass::kPubSub) return;
-             pubsub_.registry(executor).Send(*target,
-                                             session.resp == Resp::k3 ? message3 : message2);
+           [this, from, home, to, message2 = std::move(message2), message3 = std::move(message3)] {
+             if (SendRedirected(to, message2, message3)) return;
+             PostCall(executor_, home, [this, from] { TellBrokenRedirect(from); });
            });
+}
+
+bool Invalidations::TellRedirected(uint32_t executor, ClientId to,
+                                   const std::vector<std::string_view>* keys) {
+  const std::string message2 = Encode(Resp::k2, keys);
+  const std::string message3 = Encode(Resp::k3, keys);
+  std::optional<bool> found;
+  PostCall(executor_, executor, [&, home = executor_.Current(), fiber = executor_.Self()] {
+    const bool sent = SendRedirected(to, message2, message3);
+    PostCall(executor_, home, [this, &found, sent, fiber] {
+      found = sent;
+      executor_.Wake(fiber);
+    });
+  });
+  while (!found) executor_.Park(Instant::Never());
+  return *found;
+}
+
+bool Invalidations::SendRedirected(ClientId to, std::string_view message2, std::string_view message3) {
+  ClientHandle* const target = find_(to);
+  if (target == nullptr) return false;
+  const Session& session = target->session();
+  if (session.resp != Resp::k3 && session.client_class != ClientClass::kPubSub) return true;
+  pubsub_.registry(static_cast<uint32_t>(executor_.Current()))
+      .Send(*target, session.resp == Resp::k3 ? message3 : message2);
+  return true;
 }
 
 void Invalidations::TellBrokenRedirect(ClientId client) {

@@ -10,12 +10,18 @@
 //   N2  Who is told is decided at the client's executor, where its options are: no client hears of anything once it was answered
 //       that tracking is off.
 //
-// Never parks.
+// A client of an endpoint is known to the owners of its keys by its id alone. Their changes come by feeds (feeds.h) to executor 0, and
+// go on from there. They may overtake the reply, but a connection sends no push while it has a command under way, so N1 holds.
+//
+//   N3  When a change may have been missed (net/push/push_hub.h), the client is told that all keys have changed.
+//
+// Only TellRedirected parks.
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -32,11 +38,19 @@ class Invalidations {
  public:
   // A client of the current executor; null: it has gone.
   using Find = std::function<ClientHandle*(ClientId)>;
+  // An invalidation for a client of another node, which CLIENT TRACKING REDIRECT named.
+  struct Relayed {
+    ClientId from;  // the client that tracks
+    std::string node;
+    uint32_t executor = 0;
+    ClientId to;
+    std::vector<std::string> keys;  // none: all of them
+  };
 
   Invalidations(env::Executor& executor, PubSub& pubsub, Find find);
 
   // ---- the client's executor ----
-  // The client tracks from now on, or does so in another way.
+  // The client tracks from now on, or does so in another way. Requires every token.
   void Begin(Session& session, ClientTracking tracking);
   // It does not, or has gone. True: it listened to prefixes, and TrackingTable::RemoveListener is to be called in each shard.
   bool End(Session& session);
@@ -45,32 +59,52 @@ class Invalidations {
   size_t prefixes() const;
 
   // ---- any executor, with the tokens of `tables` ----
-  // Passes on what changed there, together. `cause`: the client that did it, which may not want to hear of it (NOLOOP).
-  void Tell(std::span<TrackingTable* const> tables, ClientId cause);
+  // Passes on what changed there, together. `cause` and `at_replica` are those of KeyChanges.
+  void Tell(std::span<TrackingTable* const> tables, ClientId cause, bool at_replica);
+
+  // ---- any executor ----
+  // Sends to a client of `executor` what another node relayed. `keys`: null: all. False: the client has gone. Parks.
+  bool TellRedirected(uint32_t executor, ClientId to, const std::vector<std::string_view>* keys);
+
+  // ---- executor 0, for the clients of the endpoint ----
+  bool has_endpoint_clients() const { return !endpoint_clients_.empty(); }
+  // What changed at another node. The executors of its readers are ignored.
+  void Hear(KeyChanges batch);
+  // N3. `at_replica`: only the clients that read from replicas are told.
+  void InvalidateAll(bool at_replica);
+  // Closes the clients whose invalidations go to that node: no other way tells them in both protocols that some may be lost.
+  void CloseRedirectsTo(const std::string& node);
+  // The client that gets the invalidations of `client` has gone.
+  void BreakRedirect(ClientId client);
+  void set_relay(std::function<void(const Relayed&)> relay) { relay_ = std::move(relay); }
 
  private:
-  struct Batch {
-    std::vector<TrackingTable::Change> changes;
-    ClientId cause;
-  };
   // By id: the order in which clients are told.
   using Clients = std::map<uint64_t, ClientHandle*>;
 
   Clients& Here() { return clients_[executor_.Current()]; }
   const Clients& Here() const { return clients_[executor_.Current()]; }
-  void Deliver(const Batch& batch);
-  void DeliverToListeners(const Batch& batch);
-  void SendOfPrefix(ClientHandle& client, std::string_view prefix, const Batch& batch);
+  void CountWants(Session& session, const ClientTracking& tracking, int change);
+  void PassToEndpoints(const std::shared_ptr<const KeyChanges>& batch);
+  void Deliver(const KeyChanges& batch, Hearers hearers);
+  void DeliverToListeners(const KeyChanges& batch, Hearers hearers);
+  void SendOfPrefix(ClientHandle& client, std::string_view prefix, const KeyChanges& batch);
   // `keys`: null: all of them.
   void Send(ClientHandle& client, const std::vector<std::string_view>* keys);
   void Redirect(ClientId from, uint32_t executor, ClientId to, std::string message2,
                 std::string message3);
+  // On the target's executor. False: it has gone.
+  bool SendRedirected(ClientId to, std::string_view message2, std::string_view message3);
   void TellBrokenRedirect(ClientId client);
 
   env::Executor& executor_;
   PubSub& pubsub_;
   const Find find_;
   std::vector<Clients> clients_;  // that track, by executor
+  std::set<uint64_t> own_tags_;   // of the endpoint's clients; changes under every token
+  // ---- executor 0's own ----
+  std::map<uint64_t, uint32_t> endpoint_clients_;  // that track: their executors, by id
+  std::function<void(const Relayed&)> relay_;
 };
 
 }  // namespace norn

@@ -13,10 +13,11 @@ struct PubSub::Delivery : env::Task {
   ChannelKind kind;
   std::string channel;
   std::string message;
+  Hearers hearers;
 
   static void Arrive(env::Task* task) {
     const std::unique_ptr<Delivery> delivery(static_cast<Delivery*>(task));
-    delivery->registry->Deliver(delivery->kind, delivery->channel, delivery->message);
+    delivery->registry->Deliver(delivery->kind, delivery->channel, delivery->message, delivery->hearers);
   }
   static void Drop(env::Task* task) { delete static_cast<Delivery*>(task); }
 };
@@ -43,6 +44,7 @@ bool PubSub::Subscribe(ChannelKind kind, std::string_view name, Session& session
   if (!NamesOf(*session.subscriptions, kind).emplace(name).second) return false;
   const auto here = static_cast<uint32_t>(executor_.Current());
   registries_[here]->Add(kind, name, *session.handle);
+  wants_.CountSubscription(session, kind, name, 1);
   if (registries_[here]->subscriptions() == 1) TellInterest(true);
   if (StandsInEveryShard(kind, name)) {
     for (const auto& directory : directories_) directory->Add(kind, name, here);
@@ -60,6 +62,7 @@ bool PubSub::Unsubscribe(ChannelKind kind, std::string_view name, Session& sessi
   const NameList ended = {{kind, *at}};
   names.erase(at);
   Here().Remove(kind, ended[0].second, *session.handle);
+  wants_.CountSubscription(session, kind, ended[0].second, -1);
   if (Here().subscriptions() == 0) TellInterest(false);
   for (uint32_t i = 0; i < directories_.size(); ++i) ForgetIn(i, ended);
   return true;
@@ -72,6 +75,7 @@ PubSub::NameList PubSub::EndSubscriptions(Session& session) {
        {ChannelKind::kChannel, ChannelKind::kPattern, ChannelKind::kShardChannel}) {
     for (const std::string& name : NamesOf(*session.subscriptions, kind)) {
       Here().Remove(kind, name, *session.handle);
+      wants_.CountSubscription(session, kind, name, -1);
       ended.emplace_back(kind, name);
     }
   }
@@ -84,6 +88,7 @@ PubSub::NameList PubSub::EndSubscriptions(Session& session) {
 void PubSub::EndShardChannel(const std::string& name, NameList* ended) {
   for (ClientHandle* client : Here().ClientsOf(ChannelKind::kShardChannel, name)) {
     Session& session = client->session();
+    if (IsEndpointClient(session)) continue;
     Here().Remove(ChannelKind::kShardChannel, name, *client);
     session.subscriptions->shard_channels.erase(name);
     ended->emplace_back(ChannelKind::kShardChannel, name);
@@ -123,53 +128,62 @@ void PubSub::TellInterest(bool any) {
 
 uint64_t PubSub::Publish(bool sharded, std::string_view channel, std::string_view message) {
   const ChannelKind kind = sharded ? ChannelKind::kShardChannel : ChannelKind::kChannel;
-  return PublishIn(ShardOf(channel), kind, channel, message);
+  const uint64_t here = PublishIn(ShardOf(channel), {kind, channel, message});
+  return sharded ? here + feeds_.TellShardMessage(channel, message) : here;
 }
 
 uint64_t PubSub::Audience(bool sharded, std::string_view channel) {
   const ChannelKind kind = sharded ? ChannelKind::kShardChannel : ChannelKind::kChannel;
-  return directories_[ShardOf(channel)]->ForAudience(kind, channel, [](uint32_t) {});
+  const uint64_t here = directories_[ShardOf(channel)]->ForAudience(kind, channel, [](uint32_t) {});
+  return sharded ? here + feeds_.Subscribers(channel) : here;
 }
 
-uint64_t PubSub::PublishIn(uint32_t shard, ChannelKind kind, std::string_view channel,
-                           std::string_view message) {
-  return directories_[shard]->ForAudience(
-      kind, channel, [&](uint32_t executor) { DeliverAt(executor, kind, channel, message); });
+uint64_t PubSub::PublishIn(uint32_t shard, const Message& message) {
+  return directories_[shard]->ForAudience(message.kind, message.channel,
+                                          [&](uint32_t executor) { DeliverAt(executor, message); });
 }
 
-void PubSub::DeliverAt(uint32_t executor, ChannelKind kind, std::string_view channel,
-                       std::string_view message) {
+void PubSub::DeliverAt(uint32_t executor, const Message& message) {
   if (executor == executor_.Current()) {
-    return registries_[executor]->Deliver(kind, channel, message);
+    return registries_[executor]->Deliver(message.kind, message.channel, message.text, message.hearers);
   }
   auto delivery = std::make_unique<Delivery>();
   delivery->run = Delivery::Arrive;
   delivery->drop = Delivery::Drop;
   delivery->registry = registries_[executor].get();
-  delivery->kind = kind;
-  delivery->channel = channel;
-  delivery->message = message;
+  delivery->kind = message.kind;
+  delivery->channel = message.channel;
+  delivery->message = message.text;
+  delivery->hearers = message.hearers;
   executor_.Post(executor, delivery.release());
 }
 
-void PubSub::DeliverFromBus(bool sharded, std::string_view channel, std::string_view message) {
-  // Not by the directories: their shards would each pass it on in their own time, and the order of its sender would be lost.
-  const ChannelKind kind = sharded ? ChannelKind::kShardChannel : ChannelKind::kChannel;
+// Not by the directories: their shards would each pass it on in their own time, and the order of its sender would be lost.
+void PubSub::DeliverEverywhere(const Message& message) {
   for (uint32_t i = 0; i < interested_.size(); ++i) {
-    if (interested_[i]) DeliverAt(i, kind, channel, message);
+    if (interested_[i]) DeliverAt(i, message);
   }
+}
+
+void PubSub::DeliverFromBus(bool sharded, std::string_view channel, std::string_view message) {
+  if (!sharded) return DeliverEverywhere({ChannelKind::kChannel, channel, message});
+  DeliverEverywhere({ChannelKind::kShardChannel, channel, message, Hearers::kOfNormalPort});
+}
+
+void PubSub::DeliverFromFeed(ChannelKind kind, std::string_view channel, std::string_view message) {
+  DeliverEverywhere({kind, channel, message, Hearers::kOfEndpoint});
 }
 
 void PubSub::TellEvents(uint32_t shard, const std::vector<KeyEvent>& events, uint32_t wanted) {
   for (const KeyEvent& event : events) {
-    if ((wanted & config::kNotifyKeyspace) != 0) {
-      PublishIn(shard, ChannelKind::kChannel,
-                fmt::format("__keyspace@{}__:{}", event.db.value, event.key), event.name);
-    }
-    if ((wanted & config::kNotifyKeyevent) != 0) {
-      PublishIn(shard, ChannelKind::kChannel,
-                fmt::format("__keyevent@{}__:{}", event.db.value, event.name), event.key);
-    }
+    const auto tell = [&](std::string_view prefix, std::string_view name, std::string_view text) {
+      const std::string channel = fmt::format("{}{}__:{}", prefix, event.db.value, name);
+      const Hearers hearers = event.is_echo ? Hearers::kOfNormalPort : Hearers::kAll;
+      PublishIn(shard, {ChannelKind::kChannel, channel, text, hearers});
+      if (!event.is_echo) feeds_.TellEvent(channel, text);  // F1 of feeds.h
+    };
+    if ((wanted & config::kNotifyKeyspace) != 0) tell(kKeyspacePrefix, event.key, event.name);
+    if ((wanted & config::kNotifyKeyevent) != 0) tell(kKeyeventPrefix, event.name, event.key);
   }
 }
 

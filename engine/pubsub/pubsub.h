@@ -22,6 +22,8 @@
 #include "engine/pubsub/channel_directory.h"
 #include "engine/pubsub/channel_kind.h"
 #include "engine/pubsub/channel_registry.h"
+#include "engine/pubsub/feeds.h"
+#include "engine/pubsub/wants.h"
 
 namespace norn {
 
@@ -34,6 +36,8 @@ class PubSub {
     return key_map_.ShardOf(key_map_.MakeKey(channel));
   }
   ChannelRegistry& registry(uint32_t executor) { return *registries_[executor]; }
+  Feeds& feeds() { return feeds_; }
+  Wants& wants() { return wants_; }
 
   // ---- the client's executor, with the tokens of the names' shards; requires session.handle ----
   // False: it listened to it already.
@@ -45,8 +49,8 @@ class PubSub {
   using NameList = std::vector<std::pair<ChannelKind, std::string>>;
   // The client hears no more; returns what ForgetIn is to be told.
   NameList EndSubscriptions(Session& session);
-  // Ends subscriptions to shard channels for which `lost` is true and tells their clients. Returns what ForgetIn is to be told,
-  // a name as often as it had clients.
+  // Ends subscriptions to shard channels for which `lost` is true and tells their clients; those of the endpoint keep
+  // theirs. Returns what ForgetIn is to be told, a name as often as it had clients.
   template <typename Lost>
   NameList EndShardChannels(Lost&& lost) {
     NameList ended;
@@ -59,7 +63,7 @@ class PubSub {
   void ForgetIn(uint32_t shard, const NameList& names);
 
   // ---- any executor, with the token of the channel's shard ----
-  // Returns how many times clients hear of it.
+  // Returns how many times clients hear of it; of a shard channel, also those of other endpoints.
   uint64_t Publish(bool sharded, std::string_view channel, std::string_view message);
   // Returns what Publish would, and sends nothing.
   uint64_t Audience(bool sharded, std::string_view channel);
@@ -76,16 +80,23 @@ class PubSub {
   // ---- executor 0 ----
   // What another node published.
   void DeliverFromBus(bool sharded, std::string_view channel, std::string_view message);
+  // What another node pushed for the clients of this node's endpoint.
+  void DeliverFromFeed(ChannelKind kind, std::string_view channel, std::string_view message);
 
  private:
   struct Delivery;
+  struct Message {
+    ChannelKind kind;
+    std::string_view channel;
+    std::string_view text;
+    Hearers hearers = Hearers::kAll;
+  };
 
   ChannelRegistry& Here() { return *registries_[executor_.Current()]; }
   void EndShardChannel(const std::string& name, NameList* ended);
-  uint64_t PublishIn(uint32_t shard, ChannelKind kind, std::string_view channel,
-                     std::string_view message);
-  void DeliverAt(uint32_t executor, ChannelKind kind, std::string_view channel,
-                 std::string_view message);
+  uint64_t PublishIn(uint32_t shard, const Message& message);
+  void DeliverAt(uint32_t executor, const Message& message);
+  void DeliverEverywhere(const Message& message);
   // The executor's first subscription began or its last one ended.
   void TellInterest(bool any);
 
@@ -94,6 +105,8 @@ class PubSub {
   std::vector<std::unique_ptr<ChannelRegistry>> registries_;    // by executor
   std::vector<std::unique_ptr<ChannelDirectory>> directories_;  // by shard
   std::vector<char> interested_;  // executor 0's: which executors have subscribers at all
+  Feeds feeds_{executor_, registries_};
+  Wants wants_{executor_};
 };
 
 }  // namespace norn

@@ -4,6 +4,7 @@
 #include "engine/pubsub/pubsub.h"
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -11,6 +12,7 @@
 #include "engine/command/node_control.h"
 #include "engine/command/replies.h"
 #include "engine/families/pubsub/pubsub_handlers.h"
+#include "engine/pubsub/hearsay.h"
 
 namespace norn::handlers {
 namespace {
@@ -76,8 +78,10 @@ void StopListening(CommandContext& c, std::string_view verb, ChannelKind kind) {
 }
 
 void Send(CommandContext& c, bool sharded) {
+  const uint64_t elsewhere = sharded ? 0 : HeardCount(c.session, c.word(1));
   if (c.node.HoldMessage(c.session, {sharded, c.word(1), c.word(2)})) {
-    return c.reply.Integer(static_cast<int64_t>(c.node.pubsub().Audience(sharded, c.word(1))));
+    const uint64_t here = c.node.pubsub().Audience(sharded, c.word(1));
+    return c.reply.Integer(static_cast<int64_t>(here + elsewhere));
   }
   const uint64_t receivers = c.node.pubsub().Publish(sharded, c.word(1), c.word(2));
   // In a cluster the bus takes the message to replicas too.
@@ -86,12 +90,21 @@ void Send(CommandContext& c, bool sharded) {
   } else {
     c.effect.OnReplicas();
   }
-  c.reply.Integer(static_cast<int64_t>(receivers));
+  c.reply.Integer(static_cast<int64_t>(receivers + elsewhere));
+}
+
+// For a client of an endpoint, with those of other nodes.
+std::vector<std::string> NamesFor(CommandContext& c, ChannelKind kind) {
+  std::vector<std::string> names = c.node.pubsub().Names(kind);
+  if (c.session.hearsay == nullptr) return names;
+  std::set<std::string> all = c.session.hearsay->names;
+  all.insert(names.begin(), names.end());
+  return {all.begin(), all.end()};
 }
 
 void ReplyNames(CommandContext& c, ChannelKind kind) {
   if (c.count() > 3) return ReplySubcommandError(c);
-  const std::vector<std::string> names = c.node.pubsub().Names(kind);
+  const std::vector<std::string> names = NamesFor(c, kind);
   const auto begun = c.reply.BeginDeferred();
   size_t shown = 0;
   for (const std::string& name : names) {
@@ -106,7 +119,8 @@ void ReplyCounts(CommandContext& c, ChannelKind kind) {
   c.reply.Array((c.count() - 2) * 2);
   for (const std::string_view name : c.words.subspan(2)) {
     c.reply.Bulk(name);
-    c.reply.Integer(static_cast<int64_t>(c.node.pubsub().Subscribers(kind, name)));
+    const uint64_t here = c.node.pubsub().Subscribers(kind, name);
+    c.reply.Integer(static_cast<int64_t>(here + HeardCount(c.session, name)));
   }
 }
 
@@ -129,7 +143,9 @@ void PubSubShardChannels(CommandContext& c) { ReplyNames(c, ChannelKind::kShardC
 void PubSubNumSub(CommandContext& c) { ReplyCounts(c, ChannelKind::kChannel); }
 void PubSubShardNumSub(CommandContext& c) { ReplyCounts(c, ChannelKind::kShardChannel); }
 void PubSubNumPat(CommandContext& c) {
-  c.reply.Integer(static_cast<int64_t>(c.node.pubsub().Count(ChannelKind::kPattern)));
+  const size_t count = c.session.hearsay == nullptr ? c.node.pubsub().Count(ChannelKind::kPattern)
+                                                    : NamesFor(c, ChannelKind::kPattern).size();
+  c.reply.Integer(static_cast<int64_t>(count));
 }
 
 void PubSubHelp(CommandContext& c) {

@@ -9,6 +9,7 @@
 #include "engine/command/node_control.h"
 #include "engine/command/replies.h"
 #include "engine/families/pubsub/pubsub_handlers.h"
+#include "engine/pubsub/hearsay.h"
 #include "engine/pubsub/invalidations.h"
 
 #include <fmt/format.h>
@@ -25,6 +26,12 @@ bool ReadRedirect(CommandContext& c, size_t at, ClientTracking& tracking) {
   const std::optional<int64_t> id = IntegerAt(c, at);
   if (!id) return false;
   const ClientId target{static_cast<uint64_t>(*id)};
+  if (c.session.hearsay != nullptr && c.session.hearsay->redirect) {
+    tracking.redirect = target;
+    tracking.redirect_node = c.session.hearsay->redirect->node;
+    tracking.redirect_executor = c.session.hearsay->redirect->executor;
+    return true;
+  }
   if (const std::optional<uint32_t> executor = c.node.clients().Pin(target)) {
     tracking.redirect = target;
     tracking.redirect_executor = *executor;

@@ -1,0 +1,140 @@
+#include "engine/pubsub/feeds.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/check.h"
+#include "engine/base/glob.h"
+#include "engine/base/plant.h"
+#include "engine/fiber/spawn.h"
+#include "engine/session/endpoint_ids.h"
+
+namespace norn {
+namespace {
+
+std::string EncodeFeedMessage(std::string_view word, std::string_view channel,
+                              std::string_view message) {
+  ByteBuffer out;
+  ReplyWriter writer(out, Resp::k3);
+  writer.Push(3);
+  writer.Bulk(word);
+  writer.Bulk(channel);
+  writer.Bulk(message);
+  return std::string(out.view());
+}
+
+}  // namespace
+
+Feeds::Feeds(env::Executor& executor,
+             const std::vector<std::unique_ptr<ChannelRegistry>>& registries)
+    : executor_(executor), registries_(registries), links_(executor.Count()) {}
+
+void Feeds::Open(Session& session) {
+  CHECK(session.handle != nullptr);
+  const auto here = static_cast<uint32_t>(executor_.Current());
+  if (!links_[here].emplace(session.id.value, session.handle).second) return;
+  CHECK(feeds_.emplace(session.id.value, Feed{.executor = here}).second);
+  session.pinned = true;
+  session.resp = Resp::k3;
+  session.client_class = ClientClass::kPubSub;  // F3
+}
+
+void Feeds::Set(ClientId feed, const Want& want, uint64_t count) {
+  Names& names = feeds_.at(feed.value).wants[static_cast<size_t>(want.kind)];
+  if (count == 0) {
+    names.erase(want.name);
+  } else {
+    names[want.name] = count;
+  }
+}
+
+bool Feeds::ListensToPrefixes(ClientId feed) const {
+  const Feed& found = feeds_.at(feed.value);
+  return !found.Of(WantKind::kPrefix).empty() || !found.Of(WantKind::kReplicaPrefix).empty();
+}
+
+void Feeds::Forget(ClientId feed) { CHECK(feeds_.erase(feed.value) == 1); }
+
+bool Feeds::Close(const Session& session) {
+  return links_[executor_.Current()].erase(session.id.value) == 1;
+}
+
+uint64_t Feeds::Subscribers(std::string_view channel) const {
+  uint64_t count = 0;
+  for (const auto& [id, feed] : feeds_) {
+    const Names& channels = feed.Of(WantKind::kShardChannel);
+    if (const auto found = channels.find(channel); found != channels.end()) count += found->second;
+  }
+  return count;
+}
+
+uint64_t Feeds::TellShardMessage(std::string_view channel, std::string_view message) {
+  for (const auto& [id, feed] : feeds_) {
+    if (!feed.Of(WantKind::kShardChannel).contains(channel)) continue;
+    Send(id, feed, EncodeFeedMessage(feed_word::kShardMessage, channel, message));
+  }
+  return Subscribers(channel);
+}
+
+void Feeds::TellEvent(std::string_view channel, std::string_view message) {
+  const auto matches = [channel](const auto& row) { return GlobMatch(row.first, channel); };
+  for (const auto& [id, feed] : feeds_) {
+    const bool wanted = feed.Of(WantKind::kEventChannel).contains(channel) ||
+                        std::ranges::any_of(feed.Of(WantKind::kEventPattern), matches);
+    if (wanted) Send(id, feed, EncodeFeedMessage(feed_word::kEvent, channel, message));
+  }
+}
+
+void Feeds::TellChanges(const KeyChanges& batch) {
+  if (NORN_PLANTED("endpoint-lost-invalidation")) return;
+  for (const auto& [id, feed] : feeds_) {
+    if (feed.Of(WantKind::kReaders).empty()) continue;
+    std::string bytes = EncodeChanges(feed, batch);
+    if (!bytes.empty()) Send(id, feed, std::move(bytes));
+  }
+}
+
+// Empty: none concerns the feed.
+std::string Feeds::EncodeChanges(const Feed& feed, const KeyChanges& batch) {
+  const Names& prefixes = feed.Of(batch.at_replica ? WantKind::kReplicaPrefix : WantKind::kPrefix);
+  ByteBuffer changes;
+  ReplyWriter writer(changes, Resp::k3);
+  size_t count = 0;
+  std::vector<ClientId> readers;
+  for (const TrackingTable::Change& change : batch.changes) {
+    readers.clear();
+    for (const TrackingTable::Reader& reader : change.readers) {
+      if (reader.executor != TrackingTable::kAtEndpoint) continue;
+      const std::string tag = std::to_string(TagOfId(reader.client.value));
+      if (feed.Of(WantKind::kReaders).contains(tag)) readers.push_back(reader.client);
+    }
+    const auto begins_key = [&change](const auto& row) { return change.key.starts_with(row.first); };
+    if (!change.everything && readers.empty() && std::ranges::none_of(prefixes, begins_key)) continue;
+    ++count;
+    writer.Array(change.everything ? 0 : 2 + readers.size());
+    if (change.everything) continue;
+    writer.Bulk(change.key);
+    writer.Integer(change.unasked ? 1 : 0);
+    for (const ClientId reader : readers) writer.Integer(static_cast<int64_t>(reader.value));
+  }
+  if (count == 0) return {};
+  ByteBuffer head;
+  ReplyWriter push(head, Resp::k3);
+  push.Push(4);
+  push.Bulk(feed_word::kChanged);
+  push.Bulk(batch.at_replica ? feed_word::kReplica : feed_word::kPrimary);
+  push.Integer(static_cast<int64_t>(batch.cause.value));
+  push.Array(count);
+  return std::string(head.view()).append(changes.view());
+}
+
+// Also for its own executor by post: earlier pushes of this shard may be on their way there (F2).
+void Feeds::Send(uint64_t id, const Feed& feed, std::string bytes) {
+  PostCall(executor_, feed.executor,
+           [this, id, executor = feed.executor, bytes = std::move(bytes)] {
+             const auto link = links_[executor].find(id);
+             if (link != links_[executor].end()) registries_[executor]->Send(*link->second, bytes);
+           });
+}
+
+}  // namespace norn
