@@ -150,6 +150,8 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"down-stays", "the slots of a failed primary that returns still count as not covered"},
     {"condition-one-thread", "that a node accepts writes again is told to its first executor only"},
     {"cache-own-thread", "a cached key's readers on other threads than its writer's are not told"},
+    {"endpoint-lost-invalidation", "a cached key's readers at other nodes' endpoints are not told"},
+    {"endpoint-cache-kept", "an endpoint's clients keep their caches after a lost feed, a failover or a slot move"},
     {"cache-row-dropped",
      "a row that tracking-table-max-keys has no room for goes without an invalidation"},
     {"pattern-threads",

@@ -19,6 +19,8 @@ struct KeyEvent {
   std::string_view name;  // "set", "expired": a constant
   DbIndex db;
   std::string key;
+  // To the cluster as a whole it is no news: a replica repeats its primary, or the key moves to another shard.
+  bool is_echo = false;
 };
 
 class KeyEvents {
@@ -35,10 +37,14 @@ class KeyEvents {
   }
 
   bool empty() const { return events_.empty(); }
+  // The running command restores or deletes keys in order to move them, if their slot is open.
+  void NoteMove() { moves_ = true; }
+  bool TakeMove() { return std::exchange(moves_, false); }
   std::vector<KeyEvent> Take() { return std::exchange(events_, {}); }
 
  private:
   uint32_t wanted_ = 0;
+  bool moves_ = false;
   std::vector<KeyEvent> events_;
 };
 

@@ -26,6 +26,9 @@ namespace norn {
 
 class TrackingTable {
  public:
+  // As a reader's executor: it is the client of an endpoint, which knows where.
+  static constexpr uint32_t kAtEndpoint = UINT32_MAX;
+
   struct Reader {
     ClientId client;
     uint32_t executor = 0;  // of its connection

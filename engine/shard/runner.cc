@@ -16,6 +16,7 @@
 #include "engine/shard/command_service.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/redirect.h"
+#include "engine/shard/subscriptions.h"
 #include "engine/shard/room.h"
 #include "engine/shard/script_home.h"
 
@@ -248,12 +249,13 @@ void Runner::TellOthers(const CommandRef& command, const Session& session, DbInd
   if (!command.spec->Has(kReadonly) || !session.tracking->WantsReads()) return;
   // Of all shards together; what is over that goes soon (engine/node/tracking_limit.h).
   const auto keys_max = static_cast<size_t>(state_.options().tracking_table_max_keys);
+  const uint32_t executor = session.tracking->stands_in ? TrackingTable::kAtEndpoint : session.executor;
   for (const KeyPosition& position : FindKeysForAccess(*command.spec, command.Words())) {
     const std::string_view key = command.words[position.word];
     state_.view()
         .ShardFor(state_.view().MakeKey(key))
         .tracking()
-        .Remember(key, {session.id, session.executor}, keys_max);
+        .Remember(key, {session.id, executor}, keys_max);
   }
 }
 
@@ -271,7 +273,7 @@ void Runner::TellOthers(const CommandRef& command, const Session& session, DbInd
 [[gnu::noinline]] void Runner::PassOnChanges(std::span<const uint32_t> shards, ClientId cause) {
   std::vector<TrackingTable*> tables;
   for (const uint32_t shard : shards) tables.push_back(&state_.keyspaces[shard]->tracking());
-  state_.node.invalidations().Tell(tables, cause);
+  state_.node.invalidations().Tell(tables, cause, !state_.routes.is_primary);
 }
 
 Moment Runner::MomentOf(const CommandRef& command, const Session& session) const {
@@ -319,6 +321,7 @@ void Runner::PassOnDeletions(uint32_t shard) {
 [[gnu::noinline]] void Runner::TellEvents(std::span<const uint32_t> shards) {
   const uint32_t wanted = state_.options().notify_keyspace_events;
   PubSub& pubsub = state_.node.pubsub();
+  const bool moves = state_.key_events.TakeMove();
   if (silent_) {
     for (const uint32_t shard : shards) state_.keyspaces[shard]->events().Take();
     state_.key_events.Take();
@@ -327,8 +330,10 @@ void Runner::PassOnDeletions(uint32_t shard) {
   const bool held = state_.event_hold != nullptr && state_.waits_for_commits();
   const auto tell = [&](uint32_t shard, KeyEvents& events) {
     if (events.empty()) return;
-    if (held) return state_.event_hold->Hold(shard, events.Take());
-    pubsub.TellEvents(shard, events.Take(), wanted);
+    std::vector<KeyEvent> taken = events.Take();
+    if (state_.cluster_mode) MarkEchoes(taken, state_.routes, moves);
+    if (held) return state_.event_hold->Hold(shard, std::move(taken));
+    pubsub.TellEvents(shard, taken, wanted);
   };
   for (const uint32_t shard : shards) tell(shard, state_.keyspaces[shard]->events());
   if (!shards.empty()) tell(shards[0], state_.key_events);

@@ -28,10 +28,23 @@ void ForgetInDirectories(const PubSub::NameList& names, ExecutorState& state) {
   for (const uint32_t shard : shards) state.node.pubsub().ForgetIn(shard, names);
 }
 
+void AbandonFeed(Session& session, ExecutorState& state) {
+  Feeds& feeds = state.node.pubsub().feeds();
+  if (!feeds.Close(session)) return;
+  session.client_class = ClientClass::kNormal;
+  TokenSet tokens(state.env.executor(), state.shards);
+  tokens.Collect(EveryShard(state.shard_count));
+  if (feeds.ListensToPrefixes(session.id)) {
+    for (uint32_t i = 0; i < state.shard_count; ++i) state.keyspaces[i]->tracking().RemoveListener();
+  }
+  feeds.Forget(session.id);
+}
+
 }  // namespace
 
 void AbandonSubscriptions(Session& session, ExecutorState& state) {
   state.node.monitors().End(session);
+  if (session.pinned) AbandonFeed(session, state);
   if (state.node.invalidations().End(session)) {
     TokenSet tokens(state.env.executor(), state.shards);
     tokens.Collect(EveryShard(state.shard_count));
@@ -51,6 +64,18 @@ void EndLostShardChannels(ExecutorState& state) {
   if (ended.empty()) return;
   SpawnFiber(state.env.executor(),
              [&state, ended = std::move(ended)] { ForgetInDirectories(ended, state); });
+}
+
+void MarkEchoes(std::vector<KeyEvent>& events, const cluster::SlotRoutes& routes, bool moves) {
+  for (KeyEvent& event : events) {
+    const SlotId slot = KeySlot(event.key);
+    const bool imports = routes.importing.contains(slot);
+    // A slot that moves in one piece has its keys here before it is owned.
+    const bool serves = routes.is_primary && (routes.ShardServes(slot) || imports);
+    const bool moved = moves && (imports || routes.migrating.contains(slot)) &&
+                       event.name != "expired" && event.name != "evicted";
+    event.is_echo = !serves || moved;
+  }
 }
 
 }  // namespace norn

@@ -14,4 +14,7 @@ void AbandonSubscriptions(Session& session, ExecutorState& state);
 // told. Never parks.
 void EndLostShardChannels(ExecutorState& state);
 
+// Sets KeyEvent::is_echo. `moves`: they are those of a command that moves keys (KeyEvents::NoteMove). Never parks.
+void MarkEchoes(std::vector<KeyEvent>& events, const cluster::SlotRoutes& routes, bool moves);
+
 }  // namespace norn

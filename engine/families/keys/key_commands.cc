@@ -333,6 +333,7 @@ void Restore(CommandContext& c) {
                                             options->idle_seconds, options->frequency));
   db.Put(key, *std::move(value), *deadline_ms, c.moment);
   c.Notify(config::kNotifyGeneric, "restore", key.bytes);
+  if (c.events != nullptr && c.spec->Has(kAsking)) c.events->NoteMove();
   RepeatRestore(c, key, *options, *deadline_ms);
   c.reply.Ok();
 }
@@ -378,6 +379,7 @@ void Migrate(CommandContext& c) {
     c.Notify(config::kNotifyGeneric, "del", key.bytes);
   }
   if (gone.size() > 1) {
+    if (c.events != nullptr) c.events->NoteMove();
     c.effect.Instead(gone);
   } else {
     c.effect.Nothing();
