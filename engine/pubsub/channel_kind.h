@@ -26,6 +26,8 @@ inline Subscriptions::Names& NamesOf(Subscriptions& subscriptions, ChannelKind k
 // the copy that reaches this node as a member of a shard.
 enum class Hearers : uint8_t { kAll, kOfNormalPort, kOfEndpoint };
 
+inline bool IsEndpointClient(const Session& session) { return session.endpoint != nullptr; }
+
 inline bool IsAmong(const Session& session, Hearers hearers) {
   return hearers == Hearers::kAll || IsEndpointClient(session) == (hearers == Hearers::kOfEndpoint);
 }

@@ -46,8 +46,8 @@ void ChannelRegistry::Remove(ChannelKind kind, std::string_view name, const Clie
 
 void ChannelRegistry::Forget(const ClientHandle& client) { std::erase(unflushed_, &client); }
 
-void ChannelRegistry::Deliver(ChannelKind kind, std::string_view channel,
-std::string_view message, Hearers hearers) {
+void ChannelRegistry::Deliver(ChannelKind kind, std::string_view channel, std::string_view message,
+                              Hearers hearers) {
   CHECK(kind != ChannelKind::kPattern);
   const Channels& channels = ChannelsOf(kind);
   if (const auto at = channels.find(channel); at != channels.end()) {

@@ -35,7 +35,8 @@ class ChannelRegistry : private env::Task {
   void Forget(const ClientHandle& client);
 
   // A message for those who listen to `channel`, and (of kChannel) to patterns that match it.
-  void Deliver(ChannelKind kind, std::string_view channel, std::string_view message, Hearers hearers);
+  void Deliver(ChannelKind kind, std::string_view channel, std::string_view message,
+               Hearers hearers);
   // Sends bytes that are meant for this client alone.
   void Send(ClientHandle& client, std::string_view bytes);
 

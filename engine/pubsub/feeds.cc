@@ -108,8 +108,11 @@ std::string Feeds::EncodeChanges(const Feed& feed, const KeyChanges& batch) {
       const std::string tag = std::to_string(TagOfId(reader.client.value));
       if (feed.Of(WantKind::kReaders).contains(tag)) readers.push_back(reader.client);
     }
-    const auto begins_key = [&change](const auto& row) { return change.key.starts_with(row.first); };
-    if (!change.everything && readers.empty() && std::ranges::none_of(prefixes, begins_key)) continue;
+    const auto begins_key = [&change](const auto& row) {
+      return change.key.starts_with(row.first);
+    };
+    if (!change.everything && readers.empty() && std::ranges::none_of(prefixes, begins_key))
+      continue;
     ++count;
     writer.Array(change.everything ? 0 : 2 + readers.size());
     if (change.everything) continue;

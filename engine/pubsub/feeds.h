@@ -41,8 +41,8 @@ inline constexpr std::string_view kReplica = "replica";
 // Changes of keys that are passed on together.
 struct KeyChanges {
   std::vector<TrackingTable::Change> changes;
-  ClientId cause;           // the client that made them, which may not want to hear of them (NOLOOP)
-  bool at_replica = false;  // they happened at one
+  ClientId cause;  // the client that made them, which may not want to hear of them (NOLOOP)
+  bool at_replica = false;        // they happened at one
   bool for_readers_only = false;  // those who listen to prefixes are told otherwise
 };
 
@@ -88,7 +88,7 @@ class Feeds {
 
   env::Executor& executor_;
   const std::vector<std::unique_ptr<ChannelRegistry>>& registries_;
-  std::map<uint64_t, Feed> feeds_;                         // by the id of the link's session
+  std::map<uint64_t, Feed> feeds_;                        // by the id of the link's session
   std::vector<std::map<uint64_t, ClientHandle*>> links_;  // by executor, and that one's own
 };
 

@@ -1,5 +1,5 @@
 #pragma once
-// What other nodes said for the next command of an endpoint's client. net/push asks them before the command takes its tokens, and
+// What other nodes said for the next command of an endpoint's client. net/endpoint/push asks them before the command takes its tokens, and
 // the handler adds their answers to its own.
 
 #include <cstdint>
@@ -24,14 +24,16 @@ struct Hearsay {
   std::set<std::string> names;                          // of channels or patterns
   std::optional<Place> redirect;                        // of the client that REDIRECT names
   bool begins_tracking = false;                         // so the client has nothing cached
-  // A run of PUBLISH shares one. It holds while Session::commands_processed is below this.
-  uint64_t until_command = 0;
+  bool reads_at_replicas = false;                       // for ClientTracking
+
+  uint64_t CountOf(std::string_view channel) const {
+    const auto found = counts.find(channel);
+    return found == counts.end() ? 0 : found->second;
+  }
 };
 
 inline uint64_t HeardCount(const Session& session, std::string_view channel) {
-  if (session.hearsay == nullptr) return 0;
-  const auto found = session.hearsay->counts.find(channel);
-  return found == session.hearsay->counts.end() ? 0 : found->second;
+  return session.hearsay == nullptr ? 0 : session.hearsay->CountOf(channel);
 }
 
 }  // namespace norn

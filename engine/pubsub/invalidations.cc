@@ -32,7 +32,7 @@ bool MayKnow(const Session& session, std::string_view key) {
 bool HearsOfAny(const Session& session, const KeyChanges& batch, Hearers hearers) {
   if (!IsAmong(session, hearers)) return false;
   if (!IsEndpointClient(session)) return true;
-  return !batch.at_replica || ReadsFromReplicas(session);
+  return !batch.at_replica || session.tracking->reads_at_replicas;
 }
 
 // Tells whether its CLIENT TRACKING ON is still under way. The links to other nodes may come up during it.
@@ -82,7 +82,7 @@ void Invalidations::Begin(Session& session, ClientTracking tracking) {
 
 bool Invalidations::End(Session& session) {
   const std::shared_ptr<ClientTracking> tracking = std::exchange(session.tracking, nullptr);
-  if (tracking == nullptr || tracking->stands_in) return false;
+  if (tracking == nullptr || tracking->stands_in()) return false;
   CountWants(session, *tracking, -1);
   Here().erase(session.id.value);
   if (IsEndpointClient(session)) {
@@ -98,7 +98,8 @@ void Invalidations::CountWants(Session& session, const ClientTracking& tracking,
   if (!tracking.broadcast) return;
   const auto count = [&](const std::string& prefix) {
     wants.Count(session, {WantKind::kPrefix, prefix}, change);
-    if (ReadsFromReplicas(session)) wants.Count(session, {WantKind::kReplicaPrefix, prefix}, change);
+    if (tracking.reads_at_replicas)
+      wants.Count(session, {WantKind::kReplicaPrefix, prefix}, change);
   };
   if (tracking.prefixes.empty()) count("");
   for (const std::string& prefix : tracking.prefixes) count(prefix);
@@ -118,7 +119,8 @@ void Invalidations::Tell(std::span<TrackingTable* const> tables, ClientId cause,
   for (TrackingTable* const table : tables) {
     std::ranges::move(table->Take(), std::back_inserter(changes));
   }
-  auto batch = std::make_shared<const KeyChanges>(KeyChanges{std::move(changes), cause, at_replica});
+  auto batch =
+      std::make_shared<const KeyChanges>(KeyChanges{std::move(changes), cause, at_replica});
   PassToEndpoints(batch);
   std::vector<char> reached(clients_.size());
   const bool all = std::ranges::any_of(tables, &TrackingTable::has_listeners) ||
@@ -147,7 +149,9 @@ void Invalidations::PassToEndpoints(const std::shared_ptr<const KeyChanges>& bat
     for (const TrackingTable::Reader& reader : change.readers) {
       if (reader.executor != TrackingTable::kAtEndpoint) continue;
       if (!own_tags_.contains(TagOfId(reader.client.value))) continue;
-      KeyChanges own{{{.unasked = change.unasked, .key = change.key, .readers = {reader}}}, batch->cause, batch->at_replica};
+      KeyChanges own{{{.unasked = change.unasked, .key = change.key, .readers = {reader}}},
+                     batch->cause,
+                     batch->at_replica};
       own.for_readers_only = true;
       PostCall(executor_, 0, [this, own = std::move(own)]() mutable { Hear(std::move(own)); });
     }
@@ -164,13 +168,15 @@ void Invalidations::Hear(KeyChanges batch) {
   for (TrackingTable::Change& change : batch.changes) {
     for (TrackingTable::Reader& reader : change.readers) {
       const auto client = endpoint_clients_.find(reader.client.value);
-      reader.executor = client == endpoint_clients_.end() ? TrackingTable::kAtEndpoint : client->second;
+      reader.executor =
+          client == endpoint_clients_.end() ? TrackingTable::kAtEndpoint : client->second;
       if (client != endpoint_clients_.end()) reached[client->second] = 1;
     }
   }
   const auto shared = std::make_shared<const KeyChanges>(std::move(batch));
   for (uint32_t i = 0; i < reached.size(); ++i) {
-    if (reached[i]) PostCall(executor_, i, [this, shared] { Deliver(*shared, Hearers::kOfEndpoint); });
+    if (reached[i])
+      PostCall(executor_, i, [this, shared] { Deliver(*shared, Hearers::kOfEndpoint); });
   }
 }
 
@@ -200,7 +206,8 @@ void Invalidations::Deliver(const KeyChanges& batch, Hearers hearers) {
     if (change.everything) {
       for (const auto& [id, client] : Here()) {
         const Session& session = client->session();
-        if (HearsOfAny(session, batch, hearers) && !HasNothingCached(session)) Send(*client, nullptr);
+        if (HearsOfAny(session, batch, hearers) && !HasNothingCached(session))
+          Send(*client, nullptr);
       }
       continue;
     }
@@ -247,7 +254,8 @@ void Invalidations::Send(ClientHandle& client, const std::vector<std::string_vie
   const Session& session = client.session();
   const ClientTracking& tracking = *session.tracking;
   if (!tracking.redirect_node.empty()) {
-    Relayed relayed{session.id, tracking.redirect_node, tracking.redirect_executor, tracking.redirect, {}};
+    Relayed relayed{
+        session.id, tracking.redirect_node, tracking.redirect_executor, tracking.redirect, {}};
     if (keys != nullptr) relayed.keys.assign(keys->begin(), keys->end());
     return PostCall(executor_, 0, [this, relayed = std::move(relayed)] { relay_(relayed); });
   }
@@ -286,7 +294,8 @@ bool Invalidations::TellRedirected(uint32_t executor, ClientId to,
   return *found;
 }
 
-bool Invalidations::SendRedirected(ClientId to, std::string_view message2, std::string_view message3) {
+bool Invalidations::SendRedirected(ClientId to, std::string_view message2,
+                                   std::string_view message3) {
   ClientHandle* const target = find_(to);
   if (target == nullptr) return false;
   const Session& session = target->session();

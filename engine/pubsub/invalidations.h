@@ -13,7 +13,7 @@
 // A client of an endpoint is known to the owners of its keys by its id alone. Their changes come by feeds (feeds.h) to executor 0, and
 // go on from there. They may overtake the reply, but a connection sends no push while it has a command under way, so N1 holds.
 //
-//   N3  When a change may have been missed (net/push/push_hub.h), the client is told that all keys have changed.
+//   N3  When a change may have been missed (net/endpoint/push/feed_hub.h), the client is told that all keys have changed.
 //
 // Only TellRedirected parks.
 

@@ -17,7 +17,8 @@ struct PubSub::Delivery : env::Task {
 
   static void Arrive(env::Task* task) {
     const std::unique_ptr<Delivery> delivery(static_cast<Delivery*>(task));
-    delivery->registry->Deliver(delivery->kind, delivery->channel, delivery->message, delivery->hearers);
+    delivery->registry->Deliver(delivery->kind, delivery->channel, delivery->message,
+                                delivery->hearers);
   }
   static void Drop(env::Task* task) { delete static_cast<Delivery*>(task); }
 };
@@ -145,7 +146,8 @@ uint64_t PubSub::PublishIn(uint32_t shard, const Message& message) {
 
 void PubSub::DeliverAt(uint32_t executor, const Message& message) {
   if (executor == executor_.Current()) {
-    return registries_[executor]->Deliver(message.kind, message.channel, message.text, message.hearers);
+    return registries_[executor]->Deliver(message.kind, message.channel, message.text,
+                                          message.hearers);
   }
   auto delivery = std::make_unique<Delivery>();
   delivery->run = Delivery::Arrive;

@@ -237,5 +237,81 @@ TEST_F(PubSubTest, TheBusReachesOnlyExecutorsWithSubscribers) {
   EXPECT_EQ(a_.sent.size(), 1u);  // a shard channel of the same name is another one
 }
 
+// ---- endpoints ----
+
+class EndpointSide final : public ClientExtension {
+  size_t held_bytes() const override { return 0; }
+  size_t memory_bytes() const override { return 0; }
+  void Tick() override {}
+  void OnKill() override {}
+  bool MayMove() const override { return false; }
+  void Leave() override {}
+};
+
+class FeedTest : public PubSubTest {
+ protected:
+  FeedTest() {
+    a_.session().endpoint = &endpoint_;
+    executors_.current = 2;
+    pubsub_.feeds().Open(c_.session());
+  }
+  void Tell(bool is_echo) {
+    pubsub_.TellEvents(0, {{"set", DbIndex{0}, "k", is_echo}}, config::kNotifyKeyevent);
+    executors_.RunAll();
+  }
+
+  EndpointSide endpoint_;  // a_ is its client, b_ one of the normal port, c_ a feed
+};
+
+TEST_F(FeedTest, AShardMessageOfTheBusIsNotForTheEndpoint) {
+  Subscribe(a_, 1, ChannelKind::kShardChannel, "s");
+  Subscribe(b_, 1, ChannelKind::kShardChannel, "s");
+  pubsub_.feeds().Set(c_.session().id, {WantKind::kShardChannel, "s"}, 1);
+  executors_.current = 0;
+  pubsub_.DeliverFromBus(/*sharded=*/true, "s", "bus");
+  pubsub_.DeliverFromFeed(ChannelKind::kShardChannel, "s", "feed");
+  executors_.RunAll();
+  EXPECT_EQ(a_.sent, std::vector<std::string>{"*3 $8 smessage $1 s $4 feed "});
+  EXPECT_EQ(b_.sent, std::vector<std::string>{"*3 $8 smessage $1 s $3 bus "});
+  EXPECT_TRUE(c_.sent.empty());
+}
+
+TEST_F(FeedTest, AShardMessageCountsTheClientsOfAFeedAndIsSentOnce) {
+  pubsub_.feeds().Set(c_.session().id, {WantKind::kShardChannel, "s"}, 5);
+  EXPECT_EQ(pubsub_.Publish(/*sharded=*/true, "s", "x"), 5u);
+  EXPECT_EQ(pubsub_.Publish(/*sharded=*/true, "other", "x"), 0u);
+  executors_.RunAll();
+  EXPECT_EQ(c_.sent, std::vector<std::string>{">3 $8 smessage $1 s $1 x "});
+}
+
+TEST_F(FeedTest, AnEchoIsForTheNormalPortAlone) {
+  Subscribe(a_, 1, ChannelKind::kPattern, "__key*");
+  Subscribe(b_, 1, ChannelKind::kPattern, "__key*");
+  pubsub_.feeds().Set(c_.session().id, {WantKind::kEventPattern, "__key*"}, 1);
+  Tell(/*is_echo=*/true);
+  EXPECT_EQ(a_.sent.size() + c_.sent.size(), 0u);
+  Tell(/*is_echo=*/false);
+  EXPECT_EQ(a_.sent.size(), 1u);
+  EXPECT_EQ(b_.sent.size(), 2u);
+  EXPECT_EQ(c_.sent, std::vector<std::string>{">3 $5 event $18 __keyevent@0__:set $1 k "});
+}
+
+TEST_F(FeedTest, OnlyWhatTheBusDoesNotBringIsWanted) {
+  for (const std::string_view pattern : {"news.*", "__keys?ace@0*", "*", "__other*"}) {
+    Subscribe(a_, 1, ChannelKind::kPattern, pattern);
+  }
+  Subscribe(a_, 1, ChannelKind::kChannel, "news");
+  Subscribe(a_, 1, ChannelKind::kShardChannel, "s");
+  Subscribe(b_, 1, ChannelKind::kShardChannel, "t");
+  EXPECT_EQ(pubsub_.wants().counts(),
+            (Wants::Counts{{{WantKind::kEventPattern, "*"}, 1},
+                           {{WantKind::kEventPattern, "__keys?ace@0*"}, 1},
+                           {{WantKind::kShardChannel, "s"}, 1}}));
+  executors_.current = 1;
+  pubsub_.EndSubscriptions(a_.session());
+  executors_.RunAll();
+  EXPECT_TRUE(pubsub_.wants().counts().empty());
+}
+
 }  // namespace
 }  // namespace norn

@@ -1,5 +1,5 @@
 #pragma once
-// What the clients of this node's endpoint want to hear from other nodes, counted. net/push tells each node, whose feeds (feeds.h)
+// What the clients of this node's endpoint want to hear from other nodes, counted. net/endpoint/push tells each node, whose feeds (feeds.h)
 // then send it. Ordinary channels are not here: the cluster bus brings their messages to every node.
 //
 // Never parks.

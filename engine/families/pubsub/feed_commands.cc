@@ -1,4 +1,4 @@
-// What an endpoint sends to other nodes on its feeds (engine/pubsub/feeds.h, net/push).
+// What an endpoint sends to other nodes on its feeds (engine/pubsub/feeds.h, net/endpoint/push).
 
 #include <optional>
 #include <string>

@@ -141,6 +141,7 @@ void ClientTrackingOnOff(CommandContext& c) {
     wanted.prefixes.insert(wanted.prefixes.end(), now->prefixes.begin(), now->prefixes.end());
   }
   std::ranges::sort(wanted.prefixes);
+  wanted.reads_at_replicas = c.session.hearsay != nullptr && c.session.hearsay->reads_at_replicas;
   if (wanted.broadcast && now == nullptr) {
     c.node.OnEveryShard([](uint32_t, Keyspace& keyspace) { keyspace.tracking().AddListener(); });
   }

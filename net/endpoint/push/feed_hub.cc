@@ -1,0 +1,218 @@
+#include "net/endpoint/push/feed_hub.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+
+#include "engine/base/status.h"
+#include "engine/fiber/spawn.h"
+#include "engine/session/endpoint_ids.h"
+#include "net/peer/login.h"
+#include "net/wire/zero.h"
+
+namespace norn::net::endpoint {
+namespace {
+
+constexpr Duration kFeedTick = Duration::Millis(100);
+constexpr Duration kFeedPingEvery = Duration::Seconds(1);
+constexpr Duration kFeedAnswerMax = Duration::Seconds(1);
+constexpr Duration kFeedSureLagMax = Duration::Seconds(2);
+constexpr Duration kFeedDoubtEvery = Duration::Seconds(1);
+constexpr Duration kFeedBackoffMin = Duration::Millis(20);
+constexpr Duration kFeedBackoffMax = Duration::Millis(500);
+
+bool HaveSameOwners(const ClusterMap& a, const ClusterMap& b) {
+  return std::ranges::equal(a.shards(), b.shards(), [](const MapNode* x, const MapNode* y) {
+    return x->id == y->id && x->slots == y->slots;
+  });
+}
+
+}  // namespace
+
+FeedHub::FeedHub(Hub& hub) : hub_(hub) {
+  hub.node().pubsub().wants().set_listener([this](const Want& want) {
+    for (const auto& [id, peer] : peers_) {
+      if (peer.link != nullptr) peer.link->Mark(want);
+    }
+  });
+  hub.node().invalidations().set_relay(
+      [this](const Invalidations::Relayed& relayed) { Relay(relayed); });
+}
+
+// ---- questions ----
+
+std::vector<FeedHub::Answer> FeedHub::Ask(std::span<const std::string_view> args, uint64_t tag) {
+  std::vector<Answer> answers;
+  OnFiberAtZero(hub_.node().env().executor(), [&] { answers = AskHere(args, tag); });
+  return answers;
+}
+
+void FeedHub::Settle() {
+  env::Executor& executor = hub_.node().env().executor();
+  // By post also on executor 0: wants and pushes travel so, and must not be overtaken.
+  OnExecutor(executor, 0, [] {});
+  OnFiberAtZero(executor, [this] {
+    AskHere(std::array<std::string_view, 2>{"PUBSUB._RELAY", "PING"}, 0);
+    Look();
+  });
+  OnExecutor(executor, 0, [] {});
+}
+
+std::vector<FeedHub::Answer> FeedHub::AskHere(std::span<const std::string_view> args,
+                                              uint64_t tag) {
+  env::Executor& executor = hub_.node().env().executor();
+  if (map_ == nullptr) SpawnFiber(executor, [this] { Run(); });
+  if (map_ != hub_.shared_map()) Look();
+  // A reply may come after the caller has left.
+  struct Round {
+    explicit Round(env::Executor& executor) : done(executor) {}
+    std::vector<Answer> answers;
+    size_t awaited = 0;
+    WaitQueue done;
+  };
+  const auto round = std::make_shared<Round>(executor);
+  const Instant now = Now();
+  for (const auto& [id, peer] : peers_) {
+    if (peer.link == nullptr || peer.link->Lag(now) >= kFeedAnswerMax) continue;
+    if (!peer.link->ready() && peer.backoff != Duration()) continue;
+    if (tag != 0 && TagOfNode(id.view()) != tag) continue;
+    ++round->awaited;
+    peer.link->Send(args, [round, node = id](Reply* reply) {
+      if (reply != nullptr && !reply->IsError())
+        round->answers.push_back({node, std::move(*reply)});
+      if (--round->awaited == 0) round->done.WakeAll();
+    });
+  }
+  if (round->awaited > 0) round->done.Wait(now + kFeedAnswerMax);
+  return std::exchange(round->answers, {});
+}
+
+void FeedHub::Relay(const Invalidations::Relayed& relayed) {
+  Invalidations& invalidations = hub_.node().invalidations();
+  const auto peer = peers_.find(NodeId::Parse(relayed.node).value_or(NodeId()));
+  if (peer == peers_.end() || !peer->second.sure) {
+    return invalidations.CloseRedirectsTo(relayed.node);
+  }
+  const std::string to = std::to_string(relayed.to.value);
+  const std::string executor = std::to_string(relayed.executor);
+  std::vector<std::string_view> args = {"PUBSUB._RELAY", "TELL", to, executor};
+  args.insert(args.end(), relayed.keys.begin(), relayed.keys.end());
+  peer->second.link->Send(args, [&invalidations, from = relayed.from](Reply* reply) {
+    if (reply != nullptr && reply->text != "1") invalidations.BreakRedirect(from);
+  });
+}
+
+// ---- upkeep ----
+
+void FeedHub::Run() {
+  const bool abandoned = false;
+  for (;;) {
+    Look();
+    hub_.AwaitMap(abandoned, Now() + kFeedTick);
+  }
+}
+
+void FeedHub::LookSoon() {
+  if (std::exchange(look_posted_, true)) return;
+  PostCall(hub_.node().env().executor(), 0, [this] {
+    look_posted_ = false;
+    Look();
+  });
+}
+
+void FeedHub::Look() {
+  Doubt doubt = AdoptMap();
+  for (const MapNode& node : map_->nodes()) {
+    if (node.id == map_->self()) continue;
+    Peer& peer =
+        peers_.try_emplace(node.id, Peer{.link = nullptr, .doubted_at = Now()}).first->second;
+    Tend(node, peer);
+    doubt = std::max(doubt, Judge(node, peer));
+  }
+  Invalidations& invalidations = hub_.node().invalidations();
+  if (doubt == Doubt::kNone || !invalidations.has_endpoint_clients()) return;
+  ++hub_.state().stats.endpoint.cache_drops;
+  invalidations.InvalidateAll(/*at_replica=*/doubt == Doubt::kReadersOfReplicas);
+}
+
+FeedHub::Doubt FeedHub::AdoptMap() {
+  const std::shared_ptr<const ClusterMap> before = std::exchange(map_, hub_.shared_map());
+  if (before == nullptr || before == map_) return Doubt::kNone;
+  Doubt doubt = HaveSameOwners(*before, *map_) ? Doubt::kNone : Doubt::kAll;  // H1
+  for (auto peer = peers_.begin(); peer != peers_.end();) {
+    if (map_->Find(peer->first) != nullptr) {
+      ++peer;
+      continue;
+    }
+    const MapNode& gone = *before->Find(peer->first);
+    if (peer->second.link != nullptr)
+      peer->second.link->Close(absl::UnavailableError("it has left"));
+    doubt = std::max(doubt, Judge(gone, peer->second));
+    peer = peers_.erase(peer);
+  }
+  return doubt;
+}
+
+void FeedHub::Tend(const MapNode& node, Peer& peer) {
+  const Instant now = Now();
+  if (peer.link == nullptr) {
+    if (now < peer.retry_at || node.norn_level == 0) return;
+    peer.link = std::make_shared<FeedLink>(hub_.around(), node.id);
+    peer.pinged_at = now;
+    return peer.link->Start([this] { LookSoon(); });
+  }
+  FeedLink& link = *peer.link;
+  // A node that only stalls loses no messages, so its link is kept as long as the cluster would wait for it.
+  const Duration silence = std::min(link.Lag(now), now - link.heard_at());
+  const int64_t timeout_ms = hub_.state().options().cluster_node_timeout;
+  if ((silence - kFeedSureLagMax).millis() > timeout_ms) {
+    link.Close(absl::DeadlineExceededError("it does not answer"));
+  }
+  TlsEndpoint& tls = hub_.around().tls;
+  if (link.uses_tls() != tls.Secures(PeerLinkPurpose(tls))) {
+    link.Close(absl::UnavailableError("TLS was switched"));
+  }
+  if (link.closed()) return EndLink(node, peer);
+  if (link.ready()) peer.backoff = Duration();
+  if (link.idle() && now - peer.pinged_at >= kFeedPingEvery) {
+    peer.pinged_at = now;
+    link.Ping([](Reply*) {});
+  }
+}
+
+void FeedHub::EndLink(const MapNode& node, Peer& peer) {
+  const absl::Status why = std::exchange(peer.link, nullptr)->why_closed();
+  if (peer.backoff == Duration()) {
+    ++hub_.state().stats.endpoint.lost_feeds;
+    hub_.state().log.Verbose("The feed from node {} has ended: {}", node.id.view(), MessageOf(why));
+  }
+  if (!absl::IsUnavailable(why) && !absl::IsDeadlineExceeded(why)) {
+    hub_.around().directory.Warn(fmt::format(
+        "Clients of the endpoint get no shard messages and no notifications from node {}, and "
+        "cannot cache its keys: {}",
+        node.id.view(), MessageOf(why)));
+  }
+  peer.backoff = std::clamp(peer.backoff * 2, kFeedBackoffMin, kFeedBackoffMax);
+  peer.retry_at = Now() + peer.backoff;
+}
+
+FeedHub::Doubt FeedHub::Judge(const MapNode& node, Peer& peer) {
+  const Instant now = Now();
+  const bool sure =
+      peer.link != nullptr && peer.link->ready() && peer.link->Lag(now) < kFeedSureLagMax;
+  const bool turned = std::exchange(peer.sure, sure) != sure;
+  if (turned && !sure) hub_.node().invalidations().CloseRedirectsTo(node.id.str());
+  const bool is_replica = !node.primary.empty();
+  const MapNode* const leader = is_replica ? map_->Find(node.primary) : &node;
+  const bool may_serve =
+      leader != nullptr && !leader->slots.empty() && node.health != cluster::Health::kFailed;
+  const bool is_due = !sure && may_serve && now - peer.doubted_at >= kFeedDoubtEvery;  // H3
+  if (!(turned && node.holds_data) && !is_due) return Doubt::kNone;                    // H2
+  peer.doubted_at = now;
+  return is_replica ? Doubt::kReadersOfReplicas : Doubt::kAll;
+}
+
+}  // namespace norn::net::endpoint

@@ -1,0 +1,77 @@
+#pragma once
+// FeedHub: a node's feeds, one to each other node. They are opened when a client of the endpoint first needs one, and then kept.
+//
+// A feed is "sure" while it is ready and no command has waited on it for two seconds. Each is pinged once a second. Clients that cache
+// are told to drop everything (N3 of engine/pubsub/invalidations.h):
+//
+//   H1  when a slot has another owner;
+//   H2  when the feed of a node with data ceases or begins to be sure;
+//   H3  each second while such a feed is not sure, if the node's shard has slots and the cluster has not declared the node failed.
+//       Reads may still reach it. This also covers older nodes, which have no feeds.
+//
+// The feed of a replica concerns only the clients that read from replicas.
+//
+// Its state belongs to executor 0.
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "engine/fiber/wait_queue.h"
+#include "engine/pubsub/invalidations.h"
+#include "net/endpoint/hub.h"
+#include "net/endpoint/push/feed_link.h"
+
+namespace norn::net::endpoint {
+
+class FeedHub {
+ public:
+  struct Answer {
+    NodeId node;
+    Reply reply;
+  };
+
+  // `hub` is executor 0's, and outlives it.
+  explicit FeedHub(Hub& hub);
+
+  // ---- a fiber of any executor that holds no token; both park ----
+  // Sends a command to all other nodes, or to those whose tag (engine/session/endpoint_ids.h) is `tag`, and returns the replies that are
+  // no errors. Waits one second at most, and not for a node that is down or already late.
+  std::vector<Answer> Ask(std::span<const std::string_view> args, uint64_t tag = 0);
+  // Returns once those nodes know this node's wants, and what they had to push is with the clients' executors.
+  void Settle();
+
+ private:
+  struct Peer {
+    std::shared_ptr<FeedLink> link;  // null between two attempts
+    bool sure = false;
+    Duration backoff = {};  // zero: no attempt has failed since the last link was ready
+    Instant retry_at = Instant::Past();
+    Instant pinged_at = Instant::Past();
+    Instant doubted_at = Instant::Past();  // when its clients last dropped their caches
+  };
+  // Who is to drop their caches.
+  enum class Doubt : uint8_t { kNone, kReadersOfReplicas, kAll };
+
+  Instant Now() const { return hub_.node().env().clock().Now(); }
+  std::vector<Answer> AskHere(std::span<const std::string_view> args, uint64_t tag);
+  [[noreturn]] void Run();
+  // Brings the feeds in line with the map, and applies H1 to H3. Never parks.
+  void Look();
+  void LookSoon();
+  void Tend(const MapNode& node, Peer& peer);
+  void EndLink(const MapNode& node, Peer& peer);
+  Doubt Judge(const MapNode& node, Peer& peer);
+  Doubt AdoptMap();
+  void Relay(const Invalidations::Relayed& relayed);
+
+  Hub& hub_;
+  std::shared_ptr<const ClusterMap> map_;  // as of the last Look; null before the first
+  std::map<NodeId, Peer> peers_;
+  bool look_posted_ = false;
+};
+
+}  // namespace norn::net::endpoint
