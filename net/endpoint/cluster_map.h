@@ -22,6 +22,7 @@ struct MapNode {
   std::vector<SlotRange> slots = {};
   cluster::Health health = cluster::Health::kUp;
   uint16_t norn_level = 0;  // 0: not a norn node
+  bool holds_data = true;   // false: a witness, or endpoint-only
 };
 
 class ClusterMap {

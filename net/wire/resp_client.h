@@ -23,6 +23,8 @@ class RespClient {
   // Until Close, or until Send or Read failed.
   bool connected() const { return stream_ != nullptr; }
   void Close() { stream_ = nullptr; }
+  // Gives the connection away. Requires that every reply has been read.
+  std::unique_ptr<env::Stream> TakeStream() { return std::move(stream_); }
 
   // False: the stream or the time ended before all of it was written, and it is unknown what the other side has heard. Parks.
   // Requires connected(), as Read does.
