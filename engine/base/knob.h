@@ -54,6 +54,8 @@ inline constexpr auto kKnobs = std::to_array<KnobRow>({
     {"endpoint-wave-commands", 1, "commands of a pipeline that an endpoint has under way at once"},
     {"endpoint-frame-bytes", 16, "data of one stream in one frame of an endpoint's link"},
     {"push-bytes", 1, "waiting messages at which a subscriber is written to at once"},
+    {"feed-wants", 1, "subscriptions that an endpoint tells another node in one command"},
+    {"endpoint-publishes", 1, "PUBLISH commands of a pipeline whose subscribers are counted together"},
     {"feed-piece-bytes", 128, "what a primary sends to a replica at once"},
     {"copy-spool-bytes", 64, "unsent bytes at which a full copy waits for its replicas"},
     {"link-read-bytes", 16, "what a replica reads from its primary at once"},

@@ -184,6 +184,8 @@ struct CommandSpec {
       false;  // the triple does not tell all keys; COMMAND INFO's flag "movablekeys"
 
   bool Has(CommandFlag flag) const { return (flags & flag) != 0; }
+  // SUBSCRIBE and its kin: the only ones of their family that scripts may not call.
+  bool ChangesSubscriptions() const { return Has(kPubSub) && Has(kNoScript); }
   Placement PlacementOf(std::span<const std::string_view> words) const {
     return place == nullptr ? placement : place(words);
   }

@@ -33,6 +33,8 @@ void AddEndpoint(EndpointStats& to, const EndpointStats& from) {
   to.unknown_outcomes += from.unknown_outcomes;
   to.timeouts += from.timeouts;
   to.lost_links += from.lost_links;
+  to.lost_feeds += from.lost_feeds;
+  to.cache_drops += from.cache_drops;
 }
 
 }  // namespace

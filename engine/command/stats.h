@@ -42,6 +42,8 @@ struct EndpointStats {
   uint64_t unknown_outcomes = 0;  // -UNCOMMITTED after a lost stream
   uint64_t timeouts = 0;          // no node took the command
   uint64_t lost_links = 0;
+  uint64_t lost_feeds = 0;
+  uint64_t cache_drops = 0;  // clients that cache were told that all keys have changed
 };
 
 // Of activedefrag.

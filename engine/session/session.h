@@ -87,10 +87,12 @@ struct ClientTracking {
   bool no_loop = false;  // not of its own changes
   ClientId redirect;     // who is told in its place; 0: nobody else
   uint32_t redirect_executor = 0;
-  bool redirect_broken = false;  // that client has gone
-  std::string redirect_node;     // where that client is; empty: at this node
-  bool stands_in = false;        // for a client of an endpoint, which keeps the options
+  bool redirect_broken = false;    // that client has gone
+  std::string redirect_node;       // where that client is; empty: at this node
+  bool reads_at_replicas = false;  // the client came by endpoint-read-port
+  ClientId stands_for;  // of a forwarded session: the client, whose endpoint keeps the options
 
+  bool stands_in() const { return stands_for.value != 0; }
   bool WantsReads() const { return !broadcast && (opt_in ? caching : !opt_out || !caching); }
 };
 

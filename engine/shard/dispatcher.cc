@@ -9,6 +9,7 @@
 #include "engine/command/blocking.h"
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
+#include "engine/pubsub/tracking_word.h"
 #include "engine/session/watched_wait.h"
 #include "engine/shard/access_gate.h"
 #include "engine/shard/blocking.h"
@@ -69,7 +70,7 @@ void NoteCommand(const CommandSpec& spec, Session& session) {
 
 // SUBSCRIBE and its kin: what they reply is pushed, as messages are, and so comes whatever CLIENT REPLY said.
 bool RepliesByPush(const CommandSpec* spec) {
-  return spec != nullptr && spec->Has(kPubSub) && spec->Has(kNoScript);
+  return spec != nullptr && spec->ChangesSubscriptions();
 }
 
 // XREAD and XREADGROUP wait only when they are told to.
@@ -623,7 +624,7 @@ void Dispatcher::RunScript(CommandRef command, Session& session, ReplyWriter& re
     if (!behind_.empty() && shards.size() == state_.shard_count) {
       ScriptCall::PrefetchNext({behind_[0].words, behind_[0].word_count}, session, state_);
     }
-    CommandGroup group(state_, runner_, tokens, shards, session.id);
+    CommandGroup group(state_, runner_, tokens, shards, TrackedId(session));
     group.Begin();
     done = debugs ? DebugScript(*call, shards, group, session, reply)
                   : call->Run(shards, group, session, state_, runner_, reply);

@@ -86,9 +86,7 @@ std::string_view BusyText(BusyWith with) {
 
 std::string SubscriberText(const CommandSpec& spec, const Session& session) {
   if (!session.in_subscriber_mode()) return {};
-  // Those that change what the client listens to are the only ones of the family that scripts may not call.
-  const bool listens = spec.Has(kPubSub) && spec.Has(kNoScript);
-  if (listens || spec.Has(kEverywhere)) return {};
+  if (spec.ChangesSubscriptions() || spec.Has(kEverywhere)) return {};
   return fmt::format(
       "ERR Can't execute '{}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are "
       "allowed in this context",

@@ -99,6 +99,8 @@ struct Surveyed {
 
 // Of a command, or of what waits for this EXEC; nullopt: no keys.
 std::optional<Surveyed> Survey(const CommandRef& command, const Session& session) {
+  // The shard channels of an endpoint's client are fed from every node (engine/pubsub/feeds.h).
+  if (session.endpoint != nullptr && command.spec->ChangesSubscriptions()) return std::nullopt;
   KeySurvey survey;
   const bool exec = command.spec->Has(kRunsMulti);
   bool write = command.spec->Has(kWrite);

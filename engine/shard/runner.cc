@@ -11,14 +11,15 @@
 #include "engine/base/work.h"
 #include "engine/command/access.h"
 #include "engine/families/server/command_log.h"
+#include "engine/pubsub/tracking_word.h"
 #include "engine/shard/access_gate.h"
 #include "engine/shard/blocking.h"
 #include "engine/shard/command_service.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/redirect.h"
-#include "engine/shard/subscriptions.h"
 #include "engine/shard/room.h"
 #include "engine/shard/script_home.h"
+#include "engine/shard/subscriptions.h"
 
 namespace norn {
 namespace {
@@ -242,20 +243,22 @@ void Runner::TellOthers(const CommandRef& command, const Session& session, DbInd
   }
   if (__builtin_expect(state_.monitored, 0)) TellMonitors(command, session, db);
   if (__builtin_expect(session.tracking != nullptr, 0)) RememberReads(command, session);
-  if (!session.executing) TellTrackers(HeldBy(command), session.id);  // else at the group's end
+  // Else at the group's end.
+  if (!session.executing) TellTrackers(HeldBy(command), TrackedId(session));
 }
 
 [[gnu::noinline]] void Runner::RememberReads(const CommandRef& command, const Session& session) {
   if (!command.spec->Has(kReadonly) || !session.tracking->WantsReads()) return;
   // Of all shards together; what is over that goes soon (engine/node/tracking_limit.h).
   const auto keys_max = static_cast<size_t>(state_.options().tracking_table_max_keys);
-  const uint32_t executor = session.tracking->stands_in ? TrackingTable::kAtEndpoint : session.executor;
+  const uint32_t executor =
+      session.tracking->stands_in() ? TrackingTable::kAtEndpoint : session.executor;
   for (const KeyPosition& position : FindKeysForAccess(*command.spec, command.Words())) {
     const std::string_view key = command.words[position.word];
     state_.view()
         .ShardFor(state_.view().MakeKey(key))
         .tracking()
-        .Remember(key, {session.id, executor}, keys_max);
+        .Remember(key, {TrackedId(session), executor}, keys_max);
   }
 }
 

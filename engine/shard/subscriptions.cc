@@ -35,7 +35,8 @@ void AbandonFeed(Session& session, ExecutorState& state) {
   TokenSet tokens(state.env.executor(), state.shards);
   tokens.Collect(EveryShard(state.shard_count));
   if (feeds.ListensToPrefixes(session.id)) {
-    for (uint32_t i = 0; i < state.shard_count; ++i) state.keyspaces[i]->tracking().RemoveListener();
+    for (uint32_t i = 0; i < state.shard_count; ++i)
+      state.keyspaces[i]->tracking().RemoveListener();
   }
   feeds.Forget(session.id);
 }

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "engine/families/linked_keys.h"
+#include "engine/pubsub/tracking_word.h"
 #include "engine/session/watched_wait.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/gates.h"
@@ -202,7 +203,7 @@ void Exec(const CommandRef& command, Session& session, ExecutorState& state, Run
                          reply);
   }
   if (hold) {
-    CommandGroup group(state, runner, tokens, shards, session.id);
+    CommandGroup group(state, runner, tokens, shards, TrackedId(session));
     group.Begin();
     session.executing = true;
     RunQueue(queue, group, session, reply);
