@@ -103,7 +103,8 @@ const Options& Defaults() {
 
 void Settle(Options& options) {
   options.hz = std::clamp(options.hz, kHzMin, kHzMax);
-  if (options.cluster_enabled) options.databases = options.cluster_databases;
+  const bool keeps_databases = options.cluster_single_shard && options.cluster_databases == 1;
+  if (options.cluster_enabled && !keeps_databases) options.databases = options.cluster_databases;
   if (options.maxmemory_percent != 0) {
     options.maxmemory = PercentOfMemory(options, options.maxmemory_percent);
   }

@@ -64,7 +64,7 @@ class Loader {
   // `databases` as a line said it: without effect in a cluster.
   void RemarkOnDatabases() {
     const Options& options = config_.options;
-    if (!options.cluster_enabled || set_before_.count("databases") == 0) return;
+    if (!HasSlotRules(options) || set_before_.count("databases") == 0) return;
     if (options.databases <= options.cluster_databases) return;
     config_.remarks.push_back(
         fmt::format("databases is {}, and {} is used: in a cluster, cluster-databases says it",

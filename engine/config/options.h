@@ -274,6 +274,11 @@ struct Options {
   bool cluster_allow_pubsubshard_when_down = false;
   bool cluster_replica_no_failover = false;
   bool cluster_witness = false;
+  bool cluster_single_shard = false;
+  int64_t sentinel_port = 0;
+  int64_t sentinel_tls_port = 0;
+  std::string sentinel_name;
+  std::string sentinel_password;
   uint64_t cluster_link_sendbuf_limit = 0;
   uint64_t cluster_blacklist_ttl = 0;
   bool cluster_slot_stats_enabled = false;
@@ -333,5 +338,10 @@ struct Options {
   std::string ts_ignore_max_val_diff;
   std::string ts_compaction_policy;
 };
+
+// Tells whether keys are kept by slot, and a command must keep to one: in a cluster that may have several shards.
+inline bool HasSlotRules(const Options& options) {
+  return options.cluster_enabled && !options.cluster_single_shard;
+}
 
 }  // namespace norn::config

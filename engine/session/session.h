@@ -112,6 +112,9 @@ struct Session {
   bool readonly = false;           // READONLY: reads at a replica are not redirected
   bool monitors = false;           // MONITOR: sees every command
   bool follows_redirects = false;  // CLIENT CAPA redirect: a replica sends it to its primary
+  // An endpoint finds the primary for it. With cluster-single-shard it is redirected as in any cluster, and stays connected when
+  // the node steps down.
+  bool routed = false;
   bool asking =
       false;  // ASKING: the next command, or the transaction that it begins, was sent here by -ASK
   bool from_primary =

@@ -24,6 +24,7 @@ struct CommandRef {
   // Of its keys, in cluster mode, where somebody must ask under the tokens whether it may run here (redirect.h).
   static constexpr uint16_t kNoSlot = UINT16_MAX;
   uint16_t slot = kNoSlot;
+  bool spans_slots = false;  // with a slot, in a cluster without slot rules: it may touch others
 
   bool has_slot() const { return slot != kNoSlot; }
 

@@ -40,6 +40,8 @@ ExecutorState::ExecutorState(env::Env& env, NodeControl& node, uint32_t index,
       names(this->config.renames),
       scripts(std::make_unique<ScriptHome>(env)),
       cluster_mode(this->config.options.cluster_enabled),
+      slot_rules(config::HasSlotRules(this->config.options)),
+      single_server(cluster_mode && !slot_rules),
       held_fibers(env.executor()),
       paused_fibers(env.executor()),
       eviction_random(env.entropy().Next()) {

@@ -137,6 +137,9 @@ struct ExecutorState {
   NodeCondition condition;
   // Of a node in a cluster; else none of them is looked at.
   const bool cluster_mode;
+  const bool slot_rules;          // cluster_mode without cluster-single-shard
+  const bool single_server;       // cluster_mode with it (redirect.h)
+  bool follows_outside = false;   // the shard copies a server outside the cluster
   cluster::SlotRoutes routes;     // by AdoptRoutes
   WaitQueue held_fibers;          // wait for routes that do not hold their slot, or for the fence
   cluster::SlotSet stable_slots;  // of routes: what this primary serves without a second look
