@@ -38,6 +38,7 @@
 namespace norn {
 
 class AccessControl;
+class SpreadControl;
 class PeerLinks;
 
 // What else holds writes back, as bits. Each lets go of its own hold only: neither CLIENT UNPAUSE nor a failover that is over lets
@@ -177,6 +178,8 @@ class NodeControl {
   // without one, but for `abort`, which is answered. Parks until the node ends, or will not.
   virtual absl::Status Shutdown(const ShutdownRequest& request) = 0;
   virtual void SetActiveExpire(bool on) = 0;  // DEBUG SET-ACTIVE-EXPIRE; parks
+
+  virtual SpreadControl* spread() { return nullptr; }  // spread_control.h; null outside a cluster
 
   virtual ClientControl& clients() = 0;           // client_control.h
   virtual PersistenceControl& persistence() = 0;  // persistence_control.h

@@ -86,6 +86,7 @@ class Node : public NodeControl {
   void SetMigrationJournal(bool on) { SetJournaling(Listener::kMigration, on); }
   void ListenToJournal(JournalListener* listener) { journal_.Listen(listener); }
   Journal& journal() { return journal_; }
+  void SetSpread(SpreadControl& spread) { spread_ = &spread; }
   void SetHooks(NodeHooks hooks) { hooks_ = std::move(hooks); }
   void SetListeningPort(std::string port) { port_ = std::move(port); }
   // Executor 0.
@@ -143,7 +144,8 @@ class Node : public NodeControl {
     balancer().FavorBatches(here.state);
     answers_->Await();
   }
-  AccessControl& access() override { return *access_; }
+  NodeAccess& access() override { return *access_; }
+  SpreadControl* spread() override { return spread_; }
   NodeClients& clients() override { return *clients_; }
   NodeFiles& persistence() override { return *files_; }
   NodePerformanceLog& performance_log() override { return *performance_log_; }
@@ -211,6 +213,7 @@ class Node : public NodeControl {
   Balancer balancer_{env_.executor()};
   HostFacts host_;
   NodeHooks hooks_;
+  SpreadControl* spread_ = nullptr;
   ReplicationControl* replication_ = nullptr;
   std::vector<MigrationControl*> migration_;
   ClusterControl* cluster_ = nullptr;
