@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "engine/base/hash.h"
+#include "engine/base/versioned_records.h"
 #include "engine/search/codec.h"
 #include "engine/search/definition.h"
 
@@ -51,11 +52,7 @@ Ledger Ledger::Changes(const Catalog& before, const Catalog& after, uint64_t ver
   return changes;
 }
 
-uint64_t Ledger::LastVersion() const {
-  uint64_t last = 0;
-  for (const auto& [name, record] : records_) last = std::max(last, record.version);
-  return last;
-}
+uint64_t Ledger::LastVersion() const { return LastVersionOf(records_); }
 
 std::string Ledger::Encode() const {
   Encoder out;
@@ -97,21 +94,17 @@ uint64_t Ledger::Digest() const { return HashBytes(Encode(), 0); }
 Ledger Ledger::Merge(const Ledger& other) {
   Ledger taken;
   for (const auto& [name, record] : other.records_) {
-    const auto [own, added] = records_.try_emplace(name, record);
-    if (added || record.WinsOver(own->second)) taken.records_[name] = own->second = record;
+    if (TakeIfWinner(records_, name, record)) taken.records_[name] = record;
   }
   ForgetOldDrops();
   return taken;
 }
 
 void Ledger::ForgetOldDrops() {
-  std::vector<std::pair<uint64_t, Name>> drops;
-  for (const auto& [name, record] : records_) {
-    if (record.kind == Record::Kind::kDropped) drops.emplace_back(record.version, name);
+  const auto is_drop = [](const Record& record) { return record.kind == Record::Kind::kDropped; };
+  for (const auto& [version, name] : OldTombstones(records_, kDroppedMax, is_drop)) {
+    records_.erase(name);
   }
-  if (drops.size() <= kDroppedMax) return;
-  std::sort(drops.begin(), drops.end());
-  for (size_t i = 0; i < drops.size() - kDroppedMax; ++i) records_.erase(drops[i].second);
 }
 
 bool Ledger::Overrides(const Ledger& other) const {
