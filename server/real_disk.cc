@@ -121,6 +121,7 @@ int FlagsOf(env::OpenMode mode) {
     case env::OpenMode::kReadWrite:
       return O_RDWR;
     case env::OpenMode::kCreate:
+    case env::OpenMode::kCreatePrivate:
       return O_RDWR | O_CREAT;
     case env::OpenMode::kCreateNew:
       return O_RDWR | O_CREAT | O_EXCL;
@@ -233,7 +234,8 @@ absl::StatusOr<std::unique_ptr<env::File>> RealDisk::Open(std::string_view path,
                                                           env::OpenMode mode) {
   std::string name(path);
   return OnPool(pool_, [&]() -> absl::StatusOr<std::unique_ptr<env::File>> {
-    const int fd = open(name.c_str(), FlagsOf(mode) | O_CLOEXEC, kFileMode);
+    const mode_t rights = mode == env::OpenMode::kCreatePrivate ? S_IRUSR | S_IWUSR : kFileMode;
+    const int fd = open(name.c_str(), FlagsOf(mode) | O_CLOEXEC, rights);
     if (fd < 0) return ErrnoStatus(errno, name + ": open");
     return std::unique_ptr<env::File>(new RealFile(pool_, quick_writes_, fd, name));
   });

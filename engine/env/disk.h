@@ -40,11 +40,12 @@ class File {
 };
 
 enum class OpenMode : uint8_t {
-  kRead,          // must exist
-  kReadWrite,     // must exist
-  kCreate,        // read and write; created if missing
-  kCreateNew,     // read and write; AlreadyExists if there
-  kCreateOrTrim,  // read and write; emptied if there
+  kRead,           // must exist
+  kReadWrite,      // must exist
+  kCreate,         // read and write; created if missing
+  kCreateNew,      // read and write; AlreadyExists if there
+  kCreateOrTrim,   // read and write; emptied if there
+  kCreatePrivate,  // as kCreate, but only its owner may read a new file
 };
 
 class Disk {
