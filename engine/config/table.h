@@ -74,6 +74,7 @@ enum : uint32_t {
   kHidden = 1 << 3,     // CONFIG GET finds it by its exact name only
   kProtected = 1 << 4,  // SET needs enable-protected-configs
   kDenyLoading = 1 << 5,  // SET is refused while a data set is being loaded
+  kShared = 1 << 12,      // equal on all nodes: SET at an endpoint reaches the whole cluster
   kMulti = 1 << 6,        // takes several words
   kUnused = 1 << 7,       // accepted for compatibility; norn does nothing with it (yet)
   kOldName = 1 << 8,      // CONFIG REWRITE writes the alias: Redis 7 knows no other name
