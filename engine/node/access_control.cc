@@ -27,6 +27,16 @@ bool MayMonitor(const acl::User& user) {
   return user.allows_all() || CheckAccess(user, {*FindCommand(kWords[0]), kWords}).allowed();
 }
 
+void Overlay(const acl::Users& shared, acl::Users* users) {
+  for (const auto& [name, user] : shared) {
+    if (user != nullptr) {
+      users->insert_or_assign(name, user);
+    } else if (name != acl::kDefaultUser) {
+      users->erase(name);
+    }
+  }
+}
+
 }  // namespace
 
 // Whether the users who began what the client listens to may still listen to it.
@@ -52,6 +62,7 @@ bool NodeAccess::MayKeepListening(const acl::Users& users, const Session& sessio
 NodeAccess::NodeAccess(Node& node) : node_(node), save_turn_(node.env().executor()) {
   const absl::StatusOr<acl::Users> users = ConfiguredUsers(node.state(0).config);
   CHECK_MSG(users.ok(), std::string(users.status().message()));
+  configured_ = *users;
   const auto shared = std::make_shared<const acl::Users>(*users);
   for (uint32_t i = 0; i < node.executor_count(); ++i) node.state(i).users = shared;
 }
@@ -64,6 +75,7 @@ absl::Status NodeAccess::Start() {
       return absl::InvalidArgumentError(
           fmt::format("Aborting startup because of ACL errors: {}", MessageOf(users.status())));
     }
+    configured_ = *users;
     Publish(*std::move(users), {});
   }
   for (const auto& [name, user] : *state.users) {
@@ -111,6 +123,21 @@ void NodeAccess::OnRequirePass() {
   const config::Options& options = node_.config().options;
   acl::SetDefaultPassword(&changed, options.requirepass, RulebookOf(options));
   Publish(std::move(changed), {});
+}
+
+void NodeAccess::AdoptShared(const acl::Users& changed, ClientId self) {
+  for (const auto& [name, user] : changed) shared_.insert_or_assign(name, user);
+  acl::Users after = users();
+  Overlay(changed, &after);
+  Publish(std::move(after), self);
+}
+
+void NodeAccess::ForgetShared() {
+  acl::Users left = users();
+  for (const auto& [name, user] : std::exchange(shared_, {})) {
+    if (user != nullptr && !configured_.contains(name)) left.erase(name);
+  }
+  Publish(std::move(left), {});
 }
 
 void NodeAccess::Publish(acl::Users users, ClientId self) {
@@ -191,6 +218,8 @@ absl::Status NodeAccess::LoadFile(ClientId self) {
   absl::StatusOr<acl::Users> users;
   OnExecutorFiber(node_.env().executor(), 0, [&] { users = ReadFile(); });
   if (!users.ok()) return users.status();
+  configured_ = *users;
+  Overlay(shared_, &*users);
   Publish(*std::move(users), self);
   return absl::OkStatus();
 }

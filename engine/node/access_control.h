@@ -26,6 +26,14 @@ class NodeAccess final : public AccessControl {
   // requirepass was set. Requires: the caller's side holds every token. Parks.
   void OnRequirePass();
 
+  // ---- users that all nodes of a cluster share; require every token ----
+  // Puts these users in the place of the node's own, also after ACL LOAD. Null deletes a user, but never the default one. Parks.
+  void AdoptShared(const acl::Users& changed, ClientId self);
+  // ACL LOAD decides about this user again.
+  void Unshare(const std::string& name) { shared_.erase(name); }
+  // Deletes the shared users that this node's own files do not define, and unshares all. Parks.
+  void ForgetShared();
+
   // Executor 0's.
   const acl::DenialLog& log() const { return log_; }
 
@@ -54,6 +62,10 @@ class NodeAccess final : public AccessControl {
   void Keep(const Session& session, const CommandSpec& spec, acl::DenialEntry entry);
 
   Node& node_;
+
+  // ---- under every token ----
+  acl::Users configured_;  // as the files were read last
+  acl::Users shared_;      // null: deleted
 
   // ---- executor 0's own ----
   acl::DenialLog log_;
