@@ -24,6 +24,7 @@ void Users(Site& site);
 void Certificates(Site& site);
 void Refusals(Site& site);
 void ClusterOptions(Site& site);
+void SharedState(Site& site);
 void TypedSlots(Site& site);
 void Addresses(Site& site);
 void WitnessVotes(Site& site);

@@ -48,6 +48,7 @@ constexpr auto kDrills = std::to_array<NamedDrill>({
     {"certificates", drills::Certificates},
     {"refusals", drills::Refusals},
     {"cluster_options", drills::ClusterOptions},
+    {"shared_state", drills::SharedState},
     {"typed_slots", drills::TypedSlots},
     {"addresses", drills::Addresses},
     {"witness", drills::WitnessVotes},

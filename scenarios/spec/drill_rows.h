@@ -40,6 +40,7 @@ inline constexpr auto kDrillRows = std::to_array<DrillRow>({
     {"certificates", 1, 0, false, "options_hold copies_equal"},
     {"refusals", 1, 3, false, "options_hold"},
     {"cluster_options", 1, 3, true, "options_hold"},
+    {"shared_state", 1, 2, true, "options_hold"},
     {"typed_slots", 1, 3, true, "replies_true copies_equal"},
     {"addresses", 1, 3, true, "options_hold copies_equal"},
     {"witness", 2, 1, true, "options_hold copies_equal"},
