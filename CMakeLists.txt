@@ -126,7 +126,7 @@ set(NORN_PARTS_engine_cluster engine/cluster/names engine/cluster/view engine/cl
 set(NORN_PARTS_engine_env engine/env/abi)
 set(NORN_PARTS_engine_persist engine/persist/load)
 set(NORN_PARTS_engine_search engine/search/text engine/search/graphs engine/search/hybrid engine/search/spelling)
-set(NORN_PARTS_net net/cluster net/endpoint net/endpoint/push net/endpoint/whole net/http net/peer net/replication net/wire)
+set(NORN_PARTS_net net/cluster net/endpoint net/endpoint/push net/endpoint/whole net/http net/peer net/replication net/spread net/wire)
 set(NORN_PARTS_scenarios scenarios/spec scenarios/history scenarios/recordings scenarios/clients scenarios/nodes
     scenarios/trace scenarios/checks scenarios/drills scenarios/drills/cluster scenarios/drills/large scenarios/drills/script scenarios/drills/sync
     scenarios/drills/transcripts scenarios/runner scenarios/page scenarios/tests
@@ -221,6 +221,7 @@ norn_rung(engine/env engine_base)
 norn_rung(engine/fiber engine_env Boost::context)
 norn_rung(engine/config engine_env)
 norn_rung(engine/acl engine_config)
+norn_rung(engine/spread engine_acl)
 norn_rung(engine/tls engine_config engine_fiber OpenSSL::SSL)
 norn_rung(engine/structs engine_base)
 norn_rung(engine/keyspace engine_structs engine_config engine_fiber)
@@ -268,7 +269,7 @@ target_sources(engine_cluster PRIVATE ${PROJECT_BINARY_DIR}/decision_sources.cc)
 norn_rung(engine/shard engine_cluster)
 norn_rung(engine/node engine_shard)
 
-norn_rung(net engine_node engine_tls snappy)
+norn_rung(net engine_node engine_spread engine_tls snappy)
 if(NOT NORN_SANITIZE)
   include(net/module/engine_module.cmake)
   norn_engine_module(${PROJECT_SOURCE_DIR})

@@ -9,6 +9,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "engine/base/byte_buffer.h"
 #include "engine/base/status.h"
+#include "engine/command/spread_control.h"
 #include "engine/config/words.h"
 #include "engine/fiber/spawn.h"
 #include "engine/metrics/node_metrics.h"
@@ -220,8 +221,10 @@ std::optional<HttpResponse> MetricsServer::Answer(std::string_view head,
 }
 
 HttpResponse MetricsServer::Ready() {
+  SpreadControl* const spread = node_.spread();
   const std::string reasons = WhyNotReady({.loading = !started_ || node_.IsLoading(),
                                            .rebuilding = node_.state(0).indexes->Rebuilding(),
+                                           .behind = spread != nullptr && spread->IsBehind(),
                                            .shutting_down = node_.IsShuttingDown(),
                                            .replication = node_.replication().View().info,
                                            .cluster = ClusterInfo()});

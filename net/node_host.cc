@@ -17,6 +17,7 @@
 #include "net/cluster/stop_carrier.h"
 #include "net/connection.h"
 #include "net/peer/peer_pool.h"
+#include "net/spread/spread.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {
@@ -106,6 +107,8 @@ NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
     routed_links_ = std::make_unique<RoutedLinks>(node_, *cluster_, *peer_pool_);
     node_.SetPeers(*routed_links_);
     metrics_.storage().set_peers(*peer_pool_);
+    spread_ = std::make_unique<Spread>(node_, *cluster_, *peer_pool_, *routed_links_);
+    node_.SetSpread(*spread_);
   }
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     executors_.push_back(
@@ -130,6 +133,9 @@ absl::Status NodeHost::Start() {
     });
   }
   if (absl::Status users = node_.LoadUsers(); !users.ok()) return users;
+  if (spread_ != nullptr) {
+    if (absl::Status shared = spread_->Load(); !shared.ok()) return shared;
+  }
   WarnIfOpenToAll();
   if (absl::Status tls = tls_.Apply(node_.config().options); !tls.ok()) return tls;
   if (absl::Status listening = Listen(node_.config().options); !listening.ok()) return listening;
@@ -157,6 +163,7 @@ absl::Status NodeHost::Start() {
   if (cluster_ != nullptr) {
     if (absl::Status started = cluster_->Start(); !started.ok()) return started;
   }
+  if (spread_ != nullptr) spread_->Start();
   metrics_.OnStarted();
   OpenDoors();
   return absl::OkStatus();

@@ -26,6 +26,7 @@ namespace norn::net {
 
 class PeerPool;
 class RoutedLinks;
+class Spread;
 class StopCarrier;
 
 // What only the process around a node can do. Empty functions: there is nothing to do in this world.
@@ -119,6 +120,7 @@ class NodeHost {
   std::unique_ptr<Cluster> cluster_;
   std::unique_ptr<PeerPool> peer_pool_;
   std::unique_ptr<RoutedLinks> routed_links_;
+  std::unique_ptr<Spread> spread_;
   std::unique_ptr<StopCarrier> stop_carrier_;
   MetricsServer metrics_{node_, tls_, MakeEntrance()};
   std::vector<Attendance*> attendances_;  // of executors_

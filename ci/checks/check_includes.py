@@ -12,7 +12,7 @@ sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 import tree
 
 # The ladder inside engine: a rung may include itself and the rungs before it.
-LADDER = ["base", "env", "fiber", "config", "acl", "tls", "structs", "keyspace", "types", "session", "script", "pubsub", "persist",
+LADDER = ["base", "env", "fiber", "config", "acl", "spread", "tls", "structs", "keyspace", "types", "session", "script", "pubsub", "persist",
           "command", "search", "families", "metrics", "replication", "cluster", "shard", "node"]
 
 _ENGINE = ["engine/" + rung for rung in LADDER]
@@ -32,7 +32,7 @@ for _index, _rung in enumerate(LADDER):
 ORDER = {
     "engine/cluster": ["names", "view", "slots", "vote", "bus", "file", "member", "flight", "commands"],
     "engine/search": ["text", "", "graphs", "hybrid", "spelling"],
-    "net": ["wire", "peer", "replication", "cluster", "http", "endpoint", "endpoint/whole", "endpoint/push", "", "module"],
+    "net": ["wire", "peer", "replication", "cluster", "http", "endpoint", "endpoint/whole", "endpoint/push", "spread", "", "module"],
     "scenarios": ["spec", "history", "recordings", "clients", "nodes", "trace", "checks", "drills", "drills/cluster", "drills/sync",
                   "drills/large", "drills/script", "drills/transcripts", "runner", "page", "tools/processes", "tools/failover", "tools/minimise",
                   "tools/explore", "tools/campaign", "tools/serve", "tools/explain/entry", "tools/explain", "tools/explain/check",

@@ -120,6 +120,12 @@ constexpr Row kRows[] = {
     {"cluster_slots_assigned", "norn_cluster_slots_assigned", kGauge, "Slots that have an owner, of 16384."},
     {"cluster_slots_ok", "norn_cluster_slots_ok", kGauge, "Slots whose owner is not suspected to have failed."},
     {"cluster_slots_fail", "norn_cluster_slots_failed", kGauge, "Slots whose owner has failed."},
+    {"cluster_shared_current", "norn_cluster_shared_current", kGauge, "1: this node has caught up with the users and settings of its cluster."},
+    {"cluster_shared_version", "norn_cluster_shared_version", kGauge, "The last change through an endpoint that this node has."},
+    {"cluster_shared_bytes", "norn_cluster_shared_bytes", kGauge, "Size of the shared users, options, libraries and scripts."},
+    {"cluster_shared_unapplied", "norn_cluster_shared_unapplied", kGauge, "Shared records that this node cannot put into force."},
+    {"cluster_shared_last_save_status", "norn_cluster_shared_last_save_ok", kGauge, "0: this node cannot store the shared records."},
+    {"cluster_shared_failed_changes", "norn_cluster_shared_failed_changes", kCounter, "Changes through this endpoint that other nodes refused or did not confirm."},
     {"cluster_known_nodes", "norn_cluster_known_nodes", kGauge, "Members of the cluster."},
     {"cluster_size", "norn_cluster_shards", kGauge, "Primaries that own slots."},
     {"cluster_current_epoch", "norn_cluster_epoch", kGauge, "The greatest epoch seen; it grows with each failover."},
@@ -312,6 +318,7 @@ std::string WhyNotReady(const Readiness& node) {
   } else if (state != cluster.end() && state->second != "ok") {
     reasons += "the cluster does not serve\n";
   }
+  if (node.behind) reasons += "catching up with the cluster's users and settings\n";
   if (node.shutting_down) reasons += "shutting down\n";
   return reasons;
 }

@@ -10,6 +10,7 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/command/errors.h"
+#include "engine/command/spread_control.h"
 #include "engine/command/table.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/gather.h"
@@ -495,6 +496,7 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
     Pump();
     if (member_->routes_version() != routes_before) RouteByNow();
     if (order == ClusterOrder::kReset) JoinSync();  // it may have another name
+    if (order == ClusterOrder::kReset && writer.errors() == 0) node_.spread()->Forget();
     const bool leaves_shard = order == ClusterOrder::kReplicate && words.size() > 3;
     // A replica's keys are gone when it answers.
     if (order == ClusterOrder::kReset || leaves_shard) CarryOut();
@@ -600,6 +602,7 @@ std::string Cluster::Info() {
     if (member_ == nullptr) return;  // clients are let in a moment before
     info = migrations_.Info() + flight_.Info() + EndpointOnlyInfo();
     info += fmt::format("cluster_elections_won:{}\r\n", member_->election().won());
+    info += node_.spread()->Info();
     const auto is_witness = [](const auto& entry) { return entry.second.told.witness; };
     if (const auto witnesses = std::ranges::count_if(member_->view().nodes(), is_witness)) {
       info += fmt::format("cluster_witness:{:d}\r\ncluster_witnesses:{}\r\n",

@@ -15,6 +15,8 @@ void Cluster(CommandContext& c) {
 void ClusterHelp(CommandContext& c);
 void NodeAuth(CommandContext& c);
 bool IsSecretOfNodeAuth(std::span<const std::string_view> words, size_t at);
+void NodeShare(CommandContext& c);
+bool IsSecretOfNodeShare(std::span<const std::string_view> words, size_t at);
 void ReadOnly(CommandContext& c);
 void ReadWrite(CommandContext& c);
 
