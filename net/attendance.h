@@ -8,6 +8,7 @@
 //
 // Belongs to its executor.
 
+#include <functional>
 #include <list>
 #include <memory>
 #include <vector>
@@ -26,7 +27,15 @@ class Attendance final : private ConnectionKeeper {
   Attendance(const Attendance&) = delete;
   Attendance& operator=(const Attendance&) = delete;
 
-  // Serves a client that NodeClients let in, with the calling fiber first; then it is released. Parks.
+  // What a node of a cluster serves besides; before the first client.
+  struct EndpointParts {
+    WorkAreaPool* pool = nullptr;  // for the endpoint's clients
+    std::function<void(env::Stream& stream, const Session& link, std::string_view first)>
+        serve_frames;
+  };
+  void SetEndpoint(EndpointParts parts) { endpoint_ = std::move(parts); }
+
+  // Serves a client with the calling fiber first. Then NodeClients releases it, unless it is forwarded. Parks.
   void Serve(std::unique_ptr<Connection> connection);
 
   // To be run on a fiber that is older than those of all clients: parks until the node ends, and ends those that rest with it, while
@@ -35,12 +44,16 @@ class Attendance final : private ConnectionKeeper {
 
  private:
   bool Attend(Connection& connection) override;
+  void ServeFrames(env::Stream& stream, const Session& link, std::string_view first) override {
+    endpoint_.serve_frames(stream, link, first);
+  }
   Connection& Keep(std::unique_ptr<Connection> connection);
 
   Node& node_;
   ExecutorState& state_;
   WorkAreaPool& pool_;
   const std::vector<Attendance*>& all_;
+  EndpointParts endpoint_;
   using Connections = std::list<std::unique_ptr<Connection>>;
   const std::shared_ptr<Connections> resting_ = std::make_shared<Connections>();
 };

@@ -8,6 +8,7 @@
 #include "engine/base/words.h"
 #include "engine/families/connection/authentication.h"
 #include "engine/families/connection/client_filter.h"
+#include "engine/session/peer_link.h"
 #include "engine/shard/runner.h"
 #include "engine/shard/subscriptions.h"
 #include "engine/shard/transaction.h"
@@ -135,7 +136,8 @@ bool Connection::MayMove() const {
                         session_.replica != nullptr || state_->HoldsMessageOf(session_);
   const bool ends = closing_ || session_.close_after_reply;
   return keeper_ != nullptr && quiet_ != nullptr && !is_known && !ends && UnsentBytes() == 0 &&
-         session_.commands_processed >= kCommandsBeforeMove;
+         session_.commands_processed >= kCommandsBeforeMove &&
+         (extension_ == nullptr || extension_->MayMove());
 }
 
 bool Connection::Departs() {
@@ -149,6 +151,7 @@ bool Connection::Departs() {
     return false;
   }
   ++state_->stats.connections_moved;
+  if (extension_ != nullptr) extension_->Leave();
   Unregister();
   held_.reset();
   session_.held_message = 0;
@@ -179,11 +182,18 @@ void Connection::Refuse(std::string_view error) {
   Finish();
 }
 
-bool Connection::AwaitInput() {
+// The endpoint decides about the client that a forwarded session stands for.
+int64_t Connection::IdleTimeout() const {
   const int64_t timeout_s = state_->options().timeout;
-  const Instant deadline = timeout_s == 0 || session_.client_class != ClientClass::kNormal
-                               ? Instant::Never()
-                               : state_->env.clock().Now() + Duration::Seconds(timeout_s);
+  return timeout_s == 0 || session_.client_class != ClientClass::kNormal || session_.forwarded
+             ? 0
+             : timeout_s;
+}
+
+bool Connection::AwaitInput() {
+  const int64_t timeout_s = IdleTimeout();
+  const Instant deadline =
+      timeout_s == 0 ? Instant::Never() : state_->env.clock().Now() + Duration::Seconds(timeout_s);
   waits_ = true;
   const env::IoResult result = stream_->Read({}, deadline);
   waits_ = false;
@@ -280,8 +290,8 @@ void Connection::ShrinkBuffers() {
 }
 
 void Connection::CloseIfIdle() {
-  const int64_t timeout_s = state_->options().timeout;
-  if (timeout_s == 0 || session_.client_class != ClientClass::kNormal) return;
+  const int64_t timeout_s = IdleTimeout();
+  if (timeout_s == 0) return;
   if (state_->env.clock().Now() - session_.last_interaction < Duration::Seconds(timeout_s)) return;
   state_->log.Verbose("Closing idle client");
   Kill(false);
@@ -569,6 +579,7 @@ void Connection::Tick() {
   if (!std::exchange(keeps_alive_, true)) {
     stream_->SetKeepAlive(env::KeepAlive{static_cast<int>(state_->options().tcp_keepalive)});
   }
+  if (extension_ != nullptr) extension_->Tick();
   // For streams that cannot tell when they are readable.
   if (command_waits_) {
     ReadAhead();
@@ -582,7 +593,7 @@ void Connection::Tick() {
 
 bool Connection::IsOverLimit() {
   was_authenticated_ |= session_.authenticated;
-  const size_t unsent = UnsentBytes();
+  const size_t unsent = UnsentBytes() + (extension_ == nullptr ? 0 : extension_->held_bytes());
   // Whoever reaches the port could fill the memory with errors that nobody reads.
   if (!was_authenticated_ && unsent > kUnauthenticatedUnsentMax) return true;
   const auto client_class = static_cast<config::ClientClass>(session_.client_class);
@@ -604,14 +615,26 @@ void Connection::Kill(bool after_reply) {
   closing_ = true;
   if (session_.blocked_call != nullptr) session_.blocked_call->Unblock(BlockedCall::End::kClosed);
   if (command_waits_) state_->env.executor().Wake(waiter_);
+  if (extension_ != nullptr) extension_->OnKill();
   stream_->Close();
 }
 
 bool Connection::WantsFeed() const {
-  return session_.replica != nullptr && session_.replica->request.has_value();
+  return (session_.replica != nullptr && session_.replica->request.has_value()) ||
+         (session_.peer_link != nullptr && WantsFrames());
+}
+
+[[gnu::noinline]] bool Connection::WantsFrames() const {
+  const PeerLink* const peer = PeerOf(session_);
+  return peer != nullptr && peer->kind() == LinkKind::kForward;
 }
 
 bool Connection::Feed() {
+  if (WantsFrames()) {
+    const bool may = keeper_ != nullptr && !session_.routed && output_.pending_bytes() == 0;
+    if (may) keeper_->ServeFrames(*stream_, session_, input_.view());
+    return false;
+  }
   if (output_.pending_bytes() > 0) {
     session_.replica->request.reset();
     ByteBuffer refusal;
@@ -629,6 +652,7 @@ void Connection::Finish() {
   }
   closing_ = true;
   stream_->Close();
+  if (extension_ != nullptr) extension_->Leave();
   output_.AwaitEnd();
   AbandonTransaction(session_, *state_);
   AbandonSubscriptions(session_, *state_);
@@ -658,7 +682,7 @@ void Connection::RefreshSizes() {
   session_.output_buffer_peak_bytes = output_.peak_bytes();
   session_.memory_bytes = sizeof(Connection) + input_bytes + placed_bytes + ahead_bytes +
                           session_.output_buffer_bytes + session_.transaction.queued_bytes +
-                          NameBytes();
+                          NameBytes() + (extension_ == nullptr ? 0 : extension_->memory_bytes());
 }
 
 // They are many sometimes, and change seldom.

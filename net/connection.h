@@ -28,6 +28,8 @@ class ConnectionKeeper {
  public:
   // The fiber will call Run. False: there is no memory for its stack now. Never parks.
   virtual bool Attend(Connection& connection) = 0;
+  // Serves the frames of another node's endpoint, until the link ends. `first` was read already. Parks.
+  virtual void ServeFrames(env::Stream& stream, const Session& link, std::string_view first) = 0;
 
  protected:
   ~ConnectionKeeper() = default;
@@ -54,6 +56,11 @@ class Connection : public ClientHandle, private ReplySink {
 
   // Before Run; it outlives the connection. Null: the connection never rests.
   void set_keeper(ConnectionKeeper* keeper) { keeper_ = keeper; }
+  // Before Run: it is a client of the endpoint.
+  void Extend(std::unique_ptr<ClientExtension> extension) {
+    extension_ = std::move(extension);
+    session_.endpoint = extension_.get();
+  }
   // For the keeper's use.
   using Place = std::list<std::unique_ptr<Connection>>::iterator;
   void set_place(Place place) { place_ = place; }
@@ -89,6 +96,8 @@ class Connection : public ClientHandle, private ReplySink {
   void Unregister();
   void OnArrival();
   void ShrinkBuffers();
+  // In seconds; 0: none.
+  int64_t IdleTimeout() const;
   void CloseIfIdle();
   bool ServeInput();
   bool ReadOnce(WorkArea& area, bool* more);
@@ -123,7 +132,9 @@ class Connection : public ClientHandle, private ReplySink {
   bool IsOverLimit();
   void CloseOverLimit();
   // PSYNC or SYNC was said: the connection is a replica's from here, or goes on when it is refused.
+  // So does a login for frames make it an endpoint's link.
   bool WantsFeed() const;
+  bool WantsFrames() const;
   bool Feed();
   void Finish();
   void CountMemory();
@@ -139,6 +150,7 @@ class Connection : public ClientHandle, private ReplySink {
   std::unique_ptr<env::Stream> stream_;
   env::QuietStream* const quiet_;  // the same; null: it always needs a fiber
   Session session_;
+  std::unique_ptr<ClientExtension> extension_;
   RespParser parser_;
   ByteBuffer input_;  // an incomplete command's bytes; while commands run, what was read ahead
   std::unique_ptr<PlacedArgs>

@@ -16,6 +16,8 @@
 #include "net/cluster/routed_links.h"
 #include "net/cluster/stop_carrier.h"
 #include "net/connection.h"
+#include "net/endpoint/endpoint.h"
+#include "net/endpoint/push/feed_hub.h"
 #include "net/peer/peer_pool.h"
 #include "net/spread/spread.h"
 #include "net/wire/address_text.h"
@@ -47,11 +49,16 @@ std::vector<std::string> Without(std::vector<std::string> all,
   return all;
 }
 
-// Of an address of tls-port, among those that this node listens on: the same port may have been a plain one before.
+// An address that this node listens on begins with what it speaks, since the same port may have spoken something else before.
 constexpr std::string_view kTlsPrefix = "tls:";
+constexpr std::string_view kEndpointPrefix = "endpoint:";
+constexpr std::string_view kReadsPrefix = "reads:";
 
-std::string_view WithoutTls(std::string_view address) {
-  return address.substr(address.starts_with(kTlsPrefix) ? kTlsPrefix.size() : 0);
+std::string_view WithoutPrefixes(std::string_view address) {
+  for (const std::string_view prefix : {kTlsPrefix, kEndpointPrefix, kReadsPrefix}) {
+    if (address.starts_with(prefix)) address.remove_prefix(prefix.size());
+  }
+  return address;
 }
 
 std::string CannotListen(std::string_view address) {
@@ -61,15 +68,18 @@ std::string CannotListen(std::string_view address) {
 
 std::vector<BindAddress> PlacesOf(const config::Options& options) {
   std::vector<BindAddress> places;
-  for (const std::string& word : options.bind) {
-    if (options.port != 0) places.push_back(ParseBind(word, options.port));
-  }
-  for (const std::string& word : options.bind) {
-    if (options.tls_port == 0) break;
-    BindAddress place = ParseBind(word, options.tls_port);
-    place.address.insert(0, kTlsPrefix);
-    places.push_back(std::move(place));
-  }
+  const auto add = [&](int64_t port, bool tls, std::string_view prefix) {
+    for (const std::string& word : options.bind) {
+      if (port == 0) return;
+      BindAddress place = ParseBind(word, port);
+      place.address = fmt::format("{}{}{}", tls ? kTlsPrefix : "", prefix, place.address);
+      places.push_back(std::move(place));
+    }
+  };
+  add(options.port, /*tls=*/false, "");
+  add(options.tls_port, /*tls=*/true, "");
+  add(options.endpoint_port, options.endpoint_tls, kEndpointPrefix);
+  add(options.endpoint_read_port, options.endpoint_tls, kReadsPrefix);
   if (!options.unixsocket.empty()) places.push_back({"unix:" + options.unixsocket, false});
   return places;
 }
@@ -118,11 +128,13 @@ NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
   std::vector<MigrationControl*> migration;
   for (const auto& executor : executors_) migration.push_back(&executor->migrator);
   node_.SetMigration(std::move(migration));
+  if (cluster_ != nullptr) MakeEndpoint();
 }
 
 NodeHost::~NodeHost() = default;
 
 absl::Status NodeHost::Start() {
+  if (absl::Status s = CheckEndpointPorts(node_.config().options); !s.ok()) return s;
   if (absl::Status sync = CheckSyncOptions(node_.config().options); !sync.ok()) return sync;
   if (const auto series = timeseries::ReadSeriesDefaults(node_.config()); !series.ok()) {
     return series.status();
@@ -179,7 +191,10 @@ void NodeHost::WarnIfOpenToAll() {
   };
   const bool by_tls =
       options.tls_port != 0 && options.tls_auth_clients != config::TlsAuthClients::kYes;
-  if (options.protected_mode || (options.port == 0 && !by_tls)) return;
+  const bool by_endpoint =
+      (options.endpoint_port != 0 || options.endpoint_read_port != 0) &&
+      (!options.endpoint_tls || options.tls_auth_clients != config::TlsAuthClients::kYes);
+  if (options.protected_mode || (options.port == 0 && !by_tls && !by_endpoint)) return;
   if (std::ranges::none_of(options.bind, reaches_others)) return;
   if (!acl::Find(*state.users, acl::kDefaultUser)->needs_no_password()) return;
   node_.state(0).log.Warning(
@@ -232,7 +247,7 @@ absl::Status NodeHost::ListenAnew(const std::vector<BindAddress>& places,
   std::vector<std::string> turned;
   for (const std::string& address : before) {
     const bool turns = std::ranges::any_of(places, [&](const BindAddress& place) {
-      return place.address != address && WithoutTls(place.address) == WithoutTls(address);
+      return place.address != address && WithoutPrefixes(place.address) == WithoutPrefixes(address);
     });
     if (turns) turned.push_back(address);
   }
@@ -307,15 +322,18 @@ void NodeHost::CloseAddresses(const std::vector<std::string>& addresses) {
 absl::Status NodeHost::ListenOnEvery(const std::string& address,
                                      const env::ListenOptions& options) {
   std::vector<absl::Status> results(node_.executor_count());
-  const bool tls = address.starts_with(kTlsPrefix);
-  const std::string_view place = WithoutTls(address);
+  Door door{.tls = address.starts_with(kTlsPrefix)};
+  const std::string_view kind = std::string_view(address).substr(door.tls ? kTlsPrefix.size() : 0);
+  if (kind.starts_with(kEndpointPrefix)) door.kind = Door::Kind::kEndpoint;
+  if (kind.starts_with(kReadsPrefix)) door.kind = Door::Kind::kEndpointReads;
+  const std::string_view place = WithoutPrefixes(address);
   const auto listen = [&](uint32_t i) {
     auto listener = env_.network().Listen(place, options);
     results[i] = listener.status();
     if (!listener.ok()) return;
     env::Listener* raw = listener->get();
     executors_[i]->listeners.push_back({address, *std::move(listener)});
-    SpawnFiber(env_.executor(), [this, i, raw, tls] { AcceptLoop(i, raw, tls); });
+    SpawnFiber(env_.executor(), [this, i, raw, door] { AcceptLoop(i, raw, door); });
   };
   // The first one finds out whether the address can be had at all.
   listen(0);
@@ -350,6 +368,7 @@ absl::Status NodeHost::ApplyEffect(config::Effect effect, const config::Config& 
     if (absl::Status s = process_.apply_effect(effect, after.options); !s.ok()) return s;
   }
   if (effect == config::Effect::kTls || effect == config::Effect::kListeners) {
+    if (absl::Status s = CheckEndpointPorts(after.options); !s.ok()) return s;
     if (absl::Status s = MetricsServer::CheckPort(after.options); !s.ok()) return s;
     if (absl::Status s = ApplyTls(after.options); !s.ok()) return s;
   }
@@ -385,20 +404,24 @@ absl::Status NodeHost::ApplyTls(const config::Options& after) {
   if (absl::Status applied = tls_.Apply(after); !applied.ok()) return applied;
   if (replicated != tls_.Secures(Purpose::kReplication)) replication_->DropPrimaryLink();
   if (clustered != tls_.Secures(Purpose::kCluster) && cluster_ != nullptr) cluster_->DropLinks();
+  const bool changed = replicated != tls_.Secures(Purpose::kReplication) ||
+                       clustered != tls_.Secures(Purpose::kCluster);
+  if (changed && endpoint_ != nullptr) endpoint_->DropLinks();
   return absl::OkStatus();
 }
 
-void NodeHost::AcceptLoop(uint32_t executor, env::Listener* listener, bool tls) {
+void NodeHost::AcceptLoop(uint32_t executor, env::Listener* listener, Door door) {
   PerExecutor& here = *executors_[executor];
   while (!here.open) here.opening.Wait(Instant::Never());
+  if (door.kind != Door::Kind::kNode) endpoint_->AwaitHub();
   const config::Options& options = node_.state(executor).options();
   LinePace pace;
   for (int64_t accepted = 1;; ++accepted) {
     auto stream = listener->Accept();
     if (stream.ok()) {
-      Admit(executor, *std::move(stream), tls);
-      const int64_t at_once =
-          tls ? options.max_new_tls_connections_per_cycle : options.max_new_connections_per_cycle;
+      Admit(executor, *std::move(stream), door);
+      const int64_t at_once = door.tls ? options.max_new_tls_connections_per_cycle
+                                       : options.max_new_connections_per_cycle;
       if (accepted % at_once == 0) env_.executor().Yield();
       continue;
     }
@@ -413,22 +436,23 @@ void NodeHost::AcceptLoop(uint32_t executor, env::Listener* listener, bool tls) 
                 [listener](const auto& own) { return own.listener.get() == listener; });
 }
 
-void NodeHost::Admit(uint32_t executor, std::unique_ptr<env::Stream> stream, bool tls) {
+void NodeHost::Admit(uint32_t executor, std::unique_ptr<env::Stream> stream, Door door) {
   // Shared, so that the client can be told when there is no memory for its fiber.
   const auto held = std::make_shared<std::unique_ptr<env::Stream>>(std::move(stream));
   ExecutorState& state = node_.state(executor);
   try {
     // A fiber, because asking executor 0 parks and the next connection must not wait for it.
     SpawnFiber(env_.executor(),
-               [this, executor, held, tls] { Welcome(executor, std::move(*held), tls); });
+               [this, executor, held, door] { Welcome(executor, std::move(*held), door); });
   } catch (const std::bad_alloc&) {
     ++state.stats.connections_rejected;
-    if (!tls) SendLastWords(**held, kTooManyClients);
+    if (!door.tls) SendLastWords(**held, kTooManyClients);
     state.log.Warning("Client refused: no memory for its stack (fiber-stack-size)");
   }
 }
 
-void NodeHost::Welcome(uint32_t executor, std::unique_ptr<env::Stream> stream, bool tls) {
+void NodeHost::Welcome(uint32_t executor, std::unique_ptr<env::Stream> stream, Door door) {
+  const bool tls = door.tls;
   ExecutorState& state = node_.state(executor);
   if (!tls && RefusedByProtectedMode(state, *stream)) return;
   const std::optional<ClientId> id = TakeClientId(state, *stream, tls);
@@ -436,7 +460,7 @@ void NodeHost::Welcome(uint32_t executor, std::unique_ptr<env::Stream> stream, b
   std::vector<std::string> names;
   if (tls) stream = Secure(executor, std::move(stream), &names);
   if (stream == nullptr) return node_.clients().Release();
-  Attend(executor, std::move(stream), *id, tls, names);
+  Attend(executor, std::move(stream), *id, door, names);
 }
 
 std::optional<ClientId> NodeHost::TakeClientId(ExecutorState& state, env::Stream& stream,
@@ -459,16 +483,16 @@ ClientEntrance NodeHost::MakeEntrance() {
       ExecutorState& state = node_.state(0);
       if (!executors_[0]->open || RefusedByProtectedMode(state, **held)) return held->reset();
       const std::optional<ClientId> id = TakeClientId(state, **held, /*tls=*/false);
-      if (id) Attend(0, std::move(*held), *id, tls_ports, names);
+      if (id) Attend(0, std::move(*held), *id, {.tls = tls_ports}, names);
     });
   };
   return {secure, admit};
 }
 
-void NodeHost::Attend(uint32_t executor, std::unique_ptr<env::Stream> stream, ClientId id, bool tls,
-                      const std::vector<std::string>& names) {
+void NodeHost::Attend(uint32_t executor, std::unique_ptr<env::Stream> stream, ClientId id,
+                      Door door, const std::vector<std::string>& names) {
   ExecutorState& state = node_.state(executor);
-  std::unique_ptr<Connection> connection = Connect(executor, std::move(stream), id, tls);
+  std::unique_ptr<Connection> connection = Connect(executor, std::move(stream), id, door);
   if (!LogInByCertificate(*connection, names)) {
     connection.reset();
     return node_.clients().Release();
@@ -494,12 +518,14 @@ std::unique_ptr<env::Stream> NodeHost::Secure(uint32_t executor,
 
 std::unique_ptr<Connection> NodeHost::Connect(uint32_t executor,
                                               std::unique_ptr<env::Stream> stream, ClientId id,
-                                              bool tls) {
+                                              Door door) {
   ExecutorState& state = node_.state(executor);
   ++state.stats.connections_received;
+  if (door.kind != Door::Kind::kNode)
+    return ConnectToEndpoint(executor, std::move(stream), id, door);
   auto connection = std::make_unique<Connection>(node_, *replication_, state,
                                                  executors_[executor]->pool, std::move(stream), id);
-  connection->session().tls = tls;
+  connection->session().tls = door.tls;
   return connection;
 }
 

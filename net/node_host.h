@@ -24,6 +24,11 @@
 
 namespace norn::net {
 
+namespace endpoint {
+class Endpoint;
+class FeedHub;
+class Hub;
+}  // namespace endpoint
 class PeerPool;
 class RoutedLinks;
 class Spread;
@@ -62,6 +67,12 @@ class NodeHost {
   Cluster* cluster() { return cluster_.get(); }
 
  private:
+  // By which port a client comes.
+  struct Door {
+    enum class Kind : uint8_t { kNode, kEndpoint, kEndpointReads };
+    Kind kind = Kind::kNode;
+    bool tls = false;
+  };
   struct OpenAddress {
     std::string address;
     std::unique_ptr<env::Listener> listener;
@@ -74,6 +85,8 @@ class NodeHost {
           migrator(state, tls, cluster),
           opening(state.env.executor()) {}
     WorkAreaPool pool;
+    std::unique_ptr<WorkAreaPool> endpoint_pool;  // in a cluster
+    std::unique_ptr<WorkAreaPool> stand_in_pool;  // likewise
     Attendance attendance;
     Migrator migrator;
     std::vector<OpenAddress> listeners;
@@ -94,11 +107,11 @@ class NodeHost {
   absl::Status ApplyEffect(config::Effect effect, const config::Config& after);
   absl::Status ApplyTls(const config::Options& after);
   void WarnIfOpenToAll();
-  void AcceptLoop(uint32_t executor, env::Listener* listener, bool tls);
-  void Admit(uint32_t executor, std::unique_ptr<env::Stream> stream, bool tls);
-  void Welcome(uint32_t executor, std::unique_ptr<env::Stream> stream, bool tls);
+  void AcceptLoop(uint32_t executor, env::Listener* listener, Door door);
+  void Admit(uint32_t executor, std::unique_ptr<env::Stream> stream, Door door);
+  void Welcome(uint32_t executor, std::unique_ptr<env::Stream> stream, Door door);
   // Serves a client that has its id, until it rests or leaves.
-  void Attend(uint32_t executor, std::unique_ptr<env::Stream> stream, ClientId id, bool tls,
+  void Attend(uint32_t executor, std::unique_ptr<env::Stream> stream, ClientId id, Door door,
               const std::vector<std::string>& names);
   // Returns nullopt if there are too many clients; one without TLS is told so.
   std::optional<ClientId> TakeClientId(ExecutorState& state, env::Stream& stream, bool tls);
@@ -108,10 +121,20 @@ class NodeHost {
   std::unique_ptr<env::Stream> Secure(uint32_t executor, std::unique_ptr<env::Stream> stream,
                                       std::vector<std::string>* names);
   std::unique_ptr<Connection> Connect(uint32_t executor, std::unique_ptr<env::Stream> stream,
-                                      ClientId id, bool tls);
+                                      ClientId id, Door door);
   // False: the certificate is that of a user who may not log in.
   bool LogInByCertificate(Connection& connection, const std::vector<std::string>& names);
   bool RefusedByProtectedMode(ExecutorState& state, env::Stream& stream);
+
+  // ---- node_host_endpoint.cc ----
+  void MakeEndpoint();
+  void AddEndpointHooks(endpoint::Hub& hub);
+  static absl::Status CheckEndpointPorts(const config::Options& options);
+  std::unique_ptr<Connection> ConnectToEndpoint(uint32_t executor,
+                                                std::unique_ptr<env::Stream> stream, ClientId id,
+                                                Door door);
+  // Serves a stream of another node's endpoint on a fiber of its own. Never parks.
+  void AdmitStandIn(uint32_t executor, std::unique_ptr<env::Stream> stream, ClientId id);
 
   env::Env& env_;
   Node node_;
@@ -122,6 +145,8 @@ class NodeHost {
   std::unique_ptr<RoutedLinks> routed_links_;
   std::unique_ptr<Spread> spread_;
   std::unique_ptr<StopCarrier> stop_carrier_;
+  std::unique_ptr<endpoint::Endpoint> endpoint_;
+  std::unique_ptr<endpoint::FeedHub> feed_hub_;
   MetricsServer metrics_{node_, tls_, MakeEntrance()};
   std::vector<Attendance*> attendances_;  // of executors_
   std::vector<std::unique_ptr<PerExecutor>> executors_;

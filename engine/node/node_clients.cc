@@ -62,9 +62,7 @@ void NodeClients::OnEach(const std::function<void(uint32_t executor)>& work) {
 
 std::optional<ClientId> NodeClients::Admit() {
   const auto limit = static_cast<uint64_t>(Here().options().maxclients);
-  if (admitted_.Add(executor_, 1) <= limit) {
-    return ClientId{ids_.Add(executor_, 1)};
-  }
+  if (admitted_.Add(executor_, 1) <= limit) return NewId();
   Release();
   return std::nullopt;
 }
@@ -117,7 +115,9 @@ std::vector<ClientInfo> NodeClients::List() {
   std::vector<std::vector<ClientInfo>> parts(states_.size());
   const InPlace in_place(*this);
   OnEach([&](uint32_t i) {
-    for (const auto& [id, client] : *registries_[i]) parts[i].push_back(Describe(*client));
+    for (const auto& [id, client] : *registries_[i]) {
+      if (!client->session().forwarded) parts[i].push_back(Describe(*client));
+    }
   });
   std::vector<ClientInfo> all;
   for (auto& part : parts) {
@@ -133,7 +133,7 @@ size_t NodeClients::Kill(const std::function<bool(const ClientInfo&)>& wanted, C
   const InPlace in_place(*this);
   OnEach([&](uint32_t i) {
     for (const auto& [id, client] : *registries_[i]) {
-      if (!wanted(Describe(*client))) continue;
+      if (client->session().forwarded || !wanted(Describe(*client))) continue;
       client->Kill(/*after_reply=*/client->session().id == self);
       ++killed[i];
     }

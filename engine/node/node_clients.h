@@ -43,6 +43,8 @@ class NodeClients final : public ClientControl {
 
   // The next client id, or nullopt when maxclients are connected. Never parks.
   std::optional<ClientId> Admit();
+  // An id for a session that takes no place among them. Never parks.
+  ClientId NewId() { return ClientId{ids_.Add(executor_, 1)}; }
   // The client that Admit let in is gone. Never parks.
   void Release();
   // Links of the cluster bus, which take places as clients do, and are never refused one. Never parks.

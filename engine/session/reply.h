@@ -15,6 +15,11 @@ namespace norn {
 
 enum class Resp : uint8_t { k2 = 2, k3 = 3 };
 
+// Returns the text of a whole error reply, without its dash and line end; empty for any other reply.
+inline std::string_view ErrorOfReply(std::string_view reply) {
+  return reply.starts_with('-') && reply.size() > 3 ? reply.substr(1, reply.size() - 3) : "";
+}
+
 class ReplyWriter {
  public:
   ReplyWriter(ByteBuffer& out, Resp resp) : out_(&out), resp_(resp) {}

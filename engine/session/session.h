@@ -151,8 +151,9 @@ struct Session {
   std::shared_ptr<PeerLink> peer_link;   // since NODEAUTH; ask PeerOf (peer_link.h)
   std::vector<WatchedKey> watched;
   ClientExtension* endpoint = nullptr;  // not null: it came by an endpoint's port (net/endpoint)
-  bool forwarded = false;               // it stands for the client of another node's endpoint
-  ClientHandle* handle = nullptr;       // its connection; null: a client that no message can reach
+  bool drops_commands = false;  // forwarded: one was returned, and the endpoint has yet to resume
+  bool forwarded = false;       // it stands for the client of another node's endpoint
+  ClientHandle* handle = nullptr;  // its connection; null: a client that no message can reach
   std::shared_ptr<Subscriptions> subscriptions;  // since its first subscription
   std::shared_ptr<ClientTracking> tracking;      // null: it does not track
   // Of an endpoint's client (engine/pubsub/hearsay.h, wants.h).

@@ -35,6 +35,11 @@ class ReplySink {
   // Returns where to note what the next replies depend on; null: they do not wait for a commit.
   virtual HeldReplies* held_replies() { return nullptr; }
   virtual void SetDurability(Durability) {}
+  // A command is refused with `error` before it had any effect. True: the sink sees to it, so nothing is replied or counted, and no
+  // further command runs. `again`: the args by which a blocked command would go on waiting. Never parks.
+  virtual bool TakesBack(std::string_view /*error*/, std::span<const std::string_view> /*again*/) {
+    return false;
+  }
 };
 
 // A command as parsed.

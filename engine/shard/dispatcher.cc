@@ -107,6 +107,12 @@ bool BringsKeyUnderLag(const CommandSpec& spec, const ExecutorState& state) {
   return spec.Has(kAsking) && state.options().durability_max_lag != 0;
 }
 
+// An endpoint answers PING and serves channels while its own node loads data, or lacks its primary.
+bool IgnoresCondition(const CommandSpec& spec) {
+  return spec.Has(kPubSub) || (spec.placement == Placement::kHome && spec.Has(kFast) &&
+                               (spec.flags & (kWrite | kReadonly)) == 0);
+}
+
 bool MayPark(const CommandRef& command) {
   return MayGoOn(command) || (command.spec->Has(kBlocking) && MayWaitForKeys(command));
 }
@@ -131,6 +137,10 @@ void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, Rep
     if (!wave_.empty()) {
       const size_t ran =
           held_ == nullptr ? RunFreeWave(session, reply) : RunHeldWave(session, reply);
+      if (__builtin_expect(runner_.taken_back(), 0)) {
+        stopped_at_ = begin + ran;
+        break;
+      }
       if (IsMuch(reply.out()) && !sink.Drain()) return;
       if (ran < wave_.size()) {
         at = begin + ran;
@@ -140,18 +150,35 @@ void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, Rep
     }
     if (!has_next_) continue;
     has_next_ = false;
+    if (own_keys_only_) {
+      stopped_at_ = at;
+      break;
+    }
     behind_ = commands.subspan(at + 1);
     if (!next_.refused && BringsKeyUnderLag(*next_.ref.spec, state_) && held_ == nullptr) {
       durability_change_ = Durability::kSync;
       if (!ChangeDurability()) return;
     }
     RunSingle(next_, session, reply);
+    if (runner_.taken_back()) {
+      stopped_at_ = at;
+      break;
+    }
     if (HoldsReplies()) NoteSingle(next_, session, reply);
     if (durability_change_ && !ChangeDurability()) return;
     ++at;
     if (IsMuch(reply.out()) && !sink.Drain()) return;
   }
   runner_.AwaitIndexes();
+}
+
+size_t Dispatcher::RunSome(std::span<const RawCommand> commands, Session& session,
+                           ReplyWriter& reply, ReplySink& sink, Until until) {
+  own_keys_only_ = until == Until::kNotOwnKeys;
+  stopped_at_ = commands.size();
+  Run(commands, session, reply, sink);
+  own_keys_only_ = false;
+  return stopped_at_;
 }
 
 [[gnu::noinline]] const CommandSpec* Dispatcher::Resolve(std::span<const std::string_view> words,
@@ -211,14 +238,17 @@ void Dispatcher::Ask(const Session& session, Prepared* out) {
     out->redirected = !out->refusal.empty();
   }
   if (out->refusal.empty()) out->refusal.text = SubscriberText(spec, session);
-  if (out->refusal.empty() && !(out->ref.has_slot() && AwaitsRole(spec))) {
+  if (out->refusal.empty() && !(out->ref.has_slot() && AwaitsRole(spec)) &&
+      !(session.endpoint != nullptr && IgnoresCondition(spec))) {
     out->refusal.text = ConditionText(spec, session, state_.condition);
   }
   if (out->refusal.empty()) out->refusal.text = HealthText(spec, session, state_);
   if (state_.fence.reads && out->refusal.empty() && !IsFencedLater(out->ref, session, state_)) {
     out->refusal.text = EarlyFenceText(out->ref, session);
   }
-  out->refused = !out->refusal.empty();
+  out->refused = !out->refusal.empty() ||
+                 (own_keys_only_ && (spec.placement != Placement::kKeys || !out->ref.has_slot() ||
+                                     spec.Has(kPubSub) || spec.Has(kAsksCluster)));
 }
 
 bool Dispatcher::MayJoinWave(const Prepared& prepared, const Session& session) const {
@@ -369,7 +399,7 @@ bool Dispatcher::HoldsReplies() {
 
 size_t Dispatcher::RunFreeWave(Session& session, ReplyWriter& reply) {
   const size_t begin = reply.out().size();
-  const size_t ran = RunWave(session, reply);
+  const size_t ran = RunAnsweredWave(session, reply);
   if (__builtin_expect(HoldsReplies(), 0)) {
     held_->BeginAt(begin);
     for (size_t i = 0; i < ran; ++i) held_->Hold(wave_[i]);
@@ -385,7 +415,7 @@ size_t Dispatcher::RunHeldWave(Session& session, ReplyWriter& reply) {
   const std::vector<CommandRef> rest(keeps ? end + 1 : end, wave_.end());
   wave_.resize(whole - rest.size());
   const size_t begin = reply.out().size();
-  const size_t ran = RunWave(session, reply);
+  const size_t ran = RunAnsweredWave(session, reply);
   held_->BeginAt(begin);
   if (keeps && !reply.out().exceeded()) held_->Keep(reply.out().view().substr(begin));
   for (size_t i = 0; i < ran && !keeps; ++i) held_->Hold(wave_[i]);
@@ -545,6 +575,7 @@ void Dispatcher::RunInSteps(CommandRef command, Session& session, ReplyWriter& r
     runner_.RestartClock();
     runner_.Run(command, session, reply, nullptr, &next);
     runner_.Settle();
+    if (runner_.taken_back()) return reply.out().Truncate(next.begun ? reply_begin_ : step_begin);
     if (next.begun && reply.errors() > 0 && !reply.out().exceeded()) {
       // The slot has gone, or the type has changed: the error alone is the reply.
       const std::string error(reply.out().view().substr(step_begin));
@@ -632,6 +663,10 @@ void Dispatcher::RunScript(CommandRef command, Session& session, ReplyWriter& re
     wrote = group.wrote();
   }
   script_fenced_ = call->fenced();
+  if (script_fenced_ && !reply.out().exceeded() &&
+      runner_.GivesBack(ErrorOfReply(reply.out().view().substr(reply_begin_)))) {
+    return reply.out().Truncate(reply_begin_);
+  }
   if (wrote && !session.from_primary && !script_fenced_)
     AnswerIfKept(reply_begin_, session, state_, reply);
 }
@@ -696,6 +731,7 @@ void Dispatcher::AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& to
   if (session.handle != nullptr) session.handle->EndWait();
   runner_.RestartClock();
   session.wrote |= Reaches(*command.spec);
+  if (GivesBackBlocked(blocked)) return;
   if (blocked.served()) return reply.Raw(blocked.reply());
   switch (blocked.end()) {
     case BlockedCall::End::kClosed:
@@ -722,6 +758,19 @@ void Dispatcher::AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& to
       ++state_.stats.commands_processed;
       return reply.NullArray();
   }
+}
+
+// No handler of a blocking command replies an error that a sink takes back: that is a refusal under the tokens.
+bool Dispatcher::GivesBackBlocked(const BlockedCommand& blocked) {
+  std::string_view error;
+  if (blocked.served()) {
+    error = ErrorOfReply(blocked.reply());
+  } else if (blocked.end() == BlockedCall::End::kError) {
+    error = blocked.error().text;
+  } else if (blocked.end() == BlockedCall::End::kRoleChange) {
+    error = kUnblockedByRole;
+  }
+  return !error.empty() && runner_.GivesBack(error, blocked.command().Words());
 }
 
 bool Dispatcher::IsHeld(const CommandRef& command, const Session& session) const {

@@ -24,6 +24,7 @@
 
 namespace norn {
 
+class BlockedCommand;
 class CommandGroup;
 class ScriptCall;
 
@@ -35,6 +36,16 @@ class Dispatcher final : public CommandService {
 
   void Run(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
            ReplySink& sink) override;
+
+  enum class Until : uint8_t {
+    kTakenBack,  // ReplySink::TakesBack
+    // That, or one that is not a plain command on keys that this node of a cluster serves. It has left no trace, unless its user may not
+    // run it.
+    kNotOwnKeys,
+  };
+  // As Run, but stops at such a command. Returns its index, or else commands.size().
+  size_t RunSome(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
+                 ReplySink& sink, Until until);
 
   // Commands so far that ended in an error; those who waited for keys and were served are not counted.
   uint64_t errors() const { return runner_.errors(); }
@@ -62,6 +73,11 @@ class Dispatcher final : public CommandService {
   size_t CollectWave(std::span<const RawCommand> commands, size_t begin, Session& session);
   // Returns how many of its commands have run, at least one; the rest is to be asked for again (W3).
   size_t RunWave(Session& session, ReplyWriter& reply);
+  // The same, without one that was taken back.
+  size_t RunAnsweredWave(Session& session, ReplyWriter& reply) {
+    const size_t ran = RunWave(session, reply);
+    return ran - (runner_.taken_back() ? 1 : 0);
+  }
   // How many commands of the wave, from `begin` on, have their tokens now; 0: others hold the first one's.
   size_t TakeTokensFrom(size_t begin);
   bool RunInWave(const CommandRef& command, Session& session, ReplyWriter& reply);
@@ -101,6 +117,8 @@ class Dispatcher final : public CommandService {
   // Parks until the wait that it asked for has ended, and replies. Requires the tokens, and gives them back.
   void AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& tokens, Session& session,
                  ReplyWriter& reply);
+  // Returns true if the sink takes the command back in place of the way in which its wait has ended.
+  bool GivesBackBlocked(const BlockedCommand& blocked);
   // Waits while CLIENT PAUSE, a failover or the node's end holds the command back. Returns false
   // if the client has left meanwhile: the command must not run.
   bool AwaitPause(const CommandRef& command, Session& session);
@@ -125,6 +143,8 @@ class Dispatcher final : public CommandService {
   size_t reply_begin_ = 0;              // of the single command that runs
   Prepared next_;
   bool has_next_ = false;
+  bool own_keys_only_ = false;  // in RunSome
+  size_t stopped_at_ = 0;       // likewise
   bool script_fenced_ =
       false;  // the single command that just ran is a script that the fence refused
   bool clock_is_fresh_ =

@@ -368,9 +368,17 @@ std::span<const uint32_t> Runner::HeldBy(const CommandRef& command) const {
   }
 }
 
+[[gnu::noinline]] bool Runner::GivesBack(std::string_view error,
+                                         std::span<const std::string_view> again) {
+  if (sink_ == nullptr || !sink_->TakesBack(error, again)) return false;
+  taken_back_ = gave_way_ = true;  // which ends a wave
+  return true;
+}
+
 [[gnu::noinline]] void Runner::Refuse(const CommandSpec* spec, std::string_view text,
                                       ReplyWriter& reply) {
   reply.ResetErrors();
+  if (GivesBack(text)) return;
   reply.Error(text);
   if (spec != nullptr) ++state_.stats.commands[spec->id].rejected;
   CountErrors(reply);

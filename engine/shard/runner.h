@@ -148,7 +148,14 @@ class Runner final : private ReplyPace {
   // The same, and tells the sink of a redirect.
   void Refuse(const CommandSpec* spec, const Refusal& refusal, ReplyWriter& reply);
   // Null: redirects are only replies.
-  void set_sink(ReplySink* sink) { sink_ = sink; }
+  void set_sink(ReplySink* sink) {
+    sink_ = sink;
+    taken_back_ = false;
+  }
+  // Offers a refusal to the sink (ReplySink::TakesBack). Refuse does that by itself.
+  bool GivesBack(std::string_view error, std::span<const std::string_view> again = {});
+  // Since set_sink.
+  bool taken_back() const { return taken_back_; }
 
   // A command that the dispatcher itself ran and that failed: the error, counted as a failed call.
   void Fail(const CommandSpec& spec, std::string_view text, ReplyWriter& reply);
@@ -232,6 +239,7 @@ class Runner final : private ReplyPace {
   ReadPause* read_pause_ = nullptr;
   bool long_reads_apart_ = false;
   bool gave_way_ = false;
+  bool taken_back_ = false;
   bool published_ = false;
   bool silent_ = false;
   bool unmonitored_ = false;

@@ -105,8 +105,8 @@ void Client::OnKill() {
 // Only the connection of a plain stream knows what WAIT has to wait for.
 bool Client::MayMove() const {
   return under_way_ == 0 && !watch_ && std::ranges::none_of(streams_, [](const auto& stream) {
-    return stream->plain() && !stream->spent();
-  });
+           return stream->plain() && !stream->spent();
+         });
 }
 
 void Client::OnEnded() {

@@ -31,7 +31,7 @@ std::vector<MapNode> ClusterMap::NodesOf(const cluster::Topology& view) {
                      .slots = node.slots,
                      .health = node.health,
                      .norn_level = node.told.norn_level,
-                     .endpoint_only = node.told.endpoint_only});
+                     .holds_data = !node.told.witness && !node.told.endpoint_only});
   }
   std::ranges::sort(nodes, {}, &MapNode::id);
   return nodes;

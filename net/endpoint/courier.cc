@@ -33,13 +33,11 @@ constexpr size_t kKeptReplyBytes = 1024;
 // Only the node that runs these knows which keys and commands they reach.
 bool ReachesUnnamedKeys(const CommandSpec& spec) {
   return spec.placement == Placement::kScript || spec.name.starts_with("sort") ||
-         spec.Has(kFollowsLinks) || spec.Has(kAsksCluster) || spec.Has(kTouchesArbitraryKeys) ||
-         spec.group == "search" || spec.group == "timeseries";
+         spec.Has(kAsksCluster) || spec.group == "search";
 }
 
 bool NeedsOwnersCheck(const Job& job) {
   if (job.spec == nullptr || ReachesUnnamedKeys(*job.spec)) return true;
-  // The endpoint has checked the client's own command, and not those that a hook sends for it.
   return job.options.queue != nullptr &&
          std::ranges::any_of(*job.options.queue, [](const QueuedCommand& queued) {
            return ReachesUnnamedKeys(*queued.spec);
@@ -179,7 +177,8 @@ void Courier::RunOneHere(Job& job) {
   Session& session = client_->session();
   if (job.options.at_primary && !local_.Leads()) return job.exchange.Return({.why = Why::kLater});
   // The dispatcher drops the queue of an EXEC that it refuses.
-  if (job.options.queue != nullptr) session.transaction = {.open = true, .queue = *job.options.queue};
+  if (job.options.queue != nullptr)
+    session.transaction = {.open = true, .queue = *job.options.queue};
   if (!job.apart) {
     RunHere({&job, 1}, {&job.command, 1});
     return;
@@ -200,7 +199,8 @@ void Courier::RunOneHere(Job& job) {
 void Courier::RunApart(std::span<Job> jobs) {
   bool ran = false;
   for (Job& job : jobs) {
-    if (job.place != Job::Place::kHere || !job.apart || job.exchange.state != State::kIdle) continue;
+    if (job.place != Job::Place::kHere || !job.apart || job.exchange.state != State::kIdle)
+      continue;
     if (client_->gone()) break;
     RunOneHere(job);
     ran = true;
@@ -252,7 +252,8 @@ void Courier::Repeat(Job& job) {
 
 bool Courier::AfterLoss(Job& job, Tries& tries) {
   const bool overtaken = std::any_of(&job + 1, jobs_.data() + count_, [&](const Job& later) {
-    return !later.repeatable && later.exchange.state == State::kLost && later.to.slot == job.to.slot;
+    return !later.repeatable && later.exchange.state == State::kLost &&
+           later.to.slot == job.to.slot;
   });
   bool repeats = job.repeatable && !overtaken;  // K1, K2
   if (NORN_PLANTED("endpoint-repeats-unknown")) repeats = true;
@@ -270,6 +271,10 @@ bool Courier::AfterLoss(Job& job, Tries& tries) {
 bool Courier::AfterReturn(Job& job, Tries& tries) {
   Returned returned = std::move(*job.exchange.returned);
   if (returned.args.size() == job.command.word_count) tries.args = std::move(returned.args);
+  if (job.once) {
+    GiveUp(job, returned);
+    return false;
+  }
   const bool at_once = ++tries.hops <= kHopsAtOnce;
   if (job.options.at_replica && returned.why != Why::kBehind) {
     job.to.kind = Target::Kind::kPrimary;
@@ -342,7 +347,8 @@ void Courier::GiveUp(Job& job, const Returned& returned) {
   ReplyWriter(error, Resp::k2).Error(tells ? returned.error : kNotServed);  // K3
   job.exchange.reply = error.view();
   job.outcome = Call::Outcome::kNotRun;
-  if (job.to.kind != Target::Kind::kNode && !client_->gone()) ++hub_.state().stats.endpoint.timeouts;
+  if (job.to.kind != Target::Kind::kNode && !client_->gone())
+    ++hub_.state().stats.endpoint.timeouts;
 }
 
 void Courier::RunRound(Instant deadline) {

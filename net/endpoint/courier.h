@@ -30,6 +30,7 @@ struct Errand {
   Target to = {};
   SendOptions options = {};
   bool repeatable = false;
+  bool once = false;  // not even a return makes it go again
   bool blocks = false;
   // Its reply is wanted in the exchange even if it runs here. Otherwise that goes straight to the client.
   bool apart = false;
@@ -41,8 +42,9 @@ struct Job : Errand {
   Place place = Place::kNowhere;
   NodeId node;
   Exchange exchange;
-  std::optional<Call::Outcome> outcome;  // once it is finished; exchange.reply is then what the client is still to get
-  bool uncommitted = false;              // it ran here apart, and awaits LocalRunner::AwaitCommit
+  std::optional<Call::Outcome>
+      outcome;  // once it is finished; exchange.reply is then what the client is still to get
+  bool uncommitted = false;  // it ran here apart, and awaits LocalRunner::AwaitCommit
 };
 
 class Courier {

@@ -33,7 +33,8 @@ void Endpoint::Start() {
   env::Executor& executor = around_.node.env().executor();
   SpawnFiber(executor, [this] { KeepMap(); });
   for (uint32_t i = 0; i < hubs_.size(); ++i) {
-    PostCall(executor, i, [this, i, &executor] { SpawnFiber(executor, [this, i] { hubs_[i]->Run(); }); });
+    PostCall(executor, i,
+             [this, i, &executor] { SpawnFiber(executor, [this, i] { hubs_[i]->Run(); }); });
   }
 }
 

@@ -106,9 +106,9 @@ EndpointService::Plan EndpointService::MakePlan() {
   slots.Add(*spec_, args(), state_.slot_rules);
   plan.slot = slots.first;
   plan.way = WayOfUnclaimed(slots);
-  const bool is_own = (spec_->placement == Placement::kDispatcher && !spec_->Has(kSetsDurability)) ||
-                      plan.way == Way::kWait ||
-                      (slots.first && !slots.several && IsPlainData(*spec_));
+  const bool is_own =
+      (spec_->placement == Placement::kDispatcher && !spec_->Has(kSetsDurability)) ||
+      plan.way == Way::kWait || (slots.first && !slots.several && IsPlainData(*spec_));
   if (is_own) return plan;
   for (const std::unique_ptr<Hook>& hook : hub_.hooks()) {
     const Claim claim = hook->Claims(*this);
@@ -357,7 +357,7 @@ Errand EndpointService::ErrandOf(const Call& call) {
           .options = {.as_node = call.as_node,
                       .at_primary = call.to.kind == Target::Kind::kPrimary,
                       .scripted = spec != nullptr && spec->placement == Placement::kScript},
-          .repeatable = call.repeatable || (spec != nullptr && spec->Has(kReadonly)),
+          .repeatable = call.repeatable || (!call.once && spec != nullptr && spec->Has(kReadonly)),
           .apart = true};
 }
 

@@ -57,6 +57,9 @@ class EndpointService final : public CommandService, private Request {
     size_t jobs = 1;
   };
 
+  static constexpr std::string_view kCrossSlot =
+      "CROSSSLOT Keys in request don't hash to the same slot";
+
   // ---- Request: the command at `at_` ----
   const CommandSpec& spec() const override { return *spec_; }
   std::span<const std::string_view> args() const override {

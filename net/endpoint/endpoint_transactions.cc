@@ -48,8 +48,9 @@ struct Acks {
 bool SpeaksForWrites(const Job& job, const Client::Written& written) {
   const std::string_view reply = job.exchange.reply;
   if (job.outcome != Call::Outcome::kAnswered || job.exchange.life != written.life) return false;
-  return !reply.starts_with('-') || (reply.find(kUnblockedByRole) == std::string_view::npos &&
-                                     reply.find("with replica instances") == std::string_view::npos);
+  return !reply.starts_with('-') ||
+         (reply.find(kUnblockedByRole) == std::string_view::npos &&
+          reply.find("with replica instances") == std::string_view::npos);
 }
 
 }  // namespace
@@ -106,7 +107,8 @@ void EndpointService::Exec() {
     return Refuse(slots.several ? kCrossSlot : kBoundToConnection);
   }
   if (!watch) return ExecAt(Target::PrimaryOf(slots.first.value_or(AnySlot())), reads_only);
-  const bool holds = watch->node == hub_.map().self() || client_->FindStream(watch->node) != nullptr;
+  const bool holds =
+      watch->node == hub_.map().self() || client_->FindStream(watch->node) != nullptr;
   if (holds && !watch->broken) return ExecAt(Target::Node(watch->node), /*repeatable=*/false);
   EndTransaction();
   own_reply_.NullArray();

@@ -60,13 +60,6 @@ FrameResult TakeFrame(std::string_view* input, Frame* frame) {
   return FrameResult::kFrame;
 }
 
-std::string Origin::Encode() const { return EightBytes(id.value) + peer_address; }
-
-std::optional<Origin> Origin::Decode(std::string_view payload) {
-  if (payload.size() < 8) return std::nullopt;
-  return Origin{ClientId{GetLittle<uint64_t>(payload.data())}, std::string(payload.substr(8))};
-}
-
 std::string OwnerStatus::Encode() const {
   return EightBytes(life) + (serves_reads ? 'r' : '-') + zone.substr(0, kTextBytesMax);
 }
@@ -94,7 +87,7 @@ std::vector<std::string> Context::Encode() const {
           user,
           std::to_string(db),
           std::to_string(flags),
-          std::to_string(tracking),
+          EightBytes(tracking),
           name.substr(0, kTextBytesMax)};
 }
 
@@ -102,9 +95,9 @@ std::optional<Context> Context::Decode(std::span<const std::string_view> args) {
   if (args.size() != 7) return std::nullopt;
   const std::optional<uint32_t> db = ParseSmall(args[3]);
   const std::optional<uint32_t> flags = ParseSmall(args[4]);
-  const std::optional<uint32_t> tracking = ParseSmall(args[5]);
-  if (!db || !flags || !tracking) return std::nullopt;
-  return Context{std::string(args[2]), *db, *flags, *tracking, std::string(args[6])};
+  if (!db || !flags || args[5].size() != 8) return std::nullopt;
+  return Context{std::string(args[2]), *db, *flags, GetLittle<uint64_t>(args[5].data()),
+                 std::string(args[6])};
 }
 
 std::optional<Returned::Why> Returned::WhyOf(std::string_view error) {

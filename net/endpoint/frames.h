@@ -25,7 +25,7 @@
 namespace norn::net::endpoint {
 
 enum class FrameType : uint8_t {
-  kOpen = 1,  // to the owner: a new stream; the payload is an Origin
+  kOpen = 1,  // to the owner: a new stream; the payload is its client's address
   kData,
   kClose,
   kUnblock,  // to the owner: as CLIENT UNBLOCK; the payload is "e" for ERROR
@@ -35,6 +35,8 @@ enum class FrameType : uint8_t {
 
 inline constexpr size_t kFrameHeaderBytes = 9;
 inline constexpr size_t kFramePayloadBytesMax = 64 * 1024;
+// Of a zone and a client's name; the rest is cut off.
+inline constexpr size_t kTextBytesMax = 1024;
 
 struct Frame {
   FrameType type = FrameType::kData;
@@ -47,16 +49,6 @@ void WriteFrameHeader(FrameType type, uint32_t stream, size_t payload_bytes, cha
 enum class FrameResult : uint8_t { kFrame, kMore, kMalformed };
 // Takes a frame from the front of `input`.
 FrameResult TakeFrame(std::string_view* input, Frame* frame);
-
-// Where a stream's client is.
-struct Origin {
-  bool operator==(const Origin&) const = default;
-  std::string Encode() const;
-  static std::optional<Origin> Decode(std::string_view payload);
-
-  std::string peer_address = {};  // as in Session
-  std::string local_address = {};
-};
 
 struct OwnerStatus {
   bool operator==(const OwnerStatus&) const = default;

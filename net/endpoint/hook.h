@@ -49,6 +49,7 @@ struct Call {
   std::vector<std::string_view> args = {};  // see Request::Keep
   // May run twice, though its row does not say kReadonly. Reads are repeated after a lost link anyway.
   bool repeatable = false;
+  bool once = false;     // is not repeated after a lost link, though its row says kReadonly
   bool as_node = false;  // with all rights, in place of the user's
 
   Outcome outcome = Outcome::kNotRun;
@@ -104,8 +105,8 @@ class Hook {
   // WAITAOF. It may be asked twice. Between MULTI and EXEC (session().transaction.open), kNone and kSplit queue the command, and the Run
   // of kAlone must call Refuse. A queued command runs on the one node that runs the transaction.
   //
-  // Without a claim, a command goes to the slot of its keys, or gets -CROSSSLOT. One without keys runs here if its placement is kHome,
-  // kChannel or kChannels, and else at one primary.
+  // Without a claim, a command goes to the slot of its keys, or gets -CROSSSLOT. One without keys runs at one primary if it NeedsData
+  // (command_keys.h), and else here.
   virtual Claim Claims(Request&) { return Claim::kNone; }
   // Appends at least one call.
   virtual void Split(Request&, std::vector<Call>*) {}

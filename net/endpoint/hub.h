@@ -1,7 +1,7 @@
 #pragma once
 // Hub: what the endpoint's clients on one executor share: the map, one link to each node, and the hooks.
 //
-// Belongs to its executor. Only Run parks.
+// Belongs to its executor. Only AwaitMap and Run park.
 
 #include <map>
 #include <memory>
@@ -41,6 +41,10 @@ class Hub {
   const ClusterMap& map() const { return *map_; }
   std::shared_ptr<const ClusterMap> shared_map() const { return map_; }
   WaitQueue& map_changed() { return map_changed_; }
+  // Returns when the map changes, at the deadline, or when `abandoned` is true and the fiber is woken.
+  void AwaitMap(const bool& abandoned, Instant deadline) {
+    map_changed_.WaitUnless(abandoned, deadline);
+  }
   // How long a command waits for a node that serves it (endpoint-timeout).
   Duration timeout() const;
 

@@ -36,9 +36,8 @@ std::vector<std::vector<std::string_view>> PlainSetUp(const Context& context) {
 }
 
 bool IsTooOld(const absl::Status& status) {
-  return absl::IsUnimplemented(status) ||
-         (absl::IsFailedPrecondition(status) &&
-          MessageOf(status).find("is too old for forward") != std::string_view::npos);
+  return absl::IsFailedPrecondition(status) &&
+         MessageOf(status).ends_with("too old for forward links");
 }
 
 }  // namespace
@@ -70,15 +69,16 @@ void Link::Tick(const MapNode* node) {
   silent_ticks_ = plain_ && node->health == cluster::Health::kUp ? 0 : silent_ticks_ + 1;
   const bool failed =
       node->health == cluster::Health::kFailed && silent_ticks_ >= kSilentTicksOfFailed;
-  const Duration unanswered = Duration::Millis(kLinkTick.millis() * (silent_ticks_ - kTicksPerPing));
+  const Duration unanswered =
+      Duration::Millis(kLinkTick.millis() * (silent_ticks_ - kTicksPerPing));
   if (failed || unanswered > hub_.timeout()) return Close();
   if (++ticks_ % kTicksPerPing == 0) outbox_.AddFrame(FrameType::kPing, 0);
 }
 
-uint32_t Link::Attach(Stream& stream, const Origin& origin) {
+uint32_t Link::Attach(Stream& stream, std::string_view peer_address) {
   while (!streams_.try_emplace(++last_stream_, &stream).second) {
   }
-  outbox_.AddFrame(FrameType::kOpen, last_stream_, origin.Encode());
+  outbox_.AddFrame(FrameType::kOpen, last_stream_, peer_address);
   return last_stream_;
 }
 

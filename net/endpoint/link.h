@@ -38,7 +38,7 @@ class Link : public std::enable_shared_from_this<Link> {
   void Tick(const MapNode* node);
 
   // Returns the stream's number.
-  uint32_t Attach(Stream& stream, const Origin& origin);
+  uint32_t Attach(Stream& stream, std::string_view peer_address);
   void Detach(Lane& lane);
 
   const NodeId& node() const { return node_; }

@@ -45,18 +45,22 @@ class Outbox {
   void Run(env::Stream& connection);
   void Stop();
 
+  // The most data in one frame.
+  static size_t frame_bytes();
   // Writes that have begun.
   uint64_t turns() const { return turns_; }
   // Is woken when backlogs have shrunk.
   WaitQueue& room() { return room_; }
 
  private:
-  // Returns where `bytes` of data go, or null if they must wait in the lane. CommitData follows.
-  char* RoomForData(const Lane& lane, size_t bytes);
-  void CommitData(size_t bytes);
+  // Tells whether so many bytes may pass the lane.
+  bool Admits(const Lane& lane, size_t bytes) const;
   void Enlist(Lane& lane);
   void TakeFromLanes();
-  char* OpenData(uint32_t stream, size_t bytes);
+  void AddData(uint32_t stream, std::string_view bytes);
+  // Between these two, at most `bytes_max` of the stream's data are appended to next_.
+  void BeginData(uint32_t stream, size_t bytes_max);
+  void EndData();
 
   static constexpr size_t kNoFrame = SIZE_MAX;
 

@@ -6,7 +6,6 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "engine/env/quiet_stream.h"
-#include "engine/session/endpoint_ids.h"
 #include "engine/session/peer_link.h"
 #include "net/endpoint/frame_pump.h"
 #include "net/endpoint/outbox.h"
@@ -32,8 +31,12 @@ struct OwnerEnd {
 
 class LinkedStream final : public env::QuietStream {
  public:
-  LinkedStream(std::shared_ptr<OwnerEnd> end, uint32_t number, Origin origin)
-      : end_(std::move(end)), origin_(std::move(origin)), readers_(end_->executor) {
+  LinkedStream(std::shared_ptr<OwnerEnd> end, uint32_t number, ClientId client,
+               std::string_view peer_address)
+      : end_(std::move(end)),
+        client_(client),
+        peer_address_(peer_address),
+        readers_(end_->executor) {
     lane_.stream = number;
     end_->streams[number] = this;
   }
@@ -42,7 +45,7 @@ class LinkedStream final : public env::QuietStream {
     LinkedStream::Close();
   }
 
-  ClientId client() const { return origin_.id; }
+  ClientId client() const { return client_; }
   size_t unread_bytes() const { return inbox_.size(); }
   void Deliver(std::string_view bytes) {
     inbox_.Append(bytes);
@@ -87,7 +90,7 @@ class LinkedStream final : public env::QuietStream {
     if (!closed_) end_->outbox.AddFrame(FrameType::kClose, lane_.stream);
     End();
   }
-  std::string PeerAddress() const override { return origin_.peer_address; }
+  std::string PeerAddress() const override { return peer_address_; }
   std::string LocalAddress() const override { return "forwarded"; }
   void SetKeepAlive(env::KeepAlive) override {}
 
@@ -120,7 +123,8 @@ class LinkedStream final : public env::QuietStream {
   }
 
   const std::shared_ptr<OwnerEnd> end_;
-  const Origin origin_;
+  const ClientId client_;
+  const std::string peer_address_;
   Lane lane_;
   ByteBuffer inbox_;
   WaitQueue readers_;
@@ -169,11 +173,9 @@ class OwnerLink {
 
  private:
   bool Open(const Frame& frame) {
-    std::optional<Origin> origin = Origin::Decode(frame.payload);
-    // Any other id could be that of a client of this node.
-    if (!origin || TagOfId(origin->id.value) == 0) return false;
-    const ClientId id = origin->id;
-    admit_(std::make_unique<LinkedStream>(end_, frame.stream, *std::move(origin)), id);
+    if (frame.payload.size() > kTextBytesMax) return false;
+    const ClientId id = hub_.node().clients().NewId();
+    admit_(std::make_unique<LinkedStream>(end_, frame.stream, id, frame.payload), id);
     return true;
   }
 

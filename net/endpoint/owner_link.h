@@ -12,7 +12,7 @@
 
 namespace norn::net::endpoint {
 
-// Has a connection serve the stream. Must not park.
+// Has a connection serve the stream, as the client `id`. Must not park.
 using StreamAdmitter = std::function<void(std::unique_ptr<env::Stream> stream, ClientId id)>;
 
 // Serves `connection` until it ends, or `link` is no longer the session of a node (PeerOf). `first`: bytes that were read behind the

@@ -22,15 +22,18 @@ void StandInService::Run(std::span<const RawCommand> commands, Session& session,
   local_.Begin(session, reply, sink);
   while (!commands.empty() && !session.close_after_reply && !sink.Gone()) {
     if (IsDirective(commands[0])) {
-      session.close_after_reply |= !Obey({commands[0].words, commands[0].word_count}, session, sink);
+      session.close_after_reply |=
+          !Obey({commands[0].words, commands[0].word_count}, session, sink);
       reply.set_resp(session.resp);
       commands = commands.subspan(1);
       continue;
     }
-    const auto run = static_cast<size_t>(std::ranges::find_if(commands, IsDirective) - commands.begin());
+    const auto run =
+        static_cast<size_t>(std::ranges::find_if(commands, IsDirective) - commands.begin());
     if (!session.drops_commands) {
       local_.Run(commands.first(run), LocalRunner::Leave::kAnyTime);
-      if (const std::unique_ptr<Returned> returned = local_.TakeReturned()) Return(*returned, session);
+      if (const std::unique_ptr<Returned> returned = local_.TakeReturned())
+        Return(*returned, session);
     }
     commands = commands.subspan(run);
   }

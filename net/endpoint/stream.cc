@@ -8,14 +8,6 @@
 #include "net/endpoint/link.h"
 
 namespace norn::net::endpoint {
-namespace {
-
-// Returns an error reply without its dash and line end; empty for any other reply.
-std::string_view ErrorOfReply(std::string_view reply) {
-  return reply.starts_with('-') && reply.size() > 3 ? reply.substr(1, reply.size() - 3) : "";
-}
-
-}  // namespace
 
 Stream::Stream(Hub& hub, const NodeId& node, const Session& session, StreamOwner& owner)
     : node_(node), session_(session), owner_(owner) {
@@ -28,7 +20,7 @@ Stream::Stream(Hub& hub, const NodeId& node, const Session& session, StreamOwner
     link_.reset();
     return;
   }
-  lane_.stream = link_->Attach(*this, {session.id, session.peer_address});
+  lane_.stream = link_->Attach(*this, session.peer_address);
 }
 
 Stream::~Stream() {

@@ -33,7 +33,9 @@ class WorkAreaPool {
   // Is called once for each new area, on the pool's executor.
   using ServiceMaker = std::function<std::unique_ptr<CommandService>()>;
 
-  explicit WorkAreaPool(ServiceMaker make_service) : make_service_(std::move(make_service)) {}
+  // `kept_areas`: so many stay while no connection needs them.
+  explicit WorkAreaPool(ServiceMaker make_service, size_t kept_areas = 64)
+      : make_service_(std::move(make_service)), kept_areas_(kept_areas) {}
 
   std::unique_ptr<WorkArea> Take() {
     if (free_.empty()) free_.push_back(std::make_unique<WorkArea>(make_service_()));
@@ -53,7 +55,7 @@ class WorkAreaPool {
     if (area->batch.words.capacity() > kKeptWords) area->batch.words = {};
     if (area.get() == first_) {
       free_.push_back(std::move(area));
-    } else if (free_.size() < kKeptAreas) {
+    } else if (free_.size() < kept_areas_) {
       const bool first_is_free = !free_.empty() && free_.back().get() == first_;
       free_.insert(free_.end() - (first_is_free ? 1 : 0), std::move(area));
     }
@@ -63,9 +65,9 @@ class WorkAreaPool {
   static constexpr size_t kKeptBytes = 64 * 1024;
   static constexpr size_t kKeptBytesOfFirst = 512 * 1024;
   static constexpr size_t kKeptWords = 4096;
-  static constexpr size_t kKeptAreas = 64;
 
   const ServiceMaker make_service_;
+  const size_t kept_areas_;
   std::vector<std::unique_ptr<WorkArea>> free_;  // the first area is last, while it is here
   const WorkArea* first_ = nullptr;
 };
