@@ -79,6 +79,9 @@ struct NodeStats {
   SumsByType named;             // values of types that name themselves
   uint64_t active_threads = 0;  // whose clients send requests
   uint64_t connected_clients = 0;
+  uint64_t endpoint_clients = 0;
+  uint64_t endpoint_links = 0;    // from the endpoints of other nodes
+  uint64_t endpoint_streams = 0;  // on those links; no part of connected_clients
   uint64_t paused_clients = 0;
   uint64_t blocked_clients = 0;
   uint64_t watching_clients = 0;

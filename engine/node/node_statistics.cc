@@ -6,6 +6,7 @@
 
 #include "engine/base/check.h"
 #include "engine/node/client_memory.h"
+#include "engine/session/peer_link.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/index_service.h"
 #include "engine/shard/script_home.h"
@@ -22,6 +23,9 @@ void AddExecutor(const NodeStats& part, NodeStats* sum) {
   sum->scripts.vm_functions_bytes += before.vm_functions_bytes;
   sum->active_threads += part.active_threads;
   sum->connected_clients += part.connected_clients;
+  sum->endpoint_clients += part.endpoint_clients;
+  sum->endpoint_links += part.endpoint_links;
+  sum->endpoint_streams += part.endpoint_streams;
   sum->paused_clients += part.paused_clients;
   sum->blocked_clients += part.blocked_clients;
   sum->watching_clients += part.watching_clients;
@@ -127,7 +131,12 @@ void NodeStatistics::DescribeExecutor(uint32_t executor, NodeStats* part) {
   part->active_threads = balancer_.is_active(executor) ? 1 : 0;
   for (const auto& [id, client] : clients) {
     const Session& session = client->session();
-    part->connected_clients += session.client_class != ClientClass::kReplica ? 1 : 0;
+    const PeerLink* const peer = PeerOf(session);
+    part->endpoint_clients += session.endpoint != nullptr ? 1 : 0;
+    part->endpoint_links += peer != nullptr && peer->kind() == LinkKind::kForward ? 1 : 0;
+    part->endpoint_streams += session.forwarded ? 1 : 0;
+    part->connected_clients +=
+        session.client_class != ClientClass::kReplica && !session.forwarded ? 1 : 0;
     part->paused_clients += session.paused ? 1 : 0;
     part->blocked_clients += session.blocked || session.paused ? 1 : 0;
     part->watching_clients += session.watched.empty() ? 0 : 1;

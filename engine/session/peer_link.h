@@ -19,6 +19,7 @@ enum class LinkKind : uint8_t {
   kQuery,     // search, time series, remote write
   kEndpoint,  // commands of an endpoint's clients
   kShared,    // users, scripts and settings that spread
+  kForward,   // an endpoint's frames (net/endpoint/frames.h) follow the login
 };
 
 std::string_view NameOf(LinkKind kind);
@@ -26,7 +27,7 @@ std::optional<LinkKind> ParseLinkKind(std::string_view name);
 
 // Links of these kinds speak for users or change them, so they need PeerOf even in a cluster without a secret.
 inline bool GrantsRights(LinkKind kind) {
-  return kind == LinkKind::kEndpoint || kind == LinkKind::kShared;
+  return kind == LinkKind::kEndpoint || kind == LinkKind::kShared || kind == LinkKind::kForward;
 }
 
 // What one login is about. Both proofs cover all of it.

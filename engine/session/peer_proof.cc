@@ -12,8 +12,8 @@ namespace norn {
 namespace {
 
 // By LinkKind. They are sent, so they never change.
-constexpr std::array<std::string_view, 7> kLinkKindNames = {"bus",   "replication", "slots", "keys",
-                                                            "query", "endpoint",    "shared"};
+constexpr std::array<std::string_view, 8> kLinkKindNames = {
+    "bus", "replication", "slots", "keys", "query", "endpoint", "shared", "forward"};
 
 }  // namespace
 

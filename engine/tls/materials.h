@@ -26,7 +26,8 @@ struct Materials {
 
 // Whether these options need certificates at all.
 inline bool IsWanted(const config::Options& options) {
-  return options.tls_port != 0 || options.tls_replication || options.tls_cluster;
+  return options.tls_port != 0 || options.tls_replication || options.tls_cluster ||
+         (options.endpoint_tls && (options.endpoint_port != 0 || options.endpoint_read_port != 0));
 }
 
 // InvalidArgument: an option that is missing, or a file that cannot be read; the message names it and the reason. Parks.

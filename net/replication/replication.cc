@@ -427,7 +427,7 @@ AckCounts Replication::AwaitAcks(Session& session, const AckWait& wait) {
   if (call.end() == BlockedCall::End::kError) counts.error = kUnblockedByClient;
   if (call.end() == BlockedCall::End::kRoleChange) {
     counts.error = kUnblockedByRole;
-    session.close_after_reply = true;
+    session.close_after_reply |= !session.routed;
   }
   return counts;
 }

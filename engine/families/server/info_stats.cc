@@ -40,6 +40,18 @@ void AddTraffic(InfoLines& lines, const NodeStats& stats) {
       .Add("sync_partial_err", stats.replication.refused_partial_syncs);
 }
 
+void AddEndpoint(InfoLines& lines, const NodeStats& stats) {
+  const EndpointStats& endpoint = stats.totals.endpoint;
+  lines.Add("endpoint_clients", stats.endpoint_clients)
+      .Add("endpoint_forwarded_commands", endpoint.forwarded_commands)
+      .Add("endpoint_repeated_commands", endpoint.repeated_commands)
+      .Add("endpoint_unknown_outcomes", endpoint.unknown_outcomes)
+      .Add("endpoint_timeouts", endpoint.timeouts)
+      .Add("endpoint_lost_links", endpoint.lost_links)
+      .Add("endpoint_incoming_links", stats.endpoint_links)
+      .Add("endpoint_incoming_streams", stats.endpoint_streams);
+}
+
 void AddHttpPort(InfoLines& lines, const HttpStats& http) {
   lines.Add("remote_write_requests", http.writes)
       .Add("remote_write_samples", http.written_samples)
@@ -102,6 +114,7 @@ std::string InfoStats(const InfoFacts& facts) {
   AddTraffic(lines, facts.stats);
   AddKeys(lines, facts.stats);
   AddHttpPort(lines, totals.http);
+  AddEndpoint(lines, facts.stats);
   lines.Add("tracking_total_keys", facts.stats.tracked_keys)
       .Add("tracking_total_items", facts.stats.tracked_items)
       .Add("tracking_total_prefixes", facts.stats.tracked_prefixes)
