@@ -27,7 +27,7 @@ void AddHttp(HttpStats& to, const HttpStats& from) {
   to.browser_requests += from.browser_requests;
 }
 
-void AddEndpoint(EndpointStats& to, const EndpointStats& from) {
+void AddEndpointStats(EndpointStats& to, const EndpointStats& from) {
   to.forwarded_commands += from.forwarded_commands;
   to.repeated_commands += from.repeated_commands;
   to.unknown_outcomes += from.unknown_outcomes;
@@ -44,7 +44,7 @@ void ExecutorStats::Add(const ExecutorStats& other) {
   for (size_t i = 0; i < other.commands.size(); ++i) AddCommand(commands[i], other.commands[i]);
   for (const auto& [code, count] : other.errors) errors[code] += count;
   AddHttp(http, other.http);
-  AddEndpoint(endpoint, other.endpoint);
+  AddEndpointStats(endpoint, other.endpoint);
   commands_processed += other.commands_processed;
   connections_received += other.connections_received;
   connections_rejected += other.connections_rejected;

@@ -12,7 +12,6 @@
 #include "engine/pubsub/tracking_word.h"
 #include "engine/session/watched_wait.h"
 #include "engine/shard/access_gate.h"
-#include "engine/shard/blocking.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/debug_session.h"
 #include "engine/shard/gates.h"
@@ -58,9 +57,6 @@ class PacedReplies {
  private:
   ByteBuffer& replies_;
 };
-
-// Whether it can have a part in the replication stream, which WAIT then waits for.
-bool Reaches(const CommandSpec& spec) { return (spec.flags & (kWrite | kMayReplicate)) != 0; }
 
 void NoteCommand(const CommandSpec& spec, Session& session) {
   session.last_command = &spec;
@@ -715,62 +711,6 @@ void Dispatcher::RunOnShards(CommandRef command, const std::vector<uint32_t>& sh
   runner_.HoldShards({});
   runner_.Settle();
   if (wait.asked) AwaitKeys(command, std::move(wait), tokens, session, reply);
-}
-
-void Dispatcher::AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& tokens,
-                           Session& session, ReplyWriter& reply) {
-  BlockedCommand blocked(state_, command, session, std::move(wait),
-                         ShardsOf(command, state_.view()));
-  tokens.Release();
-  // What stands before it in the pipeline is answered.
-  if (!sink_->Drain()) blocked.Unblock(BlockedCall::End::kClosed);
-  reply_begin_ = reply.out().size();
-  // Await also leaves the queues of the keys, so it runs for a client that has left, too.
-  if (session.handle != nullptr) session.handle->BeginWait();
-  blocked.Await();
-  if (session.handle != nullptr) session.handle->EndWait();
-  runner_.RestartClock();
-  session.wrote |= Reaches(*command.spec);
-  if (GivesBackBlocked(blocked)) return;
-  if (blocked.served()) return reply.Raw(blocked.reply());
-  switch (blocked.end()) {
-    case BlockedCall::End::kClosed:
-      return;
-    case BlockedCall::End::kError:
-      ++state_.stats.commands[command.spec->id].calls;
-      return runner_.Refuse(command.spec, blocked.error(), reply);
-    case BlockedCall::End::kRoleChange:
-      // Until a FAILOVER has ended there is no primary to name.
-      while (session.follows_redirects && !state_.cluster_mode && state_.condition.replica &&
-             state_.condition.primary.empty()) {
-        if (!WaitWatched(session, state_.held_fibers, Instant::Never())) return;
-      }
-      if (const std::string redirect =
-              RedirectToPrimaryText(*command.spec, session, state_.condition);
-          !redirect.empty()) {
-        return runner_.Refuse(command.spec, redirect, reply);
-      }
-      session.close_after_reply = true;
-      return runner_.Fail(*command.spec, kUnblockedByRole, reply);
-    case BlockedCall::End::kTimeout:
-      if (command.spec->Has(kRepliesAtTimeout)) return RunAgain(blocked.command(), session, reply);
-      ++state_.stats.commands[command.spec->id].calls;
-      ++state_.stats.commands_processed;
-      return reply.NullArray();
-  }
-}
-
-// No handler of a blocking command replies an error that a sink takes back: that is a refusal under the tokens.
-bool Dispatcher::GivesBackBlocked(const BlockedCommand& blocked) {
-  std::string_view error;
-  if (blocked.served()) {
-    error = ErrorOfReply(blocked.reply());
-  } else if (blocked.end() == BlockedCall::End::kError) {
-    error = blocked.error().text;
-  } else if (blocked.end() == BlockedCall::End::kRoleChange) {
-    error = kUnblockedByRole;
-  }
-  return !error.empty() && runner_.GivesBack(error, blocked.command().Words());
 }
 
 bool Dispatcher::IsHeld(const CommandRef& command, const Session& session) const {

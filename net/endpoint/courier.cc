@@ -239,7 +239,7 @@ void Courier::Repeat(Job& job) {
     // A command that was blocked meanwhile had found its node.
     const bool was_returned = job.exchange.state == State::kReturned;
     const bool reached = !was_returned || job.exchange.returned->why != Why::kUnreachable;
-    if (job.blocks && reached && Now() - began > 2 * kPauseMax + kShortPatience) {
+    if (job.blocks && reached && Now() - began > kShortPatience) {
       troubled_since_.reset();
       tries.losses = 0;
     }
