@@ -38,6 +38,7 @@ constexpr std::array<std::string_view, kGroupCount> kGroupNames = {
 std::string Doc(const Row& row) {
   std::string doc(row.doc);
   if (row.Has(kUnused)) doc += " (no effect)";
+  if (row.Has(kShared)) doc += " (shared)";
   return doc;
 }
 
@@ -106,6 +107,7 @@ Examples:
 Write an option as "name value" in a file, or as "--name value" on the command line. The last value wins,
 and the command line is read after the file. CONFIG SET changes most options at run time.
 Options marked (no effect) are accepted so that a valkey.conf loads.
+CONFIG SET at an endpoint-port changes those marked (shared) on all nodes of a cluster.
 )";
 
 }  // namespace
