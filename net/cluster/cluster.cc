@@ -175,7 +175,11 @@ absl::Status Cluster::Start() {
                                      .wall = Wall()},
                                     &flight_.log());
   // A snapshot may be older than the order to follow another shard's primary.
-  const std::optional<DataOrigin>& loaded = node_.replication_host().loaded_origin();
+  std::optional<DataOrigin> loaded = node_.replication_host().loaded_origin();
+  // Such a log is a snapshot of unknown age.
+  if (node_.replication_host().found_ended_log()) {
+    loaded = {.shard = loaded ? loaded->shard : member_->view().self().shard.str(), .reign = 0};
+  }
   if (loaded) {
     member_.Do(input::DataLoaded{.shard = loaded->shard, .reign = loaded->reign, .now = Now()});
   }
@@ -643,6 +647,7 @@ void Cluster::PublishRoutes() {
   migrations_.imports().OnRoutes();
   cluster::SlotRoutes routes = member_->report().Routes();
   migrations_.key_moves().OnRoutes(routes);
+  migrations_.key_discards().OnRoutes(routes);
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     if (i == 0) {
       state().AdoptRoutes(routes);
