@@ -23,8 +23,10 @@ class SpreadControl {
   virtual void Run(const CommandSpec& spec, std::span<const std::string_view> args,
                    const Session& session, ReplyWriter& reply) = 0;
 
-  // Before an endpoint runs or queues EVAL or EVAL_RO: gives the script to all nodes, for a later EVALSHA. Parks, for at most about a
-  // second, only if the script is new to this executor.
+  // Tells whether CacheScript has work. Never parks.
+  virtual bool IsNewScript(std::string_view body) = 0;
+  // Before an endpoint runs or queues EVAL or EVAL_RO: gives the script to all nodes, for a later EVALSHA. Parks, for about a second
+  // at most.
   virtual void CacheScript(std::string_view body) = 0;
 
   // NODESHARE: returns the response to a request of that node; empty if the request is malformed. Parks.

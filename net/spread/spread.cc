@@ -108,20 +108,23 @@ std::string Spread::Info() {
 // ---- scripts of EVAL ----
 
 // What this node has evicted or flushed, the others probably have too.
+bool Spread::IsNewScript(std::string_view body) {
+  if (body.size() > kRecentScriptBytesMax) return false;
+  const auto executor = static_cast<uint32_t>(node_.env().executor().Current());
+  const ScriptHome::Known* const known = node_.state(executor).scripts->FindByText(body);
+  return known == nullptr || !sent_scripts_[executor].contains(known->script->sha);
+}
+
 void Spread::CacheScript(std::string_view body) {
   const auto executor = static_cast<uint32_t>(node_.env().executor().Current());
-  ScriptHome& home = *node_.state(executor).scripts;
-  std::set<ScriptSha>& sent = sent_scripts_[executor];
-  const ScriptHome::Known* const known = home.FindByText(body);
-  if (known != nullptr && sent.contains(known->script->sha)) return;
-  if (body.size() > kRecentScriptBytesMax) return;
-  const absl::StatusOr<ScriptPtr> script = home.FindOrKeep(body);
+  const absl::StatusOr<ScriptPtr> script = node_.state(executor).scripts->FindOrKeep(body);
   if (!script.ok()) return;  // the node that runs it says why
   OnExecutorFiber(node_.env().executor(), 0, [&] {
     if (!started_) return;
     QueueScript(body);
     script_sender_.Await(Now() + kScriptSendWait);
   });
+  std::set<ScriptSha>& sent = sent_scripts_[executor];
   if (sent.size() >= 2 * kRecentScriptsMax) sent.clear();
   sent.insert((*script)->sha);
 }

@@ -31,6 +31,7 @@ class Spread final : public SpreadControl {
   bool AwaitCurrent(Instant deadline) override;
   void Run(const CommandSpec& spec, std::span<const std::string_view> args, const Session& session,
            ReplyWriter& reply) override;
+  bool IsNewScript(std::string_view body) override;
   void CacheScript(std::string_view body) override;
   std::string Answer(std::string_view node, std::string_view request) override;
   void Forget() override;
