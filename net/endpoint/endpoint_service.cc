@@ -4,6 +4,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/knob.h"
+#include "engine/command/spread_control.h"
 #include "engine/shard/access_gate.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/transaction.h"
@@ -50,6 +51,7 @@ void EndpointService::Run(std::span<const RawCommand> commands, Session& session
   local_.Begin(session, reply, sink);
   courier_.Begin(*client_);
   for (at_ = 0; at_ < commands.size() && !session.close_after_reply;) {
+    if (!hub_.node().spread()->IsCurrent() && !AwaitSharedUsers()) return;
     if (BeginsWithOwnKey()) {
       at_ += local_.RunOwnKeys(commands.subspan(at_));
       if (session.wrote || session.wrote_before) client_->NoteWrite(hub_.map().self(), 0);
@@ -57,7 +59,12 @@ void EndpointService::Run(std::span<const RawCommand> commands, Session& session
     }
     own_bytes_.set_limit(reply.out().limit());
     own_reply_.set_resp(session.resp);
-    const Plan plan = MakePlan();
+    Plan plan = MakePlan();
+    if (BringsNewScript(plan)) {
+      hub_.node().spread()->CacheScript(args()[1]);
+      if (session.close_after_reply) return;
+      plan = MakePlan();  // its rights may have changed meanwhile
+    }
     const bool in_wave = (plan.way == Way::kBySlot || plan.way == Way::kSplit) && RunsInWaves();
     in_wave ? RunWave(plan) : RunAlone(plan);
     client_->ReleaseReplies();
@@ -65,6 +72,31 @@ void EndpointService::Run(std::span<const RawCommand> commands, Session& session
     const bool much = reply.out().whole_bytes() >= kWaveReplyBytes || reply.out().exceeded();
     if (much && !sink.Drain()) return;
   }
+}
+
+// A refused MULTI, EXEC or DISCARD would leave the client wrong about its transaction, so such a client is closed.
+bool EndpointService::AwaitSharedUsers() {
+  Session& session = *session_;
+  if (hub_.node().spread()->AwaitCurrent(state_.env.clock().Now() + hub_.timeout())) {
+    return !session.close_after_reply;
+  }
+  bool in_transaction = session.transaction.open;
+  for (; at_ < commands_.size(); ++at_) {
+    spec_ = Resolve(args());
+    in_transaction |= spec_ != nullptr && spec_->Has(kOpensMulti);
+    Runner(state_).Refuse(spec_, kNotCurrent, own_reply_);
+  }
+  reply_mode_ = session.reply_mode == ReplyMode::kOff ? ReplyMode::kOff : ReplyMode::kOn;
+  EmitOwnReply();
+  reply_mode_ = ReplyMode::kOn;
+  session.close_after_reply |= in_transaction;
+  return false;
+}
+
+bool EndpointService::BringsNewScript(const Plan& plan) const {
+  if (plan.way == Way::kRefused || plan.spec->placement != Placement::kScript) return false;
+  if (plan.spec->Has(kNamesScript) || plan.spec->Has(kCallsFunction)) return false;
+  return hub_.node().spread()->IsNewScript(args()[1]);
 }
 
 const CommandSpec* EndpointService::Resolve(std::span<const std::string_view> args) {
@@ -153,7 +185,7 @@ void EndpointService::RunWave(Plan plan) {
     if (at_ == commands_.size() || items_.size() >= kEndpointWaveCommands.value()) break;
     if (request_bytes >= kWaveRequestBytes) break;
     plan = MakePlan();
-    if (plan.way != Way::kBySlot && plan.way != Way::kSplit) break;
+    if ((plan.way != Way::kBySlot && plan.way != Way::kSplit) || BringsNewScript(plan)) break;
   }
   courier_.Send(Instant::Never());
   courier_.Await();

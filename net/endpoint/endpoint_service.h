@@ -75,6 +75,9 @@ class EndpointService final : public CommandService, private Request {
   // ---- endpoint_service.cc ----
   const CommandSpec* Resolve(std::span<const std::string_view> args);
   bool PassesOwnGates(const CommandSpec& spec, const RawCommand& command) const;
+  // Parks until this node has the users of its cluster. Returns false if the rest of the batch must not run; it is answered.
+  bool AwaitSharedUsers();
+  bool BringsNewScript(const Plan& plan) const;
   bool BeginsWithOwnKey();
   Plan MakePlan();
   Way WayOfUnclaimed(const KeySlots& slots) const;
