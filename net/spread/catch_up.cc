@@ -90,7 +90,7 @@ void CatchUp::FollowView() {
   for (const auto& [id, node] : view.nodes()) {
     if (&node == &view.self()) continue;
     Peer& peer = peers_[id.str()];
-    const bool up = node.health == cluster::Health::kUp;
+    const bool up = Exchange::IsUp(node);
     if (std::exchange(peer.up, up) || !up) continue;
     peer.due = true;
     peer.again_at = Instant::Past();

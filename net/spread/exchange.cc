@@ -47,13 +47,13 @@ const cluster::ClusterNode* Exchange::Find(std::string_view node) const {
 
 bool Exchange::IsUp(std::string_view node) const {
   const cluster::ClusterNode* const found = Find(node);
-  return found != nullptr && found->health == cluster::Health::kUp;
+  return found != nullptr && IsUp(*found);
 }
 
 std::vector<std::string> Exchange::NodesUp() const {
   std::vector<std::string> up;
   for (const auto& [id, node] : view().nodes()) {
-    if (node.health == cluster::Health::kUp) up.push_back(id.str());
+    if (IsUp(node)) up.push_back(id.str());
   }
   std::ranges::sort(up);
   return up;

@@ -31,7 +31,10 @@ class Exchange {
   // The reference dies when the fiber parks.
   const cluster::Topology& view() const { return cluster_.member()->view(); }
   std::string self() const { return view().self().id.str(); }
-  // Returns the nodes that are not suspected, this one included, in ascending order.
+  static bool IsUp(const cluster::ClusterNode& node) {
+    return node.health == cluster::Health::kUp && !node.address_lost;
+  }
+  // Returns the nodes that are up, this one included, in ascending order.
   std::vector<std::string> NodesUp() const;
   uint32_t VotesOf(const std::string& node) const;
   // How long a change may take: until a silent node is suspected, and a little more.

@@ -108,8 +108,7 @@ InForce::Due InForce::DueOf(spread::Kind kind) const {
 void InForce::NoteApplied(spread::Kind kind, const std::string& name, const spread::Record& record,
                           const absl::Status& outcome) {
   std::map<std::string, Stamp>& applied = applied_.at(static_cast<size_t>(kind));
-  // A tombstone that is forgotten asks for nothing more.
-  if (record.version == 0) {
+  if (state_.Find(kind, name) == nullptr) {
     applied.erase(name);
   } else {
     applied[name] = {record.version, record.origin};
@@ -206,6 +205,9 @@ void InForce::Forget() {
   applied_ = {};
   scripts_floor_ = 0;
   problems_.clear();
+}
+
+void InForce::DropSharedUsers() {
   TokenSet tokens(node_.env().executor(), here().shards);
   tokens.Collect(EveryShard(here().shard_count));
   node_.access().ForgetShared();

@@ -37,7 +37,10 @@ class InForce {
   // Users, options and scripts. The client `self` loses its connection only after its reply.
   void ApplySettings(ClientId self);
   void ApplyLibraries();
-  // After the state was emptied. Deletes the users that no file of this node defines; all else stays as it is.
+  // After Forget. Deletes the shared users that no file of this node defines.
+  void DropSharedUsers();
+
+  // The state was emptied, and what it has put into force stays. Never parks.
   void Forget();
 
   // Call it often: a replica takes other libraries from its primary (F2).

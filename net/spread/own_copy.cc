@@ -27,7 +27,7 @@ OwnCopy::OwnCopy(Node& node, PeerLinks& links)
       in_force_(node, links, state_),
       settings_(node.env().executor(),
                 [this] {
-                  if (std::exchange(forgets_, false)) in_force_.Forget();
+                  if (std::exchange(forgets_, false)) in_force_.DropSharedUsers();
                   in_force_.ApplySettings(std::exchange(proposer_, {}));
                 }),
       libraries_(node.env().executor(), [this] { in_force_.ApplyLibraries(); }),
@@ -67,6 +67,7 @@ void OwnCopy::Forget(const std::string& id) {
   if (turn_.clock() == 0) return;
   state_ = {};
   turn_.End();
+  in_force_.Forget();
   forgets_ = true;
   OnChange();
   file_.Order();
