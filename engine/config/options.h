@@ -40,6 +40,10 @@ struct Options {
   bool endpoint_tls = false;
   int64_t endpoint_timeout = 0;  // ms; 0: by cluster-node-timeout
   bool endpoint_strict_order = false;
+  bool endpoint_split_commands = false;
+  std::string endpoint_announce_host;
+  int64_t endpoint_announce_port = 0;
+  int64_t endpoint_announce_read_port = 0;
   int64_t metrics_port = 0;
   std::vector<std::string> metrics_bind;
   std::vector<std::string> rdma_bind;
