@@ -14,12 +14,32 @@
 
 namespace norn {
 
-class PeerLinks {
+// The part of it that a gather needs (slot_gather.h).
+class OwnerLinks {
  public:
-  // ---- never park ----
-  // Returns the slots of each node that owns any.
+  // Returns the slots of each node that owns any. Never parks.
   virtual std::map<std::string, SlotSet> Owners() = 0;
 
+  struct Call {
+    std::string node;  // may be this one
+    std::vector<std::string> args;
+    uint32_t db = 0;       // in which it runs
+    bool durable = false;  // for a client that has said CLIENT DURABILITY SYNC
+    // Is asked on the caller's fiber about every 100 ms. After false, the call fails and its node is made to stop. Empty: always.
+    std::function<bool()> is_wanted = {};
+  };
+  // Sends all calls at once, and returns the text of each reply. A call may run twice. Unavailable: says which node replied an error
+  // or nothing. Requires no token; parks.
+  virtual std::vector<absl::StatusOr<std::string>> Send(std::vector<Call> calls,
+                                                        Instant deadline) = 0;
+
+ protected:
+  ~OwnerLinks() = default;
+};
+
+class PeerLinks : public OwnerLinks {
+ public:
+  // ---- never park ----
   enum class Use : uint8_t { kRead, kWrite };
   struct Holding {
     SlotSet owned;
@@ -39,19 +59,6 @@ class PeerLinks {
     std::vector<std::string> primaries;  // also those without slots
   };
   virtual Members ListMembers() = 0;
-
-  struct Call {
-    std::string node;  // may be this one
-    std::vector<std::string> args;
-    uint32_t db = 0;       // in which it runs
-    bool durable = false;  // for a client that has said CLIENT DURABILITY SYNC
-    // Is asked on the caller's fiber about every 100 ms. After false, the call fails and its node is made to stop. Empty: always.
-    std::function<bool()> is_wanted = {};
-  };
-  // Sends all calls at once, and returns the text of each reply. A call may run twice. Unavailable: says which node replied an error
-  // or nothing.
-  virtual std::vector<absl::StatusOr<std::string>> Send(std::vector<Call> calls,
-                                                        Instant deadline) = 0;
 
  protected:
   ~PeerLinks() = default;

@@ -19,7 +19,7 @@ constexpr Duration kGatherPauseMax = Duration::Millis(50);
 
 class SlotGather {
  public:
-  SlotGather(env::Env& env, PeerLinks& links, SlotQuestion& question, const GatherLimits& limits)
+  SlotGather(env::Env& env, OwnerLinks& links, SlotQuestion& question, const GatherLimits& limits)
       : env_(env), links_(links), question_(question), limits_(limits) {
     if (limits.slots != nullptr) pending_ = *limits.slots;
   }
@@ -120,7 +120,7 @@ class SlotGather {
   }
 
   env::Env& env_;
-  PeerLinks& links_;
+  OwnerLinks& links_;
   SlotQuestion& question_;
   const GatherLimits limits_;
   SlotSet pending_ = SlotSet::All();
@@ -132,7 +132,7 @@ class SlotGather {
 
 }  // namespace
 
-absl::StatusOr<std::string> GatherSlots(env::Env& env, PeerLinks& links, SlotQuestion& question,
+absl::StatusOr<std::string> GatherSlots(env::Env& env, OwnerLinks& links, SlotQuestion& question,
                                         const GatherLimits& limits) {
   CHECK(limits.patience > Duration());
   // A set of slots takes 2 KiB, and a fiber's stack is small.

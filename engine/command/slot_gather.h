@@ -67,7 +67,7 @@ struct GatherLimits {
 
 // Returns a warning that says which slots are missing, or an empty one. Unavailable: says the same, if the result may not be
 // partial. Other errors are those of SlotQuestion::Take. Requires that no token is held. Parks.
-absl::StatusOr<std::string> GatherSlots(env::Env& env, PeerLinks& links, SlotQuestion& question,
+absl::StatusOr<std::string> GatherSlots(env::Env& env, OwnerLinks& links, SlotQuestion& question,
                                         const GatherLimits& limits);
 
 }  // namespace norn
