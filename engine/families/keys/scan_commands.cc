@@ -7,12 +7,12 @@
 #include <utility>
 #include <vector>
 
-#include "engine/base/glob.h"
 #include "engine/base/knob.h"
 #include "engine/base/number.h"
 #include "engine/command/arguments.h"
 #include "engine/families/keys/key_handlers.h"
-#include "engine/types/named_object.h"
+#include "engine/families/reach.h"
+#include "engine/families/scan_options.h"
 
 namespace norn {
 namespace {
@@ -41,6 +41,22 @@ uint64_t FromClient(uint64_t shown, const KeyMap& map) {
   return place << Db::kScanCursorBits | Reversed(position);
 }
 
+// Behind an endpoint the next call may meet another primary. The lowest digit of the cursor then tells whose tables it is about.
+constexpr uint64_t kFingerprintBase = 1 << 16;
+
+uint64_t FingerprintOf(const KeyMap& map) {
+  return HashBytes("scan", map.hash_seed + map.shard_count) % kFingerprintBase;
+}
+
+uint64_t ToEndpointClient(uint64_t shown, const KeyMap& map) {
+  return shown == 0 ? 0 : shown * kFingerprintBase + FingerprintOf(map);
+}
+
+// The cursor of another node begins the scan again.
+uint64_t FromEndpointClient(uint64_t shown, const KeyMap& map) {
+  return shown % kFingerprintBase == FingerprintOf(map) ? shown / kFingerprintBase : 0;
+}
+
 // nullopt: no cursor of ours.
 std::optional<uint32_t> ShardOfCursor(uint64_t cursor, const KeyMap& map) {
   const uint64_t place = cursor >> Db::kScanCursorBits;
@@ -54,80 +70,12 @@ std::optional<uint32_t> ShardOfCursor(uint64_t cursor, const KeyMap& map) {
 
 uint64_t FirstCursorOf(uint32_t shard) { return uint64_t{shard} << Db::kScanCursorBits; }
 
-// Which of the visited entries are wanted.
-struct Filter {
-  std::optional<TypeFilter> type;
-  std::string_view pattern = "*";
-
-  // Whatever its deadline.
-  bool Names(const Entry& entry) const {
-    if (type && !type->Has(entry)) return false;
-    return pattern == "*" || GlobMatch(pattern, entry.key());
-  }
-};
-
-struct ScanOptions {
-  Filter filter;
-  size_t count = 10;
-};
-
-// nullopt: the error is replied.
-std::optional<TypeFilter> ReadType(CommandContext& c, size_t at) {
-  const std::optional<TypeFilter> type = TypeFilterOf(c.word(at));
-  if (!type) c.reply.Error(fmt::format("ERR unknown type name '{}'", UpToNul(c.word(at))));
-  return type;
-}
-
-// False: the error is replied.
-bool ReadPair(CommandContext& c, size_t at, ScanOptions* options) {
-  if (WordIs(c.word(at), "count")) {
-    const std::optional<int64_t> count = IntegerAt(c, at + 1);
-    if (!count) return false;
-    if (*count < 1) {
-      c.reply.Error(kSyntaxError);
-      return false;
-    }
-    options->count = static_cast<size_t>(*count);
-    return true;
-  }
-  if (WordIs(c.word(at), "match")) {
-    options->filter.pattern = c.word(at + 1);
-    return true;
-  }
-  if (WordIs(c.word(at), "type")) {
-    options->filter.type = ReadType(c, at + 1);
-    return options->filter.type.has_value();
-  }
-  c.reply.Error(kSyntaxError);
-  return false;
-}
-
-std::optional<ScanOptions> ReadOptions(CommandContext& c) {
-  ScanOptions options;
-  for (size_t i = 2; i < c.count(); i += 2) {
-    if (WordIs(c.word(i), "novalues")) {
-      c.reply.Error("ERR NOVALUES option can only be used in HSCAN");
-      return std::nullopt;
-    }
-    if (WordIs(c.word(i), "noscores")) {
-      c.reply.Error("ERR NOSCORES option can only be used in ZSCAN");
-      return std::nullopt;
-    }
-    if (i + 1 == c.count()) {
-      c.reply.Error(kSyntaxError);
-      return std::nullopt;
-    }
-    if (!ReadPair(c, i, &options)) return std::nullopt;
-  }
-  return options;
-}
-
 // Visited by one step: enough to make the way to it worth while, few enough for others not to notice.
 constexpr Knob kVisitedAtOnce("scan-keys", 2048);
 
 // Visits about `count` entries of one shard and adds those that are wanted to `found`. Returns the cursor behind them: in the next
 // shard where this one ends, 0 at the end of all.
-uint64_t ScanOneShard(CommandContext& c, uint32_t shard, uint64_t cursor, const Filter& filter,
+uint64_t ScanOneShard(CommandContext& c, uint32_t shard, uint64_t cursor, const ScanFilter& filter,
                       size_t count, NextStep* found) {
   Db& db = c.keys.shard(shard).db(c.session.db);
   ReplyWriter listed(found->kept, c.reply.resp());
@@ -149,8 +97,10 @@ uint64_t ScanOneShard(CommandContext& c, uint32_t shard, uint64_t cursor, const 
 }
 
 void ReplyScan(CommandContext& c, uint64_t cursor, const NextStep& found) {
+  uint64_t shown = ToClient(cursor, c.keys.map());
+  if (ServesEndpoint(c.session)) shown = ToEndpointClient(shown, c.keys.map());
   c.reply.Array(2);
-  c.reply.Bulk(fmt::format_int(ToClient(cursor, c.keys.map())).c_str());
+  c.reply.Bulk(fmt::format_int(shown).c_str());
   c.reply.Array(found.listed);
   c.reply.Raw(found.kept.view());
 }
@@ -164,9 +114,10 @@ uint32_t ScanShard(std::string_view cursor_word, const KeyMap& map) {
 namespace handlers {
 
 void Scan(CommandContext& c) {
-  const std::optional<uint64_t> shown = ParseUint64(c.word(1));
+  std::optional<uint64_t> shown = ParseUint64(c.word(1));
   if (!shown) return c.reply.Error("ERR invalid cursor");
-  const std::optional<ScanOptions> options = ReadOptions(c);
+  if (ServesEndpoint(c.session)) shown = FromEndpointClient(*shown, c.keys.map());
+  const std::optional<ScanOptions> options = ReadScanOptions(c.words, c.reply);
   if (!options) return;
   NextStep all_at_once;
   NextStep& found = c.next != nullptr ? *c.next : all_at_once;
@@ -175,12 +126,14 @@ void Scan(CommandContext& c) {
   std::optional<uint32_t> shard = ShardOfCursor(cursor, c.keys.map());
   if (!shard) return ReplyScan(c, 0, found);
   found.kept.set_limit(c.reply.out().limit());
-  do {
+  // ScanShard does not know of fingerprints, so the first step may have the token of another shard.
+  while (c.next == nullptr || *shard == found.shard) {
     const size_t wanted = std::min(options->count - found.done, kVisitedAtOnce.value());
     cursor = ScanOneShard(c, *shard, cursor, options->filter, wanted, &found);
     if (cursor == 0 || found.done >= options->count) return ReplyScan(c, cursor, found);
     shard = ShardOfCursor(cursor, c.keys.map());
-  } while (c.next == nullptr);
+    if (c.next != nullptr) break;
+  }
   found.position = cursor;
   found.shard = *shard;
   found.asked = true;
