@@ -26,6 +26,7 @@
 #include "engine/families/timeseries/series_rows.h"
 #include "engine/families/topk/top_k_rows.h"
 #include "engine/families/transactions/transaction_rows.h"
+#include "engine/families/whole/whole_rows.h"
 #include "engine/families/zsets/zset_rows.h"
 
 #ifdef NORN_EXAMPLE
@@ -40,7 +41,7 @@ inline constexpr const Family* kFamilies[] = {
     &kJsonFamily,     &kKeyFamily,     &kListFamily,  &kPubSubFamily,      &kScriptingFamily,
     &kSearchFamily,   &kServerFamily,  &kSetFamily,   &kSortFamily,        &kStreamFamily,
     &kStringFamily,   &kTDigestFamily, &kTopKFamily,  &kTransactionFamily, &kZsetFamily,
-    &kSeriesFamily,
+    &kSeriesFamily,   &kWholeFamily,
 #ifdef NORN_EXAMPLE
     &kCounterFamily,
 #endif
