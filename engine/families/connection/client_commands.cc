@@ -233,6 +233,8 @@ void ClientHelp(CommandContext& c) {
                    "      By type.",
                    "    * USER <username>",
                    "      By the user they are authenticated as.",
+                   "    * ENDPOINT (YES|NO)",
+                   "      By whether they came to the port of an endpoint.",
                    "    * SKIPME (YES|NO)",
                    "      Spare the connection that asks (default: yes).",
                    "    * ID <client-id> [<client-id>...]",

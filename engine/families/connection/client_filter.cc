@@ -99,6 +99,10 @@ std::string ParseTrait(TraitOption option, std::string_view value, const acl::Us
     traits.type = TypeByName(value);
     return traits.type ? "" : fmt::format("ERR Unknown client type '{}'", UpToNul(value));
   }
+  if (is("endpoint")) {
+    traits.endpoint = WordIs(value, "yes");
+    return *traits.endpoint || WordIs(value, "no") ? "" : std::string(kSyntaxError);
+  }
   if (is("user") && !users.contains(value)) {
     return fmt::format("ERR No such user '{}'", UpToNul(value));
   }
@@ -171,6 +175,8 @@ bool HasTraits(const ClientInfo& client, const ClientTraits& traits, bool wanted
     return false;
   if (traits.type && (TypeOf(session) == *traits.type) != wanted) return false;
   if (traits.db && (int64_t{session.db.value} == *traits.db) != wanted) return false;
+  if (traits.endpoint && ((session.endpoint != nullptr) == *traits.endpoint) != wanted)
+    return false;
   return text(traits.peer_address, session.peer_address) &&
          text(traits.local_address, session.local_address) && text(traits.ip, PeerIpOf(session)) &&
          text(traits.user, client.user) && text(traits.name, session.name) &&

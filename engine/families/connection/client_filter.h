@@ -30,6 +30,7 @@ struct ClientTraits {
   std::optional<std::string> library_version;
   std::optional<std::string> flags;         // letters; a client has all of them
   std::optional<std::string> capabilities;  // likewise
+  std::optional<bool> endpoint;             // it came by an endpoint's port
 };
 
 // All given conditions must hold.

@@ -11,6 +11,7 @@
 #include "engine/command/replies.h"
 #include "engine/families/connection/authentication.h"
 #include "engine/families/connection/connection_handlers.h"
+#include "engine/families/reach.h"
 #include "engine/families/server/modules.h"
 
 #include <fmt/format.h>
@@ -93,10 +94,11 @@ void ReplyHello(CommandContext& c) {
   c.reply.Integer(static_cast<int64_t>(c.session.resp));
   c.reply.Bulk("id");
   c.reply.Integer(static_cast<int64_t>(c.session.id.value));
+  const bool hides_cluster = ServesEndpoint(c.session);
   c.reply.Bulk("mode");
-  c.reply.Bulk(c.options.cluster_enabled ? "cluster" : "standalone");
+  c.reply.Bulk(c.options.cluster_enabled && !hides_cluster ? "cluster" : "standalone");
   c.reply.Bulk("role");
-  c.reply.Bulk(c.node.replication().following() ? "replica" : "master");
+  c.reply.Bulk(c.node.replication().following() && !hides_cluster ? "replica" : "master");
   c.reply.Bulk("modules");
   ReplyModules(c.reply);
   if (!has_zone) return;
