@@ -9,6 +9,7 @@
 #include "engine/base/number.h"
 #include "engine/base/status.h"
 #include "engine/command/errors.h"
+#include "engine/families/reach.h"
 #include "engine/families/scripting/script_errors.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/access_gate.h"
@@ -411,6 +412,10 @@ std::string ScriptRun::Refusal(const CommandRef& command) {
   const bool denied = spec.Has(kNoScript) && !state_.scripts->calls_all();
   const bool barred = denied || spec.Has(kTakesTokens) || spec.handler == nullptr;
   if (barred) return "ERR This Redis command is not allowed from script";
+  if (ServesEndpoint(session_) && spec.key_spec_count == 0) {
+    std::string refusal = EndpointRefusal(spec, state_.options(), /*in_group=*/true);
+    if (!refusal.empty()) return refusal;
+  }
   if (runner_.began_in().stale && !spec.Has(kStale) && !session_.from_primary) {
     return "ERR Can not execute the command on a stale replica";
   }
