@@ -103,10 +103,10 @@ std::vector<NamedValues> Cursors::Cursor::TakeBatch() {
   return batch;
 }
 
-std::optional<uint64_t> Cursors::Open(std::unique_ptr<Cursor>& cursor, uint64_t random,
+std::optional<uint64_t> Cursors::Open(std::unique_ptr<Cursor>& cursor, uint64_t id,
                                       Instant now) {
   if (open_.size() >= kCountMax) return std::nullopt;
-  uint64_t id = 1 + (random >> 12);  // exact as a double, which some clients make of it
+  CHECK(id != 0);
   while (open_.contains(id)) ++id;
   open_.emplace(id, Entry{cursor->owner});
   Return(id, cursor, now);

@@ -83,8 +83,8 @@ class Cursors {
     std::unique_ptr<Rest> rest = {};
   };
 
-  // Returns the id, made from `random`; nullopt if there are too many cursors. Leaves `cursor` as it was in that case.
-  std::optional<uint64_t> Open(std::unique_ptr<Cursor>& cursor, uint64_t random, Instant now);
+  // Returns `id`, or the next free one; nullopt if there are too many cursors. Leaves `cursor` as it was in that case.
+  std::optional<uint64_t> Open(std::unique_ptr<Cursor>& cursor, uint64_t id, Instant now);
   bool Has(uint64_t id, const Owner& owner) const;
   // Hands the cursor to one reader. Returns null if another has it. It stays open, and its bytes count. Requires Has.
   std::unique_ptr<Cursor> Borrow(uint64_t id);

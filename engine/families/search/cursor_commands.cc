@@ -10,10 +10,12 @@
 #include "engine/acl/user.h"
 #include "engine/base/knob.h"
 #include "engine/command/command_budget.h"
+#include "engine/families/cluster_links.h"
 #include "engine/families/search/row_replies.h"
 #include "engine/families/search/search_handlers.h"
 #include "engine/search/args.h"
 #include "engine/search/cursors.h"
+#include "engine/session/endpoint_ids.h"
 
 namespace norn::search {
 namespace {
@@ -238,15 +240,24 @@ void DeleteCursor(CommandContext& c, const OpenIndex& index, uint64_t id) {
   is_open ? c.reply.Ok() : ReplyError(c, "Cursor does not exist");
 }
 
+// Returns an id that is exact as a double, which some clients make of it. In a cluster it tells an endpoint where the cursor is.
+uint64_t DrawCursorId(CommandContext& c) {
+  const uint64_t random = c.node.env().entropy().Next();
+  PeerLinks* const links = ClusterLinksOf(c);
+  if (links == nullptr) return 1 + (random >> 12);
+  return TaggedId(links->ListMembers().self, random >> (64 - kIdSerialBits + 1));
+}
+
 absl::StatusOr<uint64_t> KeepCursor(CommandContext& c, const OpenIndex& index,
                                     std::unique_ptr<Cursor> cursor) {
   std::optional<uint64_t> id;
   bool fits = true;
+  const uint64_t drawn = DrawCursorId(c);
   index.control.UseCursors([&](Cursors& cursors) {
     // Cursors count for maxmemory, and a read must not evict the data.
     fits = c.options.maxmemory == 0 ||
            cursors.UsedBytes() + cursor->UsedBytes() <= c.options.maxmemory / 10;
-    if (fits) id = cursors.Open(cursor, c.node.env().entropy().Next(), c.node.env().clock().Now());
+    if (fits) id = cursors.Open(cursor, drawn, c.node.env().clock().Now());
   });
   if (id) return *id;
   return absl::ResourceExhaustedError(
