@@ -1,0 +1,135 @@
+// INFO through an endpoint. The sections about data are sums over the primaries; the others are this node's, and show one primary.
+//
+// Clients send INFO when they connect, so it must not wait for a failover. While a shard is away, the sums are left out and a field
+// says why. A client that has asked for nothing else gets the error.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "engine/base/number.h"
+#include "engine/base/status.h"
+#include "net/endpoint/hub.h"
+#include "net/endpoint/whole/info_totals.h"
+#include "net/endpoint/whole/key_tally.h"
+#include "net/endpoint/whole/raw_replies.h"
+#include "net/endpoint/whole/slot_calls.h"
+#include "net/endpoint/whole/whole_commands.h"
+
+namespace norn::net::endpoint {
+namespace {
+
+constexpr Duration kInfoPatience = Duration::Seconds(2);
+
+absl::StatusOr<std::vector<InfoPage>> InfoOfShards(Request& request, Instant deadline) {
+  const ClusterMap& map = request.hub().map();
+  if (!map.covers_all_slots()) return absl::AbortedError("CLUSTERDOWN Some slots have no owner");
+  std::vector<Call> calls;
+  for (const MapNode* shard : map.shards()) {
+    calls.push_back({Target::Node(shard->id), {request.args().begin(), request.args().end()}});
+  }
+  request.Ask(calls, deadline);
+  std::vector<InfoPage> pages;
+  for (const Call& call : calls) {
+    const std::optional<std::string_view> text = StringOfReply(call.reply);
+    if (!text) {
+      return absl::AbortedError(fmt::format("CLUSTERDOWN Node {} did not report its figures: {}",
+                                            call.to.node.short_name(),
+                                            ErrorOfReply(call.reply).value_or(kUnexpectedReply)));
+    }
+    pages.push_back(InfoPage::Parse(*text));
+  }
+  return pages;
+}
+
+// Replaces the sums of keys by a count in which a moving key counts once. They stay if the count fails, as with an older primary.
+void CountKeysOnce(Request& request, Instant deadline, InfoPage::Section* keyspace) {
+  const std::string_view args[] = {"INFO"};
+  KeyTally tally;
+  const absl::Status status = GatherParts(request, {.args = args, .deadline = deadline},
+                                          [&](const SlotRequest& slots, PartAnswer& answer) {
+                                            tally.Add(slots, answer.report);
+                                            return absl::OkStatus();
+                                          });
+  if (!status.ok()) return;
+  std::vector<InfoPage::Field> fields;
+  for (const auto& [db, count] : tally.counts()) {
+    if (count.keys == 0) continue;
+    const std::string name = fmt::format("db{}", db);
+    const std::string* const summed = keyspace->Find(name);
+    const size_t rest = summed == nullptr ? std::string::npos : summed->find("avg_ttl=");
+    fields.push_back(
+        {name, fmt::format("keys={},expires={},{}", count.keys, count.deadlines,
+                           rest == std::string::npos ? "avg_ttl=0,keys_with_volatile_items=0"
+                                                     : summed->substr(rest))});
+  }
+  keyspace->fields = std::move(fields);
+}
+
+absl::Status TakeTotals(Request& request, InfoPage* page) {
+  Hub& hub = request.hub();
+  const Instant deadline = hub.state().env.clock().Now() + kInfoPatience;
+  const absl::StatusOr<std::vector<InfoPage>> shards = InfoOfShards(request, deadline);
+  if (!shards.ok()) return shards.status();
+  for (InfoPage::Section& total : TotalOfShards(*shards).sections) {
+    if (InfoPage::Section* const own = page->Find(total.title)) *own = std::move(total);
+  }
+  if (InfoPage::Section* const keyspace = page->Find("Keyspace")) {
+    std::ranges::sort(keyspace->fields, {}, [](const InfoPage::Field& field) {
+      return std::pair(field.name.size(), field.name);
+    });
+    if (shards->size() > 1) CountKeysOnce(request, deadline, keyspace);
+  }
+  return absl::OkStatus();
+}
+
+void ShowOneServer(Request& request, InfoPage* page) {
+  if (InfoPage::Section* const server = page->Find("Server")) {
+    const std::string& address = request.session().local_address;
+    for (InfoPage::Field& field : server->fields) {
+      if (field.name == "redis_mode" || field.name == "server_mode") field.value = "standalone";
+      if (field.name == "tcp_port") field.value = address.substr(address.rfind(':') + 1);
+    }
+  }
+  // Clients would connect to the replicas that it lists.
+  if (InfoPage::Section* const replication = page->Find("Replication")) {
+    replication->fields = {{"role", "master"},
+                           {"connected_slaves", "0"},
+                           {"master_failover_state", "no-failover"},
+                           {"master_replid", std::string(kVirtualNodeId)},
+                           {"master_repl_offset", "0"}};
+  }
+  // redis-py's cluster client up to 5.0 refuses a server without cluster_enabled:1.
+  if (InfoPage::Section* const cluster = page->Find("Cluster")) {
+    const bool has_slots = config::HasSlotRules(request.hub().state().options());
+    cluster->fields = {{"cluster_enabled", has_slots ? "1" : "0"}};
+  }
+}
+
+}  // namespace
+
+void AnswerInfo(Request& request) {
+  Call own{Target::Node(request.hub().map().self()),
+           {request.args().begin(), request.args().end()}};
+  request.Ask({&own, 1}, Instant::Never());
+  const std::optional<std::string_view> text = StringOfReply(own.reply);
+  if (!text) return request.reply().Error(ErrorOfReply(own.reply).value_or(kUnexpectedReply));
+  InfoPage page = InfoPage::Parse(*text);
+  ShowOneServer(request, &page);
+  const auto is_total = [](const InfoPage::Section& section) {
+    return IsSectionOfShards(section.title);
+  };
+  const absl::Status status =
+      std::ranges::any_of(page.sections, is_total) ? TakeTotals(request, &page) : absl::OkStatus();
+  if (!status.ok()) {
+    std::erase_if(page.sections, is_total);
+    if (page.sections.empty()) return request.reply().Error(MessageOf(status));
+    page.sections.push_back({"Totals", {{"totals_missing", std::string(MessageOf(status))}}});
+  }
+  request.reply().Verbatim("txt", page.Text());
+}
+
+}  // namespace norn::net::endpoint

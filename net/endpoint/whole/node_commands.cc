@@ -1,0 +1,290 @@
+// The commands that an endpoint sends to several nodes, or to the one that their args name, and how their replies become one.
+//
+// A command that lists, counts or closes leaves out the nodes that are down. One that changes every node fails for such a node, after
+// it has run on the others.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "engine/base/check.h"
+#include "engine/base/number.h"
+#include "engine/command/errors.h"
+#include "engine/session/endpoint_ids.h"
+#include "net/endpoint/hub.h"
+#include "net/endpoint/whole/raw_replies.h"
+#include "net/endpoint/whole/whole_commands.h"
+
+namespace norn::net::endpoint {
+namespace {
+
+using NodeArgs = std::vector<std::string_view>;
+using NodeCalls = std::vector<Call>;
+
+NodeArgs ArgsOfRequest(Request& request) { return {request.args().begin(), request.args().end()}; }
+
+bool IsUpInMap(Request& request, const NodeId& id) {
+  const MapNode* const node = request.hub().map().Find(id);
+  return node != nullptr && node->health == cluster::Health::kUp;
+}
+
+// This node is asked last and comes first: the command may close or pause the client, and its error is the one to reply.
+NodeCalls AskEveryNode(Request& request, const NodeArgs& args) {
+  const ClusterMap& map = request.hub().map();
+  NodeCalls calls = {{Target::Node(map.self()), args}};
+  for (const MapNode& node : map.nodes()) {
+    if (node.id != map.self()) calls.push_back({Target::Node(node.id), args});
+  }
+  if (calls.size() > 1) request.Ask(std::span(calls).subspan(1), Instant::Never());
+  request.Ask(std::span(calls).first(1), Instant::Never());
+  return calls;
+}
+
+NodeCalls AskLivingNodes(Request& request, const NodeArgs& args) {
+  NodeCalls calls = AskEveryNode(request, args);
+  const auto is_down = [&](const Call& call) {
+    return call.outcome != Call::Outcome::kAnswered && !IsUpInMap(request, call.to.node);
+  };
+  calls.erase(std::remove_if(calls.begin() + 1, calls.end(), is_down), calls.end());
+  return calls;
+}
+
+NodeCalls AskEveryPrimary(Request& request) {
+  NodeCalls calls;
+  for (const MapNode* shard : request.hub().map().shards()) {
+    calls.push_back({Target::PrimaryOf(shard->slots.front().first), ArgsOfRequest(request)});
+  }
+  if (calls.empty()) calls.push_back({Target::PrimaryOf(SlotId{0}), ArgsOfRequest(request)});
+  request.Ask(calls, Instant::Never());
+  return calls;
+}
+
+// Returns false if no call has failed. The error names the node, unless all have failed alike.
+bool ReplyErrorOfNode(Request& request, const NodeCalls& calls) {
+  const auto failed = std::ranges::find_if(calls, &Call::failed);
+  if (failed == calls.end()) return false;
+  const std::string_view error = ErrorOfReply(failed->reply).value_or(kUnexpectedReply);
+  const NodeId& node = failed->node.empty() ? failed->to.node : failed->node;
+  const bool alike =
+      std::ranges::all_of(calls, [&](const Call& call) { return call.reply == failed->reply; });
+  request.reply().Error(alike || node.empty()
+                            ? std::string(error)
+                            : fmt::format("{} (at node {})", error, node.short_name()));
+  return true;
+}
+
+void ReplyIfAllSucceeded(Request& request, const NodeCalls& calls) {
+  if (!ReplyErrorOfNode(request, calls)) request.reply().Raw(calls.front().reply);
+}
+
+int64_t SumOfCalls(const NodeCalls& calls) {
+  int64_t sum = 0;
+  for (const Call& call : calls) sum += IntegerOfReply(call.reply).value_or(0);
+  return sum;
+}
+
+void ChangeEveryNode(Request& request) {
+  ReplyIfAllSucceeded(request, AskEveryNode(request, ArgsOfRequest(request)));
+}
+
+void SumOverNodes(Request& request) {
+  const NodeCalls calls = AskLivingNodes(request, ArgsOfRequest(request));
+  if (!ReplyErrorOfNode(request, calls)) request.reply().Integer(SumOfCalls(calls));
+}
+
+// ---- persistence and scripts ----
+
+void SaveEveryShard(Request& request) { ReplyIfAllSucceeded(request, AskEveryPrimary(request)); }
+
+void OldestSave(Request& request) {
+  const NodeCalls calls = AskEveryPrimary(request);
+  if (ReplyErrorOfNode(request, calls)) return;
+  const auto time_of = [](const Call& call) { return IntegerOfReply(call.reply).value_or(0); };
+  request.reply().Raw(std::ranges::min_element(calls, {}, time_of)->reply);
+}
+
+void KillScripts(Request& request) {
+  NodeCalls calls = AskLivingNodes(request, ArgsOfRequest(request));
+  if (!std::ranges::all_of(calls, &Call::failed)) return request.reply().Ok();
+  const auto is_idle = [](const Call& call) { return call.reply.starts_with("-NOTBUSY"); };
+  if (!std::ranges::all_of(calls, is_idle)) std::erase_if(calls, is_idle);
+  ReplyErrorOfNode(request, calls);
+}
+
+// Prefers a primary that runs a function.
+void StatsOfFunctions(Request& request) {
+  const NodeCalls calls = AskEveryPrimary(request);
+  if (ReplyErrorOfNode(request, calls)) return;
+  const auto runs = [](const Call& call) {
+    return ElementsOfReply(FieldOfReply(call.reply, "running_script").value_or("")).has_value();
+  };
+  request.reply().Raw(std::ranges::max_element(calls, {}, runs)->reply);
+}
+
+// ---- logs ----
+
+// Replies the newest entries of all nodes. Their count is in the arg at `count_at`.
+void MergeLogs(Request& request, size_t count_at, int64_t (*time_of)(std::string_view entry)) {
+  constexpr int64_t kUsualCount = 10;
+  const NodeArgs args = ArgsOfRequest(request);
+  const NodeCalls calls = AskLivingNodes(request, args);
+  if (ReplyErrorOfNode(request, calls)) return;
+  std::vector<std::pair<int64_t, std::string_view>> entries;
+  for (const Call& call : calls) {
+    const auto elements = ElementsOfReply(call.reply);
+    if (!elements) return request.reply().Error(kUnexpectedReply);
+    for (const std::string_view entry : *elements) entries.emplace_back(time_of(entry), entry);
+  }
+  std::stable_sort(entries.begin(), entries.end(),
+                   [](const auto& a, const auto& b) { return a.first > b.first; });
+  const int64_t count =
+      count_at < args.size() ? ParseInt64(args[count_at]).value_or(0) : kUsualCount;
+  if (count >= 0) entries.resize(std::min(entries.size(), static_cast<size_t>(count)));
+  request.reply().Array(entries.size());
+  for (const auto& entry : entries) request.reply().Raw(entry.second);
+}
+
+void MergeCommandLogs(Request& request) {
+  MergeLogs(request, 2, [](std::string_view entry) {
+    const auto fields = ElementsOfReply(entry);
+    return fields && fields->size() > 1 ? IntegerOfReply((*fields)[1]).value_or(0) : 0;
+  });
+}
+
+void MergeDenialLogs(Request& request) {
+  if (request.args().size() == 3 && WordIs(request.args()[2], "reset")) {
+    return ChangeEveryNode(request);
+  }
+  MergeLogs(request, 2, [](std::string_view entry) {
+    return IntegerOfReply(FieldOfReply(entry, "timestamp-last-updated").value_or("")).value_or(0);
+  });
+}
+
+// ---- clients ----
+
+// `args` end with a filter. Older nodes have no endpoint, and refuse the option that says so.
+NodeCalls AskAboutEndpointClients(Request& request, NodeArgs args) {
+  args.insert(args.begin() + 2, {"ENDPOINT", "yes"});
+  NodeCalls calls = AskLivingNodes(request, args);
+  const auto is_older = [](const Call& call) { return call.reply.starts_with("-ERR syntax"); };
+  if (!is_older(calls.front())) std::erase_if(calls, is_older);
+  return calls;
+}
+
+void ListClients(Request& request) {
+  const NodeCalls calls = AskAboutEndpointClients(request, ArgsOfRequest(request));
+  if (ReplyErrorOfNode(request, calls)) return;
+  std::string lines;
+  for (const Call& call : calls) lines += StringOfReply(call.reply).value_or("");
+  request.reply().Verbatim("txt", lines);
+}
+
+void KillClients(Request& request) {
+  NodeArgs args = ArgsOfRequest(request);
+  const bool by_address_alone = args.size() == 3;
+  if (by_address_alone) args = {args[0], args[1], "ADDR", args[2], "SKIPME", "no"};
+  const NodeCalls calls = AskAboutEndpointClients(request, std::move(args));
+  if (ReplyErrorOfNode(request, calls)) return;
+  const int64_t killed = SumOfCalls(calls);
+  if (!by_address_alone) return request.reply().Integer(killed);
+  killed > 0 ? request.reply().Ok() : request.reply().Error("ERR No such client");
+}
+
+// Asks each node that may have made the id in the arg at `id_at`. If there is none, this one is asked about the id 0, which nothing
+// has, for its reply or its error.
+NodeCalls AskMakersOfId(Request& request, size_t id_at) {
+  NodeArgs args = ArgsOfRequest(request);
+  const std::optional<uint64_t> id = ParseUint64(args[id_at]);
+  const ClusterMap& map = request.hub().map();
+  NodeCalls calls;
+  for (const MapNode& node : map.nodes()) {
+    if (id && TagOfNode(node.id.view()) == TagOfId(*id)) {
+      calls.push_back({Target::Node(node.id), args});
+    }
+  }
+  if (calls.empty()) {
+    if (id) args[id_at] = "0";
+    calls.push_back({Target::Node(map.self()), args});
+  }
+  request.Ask(calls, Instant::Never());
+  return calls;
+}
+
+void UnblockClient(Request& request) {
+  const NodeCalls calls = AskMakersOfId(request, 2);
+  if (!ReplyErrorOfNode(request, calls)) request.reply().Integer(SumOfCalls(calls));
+}
+
+// ---- search and slots ----
+
+void UseCursor(Request& request) {
+  const NodeCalls calls = AskMakersOfId(request, 3);
+  const auto found = std::ranges::find_if_not(calls, &Call::failed);
+  if (found != calls.end()) return request.reply().Raw(found->reply);
+  ReplyErrorOfNode(request, calls);
+}
+
+void ConfigureSearch(Request& request) {
+  WordIs(request.args()[1], "set") ? ChangeEveryNode(request) : request.RunHere();
+}
+
+void AskOwnerOfSlot(Request& request) {
+  const std::optional<uint64_t> slot = ParseUint64(request.args()[2]);
+  if (!slot || *slot >= kSlotCount) return request.RunHere();  // for its error
+  request.Forward(Target::PrimaryOf(SlotId{static_cast<uint16_t>(*slot)}));
+}
+
+struct NodeCommand {
+  std::string_view name;
+  void (*run)(Request&);
+};
+
+constexpr NodeCommand kNodeCommands[] = {
+    {"acl|log", MergeDenialLogs},
+    {"acl|save", ChangeEveryNode},
+    {"bgrewriteaof", SaveEveryShard},
+    {"bgsave", SaveEveryShard},
+    {"client|kill", KillClients},
+    {"client|list", ListClients},
+    {"client|pause", ChangeEveryNode},
+    {"client|unblock", UnblockClient},
+    {"client|unpause", ChangeEveryNode},
+    {"cluster|countkeysinslot", AskOwnerOfSlot},
+    {"cluster|getkeysinslot", AskOwnerOfSlot},
+    {"commandlog|get", MergeCommandLogs},
+    {"commandlog|len", SumOverNodes},
+    {"commandlog|reset", ChangeEveryNode},
+    {"config|resetstat", ChangeEveryNode},
+    {"config|rewrite", ChangeEveryNode},
+    {"ft.config", ConfigureSearch},
+    {"ft.cursor", UseCursor},
+    {"function|kill", KillScripts},
+    {"function|stats", StatsOfFunctions},
+    {"lastsave", OldestSave},
+    {"latency|reset", SumOverNodes},
+    {"memory|purge", ChangeEveryNode},
+    {"save", SaveEveryShard},
+    {"script|kill", KillScripts},
+    {"slowlog|get", MergeCommandLogs},
+    {"slowlog|len", SumOverNodes},
+    {"slowlog|reset", ChangeEveryNode},
+};
+
+const NodeCommand* FindNodeCommand(const CommandSpec& spec) {
+  const auto* const found = std::ranges::find(kNodeCommands, spec.full_name, &NodeCommand::name);
+  return found == std::end(kNodeCommands) ? nullptr : found;
+}
+
+}  // namespace
+
+bool IsAnsweredFromNodes(const CommandSpec& spec) { return FindNodeCommand(spec) != nullptr; }
+
+void AnswerFromNodes(Request& request) {
+  CHECK(IsAnsweredFromNodes(request.spec()));
+  FindNodeCommand(request.spec())->run(request);
+}
+
+}  // namespace norn::net::endpoint

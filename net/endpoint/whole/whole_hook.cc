@@ -1,0 +1,96 @@
+#include "net/endpoint/whole/whole_hook.h"
+
+#include <string>
+
+#include "engine/base/check.h"
+#include "engine/families/reach.h"
+#include "net/endpoint/hub.h"
+#include "net/endpoint/whole/split.h"
+#include "net/endpoint/whole/whole_commands.h"
+
+namespace norn::net::endpoint {
+namespace {
+
+std::string RefusalOfRequest(Request& request) {
+  return EndpointRefusal(request.spec(), request.hub().state().options(),
+                         request.session().transaction.open);
+}
+
+// Prefers the node's own shard. Other clients are spread over the shards.
+Target AnyPrimaryFor(Request& request) {
+  const ClusterMap& map = request.hub().map();
+  if (map.shards().empty()) return Target::PrimaryOf(SlotId{0});
+  const MapNode* shard = map.Find(map.self());
+  if (shard != nullptr && !shard->primary.empty()) shard = map.Find(shard->primary);
+  const auto serves = [](const MapNode* node) {
+    return node != nullptr && !node->slots.empty() && node->health == cluster::Health::kUp;
+  };
+  for (size_t i = 0; i < map.shards().size() && !serves(shard); ++i) {
+    shard = map.shards()[(request.session().id.value + i) % map.shards().size()];
+  }
+  return Target::PrimaryOf(shard->slots.front().first);
+}
+
+void AnswerFromSlots(Request& request) {
+  const std::string_view name = request.spec().name;
+  if (name == "info") return AnswerInfo(request);
+  if (!config::HasSlotRules(request.hub().state().options())) {
+    return request.Forward(AnyPrimaryFor(request));
+  }
+  if (name == "dbsize") return AnswerDbSize(request);
+  if (name == "keys") return AnswerKeys(request);
+  if (name == "randomkey") return AnswerRandomKey(request);
+  if (name == "scan") return AnswerScan(request);
+  CHECK(request.spec().Has(kWholeDbs));
+  AnswerFlush(request);
+}
+
+}  // namespace
+
+Claim WholeHook::Claims(Request& request) {
+  if (!RefusalOfRequest(request).empty()) return Claim::kAlone;
+  if (request.session().transaction.open) return Claim::kNone;
+  const config::Options& options = request.hub().state().options();
+  switch (ReachOf(request.spec())) {
+    case Reach::kSplit:
+      if (!options.endpoint_split_commands || !config::HasSlotRules(options)) return Claim::kNone;
+      return HasWholeItems(request.spec(), request.args()) ? Claim::kSplit : Claim::kAlone;
+    case Reach::kPrimary:
+    case Reach::kSlots:
+    case Reach::kNodes:
+    case Reach::kVirtual:
+    case Reach::kOneShard:
+      return Claim::kAlone;
+    default:
+      return Claim::kNone;
+  }
+}
+
+void WholeHook::Split(Request& request, std::vector<Call>* calls) {
+  SplitBySlot(request.spec(), request.args(), calls);
+}
+
+void WholeHook::Merge(Request& request, std::span<Call> calls) {
+  MergeSplit(request.spec(), request.args(), calls, request.reply());
+}
+
+void WholeHook::Run(Request& request) {
+  if (const std::string refusal = RefusalOfRequest(request); !refusal.empty()) {
+    return request.Refuse(refusal);
+  }
+  switch (ReachOf(request.spec())) {
+    case Reach::kSplit:
+      return request.Refuse("ERR wrong number of arguments for '" + Lower(request.spec().name) +
+                            "' command");
+    case Reach::kSlots:
+      return AnswerFromSlots(request);
+    case Reach::kNodes:
+      return AnswerFromNodes(request);
+    case Reach::kVirtual:
+      return AnswerAsVirtualNode(request);
+    default:
+      return request.Forward(AnyPrimaryFor(request));
+  }
+}
+
+}  // namespace norn::net::endpoint
