@@ -103,8 +103,7 @@ std::vector<NamedValues> Cursors::Cursor::TakeBatch() {
   return batch;
 }
 
-std::optional<uint64_t> Cursors::Open(std::unique_ptr<Cursor>& cursor, uint64_t id,
-                                      Instant now) {
+std::optional<uint64_t> Cursors::Open(std::unique_ptr<Cursor>& cursor, uint64_t id, Instant now) {
   if (open_.size() >= kCountMax) return std::nullopt;
   CHECK(id != 0);
   while (open_.contains(id)) ++id;
