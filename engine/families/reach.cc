@@ -86,7 +86,8 @@ bool RunsInGroup(Reach reach, bool single_shard) {
     case Reach::kKeys:
     case Reach::kSplit:
     case Reach::kAnywhere:
-    case Reach::kPrimary:  // those that need other nodes refuse by themselves
+    case Reach::kConnection:  // the endpoint runs their transaction itself, or refuses it
+    case Reach::kPrimary:     // those that need other nodes refuse by themselves
     case Reach::kTransaction:
       return true;
     case Reach::kSlots:
