@@ -240,7 +240,7 @@ void ClientHelp(CommandContext& c) {
                    "    * MAXAGE <maxage>",
                    "      Older than this many seconds.",
                    "    * IDLE <seconds>, IP <ip>, NAME <name>, LIB-NAME <name>, LIB-VER <ver>",
-                   "    * DB <number>, FLAGS <letters>, CAPA <letters>",
+                   "    * DB <number>, FLAGS <letters>, CAPA <letters>, ENDPOINT (YES|NO)",
                    "      By the field that LIST shows: at least that idle, with all letters.",
                    "    NOT- before any option but SKIPME, MAXAGE and IDLE inverts it.",
                    "LIST [options ...]",
