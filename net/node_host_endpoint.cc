@@ -13,6 +13,7 @@
 #include "net/endpoint/push/feed_hub.h"
 #include "net/endpoint/push/push_hook.h"
 #include "net/endpoint/stand_in_service.h"
+#include "net/endpoint/whole/whole_hook.h"
 #include "net/node_host.h"
 #include "net/spread/spread_hook.h"
 
@@ -51,6 +52,7 @@ void NodeHost::MakeEndpoint() {
 void NodeHost::AddEndpointHooks(endpoint::Hub& hub) {
   hub.AddHook(std::make_unique<SpreadHook>(*node_.spread()));
   hub.AddHook(std::make_unique<endpoint::PushHook>(*feed_hub_));
+  hub.AddHook(std::make_unique<endpoint::WholeHook>());
 }
 
 // Listeners of one node share an address, so the transport would not object.
