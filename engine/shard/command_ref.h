@@ -11,7 +11,9 @@
 namespace norn {
 
 // Whether it can have a part in the replication stream, which WAIT then waits for.
-inline bool Reaches(const CommandSpec& spec) { return (spec.flags & (kWrite | kMayReplicate)) != 0; }
+inline bool Reaches(const CommandSpec& spec) {
+  return (spec.flags & (kWrite | kMayReplicate)) != 0;
+}
 
 struct CommandRef {
   const CommandSpec* spec = nullptr;

@@ -152,7 +152,8 @@ void Courier::SendOne(Job& job) {
 
 void Courier::Await() {
   client_->Await(blocks_, deadline_);
-  if (NORN_PLANTED("endpoint-reorders") && count_ > 0) Finish(jobs_[count_ - 1]);
+  if (count_ == 0) return;
+  if (NORN_PLANTED("endpoint-reorders")) Finish(jobs_[count_ - 1]);
 }
 
 size_t Courier::RunHere(std::span<Job> jobs, std::span<const RawCommand> commands) {
