@@ -632,6 +632,7 @@ bool Connection::WantsFeed() const {
 bool Connection::Feed() {
   if (WantsFrames()) {
     const bool may = keeper_ != nullptr && !session_.routed && output_.pending_bytes() == 0;
+    session_.routed = true;  // a step-down leaves it open
     if (may) keeper_->ServeFrames(*stream_, session_, input_.view());
     return false;
   }
