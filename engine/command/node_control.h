@@ -39,6 +39,7 @@ namespace norn {
 
 class AccessControl;
 class BackupControl;
+class SpreadControl;
 class PeerLinks;
 
 // What else holds writes back, as bits. Each lets go of its own hold only: neither CLIENT UNPAUSE nor a failover that is over lets
@@ -79,6 +80,9 @@ struct NodeStats {
   SumsByType named;             // values of types that name themselves
   uint64_t active_threads = 0;  // whose clients send requests
   uint64_t connected_clients = 0;
+  uint64_t endpoint_clients = 0;
+  uint64_t endpoint_links = 0;    // from the endpoints of other nodes
+  uint64_t endpoint_streams = 0;  // on those links; no part of connected_clients
   uint64_t paused_clients = 0;
   uint64_t blocked_clients = 0;
   uint64_t watching_clients = 0;
@@ -178,6 +182,8 @@ class NodeControl {
   // without one, but for `abort`, which is answered. Parks until the node ends, or will not.
   virtual absl::Status Shutdown(const ShutdownRequest& request) = 0;
   virtual void SetActiveExpire(bool on) = 0;  // DEBUG SET-ACTIVE-EXPIRE; parks
+
+  virtual SpreadControl* spread() { return nullptr; }  // spread_control.h; null outside a cluster
 
   virtual ClientControl& clients() = 0;           // client_control.h
   virtual PersistenceControl& persistence() = 0;  // persistence_control.h

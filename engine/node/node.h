@@ -95,6 +95,7 @@ class Node : public NodeControl {
   // AwaitWrites tells whether those that had begun when the last hold began are over by the deadline. Executor 0; both park.
   void HoldWrites(WriteHold hold, bool on);
   bool AwaitWrites(Instant deadline);
+  void SetSpread(SpreadControl& spread) { spread_ = &spread; }
   void SetHooks(NodeHooks hooks) { hooks_ = std::move(hooks); }
   void SetListeningPort(std::string port) { port_ = std::move(port); }
   // Executor 0.
@@ -152,7 +153,8 @@ class Node : public NodeControl {
     balancer().FavorBatches(here.state);
     answers_->Await();
   }
-  AccessControl& access() override { return *access_; }
+  NodeAccess& access() override { return *access_; }
+  SpreadControl* spread() override { return spread_; }
   NodeClients& clients() override { return *clients_; }
   NodeFiles& persistence() override { return *files_; }
   NodePerformanceLog& performance_log() override { return *performance_log_; }
@@ -219,6 +221,7 @@ class Node : public NodeControl {
   HostFacts host_;
   NodeHooks hooks_;
   BackupControl* backup_ = nullptr;
+  SpreadControl* spread_ = nullptr;
   ReplicationControl* replication_ = nullptr;
   std::vector<MigrationControl*> migration_;
   ClusterControl* cluster_ = nullptr;

@@ -10,6 +10,11 @@
 
 namespace norn {
 
+// Whether it can have a part in the replication stream, which WAIT then waits for.
+inline bool Reaches(const CommandSpec& spec) {
+  return (spec.flags & (kWrite | kMayReplicate)) != 0;
+}
+
 struct CommandRef {
   const CommandSpec* spec = nullptr;
   const std::string_view* words = nullptr;
@@ -24,6 +29,7 @@ struct CommandRef {
   // Of its keys, in cluster mode, where somebody must ask under the tokens whether it may run here (redirect.h).
   static constexpr uint16_t kNoSlot = UINT16_MAX;
   uint16_t slot = kNoSlot;
+  bool spans_slots = false;  // with a slot, in a cluster without slot rules: it may touch others
 
   bool has_slot() const { return slot != kNoSlot; }
 
