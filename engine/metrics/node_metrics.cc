@@ -118,6 +118,8 @@ constexpr Row kRows[] = {
     {"endpoint_unknown_outcomes", "norn_endpoint_unknown_outcomes", kCounter, "Forwarded commands that got no answer and may have run."},
     {"endpoint_timeouts", "norn_endpoint_timeouts", kCounter, "Commands that no node served in time."},
     {"endpoint_lost_links", "norn_endpoint_lost_links", kCounter, "Links of the endpoint to other nodes that broke."},
+    {"endpoint_lost_feeds", "norn_endpoint_lost_feeds", kCounter, "Links for subscriptions and invalidations that broke or could not be opened."},
+    {"endpoint_cache_drops", "norn_endpoint_cache_drops", kCounter, "Times that the endpoint's clients were told to drop their caches."},
     {"endpoint_incoming_links", "norn_endpoint_incoming_links", kGauge, "Links from the endpoints of other nodes."},
     {"endpoint_incoming_streams", "norn_endpoint_incoming_streams", kGauge, "Clients of other endpoints that have a session here."},
     {"http_queued_requests", "norn_http_queued_requests", kCounter, "Remote writes and reads that waited for their turn."},

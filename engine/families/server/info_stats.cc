@@ -48,6 +48,8 @@ void AddEndpoint(InfoLines& lines, const NodeStats& stats) {
       .Add("endpoint_unknown_outcomes", endpoint.unknown_outcomes)
       .Add("endpoint_timeouts", endpoint.timeouts)
       .Add("endpoint_lost_links", endpoint.lost_links)
+      .Add("endpoint_lost_feeds", endpoint.lost_feeds)
+      .Add("endpoint_cache_drops", endpoint.cache_drops)
       .Add("endpoint_incoming_links", stats.endpoint_links)
       .Add("endpoint_incoming_streams", stats.endpoint_streams);
 }
