@@ -8,6 +8,7 @@
 #include "engine/base/plant.h"
 #include "engine/fiber/spawn.h"
 #include "engine/session/endpoint_ids.h"
+#include "engine/session/peer_link.h"
 
 namespace norn {
 namespace {
@@ -136,7 +137,10 @@ void Feeds::Send(uint64_t id, const Feed& feed, std::string bytes) {
   PostCall(executor_, feed.executor,
            [this, id, executor = feed.executor, bytes = std::move(bytes)] {
              const auto link = links_[executor].find(id);
-             if (link != links_[executor].end()) registries_[executor]->Send(*link->second, bytes);
+             if (link == links_[executor].end()) return;
+             ClientHandle& client = *link->second;
+             if (PeerOf(client.session()) == nullptr) return client.Kill(false);  // it lost a right
+             registries_[executor]->Send(client, bytes);
            });
 }
 

@@ -13,6 +13,8 @@
 #include "engine/base/check.h"
 #include "engine/session/client_registry.h"
 
+#include "engine/session/peer_link.h"
+
 namespace norn {
 namespace {
 
@@ -252,6 +254,8 @@ class FeedTest : public PubSubTest {
  protected:
   FeedTest() {
     a_.session().endpoint = &endpoint_;
+    c_.session().LogIn(nullptr);
+    c_.session().peer_link = std::make_shared<PeerLink>(PeerLink{PeerLink::State::kProven});
     executors_.current = 2;
     pubsub_.feeds().Open(c_.session());
   }

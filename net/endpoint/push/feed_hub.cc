@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <string>
 #include <utility>
 
@@ -55,7 +54,7 @@ void FeedHub::Settle() {
   // By post also on executor 0: wants and pushes travel so, and must not be overtaken.
   OnExecutor(executor, 0, [] {});
   OnFiberAtZero(executor, [this] {
-    AskHere(std::array<std::string_view, 2>{"PUBSUB._RELAY", "PING"}, 0);
+    AskHere(kFeedPing, 0);
     Look();
   });
   OnExecutor(executor, 0, [] {});
@@ -179,7 +178,7 @@ void FeedHub::Tend(const MapNode& node, Peer& peer) {
   if (link.ready()) peer.backoff = Duration();
   if (link.idle() && now - peer.pinged_at >= kFeedPingEvery) {
     peer.pinged_at = now;
-    link.Ping([](Reply*) {});
+    link.Ping();
   }
 }
 

@@ -1,6 +1,5 @@
 #include "net/endpoint/push/feed_link.h"
 
-#include <array>
 #include <string>
 #include <utility>
 #include <variant>
@@ -35,12 +34,7 @@ FeedLink::FeedLink(const Surroundings& around, const NodeId& node)
 void FeedLink::Start(std::function<void()> on_change) {
   on_change_ = std::move(on_change);
   for (const auto& [want, count] : around_.node.pubsub().wants().counts()) marked_.insert(want);
-  Ping([this](Reply* reply) {
-    if (reply == nullptr) return;
-    if (reply->IsError()) return Close(absl::FailedPreconditionError(reply->text));
-    ready_ = true;
-    on_change_();
-  });
+  Ping();
   SpawnFiber(around_.node.env().executor(), [self = shared_from_this()] {
     const absl::Status connected = self->Connect();
     self->Close(connected.ok() ? self->Read() : connected);
@@ -77,8 +71,12 @@ void FeedLink::Send(std::span<const std::string_view> args, OnReply on_reply) {
   has_work_.WakeAll();
 }
 
-void FeedLink::Ping(OnReply on_reply) {
-  Send(std::array<std::string_view, 2>{"PUBSUB._RELAY", "PING"}, std::move(on_reply));
+void FeedLink::Ping() {
+  Send(kFeedPing, [this](Reply* reply) {
+    if (reply == nullptr) return;
+    if (reply->IsError()) return Close(absl::FailedPreconditionError(reply->text));
+    if (!std::exchange(ready_, true)) on_change_();
+  });
 }
 
 void FeedLink::Append(std::span<const std::string_view> args, OnReply on_reply) {

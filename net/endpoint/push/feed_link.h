@@ -7,6 +7,7 @@
 //
 // Belongs to executor 0. Its two fibers keep it alive until it is closed. No call parks.
 
+#include <array>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -21,6 +22,9 @@
 #include "net/wire/reply_parser.h"
 
 namespace norn::net::endpoint {
+
+// Its reply follows the pushes of all that has happened at the node.
+inline constexpr std::array<std::string_view, 2> kFeedPing = {"PUBSUB._RELAY", "PING"};
 
 class FeedLink : public std::enable_shared_from_this<FeedLink> {
  public:
@@ -37,8 +41,7 @@ class FeedLink : public std::enable_shared_from_this<FeedLink> {
   // The want has begun, ended or has another count.
   void Mark(const Want& want);
   void Send(std::span<const std::string_view> args, OnReply on_reply);
-  // The reply follows the pushes of all that has happened at the node.
-  void Ping(OnReply on_reply);
+  void Ping();
 
   // The node has confirmed the wants that there were at the start.
   bool ready() const { return ready_ && !closed(); }
