@@ -354,6 +354,9 @@ absl::Status NodeHost::ApplyEffect(config::Effect effect, const config::Config& 
                                         : "Failed to bind to specified addresses.");
     }
   }
+  if (effect == config::Effect::kClusterSecret) {
+    return cluster_ != nullptr ? cluster_->ApplySecrets(after.options) : absl::OkStatus();
+  }
   if (effect == config::Effect::kMetrics) return metrics_.Listen(after.options);
   if (effect == config::Effect::kReplBacklog) {
     replication_->OnBacklogSize(static_cast<size_t>(after.options.repl_backlog_size));

@@ -121,7 +121,9 @@ std::vector<std::pair<std::string, std::string>> Get(const Config& config,
   std::vector<std::pair<std::string, std::string>> found;
   std::set<std::string> listed;
   const auto list = [&](const Row& row, std::string_view name) {
-    if (listed.insert(Lower(name)).second) found.emplace_back(name, Format(row, config.options));
+    if (!listed.insert(Lower(name)).second) return;
+    const std::string value = Format(row, config.options);
+    found.emplace_back(name, row.Has(kWriteOnly) && !value.empty() ? "(redacted)" : value);
   };
   for (const std::string_view pattern : patterns) {
     if (pattern.find_first_of("[*?") == std::string_view::npos) {

@@ -215,8 +215,12 @@ class Loader {
 
 std::string FatalFileError(const Directive& where, std::string_view reason) {
   const std::string place = where.file.empty() ? "" : " of " + where.file;
+  const std::string name(where.text.substr(0, where.text.find_first_of(" \t\"'")));
+  const Row* const row = FindOption(name);
+  const bool hides = row != nullptr && row->Has(kWriteOnly);
   return fmt::format("{}Reading the configuration file, at line {}{}\n>>> '{}'\n{}", FatalHeader(),
-                     where.line, place, where.text, reason);
+                     where.line, place, hides ? name + " (redacted)" : std::string(where.text),
+                     reason);
 }
 
 absl::StatusOr<Config> Load(const CommandLine& command_line, std::string_view stdin_text,

@@ -123,6 +123,8 @@ constexpr Row kRows[] = {
     {"cluster_known_nodes", "norn_cluster_known_nodes", kGauge, "Members of the cluster."},
     {"cluster_size", "norn_cluster_shards", kGauge, "Primaries that own slots."},
     {"cluster_current_epoch", "norn_cluster_epoch", kGauge, "The greatest epoch seen; it grows with each failover."},
+    {"cluster_links_refused", "norn_cluster_links_refused", kCounter, "Links between nodes that were refused for want of the right cluster-secret."},
+    {"cluster_links_to_renew", "norn_cluster_links_to_renew", kGauge, "Bus links that have not logged in with the current cluster-secret."},
     {"cluster_elections_won", "norn_cluster_elections_won", kCounter, "Elections that made this node the primary of its shard."},
     {"cluster_lease_milliseconds", "norn_cluster_lease_seconds", kGauge, "How long this primary may take writes without hearing from voters.", 1e-3},
     {"slot_migrations_done", "norn_slot_migrations", kCounter, "Slot migrations that completed."},

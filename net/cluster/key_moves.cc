@@ -178,7 +178,8 @@ absl::Status KeyMoves::Begin(Attempt& attempt) {
 }
 
 absl::Status KeyMoves::Fence(Attempt& attempt, const Credentials& credentials) {
-  auto client = DialPeer(tls_, ground_.peers, attempt.target, {.credentials = credentials},
+  auto client = DialPeer(tls_, ground_.peers, attempt.target,
+                         {.credentials = credentials, .kind = LinkKind::kKeys},
                          ground_.Now() + attempt.patience);
   if (!client.ok()) return client.status();
   attempt.client = *std::move(client);

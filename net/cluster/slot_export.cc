@@ -138,6 +138,7 @@ bool SlotExports::Connect(Export& job, const ClusterNode& node) {
   const std::optional<PeerNode> peer = ground_.peers.Find(id.view());
   if (!peer) return false;
   Login login{.credentials = NodeCredentials(ground_.options()),
+              .kind = LinkKind::kSlots,
               .durable = ground_.options().target_sync_replicas != 0};
   if (NORN_PLANTED("migration-user")) login.credentials.user.clear();
   auto client = DialPeer(tls_, ground_.peers, *peer, std::move(login), ground_.Now() + kLoginMax);

@@ -235,7 +235,8 @@ Handshake::Action ReplicaLink::Talk(Link& link, Handshake handshake) {
 }
 
 std::optional<std::string> ReplicaLink::LogInAs(Link& link, Credentials credentials) {
-  Login login{.credentials = std::move(credentials), .node = expected_};
+  Login login{
+      .credentials = std::move(credentials), .node = expected_, .kind = LinkKind::kReplication};
   if (login.node) login.node->ip = status_.host;
   const auto exchange = [&](std::span<const std::string_view> args) -> std::optional<Reply> {
     if (!Send(link, RespCommand({args.begin(), args.end()}))) return std::nullopt;

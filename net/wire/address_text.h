@@ -15,6 +15,12 @@ inline std::string AddressText(std::string_view host, int64_t port) {
   return v6 ? fmt::format("[{}]:{}", host, port) : fmt::format("{}:{}", host, port);
 }
 
+// The host of such an address, without brackets.
+inline std::string HostOfAddress(std::string_view address) {
+  if (address.starts_with('[')) return std::string(address.substr(1, address.find(']') - 1));
+  return std::string(address.substr(0, address.rfind(':')));
+}
+
 // A word of `bind` as an address; "-" in front means that failing is fine.
 struct BindAddress {
   std::string address;

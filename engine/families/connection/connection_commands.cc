@@ -12,6 +12,7 @@
 #include "engine/families/connection/authentication.h"
 #include "engine/families/connection/connection_handlers.h"
 #include "engine/families/server/modules.h"
+#include "engine/session/peer_link.h"
 
 #include <fmt/format.h>
 
@@ -28,6 +29,10 @@ constexpr std::string_view kHelloNeedsAuth =
 
 // True when the client is let in as the user `name`; the error has been replied otherwise.
 bool Authenticate(CommandContext& c, std::string_view name, std::string_view password) {
+  if (IsProvenPeer(c.session)) {
+    c.reply.Error(kPeerStaysPeer);
+    return false;
+  }
   const acl::UserRef user = acl::Find(c.node.access().users(), name);
   if (user == nullptr || !user->Accepts(password)) {
     const acl::DenialContext context =
