@@ -60,4 +60,10 @@ inline const PeerLink* PeerOf(const Session& session) {
   return done && session.unrestricted ? link : nullptr;
 }
 
+// Such a session has no user. What it subscribes to has none either, so it may not become a user's short of RESET.
+inline bool IsProvenPeer(const Session& session) {
+  return PeerOf(session) != nullptr && session.user == nullptr;
+}
+inline constexpr std::string_view kPeerStaysPeer = "ERR a link between nodes cannot log in again";
+
 }  // namespace norn

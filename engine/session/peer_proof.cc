@@ -25,6 +25,11 @@ std::optional<LinkKind> ParseLinkKind(std::string_view name) {
   return static_cast<LinkKind>(found - kLinkKindNames.begin());
 }
 
+bool IsLoginId(std::string_view text) {
+  return text.size() == kLoginIdBytes &&
+         text.find_first_not_of("0123456789abcdefghijklmnopqrstuvwxyz") == text.npos;
+}
+
 bool IsLoginHex(std::string_view text, size_t bytes) {
   return text.size() == bytes && text.find_first_not_of("0123456789abcdef") == text.npos;
 }
@@ -57,23 +62,15 @@ std::vector<std::string> OfferProofs(const NodeKeys& keys, const LoginTerms& ter
   return offers;
 }
 
-std::optional<std::string> AnswerProofs(const NodeKeys& keys, const LoginTerms& terms,
-                                        std::span<const std::string_view> offers) {
-  for (const std::string& secret : keys.secrets) {
-    const std::string expected = LoginProof(secret, keys.cluster, terms, LoginSide::kConnects);
-    for (const std::string_view offer : offers) {
-      if (!EqualInConstantTime(offer, expected)) continue;
-      return LoginProof(secret, keys.cluster, terms, LoginSide::kAccepts);
+std::optional<size_t> FindProvenSecret(const NodeKeys& keys, const LoginTerms& terms,
+                                       LoginSide side, std::span<const std::string_view> proofs) {
+  for (size_t i = 0; i < keys.secrets.size(); ++i) {
+    const std::string expected = LoginProof(keys.secrets[i], keys.cluster, terms, side);
+    for (const std::string_view proof : proofs) {
+      if (EqualInConstantTime(proof, expected)) return i;
     }
   }
   return std::nullopt;
-}
-
-bool IsAnswerProof(const NodeKeys& keys, const LoginTerms& terms, std::string_view answer) {
-  return std::ranges::any_of(keys.secrets, [&](const std::string& secret) {
-    return EqualInConstantTime(answer,
-                               LoginProof(secret, keys.cluster, terms, LoginSide::kAccepts));
-  });
 }
 
 }  // namespace norn

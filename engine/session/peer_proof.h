@@ -28,7 +28,7 @@
 
 namespace norn {
 
-// All three are lower-case hexadecimal.
+// Nonces and proofs are lower-case hexadecimal; an id may have any of a-z.
 inline constexpr size_t kLoginIdBytes = 40;
 inline constexpr size_t kLoginNonceBytes = 32;
 inline constexpr size_t kLoginProofBytes = 64;
@@ -46,6 +46,7 @@ struct NodeKeys {
 
 enum class LoginSide : uint8_t { kConnects, kAccepts };
 
+bool IsLoginId(std::string_view text);
 bool IsLoginHex(std::string_view text, size_t bytes);
 std::string NewLoginNonce(env::Entropy& entropy);
 
@@ -54,10 +55,8 @@ std::string LoginProof(std::string_view secret, std::string_view cluster, const 
                        LoginSide side);
 // Returns the connecting side's proofs, one for each secret.
 std::vector<std::string> OfferProofs(const NodeKeys& keys, const LoginTerms& terms);
-// Returns the accepting side's proof; nullopt if no offer fits a secret. Compares in constant time.
-std::optional<std::string> AnswerProofs(const NodeKeys& keys, const LoginTerms& terms,
-                                        std::span<const std::string_view> offers);
-// Tells whether that is the accepting side's proof for one of the secrets. Compares in constant time.
-bool IsAnswerProof(const NodeKeys& keys, const LoginTerms& terms, std::string_view answer);
+// Returns the index of the first secret for which one of `proofs` is that side's; nullopt: there is none. Compares in constant time.
+std::optional<size_t> FindProvenSecret(const NodeKeys& keys, const LoginTerms& terms,
+                                       LoginSide side, std::span<const std::string_view> proofs);
 
 }  // namespace norn

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
+#include <utility>
 
 #include "engine/base/status.h"
 #include "engine/cluster/bus/bus_codec.h"
@@ -21,21 +23,22 @@ constexpr size_t kReadBytes = 64 * 1024;
 constexpr size_t kMessageBytesMax = size_t{1} << 30;
 constexpr Duration kOutOfDescriptorsPause = Duration::Millis(100);
 
-std::string WithoutPort(const std::string& address) {
-  if (address.starts_with('[')) return address.substr(1, address.find(']') - 1);
-  return address.substr(0, address.rfind(':'));
-}
+// One link in so many is renewed at a time, four times in a node timeout.
+constexpr size_t kRenewedShare = 10;
 
 }  // namespace
 
 // Lives on the stack of the fiber that reads it.
 struct BusLinks::Link {
-  Link(BusLinks& bus, LinkId id, std::unique_ptr<env::Stream> transport)
+  Link(BusLinks& bus, LinkId id, BusStream made)
       : bus(bus),
         id(id),
-        stream(std::move(transport)),
+        stream(std::move(made.stream)),
         output(bus.env_.executor(), *stream),
-        facts{WithoutPort(stream->PeerAddress()), WithoutPort(stream->LocalAddress())} {
+        facts{HostOfAddress(stream->PeerAddress()), HostOfAddress(stream->LocalAddress())},
+        proven(made.peer.id),
+        secret(std::move(made.peer.secret)),
+        partial(std::move(made.peer.unread)) {
     bus.links_[id] = this;
   }
   ~Link() { bus.links_.erase(id); }
@@ -47,12 +50,22 @@ struct BusLinks::Link {
   std::unique_ptr<env::Stream> stream;
   Output output;
   const LinkFacts facts;
+  const NodeId proven;  // empty, as the next: it has not logged in
+  const std::string secret;
   std::string partial;  // of a message that is not complete
+  std::string dialled;  // the address of an outgoing link
+  bool fresh = true;    // nothing has come yet
   bool closed = false;  // by Close
 };
 
-BusLinks::BusLinks(env::Env& env, env::Logger& log, TlsEndpoint& tls, BusOwner& owner)
-    : env_(env), log_(log), tls_(tls), owner_(owner), scratch_(kReadBytes) {}
+BusLinks::BusLinks(env::Env& env, env::Logger& log, TlsEndpoint& tls, ClusterLogins& logins,
+                   BusOwner& owner)
+    : env_(env),
+      log_(log),
+      logins_(logins),
+      door_(env, tls, logins),
+      owner_(owner),
+      scratch_(kReadBytes) {}
 
 BusLinks::~BusLinks() = default;
 
@@ -69,6 +82,7 @@ void BusLinks::StopListening() {
 }
 
 void BusLinks::CloseAll() {
+  door_.CloseAll();
   for (const auto& [id, link] : links_) {
     link->closed = true;
     link->stream->Close();
@@ -84,11 +98,9 @@ void BusLinks::AcceptLoop(env::Listener* listener) {
     auto stream = listener->Accept();
     if (stream.ok()) {
       SpawnFiber(env_.executor(), [this, stream = *std::move(stream)]() mutable {
-        if (tls_.Secures(TlsEndpoint::Purpose::kCluster)) {
-          stream = tls_.Accept(std::move(stream), tls::Stream::PeerCheck::kRequired);
-          if (stream == nullptr) return;
-        }
-        Link link(*this, NextId(), std::move(stream));
+        std::optional<BusStream> admitted = door_.Accept(std::move(stream));
+        if (!admitted) return;
+        Link link(*this, NextId(), *std::move(admitted));
         owner_.OnAccepted(link.id, link.facts);
         Serve(link);
       });
@@ -101,11 +113,11 @@ void BusLinks::AcceptLoop(env::Listener* listener) {
   std::erase_if(listeners_, [listener](const auto& own) { return own.get() == listener; });
 }
 
-void BusLinks::Connect(const NodeId& node, const std::string& ip, uint16_t port,
+void BusLinks::Connect(const NodeId& node, bool is_member, const std::string& ip, uint16_t port,
                        Duration patience) {
-  SpawnFiber(env_.executor(), [this, node, patience, address = AddressText(ip, port)] {
+  SpawnFiber(env_.executor(), [this, node, is_member, patience, address = AddressText(ip, port)] {
     auto stream =
-        tls_.Connect(address, TlsEndpoint::Purpose::kCluster, env_.clock().Now() + patience);
+        door_.Connect(address, is_member ? node : NodeId(), env_.clock().Now() + patience);
     if (!stream.ok()) {
       if (absl::IsFailedPrecondition(stream.status())) {
         log_.Verbose("Cluster bus: {}", MessageOf(stream.status()));
@@ -113,6 +125,8 @@ void BusLinks::Connect(const NodeId& node, const std::string& ip, uint16_t port,
       return owner_.OnConnectFailed(node, absl::IsUnavailable(stream.status()));
     }
     Link link(*this, NextId(), *std::move(stream));
+    link.dialled = address;
+    if (!logins_.IsCurrent(link.secret)) RenewInTime();
     owner_.OnConnected(node, link.id, link.facts);
     Serve(link);
   });
@@ -120,6 +134,8 @@ void BusLinks::Connect(const NodeId& node, const std::string& ip, uint16_t port,
 
 void BusLinks::Serve(Link& link) {
   owner_.OnLinkCount(1);
+  // The secrets may have changed during its login.
+  if (!logins_.Admits(link.secret)) link.stream->Close();
   while (ReadSome(link)) {
   }
   owner_.OnLinkCount(-1);
@@ -160,6 +176,12 @@ bool BusLinks::ReadSome(Link& link) {
 // Leaves in `bytes` what is not a whole message yet. False: the link ends.
 bool BusLinks::TakeMessages(Link& link, std::string_view& bytes) {
   while (!bytes.empty()) {
+    if (link.fresh && link.proven.empty() && bytes.starts_with(cluster::kLoginSignature)) {
+      if (bytes.size() < cluster::kLoginFrameBytes) return true;
+      if (!TakeLoginFrame(link, bytes.substr(0, cluster::kLoginFrameBytes))) return false;
+      bytes.remove_prefix(cluster::kLoginFrameBytes);
+      continue;
+    }
     const absl::StatusOr<size_t> needed = cluster::NextBusMessageBytes(bytes, kMessageBytesMax);
     if (!needed.ok()) {
       log_.Warning("Bad message length or signature received from {} on the cluster bus: {}",
@@ -170,15 +192,83 @@ bool BusLinks::TakeMessages(Link& link, std::string_view& bytes) {
     const std::string_view whole = bytes.substr(0, *needed);
     const absl::Status decoded = cluster::DecodeBusMessage(whole, message_);
     bytes.remove_prefix(*needed);
+    link.fresh = false;
     if (!decoded.ok()) {
       log_.Debug("Message on the cluster bus from {} ignored: {}", link.facts.peer_ip,
                  MessageOf(decoded));
       continue;
     }
+    if (!link.proven.empty() && message_.header && message_.header->sender != link.proven) {
+      log_.Verbose("Cluster bus link to {} closed: its node has another id now",
+                   link.facts.peer_ip);
+      return false;
+    }
     owner_.OnMessage(link.id, message_, whole);
     if (link.closed) return false;
   }
   return true;
+}
+
+// On a link that this node began or accepted without a login. False: the link ends.
+bool BusLinks::TakeLoginFrame(Link& link, std::string_view bytes) {
+  using Step = cluster::LoginFrame::Step;
+  link.fresh = false;
+  const std::optional<cluster::LoginFrame> frame = cluster::DecodeLoginFrame(bytes);
+  if (!frame) return false;
+  if (frame->step == Step::kHello || frame->step == Step::kRequired) {
+    logins_.NoteRefused(AddressText(link.facts.peer_ip, 0), kOnlyPeerHasSecret);
+  }
+  if (frame->step != Step::kHello && frame->step != Step::kOffer) return false;
+  Send(link.id, cluster::EncodeLoginFrame({.step = Step::kNoSecret}), 0);
+  return true;
+}
+
+void BusLinks::OnSecrets() {
+  for (const auto& [id, link] : links_) {
+    if (!logins_.Admits(link->secret)) link->stream->Close();
+  }
+  if (CountLinksToRenew() > 0) RenewInTime();
+}
+
+size_t BusLinks::CountLinksToRenew() const {
+  return static_cast<size_t>(std::ranges::count_if(
+      links_, [this](const auto& entry) { return !logins_.IsCurrent(entry.second->secret); }));
+}
+
+void BusLinks::RenewInTime() {
+  if (std::exchange(renewing_, true)) return;
+  SpawnFiber(env_.executor(), [this] {
+    std::vector<LinkId> due;
+    for (size_t own = 0;;) {
+      env_.executor().Park(env_.clock().Now() +
+                           std::max(logins_.node_timeout() / 4, cluster::kConnectRetry));
+      if (due.empty()) {
+        own = 0;
+        for (const auto& [id, link] : links_) {
+          own += link->dialled.empty() ? 0 : 1;
+          if (!link->dialled.empty() && !logins_.IsCurrent(link->secret)) due.push_back(id);
+        }
+        if (due.empty()) break;
+      }
+      for (size_t n = std::max<size_t>(own / kRenewedShare, 1); n > 0 && !due.empty(); --n) {
+        Renew(due.back());
+        due.pop_back();
+      }
+    }
+    renewing_ = false;
+  });
+}
+
+// Breaks the link if a trial shows that the next one will have the current secret. Parks.
+void BusLinks::Renew(LinkId id) {
+  auto found = links_.find(id);
+  if (found == links_.end() || logins_.IsCurrent(found->second->secret)) return;
+  const std::string address = found->second->dialled;
+  const absl::StatusOr<BusStream> trial =
+      door_.Connect(address, found->second->proven, env_.clock().Now() + logins_.node_timeout());
+  found = links_.find(id);
+  if (found == links_.end() || !trial.ok() || trial->peer.secret.empty()) return;
+  if (logins_.IsCurrent(trial->peer.secret)) found->second->stream->Close();
 }
 
 void BusLinks::Send(LinkId id, std::string_view bytes, size_t pending_max) {

@@ -1,6 +1,9 @@
 #pragma once
 // The streams of the cluster bus: accepts, connects, cuts bytes into messages, sends. What a message means is not known here.
 //
+// A link that has logged in (bus_door.h) speaks only for the node that it proved. After a change of secrets, each node renews its own
+// links a few at a time, and only to peers that have the new secret: a lease needs most links to stay.
+//
 // Lives on executor 0, all calls come from there. One fiber a link reads; it holds no buffer while nothing comes.
 
 #include <cstdint>
@@ -16,6 +19,7 @@
 #include "engine/command/cluster_control.h"
 #include "engine/env/env.h"
 #include "engine/env/logger.h"
+#include "net/cluster/bus_door.h"
 #include "net/wire/output.h"
 #include "net/wire/tls_endpoint.h"
 
@@ -41,7 +45,8 @@ class BusOwner {
 
 class BusLinks {
  public:
-  BusLinks(env::Env& env, env::Logger& log, TlsEndpoint& tls, BusOwner& owner);
+  BusLinks(env::Env& env, env::Logger& log, TlsEndpoint& tls, ClusterLogins& logins,
+           BusOwner& owner);
   ~BusLinks();
   BusLinks(const BusLinks&) = delete;
   BusLinks& operator=(const BusLinks&) = delete;
@@ -53,7 +58,13 @@ class BusLinks {
   // They break, and the owner is told: new ones take their place.
   void DropAll();
 
-  void Connect(const cluster::NodeId& node, const std::string& ip, uint16_t port,
+  // The secrets have changed: breaks the links that they no longer admit, and renews those that have an older secret or none.
+  void OnSecrets();
+  size_t CountLinksToRenew() const;
+  BusDoor& door() { return door_; }
+
+  // `is_member`: `node` is the id that must answer, and no provisional name.
+  void Connect(const cluster::NodeId& node, bool is_member, const std::string& ip, uint16_t port,
                Duration patience);
   // A link that is gone swallows it. One with more than `pending_max` bytes unsent (0: no limit) is closed.
   void Send(cluster::LinkId link, std::string_view bytes, size_t pending_max);
@@ -73,11 +84,15 @@ class BusLinks {
   void Serve(Link& link);
   bool ReadSome(Link& link);
   bool TakeMessages(Link& link, std::string_view& bytes);
+  bool TakeLoginFrame(Link& link, std::string_view bytes);
+  void RenewInTime();
+  void Renew(cluster::LinkId id);
   cluster::LinkId NextId() { return {++last_id_}; }
 
   env::Env& env_;
   env::Logger& log_;
-  TlsEndpoint& tls_;
+  ClusterLogins& logins_;
+  BusDoor door_;
   BusOwner& owner_;
   uint64_t last_id_ = 0;
   std::map<cluster::LinkId, Link*> links_;
@@ -86,6 +101,7 @@ class BusLinks {
   cluster::BusMessage message_;
   ByteBuffer outgoing_;
   uint64_t dropped_by_limit_ = 0;
+  bool renewing_ = false;  // a fiber does
 };
 
 }  // namespace norn::net

@@ -53,7 +53,7 @@ bool HoldsTokens(std::span<const std::string_view> words, const Session& session
 Cluster::Cluster(Node& node, Replication& replication, TlsEndpoint& tls)
     : node_(node),
       replication_(replication),
-      bus_(node.env(), node.state(0).log, tls, *this),
+      bus_(node.env(), node.state(0).log, tls, logins_, *this),
       flight_(node),
       origin_(node, member_),
       migrations_(node, replication, tls, peers_, *this),
@@ -100,10 +100,11 @@ absl::Status Cluster::Listen() {
     return absl::UnavailableError(
         fmt::format("Failed listening on port {} (cluster), aborting.", BusPort()));
   }
-  if (!options().tls_cluster && !std::ranges::all_of(options().bind, IsLoopbackBind)) {
+  if (!options().tls_cluster && !logins_.has_secret() &&
+      !std::ranges::all_of(options().bind, IsLoopbackBind)) {
     state().log.Warning(
         "The cluster bus (port {}) is open to other machines without tls-cluster: whoever reaches "
-        "it can change the cluster. Let a firewall keep it to the nodes.",
+        "it can change the cluster. Set cluster-secret, or let a firewall keep it to the nodes.",
         BusPort());
   }
   return absl::OkStatus();
@@ -125,7 +126,14 @@ absl::Status Cluster::LockFile() {
                   path));
 }
 
+absl::Status Cluster::ApplySecrets(const config::Options& options) {
+  if (absl::Status applied = logins_.Apply(options); !applied.ok()) return applied;
+  bus_.OnSecrets();
+  return absl::OkStatus();
+}
+
 absl::Status Cluster::Remember() {
+  if (absl::Status applied = ApplySecrets(options()); !applied.ok()) return applied;
   if (absl::Status locked = LockFile(); !locked.ok()) return locked;
   if (absl::Status loaded = origin_.Load(); !loaded.ok()) return loaded;
   absl::StatusOr<std::optional<cluster::NodesFile>> file = LoadFile();
@@ -418,7 +426,8 @@ bool Cluster::DoNow(const cluster::MemberAction& next) {
       [this](const action::Connect& connect) {
         const Duration patience =
             Duration::Millis(std::max<int64_t>(options().cluster_node_timeout, 1));
-        bus_.Connect(connect.node, connect.ip, connect.bus_port, patience);
+        const bool is_member = member_->view().Find(connect.node) != nullptr;
+        bus_.Connect(connect.node, is_member, connect.ip, connect.bus_port, patience);
         return true;
       },
       [this](const action::Log& log) {
@@ -596,7 +605,7 @@ std::string Cluster::Info() {
   std::string info;
   AtZero(node_.env().executor(), [&] {
     if (member_ == nullptr) return;  // clients are let in a moment before
-    info = migrations_.Info() + flight_.Info();
+    info = migrations_.Info() + flight_.Info() + logins_.Info(bus_.CountLinksToRenew());
     info += fmt::format("cluster_elections_won:{}\r\n", member_->election().won());
     const auto is_witness = [](const auto& entry) { return entry.second.told.witness; };
     if (const auto witnesses = std::ranges::count_if(member_->view().nodes(), is_witness)) {

@@ -54,6 +54,8 @@ class Cluster : public ClusterControl,
   // Links of the bus that speak the wrong language, after tls-cluster changed.
   void DropLinks() { bus_.DropAll(); }
   void Stop();
+  // Puts the secrets of these options in force. After an error nothing has changed. Parks.
+  absl::Status ApplySecrets(const config::Options& options);
   // A cluster-* option changed.
   void OnOptions(const config::Options& options);
 

@@ -1,6 +1,45 @@
 #include "net/cluster/cluster_logins.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "engine/base/status.h"
+#include "engine/cluster/view/forming.h"
+#include "engine/config/cluster_secrets.h"
+#include "engine/persist/file_source.h"
+#include "net/wire/address_text.h"
+
 namespace norn::net {
+namespace {
+
+constexpr uint64_t kSecretFileBytesMax = 16384;
+// Strangers cannot fill the log: it gets so many different refusals in that time.
+constexpr size_t kRefusalLinesMax = 16;
+constexpr Duration kRefusalLinesPeriod = Duration::Seconds(60);
+
+}  // namespace
+
+absl::Status ClusterLogins::Apply(const config::Options& options) {
+  absl::StatusOr<std::string> file = std::string();
+  if (!options.cluster_secret_file.empty()) {
+    file = persist::ReadWhole(state_.env.disk(), options.cluster_secret_file, kSecretFileBytesMax);
+  }
+  if (!file.ok()) {
+    return absl::InvalidArgumentError(
+        fmt::format("cluster-secret-file: {}", MessageOf(file.status())));
+  }
+  absl::StatusOr<std::vector<std::string>> secrets = config::ClusterSecrets(options, *file);
+  if (!secrets.ok()) return secrets.status();
+  keys_.secrets = *std::move(secrets);
+  keys_.cluster = options.cluster_name;
+  keys_.required = has_secret() && options.cluster_secret_required;
+  if (has_secret() && !keys_.required) {
+    state_.log.Warning(
+        "cluster-secret-required is no: this node still accepts nodes without the secret.");
+  }
+  return absl::OkStatus();
+}
 
 NodeKeys ClusterLogins::Keys() const {
   NodeKeys keys = keys_;
@@ -8,8 +47,37 @@ NodeKeys ClusterLogins::Keys() const {
   return keys;
 }
 
+bool ClusterLogins::Admits(std::string_view secret) const {
+  return !keys_.required || std::ranges::find(keys_.secrets, secret) != keys_.secrets.end();
+}
+
+cluster::Standing ClusterLogins::Standing() const {
+  return cluster::StandingOf(member_->view(), has_keys_);
+}
+
 void ClusterLogins::NoteRefused(std::string_view address, std::string_view why) {
-  state_.log.Warning("Refused a link with {}: {}.", address, why);
+  ++refused_;
+  last_refusal_ = fmt::format("{}: {}", HostOfAddress(address), why);
+  const Instant now = state_.env.clock().Now();
+  if (now - logged_since_ >= kRefusalLinesPeriod) {
+    logged_.clear();
+    logged_since_ = now;
+  }
+  if (logged_.size() < kRefusalLinesMax && logged_.insert(last_refusal_).second) {
+    state_.log.Warning("No link between this node and {}.", last_refusal_);
+  }
+}
+
+std::string ClusterLogins::Info(size_t links_to_renew) const {
+  if (!has_secret() && refused_ == 0) return "";
+  std::string info =
+      fmt::format("cluster_secret:{}\r\ncluster_links_to_renew:{}\r\ncluster_links_refused:{}\r\n",
+                  keys_.required ? "required"
+                  : has_secret() ? "optional"
+                                 : "none",
+                  links_to_renew, refused_);
+  if (refused_ > 0) info += fmt::format("cluster_last_refusal:{}\r\n", last_refusal_);
+  return info;
 }
 
 }  // namespace norn::net

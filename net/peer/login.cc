@@ -79,7 +79,10 @@ absl::Status ProveSecret(const ExpectedNode& node, LinkKind kind, const NodeKeys
   const std::optional<Reply> answer = exchange(args);
   if (!answer) return NoAnswerToLogin();
   if (answer->IsError()) return absl::UnauthenticatedError(answer->text);
-  if (!IsAnswerProof(keys, terms, answer->text)) return stranger("it does not know cluster-secret");
+  const std::string_view proof[] = {answer->text};
+  if (!FindProvenSecret(keys, terms, LoginSide::kAccepts, proof)) {
+    return stranger("it does not know cluster-secret");
+  }
   return absl::OkStatus();
 }
 

@@ -89,5 +89,64 @@ TEST_F(PeerLogin, WarnsOfANodeWithoutSynchronousReplication) {
   EXPECT_THAT(warnings_, ElementsAre(HasSubstr("target-sync-replicas")));
 }
 
+class NodeLogin : public PeerLogin {
+ protected:
+  NodeLogin() {
+    keys_.secrets = {"cluster secret"};
+    keys_.required = true;
+    login_.node->id = terms_.to;
+    login_.kind = terms_.kind;
+    login_.durable = false;
+    login_.db.reset();
+    replies_["CLUSTER MYID"] = "+" + terms_.to + "\r\n";
+    replies_[hello_] = "+" + terms_.to_nonce + "\r\n";
+    prove_ = "NODEAUTH PROVE " + OfferProofs(keys_, terms_).at(0);
+    Answer("cluster secret", LoginSide::kAccepts);
+  }
+  void Answer(std::string_view secret, LoginSide side) {
+    replies_[prove_] = "+" + LoginProof(secret, "", terms_, side) + "\r\n";
+  }
+
+  const LoginTerms terms_ = {.kind = LinkKind::kEndpoint,
+                             .from = keys_.id,
+                             .to = std::string(kLoginIdBytes, 'b'),
+                             .from_nonce = std::string(kLoginNonceBytes, '1'),
+                             .to_nonce = std::string(kLoginNonceBytes, '2')};
+  const std::string hello_ =
+      fmt::format("NODEAUTH HELLO endpoint {} {} {}", terms_.from, terms_.to, terms_.from_nonce);
+  std::string prove_;
+};
+
+TEST_F(NodeLogin, SendsNeitherSecretNorPassword) {
+  EXPECT_TRUE(Run().ok());
+  EXPECT_THAT(sent_, ElementsAre(hello_, prove_));
+}
+
+TEST_F(NodeLogin, RefusesAServerThatCannotProveTheSecret) {
+  Answer("another secret", LoginSide::kAccepts);
+  EXPECT_TRUE(absl::IsFailedPrecondition(Run()));
+  Answer("cluster secret", LoginSide::kConnects);
+  EXPECT_TRUE(absl::IsFailedPrecondition(Run()));
+  replies_[prove_] = "-WRONGSECRET no\r\n";
+  EXPECT_TRUE(absl::IsUnauthenticated(Run()));
+}
+
+TEST_F(NodeLogin, FallsBackToItsUserOnlyIfNoSecretIsRequired) {
+  replies_[hello_] = "-NOSECRET none\r\n";
+  EXPECT_TRUE(absl::IsFailedPrecondition(Run()));
+  EXPECT_THAT(sent_, ElementsAre(hello_));
+  keys_.required = false;
+  EXPECT_TRUE(Run().ok());
+  EXPECT_THAT(sent_, ElementsAre(hello_, "AUTH user secret", "CLUSTER MYID",
+                                 HasSubstr("NODEAUTH CLAIM endpoint")));
+}
+
+TEST_F(NodeLogin, WithoutASecretOlderKindsSendWhatOlderNodesKnow) {
+  keys_ = {.id = keys_.id};
+  login_.kind = LinkKind::kReplication;
+  EXPECT_TRUE(Run().ok());
+  EXPECT_THAT(sent_, ElementsAre("AUTH user secret", "CLUSTER MYID"));
+}
+
 }  // namespace
 }  // namespace norn::net

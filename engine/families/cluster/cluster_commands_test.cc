@@ -46,6 +46,51 @@ TEST_F(ClusterWords, InfoTellsWhatTheClusterAdds) {
   EXPECT_EQ(Run("INFO cluster").text, "# Cluster\r\ncluster_enabled:1\r\nlines:1\r\n");
 }
 
+class NodeAuthWords : public ClusterWords {
+ protected:
+  NodeAuthWords() {
+    node().env_value = &env_;
+    Enable();
+    cluster_.keys = {.id = terms_.to, .secrets = {"secret"}, .required = true};
+  }
+  void Hello() {
+    terms_.to_nonce =
+        Run(fmt::format("NODEAUTH HELLO query {} {} {}", terms_.from, terms_.to, terms_.from_nonce))
+            .text;
+  }
+  std::string Prove(std::string_view secret) const {
+    return "NODEAUTH PROVE " + LoginProof(secret, "", terms_, LoginSide::kConnects);
+  }
+
+  OneExecutorEnv env_;
+  LoginTerms terms_ = {.kind = LinkKind::kQuery,
+                       .from = std::string(kLoginIdBytes, 'a'),
+                       .to = std::string(kLoginIdBytes, 'b'),
+                       .from_nonce = std::string(kLoginNonceBytes, '1')};
+};
+
+TEST_F(NodeAuthWords, AChallengeIsGoodForOneTry) {
+  Hello();
+  EXPECT_THAT(Run(Prove("guess")).text, HasSubstr("WRONGSECRET"));
+  EXPECT_THAT(cluster_.refused, HasSubstr("differs"));
+  EXPECT_THAT(Run(Prove("secret")).text, HasSubstr("without NODEAUTH HELLO"));
+  EXPECT_EQ(PeerOf(session()), nullptr);
+  Hello();
+  EXPECT_EQ(Run(Prove("secret")).text, LoginProof("secret", "", terms_, LoginSide::kAccepts));
+  ASSERT_NE(PeerOf(session()), nullptr);
+  EXPECT_EQ(PeerOf(session())->node(), terms_.from);
+  EXPECT_THAT(Run("AUTH default any").text, HasSubstr("cannot log in again"));
+}
+
+TEST_F(NodeAuthWords, AClaimCountsOnlyWhereNoSecretIsRequired) {
+  const std::string claim = fmt::format("NODEAUTH CLAIM endpoint {} {}", terms_.from, terms_.to);
+  EXPECT_THAT(Run(claim).text, HasSubstr("NOAUTH"));
+  EXPECT_EQ(PeerOf(session()), nullptr);
+  cluster_.keys.required = false;
+  EXPECT_THAT(Run(claim), IsOk());
+  EXPECT_NE(PeerOf(session()), nullptr);
+}
+
 TEST_F(ClusterWords, WithoutAClusterThereIsNothingToSay) {
   EXPECT_THAT(Run("CLUSTER INFO"), IsError(kOff));
   EXPECT_THAT(Run("CLUSTER HELP"), IsError(kOff));

@@ -26,7 +26,7 @@ void RefuseNode(CommandContext& c, std::string_view code, std::string_view why) 
 // Reads kind, from and to. Returns nullopt if the error has been replied.
 std::optional<LoginTerms> ReadLoginTerms(CommandContext& c, const NodeKeys& keys) {
   const std::optional<LinkKind> kind = ParseLinkKind(c.word(2));
-  if (!kind || kind == LinkKind::kBus || !IsLoginHex(c.word(3), kLoginIdBytes)) {
+  if (!kind || kind == LinkKind::kBus || !IsLoginId(c.word(3))) {
     c.reply.Error(kSyntaxError);
     return std::nullopt;
   }
@@ -52,12 +52,13 @@ void CheckNodeProof(CommandContext& c, const NodeKeys& keys, std::shared_ptr<Pee
   if (link == nullptr || link->state != PeerLink::State::kChallenged) {
     return c.reply.Error("ERR NODEAUTH PROVE without NODEAUTH HELLO");
   }
-  const std::optional<std::string> answer = AnswerProofs(keys, link->terms, c.words.subspan(2));
-  if (!answer) return RefuseNode(c, "WRONGSECRET", "cluster-secret or cluster-name differs");
+  const std::optional<size_t> secret =
+      FindProvenSecret(keys, link->terms, LoginSide::kConnects, c.words.subspan(2));
+  if (!secret) return RefuseNode(c, "WRONGSECRET", "cluster-secret or cluster-name differs");
   link->state = PeerLink::State::kProven;
   c.session.LogIn(nullptr);
+  c.reply.Simple(LoginProof(keys.secrets[*secret], keys.cluster, link->terms, LoginSide::kAccepts));
   c.session.peer_link = std::move(link);
-  c.reply.Simple(*answer);
 }
 
 void AcceptNodeClaim(CommandContext& c, const NodeKeys& keys) {
@@ -80,6 +81,7 @@ bool IsSecretOfNodeAuth(std::span<const std::string_view>, size_t at) { return a
 void NodeAuth(CommandContext& c) {
   ClusterControl* const cluster = c.node.cluster();
   if (cluster == nullptr) return c.reply.Error("ERR This instance has cluster support disabled");
+  if (IsProvenPeer(c.session)) return c.reply.Error(kPeerStaysPeer);
   const NodeKeys keys = cluster->Keys();
   // A challenge is good for one try.
   std::shared_ptr<PeerLink> before = std::exchange(c.session.peer_link, nullptr);

@@ -1,0 +1,78 @@
+#include "engine/cluster/view/forming.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "engine/base/check.h"
+#include "engine/base/plant.h"
+
+namespace norn::cluster {
+namespace {
+
+bool KnowsNoOther(Standing standing) {
+  return standing == Standing::kEmpty || standing == Standing::kAlone;
+}
+
+// Empty: it has none.
+std::string StableName(const NodeDescription& told, uint16_t bus_port) {
+  if (!told.human_name.empty() || told.hostname.empty()) return told.human_name;
+  return fmt::format("{}@{}", told.hostname, bus_port);
+}
+
+}  // namespace
+
+Standing StandingOf(const Topology& view, bool has_keys) {
+  const auto owns = [](const auto& entry) { return entry.second.owns_slots(); };
+  if (std::ranges::any_of(view.nodes(), owns)) return Standing::kServing;
+  if (view.nodes().size() > 1) return Standing::kJoining;
+  return has_keys ? Standing::kAlone : Standing::kEmpty;
+}
+
+bool ShouldMeet(Standing own, Standing seed, bool founds) {
+  if (own == Standing::kServing && seed == Standing::kServing) return false;
+  return !(founds && KnowsNoOther(own) && KnowsNoOther(seed));
+}
+
+std::string WhyNotFound(std::span<const std::optional<SeedAnswer>> answers, size_t founders) {
+  CHECK(founders > 0);
+  CHECK(founders <= answers.size());
+  if (NORN_PLANTED("founds-alone")) answers = answers.first(founders = 1);
+  std::set<NodeId> ids;
+  for (size_t i = 0; i < answers.size(); ++i) {
+    const std::optional<SeedAnswer>& answer = answers[i];
+    if (answer && !KnowsNoOther(answer->standing)) {
+      return fmt::format("seed {} is in a cluster already", i + 1);
+    }
+    if (i >= founders) continue;
+    if (!answer) return fmt::format("seed {} does not answer", i + 1);
+    if (answer->standing != Standing::kEmpty) return fmt::format("seed {} is not empty", i + 1);
+    if (!ids.insert(answer->id).second) {
+      return fmt::format("seed {} is the same node as an earlier one", i + 1);
+    }
+  }
+  return "";
+}
+
+std::vector<NodeId> ReplacedNodes(const Topology& view, uint16_t own_bus_port) {
+  const auto name_of = [&](const ClusterNode& node) {
+    return StableName(node.told, &node == &view.self() ? own_bus_port : node.endpoint.bus_port);
+  };
+  std::vector<NodeId> replaced;
+  for (const auto& entry : view.nodes()) {
+    const ClusterNode& old = entry.second;
+    if (old.health != Health::kFailed || old.owns_slots() || old.id == view.self().primary)
+      continue;
+    const std::string name = name_of(old);
+    if (name.empty()) continue;
+    const auto has_name = [&](const auto& other) {
+      return other.second.health == Health::kUp && name_of(other.second) == name;
+    };
+    // A name that several running nodes share tells nothing.
+    if (std::ranges::count_if(view.nodes(), has_name) == 1) replaced.push_back(old.id);
+  }
+  return replaced;
+}
+
+}  // namespace norn::cluster
