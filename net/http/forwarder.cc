@@ -23,7 +23,7 @@ bool Forwarder::Primary::IsSilent(Instant now) const {
 absl::StatusOr<std::vector<LocalClient::Answer>> Forwarder::Forward(
     HttpCall& call, const cluster::Redirect& to, uint32_t db,
     std::span<const PeerCommand> commands) {
-  const std::optional<PeerNode> node = pool_.directory().FindAt(to.host(), to.port());
+  const std::optional<PeerNode> node = pool_.directory().FindTarget(to);
   if (!node) return absl::UnavailableError("is no known node");
   Primary& primary = primaries_[node->id];
   Turn turn(primary.turns, call);

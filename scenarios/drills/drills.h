@@ -26,6 +26,7 @@ void Refusals(Site& site);
 void ClusterOptions(Site& site);
 void TypedSlots(Site& site);
 void Addresses(Site& site);
+void Seeds(Site& site);
 void WitnessVotes(Site& site);
 void EmptyPrimaries(Site& site);
 void LogSwitches(Site& site);

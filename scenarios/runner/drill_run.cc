@@ -50,6 +50,7 @@ constexpr auto kDrills = std::to_array<NamedDrill>({
     {"cluster_options", drills::ClusterOptions},
     {"typed_slots", drills::TypedSlots},
     {"addresses", drills::Addresses},
+    {"seeds", drills::Seeds},
     {"witness", drills::WitnessVotes},
     {"empty_primaries", drills::EmptyPrimaries},
     {"log_switches", drills::LogSwitches},

@@ -42,6 +42,7 @@ inline constexpr auto kDrillRows = std::to_array<DrillRow>({
     {"cluster_options", 1, 3, true, "options_hold"},
     {"typed_slots", 1, 3, true, "replies_true copies_equal"},
     {"addresses", 1, 3, true, "options_hold copies_equal"},
+    {"seeds", 1, 3, true, "options_hold"},
     {"witness", 2, 1, true, "options_hold copies_equal"},
     {"empty_primaries", 1, 3, true, "replies_true options_hold copies_equal"},
     {"log_switches", 1, 0, false, "options_hold copies_equal"},

@@ -172,6 +172,8 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"index-any-right", "scenarios/production/server_transcripts.toml", "replies_true"},
     {"series-for-all", "scenarios/production/server_transcripts.toml", "replies_true"},
     {"forwarded-once", "scenarios/production/series.toml", "replies_true"},
+    {"bus-takes-strangers", "scenarios/production/seeds.toml", "options_hold"},
+    {"founds-alone", "scenarios/production/seeds.toml", "options_hold"},
     {"usual-bus-port", "scenarios/production/addresses.toml", "options_hold"},
     {"unannounced-ip", "scenarios/production/addresses.toml", "options_hold"},
     {"unannounced-client-ip", "scenarios/production/cluster_transcripts.toml", "replies_true"},

@@ -31,6 +31,8 @@ class Shown {
         line_(call.member->report().LineOf(node)) {
     const std::string ip = call.member->report().ClientIp(node, call.session.came_by_ipv6());
     line_.ip = IpText::Parse(ip).value_or(line_.ip);
+    line_.tcp_port = call.member->report().ClientPort(node, /*tls=*/false);
+    line_.tls_port = call.member->report().ClientPort(node, /*tls=*/true);
   }
 
   const NodeLine& line() const { return line_; }

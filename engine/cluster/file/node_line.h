@@ -4,7 +4,8 @@
 //   id ip:port@busport[,hostname[,name=value ...]] flags primary|- ping pong epoch link slots...
 //
 // where slots are "7", "0-5460", "[93->-id]" (given away to id) and "[77-<-id]" (taken from id), and the values are facts that
-// came with later versions: shard-id, nodename, tls-port, tcp-port, client-ipv4, client-ipv6. Names that we do not know are kept
+// came with later versions: shard-id, nodename, tls-port, tcp-port, client-ipv4, client-ipv6, client-tcp-port,
+// client-tls-port. Names that we do not know are kept
 // and written back, so that a file of the next version does not keep a node from starting (Valkey: refuses it).
 //
 // Runs anywhere; never parks.
@@ -58,6 +59,8 @@ struct NodeLine {
   SlotSet slots{};
   // Of this node itself only, ascending.
   std::vector<OpenSlot> open_slots{};
+  uint16_t client_tcp_port = 0;
+  uint16_t client_tls_port = 0;
 
   bool operator==(const NodeLine&) const = default;
 };

@@ -79,6 +79,12 @@ Complaint ParseFact(std::string_view fact, NodeLine& node, NamedPorts& named) {
     named.tls = true;
     return ParsePort(value, node.tls_port) ? nullptr : "not a port";
   }
+  if (IsFact(fact, "client-tcp-port", &value)) {
+    return ParsePort(value, node.client_tcp_port) ? nullptr : "not a port";
+  }
+  if (IsFact(fact, "client-tls-port", &value)) {
+    return ParsePort(value, node.client_tls_port) ? nullptr : "not a port";
+  }
   if (IsFact(fact, "nodename", &value)) {
     node.human_nodename = value;
   } else if (IsFact(fact, "client-ipv4", &value)) {

@@ -17,6 +17,10 @@ void AppendFact(std::string_view name, std::string_view value, std::string& out)
 
 // Valkey's order, the last fact of its table first.
 void AppendFacts(const NodeLine& node, std::string& out) {
+  if (node.client_tls_port != 0)
+    AppendFact("client-tls-port", std::to_string(node.client_tls_port), out);
+  if (node.client_tcp_port != 0)
+    AppendFact("client-tcp-port", std::to_string(node.client_tcp_port), out);
   AppendFact("client-ipv6", node.client_ipv6, out);
   AppendFact("client-ipv4", node.client_ipv4, out);
   fmt::format_to(std::back_inserter(out), ",tls-port={}", node.tls_port);

@@ -28,7 +28,7 @@ template <typename T, typename Visit>
 requires std::is_aggregate_v<T>
 void VisitMembers(T& value, Visit& visit) {
   constexpr size_t kCount = MemberCount<T>();
-  static_assert(kCount <= 20, "add a row below");
+  static_assert(kCount <= 21, "add a row below");
 #define NORN_MEMBERS(count, ...)     \
   if constexpr (kCount == (count)) { \
     auto& [__VA_ARGS__] = value;     \
@@ -59,6 +59,7 @@ void VisitMembers(T& value, Visit& visit) {
   NORN_MEMBERS(18, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r)
   NORN_MEMBERS(19, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s)
   NORN_MEMBERS(20, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t)
+  NORN_MEMBERS(21, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u)
   // clang-format on
 #undef NORN_MEMBERS
 }

@@ -112,6 +112,7 @@ uint32_t Give(Member& member, const input::CountReports& in) {
 }
 void Give(Member& member, const input::Dismiss& in) { member.Dismiss(in.id, in.now); }
 void Give(Member& member, const input::Stop& in) { member.Stop(in.phase, in.until, in.now); }
+void Give(Member& member, const input::Seek& in) { member.Seek(in.id, in.endpoint, in.now); }
 void Give(Member& member, const input::LeaveShard& in) {
   member.LeaveShard(in.fresh_shard, in.now);
 }

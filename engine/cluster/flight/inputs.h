@@ -210,6 +210,11 @@ struct LeaveShard {
   ClusterShardId fresh_shard = {};
   Instant now = {};
 };
+struct Seek {
+  NodeId id = {};
+  NodeEndpoint endpoint = {};
+  Instant now = {};
+};
 }  // namespace input
 
 // Stored by index: append, and never take one out.
@@ -222,7 +227,7 @@ using MemberInput =
                  input::GiveUp, input::TakeBack, input::LetGo, input::BumpEpoch, input::ClaimByHand,
                  input::ClaimAbove, input::SetConfigEpoch, input::TellAll, input::Replicate,
                  input::Failover, input::Reset, input::SaveNow, input::CountReports, input::Dismiss,
-                 input::Stop, input::LeaveShard>;
+                 input::Stop, input::LeaveShard, input::Seek>;
 
 std::unique_ptr<Member> Start(const input::Begin& in);
 
@@ -264,6 +269,7 @@ uint32_t Give(Member& member, const input::CountReports& in);
 void Give(Member& member, const input::Dismiss& in);
 void Give(Member& member, const input::Stop& in);
 void Give(Member& member, const input::LeaveShard& in);
+void Give(Member& member, const input::Seek& in);
 
 // After each input: else it would depend on questions, of which there is no record, when the member counts its voters and its lease.
 void BringUpToDate(const Member& member);

@@ -144,7 +144,8 @@ std::string Describe(const MemberInput& input) {
       "CLUSTER COUNT-FAILURE-REPORTS",
       "a voter that leaves",
       "a step of a shutdown",
-      "CLUSTER REPLICATE NO ONE"};
+      "CLUSTER REPLICATE NO ONE",
+      "a member that was seen at another address"};
   static_assert(!kNames.back().empty());  // one for each
   std::string text(kNames[input.index()]);
   const auto* const message = std::get_if<input::Message>(&input);

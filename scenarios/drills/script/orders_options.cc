@@ -60,8 +60,6 @@ constexpr auto kUndrawnOptions = std::to_array<Undrawn>({
     {"cluster-announce-", "the drill's clients know each node by one address"},
     {"cluster-preferred-endpoint-type", "the drill's clients know each node by one address"},
     {"replica-announce-", "the drill's clients know each node by one address"},
-    {"cluster-secret", "a story has one secret throughout, or none"},
-    {"cluster-seeds", "the drill `seeds` sets them"},
     {"cluster-witness", "drill.witness sets it"},
     {"cluster-allow-reads-when-down", "it allows stale reads, which the judge takes for losses"},
     {"replica-read-only", "outside a cluster the drill's clients find the primary by it"},
