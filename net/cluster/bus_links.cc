@@ -115,9 +115,16 @@ void BusLinks::AcceptLoop(env::Listener* listener) {
 
 void BusLinks::Connect(const NodeId& node, bool is_member, const std::string& ip, uint16_t port,
                        Duration patience) {
-  SpawnFiber(env_.executor(), [this, node, is_member, patience, address = AddressText(ip, port)] {
+  const Attempt attempt{++last_attempt_, AddressText(ip, port)};
+  if (is_member) attempts_[node] = attempt;
+  SpawnFiber(env_.executor(), [this, node, is_member, patience, attempt] {
     auto stream =
-        door_.Connect(address, is_member ? node : NodeId(), env_.clock().Now() + patience);
+        door_.Connect(attempt.address, is_member ? node : NodeId(), env_.clock().Now() + patience);
+    if (is_member) {
+      const auto found = attempts_.find(node);
+      if (found == attempts_.end() || found->second.number != attempt.number) return;  // given up
+      attempts_.erase(found);
+    }
     if (!stream.ok()) {
       if (absl::IsFailedPrecondition(stream.status())) {
         log_.Verbose("Cluster bus: {}", MessageOf(stream.status()));
@@ -125,11 +132,25 @@ void BusLinks::Connect(const NodeId& node, bool is_member, const std::string& ip
       return owner_.OnConnectFailed(node, absl::IsUnavailable(stream.status()));
     }
     Link link(*this, NextId(), *std::move(stream));
-    link.dialled = address;
+    link.dialled = attempt.address;
     if (!logins_.IsCurrent(link.secret)) RenewInTime();
     owner_.OnConnected(node, link.id, link.facts);
     Serve(link);
   });
+}
+
+void BusLinks::GiveUpOldAddresses(const cluster::Topology& view) {
+  std::vector<NodeId> moved;
+  for (const auto& [id, attempt] : attempts_) {
+    const cluster::ClusterNode* const node = view.Find(id);
+    if (node == nullptr || node->endpoint.ip.empty()) continue;
+    if (AddressText(node->endpoint.ip, node->endpoint.bus_port) != attempt.address)
+      moved.push_back(id);
+  }
+  for (const NodeId& id : moved) {
+    attempts_.erase(id);
+    owner_.OnConnectFailed(id, /*refused=*/false);
+  }
 }
 
 void BusLinks::Serve(Link& link) {

@@ -66,6 +66,8 @@ class BusLinks {
   // `is_member`: `node` is the id that must answer, and no provisional name.
   void Connect(const cluster::NodeId& node, bool is_member, const std::string& ip, uint16_t port,
                Duration patience);
+  // Lets attempts fail at once whose node has another address by now: the old one may be silent for all their patience.
+  void GiveUpOldAddresses(const cluster::Topology& view);
   // A link that is gone swallows it. One with more than `pending_max` bytes unsent (0: no limit) is closed.
   void Send(cluster::LinkId link, std::string_view bytes, size_t pending_max);
   // The owner is not told.
@@ -79,6 +81,10 @@ class BusLinks {
 
  private:
   struct Link;
+  struct Attempt {
+    uint64_t number;
+    std::string address;
+  };
 
   void AcceptLoop(env::Listener* listener);
   void Serve(Link& link);
@@ -97,6 +103,8 @@ class BusLinks {
   uint64_t last_id_ = 0;
   std::map<cluster::LinkId, Link*> links_;
   std::vector<std::unique_ptr<env::Listener>> listeners_;
+  std::map<cluster::NodeId, Attempt> attempts_;  // of Connect, to members
+  uint64_t last_attempt_ = 0;
   std::vector<char> scratch_;
   cluster::BusMessage message_;
   ByteBuffer outgoing_;

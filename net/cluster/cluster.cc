@@ -110,6 +110,25 @@ absl::Status Cluster::Listen() {
   return absl::OkStatus();
 }
 
+// The file has the address of the last life. If clients cannot reach this node there any more, it names none until a peer has
+// reached it; they then use the one that they came by.
+void Cluster::DropOldAddress() {
+  if (!file_) return;
+  const cluster::NodeId self = file_->Myself().id;
+  cluster::IpText& ip = std::ranges::find(file_->nodes, self, &cluster::NodeLine::id)->ip;
+  if (ip.empty()) return;
+  const std::string address = AddressText(ip.view(), 0);
+  const auto covers = [&](const std::string& word) {
+    const std::string bound = ParseBind(word, 0).address;
+    return bound == address || bound == "0.0.0.0:0" || bound == "[::]:0";
+  };
+  // Only an address of this machine can be listened on.
+  if (std::ranges::none_of(options().bind, covers) ||
+      absl::IsNotFound(node_.env().network().Listen(address, {}).status())) {
+    ip = {};
+  }
+}
+
 // A file of its own holds the lock: the config file itself is replaced by each save.
 absl::Status Cluster::LockFile() {
   const std::string& path = options().cluster_config_file;
@@ -127,6 +146,7 @@ absl::Status Cluster::LockFile() {
 }
 
 absl::Status Cluster::ApplySecrets(const config::Options& options) {
+  if (absl::Status seeds = CheckSeeds(options); !seeds.ok()) return seeds;
   if (absl::Status applied = logins_.Apply(options); !applied.ok()) return applied;
   bus_.OnSecrets();
   return absl::OkStatus();
@@ -165,6 +185,7 @@ absl::Status Cluster::Start() {
   replication_.SetCopyPermission([this] { return member_ != nullptr && MayGiveCopy(); });
   if (options().cluster_witness) state().log.Notice("This node is a witness: it only votes.");
   GiveWay();
+  DropOldAddress();
   if (absl::Status listening = Listen(); !listening.ok()) return listening;
   env::Entropy& entropy = node_.env().entropy();
   const cluster::NodeId id = cluster::NodeId::Random(entropy);
@@ -197,6 +218,7 @@ absl::Status Cluster::Start() {
   // A client that comes before the first view would be told nonsense.
   while (!routes_posted_ || saver_.saved_version() == 0) saver_.AwaitProgress(Now() + kTick);
   migrations_.imports().HideKeys();
+  discovery_.Start(BusPort());
   return absl::OkStatus();
 }
 
@@ -221,6 +243,7 @@ void Cluster::SettleFile() {
 
 void Cluster::Stop() {
   ended_ = true;
+  discovery_.Stop();
   saver_.Stop();
   migrations_.Stop();
   flight_.Stop();
@@ -261,6 +284,8 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
   result.human_name = o.cluster_announce_human_nodename;
   result.client_ipv4 = o.cluster_announce_client_ipv4;
   result.client_ipv6 = o.cluster_announce_client_ipv6;
+  result.client_port = static_cast<uint16_t>(o.cluster_announce_client_port);
+  result.client_tls_port = static_cast<uint16_t>(o.cluster_announce_client_tls_port);
   result.tls = o.tls_cluster;
   result.preferred_endpoint = o.cluster_preferred_endpoint_type == config::EndpointType::kHostname
                                   ? cluster::MemberOptions::Endpoint::kHostname
@@ -309,6 +334,7 @@ void Cluster::RunClock() {
     const Instant now = Now();
     if (std::exchange(step_due_, false) || now >= next || now >= member_->next_at()) {
       told_slots_.Tick(now);
+      bus_.GiveUpOldAddresses(member_->view());
       member_.Do(input::Step{.data = Data(), .now = now, .wall = Wall()});
       Pump();
       FollowAtOtherPort();
@@ -606,6 +632,7 @@ std::string Cluster::Info() {
   AtZero(node_.env().executor(), [&] {
     if (member_ == nullptr) return;  // clients are let in a moment before
     info = migrations_.Info() + flight_.Info() + logins_.Info(bus_.CountLinksToRenew());
+    info += discovery_.Info();
     info += fmt::format("cluster_elections_won:{}\r\n", member_->election().won());
     const auto is_witness = [](const auto& entry) { return entry.second.told.witness; };
     if (const auto witnesses = std::ranges::count_if(member_->view().nodes(), is_witness)) {

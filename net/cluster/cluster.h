@@ -20,6 +20,7 @@
 #include "engine/node/node_slot_keys.h"
 #include "net/cluster/bus_links.h"
 #include "net/cluster/cluster_peers.h"
+#include "net/cluster/discovery.h"
 #include "net/cluster/flight_recorder.h"
 #include "net/cluster/nodes_file_saver.h"
 #include "net/cluster/shard_origin.h"
@@ -54,7 +55,7 @@ class Cluster : public ClusterControl,
   // Links of the bus that speak the wrong language, after tls-cluster changed.
   void DropLinks() { bus_.DropAll(); }
   void Stop();
-  // Puts the secrets of these options in force. After an error nothing has changed. Parks.
+  // Checks the seeds of these options, and puts their secrets in force. After an error nothing has changed. Parks.
   absl::Status ApplySecrets(const config::Options& options);
   // A cluster-* option changed.
   void OnOptions(const config::Options& options);
@@ -112,6 +113,7 @@ class Cluster : public ClusterControl,
   // FailedPrecondition: another server uses the file.
   absl::Status LockFile();
   absl::Status Listen();
+  void DropOldAddress();
   cluster::MemberOptions OptionsFrom(const config::Options& options);
   cluster::DataFacts Data();
   void RunClock();
@@ -164,6 +166,7 @@ class Cluster : public ClusterControl,
   BusLinks bus_;
   NodeSlotKeys keys_{node_};
   ClusterPeers peers_{node_, member_, logins_};
+  Discovery discovery_{node_, *this, member_, logins_, bus_.door(), [this] { Pump(); }};
   ToldSlots told_slots_{member_, replication_};
   FlightRecorder flight_;
   ShardOrigin origin_;

@@ -30,6 +30,45 @@ std::optional<PeerNode> ClusterPeers::FindAt(std::string_view host, int64_t port
   return peer;
 }
 
+std::optional<PeerNode> ClusterPeers::FindTarget(const cluster::Redirect& to) {
+  const bool nameless = to.host().empty() || to.host() == "?";
+  std::optional<PeerNode> peer;
+  AtZero(node_.env().executor(), [&] {
+    if (member_ == nullptr) return;
+    const auto fits = [&](const cluster::ClusterNode& node) {
+      return nameless ? HasPort(node, to.port()) : IsKnownAs(node, to.host(), to.port());
+    };
+    const cluster::ClusterNode* target = ExpectedTarget(to);
+    if (target == nullptr || !fits(*target)) {
+      target = nullptr;
+      for (const auto& [id, node] : member_->view().nodes()) {
+        if (!fits(node)) continue;
+        if (nameless && target != nullptr) return;  // a port that several have names none
+        if (target == nullptr || Answers(node)) target = &node;
+      }
+    }
+    if (target != nullptr) peer = Describe(*target);
+  });
+  return peer;
+}
+
+// Where this node itself would send that redirect; null: it would not.
+const cluster::ClusterNode* ClusterPeers::ExpectedTarget(const cluster::Redirect& to) {
+  const cluster::Topology& view = member_->view();
+  if (to.kind == cluster::Redirect::Kind::kMoved) return view.OwnerOf(to.slot);
+  if (member_->slots().importing().contains(to.slot)) return &view.self();
+  const auto open = member_->slots().migrating().find(to.slot);
+  if (open == member_->slots().migrating().end()) return nullptr;
+  return view.Find(view.LeaderOfShardOf(open->second));
+}
+
+bool ClusterPeers::HasPort(const cluster::ClusterNode& node, int64_t port) {
+  const PeerNode peer = Describe(node);
+  return port != 0 && (port == peer.port || port == peer.tls_port ||
+                       port == member_->report().ClientPort(node, /*tls=*/false) ||
+                       port == member_->report().ClientPort(node, /*tls=*/true));
+}
+
 bool ClusterPeers::AnswersOnBus(std::string_view id, std::string_view ip) {
   bool answers = false;
   AtZero(node_.env().executor(), [&] {
@@ -64,7 +103,7 @@ PeerNode ClusterPeers::Describe(const cluster::ClusterNode& node) {
   const bool self = &node == &member_->view().self();
   const cluster::NodeEndpoint& endpoint = self ? member_->options().announced : node.endpoint;
   return {.id = node.id.str(),
-          .ip = self ? member_->report().ClientIp(node, /*ipv6=*/false) : endpoint.ip,
+          .ip = self ? member_->report().OwnIp() : endpoint.ip,
           .port = endpoint.port,
           .tls_port = endpoint.tls_port,
           .up = node.health == cluster::Health::kUp,
@@ -74,7 +113,7 @@ PeerNode ClusterPeers::Describe(const cluster::ClusterNode& node) {
 bool ClusterPeers::IsKnownAs(const cluster::ClusterNode& node, std::string_view host,
                              int64_t port) {
   const PeerNode peer = Describe(node);
-  if (host.empty() || port == 0 || (port != peer.port && port != peer.tls_port)) return false;
+  if (host.empty() || !HasPort(node, port)) return false;
   return host == peer.ip || host == node.told.hostname ||
          host == member_->report().ClientIp(node, /*ipv6=*/false) ||
          host == member_->report().ClientIp(node, /*ipv6=*/true);

@@ -19,6 +19,7 @@ class ClusterPeers final : public PeerDirectory {
 
   std::optional<PeerNode> Find(std::string_view id) override;
   std::optional<PeerNode> FindAt(std::string_view host, int64_t port) override;
+  std::optional<PeerNode> FindTarget(const cluster::Redirect& to) override;
   bool AnswersOnBus(std::string_view id, std::string_view ip) override;
   NodeKeys Keys() override;
   std::string NewNonce() override { return NewLoginNonce(node_.env().entropy()); }
@@ -29,6 +30,8 @@ class ClusterPeers final : public PeerDirectory {
   const cluster::ClusterNode* NodeOf(std::string_view id);
   PeerNode Describe(const cluster::ClusterNode& node);
   bool IsKnownAs(const cluster::ClusterNode& node, std::string_view host, int64_t port);
+  bool HasPort(const cluster::ClusterNode& node, int64_t port);
+  const cluster::ClusterNode* ExpectedTarget(const cluster::Redirect& to);
   bool Answers(const cluster::ClusterNode& node);
 
   Node& node_;

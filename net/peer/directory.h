@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/cluster/names/redirect.h"
 #include "engine/session/peer_proof.h"
 
 namespace norn::net {
@@ -26,6 +27,10 @@ class PeerDirectory {
   virtual std::optional<PeerNode> Find(std::string_view id) = 0;
   // Returns the node that clients know by this address or host name. Of several, it is one that answers on the bus.
   virtual std::optional<PeerNode> FindAt(std::string_view host, int64_t port) = 0;
+  // Returns the node that a redirect means, also if it names no host, or one that several nodes share.
+  virtual std::optional<PeerNode> FindTarget(const cluster::Redirect& to) {
+    return FindAt(to.host(), to.port());
+  }
   // Tells whether the cluster bus reaches that node at this address now.
   virtual bool AnswersOnBus(std::string_view id, std::string_view ip) = 0;
   // Returns what this node logs in with.

@@ -64,6 +64,10 @@ PingExtensions Composer::ExtensionsFor(bool to_norn) {
                             .client_ipv4 = ground_.options.client_ipv4,
                             .client_ipv6 = ground_.options.client_ipv6,
                             .shard_id = ground_.self().shard};
+  if (ground_.options.client_port != 0) extensions.client_port = ground_.options.client_port;
+  if (ground_.options.client_tls_port != 0) {
+    extensions.client_tls_port = ground_.options.client_tls_port;
+  }
   for (const auto& [id, until] : forgetting_.ToTell(ground_.last_step)) {
     extensions.forgotten.push_back(
         {.id = id, .ttl_s = static_cast<uint64_t>((until - ground_.last_step).ns / 1000000000)});

@@ -51,14 +51,18 @@ void Forgetting::RemoveByOrder(const NodeId& id, Instant now) {
 }
 
 void Forgetting::Pardon(const NodeId& id, Instant now) {
+  const TopologyOptions& options = ground_.options.topology;
+  // A message that was long on its way makes the overruled FORGET look younger.
+  const Duration delay_max = ground_.view->IsForgotten(id, now) ? options.node_timeout : Duration{};
   ground_.view->Pardon(id);
   to_tell_.erase(id);
-  pardoned_[id] = now + ground_.options.topology.forget_ttl;
+  pardoned_[id] = now + options.forget_ttl + delay_max;
 }
 
-bool Forgetting::IsPardoned(const NodeId& id, Instant now) const {
-  const auto pardon = pardoned_.find(id);
-  return pardon != pardoned_.end() && now < pardon->second;
+bool Forgetting::IsPardoned(const ForgottenNode& told, Instant now) const {
+  const auto pardon = pardoned_.find(told.id);
+  if (pardon == pardoned_.end() || now >= pardon->second) return false;
+  return told.ttl_s <= static_cast<uint64_t>((pardon->second - now).millis() / 1000);
 }
 
 const std::map<NodeId, Instant>& Forgetting::ToTell(Instant now) {

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "engine/base/time.h"
+#include "engine/cluster/bus/ping_extensions.h"
 #include "engine/cluster/member/ground.h"
 #include "engine/cluster/member/open_slots.h"
 #include "engine/cluster/member/peers.h"
@@ -23,7 +24,8 @@ class Forgetting {
   void RemoveByOrder(const NodeId& id, Instant now);
   // An order to meet it overrules a FORGET of before; until then the word of those who have not heard of it does not count.
   void Pardon(const NodeId& id, Instant now);
-  bool IsPardoned(const NodeId& id, Instant now) const;
+  // A later FORGET does count: the time that is left of it tells its age.
+  bool IsPardoned(const ForgottenNode& told, Instant now) const;
 
   bool tells() const { return !to_tell_.empty(); }
   // Whom to tell of, and until when.
@@ -36,7 +38,7 @@ class Forgetting {
   Peers& peers_;
   OpenSlots& open_slots_;
   std::map<NodeId, Instant> to_tell_;
-  std::map<NodeId, Instant> pardoned_;
+  std::map<NodeId, Instant> pardoned_;  // a FORGET that runs out by then predates the MEET
 };
 
 }  // namespace norn::cluster

@@ -25,9 +25,10 @@ Duration Handshakes::Patience() const {
   return std::max(kPatienceMin, ground_.options.topology.node_timeout);
 }
 
-bool Handshakes::IsWith(const std::string& ip, uint16_t bus_port) const {
+bool Handshakes::IsWith(const std::string& ip, uint16_t bus_port, const NodeId& sought) const {
   return std::ranges::any_of(handshakes_, [&](const auto& entry) {
-    return entry.second.ip == ip && entry.second.bus_port == bus_port;
+    const Handshake& one = entry.second;
+    return one.ip == ip && one.bus_port == bus_port && one.sought == sought;
   });
 }
 
@@ -36,7 +37,8 @@ Handshake* Handshakes::Find(const NodeId& provisional) {
   return found == handshakes_.end() ? nullptr : &found->second;
 }
 
-void Handshakes::Begin(const NodeEndpoint& endpoint, bool owes_meet, Instant now) {
+void Handshakes::Begin(const NodeEndpoint& endpoint, bool owes_meet, Instant now,
+                       const NodeId& sought) {
   // A name until the real one is known; no generator of ids is needed to be unlike all others.
   NodeId provisional = ground_.self().id;
   while (handshakes_.contains(provisional) || ground_.view->Find(provisional) != nullptr) {
@@ -48,7 +50,8 @@ void Handshakes::Begin(const NodeEndpoint& endpoint, bool owes_meet, Instant now
                               .bus_port = endpoint.bus_port,
                               .owes_meet = owes_meet,
                               .began = now,
-                              .retry_at = now};
+                              .retry_at = now,
+                              .sought = sought};
   Step(now);
 }
 

@@ -30,6 +30,7 @@ struct Handshake {
   std::optional<LinkId> link = {};
   Instant began = {};
   Instant retry_at = {};
+  NodeId sought = {};  // not empty: it only asks whether this member is at that address now
 };
 
 class Handshakes {
@@ -38,11 +39,11 @@ class Handshakes {
 
   // By provisional name.
   const std::map<NodeId, Handshake>& all() const { return handshakes_; }
-  bool IsWith(const std::string& ip, uint16_t bus_port) const;
+  bool IsWith(const std::string& ip, uint16_t bus_port, const NodeId& sought = {}) const;
   // Null: no handshake has that name.
   Handshake* Find(const NodeId& provisional);
 
-  void Begin(const NodeEndpoint& endpoint, bool owes_meet, Instant now);
+  void Begin(const NodeEndpoint& endpoint, bool owes_meet, Instant now, const NodeId& sought = {});
   void Step(Instant now);
   // Its link could not be made, or broke.
   void RetryLater(Handshake& handshake, Instant now);

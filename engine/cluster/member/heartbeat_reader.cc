@@ -26,6 +26,11 @@ NodeEndpoint EndpointFrom(const NodeAddress& address, std::string_view link_ip, 
   return endpoint;
 }
 
+ClientAddresses ClientAddressesIn(const PingExtensions& told) {
+  return {told.client_ipv4, told.client_ipv6, told.client_port.value_or(0),
+          told.client_tls_port.value_or(0)};
+}
+
 bool IsFailing(NodeFlags flags) {
   return (flags & (node_flag::kPossiblyFailed | node_flag::kFailed)) != 0;
 }
@@ -98,6 +103,16 @@ bool HeartbeatReader::EndHandshake(const NodeId& provisional, const Arrival& arr
   endpoint.ip = handshake.ip;
   endpoint.bus_port = handshake.bus_port;
   const ClusterNode* known = ground_.view->Find(id);
+  if (!handshake.sought.empty()) {
+    const bool found = id == handshake.sought && known != nullptr && known != &ground_.self();
+    if (found && !ground_.detector->AnswersOnLink(id) && known->endpoint != endpoint) {
+      ground_.Note(Log::Level::kNotice, fmt::format("Found node {} by its name, now at {}:{}",
+                                                    id.view(), endpoint.ip, endpoint.port));
+      OnMoved(id, endpoint, arrival.now);
+    }
+    peers_.Drop(arrival.link, arrival.now);
+    return false;
+  }
   if (id == ground_.self().id || known != nullptr) {
     if (known != nullptr && known != &ground_.self() && known->endpoint.ip != endpoint.ip) {
       ground_.view->SetEndpoint(id, endpoint);
@@ -164,9 +179,7 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
   if (tells) {
     claim.description.hostname = beat.extensions.hostname;
     claim.description.human_name = beat.extensions.human_nodename;
-    const bool news =
-        peers_.Announce(header.sender, {beat.extensions.client_ipv4, beat.extensions.client_ipv6});
-    if (news) ground_.Changed(false);
+    if (peers_.Announce(header.sender, ClientAddressesIn(beat.extensions))) ground_.Changed(false);
   }
   claim.history = known.history;
   claim.hears_quorum = known.hears_quorum;
@@ -242,7 +255,7 @@ void HeartbeatReader::LearnForgotten(const Heartbeat& beat, Instant now) {
     // An owner of slots goes only by an order to this node itself: its replica still has to replace it, and whoever spread the word
     // may not have known what it owns. Valkey: goes.
     if (node == nullptr || node->owns_slots()) continue;
-    if (!forgetting_.IsPardoned(forgotten.id, now)) forgetting_.Remove(forgotten.id, now);
+    if (!forgetting_.IsPardoned(forgotten, now)) forgetting_.Remove(forgotten.id, now);
   }
 }
 

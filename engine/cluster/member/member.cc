@@ -88,7 +88,8 @@ ElectionRecord Member::Boot(const NodesFile& file, Instant now) {
       node.address_lost = (line.flags & node_flag::kNoAddress) != 0;
       // Who had failed then is up until this node sees for itself: its gossip is evidence to others. Valkey: remembers.
       ground_.view->Add(node, now);
-      peers_.Announce(line.id, {line.client_ipv4, line.client_ipv6});
+      peers_.Announce(line.id, {line.client_ipv4, line.client_ipv6, line.client_tcp_port,
+                                line.client_tls_port});
     }
   }
   if (!mine.slots.empty()) ground_.view->SetOwner(mine.slots, mine.id);
@@ -289,6 +290,13 @@ bool Member::Meet(const NodeEndpoint& endpoint, Instant now, WallTime wall) {
   if (handshakes_.IsWith(endpoint.ip, endpoint.bus_port)) return false;
   handshakes_.Begin(endpoint, true, now);
   return true;
+}
+
+void Member::Seek(const NodeId& id, const NodeEndpoint& endpoint, Instant now) {
+  if (id.empty() || !IpText::Parse(endpoint.ip) || endpoint.ip.empty()) return;
+  if (!handshakes_.IsWith(endpoint.ip, endpoint.bus_port, id)) {
+    handshakes_.Begin(endpoint, false, now, id);
+  }
 }
 
 void Member::Forget(const NodeId& id, Instant now) {

@@ -95,6 +95,8 @@ class Member {
   const OwnSlots& slots() const { return slots_; }
   // False: such a handshake is going on already, or the address is no ip.
   bool Meet(const NodeEndpoint& endpoint, Instant now, WallTime wall);
+  // Asks whether that member is at this ip and bus port now. No other node that answers there is taken in.
+  void Seek(const NodeId& id, const NodeEndpoint& endpoint, Instant now);
   // Not self, not the own primary, known. Tells the others.
   void Forget(const NodeId& id, Instant now);
   // Before that voter is forgotten, or this node reset: asks the voters to go on without it.

@@ -37,7 +37,9 @@ struct MemberOptions {
   bool tls = false;
   enum class Endpoint : uint8_t { kIp, kHostname, kUnknown };
   Endpoint preferred_endpoint = Endpoint::kIp;
-  bool witness = false;  // votes without slots
+  bool witness = false;      // votes without slots
+  uint16_t client_port = 0;  // 0, as the next: clients are told the announced one
+  uint16_t client_tls_port = 0;
 };
 
 // What replication tells the member about this node, before each event (cheap to make).

@@ -20,6 +20,8 @@ namespace norn::cluster {
 struct ClientAddresses {
   std::string ipv4 = {};
   std::string ipv6 = {};
+  uint16_t port = 0;  // 0, as the next: the one that nodes use
+  uint16_t tls_port = 0;
   bool operator==(const ClientAddresses&) const = default;
 };
 

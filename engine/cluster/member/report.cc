@@ -29,6 +29,11 @@ NodeLine MemberReport::LineOf(const ClusterNode& node) const {
     line.config_epoch = primary != nullptr ? primary->config_epoch : 0;
   }
   for (const SlotRange range : node.slots) line.slots.SetRange(range);
+  ClientAddresses announced = AnnouncedBy(node);
+  line.client_ipv4 = std::move(announced.ipv4);
+  line.client_ipv6 = std::move(announced.ipv6);
+  line.client_tcp_port = announced.port;
+  line.client_tls_port = announced.tls_port;
   if (&node == &ground_.self()) return OwnLine(std::move(line));
   if (const Peer* peer = peers_.Find(node)) {
     line.connected = peer->own.has_value();
@@ -36,8 +41,6 @@ NodeLine MemberReport::LineOf(const ClusterNode& node) const {
     line.ping_sent_ms = waits ? peer->ping_sent_wall_ms : 0;
     line.pong_received_ms = peer->pong_wall_ms;
   }
-  line.client_ipv4 = peers_.AnnouncedBy(node.id).ipv4;
-  line.client_ipv6 = peers_.AnnouncedBy(node.id).ipv6;
   return line;
 }
 
@@ -47,8 +50,6 @@ NodeLine MemberReport::OwnLine(NodeLine line) const {
   line.tcp_port = options.announced.port;
   line.tls_port = options.announced.tls_port;
   line.bus_port = options.announced.bus_port;
-  line.client_ipv4 = options.client_ipv4;
-  line.client_ipv6 = options.client_ipv6;
   line.flags |= node_flag::kMyself;
   line.connected = true;
   line.open_slots = slots_.OpenLines();
@@ -112,20 +113,30 @@ NodeId MemberReport::NodeAt(LinkId id) const {
   return known ? link->node : NodeId();
 }
 
+ClientAddresses MemberReport::AnnouncedBy(const ClusterNode& node) const {
+  if (&node != &ground_.self()) return peers_.AnnouncedBy(node.id);
+  const MemberOptions& own = ground_.options;
+  return {own.client_ipv4, own.client_ipv6, own.client_port, own.client_tls_port};
+}
+
+uint16_t MemberReport::ClientPort(const ClusterNode& node, bool tls) const {
+  const ClientAddresses announced = AnnouncedBy(node);
+  if (const uint16_t port = tls ? announced.tls_port : announced.port) return port;
+  const NodeEndpoint& endpoint =
+      &node == &ground_.self() ? ground_.options.announced : node.endpoint;
+  return tls ? endpoint.tls_port : endpoint.port;
+}
+
 std::string MemberReport::ClientIp(const ClusterNode& node, bool ipv6) const {
   const bool self = &node == &ground_.self();
-  const ClientAddresses announced =
-      self ? ClientAddresses{ground_.options.client_ipv4, ground_.options.client_ipv6}
-           : peers_.AnnouncedBy(node.id);
+  const ClientAddresses announced = AnnouncedBy(node);
   const std::string& of_family = ipv6 ? announced.ipv6 : announced.ipv4;
   if (!of_family.empty()) return of_family;
   return self ? OwnIp() : node.endpoint.ip;
 }
 
 std::string MemberReport::EndpointText(const ClusterNode& node, bool ipv6, bool tls) const {
-  const NodeEndpoint& endpoint =
-      &node == &ground_.self() ? ground_.options.announced : node.endpoint;
-  const uint16_t port = tls ? endpoint.tls_port : endpoint.port;
+  const uint16_t port = ClientPort(node, tls);
   switch (ground_.options.preferred_endpoint) {
     case MemberOptions::Endpoint::kIp:
       return fmt::format("{}:{}", ClientIp(node, ipv6), port);

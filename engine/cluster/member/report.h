@@ -31,11 +31,14 @@ class MemberReport {
   SlotRoutes Routes() const;
   // Where clients are sent to, by the family of the address that they came from.
   std::string ClientIp(const ClusterNode& node, bool ipv6) const;
+  uint16_t ClientPort(const ClusterNode& node, bool tls) const;
+  // Empty: no peer has reached this node yet, and it announces none.
+  const std::string& OwnIp() const;
 
  private:
   // With what only this node knows of itself.
   NodeLine OwnLine(NodeLine line) const;
-  const std::string& OwnIp() const;
+  ClientAddresses AnnouncedBy(const ClusterNode& node) const;
   std::string EndpointText(const ClusterNode& node, bool ipv6, bool tls) const;
 
   const MemberGround& ground_;

@@ -46,6 +46,15 @@ TEST_F(ClusterWords, InfoTellsWhatTheClusterAdds) {
   EXPECT_EQ(Run("INFO cluster").text, "# Cluster\r\ncluster_enabled:1\r\nlines:1\r\n");
 }
 
+class EnvWithNonces : public OneExecutorEnv, private env::Entropy {
+ public:
+  env::Entropy& entropy() override { return *this; }
+
+ private:
+  uint64_t Next() override { return ++drawn_; }
+  uint64_t drawn_ = 0;
+};
+
 class NodeAuthWords : public ClusterWords {
  protected:
   NodeAuthWords() {
@@ -62,7 +71,7 @@ class NodeAuthWords : public ClusterWords {
     return "NODEAUTH PROVE " + LoginProof(secret, "", terms_, LoginSide::kConnects);
   }
 
-  OneExecutorEnv env_;
+  EnvWithNonces env_;
   LoginTerms terms_ = {.kind = LinkKind::kQuery,
                        .from = std::string(kLoginIdBytes, 'a'),
                        .to = std::string(kLoginIdBytes, 'b'),

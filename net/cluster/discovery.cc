@@ -1,0 +1,240 @@
+#include "net/cluster/discovery.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "engine/base/number.h"
+#include "engine/fiber/spawn.h"
+#include "engine/node/node_slot_keys.h"
+#include "engine/shard/routing.h"
+#include "engine/shard/token_set.h"
+#include "net/wire/address_text.h"
+
+namespace norn::net {
+namespace {
+
+constexpr Duration kDiscoveryRound = Duration::Millis(500);
+constexpr Duration kDiscoveryAskMax = Duration::Seconds(2);
+// A node that serves asks its seeds less often, so that a seed of a large cluster is asked 100 times a second at most.
+constexpr Duration kSeedsPeriodMin = Duration::Seconds(1);
+constexpr Duration kSeedsPeriodPerNode = Duration::Millis(10);
+// The founders must stay empty this long: nodes that outlived all of them get a turn to meet them first.
+constexpr Duration kFoundersEmptyFor = Duration::Millis(1500);
+
+struct SeedAddress {
+  std::string host;
+  uint16_t bus_port = 0;  // 0: this node's own
+};
+
+// The network would take "unix:1" for a path.
+bool IsSeedHost(std::string_view host) {
+  return !host.empty() && cluster::IsPlainText(host) && host != "unix" &&
+         !host.starts_with("unix:");
+}
+
+// "host", "host:port", "::1" or "[::1]:port".
+std::optional<SeedAddress> ParseSeed(std::string_view seed) {
+  const bool bracketed = seed.starts_with('[');
+  if (!bracketed && std::ranges::count(seed, ':') != 1) return SeedAddress{std::string(seed)};
+  const size_t colon = seed.rfind(':');
+  if (colon == std::string_view::npos || colon == 0) return std::nullopt;
+  if (bracketed && seed.find(']') != colon - 1) return std::nullopt;
+  const std::optional<uint64_t> port = ParseUint64(seed.substr(colon + 1));
+  if (!port || *port == 0 || *port > UINT16_MAX) return std::nullopt;
+  return SeedAddress{HostOfAddress(seed), static_cast<uint16_t>(*port)};
+}
+
+}  // namespace
+
+absl::Status CheckSeeds(const config::Options& options) {
+  for (const std::string& seed : options.cluster_seeds) {
+    const std::optional<SeedAddress> parsed = ParseSeed(seed);
+    if (parsed && IsSeedHost(parsed->host)) continue;
+    return absl::InvalidArgumentError(
+        fmt::format("cluster-seeds: '{}' is neither host nor host:bus-port", seed));
+  }
+  if (static_cast<size_t>(options.cluster_founders) > options.cluster_seeds.size()) {
+    return absl::InvalidArgumentError("cluster-founders is more than the number of cluster-seeds");
+  }
+  return absl::OkStatus();
+}
+
+Discovery::Discovery(Node& node, ClusterControl& cluster, cluster::RecordedMember& member,
+                     ClusterLogins& logins, BusDoor& door, std::function<void()> pump)
+    : node_(node),
+      cluster_(cluster),
+      member_(member),
+      logins_(logins),
+      door_(door),
+      pump_(std::move(pump)) {}
+
+void Discovery::Start(uint16_t own_bus_port) {
+  own_bus_port_ = own_bus_port;
+  SpawnFiber(node_.env().executor(), [this] { Run(); });
+}
+
+void Discovery::Run() {
+  while (!ended_) {
+    if (!options().cluster_seeds.empty()) {
+      if (Now() >= seeds_due_) AskSeeds();
+      ForgetReplaced();
+    }
+    AskLostMembers();
+    node_.env().executor().Park(Now() + kDiscoveryRound);
+  }
+}
+
+std::optional<Discovery::Sighting> Discovery::Ask(const std::string& host, uint16_t bus_port,
+                                                  const cluster::NodeId& expected) {
+  if (ended_) return std::nullopt;
+  if (bus_port == 0) bus_port = own_bus_port_;
+  absl::StatusOr<BusStream> made =
+      door_.Connect(AddressText(host, bus_port), expected, Now() + kDiscoveryAskMax);
+  if (!made.ok() || ended_) return std::nullopt;
+  return Sighting{HostOfAddress(made->stream->PeerAddress()), bus_port, std::move(made->peer)};
+}
+
+bool Discovery::IsLost(const cluster::ClusterNode& node) const {
+  return &node != &member_->view().self() && !member_->AnswersOnLink(node.id);
+}
+
+void Discovery::Seek(const cluster::NodeId& id, const Sighting& seen) {
+  const cluster::ClusterNode* const node = member_->view().Find(id);
+  if (node == nullptr || !IsLost(*node)) return;
+  if (node->endpoint.ip == seen.ip && node->endpoint.bus_port == seen.bus_port) return;
+  member_.Do(cluster::input::Seek{
+      .id = id, .endpoint = {.ip = seen.ip, .bus_port = seen.bus_port}, .now = Now()});
+  pump_();
+}
+
+// ---- seeds ----
+
+void Discovery::AskSeeds() {
+  CountKeys();
+  const std::vector<std::string> seeds = options().cluster_seeds;
+  std::vector<std::optional<cluster::SeedAnswer>> answers;
+  std::set<cluster::NodeId> foreign;
+  size_t answering = 0;
+  for (const std::string& seed : seeds) {
+    const SeedAddress address = ParseSeed(seed).value();  // CheckSeeds
+    const std::optional<Sighting> seen = Ask(address.host, address.bus_port, {});
+    answers.emplace_back();
+    // A server without the secret is no seed, even while none is required.
+    if (!seen || seen->peer.id.empty()) continue;
+    answers.back() = {seen->peer.id, seen->peer.standing};
+    ++answering;
+    OnSeed(*seen, foreign);
+  }
+  seeds_answering_ = answering;
+  foreign_ = std::move(foreign);
+  if (!ended_) FoundIfDue(answers);
+  if (!member_->view().state().ok) return;
+  const auto nodes = static_cast<int64_t>(member_->view().nodes().size());
+  seeds_due_ = Now() + std::max(kSeedsPeriodMin, kSeedsPeriodPerNode * nodes);
+}
+
+// Only a node that is alone needs to know, and only for founding.
+void Discovery::CountKeys() {
+  const cluster::Topology& view = member_->view();
+  if (view.nodes().size() > 1 || view.self().owns_slots()) return logins_.SetHasKeys(true);
+  ExecutorState& state = node_.state(0);
+  TokenSet tokens(node_.env().executor(), state.shards);
+  tokens.Collect(EveryShard(state.shard_count));
+  logins_.SetHasKeys(NodeSlotKeys(node_).KeyCount() > 0);
+}
+
+void Discovery::OnSeed(const Sighting& seed, std::set<cluster::NodeId>& foreign) {
+  const cluster::Topology& view = member_->view();
+  const cluster::NodeId& id = seed.peer.id;
+  if (view.Find(id) != nullptr) return Seek(id, seed);
+  // A MEET would overrule the FORGET.
+  if (view.IsForgotten(id, Now())) return;
+  if (cluster::ShouldMeet(logins_.Standing(), seed.peer.standing, options().cluster_founders > 0)) {
+    member_.Do(cluster::input::Meet{.endpoint = {.ip = seed.ip, .bus_port = seed.bus_port},
+                                    .now = Now(),
+                                    .wall = node_.env().clock().Wall()});
+    return pump_();
+  }
+  if (seed.peer.standing != cluster::Standing::kServing) return;
+  foreign.insert(id);
+  // The first time, gossip about it may be on its way.
+  if (!foreign_.contains(id)) return;
+  logins_.NoteRefused(AddressText(seed.ip, seed.bus_port),
+                      "this seed serves in another cluster of the same name and secret");
+}
+
+void Discovery::FoundIfDue(const std::vector<std::optional<cluster::SeedAnswer>>& answers) {
+  const auto founders = static_cast<size_t>(options().cluster_founders);
+  const cluster::Standing own = logins_.Standing();
+  const bool alone = own == cluster::Standing::kEmpty || own == cluster::Standing::kAlone;
+  obstacle_ = founders > 0 && alone ? cluster::WhyNotFound(answers, founders) : "";
+  const bool is_first = answers.front() && answers.front()->id == member_->view().self().id;
+  if (founders == 0 || own != cluster::Standing::kEmpty || !is_first || !obstacle_.empty()) {
+    all_empty_since_.reset();
+  } else if (!all_empty_since_) {
+    all_empty_since_ = Now();
+  } else if (Now() - *all_empty_since_ >= kFoundersEmptyFor) {
+    obstacle_ = Order(ClusterOrder::kAddSlotsRange,
+                      std::array<std::string_view, 4>{"CLUSTER", "ADDSLOTSRANGE", "0", "16383"});
+    if (obstacle_.empty()) {
+      node_.state(0).log.Notice("Founded the cluster: all {} founders are empty.", founders);
+    }
+  }
+  if (!obstacle_.empty() && obstacle_pace_.Due(obstacle_, Now())) {
+    node_.state(0).log.Notice("This node founds no cluster: {}.", obstacle_);
+  }
+}
+
+// ---- members ----
+
+void Discovery::AskLostMembers() {
+  std::set<cluster::NodeId> lost;
+  for (const auto& [id, node] : member_->view().nodes()) {
+    if (!node.told.hostname.empty() && IsLost(node)) lost.insert(id);
+  }
+  // A link that broke a moment ago is made again without a resolver.
+  const std::set<cluster::NodeId> before = std::exchange(lost_, lost);
+  for (const cluster::NodeId& id : lost) {
+    const cluster::ClusterNode* const node = member_->view().Find(id);
+    if (!before.contains(id) || node == nullptr || !IsLost(*node)) continue;
+    const std::string hostname = node->told.hostname;
+    if (!IsSeedHost(hostname)) continue;
+    if (const std::optional<Sighting> seen = Ask(hostname, node->endpoint.bus_port, id)) {
+      Seek(id, *seen);
+    }
+  }
+}
+
+// One in a round, because the order parks and the view moves on.
+void Discovery::ForgetReplaced() {
+  const std::vector<cluster::NodeId> replaced =
+      cluster::ReplacedNodes(member_->view(), member_->options().announced.bus_port);
+  if (replaced.empty() || ended_) return;
+  const std::string id = replaced.front().str();
+  if (Order(ClusterOrder::kForget, std::array<std::string_view, 3>{"CLUSTER", "FORGET", id})
+          .empty()) {
+    node_.state(0).log.Notice("Node {} was replaced: a node with another id has its name.", id);
+  }
+}
+
+std::string Discovery::Order(ClusterOrder order, std::span<const std::string_view> args) {
+  Session session;
+  session.LogIn(nullptr);
+  ByteBuffer bytes;
+  ReplyWriter reply(bytes, Resp::k2);
+  cluster_.Run(order, args, session, reply);
+  const std::string_view text = bytes.view();
+  return text.starts_with('-') ? std::string(text.substr(1, text.find('\r') - 1)) : "";
+}
+
+std::string Discovery::Info() const {
+  if (options().cluster_seeds.empty()) return "";
+  std::string info = fmt::format("cluster_seeds_answering:{}\r\n", seeds_answering_);
+  if (!obstacle_.empty()) info += fmt::format("cluster_not_founded:{}\r\n", obstacle_);
+  return info;
+}
+
+}  // namespace norn::net
