@@ -79,8 +79,8 @@ WRAPPED = [
     (re.compile(r"^libstemmer"), ("engine/search",)),
     (re.compile(r"^rapidjson/"), ("engine/families",)),
     (re.compile(r"^jemalloc/"), ("server",)),
-    (re.compile(r"^openssl/sha"), ("engine/base",)),
-    (re.compile(r"^openssl/(?!sha)"), ("engine/tls",)),
+    (re.compile(r"^openssl/(sha|hmac)"), ("engine/base",)),
+    (re.compile(r"^openssl/(?!sha|hmac)"), ("engine/tls",)),
     (re.compile(r"^(gtest|gmock|rapidcheck)"), None),  # tests only, see below
 ]
 
