@@ -130,7 +130,7 @@ void Discovery::AskSeeds() {
   }
   seeds_answering_ = answering;
   foreign_ = std::move(foreign);
-  if (!ended_) FoundIfDue(answers);
+  if (!ended_ && !answers.empty()) FoundIfDue(answers);
   if (!member_->view().state().ok) return;
   const auto nodes = static_cast<int64_t>(member_->view().nodes().size());
   seeds_due_ = Now() + std::max(kSeedsPeriodMin, kSeedsPeriodPerNode * nodes);

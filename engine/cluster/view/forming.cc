@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "engine/base/check.h"
@@ -59,18 +60,16 @@ std::vector<NodeId> ReplacedNodes(const Topology& view, uint16_t own_bus_port) {
   const auto name_of = [&](const ClusterNode& node) {
     return StableName(node.told, &node == &view.self() ? own_bus_port : node.endpoint.bus_port);
   };
+  std::map<std::string, size_t> running;  // by name
+  for (const auto& [id, node] : view.nodes()) {
+    if (node.health == Health::kUp) ++running[name_of(node)];
+  }
   std::vector<NodeId> replaced;
-  for (const auto& entry : view.nodes()) {
-    const ClusterNode& old = entry.second;
-    if (old.health != Health::kFailed || old.owns_slots() || old.id == view.self().primary)
-      continue;
+  for (const auto& [id, old] : view.nodes()) {
+    if (old.health != Health::kFailed || old.owns_slots() || id == view.self().primary) continue;
     const std::string name = name_of(old);
-    if (name.empty()) continue;
-    const auto has_name = [&](const auto& other) {
-      return other.second.health == Health::kUp && name_of(other.second) == name;
-    };
     // A name that several running nodes share tells nothing.
-    if (std::ranges::count_if(view.nodes(), has_name) == 1) replaced.push_back(old.id);
+    if (!name.empty() && running[name] == 1) replaced.push_back(id);
   }
   return replaced;
 }
