@@ -23,8 +23,10 @@ namespace norn {
 namespace acl {
 class User;
 }
+class ClientExtension;
 class ClientHandle;
 struct CommandSpec;
+struct Hearsay;
 struct PeerLink;
 
 // A command waiting for EXEC; owns its words.
@@ -85,8 +87,12 @@ struct ClientTracking {
   bool no_loop = false;  // not of its own changes
   ClientId redirect;     // who is told in its place; 0: nobody else
   uint32_t redirect_executor = 0;
-  bool redirect_broken = false;  // that client has gone
+  bool redirect_broken = false;    // that client has gone
+  std::string redirect_node;       // where that client is; empty: at this node
+  bool reads_at_replicas = false;  // the client came by endpoint-read-port
+  ClientId stands_for;  // of a forwarded session: the client, whose endpoint keeps the options
 
+  bool stands_in() const { return stands_for.value != 0; }
   bool WantsReads() const { return !broadcast && (opt_in ? caching : !opt_out || !caching); }
 };
 
@@ -141,9 +147,14 @@ struct Session {
   std::shared_ptr<ReplicaSide> replica;  // since its first REPLCONF, PSYNC or SYNC
   std::shared_ptr<PeerLink> peer_link;   // since NODEAUTH; ask PeerOf (peer_link.h)
   std::vector<WatchedKey> watched;
-  ClientHandle* handle = nullptr;  // its connection; null: a client that no message can reach
+  ClientExtension* endpoint = nullptr;  // not null: it came by an endpoint's port (net/endpoint)
+  bool forwarded = false;               // it stands for the client of another node's endpoint
+  ClientHandle* handle = nullptr;       // its connection; null: a client that no message can reach
   std::shared_ptr<Subscriptions> subscriptions;  // since its first subscription
   std::shared_ptr<ClientTracking> tracking;      // null: it does not track
+  // Of an endpoint's client (engine/pubsub/hearsay.h, wants.h).
+  std::shared_ptr<Hearsay> hearsay;
+  bool wants_changed = false;  // and other nodes may not know it yet
 
   // Of synchronous replication.
   bool skips_commits = false;  // CLIENT DURABILITY ASYNC

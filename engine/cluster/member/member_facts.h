@@ -40,6 +40,7 @@ struct MemberOptions {
   bool witness = false;      // votes without slots
   uint16_t client_port = 0;  // 0, as the next: clients are told the announced one
   uint16_t client_tls_port = 0;
+  bool endpoint_only = false;
 };
 
 // What replication tells the member about this node, before each event (cheap to make).

@@ -1,0 +1,94 @@
+#pragma once
+// Hub: what the endpoint's clients on one executor share: the map, one link to each node, and the hooks.
+//
+// Belongs to its executor. Only Run parks.
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "engine/fiber/wait_queue.h"
+#include "engine/node/node.h"
+#include "net/endpoint/cluster_map.h"
+#include "net/endpoint/frames.h"
+#include "net/endpoint/hook.h"
+#include "net/peer/directory.h"
+#include "net/replication/replication.h"
+#include "net/wire/tls_endpoint.h"
+
+namespace norn::net::endpoint {
+
+class Link;
+
+// All outlive the hubs.
+struct Surroundings {
+  Node& node;
+  Replication& replication;
+  TlsEndpoint& tls;
+  PeerDirectory& directory;
+};
+
+class Hub {
+ public:
+  Hub(const Surroundings& around, uint32_t executor);
+  ~Hub();
+
+  Node& node() const { return around_.node; }
+  const Surroundings& around() const { return around_; }
+  ExecutorState& state() const { return state_; }
+  // The reference dies when the fiber parks; shared_map() does not.
+  const ClusterMap& map() const { return *map_; }
+  std::shared_ptr<const ClusterMap> shared_map() const { return map_; }
+  WaitQueue& map_changed() { return map_changed_; }
+  // How long a command waits for a node that serves it (endpoint-timeout).
+  Duration timeout() const;
+
+  // Before the first client.
+  void AddHook(std::unique_ptr<Hook> hook) { hooks_.push_back(std::move(hook)); }
+  const std::vector<std::unique_ptr<Hook>>& hooks() const { return hooks_; }
+
+  // ---- for the endpoint itself ----
+  // `own` is what this node tells other endpoints, apart from its zone.
+  void Adopt(std::shared_ptr<const ClusterMap> map, const OwnerStatus& own);
+  OwnerStatus OwnStatus() const;
+  // Keeps the links, until the node ends.
+  [[noreturn]] void Run();
+  // Returns the node's link, which may still be connecting. For an older node it is a new one, with the state `plain`.
+  std::shared_ptr<Link> LinkTo(const NodeId& node, const Context& plain);
+  // Tells whether the cluster has declared the node failed, and no link shows otherwise.
+  bool IsDown(const MapNode& node) const {
+    return node.health == cluster::Health::kFailed && UpLink(node.id) == nullptr;
+  }
+  // Returns the replica of `primary` to read from, or else `primary`. `spread` differs between clients.
+  const MapNode& ReaderOf(const MapNode& primary, uint64_t spread) const;
+  // The node knows no frames.
+  void NoteOlder(const NodeId& node);
+  // Closes all links, so that they log in again.
+  void DropLinks();
+
+ private:
+  struct Peer {
+    std::shared_ptr<Link> link;
+    Instant next_dial = Instant::Past();
+    Instant older_until = Instant::Past();
+  };
+
+  void Tick();
+  void LinkToReplicas();
+  void Connect(const NodeId& node, Peer& peer);
+  const Link* UpLink(const NodeId& node) const;
+  // Returns how well the node suits for reads; 0: not at all.
+  int RankAsReader(const MapNode& replica) const;
+
+  const Surroundings around_;
+  ExecutorState& state_;
+  std::shared_ptr<const ClusterMap> map_;
+  OwnerStatus own_;
+  std::map<NodeId, Peer> peers_;
+  std::vector<std::weak_ptr<Link>> plain_links_;
+  WaitQueue map_changed_;
+  std::vector<std::unique_ptr<Hook>> hooks_;
+};
+
+}  // namespace norn::net::endpoint
