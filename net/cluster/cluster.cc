@@ -54,7 +54,7 @@ bool HoldsTokens(std::span<const std::string_view> words, const Session& session
 Cluster::Cluster(Node& node, Replication& replication, TlsEndpoint& tls)
     : node_(node),
       replication_(replication),
-      bus_(node.env(), node.state(0).log, tls, *this),
+      bus_(node.env(), node.state(0).log, tls, logins_, *this),
       flight_(node),
       origin_(node, member_),
       migrations_(node, replication, tls, peers_, *this),
@@ -101,13 +101,33 @@ absl::Status Cluster::Listen() {
     return absl::UnavailableError(
         fmt::format("Failed listening on port {} (cluster), aborting.", BusPort()));
   }
-  if (!options().tls_cluster && !std::ranges::all_of(options().bind, IsLoopbackBind)) {
+  if (!options().tls_cluster && !logins_.has_secret() &&
+      !std::ranges::all_of(options().bind, IsLoopbackBind)) {
     state().log.Warning(
         "The cluster bus (port {}) is open to other machines without tls-cluster: whoever reaches "
-        "it can change the cluster. Let a firewall keep it to the nodes.",
+        "it can change the cluster. Set cluster-secret, or let a firewall keep it to the nodes.",
         BusPort());
   }
   return absl::OkStatus();
+}
+
+// The file has the address of the last life. If clients cannot reach this node there any more, it names none until a peer has
+// reached it; they then use the one that they came by.
+void Cluster::DropOldAddress() {
+  if (!file_) return;
+  const cluster::NodeId self = file_->Myself().id;
+  cluster::IpText& ip = std::ranges::find(file_->nodes, self, &cluster::NodeLine::id)->ip;
+  if (ip.empty()) return;
+  const std::string address = AddressText(ip.view(), 0);
+  const auto covers = [&](const std::string& word) {
+    const std::string bound = ParseBind(word, 0).address;
+    return bound == address || bound == "0.0.0.0:0" || bound == "[::]:0";
+  };
+  // Only an address of this machine can be listened on.
+  if (std::ranges::none_of(options().bind, covers) ||
+      absl::IsNotFound(node_.env().network().Listen(address, {}).status())) {
+    ip = {};
+  }
 }
 
 // A file of its own holds the lock: the config file itself is replaced by each save.
@@ -126,7 +146,15 @@ absl::Status Cluster::LockFile() {
                   path));
 }
 
+absl::Status Cluster::ApplySecrets(const config::Options& options) {
+  if (absl::Status seeds = CheckSeeds(options); !seeds.ok()) return seeds;
+  if (absl::Status applied = logins_.Apply(options); !applied.ok()) return applied;
+  bus_.OnSecrets();
+  return absl::OkStatus();
+}
+
 absl::Status Cluster::Remember() {
+  if (absl::Status applied = ApplySecrets(options()); !applied.ok()) return applied;
   if (absl::Status locked = LockFile(); !locked.ok()) return locked;
   if (absl::Status loaded = origin_.Load(); !loaded.ok()) return loaded;
   absl::StatusOr<std::optional<cluster::NodesFile>> file = LoadFile();
@@ -159,6 +187,7 @@ absl::Status Cluster::Start() {
   if (options().cluster_witness) state().log.Notice("This node is a witness: it only votes.");
   if (absl::Status empty = CheckEndpointOnly(); !empty.ok()) return empty;
   GiveWay();
+  DropOldAddress();
   if (absl::Status listening = Listen(); !listening.ok()) return listening;
   env::Entropy& entropy = node_.env().entropy();
   const cluster::NodeId id = cluster::NodeId::Random(entropy);
@@ -195,6 +224,7 @@ absl::Status Cluster::Start() {
   // A client that comes before the first view would be told nonsense.
   while (!routes_posted_ || saver_.saved_version() == 0) saver_.AwaitProgress(Now() + kTick);
   migrations_.imports().HideKeys();
+  discovery_.Start(BusPort());
   return absl::OkStatus();
 }
 
@@ -219,6 +249,7 @@ void Cluster::SettleFile() {
 
 void Cluster::Stop() {
   ended_ = true;
+  discovery_.Stop();
   saver_.Stop();
   migrations_.Stop();
   flight_.Stop();
@@ -260,6 +291,8 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
   result.human_name = o.cluster_announce_human_nodename;
   result.client_ipv4 = o.cluster_announce_client_ipv4;
   result.client_ipv6 = o.cluster_announce_client_ipv6;
+  result.client_port = static_cast<uint16_t>(o.cluster_announce_client_port);
+  result.client_tls_port = static_cast<uint16_t>(o.cluster_announce_client_tls_port);
   result.tls = o.tls_cluster;
   result.preferred_endpoint = o.cluster_preferred_endpoint_type == config::EndpointType::kHostname
                                   ? cluster::MemberOptions::Endpoint::kHostname
@@ -308,6 +341,7 @@ void Cluster::RunClock() {
     const Instant now = Now();
     if (std::exchange(step_due_, false) || now >= next || now >= member_->next_at()) {
       told_slots_.Tick(now);
+      bus_.GiveUpOldAddresses(member_->view());
       member_.Do(input::Step{.data = Data(), .now = now, .wall = Wall()});
       Pump();
       FollowAtOtherPort();
@@ -425,7 +459,8 @@ bool Cluster::DoNow(const cluster::MemberAction& next) {
       [this](const action::Connect& connect) {
         const Duration patience =
             Duration::Millis(std::max<int64_t>(options().cluster_node_timeout, 1));
-        bus_.Connect(connect.node, connect.ip, connect.bus_port, patience);
+        const bool is_member = member_->view().Find(connect.node) != nullptr;
+        bus_.Connect(connect.node, is_member, connect.ip, connect.bus_port, patience);
         return true;
       },
       [this](const action::Log& log) {
@@ -604,7 +639,8 @@ std::string Cluster::Info() {
   std::string info;
   AtZero(node_.env().executor(), [&] {
     if (member_ == nullptr) return;  // clients are let in a moment before
-    info = migrations_.Info() + flight_.Info() + EndpointOnlyInfo();
+    info = migrations_.Info() + flight_.Info() + logins_.Info(bus_.CountLinksToRenew());
+    info += discovery_.Info() + EndpointOnlyInfo();
     info += fmt::format("cluster_elections_won:{}\r\n", member_->election().won());
     info += node_.spread()->Info();
     const auto is_witness = [](const auto& entry) { return entry.second.told.witness; };

@@ -27,6 +27,7 @@ void ClusterOptions(Site& site);
 void SharedState(Site& site);
 void TypedSlots(Site& site);
 void Addresses(Site& site);
+void Seeds(Site& site);
 void WitnessVotes(Site& site);
 void EmptyPrimaries(Site& site);
 void LogSwitches(Site& site);

@@ -51,6 +51,7 @@ constexpr auto kDrills = std::to_array<NamedDrill>({
     {"shared_state", drills::SharedState},
     {"typed_slots", drills::TypedSlots},
     {"addresses", drills::Addresses},
+    {"seeds", drills::Seeds},
     {"witness", drills::WitnessVotes},
     {"empty_primaries", drills::EmptyPrimaries},
     {"log_switches", drills::LogSwitches},
