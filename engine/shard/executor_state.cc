@@ -67,6 +67,7 @@ void ExecutorState::AdoptRoutes(cluster::SlotRoutes adopted) {
   held_fibers.WakeAll();
   for (BlockedCommand* blocked : blocked_commands) blocked->AskForRedirect();
   if (!routes.state.ok || !routes.is_primary || routes.self == cluster::kNoRoute) return;
+  if (single_server && std::ranges::count(routes.owners, routes.self) != kSlotCount) return;
   const auto begin = routes.owners.begin(), end = routes.owners.end();
   const auto slot_at = [begin](auto at) { return SlotId{static_cast<uint16_t>(at - begin)}; };
   for (auto first = std::find(begin, end, routes.self); first != end;) {

@@ -37,9 +37,7 @@ std::string WriteText(const NodeCondition& condition) {
   }
   if (condition.log_broken) return "MISCONF Errors writing to the AOF file: see the log";
   if (condition.few_replicas) return "NOREPLICAS Not enough good replicas to write.";
-  if (condition.replica && condition.replica_read_only) {
-    return "READONLY You can't write against a read only replica.";
-  }
+  if (condition.replica && condition.replica_read_only) return std::string(kReadOnlyReplica);
   return {};
 }
 

@@ -14,6 +14,9 @@
 
 namespace norn {
 
+inline constexpr std::string_view kReadOnlyReplica =
+    "READONLY You can't write against a read only replica.";
+
 // The text for a command that the table does not know. `container` is set when only the subcommand is unknown.
 std::string UnknownCommandText(std::span<const std::string_view> words, bool unknown_subcommand);
 

@@ -40,7 +40,7 @@ void HeldReplies::Hold(const CommandRef& command) {
   }
   held_at_.push_back(kept_.size());
   // The cursor of CLUSTERSCAN names only the first slot that it reads.
-  if (!command.has_slot() || ReachesAnyKey(*command.spec) ||
+  if (!command.has_slot() || command.spans_slots || ReachesAnyKey(*command.spec) ||
       command.spec->Has(kTouchesArbitraryKeys)) {
     whole_keyspace_ = true;
   } else if (slots_.empty() || slots_.back() != command.slot) {

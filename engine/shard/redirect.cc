@@ -14,6 +14,7 @@
 #include "engine/command/table.h"
 #include "engine/families/expired_fields.h"
 #include "engine/session/watched_wait.h"
+#include "engine/shard/gates.h"
 
 namespace norn {
 namespace {
@@ -263,10 +264,117 @@ Refusal RefusalOf(const SlotVerdict& verdict, SlotId slot, const SlotRoutes& rou
   return Refusal(TextOfAnswer(verdict.answer, routes));
 }
 
+// ---- without slot rules ----
+
+namespace {
+
+// What a command, or all that an EXEC runs, needs of its node.
+struct DataUse {
+  bool any = false;
+  bool keys = false;
+  bool write = false;
+  bool scripted = false;  // a script that may write
+
+  void Add(const CommandSpec& spec) {
+    if (spec.Has(kPubSub)) return;
+    keys |= spec.key_spec_count > 0;
+    write |= spec.Has(kWrite);
+    scripted |= IsWritingScript(spec);
+    any |= keys || write || (spec.Has(kReadonly) && spec.placement != Placement::kHome);
+  }
+};
+
+DataUse DataUseOf(const CommandSpec& spec, const Session& session) {
+  DataUse use;
+  use.Add(spec);
+  if (!spec.Has(kRunsMulti)) return use;
+  for (const QueuedCommand& queued : session.transaction.queue) use.Add(*queued.spec);
+  return use;
+}
+
+// SORT's patterns and the rules of time series lead to keys that a command does not name.
+bool KeepsToOneKey(const CommandRef& command) {
+  return HasOneKeyOnly(command) && !command.spec->Has(kFollowsLinks) &&
+         command.spec->PlacementOf(command.Words()) == Placement::kKeys;
+}
+
+// Empty: this node has the data, and its role allows the command.
+Refusal RefusalByRole(const DataUse& use, SlotId slot, const Session& session,
+                      const SlotRoutes& routes) {
+  const RouteIndex owner = routes.OwnerOf(slot);
+  const bool uncovered = routes.is_primary && owner == routes.self &&
+                         routes.state.reason == cluster::StateReason::kSlotsUncovered;
+  if (owner == kNoRoute || uncovered) return Refusal(TextOfAnswer(SlotAnswer::kUnbound, routes));
+  // Only a member without the option can have taken some.
+  if (routes.nodes.size() > 1 && std::ranges::count(routes.owners, owner) != kSlotCount) {
+    return Refusal("CLUSTERDOWN cluster-single-shard is set, but one shard does not own all slots");
+  }
+  const bool has_data = routes.ShardServes(slot);
+  if (has_data && routes.is_primary) return {};
+  if (has_data && !use.write && (session.readonly || !session.routed)) return {};
+  if (session.routed) return RefusalOf({SlotAnswer::kMoved, owner}, slot, routes, session);
+  return Refusal(std::string(has_data ? kReadOnlyReplica : "CLUSTERDOWN This node holds no data"));
+}
+
+// Empty: this node is no primary, or one that may serve.
+std::string TextWithoutLease(bool write, const Session& session, const ExecutorState& state,
+                             Instant now) {
+  if (!state.routes.is_primary) return {};
+  std::string fenced = FenceText(write, session, state, now);
+  if (!fenced.empty()) return fenced;
+  const bool serves = write
+                          ? state.routes.state.ok && now < state.fence.until
+                          : state.routes.state.ok || state.options().cluster_allow_reads_when_down;
+  return serves ? "" : TextOfAnswer(SlotAnswer::kDown, state.routes);
+}
+
+Refusal RefusalBeforeTokensOfOneShard(CommandRef& command, const Session& session,
+                                      const ExecutorState& state) {
+  const DataUse use = DataUseOf(*command.spec, session);
+  if (!use.any) return {};
+  // As in any cluster, an operator may count and flush the keys of a node that serves none.
+  if (!use.keys && !session.routed) {
+    const bool leads = state.routes.is_primary && state.routes.ShardServes(SlotId{0});
+    if (!leads || !(use.write || state.fence.reads)) return {};
+  }
+  const bool one_key = KeepsToOneKey(command);
+  const bool by_first_key = one_key || (NORN_PLANTED("single-first-slot") &&
+                                        command.spec->simple_keys && command.word_count > 1);
+  const SlotId slot =
+      by_first_key ? KeySlot(command.words[one_key ? command.spec->first_key : 1]) : SlotId{0};
+  if (!state.stable_slots.Contains(slot)) {
+    Refusal refusal = RefusalByRole(use, slot, session, state.routes);
+    if (!refusal.empty()) return refusal;
+  }
+  command.slot = slot.value;
+  command.spans_slots = !by_first_key;
+  return {};
+}
+
+}  // namespace
+
+std::string ReasonToWait(const CommandRef& command, const Session& session,
+                         const ExecutorState& state) {
+  CHECK(state.single_server && command.has_slot());
+  if (session.routed || !state.routes.is_primary) return {};
+  const Instant now = state.env.clock().Now();
+  if (ServesAtAGlance(command, state, now)) return {};
+  const DataUse use = DataUseOf(*command.spec, session);
+  if (!RefusalByRole(use, SlotId{command.slot}, session, state.routes).empty()) return {};
+  return TextWithoutLease(use.write || use.scripted, session, state, now);
+}
+
+bool MayBeReplaced(const ExecutorState& state) {
+  return !state.routes.state.ok || state.env.clock().Now() >= state.fence.until;
+}
+
+// ---- both kinds of cluster ----
+
 Refusal RedirectBeforeTokens(CommandRef& command, const Session& session,
                              const ExecutorState& state) {
   command.slot = CommandRef::kNoSlot;
   if (session.from_primary) return {};
+  if (state.single_server) return RefusalBeforeTokensOfOneShard(command, session, state);
   if (HasOneKeyOnly(command)) {
     const SlotId slot = KeySlot(command.words[command.spec->first_key]);
     command.slot = slot.value;
@@ -308,7 +416,7 @@ std::string FenceText(bool write, const Session& session, const ExecutorState& s
 }
 
 bool HasOpenSlot(const CommandRef& command, const ExecutorState& state) {
-  if (!command.has_slot()) return false;
+  if (!command.has_slot() || state.single_server) return false;
   const SlotId slot{command.slot};
   if (state.routes.held.Contains(slot)) return false;  // EXEC will wait
   return state.routes.migrating.contains(slot) || state.routes.importing.contains(slot);
@@ -410,6 +518,36 @@ struct SlotRefusal {
   Refusal told = {};                       // empty: the command may run
 };
 
+// A replica shows a client that cannot be redirected what has expired, until its primary erases that.
+Refusal RefusalUnderTokensOfOneShard(const CommandRef& command, const Session& session,
+                                     ExecutorState& state, Moment moment, Instant now) {
+  const SlotId slot{command.slot};
+  DataUse use = DataUseOf(*command.spec, session);
+  Refusal refusal = RefusalByRole(use, slot, session, state.routes);
+  if (!refusal.empty()) return refusal;
+  const bool minds_expiry = state.routes.is_primary ? state.fence.StopsCommits() : session.routed;
+  if (const auto surveyed = minds_expiry ? Survey(command, session) : std::nullopt) {
+    if (LeavesToPrimary(command, *surveyed, state, moment)) {
+      return RefusalOf({SlotAnswer::kAsk, state.routes.primary}, slot, state.routes, session);
+    }
+    use.write |= ErasesInVain(command, *surveyed, session, state, moment);
+  }
+  return Refusal(TextWithoutLease(use.write, session, state, now));
+}
+
+// What a script has begun is done to its end.
+std::string TextInScriptOfOneShard(const CommandRef& command, const Session& session,
+                                   const ExecutorState& state, Instant now, ScriptSlots* slots) {
+  const DataUse use = DataUseOf(*command.spec, session);
+  if (slots->wrote || !use.any) return {};
+  const Refusal by_role = RefusalByRole(use, SlotId{0}, session, state.routes);
+  if (by_role.redirect) return std::string(kReadOnlyReplica);
+  if (!by_role.empty()) return by_role.text;
+  std::string text = TextWithoutLease(use.write, session, state, now);
+  slots->fenced = !text.empty();
+  return text;
+}
+
 SlotRefusal SlotRefusalUnderTokens(const CommandRef& command, const Session& session,
                                    ExecutorState& state, Moment moment, Instant now) {
   const std::optional<Surveyed> surveyed = Survey(command, session);
@@ -430,6 +568,9 @@ SlotRefusal SlotRefusalUnderTokens(const CommandRef& command, const Session& ses
 
 Refusal RedirectUnderTokensSlow(const CommandRef& command, const Session& session,
                                 ExecutorState& state, Moment moment, Instant now) {
+  if (state.single_server) {
+    return RefusalUnderTokensOfOneShard(command, session, state, moment, now);
+  }
   return SlotRefusalUnderTokens(command, session, state, moment, now).told;
 }
 
@@ -445,6 +586,7 @@ Refusal RedirectOfQueued(const CommandRef& command, const Session& session, Exec
 
 std::string RedirectInScript(const CommandRef& command, const Session& session,
                              ExecutorState& state, Moment moment, Instant now, ScriptSlots* slots) {
+  if (state.single_server) return TextInScriptOfOneShard(command, session, state, now, slots);
   // The fence's error says that nothing was executed, so it is only for a script that has not written.
   const auto fence_text = [&](const SlotVerdict& verdict) {
     if (slots->wrote) return std::string();
@@ -485,6 +627,7 @@ bool AwaitLeaveToWrite(Session& session, ExecutorState& state) {
 
 Refusal RedirectOfBlocked(SlotId slot, bool write, const Session& session,
                           const ExecutorState& state) {
+  if (state.single_server && !session.routed) return {};  // it is closed if the node steps down
   const SlotRoutes& routes = state.routes;
   // Valkey: also where reads are allowed, because only a write could end the wait.
   if (!routes.state.ok) return RefusalOf({SlotAnswer::kDown}, slot, routes, session);

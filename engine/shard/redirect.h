@@ -7,6 +7,10 @@
 // under its tokens, because slots and roles may have changed while it waited, and because only there it may be asked which of
 // its keys exist. A write at a primary that lost its quorum is refused there too (cluster::WriteFence).
 //
+// With cluster-single-shard there are no slot rules, and only the node's role and lease decide. Every command that uses data gets a
+// slot, so that it is asked again: its key's, or 0. Clients know no redirects there. A replica serves their reads and answers
+// READONLY, and a primary that cannot serve makes them wait. Only Session::routed gets the answers of any cluster.
+//
 // Not asked: what a primary or a log did (session.from_primary), commands without keys, nodes that are in no cluster.
 //
 // Runs on any executor with its own copy of the routes; never parks.
@@ -111,6 +115,13 @@ inline Refusal RedirectUnderTokens(const CommandRef& command, const Session& ses
   if (ServesAtAGlance(command, state, now)) return {};
   return RedirectUnderTokensSlow(command, session, state, moment, now);
 }
+
+// With cluster-single-shard: returns why this primary cannot run the command now, if its client should wait for that to end. Requires
+// state.single_server and command.has_slot().
+std::string ReasonToWait(const CommandRef& command, const Session& session,
+                         const ExecutorState& state);
+// Tells whether a client that has waited in vain should look for another primary.
+bool MayBeReplaced(const ExecutorState& state);
 
 // The slots that a script has been in.
 struct ScriptSlots {

@@ -31,7 +31,8 @@ constexpr Duration kStallLogged = Duration::Seconds(1);
 // stamps the slots (K1 of clean_slots.h).
 class SyncReplication::StampingSink final : public EffectSink {
  public:
-  StampingSink(SyncReplication& sync, ExecutorState& state) : sync_(sync), state_(state) {}
+  StampingSink(SyncReplication& sync, ExecutorState& state)
+      : sync_(sync), state_(state), slots_(state.slot_rules) {}
 
   void Accept(EffectLog& effects) override {
     // A replica has marked its primary's commands before it ran them.
@@ -106,6 +107,7 @@ SyncReplication::SyncReplication(Node& node, PrimaryStream& stream,
       gate_(node.env(), [this] { AskCommit(); }),
       data_id_(node, stream),
       events_(node, gate_),
+      slots_(node.state(0).slot_rules),
       written_(node.env().executor()),
       committed_(node.env().executor()) {}
 

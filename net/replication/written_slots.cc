@@ -22,7 +22,6 @@ void WrittenSlots::AddEffects(std::string_view resp) {
   }
 }
 
-// In a cluster all keys of a command are in one slot.
 void WrittenSlots::AddCommand(std::span<const std::string_view> args) {
   const CommandSpec* spec = names_.Find(args[0]);
   if (spec == nullptr) {
@@ -34,7 +33,9 @@ void WrittenSlots::AddCommand(std::span<const std::string_view> args) {
   const bool writes = spec->Has(kWrite) || spec->placement == Placement::kScript;
   if (spec->Has(kPubSub) || (!writes && spec->key_spec_count == 0)) return;
   const auto first = static_cast<size_t>(spec->first_key);
-  if (spec->simple_keys && first > 0 && first < args.size()) {
+  all_ |= !slot_rules_ && spec->Has(kFollowsLinks);
+  const bool one_slot = slot_rules_ || spec->first_key == spec->last_key;
+  if (one_slot && spec->simple_keys && first > 0 && first < args.size()) {
     return slots_.push_back(KeySlot(args[first]).value);
   }
   const auto keys = FindKeys(*spec, args);

@@ -15,6 +15,9 @@ namespace norn::net {
 
 class WrittenSlots {
  public:
+  // `slot_rules`: all keys of a command are in one slot.
+  explicit WrittenSlots(bool slot_rules) : slot_rules_(slot_rules) {}
+
   void Clear();
   void AddCommand(std::span<const std::string_view> args);
   // Adds whole commands in RESP.
@@ -26,6 +29,7 @@ class WrittenSlots {
   bool empty() const { return !all_ && slots_.empty(); }
 
  private:
+  const bool slot_rules_;
   std::vector<uint16_t> slots_;
   bool all_ = false;
   NameCache names_;

@@ -75,6 +75,31 @@ bool IsIp(std::string_view text) {
 
 }  // namespace
 
+std::string_view SingleShardRefusal(const Member& member, ClusterOrder order) {
+  if (!member.options().single_shard) return {};
+  const Topology& view = member.view();
+  switch (order) {
+    case ClusterOrder::kAddSlots:
+    case ClusterOrder::kAddSlotsRange:
+      for (const auto& [id, node] : view.nodes()) {
+        if (!node.owns_slots() || &node == &view.self()) continue;
+        return "ERR cluster-single-shard allows no second shard: another node owns slots";
+      }
+      return {};
+    case ClusterOrder::kMigrateSlots:
+    case ClusterOrder::kSetSlot:
+    case ClusterOrder::kSyncSlots:
+      return "ERR cluster-single-shard allows no second shard: slots cannot move";
+    case ClusterOrder::kCountKeysInSlot:
+    case ClusterOrder::kGetKeysInSlot:
+    case ClusterOrder::kScan:
+    case ClusterOrder::kSlotStats:
+      return "ERR With cluster-single-shard keys are not kept by slot";
+    default:
+      return {};
+  }
+}
+
 void RunClusterCommand(const ClusterCall& call) {
   const Row* const row = std::ranges::find(kRows, call.order, &Row::order);
   CHECK(row != std::end(kRows));

@@ -67,6 +67,9 @@ struct ClusterCall {
   AnswerWhen& answer;  // set by RunClusterCommand
 };
 
+// Returns why cluster-single-shard forbids the order; empty: it does not.
+std::string_view SingleShardRefusal(const Member& member, ClusterOrder order);
+
 // Writes exactly one reply. Requires: the order is not about migrations of slots.
 void RunClusterCommand(const ClusterCall& call);
 
