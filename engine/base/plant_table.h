@@ -64,6 +64,8 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"sync-kept-id", "a node keeps its data id although its files may lack what it acknowledged"},
     {"sync-unheld-write", "a write is answered before it is committed"},
     {"sync-dirty-read", "a read is answered before what it saw is committed"},
+    {"single-first-slot", "without slot rules, a reply waits only for the slot of its first key"},
+    {"single-clients-stay", "a primary without slot rules keeps its clients when it steps down"},
     {"sync-unfenced-read", "a primary answers reads after its lease is over"},
     {"sync-unsaved-set", "a voter grants with an in-sync set that is not on its disk"},
     {"sync-unagreed-first", "a new primary commits before its first in-sync set is agreed"},

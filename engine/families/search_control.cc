@@ -47,7 +47,7 @@ void DropIndexesOf(const CommandContext& c, std::optional<DbIndex> db) {
   search::Catalog catalog = *search->CurrentCatalog(HeldTokens::kAll);
   const auto flushed = [&](const search::CatalogEntry& entry) { return !db || entry.db == *db; };
   if (std::none_of(catalog.entries.begin(), catalog.entries.end(), flushed)) return;
-  if (c.options.cluster_enabled) {
+  if (HasSlotRules(c.options)) {
     for (search::CatalogEntry& entry : catalog.entries) {
       if (flushed(entry)) entry.live = nullptr;
     }

@@ -172,7 +172,7 @@ void AddIdentity(const InfoFacts& facts, const Fields& fields, Exposition& out) 
   const auto role = fields.find("role");
   out.Sample(1,
              {{"version", kVersion},
-              {"mode", facts.options.cluster_enabled ? "cluster" : "standalone"},
+              {"mode", HasSlotRules(facts.options) ? "cluster" : "standalone"},
               {"role", role != fields.end() && role->second == "slave" ? "replica" : "primary"}});
   out.Family("norn_cpu_seconds", kCounter, "Processor time.");
   const env::ProcessStats& process = facts.stats.process;

@@ -134,7 +134,7 @@ KeyMap Node::MakeShards(const config::Options& options) {
   const KeyMap key_map{
       .hash_seed = options.hash_seed.empty() ? drawn_seed : HashBytes(options.hash_seed, 0),
       .shard_count = count,
-      .slots = options.cluster_enabled};
+      .slots = HasSlotRules(options)};
   for (uint32_t i = 0; i < count; ++i) {
     auto keyspace = std::make_unique<Keyspace>(
         KeyspaceOptions{.hash_seed = key_map.hash_seed,
@@ -216,7 +216,7 @@ void Node::ApplyToEngine(PerExecutor& here) {
   here.adopted_policy = options.maxmemory_policy;
   here.state.key_events.set_wanted(options.notify_keyspace_events);
   here.state.scripts->SetInsecureApi(options.lua_enable_insecure_api);
-  const bool counts = options.cluster_enabled && options.cluster_slot_stats_enabled;
+  const bool counts = HasSlotRules(options) && options.cluster_slot_stats_enabled;
   if (counts != (here.state.slot_counters != nullptr)) {
     here.state.slot_counters = counts ? std::make_unique<SlotCounters>() : nullptr;
   }

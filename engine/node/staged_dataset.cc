@@ -167,7 +167,7 @@ absl::Status StagedDataset::CheckDatabases() const {
       return absl::FailedPreconditionError(
           fmt::format("the data has keys in database {}, this server has {} databases; "
                       "raise the option `{}`",
-                      at, count, state_->cluster_mode ? "cluster-databases" : "databases"));
+                      at, count, state_->slot_rules ? "cluster-databases" : "databases"));
     }
   }
   return absl::OkStatus();

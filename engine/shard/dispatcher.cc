@@ -517,8 +517,8 @@ void Dispatcher::RunSingleNow(Prepared& prepared, Session& session, ReplyWriter&
     return;
   }
   if (MayGoOn(command)) return RunInSteps(command, session, reply);
-  if (TakesOwnTokens(spec, state_.cluster_mode && !session.from_primary) ||
-      (spec.Has(kAsksCluster) && state_.cluster_mode)) {
+  if (TakesOwnTokens(spec, state_.slot_rules && !session.from_primary) ||
+      (spec.Has(kAsksCluster) && state_.slot_rules)) {
     NextStep without_tokens;
     return runner_.Run(command, session, reply, nullptr, &without_tokens);
   }
@@ -726,12 +726,13 @@ void Dispatcher::AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& to
 bool Dispatcher::IsHeld(const CommandRef& command, const Session& session) const {
   if (!command.has_slot() || session.from_primary) return false;
   if (AwaitsLease(command) || AwaitsRole(*command.spec)) return true;
+  if (state_.single_server && !ReasonToWait(command, session, state_).empty()) return true;
   return !state_.routes.held.empty() && state_.routes.held.Contains(SlotId{command.slot});
 }
 
 bool Dispatcher::AwaitsRole(const CommandSpec& spec) const {
   return state_.cluster_mode && state_.routes.is_primary && state_.condition.replica &&
-         !spec.Has(kReadonly);
+         !spec.Has(kReadonly) && !state_.follows_outside;
 }
 
 bool Dispatcher::AwaitsLease(const CommandRef& command) const {
@@ -746,8 +747,19 @@ bool Dispatcher::AwaitsLease(const CommandRef& command) const {
 
 // Then it is asked anew where the command belongs.
 bool Dispatcher::AwaitSlot(Prepared& prepared, Session& session) {
+  const Instant began = state_.env.clock().Now();
   while (!prepared.refused && IsHeld(prepared.ref, session)) {
-    const Instant until = AwaitsLease(prepared.ref) ? state_.fence.awaited_until : Instant::Never();
+    Instant until = AwaitsLease(prepared.ref) ? state_.fence.awaited_until : Instant::Never();
+    std::string reason = state_.single_server ? ReasonToWait(prepared.ref, session, state_) : "";
+    if (!reason.empty()) {
+      until = began + PrimaryPatience(state_.options());
+      if (state_.env.clock().Now() >= until) {
+        session.close_after_reply = MayBeReplaced(state_);
+        prepared.refused = true;
+        prepared.refusal = Refusal(std::move(reason));
+        return !session.close_after_reply;
+      }
+    }
     if (!WaitWatched(session, state_.held_fibers, until)) return false;
     Ask(session, &prepared);
   }

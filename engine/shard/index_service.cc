@@ -295,9 +295,9 @@ void IndexService::Begin(search::CatalogEntry& entry, bool rebuilds, size_t shar
   Cause cause = rebuilds ? Cause::kLoad : Cause::kCommand;
   if (entry.live == nullptr) {
     // The other shards may have had the index for long.
-    if (!rebuilds && first_.cluster_mode) cause = Cause::kCluster;
+    if (!rebuilds && first_.slot_rules) cause = Cause::kCluster;
     const search::Index::Settings settings{
-        .by_slot = first_.cluster_mode,
+        .by_slot = first_.slot_rules,
         .level_seed = NORN_PLANTED("search-graph") ? first_.key_map.hash_seed : 0,
         .full_vectors = false};
     entry.live = std::make_shared<LiveIndex>(executor_, *first_.memory, used_bytes_,

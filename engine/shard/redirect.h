@@ -120,6 +120,10 @@ inline Refusal RedirectUnderTokens(const CommandRef& command, const Session& ses
 // state.single_server and command.has_slot().
 std::string ReasonToWait(const CommandRef& command, const Session& session,
                          const ExecutorState& state);
+// Returns how long it waits at most.
+inline Duration PrimaryPatience(const config::Options& options) {
+  return Duration::Millis(std::min<int64_t>(options.cluster_node_timeout, 1 << 30));
+}
 // Tells whether a client that has waited in vain should look for another primary.
 bool MayBeReplaced(const ExecutorState& state);
 

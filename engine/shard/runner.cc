@@ -336,8 +336,8 @@ void Runner::PassOnDeletions(uint32_t shard) {
 
 std::span<const uint32_t> Runner::HeldBy(const CommandRef& command) const {
   if (!held_.empty() || command.spec->placement == Placement::kHome) return held_;
-  if (__builtin_expect(TakesOwnTokens(*command.spec, state_.cluster_mode), 0)) return {};
-  if (__builtin_expect(command.spec->Has(kAsksCluster), 0) && state_.cluster_mode) return {};
+  if (__builtin_expect(TakesOwnTokens(*command.spec, state_.slot_rules), 0)) return {};
+  if (__builtin_expect(command.spec->Has(kAsksCluster), 0) && state_.slot_rules) return {};
   return {&command.shard, 1};
 }
 

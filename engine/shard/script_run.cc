@@ -107,7 +107,7 @@ bool NamesScriptBySha(const CommandSpec& spec) { return spec.Has(kNamesScript); 
 // Why a script that declares flags may not run now. Empty: it may.
 std::string RefusalByFlags(const CommandSpec& spec, const ScriptFlags& flags,
                            const Session& session, const ExecutorState& state) {
-  if (flags.no_cluster && state.cluster_mode) {
+  if (flags.no_cluster && state.slot_rules) {
     return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
   }
   if (!state.condition.usual()) {
@@ -269,7 +269,7 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
     words = call.command_.Words();
     began = paused_at_ = runner.instant();
     slots_.one_only = call.declares_flags_ && !call.flags_.allow_cross_slot_keys;
-    if (slots_.one_only && state.cluster_mode && call.key_count_ > 0) {
+    if (slots_.one_only && state.slot_rules && call.key_count_ > 0) {
       slots_.served.push_back(KeySlot(words[kFirstKey]));
     }
     if (is_function) {

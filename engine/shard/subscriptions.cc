@@ -45,7 +45,7 @@ void AbandonSubscriptions(Session& session, ExecutorState& state) {
 }
 
 void EndLostShardChannels(ExecutorState& state) {
-  if (state.routes.owners.empty()) return;
+  if (state.routes.owners.empty() || state.single_server) return;
   PubSub::NameList ended = state.node.pubsub().EndShardChannels(
       [&](std::string_view name) { return !state.routes.ShardServes(KeySlot(name)); });
   if (ended.empty()) return;

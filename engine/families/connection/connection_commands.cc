@@ -94,7 +94,7 @@ void ReplyHello(CommandContext& c) {
   c.reply.Bulk("id");
   c.reply.Integer(static_cast<int64_t>(c.session.id.value));
   c.reply.Bulk("mode");
-  c.reply.Bulk(c.options.cluster_enabled ? "cluster" : "standalone");
+  c.reply.Bulk(HasSlotRules(c.options) ? "cluster" : "standalone");
   c.reply.Bulk("role");
   c.reply.Bulk(c.node.replication().following() ? "replica" : "master");
   c.reply.Bulk("modules");

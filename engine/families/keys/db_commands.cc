@@ -116,7 +116,7 @@ void FlushAll(CommandContext& c) {
 }
 
 void SwapDb(CommandContext& c) {
-  if (c.options.cluster_enabled && !c.session.from_primary)
+  if (HasSlotRules(c.options) && !c.session.from_primary)
     return c.reply.Error("ERR SWAPDB is not allowed in cluster mode");
   constexpr ErrorText kFirst = "ERR invalid first DB index";
   constexpr ErrorText kSecond = "ERR invalid second DB index";

@@ -310,7 +310,7 @@ void Restore(CommandContext& c) {
   const std::optional<RestoreOptions> options = ReadRestoreOptions(c);
   if (!options) return;
   const Key key = c.KeyAt(1);
-  const bool moves = c.spec->Has(kAsking) && c.options.cluster_enabled && !c.session.from_primary;
+  const bool moves = c.spec->Has(kAsking) && HasSlotRules(c.options) && !c.session.from_primary;
   if (moves && !c.node.migration().AdmitKey(KeySlot(key.bytes), c.session.id)) {
     c.session.close_after_reply = true;
     return c.reply.Error(kMoveOvertaken);

@@ -219,7 +219,7 @@ void RunWithRoomToNest(CommandContext& c, Handler handler) {
 
 void ReplyError(CommandContext& c, const absl::Status& status) {
   if (MessageOf(status).starts_with("OOM ")) return c.reply.Error(MessageOf(status));
-  const bool down = absl::IsUnavailable(status) && c.options.cluster_enabled;
+  const bool down = absl::IsUnavailable(status) && HasSlotRules(c.options);
   c.reply.Error(fmt::format("{} {}", down ? "CLUSTERDOWN" : "ERR", MessageOf(status)));
 }
 

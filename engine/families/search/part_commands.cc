@@ -301,7 +301,7 @@ void FtPurge(CommandContext& c) {
 void FtDefine(CommandContext& c) {
   SearchControl* const control = search::NeedSearch(c);
   if (control == nullptr || !NeedNodeRights(c)) return;
-  if (!c.options.cluster_enabled && !c.session.from_primary) {
+  if (!HasSlotRules(c.options) && !c.session.from_primary) {
     return search::ReplyError(c, "This node is in no cluster");
   }
   const absl::StatusOr<search::Ledger> sent = search::Ledger::Decode(c.word(1));
@@ -314,7 +314,7 @@ void FtDefine(CommandContext& c) {
     if (!catalog.ok()) return search::ReplyError(c, catalog.status());
     if (NORN_PLANTED("search-undropped")) catalog->ledger = nullptr;
     // Outside a cluster, commands change the entries alone.
-    if (!c.options.cluster_enabled) catalog->ledger = nullptr;
+    if (!HasSlotRules(c.options)) catalog->ledger = nullptr;
     control->ReplaceCatalog(*std::move(catalog));
     ++c.keys.shard(0).stats().changes;
     c.effect.Instead({"FT._DEFINE", taken.Encode()});

@@ -18,7 +18,7 @@ constexpr int64_t kSecondsPerDay = 24 * 3600;
 constexpr uint64_t kAccessClockMask = (1 << 24) - 1;  // seconds, as entries keep them
 
 std::string_view ModeName(const config::Options& options) {
-  return options.cluster_enabled ? "cluster" : "standalone";
+  return HasSlotRules(options) ? "cluster" : "standalone";
 }
 
 // "listener0:name=tcp,bind=*,bind=-::*,port=6379"
@@ -188,7 +188,7 @@ std::string InfoModules(const InfoFacts&) {
 }
 
 std::string InfoCluster(const InfoFacts& facts) {
-  return InfoLines("Cluster").Add("cluster_enabled", facts.options.cluster_enabled ? 1 : 0).Take() +
+  return InfoLines("Cluster").Add("cluster_enabled", HasSlotRules(facts.options) ? 1 : 0).Take() +
          facts.cluster;
 }
 
