@@ -42,6 +42,7 @@ inline constexpr uint8_t kPaused =
 inline constexpr uint8_t kForceVote = 1 << 1;  // vote although the primary is up: a manual failover
 inline constexpr uint8_t kExtensions = 1
                                        << 2;  // I understand extensions, and there may be some here
+inline constexpr uint8_t kSingleShard = 1 << 7;  // of norn: cluster-single-shard
 }  // namespace message_flag
 
 // Where a node is reached. `port` is the one that the cluster itself uses (TLS in a TLS cluster), the other one is secondary;

@@ -574,7 +574,15 @@ std::string EncodeHeartbeatFacts(const HeartbeatFacts& facts) {
   out.Data(facts.history);
   out.Byte(facts.hears_quorum ? 1 : 0);
   out.Stamp(facts.released);
-  if (facts.witness) out.Byte(1);
+  const SentinelFacts& sentinel = facts.sentinel;
+  if (facts.witness || sentinel != SentinelFacts()) out.Byte(facts.witness ? 1 : 0);
+  if (sentinel == SentinelFacts()) return payload;
+  CHECK(sentinel.upstream_host.size() <= UINT8_MAX);
+  for (const uint16_t port : {sentinel.port, sentinel.tls_port, sentinel.upstream_port}) {
+    wire::Append(port, payload);
+  }
+  out.Byte(static_cast<uint8_t>(sentinel.upstream_host.size()));
+  payload += sentinel.upstream_host;
   return payload;
 }
 
@@ -585,6 +593,16 @@ std::optional<HeartbeatFacts> DecodeHeartbeatFacts(std::string_view payload) {
   facts.hears_quorum = in.Byte() != 0;
   facts.released = in.Stamp();
   if (!in.AtEnd()) facts.witness = in.Byte() == 1;
+  if (!in.AtEnd()) {
+    SentinelFacts& sentinel = facts.sentinel;
+    for (uint16_t* port : {&sentinel.port, &sentinel.tls_port, &sentinel.upstream_port}) {
+      const uint8_t high = in.Byte();
+      *port = static_cast<uint16_t>(high << 8 | in.Byte());
+    }
+    for (uint8_t left = in.Byte(); left > 0; --left) {
+      sentinel.upstream_host += static_cast<char>(in.Byte());
+    }
+  }
   if (!in.ok()) return std::nullopt;
   return facts;
 }

@@ -25,6 +25,7 @@ struct HeartbeatFacts {
   bool hears_quorum = false;
   LeaseStamp released;  // with message_flag::kPaused
   bool witness = false;
+  SentinelFacts sentinel = {};
   bool operator==(const HeartbeatFacts&) const = default;
 };
 std::string EncodeHeartbeatFacts(const HeartbeatFacts& facts);

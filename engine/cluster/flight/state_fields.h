@@ -210,9 +210,9 @@ struct StateFields {
   template <typename Codec>
   static void Of(Codec& codec, MemberGround& ground) {
     auto& [options, boot, random, born, wall, last_step, data, view, detector, election, lineage,
-           file, routes_version, own_ip, writes_held, actions] = ground;
+           file, routes_version, own_ip, writes_held, stranger_refused_at, actions] = ground;
     codec(*view, *detector, *election, options, boot, random, born, wall, last_step, data, lineage,
-          file, routes_version, own_ip, writes_held);
+          file, routes_version, own_ip, writes_held, stranger_refused_at);
     if constexpr (Codec::kReads) actions.clear();
   }
   template <typename Codec>

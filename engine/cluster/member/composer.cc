@@ -52,6 +52,7 @@ BusHeader Composer::Header() const {
     header.message_flags = 0;
     header.norn_level = 0;
   }
+  if (ground_.options.single_shard) header.message_flags |= message_flag::kSingleShard;
   if (ground_.election->paused() && ground_.writes_held) {
     header.message_flags |= message_flag::kPaused;
   }
@@ -72,7 +73,8 @@ PingExtensions Composer::ExtensionsFor(bool to_norn) {
     extensions.norn = EncodeHeartbeatFacts({.history = ground_.OwnHistory(),
                                             .hears_quorum = ground_.self().hears_quorum,
                                             .released = ground_.election->released(),
-                                            .witness = ground_.options.witness});
+                                            .witness = ground_.options.witness,
+                                            .sentinel = ground_.options.sentinel});
   }
   return extensions;
 }

@@ -48,7 +48,8 @@ void MemberGround::DescribeSelf(Instant now) {
                       .no_failover = options.no_failover,
                       .hostname = options.hostname,
                       .human_name = options.human_name,
-                      .witness = options.witness},
+                      .witness = options.witness,
+                      .sentinel = options.sentinel},
                      OwnHistory(), detector->HearsQuorum(now), now);
 }
 

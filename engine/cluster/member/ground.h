@@ -42,9 +42,10 @@ struct MemberGround {
   std::unique_ptr<Election> election = nullptr;
   DataLineage lineage = {};
   FileVersions file = {};
-  uint64_t routes_version = 0;  // raised by everything that routes depend on
-  std::string own_ip = {};      // as peers of a MEET reach it
-  bool writes_held = false;     // for a failover by hand
+  uint64_t routes_version = 0;                    // raised by everything that routes depend on
+  std::string own_ip = {};                        // as peers of a MEET reach it
+  bool writes_held = false;                       // for a failover by hand
+  Instant stranger_refused_at = Instant::Past();  // as logged
   std::vector<MemberAction> actions = {};
 
   template <typename Action>

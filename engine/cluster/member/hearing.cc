@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "engine/base/cover.h"
+#include "engine/cluster/member/single_shard.h"
 
 namespace norn::cluster {
 
@@ -18,6 +19,10 @@ void Hearing::OnMessage(LinkId id, const BusMessage& message, Instant now) {
   const BusHeader& header = *message.header;
   const Arrival arrival{id, header, ground_.view->Find(header.sender), now};
   if (header.sender == ground_.self().id && !link.outgoing) return;  // it talks to itself
+  if (const std::string_view why = WhyNotMet(ground_, arrival, message.body); !why.empty()) {
+    NoteNotMet(ground_, link.facts.peer_ip, why, now);
+    return peers_.Drop(id, now);
+  }
   if (arrival.sender != nullptr && arrival.sender != &ground_.self()) {
     if (link.node.empty()) link.node = header.sender;  // M1 of member.h
     Peer& peer = peers_.Of(*arrival.sender);

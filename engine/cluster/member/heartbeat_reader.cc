@@ -179,6 +179,7 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
     claim.history = facts->history;
     claim.hears_quorum = facts->hears_quorum;
     claim.description.witness = facts->witness;
+    claim.description.sentinel = facts->sentinel;
   } else if (norn_level == 0) {
     claim.history = {.has_data = true, .reign = 0, .offset = header.replication_offset};
   }

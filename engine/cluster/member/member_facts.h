@@ -38,6 +38,8 @@ struct MemberOptions {
   enum class Endpoint : uint8_t { kIp, kHostname, kUnknown };
   Endpoint preferred_endpoint = Endpoint::kIp;
   bool witness = false;  // votes without slots
+  bool single_shard = false;
+  SentinelFacts sentinel = {};
 };
 
 // What replication tells the member about this node, before each event (cheap to make).

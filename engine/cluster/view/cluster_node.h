@@ -24,6 +24,16 @@ struct NodeEndpoint {
   bool operator==(const NodeEndpoint&) const = default;
 };
 
+// What a node with cluster-single-shard tells the others, so that each can answer as a Sentinel.
+struct SentinelFacts {
+  uint16_t port = 0;
+  uint16_t tls_port = 0;
+  // The server outside the cluster that its shard copies; the host is empty if there is none. At most 255 bytes.
+  std::string upstream_host = {};
+  uint16_t upstream_port = 0;
+  bool operator==(const SentinelFacts&) const = default;
+};
+
 // What its owner tells of itself besides role and slots.
 struct NodeDescription {
   uint16_t norn_level = 0;   // 0: not a norn node
@@ -31,6 +41,7 @@ struct NodeDescription {
   std::string hostname = {};
   std::string human_name = {};
   bool witness = false;  // votes although its shard owns no slots
+  SentinelFacts sentinel = {};
   bool operator==(const NodeDescription&) const = default;
 };
 
