@@ -25,6 +25,7 @@ struct ReplicationView {
   int64_t offset = 0;                    // of the stream; -1: following and not connected
   std::vector<ReplicaAddress> replicas;  // online
   std::string info;                      // INFO's lines, without the title
+  std::string upstream = {};  // "host port" of the outside server that this node's shard copies
 };
 
 // Counters and memory of INFO.

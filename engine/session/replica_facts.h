@@ -26,6 +26,7 @@ struct ReplicaFacts {
   int32_t version = 0;       // major * 65536 + minor * 256 + patch; 0: not told
   // "set-rdb-client-id": the connection that fetches the copy for this one.
   ClientId copy_client = {};
+  bool asked_upstream = false;  // "upstream": it goes by the answer until its connection ends
   bool operator==(const ReplicaFacts&) const = default;
 
   const std::string& ip() const { return announced_ip.empty() ? peer_ip : announced_ip; }

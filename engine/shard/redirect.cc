@@ -337,17 +337,16 @@ Refusal RefusalBeforeTokensOfOneShard(CommandRef& command, const Session& sessio
     const bool leads = state.routes.is_primary && state.routes.ShardServes(SlotId{0});
     if (!leads || !(use.write || state.fence.reads)) return {};
   }
-  const bool one_key = KeepsToOneKey(command);
-  const bool by_first_key = one_key || (NORN_PLANTED("single-first-slot") &&
-                                        command.spec->simple_keys && command.word_count > 1);
-  const SlotId slot =
-      by_first_key ? KeySlot(command.words[one_key ? command.spec->first_key : 1]) : SlotId{0};
+  bool one_key = KeepsToOneKey(command);
+  if (NORN_PLANTED("single-first-slot")) one_key = use.keys && command.spec->simple_keys;
+  const auto first = static_cast<size_t>(command.spec->first_key);
+  const SlotId slot = one_key ? KeySlot(command.words[first]) : SlotId{0};
   if (!state.stable_slots.Contains(slot)) {
     Refusal refusal = RefusalByRole(use, slot, session, state.routes);
     if (!refusal.empty()) return refusal;
   }
   command.slot = slot.value;
-  command.spans_slots = !by_first_key;
+  command.spans_slots = !one_key;
   return {};
 }
 

@@ -216,6 +216,9 @@ Handshake::Action ReplicaLink::Talk(Link& link, Handshake handshake) {
       if (const auto why = LogInAs(link, NodeCredentials(options()))) {
         return {Handshake::Verdict::kFailed, *why, -1};
       }
+      if (!LearnUpstream(link)) {
+        return {Handshake::Verdict::kFailed, "could not learn which server the shard copies", -1};
+      }
     }
     if (action.verdict == Handshake::Verdict::kSend && !Send(link, action.text)) {
       return {Handshake::Verdict::kFailed, "the connection was lost", -1};
@@ -257,6 +260,15 @@ std::optional<std::string> ReplicaLink::LogInAs(Link& link, Credentials credenti
     return fmt::format("at {}:{}, {}", status_.host, status_.port, MessageOf(status));
   }
   return link.reader.error().empty() ? "the connection was lost" : link.reader.error();
+}
+
+bool ReplicaLink::LearnUpstream(Link& link) {
+  if (!on_upstream_ || !expected_ || &link != link_) return true;
+  if (!Send(link, RespCommand({"REPLCONF", "UPSTREAM", "?"}))) return false;
+  const std::optional<std::string> line = link.reader.ReadLine();
+  // An earlier release copies no outside server.
+  if (line && line->starts_with("-ERR Unrecognized REPLCONF option")) return on_upstream_("");
+  return line && line->starts_with('+') && on_upstream_(std::string_view(*line).substr(1));
 }
 
 // ---- the stream ----
@@ -483,7 +495,7 @@ void ReplicaLink::Acknowledge() {
 void ReplicaLink::SendAck(Link& link) {
   Ack ack{.applied = logged_offset_, .on_disk = host_.LogSyncedOffset()};
   ack.rebuilding = told_rebuilding_ = node_.state(0).indexes->Rebuilding();
-  sync_.Sign(ack, safe_offset_);
+  if (expected_) sync_.Sign(ack, safe_offset_);
   Send(link, AckCommand(ack));
 }
 

@@ -52,6 +52,12 @@ class ReplicaLink {
   void Expect(PeerDirectory& directory, std::string id) {
     expected_ = ExpectedNode{.directory = &directory, .id = std::move(id)};
   }
+  // The next primary is a server outside the cluster.
+  void ExpectNoMember() { expected_.reset(); }
+  // `listener` gets each member's answer to REPLCONF UPSTREAM before any of its data is taken. It may park. False: the link ends.
+  void SetUpstreamListener(std::function<bool(std::string_view)> listener) {
+    on_upstream_ = std::move(listener);
+  }
   // `listener` is called at the moment when a full copy replaces the data, and must not park.
   void SetCopyListener(std::function<void(const LoadedSnapshot&)> listener) {
     on_copy_ = std::move(listener);
@@ -112,6 +118,7 @@ class ReplicaLink {
   Handshake::Action Talk(Link& link, Handshake handshake);
   // Returns why no data may be taken from the server.
   std::optional<std::string> LogInAs(Link& link, Credentials credentials);
+  bool LearnUpstream(Link& link);
   bool LoadCopy(Link& link, std::string primary_id, StreamOffset offset);
   bool LoadDualChannel(Link& link);
   void GatherStream(Link& link, const bool& gathering);
@@ -149,6 +156,7 @@ class ReplicaLink {
   LinkStatus status_;
   std::optional<ExpectedNode> expected_;
   std::function<void(const LoadedSnapshot&)> on_copy_;
+  std::function<bool(std::string_view)> on_upstream_;
   uint64_t generation_ = 0;
   uint64_t link_generation_ = 0;  // in which the main link was made
   uint64_t received_bytes_ = 0;

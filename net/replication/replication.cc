@@ -166,8 +166,9 @@ std::string Replication::TakeOver(const std::string& id) {
     state().log.Warning("Failover request refused: the search indexes are being rebuilt.");
     return "-ERR PSYNC FAILOVER refused: this replica is rebuilding its search indexes.\r\n";
   }
-  ChangeRole("", 0, "failover request");
-  return "";
+  const std::string reply = keeper_ != nullptr ? keeper_->Order("", 0, "failover request")
+                                               : ChangeRole("", 0, "failover request");
+  return reply.starts_with('-') ? reply + "\r\n" : "";
 }
 
 // ---- time ----
@@ -348,6 +349,7 @@ ReplicationView Replication::ViewHere() {
   view.following = !primary_host_.empty();
   view.primary_host = primary_host_;
   view.primary_port = primary_port_;
+  if (keeper_ != nullptr) view.upstream = keeper_->UpstreamText();
   view.link_state = link_.status().RoleName();
   view.offset = view.following && !link_up_ ? -1 : stream_.offset();
   for (const auto& [id, replica] : stream_.replicas().all()) {

@@ -23,6 +23,18 @@
 
 namespace norn::net {
 
+// Decides about orders to change the role where the cluster may follow an outside server.
+class RoleKeeper {
+ public:
+  virtual ~RoleKeeper() = default;
+  // REPLICAOF; an empty host: NO ONE. Returns the reply's line. Executor 0; parks.
+  virtual std::string Order(const std::string& host, int64_t port, std::string_view who) = 0;
+  // "host port"; empty: none.
+  virtual std::string UpstreamText() const = 0;
+  // ReplicaLink::SetUpstreamListener
+  virtual bool Learn(std::string_view text) = 0;
+};
+
 class Replication : public ReplicationControl, private LinkOwner {
  public:
   // Requires: executor 0.
@@ -69,6 +81,13 @@ class Replication : public ReplicationControl, private LinkOwner {
   }
   uint64_t streams_followed() const { return link_.streams(); }
   void BecomePrimaryOfShard() { ChangeRole("", 0, kCluster); }
+  // Once, before Start. `keeper` outlives this.
+  void SetRoleKeeper(RoleKeeper& keeper);
+  // For the keeper: follows a server outside the cluster, or none if the host is empty. Returns the reply's line. Parks.
+  std::string FollowOutside(const std::string& host, int64_t port, std::string_view who);
+  // Takes nothing more from the primary, until ResumeLink or another role. Parks.
+  void SuspendLink();
+  void ResumeLink();
   // Whom Start follows, by an earlier life's word, where `replicaof` names nobody: so that the history of the data that is loaded
   // goes on as a replica's. Before the data is read.
   void SetFirstPrimary(const std::string& host, int64_t port) {
@@ -156,6 +175,8 @@ class Replication : public ReplicationControl, private LinkOwner {
   bool setting_gates_ = false;
   std::vector<char> following_;  // by executor, each touched there
   bool changing_role_ = false;
+  bool link_suspended_ = false;
+  RoleKeeper* keeper_ = nullptr;
   std::function<bool()> leads_;     // null: it does
   std::function<bool()> may_copy_;  // null: it may
   WaitQueue role_turn_;

@@ -24,6 +24,10 @@ bool AllRebuild(const ReplicaTable& replicas) {
 std::string Replication::ReplicaOf(const std::string& host, int64_t port, std::string_view who) {
   std::string reply;
   OnFiberAtZero(node_.env().executor(), [&] {
+    if (keeper_ != nullptr) {
+      reply = keeper_->Order(host, port, who);
+      return;
+    }
     reply = failover_ != FailoverState::kNone
                 ? std::string("-ERR REPLICAOF not allowed while failing over.")
                 : ChangeRole(host, port, who);
@@ -31,10 +35,36 @@ std::string Replication::ReplicaOf(const std::string& host, int64_t port, std::s
   return reply;
 }
 
+void Replication::SetRoleKeeper(RoleKeeper& keeper) {
+  keeper_ = &keeper;
+  link_.SetUpstreamListener([&keeper](std::string_view text) { return keeper.Learn(text); });
+}
+
+std::string Replication::FollowOutside(const std::string& host, int64_t port,
+                                       std::string_view who) {
+  link_.ExpectNoMember();
+  return ChangeRole(host, port, who);
+}
+
+void Replication::SuspendLink() {
+  while (changing_role_) role_turn_.Wait(Instant::Never());
+  if (primary_host_.empty() || link_suspended_) return;
+  changing_role_ = true;
+  link_.Stop();
+  link_suspended_ = true;
+  changing_role_ = false;
+  role_turn_.WakeAll();
+}
+
+void Replication::ResumeLink() {
+  if (std::exchange(link_suspended_, false)) link_.Follow(primary_host_, primary_port_, false);
+}
+
 std::string Replication::ChangeRole(const std::string& host, int64_t port, std::string_view who) {
   while (changing_role_) role_turn_.Wait(Instant::Never());
   if (host == primary_host_ && (host.empty() || port == primary_port_)) {
     if (host.empty()) return "+OK";
+    ResumeLink();
     if (link_.TryAgain()) {
       state().log.Notice("REPLICAOF {}:{}: reconnecting (user request from '{}')", host, port, who);
       return "+OK";
@@ -45,6 +75,7 @@ std::string Replication::ChangeRole(const std::string& host, int64_t port, std::
     return "+OK Already connected to specified master";
   }
   changing_role_ = true;
+  link_suspended_ = false;
   if (host.empty()) {
     BecomePrimary();
     state().log.Notice("PRIMARY MODE enabled ({})",

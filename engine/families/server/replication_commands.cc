@@ -185,7 +185,7 @@ std::optional<FailoverRequest> ParseFailover(CommandContext& c) {
 }  // namespace
 
 void ReplicaOf(CommandContext& c) {
-  if (c.options.cluster_enabled) {
+  if (HasSlotRules(c.options)) {
     return c.reply.Error("ERR REPLICAOF not allowed in cluster mode.");
   }
   const bool nobody = WordIs(c.word(1), "no") && WordIs(c.word(2), "one");
@@ -289,6 +289,10 @@ void WaitAof(CommandContext& c) {
 void ReplConf(CommandContext& c) {
   if (c.count() % 2 == 0) return c.reply.Error(kSyntaxError);
   ReplicaFacts& facts = SideOf(c.session).facts;
+  if (c.count() == 3 && WordIs(c.word(1), "upstream")) {  // net/cluster/upstream.h
+    facts.asked_upstream = true;
+    return c.reply.Simple(c.node.replication().View().upstream);
+  }
   for (size_t at = 1; at < c.count(); at += 2) {
     if (!SetReplicaOption(c, at, facts)) return;
   }
