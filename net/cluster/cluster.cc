@@ -128,9 +128,14 @@ absl::Status Cluster::LockFile() {
 absl::Status Cluster::Remember() {
   if (absl::Status locked = LockFile(); !locked.ok()) return locked;
   if (absl::Status loaded = origin_.Load(); !loaded.ok()) return loaded;
+  if (absl::Status loaded = upstream_.Load(); !loaded.ok()) return loaded;
   absl::StatusOr<std::optional<cluster::NodesFile>> file = LoadFile();
   if (!file.ok()) return file.status();
   file_ = *std::move(file);
+  if (file_ && file_->Myself().replica_of.empty() && upstream_.is_set()) {
+    node_.replication_host().SetStartsAsReplica();
+    replication_.SetFirstPrimary(upstream_.server().host, upstream_.server().port);
+  }
   if (!file_ || file_->Myself().replica_of.empty()) return absl::OkStatus();
   const cluster::NodeId& primary = file_->Myself().replica_of;
   for (const cluster::NodeLine& line : file_->nodes) {
@@ -225,7 +230,7 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
       Duration::Millis(std::clamp<int64_t>(o.cluster_node_timeout, 1, kTimeMaxMs));
   result.topology.node_timeout = timeout;
   result.topology.allow_replica_migration = o.cluster_allow_replica_migration;
-  result.topology.require_full_coverage = o.cluster_require_full_coverage;
+  result.topology.require_full_coverage = o.cluster_require_full_coverage || o.cluster_single_shard;
   result.topology.ping_interval =
       std::min(Duration::Millis(std::min<int64_t>(o.cluster_ping_interval, kTimeMaxMs)), timeout);
   result.topology.forget_ttl = Duration::Seconds(
@@ -236,6 +241,12 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
   result.election.replica_ping_period = Duration::Seconds(o.repl_ping_replica_period);
   result.no_failover = o.cluster_replica_no_failover;
   result.election.sync = {.target = o.target_sync_replicas, .minimum = o.min_sync_replicas};
+  if (upstream_.is_set()) result.election.sync = {};  // that server acknowledges the writes
+  result.single_shard = o.cluster_single_shard;
+  result.sentinel = {.port = static_cast<uint16_t>(o.sentinel_port),
+                     .tls_port = static_cast<uint16_t>(o.sentinel_tls_port),
+                     .upstream_host = upstream_.server().host,
+                     .upstream_port = static_cast<uint16_t>(upstream_.server().port)};
   result.witness = o.cluster_witness;
   result.old_bus = o.cluster_old_bus;
   result.allow_replica_migration = o.cluster_allow_replica_migration;
@@ -305,6 +316,7 @@ void Cluster::RunClock() {
       FollowAtOtherPort();
       TellOpenSlots();
       origin_.Tick();
+      plain_clients_.Tick(now);
       migrations_.Tick();
       next = now + kTick;
     }
@@ -495,6 +507,7 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
     const bool leaves_shard = order == ClusterOrder::kReplicate && words.size() > 3;
     // A replica's keys are gone when it answers.
     if (order == ClusterOrder::kReset || leaves_shard) CarryOut();
+    if (upstream_.is_set() && member_->view().self().is_primary() && !Leads()) upstream_.Forget();
     if (answer == cluster::AnswerWhen::kSaved) {
       saver_.AwaitSaved(member_->file_versions().durable);
     } else if (member_->file_versions().now != before &&
@@ -512,6 +525,10 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
 }
 
 void Cluster::RunHere(const cluster::ClusterCall& call) {
+  if (const std::string_view why = cluster::SingleShardRefusal(*member_, call.order);
+      !why.empty()) {
+    return call.reply.Error(why);
+  }
   if (migrations_.Run(call)) return;
   const bool sets_slot = call.order == ClusterOrder::kSetSlot;
   const bool sets_role =
@@ -593,6 +610,11 @@ std::string Cluster::Info() {
     if (member_ == nullptr) return;  // clients are let in a moment before
     info = migrations_.Info() + flight_.Info();
     info += fmt::format("cluster_elections_won:{}\r\n", member_->election().won());
+    if (options().cluster_single_shard) {
+      info += fmt::format("cluster_single_shard:1\r\ncluster_follows_outside:{:d}\r\n",
+                          upstream_.is_set());
+    }
+    if (more_info_) info += more_info_();
     const auto is_witness = [](const auto& entry) { return entry.second.told.witness; };
     if (const auto witnesses = std::ranges::count_if(member_->view().nodes(), is_witness)) {
       info += fmt::format("cluster_witness:{:d}\r\ncluster_witnesses:{}\r\n",
@@ -633,6 +655,7 @@ void Cluster::PublishRoutes() {
   migrations_.imports().OnRoutes();
   cluster::SlotRoutes routes = member_->report().Routes();
   migrations_.key_moves().OnRoutes(routes);
+  plain_clients_.OnRoutes(routes);
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     if (i == 0) {
       state().AdoptRoutes(routes);

@@ -5,6 +5,7 @@
 // Lives on executor 0; calls say where else they may come from.
 
 #include <deque>
+#include <functional>
 #include <list>
 #include <memory>
 #include <optional>
@@ -22,9 +23,11 @@
 #include "net/cluster/cluster_peers.h"
 #include "net/cluster/flight_recorder.h"
 #include "net/cluster/nodes_file_saver.h"
+#include "net/cluster/plain_clients.h"
 #include "net/cluster/shard_origin.h"
 #include "net/cluster/slot_migration.h"
 #include "net/cluster/told_slots.h"
+#include "net/cluster/upstream.h"
 #include "net/replication/replication.h"
 
 namespace norn::net {
@@ -60,6 +63,8 @@ class Cluster : public ClusterControl,
   cluster::RecordedMember& member() override { return member_; }
   PeerDirectory& peers() { return peers_; }
   SlotMigrations& migrations() { return migrations_; }
+  // `source` adds lines to Info. It runs on executor 0, and must not park.
+  void SetInfoSource(std::function<std::string()> source) { more_info_ = std::move(source); }
   // Carries out what the member asks for after a call of it from outside.
   void Pump() override;
 
@@ -162,6 +167,9 @@ class Cluster : public ClusterControl,
   ToldSlots told_slots_{member_, replication_};
   FlightRecorder flight_;
   ShardOrigin origin_;
+  PlainClients plain_clients_{node_};
+  Upstream upstream_{node_, replication_, *this, [this] { OnOptions(options()); }};
+  std::function<std::string()> more_info_;
   SlotMigrations migrations_;
   NodesFileSaver saver_;
   std::deque<cluster::MemberAction> actions_;

@@ -66,6 +66,7 @@ bool Cluster::MayDrop(SlotId slot) const {
 }
 
 void Cluster::DropSlots(const cluster::SlotSet& slots, Spare spare) {
+  if (state().single_server) return;  // keys are not kept by slot, and none is served now
   const auto running = dropping_.insert(dropping_.end(), &slots);
   const absl::Cleanup ended = [&] { dropping_.erase(running); };
   uint64_t dropped = 0;

@@ -51,6 +51,8 @@ bool Cluster::Imports() {
 std::optional<cluster::SyncFacts> Cluster::SyncData() {
   if (!replication_.sync().enabled()) return std::nullopt;
   cluster::SyncFacts facts = replication_.sync().Facts();
+  // A primary that copies an outside server ends its set.
+  facts.leads |= upstream_.is_set() && member_->view().self().is_primary();
   facts.imports = !member_->view().self().owns_slots() && Imports();
   // A replica joins only when it knows of the open slots: elected without that, it would delete the imported keys.
   const bool open = !member_->slots().importing().empty() || !member_->slots().migrating().empty();
@@ -66,7 +68,7 @@ bool Cluster::PromisesCommits() {
   const cluster::Topology& view = member_->view();
   const cluster::SyncSet& set = member_->election().known_set();
   const bool ended_by_primary = !view.self().is_primary() && set.version != 0 && !set.live();
-  if (!member_->election().KeepsSet() || ended_by_primary) return false;
+  if (!member_->election().KeepsSet() || ended_by_primary || upstream_.is_set()) return false;
   return std::ranges::any_of(view.MembersOf(view.self().shard),
                              &cluster::ClusterNode::owns_slots) ||
          Imports();
@@ -99,6 +101,7 @@ bool Cluster::MayGiveCopy() {
 bool Cluster::MayJoinSyncSet() { return replication_.sync().on() && options().sync_eligible; }
 
 std::string_view Cluster::SyncState() {
+  if (upstream_.is_set()) return "follows-outside";
   if (!PromisesCommits()) return "no-slots";
   if (!member_->view().self().is_primary()) return "replica";
   switch (fence_.refusal) {
@@ -124,7 +127,7 @@ std::string Cluster::SyncInfo() {
       election.keeper().serves() ? election.keeper().agreed() : election.known_set();
   const cluster::SyncMember self{member_->view().self().id, replication_.sync().data_id().value()};
   const std::string_view state = SyncState();
-  const bool primary = member_->view().self().is_primary() && state != "no-slots";
+  const bool primary = member_->view().self().is_primary() && PromisesCommits();
   return fmt::format(
       "sync_state:{}\r\nsync_writes_refused:{}\r\nsync_member:{}\r\nsync_replicas:{}\r\n"
       "sync_set_version:{}\r\nsync_set:{}\r\n",
