@@ -17,6 +17,7 @@
 #include "net/cluster/stop_carrier.h"
 #include "net/connection.h"
 #include "net/peer/peer_pool.h"
+#include "net/sentinel/sentinel_port.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {
@@ -104,12 +105,16 @@ NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
     node_.SetClusterExit(*stop_carrier_);
     peer_pool_ = std::make_unique<PeerPool>(node_, tls_, cluster_->peers());
     routed_links_ = std::make_unique<RoutedLinks>(node_, *cluster_, *peer_pool_);
+    sentinel_ = std::make_unique<SentinelPort>(node_, *cluster_, *peer_pool_, tls_);
+  }
+  Cluster* const of_slots = node_.state(0).slot_rules ? cluster_.get() : nullptr;
+  if (of_slots != nullptr) {
     node_.SetPeers(*routed_links_);
     metrics_.storage().set_peers(*peer_pool_);
   }
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     executors_.push_back(
-        std::make_unique<PerExecutor>(node_, node_.state(i), tls_, cluster_.get(), attendances_));
+        std::make_unique<PerExecutor>(node_, node_.state(i), tls_, of_slots, attendances_));
     attendances_.push_back(&executors_.back()->attendance);
   }
   std::vector<MigrationControl*> migration;
@@ -121,6 +126,7 @@ NodeHost::~NodeHost() = default;
 
 absl::Status NodeHost::Start() {
   if (absl::Status sync = CheckSyncOptions(node_.config().options); !sync.ok()) return sync;
+  if (absl::Status s = CheckSentinelOptions(node_.config().options); !s.ok()) return s;
   if (const auto series = timeseries::ReadSeriesDefaults(node_.config()); !series.ok()) {
     return series.status();
   }
@@ -156,6 +162,7 @@ absl::Status NodeHost::Start() {
   replication_->Start();
   if (cluster_ != nullptr) {
     if (absl::Status started = cluster_->Start(); !started.ok()) return started;
+    if (absl::Status started = sentinel_->Start(); !started.ok()) return started;
   }
   metrics_.OnStarted();
   OpenDoors();
@@ -330,6 +337,7 @@ void NodeHost::StopListening() {
     replication_->sync().Seal();
     cluster_->SettleFile();
     PostCall(env_.executor(), 0, [this] { cluster_->Stop(); });
+    PostCall(env_.executor(), 0, [this] { sentinel_->Stop(); });
   }
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     PostCall(env_.executor(), i, [this, i] {
@@ -342,6 +350,7 @@ absl::Status NodeHost::ApplyEffect(config::Effect effect, const config::Config& 
   if (process_.apply_effect) {
     if (absl::Status s = process_.apply_effect(effect, after.options); !s.ok()) return s;
   }
+  if (absl::Status s = CheckSentinelOptions(after.options); !s.ok()) return s;
   if (effect == config::Effect::kTls || effect == config::Effect::kListeners) {
     if (absl::Status s = MetricsServer::CheckPort(after.options); !s.ok()) return s;
     if (absl::Status s = ApplyTls(after.options); !s.ok()) return s;
@@ -474,12 +483,8 @@ std::unique_ptr<env::Stream> NodeHost::Secure(uint32_t executor,
                                               std::unique_ptr<env::Stream> stream,
                                               std::vector<std::string>* names) {
   ExecutorState& state = node_.state(executor);
-  using Check = tls::Stream::PeerCheck;
-  const config::TlsAuthClients asked = state.options().tls_auth_clients;
   std::unique_ptr<tls::Stream> secured =
-      tls_.Accept(std::move(stream), asked == config::TlsAuthClients::kYes  ? Check::kRequired
-                                     : asked == config::TlsAuthClients::kNo ? Check::kNone
-                                                                            : Check::kIfShown);
+      tls_.Accept(std::move(stream), TlsEndpoint::CheckOfClients(state.options()));
   if (secured == nullptr || RefusedByProtectedMode(state, *secured)) return nullptr;
   *names = secured->PeerNames(state.options().tls_auth_clients_user);
   return secured;

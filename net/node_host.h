@@ -26,6 +26,7 @@ namespace norn::net {
 
 class PeerPool;
 class RoutedLinks;
+class SentinelPort;
 class StopCarrier;
 
 // What only the process around a node can do. Empty functions: there is nothing to do in this world.
@@ -120,6 +121,7 @@ class NodeHost {
   std::unique_ptr<PeerPool> peer_pool_;
   std::unique_ptr<RoutedLinks> routed_links_;
   std::unique_ptr<StopCarrier> stop_carrier_;
+  std::unique_ptr<SentinelPort> sentinel_;
   MetricsServer metrics_{node_, tls_, MakeEntrance()};
   std::vector<Attendance*> attendances_;  // of executors_
   std::vector<std::unique_ptr<PerExecutor>> executors_;

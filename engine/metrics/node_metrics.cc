@@ -125,6 +125,11 @@ constexpr Row kRows[] = {
     {"cluster_current_epoch", "norn_cluster_epoch", kGauge, "The greatest epoch seen; it grows with each failover."},
     {"cluster_elections_won", "norn_cluster_elections_won", kCounter, "Elections that made this node the primary of its shard."},
     {"cluster_lease_milliseconds", "norn_cluster_lease_seconds", kGauge, "How long this primary may take writes without hearing from voters.", 1e-3},
+    {"cluster_follows_outside", "norn_cluster_follows_outside", kGauge, "1: this single shard copies a server outside its cluster."},
+    {"sentinel_names_primary", "norn_sentinel_names_primary", kGauge, "1: sentinel-port names the primary; 0: it knows none, or hears no majority."},
+    {"sentinel_clients", "norn_sentinel_clients", kGauge, "Connections to sentinel-port."},
+    {"sentinel_commands", "norn_sentinel_commands", kCounter, "Commands that came to sentinel-port."},
+    {"sentinel_failovers", "norn_sentinel_failovers", kCounter, "Failovers that SENTINEL FAILOVER started here."},
     {"slot_migrations_done", "norn_slot_migrations", kCounter, "Slot migrations that completed."},
     {"slot_migrations_failed", "norn_slot_migrations_failed", kCounter, "Slot migrations that failed."},
 };

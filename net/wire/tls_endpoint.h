@@ -36,6 +36,12 @@ class TlsEndpoint {
   // Null: there is none, and the log says why. Parks.
   std::unique_ptr<tls::Stream> Accept(std::unique_ptr<env::Stream> transport,
                                       tls::Stream::PeerCheck check);
+  // What tls-auth-clients asks of clients.
+  static tls::Stream::PeerCheck CheckOfClients(const config::Options& options) {
+    using Check = tls::Stream::PeerCheck;
+    if (options.tls_auth_clients == config::TlsAuthClients::kYes) return Check::kRequired;
+    return options.tls_auth_clients == config::TlsAuthClients::kNo ? Check::kNone : Check::kIfShown;
+  }
 
  private:
   struct PerExecutor;
