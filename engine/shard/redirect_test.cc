@@ -77,8 +77,9 @@ class LeavingClient : public ClientHandle {
   Session& session_;
 };
 
-config::Config ClusterConfig() {
+config::Config ClusterConfig(bool slots) {
   config::Config config;
+  config.options.cluster_single_shard = !slots;
   config.options.cluster_enabled = true;
   return config;
 }
@@ -91,9 +92,11 @@ class Redirect : public ::testing::Test {
   static constexpr RouteIndex kSelf = 0;
   static constexpr RouteIndex kOther = 1;
 
-  Redirect()
+  explicit Redirect(bool slots = true)
       : shard_(ShardId{0},
-               std::make_unique<Keyspace>(KeyspaceOptions{.hash_seed = 1, .slots = true})) {
+               std::make_unique<Keyspace>(KeyspaceOptions{.hash_seed = 1, .slots = slots})),
+        state_(env_, node_, 0, ClusterConfig(slots), shards_, keyspaces_,
+               KeyMap{.hash_seed = 1, .slots = slots}) {
     session_.LogIn(nullptr);
     routes_.state.ok = true;
     for (int i = 0; i < 3; ++i) {
@@ -155,8 +158,7 @@ class Redirect : public ::testing::Test {
   Shard shard_;
   Shard* shards_[1] = {&shard_};
   Keyspace* keyspaces_[1] = {&shard_.keyspace()};
-  ExecutorState state_{
-      env_, node_, 0, ClusterConfig(), shards_, keyspaces_, KeyMap{.hash_seed = 1, .slots = true}};
+  ExecutorState state_;
   Dispatcher dispatcher_{state_};
   Session session_;
   SlotRoutes routes_;
@@ -527,6 +529,56 @@ TEST_F(Redirect, BlockedClientsAreSentAway) {
   routes_.state.ok = false;
   Adopt();
   EXPECT_EQ("-" + RedirectOfBlocked(mine, false, session_, state_).text, kDownText);
+}
+
+// With cluster-single-shard; this node owns all slots.
+class OneShard : public Redirect {
+ protected:
+  OneShard() : Redirect(/*slots=*/false) {
+    routes_.owners.assign(kSlotCount, kSelf);
+    Adopt();
+  }
+  void StepDown() {
+    routes_.owners.assign(kSlotCount, kOther);
+    BecomeReplicaOf(kOther);
+  }
+};
+
+TEST_F(OneShard, HasNoSlotRules) {
+  EXPECT_EQ(Run("MSET a 1 b 2"), "+OK");
+  EXPECT_EQ(Run("RENAME a c"), "+OK");
+  EXPECT_THAT(Pipeline({"MULTI", "INCR b", "INCR c", "EXEC", "EXISTS b c"}),
+              ElementsAre("+OK", "+QUEUED", "+QUEUED", ::testing::HasSubstr("3"), ":2"));
+}
+
+TEST_F(OneShard, AReplicaServesReadsAndRedirectsOnlyEndpoints) {
+  EXPECT_EQ(Run("SET {m} 1"), "+OK");
+  StepDown();
+  state_.condition.replica_read_only = false;
+  EXPECT_EQ(Run("GET {m}"), "$1");
+  EXPECT_EQ(Run("SET {m} 2"), "-READONLY You can't write against a read only replica.");
+  EXPECT_THAT(sink_.redirects, IsEmpty());
+  session_.routed = true;
+  EXPECT_THAT(Run("GET {m}"), ::testing::StartsWith("-MOVED"));
+  EXPECT_EQ(Run("DBSIZE"), "-MOVED 0 10.0.0.1:7000");
+  session_.readonly = true;
+  EXPECT_EQ(Run("GET {m}"), "$1");
+  EXPECT_EQ(Run("MSET a 1 b 2"), "-MOVED 0 10.0.0.1:7000");
+}
+
+TEST_F(OneShard, AWriteWaitsForTheLeaseUnlessAnEndpointSentIt) {
+  state_.AdoptFence({.until = Instant::Past()});
+  session_.routed = true;
+  EXPECT_EQ(Run("MSET a 1 b 2"), kDownText);
+  session_.routed = false;
+  env_.parked = [this] { state_.AdoptFence({}); };
+  EXPECT_EQ(Run("MSET a 1 b 2"), "+OK");
+}
+
+TEST_F(OneShard, ServesNothingBesideASecondShard) {
+  routes_.owners[7] = kOther;
+  Adopt();
+  EXPECT_THAT(Run("GET a"), ::testing::HasSubstr("one shard does not own all slots"));
 }
 
 }  // namespace
