@@ -173,7 +173,8 @@ class Loader {
       loads_module_ = true;
       config_.modules.push_back(std::move(where));
     } else if (name == "sentinel") {
-      return Fail(where, "norn has no sentinel mode: use redis-sentinel or valkey-sentinel");
+      return Fail(
+          where, "norn has no sentinel mode: use sentinel-port, redis-sentinel or valkey-sentinel");
     } else {
       return Fail(where, UnknownReason(where));
     }

@@ -1,11 +1,15 @@
-"""Tasks of the Celery test; the worker imports this module. NORN_PORT: the server that is broker and result back end."""
+"""Tasks of the Celery test; the worker imports this module. NORN_PORT: the server that is broker and result back end,
+or NORN_SENTINEL_PORTS: the Sentinels that name it."""
 
 import os
 
 from celery import Celery
 
-URL = f"redis://127.0.0.1:{os.environ['NORN_PORT']}"
-app = Celery("tasks", broker=URL + "/0", backend=URL + "/1")
+SENTINELS = [f"sentinel://127.0.0.1:{port}" for port in os.environ.get("NORN_SENTINEL_PORTS", "").split()]
+URLS = SENTINELS or [f"redis://127.0.0.1:{os.environ['NORN_PORT']}"]
+app = Celery("tasks", broker=";".join(url + "/0" for url in URLS), backend=";".join(url + "/1" for url in URLS))
+if SENTINELS:
+    app.conf.broker_transport_options = app.conf.result_backend_transport_options = {"master_name": "mymaster"}
 app.conf.broker_connection_retry_on_startup = True
 
 
