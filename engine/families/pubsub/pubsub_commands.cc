@@ -81,7 +81,9 @@ void Send(CommandContext& c, bool sharded) {
   }
   const uint64_t receivers = c.node.pubsub().Publish(sharded, c.word(1), c.word(2));
   // In a cluster the bus takes the message to replicas too.
-  if (ClusterControl* cluster = c.node.cluster()) {
+  // But each member of a shard that copies an outside server has that server's messages in its stream.
+  ClusterControl* const cluster = c.session.from_primary ? nullptr : c.node.cluster();
+  if (cluster != nullptr) {
     cluster->Publish(sharded, c.word(1), c.word(2));
   } else {
     c.effect.OnReplicas();
