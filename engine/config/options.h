@@ -35,6 +35,15 @@ struct Options {
   bool mptcp = false;
   int64_t max_new_connections_per_cycle = 0;
   int64_t max_new_tls_connections_per_cycle = 0;
+  int64_t endpoint_port = 0;
+  int64_t endpoint_read_port = 0;
+  bool endpoint_tls = false;
+  int64_t endpoint_timeout = 0;  // ms; 0: by cluster-node-timeout
+  bool endpoint_strict_order = false;
+  bool endpoint_split_commands = false;
+  std::string endpoint_announce_host;
+  int64_t endpoint_announce_port = 0;
+  int64_t endpoint_announce_read_port = 0;
   int64_t metrics_port = 0;
   std::vector<std::string> metrics_bind;
   std::vector<std::string> rdma_bind;
@@ -266,6 +275,13 @@ struct Options {
   int64_t slot_migration_max_failover_repl_bytes = 0;
   int64_t cluster_port = 0;
   bool cluster_bus_port_protected_mode = false;
+  std::string cluster_secret;
+  std::string cluster_secret_previous;
+  std::string cluster_secret_file;
+  bool cluster_secret_required = false;
+  std::string cluster_name;
+  std::vector<std::string> cluster_seeds;
+  int64_t cluster_founders = 0;
   int64_t cluster_replica_validity_factor = 0;
   int64_t cluster_migration_barrier = 0;
   bool cluster_allow_replica_migration = false;
@@ -274,6 +290,7 @@ struct Options {
   bool cluster_allow_pubsubshard_when_down = false;
   bool cluster_replica_no_failover = false;
   bool cluster_witness = false;
+  bool endpoint_only = false;
   bool cluster_single_shard = false;
   int64_t sentinel_port = 0;
   int64_t sentinel_tls_port = 0;

@@ -10,6 +10,7 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/command/errors.h"
+#include "engine/command/spread_control.h"
 #include "engine/command/table.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/gather.h"
@@ -132,6 +133,7 @@ absl::Status Cluster::Remember() {
   absl::StatusOr<std::optional<cluster::NodesFile>> file = LoadFile();
   if (!file.ok()) return file.status();
   file_ = *std::move(file);
+  if (file_) logins_.SetRememberedId(file_->Myself().id.str());
   if (file_ && file_->Myself().replica_of.empty() && upstream_.is_set()) {
     node_.replication_host().SetStartsAsReplica();
     replication_.SetFirstPrimary(upstream_.server().host, upstream_.server().port);
@@ -160,6 +162,7 @@ absl::Status Cluster::Start() {
   replication_.SetKinship([this](const ReplicaFacts& replica) { return IsNornMember(replica); });
   replication_.SetCopyPermission([this] { return member_ != nullptr && MayGiveCopy(); });
   if (options().cluster_witness) state().log.Notice("This node is a witness: it only votes.");
+  if (absl::Status empty = CheckEndpointOnly(); !empty.ok()) return empty;
   GiveWay();
   if (absl::Status listening = Listen(); !listening.ok()) return listening;
   env::Entropy& entropy = node_.env().entropy();
@@ -252,6 +255,7 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
                      .upstream_host = upstream_.server().host,
                      .upstream_port = static_cast<uint16_t>(upstream_.server().port)};
   result.witness = o.cluster_witness;
+  result.endpoint_only = o.endpoint_only;
   result.old_bus = o.cluster_old_bus;
   result.allow_replica_migration = o.cluster_allow_replica_migration;
   result.migration_barrier =
@@ -508,6 +512,7 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
     Pump();
     if (member_->routes_version() != routes_before) RouteByNow();
     if (order == ClusterOrder::kReset) JoinSync();  // it may have another name
+    if (order == ClusterOrder::kReset && writer.errors() == 0) node_.spread()->Forget();
     const bool leaves_shard = order == ClusterOrder::kReplicate && words.size() > 3;
     // A replica's keys are gone when it answers.
     if (order == ClusterOrder::kReset || leaves_shard) CarryOut();
@@ -602,6 +607,10 @@ void Cluster::TellOpenSlots() {
   open_slots_told_at_ = replication_.stream().offset();
 }
 
+void Cluster::NoteRefusedLink(std::string_view address, std::string_view why) {
+  AtZero(node_.env().executor(), [&] { logins_.NoteRefused(address, why); });
+}
+
 ClusterLinks Cluster::Links() {
   ClusterLinks links;
   AtZero(node_.env().executor(), [&] { links = bus_.Totals(); });
@@ -612,8 +621,9 @@ std::string Cluster::Info() {
   std::string info;
   AtZero(node_.env().executor(), [&] {
     if (member_ == nullptr) return;  // clients are let in a moment before
-    info = migrations_.Info() + flight_.Info();
+    info = migrations_.Info() + flight_.Info() + EndpointOnlyInfo();
     info += fmt::format("cluster_elections_won:{}\r\n", member_->election().won());
+    info += node_.spread()->Info();
     if (options().cluster_single_shard) {
       info += fmt::format("cluster_single_shard:1\r\ncluster_follows_outside:{:d}\r\n",
                           upstream_.is_set());

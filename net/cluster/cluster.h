@@ -71,6 +71,8 @@ class Cluster : public ClusterControl,
   // ---- ClusterControl: from every executor ----
   void Run(ClusterOrder order, std::span<const std::string_view> words, Session& session,
            ReplyWriter& reply) override;
+  NodeKeys Keys() override { return peers_.Keys(); }
+  void NoteRefusedLink(std::string_view address, std::string_view why) override;
   ClusterLinks Links() override;
   std::string Info() override;
   void Publish(bool sharded, std::string_view channel, std::string_view message) override;
@@ -106,6 +108,11 @@ class Cluster : public ClusterControl,
   bool MayGiveCopy();
   std::string_view SyncState();
   std::string SyncInfo();
+
+  // ---- endpoint-only (endpoint_only.cc) ----
+  // FailedPrecondition: the option is set, and the node has slots, a primary or keys. Parks.
+  absl::Status CheckEndpointOnly();
+  std::string EndpointOnlyInfo();
 
   // A replica that is a norn node of this cluster.
   bool IsNornMember(const ReplicaFacts& replica) const;
@@ -159,11 +166,12 @@ class Cluster : public ClusterControl,
 
   Node& node_;
   Replication& replication_;
-  BusLinks bus_;
   std::optional<cluster::NodesFile> file_;  // until Start
   cluster::RecordedMember member_;
+  ClusterLogins logins_{node_.state(0), member_};
+  BusLinks bus_;
   NodeSlotKeys keys_{node_};
-  ClusterPeers peers_{node_, member_};
+  ClusterPeers peers_{node_, member_, logins_};
   ToldSlots told_slots_{member_, replication_};
   FlightRecorder flight_;
   ShardOrigin origin_;

@@ -568,6 +568,10 @@ std::optional<NornNews> DecodeNornNews(std::string_view payload) {
   return in.ok() ? news : std::nullopt;
 }
 
+// What a node without slots is for. A reader takes a value that it does not know for none.
+constexpr uint8_t kWitnessDuty = 1;
+constexpr uint8_t kEndpointDuty = 2;
+
 std::string EncodeHeartbeatFacts(const HeartbeatFacts& facts) {
   std::string payload;
   Writer out(payload);
@@ -575,7 +579,10 @@ std::string EncodeHeartbeatFacts(const HeartbeatFacts& facts) {
   out.Byte(facts.hears_quorum ? 1 : 0);
   out.Stamp(facts.released);
   const SentinelFacts& sentinel = facts.sentinel;
-  if (facts.witness || sentinel != SentinelFacts()) out.Byte(facts.witness ? 1 : 0);
+  const uint8_t duty = facts.witness         ? kWitnessDuty
+                       : facts.endpoint_only ? kEndpointDuty
+                                             : uint8_t{0};
+  if (duty != 0 || sentinel != SentinelFacts()) out.Byte(duty);
   if (sentinel == SentinelFacts()) return payload;
   CHECK(sentinel.upstream_host.size() <= UINT8_MAX);
   for (const uint16_t port : {sentinel.port, sentinel.tls_port, sentinel.upstream_port}) {
@@ -592,7 +599,9 @@ std::optional<HeartbeatFacts> DecodeHeartbeatFacts(std::string_view payload) {
   facts.history = in.Data();
   facts.hears_quorum = in.Byte() != 0;
   facts.released = in.Stamp();
-  if (!in.AtEnd()) facts.witness = in.Byte() == 1;
+  const uint8_t duty = in.AtEnd() ? uint8_t{0} : in.Byte();
+  facts.witness = duty == kWitnessDuty;
+  facts.endpoint_only = duty == kEndpointDuty;
   if (!in.AtEnd()) {
     SentinelFacts& sentinel = facts.sentinel;
     for (uint16_t* port : {&sentinel.port, &sentinel.tls_port, &sentinel.upstream_port}) {

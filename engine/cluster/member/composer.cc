@@ -74,6 +74,7 @@ PingExtensions Composer::ExtensionsFor(bool to_norn) {
                                             .hears_quorum = ground_.self().hears_quorum,
                                             .released = ground_.election->released(),
                                             .witness = ground_.options.witness,
+                                            .endpoint_only = ground_.options.endpoint_only,
                                             .sentinel = ground_.options.sentinel});
   }
   return extensions;
