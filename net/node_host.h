@@ -32,6 +32,7 @@ class Hub;
 }  // namespace endpoint
 class PeerPool;
 class RoutedLinks;
+class SentinelPort;
 class Spread;
 class StopCarrier;
 
@@ -149,6 +150,7 @@ class NodeHost {
   std::unique_ptr<StopCarrier> stop_carrier_;
   std::unique_ptr<endpoint::Endpoint> endpoint_;
   std::unique_ptr<endpoint::FeedHub> feed_hub_;
+  std::unique_ptr<SentinelPort> sentinel_;
   MetricsServer metrics_{node_, tls_, MakeEntrance()};
   std::vector<Attendance*> attendances_;  // of executors_
   std::vector<std::unique_ptr<PerExecutor>> executors_;

@@ -578,7 +578,18 @@ std::string EncodeHeartbeatFacts(const HeartbeatFacts& facts) {
   out.Data(facts.history);
   out.Byte(facts.hears_quorum ? 1 : 0);
   out.Stamp(facts.released);
-  if (facts.witness || facts.endpoint_only) out.Byte(facts.witness ? kWitnessDuty : kEndpointDuty);
+  const SentinelFacts& sentinel = facts.sentinel;
+  const uint8_t duty = facts.witness         ? kWitnessDuty
+                       : facts.endpoint_only ? kEndpointDuty
+                                             : uint8_t{0};
+  if (duty != 0 || sentinel != SentinelFacts()) out.Byte(duty);
+  if (sentinel == SentinelFacts()) return payload;
+  CHECK(sentinel.upstream_host.size() <= UINT8_MAX);
+  for (const uint16_t port : {sentinel.port, sentinel.tls_port, sentinel.upstream_port}) {
+    wire::Append(port, payload);
+  }
+  out.Byte(static_cast<uint8_t>(sentinel.upstream_host.size()));
+  payload += sentinel.upstream_host;
   return payload;
 }
 
@@ -591,6 +602,16 @@ std::optional<HeartbeatFacts> DecodeHeartbeatFacts(std::string_view payload) {
   const uint8_t duty = in.AtEnd() ? uint8_t{0} : in.Byte();
   facts.witness = duty == kWitnessDuty;
   facts.endpoint_only = duty == kEndpointDuty;
+  if (!in.AtEnd()) {
+    SentinelFacts& sentinel = facts.sentinel;
+    for (uint16_t* port : {&sentinel.port, &sentinel.tls_port, &sentinel.upstream_port}) {
+      const uint8_t high = in.Byte();
+      *port = static_cast<uint16_t>(high << 8 | in.Byte());
+    }
+    for (uint8_t left = in.Byte(); left > 0; --left) {
+      sentinel.upstream_host += static_cast<char>(in.Byte());
+    }
+  }
   if (!in.ok()) return std::nullopt;
   return facts;
 }

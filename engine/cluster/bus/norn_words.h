@@ -26,6 +26,7 @@ struct HeartbeatFacts {
   LeaseStamp released;  // with message_flag::kPaused
   bool witness = false;
   bool endpoint_only = false;  // never with `witness`
+  SentinelFacts sentinel = {};
   bool operator==(const HeartbeatFacts&) const = default;
 };
 std::string EncodeHeartbeatFacts(const HeartbeatFacts& facts);

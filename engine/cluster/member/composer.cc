@@ -52,6 +52,7 @@ BusHeader Composer::Header() const {
     header.message_flags = 0;
     header.norn_level = 0;
   }
+  if (ground_.options.single_shard) header.message_flags |= message_flag::kSingleShard;
   if (ground_.election->paused() && ground_.writes_held) {
     header.message_flags |= message_flag::kPaused;
   }
@@ -77,7 +78,8 @@ PingExtensions Composer::ExtensionsFor(bool to_norn) {
                                             .hears_quorum = ground_.self().hears_quorum,
                                             .released = ground_.election->released(),
                                             .witness = ground_.options.witness,
-                                            .endpoint_only = ground_.options.endpoint_only});
+                                            .endpoint_only = ground_.options.endpoint_only,
+                                            .sentinel = ground_.options.sentinel});
   }
   return extensions;
 }

@@ -193,6 +193,7 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
     claim.hears_quorum = facts->hears_quorum;
     claim.description.witness = facts->witness;
     claim.description.endpoint_only = facts->endpoint_only;
+    claim.description.sentinel = facts->sentinel;
   } else if (norn_level == 0) {
     claim.history = {.has_data = true, .reign = 0, .offset = header.replication_offset};
   }

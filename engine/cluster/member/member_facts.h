@@ -41,6 +41,8 @@ struct MemberOptions {
   uint16_t client_port = 0;  // 0, as the next: clients are told the announced one
   uint16_t client_tls_port = 0;
   bool endpoint_only = false;
+  bool single_shard = false;
+  SentinelFacts sentinel = {};
 };
 
 // What replication tells the member about this node, before each event (cheap to make).

@@ -101,7 +101,7 @@ void ReplyHello(CommandContext& c) {
   c.reply.Integer(static_cast<int64_t>(c.session.id.value));
   const bool hides_cluster = ServesEndpoint(c.session);
   c.reply.Bulk("mode");
-  c.reply.Bulk(c.options.cluster_enabled && !hides_cluster ? "cluster" : "standalone");
+  c.reply.Bulk(HasSlotRules(c.options) && !hides_cluster ? "cluster" : "standalone");
   c.reply.Bulk("role");
   c.reply.Bulk(c.node.replication().following() && !hides_cluster ? "replica" : "master");
   c.reply.Bulk("modules");
