@@ -4,6 +4,7 @@
 #include <bit>
 #include <cstdlib>
 #include <cstring>
+#include <new>
 #include <utility>
 
 #include "engine/base/check.h"
@@ -26,12 +27,12 @@ constexpr bool kAsan = true;
 constexpr bool kAsan = false;
 #endif
 
+}  // namespace
+
 // What stands in a free cell.
-struct FreeCell {
+struct EntryPool::FreeCell {
   FreeCell* next;
 };
-
-}  // namespace
 
 struct EntryPool::Chunk {
   char* slabs;
@@ -53,7 +54,7 @@ struct EntryPool::Slab {
   Chunk* chunk;
   FreeCell* free;
   uint32_t bump_bytes;  // offset of the first cell never used; no cell fits behind: none is left
-  uint32_t cell_bytes;
+  uint32_t cell_bytes;  // kMixed: of any size
   uint32_t live;
   bool linked;
   bool draining;
@@ -67,6 +68,10 @@ constexpr uint32_t kFirstCellBytes = 64;  // behind the header, a cache line of 
 // A class keeps fewer bytes of holes than this, and a slab fewer holes than one in so many cells.
 constexpr uint64_t kHoleBytesMin = 512;
 constexpr uint32_t kSparseCellPart = 16;
+constexpr uint32_t kMixed = 0;
+// A class gets a slab of its own from so many live bytes on, and Move takes it away below the second number.
+constexpr uint64_t kOwnSlabBytes = 32 * 1024;
+constexpr uint64_t kOwnSlabKeptBytes = 24 * 1024;
 
 template <typename Slab>
 uint32_t CellsCut(const Slab* slab) {
@@ -114,6 +119,8 @@ EntryPool::EntryPool(EntryPool&& other) noexcept : EntryPool() {
   std::swap(large_, other.large_);
   std::swap(quarantine_, other.quarantine_);
   std::swap(quarantine_next_, other.quarantine_next_);
+  std::swap(mixed_, other.mixed_);
+  std::swap(mixed_classes_, other.mixed_classes_);
 }
 
 EntryPool::Slab* EntryPool::SlabOf(void* cell) {
@@ -133,7 +140,17 @@ void* EntryPool::Allocate(size_t bytes) {
     return memory;
   }
   Slab* slab = classes_[bytes / 8 - 1].with_room;
-  return TakeCell(slab != nullptr ? slab : SlabWithRoom(bytes));
+  return slab != nullptr ? TakeCell(slab) : TakeCellElsewhere(bytes);
+}
+
+[[gnu::noinline]] void* EntryPool::TakeCellElsewhere(size_t bytes) {
+  const bool mixed =
+      mixed_classes_[bytes / 8 - 1].free != nullptr || LiveBytesOf(bytes) < kOwnSlabBytes;
+  return mixed ? TakeMixedCell(bytes) : TakeCell(SlabWithRoom(bytes));
+}
+
+uint64_t EntryPool::LiveBytesOf(size_t cell_bytes) const {
+  return (classes_[cell_bytes / 8 - 1].live + mixed_classes_[cell_bytes / 8 - 1].live) * cell_bytes;
 }
 
 inline EntryPool::Class& EntryPool::ClassOf(const Slab* slab) {
@@ -181,18 +198,19 @@ void EntryPool::Free(void* cell, size_t bytes) {
     std::free(cell);
     return;
   }
-  CHECK(SlabOf(cell)->cell_bytes == bytes);
   if (kAsan) {
     ASAN_POISON_MEMORY_REGION(cell, bytes);
-    std::swap(cell, quarantine_[quarantine_next_]);
+    std::swap(cell, quarantine_[quarantine_next_].first);
+    std::swap(bytes, quarantine_[quarantine_next_].second);
     quarantine_next_ = (quarantine_next_ + 1) % kQuarantine;
     if (cell == nullptr) return;
   }
-  ReturnCell(cell);
+  ReturnCell(cell, bytes);
 }
 
-void EntryPool::ReturnCell(void* cell) {
+void EntryPool::ReturnCell(void* cell, size_t bytes) {
   Slab* slab = SlabOf(cell);
+  if (slab->cell_bytes != bytes) return ReturnMixedCell(cell, bytes);
   ASAN_UNPOISON_MEMORY_REGION(cell, sizeof(FreeCell));
   FreeCell* free = static_cast<FreeCell*>(cell);
   free->next = slab->free;
@@ -203,6 +221,89 @@ void EntryPool::ReturnCell(void* cell) {
   if (--slab->live > 0) return;
   Unlink(slab->draining ? of_size.draining : of_size.with_room, slab);
   if (!slab->draining) of_size.cut -= CellsCut(slab);
+  Retire(slab);
+}
+
+// ---- mixed slabs ----
+
+void* EntryPool::TakeMixedCell(size_t bytes) {
+  MixedClass& of_size = mixed_classes_[bytes / 8 - 1];
+  void* cell = of_size.free;
+  if (cell != nullptr) {
+    of_size.free = of_size.free->next;
+    mixed_.hole_bytes -= bytes;
+  } else {
+    Slab* const newest = mixed_.slabs;
+    if (newest == nullptr || newest->bump_bytes + bytes > kSlabBytes) {
+      if (newest != nullptr && newest->live == 0) RetireMixed(newest);  // I3
+      LinkFirst(mixed_.slabs, NewSlab(kMixed));
+    }
+    cell = reinterpret_cast<char*>(mixed_.slabs) + mixed_.slabs->bump_bytes;
+    mixed_.slabs->bump_bytes += static_cast<uint32_t>(bytes);
+    mixed_.cut_bytes += bytes;
+    cut_bytes_ += bytes;
+  }
+  ASAN_UNPOISON_MEMORY_REGION(cell, bytes);
+  ++SlabOf(cell)->live;
+  ++of_size.live;
+  return cell;
+}
+
+[[gnu::noinline]] void EntryPool::ReturnMixedCell(void* cell, size_t bytes) {
+  Slab* const slab = SlabOf(cell);
+  CHECK(slab->cell_bytes == kMixed);
+  MixedClass& of_size = mixed_classes_[bytes / 8 - 1];
+  CHECK(of_size.live > 0);
+  --of_size.live;
+  if (!slab->draining) {  // I5
+    ASAN_UNPOISON_MEMORY_REGION(cell, sizeof(FreeCell));
+    of_size.free = new (cell) FreeCell{of_size.free};
+    mixed_.hole_bytes += bytes;
+  }
+  // If the newest went too, one key that comes and goes would have all lists searched each time.
+  if (--slab->live == 0 && slab != mixed_.slabs) RetireMixed(slab);
+}
+
+// The lists are short: a class cuts cells from mixed slabs only up to kOwnSlabBytes.
+void EntryPool::RetireMixed(Slab* slab) {
+  Unlink(slab->draining ? mixed_.draining : mixed_.slabs, slab);
+  if (!slab->draining) {
+    for (MixedClass& of_size : mixed_classes_) {
+      for (FreeCell** link = &of_size.free; *link != nullptr;) {
+        if (SlabOf(*link) == slab) {
+          *link = (*link)->next;
+        } else {
+          link = &(*link)->next;
+        }
+      }
+    }
+    mixed_.cut_bytes -= slab->bump_bytes - kFirstCellBytes;
+    mixed_.hole_bytes -= slab->bump_bytes - kFirstCellBytes;
+  }
+  Retire(slab);
+}
+
+// Not while others still drain: the holes of those are of no use until they are empty.
+void EntryPool::DrainMixedIfSparse() {
+  if (mixed_.draining != nullptr || mixed_.hole_bytes < kHoleBytesMin) return;
+  if (mixed_.hole_bytes * kSparseCellPart <= mixed_.cut_bytes) return;
+  for (MixedClass& of_size : mixed_classes_) of_size.free = nullptr;  // I5
+  Slab* const newest = mixed_.slabs;
+  mixed_ = {.draining = newest};
+  for (Slab* slab = newest; slab != nullptr; slab = slab->next) slab->draining = true;
+  if (newest->live == 0) RetireMixed(newest);
+}
+
+// Whether Move is to put the cells of this size into mixed slabs.
+bool EntryPool::StaysMixed(size_t cell_bytes) const {
+  const bool has_slab = classes_[cell_bytes / 8 - 1].live > 0;
+  return LiveBytesOf(cell_bytes) < (has_slab ? kOwnSlabKeptBytes : kOwnSlabBytes);
+}
+
+// ---- slabs and chunks ----
+
+// Requires a slab without live cells that is in no list.
+void EntryPool::Retire(Slab* slab) {
   cut_bytes_ -= slab->bump_bytes - kFirstCellBytes;
   if (spare_ == nullptr) {
     spare_ = slab;
@@ -212,6 +313,12 @@ void EntryPool::ReturnCell(void* cell) {
 }
 
 EntryPool::Slab* EntryPool::AddSlab(size_t cell_bytes) {
+  Slab* const slab = NewSlab(cell_bytes);
+  LinkWithRoom(slab);
+  return slab;
+}
+
+EntryPool::Slab* EntryPool::NewSlab(size_t cell_bytes) {
   Slab* slab = spare_ != nullptr ? std::exchange(spare_, nullptr) : TakeFreeSlab();
   slab->free = nullptr;
   slab->bump_bytes = kFirstCellBytes;
@@ -222,7 +329,6 @@ EntryPool::Slab* EntryPool::AddSlab(size_t cell_bytes) {
   slab->tail_discarded = false;
   ASAN_POISON_MEMORY_REGION(reinterpret_cast<char*>(slab) + kFirstCellBytes,
                             kSlabBytes - kFirstCellBytes);
-  LinkWithRoom(slab);
   return slab;
 }
 
@@ -294,11 +400,12 @@ uint64_t EntryPool::WastedBytes() const {
 
 // The cells that must still move are counted as live, so the holes that are left are promised to none.
 bool EntryPool::Drains(Slab* slab) {
-  if (slab->draining) return true;
+  if (slab->draining || slab->cell_bytes == kMixed) return slab->draining;
   Class& of_size = ClassOf(slab);
-  if (of_size.cut < of_size.live + kHoleBytesMin / slab->cell_bytes) return false;
   const uint32_t cut = CellsCut(slab);
-  if ((cut - slab->live) * kSparseCellPart <= cut) return false;
+  const bool sparse = of_size.cut >= of_size.live + kHoleBytesMin / slab->cell_bytes &&
+                      (cut - slab->live) * kSparseCellPart > cut;
+  if (!sparse && !StaysMixed(slab->cell_bytes)) return false;
   UnlinkWithRoom(slab);
   LinkFirst(of_size.draining, slab);
   slab->draining = true;
@@ -309,11 +416,17 @@ bool EntryPool::Drains(Slab* slab) {
 void* EntryPool::Move(void* cell, size_t bytes, BlockMover& mover) {
   bytes = RoundUp(bytes);
   if (bytes > kCellBytesMax) return mover.Move(static_cast<char*>(cell), bytes);
+  DrainMixedIfSparse();
   if (!mover.WantsCell(Drains(SlabOf(cell)), bytes)) return cell;
-  Slab* slab = classes_[bytes / 8 - 1].with_room;
-  if (slab == nullptr) slab = AddSlab(bytes);
-  if (slab->free == nullptr && slab->next != nullptr) slab = slab->next;  // I2
-  void* const moved = TakeCell(slab);
+  void* moved;
+  if (StaysMixed(bytes)) {
+    moved = TakeMixedCell(bytes);
+  } else {
+    Slab* slab = classes_[bytes / 8 - 1].with_room;
+    if (slab == nullptr) slab = AddSlab(bytes);
+    if (slab->free == nullptr && slab->next != nullptr) slab = slab->next;  // I2
+    moved = TakeCell(slab);
+  }
   used_bytes_ += bytes;
   ++live_;
   std::memcpy(moved, cell, bytes);
@@ -322,6 +435,7 @@ void* EntryPool::Move(void* cell, size_t bytes, BlockMover& mover) {
 }
 
 bool EntryPool::DiscardSome(size_t* chunk, env::Allocator& allocator) {
+  if (mixed_.slabs != nullptr && mixed_.slabs->live == 0) RetireMixed(mixed_.slabs);
   if (spare_ != nullptr) ReleaseSlab(std::exchange(spare_, nullptr));
   if (*chunk < chunks_.size()) DiscardUnused(chunks_[(*chunk)++], allocator);
   return *chunk >= chunks_.size();
@@ -355,18 +469,43 @@ bool EntryPool::DropSome(size_t slabs) {
     ReleaseChunk(chunks_.back());
   }
   classes_ = {};
+  mixed_ = {};
+  mixed_classes_ = {};
   spare_ = nullptr;
   used_bytes_ = 0;
   cut_bytes_ = 0;
   live_ = 0;
-  quarantine_.assign(quarantine_.size(), nullptr);
+  quarantine_.assign(quarantine_.size(), {});
   return true;
+}
+
+void EntryPool::CheckMixedInvariants() const {
+  uint64_t in_slabs = 0, in_classes = 0, cut_bytes = 0, hole_bytes = 0;
+  for (const Slab* first : {mixed_.slabs, mixed_.draining}) {
+    for (const Slab* slab = first; slab != nullptr; slab = slab->next) {
+      CHECK(slab->live > 0 || slab == mixed_.slabs);  // I3
+      CHECK(slab->draining == (first == mixed_.draining));
+      in_slabs += slab->live;
+      if (!slab->draining) cut_bytes += slab->bump_bytes - kFirstCellBytes;
+    }
+  }
+  for (size_t i = 0; i < kClasses; ++i) {
+    in_classes += mixed_classes_[i].live;
+    for (FreeCell* cell = mixed_classes_[i].free; cell != nullptr; cell = cell->next) {
+      CHECK(SlabOf(cell)->cell_bytes == kMixed);
+      CHECK(!SlabOf(cell)->draining);  // I5
+      hole_bytes += (i + 1) * 8;
+    }
+  }
+  CHECK(in_slabs == in_classes);
+  CHECK(cut_bytes == mixed_.cut_bytes);
+  CHECK(hole_bytes == mixed_.hole_bytes);
 }
 
 void EntryPool::CheckInvariants() const {
   uint64_t live_bytes = large_bytes_;
   size_t live = large_, resting = 0, used_slabs = 0;
-  for (void* cell : quarantine_) resting += cell != nullptr ? 1 : 0;
+  for (const auto& [cell, bytes] : quarantine_) resting += cell != nullptr ? 1 : 0;
   for (const Chunk* chunk : chunks_) {
     CHECK(chunk->used > 0);  // I3
     used_slabs += chunk->used;
@@ -391,6 +530,14 @@ void EntryPool::CheckInvariants() const {
       }
     }
     CHECK(with_one_size.cut + leaving == with_one_size.live + holes);
+  }
+  CheckMixedInvariants();
+  for (const Slab* first : {mixed_.slabs, mixed_.draining}) {
+    for (const Slab* slab = first; slab != nullptr; slab = slab->next) ++met;
+  }
+  for (size_t i = 0; i < kClasses; ++i) {
+    live += mixed_classes_[i].live;
+    live_bytes += mixed_classes_[i].live * (i + 1) * 8;
   }
   // Full slabs are in no list; what the lists lack is theirs.
   CHECK(met <= used_slabs);

@@ -9,13 +9,18 @@
 // Slabs are taken from the allocator by the chunk, of 1 to 16 slabs as the pool is small or big: alone, each would leave a
 // hole before the next aligned address.
 //
-// Deletions leave holes. Move empties sparse slabs: it marks one as draining while the others have holes for all that must move.
+// A slab of its own costs a class half a page on average, and a thread has many pools. So classes with few cells share mixed slabs,
+// where cells of any size lie side by side. A class keeps one list of its holes in all of them.
 //
-//   I1  A slab is in one of its class's two lists exactly if it has room.
+// Deletions leave holes. Move empties sparse slabs: it marks one as draining while the others have holes for all that must move, or
+// when its class has become small. Mixed slabs drain all together.
+//
+//   I1  A slab of a class is in one of its class's two lists exactly if it has room.
 //   I2  Freed cells are reused before untouched ones, so that untouched memory stays unmapped.
-//   I3  At most one slab without live cells is kept for the next class that needs one; the others are free slabs of their
-//       chunk, and a chunk of free slabs only goes back to the allocator.
-//   I4  A draining slab is used again before Allocate takes another slab.
+//   I3  Without live cells only the newest mixed slab is kept, and one for the next class that needs it; the others are free slabs of
+//       their chunk, and a chunk of free slabs only goes back to the allocator.
+//   I4  A class's draining slab is used again before Allocate gives it another slab.
+//   I5  No hole of a draining mixed slab is in a list.
 //
 // One pool a database: no locks, and a database is thrown away slab by slab. Under AddressSanitizer freed cells are poisoned
 // and rest a while before they are used again.
@@ -23,6 +28,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 namespace norn {
@@ -73,11 +79,23 @@ class EntryPool {
  private:
   struct Slab;
   struct Chunk;
+  struct FreeCell;
   struct Class {
     Slab* with_room = nullptr;  // doubly linked, most recently freed into first
     uint64_t live = 0;          // cells, in all of its slabs
     uint64_t cut = 0;           // cells ever used, live or not, in those that do not drain
     Slab* draining = nullptr;   // doubly linked
+  };
+  // The part of a class that lies in mixed slabs.
+  struct MixedClass {
+    FreeCell* free = nullptr;
+    uint64_t live = 0;
+  };
+  struct Mixed {
+    Slab* slabs = nullptr;     // doubly linked; new cells are cut from the first
+    Slab* draining = nullptr;  // doubly linked
+    uint64_t cut_bytes = 0;    // of those that do not drain
+    uint64_t hole_bytes = 0;   // likewise
   };
   static constexpr size_t kClasses = kCellBytesMax / 8;
   static constexpr size_t kChunkSlabsMax = 16;
@@ -86,8 +104,17 @@ class EntryPool {
   static Slab* SlabOf(void* cell);
   Class& ClassOf(const Slab* slab);
   void* TakeCell(Slab* slab);
+  void* TakeCellElsewhere(size_t bytes);
   Slab* SlabWithRoom(size_t cell_bytes);
+  uint64_t LiveBytesOf(size_t cell_bytes) const;
+  bool StaysMixed(size_t cell_bytes) const;
+  void* TakeMixedCell(size_t bytes);
+  void ReturnMixedCell(void* cell, size_t bytes);
+  void RetireMixed(Slab* slab);
+  void DrainMixedIfSparse();
   bool Drains(Slab* slab);
+  void Retire(Slab* slab);
+  Slab* NewSlab(size_t cell_bytes);
   void DiscardUnused(Chunk* chunk, env::Allocator& allocator);
   Slab* AddSlab(size_t cell_bytes);
   Slab* TakeFreeSlab();
@@ -96,7 +123,8 @@ class EntryPool {
   void ReleaseChunk(Chunk* chunk);
   void LinkWithRoom(Slab* slab);
   void UnlinkWithRoom(Slab* slab);
-  void ReturnCell(void* cell);
+  void ReturnCell(void* cell, size_t bytes);
+  void CheckMixedInvariants() const;
 
   std::array<Class, kClasses> classes_;
   std::vector<Chunk*> chunks_;  // all, in no order; each knows its place
@@ -109,8 +137,11 @@ class EntryPool {
   size_t dirty_free_slabs_ = 0;  // used since they were discarded
   size_t live_ = 0;
   size_t large_ = 0;
-  std::vector<void*> quarantine_;  // ring of kQuarantine, only under AddressSanitizer
+  // Cells and their bytes: a ring of kQuarantine, only under AddressSanitizer.
+  std::vector<std::pair<void*, size_t>> quarantine_;
   size_t quarantine_next_ = 0;
+  Mixed mixed_;
+  std::array<MixedClass, kClasses> mixed_classes_;
 };
 
 }  // namespace norn

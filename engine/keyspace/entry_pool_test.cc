@@ -3,7 +3,10 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
+#include <algorithm>
 #include <cstring>
+#include <set>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -24,7 +27,7 @@ TEST(EntryPool, CostsWhatWasAskedRoundedUpToEight) {
   EXPECT_EQ(pool.UsedBytes(), 1000u);
   EXPECT_EQ(pool.LargeCount(), 1u);
   pool.Free(cell, 1000);
-  EXPECT_EQ(pool.ReservedBytes(), EntryPool::kSlabBytes);  // the spare
+  EXPECT_EQ(pool.ReservedBytes(), EntryPool::kSlabBytes);  // the newest mixed slab
 }
 
 TEST(EntryPool, ReservesLittleMoreThanItHandsOut) {
@@ -40,7 +43,7 @@ TEST(EntryPool, GivesEmptySlabsBack) {
   for (int i = 0; i < 300000; ++i) cells.push_back(pool.Allocate(40));
   for (void* cell : cells) pool.Free(cell, 40);
   EXPECT_EQ(pool.LiveCount(), 0u);
-  EXPECT_LE(pool.ReservedBytes(), 17 * EntryPool::kSlabBytes);
+  EXPECT_LE(pool.ReservedBytes(), 18 * EntryPool::kSlabBytes);
   pool.CheckInvariants();
 }
 
@@ -51,6 +54,13 @@ TEST(EntryPool, AnEmptySlabServesAnotherSize) {
   // Enough others that a quarantine of freed cells, if there is one, has passed it on.
   for (int i = 0; i < 300; ++i) pool.Free(pool.Allocate(48), 48);
   EXPECT_LE(pool.ReservedBytes(), 2 * EntryPool::kSlabBytes);
+  pool.CheckInvariants();
+}
+
+TEST(EntryPool, SizesWithFewCellsShareASlab) {
+  EntryPool pool;
+  for (size_t bytes = 8; bytes <= EntryPool::kCellBytesMax; bytes += 8) pool.Allocate(bytes);
+  EXPECT_EQ(pool.ReservedBytes(), EntryPool::kSlabBytes);
   pool.CheckInvariants();
 }
 
@@ -147,6 +157,90 @@ TEST(EntryPoolMoves, OnePassClosesTheHolesAndASecondMovesLittle) {
   EXPECT_LT(pass(), live.size() / 20);
 #endif
   for (size_t i = 0; i < live.size(); ++i) ASSERT_EQ(std::memcmp(live[i], &i, sizeof(i)), 0);
+}
+
+// Cells of many sizes, each filled with a byte of its own.
+class CellsOfManySizes {
+ public:
+  explicit CellsOfManySizes(uint64_t seed) : prng_(seed) {}
+
+  EntryPool& pool() { return pool_; }
+
+  void Add(size_t count, size_t bytes_max) {
+    for (; count > 0; --count) {
+      const size_t bytes = EntryPool::RoundUp(1 + prng_.Below(bytes_max));
+      cells_.push_back({pool_.Allocate(bytes), bytes, static_cast<char>(prng_.Next())});
+      std::memset(cells_.back().at, cells_.back().fill, bytes);
+    }
+  }
+  void FreePercent(size_t percent) {
+    for (size_t left = cells_.size() * percent / 100; left > 0; --left) {
+      std::swap(cells_[prng_.Below(cells_.size())], cells_.back());
+      pool_.Free(cells_.back().at, cells_.back().bytes);
+      cells_.pop_back();
+    }
+  }
+  // Returns how many have moved.
+  uint64_t MovePercent(size_t percent) {
+    BlockMover mover(allocator_);
+    for (size_t i = 0; i < cells_.size() * percent / 100; ++i) {
+      cells_[i].at = pool_.Move(cells_[i].at, cells_[i].bytes, mover);
+    }
+    for (size_t chunk = 0; !pool_.DiscardSome(&chunk, allocator_);) {
+    }
+    return mover.hits();
+  }
+  bool AreIntact() const {
+    return std::ranges::all_of(cells_, [](const Cell& cell) {
+      const std::string_view bytes(static_cast<const char*>(cell.at), cell.bytes);
+      return bytes.find_first_not_of(cell.fill) == std::string_view::npos;
+    });
+  }
+  uint64_t BytesOfTheirPages() const {
+    constexpr uintptr_t kPageBytes = 4096;
+    std::set<uintptr_t> pages;
+    for (const Cell& cell : cells_) pages.insert(reinterpret_cast<uintptr_t>(cell.at) / kPageBytes);
+    return pages.size() * kPageBytes;
+  }
+
+ private:
+  struct Cell {
+    void* at;
+    size_t bytes;
+    char fill;
+  };
+
+  Prng prng_;
+  PoolsOwnOpinion allocator_;
+  EntryPool pool_;
+  std::vector<Cell> cells_;
+};
+
+TEST(EntryPoolMoves, SizesThatHaveBecomeRareShareTheirPages) {
+  CellsOfManySizes cells(1);
+  cells.Add(20'000, 280);
+  cells.FreePercent(95);
+  cells.MovePercent(100);
+  EXPECT_TRUE(cells.AreIntact());
+  EXPECT_LT(cells.BytesOfTheirPages(), cells.pool().UsedBytes() * 110 / 100);
+#ifndef NORN_ASAN
+  EXPECT_EQ(cells.MovePercent(100), 0u);
+  EXPECT_EQ(cells.pool().WastedBytes(), 0u);
+#endif
+}
+
+TEST(EntryPoolMoves, CellsSurviveGrowthDeletionsAndUnfinishedPasses) {
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    CellsOfManySizes cells(seed);
+    Prng prng(seed);
+    for (int round = 0; round < 20; ++round) {
+      cells.Add(prng.Below(6'000), prng.OneIn(2) ? 40 : EntryPool::kCellBytesMax);
+      cells.FreePercent(prng.Below(101));
+      cells.MovePercent(prng.Below(3) * 50);
+      cells.pool().CheckInvariants();
+      ASSERT_TRUE(cells.AreIntact()) << seed;
+    }
+  }
 }
 
 }  // namespace
