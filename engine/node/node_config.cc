@@ -13,14 +13,6 @@
 #include "engine/shard/room.h"
 
 namespace norn {
-namespace {
-
-uint64_t SumOf(MemoryAccount& memory, env::Executor& executor) {
-  MemoryShare none;
-  return memory.Count(executor, none, 0);
-}
-
-}  // namespace
 
 NodeConfig::NodeConfig(std::vector<ExecutorState*> states, Persistence& persistence,
                        NodeAccess& access, Hooks hooks)
@@ -76,7 +68,7 @@ void NodeConfig::TellUnused(const config::Options& before, const config::Options
 
 void NodeConfig::TellMaxmemory(const config::Options& before, const config::Options& after) {
   if (after.maxmemory == 0 || after.maxmemory == before.maxmemory) return;
-  const uint64_t used = SumOf(*states_[0]->memory, env_.executor());
+  const uint64_t used = states_[0]->memory->NodeBytes(env_.executor());
   if (after.maxmemory >= used) return;
   states_[0]->log.Warning(
       "WARNING: the new maxmemory value set via CONFIG SET ({}) is smaller than the current memory "

@@ -438,8 +438,7 @@ bool IndexService::IsOutOfMemory() {
   const config::Options& options = first_.options();
   if (options.maxmemory == 0) return false;
   if (first_.condition.replica && options.replica_ignore_maxmemory) return false;
-  MemoryShare none;
-  return first_.memory->Count(executor_, none, 0) > options.maxmemory;
+  return first_.memory->NodeBytes(executor_) > options.maxmemory;
 }
 
 void IndexService::WakeWorker(std::vector<std::shared_ptr<LiveIndex>> dropped) {

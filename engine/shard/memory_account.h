@@ -30,6 +30,9 @@ class MemoryAccount {
     return sum_.Add(executor, change);
   }
 
+  // What all shares count for together.
+  uint64_t NodeBytes(env::Executor& executor) { return sum_.Load(executor); }
+
   // The shard has deleted what is still to be freed, or no longer. Requires its token.
   void NoteGarbage(env::Executor& executor, MemoryShare& share, bool has_garbage) {
     if (__builtin_expect(has_garbage == share.has_garbage, 1)) return;
@@ -38,7 +41,7 @@ class MemoryAccount {
   }
   bool HasGarbage(env::Executor& executor) { return shards_with_garbage_.Add(executor, 0) != 0; }
 
-  // The shard has keys that the policy may evict, or no longer. Requires its token.
+  // The shard has keys with a deadline, or no longer. Kept up only under a volatile policy. Requires its token.
   void NoteVictims(env::Executor& executor, MemoryShare& share, bool has_victims) {
     if (__builtin_expect(has_victims == share.has_victims, 1)) return;
     share.has_victims = has_victims;

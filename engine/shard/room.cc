@@ -49,15 +49,21 @@ EvictionPolicy PolicyOf(const ExecutorState& state) {
 bool HasGarbage(Keyspace& keyspace) { return keyspace.reclaimer().PendingCount() != 0; }
 
 void NoteVictims(ExecutorState& state, uint32_t shard) {
-  const EvictionPolicy policy = PolicyOf(state);
+  if (!VolatileOnly(PolicyOf(state))) return;
   const Keyspace& keyspace = *state.keyspaces[shard];
   bool has_victims = false;
   for (uint32_t i = 0; i < keyspace.databases_used() && !has_victims; ++i) {
     const Db* const db = keyspace.FindDb(DbIndex{i});
-    if (db == nullptr || policy == EvictionPolicy::kNoEviction) continue;
-    has_victims = (VolatileOnly(policy) ? db->DeadlineCount() : db->Size()) > 0;
+    has_victims = db != nullptr && db->DeadlineCount() > 0;
   }
   state.memory->NoteVictims(state.env.executor(), state.shards[shard]->memory(), has_victims);
+}
+
+// Under an allkeys policy, whatever a write adds can be evicted for the next.
+bool MayHaveVictims(ExecutorState& state) {
+  const EvictionPolicy policy = PolicyOf(state);
+  if (VolatileOnly(policy)) return state.memory->HasVictims(state.env.executor());
+  return policy != EvictionPolicy::kNoEviction;
 }
 
 // What a shard draws ahead. All of them together: 1% of maxmemory.
@@ -78,10 +84,7 @@ bool Draw(ExecutorState& state, uint32_t shard) {
   return state.memory->Count(executor, share, used) < maxmemory;
 }
 
-uint64_t NodeBytes(ExecutorState& state) {
-  MemoryShare none;
-  return state.memory->Count(state.env.executor(), none, 0);
-}
+uint64_t NodeBytes(ExecutorState& state) { return state.memory->NodeBytes(state.env.executor()); }
 
 // Search indexes free the memory of an evicted key only later. Until then, further keys must not be evicted in its place.
 bool FitsOnceIndexesCatchUp(ExecutorState& state) {
@@ -191,8 +194,7 @@ Room EvictFor(ExecutorState& state, Runner& runner, std::span<const uint32_t> he
       if (!eviction.evicted) {
         // A shard that others hold is a reason to go on only if the node has something to give: a pipeline always holds some.
         const bool out_of_reach =
-            shards.missed_some() ||
-            (eviction.missed_some && state.memory->HasVictims(state.env.executor()));
+            shards.missed_some() || (eviction.missed_some && MayHaveVictims(state));
         return {out_of_reach ? Room::kFits : Room::kFull, units};
       }
       if (state.indexes != nullptr && state.indexes->active()) state.indexes->Publish(held);
