@@ -103,8 +103,8 @@ class FakeNode : public NodeControl,
   }
   void SetActiveExpire(bool on) override { active_expire = on; }
   absl::Status Save() override { return save_status; }
-  absl::StatusOr<std::string> SaveInBackground(bool schedule) override {
-    return schedule ? "Background saving scheduled" : "Background saving started";
+  absl::StatusOr<std::string> SaveInBackground(BackgroundSave how) override {
+    return how.schedule ? "Background saving scheduled" : "Background saving started";
   }
   absl::StatusOr<std::string> CancelSave() override { return "Background saving cancelled"; }
   void NoteFlushed() override { ++flushes; }

@@ -35,7 +35,12 @@ class PersistenceControl {
  public:
   virtual absl::Status Save() = 0;  // parks until the snapshot is on disk
   // Begin in the background; the text is the reply. Park.
-  virtual absl::StatusOr<std::string> SaveInBackground(bool schedule) = 0;
+  struct BackgroundSave {
+    bool schedule = false;  // if another snapshot runs
+    // Returns only after the snapshot's instant, so that it has no later write. Requires: the caller holds no token.
+    bool awaits_cut = false;
+  };
+  virtual absl::StatusOr<std::string> SaveInBackground(BackgroundSave how) = 0;
   virtual absl::StatusOr<std::string> CancelSave() = 0;
   // All keys are gone, on order. With save points a snapshot that says so follows at once, or they would be back after a crash.
   // Never parks.

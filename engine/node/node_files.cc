@@ -16,9 +16,8 @@ absl::Status NodeFiles::Save() {
   return AtZero<absl::Status>([&] { return persistence_.Save(); });
 }
 
-absl::StatusOr<std::string> NodeFiles::SaveInBackground(bool schedule) {
-  return AtZero<absl::StatusOr<std::string>>(
-      [&] { return persistence_.SaveInBackground(schedule); });
+absl::StatusOr<std::string> NodeFiles::SaveInBackground(BackgroundSave how) {
+  return AtZero<absl::StatusOr<std::string>>([&] { return persistence_.SaveInBackground(how); });
 }
 
 absl::StatusOr<std::string> NodeFiles::CancelSave() {

@@ -16,7 +16,7 @@ class NodeFiles final : public PersistenceControl {
       : executor_(executor), persistence_(persistence) {}
 
   absl::Status Save() override;
-  absl::StatusOr<std::string> SaveInBackground(bool schedule) override;
+  absl::StatusOr<std::string> SaveInBackground(BackgroundSave how) override;
   absl::StatusOr<std::string> CancelSave() override;
   void NoteFlushed() override;
   absl::StatusOr<std::string> RewriteLogInBackground() override;

@@ -23,6 +23,28 @@ constexpr int64_t kRetryS = 5;
 
 double Megabytes(uint64_t bytes) { return static_cast<double>(bytes) / (1024.0 * 1024.0); }
 
+// A file that its first write creates, so that a snapshot's cut does not wait for the disk.
+class FileAfterCut final : public persist::ByteSink {
+ public:
+  FileAfterCut(env::Disk& disk, persist::AtomicFileOptions options)
+      : disk_(disk), options_(std::move(options)) {}
+
+  absl::Status Write(std::string_view bytes) override {
+    if (file_.ok() && *file_ == nullptr) file_ = persist::AtomicFile::Create(disk_, options_);
+    return file_.ok() ? (*file_)->Write(bytes) : file_.status();
+  }
+
+  bool exists() const { return file_.ok() && *file_ != nullptr; }
+  // Requires exists().
+  persist::AtomicFile* operator->() { return file_->get(); }
+
+ private:
+  env::Disk& disk_;
+  const persist::AtomicFileOptions options_;
+  absl::StatusOr<std::unique_ptr<persist::AtomicFile>> file_ =
+      std::unique_ptr<persist::AtomicFile>();
+};
+
 }  // namespace
 
 Persistence::Persistence(ExecutorState* const* states, SnapshotWriter& snapshots, Journal& journal,
@@ -35,7 +57,8 @@ Persistence::Persistence(ExecutorState* const* states, SnapshotWriter& snapshots
       log_dir_(start_dir_),
       seen_dir_(start_dir_),
       changes_(states[0]->env.executor().Count(), 0),
-      last_save_unix_s_(UnixSeconds()) {
+      last_save_unix_s_(UnixSeconds()),
+      save_cut_(states[0]->env.executor()) {
   journal_.Listen(this);
 }
 
@@ -62,15 +85,19 @@ SnapshotFields SnapshotAux(env::Env& env, bool aof_base) {
           {"aof-base", aof_base ? "1" : "0"}};
 }
 
+void Persistence::NoteSaveCut() {
+  saves_cut_ = saves_;
+  save_cut_.WakeAll();
+}
+
 absl::Status Persistence::WriteSnapshotFile() {
   const config::Options& o = options();
-  auto file = persist::AtomicFile::Create(
+  FileAfterCut file(
       env().disk(),
       {.path = InDir(o.dbfilename),
        .temporary_name = fmt::format("temp-{}.rdb", env().Stats().pid),
        .sync_every_bytes =
            o.rdb_save_incremental_fsync ? persist::AtomicFileOptions::kSyncEveryBytes : 0});
-  if (!file.ok()) return file.status();
   uint64_t changes_at_cut = 0;
   const SnapshotRequest request{
       .encode = EncodeOptions(),
@@ -80,6 +107,7 @@ absl::Status Persistence::WriteSnapshotFile() {
           [&] {
             journal_.Settle();
             changes_at_cut = ChangesOf(*states_[0]);
+            NoteSaveCut();
             auto aux = SnapshotAux(env(), false);
             for (auto& field : hooks_.history_aux()) aux.push_back(std::move(field));
             return aux;
@@ -88,16 +116,18 @@ absl::Status Persistence::WriteSnapshotFile() {
   };
   const persist::DiskInUse in_use(*log_);
   const Instant began = env().clock().Now();
-  absl::Status status = snapshots_.Write(request, **file);
-  const uint64_t bytes = (*file)->bytes_written();
+  absl::Status status = snapshots_.Write(request, file);
+  NoteSaveCut();
+  if (!file.exists()) return status;
+  const uint64_t bytes = file->bytes_written();
   if (status.ok() && cancel_save_) status = absl::CancelledError("cancelled");
   if (status.ok()) {
     const Instant commit_began = env().clock().Now();
-    status = (*file)->Commit();
+    status = file->Commit();
     // Valkey: its child process syncs, so it has no such event.
     hooks_.on_latency("rdb-fsync", env().clock().Now() - commit_began);
   } else {
-    (*file)->Abandon();
+    file->Abandon();
   }
   if (!status.ok()) return status;
   saved_changes_ = changes_at_cut;
@@ -168,10 +198,10 @@ void Persistence::BeginBackgroundSave() {
   });
 }
 
-absl::StatusOr<std::string> Persistence::SaveInBackground(bool schedule) {
+absl::StatusOr<std::string> Persistence::SaveInBackground(PersistenceControl::BackgroundSave how) {
   if (saving_) return absl::FailedPreconditionError("Background save already in progress");
   if (rewriting_ || snapshots_.progress().running) {
-    if (!schedule) {
+    if (!how.schedule) {
       return absl::FailedPreconditionError(
           "Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE in "
           "order to schedule a BGSAVE whenever possible.");
@@ -180,6 +210,9 @@ absl::StatusOr<std::string> Persistence::SaveInBackground(bool schedule) {
     return "Background saving scheduled";
   }
   BeginBackgroundSave();
+  for (const uint64_t save = saves_; how.awaits_cut && saves_cut_ < save;) {
+    save_cut_.Wait(Instant::Never());
+  }
   return "Background saving started";
 }
 

@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "engine/command/node_control.h"
+#include "engine/command/persistence_control.h"
 #include "engine/node/journal.h"
 #include "engine/node/snapshot.h"
 #include "engine/node/staged_dataset.h"
@@ -63,7 +64,7 @@ class Persistence : private JournalListener {
   absl::Status Save();  // parks
   // Writes a snapshot under a new name that no start loads, and returns its path. Parks.
   absl::StatusOr<std::string> SaveAside();
-  absl::StatusOr<std::string> SaveInBackground(bool schedule);
+  absl::StatusOr<std::string> SaveInBackground(PersistenceControl::BackgroundSave how);
   absl::StatusOr<std::string> CancelSave();
   // FLUSHALL: with save points the snapshot is written anew at once, in the background. Never parks.
   void OnFlushed();
@@ -122,6 +123,7 @@ class Persistence : private JournalListener {
   std::string InDir(const std::string& name) const { return InDir(name, options()); }
   std::string InDir(const std::string& name, const config::Options& o) const;
   absl::Status WriteSnapshotFile();
+  void NoteSaveCut();
   void BeginBackgroundSave();
   void CancelRunningSave();
   void CancelWriting();
@@ -175,6 +177,8 @@ class Persistence : private JournalListener {
   bool last_bgsave_ok_ = true;
   int64_t last_bgsave_s_ = -1;
   uint64_t saves_ = 0;
+  uint64_t saves_cut_ = 0;  // of those: past their instant, or ended
+  WaitQueue save_cut_;
 
   bool loading_ = false;
   Instant loading_began_;

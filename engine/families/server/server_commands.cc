@@ -105,7 +105,9 @@ void BgSave(CommandContext& c) {
     return ReplyStarted(c, c.node.persistence().CancelSave());
   const bool schedule = c.count() == 2 && WordIs(c.word(1), "schedule");
   if (c.count() > 1 && !schedule) return c.reply.Error(kSyntaxError);
-  ReplyStarted(c, c.node.persistence().SaveInBackground(schedule));
+  // The cut waits for a transaction, and for the commands of a primary.
+  const bool awaits_cut = !c.session.executing && !c.session.from_primary;
+  ReplyStarted(c, c.node.persistence().SaveInBackground({schedule, awaits_cut}));
 }
 
 void LastSave(CommandContext& c) { c.reply.Integer(c.node.persistence().LastSaveUnixS()); }
