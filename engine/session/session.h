@@ -24,6 +24,7 @@ namespace acl {
 class User;
 }
 class ClientHandle;
+class RestoredValue;
 struct CommandSpec;
 
 // A command waiting for EXEC; owns its words.
@@ -139,7 +140,8 @@ struct Session {
   BlockedCall* blocked_call = nullptr;   // while `blocked`
   std::shared_ptr<ReplicaSide> replica;  // since its first REPLCONF, PSYNC or SYNC
   std::vector<WatchedKey> watched;
-  ClientHandle* handle = nullptr;  // its connection; null: a client that no message can reach
+  RestoredValue* restored = nullptr;  // of the RESTORE that runs, if it was decoded ahead
+  ClientHandle* handle = nullptr;     // its connection; null: a client that no message can reach
   std::shared_ptr<Subscriptions> subscriptions;  // since its first subscription
   std::shared_ptr<ClientTracking> tracking;      // null: it does not track
 
