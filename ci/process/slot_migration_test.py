@@ -60,6 +60,23 @@ class SlotMigration(ClusterCase):
             wire.run("SELECT", "1")
             self.assertEqual(wire.run("GET", "{b}small"), b"v")
 
+    def test_long_commands_arrive_in_parts_and_reach_the_log(self):
+        keys = ["{b}cuckoo", "{b}bloom", "{b}series", "{b}hash"]
+        with self.source.wire() as wire:
+            wire.run("CF.RESERVE", keys[0], "1000000")
+            wire.run("BF.RESERVE", keys[1], "0.01", "1000000")
+            wire.run("EVAL", "for i = 1, 50000 do redis.call('CF.ADD', KEYS[1], i) redis.call('BF.ADD', KEYS[2], i) "
+                             "redis.call('TS.ADD', KEYS[3], i, math.sqrt(i)) end", "3", *keys[:3])
+            wire.run("HSET", keys[3], "long", random.Random(1).randbytes(1_000_000))
+            wire.run("PEXPIREAT", keys[0], "4000000000000")
+            digests = wire.run("DEBUG", "DIGEST-VALUE", *keys)
+        self.assertEqual(self.migrate(slot_of("b"), slot_of("b"), self.target), "OK")
+        wait_for(lambda: migrations(self.source)[0]["state"] in ("success", "failed"), "the migration ends", 60)
+        self.assertEqual(self.target.ask("DEBUG", "DIGEST-VALUE", *keys), digests)
+        self.assertEqual(self.target.ask("DEBUG", "LOADAOF"), "OK")
+        self.assertEqual(self.target.ask("DEBUG", "DIGEST-VALUE", *keys), digests)
+        self.assertEqual(self.target.ask("PEXPIRETIME", keys[0]), 4000000000000)
+
     def test_slots_move_under_load_and_no_write_is_refused(self):
         load(self.servers, KEYS)
         moving = sum(1 for i in range(KEYS) if slot_of(f"key:{i}") <= LAST_SLOT)

@@ -24,6 +24,7 @@
 namespace norn {
 
 class Keyspace;
+class WorkPace;
 
 // What a command knows about now; read from the clock once a batch or command and passed down.
 struct Moment {
@@ -63,6 +64,8 @@ class DetachedValue {
   DetachedValue() = default;
   // Stored as Db::SetString would: as an integer when canonical.
   static DetachedValue String(std::string_view value);
+  // The same; a long one is copied in pieces.
+  static DetachedValue String(std::string_view value, WorkPace& pace);
   static DetachedValue Integer(int64_t value);
   // A listpack or intset that is a value of that type.
   static DetachedValue Packed(ValueType type, std::string_view bytes);

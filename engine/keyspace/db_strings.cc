@@ -6,6 +6,7 @@
 #include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
+#include "engine/base/work_pace.h"
 #include "engine/keyspace/db.h"
 #include "engine/keyspace/keyspace.h"
 
@@ -66,6 +67,16 @@ DetachedValue DetachedValue::String(std::string_view value) {
     detached.word_ = reinterpret_cast<uint64_t>(StringBlock::New(value));
     detached.encoding_ = Encoding::kOutside;
   }
+  return detached;
+}
+
+DetachedValue DetachedValue::String(std::string_view value, WorkPace& pace) {
+  if (value.size() <= kEmbeddedBytesMax) return String(value);
+  StringBlock* const block = StringBlock::New(value.size());
+  DetachedValue detached;
+  detached.word_ = reinterpret_cast<uint64_t>(block);
+  detached.encoding_ = Encoding::kOutside;
+  pace.Copy(value, block->bytes());
   return detached;
 }
 

@@ -113,7 +113,7 @@ class MovingServer : public CommandTest {
 
  private:
   static void EncodeInPieces(const Entry& entry, ByteBuffer& out, HeldValue::Step cut) {
-    persist::RdbEncoder({}).AddEntry(entry, out, 100, cut);
+    persist::RdbEncoder({}).AddEntry(entry, out, WorkPace(100, cut));
   }
 };
 
@@ -215,8 +215,11 @@ TEST(MovedValues, ALargeValueGoesToAnotherNodeAsShortCommands) {
   constexpr size_t kPieceBytes = 1000;
   MovingServer source, target;
   source.Fill(600);
+  source.Run("BF.RESERVE bloom 0.01 100000");
+  source.Run("BF.ADD bloom item");
+  source.Run("RPUSH list " + std::string(100 * kPieceBytes, 'x'));
   for (const std::string_view key :
-       {"zset", "hash", "set", "list", "stream", "string", "json", "series"}) {
+       {"zset", "hash", "set", "list", "stream", "string", "json", "series", "bloom"}) {
     const auto digest = [key](MovingServer& server) {
       DatasetDigest sum;
       sum.MixValue(*server.keyspace().db(DbIndex{0}).FindAny(server.keyspace().MakeKey(key)));

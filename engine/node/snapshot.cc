@@ -73,15 +73,12 @@ struct SnapshotWriter::Part {
       if (as == SnapshotFormat::kRdb) {
         persist::RdbEncoder own(options);
         own.SelectDb(db, out);
-        return own.AddEntry(entry, out, kHandedBytes.value(), cut);
+        return own.AddEntry(entry, out, WorkPace(kHandedBytes.value(), cut));
       }
       const Int64Text number(db.value);
       const std::string_view select[] = {"SELECT", number.view()};
       AppendCommand(&out, select);
       persist::AppendPacedCommands(entry, kHandedBytes.value(), out, cut);
-      const Int64Text deadline(entry.deadline_ms());
-      const std::string_view expire[] = {"PEXPIREAT", entry.key(), deadline.view()};
-      if (entry.has_deadline()) AppendCommand(&out, expire);
     };
   }
 

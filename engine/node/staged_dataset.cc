@@ -94,6 +94,7 @@ absl::StatusOr<StagedDataset::Loaded> StagedDataset::ReadSnapshot(
   persist::RdbReadOptions options = read;
   options.rules.hash_seed = pointers_[0]->hash_seed();
   persist::RdbReader reader(yielding, options);
+  reader.set_pace({persist::kDecodePieceBytes.value(), [this] { state_->env.executor().Yield(); }});
   if (absl::Status status = reader.Read(loader); !status.ok()) {
     loader.Settle();
     return status;

@@ -12,34 +12,43 @@ namespace {
 
 constexpr size_t kChecksumBytes = 8;
 
+uint64_t PacedCrc64(std::string_view bytes, WorkPace pace) {
+  uint64_t crc = 0;
+  pace.InParts(bytes, [&crc](std::string_view part) { crc = Crc64(crc, part); });
+  return crc;
+}
+
 }  // namespace
 
-void AppendDumpPayload(const Entry& entry, const RdbEncodeOptions& options, ByteBuffer& out) {
+void AppendDumpPayload(const Entry& entry, const RdbEncodeOptions& options, ByteBuffer& out,
+                       const WorkPace& pace) {
   const size_t begin = out.size();
-  RdbEncoder(options).Value(entry, out);
+  RdbEncoder(options).Value(entry, out, pace);
   // An older reader must not take it for something else.
   const bool is_newer = static_cast<uint8_t>(out.view()[begin]) == kRdbTypeHash2;
-  AppendDumpFooter(begin, is_newer ? kRdbVersionValkeyMin : options.version, out);
+  AppendDumpFooter(begin, is_newer ? kRdbVersionValkeyMin : options.version, out, pace);
 }
 
-void AppendDumpFooter(size_t begin, int version, ByteBuffer& out) {
+void AppendDumpFooter(size_t begin, int version, ByteBuffer& out, const WorkPace& pace) {
   RdbOutput footer(out, nullptr);
   footer.LittleEndian(static_cast<uint64_t>(version), 2);
-  footer.LittleEndian(Crc64(0, out.view().substr(begin)), kChecksumBytes);
+  footer.LittleEndian(PacedCrc64(out.view().substr(begin), pace), kChecksumBytes);
 }
 
-bool DumpPayloadIsWhole(std::string_view payload, bool relaxed_version) {
+bool DumpPayloadIsWhole(std::string_view payload, bool relaxed_version, const WorkPace& pace) {
   if (payload.size() < kDumpFooterBytes) return false;
   RdbInput footer(payload.substr(payload.size() - kDumpFooterBytes), "footer");
   const int version = static_cast<int>(footer.LittleEndian(2));
   const uint64_t checksum = footer.LittleEndian(kChecksumBytes);
   return (ReadsRdbVersion(version) || relaxed_version) &&
-         checksum == Crc64(0, payload.substr(0, payload.size() - kChecksumBytes));
+         checksum == PacedCrc64(payload.substr(0, payload.size() - kChecksumBytes), pace);
 }
 
-std::optional<DetachedValue> ReadDumpPayload(std::string_view payload, const TypeRules& rules) {
+std::optional<DetachedValue> ReadDumpPayload(std::string_view payload, const TypeRules& rules,
+                                             const WorkPace& pace) {
   CHECK(payload.size() >= kDumpFooterBytes);
   RdbInput in(payload.substr(0, payload.size() - kDumpFooterBytes), "payload");
+  in.pace() = pace;
   const uint8_t rdb_type = in.Byte();
   if (!in.ok()) return std::nullopt;
   return DecodeValue(rdb_type, 0, in, rules);

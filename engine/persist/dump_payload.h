@@ -3,12 +3,13 @@
 //
 //   type byte, value | RDB version, 2 bytes | CRC-64 of all before it, 8 bytes     (both little-endian)
 //
-// Never parks.
+// Parks only where a pace does.
 
 #include <optional>
 #include <string_view>
 
 #include "engine/base/byte_buffer.h"
+#include "engine/base/work_pace.h"
 #include "engine/keyspace/db.h"
 #include "engine/keyspace/entry.h"
 #include "engine/persist/rdb_encoder.h"
@@ -16,17 +17,19 @@
 
 namespace norn::persist {
 
-void AppendDumpPayload(const Entry& entry, const RdbEncodeOptions& options, ByteBuffer& out);
+void AppendDumpPayload(const Entry& entry, const RdbEncodeOptions& options, ByteBuffer& out,
+                       const WorkPace& pace = {});
 
 // The version and the checksum over what stands in `out` from `begin` on.
 inline constexpr size_t kDumpFooterBytes = 10;
-void AppendDumpFooter(size_t begin, int version, ByteBuffer& out);
+void AppendDumpFooter(size_t begin, int version, ByteBuffer& out, const WorkPace& pace = {});
 
 // The checksum is right and the version is one that this build reads, or any where `relaxed_version`.
-bool DumpPayloadIsWhole(std::string_view payload, bool relaxed_version);
+bool DumpPayloadIsWhole(std::string_view payload, bool relaxed_version, const WorkPace& pace = {});
 
 // The value, with no access bits. nullopt: not a value that this build reads, or one without
 // elements. Requires a payload that is whole.
-std::optional<DetachedValue> ReadDumpPayload(std::string_view payload, const TypeRules& rules);
+std::optional<DetachedValue> ReadDumpPayload(std::string_view payload, const TypeRules& rules,
+                                             const WorkPace& pace = {});
 
 }  // namespace norn::persist

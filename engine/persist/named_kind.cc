@@ -69,6 +69,7 @@ class ModuleReader final : public ValueReader {
   std::string_view String() override {
     return Expect(kRdbModuleString) ? in_.String() : std::string_view();
   }
+  WorkPace& pace() override { return in_.pace(); }
   void End() { Expect(kRdbModuleEof); }
 
  private:

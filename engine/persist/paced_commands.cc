@@ -22,8 +22,7 @@ void AppendRespHead(char kind, size_t count, ByteBuffer& out) {
 }
 
 // The end comes first, so that the receiver allocates the string once.
-void EmitStringInRanges(const Entry& entry, size_t piece_bytes, EmitCommand emit) {
-  const size_t range_bytes = std::max<size_t>(piece_bytes, 1);
+void EmitStringInRanges(const Entry& entry, size_t range_bytes, EmitCommand emit) {
   const std::string_view text = entry.value().block()->view();
   if (text.size() <= range_bytes) return EmitRebuild(entry, emit);
   for (size_t end = text.size(); end > 0;) {
@@ -49,12 +48,11 @@ size_t DumpInParts(const Entry& entry, size_t part_bytes, HeldValue::Step cut,
     take(part.view());
     part.Clear();
   };
-  const auto give_and_cut = [&] {
-    give();
-    cut();
-  };
   RdbOutput to(part, nullptr);
-  to.Pace(part_bytes, give_and_cut);
+  to.set_pace({part_bytes, [&] {
+                 give();
+                 cut();
+               }});
   encoder.Value(entry, to);
   to.LittleEndian(static_cast<uint64_t>(encoder.options().version), 2);
   give();
@@ -63,39 +61,82 @@ size_t DumpInParts(const Entry& entry, size_t part_bytes, HeldValue::Step cut,
   return bytes;
 }
 
-// The command grows apart from `out`, and then is a piece by itself.
-void AppendPacedRestore(const Entry& entry, size_t piece_bytes, ByteBuffer& out,
-                        HeldValue::Step cut) {
-  constexpr size_t kFramingBytesMax = 128;
-  // The length comes first, so the payload is made twice.
-  const size_t bytes = DumpInParts(entry, piece_bytes, cut, [](std::string_view) {});
+// Of a command with these args, at most.
+size_t CommandBytes(std::span<const std::string_view> args) {
+  constexpr size_t kFramingBytesMax = kInt64CharsMax + 5;
+  size_t bytes = kFramingBytesMax;
+  for (const std::string_view arg : args) bytes += arg.size() + kFramingBytesMax;
+  return bytes;
+}
+
+// A piece has whole commands. So a long one grows apart from `out`, where the cuts meanwhile find nothing. `append` makes at most
+// `bytes`.
+void AppendApart(size_t bytes, ByteBuffer& out, HeldValue::Step cut,
+                 absl::FunctionRef<void(ByteBuffer& whole)> append) {
   ByteBuffer whole;
-  whole.Reserve(out.size() + entry.key().size() + bytes + kFramingBytesMax);
+  whole.Reserve(out.size() + bytes);
   whole.Append(out.view());
   out.Clear();
-  whole.Append("*4\r\n$7\r\nRESTORE\r\n");
-  AppendRespHead('$', entry.key().size(), whole);
-  whole.Append(entry.key());
-  whole.Append("\r\n$1\r\n0\r\n");
-  AppendRespHead('$', bytes, whole);
-  DumpInParts(entry, piece_bytes, cut, [&whole](std::string_view part) { whole.Append(part); });
-  whole.Append("\r\n");
+  append(whole);
   out = std::move(whole);
   cut();
+}
+
+void AppendArgs(std::span<const std::string_view> args, WorkPace pace, ByteBuffer& out) {
+  for (const std::string_view arg : args) {
+    AppendRespHead('$', arg.size(), out);
+    pace.InParts(arg, [&out](std::string_view part) { out.Append(part); });
+    out.Append("\r\n");
+  }
+}
+
+void AppendPacedCommand(std::span<const std::string_view> args, size_t piece_bytes, ByteBuffer& out,
+                        HeldValue::Step cut) {
+  constexpr size_t kPiecesAtOnce = 16;  // a mere copy is cheap
+  const size_t bytes = CommandBytes(args);
+  if (bytes / kPiecesAtOnce <= piece_bytes) {
+    AppendCommand(&out, args);
+    if (out.size() >= piece_bytes) cut();
+    return;
+  }
+  AppendApart(bytes, out, cut, [&](ByteBuffer& whole) {
+    AppendRespHead('*', args.size(), whole);
+    AppendArgs(args, {piece_bytes * kPiecesAtOnce, cut}, whole);
+  });
+}
+
+void AppendPacedRestore(const Entry& entry, size_t piece_bytes, ByteBuffer& out,
+                        HeldValue::Step cut) {
+  // The length comes first, so the payload is made twice.
+  const size_t bytes = DumpInParts(entry, piece_bytes, cut, [](std::string_view) {});
+  const std::string_view args[] = {"RESTORE", entry.key(), "0", ""};
+  AppendApart(CommandBytes(args) + bytes, out, cut, [&](ByteBuffer& whole) {
+    AppendRespHead('*', std::size(args), whole);
+    AppendArgs(std::span(args).first(std::size(args) - 1), {}, whole);
+    AppendRespHead('$', bytes, whole);
+    DumpInParts(entry, piece_bytes, cut, [&whole](std::string_view part) { whole.Append(part); });
+    whole.Append("\r\n");
+  });
 }
 
 }  // namespace
 
 void AppendPacedCommands(const Entry& entry, size_t piece_bytes, ByteBuffer& out,
                          HeldValue::Step cut) {
-  if (entry.type() == ValueType::kNamed && NamedObjectOf(entry).RebuildsByRestore()) {
-    return AppendPacedRestore(entry, piece_bytes, out, cut);
-  }
+  piece_bytes = std::max<size_t>(piece_bytes, 1);
   const auto append = [&](std::span<const std::string_view> args) {
-    AppendCommand(&out, args);
-    if (out.size() >= piece_bytes) cut();
+    AppendPacedCommand(args, piece_bytes, out, cut);
   };
-  entry.IsString() ? EmitStringInRanges(entry, piece_bytes, append) : EmitRebuild(entry, append);
+  if (entry.IsString()) {
+    EmitStringInRanges(entry, piece_bytes, append);
+  } else if (entry.type() == ValueType::kNamed && NamedObjectOf(entry).RebuildsByRestore()) {
+    AppendPacedRestore(entry, piece_bytes, out, cut);
+  } else {
+    EmitRebuild(entry, append);
+  }
+  const Int64Text deadline(entry.deadline_ms());
+  const std::string_view expire[] = {"PEXPIREAT", entry.key(), deadline.view()};
+  if (entry.has_deadline()) AppendCommand(&out, expire);
 }
 
 }  // namespace norn::persist

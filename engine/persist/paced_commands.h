@@ -8,7 +8,7 @@
 
 namespace norn::persist {
 
-// Appends commands that make the value where its key is not, without the deadline. Calls `cut` after about `piece_bytes` each, and only
+// Appends commands that make the value where its key is not, with its deadline. Calls `cut` after about `piece_bytes` each, and only
 // between commands: a log puts a checksum line before each piece, and a node runs each as it comes.
 void AppendPacedCommands(const Entry& entry, size_t piece_bytes, ByteBuffer& out,
                          HeldValue::Step cut);

@@ -85,10 +85,9 @@ void RdbEncoder::AddEntry(const Entry& entry, ByteBuffer& out) {
   AddEntryTo(entry, to);
 }
 
-void RdbEncoder::AddEntry(const Entry& entry, ByteBuffer& out, size_t piece_bytes,
-                          absl::FunctionRef<void()> cut) {
+void RdbEncoder::AddEntry(const Entry& entry, ByteBuffer& out, const WorkPace& pace) {
   RdbOutput to(out, compressor());
-  to.Pace(piece_bytes, cut);
+  to.set_pace(pace);
   AddEntryTo(entry, to);
 }
 
@@ -111,8 +110,9 @@ void RdbEncoder::AddEntryTo(const Entry& entry, RdbOutput& to) const {
   codec.encode(entry, rdb_type, to);
 }
 
-void RdbEncoder::Value(const Entry& entry, ByteBuffer& out) {
+void RdbEncoder::Value(const Entry& entry, ByteBuffer& out, const WorkPace& pace) {
   RdbOutput to(out, compressor());
+  to.set_pace(pace);
   Value(entry, to);
 }
 

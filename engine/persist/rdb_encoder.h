@@ -2,7 +2,7 @@
 // Parts of a snapshot, appended to a buffer: each shard encodes its own, and whoever writes the stream (RdbStream) puts them
 // one after another. A buffer that begins with SelectDb may stand anywhere among the others.
 //
-// Never parks; no I/O. One encoder a shard: it owns the compressor.
+// Parks only where a pace does; no I/O. One encoder a shard: it owns the compressor.
 
 #include <cstdint>
 #include <string_view>
@@ -49,12 +49,11 @@ class RdbEncoder {
   void Sizes(uint64_t keys, uint64_t deadlines, ByteBuffer& out) const;
   // Key, value, deadline, and access bits as the options say.
   void AddEntry(const Entry& entry, ByteBuffer& out);
-  // The same bytes in pieces, as RdbOutput::Pace makes them. Parks or throws if `cut` does.
-  void AddEntry(const Entry& entry, ByteBuffer& out, size_t piece_bytes,
-                absl::FunctionRef<void()> cut);
+  // The same bytes in pieces, between which `pace` may park or throw.
+  void AddEntry(const Entry& entry, ByteBuffer& out, const WorkPace& pace);
 
   // Type byte and value alone: what DUMP has.
-  void Value(const Entry& entry, ByteBuffer& out);
+  void Value(const Entry& entry, ByteBuffer& out, const WorkPace& pace = {});
   void Value(const Entry& entry, RdbOutput& to) const;
 
   const RdbEncodeOptions& options() const { return options_; }

@@ -18,6 +18,8 @@ namespace {
 constexpr size_t kNeedBytesMax = 64;
 // A string's memory when its length is all that is known of it.
 constexpr size_t kTrustedBytes = 64 * 1024;
+// Most lengths stand before an element, and storing that costs as much as copying so many bytes.
+constexpr size_t kLengthWorkBytes = 64;
 
 }  // namespace
 
@@ -78,13 +80,24 @@ std::string_view RdbInput::Small(size_t count) {
 }
 
 void RdbInput::Append(uint64_t count, std::string* out) {
-  out->reserve(out->size() + std::min<uint64_t>(count, kTrustedBytes));
   while (count > 0 && Need(1)) {
     const size_t piece = static_cast<size_t>(std::min<uint64_t>(count, end_ - begin_));
-    out->append(data_ + begin_, piece);
+    if (out->size() + piece > out->capacity()) {
+      const size_t trusted = std::max({piece, out->size(), kTrustedBytes});
+      Reserve(out->size() + std::min<uint64_t>(count, trusted), out);
+    }
+    pace_.InParts({data_ + begin_, piece}, [out](std::string_view part) { out->append(part); });
     begin_ += piece;
     count -= piece;
   }
+}
+
+// As std::string::reserve, which would copy at once.
+void RdbInput::Reserve(size_t bytes, std::string* out) {
+  std::string grown;
+  grown.reserve(bytes);
+  pace_.InParts(*out, [&grown](std::string_view part) { grown.append(part); });
+  out->swap(grown);
 }
 
 uint64_t RdbInput::Checksum() {
@@ -123,6 +136,7 @@ uint64_t RdbInput::BigEndian(int bytes) {
 }
 
 RdbInput::LengthOrEncoding RdbInput::ReadLength() {
+  pace_.NoteWork(kLengthWorkBytes);
   const uint64_t at = offset();
   const uint8_t first = Byte();
   switch (first >> 6) {
@@ -156,6 +170,13 @@ std::string_view RdbInput::String() {
   const uint64_t at = offset();
   const LengthOrEncoding length = ReadLength();
   if (!length.special) {
+    const bool is_long = length.value > kTrustedBytes && length.value <= end_ - begin_;
+    if (is_long && source_ == nullptr && ok()) {  // it need not be copied
+      const std::string_view text(data_ + begin_, length.value);
+      begin_ += text.size();
+      pace_.NoteWork(text.size());
+      return text;
+    }
     Append(length.value, &text_);
   } else if (length.value <= kRdbInt32) {
     ReadSpecial(static_cast<uint8_t>(length.value));
@@ -189,6 +210,7 @@ void RdbInput::ReadCompressed() {
   }
   text_.resize(bytes);
   if (!LzfDecompress(compressed_, text_)) FailAt(at, "damaged compressed string");
+  pace_.NoteWork(text_.size());
 }
 
 }  // namespace norn::persist

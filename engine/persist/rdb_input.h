@@ -5,7 +5,7 @@
 // ok() only where it would act on what it read (loops, allocations) and its caller checks once at the end. A length is not
 // believed: memory grows as bytes arrive.
 //
-// Parks where the source does.
+// Parks where the source or the pace does.
 
 #include <absl/status/status.h>
 
@@ -15,9 +15,14 @@
 #include <string>
 #include <string_view>
 
+#include "engine/base/knob.h"
+#include "engine/base/work_pace.h"
 #include "engine/persist/byte_source.h"
 
 namespace norn::persist {
+
+// Of a pace under which decoding keeps others waiting for about a millisecond at most.
+inline constexpr Knob kDecodePieceBytes("decode-piece-bytes", 32 * 1024);
 
 class RdbInput {
  public:
@@ -27,6 +32,9 @@ class RdbInput {
   RdbInput(ByteSource& source, std::string name);
   // Reads `bytes`, which must outlive the input, and then finds the end.
   RdbInput(std::string_view bytes, std::string name);
+
+  // The input counts what it reads; a decoder adds work that is out of proportion to that.
+  WorkPace& pace() { return pace_; }
 
   bool ok() const { return status_.ok(); }
   const absl::Status& status() const { return status_; }
@@ -64,6 +72,7 @@ class RdbInput {
   void ReadCompressed();
   // Appends `count` bytes to `out` as they arrive.
   void Append(uint64_t count, std::string* out);
+  void Reserve(size_t bytes, std::string* out);
   // Makes at least `count` bytes stand in the buffer.
   bool Need(size_t count);
   void CatchUpChecksum();
@@ -79,6 +88,7 @@ class RdbInput {
   uint64_t checksum_ = 0;
   bool checksum_on_ = true;
   absl::Status status_;
+  WorkPace pace_;
   std::string text_;        // the latest string
   std::string compressed_;  // and what it was made from
 };

@@ -16,18 +16,8 @@ constexpr size_t kElementWorkBytes = 16;
 
 }  // namespace
 
-void RdbOutput::Cut() {
-  work_bytes_ = 0;
-  (*cut_)();
-}
-
 void RdbOutput::Raw(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const std::string_view part = bytes.substr(0, piece_bytes_);
-    out_.Append(part);
-    bytes.remove_prefix(part.size());
-    NoteWork(part.size());
-  }
+  pace_.InParts(bytes, [this](std::string_view part) { out_.Append(part); });
 }
 
 void RdbOutput::LittleEndian(uint64_t value, int bytes) {

@@ -5,12 +5,12 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string_view>
+#include <utility>
 
-#include "absl/functional/function_ref.h"
 #include "engine/base/byte_buffer.h"
 #include "engine/base/lzf.h"
+#include "engine/base/work_pace.h"
 
 namespace norn::persist {
 
@@ -19,17 +19,10 @@ class RdbOutput {
   // Appends to `out`. Long strings are compressed with `compressor` unless it is null.
   RdbOutput(ByteBuffer& out, LzfCompressor* compressor) : out_(out), compressor_(compressor) {}
 
-  // From now on calls `cut` after each piece of work, which is about that of writing `piece_bytes`. `cut` outlives this.
-  void Pace(size_t piece_bytes, absl::FunctionRef<void()> cut) {
-    piece_bytes_ = piece_bytes;
-    cut_.emplace(cut);
-  }
-  bool is_paced() const { return cut_.has_value(); }
+  void set_pace(WorkPace pace) { pace_ = std::move(pace); }
+  bool is_paced() const { return pace_.is_paced(); }
   // Counts work as that of writing so many bytes.
-  void NoteWork(size_t bytes) {
-    work_bytes_ += bytes;
-    if (__builtin_expect(work_bytes_ >= piece_bytes_, 0)) Cut();
-  }
+  void NoteWork(size_t bytes) { pace_.NoteWork(bytes); }
 
   void Byte(uint8_t byte) { out_.Append(static_cast<char>(byte)); }
   void Raw(std::string_view bytes);
@@ -44,15 +37,12 @@ class RdbOutput {
   void IntegerString(int64_t value);
 
  private:
-  void Cut();
   bool SmallInteger(int64_t value);
   bool Compressed(std::string_view text);
 
   ByteBuffer& out_;
   LzfCompressor* compressor_;
-  size_t piece_bytes_ = SIZE_MAX;
-  size_t work_bytes_ = 0;  // since the last cut
-  std::optional<absl::FunctionRef<void()>> cut_;
+  WorkPace pace_;
 };
 
 }  // namespace norn::persist

@@ -74,6 +74,8 @@ class RdbReader {
   // Reads to the end mark and the checksum behind it. Once only. Parks.
   absl::Status Read(RdbVisitor& visitor);
 
+  void set_pace(WorkPace pace) { in_.pace() = std::move(pace); }
+
   // Progress; also during Read.
   uint64_t consumed_bytes() const { return in_.offset(); }
   // 0 before the header was read.

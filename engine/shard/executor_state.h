@@ -156,6 +156,8 @@ struct ExecutorState {
   std::list<BlockedCommand*> blocked_commands;  // of its clients (blocking.h)
   bool serving_waiters = false;                 // inside ServeWaiters
   bool monitored = false;                       // some client sees what runs here (MONITOR)
+  bool decodes_payload = false;                 // long_payload.h
+  WaitQueue payload_turn{env.executor()};
   Prng eviction_random;
   EvictionPool eviction_pool;
   // While the node is far above maxmemory: the bytes that commands keep it to (room.h). Else 0.

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/base/work_pace.h"
 
 namespace norn {
 
@@ -25,10 +26,10 @@ class ZeroedBlock {
     if (memory == nullptr) return std::nullopt;
     return ZeroedBlock(std::move(memory), size);
   }
-  static std::optional<ZeroedBlock> CopyOf(std::string_view bytes) {
+  static std::optional<ZeroedBlock> CopyOf(std::string_view bytes, WorkPace pace = {}) {
     Memory memory(static_cast<char*>(std::malloc(bytes.size())));
     if (memory == nullptr) return std::nullopt;
-    bytes.copy(memory.get(), bytes.size());
+    pace.Copy(bytes, memory.get());
     return ZeroedBlock(std::move(memory), bytes.size());
   }
 

@@ -8,6 +8,7 @@
 #include <span>
 #include <string_view>
 
+#include "engine/base/work_pace.h"
 #include "engine/keyspace/entry.h"
 #include "engine/keyspace/object.h"
 #include "engine/types/dataset_digest.h"
@@ -50,6 +51,12 @@ class ValueReader {
   virtual double Double() = 0;
   // Valid until the next call.
   virtual std::string_view String() = 0;
+
+  // Counts the work of a loader beyond its reading. That may park or throw, and so may each call above.
+  virtual WorkPace& pace() { return unpaced_; }
+
+ private:
+  WorkPace unpaced_;
 };
 
 class NamedObject;
@@ -75,7 +82,7 @@ class NamedObject : public Object {
   virtual void MixInto(DatasetDigest& digest) const = 0;
   // Commands that make the value again where `key` is not, of modest length each.
   virtual void EmitRebuild(std::string_view key, EmitCommand emit) const = 0;
-  // Whether EmitRebuild is EmitRestore, whose payload can then be made in pieces.
+  // Whether EmitRebuild is one command of any length. A large value then goes as RESTORE, whose payload is made in pieces.
   virtual bool RebuildsByRestore() const { return false; }
 };
 

@@ -37,9 +37,6 @@ void AppendAsCommands(const Entry& entry, ByteBuffer& out, HeldValue::Step cut) 
   AppendCommand(&out, erase);
   // The target runs a piece at once, and a command costs it more than a RESTORE of as many bytes.
   persist::AppendPacedCommands(entry, kCopyBytes.value() / 4, out, cut);
-  const Int64Text deadline(entry.deadline_ms());
-  const std::string_view expire[] = {"PEXPIREAT", entry.key(), deadline.view()};
-  if (entry.has_deadline()) AppendCommand(&out, expire);
 }
 
 // Makes the key, as it is.
@@ -263,8 +260,7 @@ bool SlotExports::SendHeld(Export& job) {
     if (!has_piece) executor.Park(ground_.Now() + kPoll);
     if (has_piece && piece.empty()) executor.Yield();
     if (!piece.empty()) AppendCommand(&message, select);
-    message.Append(piece.view());
-    goes_on = SendData(job, message.view()) && !ground_.ended;
+    goes_on = SendInParts(job, message, piece.view()) && !ground_.ended;
     if (const std::string lost = goes_on ? WhyLost(job) : ""; !lost.empty()) {
       job.machine.Abort(lost, false);
     }

@@ -30,6 +30,7 @@ namespace {
 
 constexpr size_t kMessageBytes = 64 * 1024;
 constexpr Knob kPieceBytes("move-piece-bytes", 64 * 1024);
+constexpr Knob kPartBytes("move-part-bytes", 256 * 1024);
 constexpr Duration kAskEvery = Duration::Millis(100);
 constexpr Duration kTakeMax = Duration::Seconds(5);
 constexpr Duration kAskMax = Duration::Seconds(1);
@@ -205,20 +206,49 @@ bool SlotExports::SendMessage(Export& job) {
   return SendData(job, ComposeMessage(job));
 }
 
-bool SlotExports::SendData(Export& job, std::string_view message) {
+// Returns true, and aborts the job, unless the target has taken what was sent.
+bool SlotExports::EndsBy(Export& job, const std::optional<Reply>& reply) {
+  if (reply && !reply->IsError()) return false;
+  job.machine.Abort(reply ? fmt::format("the target stopped: {}", reply->text)
+                          : "the connection to the target broke",
+                    false);
+  return true;
+}
+
+// Sends `message` and `more` as one message, which neither side then copies at once. Targets before 0.4.0 take it whole only.
+bool SlotExports::SendInParts(Export& job, ByteBuffer& message, std::string_view more) {
+  const MigrationRow& row = job.machine.row();
+  const std::string total = fmt::format("{}", message.size() + more.size());
+  size_t sent_bytes = 0;
+  while (job.takes_parts && more.size() > kPartBytes.value()) {
+    message.Append(more.substr(0, kPartBytes.value()));
+    more.remove_prefix(kPartBytes.value());
+    const std::string position = fmt::format("{}", sent_bytes);
+    const std::string_view words[] = {"CLUSTER", "SYNCSLOTS", "PART",        row.name,
+                                      position,  total,       message.view()};
+    const auto reply = Request(job, ground_.member()->view().Find(row.target), words, kTakeMax);
+    if (reply && reply->IsError() && sent_bytes == 0) {
+      job.takes_parts = false;
+      break;
+    }
+    if (EndsBy(job, reply)) return false;
+    sent_bytes += message.size();
+    message.Clear();
+  }
+  message.Append(more);
+  return SendData(job, message.view(), sent_bytes);
+}
+
+// `in_parts_bytes` of the message have gone before.
+bool SlotExports::SendData(Export& job, std::string_view message, size_t in_parts_bytes) {
   if (message.empty()) return true;
   const MigrationRow& row = job.machine.row();
   const std::string offset = fmt::format("{}", job.sent_bytes);
   const std::string_view words[] = {"CLUSTER", "SYNCSLOTS", "DATA", row.name, offset, message};
   const auto reply = Request(job, ground_.member()->view().Find(row.target), words, kTakeMax);
-  if (!reply || reply->IsError()) {
-    job.machine.Abort(reply ? fmt::format("the target stopped: {}", reply->text)
-                            : "the connection to the target broke",
-                      false);
-    return false;
-  }
-  job.sent_bytes += message.size();
-  ground_.totals.sent_bytes += message.size();
+  if (EndsBy(job, reply)) return false;
+  job.sent_bytes += in_parts_bytes + message.size();
+  ground_.totals.sent_bytes += in_parts_bytes + message.size();
   job.machine.row().acked_unix_s = ground_.UnixSeconds();
   return true;
 }

@@ -78,6 +78,7 @@ class SlotExports {
     Instant report_at = Instant::Never();
     bool holds = false;
     bool established = false;
+    bool takes_parts = true;  // the target, until it refuses one
     std::string login_error = {};
     cluster::NodeId connected_to;
     RespClient client;  // to the target
@@ -112,7 +113,9 @@ class SlotExports {
   void Release(Export& job);
   void AwaitStragglers(const Export& job);
   bool SendMessage(Export& job);
-  bool SendData(Export& job, std::string_view message);
+  bool SendData(Export& job, std::string_view message, size_t in_parts_bytes = 0);
+  bool SendInParts(Export& job, ByteBuffer& message, std::string_view more);
+  bool EndsBy(Export& job, const std::optional<Reply>& reply);
   std::string WhyNotGrant(const cluster::NodeId& target);
   void Grant(Export& job);
   void Take(Export& job);

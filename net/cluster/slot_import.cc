@@ -100,6 +100,7 @@ void SlotImports::OnSync(const ClusterCall& call) {
   if (order && count >= 5 && call.session.from_primary) return OnOrder(call);
   if (!ground_.Leads()) return call.reply.Error("ERR this node is not a primary");
   if (WordIs(verb, "establish") && count >= 6) return OnEstablish(call);
+  if (WordIs(verb, "part") && count == 7) return OnPart(call);
   if (WordIs(verb, "data") && count == 6) return OnData(call);
   if (WordIs(verb, "ready") && count == 4) return OnReady(call);
   if (WordIs(verb, "take") && count == 6) return OnTake(call);
@@ -204,26 +205,53 @@ void SlotImports::OnEstablish(const ClusterCall& call) {
   call.reply.Ok();
 }
 
+// By the name in word 3. Null: the error is replied.
+std::shared_ptr<SlotImports::Import> SlotImports::FindActive(const ClusterCall& call) {
+  std::shared_ptr<Import> job = FindImport(call.words[3]);
+  if (job != nullptr && job->machine.active()) return job;
+  call.reply.Error(job == nullptr ? "ERR no such slot migration"
+                                  : "ERR " + job->machine.row().message);
+  return nullptr;
+}
+
+// PART name position total bytes: of the commands of the next DATA, which brings their end.
+void SlotImports::OnPart(const ClusterCall& call) {
+  const std::shared_ptr<Import> job = FindActive(call);
+  if (job == nullptr) return;
+  const std::string_view bytes = call.words[6];
+  const uint64_t total = ParseUint64(call.words[5]).value_or(0);
+  if (ParseUint64(call.words[4]) != job->parts.size()) {
+    return call.reply.Error(fmt::format("ERR expected position {}", job->parts.size()));
+  }
+  if (total <= job->parts.size() + bytes.size()) return call.reply.Error("ERR syntax error");
+  if (total > static_cast<uint64_t>(ground_.options().proto_max_bulk_len)) {
+    return call.reply.Error("ERR a command is longer than proto-max-bulk-len");
+  }
+  job->parts.reserve(total);
+  job->parts.append(bytes);
+  job->heard = ground_.Now();
+  call.reply.Ok();
+}
+
 // DATA name offset commands
 void SlotImports::OnData(const ClusterCall& call) {
-  const std::shared_ptr<Import> job = FindImport(call.words[3]);
-  if (job == nullptr || !job->machine.active()) {
-    return call.reply.Error(job == nullptr ? "ERR no such slot migration"
-                                           : "ERR " + job->machine.row().message);
-  }
+  const std::shared_ptr<Import> job = FindActive(call);
+  if (job == nullptr) return;
   const std::optional<uint64_t> offset = ParseUint64(call.words[4]);
   if (!offset || !job->machine.IsNext(*offset)) {
     return call.reply.Error(fmt::format("ERR expected offset {}", job->machine.applied()));
   }
   job->heard = ground_.Now();
+  std::string parts = std::exchange(job->parts, {});
+  const std::string_view commands = parts.empty() ? call.words[5] : parts.append(call.words[5]);
   while (running_) ground_.turn.Wait(Instant::Never());
   running_ = true;
-  const std::string error = RunCommands(*job, call.words[5]);
+  const std::string error = RunCommands(*job, commands);
   running_ = false;
   ground_.turn.WakeAll();  // others wait there for other things
   if (error.empty() && job->machine.IsNext(*offset)) {
-    job->machine.OnApplied(call.words[5].size());
-    ground_.totals.received_bytes += call.words[5].size();
+    job->machine.OnApplied(commands.size());
+    ground_.totals.received_bytes += commands.size();
     job->heard = ground_.Now();
     Report(*job);
     job->machine.row().updated_unix_s = job->machine.row().acked_unix_s = ground_.UnixSeconds();
@@ -256,6 +284,7 @@ std::string SlotImports::RunCommands(Import& job, std::string_view bytes) {
     ReplyWriter reply(replies_, Resp::k2);
     dispatcher_.Run(raw, job.session, reply, *this);
     JudgeReplies();
+    if (job.session.close_after_reply) return "this node is no longer a primary";
     if (out_of_memory_) return "out of memory";
   }
   return {};
@@ -324,6 +353,7 @@ void SlotImports::OnRoutes() {
 void SlotImports::CleanUp(Import& job) {
   if (job.cleaning || !job.hidden || job.machine.active()) return;
   job.cleaning = true;
+  std::string().swap(job.parts);
   ground_.CountEnded(job.machine.row());
   ground_.log().Notice("Slot migration {}: dropped: {}", job.machine.row().name,
                        job.machine.row().message);

@@ -24,6 +24,7 @@ class SlotImports : private ReplySink {
     Instant heard;
     Instant report_at;
     Session session;
+    std::string parts;   // the beginning of the next DATA
     bool hidden = true;  // its slots are, with the keys that came
     bool cleaning = false;
   };
@@ -48,6 +49,8 @@ class SlotImports : private ReplySink {
 
  private:
   void OnEstablish(const cluster::ClusterCall& call);
+  std::shared_ptr<Import> FindActive(const cluster::ClusterCall& call);
+  void OnPart(const cluster::ClusterCall& call);
   void OnData(const cluster::ClusterCall& call);
   void OnReady(const cluster::ClusterCall& call);
   void OnTake(const cluster::ClusterCall& call);
@@ -66,6 +69,7 @@ class SlotImports : private ReplySink {
     JudgeReplies();
     return true;
   }
+  bool Gone() const override { return !ground_.Leads(); }
 
   MigrationGround& ground_;
   std::list<std::shared_ptr<Import>> imports_;

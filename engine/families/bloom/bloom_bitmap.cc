@@ -58,13 +58,13 @@ std::optional<BloomBitmap> BloomBitmap::Make(int64_t capacity, double error_rate
 }
 
 std::optional<BloomBitmap> BloomBitmap::Read(std::string_view image, int64_t capacity,
-                                             int64_t items) {
+                                             int64_t items, const WorkPace& pace) {
   if (image.size() <= kHeaderBytes || image[0] != kVersion) return std::nullopt;
   if (Load<uint64_t>(image, kBytesAt) != image.size() - kHeaderBytes) return std::nullopt;
   const auto hashes = Load<uint32_t>(image, kHashesAt);
   if (hashes == 0 || hashes > kHashesMax) return std::nullopt;
   if (capacity <= 0 || items < 0 || items > capacity) return std::nullopt;
-  std::optional<ZeroedBlock> copy = ZeroedBlock::CopyOf(image);
+  std::optional<ZeroedBlock> copy = ZeroedBlock::CopyOf(image, pace);
   if (!copy) return std::nullopt;
   return BloomBitmap(*std::move(copy), hashes, capacity, items);
 }

@@ -42,7 +42,7 @@ std::unique_ptr<NamedObject> Load(int version, ValueReader& in, const TypeRules&
   for (uint64_t i = 0; i < count; ++i) {
     const auto capacity = static_cast<int64_t>(in.Unsigned());
     const int64_t items = i + 1 == count ? static_cast<int64_t>(in.Unsigned()) : capacity;
-    std::optional<BloomBitmap> bitmap = BloomBitmap::Read(in.String(), capacity, items);
+    std::optional<BloomBitmap> bitmap = BloomBitmap::Read(in.String(), capacity, items, in.pace());
     if (!bitmap) return fail("a bitmap");
     bitmaps.push_back(*std::move(bitmap));
   }
@@ -126,7 +126,7 @@ void BloomFilter::MixInto(DatasetDigest& digest) const {
 }
 
 void BloomFilter::EmitRebuild(std::string_view key, EmitCommand emit) const {
-  // One command, whatever its length: valkey-bloom knows no other way.
+  // One command: valkey-bloom has none for a part.
   const std::string packed = PackBloomFilter(*this);
   const std::string_view words[] = {"BF.LOAD", key, packed};
   emit(words);

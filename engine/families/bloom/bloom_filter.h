@@ -51,6 +51,7 @@ class BloomFilter final : public BloomValue {
   void Save(ValueWriter& out) const override;
   void MixInto(DatasetDigest& digest) const override;
   void EmitRebuild(std::string_view key, EmitCommand emit) const override;
+  bool RebuildsByRestore() const override { return true; }
 
  private:
   BloomFilter(const BloomSettings& settings, std::vector<BloomBitmap> bitmaps);

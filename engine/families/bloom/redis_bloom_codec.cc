@@ -98,7 +98,7 @@ std::unique_ptr<NamedObject> RedisBloomFilter::Load(int version, ValueReader& in
     const double bits = static_cast<double>(shape.capacity) * shape.bits_per_item;
     shape.bits = version >= 1 ? in.Unsigned() : bits < 0x1p62 ? static_cast<uint64_t>(bits) : 0;
     const uint64_t log2_bits = version >= 1 ? in.Unsigned() : 0;
-    std::optional<ZeroedBlock> bytes = ZeroedBlock::CopyOf(in.String());
+    std::optional<ZeroedBlock> bytes = ZeroedBlock::CopyOf(in.String(), in.pace());
     shape.items = in.Unsigned();
     shape.hashes = static_cast<uint32_t>(std::min<uint64_t>(hashes, UINT32_MAX));
     shape.log2_bits = static_cast<uint8_t>(std::min<uint64_t>(log2_bits, UINT8_MAX));
@@ -157,8 +157,10 @@ void RedisBloomFilter::EmitRebuild(std::string_view key, EmitCommand emit) const
   const std::string header = Header();
   const std::string_view first[] = {"BF.LOADCHUNK", key, "1", header};
   emit(first);
+  constexpr size_t kChunkBytesMax = 64 * 1024;
   uint64_t offset = 0;
   for (std::string_view piece = PieceAt(0); !piece.empty(); piece = PieceAt(offset)) {
+    piece = piece.substr(0, kChunkBytesMax);
     offset += piece.size();
     const std::string position = std::to_string(offset + 1);
     const std::string_view words[] = {"BF.LOADCHUNK", key, position, piece};

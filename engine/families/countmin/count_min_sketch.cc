@@ -101,7 +101,7 @@ std::unique_ptr<NamedObject> CountMinSketch::Load(int version, ValueReader& in, 
   if (!in.ok()) return nullptr;
   std::optional<ZeroedBlock> copy;
   const bool fits = version == 0 && !counters.empty() && BytesOf(shape) == counters.size();
-  if (fits) copy = ZeroedBlock::CopyOf(counters);
+  if (fits) copy = ZeroedBlock::CopyOf(counters, in.pace());
   if (!copy) return in.Fail("so many counters"), nullptr;
   return std::unique_ptr<CountMinSketch>(new CountMinSketch(shape, *std::move(copy), total));
 }

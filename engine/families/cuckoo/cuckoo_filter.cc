@@ -263,7 +263,7 @@ std::unique_ptr<NamedObject> CuckooFilter::Load(int version, ValueReader& in, co
         slots.size() % bucket_size != 0) {
       return fail("so many slots");
     }
-    std::optional<ZeroedBlock> copy = ZeroedBlock::CopyOf(slots);
+    std::optional<ZeroedBlock> copy = ZeroedBlock::CopyOf(slots, in.pace());
     if (!copy) return fail("no memory");
     filter->tables_.push_back({of_table, *std::move(copy)});
   }

@@ -10,11 +10,11 @@ namespace norn::json {
 
 Document::Document() : root_(NewPiece(heap_, kNullBytes, 1)) {}
 
-std::unique_ptr<Document> Document::Of(std::string_view text, size_t depth_max,
-                                       ParseResult* result) {
+std::unique_ptr<Document> Document::Of(std::string_view text, size_t depth_max, ParseResult* result,
+                                       const WorkPace& pace) {
   auto document = std::make_unique<Document>();
   Packed packed;
-  *result = document->Parse(text, depth_max, &packed);
+  *result = document->Parse(text, depth_max, &packed, pace);
   if (*result != ParseResult::kOk) return nullptr;
   document->Replace({}, packed.bytes);
   document->keys_.DropSpareRoom();
@@ -64,10 +64,11 @@ Value Document::Find(const Place& place) const {
 
 // ---- changes ----
 
-ParseResult Document::Parse(std::string_view text, size_t depth_max, Packed* packed) {
+ParseResult Document::Parse(std::string_view text, size_t depth_max, Packed* packed,
+                            const WorkPace& pace) {
   const size_t keys = keys_.size();
   Packer packer(heap_, keys_);
-  const ParseResult result = json::Parse(text, depth_max, packer);
+  const ParseResult result = json::Parse(text, depth_max, packer, pace);
   if (result != ParseResult::kOk) {
     keys_.Truncate(keys);
     return result;

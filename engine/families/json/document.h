@@ -43,7 +43,8 @@ class Document final : public NamedObject {
   // null
   Document();
   // Made of `text`; null where the result is not kOk.
-  static std::unique_ptr<Document> Of(std::string_view text, size_t depth_max, ParseResult* result);
+  static std::unique_ptr<Document> Of(std::string_view text, size_t depth_max, ParseResult* result,
+                                      const WorkPace& pace = {});
   Document(const Document&) = delete;
   Document& operator=(const Document&) = delete;
   ~Document() override;
@@ -55,7 +56,8 @@ class Document final : public NamedObject {
 
   // ---- changes ----
   // What is parsed or copied belongs to the caller until it is given to one of the functions below, or dropped.
-  ParseResult Parse(std::string_view text, size_t depth_max, Packed* packed);
+  ParseResult Parse(std::string_view text, size_t depth_max, Packed* packed,
+                    const WorkPace& pace = {});
   // Becomes what `give` gives to the packer, unless the answer is false.
   void Pack(absl::FunctionRef<bool(Packer& packer)> give);
   std::string CopyOf(const std::string& packed);

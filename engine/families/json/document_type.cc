@@ -93,7 +93,7 @@ std::unique_ptr<NamedObject> Load(int version, ValueReader& in, const TypeRules&
     });
   } else if (version == kTextVersion || version == kIndexedVersion) {
     ParseResult result;
-    document = Document::Of(in.String(), kAnyDepth, &result);
+    document = Document::Of(in.String(), kAnyDepth, &result, in.pace());
     if (document == nullptr) in.Fail("no JSON text");
     if (version == kIndexedVersion && in.Unsigned() > 0) {
       in.String();

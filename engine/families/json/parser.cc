@@ -3,6 +3,7 @@
 #include <cmath>
 #include <cstdlib>
 #include <string>
+#include <utility>
 
 #include "engine/base/number.h"
 
@@ -31,13 +32,15 @@ bool IsInfinite(std::string_view number) {
 // What RapidJSON calls; false ends the parsing.
 class Handler {
  public:
-  Handler(Packer& packer, size_t depth_max) : packer_(packer), depth_max_(depth_max) {}
+  Handler(Packer& packer, size_t depth_max, WorkPace pace)
+      : packer_(packer), depth_max_(depth_max), pace_(std::move(pace)) {}
 
   bool too_deep() const { return too_deep_; }
 
   bool Null() { return Literal(Kind::kNull); }
   bool Bool(bool value) { return Literal(value ? Kind::kTrue : Kind::kFalse); }
   bool RawNumber(const char* text, rapidjson::SizeType size, bool) {
+    pace_.NoteWork(kTokenWorkBytes);
     const std::string_view number(text, size);
     if (const std::optional<int64_t> integer = ParseInt64(number)) {
       packer_.Integer(*integer);
@@ -52,10 +55,12 @@ class Handler {
     return true;
   }
   bool String(const char* text, rapidjson::SizeType size, bool) {
+    pace_.NoteWork(kTokenWorkBytes + size);
     packer_.String({text, size});
     return true;
   }
   bool Key(const char* text, rapidjson::SizeType size, bool) {
+    pace_.NoteWork(kTokenWorkBytes + size);
     packer_.Key({text, size});
     return true;
   }
@@ -72,7 +77,10 @@ class Handler {
   bool Double(double) { return false; }
 
  private:
+  static constexpr size_t kTokenWorkBytes = 8;
+
   bool Literal(Kind kind) {
+    pace_.NoteWork(kTokenWorkBytes);
     packer_.Literal(kind);
     return true;
   }
@@ -82,23 +90,25 @@ class Handler {
     return !too_deep_;
   }
   bool End() {
+    pace_.NoteWork(kTokenWorkBytes);
     packer_.End();
     return true;
   }
 
   Packer& packer_;
   size_t depth_max_;
+  WorkPace pace_;
   bool too_deep_ = false;
 };
 
 }  // namespace
 
-ParseResult Parse(std::string_view text, size_t depth_max, Packer& packer) {
+ParseResult Parse(std::string_view text, size_t depth_max, Packer& packer, const WorkPace& pace) {
   constexpr unsigned kFlags =
       rapidjson::kParseIterativeFlag | rapidjson::kParseNumbersAsStringsFlag;
   rapidjson::MemoryStream stream(text.data(), text.size());
   rapidjson::Reader reader;
-  Handler handler(packer, depth_max);
+  Handler handler(packer, depth_max, pace);
   if (reader.Parse<kFlags>(stream, handler) && stream.Tell() == text.size()) {
     return ParseResult::kOk;
   }

@@ -8,6 +8,7 @@
 #include "engine/command/arguments.h"
 #include "engine/command/node_control.h"
 #include "engine/families/keys/key_handlers.h"
+#include "engine/families/keys/restored_value.h"
 #include "engine/families/linked_keys.h"
 #include "engine/keyspace/deletion_word.h"
 #include "engine/persist/dump_payload.h"
@@ -146,38 +147,16 @@ std::optional<int64_t> ReadDeadline(CommandContext& c, bool absolute) {
   return deadline_ms;
 }
 
-// Word 3. nullopt: the error is replied.
-std::optional<DetachedValue> ReadPayload(CommandContext& c) {
-  const std::string_view payload = c.word(3);
-  const bool relaxed = c.options.rdb_version_check == config::RdbVersionCheck::kRelaxed;
-  if (!persist::DumpPayloadIsWhole(payload, relaxed)) {
-    c.reply.Error("ERR DUMP payload version or checksum are wrong");
-    return std::nullopt;
-  }
-  std::optional<DetachedValue> value = persist::ReadDumpPayload(payload, c.rules());
-  if (!value) c.reply.Error("ERR Bad data format");
-  return value;
-}
-
-// The value as it now is, in the oldest version that we write and that tells all of it: a replica may be too old for the
-// client's payload. Older versions leave away what streams and groups count. The deadline is absolute, and whatever the replica
-// has there goes.
+// The deadline is absolute, and whatever the replica has there goes.
 void RepeatRestore(CommandContext& c, const Key& key, const RestoreOptions& options,
-                   int64_t deadline_ms) {
+                   int64_t deadline_ms, RestoredValue& restored) {
   if (!c.effect.wanted()) return;
-  persist::RdbEncodeOptions encode = persist::RdbEncodeOptionsOf(c.options, c.moment.now_ms);
-  const EntryRef restored = c.DbFor(key).FindAny(key);
-  const bool of_redis = encode.version == persist::kRdbVersionRedisMax;
-  if (restored->type() != ValueType::kStream && !of_redis) {
-    encode.version = persist::kRdbVersionWriteMin;
-  }
-  ByteBuffer payload;
-  persist::AppendDumpPayload(*restored, encode, payload);
+  const std::string_view payload = restored.Propagated(key.bytes, c.options, c.moment.now_ms, {});
   const Int64Text ttl(deadline_ms == kNoDeadline ? 0 : deadline_ms);
   const Int64Text idle(static_cast<int64_t>(options.idle_seconds.value_or(0)));
   const Int64Text frequency(options.frequency.value_or(0));
-  std::vector<std::string_view> words = {"RESTORE",      key.bytes, ttl.view(),
-                                         payload.view(), "REPLACE", "ABSTTL"};
+  std::vector<std::string_view> words = {"RESTORE", key.bytes, ttl.view(),
+                                         payload,   "REPLACE", "ABSTTL"};
   if (options.idle_seconds) words.insert(words.end(), {"IDLETIME", idle.view()});
   if (options.frequency) words.insert(words.end(), {"FREQ", frequency.view()});
   c.effect.Instead(words);
@@ -319,8 +298,11 @@ void Restore(CommandContext& c) {
   if (!options->replace && db.FindForWrite(key, c.moment)) return c.reply.Error(kBusyKey);
   const std::optional<int64_t> deadline_ms = ReadDeadline(c, options->absolute);
   if (!deadline_ms) return;
-  std::optional<DetachedValue> value = ReadPayload(c);
-  if (!value) return;
+  std::optional<RestoredValue> decoded_now;
+  RestoredValue& restored = c.session.restored != nullptr
+                                ? *c.session.restored
+                                : decoded_now.emplace(c.word(3), c.rules(), WorkPace());
+  if (!restored.error().empty()) return c.reply.Error(restored.error());
   if (*deadline_ms != kNoDeadline && *deadline_ms <= c.moment.expired_up_to_ms()) {
     NORN_COVER("past_restore");
     if (db.Erase(key, c.moment)) {
@@ -329,11 +311,12 @@ void Restore(CommandContext& c) {
     }
     return c.reply.Ok();
   }
-  value->set_access(persist::RestoredAccess(AccessPolicyOf(c.options), c.moment.now_ms,
-                                            options->idle_seconds, options->frequency));
-  db.Put(key, *std::move(value), *deadline_ms, c.moment);
+  RepeatRestore(c, key, *options, *deadline_ms, restored);
+  DetachedValue value = restored.Take();
+  value.set_access(persist::RestoredAccess(AccessPolicyOf(c.options), c.moment.now_ms,
+                                           options->idle_seconds, options->frequency));
+  db.Put(key, std::move(value), *deadline_ms, c.moment);
   c.Notify(config::kNotifyGeneric, "restore", key.bytes);
-  RepeatRestore(c, key, *options, *deadline_ms);
   c.reply.Ok();
 }
 

@@ -16,7 +16,7 @@ void Encode(const Entry& entry, uint8_t, RdbOutput& out) {
 }
 
 std::optional<DetachedValue> Decode(uint8_t, RdbInput& in, const TypeRules&) {
-  return DetachedValue::String(in.String());
+  return DetachedValue::String(in.String(), in.pace());
 }
 
 }  // namespace

@@ -165,7 +165,7 @@ void SaveChunks(const Series& series, size_t count, ValueWriter& out) {
 
 class SeriesLoader {
  public:
-  SeriesLoader(int version, ValueReader& in) : version_(version), in_(in) {}
+  SeriesLoader(int version, ValueReader& in) : version_(version), in_(in), pace_(in.pace()) {}
 
   std::unique_ptr<Series> Load() {
     Need(version_ <= kNewestVersion, "its version is newer than this build");
@@ -303,6 +303,8 @@ class SeriesLoader {
   }
 
   void Add(Sample sample) {
+    constexpr size_t kSampleWorkBytes = 4;  // a compressed one may take two bits
+    pace_.NoteWork(kSampleWorkBytes);
     if (!Need(sample.time_ms >= 0, "a time is negative")) return;
     if (samples_.empty() || sample.time_ms > samples_.last().time_ms) {
       samples_.Append(sample, settings_.layout);
@@ -313,6 +315,7 @@ class SeriesLoader {
 
   const int version_;
   ValueReader& in_;
+  WorkPace& pace_;
   SeriesSettings settings_;
   SeriesLinks links_;
   SampleStore samples_;

@@ -184,7 +184,7 @@ std::unique_ptr<NamedObject> TopK::Load(int version, ValueReader& in, const Type
       buckets.size() % (sizeof(Bucket) * width) != 0) {
     return fail("so many buckets");
   }
-  std::optional<ZeroedBlock> block = ZeroedBlock::CopyOf(buckets);
+  std::optional<ZeroedBlock> block = ZeroedBlock::CopyOf(buckets, in.pace());
   const std::string stored(in.String());
   if (!block || stored.size() / sizeof(StoredLeader) != k) return fail("so many leaders");
   auto top = std::unique_ptr<TopK>(new TopK(shape, *std::move(block)));
