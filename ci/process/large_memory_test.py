@@ -56,16 +56,25 @@ class LargeKeys(FolderCase):
                 pairs = [word for name in names for word in ("1", name)]
                 pipeline(wire, [["ZADD", "zset", *pairs], ["HSET", "hash", *pairs[::-1]], ["SADD", "set", *names],
                                 ["RPUSH", "list", *names], ["APPEND", "string", "".join(names)]])
-            digests = {wire.run("DEBUG", "DIGEST")}
-            wire.run("BGSAVE")
-            for change in (["ZADD", "zset", "2", "new"], ["DEL", "hash"], ["RENAME", "set", "other"], ["SETRANGE", "string", "0", "new"],
-                           ["EVAL", "return redis.call('LPOP', 'list')", "0"]):
-                pipeline(wire, [change])
-                digests.add(wire.run("DEBUG", "DIGEST"))
+                pipeline(wire, [["RPUSH", "moved", *names]])
+            digest = wire.run("DEBUG", "DIGEST")
+            with server.wire() as waiter:
+                waiter.send(encode(["BLMOVE", "queue", "moved", "LEFT", "LEFT", "0"]))
+                wait_for(lambda: server.info("clients")["blocked_clients"] == "1", "a blocked client")
+                pipeline(wire, [["BGSAVE"], ["RPUSH", "queue", "job"], ["ZADD", "zset", "2", "new"], ["DEL", "hash"], ["RENAME", "set", "other"],
+                                ["SETRANGE", "string", "0", "new"], ["EVAL", "return redis.call('LPOP', 'list')", "0"]])
+                self.assertEqual(waiter.read_raw(), b"$3\r\njob\r\n")
+            self.assertEqual([wire.run("LLEN", key) for key in ("queue", "moved", "list")], [0, MEMBERS + 1, MEMBERS - 1])
         wait_for(lambda: server.info("persistence")["rdb_saves"] == "1" and server.info("persistence")["rdb_bgsave_in_progress"] == "0", "the snapshot")
         os.mkdir(self.path("copy"))
         shutil.copy(os.path.join(server.folder, "dump.rdb"), self.path("copy"))
-        self.assertIn(self.start(flags, folder=self.path("copy")).ask("DEBUG", "DIGEST"), digests)
+        self.assertEqual(self.start(flags, folder=self.path("copy")).ask("DEBUG", "DIGEST"), digest)
+
+    def test_a_save_within_a_transaction_begins_after_it(self):
+        with self.start({"save": ""}).wire() as wire:
+            pipeline(wire, [["MULTI"], ["SET", "k", "1"], ["BGSAVE"], ["SET", "k", "2"]])
+            self.assertEqual(len(wire.run("EXEC")), 3)
+            wait_for(lambda: b"rdb_changes_since_last_save:0" in wire.run("INFO", "persistence"), "the snapshot")
 
 
 if __name__ == "__main__":

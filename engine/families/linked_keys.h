@@ -1,5 +1,8 @@
 #pragma once
-// What RENAME does for values that name other keys: time series with compaction rules. Implemented in timeseries/series_keys.cc.
+// What RENAME and copies must know of values that name other keys: time series with compaction rules. Implemented in timeseries/series_keys.cc.
+
+#include <string>
+#include <vector>
 
 #include "engine/command/command.h"
 
@@ -7,6 +10,9 @@ namespace norn {
 
 // Returns false if no value of the shard can name other keys. Requires its token.
 bool MayHaveLinkedKeys(const Keyspace& shard);
+
+// Returns the keys that a change of this value may change too.
+std::vector<std::string> LinkedKeysOf(const Entry& entry);
 
 // Returns false if the value names other keys and the command has asked to run again with their shards (kFollowsLinks).
 bool HoldsLinkedKeys(CommandContext& c, const Entry& entry);

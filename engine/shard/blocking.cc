@@ -9,6 +9,7 @@
 #include "engine/base/plant.h"
 #include "engine/command/errors.h"
 #include "engine/fiber/spawn.h"
+#include "engine/shard/held_writes.h"
 #include "engine/shard/redirect.h"
 #include "engine/shard/token_set.h"
 
@@ -94,7 +95,8 @@ void BlockedCommand::ServeKey(Serving& serving, uint32_t shard, const DbKey& key
                         (!found->ExpiredAt(here.env.clock().Wall().unix_ms()) ||
                          here.options().target_sync_replicas != 0);
     if (!filled && !waiter.on_any_change) continue;
-    if (!serving.Reaches(waiter.shards_)) {
+    if (!serving.Reaches(waiter.shards_) ||
+        FindHeldValue(waiter.command_, waiter.db_, waiter.shards_, here)) {
       waiter.WakeFor(here, key.db, key);
       return;  // B1
     }
@@ -208,6 +210,9 @@ void BlockedCommand::Await() {
 void BlockedCommand::TryUnderAllTokens() {
   TokenSet tokens(state_.env.executor(), state_.shards);
   tokens.Collect(shards_);
+  while (!served_ && AwaitHeldValue(command_, session_, shards_, tokens, state_)) {
+    tokens.Collect(shards_);
+  }
   if (served_) return;
   Serving serving(state_, shards_);
   for (Wanted& wanted : wanted_) {

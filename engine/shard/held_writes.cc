@@ -1,11 +1,14 @@
 #include "engine/shard/held_writes.h"
 
 #include <algorithm>
-#include <memory>
+#include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
+#include "engine/base/number.h"
 #include "engine/command/access.h"
+#include "engine/families/linked_keys.h"
 
 namespace norn {
 namespace {
@@ -13,61 +16,97 @@ namespace {
 // While another client encodes the value.
 constexpr Duration kHeldValuePoll = Duration::Millis(2);
 
-struct AwaitedValue {
-  std::shared_ptr<HeldValue> value;
-  uint32_t shard = 0;
+// Looks for held values in the shards whose tokens the caller has.
+class HeldValueSearch {
+ public:
+  HeldValueSearch(std::span<const uint32_t> shards, ExecutorState& state)
+      : shards_(shards), state_(state) {}
+
+  bool MayFind() const {
+    return std::ranges::any_of(
+        shards_, [this](uint32_t shard) { return state_.keyspaces[shard]->MayHoldValues(); });
+  }
+
+  AwaitedValue OfCommand(const CommandSpec& spec, std::span<const std::string_view> args,
+                         DbIndex db) const {
+    if (!spec.Has(kWrite) && spec.placement != Placement::kScript) return {};
+    const bool follows_links = spec.Has(kFollowsLinks) || spec.placement == Placement::kScript;
+    for (const KeyPosition& position : FindKeysForAccess(spec, args)) {
+      // What is only read, deleted or overwritten does not change in place.
+      if ((position.flags & kKeyRw) == 0) continue;
+      if (AwaitedValue awaited = OfKey(args[position.word], db, follows_links)) return awaited;
+    }
+    return {};
+  }
+
+  AwaitedValue OfQueue(const Session& session) const {
+    DbIndex db = session.db;
+    for (const QueuedCommand& queued : session.transaction.queue) {
+      const std::vector<std::string_view> args(queued.words.begin(), queued.words.end());
+      if (queued.spec->Has(kSelectsDb)) db = Selected(args[1]).value_or(db);
+      if (AwaitedValue awaited = OfCommand(*queued.spec, args, db)) return awaited;
+    }
+    return {};
+  }
+
+ private:
+  std::optional<DbIndex> Selected(std::string_view arg) const {
+    const std::optional<uint64_t> index = ParseUint64(arg);
+    if (!index || *index >= state_.keyspaces[0]->database_count()) return std::nullopt;
+    return DbIndex{static_cast<uint32_t>(*index)};
+  }
+
+  AwaitedValue OfKey(std::string_view name, DbIndex index, bool follows_links) const {
+    const Key key = state_.view().MakeKey(name);
+    const uint32_t shard = state_.view().ShardOf(key);
+    if (std::ranges::find(shards_, shard) == shards_.end()) return {};
+    Db* const db = state_.keyspaces[shard]->FindDb(index);
+    if (db == nullptr) return {};
+    if (std::shared_ptr<HeldValue> value = db->HoldBeforeWrite(key)) return {value, shard};
+    const EntryRef found = follows_links ? db->FindAny(key) : EntryRef();
+    if (!found) return {};
+    for (const std::string& linked : LinkedKeysOf(*found)) {
+      if (AwaitedValue awaited = OfKey(linked, index, false)) return awaited;
+    }
+    return {};
+  }
+
+  const std::span<const uint32_t> shards_;
+  ExecutorState& state_;
 };
-
-AwaitedValue FindHeldValue(const CommandSpec& spec, std::span<const std::string_view> args,
-                           DbIndex db, std::span<const uint32_t> shards, ExecutorState& state) {
-  if (!spec.Has(kWrite) && spec.placement != Placement::kScript) return {};
-  for (const KeyPosition& position : FindKeysForAccess(spec, args)) {
-    // What is only read, deleted or overwritten does not change in place.
-    if ((position.flags & kKeyRw) == 0) continue;
-    const Key key = state.view().MakeKey(args[position.word]);
-    const uint32_t shard = state.view().ShardOf(key);
-    if (std::ranges::find(shards, shard) == shards.end()) continue;
-    Db* const found = state.keyspaces[shard]->FindDb(db);
-    if (found == nullptr) continue;
-    if (std::shared_ptr<HeldValue> value = found->HoldBeforeWrite(key)) return {value, shard};
-  }
-  return {};
-}
-
-AwaitedValue FindHeldValueOfQueue(const Session& session, std::span<const uint32_t> shards,
-                                  ExecutorState& state) {
-  for (const QueuedCommand& queued : session.transaction.queue) {
-    const std::vector<std::string_view> args(queued.words.begin(), queued.words.end());
-    AwaitedValue awaited = FindHeldValue(*queued.spec, args, session.db, shards, state);
-    if (awaited.value != nullptr) return awaited;
-  }
-  return {};
-}
 
 }  // namespace
 
-bool ChangesHeldValue(const CommandRef& command, DbIndex db, std::span<const uint32_t> shards,
-                      ExecutorState& state) {
-  return FindHeldValue(*command.spec, command.Words(), db, shards, state).value != nullptr;
+AwaitedValue FindHeldValue(const CommandRef& command, DbIndex db, std::span<const uint32_t> shards,
+                           ExecutorState& state) {
+  const HeldValueSearch search(shards, state);
+  return search.MayFind() ? search.OfCommand(*command.spec, command.Words(), db) : AwaitedValue();
+}
+
+void AwaitEncoded(const AwaitedValue& awaited, TokenSet& tokens, ExecutorState& state) {
+  env::Executor& executor = state.env.executor();
+  const auto pause = [&] {
+    tokens.Release();
+    executor.Yield();
+    tokens.Collect({awaited.shard});
+  };
+  while (!awaited.value->ended() && !awaited.value->ReadForWriter(pause)) {
+    tokens.Release();
+    executor.Park(state.env.clock().Now() + kHeldValuePoll);
+    tokens.Collect({awaited.shard});
+  }
+  tokens.Release();
 }
 
 bool AwaitHeldValue(const CommandRef& command, const Session& session,
                     std::span<const uint32_t> shards, TokenSet& tokens, ExecutorState& state) {
-  const auto may_hold = [&](uint32_t shard) { return state.keyspaces[shard]->MayHoldValues(); };
-  if (std::ranges::none_of(shards, may_hold)) return false;
-  const AwaitedValue awaited =
-      command.spec->Has(kRunsMulti)
-          ? FindHeldValueOfQueue(session, shards, state)
-          : FindHeldValue(*command.spec, command.Words(), session.db, shards, state);
-  if (awaited.value == nullptr) return false;
-  env::Executor& executor = state.env.executor();
-  const bool read = awaited.value->ReadForWriter([&] {
-    tokens.Release();
-    executor.Yield();
-    tokens.Collect({awaited.shard});
-  });
-  tokens.Release();
-  if (!read) executor.Park(state.env.clock().Now() + kHeldValuePoll);
+  const HeldValueSearch search(shards, state);
+  if (!search.MayFind()) return false;
+  const AwaitedValue awaited = command.spec->Has(kRunsMulti)
+                                   ? search.OfQueue(session)
+                                   : search.OfCommand(*command.spec, command.Words(), session.db);
+  if (!awaited) return false;
+  AwaitEncoded(awaited, tokens, state);
   return true;
 }
 

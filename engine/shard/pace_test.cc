@@ -1,6 +1,7 @@
 // Long replies and long transactions give way: others have their turn at the executor, and where a read can bear it at its keys.
 // (Between executors: scenarios/tests/node_test.cc, scenarios/tests/long_read_test.cc.)
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -11,6 +12,7 @@
 
 #include "engine/command/fake_node.h"
 #include "engine/command/one_executor_env.h"
+#include "engine/persist/rdb_encoder.h"
 #include "engine/shard/dispatcher.h"
 
 namespace norn {
@@ -61,6 +63,26 @@ class Pace : public ::testing::Test, private ReplySink {
     Drain();
     EXPECT_FALSE(shard_.token().IsHeld(env_.executor()));
     return replies_;
+  }
+
+  // Holds the value of the key, as a copy does that makes no progress by itself.
+  std::shared_ptr<HeldValue> Hold(std::string_view name, DbIndex db = DbIndex{0}) {
+    const auto encode = [](const Entry& entry, ByteBuffer& out, HeldValue::Step cut) {
+      persist::RdbEncoder({}).AddEntry(entry, out, WorkPace(1000, cut));
+    };
+    Keyspace& keyspace = shard_.keyspace();
+    return keyspace.held().Hold(*keyspace.db(db).FindAny(KeyOf(name)), encode);
+  }
+  // Runs a line of Lua for each `i` up to `count`.
+  void Repeat(int count, const std::string& lua) {
+    ASSERT_EQ(Run({{"EVAL", fmt::format("for i = 1, {} do {} end", count, lua), "0"}}), "$-1\r\n");
+    turns_ = held_turns_ = 0;
+  }
+  std::string Dump(const std::string& key) {
+    const std::string bulk = Run({{"DUMP", key}});
+    turns_ = held_turns_ = 0;
+    const size_t begin = bulk.find('\n') + 1;
+    return bulk.substr(begin, bulk.size() - begin - 2);
   }
 
   Key KeyOf(std::string_view name) { return shard_.keyspace().MakeKey(name); }
@@ -222,6 +244,72 @@ TEST_F(Pace, NoKeyExpiresWithinATransaction) {
   EXPECT_TRUE(replies.ends_with(":196\r\n" + Bulk("v")));
   EXPECT_GE(turns_, 10) << "it took long enough";
   EXPECT_EQ(Run({{"GET", "key"}}), "$-1\r\n");
+}
+
+TEST_F(Pace, ALongPayloadIsDecodedWithoutItsToken) {
+  for (const std::string fill :
+       {"redis.call('ZADD', 'k', i, 'member:' .. i)",
+        "redis.call('TS.ADD', 'k', i, i * 7919 % 1009)", "redis.call('CF.ADD', 'k', i)",
+        "redis.call('APPEND', 'k', redis.sha1hex(i))",
+        "redis.call('JSON.SET', 'k', '$', '[]', 'NX') redis.call('JSON.ARRAPPEND', 'k', '$', i)"}) {
+    Run({{"DEL", "k"}});
+    Repeat(50'000, fill);
+    const std::string payload = Dump("k");
+    EXPECT_EQ(Run({{"RESTORE", "k", "0", payload}, {"DEL", "k"}, {"RESTORE", "k", "0", payload}}),
+              "-BUSYKEY Target key name already exists.\r\n:1\r\n+OK\r\n");
+    EXPECT_GE(turns_, 4) << fill;
+    EXPECT_EQ(held_turns_, 0) << fill;
+    EXPECT_TRUE(Dump("k") == payload) << fill;
+  }
+}
+
+TEST_F(Pace, RestoreJudgesItsKeyAndItsNodeAfterTheDecoding) {
+  Repeat(50'000, "redis.call('SADD', 'set', 'member:' .. i)");
+  std::string payload = Dump("set");
+  write_ = [this](Db& db) { Set(db, "k", "first"); };
+  EXPECT_TRUE(Run({{"RESTORE", "k", "0", payload}}).starts_with("-BUSYKEY"));
+  at_turn_ = [this] { state_.condition.log_broken = true; };
+  EXPECT_TRUE(Run({{"RESTORE", "k", "0", payload, "REPLACE"}}).starts_with("-MISCONF"));
+  at_turn_ = nullptr;
+  state_.condition = {};
+  payload[1000] ^= 1;
+  EXPECT_EQ(Run({{"RESTORE", "k", "0", payload, "REPLACE"}, {"GET", "k"}}),
+            "-ERR DUMP payload version or checksum are wrong\r\n" + Bulk("first"));
+}
+
+TEST_F(Pace, ATransactionThatSelectsWaitsForACopyWithoutItsTokens) {
+  Run({{"SELECT", "1"}});
+  Repeat(10'000, "redis.call('RPUSH', 'list', 'element:' .. i)");
+  const std::shared_ptr<HeldValue> held = Hold("list", DbIndex{1});
+  EXPECT_TRUE(Run({{"SELECT", "0"}, {"MULTI"}, {"SELECT", "1"}, {"LPOP", "list"}, {"EXEC"}})
+                  .ends_with(Bulk("element:1")));
+  EXPECT_TRUE(held->ended());
+  EXPECT_GE(turns_ - held_turns_, 10);
+}
+
+TEST_F(Pace, AScriptWaitsForACopyOnlyBeforeItsFirstWrite) {
+  Repeat(10'000, "redis.call('RPUSH', 'list', 'element:' .. i)");
+  std::shared_ptr<HeldValue> held = Hold("list");
+  EXPECT_EQ(Run({{"EVAL", "redis.call('LLEN', 'list') return redis.call('LPOP', 'list')", "0"}}),
+            Bulk("element:1"));
+  EXPECT_TRUE(held->ended());
+  EXPECT_GE(turns_ - held_turns_, 10);
+  held = Hold("list");
+  EXPECT_EQ(Run({{"EVAL", "redis.call('INCR', 'runs') return redis.call('LPOP', 'list')", "0"},
+                 {"GET", "runs"}}),
+            Bulk("element:2") + Bulk("1"));
+  EXPECT_TRUE(held->ended());
+}
+
+TEST_F(Pace, ASampleWaitsForACopyOfItsRulesDestination) {
+  Run({{"TS.CREATE", "source"},
+       {"TS.CREATE", "sums", "ENCODING", "UNCOMPRESSED"},
+       {"TS.CREATERULE", "source", "sums", "AGGREGATION", "sum", "1"}});
+  Repeat(10'000, "redis.call('TS.ADD', 'source', i, i)");
+  const std::shared_ptr<HeldValue> held = Hold("sums");
+  EXPECT_EQ(Run({{"TS.ADD", "source", "20000", "1"}}), ":20000\r\n");
+  EXPECT_TRUE(held->ended());
+  EXPECT_GE(turns_ - held_turns_, 10);
 }
 
 }  // namespace

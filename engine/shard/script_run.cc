@@ -27,6 +27,11 @@ constexpr size_t kFirstKey = 3;
 // The run has to begin again, under every token.
 struct NeedsEveryShard {};
 
+// R6
+struct ChangesCopiedValue {
+  AwaitedValue awaited;
+};
+
 // The fence of synchronous replication refuses a script that has not written. Its client gets the error that a command would get,
 // whatever the script has read.
 struct Fenced {
@@ -248,7 +253,8 @@ bool QueuesWritingScript(const Session& session, const ExecutorState& state) {
 class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyPace {
  public:
   ScriptRun(const ScriptCall& call, std::span<const uint32_t> held, CommandGroup& group,
-            Session& session, ExecutorState& state, Runner& runner, DebugSession* debug)
+            Session& session, ExecutorState& state, Runner& runner, DebugSession* debug,
+            bool may_begin_again)
       : call_(call),
         held_(held),
         group_(group),
@@ -257,6 +263,7 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
         runner_(runner),
         debug_(debug),
         may_write_(held.size() == state.shard_count),
+        may_begin_again_(may_begin_again),
         memory_(state) {
     if (!session.from_primary) {
       reply_limit_.bytes_max = RequestBytesMax(state.options());
@@ -327,6 +334,7 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
   Runner& runner_;
   DebugSession* const debug_;  // null: nobody debugs it
   bool may_write_;             // R1
+  bool may_begin_again_;       // R6
   bool busy_ = false;
   Instant paused_at_;
   ScriptSlots slots_;
@@ -392,6 +400,11 @@ std::string_view ScriptRun::Call(std::span<const std::string_view> args, Resp re
   if (!refusal.empty()) {
     runner_.Refuse(command.spec, refusal, reply);
     return Reply();
+  }
+  const bool changes = (command.spec->flags & (kWrite | kMayReplicate)) != 0;
+  if (changes && std::exchange(may_begin_again_, false) && !busy_) {
+    AwaitedValue awaited = FindHeldValue(command, session_.db, held_, state_);
+    if (awaited) throw ChangesCopiedValue{std::move(awaited)};
   }
   wrote |= command.spec->Has(kWrite);
   if (wrote) memory_.Insist();
@@ -516,13 +529,14 @@ bool ScriptCall::Run(std::span<const uint32_t> held, CommandGroup& group, Sessio
   const Instant began = runner.instant();
   const size_t reply_before = reply.out().size();
   reply.ResetErrors();
+  const bool may_begin_again = script_ != nullptr && !session.executing && debug == nullptr;
   ScriptOutcome outcome;
   try {
     const Runner::StoppedClock stopped(runner);  // R4
     const BorrowedSession borrowed(session);
     const InScript in_script(runner);
     Prefetch(Part::kEntries, session, state);
-    ScriptRun run(*this, held, group, session, state, runner, debug);
+    ScriptRun run(*this, held, group, session, state, runner, debug, may_begin_again);
     Interpreter& lua = state.scripts->interpreter();
     outcome = script_ != nullptr ? lua.Run(script_, input, run, reply)
                                  : lua.Call(function_, input, run, reply);
@@ -530,6 +544,11 @@ bool ScriptCall::Run(std::span<const uint32_t> held, CommandGroup& group, Sessio
     reply.out().Truncate(reply_before);
     reply.Error(fenced.text);
     fenced_ = true;
+  } catch (const ChangesCopiedValue& change) {
+    reply.out().Truncate(reply_before);
+    group.SetPropagation(true, true);
+    awaited_ = change.awaited;
+    return false;
   } catch (const NeedsEveryShard&) {  // R2
     reply.out().Truncate(reply_before);
     group.SetPropagation(true, true);
@@ -545,6 +564,10 @@ bool ScriptCall::Run(std::span<const uint32_t> held, CommandGroup& group, Sessio
   group.SetPropagation(true, true);
   runner.FinishScript(command_, session, began, reply_before, reply, outcome.error_was_counted);
   return true;
+}
+
+void ScriptCall::AwaitCopy(TokenSet& tokens, ExecutorState& state) {
+  if (awaited_) AwaitEncoded(std::exchange(awaited_, {}), tokens, state);
 }
 
 }  // namespace norn

@@ -20,6 +20,8 @@
 //   R4  Time stands still for a run: no key expires between two of its commands. What TIME says goes on once it is busy.
 //   R5  A run that has written is done to its end, whatever happens to its node meanwhile: a disk that fails, a lease that ends, slots
 //       that go. Where the node may have been replaced before that end, its client is not answered (AwaitLeaveToWrite).
+//   R6  Likewise an EVAL outside a transaction begins again if its first write would change a large value that is being copied
+//       (held_writes.h). It waits for that copy in between, without tokens.
 //
 // A run yields now and then, so that clients whose keys it does not hold are served, and lets others look at those that it holds
 // (Token::Visit). After busy-reply-threshold those that wait for its tokens are told BUSY (Token::MarkBusy).
@@ -32,6 +34,7 @@
 #include "engine/shard/command_group.h"
 #include "engine/shard/command_ref.h"
 #include "engine/shard/executor_state.h"
+#include "engine/shard/held_writes.h"
 #include "engine/shard/runner.h"
 #include "engine/shard/script_home.h"
 
@@ -62,6 +65,8 @@ class ScriptCall {
   // `group` has begun.
   bool Run(std::span<const uint32_t> held, CommandGroup& group, Session& session,
            ExecutorState& state, Runner& runner, ReplyWriter& reply, DebugSession* debug = nullptr);
+  // After Run and the end of its group: waits as R6 says, and then has given `tokens` back. Else does nothing.
+  void AwaitCopy(TokenSet& tokens, ExecutorState& state);
   // After Run: its reply is the fence's error, which depends on no data.
   bool fenced() const { return fenced_; }
 
@@ -75,6 +80,7 @@ class ScriptCall {
   ScriptPtr script_;
   LibrarySet::Found function_;
   ScriptFlags flags_;
+  AwaitedValue awaited_;
   bool fenced_ = false;
   bool declares_flags_ = false;
   bool read_only_ = false;

@@ -127,9 +127,23 @@ bool MayHaveLinkedKeys(const Keyspace& shard) {
   return false;
 }
 
+static const timeseries::Series* FindSeriesOf(const Entry& entry) {
+  return static_cast<const timeseries::Series*>(FindObjectOf(entry, timeseries::kSeriesType));
+}
+
+std::vector<std::string> LinkedKeysOf(const Entry& entry) {
+  std::vector<std::string> keys;
+  const timeseries::Series* const series = FindSeriesOf(entry);
+  if (series == nullptr) return keys;
+  if (series->links().source) keys.push_back(*series->links().source);
+  for (const timeseries::CompactionRule& rule : series->links().rules) {
+    keys.push_back(rule.destination);
+  }
+  return keys;
+}
+
 bool HoldsLinkedKeys(CommandContext& c, const Entry& entry) {
-  const auto* const series =
-      static_cast<const timeseries::Series*>(FindObjectOf(entry, timeseries::kSeriesType));
+  const timeseries::Series* const series = FindSeriesOf(entry);
   return series == nullptr || series->links().empty() || timeseries::HoldsEveryShard(c);
 }
 
