@@ -18,6 +18,7 @@
 #include "engine/shard/held_replies.h"
 #include "engine/shard/held_writes.h"
 #include "engine/shard/key_prefetch.h"
+#include "engine/shard/long_payload.h"
 #include "engine/shard/long_read.h"
 #include "engine/shard/redirect.h"
 #include "engine/shard/routing.h"
@@ -107,7 +108,8 @@ bool BringsKeyUnderLag(const CommandSpec& spec, const ExecutorState& state) {
 }
 
 bool MayPark(const CommandRef& command) {
-  return MayGoOn(command) || (command.spec->Has(kBlocking) && MayWaitForKeys(command));
+  return HasLongPayload(*command.spec, command.Words()) || MayGoOn(command) ||
+         (command.spec->Has(kBlocking) && MayWaitForKeys(command));
 }
 
 }  // namespace
@@ -183,7 +185,8 @@ void Dispatcher::Prepare(const RawCommand& raw, const Session& session, Prepared
   Ask(session, out);
   if (out->refused) return;
   out->single_shard = RouteToOneShard(out->ref, state_.view());
-  if ((spec->flags & (kBlocking | kInSteps)) != 0 && MayPark(out->ref)) out->single_shard = false;
+  if ((spec->flags & (kBlocking | kInSteps | kTakesPayload)) != 0 && MayPark(out->ref))
+    out->single_shard = false;
 }
 
 void Dispatcher::Ask(const Session& session, Prepared* out) {
@@ -522,7 +525,9 @@ void Dispatcher::RunSingleNow(Prepared& prepared, Session& session, ReplyWriter&
     NextStep without_tokens;
     return runner_.Run(command, session, reply, nullptr, &without_tokens);
   }
-  RunWithTokens(command, session, reply);
+  const auto run = [&] { RunWithTokens(command, session, reply); };
+  if (!HasLongPayload(spec, command.Words())) return run();
+  RunWithLongPayload(command, session, state_, *sink_, run);
 }
 
 void Dispatcher::RunInSteps(CommandRef command, Session& session, ReplyWriter& reply) {
@@ -629,6 +634,7 @@ void Dispatcher::RunScript(CommandRef command, Session& session, ReplyWriter& re
                   : call->Run(shards, group, session, state_, runner_, reply);
     group.End();
     wrote = group.wrote();
+    call->AwaitCopy(tokens, state_);
   }
   script_fenced_ = call->fenced();
   if (wrote && !session.from_primary && !script_fenced_)
