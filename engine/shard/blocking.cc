@@ -207,11 +207,23 @@ void BlockedCommand::Await() {
   }
 }
 
+// A pause that began while it held no token has not waited for it.
+void BlockedCommand::CollectAfterPause(TokenSet& tokens) {
+  for (tokens.Collect(shards_); !served_ && !ended_; tokens.Collect(shards_)) {
+    const Pause pause = state_.PauseInForce();
+    if (pause.mode == PauseMode::kNone) return;
+    tokens.Release();
+    state_.paused_fibers.WaitUnless(ended_, std::min(pause.until, deadline_));
+    ended_ |= state_.env.clock().Now() >= deadline_;
+  }
+}
+
 void BlockedCommand::TryUnderAllTokens() {
   TokenSet tokens(state_.env.executor(), state_.shards);
   tokens.Collect(shards_);
   while (!served_ && AwaitHeldValue(command_, session_, shards_, tokens, state_)) {
-    tokens.Collect(shards_);
+    CollectAfterPause(tokens);
+    if (ended_) return;
   }
   if (served_) return;
   Serving serving(state_, shards_);

@@ -36,6 +36,7 @@
 #include "engine/shard/executor_state.h"
 #include "engine/shard/refusal.h"
 #include "engine/shard/runner.h"
+#include "engine/shard/token_set.h"
 
 namespace norn {
 
@@ -85,6 +86,7 @@ class BlockedCommand final : public BlockedCall, private KeyWaiter, private env:
   bool Serve(ExecutorState& here);
   // Tells its fiber to try for itself.
   void WakeFor(ExecutorState& here, DbIndex db, const DbKey& key);
+  void CollectAfterPause(TokenSet& tokens);
   void TryUnderAllTokens();
   void LeaveQueues();
   // `first`: the waiter to begin with; null: the first in the queue.
