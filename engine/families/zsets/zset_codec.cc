@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
+#include <deque>
 #include <string>
 #include <utility>
 #include <vector>
@@ -58,15 +59,17 @@ double ReadTextScore(RdbInput& in) {
 
 void DecodeMembers(uint8_t rdb_type, RdbInput& in, ZsetWriter& writer) {
   constexpr size_t kMembersAtOnce = 1024;
-  std::vector<std::pair<double, std::string>> members;
+  constexpr size_t kMemberWorkBytes = 32;
+  std::deque<std::pair<double, std::string>> members;
   const uint64_t count = in.Length();
   size_t longest_bytes = 0;
   const auto store = [&] {
     if (writer.size() == 0) writer.Expect(count, longest_bytes);
-    for (const auto& [score, name] : members) {
+    for (; !members.empty(); members.pop_front()) {
+      const auto& [score, name] = members.front();
       if (!writer.Set(name, score)) return in.Fail("a sorted set has a member twice");
+      in.pace().NoteWork(kMemberWorkBytes + name.size());
     }
-    members.clear();
   };
   for (uint64_t i = 0; i < count && in.ok(); ++i) {
     std::string name(in.String());
@@ -76,12 +79,15 @@ void DecodeMembers(uint8_t rdb_type, RdbInput& in, ZsetWriter& writer) {
     if (std::isnan(score)) return in.Fail("a score that is no number");
     longest_bytes = std::max(longest_bytes, name.size());
     members.emplace_back(score, std::move(name));
-    // What comes upwards, as norn writes it, is stored between two reads, where others have their turn.
+    // What comes upwards, as norn writes it, need not be kept until the end.
     if (members.size() == kMembersAtOnce && std::ranges::is_sorted(members)) store();
   }
   if (!in.ok() || members.empty()) return;
   // Ascending: others write them downwards, and what comes upwards fills the tree.
-  std::sort(members.begin(), members.end());
+  std::sort(members.begin(), members.end(), [&in](const auto& a, const auto& b) {
+    in.pace().NoteWork(1);
+    return a < b;
+  });
   store();
 }
 
