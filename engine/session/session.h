@@ -25,6 +25,7 @@ class User;
 }
 class ClientExtension;
 class ClientHandle;
+class RestoredValue;
 struct CommandSpec;
 struct Hearsay;
 struct PeerLink;
@@ -153,7 +154,8 @@ struct Session {
   ClientExtension* endpoint = nullptr;  // not null: it came by an endpoint's port (net/endpoint)
   bool drops_commands = false;  // forwarded: one was returned, and the endpoint has yet to resume
   bool forwarded = false;       // it stands for the client of another node's endpoint
-  ClientHandle* handle = nullptr;  // its connection; null: a client that no message can reach
+  RestoredValue* restored = nullptr;  // of the RESTORE that runs, if it was decoded ahead
+  ClientHandle* handle = nullptr;     // its connection; null: a client that no message can reach
   std::shared_ptr<Subscriptions> subscriptions;  // since its first subscription
   std::shared_ptr<ClientTracking> tracking;      // null: it does not track
   // Of an endpoint's client (engine/pubsub/hearsay.h, wants.h).

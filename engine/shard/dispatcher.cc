@@ -18,6 +18,7 @@
 #include "engine/shard/held_replies.h"
 #include "engine/shard/held_writes.h"
 #include "engine/shard/key_prefetch.h"
+#include "engine/shard/long_payload.h"
 #include "engine/shard/long_read.h"
 #include "engine/shard/redirect.h"
 #include "engine/shard/routing.h"
@@ -110,7 +111,8 @@ bool IgnoresCondition(const CommandSpec& spec) {
 }
 
 bool MayPark(const CommandRef& command) {
-  return MayGoOn(command) || (command.spec->Has(kBlocking) && MayWaitForKeys(command));
+  return HasLongPayload(*command.spec, command.Words()) || MayGoOn(command) ||
+         (command.spec->Has(kBlocking) && MayWaitForKeys(command));
 }
 
 }  // namespace
@@ -207,7 +209,8 @@ void Dispatcher::Prepare(const RawCommand& raw, const Session& session, Prepared
   Ask(session, out);
   if (out->refused) return;
   out->single_shard = RouteToOneShard(out->ref, state_.view());
-  if ((spec->flags & (kBlocking | kInSteps)) != 0 && MayPark(out->ref)) out->single_shard = false;
+  if ((spec->flags & (kBlocking | kInSteps | kTakesPayload)) != 0 && MayPark(out->ref))
+    out->single_shard = false;
 }
 
 void Dispatcher::Ask(const Session& session, Prepared* out) {
@@ -549,7 +552,9 @@ void Dispatcher::RunSingleNow(Prepared& prepared, Session& session, ReplyWriter&
     NextStep without_tokens;
     return runner_.Run(command, session, reply, nullptr, &without_tokens);
   }
-  RunWithTokens(command, session, reply);
+  const auto run = [&] { RunWithTokens(command, session, reply); };
+  if (!HasLongPayload(spec, command.Words())) return run();
+  RunWithLongPayload(command, session, state_, *sink_, run);
 }
 
 void Dispatcher::RunInSteps(CommandRef command, Session& session, ReplyWriter& reply) {
@@ -657,6 +662,7 @@ void Dispatcher::RunScript(CommandRef command, Session& session, ReplyWriter& re
                   : call->Run(shards, group, session, state_, runner_, reply);
     group.End();
     wrote = group.wrote();
+    call->AwaitCopy(tokens, state_);
   }
   script_fenced_ = call->fenced();
   if (script_fenced_ && !reply.out().exceeded() &&
