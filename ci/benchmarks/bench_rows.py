@@ -16,6 +16,7 @@ import time
 import bench_access
 import bench_bloom
 import bench_data
+import bench_endpoint
 import bench_hits
 import bench_json
 import bench_search
@@ -47,7 +48,8 @@ MEMORY_ROWS = {"memory": (False, 56), "memory-ttl": (True, 66)}
 MEMORY_SIZES = (1_000_000, 3_000_000, 5_000_000, 10_000_000)
 IDLE_CONNECTIONS, IDLE_TARGET = 10_000, 4 * 1024
 ROWS = [*CPU_ROWS, *TLS_ROWS, *bench_threads.ROWS, *MEMORY_ROWS, "idle", "connect", *bench_data.ROWS, *bench_types.ROWS, *bench_access.ROWS, *bench_bloom.ROWS,
-        *bench_json.ROWS, *bench_sync.ROWS, *bench_search.ROWS, *bench_text.ROWS, *bench_series.ROWS, *bench_wide.ROWS, *bench_writes.ROWS]
+        *bench_json.ROWS, *bench_sync.ROWS, *bench_search.ROWS, *bench_text.ROWS, *bench_series.ROWS, *bench_wide.ROWS, *bench_writes.ROWS,
+        *bench_endpoint.ROWS]
 
 
 def say(text):
@@ -231,6 +233,7 @@ def main():
     bench_hits.run(bench, arguments.row or (), SERVER_CORES, arguments.traces)  # only when named: 40 s a trace
     bench_series.run(bench, wanted, SERVER_CORES, LOAD_CORES)
     bench_sync.run(bench, wanted, SERVER_CORES, LOAD_CORES)
+    bench_endpoint.run(bench, wanted, SERVER_CORES, LOAD_CORES)
     print(table(bench.rows, list(contestants)))
     print(f"bench: {sum(row['ok'] for row in bench.rows)} of {len(bench.rows)} targets met, {time.monotonic() - started:.0f} s"
           + (" (quick)" if arguments.quick else ""))

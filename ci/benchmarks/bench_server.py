@@ -19,6 +19,15 @@ HOST = harness.HOST
 CHUNK = 4096
 
 
+def cpu_ns_of(pid):
+    """Time on a core of all live threads, to the nanosecond."""
+    total = 0
+    for path in glob.glob(f"/proc/{pid}/task/*/schedstat"):
+        with open(path, encoding="ascii") as stat:
+            total += int(stat.read().split()[0])
+    return total
+
+
 class Connection(Wire):
     """A connection on which an error reply ends the benchmark."""
 
@@ -47,12 +56,7 @@ class Server(harness.Server):
         super().__init__(flags, path=path, threads=threads, cores=cores, port=port)
 
     def cpu_ns(self):
-        """Time on a core of all live threads, to the nanosecond."""
-        total = 0
-        for path in glob.glob(f"/proc/{self.pid}/task/*/schedstat"):
-            with open(path, encoding="ascii") as stat:
-                total += int(stat.read().split()[0])
-        return total
+        return cpu_ns_of(self.pid)
 
     def own_ns(self):
         """The part of that in the server's own code, not in the kernel's; in steps of 10 ms."""
@@ -120,10 +124,10 @@ class Server(harness.Server):
                         raise SystemExit(f"loading {self.kind} failed: {got[:200]!r}")
                     expected -= got.count(b"\n")
 
-    def benchmark(self, test, requests, pipeline, keys, cores, clients=50, settle=None, login=()):
+    def benchmark(self, test, requests, pipeline, keys, cores, clients=50, settle=None, login=(), port=None):
         """CPU nanoseconds of the server per command while redis-benchmark runs on `cores`, and settle() behind it.
-        test: the name of one of its tests, or the words of a command. login: its flags for a user."""
-        where = ["-p", str(self._tls_port), *self._tls.cli("bench")] if self._tls else ["-p", str(self.port)]
+        test: the name of one of its tests, or the words of a command. login: its flags for a user. port: of a proxy before it."""
+        where = ["-p", str(self._tls_port), *self._tls.cli("bench")] if self._tls else ["-p", str(port or self.port)]
         argv = ["redis-benchmark", "-h", HOST, *where, "-n", str(requests), "-P", str(pipeline),
                 "-r", str(keys), "-d", "16", "-c", str(clients), "-q", *login] + (["-t", test] if isinstance(test, str) else test)
         before = self.cpu_ns()
