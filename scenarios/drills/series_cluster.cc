@@ -203,7 +203,7 @@ class SeriesClusterDrill {
       const size_t tag = site_.prng().Below(kSeriesTags);
       const double value = DrawValue();
       cluster_.BetweenKills([&] {
-        if (!RemoteWrite(site_, RemotePrefix(tag), {{"web", {{time_ms, value}}}})) return;
+        if (!RemoteWrite(site_, 0, RemotePrefix(tag), {{"web", {{time_ms, value}}}})) return;
         remote_[tag][time_ms] = value;
       });
       site_.Sleep(Duration::Nanos((site_.Now() - began_).ns / 3 + 1000));

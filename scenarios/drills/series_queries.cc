@@ -220,7 +220,7 @@ class SeriesQueriesDrill {
       written[job][time_ms] = remote_[prefix][job][time_ms] = value;
     }
     site_.Judge(CheckId::kRepliesTrue,
-                RemoteWrite(site_, prefix, written) ? "" : "a remote write is not taken");
+                RemoteWrite(site_, 0, prefix, written) ? "" : "a remote write is not taken");
     SamplesByJob expected;
     for (const auto& [job, samples] : remote_[prefix]) {
       const SamplesByTime inside(samples.lower_bound(20), samples.upper_bound(80));

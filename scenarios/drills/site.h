@@ -34,6 +34,9 @@ inline constexpr std::string_view kAclText =
     "user link on >link-password +psync +sync +replconf +ping +cluster "
     "+ft._part +ft._define +ft._purge +ts._part (+ts._put +asking ~*prom:*)\n";
 
+// The endpoint of a proxy, where the story does not set `endpoint-port` for all nodes.
+inline constexpr std::string_view kProxyPort = "6380";
+
 struct SiteSettings {
   std::vector<ServerHost*> hosts;  // without a cluster, the first is the primary of all others
   ServerOptions options;           // of the first
@@ -54,6 +57,9 @@ class Site {
   const Scenario& scenario() const { return scenario_; }
   size_t nodes() const { return settings_.hosts.size(); }
   bool is_cluster() const { return settings_.layout.shards > 0; }
+  bool is_single_shard() const { return Option("cluster-single-shard", "no") == "yes"; }
+  // It has `endpoint-only`. Such nodes follow those of the layout.
+  bool is_proxy(size_t node) const { return is_cluster() && node >= settings_.layout.nodes(); }
   ServerHost& host(size_t node) const { return *settings_.hosts[node]; }
   env::Env& env() { return env_; }
   Prng& prng() { return prng_; }

@@ -116,6 +116,12 @@ class DrillRun final : private WorldRun {
   }
 
  private:
+  bool HasOption(std::string_view name) const {
+    return std::ranges::any_of(drawn_.options, [name](const auto& option) {
+      return option.first == name && !option.second.empty();
+    });
+  }
+
   ServerOptions OptionsOf(size_t node) const {
     const bool cluster = layout_.shards > 0;
     ServerOptions options = node == 0 || cluster ? drawn_.options : drawn_.replica_options;
@@ -125,10 +131,18 @@ class DrillRun final : private WorldRun {
     } else if (node > 0) {
       options.emplace_back("replicaof", fmt::format("{} {}", hosts_[0]->node()->ip(), kServerPort));
     }
+    if (cluster && node >= layout_.nodes()) {
+      options.emplace_back(kReleaseOption, kThisRelease);
+      options.emplace_back("endpoint-only", "yes");
+      if (!HasOption("endpoint-port")) options.emplace_back("endpoint-port", drills::kProxyPort);
+    }
     if (users_) {
+      // Without a secret, only a user with all rights may speak for others.
+      const bool forwards = HasOption("endpoint-port") || scenario_.drill.proxies.high > 0;
+      const std::string user = forwards && !HasOption("cluster-secret") ? "admin" : "link";
       options.emplace_back("aclfile", drills::kAclFile);
-      options.emplace_back("primaryuser", "link");
-      options.emplace_back("primaryauth", "link-password");
+      options.emplace_back("primaryuser", user);
+      options.emplace_back("primaryauth", user + "-password");
     }
     return options;
   }
@@ -142,7 +156,7 @@ class DrillRun final : private WorldRun {
     const SeededConfig config(layout_, ips, {}, world_.PrngOf("cluster names"), SpeaksTls());
     for (NodeNumber node = 0; node < hosts_.size(); ++node) {
       const std::string nodes_conf =
-          layout_.shards == 0 ? "" : cluster::NodesFileText(config.FileOf(node));
+          node >= layout_.nodes() ? "" : cluster::NodesFileText(config.FileOf(node));
       hosts_[node]->PrepareWith([this, nodes_conf](env::Env& env) {
         if (users_) CHECK(env.disk().Replace(drills::kAclFile, drills::kAclText).ok());
         if (nodes_conf.empty()) return;

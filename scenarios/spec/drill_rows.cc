@@ -49,6 +49,9 @@ std::string DrillContradiction(const Scenario& scenario) {
   if (row->name != "script" && (!drill.steps.empty() || !drill.watchers.empty() || drill.witness)) {
     return "drill: steps, watchers and witness are for the drill script";
   }
+  if (drill.proxies.high > 0 && (row->name != "script" || !scenario.cluster.enabled())) {
+    return "drill: proxies are for the drill script in a cluster";
+  }
   if (row->name == "script" && scenario.checks.empty() && !scenario.judges_all) {
     return "checks: is missing, so nothing would judge the script; \"all\" takes every check";
   }

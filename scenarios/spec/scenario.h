@@ -124,7 +124,8 @@ struct DrillSection {
   // Of the drill `script`; steps.h.
   std::vector<std::string> steps;
   std::vector<std::string> watchers;
-  bool witness = false;  // the last node is one
+  bool witness = false;  // the last replica is one
+  Range proxies{0, 0};   // further nodes, with endpoint-only
   bool enabled() const { return !kind.empty(); }
 };
 

@@ -38,6 +38,8 @@ enum class Act : uint8_t {
   kSlowDisk,
   kLag,
   kSplit,
+  kRekey,
+  kSwitch,
 };
 
 struct ActRow {
@@ -74,6 +76,8 @@ inline constexpr auto kActRows = std::to_array<ActRow>({
     {"slow-disk", false, true, 0, 0, "slow-disk NODE LASTS"},
     {"lag", true, true, 0, 0, "lag FROM TO LASTS"},
     {"split", false, true, 0, 0, "split ZONE LASTS"},
+    {"rekey", false, true, 0, 0, "rekey FIRST-NODE LASTS"},
+    {"switch", false, false, 0, 0, "switch NODE"},
 });
 
 // A node is in the zone of its number modulo this.
@@ -100,10 +104,23 @@ std::string StepText(const ScriptStep& step);
 // All forms, for help.
 std::string StepForms();
 
-enum class Watcher : uint8_t { kCommits, kDocuments, kJobs, kStatus };
+enum class Watcher : uint8_t {
+  kCommits,
+  kDocuments,
+  kJobs,
+  kStatus,
+  kPrometheus,
+  kEndpoints,
+  kPipelines,
+  kCaches,
+  kRights,
+  kScans,
+  kSentinels
+};
 // By Watcher.
-inline constexpr auto kWatcherNames =
-    std::to_array<std::string_view>({"commits", "documents", "jobs", "status"});
+inline constexpr auto kWatcherNames = std::to_array<std::string_view>(
+    {"commits", "documents", "jobs", "status", "prometheus", "endpoints", "pipelines", "caches",
+     "rights", "scans", "sentinels"});
 absl::StatusOr<Watcher> ParseWatcher(std::string_view line);
 std::string WatcherNames();
 

@@ -346,6 +346,9 @@ void AddDrillRows(std::vector<Row>& rows) {
   rows.push_back(PlainRow("drill", "witness", Form::kFlag,
                           "drill `script`: the last replica becomes a witness first", &Value::flag,
                           [](S s) -> bool& { return s.drill.witness; }));
+  rows.push_back(RangeRow("drill", "proxies", Form::kNumberRange, {0, 8},
+                          "drill `script`: nodes of this release with endpoint-only join first",
+                          [](S s) -> Range& { return s.drill.proxies; }));
   rows.push_back(PlainRow(
       "drill", "knobs", Form::kLines,
       "thresholds of the engine that are lowered; each a number after one of " + KnobNames(),

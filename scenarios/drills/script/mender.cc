@@ -59,7 +59,7 @@ void Mender::Rejoin(size_t node, const std::vector<ListedNode>& listed) {
   const bool follows_nobody = self.primary
                                   ? self.slots.empty()
                                   : std::ranges::find(stage_.ids, self.follows) == stage_.ids.end();
-  if (!follows_nobody || stage_.witness == node) return;
+  if (!follows_nobody || stage_.witness == node || site_.is_proxy(node)) return;
   const ListedNode* best = nullptr;
   const auto replicas = [&](const ListedNode& of) {
     return std::ranges::count(listed, of.id, &ListedNode::follows);

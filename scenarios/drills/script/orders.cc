@@ -215,4 +215,9 @@ Costs CostOfOrder(const Words& command) {
   return cost::kNothing;
 }
 
+bool IsPlanned(const ScriptStep& step) {
+  if (step.act == Act::kSend) return CostOfOrder(step.words) == cost::kHandOver;
+  return step.act == Act::kMove || step.act == Act::kRekey || step.act == Act::kSwitch;
+}
+
 }  // namespace norn::scenarios::drills

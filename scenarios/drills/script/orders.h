@@ -14,6 +14,7 @@
 #include "engine/config/table.h"
 #include "scenarios/drills/script/costs.h"
 #include "scenarios/history/history.h"
+#include "scenarios/spec/steps.h"
 
 namespace norn::scenarios::drills {
 
@@ -41,6 +42,8 @@ Words DrawForm(std::string_view form, Prng& prng, size_t nodes);
 Words DrawChatter(Prng& prng, size_t nodes);
 // Of a command that was not refused.
 Costs CostOfOrder(const Words& command);
+// Slot moves, manual failovers and a change of the secret, which no client of an endpoint may notice.
+bool IsPlanned(const ScriptStep& step);
 
 // The values that an option may be given; none: it is not drawn.
 std::vector<std::string> ValuesOf(const config::Row& option);

@@ -61,6 +61,15 @@ TEST(ScriptOrders, EveryOptionIsDrawnWithValuesThatItTakesOrHasAReason) {
   }
 }
 
+TEST(ScriptOrders, OnlyMovesHandOversAndNewSecretsArePlanned) {
+  for (const auto* line : {"1s move 1 0 5ms", "1s send 1 CLUSTER FAILOVER", "1s rekey 0 1s"}) {
+    EXPECT_TRUE(IsPlanned(ParseStep(line).value())) << line;
+  }
+  for (const auto* line : {"1s term 1 5ms", "1s send 1 CLUSTER FAILOVER FORCE", "1s send 0 SAVE"}) {
+    EXPECT_FALSE(IsPlanned(ParseStep(line).value())) << line;
+  }
+}
+
 TEST(ScriptOrders, AnOrderCostsWhatItsFormDoes) {
   EXPECT_EQ(CostOfOrder({"CLUSTER", "FAILOVER"}), cost::kHandOver);
   EXPECT_EQ(CostOfOrder({"cluster", "Failover", "force"}), cost::kOutage | cost::kOverrules);

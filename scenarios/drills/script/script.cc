@@ -7,6 +7,7 @@
 
 #include "scenarios/drills/drills.h"
 #include "scenarios/drills/script/mender.h"
+#include "scenarios/drills/script/orders.h"
 #include "scenarios/drills/script/script_clients.h"
 #include "scenarios/drills/script/script_steps.h"
 #include "scenarios/drills/script/watchers.h"
@@ -50,6 +51,10 @@ class ScriptDrill {
  private:
   // ---- before ----
 
+  void Meet(size_t node) {
+    caller_.Ask(0, fmt::format("CLUSTER MEET {} {}", site_.host(node).node()->ip(), kServerPort));
+  }
+
   void MakeWitness(size_t node) {
     const std::string forget = "CLUSTER FORGET " + stage_.ids[node];
     for (size_t other = 0; other < node; ++other) caller_.Ask(other, forget);
@@ -57,7 +62,7 @@ class ScriptDrill {
     site_.host(node).SetOption("cluster-witness", "yes");
     site_.Terminate(node);
     site_.Start(node);
-    caller_.Ask(0, fmt::format("CLUSTER MEET {} {}", site_.host(node).node()->ip(), kServerPort));
+    Meet(node);
     Caller fresh(site_, kOrderTimeout);
     stage_.LearnId(fresh, node);
     stage_.witness = node;
@@ -69,7 +74,11 @@ class ScriptDrill {
   void Settle() {
     for (size_t node = 0; node < site_.nodes(); ++node) stage_.LearnId(caller_, node);
     const bool has_spare = site_.is_cluster() && site_.settings().layout.replicas > 0;
-    if (site_.scenario().drill.witness && has_spare) MakeWitness(site_.nodes() - 1);
+    if (site_.scenario().drill.witness && has_spare)
+      MakeWitness(site_.settings().layout.nodes() - 1);
+    for (size_t node = 0; node < site_.nodes(); ++node) {
+      if (site_.is_proxy(node)) Meet(node);
+    }
     site_.Await(CheckId::kCopiesEqual, kHealWithin, [this] { return Disagreement(); });
     // Until the voter table and the in-sync sets have all nodes.
     if (site_.is_cluster()) site_.Sleep(Duration::Millis(1500));
@@ -91,6 +100,8 @@ class ScriptDrill {
       site_.Sleep(step.at - (site_.Now() - began));
       const std::string verb(kActRows[static_cast<size_t>(step.act)].name);
       ++site_.script_counts().steps[verb];
+      ++stage_.steps_begun;
+      stage_.only_planned &= IsPlanned(step);
       if (!steps_.Perform(step)) ++site_.script_counts().idle_steps[verb];
     });
     if (!stage_.Happened(cost::kRuin)) Heal();
@@ -107,6 +118,20 @@ class ScriptDrill {
         return WatchJobs(stage_);
       case Watcher::kStatus:
         return WatchStatus(stage_);
+      case Watcher::kPrometheus:
+        return WatchPrometheus(stage_);
+      case Watcher::kEndpoints:
+        return WatchEndpoints(stage_);
+      case Watcher::kPipelines:
+        return WatchPipelines(stage_);
+      case Watcher::kCaches:
+        return WatchCaches(stage_);
+      case Watcher::kRights:
+        return WatchRights(stage_);
+      case Watcher::kScans:
+        return WatchScans(stage_);
+      case Watcher::kSentinels:
+        return WatchSentinels(stage_);
     }
   }
 

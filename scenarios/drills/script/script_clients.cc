@@ -4,8 +4,8 @@
 #include <array>
 #include <vector>
 
-#include "engine/base/number.h"
 #include "engine/families/drawn/random_commands.h"
+#include "scenarios/drills/script/list_writes.h"
 #include "scenarios/drills/script/orders.h"
 
 namespace norn::scenarios::drills {
@@ -17,32 +17,6 @@ constexpr Duration kSteadyPause = Duration::Millis(80);
 constexpr Duration kSteadyTimeout = Duration::Millis(400);
 constexpr Duration kProbePause = Duration::Millis(200);
 
-// Errors that say that the command did not run.
-constexpr auto kNotRun = std::to_array<std::string_view>(
-    {"MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN", "OOM", "READONLY", "LOADING", "NOREPLICAS",
-     "MASTERDOWN", "EXECABORT", "MISCONF", "BUSY"});
-
-Fate FateOf(const Answer& answer) {
-  if (!answer.sent) return Fate::kRefused;
-  if (!answer.answered()) return Fate::kUnknown;
-  const Reply& last = answer.replies.back();
-  if (!last.IsError()) {
-    return std::ranges::any_of(last.elements, &Reply::IsError) ? Fate::kUnknown
-                                                               : Fate::kAcknowledged;
-  }
-  const bool not_run = std::ranges::find(kNotRun, ErrorCode(last.text)) != kNotRun.end();
-  return not_run ? Fate::kRefused : Fate::kUnknown;
-}
-
-std::vector<size_t> NumbersOf(const Reply& list) {
-  std::vector<size_t> numbers;
-  numbers.reserve(list.elements.size());
-  for (const Reply& element : list.elements) {
-    numbers.push_back(ParseUint64(element.text).value_or(SIZE_MAX));
-  }
-  return numbers;
-}
-
 }  // namespace
 
 // Some give up at once, and leave their command behind; some outwait every hold.
@@ -53,33 +27,24 @@ Duration ScriptClients::Timeout() {
 void ScriptClients::Write(Seeker& seeker, size_t tag) {
   WriteBook& book = stage_.book;
   const Instant sent = site_.Now();
-  const std::string list = stage_.ListOf(tag);
-  std::vector<size_t> numbers = {book.Begin(tag, sent)};
-  const std::string first = std::to_string(numbers[0]);
-  Commands commands = {{"RPUSH", list, first}};
-  const uint64_t form = site_.prng().Below(6);
-  if (form == 0) {
-    commands = {{"EVAL", "return redis.call('RPUSH', KEYS[1], ARGV[1])", "1", list, first}};
-  } else if (form == 1) {
-    numbers.push_back(book.Begin(tag, sent, numbers[0]));
-    commands = {{"MULTI"}, commands[0], {"RPUSH", list, std::to_string(numbers[1])}, {"EXEC"}};
-  }
-  const Answer answer = seeker.Try(tag, commands);
+  const ListWrite write = DrawListWrite(stage_, tag);
+  const Answer answer = seeker.Try(tag, write.commands);
   const Fate fate = FateOf(answer);
-  for (const size_t number : numbers) book.End(number, fate, answer.node, site_.Now());
+  for (const size_t number : write.numbers) book.End(number, fate, answer.node, site_.Now());
   if (fate == Fate::kAcknowledged) stage_.served_at[tag] = std::max(stage_.served_at[tag], sent);
 }
 
 bool ScriptClients::Audit(Seeker& seeker, size_t tag) {
   const Instant asked = site_.Now();
   Commands commands = {{"LRANGE", stage_.ListOf(tag), "0", "-1"}};
-  // Outside a cluster only a write tells a primary from a replica.
-  if (!site_.is_cluster()) commands = {{"MULTI"}, {"DEL", "none"}, commands[0], {"EXEC"}};
+  // Where replicas answer reads, only a write tells a primary from them.
+  const bool redirects = site_.is_cluster() && !site_.is_single_shard();
+  if (!redirects) commands = {{"MULTI"}, {"DEL", "none"}, commands[0], {"EXEC"}};
   const Answer answer = seeker.Try(tag, commands);
   if (!answer.ok()) return false;
   const Reply& last = answer.replies.back();
-  if (!site_.is_cluster() && last.elements.size() != 2) return false;
-  const Reply& list = site_.is_cluster() ? last : last.elements[1];
+  if (!redirects && last.elements.size() != 2) return false;
+  const Reply& list = redirects ? last : last.elements[1];
   site_.Judge(CheckId::kRepliesTrue,
               stage_.book.Read(tag, answer.node, NumbersOf(list), asked, site_.Now()));
   return true;

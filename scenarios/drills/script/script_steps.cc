@@ -79,6 +79,10 @@ bool ScriptSteps::Perform(ScriptStep step) {
       return Set(all, step);
     case Act::kMove:
       return BeginMove(stage_, step.other % kScriptTags, step.node, step.lasts);
+    case Act::kRekey:
+      return ChangeSecret(stage_, step.node, step.lasts);
+    case Act::kSwitch:
+      return SwitchBySentinel(stage_, step.node);
     case Act::kForget:
       return std::ranges::count_if(all, [&](size_t node) {
                return node != step.node && Send(node, Args("CLUSTER FORGET $id({})", step.node));

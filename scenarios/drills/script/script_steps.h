@@ -17,6 +17,11 @@
 
 namespace norn::scenarios::drills {
 
+// Gives all nodes a new `cluster-secret` as the manual says, in three rounds that begin at node `first` and pause for `pause` in all.
+bool ChangeSecret(Stage& stage, size_t first, Duration pause);
+// SENTINEL FAILOVER at that node.
+bool SwitchBySentinel(Stage& stage, size_t node);
+
 class ScriptSteps {
  public:
   explicit ScriptSteps(Stage& stage) : stage_(stage), site_(stage.site) {}

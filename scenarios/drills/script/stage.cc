@@ -23,7 +23,7 @@ OutageBook::Settings OutageSettings(const Site& site, bool promised, Duration re
                          site.Option("min-sync-replicas", "0") == "0";
   return {.cluster = site.is_cluster(),
           .promised = promised,
-          .survives_one = has_spare && site.nodes() >= 3,
+          .survives_one = has_spare && site.settings().layout.nodes() >= 3,
           .recovery = recovery};
 }
 
@@ -49,6 +49,7 @@ Stage::Stage(Site& on)
       ids(on.nodes()),
       was_replica(on.nodes()),
       served_at(kScriptTags, on.Now()),
+      secret(on.Option("cluster-secret", "")),
       book(BookSettings(on, promised, recovery), deeds),
       outages(OutageSettings(on, promised, recovery), deeds) {
   const ClusterLayout& layout = site.settings().layout;
@@ -57,7 +58,8 @@ Stage::Stage(Site& on)
     tags.push_back(TagOfShard(site, shard, tags));
     for (size_t node = 0; node < site.nodes(); ++node) {
       const bool member =
-          !site.is_cluster() || layout.ShardOf(static_cast<NodeNumber>(node)) == shard;
+          !site.is_cluster() ||
+          (!site.is_proxy(node) && layout.ShardOf(static_cast<NodeNumber>(node)) == shard);
       book.SetMember(tag, node, member, site.Now());
     }
   }
@@ -65,6 +67,8 @@ Stage::Stage(Site& on)
 }
 
 Deed& Stage::Begin(size_t node, Costs costs) {
+  // The others need no proxy, for anything.
+  if (site.is_proxy(node) && (costs & cost::kFault) != 0) costs = cost::kAway;
   const NodeView* const view = site.host(node).view();
   const bool led = site.is_cluster() ? view == nullptr || view->self().owns_slots()
                                      : node == 0 || Happened(cost::kRoles);

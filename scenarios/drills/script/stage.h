@@ -53,6 +53,9 @@ struct Stage {
   std::vector<Instant> served_at;       // by tag: when the latest acknowledged write was sent
   std::map<size_t, size_t> open_moves;  // by tag: a node of the shard that it goes to
   std::optional<size_t> witness;
+  std::string secret;  // "": there is none, or it is being changed
+  size_t steps_begun = 0;
+  bool only_planned = true;  // none of them may disturb a client of an endpoint (IsPlanned)
   Deeds deeds;
   WriteBook book;
   OutageBook outages;

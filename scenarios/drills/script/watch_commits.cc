@@ -29,6 +29,9 @@ constexpr auto kSightings = std::to_array<std::string_view>({
     "EVAL_RO return~redis.call('GET',KEYS[1]) 1 #",
 });
 
+// Without slot rules: the first key is of a slot that no write touches.
+constexpr std::string_view kSightingOverSlots = "MGET|EXISTS elsewhere #";
+
 class CommitWatch {
  public:
   explicit CommitWatch(Stage& stage)
@@ -44,7 +47,9 @@ class CommitWatch {
     key_ = fmt::format("{}commit{}", stage_.tags[kWatchedTag], number);
     const Answer set = seeker_.Try(kWatchedTag, {select_, {"SET", key_, "there"}});
     if (!set.ok()) return;
-    const Words read = Draw(kSightings[site_.prng().Below(kSightings.size())]);
+    const bool over_slots = site_.is_single_shard() && site_.prng().OneIn(2);
+    const Words read =
+        Draw(over_slots ? kSightingOverSlots : kSightings[site_.prng().Below(kSightings.size())]);
     const Answer before = reader_.Ask(set.node, {select_, Info(), read, {"EXISTS", key_}});
     if (before.text() != "1") return;
     const bool all = own_database_ && site_.prng().OneIn(3);

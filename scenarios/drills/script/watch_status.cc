@@ -1,9 +1,9 @@
 // Each node of a cluster is asked how it is, and is then given a write. A state changes between two questions now and then, so only
 // a contradiction that lasts is a failure.
 
-#include <array>
 #include <optional>
 
+#include "scenarios/drills/remote_storage.h"
 #include "scenarios/drills/script/watchers.h"
 
 namespace norn::scenarios::drills {
@@ -49,6 +49,7 @@ class StatusWatch {
     if (ready && *ready != (up && linked && answers)) {
       return *ready ? "is /ready, and its INFO says otherwise" : "is not /ready without a cause";
     }
+    if (site_.is_proxy(node_)) return "";
     if (InfoField(info, "role") != "master" || InfoField(info, "paused_actions") != "none")
       return "";
     const bool claims = up && InfoField(info, "sync_writes_refused") != "1";
@@ -67,27 +68,11 @@ class StatusWatch {
 
   // nullopt: no answer, or the node is about to stop, or rebuilds an index.
   std::optional<bool> IsReady() {
-    const std::string port = site_.Option("metrics-port", "");
-    if (port.empty()) return std::nullopt;
-    const Instant deadline = site_.Now() + kStatusTimeout;
-    auto stream =
-        site_.env().network().Connect(site_.host(node_).node()->ip() + ":" + port, deadline);
-    constexpr std::string_view kRequest = "GET /ready HTTP/1.1\r\nConnection: close\r\n\r\n";
-    if (!stream.ok()) return std::nullopt;
-    for (std::string_view left = kRequest; !left.empty();) {
-      const env::IoResult sent = (*stream)->Write(left, deadline);
-      if (sent.code != env::IoCode::kOk) return std::nullopt;
-      left.remove_prefix(sent.bytes);
-    }
-    std::string response;
-    for (std::array<char, 512> piece{};;) {
-      const env::IoResult got = (*stream)->Read(piece, deadline);
-      if (got.code != env::IoCode::kOk) break;
-      response.append(piece.data(), got.bytes);
-    }
-    if (!response.ends_with('\n') || response.ends_with("shutting down\n")) return std::nullopt;
-    if (response.find("rebuilding search indexes") != std::string::npos) return std::nullopt;
-    return response.starts_with("HTTP/1.1 200");
+    if (site_.Option("metrics-port", "").empty()) return std::nullopt;
+    const HttpAnswer answer = HttpGet(site_, node_, "/ready", kStatusTimeout);
+    if (answer.status == 0 || answer.body.ends_with("shutting down\n")) return std::nullopt;
+    if (answer.body.find("rebuilding search indexes") != std::string::npos) return std::nullopt;
+    return answer.status == 200;
   }
 
   Stage& stage_;

@@ -32,6 +32,15 @@ void WriteBook::End(size_t number, Fate fate, size_t node, Instant now) {
   SetMember(write.tag, node, true, now);
 }
 
+void WriteBook::EndAtEndpoint(size_t number, Fate fate, Instant now) {
+  CHECK(number < writes_.size());
+  Write& write = writes_[number];
+  write.fate = fate;
+  if (fate != Fate::kAcknowledged) return;
+  write.known_at = std::min(write.known_at, now);
+  write.at_endpoint = true;
+}
+
 void WriteBook::SetMember(size_t tag, size_t node, bool member, Instant now) {
   Member& known = tags_[tag].members[node];
   if (known.is || member) known.was_at = now;
@@ -68,6 +77,52 @@ std::string WriteBook::WhatIsForeign(size_t tag, std::span<const size_t> list,
       return fmt::format("refused: write {} was refused, and is there", number);
     }
   }
+  return WhatIsDisordered(tag, list);
+}
+
+// Requires that no number is foreign.
+std::string WriteBook::WhatIsDisordered(size_t tag, std::span<const size_t> list) const {
+  constexpr size_t kAbsent = SIZE_MAX;
+  std::vector<size_t> places(writes_.size(), kAbsent);
+  for (size_t place = 0; place < list.size(); ++place) places[list[place]] = place;
+  const auto acknowledged = [this](size_t number) {
+    return writes_[number].fate == Fate::kAcknowledged;
+  };
+  for (const size_t number : tags_[tag].writes) {
+    const Write& write = writes_[number];
+    if (write.twin && (places[*write.twin] == kAbsent) != (places[number] == kAbsent)) {
+      return fmt::format("torn: a read shows half of the transaction of write {}", number);
+    }
+    // One of unknown outcome may still have been under way.
+    std::optional<size_t> earlier = write.follows;
+    while (earlier && !acknowledged(*earlier)) earlier = writes_[*earlier].follows;
+    if (!earlier || !acknowledged(number) || places[*earlier] == kAbsent) continue;
+    if (places[number] < places[*earlier]) {
+      return fmt::format("reordered: write {} ran before write {} of its pipeline", number,
+                         *earlier);
+    }
+  }
+  return "";
+}
+
+std::string WriteBook::ReadAtEndpoint(size_t tag, Source source, std::span<const size_t> list,
+                                      Instant asked) const {
+  std::vector<bool> present(writes_.size());
+  std::string wrong = WhatIsForeign(tag, list, &present);
+  if (!wrong.empty() || source == Source::kAnyMember) return wrong;
+  for (const size_t number : tags_[tag].writes) {
+    const Write& write = writes_[number];
+    if (present[number] && write.gone_at < asked && !MayReturn()) {
+      return fmt::format("revived: an endpoint shows write {}, which a read showed as deleted",
+                         number);
+    }
+    if (present[number] || write.gone_at != Instant::Never() || write.known_at >= asked) continue;
+    const bool may_be_stale =
+        (!settings_.promised || AnyDid(cost::kPromise)) &&
+        AnyDidSince(cost::kAway | cost::kOverrules, asked - settings_.recovery);
+    if (may_be_stale || !Excuse(write).empty()) continue;
+    return fmt::format("lost: a read through an endpoint lacks write {} of tag {}", number, tag);
+  }
   return "";
 }
 
@@ -79,9 +134,6 @@ std::string WriteBook::Read(size_t tag, size_t node, std::span<const size_t> lis
   SawAt(node, list, asked);
   for (const size_t number : tags_[tag].writes) {
     Write& write = writes_[number];
-    if (write.twin && present[*write.twin] != present[number]) {
-      return fmt::format("torn: node{} shows half of the transaction of write {}", node, number);
-    }
     if (present[number] && write.known_at == Instant::Never()) {
       write.known_at = now;
       write.node = node;
@@ -115,8 +167,9 @@ bool WriteBook::Did(size_t node, Costs costs, Instant since) const {
   });
 }
 
-bool WriteBook::AnyDid(Costs costs) const {
-  return std::ranges::any_of(deeds_, [&](const Deed& deed) { return (deed.costs & costs) != 0; });
+bool WriteBook::AnyDidSince(Costs costs, Instant since) const {
+  return std::ranges::any_of(
+      deeds_, [&](const Deed& deed) { return (deed.costs & costs) != 0 && deed.ended >= since; });
 }
 
 // Of the shards that have had the write's slot since it was sent.
@@ -149,10 +202,21 @@ std::string_view WriteBook::Excuse(const Write& write) const {
   if (AnyMember(write, [&](size_t node) { return Did(node, cost::kKeys, write.sent); })) {
     return "deleted";
   }
-  if (!settings_.promised || AnyDid(cost::kPromise)) return ExcuseWithoutPromise(write);
+  if (!settings_.promised || AnyDid(cost::kPromise)) {
+    return write.at_endpoint ? ExcuseAtEndpoint(write) : ExcuseWithoutPromise(write);
+  }
   const Instant since = write.sent - settings_.recovery;
   return AnyMember(write, [&](size_t node) { return Did(node, cost::kWarned, since); }) ? "forced"
                                                                                         : "";
+}
+
+// Any member may have been the one that confirmed it.
+std::string_view WriteBook::ExcuseAtEndpoint(const Write& write) const {
+  constexpr Costs kLosing = cost::kAway | cost::kStop | cost::kCopy | cost::kOlderCopy |
+                            cost::kUnsynced | cost::kOverrules | cost::kEdited;
+  const Instant since = write.sent - settings_.recovery;
+  const bool hit = AnyMember(write, [&](size_t node) { return Did(node, kLosing, since); });
+  return hit ? "unknown-owner" : "";
 }
 
 // Without the promise a primary answers reads until it learns that it was replaced.
@@ -160,7 +224,9 @@ bool WriteBook::MayBeStale(const Write& write, size_t reader, Instant asked) con
   if (settled_ || (settings_.promised && !AnyDid(cost::kPromise))) return false;
   if (write.seen_at[reader] != Instant::Past()) return false;
   const Instant since = asked - settings_.recovery;
-  return Did(reader, cost::kAway, since) || Did(write.node, cost::kOverrules, since);
+  return Did(reader, cost::kAway, since) ||
+         (write.at_endpoint ? AnyDidSince(cost::kOverrules, since)
+                            : Did(write.node, cost::kOverrules, since));
 }
 
 bool WriteBook::MayReturn() const {

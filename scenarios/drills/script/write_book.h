@@ -3,7 +3,7 @@
 //
 // A number that was acknowledged, or shown by a primary, is in every later read, unless an excuse applies. One that was refused is in
 // none, none is there twice, and the two of a transaction are there together. With synchronous replication, one that a read has
-// shown to be deleted never returns.
+// shown to be deleted never returns. Acknowledged writes of one pipeline are in its order.
 //
 // Pure.
 
@@ -32,6 +32,7 @@ class WriteBook {
     Duration unsynced;      // how old a write may be that a log has not synced
   };
   enum class Fate : uint8_t { kUnknown, kAcknowledged, kRefused };
+  enum class Source : uint8_t { kPrimary, kAnyMember };
 
   // `deeds` outlives this.
   WriteBook(const Settings& settings, const Deeds& deeds);
@@ -39,6 +40,10 @@ class WriteBook {
   // Returns the number to append. `twin`: the one before it, in the same transaction.
   size_t Begin(size_t tag, Instant now, std::optional<size_t> twin = std::nullopt);
   void End(size_t number, Fate fate, size_t node, Instant now);
+  // The client cannot tell which node ran it.
+  void EndAtEndpoint(size_t number, Fate fate, Instant now);
+  // Both are of one tag, and were sent in this order on one connection.
+  void NoteOrder(size_t earlier, size_t later) { writes_[later].follows = earlier; }
 
   // A node answered for the tag, as a primary or a replica, or sent the client elsewhere.
   void SetMember(size_t tag, size_t node, bool member, Instant now);
@@ -59,6 +64,10 @@ class WriteBook {
   std::string Read(size_t tag, size_t node, std::span<const size_t> list, Instant asked,
                    Instant now);
 
+  // The same for a list that an endpoint fetched from some node. The book learns nothing from it.
+  std::string ReadAtEndpoint(size_t tag, Source source, std::span<const size_t> list,
+                             Instant asked) const;
+
   // All nodes agree who leads: no read is stale any more.
   void Settle() { settled_ = true; }
 
@@ -70,7 +79,9 @@ class WriteBook {
     size_t tag = 0;
     Instant sent;
     std::optional<size_t> twin;
+    std::optional<size_t> follows = std::nullopt;
     Fate fate = Fate::kUnknown;
+    bool at_endpoint = false;             // it was acknowledged there, so `node` says nothing
     Instant known_at = Instant::Never();  // from then on it must be there
     size_t node = 0;                      // that acknowledged or showed it
     std::vector<Instant> seen_at = {};    // by node; Past(): never
@@ -91,13 +102,16 @@ class WriteBook {
 
   std::string WhatIsForeign(size_t tag, std::span<const size_t> list,
                             std::vector<bool>* present) const;
+  std::string WhatIsDisordered(size_t tag, std::span<const size_t> list) const;
   bool Did(size_t node, Costs costs, Instant since) const;
-  bool AnyDid(Costs costs) const;
+  bool AnyDidSince(Costs costs, Instant since) const;
+  bool AnyDid(Costs costs) const { return AnyDidSince(costs, Instant::Past()); }
   bool AnyMember(const Write& write, const NodeTest& test) const;
   bool IsTakenBack(const Write& write) const;
   bool Keeps(const Write& write, size_t node) const;
   std::string_view Excuse(const Write& write) const;
   std::string_view ExcuseWithoutPromise(const Write& write) const;
+  std::string_view ExcuseAtEndpoint(const Write& write) const;
   bool MayBeStale(const Write& write, size_t reader, Instant asked) const;
   bool MayReturn() const;
   bool MayBeUnlogged(const Write& write) const;

@@ -48,6 +48,33 @@ class BookOfOneWrite {
   WriteBook book_;
 };
 
+TEST(WriteBook, HoldsAcknowledgedWritesOfAPipelineToTheirOrder) {
+  BookOfOneWrite one(false, true);
+  WriteBook& book = one.book();
+  for (const Fate fate : {Fate::kAcknowledged, Fate::kUnknown, Fate::kAcknowledged}) {
+    const size_t number = book.Begin(0, AtSecond(11));
+    if (number > 1) book.NoteOrder(number - 1, number);
+    book.EndAtEndpoint(number, fate, AtSecond(11));
+  }
+  EXPECT_EQ(one.Read({1, 0, 3, 2}), "");
+  EXPECT_THAT(one.Read({0, 3, 1, 2}), StartsWith("reordered"));
+}
+
+TEST(WriteBook, AWriteThroughAnEndpointIsLostOnlyWithAFaultOfItsShard) {
+  const auto verdict = [](bool promised, size_t node, Costs costs, WriteBook::Source source) {
+    BookOfOneWrite one(promised, true);
+    one.book().EndAtEndpoint(one.book().Begin(0, AtSecond(11)), Fate::kAcknowledged, AtSecond(11));
+    const size_t first = 0;
+    return one.Did(node, costs).book().ReadAtEndpoint(0, source, {&first, 1}, AtSecond(20));
+  };
+  using enum WriteBook::Source;
+  EXPECT_EQ(verdict(false, 0, cost::kAway, kPrimary), "");
+  EXPECT_EQ(verdict(true, 0, cost::kNothing, kAnyMember), "");
+  EXPECT_THAT(verdict(true, 0, cost::kAway, kPrimary), StartsWith("lost"));
+  EXPECT_THAT(verdict(false, 2, cost::kAway, kPrimary), StartsWith("lost"));
+  EXPECT_THAT(verdict(false, 0, cost::kHandOver, kPrimary), StartsWith("lost"));
+}
+
 TEST(WriteBook, FindsWhatMustNotBeThere) {
   BookOfOneWrite one(false, true);
   one.book().End(one.book().Begin(0, AtSecond(11)), Fate::kRefused, 0, AtSecond(11));

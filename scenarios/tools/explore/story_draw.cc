@@ -28,7 +28,7 @@ constexpr auto kActWeights = std::to_array<ActWeight>({
     {Act::kBlock, 3},     {Act::kSend, 36},  {Act::kSet, 8},      {Act::kSetAll, 6},
     {Act::kMove, 10},     {Act::kForget, 2}, {Act::kRestore, 3},  {Act::kRepair, 3},
     {Act::kReaddress, 2}, {Act::kSwap, 3},   {Act::kSlowDisk, 5}, {Act::kLag, 4},
-    {Act::kSplit, 4},
+    {Act::kSplit, 4},     {Act::kRekey, 12}, {Act::kSwitch, 30},
 });
 static_assert(kActWeights.size() == kActRows.size());
 
@@ -50,6 +50,14 @@ constexpr auto kMixedActWeights = std::to_array<ActWeight>({
     {Act::kSplit, 3},
 });
 constexpr std::string_view kMixedOrder = "CLUSTER FAILOVER";
+
+// Stories in which no client of an endpoint may see an error.
+constexpr auto kPlannedActWeights = std::to_array<ActWeight>({
+    {Act::kMove, 10},
+    {Act::kSend, 20},
+    {Act::kRekey, 3},
+    {Act::kSwitch, 20},
+});
 
 constexpr std::string_view kShutdownForm = "|SAVE|NOSAVE |NOW |||FORCE |||SAFE|FAILOVER";
 
@@ -87,6 +95,7 @@ class StoryDrawer {
     DrawKnobs();
     DrawAccess();
     if (!mixed_) DrawWatchers();
+    if (own_engine_ && layout_.shards > 0) DrawService();
     if (!own_engine_) SetOption(std::string(kReleaseOption), release_);
     story_.clients.count = One(prng_.OneIn(10) ? prng_.Between(13, 60) : prng_.Between(3, 12));
     story_.duration_ns = Duration::Millis(prng_.Between(3000, 6000)).ns;
@@ -193,9 +202,40 @@ class StoryDrawer {
     }
     DrawWatcher(Watcher::kDocuments, 1);
     DrawWatcher(Watcher::kJobs, 1);
-    if (layout_.shards > 0 && DrawWatcher(Watcher::kStatus, 2) && !tls_) {
-      SetOption("metrics-port", "9121");
+    const bool status = layout_.shards > 0 && DrawWatcher(Watcher::kStatus, 2);
+    const bool prometheus = own_engine_ && !tls_ && DrawWatcher(Watcher::kPrometheus, 1);
+    if ((status || prometheus) && !tls_) SetOption("metrics-port", "9121");
+  }
+
+  // What earlier releases lack: the secret, one shard as a single server, and endpoints.
+  void DrawService() {
+    secret_ = prng_.OneIn(3);
+    if (secret_) SetOption("cluster-secret", "the secret of this story");
+    if (layout_.shards == 1 && !prng_.OneIn(3)) {
+      SetOption("cluster-single-shard", "yes");
+      sentinel_ = DrawWatcher(Watcher::kSentinels, 3);
+      if (sentinel_) SetOption(tls_ ? "sentinel-tls-port" : "sentinel-port", "26379");
     }
+    if (prng_.OneIn(2)) DrawEndpoints();
+    const bool can_plan = layout_.shards > 1 || layout_.replicas > 0;
+    planned_ = can_plan && (endpoints_ || sentinel_) && prng_.OneIn(4);
+  }
+
+  void DrawEndpoints() {
+    endpoints_ = true;
+    const int64_t proxies = Pick(std::array{0, 0, 1, 2});
+    story_.drill.proxies = One(proxies);
+    nodes_ += static_cast<size_t>(proxies);
+    if (proxies == 0 || prng_.OneIn(2)) SetOption("endpoint-port", std::string(drills::kProxyPort));
+    if (prng_.OneIn(3)) SetOption("endpoint-read-port", "6381");
+    if (prng_.OneIn(4)) SetOption("endpoint-strict-order", "yes");
+    if (tls_) SetOption("endpoint-tls", "yes");
+    DrawWatcher(Watcher::kPipelines, 3);
+    DrawWatcher(Watcher::kCaches, 2);
+    if (tls_) return;  // the others connect often
+    DrawWatcher(Watcher::kEndpoints, 4);
+    DrawWatcher(Watcher::kRights, 1);
+    DrawWatcher(Watcher::kScans, 1);
   }
 
   Kind DrawKind() {
@@ -205,7 +245,10 @@ class StoryDrawer {
     }
     const bool cluster = layout_.shards > 0;
     for (;;) {
-      Kind kind{.act = PickWeighted<ActWeight>(kActWeights).act};
+      Kind kind{.act = planned_ ? PickWeighted<ActWeight>(kPlannedActWeights).act
+                                : PickWeighted<ActWeight>(kActWeights).act};
+      if ((kind.act == Act::kRekey && !secret_) || (kind.act == Act::kSwitch && !sentinel_))
+        continue;
       if (kind.act == Act::kMove && layout_.shards < 2) continue;
       if (nodes_ == 1 && std::ranges::count(kLinkActs, kind.act) > 0) continue;
       const bool of_cluster =
@@ -216,6 +259,10 @@ class StoryDrawer {
         const drills::OrderForm& order = PickWeighted(drills::OrderForms());
         using enum drills::OrderPlace;
         if (order.place == (cluster ? kNoCluster : kCluster)) continue;
+        if (planned_ && drills::CostOfOrder(drills::DrawForm(order.text, prng_, nodes_)) !=
+                            drills::cost::kHandOver) {
+          continue;
+        }
         kind.form = order.text;
       }
       if (kind.act == Act::kSet || kind.act == Act::kSetAll) {
@@ -232,7 +279,7 @@ class StoryDrawer {
   size_t DrawNode() {
     for (const bool anywhere = layout_.shards == 0 || prng_.OneIn(3);;) {
       const auto node = static_cast<NodeNumber>(prng_.Below(nodes_));
-      if (anywhere || layout_.ShardOf(node) == 0) return node;
+      if (anywhere || node >= layout_.nodes() || layout_.ShardOf(node) == 0) return node;
     }
   }
 
@@ -311,6 +358,10 @@ class StoryDrawer {
   size_t nodes_ = 1;
   bool promised_ = false;
   bool tls_ = false;
+  bool secret_ = false;
+  bool sentinel_ = false;
+  bool endpoints_ = false;
+  bool planned_ = false;                     // only steps that IsPlanned accepts
   std::vector<const config::Row*> options_;  // that may be drawn
 };
 

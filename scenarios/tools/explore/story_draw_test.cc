@@ -26,6 +26,19 @@ TEST(DrawStory, WritesOrdinaryScenariosWithEveryKindOfStep) {
   EXPECT_EQ(shards, (std::set<int64_t>{0, 1, 2, 3, 4}));
 }
 
+TEST(DrawStory, DrawsEveryWatcherAndNothingNewForEarlierReleases) {
+  std::set<std::string> watchers;
+  for (uint64_t seed = 1; seed <= 200; ++seed) {
+    const Scenario story = DrawStory(seed);
+    watchers.insert(story.drill.watchers.begin(), story.drill.watchers.end());
+    const std::string old = ScenarioText(DrawStory(seed, MixesReleases(seed) ? "" : "0.3.0"));
+    for (const char* word : {"endpoint-port", "cluster-secret", "cluster-single-shard", "rekey"}) {
+      EXPECT_EQ(old.find(word), std::string::npos) << old;
+    }
+  }
+  EXPECT_EQ(watchers.size(), kWatcherNames.size());
+}
+
 TEST(DrawStory, MixesReleasesInSomeClustersUnlessOneIsNamed) {
   const auto release_of = [](const Scenario& story) {
     const auto found = std::ranges::find(story.node.options, "release", &OptionChoice::name);

@@ -43,6 +43,7 @@ constexpr RangeRow kRanges[] = {
     {"keys", [](Scenario& s) -> Range& { return s.clients.keys_per_group; }},
     {"length of values", [](Scenario& s) -> Range& { return s.clients.value_bytes; }},
     {"witnesses", [](Scenario& s) -> Range& { return s.replication.witnesses; }},
+    {"proxies", [](Scenario& s) -> Range& { return s.drill.proxies; }},
 };
 
 class Minimiser {

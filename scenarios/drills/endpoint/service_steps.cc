@@ -1,0 +1,61 @@
+// The steps `rekey` and `switch`.
+
+#include <array>
+#include <string>
+#include <utility>
+
+#include "scenarios/drills/endpoint/port_client.h"
+#include "scenarios/drills/script/script_steps.h"
+
+namespace norn::scenarios::drills {
+namespace {
+
+// The longest step, and a start.
+constexpr Duration kReachedWithin = Duration::Seconds(120);
+
+// In the node's configuration, and in its process as soon as there is one.
+void GiveSecrets(Site& site, size_t node, const std::string& secret, const std::string& previous) {
+  site.host(node).SetOption("cluster-secret", secret);
+  site.host(node).SetOption("cluster-secret-previous", previous);
+  const Words set = {"CONFIG", "SET", "cluster-secret", secret, "cluster-secret-previous",
+                     previous};
+  site.Await(CheckId::kOptionsHold, kReachedWithin, [&] {
+    // Without a limit that could leave a command behind, to run after the next one.
+    const Answer answer = Caller(site, kReachedWithin).Ask(node, Commands{set});
+    return answer.ok() ? ""
+                       : fmt::format("secret: node{} does not take it: {}", node, answer.text());
+  });
+}
+
+}  // namespace
+
+bool ChangeSecret(Stage& stage, size_t first, Duration pause) {
+  Site& site = stage.site;
+  if (stage.secret.empty()) return stage.Idle("there is no secret, or it is being changed");
+  const std::string old = std::exchange(stage.secret, "");
+  const std::string fresh = fmt::format("another secret, of {} ns", site.Now().ns);
+  const std::array<std::pair<std::string, std::string>, 3> rounds = {
+      {{old, fresh}, {fresh, old}, {fresh, ""}}};
+  for (const auto& [secret, previous] : rounds) {
+    for (size_t i = 0; i < site.nodes(); ++i) {
+      GiveSecrets(site, (first + i) % site.nodes(), secret, previous);
+      site.Sleep(pause / static_cast<int64_t>(rounds.size() * site.nodes()));
+    }
+  }
+  stage.secret = fresh;
+  return true;
+}
+
+bool SwitchBySentinel(Stage& stage, size_t node) {
+  Site& site = stage.site;
+  const Door door = SentinelDoor(site);
+  if (door.nodes.empty()) return stage.Idle("there is no sentinel-port");
+  Deed& deed = stage.Begin(node, cost::kHandOver);
+  const Answer answer = PortClient(site, door.At(node), kOrderTimeout)
+                            .Ask({{"SENTINEL", "FAILOVER", SentinelName(site)}});
+  stage.Tell(fmt::format("node{} to SENTINEL FAILOVER: {}", node, answer.text()));
+  deed.ended = site.Now() + (answer.answered() ? Duration() : stage.recovery);
+  return answer.ok();
+}
+
+}  // namespace norn::scenarios::drills

@@ -1,0 +1,114 @@
+// For each tag a client caches one key through an endpoint, and another changes the key at its primary. The first must be told, or lose
+// its connection.
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "scenarios/drills/endpoint/port_client.h"
+#include "scenarios/drills/script/watchers.h"
+
+namespace norn::scenarios::drills {
+namespace {
+
+constexpr Duration kCacheTimeout = Duration::Seconds(2);
+constexpr Duration kCachePingPause = Duration::Millis(100);
+// endpoint.md: across a partition or a failover, a cache is dropped within 4 s.
+constexpr Duration kCacheDroppedWithin = Duration::Seconds(5);
+constexpr int64_t kCacheHoldMsMax = 500;
+
+class CacheWatch {
+ public:
+  CacheWatch(Stage& stage, const Door& door, size_t tag)
+      : stage_(stage),
+        site_(stage.site),
+        tag_(tag),
+        key_(stage.tags[tag] + "cached"),
+        reader_(site_, Tracking(door), kCacheTimeout),
+        writer_(site_, kCacheTimeout) {}
+
+  void Round() {
+    // The change races with the read only while no earlier one can still be under way.
+    const bool races = stage_.only_planned && settled_ && site_.prng().OneIn(3);
+    Answer read;
+    bool changed = false;
+    site_.Together(races ? 2 : 1, [&](size_t i) {
+      site_.Sleep(Duration::Micros(site_.prng().Between(0, 200)));
+      if (i == 1) {
+        changed = Change();
+        return;
+      }
+      read = reader_.Ask({{"GET", key_}});
+      reader_.TakePushes();  // they came before the reply, and do not concern it
+    });
+    if (!read.ok()) return site_.Sleep(kCachePingPause);
+    if (races && (!stage_.only_planned || read.text() == std::to_string(version_))) return;
+    if (!races) {
+      site_.Sleep(Duration::Millis(site_.prng().Between(0, kCacheHoldMsMax)));
+      while (!changed && !stage_.calm) changed = Change();
+    }
+    if (changed) AwaitInvalidation(read.node);
+    if (site_.prng().OneIn(10)) reader_.Close();
+  }
+
+ private:
+  Door Tracking(Door door) const {
+    door.greeting.push_back({"HELLO", "3"});
+    door.greeting.push_back({"CLIENT", "TRACKING", "ON"});
+    if (!site_.prng().OneIn(3)) return door;
+    door.greeting.back().insert(door.greeting.back().end(), {"BCAST", "PREFIX", key_});
+    return door;
+  }
+
+  bool Change() {
+    const Answer answer = writer_.Try(tag_, {{"SET", key_, std::to_string(++version_)}});
+    if (answer.sent && !answer.answered()) settled_ = false;
+    if (!answer.ok()) site_.Sleep(kCachePingPause / 10);
+    return answer.ok();
+  }
+
+  bool IsInvalidation(const Reply& push) const {
+    if (push.elements.size() != 2 || push.elements[0].text != "invalidate") return false;
+    const Reply& keys = push.elements[1];
+    return keys.IsNull() || std::ranges::count(keys.elements, key_, &Reply::text) > 0;
+  }
+
+  void AwaitInvalidation(size_t node) {
+    const Instant changed = site_.Now();
+    for (;; site_.Sleep(kCachePingPause)) {
+      const Duration age = site_.Now() - changed;
+      if (!reader_.Ask({{"PING"}}).answered()) return;
+      const auto invalidates = [this](const Reply& push) { return IsInvalidation(push); };
+      if (std::ranges::any_of(reader_.TakePushes(), invalidates)) break;
+      if (stage_.Happened(cost::kRuin)) return;
+      // While nothing happens, the reply to PING follows the invalidations of all acknowledged writes.
+      if (stage_.steps_begun > 0 && age <= kCacheDroppedWithin) continue;
+      return site_.Judge(
+          CheckId::kRepliesTrue,
+          fmt::format("stale: a client of node{} still caches {}, {} ms after it changed", node,
+                      key_, age.millis()));
+    }
+    site_.Judge(CheckId::kRepliesTrue, "");
+  }
+
+  Stage& stage_;
+  Site& site_;
+  const size_t tag_;
+  const std::string key_;
+  PortClient reader_;
+  Seeker writer_;
+  uint64_t version_ = 0;
+  bool settled_ = true;  // every change so far was answered
+};
+
+}  // namespace
+
+void WatchCaches(Stage& stage) {
+  const Door door = EndpointDoor(stage.site);
+  if (door.nodes.empty()) return;
+  stage.site.Together(kScriptTags, [&](size_t tag) {
+    for (CacheWatch watch(stage, door, tag); !stage.calm;) watch.Round();
+  });
+}
+
+}  // namespace norn::scenarios::drills
