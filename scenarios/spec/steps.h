@@ -115,12 +115,14 @@ enum class Watcher : uint8_t {
   kCaches,
   kRights,
   kScans,
+  kSessions,
+  kChannels,
   kSentinels
 };
 // By Watcher.
 inline constexpr auto kWatcherNames = std::to_array<std::string_view>(
     {"commits", "documents", "jobs", "status", "prometheus", "endpoints", "pipelines", "caches",
-     "rights", "scans", "sentinels"});
+     "rights", "scans", "sessions", "channels", "sentinels"});
 absl::StatusOr<Watcher> ParseWatcher(std::string_view line);
 std::string WatcherNames();
 

@@ -113,9 +113,9 @@ Answer PortClient::Ask(const Commands& commands, Duration gap_max) {
   return answer;
 }
 
-bool PortClient::Subscribe(const std::string& channel) {
+bool PortClient::Subscribe(const Words& command) {
   // The confirmation is a push, so PING stands in for a reply.
-  return (connected() || Connect()) && Send({{"SUBSCRIBE", channel}}, {}) && Ask({{"PING"}}).ok();
+  return (connected() || Connect()) && Send({command}, {}) && Ask({{"PING"}}).ok();
 }
 
 std::vector<Reply> PortClient::TakePushes() { return std::exchange(pushes_, {}); }

@@ -39,7 +39,7 @@ class PortClient {
   // Waits up to `gap_max` between two commands, and reads only after the last. Without all replies the connection is closed.
   Answer Ask(const Commands& commands, Duration gap_max = {});
   // Returns whether the subscription holds. Requires a greeting that chooses RESP3.
-  bool Subscribe(const std::string& channel);
+  bool Subscribe(const Words& command);
   // Returns the RESP3 pushes of this connection that have come since the last call.
   std::vector<Reply> TakePushes();
   bool connected() const { return client_.connected(); }

@@ -97,7 +97,7 @@ void ListenToSentinel(Stage& stage, const Door& door) {
   subscribed.greeting = {{"HELLO", "3"}};
   PortClient listener(site, subscribed, kSentinelTimeout);
   PortClient asker(site, door, kSentinelTimeout);
-  if (!listener.Subscribe("+switch-master")) return;
+  if (!listener.Subscribe({"SUBSCRIBE", "+switch-master"})) return;
   std::optional<size_t> believed = AskForPrimary(site, asker);
   if (!believed) return site.Sleep(kSentinelPause);
   for (Instant agreed_at = site.Now(); !stage.ended; site.Sleep(kSentinelPause * 4)) {

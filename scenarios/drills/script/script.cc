@@ -130,6 +130,10 @@ class ScriptDrill {
         return WatchRights(stage_);
       case Watcher::kScans:
         return WatchScans(stage_);
+      case Watcher::kSessions:
+        return WatchSessions(stage_);
+      case Watcher::kChannels:
+        return WatchChannels(stage_);
       case Watcher::kSentinels:
         return WatchSentinels(stage_);
     }

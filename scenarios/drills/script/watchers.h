@@ -28,6 +28,10 @@ void WatchCaches(Stage& stage);
 void WatchRights(Stage& stage);
 // SCAN misses no key while slots move.
 void WatchScans(Stage& stage);
+// Blocked clients and WATCH outlast planned steps.
+void WatchSessions(Stage& stage);
+// So do subscriptions: each message comes once, in its turn.
+void WatchChannels(Stage& stage);
 // Clients that are configured for Sentinel follow the primary.
 void WatchSentinels(Stage& stage);
 

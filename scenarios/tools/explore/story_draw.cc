@@ -219,6 +219,10 @@ class StoryDrawer {
     if (prng_.OneIn(2)) DrawEndpoints();
     const bool can_plan = layout_.shards > 1 || layout_.replicas > 0;
     planned_ = can_plan && (endpoints_ || sentinel_) && prng_.OneIn(4);
+    // These judge nothing after the first fault.
+    for (const Watcher watcher : {Watcher::kScans, Watcher::kSessions, Watcher::kChannels}) {
+      if (endpoints_ && !tls_) DrawWatcher(watcher, planned_ ? 3 : 1);
+    }
   }
 
   void DrawEndpoints() {
@@ -235,7 +239,6 @@ class StoryDrawer {
     if (tls_) return;  // the others connect often
     DrawWatcher(Watcher::kEndpoints, 4);
     DrawWatcher(Watcher::kRights, 1);
-    DrawWatcher(Watcher::kScans, 1);
   }
 
   Kind DrawKind() {
