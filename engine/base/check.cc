@@ -25,7 +25,8 @@ void PrintCrashNote() {
 
 void CheckFailed(const char* file, int line, const char* condition, std::string_view detail) {
   std::fprintf(stderr, "CHECK failed at %s:%d: %s%s%.*s\n", file, line, condition,
-               detail.empty() ? "" : ": ", static_cast<int>(detail.size()), detail.data());
+               detail.empty() ? "" : ": ", static_cast<int>(detail.size()),
+               detail.empty() ? "" : detail.data());
   PrintCrashNote();
   std::fflush(stderr);
   std::abort();
