@@ -4,9 +4,10 @@ import threading
 import unittest
 
 import redis
-from cluster import ClusterCase, me, nodes_of, slot_of
-from harness import HOST, free_port, info_fields, wait_for
-from wire import ErrorReply, Wire, WireError, encode, parse
+from cluster import me, slot_of
+from endpoints import EndpointCase, pipeline
+from harness import HOST, info_fields, wait_for
+from wire import ErrorReply, WireError, encode, parse
 
 KEYS = [f"k:{n}" for n in range(600)]
 TAGGED = [f"{{big}}:{n}" for n in range(400)]
@@ -21,29 +22,11 @@ def names(keys):
     return sorted(key.decode() for key in keys)
 
 
-class EndpointCase(ClusterCase):
+class WholeCase(EndpointCase):
     def endpoint(self, **flags):
-        flags = {"endpoint-port": str(free_port()), "cluster-databases": "2", **{k.replace("_", "-"): v for k, v in flags.items()}}
-        server = self.node(flags=flags)
-        server.endpoint = int(flags["endpoint-port"])
+        server = self.member({"cluster-databases": "2", **{name.replace("_", "-"): value for name, value in flags.items()}})
+        server.endpoint = self.ports[server.port][0]
         return server
-
-    def join(self, servers, replicas=()):
-        """replicas: pairs of a replica and its primary."""
-        for server in servers[1:]:
-            server.ask("CLUSTER", "MEET", HOST, servers[0].port)
-        ids = {me(server).id for server in servers}
-        wait_for(lambda: all({node.id for node in nodes_of(server)} == ids for server in servers), "all nodes know each other")
-        for replica, primary in replicas:
-            self.assertEqual(replica.ask("CLUSTER", "REPLICATE", me(primary).id), "OK")
-        self.await_ok(servers)
-        self.await_replicas(servers)
-        self.await_agreement(servers)
-
-    def connect(self, server):
-        wire = Wire((HOST, server.endpoint))
-        self.addCleanup(wire.close)
-        return wire
 
     def scan(self, wires, *options, cursor=0, between=lambda cursor: None):
         """Each call goes to the next endpoint. Returns the keys and the number of calls."""
@@ -78,7 +61,7 @@ class EndpointCase(ClusterCase):
                         wire.close()
 
 
-class ThreeShards(EndpointCase):
+class ThreeShards(WholeCase):
     """The checks share a cluster. Each gets a client of a primary's endpoint, and one of a node that is only an endpoint."""
 
     def test_a_cluster_at_rest(self):
@@ -87,7 +70,7 @@ class ThreeShards(EndpointCase):
         for at, server in enumerate(self.primaries):
             ranges = [slot for first in range(64 * at, 16384, 192) for slot in (first, first + 63)]
             self.assertEqual(server.ask("CLUSTER", "ADDSLOTSRANGE", *ranges), "OK")
-        self.join(self.servers, [(self.servers[3], self.servers[0])])
+        self.form([], [(self.servers[3], self.servers[0])], self.primaries + self.servers[4:])
         self.check_all("at_rest_")
 
     def at_rest_commands_are_split(self, near, far):
@@ -99,8 +82,8 @@ class ThreeShards(EndpointCase):
         self.assertEqual([near.run(name, *KEYS[:9]) for name in ("TOUCH", "DEL", "UNLINK")], [9, 9, 0])
         self.assert_error(far.run("MSET", "a", 1, "b"), "wrong number of arguments for 'mset'")
         self.assert_error(far.run("MSETNX", "a", 1, "b", 2), "^CROSSSLOT")
-        far.send(b"".join(map(encode, [("SET", "a", 1), ("MSET", "a", 2, "b", 2), ("INCR", "b"), ("MGET", "a", "b"), ("DBSIZE",)])))
-        self.assertEqual([parse(far.read_raw()) for _ in range(5)], ["OK", "OK", 3, [b"2", b"3"], len(KEYS) - 7])
+        replies = pipeline(far, ("SET", "a", 1), ("MSET", "a", 2, "b", 2), ("INCR", "b"), ("MGET", "a", "b"), ("DBSIZE",))
+        self.assertEqual(replies, ["OK", "OK", 3, [b"2", b"3"], len(KEYS) - 7])
         for key in "xy":
             near.run("JSON.SET", key, "$", f'{{"n":"{key}"}}')
             near.run("TS.CREATE", f"t{key}")
@@ -236,7 +219,7 @@ class ThreeShards(EndpointCase):
         for at, wire in enumerate(self.wires):
             other = self.wires[at - 1]
             self.assertEqual(wire.run("FT.CREATE", f"i{at}", "PREFIX", 1, "d:", "SCHEMA", "n", "NUMERIC"), "OK")
-            wait_for(lambda: other.run("FT.SEARCH", f"i{at}", "*", "LIMIT", 0, 0) == [30], "all documents are found")  # noqa: B023
+            wait_for(lambda w=other, name=f"i{at}": w.run("FT.SEARCH", name, "*", "LIMIT", 0, 0) == [30], "all documents are found")
             batch, cursor = wire.run("FT.AGGREGATE", f"i{at}", "*", "LOAD", 1, "@n", "WITHCURSOR", "COUNT", 4)
             rows = batch[1:]
             while cursor != 0:
@@ -249,13 +232,11 @@ class ThreeShards(EndpointCase):
             self.assertEqual(len(wire.run("TS.MRANGE", "-", "+", "FILTER", "kind=x")), 30)
 
 
-class MovesAndFailures(EndpointCase):
+class MovesAndFailures(WholeCase):
     def test_keys_count_once_and_none_is_missed(self):
         flags = {"endpoint_timeout": "20000", "cluster_require_full_coverage": "no"}
         self.servers = source, target, replica = [self.endpoint(**flags) for _ in range(3)]
-        source.ask("CLUSTER", "ADDSLOTSRANGE", 0, 8191)
-        target.ask("CLUSTER", "ADDSLOTSRANGE", 8192, 16383)
-        self.join(self.servers, [(replica, target)])
+        self.form([source, target], [(replica, target)])
         self.wires = [self.connect(server) for server in self.servers]
         self.assertLess(slot_of("big"), 8192)
         self.wires[0].run("MSET", *pairs(KEYS + TAGGED))
@@ -342,11 +323,10 @@ class MovesAndFailures(EndpointCase):
         self.assertEqual(self.servers[2].ask("DBSIZE"), kept)
 
 
-class SingleShard(EndpointCase):
+class SingleShard(WholeCase):
     def test_it_is_one_server_in_transactions_too(self):
         primary, replica = servers = [self.endpoint(cluster_single_shard="yes") for _ in range(2)]
-        primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
-        self.join(servers, [(replica, primary)])
+        self.form([primary], [(replica, primary)])
         wires = [self.connect(server) for server in servers]
         wire = wires[1]
         wire.run("MSET", *pairs(KEYS))

@@ -44,7 +44,7 @@ constexpr ReachRow kReachRows[] = {
     {Reach::kRefused, "cluster|delslotsrange cluster|failover cluster|flushslots cluster|forget cluster|meet cluster|migrateslots", "it changes the cluster; use a node's own port"},
     {Reach::kRefused, "cluster|replicate cluster|reset cluster|saveconfig cluster|set-config-epoch cluster|setslot", "it changes the cluster; use a node's own port"},
     {Reach::kRefused, "cluster|syncslots ft._define ft._part ft._purge nodeauth nodeshare psync replconf slots._flush slots._read sync", "only nodes send it"},
-    {Reach::kRefused, "pubsub|_count pubsub|_patterns pubsub|_relay pubsub|_want ts._fetch ts._part", "only nodes send it"},
+    {Reach::kRefused, "pubsub._count pubsub._patterns pubsub._relay pubsub._want ts._fetch ts._part", "only nodes send it"},
     {Reach::kTransaction, "discard exec multi publish quit reset select unwatch wait waitaof"},
     {Reach::kListening, "client|tracking psubscribe punsubscribe ssubscribe subscribe sunsubscribe unsubscribe"},
     {Reach::kListening, "pubsub|channels pubsub|numpat pubsub|numsub pubsub|shardchannels pubsub|shardnumsub"},

@@ -209,6 +209,7 @@ NodeCalls AskMakersOfId(Request& request, size_t id_at) {
     if (id) args[id_at] = "0";
     calls.push_back({Target::Node(map.self()), args});
   }
+  for (Call& call : calls) call.once = true;  // a second FT.CURSOR READ would skip rows
   request.Ask(calls, Instant::Never());
   return calls;
 }
