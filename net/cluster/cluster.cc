@@ -551,7 +551,8 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
     const bool leaves_shard = order == ClusterOrder::kReplicate && words.size() > 3;
     // A replica's keys are gone when it answers.
     if (order == ClusterOrder::kReset || leaves_shard) CarryOut();
-    if (upstream_.is_set() && member_->view().self().is_primary() && !Leads()) upstream_.Forget();
+    if (order == ClusterOrder::kReset && writer.errors() == 0 && upstream_.is_set())
+      upstream_.Lead();
     if (answer == cluster::AnswerWhen::kSaved) {
       saver_.AwaitSaved(member_->file_versions().durable);
     } else if (member_->file_versions().now != before &&

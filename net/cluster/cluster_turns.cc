@@ -34,7 +34,7 @@ void Cluster::DoParking(const cluster::MemberAction& next) {
             ++pauses_;
             PublishRoutes();  // who was held back asks where to go
             replication_.HoldWrites(false);
-            if (member_->view().self().is_primary()) replication_.ResumeLink();
+            upstream_.Resume();
           },
           [&]<OneOf<action::Follow, action::BecomePrimary, action::DropSlots, action::DropAllKeys>
                   Turn>(const Turn&) { turn(); },
@@ -57,7 +57,7 @@ void Cluster::RunTurns() {
 void Cluster::PauseWrites() {
   TellOpenSlots();  // the successor may have linked a moment ago
   replication_.HoldWrites(true);
-  if (upstream_.is_set()) replication_.SuspendLink();  // the successor must reach the end
+  upstream_.Pause();
   const uint64_t pause = ++pauses_;
   const bool commits = replication_.sync().enabled();
   if (!commits && replication_.AwaitWrites(Now() + kShortEvent)) return TellWritesHeld();

@@ -2,6 +2,7 @@
 
 #include "engine/base/plant.h"
 #include "engine/fiber/spawn.h"
+#include "engine/session/peer_link.h"
 #include "engine/shard/redirect.h"
 
 namespace norn::net {
@@ -10,7 +11,9 @@ namespace {
 // A client that said SHUTDOWN waits for the end of the process.
 bool IsPlainClient(const Session& session) {
   const bool stops = session.last_command != nullptr && session.last_command->name == "shutdown";
-  return !session.routed && !session.from_primary && session.replica == nullptr && !stops;
+  const bool server =
+      session.from_primary || session.replica != nullptr || PeerOf(session) != nullptr;
+  return !session.routed && !server && !stops;
 }
 
 bool LeadsShard(const cluster::SlotRoutes& routes) {

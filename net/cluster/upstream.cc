@@ -105,15 +105,20 @@ bool Upstream::Learn(std::string_view text) {
 
 void Upstream::Lead() {
   if (node_.state(0).single_server) replication_.SuspendLink();  // its link may be in Learn
+  const cluster::ClusterNode& self = cluster_.member()->view().self();
+  if (self.is_primary() && !self.owns_slots()) Set({}).IgnoreError();  // logged
   if (!is_set()) return replication_.BecomePrimaryOfShard();
   replication_.FollowOutside(server_.host, server_.port, "the cluster");
 }
 
-void Upstream::Forget() {
-  if (!is_set()) return;
-  replication_.SuspendLink();
-  Set({}).IgnoreError();  // logged
-  Lead();
+void Upstream::Pause() {
+  paused_ = node_.state(0).single_server;
+  if (paused_) replication_.SuspendLink();
+}
+
+// An order may have changed the server just before the pause.
+void Upstream::Resume() {
+  if (std::exchange(paused_, false) && cluster_.member()->view().self().is_primary()) Lead();
 }
 
 // ---- orders ----

@@ -42,10 +42,11 @@ class Upstream final : private RoleKeeper {
   const config::ReplicaOf& server() const { return server_; }
   bool is_set() const { return !server_.host.empty(); }
 
-  // This node has become the shard's primary: it takes writes, or copies the server. Parks.
+  // This node is a primary: it takes writes, or copies the server. Without slots it forgets the server. Parks.
   void Lead();
-  // This node has left its shard. Parks.
-  void Forget();
+  // Between these two a planned failover holds the stream still, so that the successor can reach its end. Both park.
+  void Pause();
+  void Resume();
 
  private:
   // ---- RoleKeeper ----
@@ -68,6 +69,7 @@ class Upstream final : private RoleKeeper {
   const std::function<void()> on_change_;
   config::ReplicaOf server_;
   bool ordering_ = false;
+  bool paused_ = false;
   bool saving_ = false;
   WaitQueue saved_;
 };

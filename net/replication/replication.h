@@ -85,9 +85,8 @@ class Replication : public ReplicationControl, private LinkOwner {
   void SetRoleKeeper(RoleKeeper& keeper);
   // For the keeper: follows a server outside the cluster, or none if the host is empty. Returns the reply's line. Parks.
   std::string FollowOutside(const std::string& host, int64_t port, std::string_view who);
-  // Takes nothing more from the primary, until ResumeLink or another role. Parks.
+  // Takes nothing more from the primary, until the next order to follow it or another. Parks.
   void SuspendLink();
-  void ResumeLink();
   // Whom Start follows, by an earlier life's word, where `replicaof` names nobody: so that the history of the data that is loaded
   // goes on as a replica's. Before the data is read.
   void SetFirstPrimary(const std::string& host, int64_t port) {

@@ -56,15 +56,14 @@ void Replication::SuspendLink() {
   role_turn_.WakeAll();
 }
 
-void Replication::ResumeLink() {
-  if (std::exchange(link_suspended_, false)) link_.Follow(primary_host_, primary_port_, false);
-}
-
 std::string Replication::ChangeRole(const std::string& host, int64_t port, std::string_view who) {
   while (changing_role_) role_turn_.Wait(Instant::Never());
   if (host == primary_host_ && (host.empty() || port == primary_port_)) {
     if (host.empty()) return "+OK";
-    ResumeLink();
+    if (std::exchange(link_suspended_, false)) {
+      link_.Follow(host, port, false);
+      return "+OK";
+    }
     if (link_.TryAgain()) {
       state().log.Notice("REPLICAOF {}:{}: reconnecting (user request from '{}')", host, port, who);
       return "+OK";

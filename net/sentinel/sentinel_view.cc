@@ -25,7 +25,7 @@ bool IsReplicaOf(const ClusterNode& node, const ClusterNode& owner) {
 
 SentinelEntry EntryOfNode(const cluster::Member& member, const ClusterNode& node,
                           const SentinelAudience& audience, Instant now) {
-  const cluster::NodeLine line = member.report().LineOf(node);
+  const uint16_t port = member.report().ClientPort(node, audience.tls);
   const bool self = &node == &member.view().self();
   const bool ipv6 = audience.local_ip.find(':') != std::string::npos;
   std::string host = node.told.hostname;
@@ -34,12 +34,10 @@ SentinelEntry EntryOfNode(const cluster::Member& member, const ClusterNode& node
   const bool heard = !self && node.offset_at != Instant::Past();
   return {.id = node.id.str(),
           .host = std::move(host),
-          .port = audience.tls && line.tls_port != 0 ? line.tls_port
-                  : line.tcp_port != 0               ? line.tcp_port
-                                                     : line.tls_port,
+          .port = port != 0 ? port : member.report().ClientPort(node, !audience.tls),
           .down = node.health != cluster::Health::kUp,
           .failed = node.health == cluster::Health::kFailed,
-          .connected = line.connected,
+          .connected = self || member.AnswersOnLink(node.id),
           .silence_ms = heard ? (now - node.offset_at).millis() : 0,
           .has_data = node.history.has_data,
           .may_lead = !node.told.no_failover,
