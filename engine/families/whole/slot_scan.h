@@ -22,7 +22,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/command/context.h"
+#include "engine/command/command.h"
 #include "engine/command/peer_links.h"
 #include "engine/families/scan_options.h"
 #include "engine/families/whole/part_codec.h"
