@@ -85,7 +85,7 @@ class Backup(ClusterCase):
             slot, (source, target) = slot_of("b"), holders
             wait_for(lambda: nodes[source].ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot - 500, slot + 500, "NODE", ids[target]) == "OK",
                      "a move begins")
-            wait_for(lambda: not isinstance(nodes[target].ask("GET", "b"), ErrorReply), "the slots have moved")
+            wait_for(lambda: all(b"success" in row for node in nodes for row in node.ask("CLUSTER", "GETSLOTMIGRATIONS")), "the move has ended")
             holders.reverse()
         ends = [self.meanwhile(lambda: [client.run(key, "INCR", key) for key in COUNTERS]), self.meanwhile(move)]
         folders = [self.path(f"backup-{number}") for number in range(6)]

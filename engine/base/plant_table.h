@@ -92,6 +92,7 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"stop-early", "a planned shutdown does not wait for replicas that lag"},
     {"torn-transaction",
      "a replica whose stream breaks off inside a transaction resumes behind what it had of it"},
+    {"backup-one-by-one", "a backup cuts one shard after the other"},
     {"ended-log-leads", "a primary leads with a log that it had switched off"},
     {"source-always-counts",
      "a source that went back in time has the target drop its clients' writes"},

@@ -49,7 +49,7 @@ absl::Status KeySender::Add(const persist::RdbEntry& entry, std::string_view pay
 
 absl::Status KeySender::Flush() {
   bytes_ = 0;
-  Patience patience(env_, tell_);
+  Patience patience(env_, primaries_, tell_);
   absl::Status status = SendOnce();
   while (!status.ok() && patience.TriesAgain(status)) {
     status = primaries_.Refresh();

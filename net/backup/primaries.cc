@@ -16,6 +16,7 @@ namespace norn::net::backup {
 namespace {
 
 constexpr Duration kTellEvery = Duration::Seconds(2);
+constexpr int64_t kBusyTimes = 10;
 constexpr Duration kRetryPauseMax = Duration::Seconds(1);
 
 absl::Status Silent(std::string_view address) {
@@ -170,7 +171,7 @@ bool Patience::TriesAgain(const absl::Status& error) {
   const bool busy = absl::IsResourceExhausted(error);
   const Instant now = env_.clock().Now();
   if (!busy && !absl::IsUnavailable(error)) return false;
-  if (now - began_ > (busy ? kForBusy : kForTrouble)) return false;
+  if ((now - began_).ns > limit_.ns * (busy ? kBusyTimes : 1)) return false;
   if (now - told_at_ >= kTellEvery) {
     tell_(fmt::format("Trying again: {}", MessageOf(error)));
     told_at_ = now;

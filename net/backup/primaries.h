@@ -26,6 +26,8 @@ struct Access {
   std::string address;  // of any node or endpoint
   Credentials credentials = {};
   bool tls = false;  // `connect` speaks it
+  Duration patience =
+      Duration::Seconds(60);  // with errors that may pass; ten times as long with BUSY
   std::function<absl::StatusOr<std::unique_ptr<env::Stream>>(std::string_view address, Instant)>
       connect = {};
 };
@@ -48,6 +50,7 @@ class Primaries {
   absl::Status AddTargets();
   const std::vector<Primary>& list() const { return list_; }
   std::vector<std::string> Addresses() const;
+  Duration patience() const { return access_.patience; }
   // The given address if it is an endpoint; else empty.
   const std::string& endpoint() const { return endpoint_; }
 
@@ -80,14 +83,13 @@ absl::Status ErrorOfReply(std::string_view address, std::string_view error);
 // Decides whether to try again after an error, and pauses before that.
 class Patience {
  public:
-  static constexpr Duration kForTrouble = Duration::Seconds(60);
-  static constexpr Duration kForBusy = Duration::Seconds(600);
-
-  Patience(env::Env& env, const Tell& tell) : env_(env), tell_(tell), began_(env.clock().Now()) {}
+  Patience(env::Env& env, const Primaries& primaries, const Tell& tell)
+      : env_(env), limit_(primaries.patience()), tell_(tell), began_(env.clock().Now()) {}
   bool TriesAgain(const absl::Status& error);
 
  private:
   env::Env& env_;
+  const Duration limit_;
   const Tell& tell_;
   const Instant began_;
   Instant told_at_ = began_;

@@ -60,7 +60,7 @@ class BackupRestorer {
  private:
   // `step` may run more than once.
   absl::Status Insist(absl::FunctionRef<absl::Status()> step) {
-    Patience patience(env_, tell_);
+    Patience patience(env_, primaries_, tell_);
     for (;;) {
       absl::Status status = primaries_.Refresh();
       if (status.ok()) status = step();
@@ -173,7 +173,7 @@ class BackupRestorer {
     uint64_t expected = 0;
     const int64_t next_minute = env_.clock().Wall().unix_ms() / kMinuteMs + 1;
     for (const auto& [minute, keys] : by_minute_) expected += minute > next_minute ? keys : 0;
-    Patience pauses(env_, tell_);
+    Patience pauses(env_, primaries_, tell_);
     uint64_t keys = 0;
     for (int count = 0; count < kCountsMax; ++count) {
       const absl::Status status = Insist([&] { return CountKeys(&keys); });

@@ -22,7 +22,7 @@ class BackupTaker {
   absl::Status Run() {
     if (absl::Status status = primaries_.Refresh(); !status.ok()) return status;
     if (absl::Status status = MakeFolder(); !status.ok()) return status;
-    Patience patience(env_, tell_);
+    Patience patience(env_, primaries_, tell_);
     absl::Status status = Attempt();
     while (!status.ok() && patience.TriesAgain(status)) status = Attempt();
     return status.ok() ? Seal() : status;

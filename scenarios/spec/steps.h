@@ -109,6 +109,7 @@ enum class Watcher : uint8_t {
   kDocuments,
   kJobs,
   kStatus,
+  kBackups,
   kPrometheus,
   kEndpoints,
   kPipelines,
@@ -121,8 +122,8 @@ enum class Watcher : uint8_t {
 };
 // By Watcher.
 inline constexpr auto kWatcherNames = std::to_array<std::string_view>(
-    {"commits", "documents", "jobs", "status", "prometheus", "endpoints", "pipelines", "caches",
-     "rights", "scans", "sessions", "channels", "sentinels"});
+    {"commits", "documents", "jobs", "status", "backups", "prometheus", "endpoints", "pipelines",
+     "caches", "rights", "scans", "sessions", "channels", "sentinels"});
 absl::StatusOr<Watcher> ParseWatcher(std::string_view line);
 std::string WatcherNames();
 

@@ -83,6 +83,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"any-replica", "scenarios/cluster/uneven_replicas.toml", "best_promotions", 38},
     {"stop-early", "scenarios/replication/planned_end.toml", "end_keeps_all"},
     {"torn-transaction", "scenarios/replication/torn_transactions.toml", "continue_along_history"},
+    {"backup-one-by-one", "scenarios/production/backups.toml", "replies_true"},
     {"ended-log-leads", "scenarios/regress/ended-log-leads.script.toml", "replies_true"},
     {"source-always-counts", "scenarios/regress/older-source-drops-writes.script.toml", "replies_true"},
     {"migrate-unheard", "scenarios/cluster/torn_moves.toml", "loss_model or one_order", 13},

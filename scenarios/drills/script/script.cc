@@ -118,6 +118,8 @@ class ScriptDrill {
         return WatchJobs(stage_);
       case Watcher::kStatus:
         return WatchStatus(stage_);
+      case Watcher::kBackups:
+        return WatchBackups(stage_);
       case Watcher::kPrometheus:
         return WatchPrometheus(stage_);
       case Watcher::kEndpoints:

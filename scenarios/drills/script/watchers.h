@@ -13,6 +13,8 @@ void WatchDocuments(Stage& stage);
 void WatchJobs(Stage& stage);
 // INFO, CLUSTER INFO and /ready agree with each other, and with what happens to a write.
 void WatchStatus(Stage& stage);
+// A backup of a cluster is of one moment.
+void WatchBackups(Stage& stage);
 
 // The rest use another port than the normal one, and do nothing where that is not open. They are in scenarios/drills/endpoint.
 

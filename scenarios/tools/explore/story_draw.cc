@@ -219,6 +219,7 @@ class StoryDrawer {
     if (prng_.OneIn(2)) DrawEndpoints();
     const bool can_plan = layout_.shards > 1 || layout_.replicas > 0;
     planned_ = can_plan && (endpoints_ || sentinel_) && prng_.OneIn(4);
+    if ((planned_ || promised_) && !tls_) DrawWatcher(Watcher::kBackups, 1);
     // These judge nothing after the first fault.
     for (const Watcher watcher : {Watcher::kScans, Watcher::kSessions, Watcher::kChannels}) {
       if (endpoints_ && !tls_) DrawWatcher(watcher, planned_ ? 3 : 1);
