@@ -7,6 +7,7 @@
 
 #include "engine/base/check.h"
 #include "net/endpoint/frames.h"
+#include "net/endpoint/likely_keys.h"
 #include "net/endpoint/reply_scanner.h"
 
 namespace {
@@ -36,6 +37,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (const auto returned = endpoint::Returned::Decode(bytes)) {
     CHECK(endpoint::Returned::Decode(returned->Encode()) == returned);
   }
+  CHECK(endpoint::SecondArgOf(bytes).size() < bytes.size());
   std::string_view input = bytes;
   std::vector<std::string_view> payloads;
   for (endpoint::Frame frame; TakeFrame(&input, &frame) == endpoint::FrameResult::kFrame;) {

@@ -8,6 +8,7 @@
 #include "engine/command/errors.h"
 #include "net/endpoint/cluster_map.h"
 #include "net/endpoint/command_keys.h"
+#include "net/endpoint/likely_keys.h"
 #include "net/endpoint/reply_scanner.h"
 
 namespace norn::net::endpoint {
@@ -108,6 +109,13 @@ TEST(EndpointFrames, OnlyErrorsThatPassAreReturned) {
        {kUnblockedByClient, kWrongType, {"UNCOMMITTED x"}, {"ASKED"}}) {
     EXPECT_EQ(Returned::WhyOf(error), std::nullopt) << error;
   }
+}
+
+TEST(EndpointFrames, TheLikelyKeyIsAWholeSecondArg) {
+  const std::string_view get = "*2\r\n$3\r\nGET\r\n$3\r\nkey";
+  EXPECT_EQ(SecondArgOf(get), "key");
+  for (size_t size = 0; size < get.size(); ++size) EXPECT_EQ(SecondArgOf(get.substr(0, size)), "");
+  EXPECT_EQ(SecondArgOf("*2\r\n$0\r\n\r\n$6\r\nresume\r\n"), "");
 }
 
 TEST(EndpointTimeouts, ARepeatedCommandWaitsForTheRestAndNeverForEver) {

@@ -8,6 +8,7 @@
 #include "engine/env/quiet_stream.h"
 #include "engine/session/peer_link.h"
 #include "net/endpoint/frame_pump.h"
+#include "net/endpoint/likely_keys.h"
 #include "net/endpoint/outbox.h"
 
 namespace norn::net::endpoint {
@@ -204,10 +205,15 @@ void ServeOwnerLink(Hub& hub, env::Stream& connection, const Session& link, std:
                     const StreamAdmitter& admit) {
   env::Env& env = hub.state().env;
   OwnerLink owner(hub, admit);
+  LikelyKeys keys(hub.state());
   const auto deadline = [&] { return env.clock().Now() + hub.timeout() + kEndpointSilenceExtra; };
   const auto take = [&](std::string_view* input) {
-    return PeerOf(link) != nullptr &&
-           TakeFrames(input, [&](const Frame& frame) { return owner.OnFrame(frame); });
+    const bool goes_on = PeerOf(link) != nullptr && TakeFrames(input, [&](const Frame& frame) {
+      if (frame.type == FrameType::kData) keys.Note(frame.payload);
+      return owner.OnFrame(frame);
+    });
+    keys.Prefetch();
+    return goes_on;
   };
   Pump(env.executor(), connection, owner.outbox(), {first, deadline, take});
   owner.EndStreams();
