@@ -185,7 +185,7 @@ void SentinelPort::Converse(Client& client) {
     const bool too_long = input.size() > kSentinelRequestBytesMax;
     if (malformed || too_long) {
       ReplyWriter(replies, Resp::k2)
-          .Error(malformed ? "ERR " + parser.error() : "ERR Protocol error: too big request");
+          .Error(malformed ? parser.error() : "ERR Protocol error: too big request");
     }
     ends = malformed || too_long || session.ended();
     if (!replies.empty() && !client.output.Send(replies)) return;
