@@ -333,7 +333,13 @@ void EndpointService::RunHere() {
 void EndpointService::Forward(const Target& to) {
   Errand errand = ErrandTo(to);
   errand.blocks = FindTimeout(*spec_, args()).has_value();
-  Emit(RunErrand(errand).exchange.reply);
+  const Job& job = RunErrand(errand);
+  // Workers of job queues connect again after a crash of their server, but exit on an error reply.
+  if (errand.blocks && job.outcome == Call::Outcome::kUnknown) {
+    session_->close_after_reply = true;
+  } else {
+    Emit(job.exchange.reply);
+  }
   courier_.EndRound();
 }
 
