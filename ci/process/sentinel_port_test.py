@@ -9,7 +9,7 @@ from certificates import Certificates
 from harness import HOST, free_port, wait_for
 from node_client_test import NODE, install_client
 from single_shard import NAME, Counter, SingleShardCase
-from wire import Wire, parse
+from wire import Wire, encode, parse
 
 
 class SentinelPort(SingleShardCase):
@@ -57,7 +57,11 @@ class SentinelPort(SingleShardCase):
             self.assertEqual(parse(listener.read_raw())[2].decode(), f"{NAME} {HOST} {first.port} {HOST} {second.port}")
         all_write_to(second)
         self.await_in_step(first)
-        second.kill()
+        with Wire((HOST, int(self.flags[witness.port]["endpoint-port"]))) as worker:
+            worker.send(encode(["BRPOP", "high", "low", "0"]))
+            wait_for(lambda: witness.info("stats")["endpoint_forwarded_commands"] == "1", "the pop is forwarded")
+            second.kill()
+            self.assertEqual(worker.read_until_closed(), b"", "an error would end a job queue's worker")
         all_write_to(first)
         (replica,) = self.ask_sentinel(witness, "REPLICAS", NAME)
         self.assertRegex(replica[replica.index(b"flags") + 1], b"s_down,slave")

@@ -90,7 +90,8 @@ class SingleShardCase(ClusterCase):
         wait_for(lambda: self.ask_sentinel(sentinel, "FAILOVER", NAME) == "OK", "SENTINEL FAILOVER is accepted")
 
     def shard(self, flags: Optional[dict[str, str]] = None) -> tuple[Server, Server, Server]:
-        primary, replica, witness = self.member(flags), self.member(flags), self.member({"cluster-witness": "yes"})
+        primary, replica = self.member(flags), self.member(flags)
+        witness = self.member({"cluster-witness": "yes", "endpoint-port": str(free_port())})
         primary.ask("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
         for other in (replica, witness):
             primary.ask("CLUSTER", "MEET", HOST, str(other.port))

@@ -7,8 +7,9 @@ import signal
 import subprocess
 import unittest
 
+import differential
 from cluster import free_node_port, me, nodes_of
-from harness import HOST, NORN, ROOT, free_port, wait_for
+from harness import HOST, LONG, NORN, ROOT, Server, free_port, wait_for
 from single_shard import SINGLE, Counter, SingleShardCase, role_of
 from wire import encode
 
@@ -46,6 +47,16 @@ class DataPort(SingleShardCase):
             wait_for(lambda stranger=stranger: "Refusing to meet" in stranger.log(), "the stranger refuses")
             self.assertEqual(len(nodes_of(stranger)), 1)
 
+    def check_nothing_uncommitted_shows(self, primary):
+        """On a busy machine the lease may be over already; then the connections are closed without a reply."""
+        wires = [primary.wire() for _ in range(4)]
+        for wire, words in zip(wires, ("MSET first dirty w_y dirty", "GET w_y", "MGET x w_y", "SORT_RO list BY nosort GET w_*")):
+            self.addCleanup(wire.close)
+            wire.send(encode(words.split()) + encode(["QUIT"]))
+            primary.ask("PING")
+        for wire in wires:
+            self.assertNotIn(b"dirty", wire.read_until_closed())
+
     def test_it_is_a_single_server_through_a_failover(self):
         primary, replica, witness = self.shard({"target-sync-replicas": "1"})
         self.check_no_slot_rules(primary)
@@ -65,16 +76,26 @@ class DataPort(SingleShardCase):
             self.assertEqual((idle.read_until_closed(), blocked.read_until_closed()), (b"", b""))
         self.await_in_step(primary)
         self.assertEqual(replica.ask("INCR", "x"), 3)
+        self.assertEqual(replica.ask("RPUSH", "list", "y"), 1)
 
-        # Cut off from the others, the primary names no primary, lets a write wait, and closes.
+        # Cut off from the others, the primary shows no uncommitted write. Then it names no primary, lets a write wait, and closes.
         for other in (primary, witness):
             other.process.send_signal(signal.SIGSTOP)
             self.addCleanup(other.process.send_signal, signal.SIGCONT)
+        self.check_nothing_uncommitted_shows(replica)
         wait_for(lambda: self.ask_sentinel(replica, "MASTERS") == [], "it hears no majority")
         wait_for(lambda: replica.info("cluster")["cluster_lease_milliseconds"] == "0", "its lease is over")
         with replica.wire() as wire:
             wire.send(encode(["MSET", "x", "lost", "y", "lost"]))
             self.assertEqual(wire.read_until_closed(), b"")
+
+    @unittest.skipUnless(LONG, "reason: it takes ten seconds, so ci/nightly runs it; owner: ci")
+    def test_it_answers_every_line_of_the_tables_as_a_single_server(self):
+        node = self.member({"target-sync-replicas": "1"})
+        node.ask("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+        self.await_ok([node])
+        with Server({"enable-debug-command": "yes"}) as plain:
+            self.assertEqual([differential.describe(one) for one in differential.compare(differential.tables(), node, plain)], [])
 
     def test_options_that_cannot_be_kept(self):
         port = free_node_port()
