@@ -335,7 +335,7 @@ void EndpointService::Forward(const Target& to) {
   errand.blocks = FindTimeout(*spec_, args()).has_value();
   const Job& job = RunErrand(errand);
   // Workers of job queues connect again after a crash of their server, but exit on an error reply.
-  if (errand.blocks && job.outcome == Call::Outcome::kUnknown) {
+  if (errand.blocks && state_.single_server && job.outcome == Call::Outcome::kUnknown) {
     session_->close_after_reply = true;
   } else {
     Emit(job.exchange.reply);
