@@ -166,6 +166,7 @@ class ThreeShards(WholeCase):
             self.assertEqual(wire.run("ROLE"), [b"master", 0, []])
             hello, fields = wire.run("HELLO", 3), info_fields(wire.run("INFO"))
             self.assertEqual((hello[b"mode"], hello[b"role"], fields["role"], fields["loading"]), (b"standalone", b"master", "master", "0"))
+            self.assertEqual(int(fields["tcp_port"]), server.endpoint)
             self.assertEqual([wire.run("READONLY"), wire.run("ASKING")], ["OK", "OK"])
         self.assertEqual(len(ids), 1)
         with redis.RedisCluster(HOST, self.servers[-1].endpoint) as client:
@@ -204,10 +205,11 @@ class ThreeShards(WholeCase):
         self.assertEqual(far.run("SLOWLOG", "RESET"), "OK")
         for server in self.primaries:
             with server.wire() as direct:
-                direct.run("EVAL", "local t = redis.call('TIME') repeat local n = redis.call('TIME') "
-                           "until (n[1] - t[1]) * 1e6 + n[2] - t[2] > 15000", 0)
+                direct.run("CONFIG", "SET", "slowlog-log-slower-than", 0)
+                direct.run("ECHO", "slow")
+                direct.run("CONFIG", "SET", "slowlog-log-slower-than", -1)
         self.assertGreaterEqual(far.run("SLOWLOG", "LEN"), 3)
-        self.assertEqual(sum(entry[3][0] == b"EVAL" for entry in far.run("SLOWLOG", "GET", -1)), 3)
+        self.assertEqual(sum(entry[3][0] == b"ECHO" for entry in far.run("SLOWLOG", "GET", -1)), 3)
         self.assertEqual(len(far.run("SLOWLOG", "GET", 2)), 2)
         self.assert_error(far.run("SCRIPT", "KILL"), "^NOTBUSY")
         self.assertEqual(far.run("LASTSAVE"), min(server.ask("LASTSAVE") for server in self.primaries))
@@ -321,6 +323,8 @@ class MovesAndFailures(WholeCase):
         fields = info_fields(wire.run("INFO"))
         self.assertEqual(("totals_missing" in fields, "used_memory" in fields, fields["role"]), (True, False, "master"))
         self.assertEqual(self.servers[2].ask("DBSIZE"), kept)
+        for server in self.servers[1:]:  # without a quorum, a planned stop would wait for a failover
+            server.kill()
 
 
 class SingleShard(WholeCase):

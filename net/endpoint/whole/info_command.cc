@@ -88,7 +88,7 @@ absl::Status TakeTotals(Request& request, InfoPage* page) {
 
 void ShowOneServer(Request& request, InfoPage* page) {
   if (InfoPage::Section* const server = page->Find("Server")) {
-    const std::string& address = request.session().local_address;
+    const std::string_view address = LocalAddressOf(request);
     for (InfoPage::Field& field : server->fields) {
       if (field.name == "redis_mode" || field.name == "server_mode") field.value = "standalone";
       if (field.name == "tcp_port") field.value = address.substr(address.rfind(':') + 1);

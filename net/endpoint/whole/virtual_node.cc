@@ -8,6 +8,7 @@
 #include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "engine/command/replies.h"
+#include "engine/session/client_registry.h"
 #include "net/endpoint/hub.h"
 #include "net/endpoint/whole/whole_commands.h"
 
@@ -23,7 +24,7 @@ struct ShownAddress {
 
 ShownAddress AddressOfEndpoint(Request& request) {
   const config::Options& options = request.hub().state().options();
-  const std::string_view local = request.session().local_address;
+  const std::string_view local = LocalAddressOf(request);
   const size_t colon = local.rfind(':');
   std::string_view ip = local.substr(0, colon);
   if (ip.starts_with('[')) ip = ip.substr(1, ip.size() - 2);
@@ -89,6 +90,13 @@ void ReplyVirtualRole(ReplyWriter& reply) {
 }
 
 }  // namespace
+
+std::string_view LocalAddressOf(Request& request) {
+  Session& session = request.session();
+  CHECK(session.handle != nullptr);
+  session.handle->RefreshSizes();  // a connection looks it up only when asked
+  return session.local_address;
+}
 
 void AnswerAsVirtualNode(Request& request) {
   const std::string_view name = request.spec().name;

@@ -10,6 +10,9 @@ namespace norn::net::endpoint {
 // The id of the one node that clients see, in every cluster.
 inline constexpr std::string_view kVirtualNodeId = "6e6f726e00000000000000000000000000000001";
 
+// Returns the address at which the client's connection arrived, as "ip:port".
+std::string_view LocalAddressOf(Request& request);
+
 // These require slot rules (config::HasSlotRules).
 void AnswerDbSize(Request& request);
 void AnswerFlush(Request& request);
