@@ -214,6 +214,14 @@ class ThreeShards(WholeCase):
         self.assert_error(far.run("SCRIPT", "KILL"), "^NOTBUSY")
         self.assertEqual(far.run("LASTSAVE"), min(server.ask("LASTSAVE") for server in self.primaries))
 
+    def at_rest_a_flush_drops_indexes(self, near, far):
+        far.run("SELECT", 1)
+        for flush, left in (("FLUSHDB", [b"kept"]), ("FLUSHALL", [])):
+            self.assertEqual(near.run("FT.CREATE", "dropped", "SCHEMA", "n", "NUMERIC"), "OK")
+            far.run("FT.CREATE", "kept", "SCHEMA", "n", "NUMERIC")
+            self.assertEqual([near.run(flush), near.run("FT._LIST"), names(far.run("FT._LIST"))], ["OK", [], names(left)])
+        self.assertIn(b" db=0 ", near.run("CLIENT", "INFO"))
+
     def at_rest_search_and_series_work_at_every_node(self, near, _):
         for n in range(30):
             near.run("HSET", f"d:{n}", "n", n)

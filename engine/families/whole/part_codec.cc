@@ -89,6 +89,11 @@ std::string PartReport::Encode() const {
   out.Uint(cursor ? 1 : 0);
   if (cursor) out.Uint(*cursor);
   out.Uint(visited);
+  out.Uint(indexes.size());
+  for (const auto& [db, name] : indexes) {
+    out.Uint(db);
+    out.Text(name);
+  }
   return out.Take();
 }
 
@@ -106,6 +111,10 @@ bool PartReport::Decode(std::string_view bytes) {
   }
   if (in.Uint(1) == 1) cursor = in.Uint();
   visited = in.Uint();
+  for (size_t left = in.Count(); left > 0; --left) {
+    const auto db = static_cast<uint32_t>(in.Uint(UINT32_MAX));
+    indexes.emplace(db, in.Text());
+  }
   return in.ok();
 }
 

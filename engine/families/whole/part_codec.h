@@ -5,8 +5,10 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "engine/command/slot_gather.h"
@@ -51,6 +53,8 @@ struct PartReport {
   // Of SCAN, whose finished slots are those with nothing left to scan.
   std::optional<uint64_t> cursor = {};  // where it stopped inside a slot, or at its target
   uint64_t visited = 0;
+  // Of a flush: the search indexes in its databases, by database and name.
+  std::set<std::pair<uint32_t, std::string>> indexes = {};
 };
 
 }  // namespace norn::whole

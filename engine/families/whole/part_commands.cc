@@ -18,6 +18,7 @@
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
 #include "engine/families/cluster_links.h"
+#include "engine/families/search_control.h"
 #include "engine/families/whole/part_codec.h"
 #include "engine/families/whole/slot_scan.h"
 #include "engine/families/whole/whole_handlers.h"
@@ -90,6 +91,7 @@ class SlotPart {
 
   void Flush() {
     c_.effect.Nothing();
+    ListIndexes();
     // A slot that arrived after the first round must not make the node flush its other slots again.
     if (slots_.empty() || !holding_.owned.IsSubsetOf(slots_)) {
       EraseSlots();
@@ -167,6 +169,17 @@ class SlotPart {
     });
     std::sort(marks.begin(), marks.end());
     marked_ += marks.size();
+  }
+
+  // One shard's flush keeps their definitions, which belong to the whole cluster. The endpoint drops them.
+  void ListIndexes() {
+    SearchControl* const search = SearchOf(c_);
+    if (search == nullptr) return;
+    const auto catalog = search->CurrentCatalog(HeldTokens::kAll);
+    for (const search::CatalogEntry& entry : catalog->entries) {
+      if (Is("flushall") || entry.db == c_.session.db)
+        report_.indexes.emplace(entry.db.value, entry.name);
+    }
   }
 
   void EraseSlots() {

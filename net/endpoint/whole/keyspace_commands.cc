@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/cleanup/cleanup.h"
 #include "engine/base/status.h"
 #include "engine/command/errors.h"
 #include "net/endpoint/hub.h"
@@ -85,6 +86,23 @@ NodeId TakeDrawnNode(std::map<NodeId, uint64_t>& keys_by_node, uint64_t random) 
   return keys_by_node.extract(drawn).key();
 }
 
+using IndexNames = decltype(whole::PartReport::indexes);
+
+// As a flush of one server does.
+absl::Status DropFlushedIndexes(Request& request, const IndexNames& indexes) {
+  Session& session = request.session();
+  const absl::Cleanup restore = [&session, db = session.db] { session.db = db; };
+  for (const auto& [db, name] : indexes) {
+    session.db = DbIndex{db};  // a call runs in the client's database
+    Call call{.to = Target::PrimaryOf(SlotId{0}), .args = {"FT.DROPINDEX", name}, .as_node = true};
+    request.Ask({&call, 1}, Instant::Never());
+    const std::optional<std::string_view> error = ErrorOfReply(call.reply);
+    if (error && !error->starts_with("ERR Unknown index"))
+      return absl::AbortedError(std::string(*error));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 void AnswerDbSize(Request& request) {
@@ -140,8 +158,13 @@ void AnswerFlush(Request& request) {
   absl::Status status = GatherParts(
       request, {args}, [](const SlotRequest&, PartAnswer&) { return absl::OkStatus(); });
   if (!status.ok()) return request.reply().Error(MessageOf(status));
+  IndexNames indexes;
   status = GatherParts(request, {.args = args, .flushes = true},
-                       [](const SlotRequest&, PartAnswer&) { return absl::OkStatus(); });
+                       [&](const SlotRequest&, PartAnswer& answer) {
+                         indexes.merge(answer.report.indexes);
+                         return absl::OkStatus();
+                       });
+  if (status.ok()) status = DropFlushedIndexes(request, indexes);
   if (status.ok()) return request.reply().Ok();
   const std::string_view error = MessageOf(status);
   if (error.starts_with("UNCOMMITTED")) return request.reply().Error(error);
