@@ -12,7 +12,6 @@
 
 #include "engine/base/check.h"
 #include "engine/session/client_registry.h"
-
 #include "engine/session/peer_link.h"
 
 namespace norn {
