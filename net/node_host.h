@@ -14,6 +14,7 @@
 #include "engine/node/node.h"
 #include "engine/shard/dispatcher.h"
 #include "net/attendance.h"
+#include "net/backup/snapshot_offer.h"
 #include "net/cluster/cluster.h"
 #include "net/metrics_server.h"
 #include "net/migrator.h"
@@ -31,6 +32,7 @@ class Hub;
 }  // namespace endpoint
 class PeerPool;
 class RoutedLinks;
+class SentinelPort;
 class Spread;
 class StopCarrier;
 
@@ -141,12 +143,14 @@ class NodeHost {
   TlsEndpoint tls_;
   std::unique_ptr<Replication> replication_;
   std::unique_ptr<Cluster> cluster_;
+  std::unique_ptr<backup::SnapshotOffer> snapshot_offer_;
   std::unique_ptr<PeerPool> peer_pool_;
   std::unique_ptr<RoutedLinks> routed_links_;
   std::unique_ptr<Spread> spread_;
   std::unique_ptr<StopCarrier> stop_carrier_;
   std::unique_ptr<endpoint::Endpoint> endpoint_;
   std::unique_ptr<endpoint::FeedHub> feed_hub_;
+  std::unique_ptr<SentinelPort> sentinel_;
   MetricsServer metrics_{node_, tls_, MakeEntrance()};
   std::vector<Attendance*> attendances_;  // of executors_
   std::vector<std::unique_ptr<PerExecutor>> executors_;

@@ -139,8 +139,15 @@ constexpr Row kRows[] = {
     {"cluster_known_nodes", "norn_cluster_known_nodes", kGauge, "Members of the cluster."},
     {"cluster_size", "norn_cluster_shards", kGauge, "Primaries that own slots."},
     {"cluster_current_epoch", "norn_cluster_epoch", kGauge, "The greatest epoch seen; it grows with each failover."},
+    {"cluster_links_refused", "norn_cluster_links_refused", kCounter, "Links between nodes that were refused for want of the right cluster-secret."},
+    {"cluster_links_to_renew", "norn_cluster_links_to_renew", kGauge, "Bus links that have not logged in with the current cluster-secret."},
     {"cluster_elections_won", "norn_cluster_elections_won", kCounter, "Elections that made this node the primary of its shard."},
     {"cluster_lease_milliseconds", "norn_cluster_lease_seconds", kGauge, "How long this primary may take writes without hearing from voters.", 1e-3},
+    {"cluster_follows_outside", "norn_cluster_follows_outside", kGauge, "1: this single shard copies a server outside its cluster."},
+    {"sentinel_names_primary", "norn_sentinel_names_primary", kGauge, "1: sentinel-port names the primary; 0: it knows none, or hears no majority."},
+    {"sentinel_clients", "norn_sentinel_clients", kGauge, "Connections to sentinel-port."},
+    {"sentinel_commands", "norn_sentinel_commands", kCounter, "Commands that came to sentinel-port."},
+    {"sentinel_failovers", "norn_sentinel_failovers", kCounter, "Failovers that SENTINEL FAILOVER started here."},
     {"slot_migrations_done", "norn_slot_migrations", kCounter, "Slot migrations that completed."},
     {"slot_migrations_failed", "norn_slot_migrations_failed", kCounter, "Slot migrations that failed."},
 };
@@ -188,7 +195,7 @@ void AddIdentity(const InfoFacts& facts, const Fields& fields, Exposition& out) 
   const auto role = fields.find("role");
   out.Sample(1,
              {{"version", kVersion},
-              {"mode", facts.options.cluster_enabled ? "cluster" : "standalone"},
+              {"mode", HasSlotRules(facts.options) ? "cluster" : "standalone"},
               {"role", role != fields.end() && role->second == "slave" ? "replica" : "primary"}});
   out.Family("norn_cpu_seconds", kCounter, "Processor time.");
   const env::ProcessStats& process = facts.stats.process;

@@ -73,15 +73,12 @@ struct SnapshotWriter::Part {
       if (as == SnapshotFormat::kRdb) {
         persist::RdbEncoder own(options);
         own.SelectDb(db, out);
-        return own.AddEntry(entry, out, kHandedBytes.value(), cut);
+        return own.AddEntry(entry, out, WorkPace(kHandedBytes.value(), cut));
       }
       const Int64Text number(db.value);
       const std::string_view select[] = {"SELECT", number.view()};
       AppendCommand(&out, select);
       persist::AppendPacedCommands(entry, kHandedBytes.value(), out, cut);
-      const Int64Text deadline(entry.deadline_ms());
-      const std::string_view expire[] = {"PEXPIREAT", entry.key(), deadline.view()};
-      if (entry.has_deadline()) AppendCommand(&out, expire);
     };
   }
 
@@ -183,7 +180,8 @@ absl::Status SnapshotWriter::Write(const SnapshotRequest& request, persist::Byte
   }
   run_ = std::make_shared<Run>(states_[0]->env.executor());
   run_->progress.running = true;
-  absl::Status status = WriteParts(*run_, request, sink);
+  absl::Status status = request.at_turn != nullptr ? request.at_turn() : absl::OkStatus();
+  if (status.ok()) status = WriteParts(*run_, request, sink);
   run_ = nullptr;
   turn_.WakeOne();
   return status;

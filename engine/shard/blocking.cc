@@ -9,6 +9,7 @@
 #include "engine/base/plant.h"
 #include "engine/command/errors.h"
 #include "engine/fiber/spawn.h"
+#include "engine/shard/held_writes.h"
 #include "engine/shard/redirect.h"
 #include "engine/shard/token_set.h"
 
@@ -94,7 +95,8 @@ void BlockedCommand::ServeKey(Serving& serving, uint32_t shard, const DbKey& key
                         (!found->ExpiredAt(here.env.clock().Wall().unix_ms()) ||
                          here.options().target_sync_replicas != 0);
     if (!filled && !waiter.on_any_change) continue;
-    if (!serving.Reaches(waiter.shards_)) {
+    if (!serving.Reaches(waiter.shards_) ||
+        FindHeldValue(waiter.command_, waiter.db_, waiter.shards_, here)) {
       waiter.WakeFor(here, key.db, key);
       return;  // B1
     }
@@ -205,9 +207,24 @@ void BlockedCommand::Await() {
   }
 }
 
+// A pause that began while it held no token has not waited for it.
+void BlockedCommand::CollectAfterPause(TokenSet& tokens) {
+  for (tokens.Collect(shards_); !served_ && !ended_; tokens.Collect(shards_)) {
+    const Pause pause = state_.PauseInForce();
+    if (pause.mode == PauseMode::kNone) return;
+    tokens.Release();
+    state_.paused_fibers.WaitUnless(ended_, std::min(pause.until, deadline_));
+    ended_ |= state_.env.clock().Now() >= deadline_;
+  }
+}
+
 void BlockedCommand::TryUnderAllTokens() {
   TokenSet tokens(state_.env.executor(), state_.shards);
   tokens.Collect(shards_);
+  while (!served_ && AwaitHeldValue(command_, session_, shards_, tokens, state_)) {
+    CollectAfterPause(tokens);
+    if (ended_) return;
+  }
   if (served_) return;
   Serving serving(state_, shards_);
   for (Wanted& wanted : wanted_) {

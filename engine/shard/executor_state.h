@@ -89,6 +89,12 @@ struct ExecutorState {
     for (uint32_t shard = index; shard < shard_count; shard += executors) kept.push_back(shard);
     return kept;
   }
+  // Whether this is a primary of a cluster, has its shard's data, and knows that no other node can lead the shard now.
+  bool Leads(Instant now) const {
+    return routes.is_primary && !condition.replica && now < fence.until &&
+           fence.refusal != cluster::WriteFence::Refusal::kUnfit;
+  }
+
   // What clients are held back by now: the stricter of `pause` and `write_holds`.
   Pause PauseInForce() const {
     if (pause.mode == PauseMode::kNone && write_holds == 0) return {};
@@ -159,6 +165,8 @@ struct ExecutorState {
   std::list<BlockedCommand*> blocked_commands;  // of its clients (blocking.h)
   bool serving_waiters = false;                 // inside ServeWaiters
   bool monitored = false;                       // some client sees what runs here (MONITOR)
+  bool decodes_payload = false;                 // long_payload.h
+  WaitQueue payload_turn{env.executor()};
   Prng eviction_random;
   EvictionPool eviction_pool;
   // While the node is far above maxmemory: the bytes that commands keep it to (room.h). Else 0.

@@ -5,6 +5,7 @@
 // Lives on executor 0; calls say where else they may come from.
 
 #include <deque>
+#include <functional>
 #include <list>
 #include <memory>
 #include <optional>
@@ -20,11 +21,14 @@
 #include "engine/node/node_slot_keys.h"
 #include "net/cluster/bus_links.h"
 #include "net/cluster/cluster_peers.h"
+#include "net/cluster/discovery.h"
 #include "net/cluster/flight_recorder.h"
 #include "net/cluster/nodes_file_saver.h"
+#include "net/cluster/plain_clients.h"
 #include "net/cluster/shard_origin.h"
 #include "net/cluster/slot_migration.h"
 #include "net/cluster/told_slots.h"
+#include "net/cluster/upstream.h"
 #include "net/replication/replication.h"
 
 namespace norn::net {
@@ -54,12 +58,16 @@ class Cluster : public ClusterControl,
   // Links of the bus that speak the wrong language, after tls-cluster changed.
   void DropLinks() { bus_.DropAll(); }
   void Stop();
+  // Checks the seeds of these options, and puts their secrets in force. After an error nothing has changed. Parks.
+  absl::Status ApplySecrets(const config::Options& options);
   // A cluster-* option changed.
   void OnOptions(const config::Options& options);
 
   cluster::RecordedMember& member() override { return member_; }
   PeerDirectory& peers() { return peers_; }
   SlotMigrations& migrations() { return migrations_; }
+  // `source` adds lines to Info. It runs on executor 0, and must not park.
+  void SetInfoSource(std::function<std::string()> source) { more_info_ = std::move(source); }
   // Carries out what the member asks for after a call of it from outside.
   void Pump() override;
 
@@ -115,6 +123,7 @@ class Cluster : public ClusterControl,
   // FailedPrecondition: another server uses the file.
   absl::Status LockFile();
   absl::Status Listen();
+  void DropOldAddress();
   cluster::MemberOptions OptionsFrom(const config::Options& options);
   cluster::DataFacts Data();
   void RunClock();
@@ -167,9 +176,13 @@ class Cluster : public ClusterControl,
   BusLinks bus_;
   NodeSlotKeys keys_{node_};
   ClusterPeers peers_{node_, member_, logins_};
+  Discovery discovery_{node_, *this, member_, logins_, bus_.door(), [this] { Pump(); }};
   ToldSlots told_slots_{member_, replication_};
   FlightRecorder flight_;
   ShardOrigin origin_;
+  PlainClients plain_clients_{node_};
+  Upstream upstream_{node_, replication_, *this, [this] { OnOptions(options()); }};
+  std::function<std::string()> more_info_;
   SlotMigrations migrations_;
   NodesFileSaver saver_;
   std::deque<cluster::MemberAction> actions_;

@@ -49,7 +49,8 @@ void MemberGround::DescribeSelf(Instant now) {
                       .hostname = options.hostname,
                       .human_name = options.human_name,
                       .witness = options.witness,
-                      .endpoint_only = options.endpoint_only},
+                      .endpoint_only = options.endpoint_only,
+                      .sentinel = options.sentinel},
                      OwnHistory(), detector->HearsQuorum(now), now);
 }
 
