@@ -4,7 +4,8 @@ import signal
 import socket
 import unittest
 
-from cluster import ClusterCase, cluster_info, me, nodes_of, slot_of
+from cluster import cluster_info, me, nodes_of, slot_of
+from endpoints import EndpointCase
 from harness import HOST, Server, free_port, wait_for
 from metrics_test import get
 from wire import Wire, WireError, encode, parse
@@ -55,31 +56,18 @@ class Listener(Wire):
         return self.pushes.pop(0) if self.pushes else parse(self.read_raw())
 
 
-class PushCase(ClusterCase):
-    def member(self, **flags):
-        ports = {"endpoint-port": free_port(), "endpoint-read-port": free_port()}
-        server = self.node(flags={"notify-keyspace-events": "KEA", "cluster-node-timeout": "15000",
-                                  **{name: str(port) for name, port in ports.items()},
-                                  **{name.replace("_", "-"): value for name, value in flags.items()}})
-        server.endpoint, server.read_endpoint = ports.values()
-        return server
+class PushCase(EndpointCase):
+    FLAGS = {"notify-keyspace-events": "KEA", "cluster-node-timeout": "15000"}
 
-    def build(self, **proxy_flags):
+    def build(self, proxy_flags=None):
         """Two shards, a replica of the first, and a node that is only an endpoint."""
-        self.low, self.high, self.replica = self.member(), self.member(), self.member()
-        self.proxy = self.member(endpoint_only="yes", **proxy_flags)
+        self.low, self.high, self.replica = (self.member(self.FLAGS) for _ in range(3))
+        self.proxy = self.member({**self.FLAGS, "endpoint-only": "yes", **(proxy_flags or {})})
         self.servers = [self.low, self.high, self.replica, self.proxy]
-        self.low.ask("CLUSTER", "ADDSLOTSRANGE", "0", "8191")
-        self.high.ask("CLUSTER", "ADDSLOTSRANGE", "8192", "16383")
-        for server in self.servers[1:]:
-            server.ask("CLUSTER", "MEET", HOST, str(self.low.port))
-        wait_for(lambda: self.replica.ask("CLUSTER", "REPLICATE", me(self.low).id) == "OK", "the replica knows its primary")
-        self.await_ok(self.servers)
-        self.await_replicas(self.servers)
-        self.await_agreement(self.servers)
+        self.form([self.low, self.high], [(self.replica, self.low)], [self.proxy])
 
     def client(self, server, read=False):
-        listener = Listener(server.read_endpoint if read else server.endpoint)
+        listener = Listener(self.ports[server.port][read])
         self.addCleanup(listener.close)
         return listener
 
@@ -121,10 +109,10 @@ class PushCase(ClusterCase):
 class EndpointOnly(PushCase):
     def test_it_takes_no_role_no_vote_and_is_ready_with_the_routes(self):
         metrics = free_port()
-        alone = self.member(endpoint_only="yes", metrics_port=str(metrics))
+        alone = self.member({"endpoint-only": "yes", "metrics-port": str(metrics)})
         wait_for(lambda: get(metrics, "/ready")[::2] == (503, "the routes are not known\n"), "it has started")
         alone.stop()
-        self.build(metrics_port=str(metrics))
+        self.build({"metrics-port": str(metrics)})
         wait_for(lambda: get(metrics, "/ready")[0] == 200, "it is ready")
         proxy, low = me(self.proxy).id, me(self.low).id
         for server in self.servers:
@@ -223,7 +211,7 @@ class Subscriptions(PushCase):
         check("after a move key by key")
         self.fail_over()
         check("after a failover")
-        fresh = self.member()
+        fresh = self.member(self.FLAGS)
         fresh.ask("CLUSTER", "MEET", HOST, str(self.high.port))
         self.servers.append(fresh)
         self.await_ok([fresh])
@@ -281,7 +269,7 @@ class Caching(PushCase):
                     self.assertEqual(client.next_push(), invalidation(LOW))
                 client.pushes.clear()
 
-        with Wire((HOST, self.replica.endpoint)) as target, Wire((HOST, self.proxy.endpoint)) as old:
+        with self.connect(self.replica) as target, self.connect(self.proxy) as old:
             target_id = target.run("CLIENT", "ID")
             target.run("SUBSCRIBE", "__redis__:invalidate")
             self.assertIn("does not exist", str(old.run("CLIENT", "TRACKING", "ON", "REDIRECT", target_id + 10**6)))
