@@ -24,6 +24,10 @@ void Client::Unwatch() {
 }
 
 void Client::NoteWrite(const NodeId& node, uint64_t life) {
+  if (session_.tracking != nullptr && node != hub().map().self() &&
+      std::ranges::count(written_while_caching_, node) == 0) {
+    written_while_caching_.push_back(node);
+  }
   const auto found = std::ranges::find(written_, node, &Written::node);
   if (found == written_.end()) return written_.push_back({node, life});
   if (found->awaited) *found = {node, life};

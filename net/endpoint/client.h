@@ -50,6 +50,8 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
   void Unwatch();
   std::vector<Written>& written() { return written_; }
   void NoteWrite(const NodeId& node, uint64_t life);
+  // For Hook::AfterWrites.
+  std::vector<NodeId>& written_while_caching() { return written_while_caching_; }
 
   // Opens it if there is none. It stays valid until the fiber parks.
   Stream& StreamTo(const NodeId& node);
@@ -94,6 +96,7 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
   std::vector<std::unique_ptr<Stream>> streams_;
   std::optional<Watch> watch_;
   std::vector<Written> written_;
+  std::vector<NodeId> written_while_caching_;
   size_t under_way_ = 0;
   size_t held_bytes_ = 0;
   std::optional<env::FiberId> waiter_;

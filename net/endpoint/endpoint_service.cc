@@ -67,6 +67,10 @@ void EndpointService::Run(std::span<const RawCommand> commands, Session& session
     }
     const bool in_wave = (plan.way == Way::kBySlot || plan.way == Way::kSplit) && RunsInWaves();
     in_wave ? RunWave(plan) : RunAlone(plan);
+    if (std::vector<NodeId>& nodes = client_->written_while_caching(); !nodes.empty()) {
+      for (const std::unique_ptr<Hook>& hook : hub_.hooks()) hook->AfterWrites(session, nodes);
+      nodes.clear();
+    }
     client_->ReleaseReplies();
     if (!kept_.empty()) kept_.clear();
     const bool much = reply.out().whole_bytes() >= kWaveReplyBytes || reply.out().exceeded();

@@ -100,7 +100,7 @@ class Hook {
  public:
   virtual ~Hook() = default;
 
-  // Only Run may park.
+  // Only Run and AfterWrites may park.
   // Is not asked for a read, write or script whose keys lie in one slot, nor for MULTI, EXEC, DISCARD, WATCH, UNWATCH, WAIT and
   // WAITAOF. It may be asked twice. Between MULTI and EXEC (session().transaction.open), kNone and kSplit queue the command, and the Run
   // of kAlone must call Refuse. A queued command runs on the one node that runs the transaction.
@@ -112,6 +112,8 @@ class Hook {
   virtual void Split(Request&, std::vector<Call>*) {}
   virtual void Merge(Request&, std::span<Call>) {}
   virtual void Run(Request&) {}
+  // These other nodes have answered writes of a client that caches. Its replies leave when this returns.
+  virtual void AfterWrites(const Session&, std::span<const NodeId>) {}
 };
 
 }  // namespace norn::net::endpoint
