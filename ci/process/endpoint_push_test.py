@@ -266,7 +266,7 @@ class Caching(PushCase):
             writer.run("SET", LOW, value)
             for client in (reader, wide):
                 while client.run("GET", LOW) != value:  # a cache reads again only when it is told to
-                    self.assertEqual(client.next_push(), invalidation(LOW))
+                    self.assertIn(client.next_push(), (invalidation(LOW), ALL))  # the replica may flush late
                 client.pushes.clear()
 
         with self.connect(self.replica) as target, self.connect(self.proxy) as old:
@@ -292,6 +292,12 @@ class Caching(PushCase):
             client.pushes.clear()  # they are about earlier reads
             if read != str(number).encode():
                 self.assertEqual(client.next_push(), invalidation(HIGH))
+        for number in range(100):
+            client.run("GET", HIGH)
+            client.heard()
+            client.run("SET", HIGH, number)
+            client.run("ECHO", "answered by the endpoint")
+            self.assertEqual(client.pushes, [invalidation(HIGH)])
 
         def cut_feed():
             self.assertGreater(self.high.ask("CLIENT", "KILL", "TYPE", "pubsub"), 0)

@@ -8,7 +8,6 @@
 
 #include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
-#include "engine/session/endpoint_ids.h"
 #include "net/peer/login.h"
 #include "net/wire/zero.h"
 
@@ -43,25 +42,26 @@ FeedHub::FeedHub(Hub& hub) : hub_(hub) {
 
 // ---- questions ----
 
-std::vector<FeedHub::Answer> FeedHub::Ask(std::span<const std::string_view> args, uint64_t tag) {
+std::vector<FeedHub::Answer> FeedHub::Ask(std::span<const std::string_view> args,
+                                          const Among& among) {
   std::vector<Answer> answers;
-  OnFiberAtZero(hub_.node().env().executor(), [&] { answers = AskHere(args, tag); });
+  OnFiberAtZero(hub_.node().env().executor(), [&] { answers = AskHere(args, among); });
   return answers;
 }
 
-void FeedHub::Settle() {
+void FeedHub::Settle(const Among& among) {
   env::Executor& executor = hub_.node().env().executor();
   // By post also on executor 0: wants and pushes travel so, and must not be overtaken.
   OnExecutor(executor, 0, [] {});
-  OnFiberAtZero(executor, [this] {
-    AskHere(kFeedPing, 0);
+  OnFiberAtZero(executor, [&] {
+    AskHere(kFeedPing, among);
     Look();
   });
   OnExecutor(executor, 0, [] {});
 }
 
 std::vector<FeedHub::Answer> FeedHub::AskHere(std::span<const std::string_view> args,
-                                              uint64_t tag) {
+                                              const Among& among) {
   env::Executor& executor = hub_.node().env().executor();
   if (map_ == nullptr) SpawnFiber(executor, [this] { Run(); });
   if (map_ != hub_.shared_map()) Look();
@@ -77,7 +77,7 @@ std::vector<FeedHub::Answer> FeedHub::AskHere(std::span<const std::string_view> 
   for (const auto& [id, peer] : peers_) {
     if (peer.link == nullptr || peer.link->Lag(now) >= kFeedAnswerMax) continue;
     if (!peer.link->ready() && peer.backoff != Duration()) continue;
-    if (tag != 0 && TagOfNode(id.view()) != tag) continue;
+    if (among && !among(id)) continue;
     ++round->awaited;
     peer.link->Send(args, [round, node = id](Reply* reply) {
       if (reply != nullptr && !reply->IsError())

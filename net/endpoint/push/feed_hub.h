@@ -29,6 +29,8 @@ namespace norn::net::endpoint {
 
 class FeedHub {
  public:
+  // Tells which nodes are meant; empty: all.
+  using Among = std::function<bool(const NodeId&)>;
   struct Answer {
     NodeId node;
     Reply reply;
@@ -38,11 +40,11 @@ class FeedHub {
   explicit FeedHub(Hub& hub);
 
   // ---- a fiber of any executor that holds no token; both park ----
-  // Sends a command to all other nodes, or to those whose tag (engine/session/endpoint_ids.h) is `tag`, and returns the replies that are
-  // no errors. Waits one second at most, and not for a node that is down or already late.
-  std::vector<Answer> Ask(std::span<const std::string_view> args, uint64_t tag = 0);
+  // Sends a command to the other nodes, and returns the replies that are no errors. Waits one second at most, and not for a node that is
+  // down or already late.
+  std::vector<Answer> Ask(std::span<const std::string_view> args, const Among& among = {});
   // Returns once those nodes know this node's wants, and what they had to push is with the clients' executors.
-  void Settle();
+  void Settle(const Among& among = {});
 
  private:
   struct Peer {
@@ -57,7 +59,7 @@ class FeedHub {
   enum class Doubt : uint8_t { kNone, kReadersOfReplicas, kAll };
 
   Instant Now() const { return hub_.node().env().clock().Now(); }
-  std::vector<Answer> AskHere(std::span<const std::string_view> args, uint64_t tag);
+  std::vector<Answer> AskHere(std::span<const std::string_view> args, const Among& among);
   [[noreturn]] void Run();
   // Brings the feeds in line with the map, and applies H1 to H3. Never parks.
   void Look();

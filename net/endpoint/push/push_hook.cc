@@ -111,6 +111,13 @@ void PushHook::Run(Request& request) {
   CHECK_MSG(false, "a command that was not claimed");
 }
 
+// The invalidations of a client's own writes leave with their replies, so it never reads an older value from its cache.
+void PushHook::AfterWrites(const Session& session, std::span<const NodeId> nodes) {
+  const ClientTracking* const tracking = session.tracking.get();
+  if (tracking == nullptr || tracking->no_loop || tracking->redirect.value != 0) return;
+  feeds_.Settle([nodes](const NodeId& node) { return std::ranges::count(nodes, node) > 0; });
+}
+
 void PushHook::RunWith(Request& request, Hearsay hearsay) {
   Session& session = request.session();
   session.hearsay = std::make_shared<Hearsay>(std::move(hearsay));
@@ -154,7 +161,10 @@ void PushHook::Track(Request& request) {
   if (TagOfId(target) != 0) {
     const std::string id = std::to_string(target);
     const std::array<std::string_view, 3> question = {"PUBSUB._RELAY", "FIND", id};
-    for (const FeedHub::Answer& answer : feeds_.Ask(question, TagOfId(target))) {
+    const auto has_tag = [target](const NodeId& node) {
+      return TagOfNode(node.view()) == TagOfId(target);
+    };
+    for (const FeedHub::Answer& answer : feeds_.Ask(question, has_tag)) {
       const std::optional<uint64_t> executor = ParseUint64(answer.reply.text);
       if (executor) hearsay.redirect = {answer.node.str(), static_cast<uint32_t>(*executor)};
     }

@@ -18,6 +18,7 @@ class PushHook final : public Hook {
 
   Claim Claims(Request& request) override;
   void Run(Request& request) override;
+  void AfterWrites(const Session& session, std::span<const NodeId> nodes) override;
 
  private:
   void Publish(Request& request);
