@@ -140,6 +140,7 @@ set(NORN_PARTS_scenarios scenarios/spec scenarios/history scenarios/recordings s
 set(NORN_CATALOGUE ${PROJECT_SOURCE_DIR}/engine/families/catalog.cc ${PROJECT_SOURCE_DIR}/engine/families/table.cc)
 set(NORN_TEST_LIBS_engine_command engine_families)
 set(NORN_TEST_LIBS_engine_persist engine_families)
+set(NORN_TEST_LIBS_engine_session engine_families)
 # The stories and tools are a third of the code, and a run spends its time in the engine: they compile in 60% of the time of -O2.
 if(CMAKE_BUILD_TYPE STREQUAL Release)
   set(NORN_OPTIONS_scenarios -O1)
