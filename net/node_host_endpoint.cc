@@ -50,7 +50,7 @@ void NodeHost::MakeEndpoint() {
 
 // The first hook that claims a command has it.
 void NodeHost::AddEndpointHooks(endpoint::Hub& hub) {
-  hub.AddHook(std::make_unique<SpreadHook>(*node_.spread()));
+  hub.AddHook(std::make_unique<SpreadHook>());
   hub.AddHook(std::make_unique<endpoint::PushHook>(*feed_hub_));
   hub.AddHook(std::make_unique<endpoint::WholeHook>());
 }

@@ -7,9 +7,10 @@ import threading
 import urllib.error
 import urllib.request
 
-from cluster import ClusterCase, me, nodes_of
+from cluster import me, nodes_of
+from endpoints import EndpointCase
 from harness import HOST, free_port, wait_for
-from wire import ErrorReply, Wire
+from wire import ErrorReply
 
 SECRET = {"cluster-secret": "a-secret-of-this-test"}
 
@@ -41,42 +42,21 @@ def is_ready(server):
         return False
 
 
-class SharedCase(ClusterCase):
+class SharedCase(EndpointCase):
     def member(self, flags=None, **how):
-        flags = {"endpoint-port": str(free_port()), "metrics-port": str(free_port()), "cluster-node-timeout": "3000", **(flags or {})}
-        server = self.node(flags=flags, **how)
+        flags = {"metrics-port": str(free_port()), "cluster-node-timeout": "3000", **(flags or {})}
+        server = super().member(flags, **how)
         server.flags = flags
         return server
 
     def restart(self, server):
         return self.member(server.flags, folder=server.folder, port=server.port)
 
-    def form(self, count, flags=None, each=None):
-        """Primaries with equal shares of the slots."""
-        servers = [self.member({**(flags or {}), **(each or {}).get(i, {})}) for i in range(count)]
-        for i, server in enumerate(servers):
-            server.ask("CLUSTER", "SET-CONFIG-EPOCH", i + 1)
-            server.ask("CLUSTER", "ADDSLOTSRANGE", 16384 * i // count, 16384 * (i + 1) // count - 1)
-        self.meet(servers)
-        return servers
-
-    def meet(self, servers):
-        for server in servers[:-1]:
-            servers[-1].ask("CLUSTER", "MEET", HOST, server.port)
-        for server in servers[1:-1]:
-            servers[0].ask("CLUSTER", "MEET", HOST, server.port)
-        self.await_whole(servers)
-
     def await_whole(self, servers):
         def whole(server):
             nodes = nodes_of(server)
             return len(nodes) == len(servers) and not any({"fail", "fail?", "handshake"} & set(node.flags) for node in nodes)
         wait_for(lambda: all(whole(server) and is_ready(server) for server in servers), "all nodes know each other and are ready")
-
-    def endpoint(self, server):
-        wire = Wire((HOST, int(server.flags["endpoint-port"])), 40)
-        self.addCleanup(wire.close)
-        return wire
 
     def assert_error(self, reply, part):
         self.assertIsInstance(reply, ErrorReply)
@@ -88,19 +68,16 @@ class SharedCase(ClusterCase):
 
 class ChangesReachEveryNode(SharedCase):
     def test_each_kind_of_change(self):
-        servers = self.form(2)
-        servers.append(self.member())
-        self.meet(servers)
-        servers[2].ask("CLUSTER", "REPLICATE", me(servers[0]).id)
-        wait_for(lambda: servers[2].info("replication").get("master_link_status") == "up", "the replica is linked")
+        servers = [self.member() for _ in range(3)]
+        self.form(servers[:2], [(servers[2], servers[0])])
         for check in (self.check_users, self.check_concurrent_rules, self.check_options, self.check_scripts, self.check_functions,
                       self.check_refusals):
             with self.subTest(check.__name__):
-                check(servers, self.endpoint(servers[2]))
+                check(servers, self.connect(servers[2]))
 
     def check_users(self, servers, admin):
         self.assert_ok(admin, "ACL", "SETUSER", "app", "on", ">a-password", "~*", "+get", "+ping")
-        clients = [self.endpoint(server) for server in servers] + [server.wire() for server in servers]
+        clients = [self.connect(server) for server in servers] + [server.wire() for server in servers]
         for client in clients:
             self.addCleanup(client.close)
             self.assert_ok(client, "AUTH", "app", "a-password")
@@ -118,7 +95,7 @@ class ChangesReachEveryNode(SharedCase):
         for client in clients:
             self.assertEqual(client.read_until_closed(), b"")
         self.assert_ok(admin, "ACL", "SETUSER", "leaver", "on", "nopass", "+@all")
-        leaver = self.endpoint(servers[1])
+        leaver = self.connect(servers[1])
         self.assert_ok(leaver, "AUTH", "leaver", "x")
         self.assertEqual(leaver.run("ACL", "DELUSER", "leaver"), 1)
         self.assertEqual(leaver.read_until_closed(), b"")
@@ -130,7 +107,7 @@ class ChangesReachEveryNode(SharedCase):
 
         def add(wire, prefix):
             replies.extend(wire.raw("ACL", "SETUSER", "common", f"~{prefix}{i}") for i in range(5))
-        threads = [threading.Thread(target=add, args=(self.endpoint(server), prefix)) for server, prefix in zip(servers, "abc")]
+        threads = [threading.Thread(target=add, args=(self.connect(server), prefix)) for server, prefix in zip(servers, "abc")]
         for thread in threads:
             thread.start()
         for thread in threads:
@@ -144,6 +121,7 @@ class ChangesReachEveryNode(SharedCase):
         self.assert_ok(admin, "CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "slowlog-max-len", "7")
         self.assert_error(admin.run("CONFIG", "SET", "maxmemory-policy", "noeviction", "hz", "20"), "normal port")
         self.assert_error(admin.run("CONFIG", "SET", "maxmemory-policy", "none"), "CONFIG SET failed")
+        self.assertRegex(servers[2].info("commandstats")["cmdstat_config|set"], "^calls=3,.*failed_calls=2")
         self.assertEqual({(option(s, "maxmemory-policy"), option(s, "slowlog-max-len")) for s in servers}, {("allkeys-lru", "7")})
 
     def check_scripts(self, servers, admin):
@@ -156,9 +134,9 @@ class ChangesReachEveryNode(SharedCase):
         self.assertEqual(everywhere(sha), [1, 1, 1])
         cached = hashlib.sha1(b"return 2").hexdigest()
         for _ in range(2):
-            own = self.endpoint(servers[0])
+            own = self.connect(servers[0])
             self.assertEqual([own.run("GET", "b"), own.run("EVAL", "return 2", 1, "b")], [None, 2])
-            self.assertEqual(self.endpoint(servers[1]).run("EVALSHA", cached, 1, "a"), 2)
+            self.assertEqual(self.connect(servers[1]).run("EVALSHA", cached, 1, "a"), 2)
             self.assert_ok(admin, "SCRIPT", "FLUSH")
             self.assertEqual(everywhere(sha) + everywhere(cached), [0] * 6)
         self.assert_error(admin.run("SCRIPT", "LOAD", "return ("), "compiling")
@@ -196,8 +174,10 @@ class NodesCatchUp(SharedCase):
         acl_file = self.path("users.acl")
         with open(acl_file, "w", encoding="ascii") as file:
             file.write("user filed on nopass +@all\n")
-        servers = self.form(3, {**SECRET, "cluster-require-full-coverage": "no", "endpoint-timeout": "300"}, {2: {"aclfile": acl_file}})
-        admin = self.endpoint(servers[0])
+        flags = {**SECRET, "cluster-require-full-coverage": "no"}
+        servers = [self.member(flags), self.member(flags), self.member({**flags, "aclfile": acl_file})]
+        self.form(servers)
+        admin = self.connect(servers[0])
         self.assert_ok(admin, "ACL", "SETUSER", "old", "on", "nopass", "+@all")
         admin.run("FUNCTION", "LOAD", library("old", "x"))
         servers[2].ask("SAVE")
@@ -217,10 +197,12 @@ class NodesCatchUp(SharedCase):
         # Alone, it has the deleted user and does not serve; the others have what they acknowledged.
         servers[1].kill()
         servers[0].kill()
+        servers[2].flags["endpoint-timeout"] = "100"
         servers[2] = self.restart(servers[2])
         self.assertIn("old", users(servers[2]))
-        self.assert_error(self.endpoint(servers[2]).run("AUTH", "old", "x"), "has not caught up")
+        self.assert_error(self.connect(servers[2]).run("AUTH", "old", "x"), "has not caught up")
         self.assertFalse(is_ready(servers[2]))
+        servers[2].ask("CONFIG", "SET", "endpoint-timeout", "0")
         servers[:2] = [self.restart(server) for server in servers[:2]]
         self.await_whole(servers)
         servers[2].ask("ACL", "LOAD")
@@ -228,22 +210,30 @@ class NodesCatchUp(SharedCase):
             assert_caught_up(server)
 
         proxy = self.member({**SECRET, "endpoint-only": "yes"})
-        self.meet([*servers, proxy])
+        for server in servers:
+            proxy.ask("CLUSTER", "MEET", HOST, server.port)
+        self.await_whole([*servers, proxy])
         assert_caught_up(proxy)
-        self.assert_ok(proxy.wire(), "CLUSTER", "RESET", "HARD")
+        proxy_id = me(proxy).id
+        self.assertEqual(proxy.ask("CLUSTER", "RESET", "HARD"), "OK")
         self.assertEqual((users(proxy), proxy.info("cluster")["cluster_shared_version"]), (["default"], "0"))
         for server in servers:
-            server.ask("CLUSTER", "FORGET", next(node.id for node in nodes_of(server) if node.port == proxy.port))
+            server.ask("CLUSTER", "FORGET", proxy_id)
 
-        self.assert_ok(self.endpoint(servers[1]), "CONFIG", "SET", "requirepass", "for-all")
+        with self.connect(servers[1]) as wire:
+            self.assert_ok(wire, "CONFIG", "SET", "slowlog-log-slower-than", "0")
+            self.assert_ok(wire, "CONFIG", "SET", "requirepass", "for-all")
+            logged = repr(wire.run("SLOWLOG", "GET", 100))
+        self.assertIn("requirepass", logged)
+        self.assertNotIn("for-all", logged + "".join(server.log() for server in servers))
         for server in servers:
             self.assert_error(server.ask("GET", "a"), "NOAUTH")
-            self.assert_ok(self.endpoint(server), "AUTH", "for-all")
+            self.assert_ok(self.connect(server), "AUTH", "for-all")
 
     def test_a_stranger_on_an_open_bus_gives_no_users(self):
         home = self.member({"requirepass": "at-home", "primaryauth": "at-home"})
         stranger = self.member()
-        self.assert_ok(self.endpoint(stranger), "ACL", "SETUSER", "intruder", "on", "nopass", "+@all")
+        self.assert_ok(self.connect(stranger), "ACL", "SETUSER", "intruder", "on", "nopass", "+@all")
         with home.wire() as wire:
             wire.run("AUTH", "at-home")
             wire.run("CLUSTER", "ADDSLOTSRANGE", 0, 16383)

@@ -62,7 +62,7 @@ TEST(SpreadCodec, TheFileKeepsItsFormat) {
   using namespace std::string_literals;
   EXPECT_EQ(bytes.substr(0, bytes.size() - 16),
             "norn-shared\1\1n\2\0\2\1u\1\1a\1\2on\1v\1\1a\0\0\0\0\0\0\0"s);
-  EXPECT_EQ(bytes.substr(bytes.size() - 16), "CHECKSUM");
+  EXPECT_EQ(bytes.substr(bytes.size() - 16), "34d73b352a84e7c2");
 }
 
 TEST(SpreadTurn, OneNodeHasItUntilItFinishesOrTimeIsUp) {

@@ -16,7 +16,12 @@
 namespace norn::net {
 namespace {
 
-constexpr std::string_view kDraftOk = "+OK\r\n";
+Draft EmptyDraft(spread::Kind kind) {
+  Draft draft;
+  draft.change.kind = kind;
+  draft.reply = "+OK\r\n";
+  return draft;
+}
 
 Draft FailedDraft(std::string_view error) { return {.reply = ErrorReplyOf(error)}; }
 Draft FailedDraft(const absl::Status& status) {
@@ -50,13 +55,14 @@ Draft DraftRules(std::string_view name, std::span<const std::string> rules,
   if (!changed.ok()) return FailedDraft(changed);
   const absl::StatusOr<std::string> after = spread::RulesOfUser(*acl::Find(users, name), book);
   if (!after.ok()) return FailedDraft(after.status());
-  return {{.kind = spread::Kind::kUser, .values = {{std::string(name), *after}}},
-          std::string(kDraftOk)};
+  Draft draft = EmptyDraft(spread::Kind::kUser);
+  draft.change.values[std::string(name)] = *after;
+  return draft;
 }
 
 // A name that this node does not know gets a tombstone too: another node's files may define it.
 Draft DraftDelUser(std::span<const std::string_view> names, const ExecutorState& here) {
-  Draft draft{{.kind = spread::Kind::kUser}};
+  Draft draft = EmptyDraft(spread::Kind::kUser);
   size_t deleted = 0;
   for (const std::string_view name : names) {
     if (name == acl::kDefaultUser) return FailedDraft("ERR The 'default' user cannot be removed");
@@ -73,7 +79,7 @@ Draft DraftConfigSet(std::span<const std::string_view> pairs, const ExecutorStat
   if (pairs.size() % 2 != 0) return FailedDraft(kSyntaxError);
   const absl::StatusOr<config::Change> change = config::Set(here.config, pairs, {});
   if (!change.ok()) return FailedDraft(change.status());
-  Draft draft{{.kind = spread::Kind::kOption}, std::string(kDraftOk)};
+  Draft draft = EmptyDraft(spread::Kind::kOption);
   for (size_t i = 0; i < pairs.size(); i += 2) {
     const config::Row& row = *config::FindOption(pairs[i]);
     const auto refuse = [&](std::string_view why) {

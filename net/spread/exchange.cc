@@ -196,7 +196,10 @@ spread::Response Exchange::Judge(const std::string& sender, const spread::Reques
     return response;
   }
   response.stored &= own_.turn().Kept(request.version);
+  const bool is_spare = view().self().is_primary() && !view().self().owns_slots();
   const bool has_libraries = own_.AwaitLibraries(request.version, deadline);
+  // A spare node runs no function. If it refuses writes now, it loads the libraries once it takes them.
+  if (!has_libraries && is_spare) return response;
   response.why = own_.in_force().ProblemOf(request.version);
   if (response.why.empty() && !has_libraries) response.why = "its libraries lag behind";
   if (!response.why.empty()) response.verdict = Verdict::kRefused;

@@ -241,6 +241,9 @@ bool InForce::HasLibraries(uint64_t version) const {
 void InForce::ApplyLibraries() {
   if (here().condition.replica) return;
   const Due due = DueOf(spread::Kind::kLibrary);
+  if (here().options().endpoint_only || here().options().cluster_witness) {
+    return PublishLibraries(due);
+  }
   const auto apply = [&](const std::string& name, const spread::Record& record) {
     absl::Status outcome;
     if (!HasLibrary(name, record)) {
@@ -257,6 +260,22 @@ void InForce::ApplyLibraries() {
   for (const auto& [name, record] : due) {
     if (record.value) apply(name, record);
   }
+}
+
+// For a node that never has data. It has no replica, so min-replicas-to-write would refuse the commands for ever.
+void InForce::PublishLibraries(const Due& due) {
+  if (due.empty()) return;
+  TokenSet tokens(node_.env().executor(), here().shards);
+  tokens.Collect(EveryShard(here().shard_count));
+  LibrarySet libraries = here().scripts->libraries();
+  for (const auto& [name, record] : due) libraries.Remove(name);
+  for (const auto& [name, record] : due) {
+    absl::Status outcome;
+    if (record.value)
+      outcome = here().scripts->LoadLibrary(&libraries, *record.value, false).status();
+    NoteApplied(spread::Kind::kLibrary, name, record, outcome);
+  }
+  here().scripts->PublishLibraries(libraries);
 }
 
 // Libraries that have swapped functions can only be replaced together. If this fails, each is loaded alone.

@@ -70,6 +70,7 @@ class InForce {
   void ApplyOptions(const Due& due);
   void ApplyScripts();
   bool HasLibrary(const std::string& name, const spread::Record& record) const;
+  void PublishLibraries(const Due& due);
   void RestoreLibraries(const Due& due);
   absl::Status RunHere(std::vector<std::string> args);
   ExecutorState& here() const { return node_.state(0); }

@@ -1,26 +1,38 @@
 #pragma once
-// Hands the commands that change all nodes from an endpoint to SpreadControl.
+// Hands the commands that change all nodes from an endpoint to SpreadControl. They show in the statistics and logs of this node.
 
 #include "engine/command/spread_control.h"
+#include "engine/command/table.h"
+#include "engine/shard/runner.h"
 #include "net/endpoint/hook.h"
+#include "net/endpoint/hub.h"
 
 namespace norn::net {
 
 class SpreadHook final : public endpoint::Hook {
  public:
-  // `spread` outlives it.
-  explicit SpreadHook(SpreadControl& spread) : spread_(spread) {}
-
   endpoint::Claim Claims(endpoint::Request& request) override {
     return Spreads(request.spec()) ? endpoint::Claim::kAlone : endpoint::Claim::kNone;
   }
+
   void Run(endpoint::Request& request) override {
     if (request.session().transaction.open) return request.Refuse(kSpreadInMulti);
-    spread_.Run(request.spec(), request.args(), request.session(), request.reply());
+    // The same row, but it needs no token, and this node's role and memory do not matter.
+    CommandSpec spec = request.spec();
+    spec.placement = Placement::kHome;
+    spec.flags &= ~uint64_t{kWrite | kDenyOom};
+    spec.handler = [](CommandContext& c) {
+      c.node.spread()->Run(CommandById(c.spec->id), c.words, c.session, c.reply);
+    };
+    const std::span<const std::string_view> args = request.args();
+    const CommandRef command{.spec = &spec,
+                             .words = args.data(),
+                             .word_count = static_cast<uint32_t>(args.size()),
+                             .rights = request.session().rights};
+    Runner runner(request.hub().state());
+    runner.RestartClock();
+    runner.Run(command, request.session(), request.reply());
   }
-
- private:
-  SpreadControl& spread_;
 };
 
 }  // namespace norn::net
