@@ -4,10 +4,10 @@ import threading
 from collections.abc import Iterable
 from typing import Optional
 
-import redis
+import redis  # type: ignore[import]
 from cluster import ClusterCase, me
 from harness import HOST, Server, free_port, wait_for
-from redis.sentinel import Sentinel
+from redis.sentinel import Sentinel  # type: ignore[import]
 from wire import Wire, WireError
 
 NAME = "mymaster"
