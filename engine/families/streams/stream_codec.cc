@@ -197,6 +197,7 @@ void DecodeConsumer(uint8_t rdb_type, RdbInput& in, const NamelessPendings& pend
     StreamPending& assigned = group.Assign(id, consumer);
     assigned.delivered_ms = pending->second.delivered_ms;
     assigned.deliveries = pending->second.deliveries;
+    in.pace().NoteWork(sizeof(StreamPending) + kIdBytes);
   }
 }
 

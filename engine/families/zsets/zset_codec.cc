@@ -6,7 +6,6 @@
 #include <deque>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "engine/base/number.h"
 #include "engine/families/core_kinds.h"
