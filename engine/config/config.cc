@@ -103,7 +103,8 @@ const Options& Defaults() {
 
 void Settle(Options& options) {
   options.hz = std::clamp(options.hz, kHzMin, kHzMax);
-  if (options.cluster_enabled) options.databases = options.cluster_databases;
+  const bool keeps_databases = options.cluster_single_shard && options.cluster_databases == 1;
+  if (options.cluster_enabled && !keeps_databases) options.databases = options.cluster_databases;
   if (options.maxmemory_percent != 0) {
     options.maxmemory = PercentOfMemory(options, options.maxmemory_percent);
   }
@@ -121,7 +122,9 @@ std::vector<std::pair<std::string, std::string>> Get(const Config& config,
   std::vector<std::pair<std::string, std::string>> found;
   std::set<std::string> listed;
   const auto list = [&](const Row& row, std::string_view name) {
-    if (listed.insert(Lower(name)).second) found.emplace_back(name, Format(row, config.options));
+    if (!listed.insert(Lower(name)).second) return;
+    const std::string value = Format(row, config.options);
+    found.emplace_back(name, row.Has(kWriteOnly) && !value.empty() ? "(redacted)" : value);
   };
   for (const std::string_view pattern : patterns) {
     if (pattern.find_first_of("[*?") == std::string_view::npos) {

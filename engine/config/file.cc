@@ -64,7 +64,7 @@ class Loader {
   // `databases` as a line said it: without effect in a cluster.
   void RemarkOnDatabases() {
     const Options& options = config_.options;
-    if (!options.cluster_enabled || set_before_.count("databases") == 0) return;
+    if (!HasSlotRules(options) || set_before_.count("databases") == 0) return;
     if (options.databases <= options.cluster_databases) return;
     config_.remarks.push_back(
         fmt::format("databases is {}, and {} is used: in a cluster, cluster-databases says it",
@@ -173,7 +173,8 @@ class Loader {
       loads_module_ = true;
       config_.modules.push_back(std::move(where));
     } else if (name == "sentinel") {
-      return Fail(where, "norn has no sentinel mode: use redis-sentinel or valkey-sentinel");
+      return Fail(
+          where, "norn has no sentinel mode: use sentinel-port, redis-sentinel or valkey-sentinel");
     } else {
       return Fail(where, UnknownReason(where));
     }
@@ -215,8 +216,12 @@ class Loader {
 
 std::string FatalFileError(const Directive& where, std::string_view reason) {
   const std::string place = where.file.empty() ? "" : " of " + where.file;
+  const std::string name(where.text.substr(0, where.text.find_first_of(" \t\"'")));
+  const Row* const row = FindOption(name);
+  const bool hides = row != nullptr && row->Has(kWriteOnly);
   return fmt::format("{}Reading the configuration file, at line {}{}\n>>> '{}'\n{}", FatalHeader(),
-                     where.line, place, where.text, reason);
+                     where.line, place, hides ? name + " (redacted)" : std::string(where.text),
+                     reason);
 }
 
 absl::StatusOr<Config> Load(const CommandLine& command_line, std::string_view stdin_text,

@@ -38,6 +38,7 @@ constexpr std::array<std::string_view, kGroupCount> kGroupNames = {
 std::string Doc(const Row& row) {
   std::string doc(row.doc);
   if (row.Has(kUnused)) doc += " (no effect)";
+  if (row.Has(kShared)) doc += " (shared)";
   return doc;
 }
 
@@ -90,7 +91,9 @@ constexpr std::string_view kUsage =
     R"(Usage: norn-server [/path/to/norn.conf] [--option value ...] [-]
        norn-server -                 read the configuration from standard input
        norn-server --print-config    print a configuration file with every option at its default
-       norn-server --check PATH      check a snapshot or append-only log: a file, manifest or folder
+       norn-server --backup HOST:PORT FOLDER     save a cluster or server as of one moment
+       norn-server --restore HOST:PORT FOLDER    load that into an empty one of any size
+       norn-server --check PATH      check a snapshot, append-only log or backup: a file or folder
        norn-server --repair PATH     check it, and cut off the damage that prevents a start
        norn-server --check-system    report settings of this machine that limit or slow a server
        norn-server -v, --version
@@ -106,6 +109,7 @@ Examples:
 Write an option as "name value" in a file, or as "--name value" on the command line. The last value wins,
 and the command line is read after the file. CONFIG SET changes most options at run time.
 Options marked (no effect) are accepted so that a valkey.conf loads.
+CONFIG SET at an endpoint-port changes those marked (shared) on all nodes of a cluster.
 )";
 
 }  // namespace

@@ -37,6 +37,7 @@ enum class Effect : uint8_t {
   kReplBacklog,    // resize
   kReplicas,       // count the good replicas again
   kCluster,        // announce what changed about this node
+  kClusterSecret,  // read cluster-secret-file, and log in by the new secrets
   kProcess,        // title, signal handlers, OOM score, allocator threads
   kMetrics,        // close and open metrics-port
 };
@@ -73,9 +74,11 @@ enum : uint32_t {
   kHidden = 1 << 3,     // CONFIG GET finds it by its exact name only
   kProtected = 1 << 4,  // SET needs enable-protected-configs
   kDenyLoading = 1 << 5,  // SET is refused while a data set is being loaded
+  kShared = 1 << 12,      // equal on all nodes: SET at an endpoint reaches the whole cluster
   kMulti = 1 << 6,        // takes several words
   kUnused = 1 << 7,       // accepted for compatibility; norn does nothing with it (yet)
   kOldName = 1 << 8,      // CONFIG REWRITE writes the alias: Redis 7 knows no other name
+  kWriteOnly = 1 << 9,    // CONFIG GET and errors of a file say only whether it is set
 };
 
 // Returns why a value is refused; empty: accepted.

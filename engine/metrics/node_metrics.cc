@@ -112,6 +112,16 @@ constexpr Row kRows[] = {
     {"remote_read_requests", "norn_remote_read_requests", kCounter, "Remote reads of Prometheus."},
     {"remote_read_samples", "norn_remote_read_samples", kCounter, "Samples that remote reads have read."},
     {"remote_read_failed_requests", "norn_remote_read_failed_requests", kCounter, "Remote reads that were refused or broke off."},
+    {"endpoint_clients", "norn_endpoint_clients", kGauge, "Clients of endpoint-port and endpoint-read-port."},
+    {"endpoint_forwarded_commands", "norn_endpoint_forwarded_commands", kCounter, "Commands that the endpoint sent to other nodes."},
+    {"endpoint_repeated_commands", "norn_endpoint_repeated_commands", kCounter, "Further tries of commands that did not run, and of reads that got no answer."},
+    {"endpoint_unknown_outcomes", "norn_endpoint_unknown_outcomes", kCounter, "Forwarded commands that got no answer and may have run."},
+    {"endpoint_timeouts", "norn_endpoint_timeouts", kCounter, "Commands that no node served in time."},
+    {"endpoint_lost_links", "norn_endpoint_lost_links", kCounter, "Links of the endpoint to other nodes that broke."},
+    {"endpoint_lost_feeds", "norn_endpoint_lost_feeds", kCounter, "Links for subscriptions and invalidations that broke or could not be opened."},
+    {"endpoint_cache_drops", "norn_endpoint_cache_drops", kCounter, "Times that the endpoint's clients were told to drop their caches."},
+    {"endpoint_incoming_links", "norn_endpoint_incoming_links", kGauge, "Links from the endpoints of other nodes."},
+    {"endpoint_incoming_streams", "norn_endpoint_incoming_streams", kGauge, "Clients of other endpoints that have a session here."},
     {"http_queued_requests", "norn_http_queued_requests", kCounter, "Remote writes and reads that waited for their turn."},
     {"http_abandoned_requests", "norn_http_abandoned_requests", kCounter, "Remote writes and reads whose caller left before the response."},
     {"http_rejected_connections", "norn_http_rejected_connections", kCounter, "Connections to metrics-port that were refused or closed for lack of room."},
@@ -120,11 +130,24 @@ constexpr Row kRows[] = {
     {"cluster_slots_assigned", "norn_cluster_slots_assigned", kGauge, "Slots that have an owner, of 16384."},
     {"cluster_slots_ok", "norn_cluster_slots_ok", kGauge, "Slots whose owner is not suspected to have failed."},
     {"cluster_slots_fail", "norn_cluster_slots_failed", kGauge, "Slots whose owner has failed."},
+    {"cluster_shared_current", "norn_cluster_shared_current", kGauge, "1: this node has caught up with the users and settings of its cluster."},
+    {"cluster_shared_version", "norn_cluster_shared_version", kGauge, "The last change through an endpoint that this node has."},
+    {"cluster_shared_bytes", "norn_cluster_shared_bytes", kGauge, "Size of the shared users, options, libraries and scripts."},
+    {"cluster_shared_unapplied", "norn_cluster_shared_unapplied", kGauge, "Shared records that this node cannot put into force."},
+    {"cluster_shared_last_save_status", "norn_cluster_shared_last_save_ok", kGauge, "0: this node cannot store the shared records."},
+    {"cluster_shared_failed_changes", "norn_cluster_shared_failed_changes", kCounter, "Changes through this endpoint that other nodes refused or did not confirm."},
     {"cluster_known_nodes", "norn_cluster_known_nodes", kGauge, "Members of the cluster."},
     {"cluster_size", "norn_cluster_shards", kGauge, "Primaries that own slots."},
     {"cluster_current_epoch", "norn_cluster_epoch", kGauge, "The greatest epoch seen; it grows with each failover."},
+    {"cluster_links_refused", "norn_cluster_links_refused", kCounter, "Links between nodes that were refused for want of the right cluster-secret."},
+    {"cluster_links_to_renew", "norn_cluster_links_to_renew", kGauge, "Bus links that have not logged in with the current cluster-secret."},
     {"cluster_elections_won", "norn_cluster_elections_won", kCounter, "Elections that made this node the primary of its shard."},
     {"cluster_lease_milliseconds", "norn_cluster_lease_seconds", kGauge, "How long this primary may take writes without hearing from voters.", 1e-3},
+    {"cluster_follows_outside", "norn_cluster_follows_outside", kGauge, "1: this single shard copies a server outside its cluster."},
+    {"sentinel_names_primary", "norn_sentinel_names_primary", kGauge, "1: sentinel-port names the primary; 0: it knows none, or hears no majority."},
+    {"sentinel_clients", "norn_sentinel_clients", kGauge, "Connections to sentinel-port."},
+    {"sentinel_commands", "norn_sentinel_commands", kCounter, "Commands that came to sentinel-port."},
+    {"sentinel_failovers", "norn_sentinel_failovers", kCounter, "Failovers that SENTINEL FAILOVER started here."},
     {"slot_migrations_done", "norn_slot_migrations", kCounter, "Slot migrations that completed."},
     {"slot_migrations_failed", "norn_slot_migrations_failed", kCounter, "Slot migrations that failed."},
 };
@@ -172,7 +195,7 @@ void AddIdentity(const InfoFacts& facts, const Fields& fields, Exposition& out) 
   const auto role = fields.find("role");
   out.Sample(1,
              {{"version", kVersion},
-              {"mode", facts.options.cluster_enabled ? "cluster" : "standalone"},
+              {"mode", HasSlotRules(facts.options) ? "cluster" : "standalone"},
               {"role", role != fields.end() && role->second == "slave" ? "replica" : "primary"}});
   out.Family("norn_cpu_seconds", kCounter, "Processor time.");
   const env::ProcessStats& process = facts.stats.process;
@@ -307,7 +330,12 @@ std::string WhyNotReady(const Readiness& node) {
   if (link != replication.end() && link->second != "up")
     reasons += "not connected to the primary\n";
   const auto state = cluster.find("cluster_state");
-  if (state != cluster.end() && state->second != "ok") reasons += "the cluster does not serve\n";
+  if (const auto routes = cluster.find("cluster_routes_known"); routes != cluster.end()) {
+    if (routes->second != "1") reasons += "the routes are not known\n";  // endpoint-only
+  } else if (state != cluster.end() && state->second != "ok") {
+    reasons += "the cluster does not serve\n";
+  }
+  if (node.behind) reasons += "catching up with the cluster's users and settings\n";
   if (node.shutting_down) reasons += "shutting down\n";
   return reasons;
 }

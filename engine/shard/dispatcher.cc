@@ -9,9 +9,9 @@
 #include "engine/command/blocking.h"
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
+#include "engine/pubsub/tracking_word.h"
 #include "engine/session/watched_wait.h"
 #include "engine/shard/access_gate.h"
-#include "engine/shard/blocking.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/debug_session.h"
 #include "engine/shard/gates.h"
@@ -59,9 +59,6 @@ class PacedReplies {
   ByteBuffer& replies_;
 };
 
-// Whether it can have a part in the replication stream, which WAIT then waits for.
-bool Reaches(const CommandSpec& spec) { return (spec.flags & (kWrite | kMayReplicate)) != 0; }
-
 void NoteCommand(const CommandSpec& spec, Session& session) {
   session.last_command = &spec;
   session.wrote |= Reaches(spec);
@@ -70,7 +67,7 @@ void NoteCommand(const CommandSpec& spec, Session& session) {
 
 // SUBSCRIBE and its kin: what they reply is pushed, as messages are, and so comes whatever CLIENT REPLY said.
 bool RepliesByPush(const CommandSpec* spec) {
-  return spec != nullptr && spec->Has(kPubSub) && spec->Has(kNoScript);
+  return spec != nullptr && spec->ChangesSubscriptions();
 }
 
 // XREAD and XREADGROUP wait only when they are told to.
@@ -107,6 +104,12 @@ bool BringsKeyUnderLag(const CommandSpec& spec, const ExecutorState& state) {
   return spec.Has(kAsking) && state.options().durability_max_lag != 0;
 }
 
+// An endpoint answers PING and serves channels while its own node loads data, or lacks its primary.
+bool IgnoresCondition(const CommandSpec& spec) {
+  return spec.Has(kPubSub) || (spec.placement == Placement::kHome && spec.Has(kFast) &&
+                               (spec.flags & (kWrite | kReadonly)) == 0);
+}
+
 bool MayPark(const CommandRef& command) {
   return HasLongPayload(*command.spec, command.Words()) || MayGoOn(command) ||
          (command.spec->Has(kBlocking) && MayWaitForKeys(command));
@@ -132,6 +135,10 @@ void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, Rep
     if (!wave_.empty()) {
       const size_t ran =
           held_ == nullptr ? RunFreeWave(session, reply) : RunHeldWave(session, reply);
+      if (__builtin_expect(runner_.taken_back(), 0)) {
+        stopped_at_ = begin + ran;
+        break;
+      }
       if (IsMuch(reply.out()) && !sink.Drain()) return;
       if (ran < wave_.size()) {
         at = begin + ran;
@@ -141,18 +148,35 @@ void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, Rep
     }
     if (!has_next_) continue;
     has_next_ = false;
+    if (own_keys_only_) {
+      stopped_at_ = at;
+      break;
+    }
     behind_ = commands.subspan(at + 1);
     if (!next_.refused && BringsKeyUnderLag(*next_.ref.spec, state_) && held_ == nullptr) {
       durability_change_ = Durability::kSync;
       if (!ChangeDurability()) return;
     }
     RunSingle(next_, session, reply);
+    if (runner_.taken_back()) {
+      stopped_at_ = at;
+      break;
+    }
     if (HoldsReplies()) NoteSingle(next_, session, reply);
     if (durability_change_ && !ChangeDurability()) return;
     ++at;
     if (IsMuch(reply.out()) && !sink.Drain()) return;
   }
   runner_.AwaitIndexes();
+}
+
+size_t Dispatcher::RunSome(std::span<const RawCommand> commands, Session& session,
+                           ReplyWriter& reply, ReplySink& sink, Until until) {
+  own_keys_only_ = until == Until::kNotOwnKeys;
+  stopped_at_ = commands.size();
+  Run(commands, session, reply, sink);
+  own_keys_only_ = false;
+  return stopped_at_;
 }
 
 [[gnu::noinline]] const CommandSpec* Dispatcher::Resolve(std::span<const std::string_view> words,
@@ -213,14 +237,17 @@ void Dispatcher::Ask(const Session& session, Prepared* out) {
     out->redirected = !out->refusal.empty();
   }
   if (out->refusal.empty()) out->refusal.text = SubscriberText(spec, session);
-  if (out->refusal.empty() && !(out->ref.has_slot() && AwaitsRole(spec))) {
+  if (out->refusal.empty() && !(out->ref.has_slot() && AwaitsRole(spec)) &&
+      !(session.endpoint != nullptr && IgnoresCondition(spec))) {
     out->refusal.text = ConditionText(spec, session, state_.condition);
   }
   if (out->refusal.empty()) out->refusal.text = HealthText(spec, session, state_);
   if (state_.fence.reads && out->refusal.empty() && !IsFencedLater(out->ref, session, state_)) {
     out->refusal.text = EarlyFenceText(out->ref, session);
   }
-  out->refused = !out->refusal.empty();
+  out->refused = !out->refusal.empty() ||
+                 (own_keys_only_ && (spec.placement != Placement::kKeys || !out->ref.has_slot() ||
+                                     spec.Has(kPubSub) || spec.Has(kAsksCluster)));
 }
 
 bool Dispatcher::MayJoinWave(const Prepared& prepared, const Session& session) const {
@@ -371,7 +398,7 @@ bool Dispatcher::HoldsReplies() {
 
 size_t Dispatcher::RunFreeWave(Session& session, ReplyWriter& reply) {
   const size_t begin = reply.out().size();
-  const size_t ran = RunWave(session, reply);
+  const size_t ran = RunAnsweredWave(session, reply);
   if (__builtin_expect(HoldsReplies(), 0)) {
     held_->BeginAt(begin);
     for (size_t i = 0; i < ran; ++i) held_->Hold(wave_[i]);
@@ -387,7 +414,7 @@ size_t Dispatcher::RunHeldWave(Session& session, ReplyWriter& reply) {
   const std::vector<CommandRef> rest(keeps ? end + 1 : end, wave_.end());
   wave_.resize(whole - rest.size());
   const size_t begin = reply.out().size();
-  const size_t ran = RunWave(session, reply);
+  const size_t ran = RunAnsweredWave(session, reply);
   held_->BeginAt(begin);
   if (keeps && !reply.out().exceeded()) held_->Keep(reply.out().view().substr(begin));
   for (size_t i = 0; i < ran && !keeps; ++i) held_->Hold(wave_[i]);
@@ -520,8 +547,8 @@ void Dispatcher::RunSingleNow(Prepared& prepared, Session& session, ReplyWriter&
     return;
   }
   if (MayGoOn(command)) return RunInSteps(command, session, reply);
-  if (TakesOwnTokens(spec, state_.cluster_mode && !session.from_primary) ||
-      (spec.Has(kAsksCluster) && state_.cluster_mode)) {
+  if (TakesOwnTokens(spec, state_.slot_rules && !session.from_primary) ||
+      (spec.Has(kAsksCluster) && state_.slot_rules)) {
     NextStep without_tokens;
     return runner_.Run(command, session, reply, nullptr, &without_tokens);
   }
@@ -549,6 +576,7 @@ void Dispatcher::RunInSteps(CommandRef command, Session& session, ReplyWriter& r
     runner_.RestartClock();
     runner_.Run(command, session, reply, nullptr, &next);
     runner_.Settle();
+    if (runner_.taken_back()) return reply.out().Truncate(next.begun ? reply_begin_ : step_begin);
     if (next.begun && reply.errors() > 0 && !reply.out().exceeded()) {
       // The slot has gone, or the type has changed: the error alone is the reply.
       const std::string error(reply.out().view().substr(step_begin));
@@ -628,7 +656,7 @@ void Dispatcher::RunScript(CommandRef command, Session& session, ReplyWriter& re
     if (!behind_.empty() && shards.size() == state_.shard_count) {
       ScriptCall::PrefetchNext({behind_[0].words, behind_[0].word_count}, session, state_);
     }
-    CommandGroup group(state_, runner_, tokens, shards, session.id);
+    CommandGroup group(state_, runner_, tokens, shards, TrackedId(session));
     group.Begin();
     done = debugs ? DebugScript(*call, shards, group, session, reply)
                   : call->Run(shards, group, session, state_, runner_, reply);
@@ -637,6 +665,10 @@ void Dispatcher::RunScript(CommandRef command, Session& session, ReplyWriter& re
     call->AwaitCopy(tokens, state_);
   }
   script_fenced_ = call->fenced();
+  if (script_fenced_ && !reply.out().exceeded() &&
+      runner_.GivesBack(ErrorOfReply(reply.out().view().substr(reply_begin_)))) {
+    return reply.out().Truncate(reply_begin_);
+  }
   if (wrote && !session.from_primary && !script_fenced_)
     AnswerIfKept(reply_begin_, session, state_, reply);
 }
@@ -687,57 +719,16 @@ void Dispatcher::RunOnShards(CommandRef command, const std::vector<uint32_t>& sh
   if (wait.asked) AwaitKeys(command, std::move(wait), tokens, session, reply);
 }
 
-void Dispatcher::AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& tokens,
-                           Session& session, ReplyWriter& reply) {
-  BlockedCommand blocked(state_, command, session, std::move(wait),
-                         ShardsOf(command, state_.view()));
-  tokens.Release();
-  // What stands before it in the pipeline is answered.
-  if (!sink_->Drain()) blocked.Unblock(BlockedCall::End::kClosed);
-  reply_begin_ = reply.out().size();
-  // Await also leaves the queues of the keys, so it runs for a client that has left, too.
-  if (session.handle != nullptr) session.handle->BeginWait();
-  blocked.Await();
-  if (session.handle != nullptr) session.handle->EndWait();
-  runner_.RestartClock();
-  session.wrote |= Reaches(*command.spec);
-  if (blocked.served()) return reply.Raw(blocked.reply());
-  switch (blocked.end()) {
-    case BlockedCall::End::kClosed:
-      return;
-    case BlockedCall::End::kError:
-      ++state_.stats.commands[command.spec->id].calls;
-      return runner_.Refuse(command.spec, blocked.error(), reply);
-    case BlockedCall::End::kRoleChange:
-      // Until a FAILOVER has ended there is no primary to name.
-      while (session.follows_redirects && !state_.cluster_mode && state_.condition.replica &&
-             state_.condition.primary.empty()) {
-        if (!WaitWatched(session, state_.held_fibers, Instant::Never())) return;
-      }
-      if (const std::string redirect =
-              RedirectToPrimaryText(*command.spec, session, state_.condition);
-          !redirect.empty()) {
-        return runner_.Refuse(command.spec, redirect, reply);
-      }
-      session.close_after_reply = true;
-      return runner_.Fail(*command.spec, kUnblockedByRole, reply);
-    case BlockedCall::End::kTimeout:
-      if (command.spec->Has(kRepliesAtTimeout)) return RunAgain(blocked.command(), session, reply);
-      ++state_.stats.commands[command.spec->id].calls;
-      ++state_.stats.commands_processed;
-      return reply.NullArray();
-  }
-}
-
 bool Dispatcher::IsHeld(const CommandRef& command, const Session& session) const {
   if (!command.has_slot() || session.from_primary) return false;
   if (AwaitsLease(command) || AwaitsRole(*command.spec)) return true;
+  if (state_.single_server && !ReasonToWait(command, session, state_).empty()) return true;
   return !state_.routes.held.empty() && state_.routes.held.Contains(SlotId{command.slot});
 }
 
 bool Dispatcher::AwaitsRole(const CommandSpec& spec) const {
   return state_.cluster_mode && state_.routes.is_primary && state_.condition.replica &&
-         !spec.Has(kReadonly);
+         !spec.Has(kReadonly) && !state_.follows_outside;
 }
 
 bool Dispatcher::AwaitsLease(const CommandRef& command) const {
@@ -752,8 +743,19 @@ bool Dispatcher::AwaitsLease(const CommandRef& command) const {
 
 // Then it is asked anew where the command belongs.
 bool Dispatcher::AwaitSlot(Prepared& prepared, Session& session) {
+  const Instant began = state_.env.clock().Now();
   while (!prepared.refused && IsHeld(prepared.ref, session)) {
-    const Instant until = AwaitsLease(prepared.ref) ? state_.fence.awaited_until : Instant::Never();
+    Instant until = AwaitsLease(prepared.ref) ? state_.fence.awaited_until : Instant::Never();
+    std::string reason = state_.single_server ? ReasonToWait(prepared.ref, session, state_) : "";
+    if (!reason.empty()) {
+      until = began + PrimaryPatience(state_.options());
+      if (state_.env.clock().Now() >= until) {
+        session.close_after_reply = MayBeReplaced(state_);
+        prepared.refused = true;
+        prepared.refusal = Refusal(std::move(reason));
+        return !session.close_after_reply;
+      }
+    }
     if (!WaitWatched(session, state_.held_fibers, until)) return false;
     Ask(session, &prepared);
   }

@@ -89,6 +89,12 @@ struct ExecutorState {
     for (uint32_t shard = index; shard < shard_count; shard += executors) kept.push_back(shard);
     return kept;
   }
+  // Whether this is a primary of a cluster, has its shard's data, and knows that no other node can lead the shard now.
+  bool Leads(Instant now) const {
+    return routes.is_primary && !condition.replica && now < fence.until &&
+           fence.refusal != cluster::WriteFence::Refusal::kUnfit;
+  }
+
   // What clients are held back by now: the stricter of `pause` and `write_holds`.
   Pause PauseInForce() const {
     if (pause.mode == PauseMode::kNone && write_holds == 0) return {};
@@ -137,6 +143,9 @@ struct ExecutorState {
   NodeCondition condition;
   // Of a node in a cluster; else none of them is looked at.
   const bool cluster_mode;
+  const bool slot_rules;          // cluster_mode without cluster-single-shard
+  const bool single_server;       // cluster_mode with it (redirect.h)
+  bool follows_outside = false;   // the shard copies a server outside the cluster
   cluster::SlotRoutes routes;     // by AdoptRoutes
   WaitQueue held_fibers;          // wait for routes that do not hold their slot, or for the fence
   cluster::SlotSet stable_slots;  // of routes: what this primary serves without a second look

@@ -37,9 +37,7 @@ std::string WriteText(const NodeCondition& condition) {
   }
   if (condition.log_broken) return "MISCONF Errors writing to the AOF file: see the log";
   if (condition.few_replicas) return "NOREPLICAS Not enough good replicas to write.";
-  if (condition.replica && condition.replica_read_only) {
-    return "READONLY You can't write against a read only replica.";
-  }
+  if (condition.replica && condition.replica_read_only) return std::string(kReadOnlyReplica);
   return {};
 }
 
@@ -86,9 +84,7 @@ std::string_view BusyText(BusyWith with) {
 
 std::string SubscriberText(const CommandSpec& spec, const Session& session) {
   if (!session.in_subscriber_mode()) return {};
-  // Those that change what the client listens to are the only ones of the family that scripts may not call.
-  const bool listens = spec.Has(kPubSub) && spec.Has(kNoScript);
-  if (listens || spec.Has(kEverywhere)) return {};
+  if (spec.ChangesSubscriptions() || spec.Has(kEverywhere)) return {};
   return fmt::format(
       "ERR Can't execute '{}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are "
       "allowed in this context",

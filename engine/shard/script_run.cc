@@ -9,6 +9,7 @@
 #include "engine/base/number.h"
 #include "engine/base/status.h"
 #include "engine/command/errors.h"
+#include "engine/families/reach.h"
 #include "engine/families/scripting/script_errors.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/access_gate.h"
@@ -112,7 +113,7 @@ bool NamesScriptBySha(const CommandSpec& spec) { return spec.Has(kNamesScript); 
 // Why a script that declares flags may not run now. Empty: it may.
 std::string RefusalByFlags(const CommandSpec& spec, const ScriptFlags& flags,
                            const Session& session, const ExecutorState& state) {
-  if (flags.no_cluster && state.cluster_mode) {
+  if (flags.no_cluster && state.slot_rules) {
     return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
   }
   if (!state.condition.usual()) {
@@ -276,7 +277,7 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
     words = call.command_.Words();
     began = paused_at_ = runner.instant();
     slots_.one_only = call.declares_flags_ && !call.flags_.allow_cross_slot_keys;
-    if (slots_.one_only && state.cluster_mode && call.key_count_ > 0) {
+    if (slots_.one_only && state.slot_rules && call.key_count_ > 0) {
       slots_.served.push_back(KeySlot(words[kFirstKey]));
     }
     if (is_function) {
@@ -424,6 +425,10 @@ std::string ScriptRun::Refusal(const CommandRef& command) {
   const bool denied = spec.Has(kNoScript) && !state_.scripts->calls_all();
   const bool barred = denied || spec.Has(kTakesTokens) || spec.handler == nullptr;
   if (barred) return "ERR This Redis command is not allowed from script";
+  if (ServesEndpoint(session_) && spec.key_spec_count == 0) {
+    std::string refusal = EndpointRefusal(spec, state_.options(), /*in_group=*/true);
+    if (!refusal.empty()) return refusal;
+  }
   if (runner_.began_in().stale && !spec.Has(kStale) && !session_.from_primary) {
     return "ERR Can not execute the command on a stale replica";
   }

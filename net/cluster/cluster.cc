@@ -10,6 +10,7 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/command/errors.h"
+#include "engine/command/spread_control.h"
 #include "engine/command/table.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/gather.h"
@@ -53,7 +54,7 @@ bool HoldsTokens(std::span<const std::string_view> words, const Session& session
 Cluster::Cluster(Node& node, Replication& replication, TlsEndpoint& tls)
     : node_(node),
       replication_(replication),
-      bus_(node.env(), node.state(0).log, tls, *this),
+      bus_(node.env(), node.state(0).log, tls, logins_, *this),
       flight_(node),
       origin_(node, member_),
       migrations_(node, replication, tls, peers_, *this),
@@ -100,13 +101,33 @@ absl::Status Cluster::Listen() {
     return absl::UnavailableError(
         fmt::format("Failed listening on port {} (cluster), aborting.", BusPort()));
   }
-  if (!options().tls_cluster && !std::ranges::all_of(options().bind, IsLoopbackBind)) {
+  if (!options().tls_cluster && !logins_.has_secret() &&
+      !std::ranges::all_of(options().bind, IsLoopbackBind)) {
     state().log.Warning(
         "The cluster bus (port {}) is open to other machines without tls-cluster: whoever reaches "
-        "it can change the cluster. Let a firewall keep it to the nodes.",
+        "it can change the cluster. Set cluster-secret, or let a firewall keep it to the nodes.",
         BusPort());
   }
   return absl::OkStatus();
+}
+
+// The file has the address of the last life. If clients cannot reach this node there any more, it names none until a peer has
+// reached it; they then use the one that they came by.
+void Cluster::DropOldAddress() {
+  if (!file_) return;
+  const cluster::NodeId self = file_->Myself().id;
+  cluster::IpText& ip = std::ranges::find(file_->nodes, self, &cluster::NodeLine::id)->ip;
+  if (ip.empty()) return;
+  const std::string address = AddressText(ip.view(), 0);
+  const auto covers = [&](const std::string& word) {
+    const std::string bound = ParseBind(word, 0).address;
+    return bound == address || bound == "0.0.0.0:0" || bound == "[::]:0";
+  };
+  // Only an address of this machine can be listened on.
+  if (std::ranges::none_of(options().bind, covers) ||
+      absl::IsNotFound(node_.env().network().Listen(address, {}).status())) {
+    ip = {};
+  }
 }
 
 // A file of its own holds the lock: the config file itself is replaced by each save.
@@ -125,12 +146,26 @@ absl::Status Cluster::LockFile() {
                   path));
 }
 
+absl::Status Cluster::ApplySecrets(const config::Options& options) {
+  if (absl::Status seeds = CheckSeeds(options); !seeds.ok()) return seeds;
+  if (absl::Status applied = logins_.Apply(options); !applied.ok()) return applied;
+  bus_.OnSecrets();
+  return absl::OkStatus();
+}
+
 absl::Status Cluster::Remember() {
+  if (absl::Status applied = ApplySecrets(options()); !applied.ok()) return applied;
   if (absl::Status locked = LockFile(); !locked.ok()) return locked;
   if (absl::Status loaded = origin_.Load(); !loaded.ok()) return loaded;
+  if (absl::Status loaded = upstream_.Load(); !loaded.ok()) return loaded;
   absl::StatusOr<std::optional<cluster::NodesFile>> file = LoadFile();
   if (!file.ok()) return file.status();
   file_ = *std::move(file);
+  if (file_) logins_.SetRememberedId(file_->Myself().id.str());
+  if (file_ && file_->Myself().replica_of.empty() && upstream_.is_set()) {
+    node_.replication_host().SetStartsAsReplica();
+    replication_.SetFirstPrimary(upstream_.server().host, upstream_.server().port);
+  }
   if (!file_ || file_->Myself().replica_of.empty()) return absl::OkStatus();
   const cluster::NodeId& primary = file_->Myself().replica_of;
   for (const cluster::NodeLine& line : file_->nodes) {
@@ -155,7 +190,9 @@ absl::Status Cluster::Start() {
   replication_.SetKinship([this](const ReplicaFacts& replica) { return IsNornMember(replica); });
   replication_.SetCopyPermission([this] { return member_ != nullptr && MayGiveCopy(); });
   if (options().cluster_witness) state().log.Notice("This node is a witness: it only votes.");
+  if (absl::Status empty = CheckEndpointOnly(); !empty.ok()) return empty;
   GiveWay();
+  DropOldAddress();
   if (absl::Status listening = Listen(); !listening.ok()) return listening;
   env::Entropy& entropy = node_.env().entropy();
   const cluster::NodeId id = cluster::NodeId::Random(entropy);
@@ -192,6 +229,7 @@ absl::Status Cluster::Start() {
   // A client that comes before the first view would be told nonsense.
   while (!routes_posted_ || saver_.saved_version() == 0) saver_.AwaitProgress(Now() + kTick);
   migrations_.imports().HideKeys();
+  discovery_.Start(BusPort());
   return absl::OkStatus();
 }
 
@@ -216,6 +254,7 @@ void Cluster::SettleFile() {
 
 void Cluster::Stop() {
   ended_ = true;
+  discovery_.Stop();
   saver_.Stop();
   migrations_.Stop();
   flight_.Stop();
@@ -229,7 +268,7 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
       Duration::Millis(std::clamp<int64_t>(o.cluster_node_timeout, 1, kTimeMaxMs));
   result.topology.node_timeout = timeout;
   result.topology.allow_replica_migration = o.cluster_allow_replica_migration;
-  result.topology.require_full_coverage = o.cluster_require_full_coverage;
+  result.topology.require_full_coverage = o.cluster_require_full_coverage || o.cluster_single_shard;
   result.topology.ping_interval =
       std::min(Duration::Millis(std::min<int64_t>(o.cluster_ping_interval, kTimeMaxMs)), timeout);
   result.topology.forget_ttl = Duration::Seconds(
@@ -240,7 +279,14 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
   result.election.replica_ping_period = Duration::Seconds(o.repl_ping_replica_period);
   result.no_failover = o.cluster_replica_no_failover;
   result.election.sync = {.target = o.target_sync_replicas, .minimum = o.min_sync_replicas};
+  if (upstream_.is_set()) result.election.sync = {};  // that server acknowledges the writes
+  result.single_shard = o.cluster_single_shard;
+  result.sentinel = {.port = static_cast<uint16_t>(o.sentinel_port),
+                     .tls_port = static_cast<uint16_t>(o.sentinel_tls_port),
+                     .upstream_host = upstream_.server().host,
+                     .upstream_port = static_cast<uint16_t>(upstream_.server().port)};
   result.witness = o.cluster_witness;
+  result.endpoint_only = o.endpoint_only;
   result.old_bus = o.cluster_old_bus;
   result.allow_replica_migration = o.cluster_allow_replica_migration;
   result.migration_barrier =
@@ -256,6 +302,8 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
   result.human_name = o.cluster_announce_human_nodename;
   result.client_ipv4 = o.cluster_announce_client_ipv4;
   result.client_ipv6 = o.cluster_announce_client_ipv6;
+  result.client_port = static_cast<uint16_t>(o.cluster_announce_client_port);
+  result.client_tls_port = static_cast<uint16_t>(o.cluster_announce_client_tls_port);
   result.tls = o.tls_cluster;
   result.preferred_endpoint = o.cluster_preferred_endpoint_type == config::EndpointType::kHostname
                                   ? cluster::MemberOptions::Endpoint::kHostname
@@ -304,11 +352,13 @@ void Cluster::RunClock() {
     const Instant now = Now();
     if (std::exchange(step_due_, false) || now >= next || now >= member_->next_at()) {
       told_slots_.Tick(now);
+      bus_.GiveUpOldAddresses(member_->view());
       member_.Do(input::Step{.data = Data(), .now = now, .wall = Wall()});
       Pump();
       FollowAtOtherPort();
       TellOpenSlots();
       origin_.Tick();
+      plain_clients_.Tick(now);
       migrations_.Tick();
       next = now + kTick;
     }
@@ -421,7 +471,8 @@ bool Cluster::DoNow(const cluster::MemberAction& next) {
       [this](const action::Connect& connect) {
         const Duration patience =
             Duration::Millis(std::max<int64_t>(options().cluster_node_timeout, 1));
-        bus_.Connect(connect.node, connect.ip, connect.bus_port, patience);
+        const bool is_member = member_->view().Find(connect.node) != nullptr;
+        bus_.Connect(connect.node, is_member, connect.ip, connect.bus_port, patience);
         return true;
       },
       [this](const action::Log& log) {
@@ -496,9 +547,12 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
     Pump();
     if (member_->routes_version() != routes_before) RouteByNow();
     if (order == ClusterOrder::kReset) JoinSync();  // it may have another name
+    if (order == ClusterOrder::kReset && writer.errors() == 0) node_.spread()->Forget();
     const bool leaves_shard = order == ClusterOrder::kReplicate && words.size() > 3;
     // A replica's keys are gone when it answers.
     if (order == ClusterOrder::kReset || leaves_shard) CarryOut();
+    if (order == ClusterOrder::kReset && writer.errors() == 0 && upstream_.is_set())
+      upstream_.Lead();
     if (answer == cluster::AnswerWhen::kSaved) {
       saver_.AwaitSaved(member_->file_versions().durable);
     } else if (member_->file_versions().now != before &&
@@ -516,6 +570,10 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
 }
 
 void Cluster::RunHere(const cluster::ClusterCall& call) {
+  if (const std::string_view why = cluster::SingleShardRefusal(*member_, call.order);
+      !why.empty()) {
+    return call.reply.Error(why);
+  }
   if (migrations_.Run(call)) return;
   const bool sets_slot = call.order == ClusterOrder::kSetSlot;
   const bool sets_role =
@@ -585,6 +643,10 @@ void Cluster::TellOpenSlots() {
   open_slots_told_at_ = replication_.stream().offset();
 }
 
+void Cluster::NoteRefusedLink(std::string_view address, std::string_view why) {
+  AtZero(node_.env().executor(), [&] { logins_.NoteRefused(address, why); });
+}
+
 ClusterLinks Cluster::Links() {
   ClusterLinks links;
   AtZero(node_.env().executor(), [&] { links = bus_.Totals(); });
@@ -595,8 +657,15 @@ std::string Cluster::Info() {
   std::string info;
   AtZero(node_.env().executor(), [&] {
     if (member_ == nullptr) return;  // clients are let in a moment before
-    info = migrations_.Info() + flight_.Info();
+    info = migrations_.Info() + flight_.Info() + logins_.Info(bus_.CountLinksToRenew());
+    info += discovery_.Info() + EndpointOnlyInfo();
     info += fmt::format("cluster_elections_won:{}\r\n", member_->election().won());
+    info += node_.spread()->Info();
+    if (options().cluster_single_shard) {
+      info += fmt::format("cluster_single_shard:1\r\ncluster_follows_outside:{:d}\r\n",
+                          upstream_.is_set());
+    }
+    if (more_info_) info += more_info_();
     const auto is_witness = [](const auto& entry) { return entry.second.told.witness; };
     if (const auto witnesses = std::ranges::count_if(member_->view().nodes(), is_witness)) {
       info += fmt::format("cluster_witness:{:d}\r\ncluster_witnesses:{}\r\n",
@@ -637,6 +706,7 @@ void Cluster::PublishRoutes() {
   migrations_.imports().OnRoutes();
   cluster::SlotRoutes routes = member_->report().Routes();
   migrations_.key_moves().OnRoutes(routes);
+  plain_clients_.OnRoutes(routes);
   migrations_.key_discards().OnRoutes(routes);
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     if (i == 0) {

@@ -6,18 +6,23 @@
 
 #include "engine/cluster/flight/recorded_member.h"
 #include "engine/node/node.h"
+#include "net/cluster/cluster_logins.h"
 #include "net/peer/directory.h"
 
 namespace norn::net {
 
 class ClusterPeers final : public PeerDirectory {
  public:
-  // Both outlive it. Until the member has begun, no node is known.
-  ClusterPeers(Node& node, cluster::RecordedMember& member) : node_(node), member_(member) {}
+  // All outlive it. Until the member has begun, no node is known.
+  ClusterPeers(Node& node, cluster::RecordedMember& member, ClusterLogins& logins)
+      : node_(node), member_(member), logins_(logins) {}
 
   std::optional<PeerNode> Find(std::string_view id) override;
   std::optional<PeerNode> FindAt(std::string_view host, int64_t port) override;
+  std::optional<PeerNode> FindTarget(const cluster::Redirect& to) override;
   bool AnswersOnBus(std::string_view id, std::string_view ip) override;
+  NodeKeys Keys() override;
+  std::string NewNonce() override { return NewLoginNonce(node_.env().entropy()); }
   void Warn(std::string text) override;
 
  private:
@@ -25,10 +30,13 @@ class ClusterPeers final : public PeerDirectory {
   const cluster::ClusterNode* NodeOf(std::string_view id);
   PeerNode Describe(const cluster::ClusterNode& node);
   bool IsKnownAs(const cluster::ClusterNode& node, std::string_view host, int64_t port);
+  bool HasPort(const cluster::ClusterNode& node, int64_t port);
+  const cluster::ClusterNode* ExpectedTarget(const cluster::Redirect& to);
   bool Answers(const cluster::ClusterNode& node);
 
   Node& node_;
   cluster::RecordedMember& member_;
+  ClusterLogins& logins_;
   std::map<std::string, Instant> warned_at_;
 };
 

@@ -31,7 +31,8 @@ constexpr Duration kStallLogged = Duration::Seconds(1);
 // stamps the slots (K1 of clean_slots.h).
 class SyncReplication::StampingSink final : public EffectSink {
  public:
-  StampingSink(SyncReplication& sync, ExecutorState& state) : sync_(sync), state_(state) {}
+  StampingSink(SyncReplication& sync, ExecutorState& state)
+      : sync_(sync), state_(state), slots_(state.slot_rules) {}
 
   void Accept(EffectLog& effects) override {
     // A replica has marked its primary's commands before it ran them.
@@ -75,6 +76,10 @@ absl::Status CheckSyncOptions(const config::Options& o) {
   const auto refuse = [](const char* why) { return absl::InvalidArgumentError(why); };
   if (o.cluster_witness && !o.cluster_enabled)
     return refuse("cluster-witness needs cluster-enabled");
+  if (o.endpoint_only && !o.cluster_enabled) return refuse("endpoint-only needs cluster-enabled");
+  if (o.endpoint_only && o.cluster_witness) {
+    return refuse("endpoint-only and cluster-witness exclude each other: a witness votes");
+  }
   if (o.target_sync_replicas == 0) {
     if (o.min_sync_replicas > 0) return refuse("min-sync-replicas needs target-sync-replicas");
     if (o.durability_max_lag > 0) return refuse("durability-max-lag needs target-sync-replicas");
@@ -106,6 +111,7 @@ SyncReplication::SyncReplication(Node& node, PrimaryStream& stream,
       gate_(node.env(), [this] { AskCommit(); }),
       data_id_(node, stream),
       events_(node, gate_),
+      slots_(node.state(0).slot_rules),
       written_(node.env().executor()),
       committed_(node.env().executor()) {}
 

@@ -25,6 +25,8 @@ struct HeartbeatFacts {
   bool hears_quorum = false;
   LeaseStamp released;  // with message_flag::kPaused
   bool witness = false;
+  bool endpoint_only = false;  // never with `witness`
+  SentinelFacts sentinel = {};
   bool operator==(const HeartbeatFacts&) const = default;
 };
 std::string EncodeHeartbeatFacts(const HeartbeatFacts& facts);

@@ -52,6 +52,7 @@ BusHeader Composer::Header() const {
     header.message_flags = 0;
     header.norn_level = 0;
   }
+  if (ground_.options.single_shard) header.message_flags |= message_flag::kSingleShard;
   if (ground_.election->paused() && ground_.writes_held) {
     header.message_flags |= message_flag::kPaused;
   }
@@ -64,6 +65,10 @@ PingExtensions Composer::ExtensionsFor(bool to_norn) {
                             .client_ipv4 = ground_.options.client_ipv4,
                             .client_ipv6 = ground_.options.client_ipv6,
                             .shard_id = ground_.self().shard};
+  if (ground_.options.client_port != 0) extensions.client_port = ground_.options.client_port;
+  if (ground_.options.client_tls_port != 0) {
+    extensions.client_tls_port = ground_.options.client_tls_port;
+  }
   for (const auto& [id, until] : forgetting_.ToTell(ground_.last_step)) {
     extensions.forgotten.push_back(
         {.id = id, .ttl_s = static_cast<uint64_t>((until - ground_.last_step).ns / 1000000000)});
@@ -72,7 +77,9 @@ PingExtensions Composer::ExtensionsFor(bool to_norn) {
     extensions.norn = EncodeHeartbeatFacts({.history = ground_.OwnHistory(),
                                             .hears_quorum = ground_.self().hears_quorum,
                                             .released = ground_.election->released(),
-                                            .witness = ground_.options.witness});
+                                            .witness = ground_.options.witness,
+                                            .endpoint_only = ground_.options.endpoint_only,
+                                            .sentinel = ground_.options.sentinel});
   }
   return extensions;
 }

@@ -11,7 +11,9 @@
 #include "engine/command/replies.h"
 #include "engine/families/connection/authentication.h"
 #include "engine/families/connection/connection_handlers.h"
+#include "engine/families/reach.h"
 #include "engine/families/server/modules.h"
+#include "engine/session/peer_link.h"
 
 #include <fmt/format.h>
 
@@ -28,6 +30,10 @@ constexpr std::string_view kHelloNeedsAuth =
 
 // True when the client is let in as the user `name`; the error has been replied otherwise.
 bool Authenticate(CommandContext& c, std::string_view name, std::string_view password) {
+  if (IsProvenPeer(c.session)) {
+    c.reply.Error(kPeerStaysPeer);
+    return false;
+  }
   const acl::UserRef user = acl::Find(c.node.access().users(), name);
   if (user == nullptr || !user->Accepts(password)) {
     const acl::DenialContext context =
@@ -93,10 +99,11 @@ void ReplyHello(CommandContext& c) {
   c.reply.Integer(static_cast<int64_t>(c.session.resp));
   c.reply.Bulk("id");
   c.reply.Integer(static_cast<int64_t>(c.session.id.value));
+  const bool hides_cluster = ServesEndpoint(c.session);
   c.reply.Bulk("mode");
-  c.reply.Bulk(c.options.cluster_enabled ? "cluster" : "standalone");
+  c.reply.Bulk(HasSlotRules(c.options) && !hides_cluster ? "cluster" : "standalone");
   c.reply.Bulk("role");
-  c.reply.Bulk(c.node.replication().following() ? "replica" : "master");
+  c.reply.Bulk(c.node.replication().following() && !hides_cluster ? "replica" : "master");
   c.reply.Bulk("modules");
   ReplyModules(c.reply);
   if (!has_zone) return;

@@ -289,7 +289,7 @@ void Restore(CommandContext& c) {
   const std::optional<RestoreOptions> options = ReadRestoreOptions(c);
   if (!options) return;
   const Key key = c.KeyAt(1);
-  const bool moves = c.spec->Has(kAsking) && c.options.cluster_enabled && !c.session.from_primary;
+  const bool moves = c.spec->Has(kAsking) && HasSlotRules(c.options) && !c.session.from_primary;
   if (moves && !c.node.migration().AdmitKey(KeySlot(key.bytes), c.session.id)) {
     c.session.close_after_reply = true;
     return c.reply.Error(kMoveOvertaken);
@@ -317,6 +317,7 @@ void Restore(CommandContext& c) {
                                            options->idle_seconds, options->frequency));
   db.Put(key, std::move(value), *deadline_ms, c.moment);
   c.Notify(config::kNotifyGeneric, "restore", key.bytes);
+  if (c.events != nullptr && c.spec->Has(kAsking)) c.events->NoteMove();
   c.reply.Ok();
 }
 
@@ -361,6 +362,7 @@ void Migrate(CommandContext& c) {
     c.Notify(config::kNotifyGeneric, "del", key.bytes);
   }
   if (gone.size() > 1) {
+    if (c.events != nullptr) c.events->NoteMove();
     c.effect.Instead(gone);
   } else {
     c.effect.Nothing();

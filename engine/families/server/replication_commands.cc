@@ -7,7 +7,9 @@
 
 #include "engine/base/number.h"
 #include "engine/base/words.h"
+#include "engine/command/access.h"
 #include "engine/command/arguments.h"
+#include "engine/command/backup_control.h"
 #include "engine/command/node_control.h"
 #include "engine/command/replication_control.h"
 #include "engine/families/connection/client_filter.h"
@@ -185,7 +187,7 @@ std::optional<FailoverRequest> ParseFailover(CommandContext& c) {
 }  // namespace
 
 void ReplicaOf(CommandContext& c) {
-  if (c.options.cluster_enabled) {
+  if (HasSlotRules(c.options)) {
     return c.reply.Error("ERR REPLICAOF not allowed in cluster mode.");
   }
   const bool nobody = WordIs(c.word(1), "no") && WordIs(c.word(2), "one");
@@ -240,6 +242,16 @@ void Failover(CommandContext& c) {
   ReplyLine(c, c.node.replication().Failover(request));
 }
 
+void Snapshot(CommandContext& c) {
+  const auto databases = static_cast<uint32_t>(c.options.databases);
+  if (!c.session.unrestricted &&
+      !MayReadEveryKey(*c.session.user, {*c.spec, c.words, c.session.db.value, databases})) {
+    return c.reply.Error("NOPERM SNAPSHOT needs the right to read every key");
+  }
+  if (c.node.backup() == nullptr) return c.reply.Error("ERR this node gives no snapshots");
+  c.node.backup()->Run(c.word(1), c.session, c.reply);
+}
+
 void Wait(CommandContext& c) {
   ReplicationControl& replication = c.node.replication();
   if (replication.following()) {
@@ -289,6 +301,10 @@ void WaitAof(CommandContext& c) {
 void ReplConf(CommandContext& c) {
   if (c.count() % 2 == 0) return c.reply.Error(kSyntaxError);
   ReplicaFacts& facts = SideOf(c.session).facts;
+  if (c.count() == 3 && WordIs(c.word(1), "upstream")) {  // net/cluster/upstream.h
+    facts.asked_upstream = true;
+    return c.reply.Simple(c.node.replication().View().upstream);
+  }
   for (size_t at = 1; at < c.count(); at += 2) {
     if (!SetReplicaOption(c, at, facts)) return;
   }

@@ -168,6 +168,7 @@ constexpr auto kUndrawnCommands = std::to_array<Undrawn>({
     {"restore", "MIGRATE sends it"},
     {"restore-asking", "MIGRATE sends it"},
     {"psync", "replicas send it"},
+    {"snapshot", "norn-server --backup sends it"},
     {"sync", "replicas before Redis 2.8 send it"},
     {"replconf", "replicas send it"},
     {"cluster|syncslots", "CLUSTER MIGRATESLOTS sends it"},
@@ -213,6 +214,11 @@ Costs CostOfOrder(const Words& command) {
     if (line.starts_with(row.begins)) return row.costs;
   }
   return cost::kNothing;
+}
+
+bool IsPlanned(const ScriptStep& step) {
+  if (step.act == Act::kSend) return CostOfOrder(step.words) == cost::kHandOver;
+  return step.act == Act::kMove || step.act == Act::kRekey || step.act == Act::kSwitch;
 }
 
 }  // namespace norn::scenarios::drills
