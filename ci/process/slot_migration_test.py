@@ -61,9 +61,11 @@ class SlotMigration(ClusterCase):
             self.assertEqual(wire.run("GET", "{b}small"), b"v")
 
     def test_long_commands_arrive_in_parts_and_reach_the_log(self):
-        keys = ["{b}cuckoo", "{b}bloom", "{b}series", "{b}hash"]
+        keys = ["{b}cuckoo", "{b}bloom", "{b}series", "{b}hash", "{b}sketch"]
         with self.source.wire() as wire:
-            wire.run("CF.RESERVE", keys[0], "1000000")
+            wire.run("CF.RESERVE", keys[0], "30000", "EXPANSION", "4")
+            wire.run("CMS.INITBYDIM", keys[4], "100000", "4")
+            wire.run("CMS.INCRBY", keys[4], "item", "3")
             wire.run("BF.RESERVE", keys[1], "0.01", "1000000")
             wire.run("EVAL", "for i = 1, 50000 do redis.call('CF.ADD', KEYS[1], i) redis.call('BF.ADD', KEYS[2], i) "
                              "redis.call('TS.ADD', KEYS[3], i, math.sqrt(i)) end", "3", *keys[:3])

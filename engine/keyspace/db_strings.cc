@@ -1,6 +1,7 @@
 // The string operations of Db: what is stored how, and what can be changed in place.
 
 #include <algorithm>
+#include <cstdlib>
 #include <cstring>
 
 #include "engine/base/check.h"
@@ -49,6 +50,16 @@ StringBlock* CopyOfLent(StringBlock* lent, size_t size_bytes) {
   std::memcpy(copy->bytes(), lent->bytes(), std::min<size_t>(lent->size_bytes, size_bytes));
   StringBlock::Free(lent);
   return copy;
+}
+
+// Pages that the allocator has just mapped are zero already, and are not touched.
+StringBlock* NewZeroedBlock(size_t size_bytes) {
+  const size_t allocation = AllocationBytes(sizeof(StringBlock) + size_bytes);
+  auto* const block = static_cast<StringBlock*>(std::calloc(allocation, 1));
+  CHECK(block != nullptr);
+  block->size_bytes = size_bytes;
+  block->capacity_bytes = allocation - sizeof(StringBlock);
+  return block;
 }
 
 void ZeroFrom(std::span<char> bytes, size_t from) {
@@ -179,14 +190,12 @@ std::span<char> Db::ResizeEmbedded(EntryRef found, size_t size_bytes) {
   const std::string_view old = entry->String(scratch);
   const size_t kept_bytes = std::min(old.size(), size_bytes);
   if (size_bytes > kEmbeddedBytesMax) {
-    StringBlock* block = StringBlock::New(size_bytes);
+    StringBlock* block = NewZeroedBlock(size_bytes);
     std::memcpy(block->bytes(), old.data(), kept_bytes);
     entry = Rebuild(found, BlockView(block), entry->deadline_ms());
     EntryBuilder::SetModified(entry);
     contents_.AddOutside(*entry);
-    const std::span<char> bytes(block->bytes(), size_bytes);
-    ZeroFrom(bytes, kept_bytes);
-    return bytes;
+    return {block->bytes(), size_bytes};
   }
   char resized[kEmbeddedBytesMax];
   std::memcpy(resized, old.data(), kept_bytes);

@@ -58,6 +58,9 @@ void EffectLog::AddForReplicas(DbIndex db, std::span<const std::string_view> wor
 
 void EffectLog::TakeFrom(EffectLog& other, Audience audience) {
   CHECK(other.open_group_ == 0);
+  // Long effects are not copied where that can be helped.
+  const bool swaps = bytes_.empty() && other.bytes_.size() > kKeptBytes;
+  if (swaps) bytes_.Swap(other.bytes_);
   // A group of the other stays one, unless it becomes part of ours.
   uint32_t their_group = 0, our_group = 0;
   size_t begin = 0;
@@ -66,11 +69,11 @@ void EffectLog::TakeFrom(EffectLog& other, Audience audience) {
       their_group = segment.group;
       our_group = their_group == 0 ? 0 : ++last_group_;
     }
-    bytes_.Append(other.bytes_.view().substr(begin, segment.end - begin));
+    if (!swaps) bytes_.Append(other.bytes_.view().substr(begin, segment.end - begin));
     begin = segment.end;
     const uint32_t group = open_group_ != 0 ? open_group_ : our_group;
     const Audience to = audience == Audience::kAll ? segment.audience : audience;
-    SegmentFor(segment.db, group, to).end = bytes_.size();
+    SegmentFor(segment.db, group, to).end = swaps ? segment.end : bytes_.size();
   }
   commands_ += other.commands_;
   other.Clear();

@@ -12,6 +12,7 @@
 
 #include "engine/base/number.h"
 #include "engine/families/bloom/redis_bloom_filter.h"
+#include "engine/families/load_chunks.h"
 #include "engine/structs/block_row.h"
 
 namespace norn {
@@ -154,18 +155,7 @@ void RedisBloomFilter::MixInto(DatasetDigest& digest) const {
 }
 
 void RedisBloomFilter::EmitRebuild(std::string_view key, EmitCommand emit) const {
-  const std::string header = Header();
-  const std::string_view first[] = {"BF.LOADCHUNK", key, "1", header};
-  emit(first);
-  constexpr size_t kChunkBytesMax = 64 * 1024;
-  uint64_t offset = 0;
-  for (std::string_view piece = PieceAt(0); !piece.empty(); piece = PieceAt(offset)) {
-    piece = piece.substr(0, kChunkBytesMax);
-    offset += piece.size();
-    const std::string position = std::to_string(offset + 1);
-    const std::string_view words[] = {"BF.LOADCHUNK", key, position, piece};
-    emit(words);
-  }
+  EmitLoadChunks("BF.LOADCHUNK", key, *this, emit);
 }
 
 }  // namespace norn

@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "engine/base/number.h"
+#include "engine/families/load_chunks.h"
 #include "engine/structs/block_row.h"
 #include "engine/structs/murmur_hash.h"
 
@@ -60,15 +61,21 @@ std::unique_ptr<CuckooFilter> CuckooFilter::Make(int64_t capacity, Shape shape) 
   return filter->Grow() ? std::move(filter) : nullptr;
 }
 
-bool CuckooFilter::Grow() {
+std::optional<uint64_t> CuckooFilter::BucketsOf(size_t table) const {
   uint64_t buckets = shape_.buckets;
-  for (size_t i = 0; i < tables_.size(); ++i) {
-    if (buckets > kBucketsMax / std::max<uint64_t>(1, shape_.expansion)) return false;
+  for (size_t i = 0; i < table; ++i) {
+    if (buckets > kBucketsMax / std::max<uint64_t>(1, shape_.expansion)) return std::nullopt;
     buckets *= shape_.expansion;
   }
-  std::optional<ZeroedBlock> slots = ZeroedBlock::Make(buckets * shape_.bucket_size);
+  return buckets;
+}
+
+bool CuckooFilter::Grow() {
+  const std::optional<uint64_t> buckets = BucketsOf(tables_.size());
+  if (!buckets) return false;
+  std::optional<ZeroedBlock> slots = ZeroedBlock::Make(*buckets * shape_.bucket_size);
   if (!slots) return false;
-  tables_.push_back({buckets, *std::move(slots)});
+  tables_.push_back({*buckets, *std::move(slots)});
   return true;
 }
 
@@ -277,8 +284,18 @@ void CuckooFilter::MixInto(DatasetDigest& digest) const {
   for (const Table& table : tables_) digest.Mix(table.slots.bytes());
 }
 
+// A header tells only of tables as Grow makes them, and a snapshot may have brought others.
+bool CuckooFilter::RebuildsByRestore() const {
+  if (ReportedBytes() <= kLoadChunkBytesMax || tables_.size() > kTablesMax) return true;
+  for (size_t i = 0; i < tables_.size(); ++i) {
+    if (BucketsOf(i) != tables_[i].buckets) return true;
+  }
+  return false;
+}
+
 void CuckooFilter::EmitRebuild(std::string_view key, EmitCommand emit) const {
-  EmitRestore(*this, key, emit);
+  if (RebuildsByRestore()) return EmitRestore(*this, key, emit);
+  EmitLoadChunks("CF.LOADCHUNK", key, *this, emit);
 }
 
 }  // namespace norn

@@ -67,7 +67,7 @@ class CuckooFilter final : public NamedObject {
   void Save(ValueWriter& out) const override;
   void MixInto(DatasetDigest& digest) const override;
   void EmitRebuild(std::string_view key, EmitCommand emit) const override;
-  bool RebuildsByRestore() const override { return true; }
+  bool RebuildsByRestore() const override;
 
   static std::unique_ptr<NamedObject> Load(int version, ValueReader& in, const TypeRules& rules);
 
@@ -83,6 +83,8 @@ class CuckooFilter final : public NamedObject {
 
   explicit CuckooFilter(const Shape& shape) : shape_(shape) {}
 
+  // Of the table at that index, as Grow makes it; nullopt: too many.
+  std::optional<uint64_t> BucketsOf(size_t table) const;
   bool Grow();
   std::span<uint8_t> Bucket(Table& table, uint64_t hash) const;
   std::span<const uint8_t> Bucket(const Table& table, uint64_t hash) const;
