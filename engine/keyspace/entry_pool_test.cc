@@ -153,8 +153,10 @@ TEST(EntryPoolMoves, OnePassClosesTheHolesAndASecondMovesLittle) {
   EXPECT_LE(pass(), live.size());
   // Under AddressSanitizer the cells that rest keep their slabs.
 #ifndef NORN_ASAN
-  EXPECT_LT(pool.WastedBytes(), pool.UsedBytes() / 20);
+  // A slab that begins to drain after cells have moved into it stays until the next pass.
+  EXPECT_LT(pool.WastedBytes(), 2 * EntryPool::kSlabBytes);
   EXPECT_LT(pass(), live.size() / 20);
+  EXPECT_LT(pool.WastedBytes(), pool.UsedBytes() / 100);
 #endif
   for (size_t i = 0; i < live.size(); ++i) ASSERT_EQ(std::memcmp(live[i], &i, sizeof(i)), 0);
 }

@@ -249,7 +249,8 @@ TEST_F(Pace, NoKeyExpiresWithinATransaction) {
 TEST_F(Pace, ALongPayloadIsDecodedWithoutItsToken) {
   for (const std::string fill :
        {"redis.call('ZADD', 'k', i, 'member:' .. i)",
-        "redis.call('TS.ADD', 'k', i, i * 7919 % 1009)", "redis.call('CF.ADD', 'k', i)",
+        "redis.call('TS.ADD', 'k', i, i * 7919 % 1009)",
+        "redis.pcall('CMS.INITBYDIM', 'k', 10000, 4) redis.call('CMS.INCRBY', 'k', i, 1)",
         "redis.call('APPEND', 'k', redis.sha1hex(i))",
         "redis.call('JSON.SET', 'k', '$', '[]', 'NX') redis.call('JSON.ARRAPPEND', 'k', '$', i)"}) {
     Run({{"DEL", "k"}});

@@ -5,6 +5,7 @@
 #include <cstring>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/command/one_executor_env.h"
@@ -25,11 +26,11 @@ class WrittenLines : public ::testing::Test {
     const std::vector<std::string> before(parts.begin(), parts.end());
     EXPECT_TRUE(shard_.token().TryTake(env_.executor()));
     command();
-    std::set<uintptr_t> lines;
+    static_assert(alignof(Shard) % 64 == 0);
+    std::set<std::pair<size_t, size_t>> lines;
     for (size_t part = 0; part < parts.size(); ++part) {
       for (size_t at = 0; at < parts[part].size(); ++at) {
-        if (parts[part][at] != before[part][at])
-          lines.insert(reinterpret_cast<uintptr_t>(&parts[part][at]) / 64);
+        if (parts[part][at] != before[part][at]) lines.insert({part, at / 64});
       }
     }
     shard_.token().Release(env_.executor());
@@ -56,11 +57,14 @@ TEST_F(WrittenLines, AnOverwriteWritesOneBesideItsEntry) {
   EXPECT_EQ(LinesWrittenBy([&] { db_.SetString(key_, "new value", {}, {}); }), 1U);
 }
 
-// The counters of the entry pool and of the table may each lie across two lines.
+// Counted as if the database began with a line. Where the allocator puts it elsewhere, counters may lie across two.
 TEST_F(WrittenLines, ANewKeyWritesTheCountersOfItsDatabaseToo) {
-  EXPECT_LE(
-      LinesWrittenBy([&] { db_.SetString(shard_.keyspace().MakeKey("new"), "new value", {}, {}); }),
-      4U);
+  const auto add = [&](const std::string& name) {
+    db_.SetString(shard_.keyspace().MakeKey(name), "new value", {}, {});
+  };
+  EXPECT_LE(LinesWrittenBy([&] { add("new"); }), 5U) << "one for the mixed slabs";
+  for (int i = 0; i < 2000; ++i) add(std::to_string(i));
+  EXPECT_LE(LinesWrittenBy([&] { add("last"); }), 4U);
 }
 
 }  // namespace
