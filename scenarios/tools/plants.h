@@ -218,6 +218,13 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"one-shard-size", "scenarios/smoke.toml", "model_equality"},
     {"getdel-keeps", "scenarios/sequential_model.toml", "exact_model"},
     {"replies-twice", "scenarios/sequential_model.toml", "no_extra_reply"},
+    {"endpoint-repeats-unknown", "scenarios/endpoint/lost_replies.toml", "replies_true"},
+    {"endpoint-reorders", "scenarios/endpoint/open_slot.toml", "replies_true"},
+    {"endpoint-drops-rights", "scenarios/endpoint/rights.toml", "options_hold"},
+    {"endpoint-lost-invalidation", "scenarios/endpoint/caches.toml", "replies_true"},
+    {"endpoint-cache-kept", "scenarios/endpoint/caches.toml", "replies_true"},
+    {"single-first-slot", "scenarios/endpoint/sentinel.toml", "replies_true"},
+    {"single-clients-stay", "scenarios/endpoint/sentinel.toml", "options_hold"},
     {"replies-never", "scenarios/smoke.toml", "reply_order"},
 }};
 // clang-format on

@@ -1,6 +1,5 @@
 // The steps `rekey` and `switch`.
 
-#include <array>
 #include <string>
 #include <utility>
 
@@ -27,6 +26,16 @@ void GiveSecrets(Site& site, size_t node, const std::string& secret, const std::
   });
 }
 
+void AwaitRenewedLinks(Site& site) {
+  Caller caller(site, kOrderTimeout);
+  for (size_t node = 0; node < site.nodes(); ++node) {
+    site.Await(CheckId::kOptionsHold, kReachedWithin, [&] {
+      const bool done = caller.Info(node, "cluster", "cluster_links_to_renew") == "0";
+      return done ? "" : fmt::format("secret: node{} does not renew its links", node);
+    });
+  }
+}
+
 }  // namespace
 
 bool ChangeSecret(Stage& stage, size_t first, Duration pause) {
@@ -34,13 +43,12 @@ bool ChangeSecret(Stage& stage, size_t first, Duration pause) {
   if (stage.secret.empty()) return stage.Idle("there is no secret, or it is being changed");
   const std::string old = std::exchange(stage.secret, "");
   const std::string fresh = fmt::format("another secret, of {} ns", site.Now().ns);
-  const std::array<std::pair<std::string, std::string>, 3> rounds = {
-      {{old, fresh}, {fresh, old}, {fresh, ""}}};
-  for (const auto& [secret, previous] : rounds) {
+  for (const std::string& previous : {old, std::string()}) {
     for (size_t i = 0; i < site.nodes(); ++i) {
-      GiveSecrets(site, (first + i) % site.nodes(), secret, previous);
-      site.Sleep(pause / static_cast<int64_t>(rounds.size() * site.nodes()));
+      GiveSecrets(site, (first + i) % site.nodes(), fresh, previous);
+      site.Sleep(pause / static_cast<int64_t>(2 * site.nodes()));
     }
+    if (!previous.empty()) AwaitRenewedLinks(site);
   }
   stage.secret = fresh;
   return true;

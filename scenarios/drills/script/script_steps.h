@@ -17,7 +17,7 @@
 
 namespace norn::scenarios::drills {
 
-// Gives all nodes a new `cluster-secret` as the manual says, in three rounds that begin at node `first` and pause for `pause` in all.
+// Gives all nodes a new `cluster-secret` as the manual says, in two rounds that begin at node `first` and pause for `pause` in all.
 bool ChangeSecret(Stage& stage, size_t first, Duration pause);
 // SENTINEL FAILOVER at that node.
 bool SwitchBySentinel(Stage& stage, size_t node);
