@@ -61,6 +61,7 @@ void WriteBook::NoteMove(size_t tag, size_t to, Instant now) {
 void WriteBook::NoteOpen(size_t tag, size_t to, Instant now) {
   if (std::exchange(tags_[tag].open_until, Instant::Never()) != Instant::Never()) {
     for (Member& member : tags_[tag].members) member.at_source = member.is;
+    tags_[tag].opened_at = now;
   }
   NoteMove(tag, to, now);
 }
@@ -191,6 +192,20 @@ bool WriteBook::IsTakenBack(const Write& write) const {
          });
 }
 
+// The target of an open slot confirmed the write, and nothing has happened but restarts at the source while the slot was open.
+bool WriteBook::IsTargetsOwn(const Write& write) const {
+  const Tag& tag = tags_[write.tag];
+  if (write.fate != Fate::kAcknowledged || tag.members[write.node].at_source) return false;
+  constexpr Costs kRestart =
+      cost::kOutage | cost::kFault | cost::kAway | cost::kStop | cost::kDeath | cost::kOlderCopy;
+  return write.sent >= tag.opened_at && std::ranges::all_of(deeds_, [&](const Deed& deed) {
+           if (deed.costs == cost::kNothing || deed.ended < write.sent - settings_.recovery)
+             return true;
+           return tag.members[deed.node].at_source && (deed.costs & ~kRestart) == 0 &&
+                  deed.began <= tag.open_until;
+         });
+}
+
 bool WriteBook::Keeps(const Write& write, size_t node) const {
   if (!tags_[write.tag].members[node].at_source && IsTakenBack(write)) return false;
   return write.seen_at[node] != Instant::Past() && IsMember(write.tag, node) &&
@@ -258,6 +273,7 @@ std::string_view WriteBook::ExcuseWithoutPromise(const Write& write) const {
   };
   const auto lacks = [&](size_t node) { return !keeps(node); };
   const auto behind = [&](size_t node) { return !held(node); };
+  if (IsTargetsOwn(write)) return "";
   if (!AnyMember(write, keeps)) return "no-copy";
   if (any(lacks, cost::kOverrules)) return "forced";
   if (MayBeUnsynced(write)) return "unsynced";

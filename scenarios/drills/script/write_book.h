@@ -96,6 +96,7 @@ class WriteBook {
     std::vector<Member> members;
     std::vector<size_t> writes = {};
     bool moved = false;
+    Instant opened_at = Instant::Never();
     Instant open_until = Instant::Past();
   };
   using NodeTest = std::function<bool(size_t node)>;
@@ -108,6 +109,7 @@ class WriteBook {
   bool AnyDid(Costs costs) const { return AnyDidSince(costs, Instant::Past()); }
   bool AnyMember(const Write& write, const NodeTest& test) const;
   bool IsTakenBack(const Write& write) const;
+  bool IsTargetsOwn(const Write& write) const;
   bool Keeps(const Write& write, size_t node) const;
   std::string_view Excuse(const Write& write) const;
   std::string_view ExcuseWithoutPromise(const Write& write) const;

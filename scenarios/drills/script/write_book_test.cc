@@ -158,7 +158,7 @@ TEST(WriteBook, UnderThePromiseWhatAReadShowedAsDeletedStaysSo) {
 
 TEST(WriteBookOfAnOpenSlot, OnlyTheTargetsOwnWritesSurviveASourceThatGoesBack) {
   const auto verdict = [](size_t confirmed_by, int64_t closed_in) {
-    const Deeds deeds = {{0, cost::kOlderCopy, AtSecond(12), AtSecond(13)}};
+    const Deeds deeds = {{0, cost::kOlderCopy | cost::kAway, AtSecond(12), AtSecond(13)}};
     WriteBook book({.nodes = 2, .tags = 1, .recovery = Duration::Seconds(1), .unsynced = {}},
                    deeds);
     book.SetMember(0, 0, true, AtSecond(0));
