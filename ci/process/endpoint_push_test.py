@@ -82,15 +82,20 @@ class PushCase(EndpointCase):
                     wait_for(lambda client=client, name=name: client.run("PUBSUB", "NUMSUB", name)[1] == 1, "the feed is up")
             wait_for(lambda client=client: client.run("PUBSUB", "CHANNELS", "probe-*") == [], "the probes have left")
 
+    @staticmethod
+    def order(server, *args):
+        """A slot takes no order until its last move is cleaned up."""
+        wait_for(lambda: server.ask("CLUSTER", *args) == "OK", f"CLUSTER {args[0]} is accepted")
+
     def move_whole(self, key, source, target):
         slot = str(slot_of(key))
-        self.assertEqual(source.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", me(target).id), "OK")
+        self.order(source, "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", me(target).id)
         wait_for(lambda: all(self.owner(server, key) == target.port for server in self.servers), "the slot has moved")
 
     def move_by_keys(self, key, source, target):
         slot, target_id = str(slot_of(key)), me(target).id
-        self.assertEqual(target.ask("CLUSTER", "SETSLOT", slot, "IMPORTING", me(source).id), "OK")
-        self.assertEqual(source.ask("CLUSTER", "SETSLOT", slot, "MIGRATING", target_id), "OK")
+        self.order(target, "SETSLOT", slot, "IMPORTING", me(source).id)
+        self.order(source, "SETSLOT", slot, "MIGRATING", target_id)
         self.assertEqual(source.ask("MIGRATE", HOST, str(target.port), key, "0", "20000"), "OK")
         for server in (target, source):
             self.assertEqual(server.ask("CLUSTER", "SETSLOT", slot, "NODE", target_id), "OK")
