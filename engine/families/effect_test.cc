@@ -371,6 +371,8 @@ TEST_F(EffectTest, EveryWriteCommandIsTested) {
     for (const CommandSpec& spec : family->commands) {
       // Search indexes need a whole node: ci/process/search_test.py.
       if (!family->types.empty() || family->name == "search") with_types.insert(spec.name);
+      // Slots need a cluster: ci/process/endpoint_commands_test.py.
+      if (family->name == "whole") with_types.insert(spec.name);
     }
   }
   for (const CommandSpec& spec : AllCommands()) {
