@@ -110,8 +110,13 @@ TEST(Table, EveryRowAgreesWithTheFacts) {
   const std::vector<Row> facts = Facts();
   // Valkey 9's and norn's own, of which there are no facts.
   const std::set<std::string_view> later = {"cluster|cancelslotmigrations",
-                                            "cluster|getslotmigrations", "cluster|migrateslots",
-                                            "cluster|syncslots", "client|durability"};
+                                            "cluster|getslotmigrations",
+                                            "cluster|migrateslots",
+                                            "cluster|syncslots",
+                                            "client|durability",
+                                            "nodeauth",
+                                            "nodeshare",
+                                            "snapshot"};
   size_t of_the_core = 0;  // the names of others have a dot
   for (uint32_t id = 0; id < CommandIdCount(); ++id) {
     of_the_core += CommandById(id).full_name.find('.') == std::string_view::npos;
