@@ -136,7 +136,7 @@ class SeedsDrill {
         bool right = static_cast<size_t>(std::ranges::count(shown, '\n')) == nodes.size() &&
                      shown.find("fail") == std::string::npos &&
                      shown.find("disconnected") == std::string::npos &&
-                     InfoField(Ask(node, "CLUSTER INFO"), "cluster_state") == "ok";
+                     Ask(node, "CLUSTER INFO").starts_with("cluster_state:ok");
         for (const size_t other : nodes) {
           const std::string line = fmt::format("{} {}:", Ask(other, "CLUSTER MYID"), IpOf(other));
           right = right && shown.find(line) != std::string::npos;
