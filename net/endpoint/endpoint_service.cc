@@ -67,6 +67,10 @@ void EndpointService::Run(std::span<const RawCommand> commands, Session& session
     }
     const bool in_wave = (plan.way == Way::kBySlot || plan.way == Way::kSplit) && RunsInWaves();
     in_wave ? RunWave(plan) : RunAlone(plan);
+    if (std::vector<NodeId>& nodes = client_->written_while_caching(); !nodes.empty()) {
+      for (const std::unique_ptr<Hook>& hook : hub_.hooks()) hook->AfterWrites(session, nodes);
+      nodes.clear();
+    }
     client_->ReleaseReplies();
     if (!kept_.empty()) kept_.clear();
     const bool much = reply.out().whole_bytes() >= kWaveReplyBytes || reply.out().exceeded();
@@ -333,7 +337,13 @@ void EndpointService::RunHere() {
 void EndpointService::Forward(const Target& to) {
   Errand errand = ErrandTo(to);
   errand.blocks = FindTimeout(*spec_, args()).has_value();
-  Emit(RunErrand(errand).exchange.reply);
+  const Job& job = RunErrand(errand);
+  // Workers of job queues connect again after a crash of their server, but exit on an error reply.
+  if (errand.blocks && state_.single_server && job.outcome == Call::Outcome::kUnknown) {
+    session_->close_after_reply = true;
+  } else {
+    Emit(job.exchange.reply);
+  }
   courier_.EndRound();
 }
 
