@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "engine/base/check.h"
-#include "engine/base/plant.h"
 
 namespace norn::net {
 namespace {
@@ -73,9 +72,7 @@ cluster::NodeId OwnLoginId(const BusLogin& login) {
 }
 
 absl::StatusOr<BusPeer> AcceptWithoutLogin(const BusLogin& login, std::string first_bytes) {
-  bool required = login.keys.required;
-  if (NORN_PLANTED("bus-takes-strangers")) required = false;
-  if (!required) return BusPeer{.unread = std::move(first_bytes)};
+  if (!login.keys.required) return BusPeer{.unread = std::move(first_bytes)};
   return absl::UnauthenticatedError(
       "it does not log in: it has no cluster-secret, or is Valkey or norn 0.3.0 or older");
 }

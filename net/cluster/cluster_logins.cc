@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/cluster/view/forming.h"
 #include "engine/config/cluster_secrets.h"
@@ -34,6 +35,7 @@ absl::Status ClusterLogins::Apply(const config::Options& options) {
   keys_.secrets = *std::move(secrets);
   keys_.cluster = options.cluster_name;
   keys_.required = has_secret() && options.cluster_secret_required;
+  if (NORN_PLANTED("bus-takes-strangers")) keys_.required = false;
   if (has_secret() && !keys_.required) {
     state_.log.Warning(
         "cluster-secret-required is no: this node still accepts nodes without the secret.");
