@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/status/statusor.h"
 #include "engine/command/command.h"
 
 namespace norn {
@@ -29,8 +30,8 @@ class SpreadControl {
   // at most.
   virtual void CacheScript(std::string_view body) = 0;
 
-  // NODESHARE: returns the response to a request of that node; empty if the request is malformed. Parks.
-  virtual std::string Answer(std::string_view node, std::string_view request) = 0;
+  // NODESHARE: returns the response to a request of that node. An error's message is the reply. Parks.
+  virtual absl::StatusOr<std::string> Answer(std::string_view node, std::string_view request) = 0;
 
   // ---- executor 0 ----
   // This node has left its cluster (CLUSTER RESET). Parks.

@@ -44,11 +44,10 @@ struct Request {
 
 struct Response {
   enum class Verdict : uint8_t {
-    kDone,      // and each of the two has what the other had
-    kDiffers,   // send the whole state
-    kStranger,  // the sender is not a member there, or not yet
-    kTaken,     // no promise: another node has the turn, or the version is not above `clock`
-    kRefused,   // see `why`
+    kDone,     // and each of the two has what the other had
+    kDiffers,  // send the whole state
+    kTaken,    // no promise: another node has the turn, or the version is not above `clock`
+    kRefused,  // see `why`
   };
 
   bool operator==(const Response&) const = default;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/check.h"
 #include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/script_home.h"
@@ -26,6 +27,7 @@ absl::Status ClassifyShareFailure(const absl::Status& failure) {
   if (has("is too old for") || has("ERR unknown command")) {
     return absl::UnimplementedError("is too old to share users and settings");
   }
+  if (has("TRYAGAIN")) return absl::UnavailableError("does not know this node");
   if (text.starts_with("replied") && !has("LOADING") && !has("BUSY") && !has("max number")) {
     return absl::PermissionDeniedError(failure.message());
   }
@@ -95,9 +97,6 @@ Exchange::Outcome Exchange::Send(const std::string& node, spread::Request reques
   }
   std::optional<spread::Response> response = spread::DecodeResponse(replies->front().text);
   if (!response) return absl::UnavailableError("sent a malformed reply");
-  if (response->verdict == spread::Response::Verdict::kStranger) {
-    return absl::UnavailableError("does not know this node");
-  }
   return *std::move(response);
 }
 
@@ -161,7 +160,7 @@ absl::Status Exchange::Command(const std::string& node, const PeerCommand& comma
 // ---- responding ----
 
 spread::Response Exchange::Respond(const std::string& sender, const spread::Request& request) {
-  if (Find(sender) == nullptr) return {.verdict = spread::Response::Verdict::kStranger};  // X1
+  CHECK(Find(sender) != nullptr);  // X1
   spread::Response response = Judge(sender, request);
   response.sees_up = IsUp(sender);
   response.clock = own_.turn().clock();

@@ -31,6 +31,8 @@ class Exchange {
   // The reference dies when the fiber parks.
   const cluster::Topology& view() const { return cluster_.member()->view(); }
   std::string self() const { return view().self().id.str(); }
+  // Returns null unless the node is a member.
+  const cluster::ClusterNode* Find(std::string_view node) const;
   static bool IsUp(const cluster::ClusterNode& node) {
     return node.health == cluster::Health::kUp && !node.address_lost;
   }
@@ -54,13 +56,12 @@ class Exchange {
   // Sends an ordinary command to a node that is too old. Parks.
   absl::Status Command(const std::string& node, const PeerCommand& command, Instant deadline);
 
-  // Parks.
+  // Requires that the sender is a member. Parks.
   spread::Response Respond(const std::string& sender, const spread::Request& request);
 
   uint64_t states_sent() const { return states_sent_; }
 
  private:
-  const cluster::ClusterNode* Find(std::string_view node) const;
   bool IsUp(std::string_view node) const;
   // Fills in digest and `finished`.
   Outcome Send(const std::string& node, spread::Request request, Instant deadline);

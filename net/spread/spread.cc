@@ -70,16 +70,19 @@ void Spread::Run(const CommandSpec& spec, std::span<const std::string_view> args
   reply.Error(std::string_view(said).substr(1, said.size() - 3));  // which counts it
 }
 
-std::string Spread::Answer(std::string_view node, std::string_view request) {
+absl::StatusOr<std::string> Spread::Answer(std::string_view node, std::string_view request) {
   const std::optional<spread::Request> decoded = spread::DecodeRequest(request);
-  if (!decoded) return {};
-  spread::Response response{.verdict = spread::Response::Verdict::kStranger};
+  if (!decoded)
+    return absl::InvalidArgumentError("ERR The request is malformed, or of a later release");
+  std::optional<spread::Response> response;
   OnExecutorFiber(node_.env().executor(), 0, [&] {
-    if (!started_ || node == exchange_.self()) return;
+    if (!started_ || node == exchange_.self() || exchange_.Find(node) == nullptr) return;
     response = exchange_.Respond(std::string(node), *decoded);
     Wake();
   });
-  return spread::Encode(response);
+  if (response) return spread::Encode(*response);
+  // An error ends the link, whose login may name an id that its node has dropped since.
+  return absl::UnavailableError("TRYAGAIN the sender is not a member here");
 }
 
 void Spread::Forget() {

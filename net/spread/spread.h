@@ -33,7 +33,7 @@ class Spread final : public SpreadControl {
            ReplyWriter& reply) override;
   bool IsNewScript(std::string_view body) override;
   void CacheScript(std::string_view body) override;
-  std::string Answer(std::string_view node, std::string_view request) override;
+  absl::StatusOr<std::string> Answer(std::string_view node, std::string_view request) override;
   void Forget() override;
   std::string Info() override;
   bool IsBehind() override;

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "engine/command/node_control.h"
+#include "engine/command/replies.h"
 #include "engine/command/spread_control.h"
 #include "engine/families/cluster/cluster_handlers.h"
 #include "engine/session/peer_link.h"
@@ -20,9 +21,9 @@ void NodeShare(CommandContext& c) {
   }
   std::string request;
   for (const std::string_view piece : c.words.subspan(1)) request += piece;
-  const std::string response = spread->Answer(std::string(link->node()), request);
-  if (response.empty()) return c.reply.Error("ERR The request is malformed, or of a later release");
-  c.reply.Bulk(response);
+  const absl::StatusOr<std::string> response = spread->Answer(std::string(link->node()), request);
+  if (!response.ok()) return ReplyFailure(c, "", response.status());
+  c.reply.Bulk(*response);
 }
 
 }  // namespace norn::handlers

@@ -266,7 +266,7 @@ class SharedStateDrill {
       if (!whole || InfoField(info, "cluster_shared_current") != "1" ||
           InfoField(info, "master_link_status") == "down" ||
           link.Call("CLUSTER INFO").text.find("cluster_state:ok") == std::string::npos) {
-        return fmt::format("node{} is not at rest", node);
+        return fmt::format("node{} is not at rest:\n{}{}", node, nodes, info);
       }
       std::string all = FlatText(link.Call("ACL GETUSER common"));
       for (const std::string& pattern : patterns_) {
