@@ -65,6 +65,7 @@ class DataPort(SingleShardCase):
         self.assertRegex(str(replica.ask("SET", "x", "3")), "^READONLY")
         self.assertRegex(str(replica.ask("EVAL", "return redis.call('DEL', 'x')", "0")), "READONLY")
         self.assertRegex(str(witness.ask("GET", "x")), "^CLUSTERDOWN")
+        self.assertRegex(str(witness.ask("SET", "x", "3")), "^READONLY")
         self.assertRegex(str(primary.ask("REPLICAOF", HOST, str(free_port()))), "would replace the keys")
         self.assertRegex(str(replica.ask("REPLICAOF", "NO", "ONE")), "is for the primary")
 

@@ -316,7 +316,9 @@ Refusal RefusalByRole(const DataUse& use, SlotId slot, const Session& session,
   if (has_data && routes.is_primary) return {};
   if (has_data && !use.write && (session.readonly || !session.routed)) return {};
   if (session.routed) return RefusalOf({SlotAnswer::kMoved, owner}, slot, routes, session);
-  return Refusal(std::string(has_data ? kReadOnlyReplica : "CLUSTERDOWN This node holds no data"));
+  if (has_data) return Refusal(std::string(kReadOnlyReplica));
+  return Refusal(use.write ? "READONLY This node holds no data"
+                           : "CLUSTERDOWN This node holds no data");
 }
 
 // Empty: this node is no primary, or one that may serve.
