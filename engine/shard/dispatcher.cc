@@ -110,6 +110,11 @@ bool IgnoresCondition(const CommandSpec& spec) {
                                (spec.flags & (kWrite | kReadonly)) == 0);
 }
 
+bool IsPlainWithSlot(const CommandRef& command) {
+  return command.has_slot() && command.spec->placement == Placement::kKeys &&
+         (command.spec->flags & (kPubSub | kAsksCluster)) == 0;
+}
+
 bool MayPark(const CommandRef& command) {
   return HasLongPayload(*command.spec, command.Words()) || MayGoOn(command) ||
          (command.spec->Has(kBlocking) && MayWaitForKeys(command));
@@ -225,6 +230,15 @@ void Dispatcher::Ask(const Session& session, Prepared* out) {
 [[gnu::noinline]] void Dispatcher::AskClosely(const Session& session, Prepared* out) {
   const CommandSpec& spec = *out->ref.spec;
   if (!out->refused && session.authenticated && MayRun(out->ref, session, state_)) return;
+  // In a cluster nearly every command comes here, and only its slot can refuse it.
+  if (state_.cluster_mode && session.unrestricted && state_.condition.usual() &&
+      !state_.fence.reads && PassesGates(spec, out->ref.word_count, session)) {
+    Refusal refusal = RedirectBeforeTokens(out->ref, session, state_);
+    out->redirected = !refusal.empty();
+    out->refused = out->redirected || (own_keys_only_ && !IsPlainWithSlot(out->ref));
+    if (out->redirected) out->refusal = std::move(refusal);
+    return;
+  }
   // The gates said no at a glance; the text decides (a protected command may yet be allowed).
   out->refusal = Refusal(RefusalText(spec, out->ref.Words(), session, state_));
   if (out->refusal.empty()) out->refusal.text = AccessText(out->ref, session, state_);
@@ -245,9 +259,7 @@ void Dispatcher::Ask(const Session& session, Prepared* out) {
   if (state_.fence.reads && out->refusal.empty() && !IsFencedLater(out->ref, session, state_)) {
     out->refusal.text = EarlyFenceText(out->ref, session);
   }
-  out->refused = !out->refusal.empty() ||
-                 (own_keys_only_ && (spec.placement != Placement::kKeys || !out->ref.has_slot() ||
-                                     spec.Has(kPubSub) || spec.Has(kAsksCluster)));
+  out->refused = !out->refusal.empty() || (own_keys_only_ && !IsPlainWithSlot(out->ref));
 }
 
 bool Dispatcher::MayJoinWave(const Prepared& prepared, const Session& session) const {
