@@ -96,7 +96,7 @@ class Forwarding(EndpointCase):
         self.assertEqual(self.owner.ask("GET", key), b"1")
 
     def check_long_values(self, wire, _, key):
-        value = os.urandom(700_000)
+        value = os.urandom(2_500_000)
         self.assertEqual(pipeline(wire, ("SET", key, value), ("STRLEN", key), ("GET", key)), ["OK", len(value), value])
 
     def check_the_session_follows(self, wire, _, key):
@@ -172,6 +172,15 @@ class Forwarding(EndpointCase):
         self.near.ask("CONFIG", "SET", "client-output-buffer-limit", "normal 0 0 0")
         self.assertEqual(count(self.near, "endpoint_lost_links"), 0)
 
+    def check_held_replies_count_for_maxmemory_clients(self, wire, other, key):
+        self.owner.ask("SETRANGE", key, 8_000_000, "x")
+        self.near.ask("CONFIG", "SET", "maxmemory-clients", "4mb")
+        evicted = count(self.near, "evicted_clients")
+        wire.send(encode(("GET", key)) * 4)
+        wait_for(lambda: count(self.near, "evicted_clients") > evicted, "the client is evicted")
+        self.near.ask("CONFIG", "SET", "maxmemory-clients", 0)
+        self.assertEqual(other.run("STRLEN", key), 8_000_001)
+
     def check_clients_share_links(self, _wire, _other, key):
         wires = [self.connect(self.near) for _ in range(50)]
         self.assertEqual([wire.run("INCR", key) for wire in wires], list(range(1, 51)))
@@ -241,6 +250,21 @@ class Forwarding(EndpointCase):
         self.assertEqual(code(parse(wire.read_raw())), "UNCOMMITTED")
         self.assertEqual(wire.run("INCR", HIGH + "n"), 2)
         self.assertIn(parse(getter.read_raw()), (b"1", b"2"))
+
+    def test_a_reply_that_waits_for_its_commit_holds_up_no_other(self):
+        flags = {"target-sync-replicas": "1", "min-sync-replicas": "1"}
+        primary, replica, proxy = self.member(flags), self.member(flags), self.member({**flags, "endpoint-only": "yes"}, threads=1)
+        self.form([primary], [(replica, primary)], [proxy, self.member({**flags, "cluster-witness": "yes"})])
+        writer, reader = self.connect(proxy), self.connect(proxy)
+        self.assertEqual(reader.run("SET", LOW, "committed"), "OK")
+        changes = count(primary, "rdb_changes_since_last_save")
+        replica.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(replica.process.send_signal, signal.SIGCONT)
+        writer.send(encode(("SET", HIGH, "held")))
+        wait_for(lambda: count(primary, "rdb_changes_since_last_save") > changes, "the write has run")
+        self.assertEqual(reader.run("GET", LOW), b"committed")
+        self.assertEqual(code(parse(writer.read_raw())), "UNCOMMITTED")
+        self.assertEqual(count(proxy, "endpoint_lost_links"), 0)
 
     def test_tls_a_secret_and_a_bounded_wait(self):
         certificates = Certificates(self.path("certificates"))

@@ -54,7 +54,14 @@ std::unique_ptr<Returned> LocalRunner::TakeReturned() {
 }
 
 void LocalRunner::Append(std::string_view bytes) {
-  reply_->Raw(bytes);
+  constexpr size_t kBytesAtOnce = 1024 * 1024;
+  std::string_view rest = bytes;
+  if (rest.size() > kBytesAtOnce) reply_->out().Prepare(rest.size());
+  for (; rest.size() > kBytesAtOnce; rest.remove_prefix(kBytesAtOnce)) {
+    reply_->Raw(rest.substr(0, kBytesAtOnce));
+    state_.env.executor().Yield();
+  }
+  reply_->Raw(rest);
   if (state_.options().target_sync_replicas == 0 && state_.event_hold == nullptr) return;
   HeldReplies* const held = sink_->held_replies();
   if (held != nullptr && held->waits()) held->Keep(bytes);

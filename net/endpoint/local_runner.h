@@ -48,7 +48,7 @@ class LocalRunner final : private ReplySink {
   // Returns null if no command was returned. Parks.
   std::unique_ptr<Returned> TakeReturned();
 
-  // Adds bytes to the client's replies that depend on no data of this node.
+  // Adds bytes to the client's replies that depend on no data of this node. Parks if they are long.
   void Append(std::string_view bytes);
   // Whether a command without keys that needs a primary may run here.
   bool Leads() const;

@@ -209,9 +209,9 @@ void ServeOwnerLink(Hub& hub, env::Stream& connection, const Session& link, std:
   const auto deadline = [&] { return env.clock().Now() + hub.timeout() + kEndpointSilenceExtra; };
   const auto take = [&](std::string_view* input) {
     const bool goes_on = PeerOf(link) != nullptr && TakeFrames(input, [&](const Frame& frame) {
-      if (frame.type == FrameType::kData) keys.Note(frame.payload);
-      return owner.OnFrame(frame);
-    });
+                           if (frame.type == FrameType::kData) keys.Note(frame.payload);
+                           return owner.OnFrame(frame);
+                         });
     keys.Prefetch();
     return goes_on;
   };

@@ -17,6 +17,8 @@ class ReplyScanner {
   Result Scan(std::string_view bytes, size_t* taken);
 
   bool between_replies() const { return elements_ == 0; }
+  // Of the string that is under way, by the word of its length.
+  uint64_t bytes_due() const { return part_ == Part::kBulk ? number_ : 0; }
 
  private:
   enum class Part : uint8_t { kKind, kNumber, kLine, kBulk };

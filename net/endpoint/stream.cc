@@ -8,6 +8,11 @@
 #include "net/endpoint/link.h"
 
 namespace norn::net::endpoint {
+namespace {
+
+constexpr uint64_t kReservedBytesMax = 1024 * 1024 * 1024;
+
+}  // namespace
 
 Stream::Stream(Hub& hub, const NodeId& node, const Session& session, StreamOwner& owner)
     : node_(node), session_(session), owner_(owner) {
@@ -137,7 +142,12 @@ bool Stream::OnBytes(std::string_view bytes) {
     size_t taken = 0;
     const ReplyScanner::Result result = scanner_.Scan(bytes, &taken);
     if (result == ReplyScanner::Result::kMalformed) return false;
-    (kind_ == '@' || first_->skipped > 0 ? aside_ : first_->reply).append(bytes.data(), taken);
+    std::string& to = kind_ == '@' || first_->skipped > 0 ? aside_ : first_->reply;
+    // Growing would copy a long value again and again, each time in one step.
+    if (const uint64_t due = scanner_.bytes_due(); due > 0 && due <= kReservedBytesMax) {
+      to.reserve(to.size() + taken + due);
+    }
+    to.append(bytes.data(), taken);
     bytes.remove_prefix(taken);
     if (result == ReplyScanner::Result::kWhole && !OnWhole()) return false;
   }
