@@ -229,6 +229,8 @@ class Forwarding(EndpointCase):
         self.assertEqual(pipeline(reader, ("SET", LOW, "v"), ("WAIT", 1, 20)), ["OK", 0])  # that shard has no replica
 
         counters = self.counters(home, primary, near)
+        waiter, loser = self.connect(home), self.connect(home)
+        self.assertEqual(waiter.run("SET", HIGH, "before the failover"), "OK")
         wire.send(encode(("BLPOP", HIGH + "list", 0)))
         await_blocked(primary, 1)
         self.assertEqual(near.ask("CLUSTER", "FAILOVER"), "OK")
@@ -239,6 +241,8 @@ class Forwarding(EndpointCase):
         self.assertEqual(pipeline(reader, ("RPUSH", HIGH + "list", "x"))[0], 1)
         self.assertEqual(parse(wire.read_raw())[1], b"x")
         self.assertEqual(pipeline(wire, ("INCR", HIGH + "n"), ("WAIT", 2, 0)), [1, 2])
+        self.assertEqual(waiter.run("WAIT", 2, 0), 2)
+        self.assertEqual(loser.run("SET", HIGH, "before the crash"), "OK")
 
         sent = count(home, "endpoint_forwarded_commands")
         near.process.send_signal(signal.SIGSTOP)
@@ -250,6 +254,7 @@ class Forwarding(EndpointCase):
         self.assertEqual(code(parse(wire.read_raw())), "UNCOMMITTED")
         self.assertEqual(wire.run("INCR", HIGH + "n"), 2)
         self.assertIn(parse(getter.read_raw()), (b"1", b"2"))
+        self.assertEqual(pipeline(loser, ("WAIT", 1, 0), ("WAIT", 1, 0), ("SET", HIGH, "again"), ("WAIT", 1, 0)), [0, 0, "OK", 1])
 
     def test_a_reply_that_waits_for_its_commit_holds_up_no_other(self):
         flags = {"target-sync-replicas": "1", "min-sync-replicas": "1"}
@@ -264,7 +269,7 @@ class Forwarding(EndpointCase):
         wait_for(lambda: count(primary, "rdb_changes_since_last_save") > changes, "the write has run")
         self.assertEqual(reader.run("GET", LOW), b"committed")
         self.assertEqual(code(parse(writer.read_raw())), "UNCOMMITTED")
-        self.assertEqual(count(proxy, "endpoint_lost_links"), 0)
+        self.assertEqual(count(proxy, "endpoint_unknown_outcomes"), 0)
 
     def test_tls_a_secret_and_a_bounded_wait(self):
         certificates = Certificates(self.path("certificates"))

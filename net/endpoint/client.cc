@@ -28,9 +28,10 @@ void Client::NoteWrite(const NodeId& node, uint64_t life) {
       std::ranges::count(written_while_caching_, node) == 0) {
     written_while_caching_.push_back(node);
   }
+  if (loss_ == Loss::kTold) loss_ = Loss::kNone;
   const auto found = std::ranges::find(written_, node, &Written::node);
   if (found == written_.end()) return written_.push_back({node, life});
-  if (found->awaited) *found = {node, life};
+  if (found->confirmed) *found = {node, life};
 }
 
 Stream& Client::StreamTo(const NodeId& node) {

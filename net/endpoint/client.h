@@ -25,12 +25,15 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
     bool asking = false;
     bool broken = false;  // no node can tell any more whether they changed
   };
-  // A node that has answered a write.
+  // A node that has the client's writes.
   struct Written {
     NodeId node;
-    uint64_t life = 0;     // Exchange::life, of the first write that no WAIT has covered
-    bool awaited = false;  // by a WAIT since the last write
+    std::optional<uint64_t>
+        life;  // Exchange::life at the first write since it was `confirmed`; nullopt: any
+    bool confirmed = false;  // by a WAIT since the last write
   };
+  // Whether writes that no WAIT confirmed may be gone. Once a WAIT has told so, the next write ends that.
+  enum class Loss : uint8_t { kNone, kUntold, kTold };
 
   // `hubs`: by executor. They and the session outlive the client.
   Client(std::span<const std::unique_ptr<Hub>> hubs, Session& session, bool reads_at_replicas)
@@ -49,6 +52,7 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
   // Forgets the watch, and ends it at another node.
   void Unwatch();
   std::vector<Written>& written() { return written_; }
+  Loss& loss() { return loss_; }
   void NoteWrite(const NodeId& node, uint64_t life);
   // For Hook::AfterWrites.
   std::vector<NodeId>& written_while_caching() { return written_while_caching_; }
@@ -101,6 +105,7 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
   size_t held_bytes_ = 0;
   std::optional<env::FiberId> waiter_;
   std::optional<End> unblocked_;
+  Loss loss_ = Loss::kNone;
   bool waits_long_ = false;
   bool gone_ = false;
 };

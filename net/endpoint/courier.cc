@@ -122,6 +122,7 @@ void Courier::PlaceAt(Job& job, const MapNode* node) {
   }
   if (node->id == hub_.map().self()) {
     job.place = Job::Place::kHere;
+    job.exchange.life = hub_.own_life();
   } else if (hub_.IsDown(*node)) {
     job.exchange.Return({.why = Why::kUnreachable});
   } else {

@@ -45,15 +45,15 @@ void Endpoint::KeepMap() {
   OwnerStatus own{.life = env.entropy().Next()};
   for (;; around_.node.state(0).held_fibers.Wait(env.clock().Now() + kLinkTick)) {
     if (member_ == nullptr) continue;
-    const bool serves_reads = HasDataToRead(NodeId(member_->view().self().primary));
+    const OwnerStatus before = own;
+    Update(&own);
     std::vector<MapNode> nodes = ClusterMap::NodesOf(member_->view());
     const NodeId& self = member_->view().self().id;
     if (nodes != map->nodes() || self != map->self()) {
       map = std::make_shared<const ClusterMap>(self, std::move(nodes));
-    } else if (serves_reads == own.serves_reads) {
+    } else if (own == before) {
       continue;
     }
-    own.serves_reads = serves_reads;
     hubs_[0]->Adopt(map, own);
     for (uint32_t i = 1; i < hubs_.size(); ++i) {
       PostCall(env.executor(), i, [this, i, map, own] { hubs_[i]->Adopt(map, own); });
@@ -61,14 +61,18 @@ void Endpoint::KeepMap() {
   }
 }
 
-// A replica that has lost its primary still has the data. One that never reached it would answer that no key exists.
-bool Endpoint::HasDataToRead(const NodeId& primary) {
-  if (primary != copied_primary_) {
-    const ReplicationView view = around_.replication.View();
-    const bool follows = !primary.empty() && view.following && view.offset >= 0;
-    copied_primary_ = follows ? primary : NodeId();
+void Endpoint::Update(OwnerStatus* own) {
+  const NodeId& primary = member_->view().self().primary;
+  const Lineage& lineage = around_.replication.stream().lineage();
+  // A replica that resumes keeps its earlier id as the second one; a full copy does not.
+  if (!primary.empty() && lineage.id() != history_ && lineage.id2() != history_) {
+    own->life = around_.node.env().entropy().Next();
   }
-  return !copied_primary_.empty();
+  history_ = lineage.id();
+  // A replica that has lost its primary still has the data. One that never reached it would answer that no key exists.
+  const Replication::DataPosition position = around_.replication.Position();
+  const bool follows = position.synced && (position.link_up || own->follows == primary);
+  own->follows = follows ? primary : NodeId();
 }
 
 }  // namespace norn::net::endpoint

@@ -29,13 +29,13 @@ class Endpoint {
   // ---- executor 0 ----
   void Start();
   [[noreturn]] void KeepMap();
-  bool HasDataToRead(const NodeId& primary);
+  void Update(OwnerStatus* own);
 
   const Surroundings around_;
   const cluster::RecordedMember& member_;
   std::vector<std::unique_ptr<Hub>> hubs_;
   bool started_ = false;
-  NodeId copied_primary_;  // whose data this replica has had
+  std::string history_;  // the replication id, as of the last Update
 };
 
 }  // namespace norn::net::endpoint

@@ -54,7 +54,8 @@ void EndpointService::Run(std::span<const RawCommand> commands, Session& session
     if (!hub_.node().spread()->IsCurrent() && !AwaitSharedUsers()) return;
     if (BeginsWithOwnKey()) {
       at_ += local_.RunOwnKeys(commands.subspan(at_));
-      if (session.wrote || session.wrote_before) client_->NoteWrite(hub_.map().self(), 0);
+      if (session.wrote || session.wrote_before)
+        client_->NoteWrite(hub_.map().self(), hub_.own_life());
       if (at_ == commands.size() || session.close_after_reply || sink.Gone()) return;
     }
     own_bytes_.set_limit(reply.out().limit());

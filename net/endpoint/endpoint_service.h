@@ -108,7 +108,13 @@ class EndpointService final : public CommandService, private Request {
   void Exec();
   void ExecAt(const Target& to, bool repeatable);
   void EndTransaction();
+
+  // ---- endpoint_wait.cc ----
+  struct Acks;
   void Wait();
+  // Both return false if a later try may tell more.
+  bool FollowHandovers();
+  bool CountAcks(Acks* acks);
 
   Hub& hub_;
   ExecutorState& state_;

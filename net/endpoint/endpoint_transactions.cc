@@ -1,4 +1,4 @@
-// The commands of EndpointService that depend on earlier ones: transactions and WAIT.
+// The commands of EndpointService for transactions.
 //
 // A transaction is queued at the endpoint, and goes to its node in one piece at EXEC. So it can be repeated like one command. A watch
 // lives at the node that took WATCH; if that node cannot run the EXEC, the client is told that a key has changed.
@@ -10,7 +10,6 @@
 #include "engine/command/errors.h"
 #include "engine/shard/transaction.h"
 #include "net/endpoint/endpoint_service.h"
-#include "net/wire/reply_parser.h"
 
 namespace norn::net::endpoint {
 namespace {
@@ -25,32 +24,6 @@ bool IsBoundToConnection(const QueuedCommand& queued) {
   if (NeedsData(spec) || spec.Has(kBlocking) || spec.group == "scripting") return false;
   if (spec.placement == Placement::kDispatcher) return spec.Has(kSetsDurability);
   return spec.Has(kNoScript) || spec.Has(kAdmin) || spec.placement == Placement::kChannels;
-}
-
-// What WAIT or WAITAOF has counted: the least of all nodes.
-struct Acks {
-  int64_t local = INT64_MAX;
-  int64_t replicas = INT64_MAX;
-
-  // Returns false if the reply is no count.
-  bool Add(std::string_view bytes) {
-    const std::optional<Reply> reply = ParseReply(bytes);
-    if (!reply || reply->IsError()) return false;
-    const auto count = [](const Reply& number) { return ParseInt64(number.text).value_or(0); };
-    const bool is_pair = reply->elements.size() == 2;
-    replicas = std::min(replicas, count(is_pair ? reply->elements[1] : *reply));
-    if (is_pair) local = std::min(local, count(reply->elements[0]));
-    return true;
-  }
-};
-
-// Tells whether the node that answered is still the primary that took the writes.
-bool SpeaksForWrites(const Job& job, const Client::Written& written) {
-  const std::string_view reply = job.exchange.reply;
-  if (job.outcome != Call::Outcome::kAnswered || job.exchange.life != written.life) return false;
-  return !reply.starts_with('-') ||
-         (reply.find(kUnblockedByRole) == std::string_view::npos &&
-          reply.find("with replica instances") == std::string_view::npos);
 }
 
 }  // namespace
@@ -148,52 +121,6 @@ void EndpointService::ExecAt(const Target& to, bool repeatable) {
 void EndpointService::EndTransaction() {
   AbandonTransaction(*session_, state_);
   client_->Unwatch();
-}
-
-// A node that has restarted or stepped down since cannot tell what became of the writes. Unless an earlier WAIT covered them, they count
-// as acknowledged by none, once.
-void EndpointService::Wait() {
-  std::vector<Client::Written>& written = client_->written();
-  std::erase_if(written, [this](const Client::Written& one) {
-    const MapNode* const node = hub_.map().Find(one.node);
-    return one.awaited && (node == nullptr || node->slots.empty());
-  });
-  sink_->Drain();
-  for (const Client::Written& one : written) {
-    Errand errand = ErrandTo(Target::Node(one.node));
-    errand.options.at_primary = true;
-    errand.options.after_writes = true;
-    errand.blocks = errand.apart = true;
-    courier_.Add(errand);
-  }
-  courier_.RunRound(Instant::Never());
-  Acks acks;
-  std::string error;
-  std::vector<Client::Written> kept;
-  for (size_t i = 0; i < written.size(); ++i) {
-    const Job& job = courier_.jobs()[i];
-    if (!SpeaksForWrites(job, written[i])) {
-      if (!written[i].awaited) acks = {0, 0};
-      continue;
-    }
-    const bool counted = acks.Add(job.exchange.reply);
-    if (!counted) error = job.exchange.reply;
-    kept.push_back({written[i].node, written[i].life, counted || written[i].awaited});
-  }
-  courier_.EndRound();
-  written = std::move(kept);
-  if (!error.empty()) return Emit(error);
-  if (acks.replicas == INT64_MAX) {
-    Errand errand = ErrandTo(Target::PrimaryOf(AnySlot()));
-    errand.blocks = errand.repeatable = true;
-    Emit(RunErrand(errand).exchange.reply);
-    return courier_.EndRound();
-  }
-  if (spec_->name == "waitaof") {
-    own_reply_.Array(2);
-    own_reply_.Integer(acks.local);
-  }
-  own_reply_.Integer(acks.replicas);
 }
 
 }  // namespace norn::net::endpoint

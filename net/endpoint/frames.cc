@@ -61,13 +61,14 @@ FrameResult TakeFrame(std::string_view* input, Frame* frame) {
 }
 
 std::string OwnerStatus::Encode() const {
-  return EightBytes(life) + (serves_reads ? 'r' : '-') + zone.substr(0, kTextBytesMax);
+  return EightBytes(life) + std::string(follows.view()) + zone.substr(0, kTextBytesMax);
 }
 
 std::optional<OwnerStatus> OwnerStatus::Decode(std::string_view payload) {
-  if (payload.size() < 9) return std::nullopt;
-  return OwnerStatus{GetLittle<uint64_t>(payload.data()), payload[8] == 'r',
-                     std::string(payload.substr(9))};
+  if (payload.size() < 8 + cluster::kNodeIdChars) return std::nullopt;
+  const auto follows = cluster::NodeId::Parse(payload.substr(8, cluster::kNodeIdChars));
+  return OwnerStatus{GetLittle<uint64_t>(payload.data()), follows.value_or(cluster::NodeId()),
+                     std::string(payload.substr(8 + cluster::kNodeIdChars))};
 }
 
 uint32_t Context::FlagsOf(const Session& session) {

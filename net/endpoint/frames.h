@@ -55,8 +55,9 @@ struct OwnerStatus {
   std::string Encode() const;
   static std::optional<OwnerStatus> Decode(std::string_view payload);
 
-  uint64_t life = 0;          // differs for each process
-  bool serves_reads = false;  // a replica that is linked to its primary, and has its data
+  // Changes when the node may have lost writes that it took: at a start, and when it copies another history.
+  uint64_t life = 0;
+  cluster::NodeId follows = {};  // of a replica: its primary, once it has that one's data
   std::string zone = {};
 };
 

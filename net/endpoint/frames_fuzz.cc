@@ -42,7 +42,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::vector<std::string_view> payloads;
   for (endpoint::Frame frame; TakeFrame(&input, &frame) == endpoint::FrameResult::kFrame;) {
     CHECK(frame.payload.size() <= endpoint::kFramePayloadBytesMax);
-    CHECK(endpoint::OwnerStatus::Decode(frame.payload).has_value() == (frame.payload.size() > 8));
+    CHECK(endpoint::OwnerStatus::Decode(frame.payload).has_value() == (frame.payload.size() >= 48));
     payloads.push_back(frame.payload);
   }
   if (const auto context = endpoint::Context::Decode(payloads)) CHECK(context->db <= INT32_MAX);

@@ -92,7 +92,7 @@ TEST(EndpointFrames, ALongFrameAndACommandAreMalformed) {
 TEST(EndpointFrames, MessagesAreReadAsTheyWereWritten) {
   const Returned returned{Returned::Why::kAsk, IdOfLetter('a'), "ASK 1 x:1", {"XREAD", "\r\n"}};
   EXPECT_EQ(Returned::Decode(returned.Encode()), returned);
-  const OwnerStatus status{UINT64_MAX - 1, true, "zone"};
+  const OwnerStatus status{UINT64_MAX - 1, IdOfLetter('b'), "zone"};
   EXPECT_EQ(OwnerStatus::Decode(status.Encode()), status);
   const Context context{"user", 3, Context::kResp3 | Context::kSync, uint64_t{1} << 53, "name"};
   const std::vector<std::string> args = context.Encode();

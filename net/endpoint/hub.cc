@@ -38,7 +38,17 @@ void Hub::Adopt(std::shared_ptr<const ClusterMap> map, const OwnerStatus& own) {
 }
 
 OwnerStatus Hub::OwnStatus() const {
-  return {own_.life, own_.serves_reads, state_.options().availability_zone};
+  return {own_.life, own_.follows, state_.options().availability_zone};
+}
+
+std::optional<OwnerStatus> Hub::AskStatus(const NodeId& node) {
+  if (node == map_->self()) return own_;
+  Peer& peer = peers_[node];
+  if (state_.env.clock().Now() < peer.older_until) return std::nullopt;
+  Connect(node, peer);
+  if (!peer.link->up()) return std::nullopt;
+  peer.link->outbox().AddFrame(FrameType::kPing, 0);
+  return peer.link->status();
 }
 
 void Hub::Run() {
@@ -113,10 +123,10 @@ const Link* Hub::UpLink(const NodeId& node) const {
 }
 
 int Hub::RankAsReader(const MapNode& replica) const {
-  if (replica.id == map_->self()) return own_.serves_reads ? 3 : 0;
+  if (replica.id == map_->self()) return own_.follows.empty() ? 0 : 3;
   const Link* const link = UpLink(replica.id);
   if (link == nullptr || replica.health != cluster::Health::kUp) return 0;
-  if (!link->status().serves_reads) return 0;
+  if (link->status().follows.empty()) return 0;
   return link->status().zone == state_.options().availability_zone ? 2 : 1;
 }
 

@@ -56,6 +56,9 @@ class Hub {
   // `own` is what this node tells other endpoints, apart from its zone.
   void Adopt(std::shared_ptr<const ClusterMap> map, const OwnerStatus& own);
   OwnerStatus OwnStatus() const;
+  uint64_t own_life() const { return own_.life; }
+  // Returns what the node said last, and asks it again; nullopt while no link to it is up. It may be this node.
+  std::optional<OwnerStatus> AskStatus(const NodeId& node);
   // Keeps the links, until the node ends.
   [[noreturn]] void Run();
   // Returns the node's link, which may still be connecting. For an older node it is a new one, with the state `plain`.

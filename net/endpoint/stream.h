@@ -44,7 +44,7 @@ struct Exchange {
   State state = State::kIdle;
   std::string reply = {};
   std::unique_ptr<Returned> returned = {};
-  uint64_t life = 0;  // differs for each process that answers; on a plain link, for each link
+  uint64_t life = 0;  // OwnerStatus::life; on a plain link it differs for each link
 
   // ---- the stream's ----
   Exchange* next = nullptr;
