@@ -191,8 +191,10 @@ class DrillRun final : private WorldRun {
     for (size_t shard = 0; shard < layout_.shards; ++shard) {
       drills::Link link(site, shard, drills::Link::Errors::kAllPass);
       site.Await(CheckId::kErrorsJustified, Duration::Seconds(20), [&] {
-        const drills::Reply reply = link.Call(Words{"DEL", site.TagOf(shard)});
-        return reply.IsError() ? "a new cluster replies " + reply.text : "";
+        // With cluster-single-shard, a node closes the connection instead of refusing.
+        const std::optional<drills::Reply> reply = link.TryCall({"DEL", site.TagOf(shard)});
+        if (!reply) return std::string("a new cluster does not reply");
+        return reply->IsError() ? "a new cluster replies " + reply->text : "";
       });
     }
     std::ranges::find(kDrills, scenario_.drill.kind, &NamedDrill::name)->play(site);

@@ -15,7 +15,7 @@
 namespace norn::scenarios::drills {
 namespace {
 
-constexpr Duration kPrometheusPause = Duration::Millis(120);
+constexpr Duration kPrometheusPause = Duration::Millis(50);
 
 // Returns what a scraper would refuse, or "".
 std::string FlawOfScrape(const HttpAnswer& answer) {
