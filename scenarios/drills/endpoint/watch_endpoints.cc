@@ -9,7 +9,6 @@
 #include "engine/families/drawn/random_commands.h"
 #include "scenarios/drills/endpoint/port_client.h"
 #include "scenarios/drills/script/list_writes.h"
-#include "scenarios/drills/script/orders.h"
 #include "scenarios/drills/script/watchers.h"
 
 namespace norn::scenarios::drills {
@@ -87,7 +86,7 @@ void KeepSendingAnything(Stage& stage, const Door& door) {
     client.Ask({others.Next(), DrawSplitCommand(stage), others.Next()});
     // It leaves its connection in whatever state the command put it.
     PortClient(site, door, Duration::Millis(site.prng().Between(1, 100)))
-        .Ask({stage.Expand(DrawChatter(site.prng(), site.nodes()))});
+        .Ask({stage.NextChatter()});
   }
 }
 

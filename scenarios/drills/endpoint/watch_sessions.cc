@@ -15,6 +15,7 @@ namespace {
 
 constexpr int64_t kWorkerWaitMsMax = 400;
 constexpr Duration kSessionPause = Duration::Millis(15);
+constexpr Duration kUnblockTakes = Duration::Millis(100);
 constexpr Duration kMessageWithin = Duration::Seconds(2);
 
 bool IsUndisturbed(const Stage& stage) { return stage.only_planned && !stage.calm; }
@@ -29,6 +30,17 @@ Answer AskUndisturbed(Stage& stage, PortClient& client, const Commands& commands
   return answer;
 }
 
+// Waits again only if another client's CLIENT UNBLOCK may have ended the wait.
+Answer WaitForJob(Stage& stage, PortClient& worker, const std::string& key) {
+  Site& site = stage.site;
+  for (;;) {
+    Answer answer =
+        AskUndisturbed(stage, worker, {{"BLPOP", key, site.Pick<std::string>({"0", "60"})}});
+    const bool unblocked = stage.unblocked_at >= site.Now() - kUnblockTakes;
+    if (!answer.ok() || !answer.replies[0].IsNull() || !unblocked) return answer;
+  }
+}
+
 void KeepWaitingForJobs(Stage& stage, const Door& door, size_t tag) {
   Site& site = stage.site;
   PortClient worker(site, door, kPatientTimeout);
@@ -39,8 +51,7 @@ void KeepWaitingForJobs(Stage& stage, const Door& door, size_t tag) {
     Answer taken;
     site.Together(2, [&](size_t i) {
       if (i == 0) {
-        taken =
-            AskUndisturbed(stage, worker, {{"BLPOP", key, site.Pick<std::string>({"0", "60"})}});
+        taken = WaitForJob(stage, worker, key);
         return;
       }
       site.Sleep(Duration::Millis(site.prng().Between(0, kWorkerWaitMsMax)));

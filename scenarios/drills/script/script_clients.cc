@@ -6,7 +6,6 @@
 
 #include "engine/families/drawn/random_commands.h"
 #include "scenarios/drills/script/list_writes.h"
-#include "scenarios/drills/script/orders.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -87,7 +86,7 @@ void ScriptClients::Probe(size_t node) {
 
 // On a connection of its own, which it leaves in whatever state the command put it.
 void ScriptClients::Chatter() {
-  const Words words = stage_.Expand(DrawChatter(site_.prng(), site_.nodes()));
+  const Words words = stage_.NextChatter();
   Caller(site_, Duration::Millis(site_.prng().Between(1, 100)))
       .Ask(site_.prng().Below(site_.nodes()), Commands{words});
 }

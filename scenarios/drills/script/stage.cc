@@ -4,6 +4,7 @@
 
 #include "engine/base/key_slot.h"
 #include "engine/base/number.h"
+#include "scenarios/drills/script/orders.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -103,6 +104,12 @@ Words Stage::Expand(Words words) const {
     if (name == "slot") word = std::to_string(SlotOf(*number % kScriptTags)) + rest;
     if (name == "tag") word = tags[*number % kScriptTags] + rest;
   }
+  return words;
+}
+
+Words Stage::NextChatter() {
+  Words words = Expand(DrawChatter(site.prng(), site.nodes()));
+  if (words.size() > 1 && words[1] == "UNBLOCK") unblocked_at = site.Now();
   return words;
 }
 

@@ -41,6 +41,8 @@ struct Stage {
   std::string ListOf(size_t tag) const { return tags[tag] + "writes"; }
   // Puts what they stand for in place of $id(N), $ip(N), $slot(T), $tag(T), and a blank in place of '~'.
   Words Expand(Words words) const;
+  // A command that costs nothing, ready to be sent.
+  Words NextChatter();
   // Asks a node for its id, where it answers.
   void LearnId(Caller& caller, size_t node);
 
@@ -55,6 +57,7 @@ struct Stage {
   std::optional<size_t> witness;
   std::string secret;  // "": there is none, or it is being changed
   size_t steps_begun = 0;
+  Instant unblocked_at = Instant::Past();  // when the last CLIENT UNBLOCK was drawn
   bool only_planned = true;  // none of them may disturb a client of an endpoint (IsPlanned)
   Deeds deeds;
   WriteBook book;
