@@ -2,6 +2,7 @@
 // a contradiction that lasts is a failure.
 
 #include <optional>
+#include <vector>
 
 #include "scenarios/drills/remote_storage.h"
 #include "scenarios/drills/script/watchers.h"
@@ -49,7 +50,7 @@ class StatusWatch {
     if (ready && *ready != (up && linked && answers)) {
       return *ready ? "is /ready, and its INFO says otherwise" : "is not /ready without a cause";
     }
-    if (site_.is_proxy(node_)) return "";
+    if (HoldsNoData()) return "";
     if (InfoField(info, "role") != "master" || InfoField(info, "paused_actions") != "none")
       return "";
     const bool claims = up && InfoField(info, "sync_writes_refused") != "1";
@@ -58,6 +59,13 @@ class StatusWatch {
     const std::string_view code = ErrorCode(write.error());
     const bool fails = !write.answered() || code == "CLUSTERDOWN" || code == "UNCOMMITTED";
     return claims && fails ? "says that it is well, and takes no write" : "";
+  }
+
+  // A proxy takes no write here. Nor does a witness of a single shard, which has no redirect to reply with.
+  bool HoldsNoData() {
+    if (!site_.is_single_shard()) return site_.is_proxy(node_);
+    const std::vector<ListedNode> listed = ListNodes(asker_, node_);
+    return listed.empty() || listed[0].slots.empty();
   }
 
   std::string KeyOfNode() const {
