@@ -58,8 +58,8 @@ class SentinelPort(SingleShardCase):
         all_write_to(second)
         self.await_in_step(first)
         with Wire((HOST, int(self.flags[witness.port]["endpoint-port"]))) as worker:
-            worker.send(encode(["BRPOP", "high", "low", "0"]))
-            wait_for(lambda: witness.info("stats")["endpoint_forwarded_commands"] == "1", "the pop is forwarded")
+            worker.send(encode(["BRPOP", *(f"queue{i}" for i in range(50)), "0"]))
+            wait_for(lambda: int(second.info("clients")["total_blocking_keys"]) >= 50, "the pop waits at the primary")
             second.kill()
             self.assertEqual(worker.read_until_closed(), b"", "an error would end a job queue's worker")
         all_write_to(first)
