@@ -106,5 +106,17 @@ class ClusterEdges(ClusterCase):
         self.assertEqual([node.slots for node in nodes_of(primary) if node.id == primary_id], [["0-16383"]])
 
 
+class Takeover(ClusterCase):
+    def test_psync_failover_promotes_no_replica_of_a_cluster(self):
+        primary, replica = self.node(), self.node()
+        primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        replica.ask("CLUSTER", "MEET", HOST, primary.port)
+        wait_for(lambda: replica.ask("CLUSTER", "REPLICATE", me(primary).id) == "OK", "the replica knows its primary")
+        self.await_replicas([replica])
+        reply = replica.ask("PSYNC", replica.info("replication")["master_replid"], 1, "FAILOVER")
+        self.assertIn("not allowed in cluster mode", str(reply))
+        self.assertEqual(replica.info("replication")["role"], "slave")
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -115,6 +115,14 @@ class SlotMigration(ClusterCase):
         wait_for(lambda: all(row["state"] in ("success", "failed") for row in migrations(self.source)), "both end", 60)
         self.assertEqual(held(self.source) + held(self.servers[2]), before)
 
+    def test_a_write_that_fails_at_the_target_fails_the_migration(self):
+        for digit, words in enumerate([("RESTORE", "b", 0, "no payload"), ("SELECT", 2), ("OF.A.LATER.RELEASE", "b")]):
+            name, slots = str(digit) * 40, "{0}-{0}".format(slot_of("b") + digit)
+            with self.target.wire() as wire:
+                self.assertEqual(wire.run("CLUSTER", "SYNCSLOTS", "ESTABLISH", name, me(self.source).id, slots), "OK")
+                self.assertIn("a write failed here", str(wire.run("CLUSTER", "SYNCSLOTS", "DATA", name, 0, encode(words))))
+            self.assertEqual(migrations(self.target)[0]["state"], "failed")
+
     def test_what_is_refused(self):
         other = me(self.target).id
         cases = [

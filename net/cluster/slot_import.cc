@@ -281,20 +281,22 @@ std::string SlotImports::RunCommands(Import& job, std::string_view bytes) {
     }
     if (!ground_.Leads()) return "this node is no longer a primary";
     if (!job.machine.active()) return job.machine.row().message;
-    out_of_memory_ = false;
+    refusal_.clear();
     ReplyWriter reply(replies_, Resp::k2);
     dispatcher_.Run(raw, job.session, reply, *this);
     JudgeReplies();
     if (job.session.close_after_reply) return "this node is no longer a primary";
-    if (out_of_memory_) return "out of memory";
+    if (refusal_.starts_with("OOM ")) return "out of memory";
+    if (!refusal_.empty()) return "a write failed here: " + refusal_;
   }
   return {};
 }
 
-// Other errors are the source's too: what a command did there is repeated here.
+// The source sends only what succeeded there. So an error is a missed write, as at a replica, and the source must keep its slots.
 void SlotImports::JudgeReplies() {
   for (std::string_view replies = replies_.view(); !replies.empty();) {
-    out_of_memory_ |= TakeReply(&replies).text.starts_with("OOM ");
+    const std::string_view error = TakeReply(&replies).text;
+    if (refusal_.empty()) refusal_ = error;
   }
   replies_.Clear();
 }

@@ -159,6 +159,9 @@ void Replication::OnAck(ClientId id, const Ack& ack) {
 std::string Replication::TakeOver(const std::string& id) {
   state().log.Notice("Failover request received for replid {}.", id);
   if (primary_host_.empty()) return "-ERR PSYNC FAILOVER can't be sent to a master.\r\n";
+  if (state().options().cluster_enabled && keeper_ == nullptr) {
+    return "-ERR PSYNC FAILOVER is not allowed in cluster mode.\r\n";
+  }
   if (id != stream_.lineage().id()) {
     return "-ERR PSYNC FAILOVER replid must match my replid.\r\n";
   }
