@@ -106,14 +106,15 @@ class SharedStateDrill {
     in_peace_ = false;
   }
 
-  // In half of the rounds it still reaches one node.
+  // In half of the rounds it still reaches one node, and in some only one direction is cut.
   void CutOff(size_t victim) {
     const size_t spared = site_.prng().Below(2 * site_.nodes());
+    const uint64_t open_way = site_.prng().Below(5);
     const auto block = [&](bool blocked) {
       for (size_t other = 0; other < site_.nodes(); ++other) {
         if (other == victim || other == spared) continue;
-        site_.Block(victim, other, blocked);
-        site_.Block(other, victim, blocked);
+        if (open_way != 0) site_.Block(victim, other, blocked);
+        if (open_way != 1) site_.Block(other, victim, blocked);
       }
     };
     ChangeDuring([&] { block(true); });
