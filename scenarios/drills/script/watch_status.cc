@@ -61,7 +61,7 @@ class StatusWatch {
     return claims && fails ? "says that it is well, and takes no write" : "";
   }
 
-  // A proxy takes no write here. Nor does a witness of a single shard, which has no redirect to reply with.
+  // A proxy takes no write here. Nor does a node of a single shard that has no role, and no redirect to reply with.
   bool HoldsNoData() {
     if (!site_.is_single_shard()) return site_.is_proxy(node_);
     const std::vector<ListedNode> listed = ListNodes(asker_, node_);
