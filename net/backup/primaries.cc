@@ -136,8 +136,9 @@ absl::Status Primaries::AddTargets() {
 
 absl::Status Primaries::RefreshAt(const std::string& address) {
   absl::StatusOr<std::vector<Primary>> list = SourcesAt(address);
-  if (list.ok()) list_ = *std::move(list);
-  return list.status();
+  if (!list.ok()) return list.status();
+  list_ = *std::move(list);
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::vector<Primary>> Primaries::SourcesAt(const std::string& address) {
