@@ -7,7 +7,8 @@ import threading
 import unittest
 from pathlib import Path
 
-from cluster import Client, ClusterCase, me, slot_of
+from cluster import Client, me, slot_of
+from endpoints import EndpointCase
 from harness import ASAN_OPTIONS, HOST, NORN, wait_for
 from wire import ErrorReply
 
@@ -25,9 +26,9 @@ def address(server):
     return f"{HOST}:{server.port}"
 
 
-class Backup(ClusterCase):
+class Backup(EndpointCase):
     def cluster(self, shards):
-        nodes = [self.node(flags={"cluster-databases": "4"}) for _ in range(shards)]
+        nodes = [self.member({"cluster-databases": "4"}) for _ in range(shards)]
         for i, node in enumerate(nodes):
             node.ask("CLUSTER", "ADDSLOTSRANGE", 16384 * i // shards, 16384 * (i + 1) // shards - 1)
             node.ask("CLUSTER", "MEET", HOST, nodes[0].port)
@@ -116,9 +117,9 @@ class Backup(ClusterCase):
                 self.assertNotIsInstance(wire.run(*words), ErrorReply, words[0])
         self.succeeds("--backup", address(first), self.path("one"))
         nodes = self.cluster(2)
-        self.succeeds("--restore", address(nodes[1]), self.path("one"))
+        self.succeeds("--restore", f"{HOST}:{self.ports[nodes[1].port][0]}", self.path("one"))
         self.assertEqual([node.ask("FCALL", "seven", 0) for node in nodes], [7, 7])
-        self.succeeds("--backup", address(nodes[0]), self.path("two"))
+        self.succeeds("--backup", f"{HOST}:{self.ports[nodes[0].port][1]}", self.path("two"))
         last = self.server("last", {"enable-debug-command": "yes"})
         self.succeeds("--restore", address(last), self.path("two"))
         self.assertEqual(last.ask("DEBUG", "DIGEST"), first.ask("DEBUG", "DIGEST"))

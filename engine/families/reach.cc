@@ -43,7 +43,7 @@ constexpr ReachRow kReachRows[] = {
     {Reach::kRefused, "cluster|addslots cluster|addslotsrange cluster|bumpepoch cluster|cancelslotmigrations cluster|delslots", "it changes the cluster; use a node's own port"},
     {Reach::kRefused, "cluster|delslotsrange cluster|failover cluster|flushslots cluster|forget cluster|meet cluster|migrateslots", "it changes the cluster; use a node's own port"},
     {Reach::kRefused, "cluster|replicate cluster|reset cluster|saveconfig cluster|set-config-epoch cluster|setslot", "it changes the cluster; use a node's own port"},
-    {Reach::kRefused, "cluster|syncslots ft._define ft._part ft._purge nodeauth nodeshare psync replconf slots._flush slots._read snapshot sync", "only nodes send it"},
+    {Reach::kRefused, "cluster|syncslots ft._define ft._part ft._purge nodeauth nodeshare psync replconf slots._flush slots._read sync", "only nodes send it"},
     {Reach::kRefused, "pubsub._count pubsub._patterns pubsub._relay pubsub._want ts._fetch ts._part", "only nodes send it"},
     {Reach::kTransaction, "discard exec multi publish quit reset select unwatch wait waitaof"},
     {Reach::kListening, "client|tracking psubscribe punsubscribe ssubscribe subscribe sunsubscribe unsubscribe"},
