@@ -128,6 +128,11 @@ class Backup(EndpointCase):
         self.assertEqual(last.ask("HEXPIRETIME", "timed", "FIELDS", 1, "f"), first.ask("HEXPIRETIME", "timed", "FIELDS", 1, "f"))
 
         self.fails("only into an empty one", "--restore", address(last), self.path("two"))
+        indexed, half = self.server("indexed"), self.node()
+        indexed.ask("FT.CREATE", "idx", "SCHEMA", "other", "TAG")
+        self.fails("has an index", "--restore", address(indexed), self.path("two"))
+        half.ask("CLUSTER", "ADDSLOTSRANGE", 0, 8000)
+        self.fails("the first is 8001", "--restore", address(half), self.path("two"))
         self.fails("uses database 3", "--restore", address(self.server("few", {"databases": "2"})), self.path("two"))
         self.fails("proto-max-bulk-len", "--restore", address(self.server("short", {"proto-max-bulk-len": "1mb"})), self.path("two"))
 

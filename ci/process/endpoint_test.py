@@ -189,6 +189,12 @@ class Forwarding(EndpointCase):
         for wire in wires:
             wire.close()
 
+    def test_exec_names_the_error_that_the_owner_gave(self):
+        owner, other = self.member({"maxmemory": "1"}), self.member()
+        self.form([owner, other])
+        replies = pipeline(self.connect(other), ("MULTI",), ("SET", LOW, 1), ("EXEC",))
+        self.assertIn("EXECABORT Transaction discarded because of: OOM", str(replies[-1]))
+
     def test_slot_moves_are_invisible(self):
         first, second, proxy = self.member(), self.member(), self.member({"endpoint-only": "yes"})
         self.form([first, second], others=[proxy])
@@ -202,6 +208,9 @@ class Forwarding(EndpointCase):
         for counter in counters:
             counter.goes_on()
         open_slot(LOW, first, second)
+        self.connect(proxy).run("RPUSH", LOW + "list", "early")
+        self.assertEqual(parse(popper.read_raw())[1], b"early")
+        popper.send(encode(("BLPOP", LOW + "list", 0)))
         move_keys(first, second, *(counter.keys[0] for counter in counters))
         for counter in counters:
             counter.goes_on()

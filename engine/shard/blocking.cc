@@ -255,6 +255,11 @@ void BlockedCommand::AskForRedirect() {
   if (ended_ || served_here_) return;
   const SlotId slot = KeySlot(wanted_.front().key);
   Refusal refusal = RedirectOfBlocked(slot, command_.spec->Has(kWrite), session_, state_);
+  // A key that is missing here is made at the target from now on. The endpoint sends the command again, and follows -ASK.
+  const bool migrates = state_.routes.is_primary && state_.routes.migrating.contains(slot);
+  if (refusal.empty() && migrates && session_.routed && wanted_.size() == 1) {
+    refusal.text = "TRYAGAIN The slot has begun to move";
+  }
   if (refusal.empty()) return;
   Unblock(End::kError);
   error_ = std::move(refusal);

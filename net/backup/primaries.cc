@@ -41,7 +41,8 @@ absl::Status ErrorOfReply(std::string_view address, std::string_view error) {
     return absl::UnauthenticatedError(text + " Give --primaryauth, and --primaryuser if needed.");
   }
   if (error.starts_with("ERR unknown command")) {
-    return absl::UnimplementedError(text + ". It must be norn 0.4.0 or later.");
+    return absl::UnimplementedError(text +
+                                    ". It must be a data port or endpoint of norn 0.4.0 or later.");
   }
   return absl::FailedPreconditionError(text);
 }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -50,10 +51,8 @@ class BackupRestorer {
       tell_("The target may have a part of the backup. Empty it before another attempt.");
       return status;
     }
-    tell_(fmt::format(
-        "Restored {} keys, {} function libraries and {} index definitions into {} shards", sent_,
-        backup_.definitions.libraries.size(), backup_.definitions.indexes.size(),
-        primaries_.list().size()));
+    tell_(fmt::format("Restored {} keys, {} into {} shards", sent_, backup_.definitions.Describe(),
+                      primaries_.list().size()));
     return status;
   }
 
@@ -78,6 +77,13 @@ class BackupRestorer {
 
   // R1
   absl::Status CheckTarget() {
+    SlotSet unowned;
+    for (const ShardEntry& shard : backup_.manifest.shards) unowned |= shard.slots;
+    for (const Primary& primary : primaries_.list()) unowned -= primary.slots;
+    if (const std::optional<SlotId> first = unowned.NextFrom(0)) {
+      return absl::FailedPreconditionError(fmt::format(
+          "{} slots have no owner in the target, the first is {}", unowned.count(), first->value));
+    }
     uint64_t keys = 0;
     if (absl::Status status = CountKeys(&keys); !status.ok()) return status;
     if (keys > 0) {
@@ -92,7 +98,28 @@ class BackupRestorer {
           fmt::format("the backup uses database {}: raise databases or cluster-databases ({})",
                       last_db.view(), MessageOf(status)));
     }
+    if (status.ok()) status = CheckIndexNames();
     return status.ok() ? CheckValueLimit() : status;
+  }
+
+  absl::StatusOr<Reply> AskIn(DbIndex db, const std::vector<std::string_view>& command) {
+    const std::string address = primaries_.list().front().address;
+    const auto selected = primaries_.Ask(address, {"SELECT", Int64Text(db.value).view()});
+    return selected.ok() ? primaries_.Ask(address, command) : selected;
+  }
+
+  absl::Status CheckIndexNames() {
+    for (const IndexService::Command& command : backup_.definitions.indexes) {
+      const absl::StatusOr<Reply> names = AskIn(command.db, {"FT._LIST"});
+      if (!names.ok()) return names.status();
+      if (std::ranges::find(names->elements, command.args[1], &Reply::text) ==
+          names->elements.end())
+        continue;
+      return absl::FailedPreconditionError(
+          fmt::format("the target has an index {}: a backup is restored only into an empty one",
+                      QuoteWord(command.args[1])));
+    }
+    return absl::OkStatus();
   }
 
   // A user without CONFIG learns of the limit when a value meets it.
@@ -127,11 +154,7 @@ class BackupRestorer {
   absl::Status DefineIndexes() {
     for (const IndexService::Command& command : backup_.definitions.indexes) {
       const absl::Status status = Insist([&] {
-        const std::string address = primaries_.list().front().address;
-        const auto selected =
-            primaries_.Ask(address, {"SELECT", Int64Text(command.db.value).view()});
-        if (!selected.ok()) return selected.status();
-        return primaries_.Ask(address, {command.args.begin(), command.args.end()}).status();
+        return AskIn(command.db, {command.args.begin(), command.args.end()}).status();
       });
       if (!status.ok()) {
         return {status.code(), fmt::format("{} {}: {}", command.args[0], QuoteWord(command.args[1]),

@@ -139,6 +139,12 @@ absl::StatusOr<ShardEntry> ReadShardFile(env::Disk& disk, const std::string& pat
   return ShardReader(**file, path, slots, visit, *found).Read();
 }
 
+std::string Definitions::Describe() const {
+  const auto creates = [](const IndexService::Command& one) { return one.args[0] == "FT.CREATE"; };
+  return fmt::format("{} function libraries and {} search indexes", libraries.size(),
+                     std::ranges::count_if(indexes, creates));
+}
+
 uint64_t Backup::keys() const {
   uint64_t sum = 0;
   for (const ShardEntry& shard : manifest.shards) sum += shard.keys;

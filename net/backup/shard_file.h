@@ -27,6 +27,9 @@ struct Definitions {
   std::vector<IndexService::Command> indexes = {};  // FT.CREATE and FT.ALIASADD, once for each name
   uint32_t last_db = 0;
   uint64_t largest_payload_bytes = 0;
+
+  // Returns "2 function libraries and 1 search indexes".
+  std::string Describe() const;
 };
 
 // `payload` dies with the call.

@@ -194,7 +194,9 @@ class SnapshotOffer::Offer final : public persist::ByteSink {
   SnapshotFields AtCut() {
     const ExecutorState& state = node_.state(0);
     const bool in_cluster = state.options().cluster_enabled;
-    if (in_cluster && !state.Leads(Now())) Fail("TRYAGAIN this node does not lead its shard now");
+    const bool copies = state.follows_outside && state.routes.is_primary;
+    if (in_cluster && !copies && !state.Leads(Now()))
+      Fail("TRYAGAIN this node does not lead its shard now");
     node_.journal().Settle();
     slots_ = in_cluster ? SlotsOfRoute(state.routes, state.routes.self) : SlotSet::All();
     for (const auto& [slot, source] : state.routes.importing) importing_.Set(slot);

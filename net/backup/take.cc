@@ -165,9 +165,8 @@ class BackupTaker {
     absl::Status status = env_.disk().Replace(backup_.PathOf(kManifestName), text);
     if (status.ok()) status = env_.disk().SyncDir(backup_.PathOf(".."));
     if (!status.ok()) return status;
-    tell_(fmt::format("{}: backup of {} keys, {} function libraries and {} index definitions",
-                      backup_.folder, backup_.keys(), backup_.definitions.libraries.size(),
-                      backup_.definitions.indexes.size()));
+    tell_(fmt::format("{}: backup of {} keys, {}", backup_.folder, backup_.keys(),
+                      backup_.definitions.Describe()));
     return status;
   }
 

@@ -159,28 +159,34 @@ bool Stream::OnWhole() {
     std::optional<Returned> returned = Returned::Decode(std::exchange(aside_, {}));
     if (!returned || plain_) return false;
     stopped_ = true;
+    refusal_.clear();
     Pop().Return(*std::move(returned));
     while (!idle()) Pop().Return({.why = Returned::Why::kBehind});
     return true;
   }
   if (first_->skipped > 0) {
     --first_->skipped;
-    if (plain_ && refusal_.empty()) refusal_ = ErrorOfReply(aside_);
+    if (refusal_.empty()) refusal_ = ErrorOfReply(aside_);
     aside_.clear();
     return true;
   }
   Exchange& exchange = Pop();
   exchange.state = Exchange::State::kAnswered;
   exchange.life = link_->status().life;
+  // The client has seen none of the previous errors that EXEC speaks of.
+  if (!refusal_.empty() && exchange.reply.starts_with("-EXECABORT")) {
+    exchange.reply = "-EXECABORT Transaction discarded because of: " + refusal_ + "\r\n";
+  }
+  refusal_.clear();
   if (plain_) JudgePlainReply(exchange);
   return true;
 }
 
 // Only its text tells whether the command ran. A transaction that ran replies an array.
 void Stream::JudgePlainReply(Exchange& exchange) {
-  const std::string refusal = std::exchange(refusal_, {});
+  constexpr std::string_view kBecause = "EXECABORT Transaction discarded because of: ";
   std::string_view error = ErrorOfReply(exchange.reply);
-  if (error.starts_with("EXECABORT") && !refusal.empty()) error = refusal;
+  if (error.starts_with(kBecause)) error.remove_prefix(kBecause.size());
   const std::optional<Returned::Why> why = Returned::WhyOf(error);
   if (!why) return;
   if (exchange.scripted) {
@@ -193,6 +199,7 @@ void Stream::JudgePlainReply(Exchange& exchange) {
 void Stream::OnEnd(Returned::Why why, std::string_view error) {
   const std::shared_ptr<Link> link = std::move(link_);
   link->outbox().Close(lane_);
+  refusal_.clear();
   while (!idle()) {
     Exchange& exchange = Pop();
     if (exchange.turn == link->outbox().turns()) {

@@ -134,7 +134,7 @@ class Stream {
   ReplyScanner scanner_;
   char kind_ = 0;        // the first byte of what is arriving
   std::string aside_;    // what is arriving, unless it is the reply of `first_`
-  std::string refusal_;  // the first error among the skipped replies of a plain link
+  std::string refusal_;  // the first error among the skipped replies
   bool plain_ = false;
   bool stopped_ = false;
 };
