@@ -126,7 +126,7 @@ def links(bench: Any, owner: Server, cores: set[int]) -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     if hard < CLIENTS + 1200:
         raise SystemExit(f"endpoint-links: needs {CLIENTS + 1200} open files, the limit is {hard}: raise it (ulimit -Hn)")
-    wait_for(lambda: b"connected_clients:1\r" in owner.ask("INFO", "clients"), "the clients of earlier rows have left")
+    wait_for(lambda: int(owner.info("clients")["connected_clients"]) <= 2, "the clients of earlier rows have left")
     before = sockets_of(owner.pid)
     with proxy(bench.contestants["norn"], owner, cores, LINK_THREADS) as (port, _), contextlib.ExitStack() as stack:
         clients = [stack.enter_context(socket.create_connection((HOST, port), 60)) for _ in range(CLIENTS)]
