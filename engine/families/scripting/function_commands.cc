@@ -128,6 +128,8 @@ absl::StatusOr<LibrarySet> RestoredLibraries(CommandContext& c, std::string_view
 
 void PublishLibraries(CommandContext& c, const LibrarySet& libraries) {
   c.scripts->PublishLibraries(libraries);
+  // Such a node takes shared libraries without logging them, so its log could not replay a change of one.
+  if (c.options.endpoint_only || c.options.cluster_witness) return;
   c.effect.Always();
 }
 
