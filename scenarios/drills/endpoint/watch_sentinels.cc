@@ -18,13 +18,18 @@ constexpr Duration kSentinelLagMax = Duration::Millis(1500);
 constexpr Duration kSentinelsAgreeWithin = Duration::Seconds(30);
 
 // nullopt: it names none.
-std::optional<size_t> AskForPrimary(Site& site, PortClient& sentinel) {
+std::optional<std::string> AskForHost(Site& site, PortClient& sentinel) {
   const Answer answer = sentinel.Ask({{"SENTINEL", "GET-MASTER-ADDR-BY-NAME", SentinelName(site)}});
   if (answer.ok() && answer.replies[0].elements.size() == 2) {
-    return NodeAtAddress(site, answer.replies[0].elements[0].text);
+    return answer.replies[0].elements[0].text;
   }
   sentinel.Close();
   return std::nullopt;
+}
+
+std::optional<size_t> AskForPrimary(Site& site, PortClient& sentinel) {
+  const std::optional<std::string> host = AskForHost(site, sentinel);
+  return host ? NodeAtAddress(site, *host) : std::nullopt;
 }
 
 // To two lists, and so to two slots, in one transaction.
@@ -90,7 +95,7 @@ class SentinelWriter {
   Instant served_at_;
 };
 
-// Until the connection ends.
+// Until the connection ends. A Sentinel speaks of addresses, which may pass to other nodes.
 void ListenToSentinel(Stage& stage, const Door& door) {
   Site& site = stage.site;
   Door subscribed = door;
@@ -98,23 +103,23 @@ void ListenToSentinel(Stage& stage, const Door& door) {
   PortClient listener(site, subscribed, kSentinelTimeout);
   PortClient asker(site, door, kSentinelTimeout);
   if (!listener.Subscribe({"SUBSCRIBE", "+switch-master"})) return;
-  std::optional<size_t> believed = AskForPrimary(site, asker);
+  std::optional<std::string> believed = AskForHost(site, asker);
   if (!believed) return site.Sleep(kSentinelPause);
   for (Instant agreed_at = site.Now(); !stage.ended; site.Sleep(kSentinelPause * 4)) {
     const Instant asked = site.Now();
-    const std::optional<size_t> named = AskForPrimary(site, asker);
+    const std::optional<std::string> named = AskForHost(site, asker);
     if (!listener.Ask({{"PING"}}).answered() || stage.Happened(cost::kMending | cost::kRuin))
       return;
     for (const Reply& push : listener.TakePushes()) {
       const Words words = SplitArgs(push.elements.back().text);
-      if (words.size() == 5) believed = NodeAtAddress(site, words[3]);
+      if (words.size() == 5) believed = words[3];
     }
     if (!named || named == believed) agreed_at = site.Now();
     site.Judge(CheckId::kOptionsHold,
                asked - agreed_at <= kSentinelLagMax
                    ? ""
-                   : fmt::format("untold: node{} names node{}, and has not published it",
-                                 door.nodes[0], *named));
+                   : fmt::format("untold: node{} names {}, and has not published it", door.nodes[0],
+                                 *named));
   }
 }
 
