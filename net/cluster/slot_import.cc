@@ -292,11 +292,15 @@ std::string SlotImports::RunCommands(Import& job, std::string_view bytes) {
   return {};
 }
 
-// The source sends only what succeeded there. So an error is a missed write, as at a replica, and the source must keep its slots.
+// A write may meet a key that has not come yet; its error is mended when the key comes (slot_export.h). These errors have no such
+// cause: this node cannot hold the data, so the source must keep its slots.
 void SlotImports::JudgeReplies() {
   for (std::string_view replies = replies_.view(); !replies.empty();) {
     const std::string_view error = TakeReply(&replies).text;
-    if (refusal_.empty()) refusal_ = error;
+    for (const std::string_view lasting : {"OOM ", "ERR unknown command", "ERR DUMP payload",
+                                           "ERR Bad data format", "ERR DB index"}) {
+      if (refusal_.empty() && error.starts_with(lasting)) refusal_ = error;
+    }
   }
   replies_.Clear();
 }

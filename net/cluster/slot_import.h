@@ -78,7 +78,7 @@ class SlotImports : private ReplySink {
   bool hide_due_ = false;       // a fiber will tell the shards
   Dispatcher dispatcher_;
   ByteBuffer replies_;
-  std::string refusal_;  // the first error that the commands of a migration have met
+  std::string refusal_;  // the first error that ends a migration
   bool running_ = false;
   uint64_t claimed_after_ =
       0;  // the greatest epoch of a grant whose CLAIM ran here; 0: none is left
