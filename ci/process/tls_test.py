@@ -189,7 +189,7 @@ class TlsClients(FolderCase):
             self.assertEqual(wire.run("CONFIG", "SET", "tls-auto-reload-interval", 1), "OK")
             self.certificates.make("server")
             wait_for(lambda: self.serial() != second, "the new certificate is shown")
-        self.assertIn("that changed on disk", server.log())
+        wait_for(lambda: "that changed on disk" in server.log(), "the log tells of it")
 
     def test_ports_come_and_go(self) -> None:
         server = self.serve(tls_auth_clients="no")

@@ -496,7 +496,8 @@ void ReplicaLink::Acknowledge() {
 void ReplicaLink::SendAck(Link& link) {
   Ack ack{.applied = logged_offset_, .on_disk = host_.LogSyncedOffset()};
   ack.rebuilding = told_rebuilding_ = node_.state(0).indexes->Rebuilding();
-  if (expected_) sync_.Sign(ack, safe_offset_);
+  const bool is_outside = !expected_ && node_.state(0).single_server;
+  if (!is_outside) sync_.Sign(ack, safe_offset_);
   Send(link, AckCommand(ack));
 }
 

@@ -118,6 +118,7 @@ TEST_F(TruthOfAStory, PlantedMistakesAreFound) {
                 one.outcome = Outcome::kReturned;
                 one.winner = one.primary;
                 one.never_replaced = true;
+                one.served_ns += kLongNs;  // a log's times are cut to milliseconds
               }),
               HasSubstr("return: "));
   EXPECT_THAT(Judged([](Failover& one, Incident&) {
