@@ -1,6 +1,7 @@
 """Clusters of real processes: norn nodes, redis-server nodes, or both."""
 
 import os
+import shlex
 import socket
 import subprocess
 import threading
@@ -78,6 +79,17 @@ class ClusterCase(FolderCase):
     def again(self, server, flags=None):
         """A killed node's next life."""
         return self.node(path=server.path, flags=flags, folder=server.folder, port=server.port)
+
+    def follow_line(self, line, start):
+        """Runs a line of the manual. One that starts a server goes to `start`; returns that server and its flags, else None."""
+        if not line.startswith("norn-server"):
+            done = subprocess.run(["bash", "-c", line], capture_output=True, text=True, timeout=60, check=True)
+            self.assertNotRegex(done.stdout, "ERR", line)
+            return None
+        words = shlex.split(line)[1:-1]
+        flags = {name[2:]: value for name, value in zip(words[::2], words[1::2])}
+        port, folder = int(flags.pop("port")), flags.pop("dir")
+        return start(flags=flags, folder=folder, port=port), flags
 
     def cli(self, *words, expect=""):
         """redis-cli --cluster, which is told yes whenever it asks; returns what it printed."""

@@ -4,7 +4,6 @@ import contextlib
 import glob
 import os
 import re
-import shlex
 import shutil
 import signal
 import subprocess
@@ -34,15 +33,10 @@ class Recovery(ClusterCase):
         servers = []
         for line in recipe(heading):
             line = re.sub(r"\b700[123]\b", lambda match: str(self.ports[match.group(0)]), line).replace("/tmp/shard", self.path("shard"))
-            if not line.startswith("norn-server"):
-                done = subprocess.run(["bash", "-c", line], capture_output=True, text=True, timeout=60, check=True)
-                self.assertNotRegex(done.stdout, "ERR", line)
-                continue
-            words = shlex.split(line)[1:-1]
-            flags = {name[2:]: value for name, value in zip(words[::2], words[1::2])}
-            port, folder = int(flags.pop("port")), flags.pop("dir")
-            servers.append(self.start(flags, folder=folder, path=NORN, port=port))
-            self.flags[port] = flags
+            if started := self.follow_line(line, self.start):
+                server, flags = started
+                servers.append(server)
+                self.flags[server.port] = flags
         return servers
 
     def with_witness(self):

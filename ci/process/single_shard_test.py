@@ -2,7 +2,6 @@
 
 import os
 import re
-import shlex
 import signal
 import subprocess
 import unittest
@@ -117,15 +116,10 @@ class Manual(SingleShardCase):
         for line in lines:
             line = re.sub(r"\b(700[123]|2600[123]|6379)\b", lambda match: str(self.ports[match.group(0)]), line)
             line = line.strip().replace("/tmp/shard", self.path("shard"))
-            if not line.startswith("norn-server"):
-                done = subprocess.run(["bash", "-c", line], capture_output=True, text=True, timeout=60, check=True)
-                self.assertNotRegex(done.stdout, "ERR", line)
-                continue
-            words = shlex.split(line)[1:-1]
-            flags = {name[2:]: value for name, value in zip(words[::2], words[1::2])}
-            port, folder = int(flags.pop("port")), flags.pop("dir")
-            servers.append(self.node(flags=flags, folder=folder, port=port))
-            self.flags[port] = flags
+            if started := self.follow_line(line, self.node):
+                server, flags = started
+                servers.append(server)
+                self.flags[server.port] = flags
         return servers
 
     def test_a_running_server_moves_over_without_a_lost_write(self):
