@@ -44,6 +44,7 @@ class Adaptive(unittest.TestCase):
         hot = [f"hot{i}" for i in range(300)]
         with Server({"save": "", "maxmemory": "4mb", "maxmemory-policy": "allkeys-adaptive"}) as server, server.wire() as wire:
             pipeline(wire, [("SET", f"early{i}", self.VALUE) for i in range(10_000)])  # it learns that new keys do not come back
+            time.sleep(0.07)  # a new key is as likely to go as any other of its tick, and a fast machine fills the memory within one
             pipeline(wire, [("SET", key, self.VALUE) for key in hot])
             for _ in range(7):
                 time.sleep(0.04)
