@@ -13,6 +13,7 @@
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
 #include "engine/families/expired_fields.h"
+#include "engine/families/reach.h"
 #include "engine/session/watched_wait.h"
 #include "engine/shard/gates.h"
 
@@ -528,6 +529,20 @@ std::string TextInScript(SlotAnswer answer, const CommandSpec& spec) {
   }
 }
 
+// Returns the error with which a script that has not written is refused as a whole, as a command would be, so that it can be sent
+// again. Empty: only this call fails, if anything does. Valkey: always that, but it has neither leases nor endpoints.
+std::string TextForWholeScript(const SlotVerdict& verdict, bool write, const Session& session,
+                               const ExecutorState& state, Instant now) {
+  std::string fenced = FenceTextAfter(verdict, write, session, state, now);
+  if (!fenced.empty()) return fenced;
+  const bool down =
+      verdict.answer == SlotAnswer::kDown || verdict.answer == SlotAnswer::kDownForWrites;
+  const bool lacks_lease = state.routes.state.ok;
+  return down && (lacks_lease || ServesEndpoint(session))
+             ? TextOfAnswer(verdict.answer, state.routes)
+             : "";
+}
+
 struct SlotRefusal {
   SlotAnswer answer = SlotAnswer::kServe;  // also kServe if only the fence refuses
   Refusal told = {};                       // empty: the command may run
@@ -605,7 +620,7 @@ std::string RedirectInScript(const CommandRef& command, const Session& session,
   // The fence's error says that nothing was executed, so it is only for a script that has not written.
   const auto fence_text = [&](const SlotVerdict& verdict) {
     if (slots->wrote) return std::string();
-    std::string text = FenceTextAfter(verdict, command.spec->Has(kWrite), session, state, now);
+    std::string text = TextForWholeScript(verdict, command.spec->Has(kWrite), session, state, now);
     slots->fenced = !text.empty();
     return text;
   };
