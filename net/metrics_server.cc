@@ -48,13 +48,6 @@ bool ReadHead(std::unique_ptr<env::Stream>& stream, Instant until, std::string& 
   return true;
 }
 
-// The bulk string of a reply.
-std::string BulkOf(std::string_view reply) {
-  const size_t begin = reply.find("\r\n");
-  if (!reply.starts_with('$') || begin == std::string_view::npos) return {};
-  return std::string(reply.substr(begin + 2, reply.size() - begin - 4));
-}
-
 }  // namespace
 
 // While it lives, the connection may be closed to make room.
@@ -254,13 +247,8 @@ HttpResponse MetricsServer::Scrape(const HttpRequest& request) {
 }
 
 std::string MetricsServer::ClusterInfo() {
-  if (node_.cluster() == nullptr || !started_) return {};  // it would wait for the start
-  constexpr std::string_view kWords[] = {"CLUSTER", "INFO"};
-  Session session;
-  ByteBuffer out;
-  ReplyWriter reply(out, Resp::k2);
-  node_.cluster()->Run(ClusterOrder::kInfo, kWords, session, reply);
-  return BulkOf(out.view());
+  if (node_.cluster() == nullptr || !started_) return {};
+  return node_.cluster()->State();
 }
 
 std::string MetricsServer::SearchInfo() {

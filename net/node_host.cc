@@ -555,6 +555,7 @@ bool NodeHost::LogInByCertificate(Connection& connection, const std::vector<std:
     }
     if (refused == nullptr) refused = user.get();
   }
+  if (!names.empty()) ++state.stats.tls_certificates_denied;
   if (refused == nullptr) return true;
   state.log.Warning("Client {} refused: its certificate is that of the user '{}', who is off",
                     session.peer_address, refused->name());

@@ -116,6 +116,8 @@ class Scripts(ServerCase):
         started.start()
         busy = wait_for(lambda: self.refusal("GET", "held"), "BUSY")
         self.assertIn("BUSY", busy)
+        self.assertIn("BUSY", self.refusal("SCAN", "0", "COUNT", "100000"))
+        self.assertIn("BUSY", self.refusal("WATCH", "held"))
         free = [key for key in map(str, range(64)) if self.refusal("SET", key, "v") is None]
         self.assertTrue(free, "keys of another shard are served")
         self.assertEqual(self.db.script_kill(), True)

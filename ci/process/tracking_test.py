@@ -23,6 +23,18 @@ class Tracking(unittest.TestCase):
                 self.assertIn(b"invalidate", reader.raw("PING"))
                 self.assertEqual(reader.read_raw(), b"+PONG\r\n")
 
+    def test_a_flush_is_told_once_whatever_was_read(self) -> None:
+        with Server({"save": ""}, threads=4) as server, server.wire() as writer, server.wire() as reader:
+            reader.run("HELLO", "3")
+            reader.run("CLIENT", "TRACKING", "ON")
+            for flush, keys in (("FLUSHDB", 0), ("FLUSHDB", 300), ("FLUSHALL", 300)):
+                for key in range(keys):
+                    writer.run("SET", key, "v")
+                    reader.raw("GET", key)
+                self.assertEqual(writer.run(flush), "OK")
+                self.assertEqual(reader.raw("PING"), b">2\r\n$10\r\ninvalidate\r\n_\r\n")
+                self.assertEqual(reader.read_raw(), b"+PONG\r\n")
+
 
 if __name__ == "__main__":
     unittest.main()

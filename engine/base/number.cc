@@ -118,8 +118,8 @@ size_t FormatDouble(double value, char* out) {
   if (std::isnan(value)) return Copy("nan", out);
   if (std::isinf(value)) return Copy(value > 0 ? "inf" : "-inf", out);
   if (value == 0) return Copy(std::signbit(value) ? "-0" : "0", out);
-  constexpr double kExact = 4503599627370496.0;  // 2^52
-  if (value > -kExact && value < kExact && value == std::floor(value)) {
+  constexpr double kIntegerMax = 0x1p62;
+  if (std::abs(value) <= kIntegerMax && value == std::floor(value)) {
     return FormatInt64(static_cast<int64_t>(value), out);
   }
   char scientific[kDoubleCharsMax];

@@ -42,7 +42,7 @@ std::optional<double> ParseDouble(std::string_view text);
 inline constexpr size_t kDoubleCharsMax = 32;
 
 // Writes the fewest digits that read back as `value` at `out` (room for kDoubleCharsMax), in Valkey's layout; returns the count
-// written. Whole numbers as integers up to 2^52, "inf", "-inf", "nan", "-0"; an exponent ("1e+30", "1.5e-7") where
+// written. Whole numbers as integers up to 2^62, "inf", "-inf", "nan", "-0"; an exponent ("1e+30", "1.5e-7") where
 // plain digits would need more than 6 zeros behind or before.
 size_t FormatDouble(double value, char* out);
 

@@ -40,6 +40,8 @@ class ClusterControl {
 
   // The lines of INFO's section about the cluster, behind its first. Parks.
   virtual std::string Info() = 0;
+  // The lines of CLUSTER INFO; empty until the node has joined. Parks.
+  virtual std::string State() = 0;
 
   // Sends a message to the subscribers at other nodes: of all, or of the own shard (`sharded`). Never parks; messages of one
   // caller leave in order.

@@ -49,6 +49,7 @@ void ExecutorStats::Add(const ExecutorStats& other) {
   connections_received += other.connections_received;
   connections_rejected += other.connections_rejected;
   tls_handshakes_failed += other.tls_handshakes_failed;
+  tls_certificates_denied += other.tls_certificates_denied;
   net_input_bytes += other.net_input_bytes;
   net_output_bytes += other.net_output_bytes;
   unexpected_errors += other.unexpected_errors;

@@ -273,7 +273,7 @@ constexpr Row kTable[] = {
     {"bgsave-cpulist", "bgsave_cpulist", kFixed | kUnused | kOldName, Unset(&O::bgsave_cpulist), E::kNone, G::kProcess, "Cores for snapshots."},
     {"ignore-warnings", "", kUnused, Text(&O::ignore_warnings, ""), E::kNone, G::kProcess, "Names of start-up warnings to leave out."},
     {"locale-collate", "", kUnused, Text(&O::locale_collate, ""), E::kNone, G::kProcess, "Locale that SORT ... ALPHA compares by."},
-    {"availability-zone", "", kMutable, Text(&O::availability_zone, ""), E::kNone, G::kProcess, "Where this server runs, as INFO and HELLO report it."},
+    {"availability-zone", "", kMutable, Text(&O::availability_zone, ""), E::kCluster, G::kProcess, "Where this server runs, as INFO and HELLO report it; CLUSTER SHARDS and SLOTS too, if it has at most 255 ASCII letters, digits and - _ . : /."},
 
     {"loglevel", "", kShared, Enum<&O::loglevel>(kVerbosities, Verbosity::kNotice), E::kLog, G::kLog, "What is logged: debug, verbose, notice, warning or nothing."},
     {"logfile", "", kFixed, Text(&O::logfile, ""), E::kNone, G::kLog, "File to log to; empty: standard output."},

@@ -56,8 +56,7 @@ void TrackingTable::GiveUpSome(size_t keys_max, size_t rows) {
   for (; rows > 0 && rows_.size() > keys_max; --rows) GiveUpOne(std::nullopt);
 }
 
-void TrackingTable::ChangedAll() {
-  if (listeners_ == 0 && rows_.empty()) return;
+void TrackingTable::Flushed() {
   rows_.clear();
   readers_ = 0;
   if (!changes_.empty() && changes_.back().everything) return;

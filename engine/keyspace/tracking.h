@@ -62,7 +62,11 @@ class TrackingTable {
       changes_.back().unasked = true;
     }
   }
-  void ChangedAll();
+  void ChangedAll() {
+    if (listeners_ != 0 || !rows_.empty()) Flushed();
+  }
+  // The same, and told to clients even if none has read a key of this shard.
+  void Flushed();
   // The keys for which `changed(key)` is true.
   template <typename Predicate>
   void ChangedIf(Predicate&& changed) {

@@ -191,6 +191,7 @@ NodeStats NodeStatistics::Gather(Looks looks) {
   for (const NodeStats& part : of_shards) AddShard(part, &sum);
   OnExecutor(env_.executor(), 0, [&] {
     sum.tls = tls_facts_;
+    sum.write_holds = states_[0]->write_holds;
     sum.persistence = persistence_.Stats(sum.keyspace.changes);
     sum.denials = access_.log().totals();
     const std::optional<Instant> ends_by = shutdown_.deadline();

@@ -1,7 +1,6 @@
 #include "engine/pubsub/invalidations.h"
 
 #include <algorithm>
-#include <iterator>
 #include <optional>
 #include <utility>
 
@@ -116,15 +115,18 @@ size_t Invalidations::prefixes() const {
 
 void Invalidations::Tell(std::span<TrackingTable* const> tables, ClientId cause, bool at_replica) {
   std::vector<TrackingTable::Change> changes;
+  bool everything = false;  // each shard says so, and clients hear it once
   for (TrackingTable* const table : tables) {
-    std::ranges::move(table->Take(), std::back_inserter(changes));
+    for (TrackingTable::Change& change : table->Take()) {
+      if (change.everything && std::exchange(everything, true)) continue;
+      changes.push_back(std::move(change));
+    }
   }
   auto batch =
       std::make_shared<const KeyChanges>(KeyChanges{std::move(changes), cause, at_replica});
   PassToEndpoints(batch);
   std::vector<char> reached(clients_.size());
-  const bool all = std::ranges::any_of(tables, &TrackingTable::has_listeners) ||
-                   std::ranges::any_of(batch->changes, &TrackingTable::Change::everything);
+  const bool all = everything || std::ranges::any_of(tables, &TrackingTable::has_listeners);
   if (all) std::ranges::fill(reached, 1);
   for (const TrackingTable::Change& change : batch->changes) {
     for (const TrackingTable::Reader& reader : change.readers) {

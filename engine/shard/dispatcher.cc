@@ -251,7 +251,7 @@ void Dispatcher::Ask(const Session& session, Prepared* out) {
     out->redirected = !out->refusal.empty();
   }
   if (out->refusal.empty()) out->refusal.text = SubscriberText(spec, session);
-  if (out->refusal.empty() && !(out->ref.has_slot() && AwaitsRole(spec)) &&
+  if (out->refusal.empty() && !(out->ref.has_slot() && AwaitsRole(spec, state_)) &&
       !(session.endpoint != nullptr && IgnoresCondition(spec))) {
     out->refusal.text = ConditionText(spec, session, state_.condition);
   }
@@ -532,7 +532,7 @@ void Dispatcher::RunSingleNow(Prepared& prepared, Session& session, ReplyWriter&
         spec.place != nullptr && spec.PlacementOf(command.Words()) == Placement::kHome;
     if (goes_home) {  // it would wait for tokens that EXEC holds
       BreakTransaction(session);
-      return runner_.Refuse(&spec, "ERR Command not allowed inside a transaction", reply);
+      return runner_.Refuse(&spec, NotInTransaction(spec), reply);
     }
     if (MayQueue(command, session, reply)) QueueCommand(command, session, reply);
     return;
@@ -584,7 +584,10 @@ void Dispatcher::RunInSteps(CommandRef command, Session& session, ReplyWriter& r
     command.shard = next.shard;
     const size_t step_begin = reply.out().size();
     TokenSet tokens(state_.env.executor(), state_.shards);
-    tokens.Collect({next.shard});
+    if (const BusyWith busy = tokens.TryCollect({next.shard}); busy != BusyWith::kNothing) {
+      if (!reply.out().exceeded()) reply.out().Truncate(reply_begin_);
+      return runner_.Refuse(command.spec, BusyText(busy), reply);
+    }
     runner_.RestartClock();
     runner_.Run(command, session, reply, nullptr, &next);
     runner_.Settle();
@@ -733,31 +736,16 @@ void Dispatcher::RunOnShards(CommandRef command, const std::vector<uint32_t>& sh
 
 bool Dispatcher::IsHeld(const CommandRef& command, const Session& session) const {
   if (!command.has_slot() || session.from_primary) return false;
-  if (AwaitsLease(command) || AwaitsRole(*command.spec)) return true;
+  if (AwaitsLease(command, state_) || AwaitsRole(*command.spec, state_)) return true;
   if (state_.single_server && !ReasonToWait(command, session, state_).empty()) return true;
   return !state_.routes.held.empty() && state_.routes.held.Contains(SlotId{command.slot});
-}
-
-bool Dispatcher::AwaitsRole(const CommandSpec& spec) const {
-  return state_.cluster_mode && state_.routes.is_primary && state_.condition.replica &&
-         !spec.Has(kReadonly) && !state_.follows_outside;
-}
-
-bool Dispatcher::AwaitsLease(const CommandRef& command) const {
-  const cluster::WriteFence& fence = state_.fence;
-  if (fence.awaited_until == Instant::Past()) return false;
-  if (command.spec->Has(kReadonly) && !fence.reads) return false;
-  const SlotId slot{command.slot};
-  const bool mine =
-      state_.routes.ShardServes(slot) || (fence.reads && state_.routes.importing.contains(slot));
-  return state_.routes.is_primary && mine && state_.fence.Awaits(state_.env.clock().Now());
 }
 
 // Then it is asked anew where the command belongs.
 bool Dispatcher::AwaitSlot(Prepared& prepared, Session& session) {
   const Instant began = state_.env.clock().Now();
   while (!prepared.refused && IsHeld(prepared.ref, session)) {
-    Instant until = AwaitsLease(prepared.ref) ? state_.fence.awaited_until : Instant::Never();
+    Instant until = AwaitsLease(prepared.ref, state_) ? state_.fence.awaited_until : Instant::Never();
     std::string reason = state_.single_server ? ReasonToWait(prepared.ref, session, state_) : "";
     if (!reason.empty()) {
       until = began + PrimaryPatience(state_.options());

@@ -126,9 +126,6 @@ class Dispatcher final : public CommandService {
   uint64_t FlagsOf(const CommandRef& command, const Session& session) const;
   // Its slot is being handed over to another node.
   bool IsHeld(const CommandRef& command, const Session& session) const;
-  bool AwaitsLease(const CommandRef& command) const;
-  // This node was elected, and is about to take writes.
-  bool AwaitsRole(const CommandSpec& spec) const;
   // Returns false if the client has left meanwhile, as AwaitPause does.
   bool AwaitSlot(Prepared& prepared, Session& session);
 

@@ -72,10 +72,12 @@ std::string RefusalText(const CommandSpec& spec, std::span<const std::string_vie
            "configuration file, and then restart the server.";
   }
   if (!session.authenticated && !spec.Has(kNoAuth)) return "NOAUTH Authentication required.";
-  if (session.transaction.open && spec.Has(kNoMulti)) {
-    return "ERR Command not allowed inside a transaction";
-  }
+  if (session.transaction.open && spec.Has(kNoMulti)) return NotInTransaction(spec);
   return {};
+}
+
+std::string NotInTransaction(const CommandSpec& spec) {
+  return fmt::format("ERR Command '{}' not allowed inside a transaction", spec.full_name);
 }
 
 std::string_view BusyText(BusyWith with) {

@@ -41,6 +41,9 @@ std::string RefusalText(const CommandSpec& spec, std::span<const std::string_vie
 // Whether a client that listens to channels in RESP2 may say this. Empty: pass. Asked after the redirections.
 std::string SubscriberText(const CommandSpec& spec, const Session& session);
 
+// The error of a command that MULTI does not queue.
+std::string NotInTransaction(const CommandSpec& spec);
+
 // For a command whose shards are held by a script that takes too long. Requires: busy.
 std::string_view BusyText(BusyWith with);
 

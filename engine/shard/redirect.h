@@ -116,6 +116,23 @@ inline Refusal RedirectUnderTokens(const CommandRef& command, const Session& ses
   return RedirectUnderTokensSlow(command, session, state, moment, now);
 }
 
+// Tells whether this node was elected, and is about to take writes.
+inline bool AwaitsRole(const CommandSpec& spec, const ExecutorState& state) {
+  return state.cluster_mode && state.routes.is_primary && state.condition.replica &&
+         !spec.Has(kReadonly) && !state.follows_outside;
+}
+
+// Tells whether this primary expects a lease soon, and the command needs it.
+inline bool AwaitsLease(const CommandRef& command, const ExecutorState& state) {
+  const cluster::WriteFence& fence = state.fence;
+  if (fence.awaited_until == Instant::Past()) return false;
+  if (command.spec->Has(kReadonly) && !fence.reads) return false;
+  const SlotId slot{command.slot};
+  const bool mine =
+      state.routes.ShardServes(slot) || (fence.reads && state.routes.importing.contains(slot));
+  return state.routes.is_primary && mine && state.fence.Awaits(state.env.clock().Now());
+}
+
 // With cluster-single-shard: returns why this primary cannot run the command now, if its client should wait for that to end. Requires
 // state.single_server and command.has_slot().
 std::string ReasonToWait(const CommandRef& command, const Session& session,

@@ -223,7 +223,11 @@ bool Watch(const CommandRef& command, Session& session, ExecutorState& state, Ru
            ReplyWriter& reply) {
   const std::vector<uint32_t> shards = ShardsOf(command, state.view());
   TokenSet tokens(state.env.executor(), state.shards);
-  tokens.Collect(shards);
+  // Valkey: watches beside a busy script. Here the script holds the table of watchers too.
+  if (const BusyWith busy = tokens.TryCollect(shards); busy != BusyWith::kNothing) {
+    runner.Refuse(command.spec, BusyText(busy), reply);
+    return false;
+  }
   runner.RestartClock();
   const Moment moment{.now_ms = runner.wall().unix_ms(),
                       .deletes_expired = !state.condition.replica && !state.options().import_mode};

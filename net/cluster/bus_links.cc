@@ -224,6 +224,7 @@ bool BusLinks::TakeMessages(Link& link, std::string_view& bytes) {
                    link.facts.peer_ip);
       return false;
     }
+    traffic_.received.Add(whole);
     owner_.OnMessage(link.id, message_, whole);
     if (link.closed) return false;
   }
@@ -296,6 +297,7 @@ void BusLinks::Send(LinkId id, std::string_view bytes, size_t pending_max) {
   const auto found = links_.find(id);
   if (found == links_.end() || found->second->closed) return;
   Link& link = *found->second;
+  traffic_.sent.Add(bytes);
   outgoing_.Append(bytes);
   const bool sent = link.output.Send(outgoing_);
   outgoing_.Clear();

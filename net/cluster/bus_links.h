@@ -15,6 +15,7 @@
 
 #include "absl/status/status.h"
 #include "engine/cluster/bus/bus_message.h"
+#include "engine/cluster/bus/bus_traffic.h"
 #include "engine/cluster/member/member.h"
 #include "engine/command/cluster_control.h"
 #include "engine/env/env.h"
@@ -78,6 +79,7 @@ class BusLinks {
   size_t BufferBytes(cluster::LinkId link) const;
   ClusterLinks Totals() const;
   uint64_t links_dropped_by_limit() const { return dropped_by_limit_; }
+  const cluster::BusTraffic& traffic() const { return traffic_; }
 
  private:
   struct Link;
@@ -109,6 +111,7 @@ class BusLinks {
   cluster::BusMessage message_;
   ByteBuffer outgoing_;
   uint64_t dropped_by_limit_ = 0;
+  cluster::BusTraffic traffic_;
   bool renewing_ = false;  // a fiber does
 };
 

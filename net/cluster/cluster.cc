@@ -304,6 +304,7 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
   result.client_ipv6 = o.cluster_announce_client_ipv6;
   result.client_port = static_cast<uint16_t>(o.cluster_announce_client_port);
   result.client_tls_port = static_cast<uint16_t>(o.cluster_announce_client_tls_port);
+  if (cluster::PingExtensions::MayCarry(o.availability_zone)) result.zone = o.availability_zone;
   result.tls = o.tls_cluster;
   result.preferred_endpoint = o.cluster_preferred_endpoint_type == config::EndpointType::kHostname
                                   ? cluster::MemberOptions::Endpoint::kHostname
@@ -679,6 +680,14 @@ std::string Cluster::Info() {
     }
   });
   return info;
+}
+
+std::string Cluster::State() {
+  std::string lines;
+  AtZero(node_.env().executor(), [&] {
+    if (member_ != nullptr) lines = cluster::ClusterInfo(*member_, *this);
+  });
+  return lines;
 }
 
 void Cluster::Publish(bool sharded, std::string_view channel, std::string_view message) {

@@ -78,6 +78,7 @@ class Cluster : public ClusterControl,
   void NoteRefusedLink(std::string_view address, std::string_view why) override;
   ClusterLinks Links() override;
   std::string Info() override;
+  std::string State() override;
   void Publish(bool sharded, std::string_view channel, std::string_view message) override;
 
  private:
@@ -97,6 +98,7 @@ class Cluster : public ClusterControl,
     return {bus_.BufferBytes(link), bus_.PendingBytes(link)};
   }
   uint64_t links_over_limit() override { return bus_.links_dropped_by_limit(); }
+  cluster::BusTraffic traffic() override { return bus_.traffic(); }
   bool TakesWrites() override;
   bool IsChangingHands(SlotId slot) override;
   bool MayJoinSyncSet() override;

@@ -10,6 +10,7 @@
 #include "engine/base/cover.h"
 #include "engine/base/key_slot.h"
 #include "engine/base/number.h"
+#include "engine/command/replies.h"
 #include "engine/command/table.h"
 #include "engine/fiber/spawn.h"
 #include "net/wire/resp_parser.h"
@@ -67,7 +68,8 @@ bool SlotMigrations::ParseRequests(const ClusterCall& call, std::vector<Migratio
   SlotSet all;
   size_t at = 2;
   while (at < words.size()) {
-    if (!WordIs(words[at++], "slotsrange")) return wrong("syntax error");
+    // valkey-cli 9.1 sends this word with a zero byte behind it.
+    if (!WordIs(UpToNul(words[at++]), "slotsrange")) return wrong("syntax error");
     MigrationRow row{.exports = true};
     for (; at + 1 < words.size() && !WordIs(words[at], "node"); at += 2) {
       const std::string range = fmt::format("{}-{}", words[at], words[at + 1]);

@@ -230,7 +230,7 @@ void SentinelSession::Hello(Args args, ReplyWriter& reply) {
   reply.Bulk("server");
   reply.Bulk(kServerName);
   reply.Bulk("version");
-  reply.Bulk(kRedisVersion);
+  reply.Bulk(kValkeyVersion);
   reply.Bulk("proto");
   reply.Integer(static_cast<int64_t>(resp_));
   reply.Bulk("id");

@@ -242,7 +242,7 @@ TEST_P(NodeInSimulation, TransactionErrorsAreThoseOfValkey) {
     EXPECT_EQ(client.Call("EXEC"), "-ERR EXEC without MULTI");
     EXPECT_EQ(client.Call("DISCARD"), "-ERR DISCARD without MULTI");
     EXPECT_EQ(client.Call("MULTI"), "+OK");
-    EXPECT_EQ(client.Call("MULTI"), "-ERR Command not allowed inside a transaction");
+    EXPECT_EQ(client.Call("MULTI"), "-ERR Command 'multi' not allowed inside a transaction");
     EXPECT_EQ(client.Call("EXEC"), "-EXECABORT Transaction discarded because of previous errors.");
     EXPECT_EQ(client.Call("MULTI"), "+OK");
     EXPECT_EQ(client.Call("SET k"), "-ERR wrong number of arguments for 'set' command");

@@ -252,6 +252,14 @@ SET k v
 SET k w
 RENAME k l
 {as:2} raw ""
+SET k v
+{as:2} raw ""
+RENAME k l
+{as:2} raw ""
+SET k v
+{as:2} raw ""
+COPY k l REPLACE
+{as:2} raw ""
 CONFIG SET notify-keyspace-events ""
 
 == events in a transaction

@@ -20,8 +20,8 @@ EXEC
 DISCARD
 UNWATCH
 MULTI
-{since:8.0} MULTI => (error) ERR Command not allowed inside a transaction
-{since:8.0} WATCH a => (error) ERR Command not allowed inside a transaction
+{since:9.1} MULTI => (error) ERR Command 'multi' not allowed inside a transaction
+{since:9.1} WATCH a => (error) ERR Command 'watch' not allowed inside a transaction
 DISCARD
 MULTI x
 EXEC x
@@ -42,10 +42,10 @@ EXEC
 EXISTS a
 {since:8.0} MULTI => OK
 {since:8.0} SET a 1 => QUEUED
-{since:8.0} MULTI => (error) ERR Command not allowed inside a transaction
+{since:9.1} MULTI => (error) ERR Command 'multi' not allowed inside a transaction
 {since:8.0} EXEC => (error) EXECABORT Transaction discarded because of previous errors.
 {since:8.0} MULTI => OK
-{since:8.0} WATCH a => (error) ERR Command not allowed inside a transaction
+{since:9.1} WATCH a => (error) ERR Command 'watch' not allowed inside a transaction
 {since:8.0} SET a 2 => QUEUED
 {since:8.0} EXEC => (error) EXECABORT Transaction discarded because of previous errors.
 {since:8.0} GET a => nil

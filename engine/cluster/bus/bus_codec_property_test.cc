@@ -71,6 +71,7 @@ PingExtensions Extensions() {
   extensions.client_ipv4 = Text("0123456789.", 15);
   extensions.client_ipv6 = Text("0123456789abcdef:", 39);
   if (Any<bool>()) extensions.client_port = Any<uint16_t>();
+  extensions.zone = Text("abc-123", 20);
   if (Any<bool>()) extensions.client_tls_port = Any<uint16_t>();
   for (auto left = *rc::gen::inRange(0, 3); left > 0; --left) {
     extensions.forgotten.push_back({.id = SomeId<NodeId>(), .ttl_s = Any<uint64_t>()});

@@ -49,8 +49,7 @@ class Writer {
 // Valkey: no check at all of what the text says. It ends up in nodes.conf, so we keep only what can be read back from there.
 bool ReadText(std::string_view body, std::string& text) {
   const size_t end = body.find('\0');
-  if (end == std::string_view::npos || end > PingExtensions::kTextCharsMax) return false;
-  if (!IsPlainText(body.substr(0, end))) return false;
+  if (end == std::string_view::npos || !PingExtensions::MayCarry(body.substr(0, end))) return false;
   text = body.substr(0, end);
   return true;
 }
@@ -103,6 +102,8 @@ bool ReadOne(uint16_t type, std::string_view body, PingExtensions& extensions) {
       return ReadPort(body, extensions.client_port);
     case ExtensionType::kClientTlsPort:
       return ReadPort(body, extensions.client_tls_port);
+    case ExtensionType::kZone:
+      return ReadText(body, extensions.zone);
     case ExtensionType::kNorn:
       return ReadNorn(body, extensions.norn);
   }
@@ -115,6 +116,10 @@ absl::Status Bad(size_t index, size_t at, std::string_view why) {
 
 }  // namespace
 
+bool PingExtensions::MayCarry(std::string_view text) {
+  return text.size() <= kTextCharsMax && IsPlainText(text);
+}
+
 uint16_t AppendPingExtensions(const PingExtensions& extensions, std::string& out) {
   Writer writer(out);
   writer.AddText(ExtensionType::kHostname, extensions.hostname);
@@ -123,6 +128,7 @@ uint16_t AppendPingExtensions(const PingExtensions& extensions, std::string& out
   writer.AddText(ExtensionType::kClientIpv6, extensions.client_ipv6);
   writer.AddPort(ExtensionType::kClientPort, extensions.client_port);
   writer.AddPort(ExtensionType::kClientTlsPort, extensions.client_tls_port);
+  writer.AddText(ExtensionType::kZone, extensions.zone);
   for (const ForgottenNode& node : extensions.forgotten) {
     std::string body(node.id.view());
     wire::Append(node.ttl_s, body);

@@ -28,6 +28,7 @@ enum class ExtensionType : uint16_t {
   kClientIpv6 = 5,
   kClientPort = 6,  // since 9.0, as the next
   kClientTlsPort = 7,
+  kZone = 8,       // since 9.1
   kNorn = 0x6e6f,  // between norn nodes only
 };
 
@@ -51,8 +52,11 @@ struct PingExtensions {
   std::string norn{};
   // Read only: how many were of an unknown type or said what cannot be kept.
   uint32_t skipped = 0;
+  std::string zone{};  // a text like the first four
 
   static constexpr size_t kTextCharsMax = 255;
+  // Tells whether a receiver would keep the text.
+  static bool MayCarry(std::string_view text);
 
   bool operator==(const PingExtensions&) const = default;
 };

@@ -17,6 +17,7 @@
 
 #include "engine/base/ids.h"
 #include "engine/base/time.h"
+#include "engine/cluster/bus/bus_traffic.h"
 #include "engine/cluster/commands/slot_keys.h"
 #include "engine/cluster/flight/recorded_member.h"
 #include "engine/cluster/member/member.h"
@@ -49,6 +50,7 @@ class ClusterHost {
   virtual SendBuffer SendBufferOf(LinkId link) = 0;
   // How many links were dropped at cluster-link-sendbuf-limit.
   virtual uint64_t links_over_limit() = 0;
+  virtual BusTraffic traffic() = 0;
   // Whether clients may write to the slots that they are served here now. The member's view may be ahead of that: what it asked for waits
   // while the disk cannot save the cluster's file.
   virtual bool TakesWrites() = 0;

@@ -62,6 +62,7 @@ class FakeHost : public ClusterHost, public SlotKeys {
   std::optional<std::vector<SlotUsage>> SlotUsages() override { return usages; }
   SendBuffer SendBufferOf(LinkId) override { return {.allocated_bytes = 100, .used_bytes = 7}; }
   uint64_t links_over_limit() override { return 3; }
+  BusTraffic traffic() override { return {.sent = {90, 9}, .received = {80, 8}}; }
   bool TakesWrites() override { return takes_writes; }
   bool IsChangingHands(SlotId slot) override { return slot == SlotId{9999}; }
   bool takes_writes = true;
@@ -619,10 +620,23 @@ TEST_F(ClusterCommands, ShardsTellHealthAndRoles) {
                 node(1, "$tls-port: :7001, ",
                      "$role: $master, $replication-offset: :50, $health: $online") +
                 ", " + node(3, "", "$role: $replica, $replication-offset: :0, $health: $loading") +
-                "]}, {$slots: [:8192, :16383], $nodes: [" +
-                node(2, "", "$role: $master, $replication-offset: :0, $health: $online") + "]}]");
+                "], $id: $" + std::string(Shard(1).view()) +
+                "}, {$slots: [:8192, :16383], $nodes: [" +
+                node(2, "", "$role: $master, $replication-offset: :0, $health: $online") +
+                "], $id: $" + std::string(Shard(2).view()) + "}]");
   session_.resp = Resp::k2;
   EXPECT_THAT(Run("SHARDS"), HasSubstr("[$slots, [:0, :8191], $nodes, [[$id, $"));
+}
+
+TEST_F(ClusterCommands, ShardsAndSlotsTellZones) {
+  options_.zone = "north";
+  NodeLine other = Line(2, 2, {Range(8192, 16383)});
+  other.availability_zone = "south";
+  Start({Line(1, 1, {Range(0, 8191)}), other});
+  for (const std::string zone : {"north", "south"}) {
+    EXPECT_THAT(Run("SHARDS"), HasSubstr("$online, $availability-zone, $" + zone + "]"));
+    EXPECT_THAT(Run("SLOTS"), HasSubstr("[$availability-zone, $" + zone + "]"));
+  }
 }
 
 TEST_F(ClusterCommands, ClientsAreToldThePortThatFitsTheirConnection) {
@@ -642,12 +656,22 @@ TEST_F(ClusterCommands, Info) {
             "cluster_slots_ok:16384\r\n"
             "cluster_slots_pfail:0\r\n"
             "cluster_slots_fail:0\r\n"
+            "cluster_nodes_pfail:0\r\n"
+            "cluster_nodes_fail:0\r\n"
+            "cluster_voting_nodes_pfail:0\r\n"
+            "cluster_voting_nodes_fail:0\r\n"
             "cluster_known_nodes:3\r\n"
             "cluster_size:2\r\n"
             "cluster_current_epoch:9\r\n"
             "cluster_my_epoch:1\r\n"
             "cluster_stats_messages_sent:0\r\n"
             "cluster_stats_messages_received:0\r\n"
+            "cluster_stats_bytes_sent:90\r\n"
+            "cluster_stats_bytes_received:80\r\n"
+            "cluster_stats_pubsub_bytes_sent:9\r\n"
+            "cluster_stats_pubsub_bytes_received:8\r\n"
+            "cluster_stats_module_bytes_sent:0\r\n"
+            "cluster_stats_module_bytes_received:0\r\n"
             "total_cluster_links_buffer_limit_exceeded:3\r\n");
   member_.Do(input::LinkUp{.node = Node(2), .link = LinkId{1}, .now = now_});
   EXPECT_THAT(Ask("INFO").text, HasSubstr("cluster_stats_messages_ping_sent:1\r\n"

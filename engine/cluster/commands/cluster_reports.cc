@@ -78,7 +78,8 @@ void AppendOwner(const Shown& node, ReplyWriter& reply) {
   const bool with_ip = node.type() != MemberOptions::Endpoint::kIp;
   const bool with_name =
       node.type() != MemberOptions::Endpoint::kHostname && !node.hostname().empty();
-  reply.Map((with_ip ? 1 : 0) + (with_name ? 1 : 0));
+  const std::string& zone = node.line().availability_zone;
+  reply.Map((with_ip ? 1 : 0) + (with_name ? 1 : 0) + (zone.empty() ? 0 : 1));
   if (with_ip) {
     reply.Bulk("ip");
     reply.Bulk(node.ip());
@@ -86,6 +87,10 @@ void AppendOwner(const Shown& node, ReplyWriter& reply) {
   if (with_name) {
     reply.Bulk("hostname");
     reply.Bulk(node.hostname());
+  }
+  if (!zone.empty()) {
+    reply.Bulk("availability-zone");
+    reply.Bulk(zone);
   }
 }
 
@@ -129,7 +134,8 @@ void AppendMember(const ClusterCall& call, const ClusterNode& node) {
   ReplyWriter& reply = call.reply;
   const Shown shown(call, node);
   const NodeLine& line = shown.line();
-  reply.Map(6 + (line.tcp_port != 0) + (line.tls_port != 0) + !shown.hostname().empty());
+  reply.Map(6 + (line.tcp_port != 0) + (line.tls_port != 0) + !shown.hostname().empty() +
+            !line.availability_zone.empty());
   const auto text = [&](std::string_view name, std::string_view value) {
     reply.Bulk(name);
     reply.Bulk(value);
@@ -148,13 +154,14 @@ void AppendMember(const ClusterCall& call, const ClusterNode& node) {
   number("replication-offset", node.offset);
   const bool loads = !node.is_primary() && node.offset == 0;
   text("health", node.health == Health::kFailed ? "fail" : loads ? "loading" : "online");
+  if (!line.availability_zone.empty()) text("availability-zone", line.availability_zone);
 }
 
 void AppendShard(const ClusterCall& call, const std::vector<const ClusterNode*>& nodes) {
   ReplyWriter& reply = call.reply;
   const auto owner = std::find_if(nodes.begin(), nodes.end(),
                                   [](const ClusterNode* node) { return node->owns_slots(); });
-  reply.Map(2);
+  reply.Map(3);
   reply.Bulk("slots");
   reply.Array(owner == nodes.end() ? 0 : 2 * (*owner)->slots.size());
   if (owner != nodes.end()) {
@@ -166,6 +173,8 @@ void AppendShard(const ClusterCall& call, const std::vector<const ClusterNode*>&
   reply.Bulk("nodes");
   reply.Array(nodes.size());
   for (const ClusterNode* node : nodes) AppendMember(call, *node);
+  reply.Bulk("id");
+  reply.Bulk(nodes.front()->shard.view());
 }
 
 // ---- INFO ----
@@ -183,15 +192,31 @@ void AppendCounters(const std::map<std::string_view, uint64_t>& counters, std::s
   fmt::format_to(std::back_inserter(out), "cluster_stats_messages_{}:{}\r\n", way, total);
 }
 
+// No module talks on the bus.
+void AppendTraffic(const BusTraffic& traffic, std::string& out) {
+  const auto append = [&](std::string_view kind, uint64_t sent, uint64_t received) {
+    fmt::format_to(std::back_inserter(out),
+                   "cluster_stats_{0}bytes_sent:{1}\r\ncluster_stats_{0}bytes_received:{2}\r\n",
+                   kind, sent, received);
+  };
+  append("", traffic.sent.bytes, traffic.received.bytes);
+  append("pubsub_", traffic.sent.pubsub_bytes, traffic.received.pubsub_bytes);
+  append("module_", 0, 0);
+}
+
 }  // namespace
 
 std::string ClusterInfo(const Member& member, ClusterHost& host) {
   const Topology& view = member.view();
   std::map<Health, uint64_t> slots;
+  std::map<Health, uint64_t> nodes;
+  std::map<Health, uint64_t> voters;
   uint64_t assigned = 0;
   uint64_t owners = 0;
   for (const auto& [id, node] : view.nodes()) {
     slots[node.health] += node.slot_count;
+    ++nodes[node.health];
+    voters[node.health] += node.votes > 0 ? 1 : 0;
     assigned += node.slot_count;
     owners += node.owns_slots();
   }
@@ -203,13 +228,19 @@ std::string ClusterInfo(const Member& member, ClusterHost& host) {
       "cluster_slots_ok:{}\r\n"
       "cluster_slots_pfail:{}\r\n"
       "cluster_slots_fail:{}\r\n"
+      "cluster_nodes_pfail:{}\r\n"
+      "cluster_nodes_fail:{}\r\n"
+      "cluster_voting_nodes_pfail:{}\r\n"
+      "cluster_voting_nodes_fail:{}\r\n"
       "cluster_known_nodes:{}\r\n"
       "cluster_size:{}\r\n"
       "cluster_current_epoch:{}\r\n"
       "cluster_my_epoch:{}\r\n",
       member.serves() && host.TakesWrites() ? "ok" : "fail", assigned, slots[Health::kUp],
-      slots[Health::kSuspected], slots[Health::kFailed], member.report().Lines().size(), owners,
-      view.current_epoch(), speaks_for != nullptr ? speaks_for->config_epoch : 0);
+      slots[Health::kSuspected], slots[Health::kFailed], nodes[Health::kSuspected],
+      nodes[Health::kFailed], voters[Health::kSuspected], voters[Health::kFailed],
+      member.report().Lines().size(), owners, view.current_epoch(),
+      speaks_for != nullptr ? speaks_for->config_epoch : 0);
   if (self.told.endpoint_only) {
     // Unlike cluster_state, this stays true while one shard fails over.
     const bool complete = assigned == kSlotCount || (assigned > 0 && member.serves());
@@ -217,6 +248,7 @@ std::string ClusterInfo(const Member& member, ClusterHost& host) {
   }
   AppendCounters(member.counters().sent, "sent", out);
   AppendCounters(member.counters().received, "received", out);
+  AppendTraffic(host.traffic(), out);
   return out +
          fmt::format("total_cluster_links_buffer_limit_exceeded:{}\r\n", host.links_over_limit());
 }

@@ -5,7 +5,7 @@
 //
 // where slots are "7", "0-5460", "[93->-id]" (given away to id) and "[77-<-id]" (taken from id), and the values are facts that
 // came with later versions: shard-id, nodename, tls-port, tcp-port, client-ipv4, client-ipv6, client-tcp-port,
-// client-tls-port. Names that we do not know are kept
+// client-tls-port, availability-zone. Names that we do not know are kept
 // and written back, so that a file of the next version does not keep a node from starting (Valkey: refuses it).
 //
 // Runs anywhere; never parks.
@@ -61,6 +61,7 @@ struct NodeLine {
   std::vector<OpenSlot> open_slots{};
   uint16_t client_tcp_port = 0;
   uint16_t client_tls_port = 0;
+  std::string availability_zone{};
 
   bool operator==(const NodeLine&) const = default;
 };

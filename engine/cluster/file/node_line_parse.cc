@@ -91,6 +91,8 @@ Complaint ParseFact(std::string_view fact, NodeLine& node, NamedPorts& named) {
     node.client_ipv4 = value;
   } else if (IsFact(fact, "client-ipv6", &value)) {
     node.client_ipv6 = value;
+  } else if (IsFact(fact, "availability-zone", &value)) {
+    node.availability_zone = value;
   } else {
     node.other_facts.emplace_back(fact);
   }

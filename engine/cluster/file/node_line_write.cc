@@ -17,6 +17,7 @@ void AppendFact(std::string_view name, std::string_view value, std::string& out)
 
 // Valkey's order, the last fact of its table first.
 void AppendFacts(const NodeLine& node, std::string& out) {
+  AppendFact("availability-zone", node.availability_zone, out);
   if (node.client_tls_port != 0)
     AppendFact("client-tls-port", std::to_string(node.client_tls_port), out);
   if (node.client_tcp_port != 0)

@@ -36,6 +36,7 @@ NodeLine SomeNode(bool is_myself, SlotSet& free) {
   node.human_nodename = Plain();
   node.client_ipv4 = Plain();
   node.client_ipv6 = Plain();
+  node.availability_zone = Plain();
   if (*rc::gen::arbitrary<bool>()) node.shard_id = SomeId<ClusterShardId>();
   if (*rc::gen::arbitrary<bool>()) node.other_facts = {"zone=" + Plain()};
   for (const NodeFlags flag : {node_flag::kPrimary, node_flag::kReplica, node_flag::kFailed,

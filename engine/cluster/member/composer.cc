@@ -64,7 +64,8 @@ PingExtensions Composer::ExtensionsFor(bool to_norn) {
                             .human_nodename = ground_.options.human_name,
                             .client_ipv4 = ground_.options.client_ipv4,
                             .client_ipv6 = ground_.options.client_ipv6,
-                            .shard_id = ground_.self().shard};
+                            .shard_id = ground_.self().shard,
+                            .zone = ground_.options.zone};
   if (ground_.options.client_port != 0) extensions.client_port = ground_.options.client_port;
   if (ground_.options.client_tls_port != 0) {
     extensions.client_tls_port = ground_.options.client_tls_port;

@@ -28,7 +28,7 @@ NodeEndpoint EndpointFrom(const NodeAddress& address, std::string_view link_ip, 
 
 ClientAddresses ClientAddressesIn(const PingExtensions& told) {
   return {told.client_ipv4, told.client_ipv6, told.client_port.value_or(0),
-          told.client_tls_port.value_or(0)};
+          told.client_tls_port.value_or(0), told.zone};
 }
 
 bool IsFailing(NodeFlags flags) {

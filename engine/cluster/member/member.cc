@@ -89,7 +89,7 @@ ElectionRecord Member::Boot(const NodesFile& file, Instant now) {
       // Who had failed then is up until this node sees for itself: its gossip is evidence to others. Valkey: remembers.
       ground_.view->Add(node, now);
       peers_.Announce(line.id, {line.client_ipv4, line.client_ipv6, line.client_tcp_port,
-                                line.client_tls_port});
+                                line.client_tls_port, line.availability_zone});
     }
   }
   if (!mine.slots.empty()) ground_.view->SetOwner(mine.slots, mine.id);

@@ -43,6 +43,7 @@ struct MemberOptions {
   bool endpoint_only = false;
   bool single_shard = false;
   SentinelFacts sentinel = {};
+  std::string zone = {};  // plain text of at most PingExtensions::kTextCharsMax
 };
 
 // What replication tells the member about this node, before each event (cheap to make).

@@ -16,12 +16,13 @@
 
 namespace norn::cluster {
 
-// What a node announces to clients instead of its address on the bus.
+// What a node announces to clients instead of its address on the bus, and where it runs.
 struct ClientAddresses {
   std::string ipv4 = {};
   std::string ipv6 = {};
   uint16_t port = 0;  // 0, as the next: the one that nodes use
   uint16_t tls_port = 0;
+  std::string zone = {};
   bool operator==(const ClientAddresses&) const = default;
 };
 

@@ -34,6 +34,7 @@ NodeLine MemberReport::LineOf(const ClusterNode& node) const {
   line.client_ipv6 = std::move(announced.ipv6);
   line.client_tcp_port = announced.port;
   line.client_tls_port = announced.tls_port;
+  line.availability_zone = std::move(announced.zone);
   if (&node == &ground_.self()) return OwnLine(std::move(line));
   if (const Peer* peer = peers_.Find(node)) {
     line.connected = peer->own.has_value();
@@ -116,7 +117,7 @@ NodeId MemberReport::NodeAt(LinkId id) const {
 ClientAddresses MemberReport::AnnouncedBy(const ClusterNode& node) const {
   if (&node != &ground_.self()) return peers_.AnnouncedBy(node.id);
   const MemberOptions& own = ground_.options;
-  return {own.client_ipv4, own.client_ipv6, own.client_port, own.client_tls_port};
+  return {own.client_ipv4, own.client_ipv6, own.client_port, own.client_tls_port, own.zone};
 }
 
 uint16_t MemberReport::ClientPort(const ClusterNode& node, bool tls) const {

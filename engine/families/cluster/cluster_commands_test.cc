@@ -27,6 +27,7 @@ class EchoCluster : public ClusterControl {
   std::string refused;
   ClusterLinks Links() override { return {}; }
   std::string Info() override { return "lines:1\r\n"; }
+  std::string State() override { return {}; }
   void Publish(bool, std::string_view, std::string_view) override {}
 };
 

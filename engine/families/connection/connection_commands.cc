@@ -94,7 +94,7 @@ void ReplyHello(CommandContext& c) {
   c.reply.Bulk("server");
   c.reply.Bulk(as_redis ? "redis" : kServerName);
   c.reply.Bulk("version");
-  c.reply.Bulk(kRedisVersion);
+  c.reply.Bulk(as_redis ? kRedisVersion : kValkeyVersion);
   c.reply.Bulk("proto");
   c.reply.Integer(static_cast<int64_t>(c.session.resp));
   c.reply.Bulk("id");

@@ -41,7 +41,7 @@ TEST_F(ConnectionCommands, HelloDescribesTheServerInTheProtocolThatItSwitchesTo)
   EXPECT_EQ(three.kind, '%');
   EXPECT_EQ(session().resp, Resp::k3);
   EXPECT_EQ(Field(three, "server"), "valkey");
-  EXPECT_EQ(Field(three, "version"), kRedisVersion);  // as INFO says
+  EXPECT_EQ(Field(three, "version"), kValkeyVersion);  // as INFO says
   EXPECT_EQ(Field(three, "proto"), "3");
   EXPECT_EQ(Field(three, "id"), "7");
   EXPECT_EQ(Field(three, "mode"), "standalone");

@@ -68,7 +68,7 @@ TEST_F(GeoCommands, Search) {
            {"GEORADIUS_RO none 15 37 200 km", "[]"},
            {"GEORADIUSBYMEMBER_RO none a x y", "[]"},
            {"GEOSEARCH Sicily FROMMEMBER none BYRADIUS 1 m",
-            "-ERR could not decode requested zset member"},
+            "-ERR member none does not exist"},
            {"GEOSEARCH Sicily FROMLONLAT 15 37 BYRADIUS -1 m", "-ERR radius cannot be negative"},
            {"GEOSEARCH Sicily FROMLONLAT 15 37 ASC DESC ANY",
             "-ERR exactly one of BYRADIUS and BYBOX can be specified for GEOSEARCH"},

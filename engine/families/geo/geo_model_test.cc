@@ -211,7 +211,7 @@ std::string Model::SearchOf(const Words& w, size_t source_at) {
     if (by_options && WordAt(w, "FROMMEMBER") != w.size()) member_at = WordAt(w, "FROMMEMBER") + 1;
     const size_t place_at = by_options ? WordAt(w, "FROMLONLAT") + 1 : 2;
     if (member_at != 0 && !zset->contains(w[member_at])) {
-      return "-ERR could not decode requested zset member";
+      return "-ERR member " + w[member_at] + " does not exist";
     }
     if (by_polygon) {
       area = PolygonOf(w);

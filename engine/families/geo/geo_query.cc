@@ -4,6 +4,7 @@
 
 #include "engine/base/number.h"
 #include "engine/command/arguments.h"
+#include "engine/command/errors.h"
 #include "engine/families/geo/geo_words.h"
 #include "engine/families/zsets/zset_value.h"
 
@@ -58,7 +59,7 @@ class QueryReader {
   }
   bool ReadMember(size_t at) {
     const std::optional<double> score = ZsetReader(*source_).Score(c_.word(at));
-    if (!score) return Fail("ERR could not decode requested zset member");
+    if (!score) return Fail(fmt::format("ERR member {} does not exist", UpToNul(c_.word(at))));
     query_.shape.center = geo::PointOf(*score);
     return true;
   }

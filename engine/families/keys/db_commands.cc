@@ -39,6 +39,7 @@ void FlushShards(CommandContext& c, Db::Free when,
   std::optional<ExcusedWork> in_one_piece;
   if (c.next == nullptr) in_one_piece.emplace();
   for (uint32_t shard = 0; shard < c.keys.shard_count(); ++shard) flush(c.keys.shard(shard), when);
+  c.keys.shard(0).tracking().Flushed();
 }
 
 // As Db::Random, but others run while it deletes many expired keys. Requires the token of `shard`.

@@ -41,13 +41,14 @@ int64_t CountExisting(CommandContext& c, const Moment& moment) {
 
 // RENAME and RENAMENX once it is clear what they are asked for. The source is found again because the look at the destination
 // may have deleted an expired entry there, and with it the reference.
-void MoveValue(CommandContext& c, const Key& from, const Key& to) {
+void MoveValue(CommandContext& c, const Key& from, const Key& to, bool replaces) {
   const Moment moment = WithoutTouch(c);
   Db& source = c.DbFor(from);
   const EntryRef found = source.FindForWrite(from, moment);
   const int64_t deadline_ms = found->deadline_ms();
   const bool is_named = found->type() == ValueType::kNamed;
   c.DbFor(to).Put(to, source.Take(from, found), deadline_ms, moment);
+  if (replaces) c.Notify(config::kNotifyNew, "new", to.bytes);
   if (is_named) RelinkRenamed(c, from, to);
   c.Notify(config::kNotifyGeneric, "rename_from", from.bytes);
   c.Notify(config::kNotifyGeneric, "rename_to", to.bytes);
@@ -62,7 +63,7 @@ void RenameKey(CommandContext& c, bool only_if_absent) {
   const bool same = from.bytes == to.bytes;
   const bool taken = same || c.DbFor(to).FindForWrite(to, c.moment);
   if (only_if_absent && taken) return c.reply.Integer(0);
-  if (!same) MoveValue(c, from, to);
+  if (!same) MoveValue(c, from, to, taken);
   if (only_if_absent) return c.reply.Integer(1);
   c.reply.Ok();
 }
@@ -266,11 +267,13 @@ void Copy(CommandContext& c) {
   Db& source = c.DbFor(from);
   if (!source.Find(from, c.moment)) return c.reply.Integer(0);
   Db& destination = c.keys.DbFor(to, options->db);
-  if (destination.FindForWrite(to, c.moment) && !options->replace) return c.reply.Integer(0);
+  const bool replaces = static_cast<bool>(destination.FindForWrite(to, c.moment));
+  if (replaces && !options->replace) return c.reply.Integer(0);
   const Moment moment = WithoutTouch(c);
   const EntryRef found = source.FindForWrite(from, moment);
   const int64_t deadline_ms = found->deadline_ms();
   destination.Put(to, source.Copy(found), deadline_ms, moment);
+  if (replaces) c.NotifyIn(options->db, config::kNotifyNew, "new", to.bytes);
   c.NotifyIn(options->db, config::kNotifyGeneric, "copy_to", to.bytes);
   c.reply.Integer(1);
 }

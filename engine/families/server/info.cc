@@ -30,6 +30,7 @@ constexpr std::array<Section, kInfoSections> kSections = {{
     {InfoSection::kErrorStats, "errorstats", true, InfoErrorStats},
     {InfoSection::kLatencyStats, "latencystats", false, InfoLatencyStats},
     {InfoSection::kCluster, "cluster", true, InfoCluster},
+    {InfoSection::kClusterInfo, "cluster_info", false, InfoClusterState},
     {InfoSection::kKeyspace, "keyspace", true, InfoKeyspace},
     {InfoSection::kTls, "tls", true, InfoTls},
 }};

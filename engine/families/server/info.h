@@ -1,6 +1,6 @@
 #pragma once
 // The text of INFO: sections of name:value lines. Names and their order are Valkey's as far as norn has what they tell; a
-// line that would be a guess is left out, and so is one about what norn does not have (scripts, forks, client-side caching).
+// line that would be a guess is left out, and so is one about what norn does not have, unless dashboards expect it.
 
 #include <cstdint>
 #include <functional>
@@ -30,10 +30,11 @@ enum class InfoSection : uint8_t {
   kErrorStats,
   kLatencyStats,
   kCluster,
+  kClusterInfo,
   kKeyspace,
   kTls,
 };
-inline constexpr size_t kInfoSections = 14;
+inline constexpr size_t kInfoSections = 15;
 
 // A set of sections, one bit each.
 using InfoSections = uint32_t;
@@ -58,6 +59,7 @@ struct InfoFacts {
   std::string cluster = {};  // likewise, behind the first
   Pause pause;
   size_t threads = 1;
+  std::function<std::string()> cluster_state = {};  // makes the lines of CLUSTER INFO, and parks
 };
 
 std::string InfoText(const InfoFacts& facts, InfoSections sections);
@@ -79,6 +81,7 @@ std::string InfoCommandStats(const InfoFacts& facts);
 std::string InfoErrorStats(const InfoFacts& facts);
 std::string InfoLatencyStats(const InfoFacts& facts);
 std::string InfoCluster(const InfoFacts& facts);
+std::string InfoClusterState(const InfoFacts& facts);  // empty outside a cluster
 std::string InfoKeyspace(const InfoFacts& facts);
 std::string InfoTls(const InfoFacts& facts);  // empty without TLS
 

@@ -26,7 +26,8 @@ void UseInfo(NodeControl& node, const NodeStats& stats, WallTime now, Instant in
        .replication = replication.info,
        .cluster = cluster != nullptr ? cluster->Info() : std::string(),
        .pause = node.clients().PauseInForce(),
-       .threads = node.env().executor().Count()});
+       .threads = node.env().executor().Count(),
+       .cluster_state = [cluster] { return cluster != nullptr ? cluster->State() : ""; }});
 }
 
 namespace handlers {

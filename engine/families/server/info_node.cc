@@ -37,6 +37,13 @@ void AddListeners(InfoLines& lines, const InfoFacts& facts) {
   add_ports("name=tls", facts.options.tls_port);
 }
 
+std::string_view PauseReason(uint8_t write_holds) {
+  const auto holds = [&](WriteHold hold) { return (write_holds & static_cast<uint8_t>(hold)) != 0; };
+  if (holds(WriteHold::kShutdown)) return "shutdown_in_progress";
+  if (holds(WriteHold::kFailover)) return "failover_in_progress";
+  return holds(WriteHold::kBackup) ? "backup_in_progress" : "client_pause";
+}
+
 std::string Seconds(int64_t micros) {
   return fmt::format("{}.{:06}", micros / 1000000, micros % 1000000);
 }
@@ -99,6 +106,7 @@ std::string InfoClients(const InfoFacts& facts) {
       .Add("total_watched_keys", stats.watched_keys)
       .Add("total_blocking_keys", stats.blocking_keys)
       .Add("total_blocking_keys_on_nokey", stats.blocking_keys_nokey)
+      .Add("paused_reason", pausing ? PauseReason(stats.write_holds) : "none")
       .Add("paused_actions", paused)
       .Add("paused_timeout_milliseconds",
            pausing ? (facts.pause.until - facts.instant).millis() : 0)
@@ -175,6 +183,8 @@ std::string InfoCpu(const InfoFacts& facts) {
   return InfoLines("CPU")
       .Add("used_cpu_sys", Seconds(facts.stats.process.cpu_system_us))
       .Add("used_cpu_user", Seconds(facts.stats.process.cpu_user_us))
+      .Add("used_cpu_sys_children", Seconds(0))
+      .Add("used_cpu_user_children", Seconds(0))
       .Take();
 }
 
@@ -190,6 +200,11 @@ std::string InfoModules(const InfoFacts&) {
 std::string InfoCluster(const InfoFacts& facts) {
   return InfoLines("Cluster").Add("cluster_enabled", HasSlotRules(facts.options) ? 1 : 0).Take() +
          facts.cluster;
+}
+
+std::string InfoClusterState(const InfoFacts& facts) {
+  const std::string lines = facts.cluster_state ? facts.cluster_state() : "";
+  return lines.empty() ? "" : InfoLines("Cluster Info").Take() + lines;
 }
 
 std::string InfoKeyspace(const InfoFacts& facts) {

@@ -82,6 +82,7 @@ void AddKeys(InfoLines& lines, const NodeStats& stats) {
       .Add("pubsub_channels", stats.pubsub_channels)
       .Add("pubsub_patterns", stats.pubsub_patterns)
       .Add("pubsubshard_channels", stats.pubsub_shard_channels)
+      .Add("latest_fork_usec", 0)
       .Add("migrate_cached_sockets", stats.migrate_cached_sockets)
       .Add("active_defrag_hits", stats.totals.defrag.hits)
       .Add("active_defrag_misses", stats.totals.defrag.misses)
@@ -135,6 +136,7 @@ std::string InfoStats(const InfoFacts& facts) {
       .Add("acl_access_denied_cmd", DenialsOf(facts, acl::Denial::kCommand))
       .Add("acl_access_denied_key", DenialsOf(facts, acl::Denial::kKey))
       .Add("acl_access_denied_channel", DenialsOf(facts, acl::Denial::kChannel))
+      .Add("acl_access_denied_tls_cert", totals.tls_certificates_denied)
       .Add("acl_access_denied_db", DenialsOf(facts, acl::Denial::kDatabase));
   return lines.Take();
 }

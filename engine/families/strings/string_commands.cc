@@ -343,12 +343,11 @@ void MSetNx(CommandContext& c) {
 }
 
 void MSetEx(CommandContext& c) {
-  const std::optional<int64_t> keys = IntegerAt(c, 1, "ERR invalid numkeys value");
+  constexpr ErrorText kBadCount = "ERR invalid numkeys value or out of range";
+  const std::optional<int64_t> keys = IntegerAt(c, 1, kBadCount);
   if (!keys) return;
-  if (*keys < 1 || *keys > INT32_MAX) return c.reply.Error("ERR invalid numkeys value");
-  if (static_cast<size_t>(*keys) > (c.count() - 2) / 2) {
-    return c.reply.Error("ERR wrong number of key-value pairs");
-  }
+  if (*keys < 1 || *keys > INT32_MAX) return c.reply.Error(kBadCount);
+  if (static_cast<size_t>(*keys) > (c.count() - 2) / 2) return c.reply.Error(kSyntaxError);
   const size_t end = 2 + 2 * static_cast<size_t>(*keys);
   StringOptions options;
   if (!ParseStringOptions(c.words.subspan(end), OptionsOf::kMSetEx, &options)) {

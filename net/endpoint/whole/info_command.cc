@@ -107,6 +107,10 @@ void ShowOneServer(Request& request, InfoPage* page) {
     const bool has_slots = config::HasSlotRules(request.hub().state().options());
     cluster->fields = {{"cluster_enabled", has_slots ? "1" : "0"}};
   }
+  if (InfoPage::Section* const state = page->Find("Cluster Info")) {
+    const std::string lines = VirtualClusterInfo(request.hub().map());
+    *state = InfoPage::Parse("# Cluster Info\r\n" + lines).sections.at(0);
+  }
 }
 
 }  // namespace

@@ -49,7 +49,7 @@ void ReplyVirtualSlots(const ShownAddress& address, ReplyWriter& reply) {
 
 void ReplyVirtualShards(const ShownAddress& address, bool tls, ReplyWriter& reply) {
   reply.Array(1);
-  reply.Map(2);
+  reply.Map(3);
   reply.Bulk("slots");
   reply.Array(2);
   reply.Integer(0);
@@ -71,15 +71,8 @@ void ReplyVirtualShards(const ShownAddress& address, bool tls, ReplyWriter& repl
   reply.Integer(0);
   reply.Bulk("health");
   reply.Bulk("online");
-}
-
-// Clients give up on a cluster that is not ok, so a failover does not show.
-std::string VirtualClusterInfo(const ClusterMap& map) {
-  return fmt::format(
-      "cluster_state:{0}\r\ncluster_slots_assigned:{1}\r\ncluster_slots_ok:{1}\r\n"
-      "cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\ncluster_known_nodes:1\r\ncluster_size:1\r\n"
-      "cluster_current_epoch:1\r\ncluster_my_epoch:1\r\n",
-      map.covers_all_slots() ? "ok" : "fail", kSlotCount);
+  reply.Bulk("id");
+  reply.Bulk(kVirtualNodeId);
 }
 
 void ReplyVirtualRole(ReplyWriter& reply) {
@@ -90,6 +83,15 @@ void ReplyVirtualRole(ReplyWriter& reply) {
 }
 
 }  // namespace
+
+// Clients give up on a cluster that is not ok, so a failover does not show.
+std::string VirtualClusterInfo(const ClusterMap& map) {
+  return fmt::format(
+      "cluster_state:{0}\r\ncluster_slots_assigned:{1}\r\ncluster_slots_ok:{1}\r\n"
+      "cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\ncluster_known_nodes:1\r\ncluster_size:1\r\n"
+      "cluster_current_epoch:1\r\ncluster_my_epoch:1\r\n",
+      map.covers_all_slots() ? "ok" : "fail", kSlotCount);
+}
 
 std::string_view LocalAddressOf(Request& request) {
   Session& session = request.session();

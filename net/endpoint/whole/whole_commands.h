@@ -13,6 +13,9 @@ inline constexpr std::string_view kVirtualNodeId = "6e6f726e00000000000000000000
 // Returns the address at which the client's connection arrived, as "ip:port".
 std::string_view LocalAddressOf(Request& request);
 
+// Returns the lines of CLUSTER INFO as an endpoint tells them.
+std::string VirtualClusterInfo(const ClusterMap& map);
+
 // These require slot rules (config::HasSlotRules).
 void AnswerDbSize(Request& request);
 void AnswerFlush(Request& request);
