@@ -110,7 +110,7 @@ struct NodeStats {
   uint64_t used_memory_bytes = 0;  // dataset + tables + client buffers + the engine's own
   uint64_t used_memory_peak_bytes = 0;
   uint64_t startup_memory_bytes = 0;
-  uint8_t write_holds = 0;  // bits of WriteHold
+  uint8_t write_holds = 0;                // bits of WriteHold
   std::optional<int64_t> shutdown_in_ms;  // while the end waits for replicas: at most so long
   double instantaneous_ops_per_s = 0;
   double instantaneous_input_kbps = 0;

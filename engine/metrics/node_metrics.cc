@@ -300,8 +300,9 @@ void AddReplicas(const Fields& fields, Exposition& out) {
 std::string AllFields(const InfoFacts& facts) {
   constexpr std::string_view kModules[] = {"modules"};
   return ModuleFigures(facts.stats.named, kModules) +
-         InfoText(facts, ~(Bit(InfoSection::kClusterInfo) | Bit(InfoSection::kCommandStats) | Bit(InfoSection::kErrorStats) |
-                           Bit(InfoSection::kLatencyStats) | Bit(InfoSection::kKeyspace)));
+         InfoText(facts, ~(Bit(InfoSection::kClusterInfo) | Bit(InfoSection::kCommandStats) |
+                           Bit(InfoSection::kErrorStats) | Bit(InfoSection::kLatencyStats) |
+                           Bit(InfoSection::kKeyspace)));
 }
 
 }  // namespace

@@ -745,7 +745,8 @@ bool Dispatcher::IsHeld(const CommandRef& command, const Session& session) const
 bool Dispatcher::AwaitSlot(Prepared& prepared, Session& session) {
   const Instant began = state_.env.clock().Now();
   while (!prepared.refused && IsHeld(prepared.ref, session)) {
-    Instant until = AwaitsLease(prepared.ref, state_) ? state_.fence.awaited_until : Instant::Never();
+    Instant until =
+        AwaitsLease(prepared.ref, state_) ? state_.fence.awaited_until : Instant::Never();
     std::string reason = state_.single_server ? ReasonToWait(prepared.ref, session, state_) : "";
     if (!reason.empty()) {
       until = began + PrimaryPatience(state_.options());

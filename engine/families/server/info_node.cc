@@ -38,7 +38,9 @@ void AddListeners(InfoLines& lines, const InfoFacts& facts) {
 }
 
 std::string_view PauseReason(uint8_t write_holds) {
-  const auto holds = [&](WriteHold hold) { return (write_holds & static_cast<uint8_t>(hold)) != 0; };
+  const auto holds = [&](WriteHold hold) {
+    return (write_holds & static_cast<uint8_t>(hold)) != 0;
+  };
   if (holds(WriteHold::kShutdown)) return "shutdown_in_progress";
   if (holds(WriteHold::kFailover)) return "failover_in_progress";
   return holds(WriteHold::kBackup) ? "backup_in_progress" : "client_pause";
