@@ -22,6 +22,8 @@ constexpr size_t kReadBytes = 64 * 1024;
 // A PUBLISH may carry what a client may send.
 constexpr size_t kMessageBytesMax = size_t{1} << 30;
 constexpr Duration kOutOfDescriptorsPause = Duration::Millis(100);
+// The member ends the links of nodes that it knows. Nothing else would end one whose host died before it said who it is.
+constexpr env::KeepAlive kIncomingKeepAlive{.idle_s = 20};
 
 // One link in so many is renewed at a time, four times in a node timeout.
 constexpr size_t kRenewedShare = 10;
@@ -100,6 +102,7 @@ void BusLinks::AcceptLoop(env::Listener* listener) {
       SpawnFiber(env_.executor(), [this, stream = *std::move(stream)]() mutable {
         std::optional<BusStream> admitted = door_.Accept(std::move(stream));
         if (!admitted) return;
+        admitted->stream->SetKeepAlive(kIncomingKeepAlive);
         Link link(*this, NextId(), *std::move(admitted));
         owner_.OnAccepted(link.id, link.facts);
         Serve(link);
