@@ -13,6 +13,8 @@ inline constexpr ErrorText kNoError = "";
 inline constexpr ErrorText kWrongType = "WRONGTYPE Operation against a key holding the wrong kind of value";
 inline constexpr ErrorText kStillLoading = "LOADING norn is loading the dataset in memory";
 inline constexpr ErrorText kSyntaxError = "ERR syntax error";
+// The reason follows.
+inline constexpr std::string_view kExecAbortedBecause = "EXECABORT Transaction discarded because of: ";
 inline constexpr ErrorText kNoSuchKey = "ERR no such key";
 inline constexpr ErrorText kBusyKey = "BUSYKEY Target key name already exists.";
 inline constexpr ErrorText kSameObject = "ERR source and destination objects are the same";

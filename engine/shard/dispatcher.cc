@@ -492,7 +492,7 @@ void Dispatcher::RefuseSingle(Prepared& prepared, Session& session, ReplyWriter&
     if (!prepared.redirected) {
       std::string_view reason = prepared.refusal.text;
       if (reason.starts_with("ERR ")) reason.remove_prefix(4);
-      prepared.refusal.text = fmt::format("EXECABORT Transaction discarded because of: {}", reason);
+      prepared.refusal.text = fmt::format("{}{}", kExecAbortedBecause, reason);
     }
   }
   runner_.Refuse(spec, prepared.refusal, reply);

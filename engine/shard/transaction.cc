@@ -114,9 +114,7 @@ bool CollectForExec(const CommandRef& command, const std::vector<uint32_t>& shar
       tokens.Collect(shards);
     } else if (const BusyWith busy = tokens.TryCollect(shards); busy != BusyWith::kNothing) {
       CloseTransaction(session);
-      runner.Refuse(command.spec,
-                    fmt::format("EXECABORT Transaction discarded because of: {}", BusyText(busy)),
-                    reply);
+      runner.Refuse(command.spec, fmt::format("{}{}", kExecAbortedBecause, BusyText(busy)), reply);
       return false;
     }
     if (AwaitHeldValue(command, session, shards, tokens, state)) continue;
@@ -198,9 +196,7 @@ void Exec(const CommandRef& command, Session& session, ExecutorState& state, Run
   }
   if (hold && refusal.empty() && !FitsMemory(queue, shards, runner)) refusal = kOutOfMemory;
   if (hold && !refusal.empty()) {
-    return runner.Refuse(command.spec,
-                         fmt::format("EXECABORT Transaction discarded because of: {}", refusal),
-                         reply);
+    return runner.Refuse(command.spec, fmt::format("{}{}", kExecAbortedBecause, refusal), reply);
   }
   if (hold) {
     CommandGroup group(state, runner, tokens, shards, TrackedId(session));

@@ -102,8 +102,7 @@ std::optional<Context> Context::Decode(std::span<const std::string_view> args) {
 }
 
 std::optional<Returned::Why> Returned::WhyOf(std::string_view error) {
-  constexpr std::string_view kAborted = "EXECABORT Transaction discarded because of: ";
-  if (error.starts_with(kAborted)) error.remove_prefix(kAborted.size());
+  if (error.starts_with(kExecAbortedBecause)) error.remove_prefix(kExecAbortedBecause.size());
   const std::string_view code = error.substr(0, error.find(' '));
   if (code == "MOVED") return Why::kMoved;
   if (code == "ASK") return Why::kAsk;

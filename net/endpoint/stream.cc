@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/command/errors.h"
 #include "engine/pubsub/tracking_word.h"
 #include "net/endpoint/hub.h"
 #include "net/endpoint/link.h"
@@ -175,7 +176,7 @@ bool Stream::OnWhole() {
   exchange.life = link_->status().life;
   // The client has seen none of the previous errors that EXEC speaks of.
   if (!refusal_.empty() && exchange.reply.starts_with("-EXECABORT")) {
-    exchange.reply = "-EXECABORT Transaction discarded because of: " + refusal_ + "\r\n";
+    exchange.reply = "-" + std::string(kExecAbortedBecause) + refusal_ + "\r\n";
   }
   refusal_.clear();
   if (plain_) JudgePlainReply(exchange);
@@ -184,9 +185,8 @@ bool Stream::OnWhole() {
 
 // Only its text tells whether the command ran. A transaction that ran replies an array.
 void Stream::JudgePlainReply(Exchange& exchange) {
-  constexpr std::string_view kBecause = "EXECABORT Transaction discarded because of: ";
   std::string_view error = ErrorOfReply(exchange.reply);
-  if (error.starts_with(kBecause)) error.remove_prefix(kBecause.size());
+  if (error.starts_with(kExecAbortedBecause)) error.remove_prefix(kExecAbortedBecause.size());
   const std::optional<Returned::Why> why = Returned::WhyOf(error);
   if (!why) return;
   if (exchange.scripted) {
