@@ -45,6 +45,7 @@ enum class SanitizePayload : uint8_t { kNo, kYes, kClients };
 enum class ProtectedAction : uint8_t { kNo, kYes, kLocal };
 enum class EndpointType : uint8_t { kIp, kHostname, kUnknown };
 enum class PropagationError : uint8_t { kIgnore, kPanic, kPanicOnReplicas };
+enum class ElasticProvider : uint8_t { kNone, kLocal, kKubernetes };
 enum class LogFormat : uint8_t { kLegacy, kLogfmt, kJson };
 enum class ModuleReplies : uint8_t { kAuto, kRedis, kValkey };
 enum class LogTimestamp : uint8_t { kLegacy, kIso8601, kMilliseconds };
@@ -93,6 +94,14 @@ struct OutputLimit {
   uint64_t soft_bytes = 0;
   int64_t soft_seconds = 0;
   bool operator==(const OutputLimit&) const = default;
+};
+
+// Of elastic-shards. Both 0: the controller is off.
+struct ShardRange {
+  int64_t least = 0;
+  int64_t most = 0;
+  bool on() const { return most != 0; }
+  bool operator==(const ShardRange&) const = default;
 };
 
 // No host: this server is a primary.

@@ -282,6 +282,16 @@ struct Options {
   std::string cluster_name;
   std::vector<std::string> cluster_seeds;
   int64_t cluster_founders = 0;
+  ShardRange elastic_shards;
+  int64_t elastic_replicas = 0;
+  ElasticProvider elastic_provider{};
+  std::string elastic_provider_address;
+  int64_t elastic_grow_memory = 0;    // percent of maxmemory
+  int64_t elastic_grow_busy = 0;      // percent of the executors' time
+  int64_t elastic_shrink_after = 0;   // seconds
+  int64_t elastic_replace_after = 0;  // seconds
+  bool elastic_paused = false;
+  std::string elastic_drain;  // names or ids, with spaces between them
   int64_t cluster_replica_validity_factor = 0;
   int64_t cluster_migration_barrier = 0;
   bool cluster_allow_replica_migration = false;

@@ -309,6 +309,35 @@ std::vector<RewriteLine> ReplicaOfLines(const Options& options, std::string_view
   return {{fmt::format("{} {} {}", name, PlainWord(primary.host), primary.port), true}};
 }
 
+Reason SetShardRange(Options& options, Words words, bool) {
+  constexpr int64_t kShardsMax = 500;
+  if (words.size() != 1) return kWrongCount;
+  if (IsSingleEmpty(words)) {
+    options.elastic_shards = {};
+    return {};
+  }
+  const std::string_view text = words[0];
+  const size_t dots = text.find("..");
+  const std::optional<int64_t> least = ParseCount(text.substr(0, dots));
+  const std::optional<int64_t> most =
+      dots == std::string_view::npos ? least : ParseCount(text.substr(dots + 2));
+  if (!least || !most || *least < 1 || *least > *most || *most > kShardsMax) {
+    return fmt::format("argument must be LEAST..MOST, with 1 <= LEAST <= MOST <= {}", kShardsMax);
+  }
+  options.elastic_shards = {*least, *most};
+  return {};
+}
+
+std::string FormatShardRange(const Options& options) {
+  const ShardRange& range = options.elastic_shards;
+  return range.on() ? fmt::format("{}..{}", range.least, range.most) : "";
+}
+
+std::vector<RewriteLine> ShardRangeLines(const Options& options, std::string_view name) {
+  if (!options.elastic_shards.on()) return {};
+  return {{fmt::format("{} {}", name, FormatShardRange(options)), true}};
+}
+
 Reason SetPercentiles(Options& options, Words words, bool) {
   std::vector<double> percentiles;
   if (IsSingleEmpty(words)) words = {};

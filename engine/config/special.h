@@ -52,6 +52,11 @@ std::string FormatReplicaOf(const Options& options);
 std::vector<RewriteLine> ReplicaOfLines(const Options& options, std::string_view name);
 inline constexpr SpecialKind kReplicaOfForm{SetReplicaOf, FormatReplicaOf, ReplicaOfLines, ""};
 
+Reason SetShardRange(Options& options, Words words, bool append);
+std::string FormatShardRange(const Options& options);
+std::vector<RewriteLine> ShardRangeLines(const Options& options, std::string_view name);
+inline constexpr SpecialKind kShardRangeForm{SetShardRange, FormatShardRange, ShardRangeLines, ""};
+
 Reason SetPercentiles(Options& options, Words words, bool append);
 std::string FormatPercentiles(const Options& options);
 std::vector<RewriteLine> PercentilesLines(const Options& options, std::string_view name);

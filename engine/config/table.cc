@@ -163,6 +163,10 @@ constexpr EnumName kEndpoints[] = {Name("ip", EndpointType::kIp),
                                    Name("hostname", EndpointType::kHostname),
                                    Name("unknown-endpoint", EndpointType::kUnknown)};
 
+constexpr EnumName kElasticProviders[] = {Name("none", ElasticProvider::kNone),
+                                          Name("local", ElasticProvider::kLocal),
+                                          Name("kubernetes", ElasticProvider::kKubernetes)};
+
 constexpr EnumName kPropagationErrors[] = {
     Name("ignore", PropagationError::kIgnore), Name("panic", PropagationError::kPanic),
     Name("panic-on-replicas", PropagationError::kPanicOnReplicas)};
@@ -453,6 +457,16 @@ constexpr Row kTable[] = {
     {"cluster-name", "", kFixed, Unset(&O::cluster_name, CheckNodename), E::kNone, G::kCluster, "Name of the cluster, which every login between nodes proves; needs cluster-secret."},
     {"cluster-seeds", "", kMulti, Special(kAddressListForm<&O::cluster_seeds>, ""), E::kClusterSecret, G::kCluster, "Up to 16 names or addresses, as host or host:bus-port, at which this node looks for its cluster; needs cluster-secret."},
     {"cluster-founders", "", kFixed, Int(&O::cluster_founders, 0, 0, 16), E::kNone, G::kCluster, "Found the cluster when this many of the first cluster-seeds answer, all of them empty; 0: never."},
+    {"elastic-shards", "", kShared, Special(kShardRangeForm, ""), E::kCluster, G::kCluster, "Least and most shards, as 1..8, between which the controller heals, grows and shrinks the cluster; empty: no controller."},
+    {"elastic-replicas", "", kShared, Int(&O::elastic_replicas, 1, 0, 5), E::kNone, G::kCluster, "Replicas that the controller gives each shard."},
+    {"elastic-provider", "", kFixed, Enum<&O::elastic_provider>(kElasticProviders, ElasticProvider::kNone), E::kNone, G::kCluster, "Where the controller gets nodes: none (it uses those that join), local (processes on this machine) or kubernetes."},
+    {"elastic-provider-address", "", kFixed, Unset(&O::elastic_provider_address), E::kNone, G::kCluster, "Address, as host:port, of the process that starts the nodes of the provider local; that process sets it for them."},
+    {"elastic-grow-memory", "", kShared, Int(&O::elastic_grow_memory, 65, 10, 90), E::kNone, G::kCluster, "Percentage of maxmemory above which a shard gives slots away."},
+    {"elastic-grow-busy", "", kShared, Int(&O::elastic_grow_busy, 60, 1, 100), E::kNone, G::kCluster, "Percentage of its threads' time above which a shard gives slots away; 100: never."},
+    {"elastic-shrink-after", "", kShared, Int(&O::elastic_shrink_after, 300, 1, kIntMax), E::kNone, G::kCluster, "Seconds of little use after which the controller empties shards and releases their nodes."},
+    {"elastic-replace-after", "", kShared, Int(&O::elastic_replace_after, 120, 1, kIntMax), E::kNone, G::kCluster, "Seconds for which a node may stay away before the controller replaces and forgets it."},
+    {"elastic-paused", "", kShared, Bool(&O::elastic_paused, false), E::kNone, G::kCluster, "The controller takes no steps; CLUSTER ELASTIC PAUSE and RESUME set it on all nodes."},
+    {"elastic-drain", "", kShared, Unset(&O::elastic_drain), E::kNone, G::kCluster, "Names or ids of the nodes that the controller keeps free of roles; CLUSTER ELASTIC DRAIN and UNDRAIN set it on all nodes."},
     {"cluster-replica-validity-factor", "cluster-slave-validity-factor", kMutable, Int(&O::cluster_replica_validity_factor, 10, 0, kIntMax), E::kCluster, G::kCluster, "How many node timeouts old a replica's data may be for it to stand for election; 0: any age."},
     {"cluster-migration-barrier", "", kMutable, Int(&O::cluster_migration_barrier, 1, 0, kIntMax), E::kCluster, G::kCluster, "Replicas that a primary keeps before one may move to a primary without any."},
     {"cluster-allow-replica-migration", "", kMutable, Bool(&O::cluster_allow_replica_migration, true), E::kCluster, G::kCluster, "Let replicas move to primaries without any."},
