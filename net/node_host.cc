@@ -16,6 +16,7 @@
 #include "net/cluster/routed_links.h"
 #include "net/cluster/stop_carrier.h"
 #include "net/connection.h"
+#include "net/elastic/elastic.h"
 #include "net/endpoint/endpoint.h"
 #include "net/endpoint/push/feed_hub.h"
 #include "net/peer/peer_pool.h"
@@ -119,6 +120,8 @@ NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
     spread_ = std::make_unique<Spread>(node_, *cluster_, *peer_pool_, *routed_links_);
     node_.SetSpread(*spread_);
     sentinel_ = std::make_unique<SentinelPort>(node_, *cluster_, *peer_pool_, tls_);
+    elastic_ = std::make_unique<elastic::Elastic>(node_, *cluster_, *peer_pool_);
+    cluster_->SetSteward(*elastic_);
   }
   Cluster* const of_slots = node_.state(0).slot_rules ? cluster_.get() : nullptr;
   if (of_slots != nullptr) {
@@ -157,6 +160,7 @@ absl::Status NodeHost::Start() {
   if (spread_ != nullptr) {
     if (absl::Status shared = spread_->Load(); !shared.ok()) return shared;
   }
+  if (absl::Status s = elastic::CheckElasticOptions(node_.config().options); !s.ok()) return s;
   WarnIfOpenToAll();
   if (absl::Status tls = tls_.Apply(node_.config().options); !tls.ok()) return tls;
   if (absl::Status listening = Listen(node_.config().options); !listening.ok()) return listening;
@@ -175,6 +179,7 @@ absl::Status NodeHost::Start() {
   });
   if (cluster_ != nullptr) {
     if (absl::Status remembered = cluster_->Remember(); !remembered.ok()) return remembered;
+    if (absl::Status loaded = elastic_->Load(); !loaded.ok()) return loaded;
   }
   if (absl::Status started = node_.Start(); !started.ok()) return started;
   if (cluster_ != nullptr) {
@@ -183,6 +188,7 @@ absl::Status NodeHost::Start() {
   replication_->Start();
   if (cluster_ != nullptr) {
     if (absl::Status started = cluster_->Start(); !started.ok()) return started;
+    elastic_->Start();
     if (absl::Status started = sentinel_->Start(); !started.ok()) return started;
   }
   if (spread_ != nullptr) spread_->Start();
@@ -366,6 +372,7 @@ void NodeHost::StopListening() {
     cluster_->SettleFile();
     PostCall(env_.executor(), 0, [this] { cluster_->Stop(); });
     PostCall(env_.executor(), 0, [this] { sentinel_->Stop(); });
+    PostCall(env_.executor(), 0, [this] { elastic_->Stop(); });
   }
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     PostCall(env_.executor(), i, [this, i] {
@@ -401,6 +408,7 @@ absl::Status NodeHost::ApplyEffect(config::Effect effect, const config::Config& 
   }
   if (effect == config::Effect::kCluster) {
     if (absl::Status s = CheckSyncOptions(after.options); !s.ok()) return s;
+    if (absl::Status s = elastic::CheckElasticOptions(after.options); !s.ok()) return s;
     if (cluster_ != nullptr) {
       if (absl::Status s = cluster_->SwitchSync(after.options); !s.ok()) return s;
     }

@@ -25,6 +25,9 @@
 
 namespace norn::net {
 
+namespace elastic {
+class Elastic;
+}  // namespace elastic
 namespace endpoint {
 class Endpoint;
 class FeedHub;
@@ -67,6 +70,7 @@ class NodeHost {
   Replication& replication() { return *replication_; }
   // Null: cluster-enabled is no.
   Cluster* cluster() { return cluster_.get(); }
+  elastic::Elastic* elastic() { return elastic_.get(); }
 
  private:
   // By which port a client comes.
@@ -151,6 +155,7 @@ class NodeHost {
   std::unique_ptr<endpoint::Endpoint> endpoint_;
   std::unique_ptr<endpoint::FeedHub> feed_hub_;
   std::unique_ptr<SentinelPort> sentinel_;
+  std::unique_ptr<elastic::Elastic> elastic_;
   MetricsServer metrics_{node_, tls_, MakeEntrance()};
   std::vector<Attendance*> attendances_;  // of executors_
   std::vector<std::unique_ptr<PerExecutor>> executors_;

@@ -12,7 +12,7 @@ sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 import tree
 
 # The ladder inside engine: a rung may include itself and the rungs before it.
-LADDER = ["base", "env", "fiber", "config", "acl", "spread", "tls", "structs", "keyspace", "types", "session", "script", "pubsub", "persist",
+LADDER = ["base", "env", "fiber", "config", "acl", "spread", "elastic", "tls", "structs", "keyspace", "types", "session", "script", "pubsub", "persist",
           "command", "search", "families", "metrics", "replication", "cluster", "shard", "node"]
 
 _ENGINE = ["engine/" + rung for rung in LADDER]

@@ -73,7 +73,8 @@ class OneNode(unittest.TestCase):
 class DashboardAndAlerts(ClusterCase):
     def test_they_ask_for_metrics_that_nodes_have(self):
         ports = [free_port() for _ in range(4)]
-        servers = [self.node(flags={"metrics-port": str(port), "appendonly": "yes", "target-sync-replicas": "1"}) for port in ports]
+        flags = {"appendonly": "yes", "target-sync-replicas": "1", "elastic-shards": "3..3", "elastic-paused": "yes"}
+        servers = [self.node(flags={"metrics-port": str(port), **flags}) for port in ports]
         self.create(servers[:3], 0)
         self.assertEqual(servers[3].ask("CLUSTER", "MEET", HOST, str(servers[0].port)), "OK")
         first = servers[0].ask("CLUSTER", "MYID")
@@ -81,6 +82,7 @@ class DashboardAndAlerts(ClusterCase):
         self.assertEqual(servers[3].ask("CLUSTER", "REPLICATE", first), "OK")
         wait_for(lambda: get(ports[3], "/ready")[0] == 200, "the replica is ready")
         wait_for(lambda: "norn_replica_lag_seconds" in get(ports[0], "/metrics")[2], "its primary tells of it")
+        wait_for(lambda: "norn_elastic_nodes" in get(ports[0], "/metrics")[2], "the controller has made a plan")
         servers[0].ask("GET")  # an error
         there = {name for port in ports for name, *_ in samples(get(port, "/metrics")[2])}
         for name in ("norn.dashboard.json", "norn.alerts.yaml"):

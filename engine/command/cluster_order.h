@@ -15,6 +15,7 @@ enum class ClusterOrder : uint8_t {
   kCountKeysInSlot,
   kDelSlots,
   kDelSlotsRange,
+  kElastic,
   kFailover,
   kFlushSlots,
   kForget,

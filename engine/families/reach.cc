@@ -22,6 +22,7 @@ constexpr ReachRow kReachRows[] = {
     {Reach::kSplit, "del exists json.mget mget mset touch ts.madd unlink"},
     {Reach::kAnywhere, "acl|cat acl|dryrun acl|genpass acl|getuser acl|list acl|users acl|whoami cluster|keyslot config|get echo lolwut"},
     {Reach::kAnywhere, "command command|count command|docs command|getkeys command|getkeysandflags command|info command|list"},
+    {Reach::kAnywhere, "cluster|elastic"},
     {Reach::kAnywhere, "module|list pfselftest ping script|exists script|show time"},
     {Reach::kConnection, "auth hello client|caching client|capa client|durability client|getname client|getredir client|id client|info"},
     {Reach::kConnection, "client|no-evict client|no-touch client|reply client|setinfo client|setname client|trackinginfo snapshot"},

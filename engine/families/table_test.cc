@@ -110,6 +110,7 @@ TEST(Table, EveryRowAgreesWithTheFacts) {
   const std::vector<Row> facts = Facts();
   // Valkey 9's and norn's own, of which there are no facts.
   const std::set<std::string_view> later = {"cluster|cancelslotmigrations",
+                                            "cluster|elastic",
                                             "cluster|getslotmigrations",
                                             "cluster|migrateslots",
                                             "cluster|syncslots",

@@ -216,7 +216,8 @@ void Node::ApplyToEngine(PerExecutor& here) {
   here.adopted_policy = options.maxmemory_policy;
   here.state.key_events.set_wanted(options.notify_keyspace_events);
   here.state.scripts->SetInsecureApi(options.lua_enable_insecure_api);
-  const bool counts = HasSlotRules(options) && options.cluster_slot_stats_enabled;
+  const bool counts =
+      HasSlotRules(options) && (options.cluster_slot_stats_enabled || options.elastic_shards.on());
   if (counts != (here.state.slot_counters != nullptr)) {
     here.state.slot_counters = counts ? std::make_unique<SlotCounters>() : nullptr;
   }

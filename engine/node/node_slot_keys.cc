@@ -53,7 +53,11 @@ uint64_t NodeSlotKeys::ScanFingerprint() {
 }
 
 std::optional<std::vector<NodeSlotKeys::SlotUsage>> NodeSlotKeys::SlotUsages() {
-  if (node_.state(0).slot_counters == nullptr) return std::nullopt;
+  // The controller has them counted too.
+  const ExecutorState& state = node_.state(0);
+  if (state.slot_counters == nullptr || !state.options().cluster_slot_stats_enabled) {
+    return std::nullopt;
+  }
   // Each executor has its own counters. The caller holds every token, so none of them counts while they are asked in turn.
   std::vector<std::vector<SlotCost>> parts(node_.executor_count());
   OnEveryExecutor(node_.env().executor(), node_.executor_count(),

@@ -429,6 +429,7 @@ void Runner::Account(const CommandRef& command, const Session& session, Duration
   const config::Options& options = state_.options();
   if (__builtin_expect(state_.slot_counters != nullptr, 0)) {
     if (SlotCost* cost = CostOf(command)) {
+      ++cost->commands;
       cost->cpu_nanos += static_cast<uint64_t>(took.ns);
       cost->input_bytes += command.request_bytes;
       cost->output_bytes += reply_bytes;

@@ -9,6 +9,7 @@
 namespace norn {
 
 struct SlotCost {
+  uint64_t commands = 0;
   uint64_t cpu_nanos = 0;
   uint64_t input_bytes = 0;
   uint64_t output_bytes = 0;

@@ -44,6 +44,11 @@ bool IsLoopbackBind(std::string_view word) {
   return word.starts_with("127.") || word == "::1" || word == "localhost";
 }
 
+// The controller places replicas itself, and a node that it has emptied must not copy another shard.
+bool ReplicasMigrate(const config::Options& options) {
+  return options.cluster_allow_replica_migration && !options.elastic_shards.on();
+}
+
 bool HoldsTokens(std::span<const std::string_view> words, const Session& session) {
   const CommandSpec* const spec = ResolveCommand(words).spec;
   return session.executing || spec == nullptr || spec->placement != Placement::kHome;
@@ -267,7 +272,7 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
   const Duration timeout =
       Duration::Millis(std::clamp<int64_t>(o.cluster_node_timeout, 1, kTimeMaxMs));
   result.topology.node_timeout = timeout;
-  result.topology.allow_replica_migration = o.cluster_allow_replica_migration;
+  result.topology.allow_replica_migration = ReplicasMigrate(o);
   result.topology.require_full_coverage = o.cluster_require_full_coverage || o.cluster_single_shard;
   result.topology.ping_interval =
       std::min(Duration::Millis(std::min<int64_t>(o.cluster_ping_interval, kTimeMaxMs)), timeout);
@@ -285,10 +290,10 @@ cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
                      .tls_port = static_cast<uint16_t>(o.sentinel_tls_port),
                      .upstream_host = upstream_.server().host,
                      .upstream_port = static_cast<uint16_t>(upstream_.server().port)};
-  result.witness = o.cluster_witness;
-  result.endpoint_only = o.endpoint_only;
+  result.witness = o.cluster_witness || duty_.witness;
+  result.endpoint_only = o.endpoint_only || duty_.retired;
   result.old_bus = o.cluster_old_bus;
-  result.allow_replica_migration = o.cluster_allow_replica_migration;
+  result.allow_replica_migration = ReplicasMigrate(o);
   result.migration_barrier =
       static_cast<uint32_t>(std::max(o.cluster_migration_barrier, o.min_sync_replicas));
   const auto port = [](int64_t announced, int64_t real) {
@@ -320,6 +325,18 @@ void Cluster::OnOptions(const config::Options& options) {
     member_.Do(input::Step{.data = Data(), .now = Now(), .wall = Wall()});
   }
   flight_.OnOptions();
+  steward_->OnOptions(options);
+  Pump();
+}
+
+void Cluster::SetDuty(NodeDuty duty) {
+  duty_ = duty;
+  if (member_ == nullptr) return;  // it will begin with it
+  // Not by OptionsFrom: a CONFIG SET may have given the member options that are not in force yet.
+  cluster::MemberOptions changed = member_->options();
+  changed.witness = options().cluster_witness || duty.witness;
+  changed.endpoint_only = options().endpoint_only || duty.retired;
+  member_.Do(input::Options{.options = changed, .now = Now()});
   Pump();
 }
 
@@ -518,6 +535,10 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
                   ReplyWriter& reply) {
   ByteBuffer said;
   OnFiberAtZero(node_.env().executor(), [&] {
+    if (order == ClusterOrder::kElastic) {
+      ReplyWriter writer(said, reply.resp());
+      return steward_->Run(words, session, writer);
+    }
     // The start needs every token, so it is not waited for with one.
     if (member_ == nullptr && HoldsTokens(words, session)) {
       return ReplyWriter(said, reply.resp()).Error(kStillLoading);
@@ -546,6 +567,7 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
              .answer = answer});
     Pump();
     if (member_->routes_version() != routes_before) RouteByNow();
+    if (session.user != nullptr && writer.errors() == 0) steward_->OnOperatorsOrder(order);
     if (order == ClusterOrder::kReset) JoinSync();  // it may have another name
     if (order == ClusterOrder::kReset && writer.errors() == 0) node_.spread()->Forget();
     const bool leaves_shard = order == ClusterOrder::kReplicate && words.size() > 3;
@@ -658,7 +680,7 @@ std::string Cluster::Info() {
   AtZero(node_.env().executor(), [&] {
     if (member_ == nullptr) return;  // clients are let in a moment before
     info = migrations_.Info() + flight_.Info() + logins_.Info(bus_.CountLinksToRenew());
-    info += discovery_.Info() + EndpointOnlyInfo();
+    info += discovery_.Info() + EndpointOnlyInfo() + steward_->Info();
     info += fmt::format("cluster_elections_won:{}\r\n", member_->election().won());
     info += node_.spread()->Info();
     if (options().cluster_single_shard) {
@@ -669,7 +691,7 @@ std::string Cluster::Info() {
     const auto is_witness = [](const auto& entry) { return entry.second.told.witness; };
     if (const auto witnesses = std::ranges::count_if(member_->view().nodes(), is_witness)) {
       info += fmt::format("cluster_witness:{:d}\r\ncluster_witnesses:{}\r\n",
-                          options().cluster_witness, witnesses);
+                          member_->options().witness, witnesses);
     }
     const Instant now = node_.env().clock().Now();
     const Instant until = member_->election().WritableUntil();

@@ -27,6 +27,7 @@
 #include "net/cluster/plain_clients.h"
 #include "net/cluster/shard_origin.h"
 #include "net/cluster/slot_migration.h"
+#include "net/cluster/steward.h"
 #include "net/cluster/told_slots.h"
 #include "net/cluster/upstream.h"
 #include "net/replication/replication.h"
@@ -68,6 +69,10 @@ class Cluster : public ClusterControl,
   SlotMigrations& migrations() { return migrations_; }
   // `source` adds lines to Info. It runs on executor 0, and must not park.
   void SetInfoSource(std::function<std::string()> source) { more_info_ = std::move(source); }
+  // Before Remember; it outlives this.
+  void SetSteward(Steward& steward) { steward_ = &steward; }
+  // Requires, for any duty: this node has no slots, no primary and no replica.
+  void SetDuty(NodeDuty duty);
   // Carries out what the member asks for after a call of it from outside.
   void Pump() override;
 
@@ -183,6 +188,8 @@ class Cluster : public ClusterControl,
   PlainClients plain_clients_{node_};
   Upstream upstream_{node_, replication_, *this, [this] { OnOptions(options()); }};
   std::function<std::string()> more_info_;
+  Steward* steward_ = nullptr;
+  NodeDuty duty_;
   SlotMigrations migrations_;
   NodesFileSaver saver_;
   std::deque<cluster::MemberAction> actions_;

@@ -11,6 +11,7 @@
 #include "engine/node/node_slot_keys.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/token_set.h"
+#include "net/cluster/steward.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {
@@ -177,8 +178,9 @@ void Discovery::FoundIfDue(const std::vector<std::optional<cluster::SeedAnswer>>
   } else if (!all_empty_since_) {
     all_empty_since_ = Now();
   } else if (Now() - *all_empty_since_ >= kFoundersEmptyFor) {
-    obstacle_ = Order(ClusterOrder::kAddSlotsRange,
-                      std::array<std::string_view, 4>{"CLUSTER", "ADDSLOTSRANGE", "0", "16383"});
+    obstacle_ =
+        GiveOrder(cluster_, ClusterOrder::kAddSlotsRange,
+                  std::array<std::string_view, 4>{"CLUSTER", "ADDSLOTSRANGE", "0", "16383"});
     if (obstacle_.empty()) {
       node_.state(0).log.Notice("Founded the cluster: all {} founders are empty.", founders);
     }
@@ -214,20 +216,11 @@ void Discovery::ForgetReplaced() {
       cluster::ReplacedNodes(member_->view(), member_->options().announced.bus_port);
   if (replaced.empty() || ended_) return;
   const std::string id = replaced.front().str();
-  if (Order(ClusterOrder::kForget, std::array<std::string_view, 3>{"CLUSTER", "FORGET", id})
+  if (GiveOrder(cluster_, ClusterOrder::kForget,
+                std::array<std::string_view, 3>{"CLUSTER", "FORGET", id})
           .empty()) {
     node_.state(0).log.Notice("Node {} was replaced: a node with another id has its name.", id);
   }
-}
-
-std::string Discovery::Order(ClusterOrder order, std::span<const std::string_view> args) {
-  Session session;
-  session.LogIn(nullptr);
-  ByteBuffer bytes;
-  ReplyWriter reply(bytes, Resp::k2);
-  cluster_.Run(order, args, session, reply);
-  const std::string_view text = bytes.view();
-  return text.starts_with('-') ? std::string(text.substr(1, text.find('\r') - 1)) : "";
 }
 
 std::string Discovery::Info() const {

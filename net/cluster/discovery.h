@@ -56,8 +56,6 @@ class Discovery {
   void Seek(const cluster::NodeId& id, const Sighting& seen);
   bool IsLost(const cluster::ClusterNode& node) const;
   void CountKeys();
-  // Returns the error reply; empty: there was none.
-  std::string Order(ClusterOrder order, std::span<const std::string_view> args);
   const config::Options& options() const { return node_.state(0).options(); }
   Instant Now() const { return node_.env().clock().Now(); }
 

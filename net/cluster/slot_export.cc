@@ -451,7 +451,7 @@ void SlotExports::Delete(Export& job) {
   const ClusterNode* leader = LeaderFor(row.target);
   const bool empty = ground_.Leads() && !ground_.member()->view().self().owns_slots();
   if (empty && leader != nullptr && leader->is_primary() &&
-      ground_.options().cluster_allow_replica_migration) {
+      ground_.member()->options().allow_replica_migration) {
     ground_.member().Do(cluster::input::Replicate{.primary = leader->id, .now = ground_.Now()});
     ground_.host.CarryOut();
   }

@@ -30,6 +30,8 @@ class SlotMigrations : private JournalListener, private MigrationList {
   bool Busy(const cluster::SlotSet& slots) const override;
   SlotImports& imports() { return imports_; }
   const SlotImports& imports() const { return imports_; }
+  const SlotExports& exports() const { return exports_; }
+  const MigrationTotals& totals() const { return ground_.totals; }
   KeyMoves& key_moves() { return key_moves_; }
   KeyDiscards& key_discards() { return key_discards_; }
   // The lines of INFO about migrations. Never parks.

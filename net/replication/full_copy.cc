@@ -28,8 +28,10 @@ bool FeedDirectory::CopyIsDue(Instant now) const {
   const cluster::WriteFence& fence = node_.state(0).fence;
   if (fence.reads && now >= fence.until && !NORN_PLANTED("sync-unfit-copy")) return false;
   const config::Options& options = node_.state(0).options();
-  const Duration delay =
+  Duration delay =
       options.repl_diskless_sync ? Duration::Seconds(options.repl_diskless_sync_delay) : Duration{};
+  // The delay lets replicas share a copy, and the controller sends all of a shard's at once.
+  if (options.elastic_shards.on()) delay = std::min(delay, Duration::Millis(200));
   int64_t waiting = 0;
   bool waited = false;
   for (const auto& [id, entry] : entries_) {

@@ -45,6 +45,26 @@ groups:
         expr: increase(norn_cluster_elections_won_total[15m]) > 2
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} took its shard over {{ $value }} times in 15 minutes"}
+      - alert: NornElasticNearMost
+        expr: norn_elastic_capacity_ratio >= 0.8
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "The cluster will soon need more shards than elastic-shards allows"}
+      - alert: NornElasticLacksNodes
+        expr: norn_elastic_nodes < norn_elastic_nodes_wanted or norn_elastic_provider_failing == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The controller does not get the nodes that it wants: see CLUSTER ELASTIC STATUS"}
+      - alert: NornElasticHotSlot
+        expr: norn_elastic_hot_slot >= 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "Slot {{ $value }} is too large or too busy for one shard: CLUSTER ELASTIC STATUS names its keys"}
+      - alert: NornElasticNoController
+        expr: max by (job) (norn_elastic_controller) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "No node runs the controller"}
       - alert: NornSyncWritesRefused
         expr: norn_sync_writes_refused == 1
         for: 10s

@@ -72,6 +72,8 @@ void ClusterHelp(CommandContext& c) {
              "    Leave slots without an owner, as this node sees it.",
              "DELSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]",
              "    The same for ranges of slots.",
+             "ELASTIC (STATUS|PAUSE|RESUME|SHARDS <least>..<most>|DRAIN <node>|UNDRAIN <node>)",
+             "    Show or steer the controller that heals, grows and shrinks the cluster.",
              "FAILOVER [FORCE|TAKEOVER]",
              "    Let this replica take over from its primary.",
              "FORGET <node-id>",

@@ -93,6 +93,7 @@ constexpr auto kChatterForms = std::to_array<std::string_view>({
     "CLUSTER COUNT-FAILURE-REPORTS|REPLICAS|SLAVES $id",
     "CLUSTER COUNTKEYSINSLOT|KEYSLOT $slot",
     "CLUSTER GETKEYSINSLOT $slot 3",
+    "CLUSTER ELASTIC STATUS",
     "CLUSTER SLOT-STATS SLOTSRANGE $slot $slot",
     "CLUSTERSCAN|SCAN|SELECT|ECHO 0",
     "COMMAND COUNT|INFO|DOCS get|",

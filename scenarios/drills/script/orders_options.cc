@@ -63,6 +63,7 @@ constexpr auto kUndrawnOptions = std::to_array<Undrawn>({
     {"cluster-witness", "drill.witness sets it"},
     {"cluster-secret", "the step `rekey` changes it"},
     {"cluster-seeds", "a story's cluster exists from its start"},
+    {"elastic-", "a story has the controller throughout, or not at all"},
     {"sentinel-password", "the drill's clients of Sentinel's port do not log in"},
     {"cluster-allow-reads-when-down", "it allows stale reads, which the judge takes for losses"},
     {"replica-read-only", "outside a cluster the drill's clients find the primary by it"},

@@ -1,0 +1,93 @@
+#include "engine/elastic/planner.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/elastic/demand.h"
+#include "engine/elastic/fleet.h"
+#include "engine/elastic/moves.h"
+#include "engine/elastic/roles.h"
+#include "engine/elastic/round.h"
+
+namespace norn::elastic {
+namespace {
+
+void DescribeNodes(Round& round) {
+  Figures& figures = round.plan.figures;
+  for (const NodeFacts& node : round.survey.nodes) {
+    const bool fixed = node.report ? node.report->duty == Duty::kFixed : node.endpoint_only;
+    figures.nodes += !node.away && !fixed;
+    const bool has_role = round.IsInShard(node) || (node.witness && !fixed);
+    if (round.IsDrained(node) && has_role) figures.draining.push_back(node.name);
+  }
+  for (const NodeFacts* node : round.idle) {
+    if (node->away || (node->report && node->report->duty == Duty::kFixed)) continue;
+    const std::string_view flaw = !node->report            ? std::string_view(node->silence)
+                                  : !node->report->enabled ? "lacks the option elastic-shards"
+                                  : node->report->has_keys ? "has keys but no slots"
+                                                           : "";
+    if (!flaw.empty()) round.Say(State::kWaiting, fmt::format("{} {}", node->name, flaw));
+  }
+}
+
+void DescribeMoves(Round& round, const Demand& demand) {
+  const Figures& figures = round.plan.figures;
+  if (std::ranges::none_of(round.shards, &Shard::moving)) return;
+  const auto is_new = [](const Shard& shard) { return shard.slot_count == 0; };
+  const State state = std::ranges::any_of(round.shards, is_new) ? State::kGrowing
+                      : demand.shrink_to < round.shards.size()  ? State::kShrinking
+                                                                : State::kBalancing;
+  if (figures.slots_moving == 0) return round.Say(state, "slots are changing hands");
+  round.Say(state, fmt::format("moving {}, of which {} are copied",
+                               Counted(figures.slots_moving, "slot"), figures.slots_copied));
+}
+
+// P3.
+void Halt(Plan& plan, State state, std::string reason) {
+  plan.steps.clear();
+  plan.forget.clear();
+  plan.resize.reset();
+  plan.state = state;
+  plan.reason = std::move(reason);
+}
+
+}  // namespace
+
+Plan MakePlan(const Survey& survey, Timers& timers) {
+  Round round(survey, timers);
+  const Demand demand = AssessDemand(round);
+  DescribeMoves(round, demand);
+  SizeFleet(round, demand, CountExtraNodes(round, demand));
+  Roles roles(round, demand);
+  roles.Heal();
+  Grow(round, demand, roles.FormShards());
+  roles.AppointWitness();
+  Shrink(round, demand);
+  roles.Tidy();
+  ReleaseNodes(round);
+  ForgetNodes(round);
+  roles.SpreadPrimaries();
+  DescribeNodes(round);
+  if (round.plan.resize) round.Say(State::kWaiting, round.plan.resize->text);
+  if (!round.may_tidy) {
+    round.Say(State::kWaiting, "an operator has changed roles or slots: only healing and growing");
+  }
+  round.Say(State::kSteady, "every shard has its replicas and room to spare");
+
+  Plan plan = std::move(round.plan);
+  const auto outdated = std::ranges::find_if(survey.nodes, &NodeFacts::outdated);
+  if (survey.goals.paused) {
+    const bool wants = plan.state != State::kSteady;
+    Halt(plan, State::kPaused,
+         wants ? "paused by an operator; otherwise: " + plan.reason : "paused by an operator");
+  } else if (outdated != survey.nodes.end()) {
+    Halt(plan, State::kWaiting,
+         fmt::format("{} runs a release without the controller: upgrade or forget it",
+                     outdated->name));
+  }
+  return plan;
+}
+
+}  // namespace norn::elastic

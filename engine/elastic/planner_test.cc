@@ -1,0 +1,254 @@
+#include "engine/elastic/planner.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "engine/elastic/model_testing.h"
+
+namespace norn::elastic {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+class Planner : public ::testing::Test, protected Model {
+ protected:
+  void TearDown() override { EXPECT_FALSE(HasFailure()) << log << plan.reason; }
+  void RestWith(uint32_t least, uint32_t most) {
+    goals.least = least;
+    goals.most = most;
+    ASSERT_TRUE(Rest());
+    log.clear();
+    slots_moved = 0;
+  }
+};
+
+TEST_F(Planner, OneShardGetsAReplicaAndAWitnessInOtherZones) {
+  RestWith(1, 1);
+  EXPECT_EQ(size, 3u);
+  EXPECT_EQ(ReplicasOf(*Primaries()[0]).size(), 1u);
+  EXPECT_EQ(Count(Duty::kWitness), 1u);
+  EXPECT_EQ(plan.state, State::kSteady);
+}
+
+TEST_F(Planner, NeedsNoWitnessWithTwoReplicasOrNone) {
+  for (const uint32_t replicas : {2u, 0u}) {
+    goals.replicas = replicas;
+    RestWith(1, 1);
+    EXPECT_EQ(size, 1 + replicas);
+    EXPECT_EQ(Count(Duty::kWitness), 0u);
+  }
+}
+
+TEST_F(Planner, DividesAnEmptyClusterEvenly) {
+  for (const uint32_t least : {4u, 6u}) {
+    RestWith(least, 8);
+    ASSERT_EQ(Primaries().size(), least);
+    for (const Node* node : Primaries()) EXPECT_NEAR(node->slots.count(), kSlotCount / least, 100);
+    EXPECT_EQ(size, 2 * least);
+  }
+}
+
+TEST_F(Planner, SplitsByBytesAndNotBySlots) {
+  RestWith(1, 8);
+  for (uint16_t slot = 0; slot < 100; ++slot) uses[slot].bytes = 6;
+  ASSERT_TRUE(Rest());
+  ASSERT_EQ(Primaries().size(), 2u);
+  for (const Node* node : Primaries()) EXPECT_NEAR(UseOf(*node).bytes, 300, 30);
+  EXPECT_EQ(size, 4u);
+}
+
+TEST_F(Planner, AddsSeveralShardsAtOnce) {
+  RestWith(4, 32);
+  Spread({.load = 4});
+  Run(arrival + 9);
+  EXPECT_EQ(Primaries().size(), 12u);
+  EXPECT_EQ(returns, 0u);
+}
+
+TEST_F(Planner, AsksForNodesBeforeTheMarkIfMemoryRisesFast) {
+  RestWith(1, 8);
+  Spread({.bytes = 300});
+  Primaries()[0]->rise_bytes_per_s = 20;
+  Run(10);
+  EXPECT_EQ(size, 5u);
+  EXPECT_EQ(slots_moved, 0u);
+  Spread({.bytes = 440});
+  Run(4);
+  EXPECT_EQ(Primaries().size(), 2u);
+}
+
+TEST_F(Planner, UsesShardsWithRoomBeforeNewOnes) {
+  RestWith(2, 8);
+  for (uint16_t slot = 0; slot < 100; ++slot) uses[slot].bytes = 6;
+  ASSERT_TRUE(Rest());
+  EXPECT_EQ(Primaries().size(), 2u);
+  for (const Node* node : Primaries()) EXPECT_LE(UseOf(*node).bytes, 400);
+  EXPECT_EQ(log.find("provider"), std::string::npos);
+}
+
+TEST_F(Planner, ShrinksOnlyAfterItsTimeAndThenReleasesAtOnce) {
+  Spread({.bytes = 1400});
+  RestWith(1, 8);
+  ASSERT_GE(Primaries().size(), 4u);
+  Spread({.bytes = 100});
+  Run(19);
+  EXPECT_EQ(log, "");
+  EXPECT_THAT(plan.reason, HasSubstr("1 shard would do: shrinking in 2 s"));
+  Run(19);
+  EXPECT_EQ(Primaries().size(), 1u);
+  EXPECT_EQ(size, 3u);
+}
+
+TEST_F(Planner, ALightMomentDoesNotCountTowardsShrinking) {
+  Spread({.bytes = 600});
+  RestWith(1, 8);
+  for (int i = 0; i < 4; ++i) {
+    Spread({.bytes = 100});
+    Run(15);
+    Spread({.bytes = 600});
+    Run(1);
+  }
+  EXPECT_EQ(log, "");
+}
+
+TEST_F(Planner, NamesAHotSlotAndMovesOnlyTheOthers) {
+  RestWith(1, 8);
+  Spread({.load = 0.15});
+  uses[9000].load = 0.8;
+  ASSERT_TRUE(Rest());
+  EXPECT_EQ(Primaries().size(), 2u);
+  EXPECT_EQ(plan.figures.hot_slot, SlotId{9000});
+  EXPECT_THAT(plan.figures.hot_keys, ElementsAre("busy"));
+  EXPECT_FALSE(owners.contains(9000));
+}
+
+TEST_F(Planner, SeparatesTwoHotSlots) {
+  RestWith(1, 8);
+  uses[1].load = uses[2].load = 0.45;
+  ASSERT_TRUE(Rest());
+  ASSERT_EQ(Primaries().size(), 2u);
+  for (const Node* node : Primaries()) EXPECT_EQ(UseOf(*node).load, 0.45);
+}
+
+TEST_F(Planner, StopsAtTheMostAndSaysSo) {
+  Spread({.bytes = 1600});
+  RestWith(1, 2);
+  EXPECT_EQ(Primaries().size(), 2u);
+  EXPECT_EQ(plan.figures.capacity_percent, 160u);
+  EXPECT_THAT(plan.reason, HasSubstr("allows no more than 2 shards"));
+}
+
+TEST_F(Planner, FollowsALowerMostOnlyIfTheDataFits) {
+  Spread({.bytes = 1200});
+  RestWith(4, 4);
+  RestWith(1, 2);
+  EXPECT_EQ(Primaries().size(), 2u);
+  RestWith(1, 1);
+  EXPECT_EQ(Primaries().size(), 2u);
+  EXPECT_THAT(plan.reason, HasSubstr("fits nowhere else"));
+}
+
+TEST_F(Planner, WaitsForAFailedReplicaAndThenReplacesAndForgetsIt) {
+  RestWith(3, 3);
+  const std::string id = ReplicasOf(*Primaries()[0])[0]->id;
+  ASSERT_TRUE(Fail(nodes.at(id)));
+  Run(14);
+  EXPECT_EQ(log, "");
+  EXPECT_EQ(plan.figures.replicas_missing, 1u);
+  ASSERT_TRUE(Rest());
+  EXPECT_FALSE(nodes.contains(id));
+  EXPECT_EQ(plan.figures.replicas_missing, 0u);
+}
+
+TEST_F(Planner, DoesNothingButWaitWhileAShardHasNoPrimary) {
+  goals.replicas = 0;
+  RestWith(2, 8);
+  Numbered(1).down_since = now;
+  uses[0].bytes = uses[1].bytes = 300;
+  ASSERT_TRUE(Rest());
+  EXPECT_EQ(slots_moved, 0u);
+  EXPECT_EQ(Primaries().size(), 2u);
+  EXPECT_THAT(plan.reason, HasSubstr("n-1 has failed, and no replica has taken over"));
+}
+
+TEST_F(Planner, DoesNotAskWithoutEndForNodesThatNeverCome) {
+  for (uint32_t number = 1; number < 100; ++number) barren.insert(number);
+  RestWith(4, 4);
+  EXPECT_EQ(size, 16u);
+}
+
+TEST_F(Planner, DrainsAPrimaryWithoutReplicasByAFailover) {
+  goals.replicas = 0;
+  RestWith(2, 2);
+  goals.drain = {"n-0"};
+  ASSERT_TRUE(Rest());
+  EXPECT_TRUE(Numbered(0).slots.empty() && Numbered(0).primary.empty());
+  EXPECT_EQ(slots_moved, 0u);
+  EXPECT_EQ(size, 3u);
+  goals.drain.clear();
+  ASSERT_TRUE(Rest());
+  EXPECT_EQ(size, 2u);
+}
+
+TEST_F(Planner, WithoutAProviderShowsWhatItWantsAndUsesWhatJoins) {
+  has_provider = false;
+  for (uint32_t number = 1; number < 3; ++number) Join(number);
+  RestWith(2, 2);
+  EXPECT_EQ(plan.state, State::kWaiting);
+  EXPECT_EQ(plan.figures.nodes_wanted, 4u);
+  EXPECT_EQ(Count(Duty::kWitness), 1u);
+  Join(3);
+  ASSERT_TRUE(Rest());
+  EXPECT_EQ(Primaries().size(), 2u);
+  EXPECT_EQ(plan.state, State::kSteady);
+}
+
+TEST_F(Planner, SpreadsPrimariesButNotAgainstAnOperator) {
+  RestWith(3, 3);
+  Node& heir = *ReplicasOf(*Primaries()[0])[0];
+  TakeOver(heir);
+  heir.manual = true;
+  ASSERT_TRUE(Rest());
+  EXPECT_EQ(log, "");
+  heir.manual = false;
+  ASSERT_TRUE(Rest());
+  std::set<std::string> leading;
+  for (const Node* node : Primaries()) leading.insert(ZoneOf(*node));
+  EXPECT_EQ(leading.size(), 3u);
+}
+
+TEST_F(Planner, TakesNoStepWhilePausedOrBesideAnOlderNode) {
+  RestWith(1, 8);
+  Spread({.bytes = 900});
+  goals.paused = true;
+  Run(30);
+  EXPECT_EQ(plan.state, State::kPaused);
+  goals.paused = false;
+  Numbered(2).outdated = true;
+  Run(30);
+  EXPECT_THAT(plan.reason, HasSubstr("n-2 runs a release without the controller"));
+  EXPECT_EQ(log, "");
+}
+
+TEST_F(Planner, GivesNoRoleToARetiredNodeWhileItsReleaseMayStillArrive) {
+  RestWith(2, 2);
+  goals.least = goals.most = 1;
+  while (Count(Duty::kRetired) == 0 && now < 500) Round();
+  goals.least = goals.most = 2;
+  ChangeController();
+  ASSERT_TRUE(Rest());  // the model refuses a role for a retired node
+  EXPECT_EQ(Primaries().size(), 2u);
+  EXPECT_EQ(Count(Duty::kRetired), 0u);
+}
+
+TEST_F(Planner, RaisesASizeThatAnotherPartyLoweredPastData) {
+  RestWith(2, 2);
+  size = 1;
+  arrival = 1000;
+  Round();
+  EXPECT_EQ(size, 4u);
+}
+
+}  // namespace
+}  // namespace norn::elastic

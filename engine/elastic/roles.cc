@@ -1,0 +1,465 @@
+#include "engine/elastic/roles.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <tuple>
+
+#include "engine/base/plant.h"
+
+namespace norn::elastic {
+namespace {
+
+constexpr uint32_t kVotersMin = 3;
+constexpr Duration kZonePatience = Duration::Seconds(5);
+// An empty shard may be needed in a moment, and a replica of an unknown node may just be ahead of the gossip.
+constexpr Duration kIdlePatience = Duration::Seconds(10);
+// A node that has just returned should prove itself before it leads.
+constexpr Duration kSpreadPatience = Duration::Seconds(5);
+
+std::set<std::string> ZonesOf(const Nodes& nodes) {
+  std::set<std::string> zones;
+  for (const NodeFacts* node : nodes) {
+    if (!node->zone.empty() && !node->away) zones.insert(node->zone);
+  }
+  return zones;
+}
+
+// A node whose zone is not known counts as one of its own.
+uint32_t CountZones(const Round& round, const Nodes& nodes) {
+  const auto unknown =
+      std::ranges::count_if(nodes, [](const NodeFacts* node) { return node->zone.empty(); });
+  return std::min(static_cast<uint32_t>(std::ssize(ZonesOf(nodes)) + unknown), round.shard_size());
+}
+
+Nodes Without(Nodes nodes, const NodeFacts* one) {
+  std::erase(nodes, one);
+  return nodes;
+}
+
+bool IsInStep(const NodeFacts* node) { return node->report && node->report->in_step; }
+
+bool IsComplete(const Round& round, const Shard& shard) {
+  return shard.IsCalm() && shard.replicas.size() == round.goals().replicas &&
+         std::ranges::all_of(shard.replicas, IsInStep);
+}
+
+bool LacksZone(const Round& round, const Shard& shard) {
+  const bool all_up = std::ranges::none_of(shard.members(), &NodeFacts::away);
+  return all_up && shard.replicas.size() >= round.goals().replicas &&
+         CountZones(round, shard.members()) < std::min(round.shard_size(), round.zone_count);
+}
+
+bool IsAppointed(const NodeFacts* node) {
+  return node->report && node->report->duty == Duty::kWitness;
+}
+
+bool NeedsWitness(const Round& round, uint32_t shards) {
+  uint32_t voters = shards * round.shard_size();
+  for (const NodeFacts* node : round.idle) {
+    voters += node->witness && node->report && node->report->duty == Duty::kFixed;
+  }
+  return round.goals().replicas > 0 && voters < kVotersMin;
+}
+
+}  // namespace
+
+ExtraNodes CountExtraNodes(const Round& round, const Demand& demand) {
+  const auto wanted = static_cast<uint32_t>(round.shards.size()) + demand.new_shards;
+  // A shard votes from its first slot on, so a witness stays until then.
+  const bool keeps_witness = NeedsWitness(round, round.plan.figures.shards) &&
+                             std::ranges::any_of(round.idle, IsAppointed);
+  uint32_t others =
+      std::ranges::any_of(round.shards, [&](const Shard& one) { return LacksZone(round, one); });
+  for (const Shard& shard : round.shards) {
+    const auto count = static_cast<uint32_t>(shard.replicas.size());
+    if (!round.may_tidy) others += count - std::min(count, round.goals().replicas);
+  }
+  return {.now = others + (keeps_witness || NeedsWitness(round, wanted)),
+          .shrunk = others + NeedsWitness(round, demand.enough)};
+}
+
+Roles::Roles(Round& round, const Demand& demand) : round_(round), demand_(demand) {
+  for (const NodeFacts* node : round.idle) {
+    if (!node->report || round.IsLeaving(*node)) continue;
+    const Report& report = *node->report;
+    const bool free = report.duty == Duty::kNone && !report.has_keys && !report.manual;
+    if (free && report.enabled && node->primary.empty()) pool_.push_back(node);
+  }
+  round.plan.figures.nodes_spare = static_cast<uint32_t>(pool_.size());
+  for (const std::vector<Shard>* shards : {&round.shards, &round.empty}) {
+    for (const Shard& shard : *shards) ++primaries_[shard.primary->zone];
+  }
+}
+
+// ---- spare nodes ----
+
+bool Roles::HasSpareOutside(const Zones& zones) const {
+  return std::ranges::any_of(pool_,
+                             [&](const NodeFacts* one) { return !zones.contains(one->zone); });
+}
+
+// Of the nodes that will all be used, those of the most plentiful zone go first, so that the last ones still differ.
+const NodeFacts* Roles::TakeSpare(const Zones& zones) {
+  if (pool_.empty()) return nullptr;
+  std::map<std::string, int> plenty;
+  const size_t used = std::min<size_t>(pool_.size(), demand_.new_shards * round_.shard_size());
+  for (size_t i = 0; i < used; ++i) ++plenty[pool_[i]->zone];
+  const auto best = std::ranges::min_element(pool_, {}, [&](const NodeFacts* node) {
+    return std::tuple(zones.contains(node->zone), -plenty[node->zone]);
+  });
+  const NodeFacts* const node = *best;
+  pool_.erase(best);
+  return node;
+}
+
+bool Roles::AwaitsOtherZone(const Zones& zones, const std::string& purpose) {
+  if (pool_.empty() || HasSpareOutside(zones) || !round_.expects_nodes) return false;
+  return zones.size() < round_.zone_count &&
+         round_.timers.Held("no other zone for " + purpose) < kZonePatience;
+}
+
+// A copy of the data is worth more than a third vote.
+const NodeFacts* Roles::TakeWitness() {
+  if (round_.expects_nodes) return nullptr;
+  const auto found = std::ranges::find_if(round_.idle, [&](const NodeFacts* node) {
+    return IsAppointed(node) && !round_.IsLeaving(*node) && !round_.HasStep(*node);
+  });
+  return found == round_.idle.end() ? nullptr : *found;
+}
+
+void Roles::Follow(const NodeFacts& node, const NodeFacts& primary, State state,
+                   const std::string& why) {
+  round_.Order(node, {.kind = Step::Kind::kFollow, .primary = primary.id}, state,
+               fmt::format("becomes a replica of {}: {}", primary.name, why));
+}
+
+void Roles::SayShortage(State state, const std::string& what) {
+  short_of_nodes_ = true;
+  if (round_.expects_nodes) return round_.Say(state, fmt::format("{}: waiting for nodes", what));
+  round_.Say(State::kWaiting, fmt::format("{}, and no node is free", what));
+}
+
+// ---- healing ----
+
+void Roles::Heal() {
+  for (const Shard& shard : round_.shards) {
+    const auto copies = static_cast<uint32_t>(std::ranges::count_if(shard.replicas, IsInStep));
+    const uint32_t wanted = round_.goals().replicas;
+    round_.plan.figures.replicas_missing += wanted - std::min(copies, wanted);
+  }
+  // Shards without any replica first.
+  for (const bool bare : {true, false}) {
+    for (const Shard& shard : round_.shards) {
+      if (shard.sure && std::ranges::none_of(shard.replicas, IsInStep) == bare) HealShard(shard);
+    }
+  }
+}
+
+void Roles::HealShard(const Shard& shard) {
+  Nodes members = shard.members();
+  const bool drains =
+      std::erase_if(members, [&](const NodeFacts* one) { return round_.IsDrained(*one); }) > 0;
+  std::erase_if(members, [&](const NodeFacts* one) { return round_.IsLost(*one); });
+  for (const NodeFacts* node : shard.replicas) {
+    if (!node->report || IsInStep(node)) continue;
+    round_.Say(State::kHealing, fmt::format("{} is copying {}", node->name, shard.name()));
+  }
+  // A replica that is not linked yet would make the move fail.
+  if (shard.moving) return;
+  const std::string why = drains ? "a node of the shard is drained" : "the shard lacks a replica";
+  while (members.size() < round_.shard_size()) {
+    const Zones zones = ZonesOf(members);
+    const NodeFacts* node = AwaitsOtherZone(zones, shard.primary->id) ? nullptr : TakeSpare(zones);
+    if (node == nullptr) node = TakeWitness();
+    if (node == nullptr) {
+      return SayShortage(State::kHealing,
+                         fmt::format("the shard of {} needs another node", shard.name()));
+    }
+    Follow(*node, *shard.primary, State::kHealing, why);
+    members.push_back(node);
+  }
+}
+
+void Roles::AppointWitness() {
+  Nodes witnesses;
+  std::ranges::copy_if(round_.idle, std::back_inserter(witnesses), [&](const NodeFacts* one) {
+    return IsAppointed(one) && !round_.HasStep(*one);
+  });
+  const NodeFacts* best = nullptr;
+  bool needed = NeedsWitness(round_, round_.plan.figures.shards);
+  if (NORN_PLANTED("elastic-no-witness")) needed = false;
+  if (needed && !round_.shards.empty()) {
+    Nodes candidates = witnesses;
+    // A node that waits for the others of a new shard is not spare.
+    const bool reserved = short_of_nodes_ && round_.expects_nodes;
+    if (!reserved) candidates.insert(candidates.end(), pool_.begin(), pool_.end());
+    if (candidates.empty()) {
+      if (demand_.new_shards > 0 || round_.shards.size() > 1) return;
+      return SayShortage(State::kHealing, "the shard needs a witness to fail over");
+    }
+    const Zones zones = ZonesOf(round_.shards.front().members());
+    best = *std::ranges::min_element(candidates, {}, [&](const NodeFacts* node) {
+      return std::tuple(round_.IsDrained(*node), zones.contains(node->zone), round_.IsExcess(*node),
+                        !IsAppointed(node));
+    });
+    if (!IsAppointed(best)) {
+      std::erase(pool_, best);
+      return round_.Order(*best, {.kind = Step::Kind::kWitness}, State::kHealing,
+                          "becomes a witness: the shard needs a third voter to fail over");
+    }
+    if (!best->votes) {
+      return round_.Say(State::kHealing, fmt::format("{} has yet to get its vote", best->name));
+    }
+  }
+  if (!round_.whole) return;
+  for (const NodeFacts* node : Without(witnesses, best)) {
+    round_.Order(*node, {.kind = Step::Kind::kFree}, State::kBalancing,
+                 "is no longer a witness: there are enough voters");
+  }
+}
+
+// ---- new shards ----
+
+bool Roles::IsSound(const Shard& empty) const {
+  return std::ranges::none_of(empty.members(), [&](const NodeFacts* node) {
+    return node->away || round_.IsLeaving(*node) || (node->report && !node->report->enabled);
+  });
+}
+
+Nodes Roles::FormShards() {
+  const bool heals = short_of_nodes_;
+  Nodes ready;
+  uint32_t missing = demand_.new_shards;
+  for (const Shard& shard : round_.empty) {
+    if (missing == 0 || heals || !IsSound(shard)) {
+      const bool lacks_witness = NeedsWitness(round_, round_.plan.figures.shards) && pool_.empty();
+      Dissolve(shard, heals || lacks_witness || !IsSound(shard));
+      continue;
+    }
+    --missing;
+    const bool complete = shard.replicas.size() >= round_.goals().replicas;
+    if (complete && shard.IsCalm()) ready.push_back(shard.primary);
+    if (!complete && shard.sure) TopUp(shard);
+    round_.Say(State::kGrowing, fmt::format("the new shard of {} is being prepared", shard.name()));
+  }
+  if (heals) return ready;
+  for (; missing > 0 && round_.goals().replicas == 0 && !pool_.empty(); --missing) {
+    ready.push_back(TakeSpare({}));
+  }
+  while (missing > 0 && FormShard()) --missing;
+  if (missing > 0) {
+    const std::string why = demand_.splits.empty()
+                                ? fmt::format("elastic-shards asks for {}", round_.goals().least)
+                                : demand_.splits.front().why;
+    SayShortage(State::kGrowing,
+                fmt::format("{}, so {} must be added", why, Counted(missing, "shard")));
+  }
+  return ready;
+}
+
+// R3.
+bool Roles::FormShard() {
+  const NodeFacts* const witness = pool_.size() < round_.shard_size() ? TakeWitness() : nullptr;
+  if (pool_.empty() || pool_.size() + (witness != nullptr) < round_.shard_size()) return false;
+  const Nodes before = pool_;
+  Nodes members;
+  while (members.size() < round_.shard_size() && !pool_.empty()) {
+    if (AwaitsOtherZone(ZonesOf(members), "a new shard")) {
+      pool_ = before;
+      return false;
+    }
+    members.push_back(TakeSpare(ZonesOf(members)));
+  }
+  const NodeFacts* const primary = *std::ranges::min_element(
+      members, {}, [&](const NodeFacts* node) { return primaries_[node->zone]; });
+  ++primaries_[primary->zone];
+  if (witness != nullptr) members.push_back(witness);
+  for (const NodeFacts* node : Without(members, primary)) {
+    Follow(*node, *primary, State::kGrowing, "they form a new shard");
+  }
+  return true;
+}
+
+void Roles::TopUp(const Shard& empty) {
+  for (Nodes members = empty.members(); members.size() < round_.shard_size();) {
+    const NodeFacts* const node = TakeSpare(ZonesOf(members));
+    if (node == nullptr) return SayShortage(State::kGrowing, "a new shard needs another replica");
+    Follow(*node, *empty.primary, State::kGrowing, "they form a new shard");
+    members.push_back(node);
+  }
+}
+
+void Roles::Dissolve(const Shard& empty, bool at_once) {
+  const Nodes members = empty.members();
+  const auto drained = [&](const NodeFacts* node) { return round_.IsDrained(*node); };
+  if (!round_.whole ||
+      (!round_.may_tidy && std::ranges::none_of(members, drained) && !empty.primary->away))
+    return;
+  const Duration patience = std::min(kIdlePatience, round_.goals().shrink_after);
+  if (round_.timers.Held("empty " + empty.primary->id) < patience && !at_once) {
+    return round_.Say(State::kWaiting, fmt::format("the shard of {} is empty", empty.name()));
+  }
+  for (const NodeFacts* node : empty.replicas) {
+    if (!node->report) continue;
+    round_.Order(*node, {.kind = Step::Kind::kLeave, .primary = empty.primary->id},
+                 State::kShrinking, fmt::format("leaves {}: the shard is empty", empty.name()));
+  }
+}
+
+// ---- roles that pass ----
+
+Nodes Roles::Staying(const Shard& shard) const {
+  Nodes members = shard.members();
+  std::erase_if(members, [&](const NodeFacts* one) { return one->away || round_.IsLeaving(*one); });
+  return members;
+}
+
+// Tells whether the shard has all its members, but one of them should be another node.
+bool Roles::SeeksNode(const Shard& shard) const {
+  const Nodes members = shard.members();
+  const auto heals = [&](const NodeFacts* node) { return node->away || round_.IsDrained(*node); };
+  if (!shard.IsCalm() || members.size() < round_.shard_size() ||
+      std::ranges::any_of(members, heals)) {
+    return false;
+  }
+  return Staying(shard).size() < round_.shard_size() || LacksZone(round_, shard);
+}
+
+void Roles::Tidy() {
+  // Roles stay where they are while it is open which shards remain.
+  const bool settled =
+      demand_.shrink_to == round_.shards.size() || round_.plan.state < State::kShrinking;
+  for (const Shard& shard : round_.shards) {
+    if (!shard.sure || shard.moving || round_.HasStep(*shard.primary)) continue;
+    if (!HandOver(shard)) RemoveSurplus(shard);
+    if (round_.may_tidy && settled && !short_of_nodes_ && SeeksNode(shard)) Rehouse(shard);
+  }
+  for (const NodeFacts* node : round_.loose) {
+    if (!node->report) continue;
+    round_.Say(State::kWaiting, fmt::format("{} follows a node that is no primary", node->name));
+    if (!round_.whole || round_.timers.Held("loose " + node->id) < kIdlePatience) continue;
+    round_.Order(*node, {.kind = Step::Kind::kLeave, .primary = node->report->primary},
+                 State::kHealing, "leaves a node that is no primary");
+  }
+}
+
+void Roles::Promote(const NodeFacts& node, const Shard& shard, State state,
+                    const std::string& why) {
+  if (!node.report->setback.empty()) {
+    return round_.Say(State::kWaiting, fmt::format("{} {}", node.name, node.report->setback));
+  }
+  round_.Order(
+      node,
+      {.kind = Step::Kind::kPromote, .primary = shard.primary->id, .offset = shard.report().offset},
+      state, fmt::format("takes over from {}: {}", shard.name(), why));
+}
+
+// Returns true if the primary is to be replaced, and the shard has the members for it.
+bool Roles::HandOver(const Shard& shard) {
+  if (!round_.IsLeaving(*shard.primary)) return false;
+  const bool drained = round_.IsDrained(*shard.primary);
+  const Nodes staying = Staying(shard);
+  const bool replaced = staying.size() >= round_.shard_size() &&
+                        CountZones(round_, staying) >= CountZones(round_, shard.members());  // R2
+  if (!drained && !replaced) return false;
+  const auto fit = [](const NodeFacts* node) { return IsInStep(node) && node->report->may_lead; };
+  const auto heir = std::ranges::find_if(staying, fit);
+  if (heir == staying.end()) {
+    round_.Say(State::kWaiting, fmt::format("no replica can take over from {}", shard.name()));
+  } else if (drained || shard.IsCalm()) {
+    Promote(**heir, shard, drained ? State::kHealing : State::kShrinking,
+            drained ? "that node is drained" : "that node is to be released");
+  }
+  return true;
+}
+
+void Roles::RemoveSurplus(const Shard& shard) {
+  Nodes copies;
+  std::ranges::copy_if(shard.replicas, std::back_inserter(copies), [&](const NodeFacts* node) {
+    return IsInStep(node) && !round_.IsDrained(*node);
+  });
+  const auto leave = [&](const NodeFacts& node, State state, std::string_view why) {
+    round_.Order(node, {.kind = Step::Kind::kLeave, .primary = shard.primary->id}, state,
+                 fmt::format("leaves {}: {}", shard.name(), why));
+  };
+  if (copies.size() < round_.goals().replicas) return;  // R1
+  for (const NodeFacts* node : shard.replicas) {
+    if (node->report && round_.IsDrained(*node))
+      return leave(*node, State::kHealing, "it is drained");
+  }
+  if (copies.size() == round_.goals().replicas || !round_.may_tidy || !shard.IsCalm()) return;
+  const auto is_sought = [&](const NodeFacts* node) {
+    return std::ranges::any_of(round_.shards, [&](const Shard& other) {
+      return &other != &shard && SeeksNode(other) && !ZonesOf(Staying(other)).contains(node->zone);
+    });
+  };
+  Nodes members = copies;
+  members.push_back(shard.primary);
+  const NodeFacts* const worst = *std::ranges::max_element(copies, {}, [&](const NodeFacts* node) {
+    return std::tuple(CountZones(round_, Without(members, node)), round_.IsExcess(*node),
+                      is_sought(node), RankOf(*node));
+  });
+  if (round_.IsExcess(*worst)) return leave(*worst, State::kShrinking, "it is to be released");
+  leave(*worst, State::kBalancing, "the shard has enough replicas");
+}
+
+void Roles::Rehouse(const Shard& shard) {
+  const Nodes staying = Staying(shard);
+  const Zones zones = ZonesOf(staying);
+  const bool releases = staying.size() < round_.shard_size();
+  // R2: the nodes that are added after this one can make up for a zone each.
+  const bool any_zone =
+      releases && CountZones(round_, staying) + round_.shard_size() - staying.size() >
+                      CountZones(round_, shard.members());
+  if (pool_.empty()) return;
+  if (!any_zone && !HasSpareOutside(zones)) return TradeZones(zones);
+  Follow(*TakeSpare(zones), *shard.primary, releases ? State::kShrinking : State::kBalancing,
+         releases ? "a node of the shard is to be released" : "the shard lacks a zone");
+}
+
+// All spare nodes are in `unwanted` zones. One of them joins a shard that then has a replica of another zone to spare.
+void Roles::TradeZones(const Zones& unwanted) {
+  const auto in_flux = [&](const Shard& shard) {
+    return !shard.IsCalm() || Staying(shard).size() > round_.shard_size();
+  };
+  if (!round_.plan.steps.empty() || std::ranges::any_of(round_.shards, in_flux)) return;
+  for (const Shard& shard : round_.shards) {
+    if (!IsComplete(round_, shard) || Staying(shard).size() < round_.shard_size()) continue;
+    const Zones zones = ZonesOf(shard.members());
+    const auto helps = [&](const NodeFacts* node) { return !unwanted.contains(node->zone); };
+    if (!HasSpareOutside(zones) || std::ranges::none_of(shard.replicas, helps)) continue;
+    return Follow(*TakeSpare(zones), *shard.primary, State::kBalancing,
+                  "this frees a node of a zone that another shard lacks");
+  }
+}
+
+// A primary has one more vote for each of its replicas (cluster/view/voter_table.h), so even zones also outlive the loss of one.
+void Roles::SpreadPrimaries() {
+  if (!round_.may_tidy || !round_.whole || round_.plan.state > State::kWaiting) return;
+  const int64_t bonus = round_.goals().replicas;
+  std::map<std::string, int64_t> votes;  // by zone
+  for (const Shard& shard : round_.shards) {
+    if (!IsComplete(round_, shard)) return;
+    votes[shard.primary->zone] += bonus;
+    for (const NodeFacts* node : shard.members()) ++votes[node->zone];
+  }
+  const Shard* from = nullptr;
+  const NodeFacts* to = nullptr;
+  int64_t widest = bonus;  // R4
+  for (const Shard& shard : round_.shards) {
+    for (const NodeFacts* node : shard.replicas) {
+      const bool known = !node->zone.empty() && !shard.primary->zone.empty();
+      const int64_t gap = votes[shard.primary->zone] - votes[node->zone];
+      if (!known || gap <= widest || !node->report->may_lead || round_.IsDrained(*node)) continue;
+      std::tie(from, to, widest) = std::tuple(&shard, node, gap);
+    }
+  }
+  if (from == nullptr) return;
+  const std::string why = fmt::format("zone {} has too many primaries", from->primary->zone);
+  if (round_.timers.Held("uneven zones") < kSpreadPatience)
+    return round_.Say(State::kBalancing, why);
+  Promote(*to, *from, State::kBalancing, why);
+}
+
+}  // namespace norn::elastic

@@ -1,0 +1,98 @@
+#pragma once
+// One round of the planner: the survey arranged by shards, and the plan while its parts add to it.
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "engine/elastic/plan.h"
+#include "engine/elastic/survey.h"
+#include "engine/elastic/timers.h"
+
+namespace norn::elastic {
+
+using Nodes = std::vector<const NodeFacts*>;
+
+// A primary with its replicas. A node's own report says which role it has; without one, the controller's view does.
+struct Shard {
+  const NodeFacts* primary = nullptr;
+  Nodes replicas = {};
+  uint32_t slot_count = 0;
+  bool moving = false;  // slots are on their way from or to it
+  // The primary and every replica that has not failed have reported, they agree with the view, and no failover is under way.
+  bool sure = true;
+
+  Nodes members() const;
+  // Requires: the primary has reported.
+  const Report& report() const { return *primary->report; }
+  const std::string& name() const { return primary->name; }
+  // Tells whether it may give or take slots: nothing else changes in it, and its replicas have their copies.
+  bool IsCalm() const;
+};
+
+class Round {
+ public:
+  // Both outlive it.
+  Round(const Survey& survey, Timers& timers);
+
+  const Goals& goals() const { return survey.goals; }
+  uint32_t shard_size() const { return 1 + goals().replicas; }
+
+  bool IsLost(const NodeFacts& node) const;
+  bool IsDrained(const NodeFacts& node) const;
+  // Tells whether the provider is to end the node, once its roles are handed on.
+  bool IsExcess(const NodeFacts& node) const;
+  bool IsLeaving(const NodeFacts& node) const { return IsDrained(node) || IsExcess(node); }
+  // Tells whether slots, a primary or replicas tie the node to a shard.
+  bool IsInShard(const NodeFacts& node) const { return in_shards_.contains(&node); }
+  bool HasStep(const NodeFacts& node) const { return stepped_.contains(&node); }
+
+  // Returns the use above which a primary is to give slots away, and the most that it may be given. Requires: it has reported.
+  Use MarkOf(const NodeFacts& node) const;
+  Use BrimOf(const NodeFacts& node) const;
+  // Returns its use as a share of its mark. Requires: its primary has reported.
+  double PressureOf(const Shard& shard) const;
+
+  // Orders the step, unless the node has one already. `text` continues a sentence that begins with the node's name.
+  void Order(const NodeFacts& node, Step step, State state, const std::string& text);
+  // The plan shows the first reason of the most urgent state.
+  void Say(State state, std::string reason);
+  // Asks for the weights of a shard's slots, and tells whether they are there.
+  bool Weigh(const Shard& shard);
+
+  const Survey& survey;
+  Timers& timers;
+  Plan plan;
+
+  std::vector<Shard> shards;  // that have slots or are getting their first
+  std::vector<Shard> empty;   // primaries without slots that have replicas
+  Nodes loose;                // replicas of a node that is unknown or no primary
+  Nodes idle;                 // all others, also those that have failed; by number
+  uint32_t zone_count = 0;
+  // Every slot has one owner, which is up and has reported, and so have all other nodes of shards.
+  bool whole = true;
+  // No operator has changed roles or slots lately, so what is only untidy may be changed.
+  bool may_tidy = true;
+  // Set by the fleet's part: the lowest number that is to go, and whether nodes are still to come.
+  std::optional<uint32_t> excess_from;
+  bool expects_nodes = false;
+
+ private:
+  void Arrange();
+  void Judge(Shard& shard, bool serves);
+
+  std::set<const NodeFacts*> in_shards_;
+  std::set<const NodeFacts*> stepped_;
+};
+
+// Nodes outside the provider's set come first, as they are never released.
+inline int64_t RankOf(const NodeFacts& node) { return node.number ? int64_t{*node.number} : -1; }
+
+// Returns "1 node" or "2 nodes".
+std::string Counted(uint64_t count, std::string_view noun);
+// Returns the whole seconds until a timer that shows `held` reaches `due`.
+int64_t SecondsLeft(Duration held, Duration due);
+
+}  // namespace norn::elastic

@@ -1,0 +1,46 @@
+#pragma once
+// What the controller tells the operator, as lines of `field:value`. Names, keys and errors of others cannot break a line.
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "engine/elastic/plan.h"
+#include "engine/elastic/survey.h"
+
+namespace norn::net::elastic {
+
+struct Standing {
+  struct Deed {
+    Instant at;
+    std::string text;
+  };
+
+  norn::elastic::State state = {};
+  std::string reason = {};
+  norn::elastic::Figures figures = {};
+  norn::elastic::Goals goals = {};
+  std::string controller = {};
+  std::string controller_id = {};
+  std::string_view provider = {};
+  std::optional<uint32_t> provider_size = {};
+  std::string provider_error = {};
+
+  // Of this process, as the controller.
+  std::deque<Deed> deeds = {};  // the latest first
+  uint64_t steps = 0;
+  uint64_t steps_failed = 0;
+  uint64_t slots_moved = 0;
+};
+
+std::string StatusText(const Standing& standing, Instant now);
+// Where no controller can say more.
+std::string StatusText(std::string_view state, std::string_view reason);
+std::string InfoText(const Standing& standing);
+
+// Replaces control characters.
+std::string OnOneLine(std::string_view text);
+
+}  // namespace norn::net::elastic
