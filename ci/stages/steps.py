@@ -8,7 +8,10 @@ import signal
 import subprocess
 import threading
 import time
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
+
+import conda_forge
 
 _TAIL_LINES = 60
 _GENTLY = ["nice", "-n", "19", "ionice", "-c", "3"]
@@ -102,6 +105,7 @@ class Run:
         self.folder, self.jobs, self.long, self.strict, self.gentle = folder, jobs, long_run, strict, gentle
         self.names = names  # of all stages that this run has
         self.passed, self.failed, self.failures, self.warnings, self.times = 0, 0, [], [], []
+        self.skipped = []
         self.started = time.monotonic()
         self._stage, self._step, self._last_words = "", 0, []
         self._lock = threading.Lock()  # together() counts from several threads
@@ -111,12 +115,12 @@ class Run:
         """A stage that breaks in an unforeseen way is a failure of that stage, and the next ones still run."""
         print(f"\n== {name} ({number}/{total}): {function.__doc__}", flush=True)
         self._stage, self._step, started, cpu_before_s = name, 0, time.monotonic(), cpu_s()
-        before = (self.passed, self.failed)
+        before = (self.passed, self.failed, len(self.skipped))
         try:
             function(self)
         except Exception as error:  # pylint: disable=broad-except
             self.fail(f"{name}: {type(error).__name__}: {error}")
-        if (self.passed, self.failed) == before:
+        if (self.passed, self.failed, len(self.skipped)) == before:
             self.fail(f"{name}: ran nothing")
         self.times.append((name, time.monotonic() - started, cpu_s() - cpu_before_s, self.passed - before[0], self.failed - before[1]))
 
@@ -160,6 +164,19 @@ class Run:
         self.failures.append(title)
         print(f"   FAILED: {title}", flush=True)
 
+    def skip(self, title: str, why: object) -> None:
+        """Counts what this machine cannot run. It has neither passed nor failed."""
+        self.skipped.append(f"{title}: {why}")
+        print(f"   SKIPPED: {title}: {why}", flush=True)
+
+    def programs(self, title: str, packages: Sequence[str]) -> str | None:
+        """Returns the folder with these programs of conda-forge; or None, and then counts `title` as skipped."""
+        try:
+            return conda_forge.programs(packages)
+        except conda_forge.Unavailable as why:
+            self.skip(title, why)
+            return None
+
     def warn(self, title):
         """Says what is no fault of the product: a table that wants measuring again, a test that waits too short for a busy machine."""
         if self.strict:
@@ -179,6 +196,10 @@ class Run:
         print(f"   {'all':12} {all_s:8.1f} s  100%  {cpu_s():7.0f} s CPU")
         for warning in self.warnings:
             print(f"WARNING {warning}")
+        for skipped in self.skipped:
+            print(f"SKIPPED {skipped}")
+        if self.skipped:
+            print(f"{len(self.skipped)} skipped")
         for failure in self.failures:
             print(f"FAILED {failure}")
         print(f"{self.passed} passed, {self.failed} failed", flush=True)

@@ -83,6 +83,14 @@ class Running(unittest.TestCase):
             self.assertEqual((code, out.getvalue().splitlines()[-1]), (int(strict), last))
             self.assertIn("measure again", out.getvalue().splitlines()[-2])
 
+    def test_a_skip_is_counted_and_is_neither_a_pass_nor_a_failure(self):
+        with tempfile.TemporaryDirectory() as folder, contextlib.redirect_stdout(io.StringIO()) as out:
+            run = steps.Run(folder, 1, False)
+            run.stage(1, 2, "runs", lambda run: run.step("x", ["true"]))
+            run.stage(2, 2, "cannot run", lambda run: run.skip("y", "no micromamba"))
+            self.assertEqual(run.summary(), 0)
+        self.assertEqual(out.getvalue().splitlines()[-3:], ["SKIPPED y: no micromamba", "1 skipped", "1 passed, 0 failed"])
+
     def test_gentle_steps_leave_the_processor_to_others(self):
         with tempfile.TemporaryDirectory() as folder, contextlib.redirect_stdout(io.StringIO()):
             run = steps.Run(folder, 1, False, gentle=True)
