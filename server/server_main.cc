@@ -128,6 +128,7 @@ void LogStart(env::Logger& log, const config::Config& config, size_t threads,
   for (const std::string_view name : config::UnusedButSet(config.options)) {
     log.Notice("{}", config::UnusedLine(name));
   }
+  for (const std::string& notice : config.notices) log.Notice("{}", notice);
   for (const std::string& remark : config.remarks) log.Warning("{}", remark);
   for (const std::string& warning : StartWarnings(config.options)) log.Warning("{}", warning);
 }
@@ -291,8 +292,25 @@ int Serve(const char* program, config::Config config) {
   });
 }
 
-int Main(int argc, char** argv) {
+// Returns the server's arguments. As the entrypoint of the image, it does not return if they name another program that can be run.
+absl::StatusOr<std::vector<std::string>> ServerArgs(int argc, char** argv,
+                                                    const config::Variables& variables) {
   std::vector<std::string> args(argv + 1, argv + argc);
+  if (!std::string_view(argv[0]).ends_with(config::kEntrypointName)) return args;
+  absl::StatusOr<config::Entry> entry = config::ParseEntry(std::move(args), variables);
+  if (!entry.ok()) return entry.status();
+  if (entry->serves) return std::move(entry->args);
+  ::execvp(argv[1], argv + 1);
+  return absl::NotFoundError(
+      fmt::format("{}: {} (give flags, a .conf file or a program of the image)", argv[1],
+                  std::strerror(errno)));
+}
+
+int Main(int argc, char** argv) {
+  const config::Variables variables = config::VariablesOf(environ);
+  absl::StatusOr<std::vector<std::string>> given = ServerArgs(argc, argv, variables);
+  if (!given.ok()) return Fail(std::string(MessageOf(given.status())));
+  std::vector<std::string> args = *std::move(given);
   const std::optional<FileCheckRequest> file_check = TakeFileCheck(&args);
   const auto backup = TakeBackupRequest(&args);
   if (!backup.ok()) return Fail(std::string(MessageOf(backup.status())));
@@ -317,8 +335,8 @@ int Main(int argc, char** argv) {
       break;
   }
   const config::FileAccess files{ReadFile, Glob, WorkingDirectory()};
-  auto config =
-      config::Load(command_line, command_line.from_stdin ? ReadStandardInput() : "", files);
+  auto config = config::Load(command_line, command_line.from_stdin ? ReadStandardInput() : "",
+                             files, variables);
   if (!config.ok()) return Fail(std::string(config.status().message()));
 
   if (absl::Status renames = CommandNames::Check(config->renames); !renames.ok()) {

@@ -37,6 +37,7 @@ struct Config {
   std::vector<Directive> users;      // user NAME [rule ...]
   std::vector<Directive> modules;    // loadmodule PATH [arg ...]
   std::vector<std::string> remarks;  // on what was read; lines for the log at the start
+  std::vector<std::string> notices;  // likewise, but no warnings
   bool operator==(const Config&) const = default;
 };
 

@@ -61,6 +61,8 @@ class Loader {
     return absl::OkStatus();
   }
 
+  const std::set<std::string_view>& options_set() const { return set_before_; }
+
   // `databases` as a line said it: without effect in a cluster.
   void RemarkOnDatabases() {
     const Options& options = config_.options;
@@ -225,7 +227,7 @@ std::string FatalFileError(const Directive& where, std::string_view reason) {
 }
 
 absl::StatusOr<Config> Load(const CommandLine& command_line, std::string_view stdin_text,
-                            const FileAccess& files) {
+                            const FileAccess& files, const Variables& variables) {
   Config config;
   config.options.dir = config.working_dir = files.working_dir;
   Loader loader(files, config);
@@ -240,6 +242,10 @@ absl::StatusOr<Config> Load(const CommandLine& command_line, std::string_view st
     return status;
   }
   if (absl::Status status = loader.Finish(); !status.ok()) return status;
+  if (absl::Status status = ApplyVariables(variables, loader.options_set(), files, config);
+      !status.ok()) {
+    return absl::InvalidArgumentError(FatalHeader() + std::string(MessageOf(status)));
+  }
   loader.RemarkOnDatabases();
   const Options& options = config.options;
   if (options.cluster_bus_port_protected_mode && options.cluster_enabled && !options.tls_cluster) {

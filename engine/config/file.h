@@ -1,11 +1,12 @@
 #pragma once
 // From a command line and config files (valkey.conf syntax) to a Config.
 //
-// What is read later wins: the file, then standard input, then the flags. Every error is one
-// InvalidArgument Status whose message is meant for stderr as it is (Valkey's shape, several
-// lines).
+// What is read later wins: the file, then standard input, then the flags. Variables set what none of
+// these has. Every error is one InvalidArgument Status whose message is meant for stderr as it is
+// (Valkey's shape, several lines).
 
 #include "engine/config/config.h"
+#include "engine/config/variables.h"
 
 #include <absl/status/statusor.h>
 
@@ -46,7 +47,7 @@ struct FileAccess {
 
 // The configuration to start with. `stdin_text` is what standard input gave, where from_stdin.
 absl::StatusOr<Config> Load(const CommandLine& command_line, std::string_view stdin_text,
-                            const FileAccess& files);
+                            const FileAccess& files, const Variables& variables = {});
 
 // What the text of a config file says by itself: with what it includes, without flags. For CONFIG
 // REWRITE, which adds what is missing.

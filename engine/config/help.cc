@@ -108,6 +108,8 @@ Examples:
 
 Write an option as "name value" in a file, or as "--name value" on the command line. The last value wins,
 and the command line is read after the file. CONFIG SET changes most options at run time.
+A variable such as NORN_MAXMEMORY_POLICY sets an option that neither names, and NORN_REQUIREPASS_FILE
+reads one from a file.
 Options marked (no effect) are accepted so that a valkey.conf loads.
 CONFIG SET at an endpoint-port changes those marked (shared) on all nodes of a cluster.
 )";

@@ -1,0 +1,143 @@
+#include "engine/config/variables.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "engine/base/plain_text.h"
+#include "engine/base/status.h"
+#include "engine/config/file.h"
+#include "engine/config/path.h"
+#include "engine/config/words.h"
+
+namespace norn::config {
+namespace {
+
+constexpr std::string_view kVariablePrefix = "NORN_";
+constexpr std::string_view kFileSuffix = "-file";
+
+struct VariableMeaning {
+  const Row* row = nullptr;  // null: it names no option
+  bool is_path = false;
+};
+
+VariableMeaning MeaningOf(std::string_view variable) {
+  std::string name = Lower(variable.substr(kVariablePrefix.size()));
+  std::replace(name.begin(), name.end(), '_', '-');
+  const Row* const row = FindOption(name);
+  if (row != nullptr || !name.ends_with(kFileSuffix)) return {row, false};
+  name.resize(name.size() - kFileSuffix.size());
+  return {FindOption(name), true};
+}
+
+// V3. NORN_METRICS_PORT=tcp://... is that of a Service called norn-metrics.
+bool IsOfServiceLink(std::string_view name, std::string_view value) {
+  const auto has = [&](std::string_view part) { return name.find(part) != std::string_view::npos; };
+  const bool is_url =
+      value.starts_with("tcp://") || value.starts_with("udp://") || value.starts_with("sctp://");
+  if (name.ends_with("_PORT") && is_url) return true;
+  return MeaningOf(name).row == nullptr && (has("_SERVICE_") || has("_PORT_"));
+}
+
+absl::StatusOr<std::string> ValueInFile(const std::string& path, const FileAccess& files) {
+  absl::StatusOr<std::string> text = files.read_file(PathFrom(files.working_dir, path));
+  if (text.ok()) text = PlainText(*text);
+  if (!text.ok()) return text;
+  text->erase(text->find_last_not_of('\n') + 1);
+  // An empty password would leave the server open.
+  if (text->empty()) return absl::InvalidArgumentError(path + " is empty");
+  if (text->find('\n') != std::string::npos) {
+    return absl::InvalidArgumentError(path + " has more than one line");
+  }
+  return text;
+}
+
+Reason AssignVariable(VariableMeaning meaning, const std::string& value, const FileAccess& files,
+                      Options& options) {
+  const absl::StatusOr<std::string> text = meaning.is_path ? ValueInFile(value, files) : value;
+  if (!text.ok()) return Reason(MessageOf(text.status()));
+  std::optional<std::vector<std::string>> words = std::vector{*text};
+  if (meaning.row->Has(kMulti) && !text->empty()) words = SplitWords(*text);
+  return words ? Assign(*meaning.row, *words, options) : "a quote is not closed";
+}
+
+std::string_view VariableOrEmpty(const Variables& variables, const std::string& name) {
+  const auto found = variables.find(name);
+  return found == variables.end() ? std::string_view() : found->second;
+}
+
+// Every pod is told where its API server is.
+void FindApiServer(const Variables& variables, Options& options) {
+  const std::string_view host = VariableOrEmpty(variables, "KUBERNETES_SERVICE_HOST");
+  const std::string_view port = VariableOrEmpty(variables, "KUBERNETES_SERVICE_PORT");
+  if (options.elastic_provider != ElasticProvider::kKubernetes) return;
+  if (!options.elastic_provider_address.empty() || host.empty()) return;
+  const bool v6 = host.find(':') != std::string_view::npos;
+  options.elastic_provider_address =
+      v6 ? fmt::format("[{}]:{}", host, port) : fmt::format("{}:{}", host, port);
+}
+
+}  // namespace
+
+Variables VariablesOf(const char* const* environment) {
+  Variables variables;
+  for (; *environment != nullptr; ++environment) {
+    const std::string_view entry = *environment;
+    const size_t equals = entry.find('=');
+    if (equals == std::string_view::npos) continue;
+    variables.emplace(entry.substr(0, equals), entry.substr(equals + 1));
+  }
+  return variables;
+}
+
+absl::Status ApplyVariables(const Variables& variables, const std::set<std::string_view>& taken,
+                            const FileAccess& files, Config& config) {
+  std::vector<std::string_view> used, overridden, unknown;
+  std::map<std::string_view, std::string_view> setters;  // by the name of a row
+  for (const auto& [name, value] : variables) {
+    if (!name.starts_with(kVariablePrefix) || IsOfServiceLink(name, value)) continue;
+    // Templates and the downward API leave a variable empty where they have no value.
+    if (value.empty() && name != "NORN_SAVE") continue;
+    const VariableMeaning meaning = MeaningOf(name);
+    if (meaning.row == nullptr || taken.contains(meaning.row->name)) {
+      (meaning.row == nullptr ? unknown : overridden).push_back(name);
+      continue;
+    }
+    const std::string_view first = setters.emplace(meaning.row->name, name).first->second;
+    const Reason reason = first == name ? AssignVariable(meaning, value, files, config.options)
+                                        : fmt::format("{} sets it too", first);
+    if (!reason.empty()) {
+      return absl::InvalidArgumentError(
+          fmt::format("Reading the variable {}, for {}: {}", name, meaning.row->name, reason));
+    }
+    used.push_back(name);
+  }
+  FindApiServer(variables, config.options);
+  const auto tell = [&](std::string_view what, const std::vector<std::string_view>& names) {
+    if (!names.empty())
+      config.notices.push_back(fmt::format("{}: {}", what, fmt::join(names, " ")));
+  };
+  tell("Variables that set options", used);
+  tell("Variables that the file or a flag overrides", overridden);
+  tell("Variables that name no option", unknown);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Entry> ParseEntry(std::vector<std::string> args, const Variables& variables) {
+  const std::string first = args.empty() ? "-" : args.front();
+  if (first == "norn-server" || first == "valkey-server" || first == "redis-server") {
+    args.erase(args.begin());
+  } else if (!first.starts_with('-') && !first.ends_with(".conf")) {
+    return Entry{.serves = false, .args = std::move(args)};
+  }
+  const auto extra = SplitWords(VariableOrEmpty(variables, "VALKEY_EXTRA_FLAGS"));
+  if (!extra) return absl::InvalidArgumentError("VALKEY_EXTRA_FLAGS: a quote is not closed");
+  // "-", for standard input, has to stay last.
+  const bool ends_with_dash = args.size() > 1 && args.back() == "-";
+  args.insert(args.end() - (ends_with_dash ? 1 : 0), extra->begin(), extra->end());
+  return Entry{.args = std::move(args)};
+}
+
+}  // namespace norn::config
