@@ -9,11 +9,13 @@
 #include "absl/cleanup/cleanup.h"
 #include "engine/base/byte_buffer.h"
 #include "engine/base/status.h"
+#include "engine/cluster/view/forming.h"
 #include "engine/command/spread_control.h"
 #include "engine/config/words.h"
 #include "engine/fiber/spawn.h"
 #include "engine/metrics/node_metrics.h"
 #include "engine/shard/index_service.h"
+#include "net/cluster/cluster.h"
 #include "net/wire/local_streams.h"
 #include "net/wire/write_all.h"
 
@@ -203,7 +205,7 @@ std::optional<HttpResponse> MetricsServer::Answer(std::string_view head,
   if (!request) return HttpResponse{.status = 400, .body = "not an HTTP request\n"};
   const std::string_view path = request->path;
   // Uptime checkers look like browsers, and a probe tells next to nothing.
-  const bool probes = path == "/health" || path == "/ready";
+  const bool probes = path == "/health" || path == "/ready" || path == "/in-step";
   if (request->IsFromPage() || (!probes && request->IsFromBrowserByName())) {
     ++node_.state(0).stats.http.browser_requests;
     return HttpResponse{
@@ -215,19 +217,28 @@ std::optional<HttpResponse> MetricsServer::Answer(std::string_view head,
     return HttpResponse{.status = 405, .body = "GET only\n"};
   }
   if (path == "/health") return HttpResponse{.body = "ok\n"};
-  if (path == "/ready") return Ready();
+  if (path == "/ready") return Probe(WhyNotReady);
+  if (path == "/in-step") return Probe(WhyNotInStep);
   if (path == "/metrics") return Scrape(*request);
-  return HttpResponse{.status = 404, .body = "/metrics, /health and /ready are here\n"};
+  return HttpResponse{.status = 404, .body = "/metrics, /health, /ready and /in-step are here\n"};
 }
 
-HttpResponse MetricsServer::Ready() {
+HttpResponse MetricsServer::Probe(std::string (*why_not)(const Readiness&)) {
   SpreadControl* const spread = node_.spread();
-  const std::string reasons = WhyNotReady({.loading = !started_ || node_.IsLoading(),
-                                           .rebuilding = node_.state(0).indexes->Rebuilding(),
-                                           .behind = spread != nullptr && spread->IsBehind(),
-                                           .shutting_down = node_.IsShuttingDown(),
-                                           .replication = node_.replication().View().info,
-                                           .cluster = ClusterInfo()});
+  const config::Options& options = node_.state(0).options();
+  const int64_t target =
+      options.target_sync_replicas < 0 ? INT64_MAX : options.target_sync_replicas;
+  const std::string reasons =
+      why_not({.loading = !started_ || node_.IsLoading(),
+               .rebuilding = node_.state(0).indexes->Rebuilding(),
+               .behind = spread != nullptr && spread->IsBehind(),
+               .shutting_down = node_.IsShuttingDown(),
+               .replication = node_.replication().View().info,
+               .cluster = ClusterInfo(),
+               .joins_set_below = options.sync_eligible ? target : 0,
+               .awaits_role = cluster_ != nullptr && options.elastic_shards.on() &&
+                              cluster::AwaitsRole(cluster_->member()->view(),
+                                                  static_cast<size_t>(options.elastic_replicas))});
   if (reasons.empty()) return {.body = "ready\n"};
   return {.status = 503, .body = reasons};
 }

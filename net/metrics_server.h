@@ -1,5 +1,5 @@
 #pragma once
-// The HTTP side of a node, for monitoring and orchestrators: /metrics, /health, /ready at `metrics-port`, and the remote storage of
+// The HTTP side of a node, for monitoring and orchestrators: /metrics and the probes at `metrics-port`, and the remote storage of
 // Prometheus. One request a connection. Where the node has a `tls-port`, a connection may begin with TLS.
 //
 // No kind of request can crowd out another. Writes, reads and scrapes have a limit each. Probes need none: they ask only what
@@ -18,11 +18,14 @@
 #include "absl/status/status.h"
 #include "engine/config/options.h"
 #include "engine/env/env.h"
+#include "engine/metrics/node_metrics.h"
 #include "engine/node/node.h"
 #include "net/http/prometheus_storage.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {
+
+class Cluster;
 
 class MetricsServer {
  public:
@@ -34,7 +37,11 @@ class MetricsServer {
   // Refuses a port that is also one of clients: the system would share the connections out between both.
   static absl::Status CheckPort(const config::Options& options);
   // The node has loaded its data, and has joined its cluster.
-  void OnStarted() { started_ = true; }
+  // `cluster` is null outside one.
+  void OnStarted(Cluster* cluster) {
+    started_ = true;
+    cluster_ = cluster;
+  }
   void Stop();
   PrometheusStorage& storage() { return storage_; }
 
@@ -50,7 +57,7 @@ class MetricsServer {
   HttpConnection Greet(const std::shared_ptr<env::Stream>& transport, Instant deadline);
   // Returns nullopt if the response is sent already.
   std::optional<HttpResponse> Answer(std::string_view head, HttpConnection& connection);
-  HttpResponse Ready();
+  HttpResponse Probe(std::string (*why_not)(const Readiness&));
   HttpResponse Scrape(const HttpRequest& request);
   std::string ClusterInfo();
   std::string SearchInfo();
@@ -64,6 +71,7 @@ class MetricsServer {
   uint64_t idle_count_ = 0;  // ever
   size_t scrapes_ = 0;
   bool started_ = false;
+  Cluster* cluster_ = nullptr;
 };
 
 }  // namespace norn::net

@@ -16,6 +16,7 @@
 #include "net/cluster/routed_links.h"
 #include "net/cluster/stop_carrier.h"
 #include "net/connection.h"
+#include "net/elastic/kubernetes/founders.h"
 #include "net/endpoint/endpoint.h"
 #include "net/endpoint/push/feed_hub.h"
 #include "net/peer/peer_pool.h"
@@ -184,9 +185,11 @@ absl::Status NodeHost::Start() {
   if (cluster_ != nullptr) {
     if (absl::Status started = cluster_->Start(); !started.ok()) return started;
     if (absl::Status started = sentinel_->Start(); !started.ok()) return started;
+    const cluster::Topology& view = cluster_->member()->view();
+    if (absl::Status s = elastic::StartRaisingToFounders(node_, view); !s.ok()) return s;
   }
   if (spread_ != nullptr) spread_->Start();
-  metrics_.OnStarted();
+  metrics_.OnStarted(cluster_.get());
   OpenDoors();
   return absl::OkStatus();
 }

@@ -32,7 +32,7 @@ for _index, _rung in enumerate(LADDER):
 ORDER = {
     "engine/cluster": ["names", "view", "slots", "vote", "bus", "file", "member", "flight", "commands"],
     "engine/search": ["text", "", "graphs", "hybrid", "spelling"],
-    "net": ["wire", "peer", "replication", "cluster", "backup", "sentinel", "http", "endpoint", "endpoint/whole", "endpoint/push", "spread", "elastic", "", "module"],
+    "net": ["wire", "peer", "replication", "cluster", "backup", "sentinel", "http", "endpoint", "endpoint/whole", "endpoint/push", "spread", "elastic/kubernetes", "elastic", "", "module"],
     "scenarios": ["spec", "history", "recordings", "clients", "nodes", "trace", "checks", "drills", "drills/cluster", "drills/sync",
                   "drills/large", "drills/script", "drills/endpoint", "drills/transcripts", "runner", "page", "tools/processes", "tools/failover", "tools/minimise",
                   "tools/explore", "tools/campaign", "tools/serve", "tools/explain/entry", "tools/explain", "tools/explain/check",
@@ -40,7 +40,7 @@ ORDER = {
 }
 # Headers that include nothing else of their area, and which all of its folders may use.
 BELOW_ORDER = {"engine/search/doc_id.h", "engine/search/mover.h", "engine/search/pace.h", "engine/search/sparse_array.h",
-               "engine/search/stretch.h"}
+               "engine/search/stretch.h", "net/elastic/provider.h"}
 # Includes that the tables above allow, but which would undo a seam: pattern of the includer -> beginning of the header.
 NEVER = [
     (re.compile(r"^net/(wire|peer)/|^engine/families/timeseries/"), ("engine/search/", "engine/families/search_control.h")),

@@ -286,6 +286,7 @@ struct Options {
   int64_t elastic_replicas = 0;
   ElasticProvider elastic_provider{};
   std::string elastic_provider_address;
+  std::string elastic_kubernetes_account;
   int64_t elastic_grow_memory = 0;    // percent of maxmemory
   int64_t elastic_grow_busy = 0;      // percent of the executors' time
   int64_t elastic_shrink_after = 0;   // seconds

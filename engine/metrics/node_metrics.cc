@@ -13,6 +13,8 @@
 #include "engine/command/table.h"
 #include "engine/families/server/modules.h"
 
+#include "engine/base/number.h"
+
 namespace norn {
 namespace {
 
@@ -170,6 +172,30 @@ Fields FieldsOf(std::string_view text) {
   return fields;
 }
 
+bool Says(const Fields& fields, std::string_view name, std::string_view value) {
+  const auto found = fields.find(name);
+  return found != fields.end() && found->second == value;
+}
+
+// The reasons that both probes have, around those of one.
+std::string ReasonsAround(const Readiness& node, std::string_view own) {
+  const Fields replication = FieldsOf(node.replication);
+  std::string reasons;
+  if (node.loading) reasons += "loading the data\n";
+  if (node.rebuilding) reasons += "rebuilding search indexes\n";
+  if (replication.contains("master_link_status") &&
+      !Says(replication, "master_link_status", "up")) {
+    reasons += "not connected to the primary\n";
+  }
+  if (Says(FieldsOf(node.cluster), "cluster_routes_known", "0")) {  // endpoint-only
+    reasons += "the routes are not known\n";
+  }
+  reasons += own;
+  if (node.behind) reasons += "catching up with the cluster's users and settings\n";
+  if (node.shutting_down) reasons += "shutting down\n";
+  return reasons;
+}
+
 std::optional<double> ValueOf(std::string_view text) {
   if (text == "ok" || text == "up") return 1;
   if (text == "err" || text == "down" || text == "fail") return 0;
@@ -321,23 +347,28 @@ std::string NodeMetrics(const InfoFacts& facts, std::string_view more_info, Metr
 }
 
 std::string WhyNotReady(const Readiness& node) {
-  const Fields replication = FieldsOf(node.replication);
   const Fields cluster = FieldsOf(node.cluster);
+  const bool is_down = cluster.contains("cluster_state") && !Says(cluster, "cluster_state", "ok") &&
+                       !cluster.contains("cluster_routes_known");
+  return ReasonsAround(node, is_down ? "the cluster does not serve\n" : "");
+}
+
+std::string WhyNotInStep(const Readiness& node) {
+  const Fields replication = FieldsOf(node.replication);
   std::string reasons;
-  if (node.loading) reasons += "loading the data\n";
-  if (node.rebuilding) reasons += "rebuilding search indexes\n";
-  const auto link = replication.find("master_link_status");
-  if (link != replication.end() && link->second != "up")
-    reasons += "not connected to the primary\n";
-  const auto state = cluster.find("cluster_state");
-  if (const auto routes = cluster.find("cluster_routes_known"); routes != cluster.end()) {
-    if (routes->second != "1") reasons += "the routes are not known\n";  // endpoint-only
-  } else if (state != cluster.end() && state->second != "ok") {
-    reasons += "the cluster does not serve\n";
+  if (Says(FieldsOf(node.cluster), "cluster_slots_assigned", "0")) {
+    reasons += "not yet in a cluster\n";
+  } else if (node.awaits_role) {
+    reasons += "waiting for a role in a shard that lacks a node\n";
   }
-  if (node.behind) reasons += "catching up with the cluster's users and settings\n";
-  if (node.shutting_down) reasons += "shutting down\n";
-  return reasons;
+  if (Says(replication, "sync_state", "may-lack-writes")) reasons += "its data may lack writes\n";
+  if (Says(replication, "sync_state", "replica") && Says(replication, "sync_member", "0")) {
+    const auto members = replication.find("sync_replicas");
+    if (members != replication.end() && ParseInt64(members->second) < node.joins_set_below) {
+      reasons += "not yet in the in-sync set\n";
+    }
+  }
+  return ReasonsAround(node, reasons);
 }
 
 }  // namespace norn

@@ -19,10 +19,17 @@ struct Readiness {
   bool shutting_down = false;
   std::string replication = {};  // the lines of INFO replication
   std::string cluster = {};      // of CLUSTER INFO; empty: the node is in no cluster
+  // Only for WhyNotInStep:
+  int64_t joins_set_below = 0;  // a replica joins an in-sync set that has fewer replicas than this
+  bool awaits_role = false;     // it has none, and a shard may need it
 };
 
 // Why clients should not be sent to this node now, one reason a line; empty: it is ready. A node is ready once its data is loaded, its
 // indexes answer, its primary, if it has one, is followed, and its cluster serves.
 std::string WhyNotReady(const Readiness& node);
+
+// The same for an orchestrator, which stops the next node once this one is in step. It does not ask whether other shards serve, but
+// whether this node has joined, and could take over from its primary.
+std::string WhyNotInStep(const Readiness& node);
 
 }  // namespace norn

@@ -98,5 +98,29 @@ TEST_F(NodeMetricsTest, ReadyOnceLoadedInStepAndServing) {
             "shutting down\n");
 }
 
+TEST_F(NodeMetricsTest, InStepDoesNotDependOnOtherShards) {
+  EXPECT_EQ(WhyNotInStep({}), "");
+  EXPECT_EQ(WhyNotInStep({.cluster = "cluster_state:fail\r\ncluster_slots_assigned:9000\r\n"}), "");
+  EXPECT_EQ(WhyNotInStep({.cluster = "cluster_slots_assigned:0\r\n", .awaits_role = true}),
+            "not yet in a cluster\n");
+  EXPECT_EQ(WhyNotInStep({.awaits_role = true}),
+            "waiting for a role in a shard that lacks a node\n");
+  EXPECT_EQ(WhyNotInStep({.rebuilding = true, .replication = "sync_state:may-lack-writes\r\n"}),
+            "rebuilding search indexes\nits data may lack writes\n");
+}
+
+TEST_F(NodeMetricsTest, AReplicaIsInStepOnceItIsInTheSetOrTheSetIsFull) {
+  const auto why = [](int member, int replicas, int64_t target) {
+    return WhyNotInStep(
+        {.replication = "sync_state:replica\r\nsync_member:" + std::to_string(member) +
+                        "\r\nsync_replicas:" + std::to_string(replicas) + "\r\n",
+         .joins_set_below = target});
+  };
+  EXPECT_EQ(why(0, 0, 1), "not yet in the in-sync set\n");
+  EXPECT_EQ(why(1, 1, 2), "");
+  EXPECT_EQ(why(0, 1, 1), "");
+  EXPECT_EQ(why(0, 0, 0), "");
+}
+
 }  // namespace
 }  // namespace norn

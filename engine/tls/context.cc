@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/base/check.h"
 #include "engine/config/words.h"
 #include "engine/tls/random_source.h"
 
@@ -314,6 +315,31 @@ absl::StatusOr<std::shared_ptr<const Context>> Context::Make(const config::Optio
   if (!made.ok()) return made.status();
   context->accepted_ = *std::move(accepted);
   context->made_ = *std::move(made);
+  return std::shared_ptr<const Context>(context);
+}
+
+absl::StatusOr<std::shared_ptr<const Context>> Context::MakeForHost(const std::string& host,
+                                                                    const std::string& ca_path,
+                                                                    const std::string& ca,
+                                                                    env::Entropy& entropy) {
+  CHECK(!host.empty());  // OpenSSL would then check no name
+  const RandomScope random(entropy);
+  ERR_clear_error();
+  const std::shared_ptr<Context> context(new Context());
+  context->made_.reset(SSL_CTX_new_ex(Library(), nullptr, TLS_client_method()));
+  SSL_CTX* const raw = context->made_.get();
+  if (raw == nullptr) return absl::InternalError(TakeReason());
+  SSL_CTX_set_min_proto_version(raw, TLS1_2_VERSION);
+  SSL_CTX_set_options(raw, SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
+  SSL_CTX_set_mode(raw, SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+  if (absl::Status s = Trust(raw, "the CA", ca_path, ca, &context->ca_); !s.ok()) return s;
+  X509_VERIFY_PARAM* const check = SSL_CTX_get0_param(raw);
+  if (X509_VERIFY_PARAM_set1_ip_asc(check, host.c_str()) != 1) {
+    if (X509_VERIFY_PARAM_set1_host(check, host.data(), host.size()) != 1) {
+      return absl::InvalidArgumentError(fmt::format("'{}' is no host name", host));
+    }
+    context->server_name_ = host;
+  }
   return std::shared_ptr<const Context>(context);
 }
 

@@ -28,12 +28,23 @@ class Context {
                                                              const Materials& materials,
                                                              env::Entropy& entropy);
 
+  // For connections that are made to one server outside the cluster. They show no certificate. The server's must be of a CA in `ca`,
+  // the text of the file `ca_path`, and name `host`, a DNS name or an IP address. InvalidArgument: the text has no certificate.
+  static absl::StatusOr<std::shared_ptr<const Context>> MakeForHost(const std::string& host,
+                                                                    const std::string& ca_path,
+                                                                    const std::string& ca,
+                                                                    env::Entropy& entropy);
+
   // Whether the certificates that this node shows are valid now: a peer that checks them would refuse all connections. InvalidArgument:
   // names the option, the file and since or until when it is not. CAs are not asked, as files of them hold some that have expired.
   absl::Status CheckDates(const config::Options& options, int64_t now_unix_s) const;
 
   SSL_CTX* for_accepted() const { return accepted_.get(); }
   SSL_CTX* for_made() const { return made_.get(); }  // connections to other servers
+
+  const std::string& server_name() const {
+    return server_name_;
+  }  // that they ask for (SNI); may be empty
 
   const Certificate& server() const { return server_; }
   const Certificate& client() const { return client_; }
@@ -52,6 +63,7 @@ class Context {
 
   Handle accepted_;
   Handle made_;
+  std::string server_name_;
   Certificate server_;
   Certificate client_;
   Certificate ca_;

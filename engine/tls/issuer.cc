@@ -34,9 +34,17 @@ void SetCommonName(X509_NAME* name, const std::string& text) {
                              reinterpret_cast<const unsigned char*>(text.c_str()), -1, -1, 0);
 }
 
+void AddExtension(X509* certificate, int kind, const char* text) {
+  X509_EXTENSION* const extension = X509V3_EXT_conf_nid(nullptr, nullptr, kind, text);
+  CHECK(extension != nullptr);
+  X509_add_ext(certificate, extension, -1);
+  X509_EXTENSION_free(extension);
+}
+
 }  // namespace
 
-Credential Issue(const Credential* ca, int64_t serial, Validity validity, env::Entropy& entropy) {
+Credential Issue(const Credential* ca, int64_t serial, Validity validity, env::Entropy& entropy,
+                 const std::string& hosts) {
   const RandomScope random(entropy);
   Credential made;
   made.name = "certificate" + std::to_string(serial);
@@ -53,10 +61,8 @@ Credential Issue(const Credential* ca, int64_t serial, Validity validity, env::E
   SetCommonName(X509_get_subject_name(x509), made.name);
   SetCommonName(X509_get_issuer_name(x509), issuer.name);
   X509_set_pubkey(x509, key.get());
-  X509_EXTENSION* const role = X509V3_EXT_conf_nid(nullptr, nullptr, NID_basic_constraints,
-                                                   ca == nullptr ? "CA:TRUE" : "CA:FALSE");
-  X509_add_ext(x509, role, -1);
-  X509_EXTENSION_free(role);
+  AddExtension(x509, NID_basic_constraints, ca == nullptr ? "CA:TRUE" : "CA:FALSE");
+  if (!hosts.empty()) AddExtension(x509, NID_subject_alt_name, hosts.c_str());
   CHECK(X509_sign(x509, SigningKeyOf(issuer).get(), nullptr) > 0);
   made.certificate_pem = PemOf([&](BIO* bio) { return PEM_write_bio_X509(bio, x509); });
   made.key_pem = PemOf([&](BIO* bio) {

@@ -22,6 +22,8 @@ struct Validity {
 };
 
 // Makes a key and its certificate, signed by `ca`; with null, those of a CA, which signs its own. The name is made from `serial`.
-Credential Issue(const Credential* ca, int64_t serial, Validity validity, env::Entropy& entropy);
+// `hosts`: its alternative names, such as "IP:10.0.0.2,DNS:api"; empty: none.
+Credential Issue(const Credential* ca, int64_t serial, Validity validity, env::Entropy& entropy,
+                 const std::string& hosts = "");
 
 }  // namespace norn::tls

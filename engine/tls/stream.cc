@@ -124,6 +124,9 @@ Stream::Stream(env::Env& env, const Context& context, std::unique_ptr<env::Strea
   BIO* const bio = Transport::MakeBio(this);
   SSL_set_bio(ssl_.get(), bio, bio);
   accepted ? SSL_set_accept_state(ssl_.get()) : SSL_set_connect_state(ssl_.get());
+  if (!context.server_name().empty()) {
+    SSL_set_tlsext_host_name(ssl_.get(), context.server_name().c_str());
+  }
   int verify = SSL_VERIFY_PEER;
   if (check == PeerCheck::kRequired) verify |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
   if (check == PeerCheck::kNone && accepted) verify = SSL_VERIFY_NONE;

@@ -100,8 +100,8 @@ std::optional<HttpRequest> HttpRequest::Parse(std::string_view head) {
   return HttpRequest{method, path, target, head, line.ends_with("1.0")};
 }
 
-std::string_view HttpRequest::Header(std::string_view name) const {
-  for (std::string_view rest = headers; !rest.empty();) {
+std::string_view HttpHeader(std::string_view lines, std::string_view name) {
+  for (std::string_view rest = lines; !rest.empty();) {
     std::string_view value = CutHttpPart(rest, "\r\n");
     if (!WordIs(CutHttpPart(value, ":"), name)) continue;
     value.remove_prefix(std::min(value.find_first_not_of(" \t"), value.size()));

@@ -8,12 +8,14 @@
 
 namespace norn::net {
 
+// Returns the value of a header among the lines of a head, or "". `name` is in lower case.
+std::string_view HttpHeader(std::string_view lines, std::string_view name);
+
 // Views of the bytes before the empty line.
 struct HttpRequest {
   static std::optional<HttpRequest> Parse(std::string_view head);
 
-  // Returns the value of a header, or "". `name` is in lower case.
-  std::string_view Header(std::string_view name) const;
+  std::string_view Header(std::string_view name) const { return HttpHeader(headers, name); }
   // Returns the decoded value of a parameter of the query, or "".
   std::string Parameter(std::string_view name) const;
 

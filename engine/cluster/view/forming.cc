@@ -74,4 +74,22 @@ std::vector<NodeId> ReplacedNodes(const Topology& view, uint16_t own_bus_port) {
   return replaced;
 }
 
+bool AwaitsRole(const Topology& view, size_t replicas) {
+  const ClusterNode& self = view.self();
+  if (!self.is_primary() || self.owns_slots() || self.told.witness || self.told.endpoint_only) {
+    return false;
+  }
+  size_t served_slots = 0;
+  for (const ClusterNode* const owner : view.in_order()) {
+    if (!owner->owns_slots() || owner->health != Health::kUp) continue;
+    served_slots += owner->slot_count;
+    size_t up = 0;
+    for (const ClusterNode* const member : view.MembersOf(owner->shard)) {
+      if (!member->is_primary() && member->health == Health::kUp) ++up;
+    }
+    if (up < replicas) return true;
+  }
+  return served_slots < kSlotCount;
+}
+
 }  // namespace norn::cluster

@@ -37,4 +37,7 @@ std::string WhyNotFound(std::span<const std::optional<SeedAnswer>> answers, size
 // F4. A node's name is its human name, or else its host name with its bus port. This node's primary is left out.
 std::vector<NodeId> ReplacedNodes(const Topology& view, uint16_t own_bus_port);
 
+// Returns whether this node has no role while a slot lacks an owner that is up, or a shard has fewer than `replicas` that are.
+bool AwaitsRole(const Topology& view, size_t replicas);
+
 }  // namespace norn::cluster

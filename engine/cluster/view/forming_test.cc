@@ -50,5 +50,23 @@ TEST(Forming, AFailedNodeWithoutSlotsGivesWayToItsName) {
   EXPECT_EQ(StandingOf(view, /*has_keys=*/false), Standing::kServing);
 }
 
+TEST(Forming, ANodeWithoutARoleWaitsWhileAShardLacksANode) {
+  Topology view(testing::Node(1), testing::Shard(1), {});
+  view.Add(testing::MemberNode(2, 2), testing::At(0));
+  view.SetOwner(testing::Slots(0, 99), testing::Node(2));
+  EXPECT_TRUE(AwaitsRole(view, 0));
+  view.SetOwner(testing::Slots(100, 16383), testing::Node(2));
+  EXPECT_FALSE(AwaitsRole(view, 0));
+  EXPECT_TRUE(AwaitsRole(view, 1));
+  ClusterNode replica = testing::MemberNode(3, 2);
+  replica.primary = testing::Node(2);
+  view.Add(replica, testing::At(0));
+  EXPECT_FALSE(AwaitsRole(view, 1));
+  view.SetHealth(testing::Node(3), Health::kFailed, testing::At(0));
+  EXPECT_TRUE(AwaitsRole(view, 1));
+  view.FollowPrimary(testing::Node(2));
+  EXPECT_FALSE(AwaitsRole(view, 2));
+}
+
 }  // namespace
 }  // namespace norn::cluster
