@@ -3,6 +3,7 @@
 #   kubectl create secret generic norn --from-literal=password=SECRET
 #   kubectl apply -f kubernetes.yaml
 #
+# For failover and elastic clusters, use the chart in the folder helm.
 # The image is the one of Containerfile. A cluster needs this line instead of the one with `--replicaof`, and `redis-cli --cluster create` once:
 #   set -- --cluster-enabled yes --cluster-announce-hostname "$HOSTNAME.norn"
 apiVersion: v1
@@ -37,7 +38,7 @@ spec:
     spec:
       # Ends once replicas have every write and the data is on disk.
       terminationGracePeriodSeconds: 120
-      securityContext: {runAsNonRoot: true, runAsUser: 999, fsGroup: 999}
+      securityContext: {runAsNonRoot: true, runAsUser: 999, fsGroup: 999, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: norn
           image: norn

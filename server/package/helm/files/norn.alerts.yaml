@@ -1,0 +1,1 @@
+../../norn.alerts.yaml

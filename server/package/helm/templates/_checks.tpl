@@ -1,0 +1,45 @@
+{{/* What values.schema.json cannot say. */}}
+{{- define "norn.checks" -}}
+{{- $v := .Values }}
+{{- $cluster := eq $v.architecture "cluster" }}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "norn.fullname" .) | dig "metadata" "annotations" "norn/architecture" $v.architecture }}
+{{- if ne $running $v.architecture }}
+{{- fail (printf "architecture is %s and cannot become %s: install another release, and move the data by --backup and --restore" $running $v.architecture) }}
+{{- end }}
+{{- if gt (int $v.cluster.minShards) (int $v.cluster.maxShards) }}
+{{- fail "cluster.minShards is above cluster.maxShards" }}
+{{- end }}
+{{- if and (eq $v.architecture "replication") (eq (int $v.replica.replicaCount) 0) }}
+{{- fail "architecture replication needs a replica.replicaCount of 1 or more" }}
+{{- end }}
+{{- if and $v.sentinel.enabled (ne $v.architecture "replication") }}
+{{- fail "sentinel.enabled needs architecture replication" }}
+{{- end }}
+{{- if and $v.endpoints.replicaCount (not $cluster) }}
+{{- fail "endpoints.replicaCount needs architecture cluster" }}
+{{- end }}
+{{- if and $v.tls.enabled (not $v.tls.existingSecret) }}
+{{- fail "tls.enabled needs tls.existingSecret" }}
+{{- end }}
+{{- if and (not $v.tls.enabled) (or $v.tls.existingSecret $v.tls.authClients) }}
+{{- fail "tls.existingSecret and tls.authClients need tls.enabled" }}
+{{- end }}
+{{- if and (not $v.auth.enabled) (or $v.auth.password $v.auth.existingSecret) }}
+{{- fail "auth.password and auth.existingSecret need auth.enabled" }}
+{{- end }}
+{{- if and $v.auth.password $v.auth.existingSecret }}
+{{- fail "give auth.password or auth.existingSecret, not both" }}
+{{- end }}
+{{- if and (hasSuffix "%" $v.maxmemory) (not (dig "limits" "memory" "" ($v.resources | default dict))) }}
+{{- fail "maxmemory as a percentage needs resources.limits.memory: it would be a share of the host's memory" }}
+{{- end }}
+{{- if le (int $v.terminationGracePeriodSeconds) (add $v.preStopSeconds $v.shutdownTimeout) }}
+{{- fail "terminationGracePeriodSeconds must be above preStopSeconds plus shutdownTimeout, or a pod is killed during its handover" }}
+{{- end }}
+{{- if and $cluster $v.rbac.create (eq (include "norn.serviceAccount" .) "default") }}
+{{- fail "architecture cluster needs a service account of its own: every pod with the default one could scale it" }}
+{{- end }}
+{{- if and $v.metrics.prometheusRule.enabled (not $v.metrics.serviceMonitor.enabled) }}
+{{- fail "metrics.prometheusRule needs metrics.serviceMonitor, which sets the labels that the alerts select" }}
+{{- end }}
+{{- end }}

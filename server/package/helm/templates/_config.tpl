@@ -1,0 +1,70 @@
+{{/* The options that all pods share. */}}
+{{- define "norn.config" -}}
+{{- $v := .Values }}
+{{- $alone := eq $v.architecture "standalone" }}
+{{- $port := $alone | ternary 6379 6380 -}}
+dir /data
+protected-mode {{ $v.auth.enabled | ternary "yes" "no" }}
+metrics-port 9121
+metrics-bind * -::*
+maxmemory {{ $v.maxmemory }}
+maxmemory-policy {{ $v.maxmemoryPolicy }}
+shutdown-timeout {{ int $v.shutdownTimeout }}
+save ""
+{{- if $v.persistence.enabled }}
+appendonly yes
+appendfsync {{ $v.persistence.appendfsync }}
+{{- end }}
+{{- if $v.tls.enabled }}
+port 0
+tls-port {{ $port }}
+tls-cert-file /etc/norn-tls/tls.crt
+tls-key-file /etc/norn-tls/tls.key
+tls-ca-cert-file /etc/norn-tls/ca.crt
+tls-auth-clients {{ $v.tls.authClients | ternary "yes" "no" }}
+{{- else }}
+port {{ $port }}
+{{- end }}
+{{- if not $alone }}
+cluster-enabled yes
+cluster-name {{ include "norn.fullname" . }}
+cluster-secret-file /etc/norn-secrets/cluster-secret
+cluster-seeds {{- range until 3 }} {{ include "norn.fullname" $ }}-{{ . }}.{{ include "norn.headlessHost" $ }}{{ end }}
+cluster-founders 3
+cluster-node-timeout {{ int $v.replica.nodeTimeout }}
+cluster-require-full-coverage no
+cluster-allow-replica-migration no
+repl-diskless-sync-delay 0
+target-sync-replicas {{ int $v.replica.syncReplicas }}
+elastic-replicas {{ int $v.replica.replicaCount }}
+elastic-replace-after {{ int $v.replica.replaceAfter }}
+endpoint-port 6379
+endpoint-read-port 6381
+endpoint-announce-host {{ include "norn.host" . }}
+endpoint-announce-port {{ int $v.service.port }}
+endpoint-announce-read-port {{ int $v.service.readPort }}
+{{- if $v.tls.enabled }}
+endpoint-tls yes
+tls-cluster yes
+tls-replication yes
+{{- end }}
+{{- end }}
+{{- if eq $v.architecture "replication" }}
+cluster-single-shard yes
+elastic-shards 1..1
+{{- if $v.sentinel.enabled }}
+{{ $v.tls.enabled | ternary "sentinel-tls-port" "sentinel-port" }} 26379
+sentinel-name {{ $v.sentinel.masterSet }}
+{{- end }}
+{{- end }}
+{{- if eq $v.architecture "cluster" }}
+elastic-provider kubernetes
+elastic-shards {{ int $v.cluster.minShards }}..{{ int $v.cluster.maxShards }}
+elastic-grow-memory {{ int $v.cluster.growMemory }}
+elastic-grow-busy {{ int $v.cluster.growBusy }}
+elastic-shrink-after {{ int $v.cluster.shrinkAfter }}
+{{- end }}
+{{- with $v.extraConfig }}
+{{ . }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,8 @@
+{{- include "norn.checks" . -}}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "norn.metadata" (list . "") | nindent 2 }}
+data:
+  norn.conf: |
+    {{- include "norn.config" . | nindent 4 }}

@@ -1,0 +1,140 @@
+# standalone: one server. replication: one shard that fails over and behaves as one server. cluster: shards that come and go with the load.
+# An upgrade cannot change it.
+architecture: standalone
+
+nameOverride: ""
+fullnameOverride: ""
+clusterDomain: cluster.local
+
+image:
+  repository: norn  # where you have pushed the image of ci/image
+  tag: ""           # the chart's appVersion
+  digest: ""        # wins over the tag
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+auth:
+  enabled: true
+  password: ""  # generated at the first install, and kept
+  existingSecret: ""
+  existingSecretPasswordKey: password
+
+# What the links between nodes prove: generated at the first install, and kept.
+clusterSecret:
+  existingSecret: ""
+  existingSecretKey: cluster-secret
+
+# TLS for clients and between nodes. The certificate must be good for servers and for clients. Nodes reload it when the Secret changes.
+tls:
+  enabled: false
+  existingSecret: ""
+  certKey: tls.crt
+  keyKey: tls.key
+  caKey: ca.crt
+  authClients: false  # clients must show a certificate
+
+# For replication and cluster.
+replica:
+  replicaCount: 1   # of each shard
+  syncReplicas: 1   # that have a write before it is answered; 0: asynchronous
+  nodeTimeout: 2000 # milliseconds after which a silent node is suspected
+  replaceAfter: 120 # seconds after which a node that stays away is replaced
+
+# For replication: every pod answers as a Sentinel, with the password of auth.
+sentinel:
+  enabled: false
+  masterSet: mymaster
+
+cluster:
+  minShards: 1
+  maxShards: 8
+  growMemory: 65    # percentage of maxmemory above which a shard gives slots away
+  growBusy: 60      # the same for its threads' time; 100: never
+  shrinkAfter: 300  # seconds of little use
+
+# For cluster: pods without data. If there are any, the Service leads only to them, and clients keep their connections when other pods stop.
+endpoints:
+  replicaCount: 0
+  resources:
+    requests: {cpu: 250m, memory: 256Mi}
+    limits: {memory: 256Mi}
+
+maxmemory: 75%  # of each pod's memory limit, or a size
+maxmemoryPolicy: noeviction
+threads: 0      # 0: the CPU limit, or else the CPU request, rounded up
+extraConfig: "" # lines of norn.conf, which win over all other values
+
+resources:
+  requests: {cpu: 250m, memory: 1Gi}
+  limits: {memory: 1Gi}
+
+persistence:
+  enabled: true
+  size: 8Gi
+  storageClass: ""  # the default one; "-": none
+  accessModes: [ReadWriteOnce]
+  # With another value, a shard whose pods all crash at once waits for an operator.
+  appendfsync: always
+
+service:
+  type: ClusterIP
+  port: 6379
+  readPort: 6381  # reads go to replicas; not for standalone
+  annotations: {}
+  loadBalancerSourceRanges: []
+
+serviceAccount:
+  create: true
+  name: ""
+  annotations: {}
+
+# For cluster: the right to read and set the number of its own pods.
+rbac:
+  create: true
+  readZones: true  # also to list the namespace's EndpointSlices, so that a shard's nodes are in different zones
+
+podDisruptionBudget:
+  enabled: true
+  maxUnavailable: 1
+
+# A pod that is told to stop serves on for preStopSeconds, while Services let go of it. It then takes up to shutdownTimeout seconds to
+# hand its shard over, and saves its data in the rest of the grace period.
+preStopSeconds: 3
+shutdownTimeout: 30
+terminationGracePeriodSeconds: 120
+
+startupProbe: {periodSeconds: 1, timeoutSeconds: 5, failureThreshold: 120}
+livenessProbe: {periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
+readinessProbe: {periodSeconds: 1, timeoutSeconds: 5, failureThreshold: 3}
+
+metrics:
+  serviceMonitor: {enabled: false, interval: 30s, labels: {}}
+  prometheusRule: {enabled: false, labels: {}}  # the alerts; needs serviceMonitor
+  dashboard: {enabled: false, labels: {grafana_dashboard: "1"}}
+
+# Pods are spread over zones and hosts. DoNotSchedule makes that a rule for zones. topologySpreadConstraints replaces both.
+zoneSpread: ScheduleAnyway
+topologySpreadConstraints: []
+nodeSelector: {}
+tolerations: []
+affinity: {}
+priorityClassName: ""
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 999
+  runAsGroup: 999
+  fsGroup: 999
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+
+commonLabels: {}
+podLabels: {}
+podAnnotations: {}
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
