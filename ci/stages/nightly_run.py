@@ -195,7 +195,14 @@ def tools(night):
             night.step(f"ci/{name}", [f"ci/{name}", *arguments], limit_s=7200)
         return name, work
     others = [path for path in map(shutil.which, ("redis-server", os.environ.get("VALKEY_SERVER", "valkey-server"))) if path]
-    night.do("tools", [piece("upgrade"), piece("package"), piece("consumer"), piece("peers", *others)], SHARES["tools"])
+    def kubernetes():
+        require_idle()
+        skips = len(night.run.skipped)
+        if not run_tests.kubernetes(night.run):
+            night.done.found.append("ci/kubernetes: ci/kubernetes")
+        if len(night.run.skipped) > skips:
+            raise Later("this machine cannot run it")
+    night.do("tools", [("kubernetes", kubernetes), piece("upgrade"), piece("package"), piece("consumer"), piece("peers", *others)], SHARES["tools"])
 
 
 def plants(night):
@@ -338,7 +345,7 @@ def main():
     docs = {"checks": "linters on every file, tables as measured, real processes without a second try, the thread sanitizer",
             "plants": "the simulator finds every planted mistake", "properties": f"property tests with {PROPERTY_CASES} cases each",
             "fuzz": "each fuzz target from its saved corpus", "campaign": "every story, seed after seed",
-            "tools": "an upgrade of real processes, the package, a project that uses norn, other servers",
+            "tools": "Kubernetes, an upgrade of real processes, the package, a project that uses norn, other servers",
             "explore": "stories that the simulator draws, for the rest of the time"}
     for number, name in enumerate(chosen, 1):
         parts[name].__doc__ = docs[name]

@@ -9,6 +9,7 @@ import re
 import shlex
 import shutil
 import signal
+import subprocess
 import sys
 import time
 
@@ -123,9 +124,10 @@ def stage_release(run):
 
 
 def stage_package(run):
-    """the Debian package is built and unpacked elsewhere, and its programs run from there"""
+    """the Debian package is built and unpacked elsewhere, and its programs run from there; the container image is built"""
     if build(run, "release", "norn-server", "norn-sim"):
         run.step("ci/package --unpack", ["ci/package", "--unpack"], limit_s=900)
+        run.step("ci/image", ["ci/image", "--server", "build/release/norn-server"])
 
 
 def builds_ahead(run):
@@ -142,6 +144,22 @@ def stage_process(run):
     if build(run, "release", "norn-server", "norn-sim"):
         with steps.meanwhile(builds_ahead(run), "build/ci/ahead.log"):  # these tests mostly wait
             process_tests(run, "release")
+
+
+def kubernetes(run: steps.Run, *arguments: str) -> bool:
+    """Runs ci/kubernetes with the release server, or counts a skip. Returns False if it fails."""
+    probe = subprocess.run(["ci/kubernetes", "--can-run"], capture_output=True, text=True, check=False)
+    if probe.returncode == 77:
+        run.skip("ci/kubernetes", probe.stdout.strip())
+        return True
+    return bool(run.step(" ".join(["ci/kubernetes", *arguments]), ["ci/kubernetes", "--server", "build/release/norn-server", *arguments],
+                         parse=steps.last_counts, limit_s=3600))
+
+
+def stage_kubernetes(run):
+    """the Helm chart on a real control plane: install, grow, upgrade and shrink under load; needs root and micromamba"""
+    if build(run, "release", "norn-server"):
+        kubernetes(run, *([] if run.long else ["--quick"]))
 
 
 def stage_units(run):

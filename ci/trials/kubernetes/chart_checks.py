@@ -1,0 +1,69 @@
+"""What Helm and the API server say of the chart and of kubernetes.yaml, without any pod."""
+
+import json
+import os
+import re
+from collections.abc import Iterator
+
+import yaml
+
+import tree
+from control_plane import Object
+from helm_release import CHART, Site
+
+# Values, and what the refusal says.
+_REFUSED = (("architecture=sharded", "architecture"), ("auth.pasword=x", "pasword"), ("maxmemory=lots", "maxmemory"),
+            ("cluster.minShards=9", "is above cluster.maxShards"), ("sentinel.enabled=true", "needs architecture replication"),
+            ("tls.enabled=true", "needs tls.existingSecret"), ("tls.existingSecret=x", "need tls.enabled"),
+            ("auth.enabled=false,auth.password=x", "need auth.enabled"), ("resources=null", "needs resources.limits.memory"),
+            ("terminationGracePeriodSeconds=30", "killed during its handover"),
+            ("architecture=cluster,serviceAccount.create=false", "a service account of its own"))
+_UNUSUAL: Object = {
+    "auth": {"existingSecret": "own", "existingSecretPasswordKey": "redis.password"}, "clusterSecret": {"existingSecret": "own"},
+    "tls": {"enabled": True, "existingSecret": "own"}, "persistence": {"storageClass": "-"}, "image": {"digest": "sha256:" + "0" * 64},
+    "imagePullSecrets": [{"name": "own"}], "commonLabels": {"team": "1"}, "podLabels": {"a": "b"}, "podAnnotations": {"a": "b: c"}, "threads": 2,
+    "nodeSelector": {"a": "b"}, "tolerations": [{"operator": "Exists"}], "priorityClassName": "system-cluster-critical", "zoneSpread": "DoNotSchedule",
+    "service": {"type": "LoadBalancer", "annotations": {"a": "b"}, "loadBalancerSourceRanges": ["192.0.2.0/24"]},
+    "extraEnv": [{"name": "A", "value": "b"}], "extraConfig": "hz 20\nloglevel verbose", "metrics": {"dashboard": {"enabled": True}},
+    "extraVolumes": [{"name": "more", "emptyDir": {}}], "extraVolumeMounts": [{"name": "more", "mountPath": "/more"}]}
+
+
+def _is_admitted(site: Site, manifest: str) -> None:
+    site.plane.output("kubectl", "create", "--dry-run=server", "--warnings-as-errors", "--filename=-", stdin=manifest)
+
+
+def _render(site: Site, values: Object, name: str = "shop") -> str:
+    return site.plane.output("helm", "template", name, CHART, "--values=-", stdin=json.dumps(values))
+
+
+def _check_monitoring(site: Site) -> None:
+    on = {"enabled": True}
+    found = {(item["kind"], item["metadata"]["name"]): item for item in
+             yaml.safe_load_all(_render(site, {"metrics": {"serviceMonitor": on, "prometheusRule": on, "dashboard": on}})) if item}
+    selector = found["ServiceMonitor", "shop-norn"]["spec"]["selector"]["matchLabels"]
+    assert [name for (kind, name), item in found.items()
+            if kind == "Service" and selector.items() <= item["metadata"]["labels"].items()] == ["shop-norn-headless"]
+    assert found["ConfigMap", "shop-norn-dashboard"]["data"]["norn.json"] == tree.read(tree.ROOT, "server/package/norn.dashboard.json")
+    own = 'job="shop-norn",namespace="default"'
+    packaged = yaml.safe_load(tree.read(tree.ROOT, "server/package/norn.alerts.yaml"))
+    for rule, original in zip(*([rule for group in rules["groups"] for rule in group["rules"]]
+                                for rules in (found["PrometheusRule", "shop-norn"]["spec"], packaged)), strict=True):
+        assert all(after == "{" + own for after in re.findall(r"\b(?:norn_\w+|up\b)(.{0,%d})" % (len(own) + 1), rule["expr"])), rule["expr"]
+        plain = rule["expr"].replace("up{" + own, 'up{job="norn"').replace(own + ",", "").replace("{" + own + "}", "")
+        assert {**rule, "expr": plain} == original, rule
+
+
+def chart(site: Site, _install: object) -> Iterator[str]:
+    """the chart by itself"""
+    yield "helm lint; wrong values are refused"
+    site.plane.output("helm", "lint", "--strict", CHART)
+    for values, words in _REFUSED:
+        done = site.plane.run("helm", "template", "shop", CHART, "--set", values)
+        assert done.returncode != 0 and words in done.stderr, f"{values}: {done.stderr}"
+    yield "the restricted policy admits every shape, and kubernetes.yaml"
+    for architecture in ("standalone", "replication", "cluster"):
+        _is_admitted(site, _render(site, {**_UNUSUAL, "architecture": architecture}, "a" * 53))
+    _is_admitted(site, _render(site, {"auth": {"enabled": False}, "persistence": {"enabled": False}}))
+    _is_admitted(site, tree.read(os.path.dirname(CHART), "kubernetes.yaml"))
+    yield "the alerts select the release's own pods"
+    _check_monitoring(site)
