@@ -124,7 +124,7 @@ class Model {
     }
     if (plan.resize) Resize(*plan.resize);
   }
-  void Run(int64_t seconds) {
+  void Wait(int64_t seconds) {
     for (const int64_t end = now + seconds; now < end;) Round();
   }
   // Runs until nothing has changed for longer than any timer. Returns false if that does not happen.

@@ -92,14 +92,14 @@ TEST(PlannerProperty, ComesToRestAfterAnyHistory) {
     model.arrival = 1 + prng.Between(0, 9);
     for (int event = 0; event < 12; ++event) {
       Disturb(model, prng);
-      model.Run(prng.Between(0, 25));
+      model.Wait(prng.Between(0, 25));
     }
     EXPECT_TRUE(model.Rest());
     ExpectGoodOrder(model);
     // A new controller finds nothing to do.
     const size_t done = model.log.size();
     model.ChangeController();
-    model.Run(40);
+    model.Wait(40);
     EXPECT_EQ(model.log.size(), done);
     ASSERT_FALSE(HasFailure()) << "seed " << seed << "\n" << model.log << model.plan.reason;
   }

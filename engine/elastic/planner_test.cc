@@ -61,7 +61,7 @@ TEST_F(Planner, SplitsByBytesAndNotBySlots) {
 TEST_F(Planner, AddsSeveralShardsAtOnce) {
   RestWith(4, 32);
   Spread({.load = 4});
-  Run(arrival + 9);
+  Wait(arrival + 9);
   EXPECT_EQ(Primaries().size(), 12u);
   EXPECT_EQ(returns, 0u);
 }
@@ -70,11 +70,11 @@ TEST_F(Planner, AsksForNodesBeforeTheMarkIfMemoryRisesFast) {
   RestWith(1, 8);
   Spread({.bytes = 300});
   Primaries()[0]->rise_bytes_per_s = 20;
-  Run(10);
+  Wait(10);
   EXPECT_EQ(size, 5u);
   EXPECT_EQ(slots_moved, 0u);
   Spread({.bytes = 440});
-  Run(4);
+  Wait(4);
   EXPECT_EQ(Primaries().size(), 2u);
 }
 
@@ -92,10 +92,10 @@ TEST_F(Planner, ShrinksOnlyAfterItsTimeAndThenReleasesAtOnce) {
   RestWith(1, 8);
   ASSERT_GE(Primaries().size(), 4u);
   Spread({.bytes = 100});
-  Run(19);
+  Wait(19);
   EXPECT_EQ(log, "");
   EXPECT_THAT(plan.reason, HasSubstr("1 shard would do: shrinking in 2 s"));
-  Run(19);
+  Wait(19);
   EXPECT_EQ(Primaries().size(), 1u);
   EXPECT_EQ(size, 3u);
 }
@@ -105,9 +105,9 @@ TEST_F(Planner, ALightMomentDoesNotCountTowardsShrinking) {
   RestWith(1, 8);
   for (int i = 0; i < 4; ++i) {
     Spread({.bytes = 100});
-    Run(15);
+    Wait(15);
     Spread({.bytes = 600});
-    Run(1);
+    Wait(1);
   }
   EXPECT_EQ(log, "");
 }
@@ -153,7 +153,7 @@ TEST_F(Planner, WaitsForAFailedReplicaAndThenReplacesAndForgetsIt) {
   RestWith(3, 3);
   const std::string id = ReplicasOf(*Primaries()[0])[0]->id;
   ASSERT_TRUE(Fail(nodes.at(id)));
-  Run(14);
+  Wait(14);
   EXPECT_EQ(log, "");
   EXPECT_EQ(plan.figures.replicas_missing, 1u);
   ASSERT_TRUE(Rest());
@@ -222,11 +222,11 @@ TEST_F(Planner, TakesNoStepWhilePausedOrBesideAnOlderNode) {
   RestWith(1, 8);
   Spread({.bytes = 900});
   goals.paused = true;
-  Run(30);
+  Wait(30);
   EXPECT_EQ(plan.state, State::kPaused);
   goals.paused = false;
   Numbered(2).outdated = true;
-  Run(30);
+  Wait(30);
   EXPECT_THAT(plan.reason, HasSubstr("n-2 runs a release without the controller"));
   EXPECT_EQ(log, "");
 }

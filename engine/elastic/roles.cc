@@ -45,7 +45,8 @@ bool IsComplete(const Round& round, const Shard& shard) {
 }
 
 bool LacksZone(const Round& round, const Shard& shard) {
-  const bool all_up = std::ranges::none_of(shard.members(), &NodeFacts::away);
+  const bool all_up = std::ranges::none_of(
+      shard.members(), [](const NodeFacts* node) { return node->away.has_value(); });
   return all_up && shard.replicas.size() >= round.goals().replicas &&
          CountZones(round, shard.members()) < std::min(round.shard_size(), round.zone_count);
 }

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "engine/config/words.h"
+#include "engine/base/words.h"
 
 namespace norn::net::elastic {
 namespace {
@@ -63,7 +63,7 @@ std::string StatusText(const Standing& standing, Instant now) {
   add("hot_slot", HotSlotOf(figures));
   std::vector<std::string> keys;
   keys.reserve(figures.hot_keys.size());
-  for (const std::string& key : figures.hot_keys) keys.push_back(config::QuoteWord(key));
+  for (const std::string& key : figures.hot_keys) keys.push_back(QuoteWord(key));
   add("hot_keys", fmt::format("{}", fmt::join(keys, " ")));
   for (size_t i = 0; i < standing.deeds.size(); ++i) {
     const Standing::Deed& deed = standing.deeds[i];
