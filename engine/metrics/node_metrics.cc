@@ -13,6 +13,8 @@
 #include "engine/command/table.h"
 #include "engine/families/server/modules.h"
 
+#include "engine/base/number.h"
+
 namespace norn {
 namespace {
 
@@ -136,6 +138,19 @@ constexpr Row kRows[] = {
     {"cluster_shared_unapplied", "norn_cluster_shared_unapplied", kGauge, "Shared records that this node cannot put into force."},
     {"cluster_shared_last_save_status", "norn_cluster_shared_last_save_ok", kGauge, "0: this node cannot store the shared records."},
     {"cluster_shared_failed_changes", "norn_cluster_shared_failed_changes", kCounter, "Changes through this endpoint that other nodes refused or did not confirm."},
+    {"elastic_controller", "norn_elastic_controller", kGauge, "1: this node is the controller, and has the other figures of norn_elastic."},
+    {"elastic_shards", "norn_elastic_shards", kGauge, "Shards that have slots."},
+    {"elastic_shards_wanted", "norn_elastic_shards_wanted", kGauge, "Shards that the controller works towards."},
+    {"elastic_shards_most", "norn_elastic_shards_max", kGauge, "The most shards that elastic-shards allows."},
+    {"elastic_nodes", "norn_elastic_nodes", kGauge, "Nodes that are up and may have roles."},
+    {"elastic_nodes_wanted", "norn_elastic_nodes_wanted", kGauge, "Nodes that the wanted shards and their witness need."},
+    {"elastic_replicas_missing", "norn_elastic_replicas_missing", kGauge, "Replicas that are absent or still copying."},
+    {"elastic_capacity_percent", "norn_elastic_capacity_ratio", kGauge, "Use as a share of what the most shards take before they would have to grow.", 1e-2},
+    {"elastic_hot_slot", "norn_elastic_hot_slot", kGauge, "A slot that is too large or too busy for one shard; -1: none."},
+    {"elastic_provider_failing", "norn_elastic_provider_failing", kGauge, "1: the provider does not answer, or refuses nodes."},
+    {"elastic_steps", "norn_elastic_steps", kCounter, "Steps that this node has taken as the controller."},
+    {"elastic_steps_failed", "norn_elastic_steps_failed", kCounter, "Steps that were refused or got no answer."},
+    {"elastic_slots_moved", "norn_elastic_slots_moved", kCounter, "Slots that this node has ordered to move."},
     {"cluster_known_nodes", "norn_cluster_known_nodes", kGauge, "Members of the cluster."},
     {"cluster_size", "norn_cluster_shards", kGauge, "Primaries that own slots."},
     {"cluster_current_epoch", "norn_cluster_epoch", kGauge, "The greatest epoch seen; it grows with each failover."},
@@ -168,6 +183,30 @@ Fields FieldsOf(std::string_view text) {
     if (colon != std::string_view::npos) fields[line.substr(0, colon)] = line.substr(colon + 1);
   }
   return fields;
+}
+
+bool Says(const Fields& fields, std::string_view name, std::string_view value) {
+  const auto found = fields.find(name);
+  return found != fields.end() && found->second == value;
+}
+
+// The reasons that both probes have, around those of one.
+std::string ReasonsAround(const Readiness& node, std::string_view own) {
+  const Fields replication = FieldsOf(node.replication);
+  std::string reasons;
+  if (node.loading) reasons += "loading the data\n";
+  if (node.rebuilding) reasons += "rebuilding search indexes\n";
+  if (replication.contains("master_link_status") &&
+      !Says(replication, "master_link_status", "up")) {
+    reasons += "not connected to the primary\n";
+  }
+  if (Says(FieldsOf(node.cluster), "cluster_routes_known", "0")) {  // endpoint-only
+    reasons += "the routes are not known\n";
+  }
+  reasons += own;
+  if (node.behind) reasons += "catching up with the cluster's users and settings\n";
+  if (node.shutting_down) reasons += "shutting down\n";
+  return reasons;
 }
 
 std::optional<double> ValueOf(std::string_view text) {
@@ -322,23 +361,28 @@ std::string NodeMetrics(const InfoFacts& facts, std::string_view more_info, Metr
 }
 
 std::string WhyNotReady(const Readiness& node) {
-  const Fields replication = FieldsOf(node.replication);
   const Fields cluster = FieldsOf(node.cluster);
+  const bool is_down = cluster.contains("cluster_state") && !Says(cluster, "cluster_state", "ok") &&
+                       !cluster.contains("cluster_routes_known");
+  return ReasonsAround(node, is_down ? "the cluster does not serve\n" : "");
+}
+
+std::string WhyNotInStep(const Readiness& node) {
+  const Fields replication = FieldsOf(node.replication);
   std::string reasons;
-  if (node.loading) reasons += "loading the data\n";
-  if (node.rebuilding) reasons += "rebuilding search indexes\n";
-  const auto link = replication.find("master_link_status");
-  if (link != replication.end() && link->second != "up")
-    reasons += "not connected to the primary\n";
-  const auto state = cluster.find("cluster_state");
-  if (const auto routes = cluster.find("cluster_routes_known"); routes != cluster.end()) {
-    if (routes->second != "1") reasons += "the routes are not known\n";  // endpoint-only
-  } else if (state != cluster.end() && state->second != "ok") {
-    reasons += "the cluster does not serve\n";
+  if (Says(FieldsOf(node.cluster), "cluster_slots_assigned", "0")) {
+    reasons += "not yet in a cluster\n";
+  } else if (node.awaits_role) {
+    reasons += "waiting for a role in a shard that lacks a node\n";
   }
-  if (node.behind) reasons += "catching up with the cluster's users and settings\n";
-  if (node.shutting_down) reasons += "shutting down\n";
-  return reasons;
+  if (Says(replication, "sync_state", "may-lack-writes")) reasons += "its data may lack writes\n";
+  if (Says(replication, "sync_state", "replica") && Says(replication, "sync_member", "0")) {
+    const auto members = replication.find("sync_replicas");
+    if (members != replication.end() && ParseInt64(members->second) < node.joins_set_below) {
+      reasons += "not yet in the in-sync set\n";
+    }
+  }
+  return ReasonsAround(node, reasons);
 }
 
 }  // namespace norn
