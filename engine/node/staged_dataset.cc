@@ -19,6 +19,8 @@ namespace {
 
 // Commands or reads between two looks whether others want the executor.
 constexpr Knob kAppliedAtOnce("load-turn-commands", 256);
+// So many slow commands could keep a liveness probe waiting until the node is killed, at every start.
+constexpr Duration kLoadTurnMax = Duration::Millis(20);
 // Of a node that reads a log, whatever `databases` is today.
 constexpr int64_t kLoggedDatabases = 1024;
 
@@ -193,8 +195,9 @@ absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
   CommandRef command{
       .spec = &spec, .words = words.data(), .word_count = static_cast<uint32_t>(words.size())};
   RouteToOneShard(command, state_->view());
-  if (applied_++ % kAppliedAtOnce.value() == 0) {
+  if (applied_++ % kAppliedAtOnce.value() == 0 || state_->env.clock().Now() >= turn_ends_) {
     state_->env.executor().Yield();
+    turn_ends_ = state_->env.clock().Now() + kLoadTurnMax;
     runner_->RestartClock();
   }
   replies_.Clear();

@@ -77,6 +77,7 @@ class StagedDataset {
   void RunScript(const CommandRef& command, ReplyWriter& reply);
 
   uint64_t applied_ = 0;
+  Instant turn_ends_ = Instant::Never();
 };
 
 // Summed over the shards. Requires every token.
