@@ -5,7 +5,7 @@ import os
 import re
 from collections.abc import Iterator
 
-import yaml
+import yaml  # type: ignore[import]
 
 import tree
 from control_plane import Object
@@ -49,7 +49,7 @@ def _check_monitoring(site: Site) -> None:
     for rule, original in zip(*([rule for group in rules["groups"] for rule in group["rules"]]
                                 for rules in (found["PrometheusRule", "shop-norn"]["spec"], packaged)), strict=True):
         assert all(after == "{" + own for after in re.findall(r"\b(?:norn_\w+|up\b)(.{0,%d})" % (len(own) + 1), rule["expr"])), rule["expr"]
-        plain = rule["expr"].replace("up{" + own, 'up{job="norn"').replace(own + ",", "").replace("{" + own + "}", "")
+        plain = re.sub(r"\bup\{" + own, 'up{job="norn"', rule["expr"]).replace(own + ",", "").replace("{" + own + "}", "")
         assert {**rule, "expr": plain} == original, rule
 
 

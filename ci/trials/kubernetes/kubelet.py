@@ -152,7 +152,7 @@ class Pod:
             return
         (spec,) = self._pod["spec"]["containers"]
         ended = phase in ("Succeeded", "Failed")
-        state = {"terminated": {"exitCode": int(phase == "Failed")}} if ended else {"running": {"startedAt": _now()}}
+        state: Object = {"terminated": {"exitCode": int(phase == "Failed")}} if ended else {"running": {"startedAt": _now()}}
         truths = {"PodScheduled": True, "Initialized": True, "ContainersReady": ready, "Ready": ready}
         status = {"phase": phase, "podIP": self.address or None, "podIPs": [{"ip": self.address}] if self.address else None,
                   "conditions": [{"type": kind, "status": str(truth), "lastTransitionTime": _now()} for kind, truth in truths.items()],

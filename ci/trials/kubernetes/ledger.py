@@ -83,10 +83,6 @@ class Ledger:
         before = list(self._next)
         until(lambda: all(now >= then + count for now, then in zip(self._next, before)), "writes are acknowledged", 0.05)
 
-    def longest_wait_s(self) -> float:
-        self.await_writes()
-        return self._figures.longest_wait_s
-
     def take_figures(self) -> Figures:
         with self._lock:
             figures, self._figures = self._figures, Figures()

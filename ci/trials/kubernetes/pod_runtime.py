@@ -89,7 +89,7 @@ class Container:
         """Returns whether process 1 has got it. It gets no SIGTERM before it has a use for that."""
         pid = self._pid()
         with contextlib.suppress(OSError):
-            if pid is not None and (number == signal.SIGKILL or self._takes(pid, number)):
+            if pid is not None and (number != signal.SIGTERM or self._takes(pid, number)):
                 os.kill(pid, number)
                 return True
         return False

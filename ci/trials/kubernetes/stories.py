@@ -1,12 +1,15 @@
 """What is done to each shape of the chart. A story yields the title of each step before it takes it."""
 
+import json
 import os
+import signal
+import time
 from collections.abc import Callable, Iterator
 
 from certificates import Certificates
 from control_plane import CORE, NAMESPACE, Object, until
 from helm_release import CHART, Release, Site
-from kubelet import HOSTS, NEXT_TAG, Pod
+from kubelet import HOSTS, NEXT_TAG, Pod, http_get
 from ledger import Client
 from pod_network import DOMAIN
 from wire import Wire
@@ -213,6 +216,31 @@ def shard(site: Site, install: Install) -> Steps:
     _sentinel_names_primary(release)
 
 
+def _load_slowly(release: Release) -> Steps:
+    yield "a load takes longer than any probe waits"
+    client = Client(release.connect)
+    client.insist("SETBIT", "wide", 8 * (_MAXMEMORY // 4), 1)
+    for _ in range(400):  # few bytes in the log, and seconds to replay
+        client.insist("BITOP", "NOT", "inverted", "wide")
+    client.insist("DEL", "wide", "inverted")
+    (old,) = release.pods()
+    impatient = {"periodSeconds": 1, "failureThreshold": 10}
+    release.plane.output("helm", "upgrade", release.name, CHART, "--reuse-values", "--values=-",
+                         stdin=json.dumps({"startupProbe": impatient, "livenessProbe": impatient}))
+
+    def is_loading(pod: Pod) -> bool:
+        return pod.address != "" and "loading" in http_get(pod.address, 9121, "/in-step", 5)[1]
+    (pod,) = until(lambda: [pod for pod in release.pods() if pod.uid != old.uid and is_loading(pod)], "the new pod loads", 0.02)
+    assert pod.container is not None
+    for _ in range(75):  # 15 s, as under a quota of 2% of a CPU
+        pod.container.signal(signal.SIGSTOP)
+        time.sleep(0.2)
+        pod.container.signal(signal.SIGCONT)
+        time.sleep(0.004)
+    assert is_loading(pod), "the load was too short to tell"
+    release.await_pods()
+
+
 def server(site: Site, install: Install) -> Steps:
     """one server; the image by itself"""
     yield "helm install --wait"
@@ -221,11 +249,7 @@ def server(site: Site, install: Install) -> Steps:
     yield from _test(release)
     assert release.ledger.notices_a_loss(), "the check for lost writes cannot fail"
     yield from _delete_all(release, "--force", "--grace-period=0")
-    release.ledger.await_writes(100)
-    impatient = {"periodSeconds": 1, "failureThreshold": 10}
-    slow = {"extraConfig": "key-load-delay 100000", "startupProbe": impatient, "livenessProbe": impatient}  # 20 s for these 200 writes
-    yield from _roll(release, "a load takes longer than any probe waits", lambda: release.upgrade(slow))
-    assert release.ledger.longest_wait_s() > 20, "the load was short"
+    yield from _load_slowly(release)
     yield "an upgrade to another architecture is refused"
     refused = site.plane.run("helm", "upgrade", "small", CHART, "--reuse-values", "--set=architecture=cluster")
     assert "cannot become cluster" in refused.stderr, refused.stderr
