@@ -127,6 +127,8 @@ set(NORN_PARTS_engine_env engine/env/abi)
 set(NORN_PARTS_engine_persist engine/persist/load)
 set(NORN_PARTS_engine_search engine/search/text engine/search/graphs engine/search/hybrid engine/search/spelling)
 set(NORN_PARTS_net net/backup net/cluster net/elastic net/endpoint net/endpoint/push net/endpoint/whole net/http net/peer net/replication net/sentinel net/spread net/wire)
+list(APPEND NORN_PARTS_net net/meter)
+set(NORN_PARTS_server server/local)
 set(NORN_PARTS_scenarios scenarios/spec scenarios/history scenarios/recordings scenarios/clients scenarios/nodes
     scenarios/trace scenarios/checks scenarios/drills scenarios/drills/cluster scenarios/drills/large scenarios/drills/script scenarios/drills/sync
     scenarios/drills/endpoint scenarios/drills/transcripts scenarios/runner scenarios/page scenarios/tests
@@ -223,11 +225,12 @@ norn_rung(engine/fiber engine_env Boost::context)
 norn_rung(engine/config engine_env)
 norn_rung(engine/acl engine_config)
 norn_rung(engine/spread engine_acl)
+norn_rung(engine/meter engine_acl engine_fiber)
 norn_rung(engine/tls engine_config engine_fiber OpenSSL::SSL)
 norn_rung(engine/structs engine_base)
 norn_rung(engine/keyspace engine_structs engine_config engine_fiber)
 norn_rung(engine/types engine_keyspace)
-norn_rung(engine/session engine_types engine_acl)
+norn_rung(engine/session engine_types engine_meter)
 # Linked statically: engine/script/read_only.cc and short_numbers.cc come between Lua's own object files.
 find_library(NORN_LUA liblua5.1.a REQUIRED)
 norn_rung(engine/script engine_session absl::flat_hash_map ${NORN_LUA})

@@ -12,6 +12,7 @@
 #include "engine/shard/runner.h"
 #include "engine/shard/subscriptions.h"
 #include "engine/shard/transaction.h"
+#include "net/rate_wait.h"
 #include "net/wire/local_streams.h"
 
 namespace norn::net {
@@ -412,7 +413,11 @@ bool Connection::RunBatch(WorkArea& area) {
   TakePushes(area.replies);
   LimitReplies(area);
   ReplyWriter reply(area.replies, session_.resp);
-  area.service->Run(area.commands, session_, reply, *this);
+  if (__builtin_expect(state_->meter.HasRates(state_->users), 0)) {
+    RunAtRate(*state_, *area.service, area.commands, session_, reply, *this);
+  } else {
+    area.service->Run(area.commands, session_, reply, *this);
+  }
   if (HasPlacedArgs()) placed_->Clear();
   if (area.replies.exceeded()) CloseOverLimit();
   return !closing_;

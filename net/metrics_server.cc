@@ -241,6 +241,7 @@ HttpResponse MetricsServer::Scrape(const HttpRequest& request) {
   const absl::Cleanup leave = [this] { --scrapes_; };
   std::string more_info = ClusterInfo();
   more_info += SearchInfo();
+  if (more_figures_) more_info += more_figures_();
   const bool open =
       config::Lower(request.headers).find("application/openmetrics-text") != std::string::npos;
   HttpResponse response{.type = open ? kOpenMetricsType : kPrometheusType};

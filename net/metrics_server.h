@@ -8,6 +8,7 @@
 // Lives on executor 0.
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -37,6 +38,9 @@ class MetricsServer {
   void OnStarted() { started_ = true; }
   void Stop();
   PrometheusStorage& storage() { return storage_; }
+  // As ProcessHooks::more_figures.
+  void set_more_figures(std::function<std::string()> more) { more_figures_ = std::move(more); }
+  HttpResponse Ready();
 
  private:
   class Idle;
@@ -50,13 +54,13 @@ class MetricsServer {
   HttpConnection Greet(const std::shared_ptr<env::Stream>& transport, Instant deadline);
   // Returns nullopt if the response is sent already.
   std::optional<HttpResponse> Answer(std::string_view head, HttpConnection& connection);
-  HttpResponse Ready();
   HttpResponse Scrape(const HttpRequest& request);
   std::string ClusterInfo();
   std::string SearchInfo();
 
   Node& node_;
   PrometheusStorage storage_;
+  std::function<std::string()> more_figures_;
   std::vector<BindAddress> places_;
   std::vector<std::shared_ptr<env::Listener>> listeners_;
   // Connections before their request or after their response, oldest first.

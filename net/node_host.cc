@@ -18,6 +18,7 @@
 #include "net/connection.h"
 #include "net/endpoint/endpoint.h"
 #include "net/endpoint/push/feed_hub.h"
+#include "net/meter/bookkeeper.h"
 #include "net/peer/peer_pool.h"
 #include "net/sentinel/sentinel_port.h"
 #include "net/spread/spread.h"
@@ -70,7 +71,7 @@ std::string CannotListen(std::string_view address) {
 std::vector<BindAddress> PlacesOf(const config::Options& options) {
   std::vector<BindAddress> places;
   const auto add = [&](int64_t port, bool tls, std::string_view prefix) {
-    for (const std::string& word : options.bind) {
+    for (const std::string& word : prefix.empty() ? options.bind : config::EndpointBind(options)) {
       if (port == 0) return;
       BindAddress place = ParseBind(word, port);
       place.address = fmt::format("{}{}{}", tls ? kTlsPrefix : "", prefix, place.address);
@@ -128,6 +129,8 @@ NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
   snapshot_offer_ = std::make_unique<backup::SnapshotOffer>(
       node_, *replication_, cluster_ ? &cluster_->peers() : nullptr);
   node_.SetBackup(*snapshot_offer_);
+  bookkeeper_ = std::make_unique<Bookkeeper>(node_, cluster_.get(), peer_pool_.get());
+  node_.SetUsage(*bookkeeper_);
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     executors_.push_back(
         std::make_unique<PerExecutor>(node_, node_.state(i), tls_, of_slots, attendances_));
@@ -160,6 +163,7 @@ absl::Status NodeHost::Start() {
   WarnIfOpenToAll();
   if (absl::Status tls = tls_.Apply(node_.config().options); !tls.ok()) return tls;
   if (absl::Status listening = Listen(node_.config().options); !listening.ok()) return listening;
+  metrics_.set_more_figures(process_.more_figures);
   if (absl::Status s = metrics_.Listen(node_.config().options); !s.ok()) return s;
   node_.SetHooks(NodeHooks{
       .apply_effect = [this](config::Effect effect,
@@ -185,6 +189,7 @@ absl::Status NodeHost::Start() {
     if (absl::Status started = cluster_->Start(); !started.ok()) return started;
     if (absl::Status started = sentinel_->Start(); !started.ok()) return started;
   }
+  bookkeeper_->Start();
   if (spread_ != nullptr) spread_->Start();
   metrics_.OnStarted();
   OpenDoors();
@@ -204,8 +209,10 @@ void NodeHost::WarnIfOpenToAll() {
   const bool by_endpoint =
       (options.endpoint_port != 0 || options.endpoint_read_port != 0) &&
       (!options.endpoint_tls || options.tls_auth_clients != config::TlsAuthClients::kYes);
-  if (options.protected_mode || (options.port == 0 && !by_tls && !by_endpoint)) return;
-  if (std::ranges::none_of(options.bind, reaches_others)) return;
+  const bool is_open =
+      ((options.port != 0 || by_tls) && std::ranges::any_of(options.bind, reaches_others)) ||
+      (by_endpoint && std::ranges::any_of(config::EndpointBind(options), reaches_others));
+  if (options.protected_mode || !is_open) return;
   if (!acl::Find(*state.users, acl::kDefaultUser)->needs_no_password()) return;
   node_.state(0).log.Warning(
       "WARNING: protected-mode is off and the default user has no password: every machine that "
@@ -364,6 +371,7 @@ void NodeHost::StopListening() {
   if (cluster_ != nullptr) {
     replication_->sync().Seal();
     cluster_->SettleFile();
+    bookkeeper_->Stop();
     PostCall(env_.executor(), 0, [this] { cluster_->Stop(); });
     PostCall(env_.executor(), 0, [this] { sentinel_->Stop(); });
   }
@@ -429,6 +437,7 @@ void NodeHost::AcceptLoop(uint32_t executor, env::Listener* listener, Door door)
   PerExecutor& here = *executors_[executor];
   while (!here.open) here.opening.Wait(Instant::Never());
   if (door.kind != Door::Kind::kNode) endpoint_->AwaitHub();
+  if (door.kind != Door::Kind::kNode && process_.await_endpoint) process_.await_endpoint();
   const config::Options& options = node_.state(executor).options();
   LinePace pace;
   for (int64_t accepted = 1;; ++accepted) {

@@ -30,6 +30,7 @@ class Endpoint;
 class FeedHub;
 class Hub;
 }  // namespace endpoint
+class Bookkeeper;
 class PeerPool;
 class RoutedLinks;
 class SentinelPort;
@@ -42,6 +43,10 @@ struct ProcessHooks {
   std::function<absl::Status(config::Effect, const config::Options& after)> apply_effect;
   std::function<void(bool replica)> on_role;  // as NodeHooks::on_role
   std::function<void()> on_end;  // nothing can call the end off any more; executor 0, must not park
+  // Parks until the endpoint may accept its first client. Any executor.
+  std::function<void()> await_endpoint = {};
+  // Returns lines as of INFO, for the metrics. Executor 0; may park.
+  std::function<std::string()> more_figures = {};
 };
 
 class NodeHost {
@@ -62,6 +67,9 @@ class NodeHost {
   // Ends the node as shutdown-on-sigterm or shutdown-on-sigint says. False: it serves on, because the disk failed or somebody
   // called the end off, and may be told again. `again`: by a second signal, which waits for replicas, but for nothing else. Requires: called from a fiber. Parks.
   bool Stop(StopSignal signal, bool again = false);
+
+  // As /ready says. Executor 0; may park.
+  bool IsReady() { return metrics_.Ready().status == HttpResponse().status; }
 
   Node& node() { return node_; }
   Replication& replication() { return *replication_; }
@@ -147,6 +155,7 @@ class NodeHost {
   std::unique_ptr<PeerPool> peer_pool_;
   std::unique_ptr<RoutedLinks> routed_links_;
   std::unique_ptr<Spread> spread_;
+  std::unique_ptr<Bookkeeper> bookkeeper_;
   std::unique_ptr<StopCarrier> stop_carrier_;
   std::unique_ptr<endpoint::Endpoint> endpoint_;
   std::unique_ptr<endpoint::FeedHub> feed_hub_;

@@ -42,6 +42,8 @@ std::string_view TextOf(RuleError error) {
              "channels";
     case RuleError::kNoSuchPassword:
       return "The password you are trying to remove from the user does not exist";
+    case RuleError::kBadRate:
+      return "A rate is a whole number of units a second, at most 1000000000000; 0 removes it";
     case RuleError::kBadHash:
       return "The password hash must be exactly 64 characters and contain only lowercase "
              "hexadecimal characters";

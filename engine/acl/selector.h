@@ -24,6 +24,7 @@ enum class RuleError : uint8_t {
   kChannelsAfterAll,
   kNoSuchPassword,
   kBadHash,
+  kBadRate,
   kFirstArgumentOfSubcommand,
   kDatabaseOutOfRange,
 };

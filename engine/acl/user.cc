@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/base/sha256.h"
 #include "engine/config/words.h"
@@ -10,6 +11,8 @@ namespace norn::acl {
 namespace {
 
 constexpr size_t kHashChars = 64;
+constexpr std::string_view kRateRule = "rate=";
+constexpr uint64_t kRateMax = 1'000'000'000'000;
 
 bool IsHash(std::string_view text) {
   return text.size() == kHashChars &&
@@ -32,6 +35,7 @@ bool SameSecret(std::string_view given, std::string_view secret) {
 RuleError User::Apply(std::string_view rule, const Rulebook& book) {
   if (rule.empty() || ApplyWord(config::Lower(rule), book)) return RuleError::kNone;
   if (std::string_view("><#!").find(rule[0]) != std::string_view::npos) return ChangePassword(rule);
+  if (config::Lower(rule).starts_with(kRateRule)) return SetRate(rule.substr(kRateRule.size()));
   if (rule.starts_with('(') && rule.ends_with(')')) {
     return AddSelector(rule.substr(1, rule.size() - 2), book);
   }
@@ -71,6 +75,16 @@ RuleError User::ChangePassword(std::string_view rule) {
   } else {
     passwords_.erase(known);
   }
+  return RuleError::kNone;
+}
+
+RuleError User::SetRate(std::string_view number) {
+  const std::optional<uint64_t> rate = ParseUint64(number);
+  if (!rate || *rate > kRateMax) return RuleError::kBadRate;
+  if (*rate == rate_) return RuleError::kNone;
+  rate_ = *rate;
+  due_time_ =
+      rate_ == 0 ? nullptr : std::make_shared<env::SharedWord>(env::SharedWord{kNothingDue});
   return RuleError::kNone;
 }
 
@@ -147,6 +161,7 @@ std::string User::Line() const {
   std::string line = "user " + name_;
   for (const std::string_view flag : Flags()) line.append(" ").append(flag);
   for (const std::string& hash : passwords_) line += " #" + hash;
+  if (rate_ != 0) line.append(" ").append(kRateRule).append(std::to_string(rate_));
   line += ' ' + root().Rules();
   for (const Selector& selector : extra_selectors()) line += " (" + selector.Rules() + ')';
   return line;

@@ -1,12 +1,15 @@
 #pragma once
 // One user: whether and with which passwords it may log in, and what it may do then.
 
+#include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "engine/acl/selector.h"
+#include "engine/env/executor.h"
 
 namespace norn::acl {
 
@@ -27,6 +30,13 @@ class User {
   bool needs_no_password() const { return no_password_; }
   // Nothing is refused to this user, whatever it is.
   bool allows_all() const { return selectors_.front().allows_all(); }
+
+  // Units a second (engine/meter); 0: no limit.
+  uint64_t rate() const { return rate_; }
+  // With a rate: the instant, in nanoseconds, at which all that the user has run on this node is paid for. It outlasts changes of
+  // other rules, and is never 0 (Executor::CompareAndSwap).
+  env::SharedWord* due_time() const { return due_time_.get(); }
+  static constexpr uint64_t kNothingDue = uint64_t{1} << 63;
 
   bool Accepts(std::string_view password) const;
 
@@ -54,6 +64,7 @@ class User {
  private:
   bool ApplyWord(std::string_view lower, const Rulebook& book);
   RuleError ChangePassword(std::string_view rule);
+  RuleError SetRate(std::string_view number);
   RuleError AddSelector(std::string_view rules, const Rulebook& book);
   void Reset(const Rulebook& book);
 
@@ -62,6 +73,8 @@ class User {
   bool no_password_ = false;
   bool sanitizes_payload_ = true;
   std::vector<std::string> passwords_;
+  uint64_t rate_ = 0;
+  std::shared_ptr<env::SharedWord> due_time_;
   std::vector<Selector> selectors_;  // never empty
 };
 

@@ -31,6 +31,7 @@
 #include "engine/config/config.h"
 #include "engine/env/env.h"
 #include "engine/keyspace/keyspace.h"
+#include "engine/meter/usage.h"
 #include "engine/pubsub/invalidations.h"
 #include "engine/pubsub/monitors.h"
 #include "engine/pubsub/pubsub.h"
@@ -41,6 +42,7 @@ class AccessControl;
 class BackupControl;
 class SpreadControl;
 class PeerLinks;
+class UsageControl;
 
 // What else holds writes back, as bits. Each lets go of its own hold only: neither CLIENT UNPAUSE nor a failover that is over lets
 // clients write while the node ends.
@@ -74,11 +76,13 @@ struct NodeStats {
   PersistenceStats persistence;
   ScriptStats scripts;
   ReplicationStats replication;
-  ExecutorStats totals;         // summed over executors
-  KeyspaceStats keyspace;       // summed over shards (keyspace.h)
-  std::vector<DbStats> dbs;     // by database index, summed over shards
-  SumsByType named;             // values of types that name themselves
-  uint64_t active_threads = 0;  // whose clients send requests
+  ExecutorStats totals;                          // summed over executors
+  KeyspaceStats keyspace;                        // summed over shards (keyspace.h)
+  std::vector<DbStats> dbs;                      // by database index, summed over shards
+  SumsByType named;                              // values of types that name themselves
+  meter::UsageByUser usage;                      // on this node, since its start
+  std::optional<meter::UsageByUser> usage_sums;  // UsageControl::KnownSums
+  uint64_t active_threads = 0;                   // whose clients send requests
   uint64_t connected_clients = 0;
   uint64_t endpoint_clients = 0;
   uint64_t endpoint_links = 0;    // from the endpoints of other nodes
@@ -194,6 +198,7 @@ class NodeControl {
   // Returns true if the message waits for a commit, and is published later. Requires the token of the channel's shard. Never parks.
   virtual bool HoldMessage(Session&, const ChannelMessage&) { return false; }
   virtual AccessControl& access() = 0;                 // access_control.h
+  virtual UsageControl* usage() { return nullptr; }    // usage_control.h; null: there is none
   virtual BackupControl* backup() { return nullptr; }  // backup_control.h; null: there is none
   virtual ReplicationControl& replication() = 0;       // replication_control.h
   virtual MigrationControl& migration() = 0;  // of the current executor; migration_control.h

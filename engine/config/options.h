@@ -37,6 +37,7 @@ struct Options {
   int64_t max_new_tls_connections_per_cycle = 0;
   int64_t endpoint_port = 0;
   int64_t endpoint_read_port = 0;
+  std::vector<std::string> endpoint_bind;
   bool endpoint_tls = false;
   int64_t endpoint_timeout = 0;  // ms; 0: by cluster-node-timeout
   bool endpoint_strict_order = false;
@@ -128,6 +129,7 @@ struct Options {
   std::string aclfile;
   AclPubsubDefault acl_pubsub_default{};
   int64_t acllog_max_len = 0;
+  int64_t meter_get_nanoseconds = 0;
   ProtectedAction enable_protected_configs{};
   ProtectedAction enable_debug_command{};
   ProtectedAction enable_module_command{};
@@ -369,6 +371,10 @@ struct Options {
 // Tells whether keys are kept by slot, and a command must keep to one: in a cluster that may have several shards.
 inline bool HasSlotRules(const Options& options) {
   return options.cluster_enabled && !options.cluster_single_shard;
+}
+
+inline const std::vector<std::string>& EndpointBind(const Options& options) {
+  return options.endpoint_bind.empty() ? options.bind : options.endpoint_bind;
 }
 
 }  // namespace norn::config

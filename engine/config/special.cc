@@ -130,6 +130,10 @@ template Reason SetAddressList<&Options::rdma_bind>(Options&, Words, bool);
 template std::string FormatAddressList<&Options::rdma_bind>(const Options&);
 template std::vector<RewriteLine> AddressListLines<&Options::rdma_bind>(const Options&,
                                                                         std::string_view);
+template Reason SetAddressList<&Options::endpoint_bind>(Options&, Words, bool);
+template std::string FormatAddressList<&Options::endpoint_bind>(const Options&);
+template std::vector<RewriteLine> AddressListLines<&Options::endpoint_bind>(const Options&,
+                                                                            std::string_view);
 template Reason SetAddressList<&Options::cluster_seeds>(Options&, Words, bool);
 template std::string FormatAddressList<&Options::cluster_seeds>(const Options&);
 template std::vector<RewriteLine> AddressListLines<&Options::cluster_seeds>(const Options&,

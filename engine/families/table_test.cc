@@ -116,6 +116,8 @@ TEST(Table, EveryRowAgreesWithTheFacts) {
                                             "client|durability",
                                             "nodeauth",
                                             "nodeshare",
+                                            "nodeusage",
+                                            "acl|usage",
                                             "snapshot"};
   size_t of_the_core = 0;  // the names of others have a dot
   for (uint32_t id = 0; id < CommandIdCount(); ++id) {

@@ -148,6 +148,9 @@ constexpr Row kRows[] = {
     {"sentinel_clients", "norn_sentinel_clients", kGauge, "Connections to sentinel-port."},
     {"sentinel_commands", "norn_sentinel_commands", kCounter, "Commands that came to sentinel-port."},
     {"sentinel_failovers", "norn_sentinel_failovers", kCounter, "Failovers that SENTINEL FAILOVER started here."},
+    {"local_nodes", "norn_local_nodes", kGauge, "Nodes that this process keeps running (elastic-provider local)."},
+    {"local_nodes_running", "norn_local_nodes_running", kGauge, "Of these: with a process now."},
+    {"local_node_restarts", "norn_local_node_restarts", kCounter, "Processes of nodes that ended unasked."},
     {"slot_migrations_done", "norn_slot_migrations", kCounter, "Slot migrations that completed."},
     {"slot_migrations_failed", "norn_slot_migrations_failed", kCounter, "Slot migrations that failed."},
 };
@@ -220,6 +223,24 @@ void AddErrors(const InfoFacts& facts, Exposition& out) {
   out.Family("norn_errors", kCounter, "Error replies by their first word.");
   for (const auto& [code, count] : facts.stats.totals.errors) {
     out.Sample(static_cast<double>(count), {{"code", code}});
+  }
+}
+
+void AddUsage(const NodeStats& stats, Exposition& out) {
+  out.Family("norn_node_user_units", kCounter,
+             "Units that a user has consumed on this node since its start.");
+  for (const auto& [user, usage] : stats.usage) out.Sample(usage.units(), {{"user", user}});
+  if (!stats.usage_sums) return;
+  out.Family("norn_user_units", kCounter, "Units that a user has consumed in the whole cluster.");
+  for (const auto& [user, usage] : *stats.usage_sums) out.Sample(usage.units(), {{"user", user}});
+  out.Family("norn_user_commands", kCounter, "Commands of a user in the whole cluster.");
+  for (const auto& [user, usage] : *stats.usage_sums) {
+    out.Sample(static_cast<double>(usage.commands), {{"user", user}});
+  }
+  out.Family("norn_user_delayed_seconds", kCounter,
+             "Time in which a user's rate held clients back, summed over the cluster's threads.");
+  for (const auto& [user, usage] : *stats.usage_sums) {
+    out.Sample(static_cast<double>(usage.delayed_us) / 1e6, {{"user", user}});
   }
 }
 
@@ -301,7 +322,8 @@ std::string AllFields(const InfoFacts& facts) {
   constexpr std::string_view kModules[] = {"modules"};
   return ModuleFigures(facts.stats.named, kModules) +
          InfoText(facts, ~(Bit(InfoSection::kCommandStats) | Bit(InfoSection::kErrorStats) |
-                           Bit(InfoSection::kLatencyStats) | Bit(InfoSection::kKeyspace)));
+                           Bit(InfoSection::kLatencyStats) | Bit(InfoSection::kUsage) |
+                           Bit(InfoSection::kKeyspace)));
 }
 
 }  // namespace
@@ -316,6 +338,7 @@ std::string NodeMetrics(const InfoFacts& facts, std::string_view more_info, Metr
   AddDatabases(facts, out);
   AddReplicas(fields, out);
   AddErrors(facts, out);
+  AddUsage(facts.stats, out);
   AddCommands(facts, out);
   return out.Take();
 }

@@ -89,6 +89,9 @@ class Node : public NodeControl {
   // Before the first connection; it outlives the node's use of it.
   void SetBackup(BackupControl& backup) { backup_ = &backup; }
   BackupControl* backup() override { return backup_; }
+  // Likewise.
+  void SetUsage(UsageControl& usage) { usage_ = &usage; }
+  UsageControl* usage() override { return usage_; }
   // Executor 0.
   SnapshotWriter& snapshots() { return *snapshots_; }
   persist::RdbEncodeOptions SnapshotEncodeOptions() const { return persistence_->EncodeOptions(); }
@@ -221,6 +224,7 @@ class Node : public NodeControl {
   HostFacts host_;
   NodeHooks hooks_;
   BackupControl* backup_ = nullptr;
+  UsageControl* usage_ = nullptr;
   SpreadControl* spread_ = nullptr;
   ReplicationControl* replication_ = nullptr;
   std::vector<MigrationControl*> migration_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/command/usage_control.h"
 #include "engine/node/client_memory.h"
 #include "engine/session/peer_link.h"
 #include "engine/shard/gather.h"
@@ -17,6 +18,7 @@ namespace {
 
 void AddExecutor(const NodeStats& part, NodeStats* sum) {
   sum->totals.Add(part.totals);
+  for (const auto& [user, usage] : part.usage) sum->usage[user].Add(usage);
   const ScriptStats before = sum->scripts;
   sum->scripts = part.scripts;
   sum->scripts.vm_eval_bytes += before.vm_eval_bytes;
@@ -127,6 +129,7 @@ void NodeStatistics::DescribeExecutor(uint32_t executor, NodeStats* part) {
   const ClientRegistry& clients = clients_.registry(executor);
   const PerExecutor& here = executors_[executor];
   part->totals = state.stats;
+  state.meter.AddTo(&part->usage);
   part->scripts = state.scripts->stats();
   part->active_threads = balancer_.is_active(executor) ? 1 : 0;
   for (const auto& [id, client] : clients) {
@@ -193,6 +196,7 @@ NodeStats NodeStatistics::Gather(Looks looks) {
     sum.tls = tls_facts_;
     sum.persistence = persistence_.Stats(sum.keyspace.changes);
     sum.denials = access_.log().totals();
+    if (UsageControl* const usage = node_.usage()) sum.usage_sums = usage->KnownSums(sum.usage);
     const std::optional<Instant> ends_by = shutdown_.deadline();
     if (ends_by) sum.shutdown_in_ms = (*ends_by - env_.clock().Now()).millis();
     sum.instantaneous_repl_input_kbps = repl_input_rate_.PerSecond() / 1024;

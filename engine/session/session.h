@@ -100,6 +100,13 @@ struct ClientTracking {
 // SCRIPT DEBUG, for the next script. kApart: its writes stay unseen by others, and are dropped at the end.
 enum class ScriptDebug : uint8_t { kNo, kApart, kInPlace };
 
+// What a command costs its user (engine/shard/billing.h).
+enum class Billing : uint8_t {
+  kWhole,
+  kPart,  // it is one of the calls that an endpoint makes for a command
+  kNone,
+};
+
 struct Session {
   ClientId id;
   DbIndex db;
@@ -110,6 +117,9 @@ struct Session {
   uint32_t rights = 1;        // another number whenever it may do something else than before
   std::shared_ptr<const acl::User>
       user;  // null: no client of a user (a primary, a log); nothing is refused to it
+  Billing billing = Billing::kWhole;
+  std::shared_ptr<const acl::User> payer;  // without `user`: for whom an endpoint uses all rights
+  Duration query_time;                     // that the search which runs has had the executor
   bool no_evict = false;
   bool no_touch = false;
   bool import_source = false;      // fills a server in import mode: sees what expired

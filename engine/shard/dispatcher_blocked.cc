@@ -5,6 +5,7 @@
 
 #include "engine/command/errors.h"
 #include "engine/session/watched_wait.h"
+#include "engine/shard/billing.h"
 #include "engine/shard/blocking.h"
 #include "engine/shard/dispatcher.h"
 #include "engine/shard/gates.h"
@@ -51,6 +52,7 @@ void Dispatcher::AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& to
       if (command.spec->Has(kRepliesAtTimeout)) return RunAgain(blocked.command(), session, reply);
       ++state_.stats.commands[command.spec->id].calls;
       ++state_.stats.commands_processed;
+      Bill(state_, session, *command.spec, command.request_bytes, Duration());
       return reply.NullArray();
   }
 }

@@ -24,6 +24,7 @@
 #include "engine/env/logger.h"
 #include "engine/fiber/wait_queue.h"
 #include "engine/keyspace/eviction.h"
+#include "engine/meter/meter.h"
 #include "engine/shard/command_names.h"
 #include "engine/shard/memory_account.h"
 #include "engine/shard/shard.h"
@@ -140,6 +141,7 @@ struct ExecutorState {
       users;  // the same on every executor; by post, under every token
   const std::unique_ptr<ScriptHome> scripts;
   ExecutorStats stats;
+  meter::Meter meter{env.executor()};
   NodeCondition condition;
   // Of a node in a cluster; else none of them is looked at.
   const bool cluster_mode;

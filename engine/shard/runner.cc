@@ -13,6 +13,7 @@
 #include "engine/families/server/command_log.h"
 #include "engine/pubsub/tracking_word.h"
 #include "engine/shard/access_gate.h"
+#include "engine/shard/billing.h"
 #include "engine/shard/blocking.h"
 #include "engine/shard/command_service.h"
 #include "engine/shard/gates.h"
@@ -424,8 +425,17 @@ bool Runner::FitsMemory(const CommandSpec& spec, std::span<const uint32_t> shard
   return room.outcome != Room::kFull;
 }
 
-void Runner::Account(const CommandRef& command, const Session& session, Duration took,
-                     size_t reply_bytes, const ReplyWriter& reply, bool counts_error) {
+// A command that holds no token spends its time waiting: for replicas, the disk or other nodes. A search counts its own work.
+[[gnu::noinline]] Duration Runner::TimeToBill(const CommandRef& command, Session& session,
+                                              Duration took) const {
+  const Duration of_query = std::exchange(session.query_time, Duration());
+  const bool works = session.billing == Billing::kPart ||
+                     command.spec->placement == Placement::kScript || !HeldBy(command).empty();
+  return works ? took : of_query;
+}
+
+void Runner::Account(const CommandRef& command, Session& session, Duration took, size_t reply_bytes,
+                     const ReplyWriter& reply, bool counts_error) {
   const config::Options& options = state_.options();
   if (__builtin_expect(state_.slot_counters != nullptr, 0)) {
     if (SlotCost* cost = CostOf(command)) {
@@ -434,6 +444,10 @@ void Runner::Account(const CommandRef& command, const Session& session, Duration
       cost->output_bytes += reply_bytes;
     }
   }
+  Bill(state_, session, *command.spec, command.request_bytes + reply_bytes,
+       took.ns > options.meter_get_nanoseconds || session.query_time.ns != 0
+           ? TimeToBill(command, session, took)
+           : Duration());
   CommandStats& stats = state_.stats.commands[command.spec->id];
   ++stats.calls;
   stats.nanos += static_cast<uint64_t>(took.ns);
@@ -467,7 +481,7 @@ void Runner::Account(const CommandRef& command, const Session& session, Duration
   }
 }
 
-void Runner::FinishScript(const CommandRef& command, const Session& session, Instant began,
+void Runner::FinishScript(const CommandRef& command, Session& session, Instant began,
                           size_t reply_before, ReplyWriter& reply, bool error_was_counted) {
   time_.Lap();
   const size_t reply_bytes = std::max(reply.out().size(), reply_before) - reply_before;

@@ -187,8 +187,8 @@ class Runner final : private ReplyPace {
     told_ = time_.wall();
   }
   // Counts a script that began at `began`; its reply stands behind `reply_before`. `error_was_counted`: as that of a command in it.
-  void FinishScript(const CommandRef& command, const Session& session, Instant began,
-                    size_t reply_before, ReplyWriter& reply, bool error_was_counted);
+  void FinishScript(const CommandRef& command, Session& session, Instant began, size_t reply_before,
+                    ReplyWriter& reply, bool error_was_counted);
 
   // Commands and refusals of this runner that ended in an error.
   uint64_t errors() const { return errors_; }
@@ -222,7 +222,8 @@ class Runner final : private ReplyPace {
   void Record(const CommandRef& command, DbIndex db, const Effect& effect, uint64_t changes_before);
   // False, with the error written, when memory is full and nothing can be evicted.
   bool HasMemory(const CommandRef& command, ReplyWriter& reply);
-  void Account(const CommandRef& command, const Session& session, Duration took, size_t reply_bytes,
+  Duration TimeToBill(const CommandRef& command, Session& session, Duration took) const;
+  void Account(const CommandRef& command, Session& session, Duration took, size_t reply_bytes,
                const ReplyWriter& reply, bool counts_error = true);
   // A script may make up codes without end.
   void CountErrors(const ReplyWriter& reply, bool of_script = false);

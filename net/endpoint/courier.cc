@@ -58,12 +58,14 @@ class LocalGuise {
         readonly_(std::exchange(session.readonly, options.at_replica)),
         caching_(session.tracking != nullptr && session.tracking->caching) {
     session.asking = options.asking;
+    session.billing = options.billing;
   }
   LocalGuise(const LocalGuise&) = delete;
   LocalGuise& operator=(const LocalGuise&) = delete;
   ~LocalGuise() {
     session_.readonly = readonly_;
     session_.asking = false;
+    session_.billing = Billing::kWhole;
     if (session_.tracking != nullptr) session_.tracking->caching = caching_;
   }
 
@@ -76,6 +78,7 @@ class LocalGuise {
 Session NodeSessionFor(const Session& client) {
   Session session;
   session.LogIn(nullptr);
+  session.payer = client.user;
   session.id = client.id;
   session.db = client.db;
   session.resp = client.resp;

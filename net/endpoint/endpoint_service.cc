@@ -6,6 +6,7 @@
 #include "engine/base/knob.h"
 #include "engine/command/spread_control.h"
 #include "engine/shard/access_gate.h"
+#include "engine/shard/billing.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/transaction.h"
 
@@ -262,6 +263,7 @@ void EndpointService::AnswerSplit(const Item& item, std::span<Job> jobs, std::sp
   TellOutcomes(jobs, calls);
   item.hook->Merge(*this, calls);
   CountCommand();
+  BillCommand();
   EmitOwnReply();
 }
 
@@ -272,7 +274,9 @@ void EndpointService::RunAlone(const Plan& plan) {
   const bool was_in_multi = session.transaction.open;
   reply_mode_ = std::exchange(session.reply_mode, ReplyMode::kOn);
   ran_here_ = false;
+  owes_bill_ = plan.way == Way::kHook || plan.way == Way::kWait;
   Follow(plan);
+  if (owes_bill_) BillCommand();
   EmitOwnReply();
   if (!ran_here_) {
     if (plan.way != Way::kSplit && plan.way != Way::kBySlot) CountCommand();
@@ -329,6 +333,7 @@ void EndpointService::RunHere() {
   reply_mode_ = std::exchange(session.reply_mode, ReplyMode::kOn);
   own_reply_.set_resp(session.resp);
   ran_here_ = true;
+  owes_bill_ = false;
   // The dispatcher takes MULTI and its kin for writes, and WAIT would ask this node.
   if (spec_ != nullptr && spec_->placement == Placement::kDispatcher && !spec_->Has(kRunsMulti)) {
     session.wrote = wrote;
@@ -336,6 +341,7 @@ void EndpointService::RunHere() {
 }
 
 void EndpointService::Forward(const Target& to) {
+  owes_bill_ = false;
   Errand errand = ErrandTo(to);
   errand.blocks = FindTimeout(*spec_, args()).has_value();
   const Job& job = RunErrand(errand);
@@ -370,11 +376,13 @@ bool EndpointService::TakeNextAlike() {
   if (session_->close_after_reply || Resolve({next.words, next.word_count}) != spec_) return false;
   if (!PassesOwnGates(*spec_, next)) return false;
   if (!std::exchange(ran_here_, false)) CountCommand();
+  if (std::exchange(owes_bill_, true)) BillCommand();
   ++at_;
   return true;
 }
 
 void EndpointService::Refuse(std::string_view error) {
+  owes_bill_ = false;
   BreakTransaction(*session_);
   Runner(state_).Refuse(spec_, error, own_reply_);
 }
@@ -394,14 +402,18 @@ Errand EndpointService::ErrandOf(const Call& call) {
   const CommandSpec* const spec = Resolve(call.args);
   size_t bytes = 0;
   for (const std::string_view arg : call.args) bytes += arg.size();
-  return {.command = {call.args.data(), static_cast<uint32_t>(call.args.size()), bytes},
-          .spec = spec,
-          .to = call.to,
-          .options = {.as_node = call.as_node,
-                      .at_primary = call.to.kind == Target::Kind::kPrimary,
-                      .scripted = spec != nullptr && spec->placement == Placement::kScript},
-          .repeatable = call.repeatable || (!call.once && spec != nullptr && spec->Has(kReadonly)),
-          .apart = true};
+  return {
+      .command = {call.args.data(), static_cast<uint32_t>(call.args.size()), bytes},
+      .spec = spec,
+      .to = call.to,
+      .options =
+          {.as_node = call.as_node,
+           .at_primary = call.to.kind == Target::Kind::kPrimary,
+           .scripted = spec != nullptr && spec->placement == Placement::kScript,
+           // Calls by node have short deadlines, which must not pass in a user's wait for its rate.
+           .billing = call.to.kind == Target::Kind::kNode ? Billing::kNone : Billing::kPart},
+      .repeatable = call.repeatable || (!call.once && spec != nullptr && spec->Has(kReadonly)),
+      .apart = true};
 }
 
 SlotId EndpointService::AnySlot() const {
@@ -428,6 +440,10 @@ void EndpointService::EmitOwnReply() {
 void EndpointService::CountCommand() {
   session_->last_command = spec_;
   ++session_->commands_processed;
+}
+
+void EndpointService::BillCommand() {
+  Bill(state_, *session_, *spec_, commands_[at_].request_bytes + own_bytes_.size(), Duration());
 }
 
 }  // namespace norn::net::endpoint

@@ -101,6 +101,8 @@ class EndpointService final : public CommandService, private Request {
   void Emit(std::string_view bytes);
   void EmitOwnReply();
   void CountCommand();
+  // For a command that this endpoint answers from calls of its own (B2 of engine/shard/billing.h).
+  void BillCommand();
 
   // ---- endpoint_transactions.cc ----
   void Queue();
@@ -136,6 +138,7 @@ class EndpointService final : public CommandService, private Request {
   ReplyWriter own_reply_;
   ReplyMode reply_mode_ = ReplyMode::kOn;  // the client's; the session says kOn meanwhile
   bool ran_here_ = false;                  // so the dispatcher has seen to what follows a command
+  bool owes_bill_ = false;                 // no node has run or refused the command as it came
 };
 
 }  // namespace norn::net::endpoint

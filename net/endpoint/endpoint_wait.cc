@@ -73,6 +73,7 @@ void EndpointService::Wait() {
   if (acks.replicas == INT64_MAX) {  // it has written nothing
     Errand errand = ErrandTo(Target::PrimaryOf(AnySlot()));
     errand.blocks = errand.repeatable = true;
+    errand.options.billing = Billing::kNone;
     Emit(RunErrand(errand).exchange.reply);
     return courier_.EndRound();
   }
@@ -119,6 +120,7 @@ bool EndpointService::CountAcks(Acks* acks) {
     Errand errand = ErrandTo(Target::Node(one.node));
     errand.options.at_primary = errand.options.after_writes = true;
     errand.blocks = errand.apart = true;
+    errand.options.billing = Billing::kNone;
     courier_.Add(errand);
   }
   courier_.RunRound(Instant::Never());

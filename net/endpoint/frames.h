@@ -83,6 +83,8 @@ struct Context {
     kAsync = 1 << 5,  // CLIENT DURABILITY ASYNC
     kImportSource = 1 << 6,
     kOfNode = 1 << 7,  // it has all rights, whatever `user` says
+    kBilledAsPart = 1 << 8,
+    kNotBilled = 1 << 9,
   };
 
   bool operator==(const Context&) const = default;

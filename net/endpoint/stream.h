@@ -71,6 +71,7 @@ struct SendOptions {
   bool at_primary = false;    // a replica returns it, though it has no keys
   bool after_writes = false;  // for WAIT: it covers all that the node has written so far
   bool scripted = false;      // a script, whose errors say nothing about what ran
+  Billing billing = Billing::kWhole;
   // Commands to queue before it; it is EXEC then.
   const std::vector<QueuedCommand>* queue = nullptr;
 };

@@ -37,10 +37,12 @@ constexpr Duration kRemoteReadTime = Duration::Seconds(60);
 bool IsBoundForClients(const config::Options& options, std::string_view address) {
   const int64_t port = ParseInt64(address.substr(address.rfind(':') + 1)).value_or(0);
   const std::string any = AddressText(address.starts_with('[') ? "::" : "0.0.0.0", port);
-  return std::any_of(options.bind.begin(), options.bind.end(), [&](const std::string& word) {
+  const auto covers = [&](const std::string& word) {
     const std::string bound = ParseBind(word, port).address;
     return bound == address || bound == any;
-  });
+  };
+  return std::ranges::any_of(options.bind, covers) ||
+         (options.endpoint_port != 0 && std::ranges::any_of(options.endpoint_bind, covers));
 }
 
 void CheckRemoteRequest(const HttpCall& call) {

@@ -25,6 +25,7 @@ void Certificates(Site& site);
 void Refusals(Site& site);
 void ClusterOptions(Site& site);
 void SharedState(Site& site);
+void Metering(Site& site);
 void TypedSlots(Site& site);
 void Addresses(Site& site);
 void Seeds(Site& site);

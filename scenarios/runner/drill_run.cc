@@ -49,6 +49,7 @@ constexpr auto kDrills = std::to_array<NamedDrill>({
     {"refusals", drills::Refusals},
     {"cluster_options", drills::ClusterOptions},
     {"shared_state", drills::SharedState},
+    {"metering", drills::Metering},
     {"typed_slots", drills::TypedSlots},
     {"addresses", drills::Addresses},
     {"seeds", drills::Seeds},

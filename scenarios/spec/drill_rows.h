@@ -41,6 +41,7 @@ inline constexpr auto kDrillRows = std::to_array<DrillRow>({
     {"refusals", 1, 3, false, "options_hold"},
     {"cluster_options", 1, 3, true, "options_hold"},
     {"shared_state", 1, 2, true, "options_hold"},
+    {"metering", 1, 2, true, "replies_true options_hold"},
     {"typed_slots", 1, 3, true, "replies_true copies_equal"},
     {"addresses", 1, 3, true, "options_hold copies_equal"},
     {"seeds", 1, 3, true, "options_hold"},

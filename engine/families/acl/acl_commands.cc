@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "engine/command/access_control.h"
 #include "engine/command/node_control.h"
 #include "engine/command/replies.h"
+#include "engine/command/usage_control.h"
 #include "engine/families/acl/acl_handlers.h"
 
 namespace norn::handlers {
@@ -154,7 +156,7 @@ void AclGenPass(CommandContext& c) {
 void AclGetUser(CommandContext& c) {
   const acl::UserRef user = acl::Find(c.node.access().users(), c.word(2));
   if (user == nullptr) return c.reply.Null();
-  c.reply.Map(3 + SelectorFields(user->root()));
+  c.reply.Map(3 + SelectorFields(user->root()) + (user->rate() != 0 ? 1 : 0));
   c.reply.Bulk("flags");
   const std::vector<std::string_view> flags = user->Flags();
   c.reply.Set(flags.size());
@@ -169,12 +171,41 @@ void AclGetUser(CommandContext& c) {
     c.reply.Map(SelectorFields(selector));
     ReplySelector(c, selector);
   }
+  if (user->rate() == 0) return;
+  c.reply.Bulk("rate");
+  c.reply.Integer(static_cast<int64_t>(user->rate()));
 }
 
 void AclList(CommandContext& c) {
   const acl::Users& users = c.node.access().users();
   c.reply.Array(users.size());
   for (const auto& [name, user] : users) c.reply.Bulk(user->Line());
+}
+
+void AclUsage(CommandContext& c) {
+  UsageControl* const control = c.node.usage();
+  meter::UsageByUser sums = control != nullptr ? control->Gather() : meter::UsageByUser();
+  const acl::Users& users = c.node.access().users();
+  for (const auto& [name, user] : users) sums.try_emplace(name);
+  if (c.count() > 2) {
+    const std::set<std::string_view> wanted(c.words.begin() + 2, c.words.end());
+    std::erase_if(sums, [&](const auto& entry) { return !wanted.contains(entry.first); });
+  }
+  c.reply.Map(sums.size());
+  for (const auto& [name, usage] : sums) {
+    const acl::UserRef user = acl::Find(users, name);
+    const std::pair<std::string_view, uint64_t> fields[] = {
+        {"units", usage.whole_units()},
+        {"commands", usage.commands},
+        {"delayed-ms", usage.delayed_us / 1000},
+        {"rate", user != nullptr ? user->rate() : 0}};
+    c.reply.Bulk(name);
+    c.reply.Map(std::size(fields));
+    for (const auto& [field, value] : fields) {
+      c.reply.Bulk(field);
+      c.reply.Integer(static_cast<int64_t>(value));
+    }
+  }
 }
 
 void AclUsers(CommandContext& c) {
@@ -239,6 +270,8 @@ void AclHelp(CommandContext& c) {
                 "    Write the users to the ACL file.",
                 "SETUSER <username> [<rule> ...]",
                 "    Create a user, or change its rules.",
+                "USAGE [<username> ...]",
+                "    The units that all users, or these, have consumed.",
                 "USERS",
                 "    The names of all users.",
                 "WHOAMI",

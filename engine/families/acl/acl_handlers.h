@@ -16,6 +16,7 @@ void AclLoad(CommandContext& c);
 void AclLog(CommandContext& c);
 void AclSave(CommandContext& c);
 void AclSetUser(CommandContext& c);
+void AclUsage(CommandContext& c);
 void AclUsers(CommandContext& c);
 void AclWhoAmI(CommandContext& c);
 

@@ -23,6 +23,7 @@ inline constexpr CommandSpec kAclSubcommandRows[] = {
     {"acl|log", -2, kAdmin | kAclFlags, "", "", Placement::kHome, handlers::AclLog, "server", "6.0.0", "O(N), N the entries replied", "Lists recent security events.", "[operation:oneof(count:integer|reset:RESET)]"},
     {"acl|save", 2, kAdmin | kAclFlags, "", "", Placement::kHome, handlers::AclSave, "server", "6.0.0", "O(N), N the users", "Saves the rules of all users to the ACL file.", "", "request_policy:all_nodes,response_policy:all_succeeded"},
     {"acl|setuser", -3, kAdmin | kAclFlags, "", "", Placement::kAllShards, handlers::AclSetUser, "server", "6.0.0", "O(N), N the rules given", "Creates a user, or modifies its rules.", "username:string [rule:string]...", "request_policy:all_nodes,response_policy:all_succeeded", {}, {}, nullptr, nullptr, handlers::IsSecretOfAcl},
+    {"acl|usage", -2, kAdmin | kNoScript | kStale | kNoMulti, "", "", Placement::kHome, handlers::AclUsage, "server", "9.1.0", "O(N), N the nodes and users", "Returns the units that users have consumed in the whole cluster.", "[username:string]...", "nondeterministic_output", {}, {}, nullptr, nullptr, handlers::IsSecretOfAcl},
     {"acl|users", 2, kAdmin | kAclFlags, "", "", Placement::kHome, handlers::AclUsers, "server", "6.0.0", "O(N), N the users", "Lists the names of all users.", ""},
     {"acl|whoami", 2, kAclFlags, "", "", Placement::kHome, handlers::AclWhoAmI, "server", "6.0.0", "O(1)", "Returns the user of this connection.", ""},
 };

@@ -29,6 +29,7 @@ constexpr std::array<Section, kInfoSections> kSections = {{
     {InfoSection::kCommandStats, "commandstats", false, InfoCommandStats},
     {InfoSection::kErrorStats, "errorstats", true, InfoErrorStats},
     {InfoSection::kLatencyStats, "latencystats", false, InfoLatencyStats},
+    {InfoSection::kUsage, "usage", false, InfoUsage},
     {InfoSection::kCluster, "cluster", true, InfoCluster},
     {InfoSection::kKeyspace, "keyspace", true, InfoKeyspace},
     {InfoSection::kTls, "tls", true, InfoTls},

@@ -29,11 +29,12 @@ enum class InfoSection : uint8_t {
   kCommandStats,
   kErrorStats,
   kLatencyStats,
+  kUsage,
   kCluster,
   kKeyspace,
   kTls,
 };
-inline constexpr size_t kInfoSections = 14;
+inline constexpr size_t kInfoSections = 15;
 
 // A set of sections, one bit each.
 using InfoSections = uint32_t;
@@ -78,6 +79,7 @@ std::string InfoModules(const InfoFacts& facts);
 std::string InfoCommandStats(const InfoFacts& facts);
 std::string InfoErrorStats(const InfoFacts& facts);
 std::string InfoLatencyStats(const InfoFacts& facts);
+std::string InfoUsage(const InfoFacts& facts);
 std::string InfoCluster(const InfoFacts& facts);
 std::string InfoKeyspace(const InfoFacts& facts);
 std::string InfoTls(const InfoFacts& facts);  // empty without TLS

@@ -1,7 +1,10 @@
 // INFO.
 
+#include <algorithm>
+
 #include "engine/command/node_control.h"
 #include "engine/command/replication_control.h"
+#include "engine/command/usage_control.h"
 #include "engine/families/search_control.h"
 #include "engine/families/server/info.h"
 #include "engine/families/server/modules.h"
@@ -32,6 +35,8 @@ void UseInfo(NodeControl& node, const NodeStats& stats, WallTime now, Instant in
 namespace handlers {
 
 void Info(CommandContext& c) {
+  const auto is_usage = [](std::string_view word) { return WordIs(word, "usage"); };
+  if (c.node.usage() != nullptr && std::ranges::any_of(c.words, is_usage)) c.node.usage()->Share();
   const std::string search = SearchInfo(c);
   UseInfo(c.node, c.node.GatherStats(), c.now, c.instant, [&](const InfoFacts& facts) {
     const auto words = c.words.subspan(1);

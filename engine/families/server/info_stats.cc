@@ -153,6 +153,25 @@ std::string InfoCommandStats(const InfoFacts& facts) {
   return lines.Take();
 }
 
+// A name is a value, in the form of a URL: it may hold any of the separators.
+std::string InfoUsage(const InfoFacts& facts) {
+  InfoLines lines("Usage");
+  const NodeStats& stats = facts.stats;
+  lines.Add("usage_scope", stats.usage_sums && facts.options.cluster_enabled ? "cluster" : "node");
+  size_t number = 0;
+  for (const auto& [user, usage] : stats.usage_sums ? *stats.usage_sums : stats.usage) {
+    std::string name;
+    for (const char c : user) {
+      const bool plain = c > ' ' && c <= '~' && c != ',' && c != '=' && c != ':' && c != '%';
+      name += plain ? std::string{c} : fmt::format("%{:02X}", static_cast<unsigned char>(c));
+    }
+    lines.Add(fmt::format("user{}", number++),
+              fmt::format("name={},units={},commands={},delayed_ms={}", name, usage.whole_units(),
+                          usage.commands, usage.delayed_us / 1000));
+  }
+  return lines.Take();
+}
+
 std::string InfoErrorStats(const InfoFacts& facts) {
   InfoLines lines("Errorstats");
   for (const auto& [code, count] : facts.stats.totals.errors) {

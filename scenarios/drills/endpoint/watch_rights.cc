@@ -60,8 +60,8 @@ class RightsWatch {
  private:
   void Define(size_t node) {
     admin_.Ask(node, fmt::format("ACL SETUSER few reset on >few-password ~*open ~*at{} +set +mset "
-                                 "+eval +multi +exec",
-                                 node));
+                                 "+eval +multi +exec rate={}",
+                                 node, rate_));
   }
 
   // The watched tag stays with shard 0, and nodes change their shard only in ways that need mending, or when it has lost its slots.
@@ -87,6 +87,7 @@ class RightsWatch {
   Site& site_;
   Door door_;
   Caller admin_;
+  const int rate_ = site_.Pick({0, 0, 5, 50});  // a user that is slowed gets the same replies
 };
 
 }  // namespace
