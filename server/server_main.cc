@@ -26,6 +26,7 @@
 #include "server/crash_report.h"
 #include "server/file_check.h"
 #include "server/leftovers.h"
+#include "server/local/local_cluster.h"
 #include "server/log_file.h"
 #include "server/oom_score.h"
 #include "server/process.h"
@@ -113,11 +114,11 @@ size_t ThreadCount(const config::Options& options) {
 void LogStart(env::Logger& log, const config::Config& config, size_t threads,
               const absl::Status& ring) {
   log.Notice("norn is starting: version={}, bits=64, pid={}, just started", kVersion, ::getpid());
-  if (config.file.empty()) {
+  if (config.file.empty() && config.options.elastic_provider_address.empty()) {
     log.Warning(
         "no config file specified, using the default config. In order to specify a config "
         "file use norn-server /path/to/norn.conf");
-  } else {
+  } else if (!config.file.empty()) {
     log.Notice("Configuration loaded from {}", config.file);
   }
   log.Notice("Running mode={}, port={}, threads={}, PID: {}",
@@ -222,8 +223,16 @@ Supervisor MeetSupervisor(const config::Options& options, env::Logger& log) {
 
 constexpr std::string_view kReadyStatus = "STATUS=Ready to accept connections";
 
+// `nodes`: of elastic-provider local, or null. Parks.
+absl::Status StartHost(net::NodeHost& host, net::ProcessHooks hooks, local::LocalCluster* nodes) {
+  if (nodes != nullptr) nodes->AddHooks(host, &hooks);
+  host.SetProcessHooks(std::move(hooks));
+  const absl::Status started = host.Start();
+  return started.ok() && nodes != nullptr ? nodes->Start(host) : started;
+}
+
 // Runs the node until it ends; the process's exit code.
-int Serve(const char* program, config::Config config) {
+int Serve(const char* program, config::Config config, local::LocalCluster* nodes) {
   const config::Options options = config.options;
   const size_t threads = ThreadCount(options);
   if (absl::Status log = LogFile(options.logfile).Check(); !log.ok()) {
@@ -275,13 +284,13 @@ int Serve(const char* program, config::Config config) {
   });
   return env.Run([&](env::Env& world) {
     host = std::make_unique<net::NodeHost>(world, config, FactsOfHost(supervisor, ring.ok()));
-    host->SetProcessHooks(
+    const net::ProcessHooks hooks(
         {.apply_effect = [&](config::Effect effect,
                              const config::Options& after) { return process.Apply(effect, after); },
          .on_role = set_role,
          .on_end = [&] { NotifySystemd(supervisor, "STOPPING=1\nSTATUS=Exiting"); }});
     NotifySystemd(supervisor, "STATUS=Loading the data");
-    if (absl::Status status = host->Start(); !status.ok()) {
+    if (absl::Status status = StartHost(*host, hooks, nodes); !status.ok()) {
       env.Log(env::LogLevel::kWarning, MessageOf(status));
       std::fprintf(stderr, "norn-server: %s\n", std::string(MessageOf(status)).c_str());
       return env.Exit(1);
@@ -330,6 +339,9 @@ int Main(int argc, char** argv) {
   if (file_check) return RunFileCheck(*file_check, *config);
   if (*backup) return RunBackupTool(**backup, *config);
   config::Options& options = config->options;
+  const auto nodes = local::IsParent(options) ? local::LocalCluster::Prepare(&*config)
+                                              : std::unique_ptr<local::LocalCluster>();
+  if (!nodes.ok()) return Fail(fmt::format("norn-server: {}", MessageOf(nodes.status())));
   if (::chdir(options.dir.c_str()) != 0) {
     return Fail(fmt::format("norn-server: cannot enter directory '{}' (option dir): {}",
                             options.dir, std::strerror(errno)));
@@ -347,7 +359,8 @@ int Main(int argc, char** argv) {
   IgnoreNuisanceSignals();
   BlockShutdownSignals();
   const std::string pidfile = options.pidfile;
-  const int code = Serve(argv[0], *std::move(config));
+  int code = Serve(argv[0], *std::move(config), nodes->get());
+  if (*nodes != nullptr && !(*nodes)->Stop()) code = 1;
   if (!pidfile.empty()) RemovePidFile(pidfile);
   return code;
 }
