@@ -8,6 +8,7 @@
 // Lives on executor 0.
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -44,6 +45,9 @@ class MetricsServer {
   }
   void Stop();
   PrometheusStorage& storage() { return storage_; }
+  // As ProcessHooks::more_figures.
+  void set_more_figures(std::function<std::string()> more) { more_figures_ = std::move(more); }
+  HttpResponse Ready() { return Probe(WhyNotReady); }
 
  private:
   class Idle;
@@ -64,6 +68,7 @@ class MetricsServer {
 
   Node& node_;
   PrometheusStorage storage_;
+  std::function<std::string()> more_figures_;
   std::vector<BindAddress> places_;
   std::vector<std::shared_ptr<env::Listener>> listeners_;
   // Connections before their request or after their response, oldest first.

@@ -7,6 +7,7 @@
 #include <span>
 #include <utility>
 
+#include "engine/command/errors.h"
 #include "engine/families/linked_keys.h"
 #include "engine/pubsub/tracking_word.h"
 #include "engine/session/watched_wait.h"

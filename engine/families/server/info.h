@@ -29,12 +29,13 @@ enum class InfoSection : uint8_t {
   kCommandStats,
   kErrorStats,
   kLatencyStats,
+  kUsage,
   kCluster,
   kClusterInfo,
   kKeyspace,
   kTls,
 };
-inline constexpr size_t kInfoSections = 15;
+inline constexpr size_t kInfoSections = 16;
 
 // A set of sections, one bit each.
 using InfoSections = uint32_t;
@@ -80,6 +81,7 @@ std::string InfoModules(const InfoFacts& facts);
 std::string InfoCommandStats(const InfoFacts& facts);
 std::string InfoErrorStats(const InfoFacts& facts);
 std::string InfoLatencyStats(const InfoFacts& facts);
+std::string InfoUsage(const InfoFacts& facts);
 std::string InfoCluster(const InfoFacts& facts);
 std::string InfoClusterState(const InfoFacts& facts);  // empty outside a cluster
 std::string InfoKeyspace(const InfoFacts& facts);
