@@ -153,13 +153,24 @@ Duration ExecutorSet::BusyTime() {
   constexpr Duration kSpell = Duration::Millis(400);
   constexpr uint64_t kSpellsPerOverload = 6;
   constexpr int64_t kCalmDivisor = 20;
+  constexpr Duration kOwedMax = Duration::Millis(200);
   Lane& lane = CurrentLane();
   const Instant now = scheduler_.now();
+  const Duration passed = now - std::exchange(lane.busy_until, now);
+  if (measures_) {
+    const Duration worked = std::min(passed, lane.owed);
+    lane.owed = std::min(lane.owed - worked, kOwedMax);
+    return lane.busy = lane.busy + worked;
+  }
   const auto spell = static_cast<uint64_t>(now.ns / kSpell.ns);
   const bool overloaded =
       Prng(load_seed_ + spell * lanes_.size() + current_).OneIn(kSpellsPerOverload);
-  const Duration passed = now - std::exchange(lane.busy_until, now);
   return lane.busy = lane.busy + (overloaded ? passed : passed / kCalmDivisor);
+}
+
+void ExecutorSet::Charge(Duration span) {
+  CHECK(measures_);
+  for (Lane& lane : lanes_) lane.owed = lane.owed + span;
 }
 
 // ---- overtaking ----
@@ -439,6 +450,7 @@ Duration ExecutorSet::RunOne(size_t index) {
     lane.fibers->RunOne(std::exchange(lane.preempted, false) ? lane.preempted_at : 0);
   }
   lane.preempted_work = work.units();
+  if (measures_) lane.owed = lane.owed + cost;
   if (work.units() > longest_turn_.units) longest_turn_ = {work.units(), index, scheduler_.now()};
   current_ = kNone;
   return cost;

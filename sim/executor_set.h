@@ -81,6 +81,7 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
   void Yield() override;
   uint64_t CompareAndSwap(env::SharedWord* word, uint64_t expected, uint64_t desired) override;
   // Invents a load that changes by the seed, between idle and saturated: real load needs more steps than a story has.
+  // After MeasureBusyTime it counts steps and charges instead.
   Duration BusyTime() override;
 
   // ---- for the node and what stands behind its Env ----
@@ -93,6 +94,11 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
   void Resume();
   // Ends the incarnation when the step in progress is over; at once outside of a step.
   void RequestStop();
+
+  void MeasureBusyTime() { measures_ = true; }
+  // Counts `span` as work of every executor, without delaying any. An executor is never busy for longer than has passed, and
+  // drops the work that it cannot catch up with. Requires: MeasureBusyTime.
+  void Charge(Duration span);
 
   bool running() const { return running_; }
   bool paused() const { return paused_; }
@@ -152,8 +158,9 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
     bool preempted = false;
     size_t preempted_at = 0;      // of the ready fibers, the one that stands in CompareAndSwap
     uint64_t preempted_work = 0;  // of that fiber: a preemption is no yield
-    Duration busy;                // invented, up to busy_until
+    Duration busy;                // up to busy_until
     Instant busy_until;
+    Duration owed;  // steps and charges that `busy` does not have yet
     bool Runnable() const { return !inbox.empty() || fibers->HasReady(); }
   };
   struct Core {
@@ -214,6 +221,7 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
   bool killing_ = false;
   bool stop_requested_ = false;
   bool overtaking_ = false;
+  bool measures_ = false;
   uint64_t pct_step_ = 0;
   std::vector<uint64_t> pct_change_at_;  // within the horizon, last first
   int64_t pct_lowest_ = 0;
