@@ -34,7 +34,7 @@ ORDER = {
     "engine/search": ["text", "", "graphs", "hybrid", "spelling"],
     "net": ["wire", "peer", "replication", "cluster", "backup", "sentinel", "http", "endpoint", "endpoint/whole", "endpoint/push", "spread", "elastic", "", "module"],
     "scenarios": ["spec", "history", "recordings", "clients", "nodes", "trace", "checks", "drills", "drills/cluster", "drills/sync",
-                  "drills/large", "drills/script", "drills/endpoint", "drills/transcripts", "runner", "page", "tools/processes", "tools/failover", "tools/minimise",
+                  "drills/large", "drills/script", "drills/endpoint", "drills/fleet", "drills/transcripts", "runner", "page", "tools/processes", "tools/failover", "tools/minimise",
                   "tools/explore", "tools/campaign", "tools/serve", "tools/explain/entry", "tools/explain", "tools/explain/check",
                   "tools/replay", "tools"],
 }

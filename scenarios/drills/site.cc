@@ -30,7 +30,21 @@ Site::Site(SiteSettings settings, const Scenario& scenario, sim::World& world, e
       env_(env),
       checks_(checks),
       errors_(At(checks, CheckId::kErrorsJustified)),
-      prng_(world.PrngOf("drill")) {}
+      prng_(world.PrngOf("drill")),
+      present_(settings_.hosts.size() - static_cast<size_t>(scenario.fleet.neighbours), true) {}
+
+std::vector<size_t> Site::PresentNodes() const {
+  std::vector<size_t> present;
+  for (size_t node = 0; node < nodes(); ++node) {
+    if (is_present(node)) present.push_back(node);
+  }
+  return present;
+}
+
+size_t Site::DrawNode() {
+  const std::vector<size_t> present = PresentNodes();
+  return present.empty() ? 0 : present[prng_.Below(present.size())];
+}
 
 std::string Site::Option(std::string_view name, std::string_view otherwise) const {
   for (const auto& option : settings_.options) {

@@ -4,6 +4,7 @@
 //
 // The first check that fails ends the drill: the call that noticed it never returns.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -55,11 +56,27 @@ class Site {
 
   const SiteSettings& settings() const { return settings_; }
   const Scenario& scenario() const { return scenario_; }
-  size_t nodes() const { return settings_.hosts.size(); }
+  // Without a fleet's neighbours, which have the hosts after these.
+  size_t nodes() const { return present_.size(); }
   bool is_cluster() const { return settings_.layout.shards > 0; }
   bool is_single_shard() const { return Option("cluster-single-shard", "no") == "yes"; }
-  // It has `endpoint-only`. Such nodes follow those of the layout.
-  bool is_proxy(size_t node) const { return is_cluster() && node >= settings_.layout.nodes(); }
+  // It has `endpoint-only`. Such nodes follow those of the layout, or a fleet's machines.
+  bool is_proxy(size_t node) const {
+    return is_cluster() && node >= settings_.layout.nodes() &&
+           node >= static_cast<size_t>(scenario_.fleet.machines);
+  }
+  // False for a machine of a fleet that the provider does not run. A node that a fault has stopped is present.
+  bool is_present(size_t node) const { return present_[node]; }
+  void SetPresent(size_t node, bool present) { present_[node] = present; }
+  std::vector<size_t> PresentNodes() const;
+  // Returns one of those.
+  size_t DrawNode();
+  // The cluster-founders of a fleet.
+  size_t founders() const { return std::min<size_t>(settings_.layout.nodes(), 3); }
+  // No controller releases it.
+  bool stays(size_t node) const {
+    return !scenario_.fleet.enabled() || node < founders() || is_proxy(node);
+  }
   ServerHost& host(size_t node) const { return *settings_.hosts[node]; }
   env::Env& env() { return env_; }
   Prng& prng() { return prng_; }
@@ -144,6 +161,7 @@ class Site {
   CheckTallies& checks_;
   ErrorJudge errors_;
   Prng prng_;
+  std::vector<bool> present_;
   uint64_t commands_ = 0;  // answered
   ScriptCounts script_counts_;
   std::vector<StepWaiter*> step_waiters_;

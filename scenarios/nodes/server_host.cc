@@ -112,6 +112,7 @@ std::string ServerHost::LastWords() const {
 void ServerHost::Hear(env::LogLevel level, std::string_view line) {
   if (factory_.onlooker != nullptr) factory_.onlooker->Hears(*node_, line);
   ++lines_logged_;
+  if (line.starts_with("Elastic: ")) ++controller_lines_;
   if (level < env::LogLevel::kWarning) return;
   log_.emplace_back(line);
   if (log_.size() > kLogLinesKept) log_.pop_front();

@@ -61,6 +61,8 @@ class ServerHost {
   Instant now() const { return world_.now(); }  // the world's
   uint32_t deaths() const { return deaths_; }
   uint64_t lines_logged() const { return lines_logged_; }  // in all lives
+  // Those of them that the controller of an elastic cluster logged.
+  uint64_t controller_lines() const { return controller_lines_; }
   uint32_t release_changes() const { return release_changes_; }
   const std::string& release() const { return release_; }  // of this life, or the last
   Instant died_at() const { return died_at_; }
@@ -97,6 +99,7 @@ class ServerHost {
   std::deque<std::string> log_;  // of this life, the last lines
   uint32_t deaths_ = 0;
   uint64_t lines_logged_ = 0;
+  uint64_t controller_lines_ = 0;
   std::string release_;  // of the last life
   uint32_t release_changes_ = 0;
   Instant died_at_{0};

@@ -44,6 +44,9 @@ Drawn Draw(const Scenario& scenario, const faults::PrngOf& prng_of) {
     drawn.node_timeout = Duration::Millis(
         Duration::Nanos(draw("node timeout", scenario.cluster.node_timeout_ns)).millis());
     drawn.replicas = drawn.shards * (1 + drawn.shard_replicas) - 1;
+    if (scenario.fleet.enabled()) {
+      drawn.replicas = static_cast<size_t>(scenario.fleet.machines + scenario.fleet.neighbours) - 1;
+    }
     drawn.replicas += static_cast<size_t>(draw("proxies", scenario.drill.proxies));
   }
   drawn.replica_options = drawn.options;

@@ -124,6 +124,12 @@ class DrillRun final : private WorldRun {
     });
   }
 
+  // Proxies follow them, and then the nodes of the other cluster.
+  size_t DataNodes() const {
+    return std::max(layout_.nodes(), static_cast<size_t>(scenario_.fleet.machines));
+  }
+  size_t Neighbours() const { return static_cast<size_t>(scenario_.fleet.neighbours); }
+
   ServerOptions OptionsOf(size_t node) const {
     const bool cluster = layout_.shards > 0;
     ServerOptions options = node == 0 || cluster ? drawn_.options : drawn_.replica_options;
@@ -133,7 +139,7 @@ class DrillRun final : private WorldRun {
     } else if (node > 0) {
       options.emplace_back("replicaof", fmt::format("{} {}", hosts_[0]->node()->ip(), kServerPort));
     }
-    if (cluster && node >= layout_.nodes()) {
+    if (cluster && node >= DataNodes() && node + Neighbours() <= drawn_.replicas) {
       options.emplace_back(kReleaseOption, kThisRelease);
       options.emplace_back("endpoint-only", "yes");
       if (!HasOption("endpoint-port")) options.emplace_back("endpoint-port", drills::kProxyPort);
@@ -157,8 +163,8 @@ class DrillRun final : private WorldRun {
     }
     const SeededConfig config(layout_, ips, {}, world_.PrngOf("cluster names"), SpeaksTls());
     for (NodeNumber node = 0; node < hosts_.size(); ++node) {
-      const std::string nodes_conf =
-          node >= layout_.nodes() ? "" : cluster::NodesFileText(config.FileOf(node));
+      const bool is_new = node >= layout_.nodes() || scenario_.fleet.founds;
+      const std::string nodes_conf = is_new ? "" : cluster::NodesFileText(config.FileOf(node));
       hosts_[node]->PrepareWith([this, nodes_conf](env::Env& env) {
         if (users_) CHECK(env.disk().Replace(drills::kAclFile, drills::kAclText).ok());
         if (nodes_conf.empty()) return;
@@ -181,6 +187,12 @@ class DrillRun final : private WorldRun {
                                                             .users = users_,
                                                             .tls = SpeaksTls()},
                                        scenario_, world_, env, checks_);
+    if (!scenario_.fleet.enabled()) StartNodes(site);  // a fleet starts its own
+    std::ranges::find(kDrills, scenario_.drill.kind, &NamedDrill::name)->play(site);
+    done_ = true;
+  }
+
+  void StartNodes(drills::Site& site) const {
     // One after another, the nodes of a large cluster would start for many node timeouts and mark each other as failed.
     constexpr size_t kNodesInTurnMax = 32;
     if (site.nodes() > kNodesInTurnMax) {
@@ -197,8 +209,6 @@ class DrillRun final : private WorldRun {
         return reply->IsError() ? "a new cluster replies " + reply->text : "";
       });
     }
-    std::ranges::find(kDrills, scenario_.drill.kind, &NamedDrill::name)->play(site);
-    done_ = true;
   }
 
   bool KeepsRules(InnerRules& rules) {

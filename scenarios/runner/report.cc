@@ -36,8 +36,8 @@ constexpr DiskRow kDiskRows[] = {
 
 std::string ResultLine(const RunResult& result, double wall_s) {
   std::string line = fmt::format(
-      "seed={} hash={:016x} virtual_s={:.1f} wall_s={:.2f} events={} result=", result.seed,
-      result.hash, result.virtual_s, wall_s, result.events);
+      "seed={} hash={:016x} virtual_s={:.1f} wall_s={:.2f} events={}{} result=", result.seed,
+      result.hash, result.virtual_s, wall_s, result.events, result.script.figures);
   return line + (result.passed() ? "pass" : "FAIL check=" + result.failed_check);
 }
 

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "scenarios/spec/steps.h"
+
 namespace norn::scenarios {
 namespace {
 
@@ -22,6 +24,31 @@ std::string MissingNodes(const DrillRow& row, const Scenario& scenario) {
   if (replicas.low >= row.replicas_min) return "";
   return fmt::format("needs {}.replicas of at least {}", cluster ? "cluster" : "node",
                      row.replicas_min);
+}
+
+std::string FleetContradiction(const Scenario& scenario) {
+  if (!scenario.fleet.enabled()) {
+    for (const std::string& line : scenario.drill.steps) {
+      const absl::StatusOr<ScriptStep> step = ParseStep(line);
+      if (!step.ok() || !IsOfFleet(step->act)) continue;
+      return fmt::format("drill.steps: \"{}\" needs fleet.machines", line);
+    }
+    return "";
+  }
+  const ClusterSection& cluster = scenario.cluster;
+  if (scenario.drill.kind != "script" || !cluster.enabled()) {
+    return "fleet: is for the drill script in a cluster";
+  }
+  const int64_t first = cluster.shards.high * (1 + cluster.replicas.high);
+  if (scenario.fleet.machines < first) {
+    return fmt::format("fleet.machines: the cluster begins with up to {} nodes", first);
+  }
+  if (scenario.drill.witness) return "drill.witness: in a fleet the controller appoints witnesses";
+  const auto& options = scenario.node.options;
+  if (std::ranges::find(options, "elastic-shards", &OptionChoice::name) == options.end()) {
+    return "fleet: needs elastic-shards in node.options";
+  }
+  return "";
 }
 
 }  // namespace
@@ -52,6 +79,7 @@ std::string DrillContradiction(const Scenario& scenario) {
   if (drill.proxies.high > 0 && (row->name != "script" || !scenario.cluster.enabled())) {
     return "drill: proxies are for the drill script in a cluster";
   }
+  if (std::string fleet = FleetContradiction(scenario); !fleet.empty()) return fleet;
   if (row->name == "script" && scenario.checks.empty() && !scenario.judges_all) {
     return "checks: is missing, so nothing would judge the script; \"all\" takes every check";
   }

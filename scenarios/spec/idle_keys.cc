@@ -164,6 +164,9 @@ class Finder {
       if (!scenario_.drill.enabled() && key.starts_with("drill.")) {
         Note(line, key, "there is no drill without drill.kind");
       }
+      if (!scenario_.fleet.enabled() && key.starts_with("fleet.") && key != "fleet.machines") {
+        Note(line, key, "there is no fleet without fleet.machines");
+      }
       if (!cluster && key.starts_with("ending.")) Note(line, key, "is for a cluster");
       if (!cluster && scenario_.node.replicas.high == 0 && key.starts_with("replication.")) {
         Note(line, key, "there are no replicas without node.replicas");

@@ -129,6 +129,18 @@ struct DrillSection {
   bool enabled() const { return !kind.empty(); }
 };
 
+// The machines of a cluster whose controller is on, for the drill `script` (scenarios/drills/fleet); `machines` 0: none.
+struct FleetSection {
+  int64_t machines = 0;
+  Range arrival_ns{1'000'000'000, 1'000'000'000};
+  bool founds = false;     // the first nodes start empty, and found the cluster
+  int64_t neighbours = 0;  // nodes of another cluster
+  int64_t link_bytes_per_second = 0;
+  int64_t value_bytes = 8192;
+  int64_t rest_within_ns = 60'000'000'000;
+  bool enabled() const { return machines > 0; }
+};
+
 // How a cluster's run ends.
 enum class Ending : uint8_t {
   kHealAll,
@@ -192,6 +204,7 @@ struct Scenario {
   UpgradeSection upgrade;
   EndingSection ending;
   DrillSection drill;
+  FleetSection fleet;
   int64_t weights[kFamilies] = {};
   faults::FaultRules faults{};
   faults::Budget budget;  // of what is drawn by those rules

@@ -470,6 +470,7 @@ std::string ReplicationContradiction(const Scenario& scenario) {
 std::string Contradiction(const Scenario& scenario) {
   if (scenario.name.empty()) return "name: is missing";
   if (scenario.drill.enabled()) return DrillContradiction(scenario);
+  if (scenario.fleet.enabled()) return "fleet: is for the drill script in a cluster";
   const bool any_weight = std::any_of(std::begin(scenario.weights), std::end(scenario.weights),
                                       [](int64_t weight) { return weight > 0; });
   if (scenario.clients.count.high > 0 && !any_weight) {

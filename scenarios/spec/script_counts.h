@@ -14,6 +14,7 @@ struct ScriptCounts {
   ByName steps;    // by their verb
   ByName
       idle_steps;  // those of them that had no effect: left out, refused, or unfit for the moment
+  std::string figures;  // of a fleet, for the seed's line: " NAME=VALUE" for each
 
   bool operator==(const ScriptCounts&) const = default;
 };

@@ -31,6 +31,33 @@ bool ReadStepTime(const std::string& word, ScriptStep* step) {
   return ParseDuration(word.substr(0, plus), &step->at.ns);
 }
 
+// Returns what the word of a step of a fleet should be, or "".
+std::string_view ExpectedWord(Act act, const std::string& word) {
+  constexpr uint64_t kFillBytesMax = uint64_t{4} << 30;
+  constexpr uint64_t kWorkPercentMax = 100'000;
+  const std::string_view form = kActRows[static_cast<size_t>(act)].form;
+  switch (act) {
+    case Act::kFill:
+      return ParseMemory(word).value_or(UINT64_MAX) <= kFillBytesMax ? "" : "size of up to 4gb";
+    case Act::kWork:
+    case Act::kHeat:
+      return ParseUint64(word).value_or(UINT64_MAX) <= kWorkPercentMax ? "" : "number up to 100000";
+    case Act::kProvider:
+    case Act::kTopple: {
+      const std::vector<std::string> choices =
+          absl::StrSplit(std::string(form.substr(form.rfind(' ') + 1)), '|');
+      return std::ranges::count(choices, word) > 0 ? "" : "word of these";
+    }
+    case Act::kAwait:
+    case Act::kHold:
+      return word.find_first_of("=:", 1) != std::string::npos
+                 ? ""
+                 : "condition such as state=steady, shards=2..4 or reason:TEXT";
+    default:
+      return "";
+  }
+}
+
 }  // namespace
 
 std::string StepForms() {
@@ -48,23 +75,31 @@ absl::StatusOr<ScriptStep> ParseStep(std::string_view line) {
       words.size() < 2 ? kActRows.end() : std::ranges::find(kActRows, words[1], &ActRow::name);
   if (row == kActRows.end()) return wrong("and one of " + StepForms());
   ScriptStep step{.act = static_cast<Act>(row - kActRows.begin())};
-  const size_t fixed = 3U + (row->other ? 1U : 0U) + (row->lasts ? 1U : 0U);
+  const size_t numbers_end = 2U + (row->numbered ? 1U : 0U) + (row->other ? 1U : 0U);
+  const size_t fixed = numbers_end + (row->lasts ? 1U : 0U);
   if (words.size() < fixed + row->words_min || words.size() > fixed + row->words_max) {
     return wrong(row->form);
   }
   const auto wrong_word = [&](size_t at, std::string_view what) {
     return wrong(fmt::format("{}, and {} is no {}", row->form, words[at], what));
   };
+  if (IsOfFleet(step.act) && words[0].find_first_of("+@") != std::string::npos) {
+    return wrong_word(0, "plain time such as 1500ms");
+  }
   if (!ReadStepTime(words[0], &step) || step.at > kStepAtMax) {
     return wrong_word(0, "time such as 1500ms, 2s+3 or 2s@3, up to 600s and 999 moments");
   }
-  for (size_t at = 2; at < (row->other ? 4U : 3U); ++at) {
+  for (size_t at = 2; at < numbers_end; ++at) {
     if (ReadStepNumber(words[at], at == 2 ? &step.node : &step.other)) continue;
     return wrong_word(at, "number from 0 to 999");
   }
   if (row->lasts &&
       (!ParseDuration(words[fixed - 1], &step.lasts.ns) || step.lasts > kStepLastsMax)) {
     return wrong_word(fixed - 1, "length such as 200ms, of at most 60s");
+  }
+  for (size_t at = fixed; at < words.size(); ++at) {
+    const std::string_view expected = ExpectedWord(step.act, words[at]);
+    if (!expected.empty()) return wrong_word(at, expected);
   }
   step.words.assign(words.begin() + static_cast<std::ptrdiff_t>(fixed), words.end());
   return step;
@@ -74,7 +109,8 @@ std::string StepText(const ScriptStep& step) {
   const ActRow& row = kActRows[static_cast<size_t>(step.act)];
   std::string text = FormatDuration(step.at.ns);
   if (step.moments > 0) text += fmt::format("{}{}", step.at_marks ? '@' : '+', step.moments);
-  text += fmt::format(" {} {}", row.name, step.node);
+  text += fmt::format(" {}", row.name);
+  if (row.numbered) text += fmt::format(" {}", step.node);
   if (row.other) text += fmt::format(" {}", step.other);
   if (row.lasts) text += " " + FormatDuration(step.lasts.ns);
   for (const std::string& word : step.words) text += " " + word;

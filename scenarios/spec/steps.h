@@ -40,7 +40,21 @@ enum class Act : uint8_t {
   kSplit,
   kRekey,
   kSwitch,
+  // The rest need a fleet.
+  kFill,
+  kWork,
+  kHeat,
+  kProvide,
+  kProvider,
+  kLose,
+  kBlackout,
+  kShuffle,
+  kTopple,
+  kAwait,
+  kHold,
 };
+
+inline bool IsOfFleet(Act act) { return act >= Act::kFill; }
 
 struct ActRow {
   std::string_view name;
@@ -49,6 +63,7 @@ struct ActRow {
   size_t words_min = 0;
   size_t words_max = 0;
   std::string_view form;  // for help and messages
+  bool numbered = true;   // takes a first number
 };
 
 inline constexpr size_t kStepWordsMax = 64;
@@ -78,6 +93,17 @@ inline constexpr auto kActRows = std::to_array<ActRow>({
     {"split", false, true, 0, 0, "split ZONE LASTS"},
     {"rekey", false, true, 0, 0, "rekey FIRST-NODE LASTS"},
     {"switch", false, false, 0, 0, "switch NODE"},
+    {"fill", false, true, 1, 1, "fill LASTS BYTES", false},
+    {"work", false, true, 1, 1, "work LASTS PERCENT", false},
+    {"heat", false, true, 1, 1, "heat TAG LASTS PERCENT"},
+    {"provide", false, false, 0, 0, "provide NODES"},
+    {"provider", false, true, 1, 1, "provider LASTS late|refuses|slow|away|generous", false},
+    {"lose", false, true, 0, 0, "lose NODE LASTS"},
+    {"blackout", false, true, 0, 0, "blackout ZONE LASTS"},
+    {"shuffle", false, true, 0, 0, "shuffle LASTS", false},
+    {"topple", false, true, 1, 1, "topple TIMES LASTS kill|power|term|pause|isolate"},
+    {"await", false, true, 1, 8, "await LASTS FIELD=VALUE...", false},
+    {"hold", false, true, 1, 8, "hold LASTS FIELD=VALUE...", false},
 });
 
 // A node is in the zone of its number modulo this.

@@ -36,6 +36,20 @@ TEST(ScriptSteps, SayWhatIsExpected) {
   EXPECT_THAT(error("1s cut 0 b 1s"), ::testing::HasSubstr("b is no number"));
 }
 
+TEST(ScriptSteps, OfAFleetHaveTheirWordsChecked) {
+  for (const char* const line : {"0s fill 30s 8mb", "1s heat 2 5s 90", "1s provider 5s generous",
+                                 "1s topple 9 1s pause", "2s await 30s shards=4.. reason:zone"}) {
+    const absl::StatusOr<ScriptStep> step = ParseStep(line);
+    ASSERT_TRUE(step.ok()) << step.status();
+    EXPECT_EQ(StepText(*step), line);
+  }
+  for (const char* const line :
+       {"0s fill 30s much", "0s fill 30s 5gb", "1s work 5s 90%", "1s provider 5s gener",
+        "1s topple 9 1s wipe", "2s hold 3s steady"}) {
+    EXPECT_THAT(ParseStep(line).status().ToString(), ::testing::HasSubstr(" is no ")) << line;
+  }
+}
+
 TEST(ScriptSteps, MayWaitForMoments) {
   for (const char* const line : {"1s+3 kill 0 1s", "1s@3 kill 0 1s"}) {
     EXPECT_EQ(ParseStep(line)->moments, 3U);

@@ -363,6 +363,34 @@ void AddDrillRows(std::vector<Row>& rows) {
                           [](S s) -> std::vector<std::string>& { return s.drill.steps; }));
 }
 
+void AddFleetRows(std::vector<Row>& rows) {
+  using S = Scenario&;
+  const char* const at = "fleet";
+  rows.push_back(NumberRow(at, "machines", Form::kNumber, {0, 2000},
+                           "drill `script` with elastic-shards: the most nodes that a simulated "
+                           "provider runs; those of [cluster] run at the start",
+                           [](S s) -> int64_t& { return s.fleet.machines; }));
+  rows.push_back(RangeRow(at, "arrival", Form::kDurationRange, {0, 600 * kSecond},
+                          "from the request until a machine starts, drawn for each",
+                          [](S s) -> Range& { return s.fleet.arrival_ns; }));
+  rows.push_back(PlainRow(at, "founds", Form::kFlag,
+                          "the first nodes start empty and found the cluster by cluster-seeds",
+                          &Value::flag, [](S s) -> bool& { return s.fleet.founds; }));
+  rows.push_back(NumberRow(at, "neighbours", Form::kNumber, {0, 9},
+                           "nodes of another cluster, with the same secret and node names; each "
+                           "cluster has a node of the other among its seeds",
+                           [](S s) -> int64_t& { return s.fleet.neighbours; }));
+  rows.push_back(NumberRow(at, "link_bytes_per_second", Form::kNumber, {0, 1'000'000'000'000},
+                           "of each connection between two nodes; 0: no limit",
+                           [](S s) -> int64_t& { return s.fleet.link_bytes_per_second; }));
+  rows.push_back(NumberRow(at, "value_bytes", Form::kNumber, {16, 1 << 20},
+                           "length of the values that the step `fill` writes",
+                           [](S s) -> int64_t& { return s.fleet.value_bytes; }));
+  rows.push_back(NumberRow(at, "rest_within", Form::kDuration, {0, kDay},
+                           "after the last step the controller makes its last change",
+                           [](S s) -> int64_t& { return s.fleet.rest_within_ns; }));
+}
+
 void AddFamilyRows(std::vector<Row>& rows) {
   for (const FamilyRow& family : kFamilyRows) {
     const size_t i = static_cast<size_t>(family.family);
@@ -409,6 +437,7 @@ std::vector<Row> Vocabulary() {
   AddUpgradeRows(rows);
   AddEndingRows(rows);
   AddDrillRows(rows);
+  AddFleetRows(rows);
   AddFamilyRows(rows);
   AddBudgetRows(rows);
   AddFaultRows(rows);

@@ -13,8 +13,8 @@ constexpr Duration kReconnectPause = Duration::Millis(25);
 
 Door DoorOfAll(const Site& site, std::string port, bool logs_in) {
   Door door{.port = std::move(port)};
-  while (!door.port.empty() && door.nodes.size() < site.nodes()) {
-    door.nodes.push_back(door.nodes.size());
+  for (size_t node = 0; !door.port.empty() && node < site.nodes(); ++node) {
+    if (site.stays(node)) door.nodes.push_back(node);
   }
   if (logs_in && site.settings().users) door.greeting = {{"AUTH", "admin", "admin-password"}};
   return door;

@@ -14,7 +14,7 @@ namespace norn::scenarios::drills {
 // Longer than an endpoint makes a command wait.
 inline constexpr Duration kPatientTimeout = Duration::Seconds(12);
 
-// A port, and the nodes that listen on it.
+// A port, and the nodes that listen on it. Of a fleet, only those that stay.
 struct Door {
   std::string port;
   std::vector<size_t> nodes = {};

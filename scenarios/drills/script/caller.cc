@@ -71,10 +71,10 @@ Answer Seeker::Try(size_t tag, Commands commands) {
   if (code == "MOVED" || code == "ASK") {
     const std::optional<size_t> named = NodeAtAddress(site_, error.substr(error.rfind(' ') + 1));
     if (code == "ASK") route.asked = named;
-    if (code == "MOVED") route.node = named.value_or(site_.prng().Below(site_.nodes()));
+    if (code == "MOVED") route.node = named.value_or(site_.DrawNode());
     if (code == "MOVED") site_.Sleep(kSeekerPause / 5);
   } else if (!answer.answered() || IsRefusalCode(code)) {
-    route.node = site_.prng().Below(site_.nodes());
+    route.node = site_.DrawNode();
     site_.Sleep(kSeekerPause);
   }
   return answer;

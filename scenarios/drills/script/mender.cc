@@ -25,18 +25,18 @@ void Mender::Round() {
   }
   // No client misses a shard whose tags have all moved away.
   if (site_.Now() - began_ <= kForceAfter || !stage_.outages.NeedsOperator()) return;
-  for (size_t node = 0; node < site_.nodes(); ++node) {
+  for (const size_t node : site_.PresentNodes()) {
     if (caller_.Info(node, "replication", "sync_state") == "may-lack-writes") Force(node);
   }
 }
 
 // After FORGET and RESET, and when nodes have lost each other's addresses.
 void Mender::Reunite() {
-  for (size_t node = 0; node < site_.nodes(); ++node) stage_.LearnId(caller_, node);
-  for (size_t node = 0; node < site_.nodes(); ++node) {
+  for (const size_t node : site_.PresentNodes()) stage_.LearnId(caller_, node);
+  for (const size_t node : site_.PresentNodes()) {
     const std::vector<ListedNode> listed = ListNodes(caller_, node);
     if (listed.empty() || !stage_.Happened(cost::kMending)) continue;
-    for (size_t other = 0; other < site_.nodes(); ++other) {
+    for (const size_t other : site_.PresentNodes()) {
       const auto known = std::ranges::find(listed, stage_.ids[other], &ListedNode::id);
       if (known != listed.end() &&
           (known->myself || NodeAtAddress(site_, known->address) == other)) {
@@ -49,7 +49,7 @@ void Mender::Reunite() {
       if (std::ranges::find(stage_.ids, known.id) != stage_.ids.end()) continue;
       caller_.Ask(node, "CLUSTER FORGET " + known.id);
     }
-    Rejoin(node, listed);
+    if (stage_.fleet == nullptr) Rejoin(node, listed);  // a controller gives roles itself
   }
 }
 

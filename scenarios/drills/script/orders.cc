@@ -6,6 +6,7 @@
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
 
+#include <algorithm>
 #include <array>
 
 #include "scenarios/drills/script/stage.h"
@@ -55,6 +56,7 @@ constexpr auto kOrderCosts = std::to_array<OrderCost>({
     {"cluster failover takeover", cost::kOutage | cost::kOverrules},
     {"cluster failover", cost::kHandOver},
     {"cluster migrateslots", cost::kHandOver},
+    {"cluster elastic", cost::kHandOver},
     {"cluster replicate", cost::kOutage | cost::kCopy | cost::kMending},
     {"cluster reset", cost::kOutage | cost::kCopy | cost::kVote | cost::kMending},
     {"cluster forget", cost::kOutage | cost::kAway | cost::kMending},
@@ -226,7 +228,10 @@ Costs CostOfOrder(const Words& command) {
 
 bool IsPlanned(const ScriptStep& step) {
   if (step.act == Act::kSend) return CostOfOrder(step.words) == cost::kHandOver;
-  return step.act == Act::kMove || step.act == Act::kRekey || step.act == Act::kSwitch;
+  constexpr std::array kPlanned = {Act::kMove,  Act::kRekey, Act::kSwitch,  Act::kFill,
+                                   Act::kWork,  Act::kHeat,  Act::kProvide, Act::kProvider,
+                                   Act::kAwait, Act::kHold};
+  return std::ranges::count(kPlanned, step.act) > 0;
 }
 
 }  // namespace norn::scenarios::drills

@@ -1,11 +1,13 @@
 // The drill `script`: the steps happen while clients work. Then everything heals, and all nodes must come to agree.
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "scenarios/drills/drills.h"
+#include "scenarios/drills/script/fleet.h"
 #include "scenarios/drills/script/mender.h"
 #include "scenarios/drills/script/orders.h"
 #include "scenarios/drills/script/script_clients.h"
@@ -27,7 +29,17 @@ class ScriptDrill {
       : site_(site), stage_(site), clients_(stage_), steps_(stage_), caller_(site, kOrderTimeout) {}
 
   void Play() {
-    Settle();
+    if (!site_.scenario().fleet.enabled()) {
+      Settle();
+      return PlaySteps();
+    }
+    const std::unique_ptr<Fleet> fleet = MakeFleet(stage_, steps_);
+    stage_.fleet = fleet.get();
+    fleet->Around([this] { PlaySteps(); });
+  }
+
+ private:
+  void PlaySteps() {
     const size_t workers = static_cast<size_t>(site_.scenario().clients.count.Draw(site_.prng()));
     const size_t nodes = site_.nodes();
     std::ranges::fill(stage_.served_at, site_.Now());
@@ -48,7 +60,6 @@ class ScriptDrill {
     if (interrupted_) ++excuses["outage"];
   }
 
- private:
   // ---- before ----
 
   void Meet(size_t node) {
@@ -104,7 +115,11 @@ class ScriptDrill {
       stage_.only_planned &= IsPlanned(step);
       if (!steps_.Perform(step)) ++site_.script_counts().idle_steps[verb];
     });
-    if (!stage_.Happened(cost::kRuin)) Heal();
+    if (!stage_.Happened(cost::kRuin)) {
+      if (stage_.fleet != nullptr) stage_.fleet->EndTrouble();
+      Heal();
+      if (stage_.fleet != nullptr) stage_.fleet->AwaitRest();
+    }
     stage_.ended = true;
   }
 
@@ -198,7 +213,8 @@ class ScriptDrill {
     if (!site_.is_cluster()) return "";
     Caller caller(site_, kOrderTimeout);
     std::vector<std::string> first;
-    for (size_t node = 0; node < site_.nodes(); ++node) {
+    const std::vector<size_t> nodes = site_.PresentNodes();
+    for (const size_t node : nodes) {
       std::vector<std::string> view;
       for (const ListedNode& listed : ListNodes(caller, node)) {
         view.push_back(fmt::format("{} of {:.8}: {}", listed.id.substr(0, 8), listed.follows,
@@ -206,7 +222,7 @@ class ScriptDrill {
       }
       std::ranges::sort(view);
       if (node == 0) first = view;
-      if (view == first && view.size() == site_.nodes()) continue;
+      if (view == first && view.size() == nodes.size()) continue;
       return fmt::format("views: node0 has [{}], node{} has [{}]", fmt::join(first, "; "), node,
                          fmt::join(view, "; "));
     }
@@ -215,7 +231,7 @@ class ScriptDrill {
 
   std::string Disagreement() {
     Caller caller(site_, kOrderTimeout);
-    for (size_t node = 0; node < site_.nodes(); ++node) {
+    for (const size_t node : site_.PresentNodes()) {
       const std::string info = caller.Ask(node, "INFO replication").text();
       if (InfoField(info, "role") == "master") continue;
       const std::optional<size_t> primary = NodeAtAddress(site_, InfoField(info, "master_host"));

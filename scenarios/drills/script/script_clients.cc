@@ -61,6 +61,7 @@ void ScriptClients::KeepWriting(size_t tag) {
 void ScriptClients::Probe(size_t node) {
   Caller caller(site_, kSteadyTimeout);
   for (; !stage_.ended; site_.Sleep(kProbePause)) {
+    if (!site_.is_present(node)) continue;
     Commands commands = {{"READONLY"}, {"ROLE"}};
     std::array<size_t, kScriptTags> places = {};
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
@@ -70,7 +71,7 @@ void ScriptClients::Probe(size_t node) {
     }
     const Instant asked = site_.Now();
     const Answer answer = caller.Ask(node, commands);
-    if (!answer.answered()) continue;
+    if (!answer.answered() || !site_.is_present(node)) continue;
     const std::vector<Reply>& role = answer.replies[1].elements;
     if (!role.empty() && role[0].text != "master") stage_.was_replica[node] = true;
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
@@ -88,7 +89,7 @@ void ScriptClients::Probe(size_t node) {
 void ScriptClients::Chatter() {
   const Words words = stage_.NextChatter();
   Caller(site_, Duration::Millis(site_.prng().Between(1, 100)))
-      .Ask(site_.prng().Below(site_.nodes()), Commands{words});
+      .Ask(site_.DrawNode(), Commands{words});
 }
 
 void ScriptClients::Work(size_t number) {

@@ -7,6 +7,7 @@
 
 #include "engine/base/cover.h"
 #include "engine/base/words.h"
+#include "scenarios/drills/script/fleet.h"
 #include "scenarios/drills/script/orders.h"
 #include "scenarios/drills/script/slot_mover.h"
 
@@ -37,13 +38,16 @@ bool HasFlag(const ScriptStep& step, std::string_view flag) {
 }  // namespace
 
 bool ScriptSteps::Perform(ScriptStep step) {
+  if (IsOfFleet(step.act)) return stage_.fleet->Perform(step);
   step.node %= site_.nodes();
+  if (!site_.is_present(step.node) && step.act != Act::kSplit) step.node = site_.DrawNode();
   const std::optional<size_t> hit = AwaitMoments(step);
   if (!hit) return stage_.Idle("left out, as its moment did not come: " + StepText(step));
   stage_.Tell(fmt::format("at node{}: {}", *hit, StepText(step)));
   step.node = *hit;
   std::vector<size_t> all;
   for (size_t i = 0; i < site_.nodes(); ++i) all.push_back((step.node + i) % site_.nodes());
+  std::erase_if(all, [this](size_t node) { return !site_.is_present(node); });
   switch (step.act) {
     case Act::kKill:
     case Act::kPower:
@@ -87,8 +91,9 @@ bool ScriptSteps::Perform(ScriptStep step) {
       return std::ranges::count_if(all, [&](size_t node) {
                return node != step.node && Send(node, Args("CLUSTER FORGET $id({})", step.node));
              }) > 0;
+    default:
+      return false;
   }
-  return false;
 }
 
 // Returns the node that the step is for; nullopt: the moment did not come.
@@ -204,7 +209,8 @@ bool ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& whil
                        Costs more) {
   ServerHost& host = site_.host(step.node);
   const bool in_order = step.act == Act::kTerm || step.act == Act::kShutdown;
-  if ((in_order && !host.serving()) || !stopped_.insert(step.node).second) {
+  if ((in_order && !host.serving()) || !site_.is_present(step.node) ||
+      !stage_.stopped.insert(step.node).second) {
     return stage_.Idle(fmt::format("node{} is down already", step.node));
   }
   Deed& deed = stage_.Begin(step.node, CostOfStop(step) | more);
@@ -213,15 +219,17 @@ bool ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& whil
     deed.costs |= CostOfStop(step);
     site_.Sleep(step.lasts);
     if (while_down) while_down();
-    site_.Outside([&host] { host.Start(); });
-    // Half of the files would be another fault.
-    while (host.prepares()) site_.Sleep(kStopLook);
+    if (site_.is_present(step.node)) {
+      site_.Outside([&host] { host.Start(); });
+      // Half of the files would be another fault.
+      while (host.prepares()) site_.Sleep(kStopLook);
+    }
   } else {
     deed.costs = cost::kOutage;
   }
   const bool undoes_roles = !site_.is_cluster() && (deed.costs & cost::kMending) != 0;
   if (!undoes_roles) deed.ended = site_.Now();
-  stopped_.erase(step.node);
+  stage_.stopped.erase(step.node);
   return ended;
 }
 
@@ -241,16 +249,17 @@ bool ScriptSteps::Restore(ScriptStep step) {
 bool ScriptSteps::Readdress(const ScriptStep& step) {
   const size_t other = step.other % site_.nodes();
   const bool swaps = step.act == Act::kSwap;
-  const bool pair_runs = other != step.node && !stopped_.contains(other);
-  if (!site_.is_cluster() || stopped_.contains(step.node) || (swaps && !pair_runs)) {
+  const bool pair_runs = other != step.node && !stage_.stopped.contains(other);
+  if (!site_.is_cluster() || stage_.stopped.contains(step.node) || (swaps && !pair_runs)) {
     return stage_.Idle("no address changes: that takes a cluster, and different nodes that run");
   }
   address_changes_ += swaps ? 2 : 1;
   const bool alone = address_changes_ == (swaps ? 2U : 1U) && address_changes_ < site_.nodes();
-  const Costs more = alone ? cost::kNothing : cost::kMending;
+  const Costs more = alone || stage_.fleet != nullptr ? cost::kNothing : cost::kMending;
   sim::Node* const machine = site_.host(step.node).node();
   const auto take = [&](const std::string& ip) {
     site_.Outside([&] { site_.world().Readdress(machine, ip); });
+    if (stage_.fleet != nullptr) stage_.fleet->NoteAddresses();
   };
   if (!swaps) {
     const std::string fresh =
@@ -415,7 +424,10 @@ bool ScriptSteps::Set(const std::vector<size_t>& nodes, const ScriptStep& step) 
 bool ScriptSteps::Undo(const NodeOption& option) {
   const Changed& changed = changed_.at(option);
   const Commands undo = {{"CONFIG", "SET", option.second, changed.before}};
-  if (!Caller(site_, kOrderTimeout).Ask(option.first, undo).ok()) return false;
+  if (site_.is_present(option.first) &&
+      !Caller(site_, kOrderTimeout).Ask(option.first, undo).ok()) {
+    return false;
+  }
   changed.deed->ended = site_.Now();
   changed_.erase(option);
   return true;

@@ -6,7 +6,6 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -58,7 +57,6 @@ class ScriptSteps {
 
   Stage& stage_;
   Site& site_;
-  std::set<size_t> stopped_;
   size_t address_changes_ = 0;
   std::map<std::pair<size_t, size_t>, int> blocked_;  // by how many steps
   std::map<NodeOption, Changed> changed_;

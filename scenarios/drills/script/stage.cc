@@ -60,7 +60,7 @@ Stage::Stage(Site& on)
     for (size_t node = 0; node < site.nodes(); ++node) {
       const bool member =
           !site.is_cluster() ||
-          (!site.is_proxy(node) && layout.ShardOf(static_cast<NodeNumber>(node)) == shard);
+          (node < layout.nodes() && layout.ShardOf(static_cast<NodeNumber>(node)) == shard);
       book.SetMember(tag, node, member, site.Now());
     }
   }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,8 @@ inline constexpr size_t kScriptTags = 4;
 inline constexpr size_t kWatchedTag = kScriptTags;
 // An operator waits so long for a reply.
 inline constexpr Duration kOrderTimeout = Duration::Seconds(4);
+
+class Fleet;
 
 struct Stage {
   explicit Stage(Site& on);
@@ -54,6 +57,8 @@ struct Stage {
   std::vector<bool> was_replica;
   std::vector<Instant> served_at;       // by tag: when the latest acknowledged write was sent
   std::map<size_t, size_t> open_moves;  // by tag: a node of the shard that it goes to
+  std::set<size_t> stopped;  // nodes that one step or the provider is stopping or starting
+  Fleet* fleet = nullptr;
   std::optional<size_t> witness;
   std::string secret;  // "": there is none, or it is being changed
   size_t steps_begun = 0;

@@ -273,7 +273,7 @@ std::string_view WriteBook::ExcuseWithoutPromise(const Write& write) const {
   };
   const auto lacks = [&](size_t node) { return !keeps(node); };
   const auto behind = [&](size_t node) { return !held(node); };
-  if (IsTargetsOwn(write)) return "";
+  if (IsTargetsOwn(write) || !AnyDid(~cost::kHandOver)) return "";
   if (!AnyMember(write, keeps)) return "no-copy";
   if (any(lacks, cost::kOverrules)) return "forced";
   if (MayBeUnsynced(write)) return "unsynced";
