@@ -30,7 +30,7 @@ constexpr auto kActWeights = std::to_array<ActWeight>({
     {Act::kReaddress, 2}, {Act::kSwap, 3},   {Act::kSlowDisk, 5}, {Act::kLag, 4},
     {Act::kSplit, 4},     {Act::kRekey, 12}, {Act::kSwitch, 30},
 });
-static_assert(kActWeights.size() == kActRows.size());
+static_assert(kActWeights.size() == static_cast<size_t>(Act::kFill), "all but those of a fleet");
 
 constexpr std::array kLinkActs = {Act::kIsolate, Act::kCut, Act::kBlock, Act::kLag, Act::kSplit};
 
@@ -59,6 +59,31 @@ constexpr auto kPlannedActWeights = std::to_array<ActWeight>({
     {Act::kSwitch, 20},
 });
 
+// Stories with the controller on. They last three times as long as others, so there are few. No step in them needs an operator.
+constexpr uint64_t kFleetOneIn = 16;
+constexpr uint64_t kFleetRest = 7;
+constexpr auto kFleetActWeights = std::to_array<ActWeight>({
+    {Act::kKill, 10}, {Act::kPower, 5},    {Act::kWipe, 3},      {Act::kTerm, 8},
+    {Act::kPause, 6}, {Act::kIsolate, 8},  {Act::kCut, 6},       {Act::kBlock, 3},
+    {Act::kSend, 24}, {Act::kMove, 4},     {Act::kReaddress, 2}, {Act::kSlowDisk, 4},
+    {Act::kLag, 4},   {Act::kSplit, 4},    {Act::kHeat, 4},      {Act::kProvider, 12},
+    {Act::kLose, 6},  {Act::kBlackout, 6}, {Act::kShuffle, 3},   {Act::kTopple, 14},
+});
+constexpr auto kPlannedFleetActWeights = std::to_array<ActWeight>({
+    {Act::kSend, 20},
+    {Act::kMove, 4},
+    {Act::kHeat, 4},
+    {Act::kProvider, 10},
+});
+constexpr auto kFleetOrders = std::to_array<std::string_view>({
+    "CLUSTER FAILOVER",
+    "CLUSTER MIGRATESLOTS SLOTSRANGE $slot $slot NODE $id",
+    "CLUSTER CANCELSLOTMIGRATIONS",
+    "CLUSTER ELASTIC PAUSE|RESUME",
+    "CLUSTER ELASTIC DRAIN|DRAIN|UNDRAIN shop-0|shop-1|shop-2",
+    "CLUSTER ELASTIC SHARDS 1..1|1..3|2..3|3..3",
+});
+
 constexpr std::string_view kShutdownForm = "|SAVE|NOSAVE |NOW |||FORCE |||SAFE|FAILOVER";
 
 constexpr auto kTlsOptions = std::to_array<std::pair<const char*, const char*>>({
@@ -77,6 +102,7 @@ class StoryDrawer {
   StoryDrawer(uint64_t seed, std::string_view release)
       : prng_(seed ^ 0x6578706c6f7265ULL),
         mixed_(MixesReleases(seed, release)),
+        fleet_(release.empty() && seed % kFleetOneIn == kFleetRest),
         release_(mixed_ ? fmt::format("{} {}", kLastRelease, kThisRelease) : std::string(release)) {
     story_.name = fmt::format("explored_{}", seed);
     story_.description = "drawn by norn-sim explore";
@@ -99,6 +125,7 @@ class StoryDrawer {
     if (!own_engine_) SetOption(std::string(kReleaseOption), release_);
     story_.clients.count = One(prng_.OneIn(10) ? prng_.Between(13, 60) : prng_.Between(3, 12));
     story_.duration_ns = Duration::Millis(prng_.Between(3000, 6000)).ns;
+    if (fleet_) DrawFleet();
     DrawSteps();
     return std::move(story_);
   }
@@ -138,6 +165,7 @@ class StoryDrawer {
 
   void DrawLayout() {
     story_.node.threads = {1, prng_.Between(1, 3)};
+    if (fleet_) return DrawFleetLayout();
     const uint64_t shape = mixed_ ? 2 + prng_.Below(10) : prng_.Below(12);
     if (shape < 2) {
       story_.node.replicas = One(prng_.Between(0, 2));
@@ -152,6 +180,43 @@ class StoryDrawer {
     story_.cluster.node_timeout_ns = One(Duration::Millis(Pick(std::array{500, 700, 1500})).ns);
     layout_ = {static_cast<size_t>(shards), static_cast<size_t>(replicas)};
     nodes_ = layout_.nodes();
+  }
+
+  void DrawFleetLayout() {
+    layout_ = {1 + prng_.Below(2), Pick(std::array<size_t, 6>{0, 1, 1, 1, 1, 2})};
+    story_.cluster.shards = One(static_cast<int64_t>(layout_.shards));
+    story_.cluster.replicas = One(static_cast<int64_t>(layout_.replicas));
+    story_.cluster.node_timeout_ns = One(Duration::Millis(Pick(std::array{700, 1500})).ns);
+    nodes_ = 3 * (1 + layout_.replicas);
+  }
+
+  // Memory is plentiful and the threshold low, so that a provider in trouble causes no OOM.
+  void DrawFleet() {
+    FleetSection& fleet = story_.fleet;
+    fleet.machines = 3 * static_cast<int64_t>(1 + layout_.replicas) + 12;
+    fleet.arrival_ns = {0, Duration::Millis(Pick(std::array{200, 2000})).ns};
+    fleet.founds = prng_.OneIn(4);
+    fleet.link_bytes_per_second = Pick(std::array{0, 1'000'000});
+    SetOption("maxmemory", "16mb");
+    SetOption("elastic-grow-memory", "10");
+    SetOption("elastic-shards", fmt::format("{}..3", prng_.OneIn(4) ? layout_.shards : 1));
+    SetOption("elastic-replicas", std::to_string(layout_.replicas));
+    SetOption("elastic-shrink-after", "2");
+    SetOption("elastic-replace-after", Pick(std::array{"2", "4", "120"}));
+    story_.clients.count = One(prng_.Between(2, 4));
+    story_.duration_ns = Duration::Millis(prng_.Between(7000, 11'000)).ns;
+    const bool bytes = prng_.OneIn(2);
+    const auto change = [&](Duration at, int64_t tenths_of_shard) {
+      story_.drill.steps.push_back(
+          StepText({.at = at,
+                    .act = bytes ? Act::kFill : Act::kWork,
+                    .lasts = Span(Duration::Millis(100), Duration::Seconds(2)),
+                    .words = {bytes ? fmt::format("{}kb", tenths_of_shard * 120)
+                                    : std::to_string(tenths_of_shard * 6)}}));
+    };
+    change(Duration(), prng_.Between(12, 25));
+    if (prng_.OneIn(3)) return;
+    change(Duration::Millis(prng_.Between(3000, 6000)), prng_.Between(0, 3));
   }
 
   void DrawOptions() {
@@ -185,7 +250,7 @@ class StoryDrawer {
   void DrawAccess() {
     story_.drill.users_percent = prng_.OneIn(6) ? 100 : 0;
     // Its handshakes make a story cost as much as thirty others.
-    tls_ = layout_.shards > 0 && prng_.OneIn(150) && own_engine_;
+    tls_ = layout_.shards > 0 && prng_.OneIn(150) && own_engine_ && !fleet_;
     if (!tls_) return;
     for (const auto& [name, value] : kTlsOptions) SetOption(name, value);
   }
@@ -202,6 +267,7 @@ class StoryDrawer {
     }
     DrawWatcher(Watcher::kDocuments, 1);
     DrawWatcher(Watcher::kJobs, 1);
+    if (fleet_) return;  // the next two expect every node to be there
     const bool status = layout_.shards > 0 && DrawWatcher(Watcher::kStatus, 2);
     const bool prometheus = own_engine_ && !tls_ && DrawWatcher(Watcher::kPrometheus, 1);
     if ((status || prometheus) && !tls_) SetOption("metrics-port", "9121");
@@ -209,9 +275,9 @@ class StoryDrawer {
 
   // What earlier releases lack: the secret, one shard as a single server, and endpoints.
   void DrawService() {
-    secret_ = prng_.OneIn(3);
+    secret_ = prng_.OneIn(3) || fleet_;
     if (secret_) SetOption("cluster-secret", "the secret of this story");
-    if (layout_.shards == 1 && !prng_.OneIn(3)) {
+    if (layout_.shards == 1 && !fleet_ && !prng_.OneIn(3)) {
       SetOption("cluster-single-shard", "yes");
       sentinel_ = DrawWatcher(Watcher::kSentinels, 3);
       if (sentinel_) SetOption(tls_ ? "sentinel-tls-port" : "sentinel-port", "26379");
@@ -230,7 +296,7 @@ class StoryDrawer {
     endpoints_ = true;
     const int64_t proxies = Pick(std::array{0, 0, 1, 2});
     story_.drill.proxies = One(proxies);
-    nodes_ += static_cast<size_t>(proxies);
+    if (!fleet_) nodes_ += static_cast<size_t>(proxies);
     if (proxies == 0 || prng_.OneIn(2)) SetOption("endpoint-port", std::string(drills::kProxyPort));
     if (prng_.OneIn(3)) SetOption("endpoint-read-port", "6381");
     if (prng_.OneIn(4)) SetOption("endpoint-strict-order", "yes");
@@ -239,10 +305,23 @@ class StoryDrawer {
     DrawWatcher(Watcher::kCaches, 2);
     if (tls_) return;  // the others connect often
     DrawWatcher(Watcher::kEndpoints, 4);
-    DrawWatcher(Watcher::kRights, 1);
+    if (!fleet_) DrawWatcher(Watcher::kRights, 1);
+  }
+
+  Kind DrawFleetKind() {
+    Kind kind{.act = planned_ ? PickWeighted<ActWeight>(kPlannedFleetActWeights).act
+                              : PickWeighted<ActWeight>(kFleetActWeights).act};
+    if (kind.act == Act::kSend) kind.form = Pick(kFleetOrders);
+    if (kind.act == Act::kHeat) kind.form = "0|40|90";
+    if (kind.act == Act::kProvider || kind.act == Act::kTopple) {
+      const std::string_view form = kActRows[static_cast<size_t>(kind.act)].form;
+      kind.form = form.substr(form.rfind(' ') + 1);
+    }
+    return kind;
   }
 
   Kind DrawKind() {
+    if (fleet_) return DrawFleetKind();
     if (mixed_) {
       const Act act = PickWeighted<ActWeight>(kMixedActWeights).act;
       return {.act = act, .form = act == Act::kSend ? kMixedOrder : ""};
@@ -289,8 +368,9 @@ class StoryDrawer {
 
   ScriptStep DrawStep(const Kind& kind, Duration at) {
     const ActRow& row = kActRows[static_cast<size_t>(kind.act)];
-    ScriptStep step{.at = at, .act = kind.act, .node = DrawNode()};
-    if (prng_.OneIn(3)) {
+    ScriptStep step{.at = at, .act = kind.act, .node = row.numbered ? DrawNode() : 0};
+    if (kind.act == Act::kTopple) step.node = 1 + prng_.Below(2);
+    if (!IsOfFleet(kind.act) && prng_.OneIn(3)) {
       step.at_marks = own_engine_ && layout_.shards > 0 && !prng_.OneIn(3);
       step.moments = static_cast<size_t>(prng_.Between(1, step.at_marks ? 3 : 6));
       if (step.at_marks) step.node = 0;
@@ -303,8 +383,9 @@ class StoryDrawer {
     if (kind.act == Act::kMove) {
       step.other = prng_.Below(drills::kScriptTags);
       // Mostly away from where the tag begins; else it may come back.
-      const size_t further = prng_.OneIn(5) ? 0 : 1 + prng_.Below(layout_.shards - 1);
-      step.node = (step.other + further) % layout_.shards;
+      const size_t shards = fleet_ ? nodes_ : layout_.shards;
+      const size_t further = prng_.OneIn(5) ? 0 : 1 + prng_.Below(shards - 1);
+      step.node = (step.other + further) % shards;
     }
     if (!kind.form.empty()) step.words = drills::DrawForm(kind.form, prng_, nodes_);
     if (kind.option != nullptr) {
@@ -354,6 +435,7 @@ class StoryDrawer {
 
   Prng prng_;
   const bool mixed_;
+  const bool fleet_;
   const std::string release_;
   const bool own_engine_ =
       release_.empty();  // a loaded one shows no marks, and gets no certificates
