@@ -146,6 +146,7 @@ void Load::SendWork(Caller& caller, size_t node, const SlotSet& slots, Duration 
     if (!slots.Contains(SlotId{stage_.SlotOf(tag)})) continue;
     const size_t count = DrawCount(ramp.At(site_.Now()), kSlotCount, span);
     commands.insert(commands.end(), count, {"GET", stage_.tags[tag] + "hot"});
+    if (count > 0) commands.back() = {"SET", stage_.tags[tag] + "hot", "x"};
   }
   if (const size_t count = DrawCount(work_.At(site_.Now()), slots.count(), span); count > 0) {
     if (keys_.empty()) keys_ = KeyOfEachSlot();
