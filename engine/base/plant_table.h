@@ -264,6 +264,8 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"elastic-no-hysteresis", "the controller shrinks to a size at which it must grow again"},
     {"elastic-same-zone", "the controller places replicas without regard to zones"},
     {"elastic-no-witness", "the controller leaves a single shard with two voters"},
+    {"elastic-drops-slots", "a primary gives a slot up before another has taken it"},
+    {"slot-writes-unsent", "writes to a slot that is copied already do not reach its target"},
     {"elastic-never-forget", "the controller does not forget nodes that are gone"},
     {"endpoint-repeats-unknown", "an endpoint repeats a write whose link broke"},
     {"endpoint-reorders", "an owner runs the rest of a pipeline after it returned a command"},

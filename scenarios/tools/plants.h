@@ -227,6 +227,8 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"elastic-no-hysteresis", "scenarios/elastic/busy.toml", "options_hold"},
     {"elastic-same-zone", "scenarios/elastic/operator.toml", "options_hold"},
     {"elastic-no-witness", "scenarios/elastic/hot_slot.toml", "options_hold"},
+    {"elastic-drops-slots", "scenarios/elastic/no_provider.toml", "options_hold"},
+    {"slot-writes-unsent", "scenarios/elastic/zone_lost.toml", "replies_true"},
     {"elastic-never-forget", "scenarios/elastic/there_and_back.toml", "options_hold"},
     {"endpoint-repeats-unknown", "scenarios/endpoint/lost_replies.toml", "replies_true"},
     {"endpoint-reorders", "scenarios/endpoint/open_slot.toml", "replies_true"},
