@@ -27,6 +27,8 @@ enum DrawnFormFlag : uint8_t {
   kByClock = 1 << 3,    // the reply or the data depend on the time
   kScripted = 1 << 4,   // Lua: only a whole node runs it
   kModule = 1 << 5,     // about a type that other servers have from a module
+  kOfRedis8 = 1 << 6,   // Valkey and norn 0.3.0 lack it, but can follow it as replicas
+  kNoted = 1 << 7,      // such a replica keeps only a part of what it does (streams/stream_notes.h)
 };
 
 struct DrawnForm {

@@ -45,8 +45,6 @@ constexpr ForeignRow kForeign[] = {
     {.name = "repl-rdb-channel"},
     {.name = "slowlog-entry-max-argc"},
     {.name = "slowlog-entry-max-string-len"},
-    {.name = "stream-idmp-duration"},
-    {.name = "stream-idmp-maxsize"},
     // Redis 8's built-in modules
     {.name = "bf-"},
     {.name = "cf-"},

@@ -189,6 +189,8 @@ struct Options {
   int64_t hll_sparse_max_bytes = 0;
   int64_t stream_node_max_bytes = 0;
   int64_t stream_node_max_entries = 0;
+  int64_t stream_idmp_duration = 0;
+  int64_t stream_idmp_maxsize = 0;
   int64_t json_max_document_size = 0;
   int64_t json_max_path_limit = 0;
 

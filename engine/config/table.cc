@@ -348,6 +348,8 @@ constexpr Row kTable[] = {
     {"hll-sparse-max-bytes", "", kShared, Bytes(&O::hll_sparse_max_bytes, 3000, 0, kLongMax), E::kNone, G::kEncodings, "Size up to which a HyperLogLog stays sparse."},
     {"stream-node-max-bytes", "", kShared, Bytes(&O::stream_node_max_bytes, 4096, 0, kLongMax), E::kNone, G::kEncodings, "Bytes of one node of a stream; 0: no limit."},
     {"stream-node-max-entries", "", kShared, Int(&O::stream_node_max_entries, 100, 0, kLongMax), E::kNone, G::kEncodings, "Entries of one node of a stream; 0: no limit."},
+    {"stream-idmp-duration", "", kShared, Int(&O::stream_idmp_duration, 100, 1, 86400), E::kNone, G::kEncodings, "Seconds for which a stream remembers a message of XADD IDMP. A stream keeps the value that it first used; XCFGSET changes it."},
+    {"stream-idmp-maxsize", "", kShared, Int(&O::stream_idmp_maxsize, 100, 1, 10000), E::kNone, G::kEncodings, "Messages of each producer that a stream remembers. A stream keeps the value that it first used; XCFGSET changes it."},
     {"json.max-document-size", "", kShared, Bytes(&O::json_max_document_size, 0, 0, kLongMax), E::kNone, G::kEncodings, "Size up to which a JSON document may grow; 0: no limit."},
     {"json.max-path-limit", "", kShared, Int(&O::json_max_path_limit, 128, 0, kIntMax), E::kNone, G::kEncodings, "Maximum nesting depth of a JSON document."},
     {"ts-retention-policy", "", kFixed, Unset(&O::ts_retention_policy), E::kNone, G::kEncodings, "Milliseconds that a new time series keeps its samples; 0 or unset: forever."},

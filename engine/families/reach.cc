@@ -39,6 +39,7 @@ constexpr ReachRow kReachRows[] = {
     {Reach::kOneShard, "debug json.debug|max-depth-key json.debug|max-size-key memory|doctor memory|malloc-stats memory|stats", "it is about one node; use that node's own port"},
     {Reach::kOneShard, "latency|doctor latency|graph latency|histogram latency|history latency|latest", "it is about one node; use that node's own port"},
     {Reach::kRefused, "client|import-source failover monitor replicaof script|debug shutdown slaveof", "it is about one node; use that node's own port"},
+    {Reach::kRefused, "cluster|flushslot trimslots", "it is about one node; use that node's own port"},
     {Reach::kRefused, "cluster|count-failure-reports cluster|getslotmigrations cluster|links cluster|slot-stats", "it is about one node; use that node's own port"},
     {Reach::kRefused, "cluster|addslots cluster|addslotsrange cluster|bumpepoch cluster|cancelslotmigrations cluster|delslots", "it changes the cluster; use a node's own port"},
     {Reach::kRefused, "cluster|delslotsrange cluster|failover cluster|flushslots cluster|forget cluster|meet cluster|migrateslots", "it changes the cluster; use a node's own port"},

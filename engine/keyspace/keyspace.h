@@ -94,6 +94,7 @@ class Keyspace {
   // By slot; empty: none.
   void set_hidden_slots(std::vector<bool> by_slot);
   bool hides_some() const { return !hidden_slots_.empty(); }
+  bool HidesSlot(SlotId slot) const { return hides_some() && hidden_slots_[slot.value]; }
   bool Hides(std::string_view key) const {
     return hides_some() && hidden_slots_[KeySlot(key).value];
   }

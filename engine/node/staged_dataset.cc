@@ -8,6 +8,7 @@
 #include "engine/base/status.h"
 #include "engine/command/table.h"
 #include "engine/node/index_records.h"
+#include "engine/persist/foreign_types.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/room.h"
 #include "engine/shard/routing.h"
@@ -177,6 +178,9 @@ absl::Status StagedDataset::CheckDatabases() const {
 absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
   const Resolved resolved = Resolve(words);
   if (resolved.spec == nullptr || resolved.unknown_subcommand) {
+    const std::string why = persist::WhyForeignWrite(words);
+    if (!why.empty())
+      return absl::InvalidArgumentError(fmt::format("unknown command '{}': {}", words[0], why));
     return absl::InvalidArgumentError(fmt::format("unknown command '{}'", words[0]));
   }
   const CommandSpec& spec = *resolved.spec;

@@ -2,6 +2,8 @@
 
 #include "engine/base/check.h"
 #include "engine/persist/crc64.h"
+#include "engine/persist/foreign_types.h"
+#include "engine/persist/module_id.h"
 #include "engine/persist/rdb_format.h"
 #include "engine/persist/rdb_input.h"
 #include "engine/persist/rdb_output.h"
@@ -35,13 +37,15 @@ void AppendDumpFooter(size_t begin, int version, ByteBuffer& out, const WorkPace
   footer.LittleEndian(PacedCrc64(out.view().substr(begin), pace), kChecksumBytes);
 }
 
-bool DumpPayloadIsWhole(std::string_view payload, bool relaxed_version, const WorkPace& pace) {
+bool DumpPayloadIsWhole(std::string_view payload, bool relaxed_version, const WorkPace& pace,
+                        bool may_lack_checksum) {
   if (payload.size() < kDumpFooterBytes) return false;
   RdbInput footer(payload.substr(payload.size() - kDumpFooterBytes), "footer");
   const int version = static_cast<int>(footer.LittleEndian(2));
   const uint64_t checksum = footer.LittleEndian(kChecksumBytes);
-  return (ReadsRdbVersion(version) || relaxed_version) &&
-         checksum == PacedCrc64(payload.substr(0, payload.size() - kChecksumBytes), pace);
+  if (!ReadsRdbVersion(version) && !relaxed_version) return false;
+  if (may_lack_checksum && checksum == 0) return true;
+  return checksum == PacedCrc64(payload.substr(0, payload.size() - kChecksumBytes), pace);
 }
 
 std::optional<DetachedValue> ReadDumpPayload(std::string_view payload, const TypeRules& rules,
@@ -51,7 +55,22 @@ std::optional<DetachedValue> ReadDumpPayload(std::string_view payload, const Typ
   in.pace() = pace;
   const uint8_t rdb_type = in.Byte();
   if (!in.ok()) return std::nullopt;
-  return DecodeValue(rdb_type, 0, in, rules);
+  std::optional<DetachedValue> value = DecodeValue(rdb_type, 0, in, rules);
+  if (value && in.unread().starts_with(static_cast<char>(kRdbAux))) {
+    in.Byte();
+    if (in.String() == kValueNoteName) ApplyValueNote(in.String(), *value, in);
+  }
+  if (!in.ok()) return std::nullopt;
+  return value;
+}
+
+std::string WhyUnsupported(std::string_view payload) {
+  RdbInput in(payload, "payload");
+  const uint8_t rdb_type = in.Byte();
+  if (rdb_type == kRdbTypeArray) return UnsupportedText(kArrayType);
+  const bool is_vector_set =
+      rdb_type == kRdbTypeModule2 && ModuleName(in.Length()) == kVectorSetType.name;
+  return is_vector_set ? UnsupportedText(kVectorSetType) : "";
 }
 
 }  // namespace norn::persist

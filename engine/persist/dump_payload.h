@@ -6,6 +6,7 @@
 // Parks only where a pace does.
 
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "engine/base/byte_buffer.h"
@@ -24,12 +25,16 @@ void AppendDumpPayload(const Entry& entry, const RdbEncodeOptions& options, Byte
 inline constexpr size_t kDumpFooterBytes = 10;
 void AppendDumpFooter(size_t begin, int version, ByteBuffer& out, const WorkPace& pace = {});
 
-// The checksum is right and the version is one that this build reads, or any where `relaxed_version`.
-bool DumpPayloadIsWhole(std::string_view payload, bool relaxed_version, const WorkPace& pace = {});
+// The checksum is right and the version is one that this build reads, or any where `relaxed_version`. A primary of Redis 8 sends
+// the keys of slots that it imports with 0 for a checksum.
+bool DumpPayloadIsWhole(std::string_view payload, bool relaxed_version, const WorkPace& pace = {},
+                        bool may_lack_checksum = false);
 
 // The value, with no access bits. nullopt: not a value that this build reads, or one without
 // elements. Requires a payload that is whole.
 std::optional<DetachedValue> ReadDumpPayload(std::string_view payload, const TypeRules& rules,
                                              const WorkPace& pace = {});
+// Names the type of a payload that is of foreign_types.h; else empty.
+std::string WhyUnsupported(std::string_view payload);
 
 }  // namespace norn::persist

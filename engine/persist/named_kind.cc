@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "engine/persist/dump_payload.h"
+#include "engine/persist/foreign_types.h"
 #include "engine/persist/module_id.h"
 #include "engine/persist/rdb_format.h"
 #include "engine/persist/value_codec.h"
@@ -104,6 +105,7 @@ std::optional<DetachedValue> Decode(uint8_t, RdbInput& in, const TypeRules& rule
   if (!in.ok()) return std::nullopt;
   const std::string name = ModuleName(id);
   const NamedType* type = FindNamedType(name);
+  if (name == kVectorSetType.name) in.Unsupported(offset, UnsupportedText(kVectorSetType) + ",");
   if (type == nullptr) {
     in.Unsupported(offset,
                    fmt::format("value of the module type '{}', which this build lacks", name));

@@ -92,6 +92,7 @@ void RdbEncoder::AddEntry(const Entry& entry, ByteBuffer& out, const WorkPace& p
 }
 
 void RdbEncoder::AddEntryTo(const Entry& entry, RdbOutput& to) const {
+  AppendValueNote(entry, to);
   if (entry.has_deadline()) {
     to.Byte(kRdbDeadlineMs);
     to.LittleEndian(static_cast<uint64_t>(entry.deadline_ms()), 8);
@@ -121,6 +122,7 @@ void RdbEncoder::Value(const Entry& entry, RdbOutput& to) const {
   const uint8_t rdb_type = codec.rdb_type_of(entry, options_.version);
   to.Byte(rdb_type);
   codec.encode(entry, rdb_type, to);
+  AppendValueNote(entry, to);
 }
 
 }  // namespace norn::persist

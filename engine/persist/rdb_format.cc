@@ -5,7 +5,7 @@
 namespace norn::persist {
 
 std::string_view RdbTypeName(uint8_t type) {
-  static constexpr std::array<std::string_view, 26> kNames = {
+  static constexpr std::array<std::string_view, 29> kNames = {
       "string",
       "list",
       "set",
@@ -32,6 +32,9 @@ std::string_view RdbTypeName(uint8_t type) {
       "hash with field deadlines",
       "hash with field deadlines",
       "hash with field deadlines",
+      "stream 4",
+      "stream 5",
+      "array",
   };
   return type < kNames.size() ? kNames[type] : std::string_view();
 }

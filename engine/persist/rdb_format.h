@@ -22,14 +22,15 @@ inline constexpr int kRdbVersionListpacks =
 inline constexpr uint64_t kRdbEntryBytesMin = 3;
 inline constexpr int kRdbVersionChecksum = 5;  // the first with a checksum at the end
 
-// Redis 7.4 to 8.0. Versions 13 to 79 are another house's: they mean something else by the same numbers.
-inline constexpr int kRdbVersionRedisMax = 12;
+inline constexpr int kRdbVersionRedisMax = 12;  // of those that are written: Redis 7.4 to 8.4
+// Redis 8.8. From 12 on, Redis and Valkey mean different things by the same types and opcodes.
+inline constexpr int kRdbVersionRedisReadMax = 14;
 inline constexpr int kRdbVersionValkeyMin = 80;  // Valkey 9.0; magic VALKEY
 inline constexpr int kRdbVersionValkeyMax = 80;
 
 // Whether files and DUMP payloads of that version are read.
 constexpr bool ReadsRdbVersion(int version) {
-  return (version >= 1 && version <= kRdbVersionRedisMax) ||
+  return (version >= 1 && version <= kRdbVersionRedisReadMax) ||
          (version >= kRdbVersionValkeyMin && version <= kRdbVersionValkeyMax);
 }
 
@@ -75,6 +76,9 @@ enum RdbType : uint8_t {
   kRdbTypeHash2 = 22,             // fields with deadlines, Valkey 9 (version 80)
   kRdbTypeHashRedis = 24,         // the same, Redis 7.4 (version 12)
   kRdbTypeHashListpackRedis = 25,
+  kRdbTypeStreamProducers = 26,  // as 21, and what producers sent: Redis 8.6 (version 13)
+  kRdbTypeStreamReleased = 27,   // and released entries: Redis 8.8 (version 14)
+  kRdbTypeArray = 28,            // of Redis 8.8; refused
 };
 
 // What follows in a module's data.

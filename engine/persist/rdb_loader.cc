@@ -73,6 +73,11 @@ absl::Status CheckSnapshotDatabase(DbIndex db, uint32_t count) {
                   db.value, count));
 }
 
+bool IsLackOfDatabases(const absl::Status& status) {
+  return absl::IsFailedPrecondition(status) &&
+         MessageOf(status).find(" databases; raise the option") != std::string_view::npos;
+}
+
 absl::Status RdbLoader::OnDb(DbIndex db) {
   db_ = db;
   return CheckSnapshotDatabase(db, shards_[0]->database_count());

@@ -94,6 +94,8 @@ class RdbLoader : public RdbVisitor {
 
 // Returns FailedPrecondition, with the option to raise, if a server with `count` databases lacks one that a snapshot uses.
 absl::Status CheckSnapshotDatabase(DbIndex db, uint32_t count);
+// Whether a load failed for that reason.
+bool IsLackOfDatabases(const absl::Status& status);
 
 // The access bits that an entry gets from what a file or RESTORE says; those of a new key where it says nothing that the
 // policy has a use for.

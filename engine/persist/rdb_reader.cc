@@ -4,6 +4,7 @@
 
 #include "engine/base/number.h"
 #include "engine/base/status.h"
+#include "engine/persist/foreign_types.h"
 #include "engine/persist/module_id.h"
 #include "engine/persist/rdb_format.h"
 #include "engine/persist/value_codec.h"
@@ -14,7 +15,7 @@ namespace {
 constexpr std::string_view kNewerValkey =
     "of a Valkey newer than 9.1. A replica of that server gets a copy that norn reads (replicaof)";
 constexpr std::string_view kOtherRedis =
-    "of a Redis newer than 8.0, whose formats norn does not read";
+    "of a Redis newer than 8.8, whose formats norn does not read";
 
 // Reads a module's data, which says itself how long it is.
 void ReadModuleData(RdbInput& in, std::string_view module, RdbVisitor& visitor) {
@@ -153,13 +154,21 @@ absl::Status RdbReader::ReadPart(uint8_t opcode, RdbVisitor& visitor) {
 }
 
 absl::Status RdbReader::ReadEntry(uint8_t rdb_type, RdbVisitor& visitor) {
-  if (rdb_type == kRdbTypeHash2 && version_ == kRdbVersionRedisMax) {
+  if (rdb_type == kRdbTypeHash2 && version_ >= kRdbVersionRedisMax &&
+      version_ < kRdbVersionValkeyMin) {
     in_.Unsupported(opcode_offset_, "type 22 (hash in the form of a release candidate of 7.4)");
   }
   const bool known = !RdbTypeName(rdb_type).empty();
   if (known) first_.assign(in_.String());
   if (!in_.ok()) return in_.status();
   std::optional<DetachedValue> value = DecodeValue(rdb_type, opcode_offset_, in_, options_.rules);
+  if (value && !note_.empty()) ApplyValueNote(note_, *value, in_);
+  note_.clear();
+  if (absl::IsUnimplemented(in_.status())) {
+    return absl::UnimplementedError(fmt::format("{}: the key {} in database {}",
+                                                MessageOf(in_.status()), ShownKey(first_),
+                                                next_.db.value));
+  }
   if (!in_.ok()) return in_.status();
   next_.key = first_;
   next_.offset = opcode_offset_;
@@ -180,6 +189,7 @@ absl::Status RdbReader::Located(absl::Status visited, const RdbVisitor& visitor)
 absl::Status RdbReader::ReadAux(RdbVisitor& visitor) {
   first_.assign(in_.String());
   const std::string_view value = in_.String();
+  if (first_ == kValueNoteName) note_.assign(value);
   return in_.ok() ? visitor.OnAux(first_, value) : in_.status();
 }
 
@@ -198,6 +208,9 @@ absl::Status RdbReader::ReadSizes(RdbVisitor& visitor) {
 }
 
 absl::Status RdbReader::ReadSlotImport(RdbVisitor& visitor) {
+  if (version_ > kRdbVersionRedisMax && version_ < kRdbVersionValkeyMin) {
+    in_.Unsupported(opcode_offset_, "opcode 243 (of Redis, which means something else by it)");
+  }
   in_.String();  // the import's name
   const uint64_t ranges = in_.Length();
   for (uint64_t i = 0; i < ranges && in_.ok(); ++i) {

@@ -101,6 +101,7 @@ class RdbReader {
   int version_ = 0;
   uint64_t opcode_offset_ = 0;
   RdbEntry next_;      // what is known of the entry to come
+  std::string note_;   // of the entry to come (value_codec.h)
   std::string first_;  // the first of two strings
 };
 

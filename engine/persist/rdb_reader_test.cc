@@ -166,8 +166,8 @@ TEST_F(RdbReading, ATypeThatThisBuildLacksIsNamedWithItsOffset) {
   dump[type_at] = 6;  // a module of the first format
   const absl::Status status = Load(dump);
   EXPECT_EQ(status.code(), absl::StatusCode::kUnimplemented);
-  EXPECT_EQ(MessageOf(status),
-            "dump.rdb: value of type 6 (module), which this build does not support at offset 87");
+  EXPECT_THAT(MessageOf(status), HasSubstr("dump.rdb: value of type 6 (module), which this build "
+                                           "does not support at offset 87: the key \""));
 }
 
 TEST_F(RdbReading, FunctionLibrariesAreHandedOver) {
@@ -266,19 +266,19 @@ TEST_F(RdbReading, ReadsTheVersionsOfItsHouse) {
 }
 
 TEST_F(RdbReading, RefusesForeignVersionsUnlessRelaxed) {
-  for (const std::string_view magic : {"REDIS0013", "REDIS0079", "VALKEY081"}) {
+  for (const std::string_view magic : {"REDIS0015", "REDIS0079", "VALKEY081"}) {
     EXPECT_THAT(LoadError(File("fe00 00016b0161", magic)),
                 HasSubstr("Can't handle RDB format version"))
         << magic;
   }
   read_.relaxed_version = true;
-  EXPECT_TRUE(Load(File("fe00 00016b0161", "REDIS0013")).ok());
+  EXPECT_TRUE(Load(File("fe00 00016b0161", "REDIS0015")).ok());
 }
 
 TEST_F(RdbReading, SaysWhoseVersionItIsThatItCannotRead) {
   EXPECT_THAT(LoadError(File("fe00", "VALKEY081")), HasSubstr("newer than 9.1"));
   EXPECT_THAT(LoadError(File("fe00", "VALKEY082")), HasSubstr("replicaof"));
-  EXPECT_THAT(LoadError(File("fe00", "REDIS0013")), HasSubstr("Redis newer than 8.0"));
+  EXPECT_THAT(LoadError(File("fe00", "REDIS0015")), HasSubstr("Redis newer than 8.8"));
 }
 
 // A hash "h" of one field with a deadline, as norn 0.1.0 and as Valkey 9 mark their files.

@@ -25,7 +25,19 @@ struct ValueCodec {
   // Reads what encode writes, or older forms, into the form that `rules` ask for. nullopt: a collection without elements, which
   // is no value. What is returned after a failure of `in` means nothing.
   std::optional<DetachedValue> (*decode)(uint8_t rdb_type, RdbInput& in, const TypeRules& rules);
+  // Null: the type has no notes. A note is state that no type byte has room for, and that other readers skip: in a snapshot an aux
+  // field before the key, in a payload the same bytes behind the value. A value that has none appends nothing.
+  void (*encode_note)(const Entry& entry, RdbOutput& out) = nullptr;
+  void (*decode_note)(RdbInput& in, Object& object) = nullptr;
 };
+
+inline constexpr std::string_view kValueNoteName = "norn-note";
+// Appends the whole aux field.
+void AppendValueNote(std::string_view note, RdbOutput& out);
+// The same for the note of `entry`, if it has one.
+void AppendValueNote(const Entry& entry, RdbOutput& out);
+// A damaged note is a failure of `in`, from which the value was read.
+void ApplyValueNote(std::string_view note, DetachedValue& value, RdbInput& in);
 
 inline const ValueCodec& CodecOf(ValueType type) { return *KindOf(type).codec; }
 

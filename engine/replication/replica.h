@@ -105,7 +105,6 @@ class ReconnectPolicy {
   // The link ended. `copied`: it fetched a full copy, whole or in part; `streamed`: how long it applied the stream.
   void OnEnd(bool connected, bool copied, Duration streamed);
   Duration delay() const { return delay_; }
-  int failed_copies() const { return failed_copies_; }
 
  private:
   Duration delay_;

@@ -107,7 +107,6 @@ TEST(ReconnectPolicyTest, CopiesThatFailComeEverMoreSeldom) {
   }
   EXPECT_EQ(waited, Duration::Seconds(30));
   policy.OnEnd(true, true, Duration::Seconds(31));
-  EXPECT_EQ(policy.failed_copies(), 0);
   EXPECT_EQ(policy.delay(), Duration{});
 }
 

@@ -16,10 +16,11 @@
 namespace norn {
 namespace {
 
-Instant DeadlineOf(const KeyWait& wait, Instant now) {
-  if (wait.timeout_ms == 0) return Instant::Never();
+// 0: never.
+Instant EndOfWait(int64_t wait_ms, Instant now) {
+  if (wait_ms == 0) return Instant::Never();
   const int64_t room_ms = (Instant::Never() - now).millis();
-  return wait.timeout_ms >= room_ms ? Instant::Never() : now + Duration::Millis(wait.timeout_ms);
+  return wait_ms >= room_ms ? Instant::Never() : now + Duration::Millis(wait_ms);
 }
 
 }  // namespace
@@ -113,6 +114,7 @@ bool BlockedCommand::Serve(ExecutorState& here) {
   ReplyWriter reply(reply_, session_.resp);
   KeyWait again;
   runner.Run(command_, session_, reply, &again);
+  retry_ms_ = again.retry_ms;
   if (again.asked) return false;
   if (!NORN_PLANTED("served-first")) runner.Settle();  // B3
   env::Task::run = ServedAtHome;
@@ -154,7 +156,9 @@ BlockedCommand::BlockedCommand(ExecutorState& state, const CommandRef& command, 
       session_(session),
       db_(session.db),
       shards_(std::move(shards)),
-      deadline_(DeadlineOf(wait, state.env.clock().Now())),
+      deadline_(EndOfWait(wait.timeout_ms, state.env.clock().Now())),
+      retry_at_(wait.retry_ms == 0 ? Instant::Never()
+                                   : EndOfWait(wait.retry_ms, state.env.clock().Now())),
       fiber_(state.env.executor().Self()) {
   KeyWaiter::type = wait.type;
   KeyWaiter::on_any_change = wait.on_any_change;
@@ -188,8 +192,12 @@ void BlockedCommand::Await() {
   while (!served_here_ && !ended_) {
     if (std::exchange(woken_, false)) {
       TryUnderAllTokens();
-    } else if (executor.Park(deadline_) == env::ParkResult::kDeadline) {
-      ended_ = true;
+    } else if (executor.Park(std::min(deadline_, retry_at_)) == env::ParkResult::kDeadline) {
+      if (retry_at_ < deadline_) {
+        Retry();
+      } else {
+        ended_ = true;
+      }
     }
   }
   if (!served_here_) {
@@ -218,14 +226,28 @@ void BlockedCommand::CollectAfterPause(TokenSet& tokens) {
   }
 }
 
+bool BlockedCommand::AwaitHeldValues(TokenSet& tokens) {
+  while (!served_ && AwaitHeldValue(command_, session_, shards_, tokens, state_)) {
+    CollectAfterPause(tokens);
+    if (ended_) return false;
+  }
+  return !served_;
+}
+
+void BlockedCommand::Retry() {
+  retry_at_ = Instant::Never();
+  TokenSet tokens(state_.env.executor(), state_.shards);
+  CollectAfterPause(tokens);
+  if (ended_ || !AwaitHeldValues(tokens)) return;
+  Serving serving(state_, shards_);
+  if (!Serve(state_)) retry_at_ = EndOfWait(retry_ms_, state_.env.clock().Now());
+  serving.ServeReady();
+}
+
 void BlockedCommand::TryUnderAllTokens() {
   TokenSet tokens(state_.env.executor(), state_.shards);
   tokens.Collect(shards_);
-  while (!served_ && AwaitHeldValue(command_, session_, shards_, tokens, state_)) {
-    CollectAfterPause(tokens);
-    if (ended_) return;
-  }
-  if (served_) return;
+  if (!AwaitHeldValues(tokens)) return;
   Serving serving(state_, shards_);
   for (Wanted& wanted : wanted_) {
     if (served_ || !std::exchange(wanted.woken, false)) continue;

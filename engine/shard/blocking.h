@@ -27,6 +27,7 @@
 //       decides it under all tokens of its keys.
 //   B5  A woken waiter that still finds nothing passes the turn to those behind it, never to those before it: else two such
 //       waiters would wake each other for ever.
+//   B6  A command that time alone can serve (XREADGROUP CLAIM) tries again by itself, whatever its place in the queue is.
 
 #include <list>
 #include <span>
@@ -87,7 +88,10 @@ class BlockedCommand final : public BlockedCall, private KeyWaiter, private env:
   // Tells its fiber to try for itself.
   void WakeFor(ExecutorState& here, DbIndex db, const DbKey& key);
   void CollectAfterPause(TokenSet& tokens);
+  // False: the wait has ended meanwhile. Requires `tokens` collected.
+  bool AwaitHeldValues(TokenSet& tokens);
   void TryUnderAllTokens();
+  void Retry();  // B6
   void LeaveQueues();
   // `first`: the waiter to begin with; null: the first in the queue.
   static void ServeKey(Serving& serving, uint32_t shard, const DbKey& key,
@@ -102,6 +106,8 @@ class BlockedCommand final : public BlockedCall, private KeyWaiter, private env:
   const std::vector<uint32_t> shards_;
   std::vector<Wanted> wanted_;
   const Instant deadline_;
+  Instant retry_at_;      // at home
+  int64_t retry_ms_ = 0;  // as its last run asked; under the tokens
   const env::FiberId fiber_;
   ByteBuffer reply_;
   bool served_ = false;       // under the tokens

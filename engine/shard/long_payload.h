@@ -20,7 +20,8 @@ inline void RunWithLongPayload(const CommandRef& command, Session& session, Exec
                       [&state] { state.env.executor().Yield(); });
   while (state.decodes_payload) state.payload_turn.Wait(Instant::Never());
   state.decodes_payload = true;
-  RestoredValue value(command.words[3], {state.options(), state.key_map.hash_seed}, pace);
+  RestoredValue value(command.words[3], {state.options(), state.key_map.hash_seed}, pace,
+                      session.from_primary);
   if (value.error().empty() && state.effect_sink != nullptr) {
     value.Propagated(command.words[1], state.options(), state.env.clock().Wall().unix_ms(), pace);
   }

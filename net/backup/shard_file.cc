@@ -9,8 +9,10 @@
 #include "engine/base/sha256.h"
 #include "engine/base/status.h"
 #include "engine/node/index_records.h"
+#include "engine/persist/aof_directory.h"
 #include "engine/persist/dump_payload.h"
 #include "engine/persist/file_source.h"
+#include "engine/persist/value_codec.h"
 
 namespace norn::net::backup {
 namespace {
@@ -61,6 +63,7 @@ class ShardReader final : public persist::RdbVisitor {
 
   absl::Status OnAux(std::string_view key, std::string_view value) override {
     source_.ForgetBefore(reader_.consumed_bytes());
+    if (key == persist::kValueNoteName) note_ = value;
     if (key != kIndexRecordName) return absl::OkStatus();
     absl::StatusOr<IndexService::Command> command = ParseIndexRecord(value);
     if (!command.ok()) return absl::DataLossError(command.status().message());
@@ -83,10 +86,11 @@ class ShardReader final : public persist::RdbVisitor {
     if (slots_.Contains(KeySlot(entry.key))) {
       ++keys_;
       found_.last_db = std::max(found_.last_db, entry.db.value);
-      const uint64_t bytes = end - entry.offset + persist::kDumpFooterBytes;
+      const uint64_t bytes = end - entry.offset + note_.size() + persist::kDumpFooterBytes;
       found_.largest_payload_bytes = std::max(found_.largest_payload_bytes, bytes);
       if (visit_) status = visit_(entry, PayloadOf(source_.Between(entry.offset, end)));
     }
+    note_.clear();
     source_.ForgetBefore(end);
     return status;
   }
@@ -100,6 +104,8 @@ class ShardReader final : public persist::RdbVisitor {
     payload_.Clear();
     payload_.Append(entry[0]);
     payload_.Append(entry.substr(in.offset()));
+    persist::RdbOutput out(payload_, nullptr);
+    if (!note_.empty()) persist::AppendValueNote(note_, out);
     persist::AppendDumpFooter(0, reader_.version(), payload_);
     return payload_.view();
   }
@@ -110,6 +116,7 @@ class ShardReader final : public persist::RdbVisitor {
   const KeyVisit& visit_;
   Definitions& found_;
   ByteBuffer payload_;
+  std::string note_;  // of the next entry
   uint64_t keys_ = 0;
 };
 

@@ -98,6 +98,8 @@ void SlotImports::OnSync(const ClusterCall& call) {
   const bool order = WordIs(verb, "grant") || WordIs(verb, "keep") || WordIs(verb, "claim") ||
                      WordIs(verb, "gone");
   if (order && count >= 5 && call.session.from_primary) return OnOrder(call);
+  // A primary of Redis 8 tells how far its slot moves are. The keys come as ordinary writes.
+  if (WordIs(verb, "conf") && call.session.from_primary) return call.reply.Ok();
   if (!ground_.Leads()) return call.reply.Error("ERR this node is not a primary");
   if (WordIs(verb, "establish") && count >= 6) return OnEstablish(call);
   if (WordIs(verb, "part") && count == 7) return OnPart(call);

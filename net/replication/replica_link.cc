@@ -12,6 +12,7 @@
 #include "engine/base/status.h"
 #include "engine/base/words.h"
 #include "engine/fiber/spawn.h"
+#include "engine/persist/foreign_types.h"
 #include "engine/shard/index_service.h"
 #include "net/wire/address_text.h"
 
@@ -416,8 +417,9 @@ bool ReplicaLink::Judge(std::span<const std::string_view> words, MissedWrite* mi
     return false;
   }
   constexpr size_t kShownBytesMax = 64;
+  const std::string why = persist::WhyForeignWrite(words);
   *missed = {.command = QuoteWord(words[0].substr(0, kShownBytesMax)),
-             .reason = "this node has no such command",
+             .reason = why.empty() ? "this node has no such command" : why,
              .lasting = true};
   return false;
 }

@@ -11,6 +11,7 @@
 #include "engine/base/status.h"
 #include "engine/base/version.h"
 #include "engine/fiber/spawn.h"
+#include "engine/persist/rdb_loader.h"
 #include "net/replication/replica_link.h"
 
 namespace norn::net {
@@ -19,8 +20,6 @@ namespace {
 constexpr Duration kProgressEvery = Duration::Seconds(5);
 // How long the gathering of the stream may take to notice that the copy is loaded.
 constexpr Duration kGatherTurn = Duration::Millis(50);
-// Half a minute's, as ReconnectPolicy spaces them.
-constexpr int kUnreadableCopiesMax = 5;
 
 }  // namespace
 
@@ -100,12 +99,10 @@ bool ReplicaLink::LoadFrom(Link& link, const std::string& primary_id, StreamOffs
     NORN_COVER("copy_not_loaded");
     log().Warning("Failed trying to load the PRIMARY synchronization DB, the old data stays: {}",
                   MessageOf(loaded.status()));
-    if (absl::IsUnimplemented(loaded.status())) {
+    // A type that this node lacks, or too many databases: the next copy would cost the primary as much, and fail alike.
+    if (absl::IsUnimplemented(loaded.status()) || persist::IsLackOfDatabases(loaded.status())) {
       status_.error = fmt::format("the copy: {}", MessageOf(loaded.status()));
-      // It may hold that for a while only: a slot import.
-      waits_for_order_ = policy_.failed_copies() >= kUnreadableCopiesMax;
-    }
-    if (waits_for_order_) {
+      waits_for_order_ = true;
       log().Warning(
           "No copy of this primary can be read here as long as it holds that: the link stays down "
           "until REPLICAOF (in a cluster CLUSTER REPLICATE) names the primary again.");

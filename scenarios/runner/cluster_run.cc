@@ -228,7 +228,7 @@ class ClusterRun final : private WorldRun {
     settings.stop_at = stop_at_;
     settings.reads_replicas = prng.Between(0, 99) < scenario_.cluster.replica_reads_percent;
     settings.wait_percent = scenario_.cluster.wait_percent;
-    settings.without = scenario_.clients.without();
+    settings.without = scenario_.UndrawnForms();
     settings.replicas = static_cast<int64_t>(layout_.replicas);
     std::copy(std::begin(scenario_.weights), std::end(scenario_.weights), settings.weights);
     RouterSettings router;

@@ -199,7 +199,7 @@ class Run final : private WorldRun {
     workload.client = settings.index;
     workload.universe = drawn_.universe;
     workload.value_bytes = scenario_.clients.value_bytes;
-    workload.without = scenario_.clients.without();
+    workload.without = scenario_.UndrawnForms();
     std::copy(std::begin(scenario_.weights), std::end(scenario_.weights), workload.weights);
     if (index == drawn_.clients)
       workload.weights[0] = 1;  // the final reader: asks nothing of its own

@@ -56,7 +56,8 @@ struct ClientSection {
 
   // What typed commands do without (DrawnFormFlag).
   uint8_t without() const {
-    return static_cast<uint8_t>((newer_commands ? 0 : kNewer) | (module_commands ? 0 : kModule));
+    return static_cast<uint8_t>((newer_commands ? 0 : kNewer | kOfRedis8) |
+                                (module_commands ? 0 : kModule));
   }
 };
 
@@ -199,6 +200,12 @@ struct Scenario {
   std::optional<faults::FaultPlan> plan;
   int64_t seed = 1;  // when nobody asks for another
 
+  // What typed commands do without (DrawnFormFlag). Earlier releases do not keep all that the newest commands do.
+  uint8_t UndrawnForms() const {
+    bool has_releases = upgrade.enabled();
+    for (const OptionChoice& option : node.options) has_releases |= option.name == "release";
+    return static_cast<uint8_t>(clients.without() | (has_releases ? kNoted : 0));
+  }
   bool HasFault(FaultKind kind) const {
     return plan ? faults::KindsOf(*plan)[static_cast<size_t>(kind)]
                 : faults[static_cast<size_t>(kind)].enabled();

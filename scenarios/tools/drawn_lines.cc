@@ -11,10 +11,12 @@
 namespace norn::scenarios {
 namespace {
 
-constexpr std::array<std::pair<std::string_view, uint8_t>, 4> kKinds = {{
+constexpr std::array<std::pair<std::string_view, uint8_t>, 6> kKinds = {{
     {"by-chance", kByChance},
     {"by-clock", kByClock},
-    {"newer", kNewer},
+    {"newer", kNewer | kOfRedis8},
+    {"noted", kNoted},
+    {"redis-8", kOfRedis8},
     {"unordered", kUnordered},
 }};
 
@@ -31,8 +33,9 @@ CLI::App* DrawnLines::AddTo(CLI::App& app) {
   lines
       ->add_option("--without", without_,
                    "omit: by-chance, where the server chooses; by-clock, where the time shows; "
-                   "newer than redis-server 7.0; unordered replies")
-      ->check(CLI::IsMember({"by-chance", "by-clock", "newer", "unordered"}));
+                   "newer than redis-server 7.0; redis-8, which Valkey lacks; noted, of which its "
+                   "replicas keep only a part; unordered replies")
+      ->check(CLI::IsMember({"by-chance", "by-clock", "newer", "noted", "redis-8", "unordered"}));
   return lines;
 }
 

@@ -78,7 +78,7 @@ void CombineInto(std::span<char> to, std::string_view with, CombineWords combine
   }
 }
 
-// `with` is no longer than `to`; what is missing of it is zeros.
+// `with` is no longer than `to`; what is missing of it is zeros. Requires an operation of two operands, or kNot.
 void CombineInto(Operation operation, std::span<char> to, std::string_view with) {
   switch (operation) {
     case Operation::kAnd:
@@ -91,7 +91,37 @@ void CombineInto(Operation operation, std::span<char> to, std::string_view with)
       return CombineInto(to, with, [](uint64_t a, uint64_t b) { return a ^ b; });
     case Operation::kNot:
       return CombineInto(to, with, [](uint64_t, uint64_t b) { return ~b; });
+    case Operation::kDiff:
+      return CombineInto(to, with, [](uint64_t a, uint64_t b) { return a & ~b; });
+    default:
+      CHECK(false);
   }
+}
+
+// `piece` is zeros before.
+template <typename Part>
+void CombinePiece(Operation operation, std::span<const std::string_view> sources, Part part,
+                  std::span<char> piece) {
+  const std::string_view first = part(sources[0]);
+  const auto fold_others = [&](Operation by) {
+    for (const std::string_view other : sources.subspan(1)) CombineInto(by, piece, part(other));
+  };
+  if (operation == Operation::kNot) return CombineInto(operation, piece, first);
+  if (operation == Operation::kDiff1 || operation == Operation::kAndOr) {
+    fold_others(Operation::kOr);
+    return CombineInto(operation == Operation::kDiff1 ? Operation::kDiff : Operation::kAnd, piece,
+                       first);
+  }
+  first.copy(piece.data(), first.size());
+  if (operation != Operation::kOne) return fold_others(operation);
+  std::string twice(piece.size(), '\0'), both;
+  for (const std::string_view other : sources.subspan(1)) {
+    both.assign(piece.data(), piece.size());
+    CombineInto(Operation::kAnd, both, part(other));
+    CombineInto(Operation::kOr, twice, both);
+    CombineInto(Operation::kOr, piece, part(other));
+  }
+  CombineInto(Operation::kDiff, piece, twice);
 }
 
 // Nine bytes hold a field of 64 bits at any offset in a byte.
@@ -187,15 +217,7 @@ std::string Combine(Operation operation, std::span<const std::string_view> sourc
     const auto part = [&](std::string_view source) {
       return source.substr(std::min(from, source.size()), piece.size());
     };
-    const std::string_view first = part(sources[0]);
-    if (operation == Operation::kNot) {
-      CombineInto(operation, piece, first);
-    } else {
-      first.copy(piece.data(), first.size());
-    }
-    for (const std::string_view source : sources.subspan(1)) {
-      CombineInto(operation, piece, part(source));
-    }
+    CombinePiece(operation, sources, part, piece);
   }
   return result;
 }

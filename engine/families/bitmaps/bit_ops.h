@@ -40,7 +40,16 @@ uint64_t Count(std::string_view bytes, const BitRange& range);
 // The offset of the first bit that is `bit`; nullopt where there is none. Requires first <= last < 8 * bytes.size().
 std::optional<uint64_t> Find(std::string_view bytes, bool bit, const BitRange& range);
 
-enum class Operation : uint8_t { kAnd, kOr, kXor, kNot };
+enum class Operation : uint8_t {
+  kAnd,
+  kOr,
+  kXor,
+  kNot,
+  kDiff,   // in the first source, and in no other
+  kDiff1,  // in another source, and not in the first
+  kAndOr,  // in the first source, and in another
+  kOne,    // in exactly one source
+};
 
 // As long as the longest source. Requires one source at least; of kNot, exactly one.
 std::string Combine(Operation operation, std::span<const std::string_view> sources);

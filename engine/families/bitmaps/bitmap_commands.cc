@@ -1,8 +1,11 @@
 // Single bits, counting and finding them, strings combined bit by bit.
 
+#include <fmt/format.h>
+
 #include <string>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "engine/base/number.h"
 #include "engine/command/arguments.h"
 #include "engine/command/typed_key.h"
@@ -87,15 +90,20 @@ std::optional<bit_ops::Operation> OperationOf(std::string_view word) {
   if (WordIs(word, "or")) return Operation::kOr;
   if (WordIs(word, "xor")) return Operation::kXor;
   if (WordIs(word, "not")) return Operation::kNot;
+  if (WordIs(word, "diff")) return Operation::kDiff;
+  if (WordIs(word, "diff1")) return Operation::kDiff1;
+  if (WordIs(word, "andor")) return Operation::kAndOr;
+  if (WordIs(word, "one")) return Operation::kOne;
   return std::nullopt;
 }
 
-// Stores bytes under `key` in place of all that was there; no bytes: the key goes.
-void StoreBytes(CommandContext& c, const Key& key, std::string_view bytes) {
+// Stores bytes under `key` in place of all that was there; no bytes: the key goes. Returns whether anything changed.
+bool StoreBytes(CommandContext& c, const Key& key, std::string_view bytes) {
   Db& db = c.DbFor(key);
   if (bytes.empty()) {
-    if (db.Erase(key, c.moment)) c.Notify(config::kNotifyGeneric, "del", key.bytes);
-    return;
+    const bool erased = db.Erase(key, c.moment);
+    if (erased) c.Notify(config::kNotifyGeneric, "del", key.bytes);
+    return erased;
   }
   // Not by SetString alone: digits would be kept as a number, and what BITOP stores is "raw".
   db.SetString(key, "", {}, c.moment);
@@ -103,6 +111,7 @@ void StoreBytes(CommandContext& c, const Key& key, std::string_view bytes) {
       db.ResizeString(key, db.FindForWrite(key, c.moment), bytes.size(), c.moment);
   bytes.copy(stored.data(), bytes.size());
   c.Notify(config::kNotifyString, "set", key.bytes);
+  return true;
 }
 
 }  // namespace
@@ -180,6 +189,11 @@ void BitOp(CommandContext& c) {
   if (*operation == bit_ops::Operation::kNot && c.count() != 4) {
     return c.reply.Error("ERR BITOP NOT must be called with a single source key.");
   }
+  const bool is_of_redis = *operation >= bit_ops::Operation::kDiff;
+  if (is_of_redis && *operation != bit_ops::Operation::kOne && c.count() == 4) {
+    return c.reply.Error(fmt::format("ERR BITOP {} must be called with at least two source keys.",
+                                     absl::AsciiStrToUpper(std::string(c.word(1)))));
+  }
   std::vector<StringScratch> scratches(c.count());
   std::vector<std::string_view> sources;
   for (size_t i = 3; i < c.count(); ++i) {
@@ -188,7 +202,11 @@ void BitOp(CommandContext& c) {
     sources.push_back(*found ? (*found)->String(scratches[i]) : std::string_view());
   }
   const std::string result = bit_ops::Combine(*operation, sources);
-  StoreBytes(c, c.KeyAt(2), result);
+  const bool changes = StoreBytes(c, c.KeyAt(2), result);
+  if (is_of_redis && changes) {  // other servers lack the operation
+    result.empty() ? c.effect.Instead({"DEL", c.word(2)})
+                   : c.effect.Instead({"SET", c.word(2), result});
+  }
   c.reply.Integer(static_cast<int64_t>(result.size()));
 }
 

@@ -19,6 +19,7 @@ inline constexpr DrawnForm kBitmapForms[] = {
     {"BITFIELD_RO <bitmap> GET u8|i16|u1 0|#2|13"},
     {"BITOP AND|OR|XOR <bitmap> (<bitmap>)+"},
     {"BITOP NOT <bitmap> <bitmap>"},
+    {"BITOP DIFF|DIFF1|ANDOR|ONE <bitmap> <bitmap> (<bitmap>)+", kOfRedis8},
     {"BITOP OR <bitmap> <bitmap> <string>"},
     {"BITPOS <bitmap> 0|1 [<index> [<index> [BYTE|BIT]]]"},
     {"GETBIT <bitmap> <bit>"},

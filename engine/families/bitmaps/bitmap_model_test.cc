@@ -83,10 +83,15 @@ std::string CombineBits(const std::string& how, const std::vector<std::string>& 
   for (uint64_t at = 0; at < 8 * size; ++at) {
     size_t ones = 0;
     for (const std::string& source : sources) ones += BitAt(source, at);
-    const bool on = how == "AND"   ? ones == sources.size()
-                    : how == "OR"  ? ones > 0
-                    : how == "XOR" ? ones % 2 == 1
-                                   : ones == 0;
+    const bool first = BitAt(sources[0], at) != 0;
+    const bool on = how == "AND"     ? ones == sources.size()
+                    : how == "DIFF"  ? first && ones == 1
+                    : how == "DIFF1" ? !first && ones > 0
+                    : how == "ANDOR" ? first && ones > 1
+                    : how == "ONE"   ? ones == 1
+                    : how == "OR"    ? ones > 0
+                    : how == "XOR"   ? ones % 2 == 1
+                                     : ones == 0;
     SetBitAt(result, at, on);
   }
   return result;

@@ -76,6 +76,8 @@ void ClusterHelp(CommandContext& c) {
              "    Let this replica take over from its primary.",
              "FORGET <node-id>",
              "    Remove a node from the cluster.",
+             "FLUSHSLOT <slot> [ASYNC|SYNC]",
+             "    Delete all keys of <slot>.",
              "FLUSHSLOTS",
              "    Leave all slots of this node without an owner.",
              "MEET <ip> <port> [<bus-port>]",

@@ -12,6 +12,7 @@ template <ClusterOrder kOrder>
 void Cluster(CommandContext& c) {
   RunInCluster(kOrder, c);
 }
+void ClusterFlushSlot(CommandContext& c);
 void ClusterHelp(CommandContext& c);
 void NodeAuth(CommandContext& c);
 bool IsSecretOfNodeAuth(std::span<const std::string_view> words, size_t at);
@@ -19,5 +20,6 @@ void NodeShare(CommandContext& c);
 bool IsSecretOfNodeShare(std::span<const std::string_view> words, size_t at);
 void ReadOnly(CommandContext& c);
 void ReadWrite(CommandContext& c);
+void TrimSlots(CommandContext& c);
 
 }  // namespace norn::handlers

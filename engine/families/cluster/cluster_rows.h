@@ -18,6 +18,7 @@ inline constexpr CommandSpec kClusterRows[] = {
     {"nodeshare", -2, kAdmin | kNoScript | kLoading | kStale | kNoMulti | kAllowBusy, "", "", Placement::kHome, handlers::NodeShare, "cluster", "9.1.0", "O(N), N the bytes of the request", "Exchanges users and settings with another node of the cluster; internal.", "piece:string...", "", {}, {}, nullptr, nullptr, handlers::IsSecretOfNodeShare},
     {"readonly", 1, kFast | kLoading | kStale, "connection", "", Placement::kHome, handlers::ReadOnly, "cluster", "3.0.0", "O(1)", "Enables read-only queries at a replica.", ""},
     {"readwrite", 1, kFast | kLoading | kStale, "connection", "", Placement::kHome, handlers::ReadWrite, "cluster", "3.0.0", "O(1)", "Disables read-only queries at a replica.", ""},
+    {"trimslots", -5, kWrite | kEveryDb | kWholeDbs, "keyspace,dangerous", "", Placement::kAllShards, handlers::TrimSlots, "cluster", "8.4.0", "O(N), N the keys of the slots", "Deletes the keys of hash slots that the node does not serve.", "ranges:block(numranges:integer slots:block(startslot:integer endslot:integer)...)=RANGES"},
 };
 
 // The subcommands of one container stand together.
@@ -31,6 +32,7 @@ inline constexpr CommandSpec kClusterSubcommandRows[] = {
     {"cluster|delslots", -3, kNoAsyncLoading | kAdmin | kStale | kTakesTokens, "", "", Placement::kHome, handlers::Cluster<ClusterOrder::kDelSlots>, "cluster", "3.0.0", "O(N), N the slots given", "Unassigns hash slots.", "slot:integer..."},
     {"cluster|delslotsrange", -4, kNoAsyncLoading | kAdmin | kStale | kTakesTokens, "", "", Placement::kHome, handlers::Cluster<ClusterOrder::kDelSlotsRange>, "cluster", "7.0.0", "O(N), N the slots of the ranges", "Unassigns ranges of hash slots.", "range:block(start-slot:integer end-slot:integer)..."},
     {"cluster|failover", -2, kNoAsyncLoading | kAdmin | kStale | kTakesTokens, "", "", Placement::kHome, handlers::Cluster<ClusterOrder::kFailover>, "cluster", "3.0.0", "O(1)", "Forces a replica to take over from its primary.", "[options:oneof(force:FORCE|takeover:TAKEOVER)]"},
+    {"cluster|flushslot", -3, kWrite | kAdmin | kNoAsyncLoading | kEveryDb | kWholeDbs, "keyspace", "", Placement::kAllShards, handlers::ClusterFlushSlot, "cluster", "9.0.0", "O(N), N the keys of the slot", "Deletes all keys of a hash slot.", "slot:integer [flush-type:oneof(async:ASYNC|sync:SYNC)]"},
     {"cluster|flushslots", 2, kNoAsyncLoading | kAdmin | kStale | kTakesTokens, "", "", Placement::kAllShards, handlers::Cluster<ClusterOrder::kFlushSlots>, "cluster", "3.0.0", "O(N), N the slots of the node", "Removes all hash slots from the node.", ""},
     {"cluster|forget", 3, kNoAsyncLoading | kAdmin | kStale | kTakesTokens, "", "", Placement::kHome, handlers::Cluster<ClusterOrder::kForget>, "cluster", "3.0.0", "O(N), N the nodes", "Removes a node from the nodes table.", "node-id:string"},
     {"cluster|getkeysinslot", 4, kStale | kShowsData, "", "", Placement::kAllShards, handlers::Cluster<ClusterOrder::kGetKeysInSlot>, "cluster", "3.0.0", "O(N), N the keys asked for", "Returns keys of a hash slot.", "slot:integer count:integer", "nondeterministic_output"},
@@ -56,9 +58,16 @@ inline constexpr CommandSpec kClusterSubcommandRows[] = {
     {"cluster|slots", 2, kLoading | kStale, "", "", Placement::kHome, handlers::Cluster<ClusterOrder::kSlots>, "cluster", "3.0.0", "O(N), N the nodes", "Returns the mapping of hash slots to nodes.", "", "nondeterministic_output"},
     {"cluster|syncslots", -3, kNoAsyncLoading | kAdmin | kStale | kTakesTokens, "", "", Placement::kAllShards, handlers::Cluster<ClusterOrder::kSyncSlots>, "cluster", "9.0.0", "O(N), N the bytes of the message", "An internal command of slot migrations between nodes.", "", "", "", "", AtHome},
 };
+
+inline constexpr UndrawnCommand kClusterUndrawn[] = {
+    {"cluster|flushslot", "needs the slots of a cluster"},
+    {"trimslots", "needs the slots of a cluster"},
+};
 // clang-format on
 
-inline constexpr Family kClusterFamily = {
-    .name = "cluster", .commands = kClusterRows, .subcommands = kClusterSubcommandRows};
+inline constexpr Family kClusterFamily = {.name = "cluster",
+                                          .commands = kClusterRows,
+                                          .subcommands = kClusterSubcommandRows,
+                                          .undrawn = kClusterUndrawn};
 
 }  // namespace norn

@@ -22,6 +22,7 @@ Model::Model(Followed server) : server_(std::move(server)) {
   AddSorting();
   AddStrings();
   AddStringEdits();
+  AddComparisons();
   AddBits();
   AddBitFields();
   AddLists();
@@ -41,6 +42,7 @@ Model::Model(Followed server) : server_(std::move(server)) {
   AddGroups();
   AddGroupReads();
   AddPending();
+  AddSettling();
   AddStreamInfo();
   AddPlaces();
   AddAreas();

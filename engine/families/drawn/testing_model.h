@@ -29,14 +29,6 @@ struct Followed {
   int64_t sparse_bytes_max = 3000;  // of HyperLogLogs
 };
 
-inline std::string Int(int64_t value) { return ":" + std::to_string(value); }
-inline std::string Bulk(const std::string& text) { return "$" + text; }
-inline std::string Array(const std::vector<std::string>& items) {
-  std::string text = "[";
-  for (const std::string& item : items) text += (text.size() == 1 ? "" : ", ") + item;
-  return text + "]";
-}
-
 class Model {
  public:
   using Command = std::function<std::string(const Words&)>;
@@ -136,6 +128,7 @@ class Model {
   void AddSorting();
   void AddStrings();
   void AddStringEdits();
+  void AddComparisons();
   void AddBits();
   void AddBitFields();
   void AddLists();
@@ -155,6 +148,7 @@ class Model {
   void AddGroups();
   void AddGroupReads();
   void AddPending();
+  void AddSettling();
   void AddStreamInfo();
   void AddPlaces();
   void AddAreas();
@@ -193,6 +187,9 @@ class Model {
     return value == nullptr ? "nil" : Bulk(*value);
   }
   std::string SetWithOptions(const Words& w, size_t key_at);
+  // IFEQ and its kin at `at`; true for any other word.
+  bool Compare(const std::string& key, const Words& w, size_t at);
+  std::string IncrementWithin(const Words& w);
   std::string AddNumber(const std::string& key, int64_t number);
   // As replied; nullopt: the old text is no number.
   static std::optional<std::string> AddFloat(const std::string& old, const std::string& number);
@@ -346,6 +343,8 @@ class Model {
   std::string AddEntry(const Words& w);
   // Entries went as packed ones do, by "~": checks which, and lets them go. "": they may.
   std::string FollowTrim(Stream& stream, const Words& w);
+  std::string DeleteListed(const Words& w, Group* acknowledging);
+  std::string Release(const Words& w);
   std::string TellStream(const Words& w);
   std::string TellConsumers(const Words& w);
   std::string SetLastId(const Words& w);

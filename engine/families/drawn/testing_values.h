@@ -16,6 +16,14 @@
 
 namespace norn::reference {
 
+inline std::string Int(int64_t value) { return ":" + std::to_string(value); }
+inline std::string Bulk(const std::string& text) { return "$" + text; }
+inline std::string Array(const std::vector<std::string>& items) {
+  std::string text = "[";
+  for (const std::string& item : items) text += (text.size() == 1 ? "" : ", ") + item;
+  return text + "]";
+}
+
 using Words = std::vector<std::string>;
 using List = std::deque<std::string>;
 using Set = std::set<std::string>;
@@ -32,6 +40,7 @@ struct Pending {
   std::string consumer;
   int64_t delivered_ms = 0;
   int64_t deliveries = 0;
+  int64_t released = 0;  // not 0: it has no consumer, and this is its turn
 };
 struct Consumer {
   int64_t seen_ms = 0;
@@ -43,12 +52,21 @@ struct Group {
   std::map<std::string, Consumer> consumers;
   std::map<EntryId, Pending> pending;
 };
+struct Producers {
+  int64_t duration_s = 100;
+  int64_t records_max = 100;
+  std::map<std::string, std::map<EntryId, std::string>> sent;
+  int64_t added = 0;
+  int64_t duplicates = 0;
+};
 struct Stream {
   std::map<EntryId, Words> entries;  // fields and values in turn
   EntryId last;
   EntryId max_deleted;
   int64_t entries_added = 0;
   std::map<std::string, Group> groups;
+  std::optional<Producers> producers;
+  int64_t releases = 0;
   static bool empty() { return false; }  // stays without entries
 };
 

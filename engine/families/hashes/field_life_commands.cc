@@ -45,9 +45,15 @@ FieldCode SetFieldDeadline(CommandContext& c, WritableHash& hash, std::string_vi
   return kDone;
 }
 
+bool IsOneCondition(std::span<const std::string_view> args) {
+  const auto is = [&](std::string_view name) { return WordIs(args[0], name); };
+  return args.size() == 1 && (is("nx") || is("xx") || is("gt") || is("lt"));
+}
+
 void ExpireFields(CommandContext& c, TimeUnit unit) {
   const size_t fields_at = FindFieldsWord(c, 3);
   if (fields_at == 0) return c.reply.Error(kFieldsMismatch);
+  if (RunsWithOptionsFirst(c, fields_at, 1, IsOneCondition, [&] { ExpireFields(c, unit); })) return;
   const std::optional<ExpireConditions> conditions = ReadExpireConditions(c, 3, fields_at);
   if (!conditions) return;
   const auto fields = ReadFields(c, fields_at + 1, 1, kFieldsMismatch);

@@ -36,6 +36,18 @@ std::optional<FieldRequest> ReadRequest(CommandContext& c, OptionsOf of, size_t 
   return request;
 }
 
+// Returns whether the command had options behind its fields, and `handler` has run it.
+bool RunsReordered(CommandContext& c, OptionsOf of, size_t words_each,
+                   void (*handler)(CommandContext&)) {
+  const auto are_options = [of](std::span<const std::string_view> args) {
+    StringOptions options;
+    return ParseStringOptions(args, of, &options);
+  };
+  const size_t fields_at = FindFieldsWord(c, 2);
+  return fields_at != 0 &&
+         RunsWithOptionsFirst(c, fields_at, words_each, are_options, [&] { handler(c); });
+}
+
 // kNoDeadline where none is asked for. nullopt: the error is replied.
 std::optional<int64_t> DeadlineOf(CommandContext& c, const ExpiryArgument& expiry) {
   if (!expiry.given) return Field::kNoDeadline;
@@ -109,6 +121,7 @@ void SetFields(CommandContext& c, WritableHash& hash, const FieldRequest& reques
 }  // namespace
 
 void HSetEx(CommandContext& c) {
+  if (RunsReordered(c, OptionsOf::kHSetEx, 2, HSetEx)) return;
   const std::optional<FieldRequest> request = ReadRequest(c, OptionsOf::kHSetEx, 2);
   if (!request) return;
   std::optional<WritableHash> hash = WriteHash(c);
@@ -126,6 +139,7 @@ void HSetEx(CommandContext& c) {
 }
 
 void HGetEx(CommandContext& c) {
+  if (RunsReordered(c, OptionsOf::kHGetEx, 1, HGetEx)) return;
   const std::optional<FieldRequest> request = ReadRequest(c, OptionsOf::kHGetEx, 1);
   if (!request) return;
   // As a read: a hit or a miss.

@@ -1,5 +1,8 @@
 #include "engine/families/hashes/field_words.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "engine/base/cover.h"
 #include "engine/base/number.h"
 #include "engine/command/arguments.h"
@@ -25,6 +28,27 @@ std::optional<std::span<const std::string_view>> ReadFields(CommandContext& c, s
   if (fits) return words;
   c.reply.Error(mismatch);
   return std::nullopt;
+}
+
+bool RunsWithOptionsFirst(CommandContext& c, size_t fields_at, size_t words_each,
+                          absl::FunctionRef<bool(std::span<const std::string_view>)> are_options,
+                          absl::FunctionRef<void()> run) {
+  const size_t rest = c.count() - (fields_at + 2);
+  const int64_t count = ParseInt64(c.word(fields_at + 1)).value_or(0);
+  if (count < 1 || static_cast<uint64_t>(count) > rest / words_each) return false;
+  const size_t behind = rest - static_cast<size_t>(count) * words_each;
+  if (behind == 0 || !are_options(c.words.last(behind))) return false;
+  // FIELDS as the value of an option would be found first the next time.
+  if (std::ranges::any_of(c.words.last(behind), [](auto arg) { return WordIs(arg, "fields"); })) {
+    return false;
+  }
+  std::vector<std::string_view> words(c.words.begin(), c.words.end());
+  std::rotate(words.begin() + static_cast<ptrdiff_t>(fields_at),
+              words.end() - static_cast<ptrdiff_t>(behind), words.end());
+  const std::span<const std::string_view> given = std::exchange(c.words, words);
+  run();
+  c.words = given;
+  return true;
 }
 
 std::optional<int64_t> ReadFieldDeadline(CommandContext& c, std::string_view word, TimeUnit unit) {

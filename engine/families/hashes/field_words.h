@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "engine/command/command.h"
 
 namespace norn::handlers {
@@ -39,5 +40,11 @@ bool HasPassed(const CommandContext& c, int64_t deadline_ms);
 void RepeatErasure(CommandContext& c, const std::vector<std::string_view>& fields);
 void RepeatDeadline(CommandContext& c, const std::vector<std::string_view>& fields,
                     int64_t deadline_ms);
+
+// Redis 8 also takes options behind the fields, and propagates them there. If the args end in such options, calls `run` while the
+// context has them before FIELDS, and returns true.
+bool RunsWithOptionsFirst(CommandContext& c, size_t fields_at, size_t words_each,
+                          absl::FunctionRef<bool(std::span<const std::string_view>)> are_options,
+                          absl::FunctionRef<void()> run);
 
 }  // namespace norn::handlers

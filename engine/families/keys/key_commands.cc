@@ -299,9 +299,10 @@ void Restore(CommandContext& c) {
   const std::optional<int64_t> deadline_ms = ReadDeadline(c, options->absolute);
   if (!deadline_ms) return;
   std::optional<RestoredValue> decoded_now;
-  RestoredValue& restored = c.session.restored != nullptr
-                                ? *c.session.restored
-                                : decoded_now.emplace(c.word(3), c.rules(), WorkPace());
+  RestoredValue& restored =
+      c.session.restored != nullptr
+          ? *c.session.restored
+          : decoded_now.emplace(c.word(3), c.rules(), WorkPace(), c.session.from_primary);
   if (!restored.error().empty()) return c.reply.Error(restored.error());
   if (*deadline_ms != kNoDeadline && *deadline_ms <= c.moment.expired_up_to_ms()) {
     NORN_COVER("past_restore");

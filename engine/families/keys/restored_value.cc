@@ -27,15 +27,18 @@ class LooseEntry {
 
 }  // namespace
 
-RestoredValue::RestoredValue(std::string_view payload, const TypeRules& rules, const WorkPace& pace)
+RestoredValue::RestoredValue(std::string_view payload, const TypeRules& rules, const WorkPace& pace,
+                             bool from_primary)
     : payload_bytes_(payload.size()) {
   const bool relaxed = rules.options.rdb_version_check == config::RdbVersionCheck::kRelaxed;
-  if (!persist::DumpPayloadIsWhole(payload, relaxed, pace)) {
+  if (!persist::DumpPayloadIsWhole(payload, relaxed, pace, from_primary)) {
     error_ = "ERR DUMP payload version or checksum are wrong";
     return;
   }
   value_ = persist::ReadDumpPayload(payload, rules, pace);
-  if (!value_) error_ = "ERR Bad data format";
+  if (value_) return;
+  const std::string why = persist::WhyUnsupported(payload);
+  error_ = why.empty() ? "ERR Bad data format" : "ERR Bad data format: " + why;
 }
 
 // In the oldest version that we write and that tells all of the value: a replica may be too old for the client's payload. Older

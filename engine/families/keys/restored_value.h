@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "engine/base/byte_buffer.h"
@@ -25,7 +26,8 @@ inline bool HasLongPayload(const CommandSpec& spec, std::span<const std::string_
 class RestoredValue {
  public:
   // Checks and decodes `payload`.
-  RestoredValue(std::string_view payload, const TypeRules& rules, const WorkPace& pace);
+  RestoredValue(std::string_view payload, const TypeRules& rules, const WorkPace& pace,
+                bool from_primary);
 
   // Why the payload is refused; empty if it is not.
   std::string_view error() const { return error_; }
@@ -40,7 +42,7 @@ class RestoredValue {
 
  private:
   std::optional<DetachedValue> value_;
-  std::string_view error_;
+  std::string error_;
   size_t payload_bytes_;
   ByteBuffer propagated_;
 };

@@ -36,8 +36,7 @@ DetachedValue SomeStream() {
   StreamConsumer& a = group.AddConsumer("a", 1000);
   StreamConsumer& b = group.AddConsumer("b", 2000);
   for (uint64_t i = 1; i <= 5; ++i) {
-    StreamPending& pending = group.Assign({i, i % 3}, i < 3 ? a : b);
-    pending.delivered_ms = 1234;
+    StreamPending& pending = group.Assign({i, i % 3}, i < 3 ? a : b, 1234);
     pending.deliveries = i;
   }
   return DetachedValue::OfObject(ValueType::kStream, std::move(object));

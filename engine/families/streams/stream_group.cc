@@ -1,5 +1,6 @@
 #include "engine/families/streams/stream_group.h"
 
+#include <algorithm>
 #include <iterator>
 
 #include "engine/base/allocation.h"
@@ -16,6 +17,7 @@ constexpr size_t kGroupBytes =
     AllocationBytes(sizeof(StreamGroup)) + SlotBytes(sizeof(std::string) + sizeof(void*));
 constexpr size_t kPendingBytes =
     SlotBytes(sizeof(StreamId) + sizeof(StreamPending)) + SlotBytes(sizeof(StreamId));
+constexpr size_t kByAgeBytes = SlotBytes(sizeof(int64_t) + sizeof(StreamId));
 
 size_t ConsumerBytes(std::string_view name) {
   return AllocationBytes(sizeof(StreamConsumer)) + SlotBytes(sizeof(std::string) + sizeof(void*)) +
@@ -35,14 +37,18 @@ StreamGroup::StreamGroup(const StreamGroup& other, size_t* used_bytes)
     AddConsumer(name, consumer->seen_ms).active_ms = consumer->active_ms;
   }
   for (const auto& [id, pending] : other.pending_) {
-    StreamPending& copy = Assign(id, *FindConsumer(pending.consumer->name()));
-    copy.delivered_ms = pending.delivered_ms;
+    if (pending.is_released()) continue;
+    StreamPending& copy =
+        Assign(id, *FindConsumer(pending.consumer_name()), pending.delivered_ms());
     if (!NORN_PLANTED("copy-deliveries")) copy.deliveries = pending.deliveries;
   }
+  other.VisitReleased([this](StreamId id, const StreamPending& pending) {
+    Release(id).deliveries = pending.deliveries;
+  });
 }
 
 StreamGroup::~StreamGroup() {
-  *used_bytes_ -= kGroupBytes + pending_.size() * kPendingBytes;
+  *used_bytes_ -= kGroupBytes + pending_.size() * kPendingBytes + by_age_.size() * kByAgeBytes;
   for (const auto& [name, consumer] : consumers_) *used_bytes_ -= ConsumerBytes(name);
 }
 
@@ -65,7 +71,11 @@ StreamConsumer& StreamGroup::AddConsumer(std::string_view name, int64_t now_ms) 
 }
 
 void StreamGroup::EraseConsumer(StreamConsumer& consumer) {
-  for (const StreamId id : consumer.pending_) pending_.erase(id);
+  for (const StreamId id : consumer.pending_) {
+    const auto at = pending_.find(id);
+    Unindex(id, at->second);
+    pending_.erase(at);
+  }
   *used_bytes_ -= consumer.pending_.size() * kPendingBytes + ConsumerBytes(consumer.name());
   const auto at = consumers_.find(std::string_view(consumer.name()));
   CHECK(at != consumers_.end());
@@ -77,30 +87,79 @@ StreamPending* StreamGroup::FindPending(StreamId id) {
   return at == pending_.end() ? nullptr : &at->second;
 }
 
-StreamPending& StreamGroup::Assign(StreamId id, StreamConsumer& consumer) {
+void StreamGroup::Index(StreamId id, const StreamPending& pending) {
+  released_count_ += pending.is_released() ? 1 : 0;
+  if (!indexes_all_ && !pending.is_released()) return;
+  by_age_.emplace(pending.age_order_, id);
+  *used_bytes_ += kByAgeBytes;
+}
+
+void StreamGroup::Unindex(StreamId id, const StreamPending& pending) {
+  released_count_ -= pending.is_released() ? 1 : 0;
+  if (!indexes_all_ && !pending.is_released()) return;
+  CHECK(by_age_.erase({pending.age_order_, id}) == 1);  // I3
+  *used_bytes_ -= kByAgeBytes;
+}
+
+StreamPending& StreamGroup::Detach(StreamId id, const StreamConsumer* next_owner) {
+  const size_t count_before = pending_.size();
   // Ids are mostly delivered in their order.
   const bool is_last = pending_.empty() || id > std::prev(pending_.end())->first;
   const auto at = is_last ? pending_.emplace_hint(pending_.end(), id, StreamPending())
                           : pending_.try_emplace(id).first;
   StreamPending& pending = at->second;
-  if (pending.consumer == &consumer) return pending;
-  if (pending.consumer == nullptr) {
+  if (pending_.size() > count_before) {
     *used_bytes_ += kPendingBytes;
-  } else {
-    pending.consumer->pending_.erase(id);
+    return pending;
   }
-  consumer.pending_.insert(consumer.pending_.end(), id);
-  pending.consumer = &consumer;
+  Unindex(id, pending);
+  if (!pending.is_released() && pending.consumer_ != next_owner) {
+    pending.consumer_->pending_.erase(id);
+  }
+  return pending;
+}
+
+StreamPending& StreamGroup::Assign(StreamId id, StreamConsumer& consumer, int64_t delivered_ms) {
+  StreamPending& pending = Detach(id, &consumer);
+  if (pending.consumer_ != &consumer) consumer.pending_.insert(consumer.pending_.end(), id);
+  pending.consumer_ = &consumer;
+  pending.age_order_ = std::max<int64_t>(delivered_ms, 0);
+  Index(id, pending);
+  return pending;
+}
+
+StreamPending& StreamGroup::Release(StreamId id) {
+  StreamPending& pending = Detach(id, nullptr);
+  pending.consumer_ = nullptr;
+  pending.age_order_ = next_release_++;
+  Index(id, pending);
   return pending;
 }
 
 bool StreamGroup::ErasePending(StreamId id) {
   const auto at = pending_.find(id);
   if (at == pending_.end()) return false;
-  at->second.consumer->pending_.erase(id);
+  Unindex(id, at->second);
+  if (!at->second.is_released()) at->second.consumer_->pending_.erase(id);
   pending_.erase(at);
   *used_bytes_ -= kPendingBytes;
   return true;
+}
+
+void StreamGroup::VisitReleased(VisitPending visit) const {
+  auto at = by_age_.begin();
+  for (size_t i = 0; i < released_count_; ++i, ++at) visit(at->second, pending_.at(at->second));
+}
+
+void StreamGroup::VisitByAge(absl::FunctionRef<bool(StreamId, const StreamPending&)> visit) {
+  if (!std::exchange(indexes_all_, true)) {
+    for (const auto& [id, pending] : pending_) {
+      if (!pending.is_released()) Index(id, pending);
+    }
+  }
+  for (const auto& [order, id] : by_age_) {
+    if (!visit(id, pending_.at(id))) return;
+  }
 }
 
 bool StreamGroup::FreeSome(size_t effort) {
@@ -119,10 +178,11 @@ void StreamGroup::CheckInvariants() const {
     for (const StreamId id : consumer->pending()) {
       const auto at = pending_.find(id);
       CHECK(at != pending_.end());
-      CHECK(at->second.consumer == consumer.get());  // I1, I2
+      CHECK(at->second.consumer_ == consumer.get());  // I1, I2
     }
   }
-  CHECK(pending == pending_.size());
+  CHECK(pending + released_count_ == pending_.size());
+  CHECK(by_age_.size() == (indexes_all_ ? pending_.size() : released_count_));  // I3
 }
 
 }  // namespace norn

@@ -8,6 +8,7 @@
 
 #include "engine/command/arguments.h"
 #include "engine/families/streams/stream_handlers.h"
+#include "engine/families/streams/stream_notes.h"
 #include "engine/families/streams/stream_repeat.h"
 #include "engine/families/streams/stream_words.h"
 
@@ -190,6 +191,7 @@ void XGroupHelp(CommandContext& c) {
 }
 
 void XAck(CommandContext& c) {
+  if (IsStreamNote(c)) return TakeStreamNote(c);
   const Key key = c.KeyAt(1);
   const std::optional<FoundGroup> found = FindStreamGroup(c, key, c.word(2), true);
   if (!found) return;

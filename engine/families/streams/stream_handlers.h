@@ -34,6 +34,15 @@ void XAutoClaim(CommandContext& c);
 void XClaim(CommandContext& c);
 void XPending(CommandContext& c);
 
+// stream_settle_commands.cc
+void XAckDel(CommandContext& c);
+void XDelEx(CommandContext& c);
+void XNack(CommandContext& c);
+
+// stream_producer_commands.cc
+void XCfgSet(CommandContext& c);
+void XIdmpRecord(CommandContext& c);
+
 // stream_info_commands.cc
 void XInfoConsumers(CommandContext& c);
 void XInfoGroups(CommandContext& c);

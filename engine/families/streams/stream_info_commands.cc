@@ -49,7 +49,7 @@ void ReplyFirst(CommandContext& c, const Items& items, uint64_t count_max, Reply
 }
 
 void ReplyDelivery(CommandContext& c, const StreamPending& pending) {
-  c.reply.Integer(pending.delivered_ms);
+  c.reply.Integer(pending.delivered_ms());
   c.reply.Integer(static_cast<int64_t>(pending.deliveries));
 }
 
@@ -73,17 +73,18 @@ void ReplyConsumerFully(CommandContext& c, const StreamGroup& group, const Strea
 
 void ReplyGroupFully(CommandContext& c, const Stream& stream, const std::string& name,
                      const StreamGroup& group, uint64_t count_max) {
-  c.reply.Map(7);
+  c.reply.Map(group.released_count() > 0 ? 8 : 7);
   c.reply.Bulk("name");
   c.reply.Bulk(name);
   ReplyId(c, "last-delivered-id", group.last_id);
   ReplyProgress(c, stream, group);
   ReplyCount(c, "pel-count", group.pending().size());
+  if (group.released_count() > 0) ReplyCount(c, "nacked-count", group.released_count());
   c.reply.Bulk("pending");
   ReplyFirst(c, group.pending(), count_max, [&](const auto& pending) {
     c.reply.Array(4);
     ReplyStreamId(c, pending.first);
-    c.reply.Bulk(pending.second.consumer->name());
+    c.reply.Bulk(pending.second.consumer_name());
     ReplyDelivery(c, pending.second);
   });
   c.reply.Bulk("consumers");
@@ -91,6 +92,18 @@ void ReplyGroupFully(CommandContext& c, const Stream& stream, const std::string&
   for (const auto& [consumer_name, consumer] : group.consumers()) {
     ReplyConsumerFully(c, group, *consumer, count_max);
   }
+}
+
+// Only of a stream that has them, like nacked-count: some clients of Valkey refuse fields that they do not know.
+constexpr size_t kProducerFields = 6;
+void ReplyProducers(CommandContext& c, const StreamProducers& producers) {
+  const StreamProducers::Tracked tracked = producers.CountTracked(c.moment.now_ms);
+  ReplyCount(c, "idmp-duration", static_cast<uint64_t>(producers.limits().duration_s));
+  ReplyCount(c, "idmp-maxsize", static_cast<uint64_t>(producers.limits().records_max));
+  ReplyCount(c, "pids-tracked", tracked.producers);
+  ReplyCount(c, "iids-tracked", tracked.records);
+  ReplyCount(c, "iids-added", producers.added);
+  ReplyCount(c, "iids-duplicates", producers.duplicates);
 }
 
 void ReplyEdge(CommandContext& c, std::string_view name, const StreamLog& log, StreamId id) {
@@ -137,7 +150,7 @@ void XInfoStream(CommandContext& c) {
     }
     if (!(count_max = FullCountAt(c))) return;
   }
-  c.reply.Map(full ? 9 : 10);
+  c.reply.Map((full ? 9 : 10) + (stream.producers() == nullptr ? 0 : kProducerFields));
   ReplyCount(c, "length", stream.size());
   ReplyCount(c, "radix-tree-keys", stream.log().node_count());
   ReplyCount(c, "radix-tree-nodes", TreeNodes(stream.log()));
@@ -145,6 +158,7 @@ void XInfoStream(CommandContext& c) {
   ReplyId(c, "max-deleted-entry-id", stream.max_deleted_id());
   ReplyCount(c, "entries-added", stream.entries_added());
   ReplyId(c, "recorded-first-entry-id", stream.log().first_id());
+  if (stream.producers() != nullptr) ReplyProducers(c, *stream.producers());
   if (!full) {
     ReplyCount(c, "groups", stream.groups().size());
     ReplyEdge(c, "first-entry", stream.log(), stream.log().first_id());

@@ -56,10 +56,32 @@ std::string ShowWhole(const Stream& stream, const std::string& name, const Group
                Int(times.active_ms), "$pel-count", ShowCount(PendingOf(group, consumer)),
                "$pending", ShowPending(group, &consumer, most)}));
   }
-  return Array({"$name", Bulk(name), "$last-delivered-id", ShowId(group.last), "$entries-read",
-                ShowIfKnown(group.entries_read), "$lag", ShowIfKnown(LagOf(stream, group)),
-                "$pel-count", ShowCount(group.pending.size()), "$pending",
-                ShowPending(group, nullptr, most), "$consumers", Array(consumers)});
+  std::vector<std::string> items = {"$name",
+                                    Bulk(name),
+                                    "$last-delivered-id",
+                                    ShowId(group.last),
+                                    "$entries-read",
+                                    ShowIfKnown(group.entries_read),
+                                    "$lag",
+                                    ShowIfKnown(LagOf(stream, group)),
+                                    "$pel-count",
+                                    ShowCount(group.pending.size())};
+  if (const size_t released = PendingOf(group, ""); released > 0) {
+    items.insert(items.end(), {"$nacked-count", ShowCount(released)});
+  }
+  items.insert(items.end(),
+               {"$pending", ShowPending(group, nullptr, most), "$consumers", Array(consumers)});
+  return Array(items);
+}
+
+void ShowProducers(const Producers& producers, std::vector<std::string>* items) {
+  size_t records = 0;
+  for (const auto& [name, sent] : producers.sent) records += sent.size();
+  items->insert(
+      items->end(),
+      {"$idmp-duration", Int(producers.duration_s), "$idmp-maxsize", Int(producers.records_max),
+       "$pids-tracked", ShowCount(producers.sent.size()), "$iids-tracked", ShowCount(records),
+       "$iids-added", Int(producers.added), "$iids-duplicates", Int(producers.duplicates)});
 }
 
 }  // namespace
@@ -92,6 +114,7 @@ std::string Model::TellStream(const Words& w) {
       "$recorded-first-entry-id",
       ShowId(first),
   };
+  if (stream.producers) ShowProducers(*stream.producers, &items);
   std::vector<std::string> shown;
   for (const auto& [id, fields] : stream.entries) shown.push_back(ShowEntry(id, fields));
   if (!HasWord(w, "FULL")) {

@@ -7,6 +7,7 @@
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/families/core_kinds.h"
+#include "engine/families/streams/stream_notes.h"
 #include "engine/families/streams/stream_value.h"
 
 namespace norn {
@@ -31,7 +32,9 @@ void MixStream(const Entry& entry, DatasetDigest& digest) {
 std::set<StreamId> FindPendingDeleted(const Stream& stream) {
   std::set<StreamId> ids;
   for (const auto& [name, group] : stream.groups()) {
-    for (const auto& [id, pending] : group->pending()) ids.insert(id);
+    for (const auto& [id, pending] : group->pending()) {
+      if (!pending.is_released()) ids.insert(id);
+    }
   }
   // Long runs of entries that are not pending are skipped: no command is made here, so a copy cannot pause.
   constexpr size_t kPassedMax = 100;
@@ -101,7 +104,7 @@ void EmitStreamClaims(const Entry& entry, absl::FunctionRef<bool(StreamId)> want
         if (!wanted(id)) continue;
         const StreamPending& pending = group->pending().at(id);
         const StreamIdText id_text(id);
-        const Int64Text delivered(pending.delivered_ms);
+        const Int64Text delivered(pending.delivered_ms());
         const Int64Text deliveries(static_cast<int64_t>(pending.deliveries));
         const std::string_view words[] = {
             "XCLAIM", entry.key(),      name,         consumer->name(),  "0",      id_text.view(),
@@ -129,6 +132,21 @@ void EmitPendingDeleted(const Entry& entry, const std::set<StreamId>& deleted, E
   emit(rewind);
 }
 
+void EmitStreamNotes(const Entry& entry, EmitCommand emit) {
+  const Stream& stream = StreamOf(entry);
+  const StreamNotes notes(entry.key(), emit);
+  for (const auto& group : stream.groups()) {
+    group.second->VisitReleased([&](StreamId id, const StreamPending& pending) {
+      notes.Release(group.first, id, pending);
+    });
+  }
+  const StreamProducers* const producers = stream.producers();
+  if (producers == nullptr) return;
+  notes.Limits(*producers);
+  producers->ForEach([&](const StreamProducers::Record& record, size_t) { notes.Record(record); });
+  if (producers->record_count() > 0) notes.Limits(*producers);  // each record was counted again
+}
+
 void EmitStream(const Entry& entry, EmitCommand emit) {
   const Stream& stream = StreamOf(entry);
   const std::set<StreamId> pending_deleted = FindPendingDeleted(stream);
@@ -142,6 +160,7 @@ void EmitStream(const Entry& entry, EmitCommand emit) {
   if (pending_deleted.empty()) EmitStreamGroups(entry, emit);
   EmitStreamClaims(
       entry, [&](StreamId id) { return !pending_deleted.contains(id); }, emit);
+  EmitStreamNotes(entry, emit);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <tuple>
 
 #include "engine/families/drawn/testing_model.h"
 #include "engine/families/streams/testing_streams.h"
@@ -21,15 +22,57 @@ bool InRange(EntryId id, const std::string& min, const std::string& max) {
   return above && below;
 }
 
-int64_t Trim(Stream& stream, const std::string& how, const std::string& threshold) {
-  int64_t trimmed = 0;
-  const auto has_to_go = [&] {
-    if (stream.entries.empty()) return false;
-    if (how == "MINID") return stream.entries.begin()->first < IdOf(threshold);
-    return static_cast<int64_t>(stream.entries.size()) > *ParseInt64(threshold);
-  };
-  for (; has_to_go(); ++trimmed) stream.entries.erase(stream.entries.begin());
-  return trimmed;
+int64_t Trim(Stream& stream, const std::string& how, const std::string& threshold,
+             const std::string& references) {
+  const size_t before = stream.entries.size();
+  for (auto at = stream.entries.begin(); at != stream.entries.end();) {
+    const bool has_to_go = how == "MINID" ? at->first < IdOf(threshold)
+                                          : std::ssize(stream.entries) > *ParseInt64(threshold);
+    if (!has_to_go) break;
+    if (references == "DELREF") ForgetEverywhere(stream, at->first);
+    at = references == "ACKED" && IsAwaited(stream, at->first) ? std::next(at)
+                                                               : stream.entries.erase(at);
+  }
+  return static_cast<int64_t>(before - stream.entries.size());
+}
+
+// XADD key IDMP producer message ... or XADD key IDMPAUTO producer * field value. No story lasts as long as a record.
+std::string MessageIn(const Words& w) { return w[2] == "IDMP" ? w[4] : w[5] + " " + w[6]; }
+
+std::optional<EntryId> CountDuplicate(Stream* stream, const Words& w) {
+  if (stream == nullptr || !stream->producers || !stream->producers->sent.contains(w[3])) return {};
+  for (const auto& [id, message] : stream->producers->sent.at(w[3])) {
+    if (message == MessageIn(w)) return ++stream->producers->duplicates, id;
+  }
+  return std::nullopt;
+}
+
+void RememberMessage(Stream& stream, const Words& w) {
+  Producers& producers = stream.producers ? *stream.producers : stream.producers.emplace();
+  auto& sent = producers.sent[w[3]];
+  if (std::ssize(sent) == producers.records_max) sent.erase(sent.begin());
+  sent[stream.last] = MessageIn(w);
+  ++producers.added;
+}
+
+// The entries that CLAIM takes, in its order.
+std::vector<EntryId> IdleEntries(const Stream& stream, const Group& group,
+                                 int64_t delivered_by_ms) {
+  std::set<std::tuple<int64_t, int64_t, EntryId>> idle;
+  for (const auto& [id, pending] : group.pending) {
+    if (!stream.entries.contains(id)) continue;
+    if (pending.released != 0) idle.emplace(0, pending.released, id);
+    if (pending.released == 0 && pending.delivered_ms <= delivered_by_ms)
+      idle.emplace(1, pending.delivered_ms, id);
+  }
+  std::vector<EntryId> ids;
+  for (const auto& one : idle) ids.push_back(std::get<2>(one));
+  return ids;
+}
+
+std::string WithDelivery(const std::string& entry, int64_t idle_ms, int64_t deliveries) {
+  return fmt::format("{}, {}, {}]", entry.substr(0, entry.size() - 1), Int(idle_ms),
+                     Int(deliveries));
 }
 
 std::optional<int64_t> EntriesReadIn(const Words& w) {
@@ -65,8 +108,10 @@ std::string Model::AddEntry(const Words& w) {
   for (;; ++at) {
     if (w[at] == "NOMKSTREAM") {
       makes = false;
-    } else if (w[at] == "LIMIT") {
-      ++at;
+    } else if (w[at] == "LIMIT" || w[at] == "IDMPAUTO" || w[at] == "IDMP") {
+      at += w[at] == "IDMP" ? 2 : 1;
+    } else if (w[at].ends_with("REF") || w[at] == "ACKED") {
+      continue;
     } else if (w[at] == "MAXLEN" || w[at] == "MINID") {
       how = w[at++];
       packed = w[at] == "~";
@@ -80,8 +125,11 @@ std::string Model::AddEntry(const Words& w) {
   if (!word.ends_with("*") && IdOf(word) == EntryId()) {
     return "-ERR The ID specified in XADD must be greater than 0-0";
   }
-  const Stream* before = Find<Stream>(w[1]);
+  Stream* before = Find<Stream>(w[1]);
   if (before == nullptr && !makes) return "nil";
+  const bool idempotent = w[2].starts_with("IDMP");
+  if (const auto earlier = idempotent ? CountDuplicate(before, w) : std::nullopt)
+    return ShowId(*earlier);
   const auto id = NextId(before == nullptr ? Stream() : *before, word, now_ms_);
   if (!id)
     return "-ERR The ID specified in XADD is equal or smaller than the target stream top item";
@@ -89,11 +137,12 @@ std::string Model::AddEntry(const Words& w) {
   stream.entries[*id] = Words(w.begin() + static_cast<std::ptrdiff_t>(at) + 1, w.end());
   stream.last = *id;
   ++stream.entries_added;
+  if (idempotent) RememberMessage(stream, w);
   if (packed) {
     const std::string wrong = FollowTrim(stream, w);
     if (!wrong.empty()) return wrong;
   } else if (!how.empty()) {
-    Trim(stream, how, threshold);
+    Trim(stream, how, threshold, w[2]);
   }
   return ShowId(*id);
 }
@@ -136,7 +185,7 @@ void Model::AddStreamEdits() {
   commands_["XTRIM"] = [this](const Words& w) {
     Stream* stream = Find<Stream>(w[1]);
     if (stream == nullptr) return Int(0);
-    if (!HasWord(w, "~")) return Int(Trim(*stream, w[2], w.back()));
+    if (!HasWord(w, "~")) return Int(Trim(*stream, w[2], w[w[3] == "=" ? 4 : 3], w.back()));
     const std::string wrong = FollowTrim(*stream, w);
     return wrong.empty() ? norn::Show(*said_) : wrong;
   };
@@ -244,9 +293,20 @@ std::string Model::ReadGroupOf(const std::string& key, const Words& w, const std
   const auto most = static_cast<size_t>(NumberBehind(w, "COUNT", INT64_MAX));
   std::vector<std::string> items;
   if (behind == ">") {
+    const int64_t idle_ms = NumberBehind(w, "CLAIM", -1);
+    const int64_t delivered_by_ms = idle_ms == 0 ? INT64_MAX : now_ms_ - idle_ms;
+    for (const EntryId& id : IdleEntries(stream, group, delivered_by_ms)) {
+      if (idle_ms < 0 || items.size() == most) break;
+      Pending& pending = group.pending.at(id);
+      items.push_back(WithDelivery(ShowEntry(id, stream.entries.at(id)),
+                                   now_ms_ - pending.delivered_ms, pending.deliveries));
+      pending = {consumer, now_ms_, OneMore(pending.deliveries)};
+      group.consumers[consumer].active_ms = now_ms_;
+    }
     for (const auto& [id, fields] : stream.entries) {
       if (id <= group.last || items.size() == most) continue;
-      items.push_back(ShowEntry(id, fields));
+      items.push_back(idle_ms < 0 ? ShowEntry(id, fields)
+                                  : WithDelivery(ShowEntry(id, fields), 0, 0));
       if (!HasWord(w, "NOACK")) {
         group.pending[id] = {consumer, now_ms_, 1};
         group.consumers[consumer].active_ms = now_ms_;
@@ -264,7 +324,7 @@ std::string Model::ReadGroupOf(const std::string& key, const Words& w, const std
     }
     items.push_back(ShowEntry(id, stream.entries.at(id)));
     pending.delivered_ms = now_ms_;
-    ++pending.deliveries;
+    pending.deliveries = OneMore(pending.deliveries);
   }
   return Array({Bulk(key), Array(items)});
 }
@@ -303,7 +363,7 @@ Model::Claimed Model::ClaimOne(Stream& stream, Group& group, EntryId id, const P
   }
   if (there && now_ms - at->second.delivered_ms < idle_ms_min) return Claimed::kNo;
   const int64_t before = there ? at->second.deliveries : 1;
-  const int64_t after = HasWord(w, "JUSTID") ? before : before + 1;
+  const int64_t after = HasWord(w, "JUSTID") ? before : OneMore(before);
   group.pending[id] = {as.consumer, as.delivered_ms, NumberBehind(w, "RETRYCOUNT", after)};
   return Claimed::kYes;
 }
@@ -372,13 +432,15 @@ void Model::AddPending() {
       for (const auto& [id, pending] : group->pending) {
         if (w.size() > 6 && pending.consumer != w[6]) continue;
         items.push_back(Array({ShowId(id), Bulk(pending.consumer),
-                               Int(now_ms_ - pending.delivered_ms), Int(pending.deliveries)}));
+                               Int(pending.released != 0 ? -1 : now_ms_ - pending.delivered_ms),
+                               Int(pending.deliveries)}));
       }
       items.resize(std::min(items.size(), static_cast<size_t>(Number(w[5]))));
       return Array(items);
     }
     std::map<std::string, int64_t> of_consumers;
     for (const auto& [id, pending] : group->pending) ++of_consumers[pending.consumer];
+    of_consumers.erase("");  // released ones
     for (const auto& [name, count] : of_consumers) {
       items.push_back(Array({Bulk(name), Bulk(std::to_string(count))}));
     }
@@ -386,6 +448,62 @@ void Model::AddPending() {
     if (all.empty()) return Array({Int(0), "nil", "nil", "nil"});
     return Array({Int(static_cast<int64_t>(all.size())), ShowId(all.begin()->first),
                   ShowId(all.rbegin()->first), Array(items)});
+  };
+}
+
+// ---- what consumers are done with ----
+
+std::string Model::DeleteListed(const Words& w, Group* acknowledging) {
+  Stream* stream = Find<Stream>(w[1]);
+  std::vector<std::string> items;
+  for (auto word = std::find(w.begin(), w.end(), "IDS") + 2; word != w.end(); ++word) {
+    const EntryId id = IdOf(*word);
+    const bool acknowledged = acknowledging != nullptr && acknowledging->pending.erase(id) > 0;
+    if (stream == nullptr || (w[0] == "XACKDEL" && !acknowledged)) {
+      items.push_back(Int(-1));
+    } else if (HasWord(w, "ACKED") && IsAwaited(*stream, id)) {
+      items.push_back(Int(2));
+    } else {
+      if (HasWord(w, "DELREF")) ForgetEverywhere(*stream, id);
+      const bool erased = stream->entries.erase(id) > 0;
+      if (erased) stream->max_deleted = std::max(stream->max_deleted, id);
+      items.push_back(Int(erased || acknowledged ? 1 : -1));
+    }
+  }
+  return Array(items);
+}
+
+std::string Model::Release(const Words& w) {
+  Group* group = FindGroup(w[1], w[2]);
+  if (group == nullptr) return NoGroup(w[1], w[2]);
+  Stream& stream = *Find<Stream>(w[1]);
+  int64_t released = 0;
+  for (size_t i = 6; i < 6 + static_cast<size_t>(Number(w[5])); ++i) {
+    const EntryId id = IdOf(w[i]);
+    if (!group->pending.contains(id) && !(HasWord(w, "FORCE") && stream.entries.contains(id)))
+      continue;
+    int64_t deliveries = group->pending[id].deliveries;
+    if (w[3] == "SILENT") deliveries = std::max<int64_t>(deliveries - 1, 0);
+    if (w[3] == "FATAL") deliveries = INT64_MAX;
+    group->pending[id] = {"", 0, NumberBehind(w, "RETRYCOUNT", deliveries), ++stream.releases};
+    ++released;
+  }
+  return Int(released);
+}
+
+void Model::AddSettling() {
+  commands_["XDELEX"] = [this](const Words& w) { return DeleteListed(w, nullptr); };
+  commands_["XACKDEL"] = [this](const Words& w) { return DeleteListed(w, FindGroup(w[1], w[2])); };
+  commands_["XNACK"] = [this](const Words& w) { return Release(w); };
+  commands_["XCFGSET"] = [this](const Words& w) -> std::string {
+    Stream* stream = Find<Stream>(w[1]);
+    if (stream == nullptr) return "-ERR no such key";
+    Producers& producers = stream->producers ? *stream->producers : stream->producers.emplace();
+    if (producers.duration_s != Number(w[3]) || producers.records_max != Number(w[5]))
+      producers.sent.clear();
+    producers.duration_s = Number(w[3]);
+    producers.records_max = Number(w[5]);
+    return "+OK";
   };
 }
 

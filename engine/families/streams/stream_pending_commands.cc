@@ -9,6 +9,7 @@
 
 #include "engine/command/arguments.h"
 #include "engine/families/streams/stream_handlers.h"
+#include "engine/families/streams/stream_notes.h"
 #include "engine/families/streams/stream_repeat.h"
 #include "engine/families/streams/stream_words.h"
 
@@ -69,12 +70,12 @@ void ReplyPendingSummary(CommandContext& c, const StreamGroup& group) {
 // One pending entry, if it is idle for long enough.
 bool ReplyPendingEntry(CommandContext& c, const PendingWords& words, StreamId id,
                        const StreamPending& pending) {
-  const int64_t idle_ms = c.moment.now_ms - pending.delivered_ms;
-  if (words.idle_ms_min != 0 && idle_ms < words.idle_ms_min) return false;
+  if (!pending.IsIdleFor(words.idle_ms_min, c.moment.now_ms)) return false;
+  const int64_t idle_ms = std::max<int64_t>(c.moment.now_ms - pending.delivered_ms(), 0);
   c.reply.Array(4);
   ReplyStreamId(c, id);
-  c.reply.Bulk(pending.consumer->name());
-  c.reply.Integer(std::max<int64_t>(idle_ms, 0));
+  c.reply.Bulk(pending.consumer_name());
+  c.reply.Integer(pending.is_released() ? -1 : idle_ms);
   c.reply.Integer(static_cast<int64_t>(pending.deliveries));
   return true;
 }
@@ -139,24 +140,22 @@ class Claim {
     if (pending == nullptr && !rules_.force) return Result::kNot;
     if (!stream_.log().Contains(id)) {
       if (pending == nullptr) return Result::kNot;
-      repeat_.Release(id, *pending);
+      repeat_.Drop(id, *pending);
       group_.ErasePending(id);
       ++changes_;
       return Result::kEntryGone;
     }
-    if (pending != nullptr && rules_.idle_ms_min > 0 &&
-        c_.moment.now_ms - pending->delivered_ms < rules_.idle_ms_min) {
+    if (pending != nullptr && !pending->IsIdleFor(rules_.idle_ms_min, c_.moment.now_ms)) {
       return Result::kNot;
     }
     // Forced on a group that never gave it out, it counts as given out once before.
     const bool is_new = pending == nullptr;
-    StreamPending& claimed = group_.Assign(id, *consumer_);
+    StreamPending& claimed = group_.Assign(id, *consumer_, rules_.delivered_ms);
     if (is_new) claimed.deliveries = 1;
-    claimed.delivered_ms = rules_.delivered_ms;
     if (rules_.deliveries) {
       claimed.deliveries = *rules_.deliveries;
     } else if (!rules_.just_id) {
-      ++claimed.deliveries;
+      claimed.CountDelivery();
     }
     consumer_->active_ms = c_.moment.now_ms;
     repeat_.Claim(id, claimed);
@@ -248,6 +247,18 @@ std::optional<ClaimWords> ReadClaim(CommandContext& c) {
   return words;
 }
 
+void TakeReleaseNote(CommandContext& c, const ClaimWords& words, KeyPlace& place) {
+  place.Change([&](Object& object) {
+    StreamGroup& group = *StreamOf(object).FindGroup(c.word(2));
+    for (const StreamId id : words.ids) {
+      group.Release(id).deliveries = words.rules.deliveries.value_or(0);
+    }
+  });
+  place.NoteUnwatchedChanges(1);
+  c.effect.Instead(c.words);
+  c.reply.Array(0);
+}
+
 struct AutoClaimWords {
   ClaimRules rules;
   StreamId start;
@@ -336,6 +347,7 @@ void XClaim(CommandContext& c) {
   const std::optional<ClaimWords> words = ReadClaim(c);
   if (!words) return;
   KeyPlace place = PlaceOf(c, key, found->entry, kStreamType);
+  if (IsReleaseNote(c)) return TakeReleaseNote(c, *words, place);
   size_t changes = 0;
   place.Change([&](Object& object) {
     Claim claim(c, key, StreamOf(object), c.word(2), c.word(3), words->rules);

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 #include <vector>
 
@@ -31,10 +32,26 @@ struct ReadWords {
   std::string_view consumer;
   bool has_group = false;
   bool no_ack = false;
+  std::optional<int64_t> claim_idle_ms;  // pending entries that are idle so long come first
   std::vector<ReadFrom> from;
 };
 
 // ---- words ----
+
+bool ReplyOnlyOfGroups(CommandContext& c, std::string_view option) {
+  c.reply.Error(fmt::format(
+      "ERR The {} option is only supported by XREADGROUP. You called XREAD instead.", option));
+  return false;
+}
+
+// False: the error is replied.
+bool ReadClaimIdle(CommandContext& c, size_t at, ReadWords* words) {
+  if (!words->is_group) return ReplyOnlyOfGroups(c, "CLAIM");
+  words->claim_idle_ms = IntegerAt(c, at, "ERR min-idle-time is not an integer or out of range");
+  if (!words->claim_idle_ms) return false;
+  if (*words->claim_idle_ms >= 0) return true;
+  return c.reply.Error("ERR min-idle-time must be a positive integer"), false;
+}
 
 // The option at `*at`, which then stands on its last word. False: the error is replied.
 bool ReadOption(CommandContext& c, size_t* at, ReadWords* words) {
@@ -50,14 +67,10 @@ bool ReadOption(CommandContext& c, size_t* at, ReadWords* words) {
     words->count_max = *count < 0 ? 0 : static_cast<uint64_t>(*count);
     return true;
   }
+  if (WordIs(word, "claim") && more > 0) return ReadClaimIdle(c, ++*at, words);
   const bool is_group = WordIs(word, "group") && more > 1;
   if (!is_group && !WordIs(word, "noack")) return c.reply.Error(kSyntaxError), false;
-  if (!words->is_group) {
-    c.reply.Error(
-        fmt::format("ERR The {} option is only supported by XREADGROUP. You called XREAD instead.",
-                    is_group ? "GROUP" : "NOACK"));
-    return false;
-  }
+  if (!words->is_group) return ReplyOnlyOfGroups(c, is_group ? "GROUP" : "NOACK");
   if (!is_group) {
     words->no_ack = true;
     return true;
@@ -199,8 +212,8 @@ class GroupRead {
       if (words_.no_ack) repeat_.Consumer(words_.consumer);
     }
     consumer->seen_ms = c_.moment.now_ms;
-    const bool has_new = stream_.size() > 0 && stream_.log().last_id() > group_.last_id;
-    const bool served = !from_.is_new || has_new;
+    if (from_.is_new && words_.claim_idle_ms) FindIdle(*words_.claim_idle_ms);
+    const bool served = !from_.is_new || HasNew() || !idle_.empty();
     if (served) {
       BeginStream(c_, from_.key);
       from_.is_new ? ReplyNew(*consumer) : ReplyHistory(*consumer);
@@ -213,16 +226,59 @@ class GroupRead {
     return served;
   }
   size_t changes() const { return changes_; }
+  // How long until the next pending entry has been idle for CLAIM; nullopt: there is none.
+  std::optional<int64_t> next_idle_in_ms() const { return next_idle_in_ms_; }
 
  private:
+  bool HasNew() const { return stream_.size() > 0 && stream_.log().last_id() > group_.last_id; }
+
+  void FindIdle(int64_t idle_ms) {
+    group_.VisitByAge([&](StreamId id, const StreamPending& pending) {
+      if (!pending.IsIdleFor(idle_ms, c_.moment.now_ms)) {
+        next_idle_in_ms_ = idle_ms - IdleMs(pending);
+        return false;
+      }
+      if (stream_.log().Contains(id)) idle_.push_back(id);
+      return words_.count_max == 0 || idle_.size() < words_.count_max;
+    });
+  }
+
+  int64_t IdleMs(const StreamPending& pending) const {
+    return std::max<int64_t>(c_.moment.now_ms - pending.delivered_ms(), 0);
+  }
+
+  // With CLAIM an entry says how long it was idle, and how often it was delivered before.
+  void ReplyEntry(const StreamEntry& entry, int64_t idle_ms, uint64_t deliveries) {
+    if (!words_.claim_idle_ms) return ReplyStreamEntry(c_, entry);
+    c_.reply.Array(4);
+    ReplyStreamId(c_, entry.id());
+    ReplyStreamFields(c_, entry);
+    c_.reply.Integer(idle_ms);
+    c_.reply.Integer(static_cast<int64_t>(deliveries));
+  }
+
+  void ClaimIdle(StreamConsumer& consumer, StreamId id) {
+    stream_.log().Visit(id, id, StreamDirection::kUp, [&](const StreamEntry& entry) {
+      const StreamPending& pending = *group_.FindPending(id);
+      ReplyEntry(entry, IdleMs(pending), pending.deliveries);
+      return false;
+    });
+    consumer.active_ms = c_.moment.now_ms;
+    DeliverAgain(consumer, id);
+  }
+
   void ReplyNew(StreamConsumer& consumer) {
     const ReplyWriter::Deferred begun = c_.reply.BeginDeferred();
-    uint64_t count = 0;
+    for (const StreamId id : idle_) ClaimIdle(consumer, id);
+    uint64_t count = idle_.size();
+    if (!HasNew() || (count > 0 && count == words_.count_max)) {
+      return c_.reply.EndArray(begun, count);
+    }
     const std::optional<StreamIdRange> range = Behind(group_.last_id);
     stream_.log().Visit(range->min, range->max, StreamDirection::kUp,
                         [&](const StreamEntry& entry) {
                           stream_.Advance(group_, entry.id());
-                          ReplyStreamEntry(c_, entry);
+                          ReplyEntry(entry, 0, 0);
                           if (!words_.no_ack) Deliver(consumer, entry.id());
                           return ++count != words_.count_max;
                         });
@@ -231,10 +287,15 @@ class GroupRead {
   }
 
   void Deliver(StreamConsumer& consumer, StreamId id) {
-    StreamPending& pending = group_.Assign(id, consumer);
-    pending.delivered_ms = c_.moment.now_ms;
+    StreamPending& pending = group_.Assign(id, consumer, c_.moment.now_ms);
     pending.deliveries = 1;
     consumer.active_ms = c_.moment.now_ms;
+    repeat_.Claim(id, pending);
+  }
+
+  void DeliverAgain(StreamConsumer& consumer, StreamId id) {
+    StreamPending& pending = group_.Assign(id, consumer, c_.moment.now_ms);
+    pending.CountDelivery();
     repeat_.Claim(id, pending);
   }
 
@@ -244,11 +305,8 @@ class GroupRead {
     const auto& ids = consumer.pending();
     for (auto at = ids.upper_bound(from_.behind); at != ids.end(); ++at) {
       if (ReplyStreamEntryOf(c_, stream_.log(), *at)) {
-        StreamPending& pending = *group_.FindPending(*at);
-        pending.delivered_ms = c_.moment.now_ms;
-        ++pending.deliveries;
         // Valkey: does not propagate this, so a failover or restart resets the delivery count.
-        repeat_.Claim(*at, pending);
+        DeliverAgain(consumer, *at);  // to the same consumer, whose ids stay as they are
       } else {
         c_.reply.Array(2);
         ReplyStreamId(c_, *at);
@@ -265,10 +323,14 @@ class GroupRead {
   Stream& stream_;
   StreamGroup& group_;
   StreamRepeat repeat_;
+  std::vector<StreamId> idle_;
+  std::optional<int64_t> next_idle_in_ms_;
   size_t changes_ = 0;
 };
 
-bool ServeGroup(CommandContext& c, const ReadWords& words, const ReadFrom& from) {
+// Lowers `*retry_ms` to when a pending entry can be claimed.
+bool ServeGroup(CommandContext& c, const ReadWords& words, const ReadFrom& from,
+                int64_t* retry_ms) {
   const EntryRef found = FindAgain(c, from.key);
   if (!found) return false;
   KeyPlace place = PlaceOf(c, from.key, found, kStreamType);
@@ -278,17 +340,18 @@ bool ServeGroup(CommandContext& c, const ReadWords& words, const ReadFrom& from)
     GroupRead read(c, words, from, StreamOf(object));
     served = read.Serve();
     changes = read.changes();
+    *retry_ms = std::min(*retry_ms, read.next_idle_in_ms().value_or(*retry_ms));
   });
   if (changes > 0) place.NoteUnwatchedChanges(changes);
   return served;
 }
 
 // Replies what is there of all streams. False: nothing is, nothing is replied.
-bool Serve(CommandContext& c, const ReadWords& words) {
+bool Serve(CommandContext& c, const ReadWords& words, int64_t* retry_ms) {
   const ReplyWriter::Deferred begun = c.reply.BeginDeferred();
   size_t served = 0;
   for (const ReadFrom& from : words.from) {
-    served += words.is_group ? ServeGroup(c, words, from) : ServeStream(c, words, from);
+    served += words.is_group ? ServeGroup(c, words, from, retry_ms) : ServeStream(c, words, from);
   }
   if (served == 0) return false;
   c.reply.resp() == Resp::k2 ? c.reply.EndArray(begun, served) : c.reply.EndMap(begun, served);
@@ -296,8 +359,11 @@ bool Serve(CommandContext& c, const ReadWords& words) {
 }
 
 // A client of a group hears of its end, and of the key's.
-void Wait(CommandContext& c, const ReadWords& words) {
-  KeyWait wait{.type = kStreamType, .on_any_change = words.is_group, .timeout_ms = *words.block_ms};
+void Wait(CommandContext& c, const ReadWords& words, int64_t retry_ms) {
+  KeyWait wait{.type = kStreamType,
+               .on_any_change = words.is_group,
+               .timeout_ms = *words.block_ms,
+               .retry_ms = retry_ms};
   for (size_t i = 0; i < words.streams; ++i) {
     wait.keys.push_back(words.from[i].key.bytes);
     const size_t id_at = words.keys_at + words.streams + i;
@@ -316,8 +382,12 @@ void Read(CommandContext& c, bool is_group) {
   // What is repeated says who has been given what; the words themselves never.
   if (is_group) c.effect.Nothing();
   if (!ReadOptions(c, &words) || !ReadStreams(c, &words)) return;
-  if (Serve(c, words)) return;
-  words.block_ms ? Wait(c, words) : c.reply.NullArray();
+  // An entry that is delivered during the wait cannot be claimed before the idle time has passed once.
+  constexpr int64_t kRetryMsMin = 50;
+  const int64_t idle_ms = words.claim_idle_ms.value_or(0);
+  int64_t retry_ms = idle_ms == 0 ? 0 : std::max(idle_ms, kRetryMsMin);
+  if (Serve(c, words, &retry_ms)) return;
+  words.block_ms ? Wait(c, words, retry_ms) : c.reply.NullArray();
 }
 
 }  // namespace

@@ -21,15 +21,15 @@ bool ReadersCount(const CommandContext& c) {
 void StreamRepeat::Claim(StreamId id, const StreamPending& pending) {
   if (!c_.effect.wanted()) return;
   c_.effect.Instead(
-      {"XCLAIM", key_, group_name_, pending.consumer->name(), "0", StreamIdText(id).view(), "TIME",
-       Int64Text(pending.delivered_ms).view(), "RETRYCOUNT",
+      {"XCLAIM", key_, group_name_, pending.consumer_name(), "0", StreamIdText(id).view(), "TIME",
+       Int64Text(pending.delivered_ms()).view(), "RETRYCOUNT",
        Int64Text(NORN_PLANTED("claim-count") ? 1 : static_cast<int64_t>(pending.deliveries)).view(),
        "FORCE", "JUSTID", "LASTID", StreamIdText(group_.last_id).view()});
 }
 
 // Redis 6 would go on to list it as pending after a claim.
-void StreamRepeat::Release(StreamId id, const StreamPending& pending) {
-  if (ReadersCount(c_)) return Claim(id, pending);
+void StreamRepeat::Drop(StreamId id, const StreamPending& pending) {
+  if (ReadersCount(c_) && !pending.is_released()) return Claim(id, pending);
   c_.effect.Instead({"XACK", key_, group_name_, StreamIdText(id).view()});
 }
 

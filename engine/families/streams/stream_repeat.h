@@ -19,7 +19,7 @@ class StreamRepeat {
 
   void Claim(StreamId id, const StreamPending& pending);
   // Its entry is gone, so it is pending for nobody.
-  void Release(StreamId id, const StreamPending& pending);
+  void Drop(StreamId id, const StreamPending& pending);
   void Position();
   void Consumer(std::string_view name);
 

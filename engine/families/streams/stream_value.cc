@@ -30,15 +30,18 @@ Stream::Stream(const Stream& other)
     group_bytes_ += AllocationBytes(name.size());
     groups_.emplace_hint(groups_.end(), name, std::make_unique<StreamGroup>(*group, &group_bytes_));
   }
+  if (other.producers_) producers_ = std::make_unique<StreamProducers>(*other.producers_);
 }
 
 size_t Stream::FreeEffort() const {
   constexpr size_t kGroupBytesPerAllocation = 128;
-  return log_.node_count() + group_bytes_ / kGroupBytesPerAllocation;
+  return log_.node_count() + group_bytes_ / kGroupBytesPerAllocation +
+         (producers_ == nullptr ? 0 : producers_->record_count());
 }
 
 bool Stream::FreeSome(size_t effort) {
   if (!log_.FreeSome(effort)) return false;
+  if (producers_ != nullptr && !producers_->FreeSome(effort)) return false;
   if (groups_.empty()) return true;
   const auto last = std::prev(groups_.end());
   if (last->second->FreeSome(effort)) groups_.erase(last);
@@ -65,6 +68,8 @@ void Stream::Append(StreamId id, std::span<const std::string_view> fields_and_va
   log_.Append(id, fields_and_values, LimitsOf(rules.options));
   last_id_ = id;
   ++entries_added_;
+  constexpr size_t kDroppedRecordsMax = 16;  // more than an entry brings
+  if (producers_ != nullptr) producers_->DropExpired(id.ms, kDroppedRecordsMax);
 }
 
 bool Stream::Erase(StreamId id) {
@@ -147,6 +152,25 @@ std::optional<int64_t> Stream::Lag(const StreamGroup& group) const {
   const int64_t read = EntriesUpTo(group.last_id);
   if (read == StreamGroup::kEntriesReadUnknown) return std::nullopt;
   return added - read;
+}
+
+bool Stream::IsAwaited(StreamId id) const {
+  return std::ranges::any_of(groups_, [id](const auto& group) {
+    return id > group.second->last_id || group.second->pending().contains(id);
+  });
+}
+
+// ---- producers ----
+
+StreamProducers& Stream::SetProducerLimits(ProducerLimits limits) {
+  if (producers_ != nullptr && producers_->limits() == limits) return *producers_;
+  auto fresh = std::make_unique<StreamProducers>(limits);
+  if (producers_ != nullptr) {
+    fresh->added = producers_->added;
+    fresh->duplicates = producers_->duplicates;
+  }
+  producers_ = std::move(fresh);
+  return *producers_;
 }
 
 void Stream::CheckInvariants() const {

@@ -12,6 +12,7 @@
 
 #include "absl/container/btree_map.h"
 #include "engine/families/streams/stream_group.h"
+#include "engine/families/streams/stream_producers.h"
 #include "engine/keyspace/entry.h"
 #include "engine/keyspace/object.h"
 #include "engine/structs/stream_log.h"
@@ -27,7 +28,10 @@ class Stream {
   Stream(const Stream& other);
   Stream& operator=(const Stream&) = delete;
 
-  size_t UsedBytes() const { return sizeof(*this) + log_.UsedBytes() + group_bytes_; }
+  size_t UsedBytes() const {
+    return sizeof(*this) + log_.UsedBytes() + group_bytes_ +
+           (producers_ == nullptr ? 0 : producers_->UsedBytes());
+  }
   size_t FreeEffort() const;
   bool FreeSome(size_t effort);
   bool MoveSome(MoveCursor& cursor, BlockMover& mover) { return log_.MoveSome(cursor, mover); }
@@ -66,6 +70,16 @@ class Stream {
   // How many of all entries ever added are up to `id`, as far as it can be told; kEntriesReadUnknown.
   int64_t EntriesUpTo(StreamId id) const;
 
+  // Whether some group has the entry pending, or has not been given it yet.
+  bool IsAwaited(StreamId id) const;
+
+  // ---- producers ----
+  // Null until a command has asked for idempotency.
+  const StreamProducers* producers() const { return producers_.get(); }
+  StreamProducers* producers() { return producers_.get(); }
+  // All records are dropped if the limits were others; the counts stay. Requires limits.valid().
+  StreamProducers& SetProducerLimits(ProducerLimits limits);
+
   // For codecs, before SetIds. As StreamLog::AppendNode.
   bool AppendNode(StreamId id, std::string_view listpack) { return log_.AppendNode(id, listpack); }
 
@@ -81,6 +95,7 @@ class Stream {
   uint64_t entries_added_ = 0;
   size_t group_bytes_ = 0;
   Groups groups_;
+  std::unique_ptr<StreamProducers> producers_;
 };
 
 // A stream as the keyspace owns it.

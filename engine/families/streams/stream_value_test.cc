@@ -99,7 +99,7 @@ TEST_F(StreamValueTest, PendingEntriesHaveOneOwner) {
   const Stream copy(stream_);
   copy.CheckInvariants();
   EXPECT_EQ(copy.UsedBytes(), stream_.UsedBytes());
-  EXPECT_EQ(copy.FindGroup("g")->pending().at({1, 0}).consumer->name(), "b");
+  EXPECT_EQ(copy.FindGroup("g")->pending().at({1, 0}).consumer_name(), "b");
   EXPECT_NE(copy.FindGroup("g")->FindConsumer("b"), &b);
   group.EraseConsumer(b);
   EXPECT_EQ(group.pending().size(), 1u);
@@ -148,7 +148,7 @@ RC_GTEST_PROP(StreamGroupProperty, IsAMapOfOwners, ()) {
     group.CheckInvariants();
     RC_ASSERT(group.pending().size() == owners.size());
     for (const auto& [owned, owner] : owners) {
-      RC_ASSERT(group.FindPending(owned)->consumer->name() == owner);
+      RC_ASSERT(group.FindPending(owned)->consumer_name() == owner);
     }
   }
 }

@@ -103,6 +103,10 @@ void ReplyStreamId(CommandContext& c, StreamId id) { c.reply.Bulk(StreamIdText(i
 void ReplyStreamEntry(CommandContext& c, const StreamEntry& entry) {
   c.reply.Array(2);
   ReplyStreamId(c, entry.id());
+  ReplyStreamFields(c, entry);
+}
+
+void ReplyStreamFields(CommandContext& c, const StreamEntry& entry) {
   c.reply.Array(2 * entry.fields());
   entry.ForEachField([&](const PackedValue& field, const PackedValue& value) {
     PackedScratch scratch;

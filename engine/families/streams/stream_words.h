@@ -32,6 +32,8 @@ std::optional<StreamIdRange> StreamIdRangeAt(CommandContext& c, size_t start, si
 void ReplyStreamId(CommandContext& c, StreamId id);
 // [id, [field, value, ...]]
 void ReplyStreamEntry(CommandContext& c, const StreamEntry& entry);
+// The second of these two.
+void ReplyStreamFields(CommandContext& c, const StreamEntry& entry);
 // An array of up to `count_max` entries (0: all).
 void ReplyStreamEntries(CommandContext& c, const StreamLog& log, const StreamIdRange& range,
                         StreamDirection direction, uint64_t count_max);

@@ -30,6 +30,20 @@ inline int64_t NumberBehind(const Words& w, std::string_view word, int64_t missi
   return at == w.end() ? missing : *ParseInt64(at[1]);
 }
 
+inline bool IsAwaited(const Stream& stream, EntryId id) {
+  return std::any_of(stream.groups.begin(), stream.groups.end(), [&](const auto& group) {
+    return id > group.second.last || group.second.pending.contains(id);
+  });
+}
+
+inline void ForgetEverywhere(Stream& stream, EntryId id) {
+  for (auto& [name, group] : stream.groups) group.pending.erase(id);
+}
+
+inline int64_t OneMore(int64_t deliveries) {
+  return deliveries == INT64_MAX ? deliveries : deliveries + 1;
+}
+
 // Entries were erased from between others, there or further on: of what is ahead nobody knows how many there were.
 inline bool HasGapFrom(const Stream& stream, EntryId id) {
   if (stream.entries.empty() || stream.max_deleted == EntryId()) return false;

@@ -1,6 +1,10 @@
 // The commands that read and store whole strings: GET, SET, MSET and their relatives.
 
+#include <fmt/format.h>
+
+#include "engine/base/hash.h"
 #include "engine/base/plant.h"
+#include "engine/base/words.h"
 #include "engine/command/arguments.h"
 #include "engine/command/keys_ahead.h"
 #include "engine/command/past_deadline.h"
@@ -41,29 +45,30 @@ bool ReplyFound(CommandContext& c, const EntryRef& found) {
   return true;
 }
 
-// The deadline of `expiry`, kNoDeadline when none was given; nullopt: the error is replied.
-std::optional<int64_t> DeadlineOrReply(CommandContext& c, const ExpiryArgument& expiry) {
-  if (!expiry.given) return kNoDeadline;
-  const Deadline deadline = ReadDeadline(expiry, c.moment.now_ms);
-  switch (deadline.problem) {
-    case Deadline::Problem::kNone:
-      return deadline.unix_ms;
-    case Deadline::Problem::kNotInteger:
-      c.reply.Error(kNotAnInteger);
-      break;
-    case Deadline::Problem::kInvalid:
-      ReplyInvalidExpireTime(c);
-      break;
-  }
-  return std::nullopt;
-}
-
 bool StringEquals(const Entry& entry, std::string_view text) {
   StringScratch scratch;
   return entry.String(scratch) == text;
 }
 
-// Whether SET's condition lets it go on. Requires of kIfEq that `found` is a string, if any.
+constexpr size_t kDigestChars = 16;
+
+// XXH3 in hexadecimal digits.
+std::string DigestOfString(const Entry& entry) {
+  StringScratch scratch;
+  return fmt::format("{:016x}", HashBytes(entry.String(scratch), 0));
+}
+
+// Returns why the condition cannot be judged; kNoError: it can.
+ErrorText RefuseCondition(const StringOptions& options, const EntryRef& found) {
+  if (!found || !Compares(options.condition)) return kNoError;
+  if (!found->IsString()) return kWrongType;
+  const bool by_digest =
+      options.condition == Condition::kIfDigestEq || options.condition == Condition::kIfDigestNe;
+  if (!by_digest || options.comparison.size() == kDigestChars) return kNoError;
+  return "ERR must be exactly 16 hexadecimal characters";
+}
+
+// Whether the condition lets the command go on. Requires of one that compares that `found` is a string, if any.
 bool ConditionHolds(const StringOptions& options, const EntryRef& found) {
   switch (options.condition) {
     case Condition::kNone:
@@ -74,6 +79,12 @@ bool ConditionHolds(const StringOptions& options, const EntryRef& found) {
       return static_cast<bool>(found);
     case Condition::kIfEq:
       return found && StringEquals(*found, options.comparison);
+    case Condition::kIfNe:
+      return !found || !StringEquals(*found, options.comparison);
+    case Condition::kIfDigestEq:
+      return found && DigestOfString(*found) == Lower(options.comparison);
+    case Condition::kIfDigestNe:
+      return !found || DigestOfString(*found) != Lower(options.comparison);
   }
   return false;
 }
@@ -119,10 +130,10 @@ void StoreAndTell(CommandContext& c, Db& db, const Key& key, EntryRef found, std
   if (!deadline) return;
   Db& db = c.DbFor(key);
   const EntryRef found = options.get ? db.Find(key, c.moment) : db.FindForWrite(key, c.moment);
-  if (options.get && !ReplyFound(c, found)) return;
-  if (options.condition == Condition::kIfEq && found && !found->IsString()) {
-    return c.reply.Error(kWrongType);
+  if (const ErrorText refusal = RefuseCondition(options, found); refusal != kNoError) {
+    return c.reply.Error(refusal);
   }
+  if (options.get && !ReplyFound(c, found)) return;
   if (!ConditionHolds(options, found)) {
     if (!options.get) c.reply.Null();
     return;
@@ -130,6 +141,17 @@ void StoreAndTell(CommandContext& c, Db& db, const Key& key, EntryRef found, std
   const SetStringOptions store{.deadline_ms = *deadline, .keep_deadline = options.keep_deadline};
   StoreAndTell(c, db, key, found, value, store);
   if (!options.get) c.reply.Ok();
+}
+
+void DeleteIf(CommandContext& c, const Key& key, EntryRef found, const StringOptions& options) {
+  if (const ErrorText refusal = RefuseCondition(options, found); refusal != kNoError) {
+    return c.reply.Error(refusal);
+  }
+  if (!found || !ConditionHolds(options, found)) return c.reply.Integer(0);
+  c.DbFor(key).Erase(key, found);
+  c.Notify(config::kNotifyGeneric, "del", key.bytes);
+  c.effect.Instead({"DEL", key.bytes});
+  c.reply.Integer(1);
 }
 
 // A key without options.
@@ -268,15 +290,41 @@ void GetEx(CommandContext& c) {
 
 void DelIfEq(CommandContext& c) {
   const Key key = c.KeyAt(1);
-  Db& db = c.DbFor(key);
-  const EntryRef found = db.FindForWrite(key, c.moment);
-  if (!found) return c.reply.Integer(0);
+  StringOptions options;
+  options.condition = Condition::kIfEq;
+  options.comparison = c.word(2);
+  DeleteIf(c, key, c.DbFor(key).FindForWrite(key, c.moment), options);
+}
+
+void DelEx(CommandContext& c) {
+  if (c.count() != 2 && c.count() != 4) return ReplyWrongArity(c);
+  const Key key = c.KeyAt(1);
+  const EntryRef found = c.DbFor(key).FindForWrite(key, c.moment);
+  StringOptions options;
+  if (found && c.count() == 4) {
+    if (!found->IsString()) {
+      return c.reply.Error("ERR Key should be of string type if conditions are specified");
+    }
+    options.condition = ParseComparison(c.word(2));
+    options.comparison = c.word(3);
+    if (options.condition == Condition::kNone) {
+      return c.reply.Error("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+    }
+  }
+  DeleteIf(c, key, found, options);
+}
+
+// Its reply tells of the value where it compares.
+uint32_t DelExKeyFlags(std::span<const std::string_view> words) {
+  return words.size() > 2 ? kKeyRw | kKeyAccess | kKeyDelete : kKeyRm | kKeyDelete;
+}
+
+void Digest(CommandContext& c) {
+  const Key key = c.KeyAt(1);
+  const EntryRef found = c.DbFor(key).Find(key, c.moment);
+  if (!found) return c.reply.Null();
   if (!found->IsString()) return c.reply.Error(kWrongType);
-  if (!StringEquals(*found, c.word(2))) return c.reply.Integer(0);
-  db.Erase(key, found);
-  c.Notify(config::kNotifyGeneric, "del", key.bytes);
-  c.effect.Instead({"DEL", key.bytes});
-  c.reply.Integer(1);
+  c.reply.Bulk(DigestOfString(*found));
 }
 
 void StrLen(CommandContext& c) {

@@ -7,7 +7,10 @@ namespace norn::handlers {
 void Append(CommandContext& c);
 void Decr(CommandContext& c);
 void DecrBy(CommandContext& c);
+void DelEx(CommandContext& c);
+uint32_t DelExKeyFlags(std::span<const std::string_view> words);
 void DelIfEq(CommandContext& c);
+void Digest(CommandContext& c);
 void Get(CommandContext& c);
 void GetDel(CommandContext& c);
 void GetEx(CommandContext& c);
@@ -16,6 +19,7 @@ void GetSet(CommandContext& c);
 void Incr(CommandContext& c);
 void IncrBy(CommandContext& c);
 void IncrByFloat(CommandContext& c);
+void IncrEx(CommandContext& c);
 void Lcs(CommandContext& c);
 void MGet(CommandContext& c);
 void MSet(CommandContext& c);

@@ -2,10 +2,13 @@
 
 #include <gtest/gtest.h>
 
+#include <fmt/format.h>
+
 #include <cctype>
 #include <cstdio>
 #include <cstdlib>
 
+#include "engine/base/hash.h"
 #include "engine/families/drawn/testing_model.h"
 
 namespace norn::reference {
@@ -19,6 +22,7 @@ std::string Model::SetWithOptions(const Words& w, size_t key_at) {
   for (size_t i = key_at + 2; i < w.size(); ++i) {
     if (w[i] == "NX") holds = !there;
     if (w[i] == "XX") holds = there;
+    holds = holds && Compare(key, w, i);
     if (w[i] == "PX") deadline_ms = now_ms_ + Number(w[i + 1]);
     if (w[i] == "EX") deadline_ms = now_ms_ + Number(w[i + 1]) * 1000;
     if (w[i] == "PXAT") deadline_ms = Number(w[i + 1]);
@@ -108,6 +112,67 @@ std::optional<std::string> Model::AddFloat(const std::string& old, const std::st
   while (sum.back() == '0') sum.pop_back();
   if (sum.back() == '.') sum.pop_back();
   return sum == "-0" ? "0" : sum;
+}
+
+static std::string DigestText(const std::string& value) {
+  return fmt::format("{:016x}", HashBytes(value, 0));
+}
+
+bool Model::Compare(const std::string& key, const Words& w, size_t at) {
+  if (at >= w.size() || !w[at].starts_with("IF")) return true;
+  const std::string* value = Find<std::string>(key);
+  const bool equal =
+      value != nullptr && (w[at][2] == 'D' ? DigestText(*value) : *value) == w[at + 1];
+  return equal == w[at].ends_with("EQ");
+}
+
+std::string Model::IncrementWithin(const Words& w) {
+  const auto behind = [&](const std::string& word, const std::string& missing) {
+    const auto at = std::find(w.begin() + 2, w.end(), word);
+    return at == w.end() ? missing : at[1];
+  };
+  const bool floats = HasWord(w, "BYFLOAT");
+  const std::string* found = Find<std::string>(w[1]);
+  const std::string text = found == nullptr ? "0" : *found;
+  if (floats && !AddFloat(text, "0")) return "-ERR value is not a valid float";
+  if (!floats && !ParseInt64(text)) return "-ERR value is not an integer or out of range";
+  const auto number = [](const std::string& digits) {
+    return std::strtold(digits.c_str(), nullptr);
+  };
+  const auto show = [&](long double value) {
+    return floats ? FormatLongDoubleHuman(value) : std::to_string(static_cast<int64_t>(value));
+  };
+  const auto reply = [&](long double value, long double by) {
+    return Array({(floats ? "$" : ":") + show(value), (floats ? "$" : ":") + show(by)});
+  };
+  const long double old = number(text);
+  const long double sum = old + number(behind("BYFLOAT", behind("BYINT", "1")));
+  const long double kept =
+      std::clamp(sum, number(behind("LBOUND", "-inf")), number(behind("UBOUND", "inf")));
+  if (kept != sum && !HasWord(w, "SATURATE")) return reply(old, 0);
+  Make<std::string>(w[1]) = show(kept);
+  std::optional<int64_t>& deadline_ms = keys_.at(w[1]).deadline_ms;
+  if (HasWord(w, "PERSIST")) deadline_ms.reset();
+  if (HasWord(w, "PX") && !(HasWord(w, "ENX") && deadline_ms)) {
+    deadline_ms = now_ms_ + Number(behind("PX", ""));
+  }
+  return reply(kept, kept - old);
+}
+
+void Model::AddComparisons() {
+  commands_["INCREX"] = [this](const Words& w) { return IncrementWithin(w); };
+  commands_["DIGEST"] = [this](const Words& w) -> std::string {
+    const std::string* value = Find<std::string>(w[1]);
+    return value == nullptr ? "nil" : Bulk(DigestText(*value));
+  };
+  commands_["DELEX"] = [this](const Words& w) -> std::string {
+    const auto at = keys_.find(w[1]);
+    if (at != keys_.end() && w.size() > 2 &&
+        !std::holds_alternative<std::string>(at->second.data)) {
+      return "-ERR Key should be of string type if conditions are specified";
+    }
+    return Int(Compare(w[1], w, 2) && keys_.erase(w[1]) > 0);
+  };
 }
 
 void Model::AddStringEdits() {

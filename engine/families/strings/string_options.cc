@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/number.h"
+#include "engine/command/arguments.h"
 #include "engine/command/command.h"
 
 namespace norn {
@@ -15,16 +16,8 @@ bool SameKind(const ExpiryArgument& a, const ExpiryArgument& b) {
   return a.seconds == b.seconds && a.relative == b.relative;
 }
 
-bool ExpiryWord(std::string_view word, ExpiryArgument* expiry) {
-  if (WordIs(word, "ex")) *expiry = {{}, true, true, true};
-  if (WordIs(word, "px")) *expiry = {{}, true, false, true};
-  if (WordIs(word, "exat")) *expiry = {{}, true, true, false};
-  if (WordIs(word, "pxat")) *expiry = {{}, true, false, false};
-  return expiry->given;
-}
-
 bool SetCondition(StringOptions* options, Condition condition) {
-  if (options->condition == Condition::kIfEq) return false;
+  if (Compares(options->condition)) return false;
   if (options->condition != Condition::kNone && options->condition != condition) return false;
   options->condition = condition;
   return true;
@@ -61,6 +54,21 @@ bool TakeExpiry(const ExpiryArgument& expiry, StringOptions* options) {
 
 }  // namespace
 
+bool ParseExpiryKind(std::string_view word, ExpiryArgument* expiry) {
+  if (WordIs(word, "ex")) *expiry = {{}, true, true, true};
+  if (WordIs(word, "px")) *expiry = {{}, true, false, true};
+  if (WordIs(word, "exat")) *expiry = {{}, true, true, false};
+  if (WordIs(word, "pxat")) *expiry = {{}, true, false, false};
+  return expiry->given;
+}
+
+Condition ParseComparison(std::string_view arg) {
+  if (WordIs(arg, "ifeq")) return Condition::kIfEq;
+  if (WordIs(arg, "ifne")) return Condition::kIfNe;
+  if (WordIs(arg, "ifdeq")) return Condition::kIfDigestEq;
+  return WordIs(arg, "ifdne") ? Condition::kIfDigestNe : Condition::kNone;
+}
+
 bool ParseStringOptions(std::span<const std::string_view> words, OptionsOf of,
                         StringOptions* options) {
   for (size_t i = 0; i < words.size(); ++i) {
@@ -70,14 +78,15 @@ bool ParseStringOptions(std::span<const std::string_view> words, OptionsOf of,
     }
     if (i + 1 == words.size()) return false;
     ExpiryArgument expiry;
-    if (ExpiryWord(words[i], &expiry)) {
+    if (ParseExpiryKind(words[i], &expiry)) {
       expiry.word = words[++i];
       if (!TakeExpiry(expiry, options)) return false;
       continue;
     }
-    if (of != OptionsOf::kSet || !WordIs(words[i], "ifeq")) return false;
+    const Condition comparison = ParseComparison(words[i]);
+    if (of != OptionsOf::kSet || comparison == Condition::kNone) return false;
     if (options->condition != Condition::kNone) return false;
-    options->condition = Condition::kIfEq;
+    options->condition = comparison;
     options->comparison = words[++i];
   }
   return true;
@@ -95,6 +104,22 @@ Deadline ReadDeadline(const ExpiryArgument& expiry, int64_t now_ms) {
     return {Deadline::Problem::kInvalid, 0};
   }
   return {Deadline::Problem::kNone, unix_ms};
+}
+
+std::optional<int64_t> DeadlineOrReply(CommandContext& c, const ExpiryArgument& expiry) {
+  if (!expiry.given) return kNoDeadline;
+  const Deadline deadline = ReadDeadline(expiry, c.moment.now_ms);
+  switch (deadline.problem) {
+    case Deadline::Problem::kNone:
+      return deadline.unix_ms;
+    case Deadline::Problem::kNotInteger:
+      c.reply.Error(kNotAnInteger);
+      break;
+    case Deadline::Problem::kInvalid:
+      ReplyInvalidExpireTime(c);
+      break;
+  }
+  return std::nullopt;
 }
 
 }  // namespace norn

@@ -19,6 +19,7 @@
 #include "engine/command/table.h"
 #include "engine/families/cluster_links.h"
 #include "engine/families/search_control.h"
+#include "engine/families/slot_erasure.h"
 #include "engine/families/whole/part_codec.h"
 #include "engine/families/whole/slot_scan.h"
 #include "engine/families/whole/whole_handlers.h"
@@ -94,7 +95,7 @@ class SlotPart {
     ListIndexes();
     // A slot that arrived after the first round must not make the node flush its other slots again.
     if (slots_.empty() || !holding_.owned.IsSubsetOf(slots_)) {
-      EraseSlots();
+      EraseSlots(c_, slots_, {.every_db = Is("flushall")});
       return ReplyCovered();
     }
     ByteBuffer bytes;
@@ -179,30 +180,6 @@ class SlotPart {
     for (const search::CatalogEntry& entry : catalog->entries) {
       if (Is("flushall") || entry.db == c_.session.db)
         report_.indexes.emplace(entry.db.value, entry.name);
-    }
-  }
-
-  void EraseSlots() {
-    const ExcusedWork in_one_piece;
-    const bool every_db = Is("flushall");
-    for (const SlotId slot : slots_) {
-      Keyspace& keyspace = KeyspaceOf(slot);
-      for (uint32_t index = 0; index < keyspace.database_count(); ++index) {
-        Db* const db = keyspace.FindDb(DbIndex{index});
-        if (db != nullptr && (every_db || index == c_.session.db.value)) Erase(keyspace, *db, slot);
-      }
-    }
-  }
-
-  // An effect is bound to the session's database, so the deletions are propagated like those of expired keys.
-  void Erase(Keyspace& keyspace, Db& db, SlotId slot) const {
-    std::vector<std::string> names;
-    db.VisitSlot(slot, SIZE_MAX, [&](const Entry& entry) { names.emplace_back(entry.key()); });
-    for (const std::string& name : names) {
-      const Key key = c_.keys.MakeKey(name);
-      db.Erase(key, db.FindAny(key));
-      const std::string_view args[] = {"UNLINK", name};
-      keyspace.RecordRemoval(db.index(), args);
     }
   }
 

@@ -15,12 +15,13 @@
 #include "engine/families/zsets/zset_handlers.h"
 #include "engine/families/zsets/zset_value.h"
 #include "engine/families/zsets/zset_words.h"
+#include "engine/types/value_types.h"
 
 namespace norn::handlers {
 namespace {
 
 enum class Operation { kInter, kUnion, kDiff };
-enum class Aggregate { kSum, kMin, kMax };
+enum class Aggregate { kSum, kMin, kMax, kCount };  // kCount: the sum, with 1 for every score
 
 // A sorted set, a set, or nothing, with the weight of its scores.
 class Source {
@@ -77,6 +78,8 @@ struct Query {
   Aggregate aggregate = Aggregate::kSum;
   bool with_scores = false;
   size_t limit = 0;  // 0: none
+
+  double Counted(double score) const { return aggregate == Aggregate::kCount ? 1 : score; }
 };
 
 // The number of keys at `at` and the keys behind it. nullopt: the error is replied.
@@ -129,6 +132,7 @@ bool ReadOption(CommandContext& c, const Syntax& syntax, size_t* at, Query* quer
     if (WordIs(how, "sum")) return query->aggregate = Aggregate::kSum, true;
     if (WordIs(how, "min")) return query->aggregate = Aggregate::kMin, true;
     if (WordIs(how, "max")) return query->aggregate = Aggregate::kMax, true;
+    if (WordIs(how, "count")) return query->aggregate = Aggregate::kCount, true;
   } else if (syntax.scores && WordIs(word, "withscores")) {
     return query->with_scores = true;
   } else if (syntax.limit && WordIs(word, "limit") && left >= 1) {
@@ -166,12 +170,13 @@ void VisitCommon(Query& query, VisitScored visit) {
   bool enough = false;
   query.sources[0].ForEach([&](std::string_view name, double score) {
     if (enough) return;
-    double combined = query.sources[0].Weighted(score);
+    double combined = query.sources[0].Weighted(query.Counted(score));
     for (size_t i = 1; i < query.sources.size(); ++i) {
       const std::optional<double> other = query.sources[i].Score(name);
       if (!other) return;
       // Valkey: only for the first of them is 0 times infinity 0.
-      combined = Combine(query.aggregate, combined, query.sources[i].weight * *other);
+      combined =
+          Combine(query.aggregate, combined, query.sources[i].weight * query.Counted(*other));
     }
     enough = !visit(name, combined);
   });
@@ -181,7 +186,7 @@ void AddUnion(Query& query, ValuePlace& place, ZsetWriter& into) {
   SortBySize(query);
   for (const Source& source : query.sources) {
     source.ForEach([&](std::string_view name, double score) {
-      double combined = source.Weighted(score);
+      double combined = source.Weighted(query.Counted(score));
       const std::optional<double> before =
           place.exists() ? ZsetReader(place).Score(name) : std::nullopt;
       if (before) combined = Combine(query.aggregate, *before, combined);
@@ -226,6 +231,15 @@ void ReplyResult(CommandContext& c, Operation operation) {
   ZsetReader(result).ForEach([&](const ZsetMember& member) { reply.Add(member); });
 }
 
+// For servers that lack the command's args.
+void PropagateStored(CommandContext& c, const Key& key) {
+  if (!c.effect.wanted()) return;
+  c.effect.Instead({"DEL", key.bytes});
+  const EntryRef stored = c.DbFor(key).FindAny(key);
+  if (!stored) return;
+  EmitRebuild(*stored, [&](std::span<const std::string_view> args) { c.effect.Instead(args); });
+}
+
 void StoreOf(CommandContext& c, Operation operation) {
   std::optional<Query> query = ReadQuery(c, 2, {.weights = operation != Operation::kDiff});
   if (!query) return;
@@ -236,6 +250,7 @@ void StoreOf(CommandContext& c, Operation operation) {
   constexpr std::string_view kEvents[] = {"zinterstore", "zunionstore", "zdiffstore"};
   StoreResult(c, c.KeyAt(1), result, ValueType::kZset, config::kNotifyZset,
               kEvents[static_cast<size_t>(operation)]);
+  if (query->aggregate == Aggregate::kCount) PropagateStored(c, c.KeyAt(1));
   c.reply.Integer(static_cast<int64_t>(members));
 }
 

@@ -243,6 +243,7 @@ Zset Model::Algebra(const std::string& how, const Words& w, size_t count_at) {
       operand = *found;
     }
     for (auto& [name, score] : operand) {
+      if (HasWord(w, "COUNT")) score = 1;
       if (weights != w.end())
         score *= *ParseDouble(*(weights + 1 + static_cast<std::ptrdiff_t>(i)));
     }
