@@ -22,6 +22,7 @@
 #include "engine/fiber/spawn.h"
 #include "net/node_host.h"
 #include "server/backup_tool.h"
+#include "server/compare_tool.h"
 #include "server/container.h"
 #include "server/crash_report.h"
 #include "server/file_check.h"
@@ -296,6 +297,8 @@ int Main(int argc, char** argv) {
   const std::optional<FileCheckRequest> file_check = TakeFileCheck(&args);
   const auto backup = TakeBackupRequest(&args);
   if (!backup.ok()) return Fail(std::string(MessageOf(backup.status())));
+  const auto comparison = TakeCompareRequest(&args);
+  if (!comparison.ok()) return Fail(std::string(MessageOf(comparison.status())));
   const config::CommandLine command_line = config::ParseCommandLine(args);
   switch (command_line.action) {
     case config::Action::kHelp:
@@ -329,6 +332,7 @@ int Main(int argc, char** argv) {
   }
   if (file_check) return RunFileCheck(*file_check, *config);
   if (*backup) return RunBackupTool(**backup, *config);
+  if (*comparison) return RunCompareTool(**comparison, *config);
   config::Options& options = config->options;
   if (::chdir(options.dir.c_str()) != 0) {
     return Fail(fmt::format("norn-server: cannot enter directory '{}' (option dir): {}",

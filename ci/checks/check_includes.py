@@ -32,7 +32,7 @@ for _index, _rung in enumerate(LADDER):
 ORDER = {
     "engine/cluster": ["names", "view", "slots", "vote", "bus", "file", "member", "flight", "commands"],
     "engine/search": ["text", "", "graphs", "hybrid", "spelling"],
-    "net": ["wire", "peer", "replication", "cluster", "backup", "sentinel", "http", "endpoint", "endpoint/whole", "endpoint/push", "spread", "", "module"],
+    "net": ["wire", "peer", "replication", "cluster", "backup", "compare", "sentinel", "http", "endpoint", "endpoint/whole", "endpoint/push", "spread", "", "module"],
     "scenarios": ["spec", "history", "recordings", "clients", "nodes", "trace", "checks", "drills", "drills/cluster", "drills/sync",
                   "drills/large", "drills/script", "drills/endpoint", "drills/transcripts", "runner", "page", "tools/processes", "tools/failover", "tools/minimise",
                   "tools/explore", "tools/campaign", "tools/serve", "tools/explain/entry", "tools/explain", "tools/explain/check",

@@ -56,15 +56,22 @@ class Takeover(PeerCase):
         self.fill(self.old)
         self.old.ask("DEL", "counter")
         self.data = holdings.held(self.old)
+        self.write_config()
 
-    def run_lines(self, lines, new_port):
+    def write_config(self, *lines):
+        """The file from which the old server might have started."""
+        with open(self.path("redis.conf"), "w", encoding="utf-8") as file:
+            file.write("\n".join([f"port {self.old.port}", f"bind {HOST}", 'save ""', "daemonize yes", *lines]))
+
+    def run_lines(self, lines, new_port, **environment):
         """Runs them in one shell, which ends when the server that they start does."""
         text = "\n".join(["set -eu", *lines, "echo all lines ran", "wait"])
         text = text.replace("6379", str(self.old.port)).replace("6380", str(new_port)).replace("build/release/norn-server", NORN)
+        text = text.replace("/etc/redis", self.folder)
         self.output = open(self.path("shell"), "w+b")
         self.addCleanup(self.output.close)
         shell = subprocess.Popen(["bash", "-c", text], cwd=self.folder, stdin=subprocess.DEVNULL, stdout=self.output,
-                                 stderr=subprocess.STDOUT, start_new_session=True)
+                                 stderr=subprocess.STDOUT, start_new_session=True, env={**os.environ, **environment})
         self.addCleanup(self.end, shell)
         wait_for(lambda: shell.poll() is not None or "all lines ran" in self.said(), "the lines run through", 60)
         self.assertIsNone(shell.poll(), self.said())
@@ -109,13 +116,34 @@ class Takeover(PeerCase):
             wire.read_until_closed()
         self.assertEqual(shell.wait(30), 0, self.said())
 
+    def test_the_steps_keep_password_users_and_limits(self):
+        self.write_config('requirepass "open sesame"', "user reader on >word ~* &* -@all +get", "maxmemory 1gb")
+        with self.old.wire() as wire:
+            wire.run("ACL", "SETUSER", "reader", "on", ">word", "~*", "&*", "-@all", "+get")
+            wire.run("CONFIG", "SET", "maxmemory", "1gb")
+            wire.run("CONFIG", "SET", "requirepass", "open sesame")
+        shell = self.run_lines(manual_lines()[0], free_port(), REDISCLI_AUTH="open sesame")
+        self.assertEqual(self.old.wait_exit(), 0)
+        with Wire((HOST, self.old.port)) as wire:
+            self.assertRegex(str(wire.run("GET", "counted")), "^NOAUTH")
+            self.assertEqual(wire.run("AUTH", "reader", "word"), "OK")
+            self.assertEqual(wire.run("GET", "counted"), b"1")
+            self.assertRegex(str(wire.run("DEL", "counted")), "^NOPERM")
+            self.assertEqual(wire.run("AUTH", "open sesame"), "OK")
+            self.assertIn(b"norn_version", wire.run("INFO", "server"))
+            self.assertEqual(wire.run("CONFIG", "GET", "maxmemory")[1], b"1073741824")
+            wire.send(b"SHUTDOWN NOSAVE\r\n")
+            wire.read_until_closed()
+        self.assertEqual(shell.wait(30), 0, self.said())
+        self.assertNotIn("sesame", self.said())
+
     def test_the_way_with_a_way_back(self):
         new_port = free_port()
         counter = self.counting(self.old.port, new_port)
         steps, other = manual_lines()
         if self.version < (7, 0):
             other = ["redis-cli -p 6380 CONFIG SET rdb-write-version 9", *other]
-        shell = self.run_lines(steps[:2] + other, new_port)
+        shell = self.run_lines(steps[:next(at for at, line in enumerate(steps) if "CLIENT PAUSE" in line)] + other, new_port)
         wait_for(lambda: self.old.info("replication")["role"] == "slave", "the old server is a replica")
         promised = counter.promised
         wait_for(lambda: counter.promised > promised + 100, "the client counts on at the new port")

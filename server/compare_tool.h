@@ -1,0 +1,61 @@
+#pragma once
+// norn-server --compare OLD NEW [CONFIG] [options] (net/compare). The options give passwords and TLS, as they do to a replica.
+
+#include <fmt/format.h>
+
+#include <cstdio>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "engine/base/status.h"
+#include "net/compare/compare.h"
+#include "server/signals.h"
+#include "server/tool_node.h"
+
+namespace norn::server {
+
+// Takes the request off the front of `args`, if it is there.
+inline absl::StatusOr<std::optional<net::compare::Request>> TakeCompareRequest(
+    std::vector<std::string>* args) {
+  if (args->empty() || args->front() != "--compare") return std::optional<net::compare::Request>();
+  const auto is_address = [args](size_t at) {
+    return at < args->size() && (*args)[at].find(':') != std::string::npos;
+  };
+  if (!is_address(1) || !is_address(2)) {
+    return absl::InvalidArgumentError(
+        "usage: norn-server --compare OLD_HOST:PORT NEW_HOST:PORT [CONFIG] [options]");
+  }
+  net::compare::Request request{(*args)[1], (*args)[2]};
+  args->erase(args->begin(), args->begin() + 3);
+  return std::optional(std::move(request));
+}
+
+// Returns the exit code: 0 without differences, 2 with some, and 1, as for a wrong option, if the servers could not be compared.
+inline int RunCompareTool(const net::compare::Request& request, const config::Config& config) {
+  IgnoreNuisanceSignals();
+  std::unique_ptr<net::TlsEndpoint> tls;
+  const auto compare = [&](Node& node) -> absl::StatusOr<size_t> {
+    const config::Options& options = node.config().options;
+    tls = std::make_unique<net::TlsEndpoint>(node);
+    if (absl::Status status = tls->Apply(options); !status.ok()) return status;
+    net::compare::Dialer dialer;
+    dialer.connect = [&tls](std::string_view address, Instant deadline) {
+      return tls->Connect(address, net::PeerLinkPurpose(*tls), deadline);
+    };
+    if (!options.requirepass.empty())
+      dialer.credentials.push_back({.password = options.requirepass});
+    if (!options.primaryauth.empty()) dialer.credentials.push_back(net::NodeCredentials(options));
+    return net::compare::CompareServers(node.env(), dialer, request, PrintLine);
+  };
+  return RunWithIdleNode(config, [&](Node& node) {
+    const absl::StatusOr<size_t> differences = compare(node);
+    if (differences.ok()) return *differences == 0 ? 0 : 2;
+    fmt::print(stderr, "norn-server: the comparison failed: {}\n", MessageOf(differences.status()));
+    return 1;
+  });
+}
+
+}  // namespace norn::server
