@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """norn-server answers like redis-server, byte for byte, on every line of the tables.
 
-NORN_PEER names one more server to compare with (a valkey-server: it knows the commands newer than 7.0).
+NORN_PEER names one more server to compare with (a valkey-server: it knows the commands newer than 7.0); NORN_VALKEY_9
+does by default.
 """
 
 import os
@@ -12,6 +13,7 @@ import harness
 from harness import Server
 
 DIFFERENCES = os.path.join(differential.HERE, "differences.txt")
+SECOND_PEER = os.environ.get("NORN_PEER") or os.environ.get("NORN_VALKEY_9")
 
 
 class Differential(unittest.TestCase):
@@ -32,9 +34,9 @@ class Differential(unittest.TestCase):
     def test_three_threads_like_redis_server(self):
         self.compare_with("/usr/bin/redis-server", threads=3)
 
-    @unittest.skipUnless(os.environ.get("NORN_PEER"), "reason: no second peer on this machine; owner: ci")
+    @unittest.skipUnless(SECOND_PEER, "reason: no second peer on this machine; owner: ci")
     def test_like_the_second_peer(self):
-        self.compare_with(os.environ["NORN_PEER"], threads=2)
+        self.compare_with(SECOND_PEER, threads=2)
 
 
 if __name__ == "__main__":

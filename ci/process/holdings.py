@@ -69,11 +69,11 @@ def send(wire: Wire, commands: Iterable[Iterable[Any]]) -> int:
     return done
 
 
-def drawn(seed: int, count: int) -> list[list[str]]:
+def drawn(seed: int, count: int, without: str = "redis-8") -> list[list[str]]:
     """Writes of every type, drawn by norn-sim; none that waits: before 7.0 the shortest times were for ever. Nor one by which a consumer
     reads its own entries again, which is counted where replicas do not hear of it."""
     program = os.environ.get("NORN_SIM", os.path.join(os.path.dirname(NORN), "norn-sim"))
-    text = subprocess.run([program, "lines", "--writes", "--long-lives", "--seed", str(seed), "--count", str(count)],
+    text = subprocess.run([program, "lines", "--writes", "--long-lives", "--without", without, "--seed", str(seed), "--count", str(count)],
                           check=True, capture_output=True, text=True).stdout
     lines = (line.split("\t", 1)[1].split(" ") for line in text.splitlines())
     return [words for words in lines if not words[0].startswith(("BL", "BR", "BZ"))

@@ -195,7 +195,7 @@ def tools(night):
             night.step(f"ci/{name}", [f"ci/{name}", *arguments], limit_s=7200)
         return name, work
     others = [path for path in map(shutil.which, ("redis-server", os.environ.get("VALKEY_SERVER", "valkey-server"))) if path]
-    night.do("tools", [piece("upgrade"), piece("package"), piece("consumer"), piece("peers", *others)], SHARES["tools"])
+    night.do("tools", [piece("upgrade"), piece("package"), piece("consumer"), piece("peers", "--conda-forge", *others)], SHARES["tools"])
 
 
 def plants(night):

@@ -17,6 +17,7 @@ import campaigns
 import determinism
 import fuzz_seeds
 import pages
+import peer_versions
 import release_engines
 import replay
 import steps
@@ -141,7 +142,7 @@ def stage_process(run):
     """the release server as a real process under real clients and tools, and beside redis-server; later stages compile meanwhile"""
     if build(run, "release", "norn-server", "norn-sim"):
         with steps.meanwhile(builds_ahead(run), "build/ci/ahead.log"):  # these tests mostly wait
-            process_tests(run, "release")
+            process_tests(run, "release", **peer_versions.environment(run))
 
 
 def stage_units(run):

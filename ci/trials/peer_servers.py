@@ -12,6 +12,10 @@ import subprocess
 import sys
 import unittest
 
+sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "stages"))
+import conda_forge
+import peer_versions
+
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 TESTS = os.path.join(ROOT, "ci", "process")
 MODULES = ("peers_test", "takeover_test", "mixed_cluster_test")
@@ -28,6 +32,19 @@ def checks() -> list[str]:
                 found.append(test.id())
     collect(unittest.defaultTestLoader.loadTestsFromNames(MODULES))
     return found
+
+
+def pinned_servers() -> list[str]:
+    """Those that micromamba can get. Says how many are skipped."""
+    paths = []
+    for title, package, program, _ in peer_versions.PEERS:
+        try:
+            paths.append(os.path.join(conda_forge.programs([package]), program))
+        except conda_forge.Unavailable as why:
+            print(f"SKIPPED {title}: {why}")
+    if len(paths) < len(peer_versions.PEERS):
+        print(f"{len(peer_versions.PEERS) - len(paths)} skipped")
+    return paths
 
 
 def version(path: str) -> str:
@@ -47,10 +64,15 @@ def run(check: str, path: str) -> tuple[str, str]:
 def main() -> int:
     """The exit code."""
     parser = argparse.ArgumentParser(prog="ci/peers", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("server", nargs="+", help="path of a valkey-server or redis-server")
+    parser.add_argument("server", nargs="*", help="path of a valkey-server or redis-server")
+    parser.add_argument("--conda-forge", action="store_true", help="Valkey 9.1 and Redis 8.8 too, by micromamba; the default without a server")
     parser.add_argument("--only", default="", metavar="TEXT", help="checks with this in their names")
     arguments = parser.parse_args()
     paths = [os.path.abspath(shutil.which(path) or path) for path in arguments.server]
+    if arguments.conda_forge or not paths:
+        paths += pinned_servers()
+    if not paths:
+        return 0
     sys.path.insert(0, TESTS)
     names = [version(path) for path in paths]
     chosen = [check for check in checks() if arguments.only in check]

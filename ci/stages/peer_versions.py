@@ -1,0 +1,15 @@
+"""The servers from conda-forge that norn is compared with. Their versions are pinned, since tests list what is meant to differ."""
+
+import os
+
+import steps
+
+# (title, package, program, the variable that names it to ci/process)
+PEERS = (("Valkey 9.1", "valkey-server=9.1.0", "valkey-server", "NORN_VALKEY_9"),
+         ("Redis 8.8", "redis-server=8.8.0", "redis-server", "NORN_REDIS_8"))
+
+
+def environment(run: steps.Run) -> dict[str, str]:
+    """The paths of those that can be had, by their variables. Each other one counts as a skip."""
+    folders = {peer: run.programs(f"the tests beside {peer[0]}", [peer[1]]) for peer in PEERS}
+    return {variable: os.path.join(folder, program) for (_, _, program, variable), folder in folders.items() if folder}
