@@ -240,6 +240,7 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"relative-deadline",
      "HPEXPIRE is propagated with its relative time, so the field lives longer after a restart"},
     {"claim-count", "a claim of a stream entry is propagated with a delivery count of 1"},
+    {"producer-record", "a message of an idempotent producer is propagated without its record"},
     {"release-first", "a wave gives its tokens back before it hands its writes to the journal"},
     {"release-first-multi",
      "a command over several shards gives their tokens back before the journal has it"},

@@ -200,12 +200,14 @@ struct Scenario {
   std::optional<faults::FaultPlan> plan;
   int64_t seed = 1;  // when nobody asks for another
 
-  // What typed commands do without (DrawnFormFlag). Earlier releases do not keep all that the newest commands do.
-  uint8_t UndrawnForms() const {
+  // kNoted if the story has nodes of earlier releases, which keep only a part of what such commands do; else 0.
+  uint8_t NotedForms() const {
     bool has_releases = upgrade.enabled();
     for (const OptionChoice& option : node.options) has_releases |= option.name == "release";
-    return static_cast<uint8_t>(clients.without() | (has_releases ? kNoted : 0));
+    return has_releases ? kNoted : 0;
   }
+  // What typed commands do without (DrawnFormFlag).
+  uint8_t UndrawnForms() const { return clients.without() | NotedForms(); }
   bool HasFault(FaultKind kind) const {
     return plan ? faults::KindsOf(*plan)[static_cast<size_t>(kind)]
                 : faults[static_cast<size_t>(kind)].enabled();

@@ -201,6 +201,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"kept-deadline", "scenarios/production/propagation.toml", "copies_equal"},
     {"relative-deadline", "scenarios/production/propagation.toml", "copies_equal"},
     {"claim-count", "scenarios/production/propagation.toml", "copies_equal"},
+    {"producer-record", "scenarios/production/propagation.toml", "copies_equal"},
     {"release-first", "scenarios/production/contention.toml", "copies_equal"},
     {"release-first-multi", "scenarios/production/contention.toml", "copies_equal"},
     {"answer-first", "scenarios/production/contention.toml", "crash or connection or hang"},

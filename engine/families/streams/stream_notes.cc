@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "engine/base/number.h"
+#include "engine/base/plant.h"
 #include "engine/families/streams/stream_words.h"
 
 namespace norn {
@@ -78,6 +79,7 @@ void RecordSentMessage(CommandContext& c, Stream& stream, const StreamProducers:
     notes->Limits(stream.SetProducerLimits(ProducerLimits::Of(c.options)));
   }
   stream.producers()->Add(record);
+  if (NORN_PLANTED("producer-record")) return;
   notes->Record(record);
 }
 

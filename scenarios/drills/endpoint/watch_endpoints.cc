@@ -81,7 +81,11 @@ void KeepSendingAnything(Stage& stage, const Door& door) {
   Site& site = stage.site;
   PortClient client(site, door, Duration::Seconds(1));
   const std::string& tag = stage.tags[site.prng().Below(kScriptTags)];
-  RandomCommands others({.prefix = tag, .modules = true, .short_lives = false}, site.prng().Fork());
+  RandomCommands others({.prefix = tag,
+                         .modules = true,
+                         .short_lives = false,
+                         .without = site.scenario().NotedForms()},
+                        site.prng().Fork());
   for (; !stage.calm; GuestThinks(site)) {
     client.Ask({others.Next(), DrawSplitCommand(stage), others.Next()});
     // It leaves its connection in whatever state the command put it.

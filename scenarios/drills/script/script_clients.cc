@@ -94,7 +94,10 @@ void ScriptClients::Chatter() {
 void ScriptClients::Work(size_t number) {
   Seeker seeker(site_, Timeout());
   const size_t own_tag = site_.prng().Below(kScriptTags);
-  RandomCommands others({.prefix = stage_.tags[own_tag], .modules = true, .short_lives = false},
+  RandomCommands others({.prefix = stage_.tags[own_tag],
+                         .modules = true,
+                         .short_lives = false,
+                         .without = site_.scenario().NotedForms()},
                         site_.prng().Fork());
   const int64_t think_ms = std::max<int64_t>(site_.scenario().clients.count.high * 2, 20);
   while (!stage_.calm) {
