@@ -202,7 +202,8 @@ def tools(night):
             night.done.found.append("ci/kubernetes: ci/kubernetes")
         if len(night.run.skipped) > skips:
             raise Later("this machine cannot run it")
-    night.do("tools", [("kubernetes", kubernetes), piece("upgrade"), piece("package"), piece("consumer"), piece("peers", *others)], SHARES["tools"])
+    night.do("tools", [("kubernetes", kubernetes), piece("upgrade"), piece("package"), piece("consumer"),
+                       piece("peers", "--conda-forge", *others)], SHARES["tools"])
 
 
 def plants(night):

@@ -56,7 +56,8 @@ struct ClientSection {
 
   // What typed commands do without (DrawnFormFlag).
   uint8_t without() const {
-    return static_cast<uint8_t>((newer_commands ? 0 : kNewer) | (module_commands ? 0 : kModule));
+    return static_cast<uint8_t>((newer_commands ? 0 : kNewer | kOfRedis8) |
+                                (module_commands ? 0 : kModule));
   }
 };
 
@@ -212,6 +213,14 @@ struct Scenario {
   std::optional<faults::FaultPlan> plan;
   int64_t seed = 1;  // when nobody asks for another
 
+  // kNoted if the story has nodes of earlier releases, which keep only a part of what such commands do; else 0.
+  uint8_t NotedForms() const {
+    bool has_releases = upgrade.enabled();
+    for (const OptionChoice& option : node.options) has_releases |= option.name == "release";
+    return has_releases ? kNoted : 0;
+  }
+  // What typed commands do without (DrawnFormFlag).
+  uint8_t UndrawnForms() const { return clients.without() | NotedForms(); }
   bool HasFault(FaultKind kind) const {
     return plan ? faults::KindsOf(*plan)[static_cast<size_t>(kind)]
                 : faults[static_cast<size_t>(kind)].enabled();
