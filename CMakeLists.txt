@@ -125,7 +125,7 @@ set(NORN_PARTS_engine_cluster engine/cluster/names engine/cluster/view engine/cl
     engine/cluster/bus engine/cluster/file engine/cluster/member engine/cluster/flight engine/cluster/commands)
 set(NORN_PARTS_engine_env engine/env/abi)
 set(NORN_PARTS_engine_persist engine/persist/load)
-set(NORN_PARTS_engine_search engine/search/text engine/search/graphs engine/search/hybrid engine/search/spelling)
+set(NORN_PARTS_engine_search engine/search/text engine/search/dialect engine/search/graphs engine/search/hybrid engine/search/spelling)
 set(NORN_PARTS_net net/backup net/cluster net/endpoint net/endpoint/push net/endpoint/whole net/http net/peer net/replication net/sentinel net/spread net/wire)
 set(NORN_PARTS_scenarios scenarios/spec scenarios/history scenarios/recordings scenarios/clients scenarios/nodes
     scenarios/trace scenarios/checks scenarios/drills scenarios/drills/cluster scenarios/drills/large scenarios/drills/script scenarios/drills/sync

@@ -31,7 +31,7 @@ for _index, _rung in enumerate(LADDER):
 # The ladder inside other folders, "" being the files that lie in them directly. Tests and what they share may climb it.
 ORDER = {
     "engine/cluster": ["names", "view", "slots", "vote", "bus", "file", "member", "flight", "commands"],
-    "engine/search": ["text", "", "graphs", "hybrid", "spelling"],
+    "engine/search": ["text", "dialect", "", "graphs", "hybrid", "spelling"],
     "net": ["wire", "peer", "replication", "cluster", "backup", "sentinel", "http", "endpoint", "endpoint/whole", "endpoint/push", "spread", "", "module"],
     "scenarios": ["spec", "history", "recordings", "clients", "nodes", "trace", "checks", "drills", "drills/cluster", "drills/sync",
                   "drills/large", "drills/script", "drills/endpoint", "drills/transcripts", "runner", "page", "tools/processes", "tools/failover", "tools/minimise",

@@ -18,6 +18,21 @@ bool IsOfValkey(std::string_view library) {
 
 }  // namespace
 
+ClientLibrary LibraryOf(std::string_view name) {
+  if (name.empty()) return ClientLibrary::kUnnamed;
+  if (IsOfValkey(name)) return ClientLibrary::kValkey;
+  // A library that builds on it adds its own name in parentheses.
+  return name.substr(0, name.find('(')) == "node-redis" ? ClientLibrary::kNodeRedis
+                                                        : ClientLibrary::kRedis;
+}
+
+bool WantsValkeyModule(const CommandContext& c) {
+  if (c.options.module_replies == config::ModuleReplies::kAuto) {
+    return c.session.library == ClientLibrary::kValkey;
+  }
+  return c.options.module_replies == config::ModuleReplies::kValkey;
+}
+
 bool WantsRedisModule(const CommandContext& c) {
   switch (c.options.module_replies) {
     case config::ModuleReplies::kRedis:
@@ -27,8 +42,8 @@ bool WantsRedisModule(const CommandContext& c) {
     case config::ModuleReplies::kAuto:
       break;
   }
-  const std::string_view library = c.session.library_name;
-  return library.empty() ? c.reply.resp() == Resp::k3 : !IsOfValkey(library);
+  if (c.session.library == ClientLibrary::kUnnamed) return c.reply.resp() == Resp::k3;
+  return c.session.library != ClientLibrary::kValkey;
 }
 
 }  // namespace norn

@@ -41,6 +41,7 @@ class AccessControl;
 class BackupControl;
 class SpreadControl;
 class PeerLinks;
+struct InexactSet;
 
 // What else holds writes back, as bits. Each lets go of its own hold only: neither CLIENT UNPAUSE nor a failover that is over lets
 // clients write while the node ends.
@@ -159,6 +160,8 @@ class NodeControl {
   virtual std::string_view run_id() = 0;        // 40 hexadecimal characters
   virtual std::string ListeningPortText() = 0;  // the TCP port in use
   virtual const HostFacts& host() = 0;
+  // Logs each of them that this node has not logged yet (inexact_arguments.h). Never parks.
+  virtual void WarnOnce(const InexactSet&) {}
   // Returns a budget on the node's memory, for the current executor. Handlers use it through command_budget.h. Never parks.
   virtual std::unique_ptr<RequestBudget> NewBudget() { return std::make_unique<RequestBudget>(); }
 

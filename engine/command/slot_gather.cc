@@ -103,7 +103,8 @@ class SlotGather {
 
   void Fail(const SlotSet& slots, std::string_view reason) {
     question_.OnFailure();
-    reason_ = reason;
+    // A call that the deadline has cut short says less than the failure before it, such as a refused login.
+    if (!std::exchange(has_failed_, true) || Now() < limits_.deadline) reason_ = reason;
     if (NORN_PLANTED("search-unanswered")) pending_ -= slots;
     if (!limits_.may_be_partial) return;
     left_out_ += slots.count();
@@ -127,6 +128,7 @@ class SlotGather {
   uint32_t left_out_ = 0;                  // slots that are neither finished nor pending
   std::map<SlotId, std::string> targets_;  // of pending slots whose source has answered
   Duration pause_ = kGatherPauseMin;
+  bool has_failed_ = false;
   std::string reason_ = "their primary does not serve them now";
 };
 

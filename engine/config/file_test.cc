@@ -200,12 +200,20 @@ TEST_F(ConfigFile, WhatOnlyTunesAnotherServerIsPassedOverAndRemarked) {
                           "'search-workers' at line 2 of /etc/norn.conf has no effect here"));
 }
 
-TEST_F(ConfigFile, OptionsOfAModuleNeedItsLoadmoduleLine) {
-  const auto config = LoadText("search.reader-threads 4\nloadmodule /lib/libsearch.so\n");
+TEST_F(ConfigFile, OptionsOfValkeySearchArePassedOverWithoutALoadmoduleLine) {
+  const auto config = LoadText("search.use-coordinator yes\nsearch-default-dialect 1\n");
   ASSERT_TRUE(config.ok()) << config.status();
-  EXPECT_THAT(config->remarks, Contains(HasSubstr("'search.reader-threads' at line 1")));
-  EXPECT_THAT(ErrorOf("port 1\nsearch.reader-threads 4\n"),
-              HasSubstr("at line 2 of /etc/norn.conf"));
+  EXPECT_THAT(
+      config->remarks,
+      ElementsAre("'search.use-coordinator' at line 1 of /etc/norn.conf has no effect here"));
+  EXPECT_EQ(config->options.search_default_dialect, 1);
+}
+
+TEST_F(ConfigFile, OptionsOfAModuleNeedItsLoadmoduleLine) {
+  const auto config = LoadText("other.threads 4\nloadmodule /lib/libother.so\n");
+  ASSERT_TRUE(config.ok()) << config.status();
+  EXPECT_THAT(config->remarks, Contains(HasSubstr("'other.threads' at line 1")));
+  EXPECT_THAT(ErrorOf("port 1\nother.threads 4\n"), HasSubstr("at line 2 of /etc/norn.conf"));
 }
 
 TEST_F(ConfigFile, AnUnsecuredBusIsRefusedWhereThatIsAskedFor) {

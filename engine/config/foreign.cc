@@ -6,7 +6,7 @@ namespace norn::config {
 namespace {
 
 struct ForeignRow {
-  std::string_view name;  // a '-' at the end: every name that begins so
+  std::string_view name;  // a '-' or '.' at the end: every name that begins so
   // Empty: any value is passed over. Else what norn does not do, for any value but `harmless`.
   std::string_view promise = {};
   std::string_view harmless = {};
@@ -53,12 +53,15 @@ constexpr ForeignRow kForeign[] = {
     {.name = "search-"},
     {.name = "ts-"},
     {.name = "vset-"},
+    // valkey-search, which some builds have without a loadmodule line
+    {.name = "search."},
 };
 // clang-format on
 
 const ForeignRow* Find(std::string_view name) {
   for (const ForeignRow& row : kForeign) {
-    if (row.name.back() == '-' ? name.starts_with(row.name) : name == row.name) return &row;
+    const bool is_prefix = row.name.back() == '-' || row.name.back() == '.';
+    if (is_prefix ? name.starts_with(row.name) : name == row.name) return &row;
   }
   return nullptr;
 }

@@ -22,7 +22,7 @@ bool IsForeign(std::string_view name);
 // Whether the arguments of a `loadmodule` line with this path are defaults of time series.
 bool IsTimeSeriesModule(std::string_view path);
 
-// An option of a module: "search.reader-threads". It needs the module's loadmodule line.
+// An option of a module: "json.max-path-limit". It needs the module's loadmodule line.
 bool IsOfModule(std::string_view name);
 
 }  // namespace norn::config

@@ -337,6 +337,7 @@ struct Options {
   bool bf_bloom_defrag_enabled = false;
 
   // Search
+  int64_t search_default_dialect = 0;  // 0: by the client's library
   int64_t search_default_timeout_ms = 0;
   bool search_enable_partial_results = false;
   int64_t search_max_indexes = 0;

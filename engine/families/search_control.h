@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 
 #include "absl/functional/function_ref.h"
@@ -63,6 +64,11 @@ class SearchControl {
   // ResourceExhausted: it waits for memory. Parks.
   virtual absl::Status AwaitRebuild(const search::CatalogEntry& entry, HeldTokens held,
                                     search::Pace& pace) = 0;
+
+  // Reads these keys into the index again, without the fields of hashes that have expired by then. Returns false if the index was
+  // dropped. Parks.
+  virtual bool Review(const search::CatalogEntry& entry, HeldTokens held,
+                      std::span<const std::string> keys, int64_t expired_up_to_ms) = 0;
 
   // Calls `visit` under the shard's token. `unchanged`: no indexed key of the shard has changed since the View with this mark. Parks.
   virtual void VisitShard(uint32_t shard, HeldTokens held, uint64_t mark,

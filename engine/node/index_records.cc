@@ -57,6 +57,12 @@ void IndexRecordLoader::OnModuleString(std::string_view module, std::string_view
 }
 
 absl::Status IndexRecordLoader::OnModuleAux(std::string_view module) {
+  if (module == "ft_index0") {
+    warn_(
+        "the snapshot has the search indexes of Redis (ft_index0), which are left out: send "
+        "FT.CREATE again for each index that FT._LIST names at the old server");
+    return absl::OkStatus();
+  }
   if (!search::ValkeySection::IsOf(module)) return RdbLoader::OnModuleAux(module);
   const search::ValkeySection section = std::exchange(valkey_, {});
   for (const search::ValkeySection::Schema& schema : section.schemas()) {

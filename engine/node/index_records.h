@@ -38,7 +38,7 @@ class IndexRecordLoader final : public persist::RdbLoader {
  public:
   IndexRecordLoader(std::span<Keyspace* const> shards, persist::RdbLoadOptions options,
                     IndexService& indexes)
-      : RdbLoader(shards, std::move(options)), indexes_(indexes) {}
+      : RdbLoader(shards, options), warn_(std::move(options.warn)), indexes_(indexes) {}
 
   absl::Status OnAux(std::string_view key, std::string_view value) override;
   void OnModuleNumber(std::string_view module, uint64_t number) override;
@@ -49,6 +49,7 @@ class IndexRecordLoader final : public persist::RdbLoader {
   uint64_t graphs_skipped() const { return graphs_skipped_; }
 
  private:
+  const decltype(persist::RdbLoadOptions::warn) warn_;
   IndexService& indexes_;
   uint64_t graphs_skipped_ = 0;
   std::vector<std::string> records_;

@@ -8,6 +8,7 @@
 #include "engine/base/check.h"
 #include "engine/base/hash.h"
 #include "engine/base/plant.h"
+#include "engine/command/inexact_arguments.h"
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/deletion_word.h"
 #include "engine/shard/gather.h"
@@ -16,6 +17,7 @@
 #include "engine/shard/room.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/script_home.h"
+#include "engine/shard/shared_sum.h"
 #include "engine/shard/subscriptions.h"
 #include "engine/shard/token_set.h"
 #include "engine/shard/transaction.h"
@@ -194,6 +196,23 @@ const config::Config& Node::config() { return Here().state.config; }
 
 std::unique_ptr<RequestBudget> Node::NewBudget() {
   return std::make_unique<RequestMemory>(Here().state);
+}
+
+void Node::WarnOnce(const InexactSet& used) {
+  if (used.empty()) return;
+  env::Executor& executor = env_.executor();
+  InexactSet fresh;
+  for (uint64_t seen = LoadWord(executor, &warned_);;) {
+    fresh.bits = used.bits & ~seen;
+    if (fresh.empty()) return;
+    const uint64_t found = executor.CompareAndSwap(&warned_, seen, seen | fresh.bits);
+    if (std::exchange(seen, found) == found) break;
+  }
+  for (const InexactRow& row : kInexactRows) {
+    if (!fresh.Has(row.id)) continue;
+    Here().state.log.Warning("Accepted, but not carried out as written: {}. {}", row.argument,
+                             row.effect);
+  }
 }
 
 // Whoever changes the configuration holds every token.

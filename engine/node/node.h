@@ -164,6 +164,7 @@ class Node : public NodeControl {
   Monitors& monitors() override { return *monitors_; }
   ReplicationControl& replication() override { return *replication_; }
   std::unique_ptr<RequestBudget> NewBudget() override;
+  void WarnOnce(const InexactSet& used) override;
   MigrationControl& migration() override { return *migration_[env_.executor().Current()]; }
   ClusterControl* cluster() override { return cluster_; }
   PeerLinks* peers() override { return peers_; }
@@ -241,6 +242,7 @@ class Node : public NodeControl {
   std::vector<std::unique_ptr<PerExecutor>> executors_;
   std::vector<ExecutorState*> states_;
   std::unique_ptr<IndexService> indexes_;
+  env::SharedWord warned_ = {};  // the bits of an InexactSet
   ClientMemory client_memory_;
   TrackingLimit tracking_limit_;
   std::unique_ptr<NodeClients> clients_;

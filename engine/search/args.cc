@@ -39,6 +39,31 @@ std::span<const std::string_view> Args::Counted(std::string_view what) {
 
 void Args::Merge(const Args& part) {
   if (!part.status().ok()) Fail(std::string(part.status().message()));
+  inexact_.Add(part.inexact_);
+}
+
+bool Args::AcceptInexact(std::string_view keyword, Inexact why) {
+  if (!Accept(keyword)) return false;
+  inexact_.Add(why);
+  return true;
+}
+
+void Args::Rewrite(size_t begin, size_t end, std::vector<std::string> form) {
+  CHECK(begin <= end && end <= all_.size());
+  rewritten_[begin] = {end, std::move(form)};
+}
+
+std::vector<std::string> Args::Portable() const {
+  std::vector<std::string> portable;
+  size_t at = 0;
+  for (const auto& [begin, rewritten] : rewritten_) {
+    CHECK(at <= begin);
+    for (; at < begin; ++at) portable.emplace_back(all_[at]);
+    portable.insert(portable.end(), rewritten.form.begin(), rewritten.form.end());
+    at = rewritten.end;
+  }
+  for (; at < all_.size(); ++at) portable.emplace_back(all_[at]);
+  return portable;
 }
 
 std::string Quoted(std::string_view text) {

@@ -81,6 +81,7 @@ class Cursors {
     std::deque<NamedValues> rows = {};
     size_t row_bytes = 0;
     std::unique_ptr<Rest> rest = {};
+    std::optional<size_t> total = {};  // of all rows, if they were computed at once
   };
 
   // Returns `id`, or the next free one; nullopt if there are too many cursors. Leaves `cursor` as it was in that case.

@@ -33,15 +33,81 @@ Enum ParseChoice(Args& args, std::string_view what, std::span<const std::string_
   return Enum();
 }
 
+enum class Algorithm : uint8_t { kFlat, kHnsw, kVamana };
+
+// Returns false if the next argument is no option of a graph.
+bool ParseGraphOption(Args& args, VectorOptions& options) {
+  if (args.Accept("m")) {
+    options.m = static_cast<uint32_t>(args.Integer("M", 2, kLinksMax));
+  } else if (args.Accept("ef_construction")) {
+    options.ef_construction =
+        static_cast<uint32_t>(args.Integer("EF_CONSTRUCTION", 1, kEfConstructionMax));
+  } else if (args.Accept("ef_runtime")) {
+    options.ef_runtime = static_cast<uint32_t>(args.Integer("EF_RUNTIME", 1, kEfRuntimeMax));
+  } else if (args.Accept("epsilon")) {
+    options.epsilon = args.Number("EPSILON");
+    if (options.epsilon < 0) args.Fail("EPSILON must not be negative");
+  } else {
+    return false;
+  }
+  if (!options.hnsw) args.inexact().Add(Inexact::kGraphOptionOfFlat);
+  return true;
+}
+
+// Reads an option of SVS-VAMANA as its counterpart in HNSW. Returns false if the next argument is none.
+bool ParseVamanaOption(Args& args, VectorOptions& options) {
+  constexpr std::string_view kCompressions[] = {"LVQ8",   "LVQ4",       "LVQ4x4",
+                                                "LVQ4x8", "LeanVec4x8", "LeanVec8x8"};
+  const auto size = [&](std::string_view what, int64_t max) {
+    return static_cast<uint32_t>(std::min(args.Integer(what, 1, INT32_MAX), max));
+  };
+  if (args.Accept("graph_max_degree")) {
+    options.m = std::max(size("GRAPH_MAX_DEGREE", 2 * kLinksMax) / 2, 2u);
+  } else if (args.Accept("construction_window_size")) {
+    options.ef_construction = size("CONSTRUCTION_WINDOW_SIZE", kEfConstructionMax);
+  } else if (args.Accept("search_window_size")) {
+    options.ef_runtime = size("SEARCH_WINDOW_SIZE", kEfRuntimeMax);
+  } else if (args.AcceptInexact("compression", Inexact::kVamanaOption)) {
+    ParseChoice<uint8_t>(args, "COMPRESSION", kCompressions);
+  } else if (args.AcceptInexact("training_threshold", Inexact::kVamanaOption) ||
+             args.AcceptInexact("reduce", Inexact::kVamanaOption)) {
+    args.Integer("TRAINING_THRESHOLD or REDUCE", 0, INT64_MAX);
+  } else {
+    return false;
+  }
+  return true;
+}
+
+std::vector<std::string> ArgsOfHnsw(const VectorOptions& options) {
+  return {"HNSW",
+          "14",
+          "TYPE",
+          std::string(kElementNames[static_cast<size_t>(options.element)]),
+          "DIM",
+          std::to_string(options.dimensions),
+          "DISTANCE_METRIC",
+          std::string(kMetricNames[static_cast<size_t>(options.metric)]),
+          "M",
+          std::to_string(options.m),
+          "EF_CONSTRUCTION",
+          std::to_string(options.ef_construction),
+          "EF_RUNTIME",
+          std::to_string(options.ef_runtime),
+          "EPSILON",
+          fmt::format("{}", options.epsilon)};
+}
+
 VectorOptions ParseVectorOptions(Args& outer) {
-  constexpr std::string_view kAlgorithms[] = {"FLAT", "HNSW"};
-  VectorOptions options;
-  options.hnsw = ParseChoice<bool>(outer, "The vector algorithm", kAlgorithms);
+  constexpr std::string_view kAlgorithms[] = {"FLAT", "HNSW", "SVS-VAMANA"};
+  const size_t begin = outer.position();
+  const auto algorithm = ParseChoice<Algorithm>(outer, "The vector algorithm", kAlgorithms);
+  VectorOptions options{.hnsw = algorithm != Algorithm::kFlat};
   Args args(outer.Counted("VECTOR"));
   bool has_type = false;
   bool has_metric = false;
   std::optional<Compression> compression;
   while (!args.done()) {
+    if (algorithm == Algorithm::kVamana && ParseVamanaOption(args, options)) continue;
     if (args.Accept("type")) {
       options.element = ParseChoice<Element>(args, "TYPE", kElementNames);
       has_type = true;
@@ -50,22 +116,13 @@ VectorOptions ParseVectorOptions(Args& outer) {
       has_metric = true;
     } else if (args.Accept("dim")) {
       options.dimensions = static_cast<uint32_t>(args.Integer("DIM", 1, kDimensionsMax));
-    } else if (args.Accept("initial_cap") || args.Accept("block_size")) {
-      args.Integer("INITIAL_CAP or BLOCK_SIZE", 0, INT64_MAX);  // the store grows in small chunks
-    } else if (args.Accept("m")) {
-      options.m = static_cast<uint32_t>(args.Integer("M", 2, kLinksMax));
-    } else if (args.Accept("ef_construction")) {
-      options.ef_construction =
-          static_cast<uint32_t>(args.Integer("EF_CONSTRUCTION", 1, kEfConstructionMax));
-    } else if (args.Accept("ef_runtime")) {
-      options.ef_runtime = static_cast<uint32_t>(args.Integer("EF_RUNTIME", 1, kEfRuntimeMax));
+    } else if (args.AcceptInexact("initial_cap", Inexact::kCapacity) ||
+               args.AcceptInexact("block_size", Inexact::kCapacity)) {
+      args.Integer("INITIAL_CAP or BLOCK_SIZE", 0, INT64_MAX);
     } else if (args.Accept("compression")) {
       constexpr std::string_view kCompressions[] = {"NONE", "SQ8", "SQ4"};
       compression = ParseChoice<Compression>(args, "COMPRESSION", kCompressions);
-    } else if (args.Accept("epsilon")) {
-      options.epsilon = args.Number("EPSILON");
-      if (options.epsilon < 0) args.Fail("EPSILON must not be negative");
-    } else {
+    } else if (!ParseGraphOption(args, options)) {
       args.FailUnknown();
     }
   }
@@ -79,6 +136,11 @@ VectorOptions ParseVectorOptions(Args& outer) {
   options.compact =
       compression ? *compression == (options.has_bytes() ? Compression::kSq4 : Compression::kSq8)
                   : space.Compact().stored_bytes() < space.stored_bytes();
+  if (options.element == Element::kFloat64) args.inexact().Add(Inexact::kFloat64);
+  if (algorithm == Algorithm::kVamana) {
+    args.inexact().Add(Inexact::kVamana);
+    outer.Rewrite(begin, outer.position(), ArgsOfHnsw(options));
+  }
   outer.Merge(args);
   return options;
 }
@@ -105,7 +167,13 @@ bool ParseFieldOption(Args& args, Field& field) {
     }
     return true;
   }
-  if (text && args.Accept("phonetic")) args.Fail("PHONETIC is not supported: use a fuzzy query");
+  if (const size_t begin = args.position();
+      text && args.AcceptInexact("phonetic", Inexact::kPhonetic)) {
+    constexpr std::string_view kMatchers[] = {"dm:en", "dm:fr", "dm:pt", "dm:es"};
+    ParseChoice<uint8_t>(args, "PHONETIC", kMatchers);
+    args.Rewrite(begin, args.position(), {});
+    return true;
+  }
   return flag("sortable", field.sortable) || flag("unf", field.unnormalized) ||
          flag("noindex", field.no_index) || flag("indexmissing", field.index_missing) ||
          (tag && flag("casesensitive", field.case_sensitive)) ||
@@ -125,6 +193,10 @@ void ParseField(Args& args, Definition& definition) {
   if (field.type == FieldType::kText) field.no_stem = definition.no_stem;
   while (ParseFieldOption(args, field)) {
   }
+  if (field.type == FieldType::kTag && field.suffix_trie)
+    args.inexact().Add(Inexact::kTagSuffixTrie);
+  // As in Redis, only the texts of hashes are normalized.
+  field.unnormalized |= field.sortable && (definition.json || field.type == FieldType::kNumeric);
   if (definition.FindField(field.name)) args.Fail("Duplicate field in schema - " + field.name);
   if (definition.fields.size() == text::kFieldsMax) {
     args.Fail(fmt::format("An index has at most {} fields", text::kFieldsMax));
@@ -175,12 +247,16 @@ bool ParseTextOption(Args& args, Definition& definition) {
     definition.text.stem_chars_min = static_cast<size_t>(args.Integer("MINSTEMSIZE", 0, INT32_MAX));
   } else if (args.Accept("punctuation")) {
     definition.punctuation = args.Text("PUNCTUATION");
+    if (std::ranges::any_of(*definition.punctuation, [](char c) { return (c & 0x80) != 0; })) {
+      args.inexact().Add(Inexact::kPunctuation);
+    }
   } else if (args.Accept("nostem")) {
     definition.no_stem = true;
+  } else if (args.Accept("nooffsets") || args.Accept("nohl") || args.Accept("nofields") ||
+             args.Accept("nofreqs")) {
+    args.inexact().Add(Inexact::kSavesMemory);
   } else {
-    // These give up features to save memory, and would save none here.
-    return args.Accept("nooffsets") || args.Accept("withoffsets") || args.Accept("nohl") ||
-           args.Accept("nofields") || args.Accept("nofreqs") || args.Accept("maxtextfields");
+    return args.Accept("withoffsets") || args.Accept("maxtextfields");  // every index is so
   }
   return true;
 }
@@ -205,7 +281,7 @@ void ParseIndexOption(Args& args, Definition& definition) {
     }
   } else if (args.Accept("score_field")) {
     definition.score_field = args.Text("SCORE_FIELD");
-  } else if (args.Accept("skipinitialscan")) {
+  } else if (args.AcceptInexact("skipinitialscan", Inexact::kSkipScan)) {
     definition.skip_initial_scan = true;
   } else if (args.Accept("temporary") || args.Accept("payload_field")) {
     args.Fail("TEMPORARY and PAYLOAD_FIELD are not supported");
@@ -259,7 +335,8 @@ absl::StatusOr<Definition> ParseDefinition(std::span<const std::string_view> all
   definition.text.language = *text::FindLanguage(definition.language);
   definition.text.analyzer =
       std::make_shared<const text::Analyzer>(definition.punctuation, definition.stop_words);
-  definition.args.assign(all.begin(), all.end());
+  definition.args = args.Portable();
+  definition.inexact = args.inexact();
   return definition;
 }
 

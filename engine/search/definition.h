@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "engine/command/inexact_arguments.h"
 #include "engine/search/expression.h"
 #include "engine/search/text/options.h"
 #include "engine/search/text/synonyms.h"
@@ -23,6 +24,11 @@ inline constexpr std::string_view kFieldTypeNames[] = {"TAG", "NUMERIC", "GEO", 
 struct Field {
   // Whether queries search its words.
   bool has_words() const { return type == FieldType::kText && !no_index; }
+  // Whether it has a text that it sorts and groups by without its letter case.
+  bool sorts_folded() const {
+    return sortable && !unnormalized && !case_sensitive &&
+           (type == FieldType::kTag || type == FieldType::kText);
+  }
 
   std::string identifier;  // a hash's field, or a JSON path
   std::string name;        // in queries
@@ -58,7 +64,8 @@ struct Definition {
   text::IndexOptions text;  // follows from the above
   text::Synonyms synonyms;
   std::vector<Field> fields;
-  // The arguments of an FT.CREATE that makes this definition, from the name on. Snapshots store them. Later commands only append:
+  InexactSet inexact;
+  // The portable arguments (args.h) of an FT.CREATE that makes this definition, from the name on. Snapshots store them. Later commands only append:
   // FT.ALTER its fields, and FT.SYNUPDATE an item "__SYNONYMS group count term...".
   std::vector<std::string> args;
 

@@ -7,6 +7,7 @@
 #include "engine/base/number.h"
 #include "engine/search/letters.h"
 #include "engine/search/point.h"
+#include "engine/search/text/unicode.h"
 
 namespace norn::search {
 namespace {
@@ -17,7 +18,7 @@ void AddTags(const Field& field, std::string_view text, FieldValues* values) {
         field.separator ? std::min(text.find(*field.separator, begin), text.size()) : text.size();
     const std::string_view tag = Trimmed(text.substr(begin, end - begin));
     if (!tag.empty() || field.index_empty) {
-      values->tags.push_back(field.case_sensitive ? std::string(tag) : ToLower(tag));
+      values->tags.push_back(field.case_sensitive ? std::string(tag) : text::Folded(tag));
     }
     begin = end + 1;
   }
@@ -71,7 +72,8 @@ bool AddText(const Field& field, std::string_view text, FieldValues* values) {
   if (field.type == FieldType::kTag) AddTags(field, text, values);
   if (field.has_words()) values->texts.emplace_back(text);
   if (field.sortable && first) {
-    values->bytes = field.unnormalized || field.case_sensitive ? std::string(text) : ToLower(text);
+    values->bytes =
+        field.unnormalized || field.case_sensitive ? std::string(text) : text::Folded(text);
   }
   return true;
 }

@@ -173,18 +173,25 @@ class Finder {
                                    scratch_,
                                    pace_,
                                    stretch_};
+    const FurtherVectors* const further = index_.column(knn.field).further.get();
     if (vectors.has_graph() && !only_ && !knn.exact && is_whole()) {
       matcher_.PrepareMatches(std::nullopt);
-      if (auto found = vectors.Walk(probe, knn.ef, matcher_.estimate())) return *std::move(found);
+      auto found = further != nullptr ? further->Walk(vectors, probe, knn.ef, matcher_.estimate())
+                                      : vectors.Walk(probe, knn.ef, matcher_.estimate());
+      if (found) return *std::move(found);
     }
+    const auto list = [this](absl::FunctionRef<bool(DocId)> visit) { ForEachMatch(visit); };
+    if (further != nullptr) return further->ScanListed(vectors, probe, list);
     if (!only_ && matcher_.matches_all()) return vectors.Scan(probe);
-    return vectors.ScanListed(
-        probe, [this](absl::FunctionRef<bool(DocId)> visit) { ForEachMatch(visit); });
+    return vectors.ScanListed(probe, list);
   }
 
   std::optional<float> DistanceOf(size_t clause, DocId doc) const {
     if (const std::optional<float> distance = MeasuredDistanceOf(clause, doc)) return distance;
     const VectorIndex& vectors = VectorsOf(selection_.query.vectors[clause]);
+    if (const auto& further = index_.column(selection_.query.vectors[clause].field).further) {
+      return further->DistanceTo(vectors, ProbeOf(clause), doc, pace_);
+    }
     pace_.Step(vectors.steps_per_distance());
     return vectors.DistanceTo(ProbeOf(clause), doc);
   }

@@ -8,8 +8,8 @@
 #include "absl/time/civil_time.h"
 #include "engine/base/words.h"
 #include "engine/search/calendar.h"
-#include "engine/search/letters.h"
 #include "engine/search/point.h"
+#include "engine/search/text/unicode.h"
 
 namespace norn::search {
 namespace {
@@ -210,7 +210,7 @@ constexpr Function kFunctions[] = {
     {"+", 2, 2, [](Operands v) { return Arithmetic(v, std::plus<>()); }},
     {"-", 2, 2, [](Operands v) { return Arithmetic(v, std::minus<>()); }},
     {"*", 2, 2, [](Operands v) { return Arithmetic(v, std::multiplies<>()); }},
-    {"/", 2, 2, [](Operands v) { return Arithmetic(v, [](double a, double b) { return b == 0 ? kNan : a / b; }); }},
+    {"/", 2, 2, [](Operands v) { return Arithmetic(v, std::divides<>()); }},
     {"%", 2, 2, [](Operands v) { return Arithmetic(v, [](double a, double b) { return std::fmod(a, b); }); }},
     {"^", 2, 2, [](Operands v) { return Arithmetic(v, [](double a, double b) { return std::pow(a, b); }); }},
     {"<", 2, 2, Related<std::less<>>},
@@ -234,8 +234,8 @@ constexpr Function kFunctions[] = {
     {"case", 3, 3, [](Operands v) { return v[v[0].IsTrue() ? 1 : 2]; }},
     {"to_number", 1, 1, [](Operands v) { return v[0].ToNumber() ? Value::Number(*v[0].ToNumber()) : Value::Null(); }},
     {"to_str", 1, 1, [](Operands v) { return Value::Text(v[0].ToText()); }},
-    {"lower", 1, 1, [](Operands v) { return AllText(v) ? Value::Text(ToLower(v[0].text)) : Value::Null(); }},
-    {"upper", 1, 1, [](Operands v) { return AllText(v) ? Value::Text(ToUpper(v[0].text)) : Value::Null(); }},
+    {"lower", 1, 1, [](Operands v) { return AllText(v) ? Value::Text(text::ToLower(v[0].text)) : Value::Null(); }},
+    {"upper", 1, 1, [](Operands v) { return AllText(v) ? Value::Text(text::ToUpper(v[0].text)) : Value::Null(); }},
     {"strlen", 1, 1, [](Operands v) { return AllText(v) ? Value::Number(static_cast<double>(v[0].text.size())) : Value::Null(); }},
     {"startswith", 2, 2, [](Operands v) { return AllText(v) ? Truth(v[0].text.starts_with(v[1].text)) : Value::Null(); }},
     {"contains", 2, 2, Occurrences, [](Operands v) { return v[1].text.size() * sizeof(size_t); }},

@@ -14,6 +14,7 @@ namespace {
 
 constexpr size_t kTableEntryBytes = 16;
 constexpr size_t kSlotEntryBytes = 16;
+constexpr size_t kReviewEntryBytes = 96;
 constexpr size_t kStepsPerField = 16;
 
 // Its low bits choose the table, which gets the high ones.
@@ -108,6 +109,7 @@ void Index::Release(DocId doc) {
   table.erase(Listed{doc, HighHalf(hash)});
   if (table.size() * 4 < table.capacity()) table.rehash(0);
   SetDeadline(docs_[doc], Document::kNeverExpires);
+  SetReview(doc, Document::kNeverExpires);
   docs_.Erase(doc);
   TrimTo(scores_, doc_limit());
   for (const auto& column : columns_) TrimTo(column->present, doc_limit());
@@ -117,6 +119,22 @@ void Index::SetDeadline(Doc& doc, int64_t deadline_ms) {
   if (doc.deadline_ms != Document::kNeverExpires) --timed_;
   doc.deadline_ms = deadline_ms;
   if (doc.deadline_ms != Document::kNeverExpires) ++timed_;
+}
+
+void Index::SetReview(DocId doc, int64_t review_ms) {
+  if (const auto old = review_times_.extract(doc)) reviews_.erase({old.mapped(), doc});
+  if (review_ms == Document::kNeverExpires) return;
+  review_times_[doc] = review_ms;
+  reviews_.emplace(review_ms, doc);
+}
+
+std::vector<std::string> Index::KeysToReview(int64_t now_ms, size_t count_max) const {
+  std::vector<std::string> keys;
+  for (const auto& [review_ms, doc] : reviews_) {
+    if (review_ms > now_ms || keys.size() == count_max) break;
+    keys.push_back(docs_[doc].key);
+  }
+  return keys;
 }
 
 void Index::SetScore(DocId doc, double score) {
@@ -135,14 +153,25 @@ void Index::SetText(DocId doc, const Document& document, Pace& pace) {
              pace);
 }
 
+void Index::SetVectors(Column& column, DocId doc, std::string_view stored, uint64_t key_hash,
+                       Pace& pace) {
+  VectorIndex& first = *column.vectors;
+  const size_t first_bytes = std::min(first.full_space().stored_bytes(), stored.size());
+  stored.empty() ? first.Erase(doc, pace)
+                 : first.Put(doc, stored.substr(0, first_bytes), key_hash, pace);
+  if (column.further == nullptr && stored.size() == first_bytes) return;
+  if (column.further == nullptr) column.further = std::make_unique<FurtherVectors>(first.options());
+  column.further->Set(doc, stored.substr(first_bytes), key_hash, pace);
+  if (column.further->size() == 0) column.further = nullptr;
+}
+
 void Index::SetValues(Column& column, DocId doc, const FieldValues& values, uint64_t key_hash,
                       Pace& pace) {
   if (doc >= column.present.size()) column.present.resize(size_t{doc} + 1);
   column.present[doc] = values.present;
   column.numbers.Set(doc, values.numbers);
   column.tags.Set(doc, values.tags);
-  if (column.vectors && values.present) column.vectors->Put(doc, values.bytes, key_hash, pace);
-  if (column.vectors && !values.present) column.vectors->Erase(doc, pace);
+  if (column.vectors) SetVectors(column, doc, values.bytes, key_hash, pace);
   if (column.sorts_by_text) {
     std::string& text = column.sort_texts.Add(doc);
     column.sort_text_bytes += StringHeapBytes(values.bytes.size()) - StringHeapBytes(text.size());
@@ -160,6 +189,7 @@ void Index::Put(std::string_view key, const Document& document, Pace& pace) {
   int64_t deadline_ms = document.deadline_ms;
   if (NORN_PLANTED("search-persist")) deadline_ms = persists ? docs_[doc].deadline_ms : deadline_ms;
   SetDeadline(docs_[doc], deadline_ms);
+  SetReview(doc, document.review_ms);
   const uint64_t fingerprint = document.Fingerprint();
   pace.Step(kStepsPerField + document.Bytes() / 256);
   // A deadline or a field outside the index has changed.
@@ -183,6 +213,8 @@ void Index::Erase(std::string_view key, Pace& pace) {
 bool Index::FreeSome() {
   for (const auto& column : columns_) {
     if (column->vectors && !column->vectors->FreeSome()) return false;
+    if (column->further != nullptr && !column->further->FreeSome()) return false;
+    column->further = nullptr;
   }
   if (text_ != nullptr && !text_->FreeSome()) return false;
   for (Pace pace; pace.steps() < Pace::kStepsPerPause && size() > 0; pace.Step(kStepsPerField)) {
@@ -200,10 +232,15 @@ bool Index::Move(uint32_t number, Mover& mover) {
     more |= column->numbers.Move(number, mover);
     more |= column->tags.Move(number, mover);
     if (column->vectors) column->vectors->Move(number, mover);
+    if (column->further != nullptr) more |= column->further->Move(number, mover);
     if (std::string* const text = column->sort_texts.Move(number, mover)) mover.Move(*text);
   }
   if (text_ != nullptr) more |= text_->Move(number, mover);
   return more;
+}
+
+size_t Index::DocBytes() const {
+  return docs_.UsedBytes() + scores_.size() * sizeof(double) + reviews_.size() * kReviewEntryBytes;
 }
 
 size_t Index::ValueBytes() const {
@@ -217,7 +254,10 @@ size_t Index::ValueBytes() const {
 
 size_t Index::VectorBytes() const {
   size_t bytes = 0;
-  for (const auto& column : columns_) bytes += column->vectors ? column->vectors->UsedBytes() : 0;
+  for (const auto& column : columns_) {
+    if (column->vectors) bytes += column->vectors->UsedBytes();
+    if (column->further != nullptr) bytes += sizeof(FurtherVectors) + column->further->UsedBytes();
+  }
   return bytes;
 }
 
@@ -232,7 +272,8 @@ size_t Index::RecordCount() const {
   size_t count = text_ == nullptr ? 0 : text_->postings();
   for (const auto& column : columns_) {
     count += column->numbers.size() + column->tags.ids().size() +
-             (column->vectors ? column->vectors->size() : 0);
+             (column->vectors ? column->vectors->size() : 0) +
+             (column->further != nullptr ? column->further->size() : 0);
   }
   return count;
 }

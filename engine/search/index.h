@@ -6,17 +6,21 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "engine/search/definition.h"
 #include "engine/search/document.h"
+#include "engine/search/further_vectors.h"
 #include "engine/search/scope.h"
 #include "engine/search/tag_index.h"
 
@@ -46,7 +50,8 @@ class Index {
     NumberIndex numbers;
     TagIndex tags;
     std::optional<VectorIndex> vectors;
-    SparseArray<std::string> sort_texts;  // of the documents that have the field
+    std::unique_ptr<FurtherVectors> further;  // null while no document has several
+    SparseArray<std::string> sort_texts;      // of the documents that have the field
     size_t sort_text_bytes = 0;
   };
 
@@ -75,7 +80,7 @@ class Index {
   size_t size() const { return docs_.size(); }
   size_t UsedBytes() const;
   size_t VectorBytes() const;
-  size_t DocBytes() const { return docs_.UsedBytes() + scores_.size() * sizeof(double); }
+  size_t DocBytes() const;
   // Of tags, numbers, points, and the texts by which fields sort.
   size_t ValueBytes() const;
   size_t KeyBytes() const { return key_bytes_; }
@@ -93,6 +98,8 @@ class Index {
   bool IsChangeWaiting() const {
     return settings_.is_change_waiting != nullptr && settings_.is_change_waiting();
   }
+  // Returns up to `count_max` keys whose Document::review_ms is not after `now_ms`.
+  std::vector<std::string> KeysToReview(int64_t now_ms, size_t count_max) const;
   bool has_deadlines() const { return timed_ > 0; }
   bool IsLive(DocId doc, int64_t now_ms) const {
     return docs_.Has(doc) && (timed_ == 0 || docs_[doc].deadline_ms > now_ms);
@@ -148,8 +155,11 @@ class Index {
   DocId Allocate(std::string_view key);
   void Release(DocId doc);
   void SetDeadline(Doc& doc, int64_t deadline_ms);
+  void SetReview(DocId doc, int64_t review_ms);
   void SetScore(DocId doc, double score);
   void SetText(DocId doc, const Document& document, Pace& pace);
+  static void SetVectors(Column& column, DocId doc, std::string_view stored, uint64_t key_hash,
+                         Pace& pace);
   static void SetValues(Column& column, DocId doc, const FieldValues& values, uint64_t key_hash,
                         Pace& pace);
 
@@ -163,6 +173,8 @@ class Index {
   std::vector<std::unique_ptr<Column>> columns_;
   std::unique_ptr<text::TextIndex> text_;
   std::vector<double> scores_;
+  std::map<DocId, int64_t> review_times_;
+  std::set<std::pair<int64_t, DocId>> reviews_;  // the same, by time
   double score_max_;
   uint64_t additions_ = 0;
   size_t key_bytes_ = 0;

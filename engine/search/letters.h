@@ -1,17 +1,17 @@
 #pragma once
-// Letter case of UTF-8 text, the same on every machine: no locale. Covers the one-to-one pairs of Latin (up to Extended-A, and Extended
-// Additional), Greek, Cyrillic and Armenian. Other characters and invalid bytes stay as they are.
+// Blanks, the same on every machine: no locale. text/unicode.h has letter case.
 
-#include <string>
 #include <string_view>
 
 namespace norn::search {
 
-std::string ToLower(std::string_view text);
-std::string ToUpper(std::string_view text);
-
 inline bool IsBlank(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
+
 // Removes blanks from both ends.
-std::string_view Trimmed(std::string_view text);
+inline std::string_view Trimmed(std::string_view text) {
+  while (!text.empty() && IsBlank(text.front())) text.remove_prefix(1);
+  while (!text.empty() && IsBlank(text.back())) text.remove_suffix(1);
+  return text;
+}
 
 }  // namespace norn::search

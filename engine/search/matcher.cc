@@ -52,6 +52,10 @@ std::vector<DocId> DocsWithin(const Index& index, const VectorClause& clause, Wa
   const std::string vector = vectors.ProbeForm(clause.vector);
   const VectorIndex::Probe probe{vectors.space().Ref(vector), 0, nullptr, scratch, pace, stretch};
   std::vector<DocId> docs = vectors.Within(probe, clause.radius, clause.epsilon);
+  const FurtherVectors* const further = index.column(clause.field).further.get();
+  if (further != nullptr && FirstOf(stretch) == 0) {
+    further->AppendWithin(probe, clause.radius, clause.epsilon, &docs);
+  }
   SortDistinct(&docs, index.doc_limit(), pace);
   return docs;
 }

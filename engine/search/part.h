@@ -88,7 +88,7 @@ std::optional<Found> MergeFound(const Request& request, const std::vector<std::s
                                 Pace& pace);
 
 // Returns the first stages of an aggregation, which each shard can run on its own rows. If they end with GROUPBY, its payload is
-// Pipeline::EncodeGroups; else the rows that leave them.
+// Pipeline::EncodeGroups; else the rows that leave them, with Pipeline::Total.
 std::vector<Stage> StagesOfPart(const AggregateRequest& request);
 // Gives a row that has left those stages the score by which the shards' rows are merged.
 FoundRow FoundRowOf(const AggregateRequest& request, Row row);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/search/codec.h"
+#include "engine/search/text/unicode.h"
 
 namespace norn::search {
 namespace {
@@ -18,6 +19,11 @@ auto RowOrder(const Stage& stage) {
     }
     return a.arrival < b.arrival;
   };
+}
+
+Value GroupKeyOf(const SortKey& key, const Value& value) {
+  if (value.is_nil()) return Value::Null();
+  return key.folds && value.is_text() ? Value::Text(text::Folded(value.text)) : value;
 }
 
 size_t BytesOfGroup(const Value& key, const std::vector<Reduction>& reductions) {
@@ -70,6 +76,13 @@ void Pipeline::Resume(const std::vector<size_t>& progress) {
   for (size_t at = 0; at < progress.size(); ++at) states_[at].seen = progress[at];
 }
 
+std::optional<size_t> Pipeline::Total() const {
+  for (size_t at = 0; at < stages_.size(); ++at) {
+    if (stages_[at].counts) return states_[at].seen;
+  }
+  return std::nullopt;
+}
+
 bool Pipeline::IsExhausted() const {
   for (size_t at = 0; at < stages_.size(); ++at) {
     const Stage& stage = stages_[at];
@@ -100,7 +113,7 @@ bool Pipeline::PushFrom(size_t first, Row row) {
         break;
       case Stage::Kind::kLimit:
         if (seen < stage.offset) return true;
-        if (seen - stage.offset >= stage.count) return false;
+        if (seen - stage.offset >= stage.count) return stage.counts;
         break;
       case Stage::Kind::kSort:
         claim.Keep();
@@ -156,13 +169,13 @@ bool Pipeline::Group(size_t at, const Row& row) {
       const Value& value = row.values[stage.keys[i].column];
       const Value& item = value.list.empty() ? value : value.list[items[i]];
       if (!claim.Add(item.HeldBytes())) return false;
-      key.list.push_back(item.is_nil() ? Value::Null() : item);
+      key.list.push_back(GroupKeyOf(stage.keys[i], item));
       if (carry) items[i] = items[i] + 1 < value.list.size() ? items[i] + 1 : 0;
       carry &= items[i] == 0;
     }
     more = !carry;
     const auto add = [&](Reduction& reduction, const Reducer& reducer) {
-      reduction.Add(reducer, row.values);
+      reduction.Add(reducer, row.values, row.others);
     };
     if (!ChangeGroup(at, std::move(key), add) || !Fits(states_[at].groups.size())) return false;
     if (!pace_.Step(kStepsPerStage + claim.bytes() / Pace::kBytesPerStep)) return false;
@@ -187,6 +200,9 @@ bool Pipeline::MergeGroups(size_t at, std::string_view bytes) {
   while (!in.done() && Fits(groups.size()) && pace_.Step(kStepsPerStage + stage.reducers.size())) {
     Value key = in.TakeValue();
     if (key.list.size() != stage.keys.size()) return false;
+    // A node of 0.3.0 does not fold.
+    for (size_t i = 0; i < key.list.size(); ++i)
+      key.list[i] = GroupKeyOf(stage.keys[i], key.list[i]);
     ChangeGroup(at, std::move(key), [&](Reduction& reduction, const Reducer& reducer) {
       reduction.Merge(reducer, in);
     });

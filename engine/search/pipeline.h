@@ -17,8 +17,6 @@
 
 namespace norn::search {
 
-using NamedValues = std::vector<std::pair<std::string, Value>>;
-
 struct Row {
   std::vector<Value> values;  // by column
   NamedValues others = {};    // what LOAD * adds
@@ -26,11 +24,6 @@ struct Row {
 
 size_t BytesOf(const NamedValues& values);
 size_t BytesOf(const Row& row);
-
-struct SortKey {
-  size_t column = 0;
-  bool descending = false;
-};
 
 // Uses the members that its kind needs.
 struct Stage {
@@ -40,7 +33,8 @@ struct Stage {
   std::optional<Expression> expression = {};
   size_t target = 0;  // the column of APPLY's result
   size_t offset = 0;
-  size_t count = 0;  // rows that LIMIT and SORTBY pass on
+  size_t count = 0;     // rows that LIMIT and SORTBY pass on
+  bool counts = false;  // the rows that reach this LIMIT or SORTBY are the total
   std::vector<SortKey> keys = {};
   // GROUPBY makes rows of `width` columns: its keys, its reducers, then those of later stages.
   std::vector<Reducer> reducers = {};
@@ -68,6 +62,11 @@ class Pipeline {
   void Resume(const std::vector<size_t>& progress);
   // Whether a LIMIT has passed its last row.
   bool IsExhausted() const;
+
+  // Returns how many rows have reached the stage that counts; nullopt if none does.
+  std::optional<size_t> Total() const;
+  // Counts rows that the same stage of another pipeline has left out.
+  void CountLeftOut(size_t at, size_t rows) { states_[at].seen += rows; }
 
   bool has_too_many_rows() const { return too_many_; }
 

@@ -11,6 +11,7 @@
 #include "engine/base/words.h"
 #include "engine/search/args.h"
 #include "engine/search/letters.h"
+#include "engine/search/text/unicode.h"
 #include "engine/search/word_reader.h"
 
 namespace norn::search {
@@ -50,7 +51,7 @@ class QueryParser {
         words_(in_, definition, options, query_.terms) {}
 
   absl::StatusOr<Query> Parse() {
-    query_.filter = Or();
+    query_.filter = in_.AtEnd() ? Condition{.kind = Kind::kNothing} : Or();
     if (options_.nearness) SetDefaultNearness(query_.filter, *options_.nearness);
     if (in_.Accept("=>")) Knn();
     if (!in_.AtEnd()) in_.Fail("unexpected " + Quoted(in_.rest().substr(0, 1)));
@@ -295,7 +296,7 @@ class QueryParser {
       TagPattern& tag = condition.tags.emplace_back(Tag());
       tag_bytes_ += tag.text.size();
       if (tag_bytes_ > kTagBytesMax) Refuse("The tags of the query have more than 1 MB");
-      if (!definition_.fields[field].case_sensitive) tag.text = ToLower(tag.text);
+      if (!definition_.fields[field].case_sensitive) tag.text = text::Folded(tag.text);
       if (tag.text.empty() && !definition_.fields[field].index_empty) {
         Refuse("An empty tag needs a field that is defined with INDEXEMPTY");
       }
@@ -411,6 +412,7 @@ class QueryParser {
     if (subject.condition == nullptr) return false;
     if (WordIs(option, "weight")) {
       const double weight = ToNumber(value);
+      if (TermsFrom(subject.first_term).empty()) query_.inexact.Add(Inexact::kWeight);
       for (text::Term& term : TermsFrom(subject.first_term)) {
         term.weight *= weight;
         if (!(weight >= 0 && term.weight <= kTermWeightMax)) Refuse("$weight is out of range");
@@ -422,8 +424,10 @@ class QueryParser {
       const bool constrains = nearness.in_order || nearness.slop != UINT32_MAX;
       if (subject.condition->kind == Kind::kAnd && constrains)
         subject.condition->nearness = nearness;
+      if (subject.condition->kind == Kind::kOr && constrains)
+        query_.inexact.Add(Inexact::kSlopOfUnion);
     } else if (WordIs(option, "phonetic")) {
-      if (ToFlag(value)) Refuse("$phonetic is not supported: use a fuzzy query");
+      if (ToFlag(value)) query_.inexact.Add(Inexact::kPhonetic);
     } else {
       return false;
     }
@@ -432,20 +436,24 @@ class QueryParser {
 
   void SetOption(const std::string& option, std::string_view value, VectorClause* clause) {
     if (value.empty()) return in_.Fail("expected an option and its value");
-    if (WordIs(option, "weight")) return;  // distances have none
+    if (WordIs(option, "weight")) return query_.inexact.Add(Inexact::kWeight);
     if (clause == nullptr) return in_.Fail("unknown attribute " + Quoted(option));
     if (WordIs(option, "as") || WordIs(option, "yield_distance_as")) {
       if (definition_.FindField(value))
         Refuse("Property " + Quoted(value) + " already exists in schema");
       clause->alias = value;
-    } else if (WordIs(option, "ef_runtime")) {
+    } else if (WordIs(option, "ef_runtime") || WordIs(option, "search_window_size")) {
       clause->ef = ToCount(value, "EF_RUNTIME");
     } else if (WordIs(option, "epsilon")) {
       clause->epsilon = std::max(ToNumber(value), 0.0);
     } else if (WordIs(option, "hybrid_policy")) {
       clause->exact = WordIs(value, "adhoc_bf");
       if (!clause->exact && !WordIs(value, "batches")) in_.Fail("expected ADHOC_BF or BATCHES");
-    } else if (!WordIs(option, "batch_size") && !WordIs(option, "shard_k_ratio")) {
+    } else if (WordIs(option, "batch_size") || WordIs(option, "shard_k_ratio")) {
+      query_.inexact.Add(Inexact::kBatches);
+    } else if (WordIs(option, "use_search_history") || WordIs(option, "search_buffer_capacity")) {
+      query_.inexact.Add(Inexact::kVamanaOption);
+    } else {
       in_.Fail("unknown option " + Quoted(option));
     }
   }

@@ -76,6 +76,7 @@ struct Query {
   std::vector<VectorClause> vectors;
   std::vector<text::Term> terms;
   bool knn = false;  // then the last of `vectors` is its clause
+  InexactSet inexact;
 
   // Returns the clause whose distance has this name.
   std::optional<size_t> FindAlias(std::string_view name) const;

@@ -11,6 +11,27 @@
 #include "engine/search/codec.h"
 
 namespace norn::search {
+namespace {
+
+Value CollectedEntry(const Collection& collection, std::span<const Value> row,
+                     const NamedValues& others) {
+  Value pairs = Value::List({});
+  for (const auto& [name, column] : collection.fields) {
+    if (row[column].kind == Value::Kind::kAbsent) continue;
+    pairs.list.insert(pairs.list.end(), {Value::Text(name), row[column]});
+  }
+  for (size_t i = 0; collection.takes_others && i < others.size(); ++i) {
+    const auto same = [&](const auto& field) { return field.first == others[i].first; };
+    if (std::ranges::any_of(collection.fields, same)) continue;
+    pairs.list.insert(pairs.list.end(), {Value::Text(others[i].first), others[i].second});
+  }
+  Value entry = Value::List({});
+  for (const SortKey& key : collection.order) entry.list.push_back(row[key.column]);
+  entry.list.push_back(std::move(pairs));
+  return entry;
+}
+
+}  // namespace
 
 std::optional<Reducer::Kind> Reducer::KindOf(std::string_view name) {
   static constexpr std::pair<std::string_view, Kind> kNames[] = {
@@ -23,6 +44,7 @@ std::optional<Reducer::Kind> Reducer::KindOf(std::string_view name) {
       {"avg", Kind::kAverage},
       {"stddev", Kind::kDeviation},
       {"quantile", Kind::kQuantile},
+      {"collect", Kind::kCollect},
       {"tolist", Kind::kToList},
       {"first_value", Kind::kFirstValue},
       {"random_sample", Kind::kSample}};
@@ -32,8 +54,11 @@ std::optional<Reducer::Kind> Reducer::KindOf(std::string_view name) {
   return std::nullopt;
 }
 
-void Reduction::Add(const Reducer& reducer, std::span<const Value> row) {
+void Reduction::Add(const Reducer& reducer, std::span<const Value> row, const NamedValues& others) {
   using Kind = Reducer::Kind;
+  if (reducer.kind == Kind::kCollect) {
+    return AddEntry(reducer.collection, CollectedEntry(reducer.collection, row, others));
+  }
   if (reducer.kind == Kind::kCount) {
     ++count_;
     return;
@@ -104,6 +129,47 @@ void Reduction::AddFirst(const Reducer& reducer, const Value& value, const Value
   }
 }
 
+void Reduction::AddEntry(const Collection& collection, Value entry) {
+  value_bytes_ += entry.UsedBytes();
+  values_.push_back(std::move(entry));
+  // count_ is the number that the last pass has kept, so passes take linear time together.
+  if (values_.size() <= 2 * count_ + 16) return;
+  if (collection.distinct || values_.size() > collection.offset + collection.count) {
+    KeepFirstEntries(collection);
+  }
+}
+
+void Reduction::KeepFirstEntries(const Collection& collection) {
+  std::stable_sort(values_.begin(), values_.end(), [&](const Value& a, const Value& b) {
+    for (size_t i = 0; i < collection.order.size(); ++i) {
+      const int order = CompareForSort(a.list[i], b.list[i], collection.order[i].descending);
+      if (order != 0) return order < 0;
+    }
+    return false;
+  });
+  const auto by_pairs = [](const Value* a, const Value* b) { return Compare(*a, *b) < 0; };
+  std::set<const Value*, decltype(by_pairs)> seen(by_pairs);
+  std::vector<Value> kept;
+  for (Value& entry : values_) {
+    if (kept.size() == collection.offset + collection.count) break;
+    // Moving an entry leaves its items in place.
+    if (!collection.distinct || seen.insert(&entry.list.back()).second)
+      kept.push_back(std::move(entry));
+  }
+  values_ = std::move(kept);
+  count_ = values_.size();
+  CountValues();
+}
+
+Value Reduction::FinishEntries(const Collection& collection) {
+  KeepFirstEntries(collection);
+  Value maps = Value::List({});
+  for (size_t at = collection.offset; at < values_.size(); ++at) {
+    maps.list.emplace_back(std::move(values_[at].list.back())).is_map = true;
+  }
+  return maps;
+}
+
 void Reduction::Encode(Encoder& out) const {
   out.Uint(count_);
   out.Double(number_);
@@ -137,6 +203,13 @@ void Reduction::Merge(const Reducer& reducer, Decoder& in) {
     if (other.values_.size() != std::min<uint64_t>(other.count_, size)) return in.Fail();
     MergeSample(std::move(other), size);
     CountValues();
+  } else if (reducer.kind == Kind::kCollect) {
+    for (Value& entry : other.values_) {
+      const bool is_whole = entry.list.size() == reducer.collection.order.size() + 1 &&
+                            entry.list.back().list.size() % 2 == 0;
+      if (!is_whole) return in.Fail();
+      AddEntry(reducer.collection, std::move(entry));
+    }
   } else if (other.count_ > 0) {
     MergeNumber(reducer.kind, other);
   }
@@ -190,8 +263,11 @@ Value Reduction::Finish(const Reducer& reducer) {
     case Kind::kSum:
       return Value::Number(number_);
     case Kind::kMin:
+      return Value::Number(count_ == 0 ? HUGE_VAL : number_);
     case Kind::kMax:
-      return count_ == 0 ? Value::Null() : Value::Number(number_);
+      return Value::Number(count_ == 0 ? -HUGE_VAL : number_);
+    case Kind::kCollect:
+      return FinishEntries(reducer.collection);
     case Kind::kAverage:
       return count_ == 0 ? Value::Null() : Value::Number(number_ / count);
     case Kind::kDeviation:

@@ -8,6 +8,7 @@
 #include "engine/base/number.h"
 #include "engine/base/words.h"
 #include "engine/search/args.h"
+#include "engine/search/dialect/dialect1.h"
 
 namespace norn::search {
 namespace {
@@ -46,14 +47,13 @@ bool ParseWordOption(Args& args, Scoring& scoring, WordOptions& words) {
     if (!words.language) args.Fail("No such language " + Quoted(name));
   } else if (args.Accept("scorer")) {
     scoring.function = ParseScorer(args);
-  } else if (args.Accept("expander")) {  // stems and synonyms both apply unless VERBATIM
-    if (!args.Accept("default") && !args.Accept("sbstem") && !args.Accept("synonym")) {
+  } else if (args.Accept("expander")) {
+    if (!args.Accept("default") && !args.AcceptInexact("sbstem", Inexact::kExpander) &&
+        !args.AcceptInexact("synonym", Inexact::kExpander)) {
       args.Fail("EXPANDER must be DEFAULT, SBSTEM or SYNONYM");
     }
-  } else if (args.Accept("withoutcount")) {
-    scoring.counts_all = false;
   } else {
-    return args.Accept("withcount");
+    return false;
   }
   return true;
 }
@@ -80,11 +80,53 @@ bool ParseSharedOption(Args& args, Request& request, Params& params, WordOptions
     request.local_only = true;
   } else if (args.Accept("withwarnings")) {
     request.with_warnings = true;
+  } else if (const bool counts = args.Accept("withcount"); counts || args.Accept("withoutcount")) {
+    request.with_count = request.selection.scoring.counts_all = counts;
   } else {
+    // All shards always answer by the same definition, which both of these allow.
     return ParseWordOption(args, request.selection.scoring, words) || args.Accept("consistent") ||
            args.Accept("inconsistent");
   }
   return true;
+}
+
+// Gives the request the default dialect, unless it has named one.
+void SetDialect(Args& args, const RequestLimits& limits, Request& request) {
+  if (request.dialect != 0) return;
+  request.dialect = limits.default_dialect;
+  if (request.dialect <= 2) return;
+  args.Rewrite(args.position(), args.position(), {"DIALECT", std::to_string(request.dialect)});
+}
+
+// Parses the query, which is the first of `args`, in the request's dialect. Requires that all arguments were read.
+absl::Status SetQuery(std::string_view text, Args& args, const Definition& definition,
+                      const Params& params, const RequestLimits& limits, const WordOptions& words,
+                      Request& request) {
+  SetDialect(args, limits, request);
+  const bool translates =
+      request.dialect == 1 && !limits.is_portable && text.size() <= limits.query_bytes_max;
+  std::optional<std::string> translated = translates ? Dialect1AsDialect2(text) : std::nullopt;
+  if (translated == text) translated.reset();
+  RequestLimits own = limits;
+  if (translated) own.query_bytes_max = SIZE_MAX;
+  absl::StatusOr<Query> query =
+      ParseLimitedQuery(translated ? *translated : text, definition, params, own, words);
+  if (!query.ok()) {
+    // The offsets in an error of the client's own text mean more to it.
+    const absl::Status as_written =
+        ParseLimitedQuery(text, definition, params, own, words).status();
+    return as_written.ok() ? query.status() : as_written;
+  }
+  if (translated) args.Rewrite(0, 1, {*std::move(translated)});
+  request.selection.query = *std::move(query);
+  return absl::OkStatus();
+}
+
+// Takes over what the cursor has noted.
+void EndRequest(Args& args, Request& request) {
+  request.inexact = args.inexact();
+  request.inexact.Add(request.selection.query.inexact);
+  if (args.is_rewritten()) request.portable_args = args.Portable();
 }
 
 bool HasScore(const std::vector<Source>& sources) {
@@ -109,6 +151,12 @@ Source SourceOf(std::string_view name, const Definition& definition, const Query
   return source;
 }
 
+// Returns whether an option says how words match or score.
+bool IsAboutWords(const Request& request, const WordOptions& words) {
+  return words.nearness || words.language ||
+         request.selection.scoring.function != text::ScoreFunction::kBm25;
+}
+
 void AddDistances(Request& request, const Definition& definition) {
   const Query& query = request.selection.query;
   for (size_t i = 0; i < query.vectors.size(); ++i) {
@@ -130,14 +178,15 @@ class SearchParser {
     while (!args_.done()) Option();
     if (scoring.explains && !request_.with_scores) args_.Fail("EXPLAINSCORE needs WITHSCORES");
     if (!args_.status().ok()) return args_.status();
-    absl::StatusOr<Query> query = ParseLimitedQuery(text, definition_, params_, limits_, words_);
-    if (!query.ok()) return query.status();
-    request_.selection.query = *std::move(query);
+    absl::Status status = SetQuery(text, args_, definition_, params_, limits_, words_, request_);
+    if (!status.ok()) return status;
+    if (only_counts_) request_.selection.offset = request_.selection.count = 0;
     for (const std::string& filter : filters_) AddFilter(filter);
     if (sort_by_) SetOrder(*sort_by_);
     if (request_.content) SetSources();
     scoring.reports = request_.with_scores || HasScore(request_.sources);
     if (!args_.status().ok()) return args_.status();
+    EndRequest(args_, request_);
     return std::move(request_);
   }
 
@@ -146,6 +195,8 @@ class SearchParser {
     Selection& selection = request_.selection;
     if (args_.Accept("nocontent")) {
       request_.content = false;
+    } else if (args_.Accept("count")) {
+      only_counts_ = true;
     } else if (args_.Accept("withscores")) {
       request_.with_scores = true;
     } else if (args_.Accept("withsortkeys")) {
@@ -303,6 +354,7 @@ class SearchParser {
   std::optional<ArgSpan> returned_;
   std::optional<std::string_view> sort_by_;
   bool descending_ = false;
+  bool only_counts_ = false;
   std::vector<std::string> filters_;
 };
 
@@ -316,9 +368,8 @@ class AggregateParser {
     const std::string_view text = args_.Text("the query");
     while (!args_.done()) Option();
     if (!args_.status().ok()) return args_.status();
-    absl::StatusOr<Query> query = ParseLimitedQuery(text, definition_, params_, limits_, words_);
-    if (!query.ok()) return query.status();
-    request_.selection.query = *std::move(query);
+    absl::Status status = SetQuery(text, args_, definition_, params_, limits_, words_, request_);
+    if (!status.ok()) return status;
     request_.selection.count = SIZE_MAX;
     AddDistances(request_, definition_);
     request_.columns = std::move(request_.sources);
@@ -327,6 +378,11 @@ class AggregateParser {
 
   absl::StatusOr<AggregateRequest> ParseStages(std::vector<Source> columns, Params* params) {
     while (!args_.done()) Option();
+    if (IsAboutWords(request_, words_) || words_.verbatim || words_.keeps_stop_words ||
+        request_.dialect == 1) {
+      args_.inexact().Add(Inexact::kHybridWords);
+    }
+    SetDialect(args_, limits_, request_);
     *params = params_;
     const bool loads =
         request_.whole_document ||
@@ -350,15 +406,19 @@ class AggregateParser {
     std::string_view alias = {};
     size_t offset = 0;
     size_t count = 0;
+    size_t max_at = 0;  // the position of the value of MAX
     std::vector<Reduce> reducers = {};
   };
 
   absl::StatusOr<AggregateRequest> Finish() {
     if (add_scores_) Place("__score");
+    LetLimitsOverrideMax();
     for (const Written& stage : written_) AddStage(stage);
     EndColumns();
     BoundSorts();
+    MarkCountingStage();
     if (!args_.status().ok()) return args_.status();
+    EndRequest(args_, request_);
     Scoring& scoring = request_.selection.scoring;
     scoring.ranks = scoring.reports = HasScore(request_.sources);
     return std::move(request_);
@@ -386,7 +446,10 @@ class AggregateParser {
       written_.push_back({.kind = Kind::kLimit, .offset = offset, .count = Count("LIMIT's count")});
     } else if (args_.Accept("sortby")) {
       written_.push_back({.kind = Kind::kSort, .names = args_.Counted("SORTBY")});
-      if (args_.Accept("max")) written_.back().count = Count("MAX");
+      if (args_.Accept("max")) {
+        written_.back().max_at = args_.position();
+        written_.back().count = Count("MAX");
+      }
     } else if (args_.Accept("groupby")) {
       written_.push_back({.kind = Kind::kGroup, .names = args_.Counted("GROUPBY")});
       while (args_.Accept("reduce")) {
@@ -402,7 +465,9 @@ class AggregateParser {
     } else if (request_.with_cursor && args_.Accept("count")) {
       request_.cursor_count = static_cast<size_t>(args_.Integer("COUNT", 1, INT64_MAX));
     } else if (request_.with_cursor && args_.Accept("maxidle")) {
-      request_.cursor_idle_ms = std::min(args_.Integer("MAXIDLE", 1, INT64_MAX), kCursorIdleMsMax);
+      const int64_t idle_ms = args_.Integer("MAXIDLE", 1, INT64_MAX);
+      if (idle_ms > kCursorIdleMsMax) args_.inexact().Add(Inexact::kMaxIdle);
+      request_.cursor_idle_ms = std::min(idle_ms, kCursorIdleMsMax);
     } else if (!ParseSharedOption(args_, request_, params_, words_)) {
       args_.FailUnknown();
     }
@@ -432,9 +497,12 @@ class AggregateParser {
   std::optional<size_t> Resolve(std::string_view name) {
     if (const std::optional<size_t> column = FindColumn(name)) return column;
     Source source = SourceOf(name, definition_, request_.selection.query);
-    const bool known = source.kind != Source::Kind::kDocument || definition_.FindField(name) ||
+    const std::optional<size_t> field = definition_.FindField(name);
+    const bool known = source.kind != Source::Kind::kDocument || field ||
                        (request_.whole_document && !definition_.json);
     if (last_group_ || !known) return std::nullopt;
+    // Unless it is loaded, a SORTABLE field has the value by which it sorts.
+    source.folds = field && definition_.fields[*field].sorts_folded() && !request_.whole_document;
     return AddColumn(std::move(source));
   }
 
@@ -470,11 +538,45 @@ class AggregateParser {
       stage.expression = *std::move(expression);
     }
     if (stage.kind == Stage::Kind::kApply) stage.target = AddColumn({std::string(written.alias)});
-    for (Args names(written.names); !names.done();) {
-      const size_t column = Place(names.Text("SORTBY"));
-      stage.keys.push_back({column, !names.Accept("asc") && names.Accept("desc")});
-    }
+    stage.keys = SortKeysOf(written.names);
     request_.stages.push_back(std::move(stage));
+  }
+
+  std::vector<SortKey> SortKeysOf(ArgSpan written) {
+    std::vector<SortKey> keys;
+    for (Args names(written); !names.done();) {
+      const size_t column = Place(names.Text("SORTBY"));
+      keys.push_back({column, !names.Accept("asc") && names.Accept("desc")});
+    }
+    return keys;
+  }
+
+  // Reads "FIELDS (* | n name...) [DISTINCT] [SORTBY n key...] [LIMIT offset count]".
+  Collection CollectionOf(Args& args) {
+    Collection collection;
+    if (!args.Accept("fields")) args.Fail("COLLECT needs FIELDS");
+    const ArgSpan names = args.Peek() == "*" ? args.Next(1) : args.Counted("FIELDS");
+    if (names.size() > kColumnsMax) args.Fail("COLLECT names too many fields");
+    collection.takes_others = std::ranges::count(names, "*") > 0;
+    for (size_t i = 0; collection.takes_others && i < request_.columns.size(); ++i) {
+      if (request_.columns[i].shown) collection.fields.emplace_back(request_.columns[i].name, i);
+    }
+    for (const std::string_view name : collection.takes_others ? ArgSpan() : names) {
+      collection.fields.emplace_back(WithoutAt(name), Place(name));
+    }
+    while (!args.done()) {
+      if (args.Accept("distinct")) {
+        collection.distinct = true;
+      } else if (args.Accept("sortby")) {
+        collection.order = SortKeysOf(args.Counted("SORTBY"));
+      } else if (args.Accept("limit")) {
+        collection.offset = static_cast<size_t>(args.Integer("LIMIT's offset", 0, INT32_MAX));
+        collection.count = static_cast<size_t>(args.Integer("LIMIT's count", 0, INT32_MAX));
+      } else {
+        args.FailUnknown();
+      }
+    }
+    return collection;
   }
 
   Reducer ReducerOf(const Reduce& written) {
@@ -483,8 +585,12 @@ class AggregateParser {
     if (!kind) args_.Fail("No such reducer " + Quoted(written.function));
     Reducer reducer{.kind = kind.value_or(Kind::kCount)};
     Args args(written.args);
-    if (reducer.kind != Kind::kCount) reducer.source = Place(args.Text(written.function));
-    if (reducer.kind == Kind::kQuantile) {
+    if (reducer.kind != Kind::kCount && reducer.kind != Kind::kCollect) {
+      reducer.source = Place(args.Text(written.function));
+    }
+    if (reducer.kind == Kind::kCollect) {
+      reducer.collection = CollectionOf(args);
+    } else if (reducer.kind == Kind::kQuantile) {
       reducer.parameter = args.Number("The quantile");
       if (reducer.parameter < 0 || reducer.parameter > 1)
         args.Fail("The quantile must be from 0 to 1");
@@ -507,7 +613,11 @@ class AggregateParser {
   }
 
   void AddGroup(const Written& written, Stage stage) {
-    for (const std::string_view name : written.names) stage.keys.push_back({Place(name)});
+    for (const std::string_view name : written.names) {
+      const size_t column = Place(name);
+      stage.keys.push_back(
+          {.column = column, .folds = args_.status().ok() && request_.columns[column].folds});
+    }
     for (const Reduce& reduce : written.reducers) stage.reducers.push_back(ReducerOf(reduce));
     EndColumns();
     request_.columns.clear();
@@ -524,6 +634,33 @@ class AggregateParser {
     } else {
       request_.sources = request_.columns;
     }
+  }
+
+  // As in Redis, a LIMIT right after a SORTBY decides how many rows that keeps.
+  void LetLimitsOverrideMax() {
+    for (size_t at = 0; at + 1 < written_.size(); ++at) {
+      Written& sort = written_[at];
+      const Written& limit = written_[at + 1];
+      if (sort.kind != Stage::Kind::kSort || limit.kind != Stage::Kind::kLimit) continue;
+      const size_t end = std::min<size_t>(limit.offset + limit.count, INT64_MAX);
+      if (sort.count == 0 || sort.count >= end) continue;
+      sort.count = end;
+      args_.Rewrite(sort.max_at, sort.max_at + 1, {std::to_string(end)});
+    }
+  }
+
+  // The total is the number of rows before the stages at the end that only sort and cut them. A LIMIT that could end the query early
+  // counts them only for WITHCOUNT.
+  void MarkCountingStage() {
+    using Kind = Stage::Kind;
+    std::vector<Stage>& stages = request_.stages;
+    size_t first = stages.size();
+    for (size_t at = first;
+         at-- > 0 && stages[at].kind != Kind::kGroup && stages[at].kind != Kind::kFilter;) {
+      if (stages[at].kind != Kind::kApply) first = at;
+    }
+    if (first == stages.size()) return;
+    stages[first].counts = request_.with_count || KeepsRows(stages);
   }
 
   // Lets a SORTBY without MAX keep as many rows as the next LIMIT needs, or one page if there is neither that nor a cursor.
@@ -585,9 +722,10 @@ absl::StatusOr<SpellingRequest> ParseSpelling(ArgSpan all, const Definition& def
     }
   }
   if (!args.status().ok()) return args.status();
-  absl::StatusOr<Query> query = ParseLimitedQuery(text, definition, params, limits, words);
-  if (!query.ok()) return query.status();
-  request.selection.query = *std::move(query);
+  absl::Status status = SetQuery(text, args, definition, params, limits, words, request);
+  if (!status.ok()) return status;
+  if (IsAboutWords(request, words)) args.inexact().Add(Inexact::kSpellingOption);
+  EndRequest(args, request);
   return request;
 }
 
@@ -613,11 +751,12 @@ absl::StatusOr<Query> ParseLimitedQuery(std::string_view text, const Definition&
 }
 
 text::ScoreFunction ParseScorer(Args& args) {
-  if (args.Accept("tfidf")) return text::ScoreFunction::kTfIdf;
-  if (args.Accept("tfidf.docnorm")) return text::ScoreFunction::kTfIdfByLength;
+  if (args.AcceptInexact("tfidf", Inexact::kScorer)) return text::ScoreFunction::kTfIdf;
+  if (args.AcceptInexact("tfidf.docnorm", Inexact::kScorer))
+    return text::ScoreFunction::kTfIdfByLength;
   if (args.Accept("dismax")) return text::ScoreFunction::kDisMax;
   if (args.Accept("docscore")) return text::ScoreFunction::kDocumentScore;
-  if (!args.Accept("bm25std") && !args.Accept("bm25")) {
+  if (!args.Accept("bm25std") && !args.AcceptInexact("bm25", Inexact::kScorer)) {
     args.Fail("SCORER must be BM25STD, BM25, TFIDF, TFIDF.DOCNORM, DISMAX or DOCSCORE");
   }
   return text::ScoreFunction::kBm25;

@@ -16,10 +16,14 @@
 
 namespace norn::search {
 
+// What the node and the client say about a request, beside its arguments.
 struct RequestLimits {
   size_t query_bytes_max = SIZE_MAX;
   size_t neighbors_max = SIZE_MAX;
   size_t rows_max = SIZE_MAX;
+  int64_t default_dialect = 2;
+  bool is_portable =
+      false;  // the arguments are Request::portable_args, whose query is never of dialect 1
 };
 
 // Where a value of a result comes from.
@@ -32,6 +36,7 @@ struct Source {
   std::string identifier = {};  // of kDocument: a hash's field, or a JSON path
   bool numeric = false;
   bool shown = true;
+  bool folds = false;  // GROUPBY ignores its letter case
 };
 
 // Which TEXT fields of a reply are highlighted or summarized.
@@ -48,7 +53,11 @@ struct Request {
   std::optional<bool> partial;        // SOMESHARDS or ALLSHARDS
   bool local_only = false;
   bool with_warnings = false;
-  int64_t dialect = 2;
+  bool with_count = false;
+  int64_t dialect = 0;  // after parsing 1 to 4
+  InexactSet inexact;
+  // What other nodes are sent in place of the arguments (args.h); empty: the same.
+  std::vector<std::string> portable_args;
   std::vector<Source> sources;
   bool whole_document = false;  // beside the sources
   std::optional<Markup> markup;

@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "engine/search/letters.h"
 #include "engine/search/testing.h"
+#include "engine/search/text/unicode.h"
 
 namespace norn::search {
 namespace {
@@ -28,7 +28,7 @@ std::string Evaluated(std::string_view text) {
 TEST(Expressions, Evaluate) {
   // clang-format off
   const std::pair<std::string_view, std::string_view> cases[] = {
-      {"1+2*3-4/8", "6.5"}, {"2-3-4", "-5"}, {"1<2 && 2<1 || !0", "1"}, {"7%4", "3"}, {"1/0", "nan"}, {"$p*-1e2", "-700"},
+      {"1+2*3-4/8", "6.5"}, {"2-3-4", "-5"}, {"1<2 && 2<1 || !0", "1"}, {"7%4", "3"}, {"1/0", "inf"}, {"-1/0", "-inf"}, {"0/0", "nan"}, {"$p*-1e2", "-700"},
       {"'a'+1", "nil"}, {"'10'>9", "1"}, {"'10'>'9'", "0"}, {"'a'==1", "0"}, {"'a'!=1", "1"}, {"1/3", "0.333333333333"},
       {"substr('hello',-4,-1)", "ell"}, {"contains('aaa','aa')", "2"}, {"upper('café')", "CAFÉ"},
       {"format('%s%%-%s',1,NULL)", "1%-(null)"}, {"format('%d',1)", "nil"}, {"split('a, b,,')", "[a,b,]"},
@@ -49,8 +49,8 @@ TEST(Expressions, ErrorsSayWhatIsWrong) {
 }
 
 TEST(Letters, ChangeCaseBeyondAscii) {
-  EXPECT_EQ(ToLower("ÀŁŸ ΆΩ ЁЯ Ա Ế 中 \xff×"), "àłÿ άω ёя ա ế 中 \xff×");
-  EXPECT_EQ(ToUpper("àłÿ άω ёя ա ế 中 \xff÷"), "ÀŁŸ ΆΩ ЁЯ Ա Ế 中 \xff÷");
+  EXPECT_EQ(text::ToLower("ÀŁŸ ΆΩ ЁЯ Ա Ế 中 \xff×"), "àłÿ άω ёя ա ế 中 \xff×");
+  EXPECT_EQ(text::ToUpper("àłÿ άω ёя ա ế 中 \xff÷"), "ÀŁŸ ΆΩ ЁЯ Ա Ế 中 \xff÷");
 }
 
 TEST(Requests, ErrorsSayWhatIsWrong) {

@@ -37,10 +37,13 @@ struct Value {
   size_t ListBytes() const;
 
   Kind kind = Kind::kAbsent;
+  bool is_map = false;  // a list of names and values in turn, as replies show it
   double number = 0;
   std::string text = {};
   std::vector<Value> list = {};
 };
+
+using NamedValues = std::vector<std::pair<std::string, Value>>;
 
 // Orders all values: numbers (NaN last), texts, lists, nil. Returns a negative number, 0 or a positive one.
 int Compare(const Value& a, const Value& b);

@@ -253,6 +253,11 @@ std::optional<float> VectorIndex::DistanceTo(VectorRef vector, DocId doc) const 
   return space().Distance(vector, store_.VectorOf(record));
 }
 
+float VectorIndex::ErrorOf(VectorRef vector, DocId doc, float distance) const {
+  return options_.compact ? space().ErrorOf(vector, store_.VectorOf(store_.Find(doc)), distance)
+                          : 0;
+}
+
 char* VectorIndex::NodeAt(DocId doc, uint32_t level) const {
   char* const record = store_.Find(doc);
   if (record == nullptr || level == 0) return record;

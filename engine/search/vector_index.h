@@ -77,7 +77,9 @@ class VectorIndex {
 
   explicit VectorIndex(const VectorOptions& options);
 
-  // Of what it keeps.
+  const VectorOptions& options() const { return options_; }
+  // Of the vectors that it is given, and of what it keeps.
+  const VectorSpace& full_space() const { return full_space_; }
   const VectorSpace& space() const { return store_.space(); }
   // Converts a stored vector to the form of a probe.
   std::string ProbeForm(std::string_view stored) const;
@@ -86,6 +88,8 @@ class VectorIndex {
   size_t UsedBytes() const { return store_.UsedBytes() + upper_.UsedBytes() + upper_bytes_; }
   size_t steps_per_distance() const { return steps_per_distance_; }
   std::optional<float> DistanceTo(VectorRef vector, DocId doc) const;
+  // Returns how far the true distance may be from that one. Requires a document with a vector.
+  float ErrorOf(VectorRef vector, DocId doc, float distance) const;
 
   // Sets the vector, given in its stored form. The graph is not touched if it is the same. `key_hash` decides the level.
   void Put(DocId doc, std::string_view stored, uint64_t key_hash, Pace& pace);

@@ -1,10 +1,12 @@
 #include "engine/search/vector_space.h"
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <cfloat>
 #include <cmath>
 #include <cstring>
+#include <utility>
 
 #include "engine/base/check.h"
 
@@ -295,7 +297,7 @@ std::optional<std::string> VectorSpace::FromBlob(std::string_view blob) const {
     return std::nullopt;
   if (element_ == Element::kFloat16 && !AllFinite<uint16_t>(stored, 0x7c00)) return std::nullopt;
   if (element_ == Element::kBFloat16 && !AllFinite<uint16_t>(stored, 0x7f80)) return std::nullopt;
-  return stored;
+  return WithinRange(std::move(stored));
 }
 
 std::optional<std::string> VectorSpace::FromNumbers(std::span<const double> numbers) const {
@@ -305,6 +307,22 @@ std::optional<std::string> VectorSpace::FromNumbers(std::span<const double> numb
     if (!StoreElement(element_, numbers[i], &stored[i * StoredBytesOf(element_)])) {
       return std::nullopt;
     }
+  }
+  return WithinRange(std::move(stored));
+}
+
+std::string VectorSpace::WithinRange(std::string stored) const {
+  if (metric_ != Metric::kCosine) return stored;
+  const float square = kernel_(stored.data(), stored.data(), padded_);
+  if (square >= 0x1p-100f && square <= 0x1p100f) return stored;
+  const size_t bytes = StoredBytesOf(element_);
+  float largest = 0;
+  for (size_t i = 0; i < dimensions_; ++i) {
+    largest = std::max(largest, std::fabs(ElementAt(element_, &stored[i * bytes])));
+  }
+  for (size_t i = 0; largest > 0 && i < dimensions_; ++i) {
+    char* const at = &stored[i * bytes];
+    StoreElement(element_, std::ldexp(double{ElementAt(element_, at)}, -std::ilogb(largest)), at);
   }
   return stored;
 }

@@ -78,6 +78,8 @@ class VectorSpace {
  private:
   using Kernel = float (*)(const char* a, const char* b, size_t elements);
 
+  // Scales a vector whose squared length is beyond floats by a power of two, if only its direction counts.
+  std::string WithinRange(std::string stored) const;
   CompactForm FormOfCompact() const;
   // Returns the elements, which are normalized for kCosine.
   std::vector<float> ElementsOf(std::string_view stored) const;

@@ -100,6 +100,9 @@ struct ClientTracking {
 // SCRIPT DEBUG, for the next script. kApart: its writes stay unseen by others, and are dropped at the end.
 enum class ScriptDebug : uint8_t { kNo, kApart, kInPlace };
 
+// Whose module a client expects (engine/command/module_replies.h).
+enum class ClientLibrary : uint8_t { kUnnamed, kValkey, kRedis, kNodeRedis };
+
 struct Session {
   ClientId id;
   DbIndex db;
@@ -136,6 +139,7 @@ struct Session {
   bool pinned = false;  // others remember its executor, so it never moves to another
   std::string name;
   std::string library_name;
+  ClientLibrary library = ClientLibrary::kUnnamed;  // by that name, or as an endpoint tells it
   std::string library_version;
   std::string peer_address;  // "127.0.0.1:50123", "[::1]:50123", "/path/sock:0" for unix sockets
   bool came_by_ipv6() const { return peer_address.starts_with('['); }

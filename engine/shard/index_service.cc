@@ -60,10 +60,10 @@ void KeepFirstChanges(std::vector<const ChangedKey*>& changes) {
 
 // Reads a key for an index. Deadlines are left to the queries, which know the time.
 LiveIndex::Update UpdateOf(const search::Definition& definition, std::string_view key,
-                           const Entry* entry) {
+                           const Entry* entry, int64_t expired_up_to_ms = INT64_MIN) {
   LiveIndex::Update update{std::string(key)};
   if (entry == nullptr) return update;
-  const search::KeyReader reader(definition, *entry, INT64_MIN);
+  const search::KeyReader reader(definition, *entry, expired_up_to_ms);
   if (!reader.IsMember()) return update;
   absl::StatusOr<search::Document> document = reader.Read();
   if (document.ok()) {
@@ -600,6 +600,30 @@ absl::Status IndexService::Read(const search::CatalogEntry& entry, HeldTokens he
   };
   held == HeldTokens::kAll ? in_turn() : Here().queries.Run(executor_, first_.env.clock(), in_turn);
   return there ? absl::OkStatus() : IndexDropped();
+}
+
+bool IndexService::Review(const search::CatalogEntry& entry, HeldTokens held,
+                          std::span<const std::string> keys, int64_t expired_up_to_ms) {
+  bool listed = true;
+  for (const std::string& name : keys) {
+    const Key key = first_.key_map.MakeKey(name);
+    const uint32_t shard = first_.key_map.ShardOf(key);
+    WithToken(shard, held, [&] {
+      const auto current =
+          std::ranges::find(catalog_->entries, entry.live, &search::CatalogEntry::live);
+      listed = current != catalog_->entries.end();
+      if (!listed) return;
+      const Db* const db = first_.keyspaces[shard]->FindDb(current->db);
+      const EntryRef found = db == nullptr ? EntryRef() : db->FindAny(key);
+      LiveIndex::Batch batch{current->definition};
+      batch.updates.push_back(
+          UpdateOf(*current->definition, name, found ? &*found : nullptr, expired_up_to_ms));
+      current->live->Queue(std::move(batch));  // X1
+      NoteWork(kWorkPerDocument);
+    });
+    if (!listed) break;
+  }
+  return listed;
 }
 
 void IndexService::VisitShard(uint32_t shard, HeldTokens held, uint64_t mark,

@@ -85,6 +85,8 @@ class IndexService final : public SearchControl {
                     absl::FunctionRef<void(const View&)> read) override;
   absl::Status AwaitRebuild(const search::CatalogEntry& entry, HeldTokens held,
                             search::Pace& pace) override;
+  bool Review(const search::CatalogEntry& entry, HeldTokens held, std::span<const std::string> keys,
+              int64_t expired_up_to_ms) override;
   void VisitShard(uint32_t shard, HeldTokens held, uint64_t mark,
                   absl::FunctionRef<void(bool unchanged)> visit) override;
   void UseCursors(absl::FunctionRef<void(search::Cursors&)> use) override;

@@ -72,7 +72,7 @@ std::optional<OwnerStatus> OwnerStatus::Decode(std::string_view payload) {
 }
 
 uint32_t Context::FlagsOf(const Session& session) {
-  uint32_t flags = 0;
+  uint32_t flags = static_cast<uint32_t>(session.library) << kLibraryShift;
   if (session.resp == Resp::k3) flags |= kResp3;
   if (session.no_touch) flags |= kNoTouch;
   if (session.no_evict) flags |= kNoEvict;

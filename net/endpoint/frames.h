@@ -84,6 +84,10 @@ struct Context {
     kImportSource = 1 << 6,
     kOfNode = 1 << 7,  // it has all rights, whatever `user` says
   };
+  // Two bits of the flags hold the client's library.
+  static constexpr int kLibraryShift = 8;
+
+  ClientLibrary library() const { return static_cast<ClientLibrary>(flags >> kLibraryShift & 3); }
 
   bool operator==(const Context&) const = default;
   static uint32_t FlagsOf(const Session& session);

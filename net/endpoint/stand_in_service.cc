@@ -101,6 +101,7 @@ void StandInService::Adopt(const Context& context, Session& session, ReplySink& 
   session.no_evict = has(Context::kNoEvict);
   session.import_source = has(Context::kImportSource);
   session.name = context.name;
+  session.library = context.library();
   AdoptTrackingWord(session, context.tracking);
 }
 

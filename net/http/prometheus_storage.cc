@@ -43,6 +43,17 @@ bool IsBoundForClients(const config::Options& options, std::string_view address)
   });
 }
 
+// Returns whether a Content-Type names no message, or that of the path in protocol version 1.
+bool NamesMessageOfPath(std::string_view type, std::string_view path) {
+  constexpr std::string_view kParameter = "proto=";
+  const size_t at = Lower(type).find(kParameter);
+  if (at == std::string::npos) return true;
+  std::string_view name = type.substr(at + kParameter.size());
+  if (name.starts_with('"')) name.remove_prefix(1);
+  return name.substr(0, name.find_first_of("\"; \t")) ==
+         (path == kRemoteWritePath ? "prometheus.WriteRequest" : "prometheus.ReadRequest");
+}
+
 void CheckRemoteRequest(const HttpCall& call) {
   const config::Options& options = call.state().options();
   const HttpRequest& request = call.request();
@@ -54,13 +65,15 @@ void CheckRemoteRequest(const HttpCall& call) {
   }
   if (request.method != "POST") throw HttpError{405, "POST only"};
   const std::string_view type = request.Header("content-type");
-  if (!type.starts_with("application/x-protobuf") ||
-      type.find("write.v2") != std::string_view::npos) {
+  if (!type.starts_with("application/x-protobuf") || !NamesMessageOfPath(type, request.path)) {
     throw HttpError{415, "the body must be application/x-protobuf, of protocol version 1"};
   }
   const std::string_view encoding = request.Header("content-encoding");
   if (!encoding.empty() && !WordIs(encoding, "snappy")) {
     throw HttpError{415, "the body must be compressed with snappy"};
+  }
+  if (const auto other = request.OtherParameter({"prefix", "retention", "db"})) {
+    throw HttpError{400, "the URL takes prefix, retention and db, but not " + QuoteWord(*other)};
   }
 }
 

@@ -33,6 +33,16 @@ uint64_t PutBytesOf(std::span<const Label> labels, size_t samples) {
   return 3 * text_bytes + (4 + 2 * labels.size()) * kArgBytes;
 }
 
+// Returns the parameter in milliseconds, or "" if there is none.
+std::string RetentionOf(const HttpRequest& request) {
+  const std::string given = request.Parameter("retention");
+  if (given.empty()) return "";
+  const std::optional<int64_t> retention_ms = ParsePrometheusDuration(given);
+  if (!retention_ms)
+    throw HttpError{400, "retention takes milliseconds, or a duration such as 30d"};
+  return std::to_string(*retention_ms);
+}
+
 class RemoteWriter {
  public:
   RemoteWriter(HttpCall& call, LocalClient& client, Forwarder* forwarder)
@@ -40,7 +50,7 @@ class RemoteWriter {
         client_(client),
         forwarder_(forwarder),
         prefix_(call.request().Parameter("prefix")),
-        retention_(call.request().Parameter("retention")),
+        retention_(RetentionOf(call.request())),
         latest_ms_(call.state().env.clock().Wall().unix_ms() + kRemoteAheadMaxMs),
         batch_bytes_max_(std::min<uint64_t>(kWriteBatchBytes.value(), call.BytesMax() / 8)),
         batch_share_(call) {}
@@ -93,6 +103,9 @@ class RemoteWriter {
   }
 
   void Add(PrometheusSeries& series) {
+    if (const std::string_view fault = FaultOfLabels(series.labels); !fault.empty()) {
+      return NoteFailure(400, fault);
+    }
     if (series.has_histograms) NoteFailure(400, "native histograms are not stored");
     const auto is_ahead = [this](const auto& sample) { return sample.time_ms > latest_ms_; };
     if (std::erase_if(series.samples, is_ahead) > 0 && !failure_) {

@@ -22,6 +22,7 @@ constexpr uint64_t kPageSamplesOfKey = 16;
 constexpr uint64_t kReplyCopies = 4;
 constexpr uint64_t kFirstFetchBytes = 128 * 1024;
 constexpr size_t kComparisonsAtOnce = 8192;
+constexpr size_t kJudgedAtOnce = 1024;
 
 constexpr std::string_view kTooManyFetched = "ERR TSDB: more than ";
 constexpr std::string_view kUnknownToOlderNode = "ERR TSDB: unknown argument";
@@ -33,6 +34,12 @@ class SeriesReader {
         call_(call),
         client_(client),
         sink_(sink),
+        prefix_(call.request().Parameter("prefix")),
+        wants_compactions_(std::ranges::any_of(query.matchers,
+                                               [](const std::string& matcher) {
+                                                 return matcher.starts_with("time_bucket=") ||
+                                                        matcher.starts_with("time_bucket!");
+                                               })),
         page_samples_(std::min<uint64_t>(kReadPageSamples.value(), call.BytesMax() / 512)),
         list_share_(call) {}
 
@@ -56,8 +63,7 @@ class SeriesReader {
 
   PeerCommand FetchFrom(int64_t from_ms) const {
     return {"TS._FETCH", std::to_string(std::max<int64_t>(from_ms, 0)),
-            std::to_string(std::max<int64_t>(query_.to_ms, 0)), "PREFIX",
-            call_.request().Parameter("prefix")};
+            std::to_string(std::max<int64_t>(query_.to_ms, 0)), "PREFIX", prefix_};
   }
 
   PeerCommand Filtered(const PeerCommand& options) const {
@@ -65,12 +71,28 @@ class SeriesReader {
     command.insert(command.end(), options.begin(), options.end());
     command.emplace_back("FILTER");
     command.insert(command.end(), query_.matchers.begin(), query_.matchers.end());
-    // Automatic compactions have the labels of their source, and would count twice in a sum.
-    const bool wants_compactions =
-        std::any_of(query_.matchers.begin(), query_.matchers.end(),
-                    [](const std::string& matcher) { return matcher.starts_with("time_bucket="); });
-    if (!wants_compactions) command.emplace_back("time_bucket=");
     return command;
+  }
+
+  // Returns false for what the filter matches, but the client did not ask for.
+  bool IsWanted(const ListedSeries& series) const {
+    std::vector<Label> labels = timeseries::LabelsOfListed(series);
+    // Automatic compactions have the labels of their source, and would count twice in a sum.
+    const auto bucket = std::ranges::find(labels, "time_bucket", &Label::name);
+    if (!series.key.ends_with('}') && bucket != labels.end() &&
+        std::ranges::count(labels, "aggregation", &Label::name) > 0) {
+      // Where the source has a label of that name, the query means the source.
+      const std::string_view suffix = series.key.substr(series.key.rfind('}') + 1);
+      if (!wants_compactions_ || suffix.find("_" + std::string(bucket->value)) == suffix.npos)
+        return false;
+      std::erase_if(labels, [](const Label& label) {
+        return label.name == "time_bucket" || label.name == "aggregation";
+      });
+    }
+    if (prefix_.empty()) return true;
+    // A longer prefix that begins with this one belongs to another Prometheus.
+    const size_t name_at = series.key.find(SeriesNameOf(labels), prefix_.size());
+    return name_at == std::string_view::npos || name_at == prefix_.size();
   }
 
   // The size of a reply is not known before it is made. So this takes memory for a limit, and raises the limit until the reply fits.
@@ -92,7 +114,11 @@ class SeriesReader {
     list_share_.Grow(count * sizeof(ListedSeries));
     std::vector<ListedSeries> all;
     all.reserve(count);
-    for (VarintDecoder in(list); !in.done();) all.push_back(timeseries::ReadListed(in));
+    for (VarintDecoder in(list); !in.done();) {
+      if (const ListedSeries series = timeseries::ReadListed(in); IsWanted(series))
+        all.push_back(series);
+      if (--count % kJudgedAtOnce == 0) call_.GiveWay();
+    }
     size_t comparisons = 0;
     std::sort(all.begin(), all.end(), [&](const ListedSeries& a, const ListedSeries& b) {
       if (++comparisons % kComparisonsAtOnce == 0) call_.GiveWay();
@@ -188,6 +214,8 @@ class SeriesReader {
   HttpCall& call_;
   LocalClient& client_;
   SeriesSink& sink_;
+  const std::string prefix_;
+  const bool wants_compactions_;
   const uint64_t page_samples_;
   HttpCall::Share list_share_;
 };

@@ -118,6 +118,17 @@ std::string HttpRequest::Parameter(std::string_view name) const {
   return {};
 }
 
+std::optional<std::string_view> HttpRequest::OtherParameter(
+    std::initializer_list<std::string_view> known) const {
+  for (std::string_view rest = query; !rest.empty();) {
+    std::string_view pair = CutHttpPart(rest, "&");
+    if (pair.empty()) continue;
+    const std::string_view name = CutHttpPart(pair, "=");
+    if (std::ranges::count(known, name) == 0) return name;
+  }
+  return std::nullopt;
+}
+
 std::optional<HttpRequest::Login> HttpRequest::BasicLogin() const {
   std::string_view encoded = Header("authorization");
   if (!WordIs(CutHttpPart(encoded, " "), "basic")) return std::nullopt;

@@ -2,6 +2,7 @@
 // The head of an HTTP/1 request, a body in chunks, and a response. Pure.
 
 #include <cstdint>
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,6 +17,9 @@ struct HttpRequest {
   std::string_view Header(std::string_view name) const;
   // Returns the decoded value of a parameter of the query, or "".
   std::string Parameter(std::string_view name) const;
+  // Returns the name of the first parameter that is none of these.
+  std::optional<std::string_view> OtherParameter(
+      std::initializer_list<std::string_view> known) const;
 
   struct Login {
     std::string user;

@@ -4,6 +4,8 @@
 #include <bit>
 #include <cstring>
 
+#include "engine/base/number.h"
+#include "engine/base/plain_text.h"
 #include "engine/base/varint_codec.h"
 
 namespace norn::net {
@@ -51,12 +53,11 @@ bool ForEachField(std::string_view message, absl::FunctionRef<bool(const ProtoFi
 }
 
 bool ParseProtoLabel(std::string_view message, Label& label) {
-  const bool ok = ForEachField(message, [&](const ProtoField& field) {
+  return ForEachField(message, [&](const ProtoField& field) {
     if (field.tag == ProtoTag(1, kProtoBytes)) label.name = field.bytes;
     if (field.tag == ProtoTag(2, kProtoBytes)) label.value = field.bytes;
     return true;
   });
-  return ok && !label.name.empty();
 }
 
 bool ParseProtoSample(std::string_view message, timeseries::Sample* sample) {
@@ -73,14 +74,12 @@ bool ParseProtoSample(std::string_view message, timeseries::Sample* sample) {
 template <typename TakeLabel, typename TakeSample>
 bool WalkProtoSeries(std::string_view message, TakeLabel take_label, TakeSample take_sample,
                      bool* has_histograms) {
-  bool has_labels = false;
-  const bool ok = ForEachField(message, [&](const ProtoField& field) {
+  return ForEachField(message, [&](const ProtoField& field) {
     *has_histograms |= field.tag == ProtoTag(4, kProtoBytes);
     if (field.tag == ProtoTag(1, kProtoBytes)) {
       Label label;
       if (!ParseProtoLabel(field.bytes, label)) return false;
       if (!label.value.empty()) take_label(label);
-      has_labels |= !label.value.empty();
     } else if (field.tag == ProtoTag(2, kProtoBytes)) {
       timeseries::Sample sample{};
       if (!ParseProtoSample(field.bytes, &sample)) return false;
@@ -88,7 +87,6 @@ bool WalkProtoSeries(std::string_view message, TakeLabel take_label, TakeSample 
     }
     return true;
   });
-  return ok && has_labels;
 }
 
 std::string InDoubleQuotes(std::string_view text) {
@@ -179,6 +177,38 @@ bool ParseSeries(std::string_view message, PrometheusSeries* series) {
     std::stable_sort(labels.begin(), labels.end(), by_name);
   }
   return ok;
+}
+
+std::string_view FaultOfLabels(std::span<const Label> labels) {
+  if (labels.empty()) return "a series has no labels";
+  if (labels[0].name.empty()) return "a label has no name";
+  for (size_t i = 0; i < labels.size(); ++i) {
+    if (!IsUtf8(labels[i].name) || !IsUtf8(labels[i].value)) return "a label is not valid UTF-8";
+    if (i > 0 && labels[i].name == labels[i - 1].name) return "a series has one label name twice";
+  }
+  return "";
+}
+
+std::optional<int64_t> ParsePrometheusDuration(std::string_view text) {
+  constexpr int64_t kDayMs = 86'400'000;
+  constexpr std::pair<std::string_view, int64_t> kUnits[] = {
+      {"y", 365 * kDayMs}, {"w", 7 * kDayMs}, {"d", kDayMs}, {"h", 3'600'000},
+      {"m", 60'000},       {"s", 1000},       {"ms", 1}};
+  if (const std::optional<int64_t> plain_ms = ParseInt64(text)) {
+    return *plain_ms >= 0 ? plain_ms : std::nullopt;
+  }
+  if (text.empty()) return std::nullopt;
+  int64_t sum_ms = 0;
+  for (const auto& [unit, unit_ms] : kUnits) {
+    const size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
+    const size_t end = std::min(text.find_first_of("0123456789", digits), text.size());
+    if (text.substr(digits, end - digits) != unit) continue;
+    const std::optional<int64_t> count = ParseInt64(text.substr(0, digits));
+    if (!count || *count > (INT64_MAX - sum_ms) / unit_ms) return std::nullopt;
+    sum_ms += *count * unit_ms;
+    text.remove_prefix(end);
+  }
+  return text.empty() ? std::optional(sum_ms) : std::nullopt;
 }
 
 std::optional<std::vector<PrometheusSeries>> ParseWriteRequest(std::string_view bytes) {

@@ -49,6 +49,12 @@ std::optional<SeriesCounts> CountSeries(std::string_view message);
 // Replaces `*series`, and sorts its labels by name. Skips exemplars.
 bool ParseSeries(std::string_view message, PrometheusSeries* series);
 
+// Returns why Prometheus would refuse a series with these labels, or "". Requires them sorted by name.
+std::string_view FaultOfLabels(std::span<const Label> labels);
+
+// Reads milliseconds, or a duration as Prometheus' configuration writes it: "30d", "1h30m".
+std::optional<int64_t> ParsePrometheusDuration(std::string_view text);
+
 // ---- whole requests ----
 
 // Skips metadata.

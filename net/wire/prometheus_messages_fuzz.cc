@@ -21,6 +21,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   CHECK(body.size() <= size);
   net::PrometheusSeries one;
   CHECK(net::CountSeries(bytes).has_value() == net::ParseSeries(bytes, &one));
+  net::FaultOfLabels(one.labels);
+  CHECK(net::ParsePrometheusDuration(bytes).value_or(0) >= 0);
   net::ParseReadRequest(bytes);
   const auto series = net::ParseWriteRequest(bytes);
   if (!series) return 0;

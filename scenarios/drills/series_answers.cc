@@ -63,22 +63,19 @@ class BucketAnswers {
     for (int64_t at_ms = from_ms; at_ms <= to_ms; at_ms = buckets.back().second) {
       buckets.push_back(question_.BucketOf(at_ms));
     }
-    if (question_.backward) std::reverse(buckets.begin(), buckets.end());
     RowsByTime rows;
-    std::vector<double> previous;
     for (const auto& [start_ms, end_ms] : buckets) {
-      const std::optional<std::vector<double>> row = RowOf(start_ms, end_ms, previous);
+      const std::optional<std::vector<double>> row = RowOf(start_ms, end_ms);
       if (!row) continue;
       const int64_t middle_ms = start_ms + (end_ms - start_ms) / 2;
       const std::string& stamp = question_.stamp;
-      rows[stamp == "start" ? start_ms : stamp == "mid" ? middle_ms : end_ms] = previous = *row;
+      rows[stamp == "start" ? start_ms : stamp == "mid" ? middle_ms : end_ms] = *row;
     }
     return rows;
   }
 
  private:
-  std::optional<std::vector<double>> RowOf(int64_t start_ms, int64_t end_ms,
-                                           const std::vector<double>& previous) const {
+  std::optional<std::vector<double>> RowOf(int64_t start_ms, int64_t end_ms) const {
     const int64_t from_ms = std::max(start_ms, question_.from_ms);
     const int64_t last_ms = std::min(end_ms - 1, question_.to_ms);
     std::vector<double> values;
@@ -95,10 +92,8 @@ class BucketAnswers {
       shown |= aggregator.starts_with("count") ? value > 0 : has_number;
       if (aggregator == "twa" && (has_number || (has_before && has_behind))) {
         value = MeanHeight(numbers_, from_ms, std::min(end_ms, question_.to_ms));
-      } else if (aggregator == "last" && !has_number && question_.fills_gaps) {
-        if (!question_.backward && has_before) value = std::prev(first)->second;
-        if (question_.backward && has_behind) value = behind->second;
-        if (question_.backward && !previous.empty()) value = previous[row.size()];
+      } else if (aggregator == "last" && !has_number && question_.fills_gaps && has_before) {
+        value = std::prev(first)->second;
       }
       row.push_back(value);
     }

@@ -292,7 +292,10 @@ class SeriesQueriesDrill {
           rows[time_ms].push_back(values[0]);
         }
       }
-      for (auto& [time_ms, values] : rows) values = {AggregateOfValues(reducer, values)};
+      for (auto& [time_ms, values] : rows) {
+        const bool is_gap = reducer == "sum" && AggregateOfValues("count", values) == 0;
+        values = {is_gap ? values[0] : AggregateOfValues(reducer, values)};
+      }
       expected = Concatenated(
           expected,
           resp3_ ? Args("side={0} side {0} reducers {1} sources s{0} s{2}", side, reducer, side + 2)

@@ -45,9 +45,10 @@ bool IsAtRest(const ExecutorState& first, const search::Catalog& catalog) {
   });
 }
 
-std::optional<search::Document> DocumentOf(const search::Definition& definition, const Entry& key) {
+std::optional<search::Document> DocumentOf(const search::Definition& definition, const Entry& key,
+                                           int64_t expired_up_to_ms = INT64_MIN) {
   if (!definition.Covers(key.key())) return std::nullopt;
-  const search::KeyReader reader(definition, key, INT64_MIN);
+  const search::KeyReader reader(definition, key, expired_up_to_ms);
   if (!reader.IsMember()) return std::nullopt;
   absl::StatusOr<search::Document> document = reader.Read();
   if (!document.ok()) return std::nullopt;
@@ -61,6 +62,17 @@ std::string_view FaultOf(const search::Index& index, std::optional<search::DocId
   if (index.doc(*doc).deadline_ms != document.deadline_ms) return "has another deadline for";
   const bool same = index.doc(*doc).fingerprint == document.Fingerprint();
   return same || !complete ? "" : "has other values for";
+}
+
+// Returns whether the index has the key as it is after one of the deadlines of its fields, which a query has had it review.
+bool IsReviewed(const search::Index& index, const search::Definition& definition, const Entry& key,
+                std::optional<search::Document> document) {
+  const std::optional<search::DocId> doc = index.Find(key.key());
+  while (document && document->review_ms != search::Document::kNeverExpires) {
+    document = DocumentOf(definition, key, document->review_ms);
+    if (document ? FaultOf(index, doc, *document, true).empty() : !doc) return true;
+  }
+  return false;
 }
 
 std::string CompareIndex(const ExecutorState& first, const search::CatalogEntry& entry,
@@ -79,7 +91,8 @@ std::string CompareIndex(const ExecutorState& first, const search::CatalogEntry&
       const std::optional<search::DocId> doc = state.index.Find(key.key());
       documents += doc ? 1 : 0;
       const std::string_view fault = FaultOf(state.index, doc, *document, complete);
-      if (!fault.empty()) wrong = fmt::format("{} the key {}", fault, QuoteWord(key.key()));
+      if (fault.empty() || IsReviewed(state.index, *entry.definition, key, document)) return;
+      wrong = fmt::format("{} the key {}", fault, QuoteWord(key.key()));
     });
   }
   // A field that the definition has just gained may have a wrong value in a key that the backfill has not reached.

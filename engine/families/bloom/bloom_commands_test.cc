@@ -113,7 +113,7 @@ TEST_F(BloomCommands, Info) {
   session().resp = Resp::k3;
   EXPECT_EQ(RunBytes({"BF.INFO", "k", "ERROR"}), "%1\r\n+Error rate\r\n,0.01\r\n");
   EXPECT_EQ(RunBytes({"BF.ADD", "fixed", "a"}), "#t\r\n");
-  session().library_name = "valkey-py";
+  session().library = ClientLibrary::kValkey;
   EXPECT_EQ(RunBytes({"BF.INFO", "k", "ERROR"}), ",0.01\r\n");
   EXPECT_EQ(RunBytes({"BF.INFO", "fixed"}).substr(0, 13), "*12\r\n+Capacit");
   EXPECT_EQ(RunBytes({"BF.ADD", "k", "a"}), ":1\r\n");

@@ -51,7 +51,7 @@ constexpr Property kProperties[] = {
 
 void ReplyAll(CommandContext& c, const BloomValue& filter) {
   const bool scales = filter.settings().expansion != 0;
-  const bool as_redis = WantsRedisResp3(c);
+  const bool as_redis = WantsRedisModule(c);
   const auto is_listed = [&](const Property& property) {
     return as_redis ? !property.only_valkey : scales || !property.only_scaling;
   };

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "engine/command/access_control.h"
+#include "engine/command/module_replies.h"
 #include "engine/command/node_control.h"
 #include "engine/command/replication_control.h"
 #include "engine/command/replies.h"
@@ -114,6 +115,7 @@ void ClientSetInfo(CommandContext& c) {
         "ERR {} cannot contain spaces, newlines or special characters.", UpToNul(c.word(2))));
   }
   (is_name ? c.session.library_name : c.session.library_version) = c.word(3);
+  if (is_name) c.session.library = LibraryOf(c.word(3));
   c.reply.Ok();
 }
 

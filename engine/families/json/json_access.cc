@@ -2,7 +2,10 @@
 
 #include <algorithm>
 
+#include "engine/base/number.h"
 #include "engine/command/command_budget.h"
+#include "engine/command/module_replies.h"
+#include "engine/families/json/path_value.h"
 
 namespace norn::json {
 namespace {
@@ -175,6 +178,20 @@ void ReplyIntegers(CommandContext& c, const Targets& targets, const std::vector<
   for (size_t i = 0; i < integers.size(); ++i) {
     targets.wanted[i] ? c.reply.Integer(integers[i]) : c.reply.Null();
   }
+}
+
+bool WritesAsRedis(const CommandContext& c) {
+  return !c.session.from_primary && WantsRedisModule(c);
+}
+
+void PropagateDocument(CommandContext& c) {
+  if (!c.effect.wanted()) return;
+  const Key key = c.KeyAt(1);
+  const EntryRef entry = c.DbFor(key).FindAny(key);
+  const Document& document = *kDocuments.Find(entry);
+  c.effect.Instead({"JSON.SET", key.bytes, ".", TextOf(document, document.root())});
+  if (!entry->has_deadline()) return;
+  c.effect.Instead({"PEXPIREAT", key.bytes, Int64Text(entry->deadline_ms()).view()});
 }
 
 void NotifyJson(CommandContext& c, std::string_view event, std::string_view key) {

@@ -168,15 +168,20 @@ void ArrTrim(CommandContext& c) {
   const std::optional<Targets> targets = FindTargets(c, c.word(2), kWantedArray);
   if (!targets) return;
   std::vector<int64_t> sizes(targets->places.size());
-  Change(c, targets->key, "json.arrtrim", [&](Document& document) {
+  const bool from_end = (*first < 0 || *last < 0) && WritesAsRedis(c);
+  const bool trimmed = Change(c, targets->key, "json.arrtrim", [&](Document& document) {
     bool changed = false;
     ForEachArray(*targets, [&](const Place& place, size_t i) {
       const int64_t size = SizeAt(document, place);
-      sizes[i] = size == 0 ? 0 : Trim(document, place, *first, *last);
+      const auto index = [&](int64_t given) {
+        return from_end && given < 0 ? given + size : given;
+      };
+      sizes[i] = size == 0 ? 0 : Trim(document, place, index(*first), index(*last));
       changed |= sizes[i] != size;
     });
     return changed;
   });
+  if (trimmed && from_end) PropagateDocument(c);
   ReplyIntegers(c, *targets, sizes, LegacyReply::kFirst);
 }
 

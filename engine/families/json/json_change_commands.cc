@@ -230,17 +230,23 @@ void Clear(CommandContext& c) {
       FindTargets(c, c.count() == 3 ? c.word(2) : ".", kWantedAny);
   if (!targets) return;
   int64_t cleared = 0;
+  bool has_left_some = false;
   Change(c, targets->key, "json.clear", [&](Document& document) {
     for (const Place& place : targets->places) {
       const Value value = document.Find(place);
       if (!value) continue;  // within one that was cleared
       const std::string packed = Cleared(value);
       if (packed.empty()) continue;
+      if ((value.kind() == Kind::kString || value.IsBool()) && WritesAsRedis(c)) {
+        has_left_some = true;
+        continue;
+      }
       document.Replace(place, packed);
       ++cleared;
     }
     return cleared > 0;
   });
+  if (cleared > 0 && has_left_some) PropagateDocument(c);
   c.reply.Integer(cleared);
 }
 

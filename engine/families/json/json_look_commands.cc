@@ -48,8 +48,14 @@ struct Range {
   int64_t end = 0;
 };
 
-int64_t IndexOf(Value array, Value wanted, Range range) {
+// `from_end`: negative indexes count from the end, as in Redis' module.
+int64_t IndexOf(Value array, Value wanted, Range range, bool from_end) {
   const auto size = static_cast<int64_t>(CountItems(array));
+  if (from_end && range.begin < 0) range.begin += size;
+  if (from_end && range.end < 0) {
+    range.end += size;
+    if (range.end <= 0) return -1;
+  }
   const int64_t end = range.end == 0 || range.end == -1 ? size : std::min(range.end, size);
   int64_t index = 0;
   for (Items items(array); items.Next() && index < end; ++index) {
@@ -126,8 +132,9 @@ void ArrIndex(CommandContext& c) {
   if (const ErrorText error = sought.Read(*key->document, c.word(3)); !error.empty()) {
     return c.reply.Error(error);
   }
-  ReplyEach(c, *found, kWantedArray,
-            [&](Value value) { c.reply.Integer(IndexOf(value, sought.value(), range)); });
+  ReplyEach(c, *found, kWantedArray, [&](Value value) {
+    c.reply.Integer(IndexOf(value, sought.value(), range, WantsRedisModule(c)));
+  });
 }
 
 void ArrLen(CommandContext& c) {
@@ -150,7 +157,10 @@ void ObjKeys(CommandContext& c) {
   const std::vector<Value>& values = answer->found.values;
   if (!answer->found.legacy) {
     c.reply.Array(values.size());
-    for (const Value value : values) ReplyKeys(c, *answer->document, value);
+    for (const Value value : values) {
+      const bool is_null = value.kind() != Kind::kObject && WantsRedisModule(c);
+      is_null ? c.reply.Null() : ReplyKeys(c, *answer->document, value);
+    }
     return;
   }
   if (std::none_of(values.begin(), values.end(), kWantedObject.is)) {

@@ -3,8 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/arg_cursor.h"
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
+#include "engine/command/inexact_arguments.h"
+#include "engine/command/module_replies.h"
+#include "engine/command/node_control.h"
 #include "engine/families/json/json_access.h"
 #include "engine/families/json/json_handlers.h"
 #include "engine/families/json/measure.h"
@@ -138,6 +142,22 @@ std::vector<Place> FromTheEnd(const std::vector<Match>& matches) {
   return places;
 }
 
+// Counts the places that lie within no other.
+int64_t CountOutermost(std::vector<Place> places) {
+  std::sort(places.begin(), places.end());
+  int64_t count = 0;
+  const Place* outer = nullptr;
+  for (const Place& place : places) {
+    if (outer != nullptr && outer->size() < place.size() &&
+        std::equal(outer->begin(), outer->end(), place.begin())) {
+      continue;
+    }
+    outer = &place;
+    ++count;
+  }
+  return count;
+}
+
 // False: it changed nothing. `deadline_ms`: the key's, which stays.
 bool MergeAt(CommandContext& c, Document& document, int64_t deadline_ms, const Selector& selector,
              const Document& patch) {
@@ -174,12 +194,18 @@ bool MergeAt(CommandContext& c, Document& document, int64_t deadline_ms, const S
 namespace handlers {
 
 void Set(CommandContext& c) {
-  if (c.count() > 5) return ReplyWrongArity(c);
-  SetIf set_if = SetIf::kAlways;
-  if (c.count() == 5) {
-    set_if = WordIs(c.word(4), "nx") ? SetIf::kNew : SetIf::kThere;
-    if (set_if == SetIf::kThere && !WordIs(c.word(4), "xx")) return c.reply.Error(kCommandSyntax);
+  ArgCursor options(c.words.subspan(4));
+  const SetIf set_if = options.Accept("nx")   ? SetIf::kNew
+                       : options.Accept("xx") ? SetIf::kThere
+                                              : SetIf::kAlways;
+  const bool has_float_type = options.left() == 2 && options.Accept("fpha");
+  if (has_float_type) {
+    const bool known = options.Accept("bf16") || options.Accept("fp16") || options.Accept("fp32") ||
+                       options.Accept("fp64");
+    if (!known) return c.reply.Error(kCommandSyntax);
+    c.node.WarnOnce(Inexact::kFloatArrays);
   }
+  if (!options.done()) return c.count() > 5 ? ReplyWrongArity(c) : c.reply.Error(kCommandSyntax);
   const std::optional<DocumentKey> key = FindDocumentForWrite(c, 1);
   if (!key) return;
   const bool is_new = key->document == nullptr;
@@ -194,6 +220,7 @@ void Set(CommandContext& c) {
     NotifyJson(c, "json.set", key->key.bytes);
   }
   if (!result.error.empty()) return c.reply.Error(result.error);
+  if (has_float_type && !result.refused) c.effect.Instead(c.words.first(c.count() - 2));
   result.refused ? c.reply.Null() : c.reply.Ok();
 }
 
@@ -285,12 +312,13 @@ void Del(CommandContext& c) {
   if (error == kInvalidPath || error == kPathNotThere) return c.reply.Integer(0);
   if (!error.empty()) return c.reply.Error(error);
   selector.DropRepeated();
+  std::vector<Place> places = FromTheEnd(selector.matches());
   int64_t erased = 0;
   Change(c, *key, "json.del", [&](Document& document) {
-    for (const Place& place : FromTheEnd(selector.matches())) erased += document.EraseAt(place);
+    for (const Place& place : places) erased += document.EraseAt(place);
     return erased > 0;
   });
-  c.reply.Integer(erased);
+  c.reply.Integer(erased > 1 && WantsRedisModule(c) ? CountOutermost(std::move(places)) : erased);
 }
 
 }  // namespace handlers

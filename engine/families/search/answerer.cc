@@ -21,9 +21,17 @@ Answerer::Answerer(CommandContext& c, const Indexes& indexes, const OpenIndex& i
       index_(index),
       request_(request),
       budget_(budget),
-      run_(c, index, request, budget) {}
+      run_(c, index, request, budget) {
+  if (!request.inexact.empty()) c.node.WarnOnce(request.inexact);
+}
 
 bool Answerer::is_local() const { return ClusterLinksOf(c_) == nullptr || request_.local_only; }
+
+std::vector<std::string_view> Answerer::PortableArgs() const {
+  const std::vector<std::string>& rewritten = request_.portable_args;
+  if (rewritten.empty()) return {c_.words.begin() + 2, c_.words.end()};
+  return {rewritten.begin(), rewritten.end()};
+}
 
 bool Answerer::may_be_partial() const {
   return request_.partial.value_or(c_.options.search_enable_partial_results);
@@ -49,7 +57,9 @@ absl::StatusOr<std::vector<NamedValues>> Answerer::RunStages(
     const AggregateRequest& request, absl::FunctionRef<absl::Status(Pipeline&)> feed) {
   Pipeline pipeline(request.stages, LimitsOf(c_).rows_max, pace());
   if (absl::Status fed = feed(pipeline); !fed.ok()) return fed;
-  return Finish(request, pipeline);
+  absl::StatusOr<std::vector<NamedValues>> rows = Finish(request, pipeline);
+  if (rows.ok()) total_ = pipeline.Total().value_or(rows->size());
+  return rows;
 }
 
 absl::StatusOr<std::vector<NamedValues>> Answerer::Finish(const AggregateRequest& request,
@@ -139,12 +149,9 @@ absl::StatusOr<std::string> Answerer::GatherStatistics(Coordinator::Question que
 absl::StatusOr<std::vector<std::string>> Answerer::Gather(PartRequest::Kind kind,
                                                           const SlotSet* slots) {
   if (indexes_.cluster == nullptr) return NotInTransaction();
-  Coordinator::Question question{kind,
-                                 index_.entry,
-                                 c_.word(1),
-                                 c_.words.subspan(2),
-                                 DeadlineOf(c_, request_),
-                                 may_be_partial()};
+  const std::vector<std::string_view> args = PortableArgs();
+  Coordinator::Question question{
+      kind, index_.entry, c_.word(1), args, DeadlineOf(c_, request_), may_be_partial()};
   ClientWatch client(c_.session, c_.instant);
   question.client = &client;
   absl::StatusOr<std::string> statistics = std::string();
@@ -167,14 +174,11 @@ void Answerer::GiveBack(const std::vector<std::string>& payloads) {
 
 absl::StatusOr<Found> Answerer::SearchHere() {
   const std::unique_ptr<Scope> own = OwnScope();
-  absl::StatusOr<Page> page = run_.Find([&] { return own.get(); });
-  if (!page.ok()) return page.status();
-  timed_out_ = pace().stopped();
-  const size_t hits = page->hits.size();
-  size_t gone = 0;
-  Found found = run_.LoadPage(*page, /*may_stop=*/!may_be_partial(), [&](const Hit&) { ++gone; });
-  found.total -= gone;
-  timed_out_ |= found.rows.size() + gone < hits;
+  auto loaded = run_.FindAndLoad([&] { return own.get(); }, /*may_stop=*/!may_be_partial());
+  if (!loaded.ok()) return loaded.status();
+  Found found = std::move(loaded->found);
+  found.total -= loaded->gone.size();
+  timed_out_ = loaded->timed_out;
   timed_out_ |= request_.markup && pace().stopped();  // some words may lack their marks
   const auto before = [this](const FoundRow& a, const FoundRow& b) {
     return ComesBefore(request_.selection, a.hit, b.hit);

@@ -15,7 +15,7 @@ namespace norn::search {
 
 class Answerer {
  public:
-  // All arguments outlive it. Other nodes are sent the words of `c`, from the name of the index on.
+  // All arguments outlive it. `request` was parsed from the arguments of `c`.
   Answerer(CommandContext& c, const Indexes& indexes, const OpenIndex& index,
            const Request& request, RequestBudget& budget);
 
@@ -24,6 +24,10 @@ class Answerer {
   // What makes the result partial, or "".
   const std::string& warning() const { return warning_; }
   bool is_local() const;
+  // Returns the arguments from the query on, as other nodes are sent them.
+  std::vector<std::string_view> PortableArgs() const;
+  // Of the last Aggregate: its rows before they were cut to a page.
+  size_t total() const { return total_; }
 
   // `kind` tells the shards how to read the arguments.
   absl::StatusOr<Found> Search(PartRequest::Kind kind);
@@ -69,6 +73,7 @@ class Answerer {
   QueryRun run_;
   std::string warning_;
   std::vector<std::string> nodes_;  // of the payloads that were gathered last
+  size_t total_ = 0;
   bool timed_out_ = false;
 };
 

@@ -34,7 +34,7 @@ Cursors::Owner OwnerOfCursor(const CommandContext& c, const OpenIndex& index) {
 // The shards' nearest neighbours and scores have to be merged over all slots.
 bool CanStream(const AggregateRequest& request, bool is_local) {
   const Selection& selection = request.selection;
-  return !KeepsRows(request.stages) &&
+  return !KeepsRows(request.stages) && !request.with_count &&
          (is_local || (!selection.query.knn && !selection.scoring.ranks));
 }
 
@@ -54,7 +54,8 @@ class CursorFeed {
   }
 
   absl::Status Begin() {
-    rest_.args.assign(c_.words.begin() + 2, c_.words.end());
+    const std::vector<std::string_view> args = query_.PortableArgs();
+    rest_.args.assign(args.begin(), args.end());
     if (query_.is_local()) return End(FindHits());
     rest_.slots = SlotSet::All();
     rest_.window_slots = kWindowSlotsMin;
@@ -184,7 +185,8 @@ absl::Status Refill(CommandContext& c, const Indexes& indexes, const OpenIndex& 
   as_query.words = args;
   absl::Status status;
   const auto refill = [&] {
-    const auto request = ParseAggregate(as_query.words.subspan(2), index.definition(), LimitsOf(c));
+    const auto request =
+        ParseAggregate(as_query.words.subspan(2), index.definition(), PortableLimitsOf(c));
     status = request.status();
     if (!status.ok()) return;
     Answerer query(as_query, indexes, index, *request, budget);
@@ -220,6 +222,7 @@ void ReadCursor(CommandContext& c, const Indexes& indexes, const OpenIndex& inde
   }
   CursorBatch batch;
   if (status.ok()) batch.rows = cursor->TakeBatch();
+  batch.total = cursor->total;
   const bool stays = status.ok() ? !cursor->is_over() : MayReadAgain(status);
   index.control.UseCursors([&](Cursors& cursors) {
     if (stays && cursors.Return(id, cursor, c.node.env().clock().Now())) batch.id = id;
@@ -279,8 +282,10 @@ absl::StatusOr<CursorBatch> OpenCursor(CommandContext& c, const OpenIndex& index
     absl::StatusOr<std::vector<NamedValues>> rows = query.Aggregate(request);
     if (!rows.ok()) return rows.status();
     for (NamedValues& row : *rows) cursor->Add(std::move(row));
+    cursor->total = query.total();
   }
   CursorBatch batch{cursor->TakeBatch()};
+  batch.total = cursor->total;
   if (absl::Status room = query.TakeReplyOf(batch.rows); !room.ok()) return room;
   // Clients expect a cursor after a full batch, even if no row is left.
   if (batch.rows.size() < request.cursor_count) return batch;
@@ -292,7 +297,7 @@ absl::StatusOr<CursorBatch> OpenCursor(CommandContext& c, const OpenIndex& index
 
 void ReplyCursorBatch(CommandContext& c, const CursorBatch& batch, std::string_view warning) {
   c.reply.Array(2);
-  ReplyRows(c, batch.rows, warning);
+  ReplyRows(c, batch.total.value_or(batch.rows.size()), batch.rows, warning);
   c.reply.Integer(static_cast<int64_t>(batch.id));
 }
 

@@ -19,7 +19,8 @@ namespace norn::search {
 
 struct CursorBatch {
   std::vector<NamedValues> rows;
-  uint64_t id = 0;  // of the cursor that has the rest; 0: there is none
+  uint64_t id = 0;                   // of the cursor that has the rest; 0: there is none
+  std::optional<size_t> total = {};  // of all batches, if that is known
 };
 
 // Returns the first batch of `query`, which was made of `request`. Parks.

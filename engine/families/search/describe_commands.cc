@@ -1,10 +1,11 @@
-// FT.INFO, FT._LIST, FT.ALIASLIST and FT.SYNDUMP. Some clients read FT.INFO by position, so the order of a definition and of an attribute is fixed.
+// FT.INFO, FT._LIST, FT.ALIASLIST, FT._ALIASLIST and FT.SYNDUMP. Some clients read FT.INFO by position, so the order of a definition and of an attribute is fixed.
 
 #include <fmt/format.h>
 
 #include <utility>
 
 #include "engine/command/module_replies.h"
+#include "engine/command/node_control.h"
 #include "engine/families/cluster_links.h"
 #include "engine/families/search/index_figures.h"
 #include "engine/families/search/query_run.h"
@@ -151,6 +152,11 @@ void DescribeFigures(CommandContext& c, InfoPairs& pairs, const search::IndexFig
   errors.End();
 }
 
+bool IsListedFor(const CommandContext& c, const search::CatalogEntry& entry) {
+  return entry.db == c.session.db &&
+         search::HasRight(c, *entry.definition, search::KeyRight::kRead);
+}
+
 void ReplyIndexNames(CommandContext& c, const std::vector<std::string>& names) {
   WantsRedisResp3(c) ? c.reply.Set(names.size()) : c.reply.Array(names.size());
   for (const std::string& name : names) c.reply.Bulk(name);
@@ -208,7 +214,9 @@ void FtInfo(CommandContext& c) {
       request.partial = true;
     } else if (args.Accept("allshards")) {
       request.partial = false;
-    } else if (!args.Accept("primary") && !args.Accept("cluster") && !args.Accept("consistent") &&
+    } else if (args.Accept("cluster")) {
+      c.node.WarnOnce(Inexact::kInfoOfCluster);
+    } else if (!args.Accept("primary") && !args.Accept("consistent") &&
                !args.Accept("inconsistent")) {
       args.FailUnknown();
       return search::ReplyError(c, args.status());
@@ -228,10 +236,7 @@ void FtList(CommandContext& c) {
   if (!indexes) return;
   std::vector<std::string> names;
   for (const search::CatalogEntry& entry : indexes->catalog->entries) {
-    if (entry.db == c.session.db &&
-        search::HasRight(c, *entry.definition, search::KeyRight::kRead)) {
-      names.push_back(entry.name);
-    }
+    if (IsListedFor(c, entry)) names.push_back(entry.name);
   }
   ReplyIndexNames(c, names);
 }
@@ -248,6 +253,22 @@ void FtSynDump(CommandContext& c) {
              }
              return absl::OkStatus();
            });
+}
+
+void FtAllAliases(CommandContext& c) {
+  const std::optional<search::Indexes> indexes = NeedIndexes(c, search::Freshness::kLatest);
+  if (!indexes) return;
+  const ReplyWriter::Deferred begun = c.reply.BeginDeferred();
+  size_t count = 0;
+  for (const search::CatalogEntry& entry : indexes->catalog->entries) {
+    if (!IsListedFor(c, entry)) continue;
+    for (const std::string& alias : entry.aliases) {
+      c.reply.Bulk(alias);
+      c.reply.Bulk(entry.name);
+      ++count;
+    }
+  }
+  c.reply.EndMap(begun, count);
 }
 
 void FtAliasList(CommandContext& c) {

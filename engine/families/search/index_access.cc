@@ -9,6 +9,7 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/command/access_control.h"
+#include "engine/command/module_replies.h"
 #include "engine/command/node_control.h"
 #include "engine/families/cluster_links.h"
 #include "engine/families/search/coordinator.h"
@@ -64,6 +65,25 @@ bool SelectorCovers(const CommandContext& c, const acl::Selector& selector,
   const std::string rules = selector.KeyRules();
   return std::all_of(definition.prefixes.begin(), definition.prefixes.end(),
                      [&](const std::string& prefix) { return RulesCover(rules, prefix, right); });
+}
+
+// Applications compare these errors of Redis' module as a whole or by their beginning, and they have no code there.
+bool IsComparedError(std::string_view message) {
+  constexpr std::string_view kWhole[] = {"Index already exists", "Alias already exists",
+                                         "Alias does not exist", "Cursor not found",
+                                         "Cursor does not exist"};
+  return message.starts_with("Syntax error") || std::ranges::count(kWhole, message) > 0;
+}
+
+void ReplyUnknownIndex(CommandContext& c, std::string_view name) {
+  // By these two commands applications ask whether an index exists.
+  if (!WantsValkeyModule(c)) {
+    if (c.spec->name == "ft.dropindex") return c.reply.Error("Unknown Index name");
+    if (c.spec->name == "ft.info") return c.reply.Error("Unknown index name");
+  }
+  // Clients look for one of these phrases.
+  ReplyError(c, fmt::format("Unknown index name: no such index {}, not found in database {}",
+                            Quoted(name), c.session.db.value));
 }
 
 }  // namespace
@@ -147,9 +167,7 @@ std::optional<OpenIndex> Open(CommandContext& c, Indexes& indexes, std::string_v
     }
   }
   if (entry == nullptr) {
-    // Clients look for one of these phrases.
-    ReplyError(c, fmt::format("Unknown index name: no such index {}, not found in database {}",
-                              Quoted(name), c.session.db.value));
+    ReplyUnknownIndex(c, name);
     return std::nullopt;
   }
   if (!NeedRight(c, *entry->definition, right)) return std::nullopt;
@@ -220,10 +238,12 @@ void RunWithRoomToNest(CommandContext& c, Handler handler) {
 void ReplyError(CommandContext& c, const absl::Status& status) {
   if (MessageOf(status).starts_with("OOM ")) return c.reply.Error(MessageOf(status));
   const bool down = absl::IsUnavailable(status) && HasSlotRules(c.options);
-  c.reply.Error(fmt::format("{} {}", down ? "CLUSTERDOWN" : "ERR", MessageOf(status)));
+  if (!down) return ReplyError(c, MessageOf(status));
+  c.reply.Error(fmt::format("CLUSTERDOWN {}", MessageOf(status)));
 }
 
 void ReplyError(CommandContext& c, std::string_view message) {
+  if (IsComparedError(message) && !WantsValkeyModule(c)) return c.reply.Error(message);
   c.reply.Error(fmt::format("ERR {}", message));
 }
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "engine/families/json/path_value.h"
@@ -35,6 +36,17 @@ bool IsUsable(CommandContext& c, const absl::StatusOr<search::Definition>& defin
     return false;
   }
   return true;
+}
+
+// Propagates the command with the definition's portable arguments from `first` on, after the first `kept` of its own.
+void PropagatePortably(CommandContext& c, const search::Indexes& indexes, size_t kept,
+                       const search::Definition& definition, size_t first) {
+  if (indexes.cluster != nullptr) return;  // FT._DEFINE is
+  std::vector<std::string_view> args(c.words.begin(),
+                                     c.words.begin() + static_cast<ptrdiff_t>(kept));
+  args.insert(args.end(), definition.args.begin() + static_cast<ptrdiff_t>(first),
+              definition.args.end());
+  if (!std::ranges::equal(args, c.words)) c.effect.Instead(args);
 }
 
 // Gives the index in argument 1 a definition that extends its own.
@@ -79,6 +91,8 @@ void CreateIndex(CommandContext& c) {
       catalog.entries.size() >= static_cast<size_t>(c.options.search_max_indexes)) {
     return search::ReplyError(c, "The number of indexes has reached search.max-indexes");
   }
+  c.node.WarnOnce(definition->inexact);
+  PropagatePortably(c, *indexes, 1, *definition, 0);
   catalog.entries.push_back(
       {.db = c.session.db,
        .name = std::string(c.word(1)),
@@ -100,6 +114,9 @@ void AlterIndex(CommandContext& c) {
       search::WithFields(index->definition(), c.words.subspan(skips_scan ? 5 : 4));
   if (!IsUsable(c, definition)) return;
   definition->skip_initial_scan = skips_scan;
+  if (skips_scan) definition->inexact.Add(Inexact::kSkipScan);
+  c.node.WarnOnce(definition->inexact);
+  PropagatePortably(c, *indexes, skips_scan ? 5 : 4, *definition, index->definition().args.size());
   Redefine(c, *indexes, *std::move(definition));
 }
 
@@ -143,9 +160,9 @@ void FtDropIndex(CommandContext& c) {
 }
 
 void FtSynUpdate(CommandContext& c) {
-  // Synonyms expand queries, so there is no scan to skip.
   const size_t first = WordIs(c.word(3), "skipinitialscan") ? 4 : 3;
   if (first == c.count()) return search::ReplyError(c, "FT.SYNUPDATE needs a term");
+  if (first == 4) c.node.WarnOnce(Inexact::kSkipSynonymScan);
   UseIndex(c, Freshness::kAgreed, KeyRight::kWrite,
            [&](const search::Indexes& indexes, const search::OpenIndex& index) {
              auto definition = WithSynonyms(index.definition(), c.word(2), c.words.subspan(first));

@@ -2,12 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cmath>
 #include <utility>
 #include <vector>
 
 #include "engine/base/number.h"
 #include "engine/search/args.h"
+#include "engine/search/letters.h"
 
 namespace norn::search {
 namespace {
@@ -28,18 +30,54 @@ bool AddJsonScalar(const Field& field, json::Value value, FieldValues* values) {
   return AddText(field, value.NumberText(scratch), values);
 }
 
+// Both return false unless they have read up to `count_max` numbers, and nothing else.
+bool ReadJsonNumbers(json::Value array, size_t count_max, std::vector<double>* numbers) {
+  for (json::Items items(array); items.Next();) {
+    if (!items.value().IsNumber() || numbers->size() == count_max) return false;
+    numbers->push_back(items.value().Double());
+  }
+  return true;
+}
+
+// Valkey: a vector may be the text of an array.
+bool ReadSpelledNumbers(std::string_view text, size_t count_max, std::vector<double>* numbers) {
+  text = Trimmed(text);
+  if (!text.starts_with('[') || !text.ends_with(']')) return false;
+  for (size_t begin = 1; begin < text.size();) {
+    const size_t end = std::min(text.find(',', begin), text.size() - 1);
+    const std::optional<double> number = ParseDouble(Trimmed(text.substr(begin, end - begin)));
+    if (!number || numbers->size() == count_max) return false;
+    numbers->push_back(*number);
+    begin = end + 1;
+  }
+  return true;
+}
+
 bool AddJsonVector(const Field& field, json::Value value, FieldValues* values) {
   if (value.kind() == json::Kind::kNull) return true;
-  if (value.kind() != json::Kind::kArray || values->present) return false;
+  const size_t dimensions = field.vector.dimensions;
   std::vector<double> numbers;
-  numbers.reserve(field.vector.dimensions);
-  for (json::Items items(value); items.Next();) {
-    if (!items.value().IsNumber() || numbers.size() == field.vector.dimensions) return false;
-    numbers.push_back(items.value().Double());
-  }
+  numbers.reserve(dimensions);
+  const bool is_read =
+      value.kind() == json::Kind::kString
+          ? ReadSpelledNumbers(value.String(), dimensions, &numbers)
+          : value.kind() == json::Kind::kArray && ReadJsonNumbers(value, dimensions, &numbers);
+  const std::optional<std::string> stored =
+      is_read ? field.vector.space().FromNumbers(numbers) : std::nullopt;
+  if (!stored) return false;
   values->present = true;
-  values->bytes = field.vector.space().FromNumbers(numbers).value_or("");
-  return !values->bytes.empty();
+  values->bytes += *stored;
+  return values->bytes.size() <= Document::kVectorBytesMax;
+}
+
+// Requires a table.
+bool HasLiveField(const HashReader& hash) {
+  bool has_field = hash.table().DeadlineCount() < hash.table().size();
+  for (uint64_t cursor = 0; !has_field;) {
+    cursor = hash.Scan(cursor, 1, [&](const HashField&) { has_field = true; });
+    if (cursor == 0) break;
+  }
+  return has_field;
 }
 
 absl::Status WrongValue(const Field& field) {
@@ -65,6 +103,7 @@ KeyReader::KeyReader(const Definition& definition, const Entry& entry, int64_t e
 
 bool KeyReader::IsMember() const {
   if (json_ == nullptr && !hash_) return false;
+  if (has_field_deadlines() && !HasLiveField(*hash_)) return false;
   if (!definition_.filter) return true;
   std::vector<Value> row;
   for (const std::string& name : definition_.filter_properties) {
@@ -113,9 +152,33 @@ absl::StatusOr<Document> KeyReader::Read() const {
           fmt::format("The TEXT fields have more than {} MB", Document::kTextBytesMax >> 20));
     }
   }
+  document.review_ms = NextReviewMs();
   document.score = ReadScore();
   document.language = ReadLanguage();
   return document;
+}
+
+int64_t KeyReader::NextReviewMs() const {
+  int64_t review_ms = Document::kNeverExpires;
+  if (!has_field_deadlines()) return review_ms;
+  bool has_field = false;
+  const auto deadline_of = [](const HashField& field) {
+    return field.deadline_ms == kNoDeadline ? Document::kNeverExpires : field.deadline_ms;
+  };
+  const auto add = [&](std::string_view name) {
+    const std::optional<HashField> found = hash_->Find(name);
+    if (found) review_ms = std::min(review_ms, deadline_of(*found));
+    has_field |= found.has_value();
+  };
+  for (const Field& field : definition_.fields) add(field.identifier);
+  for (const std::string& name : definition_.filter_properties) add(name);
+  add(definition_.score_field);
+  add(definition_.language_field);
+  if (has_field || hash_->table().DeadlineCount() < hash_->table().size()) return review_ms;
+  // The key ends with its last field.
+  int64_t last_ms = INT64_MIN;
+  hash_->ForEach([&](const HashField& field) { last_ms = std::max(last_ms, deadline_of(field)); });
+  return last_ms;
 }
 
 std::optional<double> KeyReader::ReadScore() const {

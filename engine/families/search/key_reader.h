@@ -39,6 +39,7 @@ class KeyReader {
   void LoadAll(bool all_values, NamedValues* out) const;
 
  private:
+  int64_t NextReviewMs() const;
   std::optional<double> ReadScore() const;
   bool ReadHashField(const Field& field, FieldValues* values) const;
   bool ReadJsonField(const Field& field, FieldValues* values) const;

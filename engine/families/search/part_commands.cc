@@ -62,7 +62,7 @@ class PartRun {
 
   absl::Status Run() {
     const auto args = c_.words.subspan(2);
-    const search::RequestLimits limits = search::LimitsOf(c_);
+    const search::RequestLimits limits = search::PortableLimitsOf(c_);
     switch (request_.kind) {
       case PartRequest::Kind::kSearch: {
         auto request = search::ParseSearch(args, index_.definition(), limits);
@@ -138,18 +138,18 @@ class PartRun {
     if (request_.wants_statistics) return Statistics(request);
     search::WidenForPart(&request.selection);
     search::QueryRun run(c_, index_, request, budget_);
-    absl::StatusOr<search::Page> page = run.Find([this] { return CurrentScope(); });
-    if (!page.ok()) return page.status();
+    auto loaded = run.FindAndLoad([this] { return CurrentScope(); }, /*may_stop=*/false);
+    if (!loaded.ok()) return loaded.status();
     for (const std::string& key : run.vanished()) NoteGone(key);
-    search::Found found = run.LoadPage(*page, /*may_stop=*/false,
-                                       [this](const search::Hit& hit) { NoteGone(hit.key); });
+    for (const std::string& key : loaded->gone) NoteGone(key);
+    search::Found& found = loaded->found;
     run.pace().Take(WireBytesOf(found));
     if (run.is_cut_off()) return run.WhyStopped();
     // The total counts documents that are not on the page, and so cannot be listed any more.
     if (!unsettled_.empty()) return absl::NotFoundError("");
     if (run.pace().stopped() && run.was_rebuilding()) return run.WhyStopped();
     found.total -= gone_.size();
-    SetCounted(std::move(page->listed));
+    SetCounted(std::move(loaded->page.listed));
     answer_.timed_out = run.pace().stopped();
     answer_.payload = EncodeFound(found);
     return absl::OkStatus();
@@ -202,6 +202,7 @@ class PartRun {
         if (!run.pace().Take(sizeof(search::Hit))) break;
         found.rows.push_back(FoundRowOf(request, std::move(row)));
       }
+      found.total = pipeline.Total().value_or(0);
       if (run.pace().Take(WireBytesOf(found))) answer_.payload = EncodeFound(found);
     }
     if (run.pace().stopped()) return run.WhyStopped();

@@ -79,6 +79,7 @@ std::optional<std::string> Explained(CommandContext& c) {
   if (!index) return std::nullopt;
   const auto request =
       search::ParseSearch(c.words.subspan(2), index->definition(), search::LimitsOf(c));
+  if (request.ok()) c.node.WarnOnce(request->inexact);
   if (request.ok()) return search::Explain(request->selection.query, index->definition());
   search::ReplyError(c, request.status());
   return std::nullopt;
@@ -99,7 +100,7 @@ absl::Status SearchIndex(CommandContext& c, const search::Indexes& indexes,
   if (!query.pace().Take(WireBytesOf(*found) + found->rows.size() * name_bytes)) {
     return query.run().WhyStopped();
   }
-  profile.BeginReply(found->rows.size(), query.pace().steps());
+  profile.BeginReply(found->rows.size(), query.pace().steps(), query.warning());
   const bool as_map = WantsRedisResp3(c);
   const size_t parts =
       size_t{1} + request->with_scores + request->with_sort_keys + request->content;
@@ -128,15 +129,16 @@ absl::Status AggregateIndex(CommandContext& c, const search::Indexes& indexes,
   if (request->with_cursor) {
     const absl::StatusOr<search::CursorBatch> batch = OpenCursor(c, index, *request, query);
     if (!batch.ok()) return batch.status();
-    profile.BeginReply(batch->rows.size(), query.pace().steps());
+    profile.BeginReply(batch->rows.size(), query.pace().steps(), query.warning());
     query.Reply([&](std::string_view warning) { ReplyCursorBatch(c, *batch, warning); });
     return absl::OkStatus();
   }
   const absl::StatusOr<std::vector<NamedValues>> rows = query.Aggregate(*request);
   if (!rows.ok()) return rows.status();
   if (absl::Status room = query.TakeReplyOf(*rows); !room.ok()) return room;
-  profile.BeginReply(rows->size(), query.pace().steps());
-  query.Reply([&](std::string_view warning) { search::ReplyRows(c, *rows, warning); });
+  profile.BeginReply(rows->size(), query.pace().steps(), query.warning());
+  query.Reply(
+      [&](std::string_view warning) { search::ReplyRows(c, query.total(), *rows, warning); });
   return absl::OkStatus();
 }
 
@@ -190,7 +192,8 @@ absl::Status SearchHybrid(CommandContext& c, const search::Indexes& indexes,
   if (!rows.ok()) return rows.status();
   if (absl::Status room = stages.TakeReplyOf(*rows); !room.ok()) return room;
   if (!warnings.empty()) index.control.Count(SearchEvent::kPartialReply);
-  profile.BeginReply(rows->size(), steps + stages.pace().steps());
+  profile.BeginReply(rows->size(), steps + stages.pace().steps(),
+                     warnings.empty() ? "" : warnings[0]);
   ReplyFused(c, fused.size(), *rows, warnings);
   return absl::OkStatus();
 }
@@ -307,6 +310,7 @@ void FtProfile(CommandContext& c) {
     return search::ReplyError(
         c, "FT.PROFILE needs SEARCH, AGGREGATE or HYBRID, then QUERY and a query");
   }
+  if (first == 5) c.node.WarnOnce(Inexact::kLimitedProfile);
   // The query runs with the arguments of its own command, which other nodes are sent too.
   std::vector<std::string_view> args = {c.word(0), c.word(1)};
   args.insert(args.end(), c.words.begin() + static_cast<ptrdiff_t>(first), c.words.end());

@@ -17,12 +17,13 @@ class QueryProfile {
   // Notes a query of the command, which is parsed now.
   void NoteParsed(const Query& query, const Definition& definition);
   // Begins the reply. That of the query follows.
-  void BeginReply(size_t results, size_t steps);
+  void BeginReply(size_t results, size_t steps, std::string_view warning);
   // Completes the reply if it was begun.
   void EndReply();
 
  private:
   Instant Now() const;
+  void ReplyFigures();
 
   CommandContext* const c_;
   Instant began_at_ = Instant::Past();
@@ -30,6 +31,7 @@ class QueryProfile {
   Instant found_at_ = Instant::Past();
   bool is_replying_ = false;
   std::string plan_;
+  std::string warning_;
   size_t results_ = 0;
   size_t steps_ = 0;
 };

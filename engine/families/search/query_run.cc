@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <new>
 #include <utility>
 
@@ -21,9 +22,21 @@ constexpr size_t kStepsPerLoad = 32;
 }  // namespace
 
 RequestLimits LimitsOf(const CommandContext& c) {
+  int64_t dialect = c.options.search_default_dialect;
+  // Up to version 4 it names none, and its applications were written for Redis' default.
+  if (dialect == 0) dialect = c.session.library == ClientLibrary::kNodeRedis ? 1 : 2;
   return {.query_bytes_max = static_cast<size_t>(c.options.search_query_string_bytes),
           .neighbors_max = static_cast<size_t>(c.options.search_max_vector_knn),
-          .rows_max = static_cast<size_t>(c.options.search_max_results)};
+          .rows_max = static_cast<size_t>(c.options.search_max_results),
+          .default_dialect = dialect};
+}
+
+RequestLimits PortableLimitsOf(const CommandContext& c) {
+  RequestLimits limits = LimitsOf(c);
+  limits.query_bytes_max = SIZE_MAX;  // a translation may be longer than what the client sent
+  limits.default_dialect = 2;
+  limits.is_portable = true;
+  return limits;
 }
 
 Instant DeadlineOf(const CommandContext& c, const Request& request) {
@@ -75,6 +88,22 @@ absl::Status QueryRun::Read(absl::FunctionRef<void(const SearchControl::View&)> 
   }
 }
 
+absl::Status QueryRun::ReadReviewed(absl::FunctionRef<void(const SearchControl::View&)> read) {
+  constexpr size_t kKeysPerReview = 64;
+  const int64_t now_ms = c_.moment.expired_up_to_ms();
+  for (bool reviews = true;;) {
+    std::vector<std::string> due;
+    const absl::Status status =
+        index_.control.Read(index_.entry, TokensOf(c_), [&](const SearchControl::View& view) {
+          if (reviews) Guarded([&] { due = view.index.KeysToReview(now_ms, kKeysPerReview); });
+          if (due.empty()) read(view);
+        });
+    if (!status.ok() || due.empty()) return status;
+    reviews = index_.control.Review(index_.entry, TokensOf(c_), due, now_ms) &&
+              pace_.Step(due.size() * kStepsPerLoad);
+  }
+}
+
 absl::Status QueryRun::AwaitAndRead(absl::FunctionRef<void(const SearchControl::View&)> read) {
   const HeldTokens held = TokensOf(c_);
   // Under every token, all other clients would wait with the query.
@@ -83,7 +112,7 @@ absl::Status QueryRun::AwaitAndRead(absl::FunctionRef<void(const SearchControl::
       index_.control.AwaitRebuild(index_.entry, held, held == HeldTokens::kAll ? impatient : pace_);
   if (!status.ok()) return status;
   std::optional<double> unawaited;
-  status = index_.control.Read(index_.entry, held, [&](const SearchControl::View& view) {
+  status = ReadReviewed([&](const SearchControl::View& view) {
     if (!mark_) mark_ = view.mark;
     if (pace_.stopped() && view.backfilling) rebuilt_ = view.scanned;
     if (impatient.stopped() && view.backfilling) unawaited = view.scanned;
@@ -235,7 +264,12 @@ void QueryRun::Measure(const VectorClause& clause, std::vector<Candidate>& candi
     VisitKey(candidate.key, [&](const KeyReader& reader, bool unchanged) {
       FieldValues values;
       if (!reader.ReadField(field, &values) || !values.present) return;
-      candidate.distance = space.Distance(asked, space.Ref(values.bytes));
+      candidate.distance = INFINITY;
+      for (size_t from = 0; from < values.bytes.size(); from += space.stored_bytes()) {
+        const VectorRef own =
+            space.Ref(std::string_view(values.bytes).substr(from, space.stored_bytes()));
+        candidate.distance = std::min(*candidate.distance, space.Distance(asked, own));
+      }
       if (unchanged) return;
       const absl::StatusOr<Document> document = reader.Read();
       candidate.fingerprint = document.ok() ? document->Fingerprint() : 0;
@@ -333,21 +367,39 @@ std::optional<Row> QueryRun::Load(Hit& hit) {
   return row;
 }
 
-Found QueryRun::LoadPage(Page& page, bool may_stop, absl::FunctionRef<void(const Hit&)> on_gone) {
-  Found found{page.total};
-  for (Hit& hit : page.hits) {
-    if (pace_.stopped() && (may_stop || is_cut_off())) break;
+QueryRun::Loaded QueryRun::LoadPage(Page page, bool may_stop) {
+  std::vector<Hit> hits = std::exchange(page.hits, {});
+  Loaded loaded{.page = {}, .found = {page.total}, .timed_out = pace_.stopped()};
+  loaded.page = std::move(page);
+  for (Hit& hit : hits) {
+    if (pace_.stopped() && (may_stop || is_cut_off())) {
+      loaded.timed_out = true;
+      break;
+    }
     pace_.Give(BytesOf(hit));
     std::optional<Row> row = Load(hit);
     if (!row) {
-      on_gone(hit);
+      loaded.gone.push_back(std::move(hit.key));
       continue;
     }
-    found.rows.push_back({std::move(hit), *std::move(row)});
-    pace_.Take(BytesOf(found.rows.back()));
+    loaded.found.rows.push_back({std::move(hit), *std::move(row)});
+    pace_.Take(BytesOf(loaded.found.rows.back()));
   }
-  page.hits = std::vector<Hit>();
-  return found;
+  return loaded;
+}
+
+absl::StatusOr<QueryRun::Loaded> QueryRun::FindAndLoad(ScopeSource scope, bool may_stop) {
+  constexpr int kTriesMax = 3;
+  const Selection& selection = request_.selection;
+  for (int tries = 1;; ++tries) {
+    absl::StatusOr<Page> page = Find(scope);
+    if (!page.ok()) return page.status();
+    const bool has_more = selection.query.knn ? page->total == selection.query.vectors.back().k
+                                              : page->total > selection.offset + page->hits.size();
+    Loaded loaded = LoadPage(*std::move(page), may_stop);
+    if (loaded.gone.empty() || !has_more || tries == kTriesMax || pace_.stopped()) return loaded;
+    for (const FoundRow& row : loaded.found.rows) pace_.Give(BytesOf(row));
+  }
 }
 
 void QueryRun::Mark(Row& row, text::Language language) {

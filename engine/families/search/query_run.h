@@ -49,8 +49,15 @@ class QueryRun {
   // Returns nullopt if the document is gone or no longer matches; else brings the hit up to date. The row is void if the pace refused its
   // bytes, which do not stay taken. Parks.
   std::optional<Row> Load(Hit& hit);
-  // Loads the hits of a page, and takes the bytes of their rows. Calls `on_gone` for the others. `may_stop`: ends when the time is up.
-  Found LoadPage(Page& page, bool may_stop, absl::FunctionRef<void(const Hit&)> on_gone);
+  // Finds a page and loads it. If keys have left it meanwhile and other matches could take their places, does so again, a few times.
+  // The bytes of the rows stay taken. `may_stop`: ends when the time is up. Parks.
+  struct Loaded {
+    Page page;  // without its hits
+    Found found;
+    std::vector<std::string> gone = {};  // keys of hits that have no row
+    bool timed_out = false;              // before all hits were found and loaded
+  };
+  absl::StatusOr<Loaded> FindAndLoad(ScopeSource scope, bool may_stop);
 
   // By these two another run can load the hits of this one.
   uint64_t mark() const { return mark_.value_or(0); }
@@ -69,11 +76,14 @@ class QueryRun {
  private:
   absl::Status Read(absl::FunctionRef<void(const SearchControl::View&)> read);
   absl::Status AwaitAndRead(absl::FunctionRef<void(const SearchControl::View&)> read);
+  // SearchControl::Read, after the index has dropped the fields of hashes that had expired when the query began.
+  absl::Status ReadReviewed(absl::FunctionRef<void(const SearchControl::View&)> read);
   // Calls `work`, and stops the pace if an allocation fails. For code under a lock or token, which an exception would leave taken.
   void Guarded(absl::FunctionRef<void()> work);
   absl::StatusOr<Page> Walk(const Selection& selection, ScopeSource scope,
                             PageFinder::Breaks breaks, BatchTaker take);
   absl::StatusOr<Page> SortByKeys(ScopeSource scope, PageFinder::Breaks breaks);
+  Loaded LoadPage(Page page, bool may_stop);
   Value SortValueOf(const KeyReader& reader) const;
   // Calls `visit` under the token of the key's shard, if the key is there. `unchanged`: it is as the index had it.
   void VisitEntry(std::string_view name,
@@ -105,6 +115,8 @@ inline absl::Status ScopeChanged() {
   return absl::AbortedError("The slots of the node have changed");
 }
 RequestLimits LimitsOf(const CommandContext& c);
+// For arguments that this node or another has parsed before, in their portable form.
+RequestLimits PortableLimitsOf(const CommandContext& c);
 Instant DeadlineOf(const CommandContext& c, const Request& request);
 absl::Status TooManyRows(size_t rows_max);
 

@@ -5,12 +5,12 @@
 namespace norn::search {
 namespace {
 
-void ReplyResultValue(ReplyWriter& reply, const Value& value) {
+void ReplyResultValue(ReplyWriter& reply, const Value& value, bool as_map) {
   if (value.is_nil()) return reply.Null();
   if (value.is_text()) return reply.Bulk(value.text);
   if (value.kind == Value::Kind::kNumber) return reply.Bulk(value.ToText());
-  reply.Array(value.list.size());
-  for (const Value& item : value.list) ReplyResultValue(reply, item);
+  value.is_map&& as_map ? reply.Map(value.list.size() / 2) : reply.Array(value.list.size());
+  for (const Value& item : value.list) ReplyResultValue(reply, item, as_map);
 }
 
 }  // namespace
@@ -19,7 +19,7 @@ void ReplyResultFields(ReplyWriter& reply, const NamedValues& fields, bool as_ma
   as_map ? reply.Map(fields.size()) : reply.Array(2 * fields.size());
   for (const auto& [name, value] : fields) {
     reply.Bulk(name);
-    ReplyResultValue(reply, value);
+    ReplyResultValue(reply, value, as_map);
   }
 }
 
@@ -38,13 +38,14 @@ void BeginResultMap(ReplyWriter& reply, size_t total, size_t count, std::string_
   reply.Array(count);
 }
 
-void ReplyRows(CommandContext& c, const std::vector<NamedValues>& rows, std::string_view warning) {
+void ReplyRows(CommandContext& c, size_t total, const std::vector<NamedValues>& rows,
+               std::string_view warning) {
   const bool as_map = WantsRedisResp3(c);
   if (as_map) {
-    BeginResultMap(c.reply, rows.size(), rows.size(), warning);
+    BeginResultMap(c.reply, total, rows.size(), warning);
   } else {
     c.reply.Array(1 + rows.size());
-    c.reply.Integer(static_cast<int64_t>(rows.size()));
+    c.reply.Integer(static_cast<int64_t>(total));
   }
   for (const NamedValues& row : rows) {
     if (as_map) {

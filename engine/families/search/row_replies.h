@@ -13,6 +13,7 @@ void ReplyResultFields(ReplyWriter& reply, const NamedValues& fields, bool as_ma
 // Begins the map of a RESP3 reply. `count` results follow.
 void BeginResultMap(ReplyWriter& reply, size_t total, size_t count, std::string_view warning);
 // The reply of FT.AGGREGATE.
-void ReplyRows(CommandContext& c, const std::vector<NamedValues>& rows, std::string_view warning);
+void ReplyRows(CommandContext& c, size_t total, const std::vector<NamedValues>& rows,
+               std::string_view warning);
 
 }  // namespace norn::search

@@ -8,33 +8,43 @@
 #include <vector>
 
 #include "engine/base/glob.h"
+#include "engine/base/number.h"
 #include "engine/command/module_replies.h"
 #include "engine/command/node_control.h"
 #include "engine/config/config.h"
-#include "engine/families/search/index_access.h"
+#include "engine/families/search/query_run.h"
 #include "engine/families/search/search_handlers.h"
 #include "engine/search/args.h"
+#include "engine/search/text/bound_terms.h"
 
 namespace norn::handlers {
 namespace {
 
 struct SearchOptionName {
   std::string_view name;
-  std::string_view option;      // "": the value cannot be changed
-  std::string_view fixed = {};  // that value
+  std::string_view option;      // "": SET has no effect
+  std::string_view fixed = {};  // the value that holds then
 };
 
 constexpr std::string_view kOnTimeout = "ON_TIMEOUT";
-constexpr SearchOptionName kSearchOptionNames[] = {{"DEFAULT_DIALECT", "", "2"},
-                                                   {"MAXAGGREGATERESULTS", "search.max-results"},
-                                                   {"MAXSEARCHRESULTS", "search.max-results"},
+constexpr std::string_view kDialectOption = "search.default-dialect";
+constexpr std::string_view kMaxResultsOption = "search.max-results";
+constexpr SearchOptionName kSearchOptionNames[] = {{"DEFAULT_DIALECT", kDialectOption},
+                                                   {"MAXAGGREGATERESULTS", kMaxResultsOption},
+                                                   {"MAXEXPANSIONS", "", "1000000"},
+                                                   {"MAXPREFIXEXPANSIONS", "", "1000000"},
+                                                   {"MAXSEARCHRESULTS", kMaxResultsOption},
                                                    {"MINPREFIX", "", "1"},
                                                    {kOnTimeout, "search.enable-partial-results"},
                                                    {"TIMEOUT", "search.default-timeout-ms"}};
+static_assert(search::text::BoundTerms::kFormsMax == 1000000);
 
 std::string SearchOptionValue(const CommandContext& c, const SearchOptionName& row) {
   if (row.option.empty()) return std::string(row.fixed);
   if (row.name == kOnTimeout) return c.options.search_enable_partial_results ? "return" : "fail";
+  if (row.option == kDialectOption) return std::to_string(search::LimitsOf(c).default_dialect);
+  if (row.option == kMaxResultsOption && c.options.search_max_results == INT32_MAX)
+    return "unlimited";
   return config::Get(c.node.config(), {&row.option, 1})[0].second;
 }
 
@@ -60,9 +70,14 @@ absl::Status SetSearchOption(CommandContext& c) {
   }
   std::string value(c.word(3));
   if (row->option.empty()) {
-    if (value == row->fixed) return absl::OkStatus();
-    return absl::InvalidArgumentError(fmt::format("{} is always {}", row->name, row->fixed));
+    if (ParseInt64(value) < 1) {
+      return absl::InvalidArgumentError(fmt::format("{} must be a positive integer", row->name));
+    }
+    if (value != row->fixed) c.node.WarnOnce(Inexact::kExpansionLimits);
+    return absl::OkStatus();
   }
+  if (row->option == kMaxResultsOption && (value == "-1" || value == "unlimited"))
+    value = std::to_string(INT32_MAX);
   if (row->name == kOnTimeout) {
     if (!WordIs(value, "return") && !WordIs(value, "fail")) {
       return absl::InvalidArgumentError("ON_TIMEOUT must be RETURN or FAIL");

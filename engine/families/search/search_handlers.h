@@ -9,6 +9,7 @@ void FtAggregate(CommandContext& c);
 void FtAliasAdd(CommandContext& c);
 void FtAliasDel(CommandContext& c);
 void FtAliasList(CommandContext& c);
+void FtAllAliases(CommandContext& c);
 void FtAliasUpdate(CommandContext& c);
 void FtAlter(CommandContext& c);
 void FtConfig(CommandContext& c);

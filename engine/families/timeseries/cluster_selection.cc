@@ -174,6 +174,8 @@ absl::StatusOr<Selection> SelectInCluster(CommandContext& c, const SeriesQuery& 
 
 namespace norn::handlers {
 
+void TsRefreshCluster(CommandContext& c) { c.reply.Ok(); }
+
 void TsPart(CommandContext& c) {
   if (!NeedNodeRights(c)) return;
   PeerLinks* const links = ClusterLinksOf(c);

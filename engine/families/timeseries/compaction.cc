@@ -65,6 +65,15 @@ struct ClosedBuckets {
     }
   }
 
+  // A bucket that a NaN has closed did not know the number that its line leads to.
+  void RecomputeBeforeGap(Compaction* out) const {
+    const std::optional<int64_t> time_ms =
+        NearestNumber(source, change.from_ms - 1, Direction::kBackward);
+    if (!time_ms || LostSampleBefore(*time_ms)) return;
+    const int64_t start_ms = rule.buckets.Of(*time_ms).first_ms();
+    if (HasSampleIn(destination, start_ms, start_ms)) Recompute(*time_ms, *time_ms, out);
+  }
+
   // Returns whether the destination has this time's bucket, and retention has taken the sample that leads into it (C1).
   bool LostSampleBefore(int64_t time_ms) const {
     const int64_t start_ms = rule.buckets.Of(time_ms).first_ms();
@@ -85,7 +94,10 @@ struct ClosedBuckets {
 bool ReachesDestination(const CompactionRule& rule, const SourceChange& change) {
   if (!change.last_before_ms) return false;
   if (change.erased) return true;
-  if (rule.aggregator.function == Aggregator::Function::kTwa && !change.appended()) return true;
+  if (rule.aggregator.function == Aggregator::Function::kTwa &&
+      (!change.appended() || change.ends_gap)) {
+    return true;
+  }
   const Bucket open = rule.buckets.Of(*change.last_before_ms);
   return change.from_ms < open.start_ms || change.to_ms > open.last_ms;
 }
@@ -125,8 +137,11 @@ Compaction Compact(const Series& source, const CompactionRule& rule, const Sourc
   const int64_t open_ms = rule.buckets.Of(source.last_ms().value_or(change.from_ms)).first_ms();
   const int64_t pending_ms = out.pending_from_ms.value_or(open_ms);
   const int64_t pending_start_ms = rule.buckets.Of(pending_ms).first_ms();
+  const ClosedBuckets closed{source, rule, change, destination, pending_start_ms};
+  if (change.ends_gap && rule.aggregator.function == Aggregator::Function::kTwa) {
+    closed.RecomputeBeforeGap(&out);
+  }
   if (!change.appended() && !NORN_PLANTED("series-late")) {
-    const ClosedBuckets closed{source, rule, change, destination, pending_start_ms};
     closed.Recompute(change.from_ms, change.to_ms, &out);
     if (rule.aggregator.function == Aggregator::Function::kTwa) closed.RecomputeNeighbours(&out);
   }

@@ -27,6 +27,7 @@ struct SourceChange {
   std::optional<int64_t> last_before_ms;  // of the newest sample before the change
   bool erased = false;
   bool repeated = false;  // the source already had this sample, with this value
+  bool ends_gap = false;  // a number is appended after a NaN
 };
 
 // Returns whether the change needs the destination. If not, only PendingAfter applies.

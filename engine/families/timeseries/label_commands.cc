@@ -9,6 +9,7 @@
 #include "engine/acl/user.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/command/node_control.h"
 #include "engine/families/timeseries/selection.h"
 #include "engine/families/timeseries/series_handlers.h"
 #include "engine/families/timeseries/series_keys.h"
@@ -49,6 +50,7 @@ class ReadPermission {
 void Select(CommandContext& c, absl::FunctionRef<void(const SeriesQuery&, Selection&)> reply) {
   const absl::StatusOr<SeriesQuery> query = ParseLabelQuery(c.spec->name, c.words.subspan(1));
   if (!query.ok()) return ReplySeriesError(c, query.status());
+  c.node.WarnOnce(query->inexact);
   const bool in_cluster = c.keys.map().slots;
   if (in_cluster && c.next == nullptr) {
     return c.reply.Error(

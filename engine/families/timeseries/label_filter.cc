@@ -38,6 +38,7 @@ std::optional<std::string> CutText(std::string_view& rest, std::string_view stop
 std::optional<std::vector<std::string>> ValuesOfMatcher(std::string_view rest) {
   const bool is_list = rest.starts_with('(');
   std::vector<std::string> values;
+  if (rest == "()") return values;
   do {
     if (is_list) rest.remove_prefix(1);
     std::optional<std::string> value = CutText(rest, is_list ? ",)" : "");
@@ -135,7 +136,7 @@ void LabelFilter::Search(const LabelIndex& index, LabelIndex::Visit visit) const
   const LabelMatcher* shortest = nullptr;
   size_t shortest_count = SIZE_MAX;
   for (const LabelMatcher& matcher : matchers_) {
-    if (matcher.negated || matcher.pattern != nullptr || matcher.values[0].empty()) continue;
+    if (matcher.negated || matcher.pattern != nullptr || matcher.Accepts("")) continue;
     if (matcher.values.size() > kLookedUpValuesMax) continue;
     size_t count = 0;
     for (const std::string& value : matcher.values) count += index.Estimate({matcher.name, value});

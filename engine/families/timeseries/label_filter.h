@@ -1,7 +1,7 @@
 #pragma once
 // LabelFilter: the matchers behind FILTER, all of which must hold. A label that a series lacks has the value "".
 //
-//   matcher = name ( "=" | "!=" ) ( value | "(" value *( "," value ) ")" )
+//   matcher = name ( "=" | "!=" ) ( value | "(" [ value *( "," value ) ] ")" )
 //           | name ( "=~" | "!~" ) quoted          an RE2 pattern for the whole value, as in Prometheus
 //
 // A name or value may be in double or single quotes, where a backslash protects a quote or a backslash.

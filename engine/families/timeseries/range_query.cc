@@ -158,8 +158,8 @@ class BucketScan {
     if (too_many_) return std::nullopt;
     if (table_.rows() == 0) return std::move(table_);
     if (twa_column_) FinishTwa();
-    if (backward) Reverse();
     if (query_.fills_gaps) CarryLast();
+    if (backward) Reverse();
     return std::move(table_);
   }
 
@@ -290,17 +290,14 @@ class BucketScan {
     }
   }
 
-  // Gives a gap's `last` the value before it, in the order of reading. The range may begin in the middle of a bucket.
+  // Gives a gap's `last` the value before it in time. The range may begin in the middle of a bucket.
   void CarryLast() {
     const int64_t begin_ms = NORN_PLANTED("series-carried")
                                  ? first_row_.start_ms
                                  : std::max(first_row_.start_ms, from_ms_);
-    const int64_t end_ms = std::min(last_row_.last_ms, to_ms_);
     for (size_t column = 0; column < table_.columns; ++column) {
       if (!Is(column, Aggregator::Function::kLast)) continue;
-      const std::optional<Sample> seed = query_.direction == Direction::kForward
-                                             ? samples_.NumberBefore(begin_ms)
-                                             : samples_.NumberAfter(end_ms);
+      const std::optional<Sample> seed = samples_.NumberBefore(begin_ms);
       double carried = seed ? seed->value : kNoValue;
       for (size_t row = 0; row < table_.rows(); ++row) {
         if (std::isnan(Cell(row, column))) Cell(row, column) = carried;
@@ -412,7 +409,10 @@ SampleTable ReduceByTime(std::span<const SampleTable> tables, Aggregator reducer
       [&](int64_t time_ms) {
         accumulator.Add(of_time);
         reduced.times.push_back(time_ms);
-        reduced.values.push_back(accumulator.Result());
+        // Where every series has a gap, their sum has one too.
+        const bool is_gap =
+            reducer.function == Aggregator::Function::kSum && accumulator.count() == 0;
+        reduced.values.push_back(is_gap ? kNoValue : accumulator.Result());
         accumulator.Reset();
         of_time.clear();
       });

@@ -85,11 +85,19 @@ WriteOutcome Series::Write(Sample sample, DuplicatePolicy policy) {
   return outcome;
 }
 
-void Series::Overwrite(Sample sample) {
-  if (last_ms() < sample.time_ms) return Append(sample);
-  if (sample.time_ms < floor_ms()) return;
-  const auto replace = [&](double) { return std::optional(sample.value); };
-  if (samples_.Put(sample, settings_.layout, replace)) Trim();
+WriteOutcome Series::Replace(Sample sample) {
+  if (last_ms() < sample.time_ms) {
+    Append(sample);
+    return WriteOutcome::kAdded;
+  }
+  if (sample.time_ms < floor_ms()) return WriteOutcome::kTooOld;
+  WriteOutcome outcome = WriteOutcome::kAdded;
+  const bool sealed = samples_.Put(sample, settings_.layout, [&](double) {
+    outcome = WriteOutcome::kResolved;
+    return std::optional(sample.value);
+  });
+  if (sealed) Trim();
+  return outcome;
 }
 
 size_t Series::Erase(int64_t from_ms, int64_t to_ms) {

@@ -98,8 +98,12 @@ class Series final : public NamedObject, public Labelled {
   }
   // Applies retention, IGNORE and the policy, in this order. Rules are the caller's (compaction.h).
   WriteOutcome Write(Sample sample, DuplicatePolicy policy);
+  // Applies retention alone: the sample replaces one of its time, even if it is NaN.
+  WriteOutcome Replace(Sample sample);
+  // Returns whether IGNORE drops the sample under the policy `last`.
+  bool Ignores(Sample sample) const;
   // Stores a bucket of a rule, unless it is too old.
-  void Overwrite(Sample sample);
+  void Overwrite(Sample sample) { Replace(sample); }
   // Erases samples within retention, and returns their number.
   size_t Erase(int64_t from_ms, int64_t to_ms);
 
@@ -118,7 +122,6 @@ class Series final : public NamedObject, public Labelled {
   bool RebuildsByRestore() const override { return true; }
 
  private:
-  bool Ignores(Sample sample) const;
   void Append(Sample sample);
   void Trim();
 

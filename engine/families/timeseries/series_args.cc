@@ -18,6 +18,7 @@ namespace {
 constexpr size_t kAggregatorsMax = 16;
 constexpr size_t kFilterTimesMax = 128;
 constexpr size_t kSelectedLabelsMax = 50;
+constexpr uint32_t kChunkBytesInMemoryMax = 4096;
 
 constexpr std::string_view kWriteKeywords[] = {"RETENTION",  "CHUNK_SIZE",   "ENCODING",
                                                "COMPRESSED", "UNCOMPRESSED", "IGNORE",
@@ -60,17 +61,21 @@ class SeriesArgs : public ArgCursor {
     Need(false, "unknown argument " + QuoteWord(Peek().substr(0, kShownBytesMax)));
   }
 
+  template <typename T, typename Value>
+  void KeepFirst(std::optional<T>& option, Value&& value) {
+    if (option) return inexact.Add(Inexact::kRepeatedOption);
+    option = std::forward<Value>(value);
+  }
+
   template <typename T>
   absl::StatusOr<T> Finish(T result) const {
     if (!status().ok()) return status();
+    if constexpr (requires { result.inexact; }) result.inexact = inexact;
     return result;
   }
-};
 
-template <typename T, typename Value>
-void KeepFirst(std::optional<T>& option, Value&& value) {
-  if (!option) option = std::forward<Value>(value);
-}
+  InexactSet inexact;
+};
 
 // ---- writes ----
 
@@ -104,9 +109,9 @@ LabelSet TakeLabels(SeriesArgs& args) {
 
 bool TakeSampleOption(SeriesArgs& args, WriteOptions* options) {
   if (args.Accept("on_duplicate")) {
-    KeepFirst(options->on_duplicate, TakePolicy(args));
+    args.KeepFirst(options->on_duplicate, TakePolicy(args));
   } else if (args.Accept("timestamp")) {
-    KeepFirst(options->timestamp, args.Next());
+    args.KeepFirst(options->timestamp, args.Next());
   } else {
     return false;
   }
@@ -201,17 +206,17 @@ class SeriesQueryParser {
       ReadTimes();
     } else if (args_.Accept("filter_by_value")) {
       const double min = args_.Number("Couldn't parse MIN");
-      KeepFirst(query_.range.only_values, std::pair(min, args_.Number("Couldn't parse MAX")));
+      args_.KeepFirst(query_.range.only_values, std::pair(min, args_.Number("Couldn't parse MAX")));
     } else if (args_.Accept("count")) {
-      KeepFirst(count_, args_.Integer(1, "Couldn't parse COUNT"));
+      args_.KeepFirst(count_, args_.Integer(1, "Couldn't parse COUNT"));
     } else if (args_.Accept("align")) {
-      KeepFirst(align_, args_.Next());
+      args_.KeepFirst(align_, args_.Next());
     } else if (args_.Accept("aggregation")) {
       ReadAggregation();
     } else if (args_.Accept("buckettimestamp")) {
-      KeepFirst(stamp_, ReadStamp());
+      args_.KeepFirst(stamp_, ReadStamp());
     } else if (args_.Accept("timezone")) {
-      KeepFirst(zone_, TakeZone(args_));
+      args_.KeepFirst(zone_, TakeZone(args_));
     } else if (args_.Accept("empty")) {
       query_.range.fills_gaps = true;
     } else {
@@ -226,14 +231,15 @@ class SeriesQueryParser {
     args_.Need(!times.empty(), "FILTER_BY_TS one or more arguments are missing");
     args_.Need(times.size() <= kFilterTimesMax, "FILTER_BY_TS takes at most 128 timestamps");
     std::sort(times.begin(), times.end());
-    if (query_.range.only_times.empty()) query_.range.only_times = std::move(times);
+    if (!query_.range.only_times.empty()) return args_.inexact.Add(Inexact::kRepeatedOption);
+    query_.range.only_times = std::move(times);
   }
 
   void ReadAggregation() {
     std::vector<std::vector<Aggregator>> by_key;
     for (size_t key = 0; key < key_count_; ++key) by_key.push_back(TakeAggregators(args_));
     const Buckets buckets = TakeBuckets(args_);
-    if (!query_.aggregators_by_key.empty()) return;
+    if (!query_.aggregators_by_key.empty()) return args_.inexact.Add(Inexact::kRepeatedOption);
     query_.range.aggregators = by_key[0];
     query_.range.buckets = buckets;
     query_.aggregators_by_key = std::move(by_key);
@@ -264,6 +270,8 @@ class SeriesQueryParser {
     RangeQuery& range = query_.range;
     if (count_) range.rows_max = static_cast<size_t>(*count_);
     if (align_) range.buckets.align_ms = Alignment(*align_);
+    if (range.aggregators.empty() && (stamp_ || range.fills_gaps))
+      args_.inexact.Add(Inexact::kNoAggregation);
     range.stamp = stamp_.value_or(range.stamp);
     range.buckets.zone = zone_.value_or(nullptr);
     CheckBuckets(args_, range.buckets);
@@ -311,7 +319,7 @@ class SeriesQueryParser {
     args_.Need(reducer.function != Function::kFirst && reducer.function != Function::kLast &&
                    reducer.function != Function::kTwa,
                "Invalid reducer type");
-    KeepFirst(query_.grouping, SeriesQuery::Grouping{label, reducer});
+    args_.KeepFirst(query_.grouping, SeriesQuery::Grouping{label, reducer});
   }
 
   void ReadFetchOptions() {
@@ -336,7 +344,10 @@ class SeriesQueryParser {
     if (ranges) ReadBounds(command == "ts.mrevrange" ? Direction::kBackward : Direction::kForward);
     if (!ranges) query_.shape = SeriesQuery::Shape::kLastSample;
     // Grafana's Redis data source sends its bucket length here when no aggregation is chosen.
-    if (ranges && ParseInt64(args_.Peek())) args_.Next();
+    if (ranges && ParseInt64(args_.Peek())) {
+      args_.Next();
+      args_.inexact.Add(Inexact::kNoAggregation);
+    }
     if (command == "ts._fetch") ReadFetchOptions();
     while (!args_.done()) {
       if (args_.Accept("filter")) {
@@ -430,27 +441,29 @@ absl::StatusOr<WriteOptions> ParseWriteOptions(ArgList list) {
   std::optional<bool> bare_encoding;  // of old clients
   while (!args.done()) {
     if (args.Accept("retention")) {
-      KeepFirst(options.retention_ms, args.Integer(0, "Couldn't parse RETENTION"));
+      args.KeepFirst(options.retention_ms, args.Integer(0, "Couldn't parse RETENTION"));
     } else if (args.Accept("chunk_size")) {
-      KeepFirst(options.chunk_bytes, TakeChunkSize(args));
+      args.KeepFirst(options.chunk_bytes, TakeChunkSize(args));
     } else if (args.Accept("encoding")) {
-      KeepFirst(options.compressed, args.Need(TakeEncoding(args), "unknown ENCODING parameter"));
+      args.KeepFirst(options.compressed,
+                     args.Need(TakeEncoding(args), "unknown ENCODING parameter"));
     } else if (const std::optional<bool> compressed = TakeEncoding(args)) {
-      KeepFirst(bare_encoding, compressed);
+      args.KeepFirst(bare_encoding, compressed);
     } else if (args.Accept("duplicate_policy")) {
-      KeepFirst(options.policy, TakePolicy(args));
+      args.KeepFirst(options.policy, TakePolicy(args));
     } else if (args.Accept("ignore")) {
       const int64_t time_ms = args.Integer(0, "Couldn't parse IGNORE");
       const double value = args.Number("Couldn't parse IGNORE");
       args.Need(value >= 0, "Couldn't parse IGNORE");
-      KeepFirst(options.ignore, std::pair(time_ms, value));
+      args.KeepFirst(options.ignore, std::pair(time_ms, value));
     } else if (args.Accept("labels")) {
-      KeepFirst(options.labels, TakeLabels(args));
+      args.KeepFirst(options.labels, TakeLabels(args));
     } else if (!TakeSampleOption(args, &options)) {
       args.FailAtUnknown();
     }
   }
-  KeepFirst(options.compressed, bare_encoding);
+  if (bare_encoding) args.KeepFirst(options.compressed, bare_encoding);
+  if (options.chunk_bytes > kChunkBytesInMemoryMax) args.inexact.Add(Inexact::kChunkSize);
   return args.Finish(std::move(options));
 }
 

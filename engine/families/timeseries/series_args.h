@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "engine/command/inexact_arguments.h"
 #include "engine/families/timeseries/label_filter.h"
 #include "engine/families/timeseries/series.h"
 
@@ -36,6 +37,7 @@ struct WriteOptions {
   std::optional<LabelSet> labels;
   std::optional<DuplicatePolicy> on_duplicate;  // of TS.ADD
   std::optional<std::string_view> timestamp;    // of TS.INCRBY
+  InexactSet inexact;
 };
 
 // Client libraries send options behind LABELS, so an option's name in capitals ends the labels.
@@ -59,6 +61,7 @@ struct SeriesQuery {
   RangeQuery range;
   std::vector<std::vector<Aggregator>> aggregators_by_key;  // `range` has the first
   bool latest = false;
+  InexactSet inexact;
 
   // ---- of commands that find series by their labels ----
   LabelFilter filter;

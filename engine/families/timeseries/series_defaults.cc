@@ -22,8 +22,9 @@ std::vector<std::string_view> SplitAt(std::string_view text, char separator) {
   return parts;
 }
 
-// Reads "90s" as milliseconds. The unit "m" is milliseconds, and "M" minutes.
+// Reads "90s" as milliseconds. The unit "m" is milliseconds, and "M" minutes. 0 needs none.
 std::optional<int64_t> ParseSpan(std::string_view text) {
+  if (text == "0") return 0;
   constexpr std::string_view kUnits = "msMhd";
   constexpr int64_t kUnitMs[] = {1, 1000, 60'000, 3'600'000, 86'400'000};
   const size_t unit = text.empty() ? kUnits.npos : kUnits.find(text.back());

@@ -35,5 +35,6 @@ void TsQueryLabels(CommandContext& c);
 
 // cluster_selection.cc
 void TsPart(CommandContext& c);
+void TsRefreshCluster(CommandContext& c);
 
 }  // namespace norn::handlers

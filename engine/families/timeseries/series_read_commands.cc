@@ -38,6 +38,7 @@ bool QueryKeys(CommandContext& c, size_t first_key, size_t key_count, Direction 
     ReplySeriesError(c, query.status());
     return false;
   }
+  c.node.WarnOnce(query->inexact);
   *range = std::move(query->range);
   range->budget = &budget;
   size_t fills_left = kFilledValuesMax;
@@ -228,6 +229,7 @@ void TsRead(CommandContext& c) {
 void TsInfo(CommandContext& c) {
   if (c.count() > 3) return ReplyWrongArity(c);
   const bool debug = c.count() == 3 && WordIs(c.word(2), "debug");
+  if (c.count() == 3 && !debug) c.node.WarnOnce(Inexact::kSeriesInfoArgument);
   const ts::Series* const series = ts::kSeriesKeys.NeedAt(c, 1);
   if (series == nullptr || (!series->links().empty() && !ts::HoldsEveryShard(c))) return;
   c.reply.Map(debug ? 16 : 14);

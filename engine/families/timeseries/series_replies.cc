@@ -1,5 +1,6 @@
 #include "engine/families/timeseries/series_replies.h"
 
+#include <charconv>
 #include <cmath>
 
 namespace norn::timeseries {
@@ -14,7 +15,16 @@ std::string CapitalName(Aggregator aggregator) {
 
 void ReplySampleValue(ReplyWriter& reply, double value) {
   if (reply.resp() == Resp::k3) return reply.Double(value);
-  reply.Simple(std::isnan(value) ? "NaN" : DoubleText(value).view());
+  if (std::isnan(value)) return reply.Simple("NaN");
+  const DoubleText text(value);
+  // Scores get an exponent from seven decimals on. Samples of a usual size do not.
+  const bool is_usual = std::fabs(value) >= 1e-4 && std::fabs(value) < 1e16;
+  if (!is_usual || text.view().find('e') == std::string_view::npos)
+    return reply.Simple(text.view());
+  char plain[32];
+  const char* const end =
+      std::to_chars(plain, plain + sizeof(plain), value, std::chars_format::fixed).ptr;
+  reply.Simple({plain, static_cast<size_t>(end - plain)});
 }
 
 void ReplyRow(ReplyWriter& reply, const SampleTable& table, size_t row) {

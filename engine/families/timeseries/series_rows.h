@@ -13,6 +13,7 @@ extern const NamedType kSeriesType;
 
 // clang-format off
 inline constexpr CommandSpec kSeriesRows[] = {
+    {"timeseries.refreshcluster", 1, kFast, "timeseries", "", Placement::kHome, handlers::TsRefreshCluster, "timeseries", "1.0.0", "O(1)", "Replies OK: queries always use the current shards of the cluster.", ""},
     {"ts._fetch", -5, kReadonly | kAsksCluster, "timeseries", "", Placement::kAllShards, handlers::TsFetch, "timeseries", "1.0.0", "O(S+M), S the series with the rarest label of the filter and M the samples in the range", "Internal: returns samples as bytes, for remote read of Prometheus.", "from:string to:string arg:string..."},
     {"ts._part", -4, kReadonly | kAdmin | kNoScript | kNoMulti, "", "", Placement::kAllShards, handlers::TsPart, "timeseries", "1.0.0", "O(S+M), S the series with the rarest label of the filter and M the samples in the range", "Internal: selects series in some slots of a cluster.", "slots:string invited:string command:string [arg:string]..."},
     {"ts._put", -4, kWrite | kDenyOom | kFollowsLinks, "timeseries", "idx:1>range:0:1:0(RW,UPDATE)", Placement::kKeys, handlers::TsPut, "timeseries", "1.0.0", "O(N), N the samples", "Internal: adds samples from bytes, for remote write of Prometheus.", "key:key retention:string samples:string [label:block(name:string value:string)]..."},

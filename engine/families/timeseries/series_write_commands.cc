@@ -132,9 +132,21 @@ ErrorText ReadSample(const CommandContext& c, size_t at, RecentTime& recent, Sam
   return kNoError;
 }
 
-bool HoldsDestinations(CommandContext& c, const Series& series, int64_t time_ms) {
-  return c.next == nullptr || !NeedsDestinations(series, {time_ms, time_ms, series.last_ms()}) ||
+SourceChange ChangeOfSample(const Series& series, Sample sample) {
+  SourceChange change{sample.time_ms, sample.time_ms, series.last_ms()};
+  change.ends_gap = change.last_before_ms && change.appended() &&
+                    std::isnan(series.samples().last().value) && !std::isnan(sample.value);
+  return change;
+}
+
+bool HoldsDestinations(CommandContext& c, const Series& series, Sample sample) {
+  return c.next == nullptr || !NeedsDestinations(series, ChangeOfSample(series, sample)) ||
          HoldsEveryShard(c);
+}
+
+DuplicatePolicy PolicyOf(const CommandContext& c, const Series& series) {
+  const DuplicatePolicy own = series.settings().policy;
+  return own == DuplicatePolicy::kUnset ? DefaultsOf(c).policy : own;
 }
 
 struct SampleWrite {
@@ -145,6 +157,7 @@ struct SampleWrite {
   Sample sample;
   DuplicatePolicy policy = DuplicatePolicy::kUnset;  // afterwards the one that was consulted
   WriteOutcome outcome = WriteOutcome::kRefused;
+  bool replaces = false;  // by Series::Replace
 };
 
 // Returns the bits of the value at this time. Unlike doubles, they also compare equal for a NaN.
@@ -162,15 +175,15 @@ void WriteSample(CommandContext& c, const Key& key, EntryRef found, const Series
                  SampleWrite* write) {
   const int64_t time_ms = write->sample.time_ms;
   if (write->policy == DuplicatePolicy::kUnset && series.MayNeedPolicy(time_ms)) {
-    write->policy = series.settings().policy;
-    if (write->policy == DuplicatePolicy::kUnset) write->policy = DefaultsOf(c).policy;
+    write->policy = PolicyOf(c, series);
   }
-  SourceChange change{time_ms, time_ms, series.last_ms()};
+  SourceChange change = ChangeOfSample(series, write->sample);
   const bool has_rules = !series.links().rules.empty();
   const std::optional<uint64_t> bits_before =
       has_rules && !change.appended() ? BitsAt(series, time_ms) : std::nullopt;
   kSeriesKeys.ChangeValue(c, key, found, [write](Series& changed) {
-    write->outcome = changed.Write(write->sample, write->policy);
+    write->outcome = write->replaces ? changed.Replace(write->sample)
+                                     : changed.Write(write->sample, write->policy);
   });
   if (!write->stored()) return;
   c.DbFor(key).NoteChanges(key, 1);
@@ -219,7 +232,9 @@ class TargetSeries {
 
   absl::StatusOr<WriteOptions> ReadOptions(size_t from) const {
     const ArgList args = c_.words.subspan(from);
-    return series_ == nullptr ? ParseWriteOptions(args) : ParseSampleOptions(args);
+    auto options = series_ == nullptr ? ParseWriteOptions(args) : ParseSampleOptions(args);
+    if (options.ok() && !options->inexact.empty()) c_.node.WarnOnce(options->inexact);
+    return options;
   }
 
   // Writes and replies. Returns false if it has not stored the sample.
@@ -229,7 +244,7 @@ class TargetSeries {
       if (series_ == nullptr) return false;
       found_ = c_.DbFor(key_).FindAny(key_);
     }
-    if (!HoldsDestinations(c_, *series_, write->sample.time_ms)) return false;
+    if (!HoldsDestinations(c_, *series_, write->sample)) return false;
     WriteSample(c_, key_, found_, *series_, write);
     if (write->stored()) c_.Notify(config::kNotifyModule, event, key_.bytes);
     ReplyWrite(c_, *series_, *write);
@@ -250,6 +265,7 @@ void Increment(CommandContext& c, double sign, std::string_view event) {
   if (!step || std::isnan(*step)) return ReplySeriesError(c, "invalid increase/decrease value");
   const absl::StatusOr<WriteOptions> options = target.ReadOptions(3);
   if (!options.ok()) return ReplySeriesError(c, options.status());
+  if (options->on_duplicate) c.node.WarnOnce(Inexact::kOtherSampleOption);
   SampleWrite write{{0, 0}, DuplicatePolicy::kLast};
   const ErrorText error =
       ReadSampleTime(c, options->timestamp.value_or("*"), &write.sample.time_ms);
@@ -311,7 +327,10 @@ void RemoveRuleTo(std::string_view destination, Series& source) {
 // Reads the options of TS.CREATE and TS.ALTER. Returns nullopt after an error reply.
 std::optional<WriteOptions> ReadSeriesOptions(CommandContext& c) {
   absl::StatusOr<WriteOptions> options = ParseWriteOptions(c.words.subspan(2));
-  if (options.ok() && !options->on_duplicate && !options->timestamp) return *std::move(options);
+  if (options.ok() && !options->on_duplicate && !options->timestamp) {
+    c.node.WarnOnce(options->inexact);
+    return *std::move(options);
+  }
   ReplySeriesError(c, options.ok() ? absl::InvalidArgumentError("this option needs a sample")
                                    : options.status());
   return std::nullopt;
@@ -330,6 +349,32 @@ std::optional<WriteOptions> ReadPutOptions(const CommandContext& c) {
     options.labels->Add({c.word(at), c.word(at + 1)});
   }
   return options;
+}
+
+// Stands in the place of the retention in a propagated TS._PUT whose samples replace others. Without it, a replica or a log gives them
+// the policy `last`, as 0.3.0 did.
+constexpr std::string_view kPutReplaces = "replace";
+
+// Writes one sample of TS._PUT. Requires HoldsDestinations.
+WriteOutcome PutSample(CommandContext& c, const Key& key, const Series& series, Sample sample) {
+  const bool is_own = !c.session.from_primary;
+  if (is_own && series.Ignores(sample) && PolicyOf(c, series) == DuplicatePolicy::kLast) {
+    return WriteOutcome::kIgnored;
+  }
+  SampleWrite write{sample, DuplicatePolicy::kLast};
+  write.replaces = is_own || c.word(2) == kPutReplaces;
+  WriteSample(c, key, c.DbFor(key).FindAny(key), series, &write);
+  if (!write.stored()) return write.outcome;
+  // A replica must not apply IGNORE, which the policy `first` rules out for a new time.
+  const bool may_be_ignored = series.settings().ignores_some();
+  if (std::isfinite(sample.value) && (!may_be_ignored || write.outcome == WriteOutcome::kAdded)) {
+    if (may_be_ignored) write.policy = DuplicatePolicy::kFirst;
+    PropagateWrite(c, key.bytes, write);
+  } else {
+    c.effect.Instead(
+        {"TS._PUT", key.bytes, write.replaces ? kPutReplaces : "", BytesOfSamples({&sample, 1})});
+  }
+  return write.outcome;
 }
 
 }  // namespace
@@ -382,6 +427,7 @@ void TsAdd(CommandContext& c) {
   if (target.has_other_type()) return c.reply.Error(ts::kNotSeries);
   const absl::StatusOr<ts::WriteOptions> options = target.ReadOptions(4);
   if (!options.ok()) return ts::ReplySeriesError(c, options.status());
+  if (options->timestamp) c.node.WarnOnce(Inexact::kOtherSampleOption);
   write.policy = options->on_duplicate.value_or(ts::DuplicatePolicy::kUnset);
   if (target.Write(*options, "ts.add", &write)) ts::PropagateWrite(c, c.word(1), write);
 }
@@ -445,19 +491,12 @@ void TsPut(CommandContext& c) {
   const bool marks =
       !c.session.from_primary && ts::EndMarkIsDue(*db.FindAny(key), *series, written_ms);
   const bool holds = samples->size() == 1 && !marks
-                         ? ts::HoldsDestinations(c, *series, samples->front().time_ms)
+                         ? ts::HoldsDestinations(c, *series, samples->front())
                          : series->links().rules.empty() || ts::HoldsEveryShard(c);
   if (!holds) return;
   int64_t too_old = 0;
   for (const ts::Sample& sample : *samples) {
-    ts::SampleWrite write{sample, ts::DuplicatePolicy::kLast};
-    ts::WriteSample(c, key, db.FindAny(key), *series, &write);
-    too_old += write.outcome == ts::WriteOutcome::kTooOld ? 1 : 0;
-    if (std::isfinite(sample.value)) {
-      ts::PropagateWrite(c, key.bytes, write);
-    } else if (write.stored()) {
-      c.effect.Instead({"TS._PUT", key.bytes, "", ts::BytesOfSamples({&sample, 1})});
-    }
+    too_old += ts::PutSample(c, key, *series, sample) == ts::WriteOutcome::kTooOld ? 1 : 0;
   }
   if (marks) ts::MoveEndMark(c, key, *series, written_ms);
   c.Notify(config::kNotifyModule, "ts.add", key.bytes);

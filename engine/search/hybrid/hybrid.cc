@@ -87,7 +87,7 @@ class HybridParser {
     if (args_.Accept("policy")) {
       exact_ = args_.Accept("adhoc") || args_.Accept("adhoc_bf");
       if (!exact_ && !args_.Accept("batches")) args_.Fail("POLICY must be ADHOC or BATCHES");
-      if (args_.Accept("batch_size")) Count(args_, "BATCH_SIZE");
+      if (args_.AcceptInexact("batch_size", Inexact::kBatches)) Count(args_, "BATCH_SIZE");
     }
     AcceptName(args_, &vector_score_name_);
   }
@@ -177,6 +177,8 @@ class HybridParser {
     if (words->knn) return absl::InvalidArgumentError("The query of SEARCH must have no KNN");
     absl::StatusOr<Query> near = VectorQuery(window);
     if (!near.ok()) return near.status();
+    request_.rows.inexact.Add(words->inexact);
+    request_.rows.inexact.Add(near->inexact);
     static_cast<Request&>(request_.text) = request_.rows;
     static_cast<Request&>(request_.vector) = request_.rows;
     request_.text.selection = {

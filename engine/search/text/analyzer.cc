@@ -59,7 +59,11 @@ bool Tokenizer::Next() {
     }
     begin_ = at_;
     ideographic_ = next.type == CharClass::kIdeograph;
-    ideographic_ ? ReadIdeographs(next.character) : ReadLetters();
+    if (next.type == CharClass::kEmoji) {
+      ReadEmoji(next.character);
+    } else {
+      ideographic_ ? ReadIdeographs(next.character) : ReadLetters();
+    }
     return true;
   }
   return false;
@@ -79,6 +83,14 @@ void Tokenizer::ReadLetters() {
     at_ += next.character.bytes;
   }
   end_ = at_;
+}
+
+void Tokenizer::ReadEmoji(Char first) {
+  at_ += first.bytes;
+  const Char second = Peek(at_).character;
+  if (IsRegionalIndicator(first.code) && IsRegionalIndicator(second.code)) at_ += second.bytes;
+  end_ = at_;
+  word_ = text_.substr(begin_, end_ - begin_);
 }
 
 void Tokenizer::ReadIdeographs(Char first) {

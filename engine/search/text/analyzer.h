@@ -2,7 +2,7 @@
 // Analyzer and Tokenizer: cut text into case-folded words, in the same way for documents, queries and highlighting.
 //
 // A backslash keeps the ASCII separator behind it in the word. Chinese, Japanese and Korean text becomes overlapping pairs of
-// characters (bigrams), so any substring can be found as a phrase.
+// characters (bigrams), so any substring can be found as a phrase. Each emoji is a word.
 
 #include <array>
 #include <cstddef>
@@ -67,6 +67,7 @@ class Tokenizer {
   // The end of the text reads as a separator.
   Peeked Peek(size_t at) const;
   void ReadLetters();
+  void ReadEmoji(Char first);
   void ReadIdeographs(Char first);
 
   const Analyzer& analyzer_;

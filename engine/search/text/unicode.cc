@@ -30,11 +30,37 @@ constexpr CodeRange kIdeographs[] = {{0x3005, 0x3007}, {0x3041, 0x30ff},  {0x31f
                                      {0x3400, 0x9fff}, {0xac00, 0xd7a3},  {0xf900, 0xfaff},
                                      {0xff66, 0xff9f}, {0x20000, 0x3ffff}};
 
+// The blocks of pictographs, without the skin tones, so that a hand is found in every tone.
+constexpr CodeRange kEmoji[] = {{0x231a, 0x231b},   {0x23e9, 0x23fa},   {0x2600, 0x2767},
+                                {0x2795, 0x27bf},   {0x2b50, 0x2b55},   {0x1f1e6, 0x1f1ff},
+                                {0x1f300, 0x1f3fa}, {0x1f400, 0x1f64f}, {0x1f680, 0x1f6ff},
+                                {0x1f7e0, 0x1f7f0}, {0x1f90c, 0x1f9ff}, {0x1fa70, 0x1faff}};
+
 template <typename Row, size_t kRows>
 const Row* RowWith(const Row (&rows)[kRows], char32_t code) {
   const Row* const row = std::partition_point(std::begin(rows), std::end(rows),
                                               [&](const Row& some) { return some.last < code; });
   return row != std::end(rows) && row->first <= code ? row : nullptr;
+}
+
+// `first_ascii` is 'A' or 'a': the letters of ASCII that change.
+template <size_t kRows>
+std::string WithCase(std::string_view text, char32_t first_ascii,
+                     const CaseShift (&shifts)[kRows]) {
+  std::string changed;
+  while (!text.empty()) {
+    const Char next = FirstChar(text);
+    const CaseShift* const row = next.code < 0x80 ? nullptr : RowWith(shifts, next.code);
+    if (next.code >= first_ascii && next.code < first_ascii + 26) {
+      changed += static_cast<char>(next.code ^ 0x20);
+    } else if (row != nullptr && (next.code - row->first) % row->step == 0) {
+      AppendUtf8(next.code + static_cast<char32_t>(row->shift), changed);
+    } else {
+      changed += text.substr(0, next.bytes);
+    }
+    text.remove_prefix(next.bytes);
+  }
+  return changed;
 }
 
 }  // namespace
@@ -63,6 +89,7 @@ size_t CountChars(std::string_view text) {
 }
 
 CharClass ClassOf(char32_t code) {
+  if (code >= kEmoji[0].first && RowWith(kEmoji, code) != nullptr) return CharClass::kEmoji;
   if (code >= Char::kInvalid || RowWith(kSeparators, code) != nullptr) return CharClass::kSeparator;
   return RowWith(kIdeographs, code) != nullptr ? CharClass::kIdeograph : CharClass::kLetter;
 }
@@ -94,5 +121,8 @@ std::string Folded(std::string_view text) {
   }
   return folded;
 }
+
+std::string ToLower(std::string_view text) { return WithCase(text, 'A', kLowerShifts); }
+std::string ToUpper(std::string_view text) { return WithCase(text, 'a', kUpperShifts); }
 
 }  // namespace norn::search::text

@@ -25,12 +25,18 @@ enum class CharClass : uint8_t {
   kSeparator,  // punctuation, symbols, spaces and invalid bytes
   kLetter,
   kIdeograph,  // Han, kana and Hangul
+  kEmoji,
 };
+// Two of these make a flag.
+inline bool IsRegionalIndicator(char32_t code) { return code >= 0x1f1e6 && code <= 0x1f1ff; }
 // Requires a code beyond ASCII, for which each index has its own punctuation.
 CharClass ClassOf(char32_t code);
 
 // Both apply full case folding ("Straße" becomes "strasse") and map fullwidth forms to ASCII.
 void AppendFolded(char32_t code, std::string* out);
 std::string Folded(std::string_view text);
+// Both change the letters that have a single other case, to show them. Comparisons use Folded.
+std::string ToLower(std::string_view text);
+std::string ToUpper(std::string_view text);
 
 }  // namespace norn::search::text

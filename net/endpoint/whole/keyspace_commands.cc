@@ -97,8 +97,9 @@ absl::Status DropFlushedIndexes(Request& request, const IndexNames& indexes) {
     Call call{.to = Target::PrimaryOf(SlotId{0}), .args = {"FT.DROPINDEX", name}, .as_node = true};
     request.Ask({&call, 1}, Instant::Never());
     const std::optional<std::string_view> error = ErrorOfReply(call.reply);
-    if (error && !error->starts_with("ERR Unknown index"))
-      return absl::AbortedError(std::string(*error));
+    const bool was_gone =
+        error && (error->starts_with("ERR Unknown index") || *error == "Unknown Index name");
+    if (error && !was_gone) return absl::AbortedError(std::string(*error));
   }
   return absl::OkStatus();
 }

@@ -143,7 +143,7 @@ constexpr auto kChatterForms = std::to_array<std::string_view>({
     "FT.TAGVALS idx f1",
     "FT.CURSOR READ|DEL idx 1",
     "FT.CONFIG GET *",
-    "FT._LIST",
+    "FT._LIST|FT._ALIASLIST|TIMESERIES.REFRESHCLUSTER",
     "FT.HYBRID idx SEARCH v1 VSIM @vector $blob PARAMS 2 blob abcd",
     "FT.SUGADD $tagwords hello 1",
     "FT.SUGDEL|FT.SUGGET $tagwords hello|he",
