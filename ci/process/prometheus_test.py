@@ -11,7 +11,7 @@ from cluster import ClusterCase
 from harness import HOST, free_port
 
 STALE, INFINITY, ONE = struct.pack("<Q", 0x7FF0000000000002), struct.pack("<d", float("inf")), struct.pack("<d", 1)
-EQUAL, MATCHES = 0, 2
+EQUAL, DIFFERS, MATCHES = 0, 1, 2
 
 
 def varint(number):
@@ -96,6 +96,33 @@ class RemoteStorage(ClusterCase):
         server.ask("CONFIG", "SET", "maxmemory", "1")
         self.assertEqual(post(self.port, "write", snappy(UP))[0], 503)
         self.assertEqual(server.ask("DBSIZE"), 0)
+
+    def test_a_bad_series_or_parameter_is_named_and_good_series_are_stored(self):
+        server = self.start({"metrics-port": str(self.port)})
+        label = field(1, field(1, b"a") + field(2, b"b"))
+        faults = {b"no labels": b"", b"twice": label * 2, b"UTF-8": field(1, field(1, b"a") + field(2, b"\xff"))}
+        for fault, labels in faults.items():
+            server.ask("FLUSHALL")
+            status, reason = post(self.port, "write", snappy(field(1, labels + field(2, b"\x09" + ONE)) + UP))
+            self.assertEqual((status, fault in reason, server.ask("DBSIZE")), (400, True, 1), reason)
+        for parameter in ("retension=5", "retention=30x", "retention=1h1d", "retention=999999999999y"):
+            self.assertEqual(post(self.port, "write?" + parameter, snappy(UP))[0], 400, parameter)
+        for name, status in (("prometheus.WriteRequest", 200), ("other.Message", 415)):
+            self.assertEqual(post(self.port, "write", snappy(UP), kind="application/x-protobuf;proto=" + name)[0], status)
+        self.assertEqual(post(self.port, "write?retention=30d12h", snappy(series({"__name__": "month"}, [(5, ONE)])))[0], 200)
+        reply = server.ask("TS.INFO", "month{}")
+        self.assertEqual(reply[reply.index("retentionTime") + 1], 61 * 43_200_000)
+
+    def test_a_read_sees_its_own_prefix_and_compactions_only_by_name(self):
+        self.start({"metrics-port": str(self.port), "ts-compaction-policy": "max:1s:0"})
+        own = series({"__name__": "up", "time_bucket": "mine"}, [(5, ONE)])
+        plain = series({"__name__": "load"}, [(5, ONE), (1005, ONE)])
+        for prefix in ("prod", "prod2"):
+            self.assertEqual(post(self.port, "write?prefix=" + prefix, snappy(own + plain))[0], 200)
+        compacted = series({"__name__": "load", "aggregation": "MAX", "time_bucket": "1000"}, [(0, ONE)])
+        for asked, found in ((query(EQUAL, "__name__", "up"), own), (query(EQUAL, "__name__", "load"), plain),
+                             (query(EQUAL, "time_bucket", "1000"), compacted), (query(DIFFERS, "time_bucket", ""), compacted + own)):
+            self.assertEqual(post(self.port, "read?prefix=prod", snappy(asked)), (200, field(1, found)))
 
     def test_a_sample_from_the_future_is_dropped_and_the_rest_is_stored(self):
         server = self.start({"metrics-port": str(self.port)})

@@ -67,7 +67,7 @@ class FullText(ServerCase):
         pipeline(self.server, [("HSET", f"d:{n}", "x", f"all word{n}") for n in range(3000)])
         self.assertEqual(ask(self.server, "FT.SEARCH idx " + "|".join(f"word{n}" for n in range(1000)) + " LIMIT 0 0"), [1000])
         self.assertEqual(keys(self.server, "@x:(all " * 31 + "word7" + ")" * 31), ["d:7"])
-        for query, error in (("b|" * 1000 + "b", "more than 1000 terms"), ("word " * 2100, "search.query-string-bytes"),
+        for query, error in (("b|" * 1000 + "b", "more than 1000 terms"), ("word " * 53_000, "search.query-string-bytes"),
                              ("(" * 5000, "nested too deeply"), ("-~" * 5000, "nested too deeply"), ("*o* " * 400, "more than 1000000 words")):
             self.assertIn(error, str(self.server.ask("FT.SEARCH", "idx", query)), query[:20])
         self.assertIn("timeout", str(self.server.ask("FT.SEARCH", "idx", "%%%word%%% " * 300, "TIMEOUT", 1)))

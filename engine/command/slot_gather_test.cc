@@ -71,6 +71,16 @@ TEST_F(SlotGatherTest, ACalmClusterTakesOneRound) {
   EXPECT_EQ(elapsed_ms(), 0);
 }
 
+TEST_F(SlotGatherTest, ARefusalIsReportedRatherThanTheLastCallsLackOfTime) {
+  limits_.deadline = env_.now + Duration::Seconds(1);
+  answers_["a"] = [this](const SlotRequest&) -> absl::StatusOr<SlotCoverage> {
+    if (asked_.size() == 2) return absl::UnavailableError("NOAUTH");
+    env_.now = limits_.deadline;
+    return absl::UnavailableError("did not answer in time");
+  };
+  EXPECT_NE(Gather().find("NOAUTH"), std::string::npos);
+}
+
 TEST_F(SlotGatherTest, SlotsThatMovedAreAskedOfTheirNewOwnerAfterAWholePause) {
   answers_["a"] = [this](const SlotRequest&) {
     owners_ = {{"a", Range(0, 89)}, {"b", Range(90, 16383)}};

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <climits>
 #include <functional>
 #include <map>
 #include <set>
@@ -22,11 +23,13 @@ struct Item {
   std::vector<int> numbers;
   std::vector<std::string> tags;
   int latitude = 0;
-  std::optional<std::pair<int, int>> vector;
+  std::vector<std::pair<int, int>> vectors;
   bool expired = false;
 
   int DistanceFromOrigin() const {
-    return vector->first * vector->first + vector->second * vector->second;
+    int nearest = INT_MAX;
+    for (const auto& [x, y] : vectors) nearest = std::min(nearest, x * x + y * y);
+    return nearest;
   }
 };
 
@@ -61,10 +64,11 @@ class FinderModel : public ::testing::TestWithParam<uint64_t> {
     for (int i = Below(3); i > 0; --i) add(1, " " + item.tags.emplace_back(Tag()) + ",");
     item.latitude = Below(60);
     add(2, fmt::format("10,{}", item.latitude));
-    if (prng_.OneIn(8)) {
+    for (int i = !prng_.OneIn(8) ? 0 : GetParam() % 3 == 0 ? 1 : 1 + Below(4); i > 0; --i) {
       const int x = Below(100);
-      item.vector = {x, Below(100)};
-      add(3, {static_cast<char>(x), static_cast<char>(item.vector->second)});
+      const int y = item.vectors.emplace_back(x, Below(100)).second;
+      document.fields[3].present = true;
+      document.fields[3].bytes += {static_cast<char>(x), static_cast<char>(y)};
     }
     item.expired = prng_.OneIn(20) && GetParam() % 2 == 0;
     if (item.expired) document.deadline_ms = kNowMs;
@@ -106,7 +110,7 @@ class FinderModel : public ::testing::TestWithParam<uint64_t> {
                 [=](const Item& i) { return std::abs(i.latitude - low % 60) <= 2; }};
       case 7:
         return {fmt::format("@v:[VECTOR_RANGE {} $origin]", low * 50),
-                [=](const Item& i) { return i.vector && i.DistanceFromOrigin() <= low * 50; }};
+                [=](const Item& i) { return i.DistanceFromOrigin() <= low * 50; }};
       default:
         return {"ismissing(@n)", [](const Item& i) { return i.numbers.empty(); }};
     }
@@ -146,7 +150,7 @@ class FinderModel : public ::testing::TestWithParam<uint64_t> {
       if (item.expired || !query.holds(item)) continue;
       keys.push_back(key);
       firsts.push_back(item.numbers.empty() ? -1 : item.numbers[0]);
-      if (item.vector) distances.push_back(item.DistanceFromOrigin());
+      if (!item.vectors.empty()) distances.push_back(item.DistanceFromOrigin());
     }
     std::vector<std::string> found;
     for (const Hit& hit : Find(query.text, {}, 0, SIZE_MAX).hits) found.push_back(hit.key);

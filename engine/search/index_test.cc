@@ -91,6 +91,31 @@ TEST_F(IndexMemory, MovingAllBlocksChangesNeitherAnswersNorSize) {
   EXPECT_EQ(Answers(index_), answers);
 }
 
+TEST_F(IndexMemory, FurtherVectorsLeaveNothingBehind) {
+  const size_t empty_bytes = index_.UsedBytes();
+  for (size_t n = 0; n < 300; ++n) {
+    Document document = DocumentOf(n % 100);
+    for (size_t more = 0; more < n % 7; ++more)
+      document.fields[3].bytes += {static_cast<char>(n), static_cast<char>(more)};
+    index_.Put(KeyOf(n % 100), document, pace_);
+  }
+  for (size_t n = 0; n < 100; ++n) index_.Erase(KeyOf(n), pace_);
+  EXPECT_EQ(index_.UsedBytes(), empty_bytes);
+}
+
+TEST_F(IndexMemory, NamesTheKeysWhoseFieldsHaveExpired) {
+  for (size_t n = 0; n < 5; ++n) {
+    Document document = DocumentOf(n);
+    document.review_ms = static_cast<int64_t>(10 - n);
+    index_.Put(KeyOf(n), document, pace_);
+  }
+  index_.Put(KeyOf(4), DocumentOf(4), pace_);
+  index_.Erase(KeyOf(3), pace_);
+  EXPECT_EQ(index_.KeysToReview(9, 5), (std::vector{KeyOf(2), KeyOf(1)}));
+  EXPECT_EQ(index_.KeysToReview(9, 1), std::vector{KeyOf(2)});
+  EXPECT_TRUE(index_.KeysToReview(7, 5).empty());
+}
+
 TEST_F(IndexMemory, ADroppedIndexIsFreedInManySteps) {
   Fill(index_, 1);
   int steps = 0;

@@ -1,5 +1,6 @@
 #include "engine/search/request.h"
 
+#include <fmt/ranges.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -110,28 +111,87 @@ TEST(Requests, WordsBecomeTerms) {
       "  TEXT @x {tv|telly|+tv|+telli}\n}\n");
 }
 
+std::string Joined(const std::vector<std::string>& args) {
+  return fmt::format("{}", fmt::join(args, " "));
+}
+
+TEST(Requests, OtherNodesGetDialect1AsDialect2) {
+  const auto parsed = [](std::string_view text, const RequestLimits& limits) {
+    const Line line(text);
+    const SearchRequest request = ParseSearch(line.args(), SampleDefinition(), limits).value();
+    return Explain(request.selection.query, SampleDefinition()) + Joined(request.portable_args);
+  };
+  const std::string grouped = parsed("'-(b c)'", {});
+  const std::string plain = parsed("'-b c'", {});
+  EXPECT_NE(plain, grouped);
+  EXPECT_EQ(parsed("'-b c' DIALECT 1", {}), grouped + "-(b c) DIALECT 1");
+  EXPECT_EQ(parsed("'-b c'", {.default_dialect = 1}), grouped + "-(b c)");
+  EXPECT_EQ(parsed("'-b c' DIALECT 2", {.default_dialect = 1}), plain);
+  EXPECT_EQ(parsed("'-b $p' DIALECT 1 PARAMS 2 p c", {}), plain);
+  EXPECT_EQ(parsed("'-b c' DIALECT 1", {.is_portable = true}), plain);
+  EXPECT_EQ(parsed("'-b c'", {.default_dialect = 3}), plain + "-b c DIALECT 3");
+  EXPECT_EQ(parsed("''", {}), "<EMPTY>\n");
+}
+
+TEST(Requests, TagsAreFoldedAsWordsAre) {
+  const Definition definition = SampleDefinition();
+  for (const auto& [stored, asked] :
+       {std::pair{"Straße", "STRASSE"}, {"οδός", "ΟΔΌΣ"}, {"Ștefan", "șTEFAN"}, {"ᲐᲑ", "აბ"}}) {
+    FieldValues values;
+    ASSERT_TRUE(AddText(definition.fields[1], stored, &values));
+    const Query query = ParseQuery(fmt::format("@t:{{{}}}", asked), definition, {}).value();
+    EXPECT_EQ(Explain(query, definition), fmt::format("TAG @t {{{}}}\n", values.tags.at(0)));
+  }
+}
+
+TEST(Requests, AnEmojiIsAWord) {
+  const Definition definition = SampleDefinition();
+  EXPECT_EQ(Explain(ParseQuery("🍕🇳🇴", definition, {}, {.verbatim = true}).value(), definition),
+            Explain(ParseQuery("🍕 🇳🇴", definition, {}, {.verbatim = true}).value(), definition));
+  EXPECT_EQ(ParseQuery("x🍕🇳🇴", definition, {}).value().terms.size(), 3u);
+}
+
+TEST(Definitions, AreStoredWithoutWhatEarlierReleasesRefuse) {
+  const Line line(
+      "idx SCHEMA x TEXT PHONETIC dm:en SORTABLE v VECTOR SVS-VAMANA 12 TYPE FLOAT32 DIM 4 "
+      "DISTANCE_METRIC L2 GRAPH_MAX_DEGREE 40 SEARCH_WINDOW_SIZE 30 COMPRESSION LVQ8 n NUMERIC");
+  const Definition definition = ParseDefinition(line.args()).value();
+  EXPECT_EQ(Joined(definition.args),
+            "idx SCHEMA x TEXT SORTABLE v VECTOR HNSW 14 TYPE FLOAT32 DIM 4 DISTANCE_METRIC L2 "
+            "M 20 EF_CONSTRUCTION 200 EF_RUNTIME 30 EPSILON 0.01 n NUMERIC");
+  for (const Inexact id : {Inexact::kPhonetic, Inexact::kVamana, Inexact::kVamanaOption}) {
+    EXPECT_TRUE(definition.inexact.Has(id));
+  }
+  EXPECT_TRUE(SampleDefinition().inexact.empty());
+}
+
 TEST(Definitions, AnAddedFieldMustNotReadAsAnOptionOfTheLastOne) {
   EXPECT_EQ(WithFields(SampleDefinition(), Line("y TAG").args())->fields.size(), 6u);
   EXPECT_FALSE(WithFields(SampleDefinition(), Line("sortable TAG").args()).ok());
   EXPECT_FALSE(WithFields(SampleDefinition(), Line("n TAG").args()).ok());
 }
 
-// Runs the stages over 20 rows: n counts from 0, and t is "even" or "odd".
-std::string Aggregated(const std::string& stages, size_t rows_max = 100) {
-  const Line line("* " + stages);
-  const auto request = ParseAggregate(line.args(), SampleDefinition(), {});
-  if (!request.ok()) return std::string(request.status().message());
-  Pace pace;
-  Pipeline pipeline(request->stages, rows_max, pace);
-  for (int n = 0; n < 20; ++n) {
+// Pushes the rows from `first` up to `end`: n is their number, and t is "even" or "odd".
+void PushRows(const AggregateRequest& request, int first, int end, Pipeline& pipeline) {
+  for (int n = first; n < end; ++n) {
     Row row;
-    for (const Source& source : request->sources) {
+    for (const Source& source : request.sources) {
       row.values.push_back(source.identifier == "n"   ? Value::Number(n)
                            : source.identifier == "t" ? Value::Text(n % 2 == 0 ? "even" : "odd")
                                                       : Value());
     }
     if (!pipeline.Push(std::move(row))) break;
   }
+}
+
+// Runs the stages over 20 rows.
+std::string Aggregated(const std::string& stages, size_t rows_max = 100) {
+  const Line line("* " + stages);
+  const auto request = ParseAggregate(line.args(), SampleDefinition(), {});
+  if (!request.ok()) return std::string(request.status().message());
+  Pace pace;
+  Pipeline pipeline(request->stages, rows_max, pace);
+  PushRows(*request, 0, 20, pipeline);
   std::string text;
   for (const Row& row : pipeline.Finish()) text += Shown(Value::List(row.values));
   return pipeline.has_too_many_rows() ? "too many" : text;
@@ -142,6 +202,7 @@ TEST(Aggregations, StagesRunInTheirOrder) {
   EXPECT_EQ(Aggregated("SORTBY 4 @t DESC @n DESC LIMIT 9 2"), "[odd,1,][even,18,]");
   EXPECT_EQ(Aggregated("LIMIT 2 2 SORTBY 2 @n DESC"), "[3,][2,]");
   EXPECT_EQ(Aggregated("SORTBY 1 @n MAX 2"), "[0,][1,]");
+  EXPECT_EQ(Aggregated("SORTBY 1 @n MAX 2 LIMIT 1 3"), "[1,][2,][3,]");
   EXPECT_EQ(
       Aggregated("GROUPBY 1 @t REDUCE SUM 1 @n AS s APPLY @s/10 AS a GROUPBY 0 REDUCE TOLIST 1 @a"),
       "[[9,10,],]");
@@ -149,6 +210,46 @@ TEST(Aggregations, StagesRunInTheirOrder) {
             "[a,nil,20,][b,nil,20,]");
   EXPECT_EQ(Aggregated("GROUPBY 1 @n", 19), "too many");
   EXPECT_THAT(Aggregated("GROUPBY 1 @t FILTER @n"), HasSubstr("Property 'n' not loaded"));
+}
+
+TEST(Aggregations, TheTotalCountsRowsBeforeTheLastSortAndLimit) {
+  const std::pair<std::string, size_t> cases[] = {{"SORTBY 1 @n", 20},
+                                                  {"SORTBY 1 @n MAX 2 APPLY 1 AS x", 20},
+                                                  {"FILTER @n>4 SORTBY 1 @n LIMIT 3 2", 15},
+                                                  {"GROUPBY 1 @n LIMIT 0 3", 20},
+                                                  {"GROUPBY 1 @t LIMIT 0 0", 2},
+                                                  {"SORTBY 1 @n MAX 7 GROUPBY 1 @n LIMIT 0 3", 7},
+                                                  {"SORTBY 1 @n MAX 7 FILTER @n>4", 2},
+                                                  {"LIMIT 2 3 WITHCOUNT", 20},
+                                                  {"LIMIT 2 3", 3}};
+  for (const auto& [stages, total] : cases) {
+    const Line line("* " + stages);
+    const AggregateRequest request = ParseAggregate(line.args(), SampleDefinition(), {}).value();
+    Pace pace;
+    Pipeline pipeline(request.stages, 100, pace);
+    PushRows(request, 0, 20, pipeline);
+    const size_t rows = pipeline.Finish().size();
+    EXPECT_EQ(pipeline.Total().value_or(rows), total) << stages;
+  }
+}
+
+TEST(Aggregations, ASortableFieldGroupsWithoutItsCase) {
+  const std::pair<std::string, std::string> cases[] = {
+      {"SCHEMA t TAG SORTABLE", "[red,2,]"},
+      {"SCHEMA t TAG SORTABLE UNF", "[Red,1,][red,1,]"},
+      {"SCHEMA t TAG", "[Red,1,][red,1,]"},
+      {"ON JSON SCHEMA $.t AS t TAG SORTABLE", "[Red,1,][red,1,]"}};
+  for (const auto& [schema, groups] : cases) {
+    const Definition definition = ParseDefinition(Line("idx " + schema).args()).value();
+    const Line line("* GROUPBY 1 @t REDUCE COUNT 0");
+    const AggregateRequest request = ParseAggregate(line.args(), definition, {}).value();
+    Pace pace;
+    Pipeline pipeline(request.stages, 100, pace);
+    for (const char* const tag : {"Red", "red"}) pipeline.Push({{Value::Text(tag)}});
+    std::string text;
+    for (const Row& row : pipeline.Finish()) text += Shown(Value::List(row.values));
+    EXPECT_EQ(text, groups) << schema;
+  }
 }
 
 TEST(Aggregations, OnlyTheBytesOfTheResultStayTaken) {
@@ -187,6 +288,11 @@ TEST(Aggregations, Reducers) {
                  "REDUCE QUANTILE 2 @n 0.5 REDUCE COUNT_DISTINCT 1 @t "
                  "REDUCE FIRST_VALUE 4 @t BY @n DESC REDUCE AVG 1 @x"),
       "[0,19,9.5,5.9160797831,9,2,odd,nil,]");
+  EXPECT_EQ(Aggregated("GROUPBY 0 REDUCE MIN 1 @x REDUCE MAX 1 @x"), "[inf,-inf,]");
+  EXPECT_EQ(Aggregated("GROUPBY 0 REDUCE COLLECT 11 FIELDS 2 @n @t SORTBY 2 @n DESC LIMIT 1 2"),
+            "[[[n,18,t,even,],[n,17,t,odd,],],]");
+  EXPECT_EQ(Aggregated("GROUPBY 0 REDUCE COLLECT 4 FIELDS 1 @t DISTINCT"),
+            "[[[t,even,],[t,odd,],],]");
 }
 
 }  // namespace

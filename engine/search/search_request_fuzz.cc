@@ -115,6 +115,18 @@ void CrossCheck(const Definition& definition, const Index& index, Selection sele
         !selection.scoring.counts_all);
 }
 
+// Other nodes read a query of dialect 1 as this one does.
+void CheckPortable(std::span<const std::string_view> args, const Definition& definition) {
+  RequestLimits limits = kFuzzLimits;
+  limits.default_dialect = 1;
+  const auto own = ParseSearch(args, definition, limits);
+  if (!own.ok() || own->portable_args.empty()) return;
+  const std::vector<std::string_view> sent(own->portable_args.begin(), own->portable_args.end());
+  const auto other = ParseSearch(sent, definition, {.is_portable = true});
+  CHECK(other.ok());
+  CHECK(Explain(other->selection.query, definition) == Explain(own->selection.query, definition));
+}
+
 void Run(std::vector<std::string_view> args) {
   static const Definition definition = SampleDefinition();
   if (const auto other = ParseDefinition(args); other.ok()) {
@@ -128,6 +140,7 @@ void Run(std::vector<std::string_view> args) {
   if (const auto search = ParseSearch(args, definition, kFuzzLimits); search.ok()) {
     CrossCheck(definition, index, search->selection);
   }
+  CheckPortable(args, definition);
   if (const auto spelling = ParseSpelling(args, definition, kFuzzLimits); spelling.ok()) {
     text::Spellings spellings(spelling->selection.query.terms, spelling->edits);
     for (size_t i = 0; i < spellings.words().size(); ++i) spellings.LookUp(i, *index.text(), pace);
@@ -154,7 +167,8 @@ void Decode(std::string_view bytes) {
   if (const auto answer = PartAnswer::Decode(bytes)) CHECK(PartAnswer::Decode(answer->Encode()));
   if (const auto ledger = Ledger::Decode(bytes); ledger.ok()) ledger->ToCatalog({}).IgnoreError();
   for (const char* text :
-       {"* SORTBY 1 @n", "* GROUPBY 1 @t REDUCE RANDOM_SAMPLE 2 @n 2 REDUCE FIRST_VALUE 1 @n"}) {
+       {"* SORTBY 1 @n", "* GROUPBY 1 @t REDUCE RANDOM_SAMPLE 2 @n 2 REDUCE FIRST_VALUE 1 @n",
+        "* GROUPBY 0 REDUCE COLLECT 7 FIELDS 1 @t DISTINCT SORTBY 1 @n"}) {
     const Line line(text);
     const AggregateRequest request = *ParseAggregate(line.args(), definition, kFuzzLimits);
     Pace pace;

@@ -180,6 +180,11 @@ TEST(VectorSpace, RefusesWhatDoesNotFit) {
   EXPECT_FALSE(space.FromBlob("abc"));
 }
 
+TEST(VectorSpace, ACosineDoesNotOverflow) {
+  EXPECT_NEAR(DistanceIn({Element::kFloat32, 2, Metric::kCosine}, {3e38, 3e38}, {3e38, 0}),
+              0.2928932, 1e-6);
+}
+
 TEST(VectorSpace, AnOverflowIsInfinitelyFar) {
   EXPECT_EQ(DistanceIn({Element::kFloat32, 2, Metric::kIp}, {3e38, 3e38}, {3e38, -3e38}),
             std::numeric_limits<float>::infinity());

@@ -145,7 +145,7 @@ class SearchClusterDrill {
                         from));
       case 3:
         return Expect(links, Args("FT.AGGREGATE idx @kind:{{rests}} SORTBY 1 @n LIMIT {} 2", from),
-                      fmt::format("2 n {} n {}", from, from + 1));
+                      fmt::format("{} n {} n {}", kRestingDocuments, from, from + 1));
       case 4:  // the shortest rank first
         return Expect(links, Args("FT.SEARCH ranks rare|none LIMIT {} 1 NOCONTENT", from / 5),
                       fmt::format("{} {}", kRareDocuments, RestingKey(from / 5 * 5)));

@@ -75,7 +75,7 @@ class SearchUpgradeDrill {
     const bool adds = added_.begun < deleted_.begun + kUpgradeDocuments;
     Progress& progress = adds ? added_ : deleted_;
     const size_t n = progress.begun++;
-    const Words command = adds ? Words{"HSET", KeyOf(n), "v", std::string(1, static_cast<char>(n))}
+    const Words command = adds ? Words{"HSET", KeyOf(n), "v", std::string(1, static_cast<char>(n)), "x", "red"}
                                : Words{"DEL", KeyOf(n)};
     site_.Await(CheckId::kErrorsJustified, kUpgradeStepMax, [&] {
       const Reply reply = Call(links, primaries_[n % primaries_.size()], command);
@@ -97,9 +97,12 @@ class SearchUpgradeDrill {
     const size_t handovers = handovers_;
     const size_t added = added_.acknowledged;
     const size_t deleted = deleted_.acknowledged;
-    const Reply reply = Call(links, node,
-                             {"FT.SEARCH", "idx", "*=>[KNN 100 @v $q]", "PARAMS", "2", "q", "x",
-                              "NOCONTENT", "LIMIT", "0", "100"});
+    // Both find all documents. In dialect 2, the second would find none.
+    Words query = site_.prng().OneIn(2)
+                      ? Words{"FT.SEARCH", "idx", "*=>[KNN 100 @v $q]", "PARAMS", "2", "q", "x"}
+                      : Words{"FT.SEARCH", "idx", "-red cat", "DIALECT", "1"};
+    query.insert(query.end(), {"NOCONTENT", "LIMIT", "0", "100"});
+    const Reply reply = Call(links, node, query);
     if (reply.IsError()) {
       const bool excused =
           (troubled || handovers != handovers_) && ErrorCode(reply.text) == "CLUSTERDOWN";
@@ -147,7 +150,7 @@ class SearchUpgradeDrill {
     const auto is_new = [this](size_t node) { return is_new_[node]; };
     Link link(site_, *std::find_if(primaries_.begin(), primaries_.end(), is_new));
     link.Call(
-        "FT.CREATE idx PREFIX 1 d: SCHEMA v VECTOR HNSW 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2");
+        "FT.CREATE idx PREFIX 1 d: SCHEMA x TEXT PHONETIC dm:en v VECTOR HNSW 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2");
     created_ = true;
     began_ = site_.Now();
     site_.Sleep(Duration::Millis(5));

@@ -18,6 +18,27 @@ TEST_F(EffectTest, JsonDocuments) {
           {"JSON.DEL k", ""}});
 }
 
+// A replica does not know the client's library.
+TEST_F(EffectTest, JsonOfRedisClientsIsRepeatedAsItsResult) {
+  session().library = ClientLibrary::kRedis;
+  Repeat({{R"(JSON.SET k . '[[1,2,3],"s",true]')", R"(JSON.SET k . [[1,2,3],"s",true])"},
+          {"JSON.ARRTRIM k $[0] -2 -1", R"(JSON.SET k . [[2,3],"s",true])"},
+          {"JSON.ARRTRIM k $[0] 0 0", "JSON.ARRTRIM k $[0] 0 0"},
+          {"JSON.CLEAR k $[*]", R"(JSON.SET k . [[],"s",true])"},
+          {"JSON.CLEAR k $[*]", ""}});
+}
+
+TEST_F(EffectTest, JsonRepliesFollowTheLibrary) {
+  for (const ClientLibrary library : {ClientLibrary::kRedis, ClientLibrary::kValkey}) {
+    const bool redis = library == ClientLibrary::kRedis;
+    session().library = library;
+    RunWords({"JSON.SET", "k", ".", R"({"a":{"a":2},"b":{"a":1},"l":[7,8,7]})"});
+    EXPECT_EQ(RunBytes({"JSON.OBJKEYS", "k", "$.l"}), redis ? "*1\r\n$-1\r\n" : "*1\r\n*0\r\n");
+    EXPECT_EQ(Run("JSON.ARRINDEX k .l 7 -1").integer, redis ? 2 : 0);
+    EXPECT_EQ(Run("JSON.DEL k $..a").integer, redis ? 2 : 3);
+  }
+}
+
 // Servers with valkey-json do not know JSON.MERGE.
 TEST_F(EffectTest, JsonMergeIsRepeatedAsWhatItSet) {
   Repeat({{R"(JSON.MERGE k . '{"a":{"b":1,"n":null}}')", R"(JSON.SET k $ {"a":{"b":1}})"},

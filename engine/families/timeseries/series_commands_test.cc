@@ -1,6 +1,7 @@
 // The corners of the TS commands. series_model_test.cc has the common cases, drawn at random.
 
 #include <bit>
+#include <cmath>
 #include <string>
 
 #include "engine/command/effect_testing.h"
@@ -102,14 +103,49 @@ TEST_F(TimeSeries, FillsGapsBetweenItsFirstAndLastSample) {
   ExpectReplies(
       {{"TS.RANGE k 0 100 AGGREGATION sum,max,last 10 EMPTY",
         "10 5 4 4 20 0 NaN 4 30 0 NaN 4 40 3 3 3"},
-       {"TS.REVRANGE k 0 100 COUNT 2 AGGREGATION last 10 EMPTY", "40 3 30 3"},
+       {"TS.REVRANGE k 0 100 COUNT 2 AGGREGATION last 10 EMPTY", "40 3 30 4"},
        {"TS.RANGE k 20 39 AGGREGATION last 10 EMPTY BUCKETTIMESTAMP ~", "25 4 35 4"},
        {"TS.RANGE k 18 39 AGGREGATION last 10 EMPTY", "10 4 20 4 30 4"},
-       {"TS.REVRANGE k 30 44 AGGREGATION last 10 EMPTY", "40 3 30 3"},
+       {"TS.REVRANGE k 30 44 AGGREGATION last 10 EMPTY", "40 4 30 4"},
        {"TS.RANGE k 50 90 AGGREGATION sum 10 EMPTY", ""},
        {"TS.RANGE k 16 50 ALIGN start AGGREGATION count 20 BUCKETTIMESTAMP +", "36 1 56 1"},
        {"TS.RANGE k - + ALIGN 20 AGGREGATION count 30", "0 2 20 1"},
        {"TS.RANGE k - + FILTER_BY_TS 45 15 FILTER_BY_VALUE 2 9", "45 3"}});
+}
+
+TEST_F(TimeSeries, ASumOfGapsIsAGap) {
+  Fill("a", "5 1 25 2", "LABELS l x");
+  Fill("b", "5 3 35 4", "LABELS l x");
+  ExpectReplies({{"TS.MRANGE - + AGGREGATION avg 10 EMPTY FILTER l=x GROUPBY l REDUCE sum",
+                  "l=x 0 4 10 NaN 20 2 30 4"},
+                 {"TS.QUERYINDEX l=x l=()", ""},
+                 {"TS.QUERYINDEX l=x l!=()", "a b"}});
+}
+
+TEST_F(TimeSeries, ShowsSamplesOfAUsualSizeWithoutAnExponent) {
+  Fill("k", "1 21001.0000002 2 1e-7 3 1e20");
+  ExpectReplies({{"TS.RANGE k - +", "1 21001.0000002 2 1e-7 3 1e+20"}});
+}
+
+TEST_F(TimeSeries, ATwaRuleAgreesWithTheQueryWhenANanClosesItsBucket) {
+  Fill("k", "");
+  Fill("twa", "");
+  Run("TS.CREATERULE k twa AGGREGATION twa 10");
+  for (const char* sample : {"0 0", "5 5", "12 nan", "15 15", "25 25"})
+    Run(std::string("TS.ADD k ") + sample);
+  ExpectReplies(
+      {{"TS.RANGE k 0 19 AGGREGATION twa 10", "0 5 10 15"}, {"TS.RANGE twa - +", "0 5 10 15"}});
+}
+
+TEST_F(TimeSeries, RemoteWriteReplacesANumberAndIgnoresOnlyUnderLast) {
+  const auto put = [&](const std::string& key, timeseries::Sample sample) {
+    RunWords({"TS._PUT", key, "", timeseries::BytesOfSamples({&sample, 1})});
+  };
+  Fill("block", "1 1", "DUPLICATE_POLICY BLOCK IGNORE 5 1");
+  Fill("last", "1 1", "DUPLICATE_POLICY LAST IGNORE 5 1");
+  for (const char* key : {"block", "last"}) put(key, {2, 1});
+  put("block", {1, std::nan("")});
+  ExpectReplies({{"TS.RANGE block - +", "1 NaN 2 1"}, {"TS.RANGE last - +", "1 1"}});
 }
 
 TEST_F(TimeSeries, RefusesRepliesThatGrowFasterThanTheData) {
@@ -266,6 +302,12 @@ TEST_F(TimeSeries, TakesDefaultsFromTheConfiguration) {
   EXPECT_EQ(InfoOf("k", "retentionTime"), "500");
   EXPECT_EQ(InfoOf("k", "duplicatePolicy"), "sum");
   EXPECT_EQ(InfoOf("k_MAX_1000", "retentionTime"), "3600000");
+}
+
+TEST_F(TimeSeries, ACompactionPolicyMayKeepForever) {
+  node().config_value.options.ts_compaction_policy = "avg:1M:0";
+  ExpectReplies({{"TS.ADD k 1 1", "1"}});
+  EXPECT_EQ(InfoOf("k_AVG_60000", "retentionTime"), "0");
 }
 
 TEST_F(TimeSeries, PropagatesTimesAndPoliciesSpelledOut) {

@@ -17,14 +17,14 @@ FT.CREATE i SCHEMA v VECTOR FLAT 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 COMPRES
 FT.CREATE i ON JSON SCHEMA $[ AS t TEXT => -ERR ...Invalid JSONPath...
 FT._LIST => []
 FT.CREATE i SCHEMA t TEXT => +OK
-FT.CREATE i SCHEMA u TEXT => -ERR ...Index already exists
+FT.CREATE i SCHEMA u TEXT => -Index already exists
 FT.ALTER i SCHEMA DROP u TEXT => -ERR ...FT.ALTER needs SCHEMA ADD and a field
 FT.ALTER i SCHEMA ADD t TAG => -ERR Duplicate field in schema - t
 FT.SYNUPDATE i group "" => -ERR ...A synonym and its group have 1 to...
 FT.DROPINDEX i BOGUS => -ERR ...Unknown argument...
 FT.ALIASADD other i => +OK
 FT.SEARCH other * => [:0]
-FT.ALIASDEL i => -ERR ...Alias does not exist
+FT.ALIASDEL i => -Alias does not exist
 FT.ALIASDEL other => +OK
 FT.SEARCH other * => -ERR Unknown index name...
 FT._LIST => [i]
@@ -52,6 +52,36 @@ FT.SEARCH plain und NOCONTENT => [:1 d:1]
 FT.SEARCH plain dogs NOCONTENT => [:0]
 FT.TAGVALS i g => [a,b c]
 FT.TAGVALS i t => -ERR ...Not a tag field
+== dialect 1, letter case and emoji
+FT.CREATE i PREFIX 1 d: SCHEMA t TEXT PHONETIC dm:en u TEXT g TAG SORTABLE n NUMERIC => +OK
+HSET d:1 t "red cat" g "Stra\xc3\x9fe" n 1 => :3
+HSET d:2 t red u "cat \xf0\x9f\x8d\x95" g STRASSE n 2 => :4
+HSET d:3 t dog g other n 3 => :3
+FT.SEARCH i "@t:red cat" COUNT => [:2]
+FT.SEARCH i "@t:red cat" NOCONTENT DIALECT 1 => [:1 d:1]
+FT.SEARCH i "@t:'cat red'" NOCONTENT DIALECT 1 => [:1 d:1]
+FT.SEARCH i "-red cat" NOCONTENT DIALECT 1 => [:1 d:3]
+FT.SEARCH i "@n>2" NOCONTENT DIALECT 1 => [:1 d:3]
+FT.SEARCH i "" => [:0]
+FT.SEARCH i "\xf0\x9f\x8d\x95" NOCONTENT => [:1 d:2]
+FT.AGGREGATE i * GROUPBY 1 @g REDUCE COUNT 0 AS c SORTBY 2 @c DESC MAX 1 => [:2 [g strasse c 2]]
+FT.AGGREGATE i * SORTBY 1 @n MAX 1 LIMIT 1 2 => [:3 [n 2] [n 3]]
+FT.AGGREGATE i * GROUPBY 0 REDUCE COLLECT 10 FIELDS 1 @n SORTBY 2 @n DESC LIMIT 0 2 AS c => [:1 [c [[n 3] [n 2]]]]
+FT.ALIASADD other i => +OK
+FT._ALIASLIST => ...other...
+== several vectors in a document
+FT.CREATE i ON JSON SCHEMA $.v[*] AS v VECTOR SVS-VAMANA 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2 => +OK
+JSON.SET a $ '{"v":[[90],[1],[2]]}' => +OK
+JSON.SET b $ '{"v":[[5],"[60]"]}' => +OK
+FT.SEARCH i "*=>[KNN 2 @v $q AS d]" PARAMS 2 q "\x00" RETURN 1 d => [:2 a [d 1] b [d 25]]
+FT.SEARCH i "@v:[VECTOR_RANGE 9 $q]" PARAMS 2 q "\x3a" NOCONTENT => [:1 b]
+JSON.DEL a $.v[1:] => :2
+FT.SEARCH i "*=>[KNN 1 @v $q]" PARAMS 2 q "\x00" NOCONTENT => [:1 b]
+== fields that expire
+FT.CREATE i SCHEMA g TAG => +OK
+HSET d g a other 1 => :2
+HPEXPIRE d 1 FIELDS 1 g => [:1]
+FT.SEARCH i -@g:{a} NOCONTENT ~> [:1 d]
 == queries that are refused
 FT.CREATE i SCHEMA t TEXT g TAG n NUMERIC v VECTOR HNSW 8 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2 INITIAL_CAP 10 => +OK
 FT.CREATE wordless SCHEMA g TAG => +OK
@@ -69,8 +99,8 @@ FT.SEARCH i "@n:{a}" => -ERR ...expected '[' for a NUMERIC field...
 FT.SEARCH i "@n:[$low 2]" => -ERR ...No such parameter...
 FT.SEARCH i "ismissing(@g)" => -ERR ...ismissing needs a field that is defined with INDEXMISSING
 FT.SEARCH i "@g:{\"\"}" => -ERR ...An empty tag needs a field that is defined with INDEXEMPTY
-FT.SEARCH i "%%word%" => -ERR Syntax error at offset 7: expected '%'
-FT.SEARCH i "word=>{$phonetic: true}" => -ERR ...$phonetic is not supported...
+FT.SEARCH i "%%word%" => -Syntax error at offset 7: expected '%'
+FT.SEARCH i "word=>{$phonetic: true}" => [:0]
 FT.SEARCH i "*=>[KNN many @v $q]" PARAMS 2 q "\x00\x00\x00\x00" => -ERR ...must be a count...
 FT.SEARCH i "*=>[KNN 20000 @v $q]" PARAMS 2 q "\x00\x00\x00\x00" => -ERR ...search.max-vector-knn...
 FT.SEARCH i "*=>[KNN 1 @v $q]" PARAMS 2 q "\x00\x00\xc0\x7f" => -ERR ...The query vector has an element that is...

@@ -54,4 +54,5 @@ TS.RANGE s - + AGGREGATION count 100000 => [[:0 +7500]]
 TS.DEL s 11 59989 => :7497
 TS.RANGE s - + AGGREGATION count 100000 => [[:0 +3]]
 UNLINK s => :1
+TIMESERIES.REFRESHCLUSTER => +OK
 )transcripts"
