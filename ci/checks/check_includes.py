@@ -32,7 +32,7 @@ for _index, _rung in enumerate(LADDER):
 # The ladder inside other folders, "" being the files that lie in them directly. Tests and what they share may climb it.
 ORDER = {
     "engine/cluster": ["names", "view", "slots", "vote", "bus", "file", "member", "flight", "commands"],
-    "engine/search": ["text", "", "graphs", "hybrid", "spelling"],
+    "engine/search": ["text", "dialect", "", "graphs", "hybrid", "spelling"],
     "net": ["wire", "peer", "replication", "cluster", "backup", "compare", "sentinel", "http", "endpoint", "endpoint/whole", "endpoint/push", "spread",
             "meter", "elastic/kubernetes", "elastic", "", "module"],
     "scenarios": ["spec", "history", "recordings", "clients", "nodes", "trace", "checks", "drills", "drills/cluster", "drills/sync",

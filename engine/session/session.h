@@ -107,6 +107,9 @@ enum class Billing : uint8_t {
   kNone,
 };
 
+// Whose module a client expects (engine/command/module_replies.h).
+enum class ClientLibrary : uint8_t { kUnnamed, kValkey, kRedis, kNodeRedis };
+
 struct Session {
   ClientId id;
   DbIndex db;
@@ -146,6 +149,7 @@ struct Session {
   bool pinned = false;  // others remember its executor, so it never moves to another
   std::string name;
   std::string library_name;
+  ClientLibrary library = ClientLibrary::kUnnamed;  // by that name, or as an endpoint tells it
   std::string library_version;
   std::string peer_address;  // "127.0.0.1:50123", "[::1]:50123", "/path/sock:0" for unix sockets
   bool came_by_ipv6() const { return peer_address.starts_with('['); }
