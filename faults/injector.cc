@@ -111,8 +111,19 @@ size_t Injector::Pick(const PlannedFault& fault, uint64_t count) {
   return PickOf(fault.target, count);
 }
 
+size_t Injector::InRole(size_t machine, AimedRole role) const {
+  if (role == AimedRole::kAny || !patients_[machine].machine->follows) return machine;
+  const std::optional<size_t> primary = patients_[machine].machine->follows();
+  if (role == AimedRole::kPrimary)
+    return primary && !patients_[*primary].tough() ? *primary : machine;
+  for (size_t i = 0; !primary && i < patients_.size(); ++i) {
+    if (!patients_[i].tough() && patients_[i].machine->follows() == machine) return i;
+  }
+  return machine;
+}
+
 Injector::Patient& Injector::PatientOf(const PlannedFault& fault) {
-  const size_t machine = Pick(fault, patients_.size());
+  const size_t machine = InRole(Pick(fault, patients_.size()), fault.role);
   aimed_at_.push_back(machine);
   return patients_[machine];
 }

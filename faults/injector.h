@@ -187,6 +187,8 @@ class Injector {
   static Prng PrngFor(const PlannedFault& fault);
   static size_t Pick(const PlannedFault& fault, uint64_t count);
   Patient& PatientOf(const PlannedFault& fault);
+  // Returns the well machine that has the role in the shard of `machine`; where there is none, `machine`.
+  size_t InRole(size_t machine, AimedRole role) const;
   // All of them, in an order of the fault's own.
   Patients Shuffled(const PlannedFault& fault);
   Link PairNumber(uint64_t number) const;  // of two machines

@@ -24,6 +24,9 @@ inline constexpr Duration kDoomPatience = Duration::Seconds(1);
 // For the budget: how long a node that is told to end may wait for replicas before.
 inline constexpr Duration kStopPatience = Duration::Seconds(2);
 
+// Which machine a fault of one machine strikes: that of its target, or the one that has this role in the target's shard by then.
+enum class AimedRole : uint8_t { kAny, kPrimary, kReplica };
+
 struct PlannedFault {
   Duration at = {};  // after the plan began
   FaultKind kind{};
@@ -32,6 +35,7 @@ struct PlannedFault {
   Duration lasts = {};  // these three only of kinds that have them
   Duration latency = {};
   int64_t amount = 1;
+  AimedRole role = AimedRole::kAny;
   bool operator==(const PlannedFault&) const = default;
 };
 using FaultPlan = std::vector<PlannedFault>;  // by `at`

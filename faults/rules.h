@@ -127,7 +127,8 @@ inline constexpr std::array<FaultRow, kFaultKinds> kFaultRows = {{
      true, true},
     {FaultKind::kLinkKill, "link_kill", "CLIENT KILL of the replication links of a random node"},
     {FaultKind::kPromote, "promote",
-     "REPLICAOF NO ONE on a random replica; then the others follow it"},
+     "REPLICAOF NO ONE on a random replica, and the others follow it; in a cluster CLUSTER "
+     "FAILOVER (`other`: FORCE) on the target"},
     {FaultKind::kRefollow, "refollow", "a random replica follows another node"},
     {FaultKind::kWipe, "wipe", "the machine dies, and comes back after `lasts` with an empty disk",
      true},

@@ -72,7 +72,7 @@ ClusterClient::ClusterClient(const ClusterClientSettings& settings, RouterSettin
 }
 
 void ClusterClient::Run(env::Env& env) {
-  while (world_.now() < settings_.stop_at) {
+  while (world_.now() < settings_.stop_at && !stopped_) {
     Turn(env);
     ++operations_;
     const Duration think = Duration::Nanos(settings_.think_time_ns.Draw(prng_));

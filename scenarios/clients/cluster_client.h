@@ -64,6 +64,8 @@ class ClusterClient {
 
   // The body of the client's first fiber: works until settings.stop_at.
   void Run(env::Env& env);
+  // ... or until the operation under way is over.
+  void Stop() { stopped_ = true; }
   bool done() const { return done_; }
 
   // Reads a list from its owner, whoever that is. Parks.
@@ -110,6 +112,7 @@ class ClusterClient {
   std::optional<RandomCommands> scripts_;  // on the same keys
   uint64_t operations_ = 0;
   std::string last_refusal_;
+  bool stopped_ = false;
   bool done_ = false;
 };
 

@@ -18,8 +18,15 @@ std::string RandomName(Prng& prng) {
 
 size_t ClusterLayout::ShardOf(NodeNumber node) const {
   if (IsPrimary(node)) return node;
+  if (!places.empty()) return places[node].shard;
   const size_t replica = node - shards;
   return (replica + 1 + replica / shards) % shards;
+}
+
+size_t ClusterLayout::ZoneOf(NodeNumber node, size_t zones) const {
+  if (!places.empty()) return places[node].zone;
+  const size_t rank = node / shards;  // in its shard; 0: the primary
+  return (ShardOf(node) + rank * (zones - 1)) % zones;
 }
 
 cluster::SlotRange ClusterLayout::SlotsOf(size_t shard) const {

@@ -2,6 +2,7 @@
 // The cluster that a scenario begins with: which node is what, and the nodes.conf that makes it so at once.
 
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -12,14 +13,22 @@
 
 namespace norn::scenarios {
 
+struct NodePlace {
+  size_t shard = 0;
+  size_t zone = 0;
+};
+
 struct ClusterLayout {
   size_t shards = 0;
-  size_t replicas = 0;  // of each
+  size_t replicas = 0;  // of each; with `places`, of the largest
+  // By node, primaries first; empty: all shards are alike. Outlives this.
+  std::span<const NodePlace> places = {};
 
-  size_t nodes() const { return shards * (1 + replicas); }
+  size_t nodes() const { return places.empty() ? shards * (1 + replicas) : places.size(); }
   bool IsPrimary(NodeNumber node) const { return node < shards; }
-  // Primaries first; replicas so that they are in another zone than their primary as long as there are several.
   size_t ShardOf(NodeNumber node) const;
+  // Of so many zones, the nodes of a shard lie in different ones as long as there are any.
+  size_t ZoneOf(NodeNumber node, size_t zones) const;
   cluster::SlotRange SlotsOf(size_t shard) const;
 };
 

@@ -34,13 +34,16 @@ absl::StatusOr<const abi::Engine*> Open(const std::string& path, const std::stri
       release, path, abi::kAbiVersion));
 }
 
-// Beside the folder of this program, as CMake's presets and ci/releases have them.
+// Beside the folder of this program: where the package has them, or CMake's presets and ci/releases.
 std::string Folder() {
   const char* const given = std::getenv("NORN_RELEASES");
   if (given != nullptr) return given;
   std::error_code error;
   const auto program = std::filesystem::read_symlink("/proc/self/exe", error);
-  return program.parent_path().parent_path() / "releases";
+  const auto installed = program.parent_path().parent_path() / "lib/norn/releases";
+  return std::filesystem::exists(installed, error)
+             ? installed
+             : program.parent_path().parent_path() / "releases";
 }
 
 absl::StatusOr<const abi::Engine*> Load(const std::string& release) {

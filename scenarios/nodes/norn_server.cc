@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <cstring>
+
 #include <optional>
 #include <utility>
 
@@ -14,6 +16,7 @@
 #include "engine/persist/file_source.h"
 #include "engine/shard/command_names.h"
 #include "engine/tls/materials.h"
+#include "engine/types/dataset_digest.h"
 #include "net/module/simulated_options.h"
 #include "net/node_host.h"
 #include "scenarios/nodes/index_audit.h"
@@ -37,6 +40,22 @@ absl::Status SetOption(const std::string& name, const std::string& value, config
     return CommandNames::Check(to->renames);
   }
   return net::SetOption(name, value, to->options);
+}
+
+// A peek comes with every write, and reads the whole value.
+bool IsTooLargeToPeek(const Entry& entry) {
+  constexpr size_t kBytesMax = 64 * 1024;
+  if (entry.IsString()) return entry.StringLength() > kBytesMax;
+  return entry.encoding() == Encoding::kObject && entry.object()->UsedBytes() > kBytesMax;
+}
+
+// Never 0.
+uint64_t PeekDigest(const Entry& entry) {
+  DatasetDigest digest;
+  digest.MixValue(entry);
+  uint64_t number = 0;
+  std::memcpy(&number, digest.bytes().data(), sizeof number);
+  return number | 1;
 }
 
 class NornServer : public Server {
@@ -73,6 +92,18 @@ class NornServer : public Server {
     if (!view_) return {};
     const PrimaryStream& stream = host_->replication().stream();
     return {stream.lineage().id(), stream.offset(), host_->replication().sync().data_id().value()};
+  }
+
+  bool refuses_writes() override { return !host_->node().state(0).condition.usual(); }
+
+  std::optional<KeyState> Peek(int64_t db, std::string_view name) override {
+    const KeyspaceView keys = host_->node().state(0).view();
+    const Key key = keys.MakeKey(name);
+    const Db* const found = std::as_const(keys.ShardFor(key)).FindDb(static_cast<DbIndex>(db));
+    const EntryRef entry = found == nullptr ? EntryRef() : found->FindAny(key);
+    if (!entry || entry->ExpiredAt(env_.clock().Wall().us / 1000)) return KeyState{};
+    if (IsTooLargeToPeek(*entry)) return std::nullopt;
+    return KeyState{.digest = PeekDigest(*entry), .deadline_ms = entry->deadline_ms()};
   }
 
   std::optional<InnerState> inner() override {

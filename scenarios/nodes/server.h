@@ -51,6 +51,13 @@ struct InnerState {
   uint64_t log_synced = 0;
 };
 
+// What a key holds, as far as it takes to tell one value from another.
+struct KeyState {
+  uint64_t digest = 0;       // 0: there is no such key
+  int64_t deadline_ms = -1;  // unix time; -1: none
+  bool operator==(const KeyState&) const = default;
+};
+
 // One life of the node's process. Made and started in the first fiber of an incarnation; destroyed from outside of all
 // fibers, after the node is down.
 class Server {
@@ -68,6 +75,12 @@ class Server {
   virtual const NodeView* view() { return nullptr; }
   // Likewise; of a node in no cluster: nothing.
   virtual DataPlace data() { return {}; }
+  // Likewise: it is a replica, or its disk or min-replicas-to-write makes it refuse every write. A loaded engine cannot tell.
+  virtual bool refuses_writes() { return false; }
+  // Likewise; changes nothing, and a key past its deadline is none. Nullopt: a value above 64 KiB, or a loaded engine.
+  virtual std::optional<KeyState> Peek(int64_t /*db*/, std::string_view /*key*/) {
+    return std::nullopt;
+  }
   // Likewise. A loaded engine shows none.
   virtual std::optional<InnerState> inner() { return std::nullopt; }
   // Likewise: what IndexAudit::Look finds.

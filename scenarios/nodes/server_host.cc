@@ -1,5 +1,6 @@
 #include "scenarios/nodes/server_host.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace norn::scenarios {
@@ -94,6 +95,23 @@ void ServerHost::NoteDeath(sim::UnsyncedFate fate, const sim::DiskCounters& befo
 }
 
 bool ServerHost::serving() const { return started_ && node_->state() != sim::NodeState::kDown; }
+
+bool ServerHost::TakesWrites() const {
+  if (!serving() || node_->state() != sim::NodeState::kRunning) return false;
+  if (server_->refuses_writes()) return false;
+  const NodeView* const member = view();
+  return member == nullptr ||
+         (member->self().is_primary() && member->ok() && !member->lacks_replicas() &&
+          node_->sim_clock().Now() < member->writable_until());
+}
+
+bool ServerHost::HasCopyFrom(const std::vector<ServerHost*>& hosts) const {
+  if (view() == nullptr || !view()->self().history.has_data) return false;
+  return std::ranges::any_of(hosts, [this](const ServerHost* other) {
+    return other->view() != nullptr && other->view()->self().id == view()->self().primary &&
+           other->data().history == data().history;
+  });
+}
 
 bool ServerHost::EndedUntold() const {
   return server_ != nullptr && (told_ != Told::kToEnd || node_->exit_code() != 0);

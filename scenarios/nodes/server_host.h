@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "scenarios/nodes/server.h"
 #include "sim/world.h"
@@ -54,6 +55,13 @@ class ServerHost {
   std::optional<std::string> AuditIndexes() const {
     return serving() ? server_->AuditIndexes() : std::nullopt;
   }
+  // It runs, and would take a write of its own slots now.
+  bool TakesWrites() const;
+  std::optional<KeyState> Peek(int64_t db, std::string_view key) const {
+    return serving() ? server_->Peek(db, key) : std::nullopt;
+  }
+  // It is a replica of one of these nodes of a cluster, and has copied that one's data.
+  bool HasCopyFrom(const std::vector<ServerHost*>& hosts) const;
   // This life ended by itself without being told to, or its Start failed; Bury it.
   bool failed() const {
     return !start_error_.empty() || (node_->state() == sim::NodeState::kDown && EndedUntold());

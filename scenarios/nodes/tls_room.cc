@@ -110,7 +110,7 @@ class TlsEnv::SecureListener : public env::Listener {
   const std::unique_ptr<env::Listener> plain_;
 };
 
-TlsEnv::TlsEnv(env::Env& plain) : plain_(plain) {
+TlsEnv::TlsEnv(env::Env& plain) : WrappedEnv(plain) {
   while (turns_.size() < plain.executor().Count()) {
     turns_.push_back(std::make_unique<tls::HandshakeTurns>(plain.executor()));
   }

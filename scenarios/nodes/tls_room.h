@@ -12,6 +12,7 @@
 #include "engine/tls/context.h"
 #include "engine/tls/handshake_turns.h"
 #include "engine/tls/stream.h"
+#include "scenarios/nodes/wrapped_env.h"
 
 namespace norn::scenarios {
 
@@ -23,18 +24,9 @@ enum class TlsIdentity : uint8_t { kFirst, kSecond };
 void WriteIdentity(env::Disk& disk, TlsIdentity identity);
 
 // A world whose streams are TLS; all else is the plain one's.
-class TlsEnv : public env::Env, private env::Network {
+class TlsEnv : public WrappedEnv {
  public:
   explicit TlsEnv(env::Env& plain);
-
-  env::Clock& clock() override { return plain_.clock(); }
-  env::Entropy& entropy() override { return plain_.entropy(); }
-  env::Executor& executor() override { return plain_.executor(); }
-  env::Network& network() override { return *this; }
-  env::Disk& disk() override { return plain_.disk(); }
-  void Log(env::LogLevel level, std::string_view line) override { plain_.Log(level, line); }
-  void Exit(int code) override { plain_.Exit(code); }
-  env::ProcessStats Stats() override { return plain_.Stats(); }
 
  private:
   class SecureListener;
@@ -46,7 +38,6 @@ class TlsEnv : public env::Env, private env::Network {
   absl::StatusOr<std::unique_ptr<env::Stream>> Secure(std::unique_ptr<env::Stream> transport,
                                                       tls::Stream::Side side, Instant deadline);
 
-  env::Env& plain_;
   std::shared_ptr<const tls::Context> context_;
   std::vector<std::unique_ptr<tls::HandshakeTurns>> turns_;  // by executor
 };

@@ -7,7 +7,8 @@ window.addEventListener('error', event => { document.body.dataset.error = event.
 const data = JSON.parse(document.getElementById('data').textContent);
 const SPAN = { lane: 0, track: 1, from: 2, to: 3, value: 4, shard: 5, epoch: 6, words: 7 };
 const isIncident = data.telling !== undefined;
-const GUTTER = Math.min(300, Math.max(128, 24 + 7 * d3.max(data.lanes, name => name.length) || 0));
+const laneLabels = data.lanes.map((name, lane) => data.zones && data.zones[lane] ? `${name}, zone ${data.zones[lane]}` : name);
+const GUTTER = Math.min(300, Math.max(128, 24 + 7 * d3.max(laneLabels, name => name.length) || 0));
 const RIGHT = 20, STRIP = 15, FAULT_ROW = 13, FAULT_ROWS = 5;
 const ARROWS_MAX = 4000, ENTRIES_MAX = 400;
 const SHARD_COLOURS = ['#3b6fb6', '#c4722e', '#3f8f5a', '#8a5fb0', '#b0515f', '#2f8f99', '#8d7a2b', '#6b7280', '#a4508b', '#4f7f2f'];
@@ -156,7 +157,7 @@ function lay() {
   const lanes = chart.append('g').attr('class', 'lanes').selectAll('g').data(shown).enter().append('g').attr('class', 'lane')
     .attr('data-node', lane => data.lanes[lane]).attr('transform', lane => `translate(0,${tops.get(lane)})`);
   lanes.append('rect').attr('class', 'back').attr('width', width).attr('height', laneHeight);
-  lanes.append('text').attr('class', 'name').attr('x', 14).attr('y', laneHeight / 2 + 4).text(lane => data.lanes[lane]);
+  lanes.append('text').attr('class', 'name').attr('x', 14).attr('y', laneHeight / 2 + 4).text(lane => laneLabels[lane]);
 
   const plot = chart.append('g').attr('clip-path', 'url(#plot)');
   layers = {};
@@ -413,6 +414,9 @@ function drawChips() {
     () => { if (view.nodes.has(lane)) { if (view.nodes.size > 1) view.nodes.delete(lane); } else view.nodes.add(lane); draw(); },
     () => { view.nodes = new Set([lane]); draw(); }));
   if (new Set(firstShard).size > 1) chip(nodes, 'shards together', null, view.byShard, () => { view.byShard = !view.byShard; draw(); }, () => {});
+  for (const zone of new Set(data.zones || [])) {
+    chip(nodes, 'only zone ' + zone, null, true, () => { view.nodes = new Set([...data.zones.keys()].filter(i => data.zones[i] === zone)); draw(); }, () => {});
+  }
   if (data.lanes.length > 1) chip(nodes, 'all', null, true, () => { view.nodes = new Set(data.lanes.map((_, i) => i)); draw(); }, () => {});
 }
 
@@ -475,6 +479,7 @@ function fillHeader() {
   byId('verdict').textContent = data.passed ? 'passed' : 'fails ' + data.check;
   byId('verdict').classList.toggle('failed', !data.passed);
   byId('message').textContent = data.message; byId('message').hidden = data.passed;
+  byId('figures').textContent = data.figures + (data.begun ? ` Clients and the plan began at ${seconds(data.begun, 3)}, when the nodes were ready.` : '');
   byId('command').textContent = data.command;
   byId('copy').addEventListener('click', () => navigator.clipboard && navigator.clipboard.writeText(data.command));
   document.querySelector('#drawn p').textContent = data.drawn;

@@ -8,6 +8,7 @@
 #include "engine/base/check.h"
 #include "scenarios/page/json_text.h"
 #include "scenarios/page/parts.h"
+#include "scenarios/runner/report.h"
 
 namespace norn::scenarios {
 namespace {
@@ -112,10 +113,12 @@ std::string RunData(const Timeline& timeline, const Scenario& scenario, const Ru
                     std::string_view command) {
   return fmt::format(
       "{{\"story\":{},\"seed\":{},\"passed\":{},\"check\":{},\"message\":{},\n\"command\":{},\n"
-      "\"drawn\":{},\n{},\n\"checks\":{}}}\n",
+      "\"drawn\":{},\n\"figures\":{},\"begun\":{:.3f},\"zones\":{},\n{},\n\"checks\":{}}}\n",
       JsonText(scenario.name), result.seed, result.passed(), JsonText(result.failed_check),
-      JsonText(result.message), JsonText(command), JsonText(result.drawn), TimelineData(timeline),
-      ChecksText(scenario, result));
+      JsonText(result.message), JsonText(command), JsonText(result.drawn),
+      JsonText(result.outages_measured > 0 ? FiguresText(result) : ""), result.begun_s,
+      List(result.zones, [](const std::string& zone) { return JsonText(zone); }),
+      TimelineData(timeline), ChecksText(scenario, result));
 }
 
 std::string PageOf(std::string_view data) {

@@ -17,7 +17,6 @@
 #include "scenarios/checks/write_judge.h"
 #include "scenarios/clients/cluster_client.h"
 #include "scenarios/nodes/layout.h"
-#include "scenarios/nodes/tls_room.h"
 #include "scenarios/runner/closing.h"
 #include "scenarios/runner/fault_targets.h"
 #include "scenarios/runner/operator.h"
@@ -74,7 +73,7 @@ bool CutsOff(FaultKind kind) {
 class ClusterRun final : private WorldRun {
  public:
   ClusterRun(const Scenario& scenario, const ServerFactory& factory, const RunOptions& options)
-      : WorldRun(scenario, factory, options), layout_{drawn_.shards, drawn_.shard_replicas} {
+      : WorldRun(scenario, factory, options), layout_(drawn_.layout()) {
     result_.drawn += drawn_.Kinds();
   }
   ~ClusterRun() {
@@ -187,10 +186,11 @@ class ClusterRun final : private WorldRun {
   }
 
   bool Formed() {
-    StartOnNode("operator", InTls(SpeaksTls(), [this](env::Env& env) { operator_->Run(env); }));
+    StartOnNode("operator", AsClient([this](env::Env& env) { operator_->Run(env); }));
     if (scenario_.cluster.form_in_trouble) BeginFaults();
     if (RunTended([this] { return operator_->formed(); }, world_.now() + kFormMax)) return true;
-    if (result_.passed()) Fail("form", "no cluster came to be: " + NotConverged());
+    if (result_.passed())
+      Fail("form", "no cluster came to be: " + operator_->Missing() + NotConverged());
     return false;
   }
 
@@ -212,6 +212,7 @@ class ClusterRun final : private WorldRun {
       const auto number = numbers_.find(address);
       return number == numbers_.end() ? UINT32_MAX : number->second;
     };
+    result_.begun_s = (world_.now() - Instant{0}).seconds();
     stop_at_ = world_.now() + Duration::Nanos(scenario_.duration_ns);
     for (size_t i = 0; i < drawn_.clients; ++i) AddClient(i);
   }
@@ -249,7 +250,7 @@ class ClusterRun final : private WorldRun {
 
   faults::Targets FaultTargets() {
     faults::Targets targets = TargetsOf(
-        world_, scenario_, hosts_,
+        world_, scenario_, drawn_, hosts_,
         {.kill = [this](size_t i,
                         const sim::CrashOptions& how) { Kill(static_cast<NodeNumber>(i), how); },
          .restart = [this](size_t i) { Restart(static_cast<NodeNumber>(i)); },
@@ -342,6 +343,7 @@ class ClusterRun final : private WorldRun {
     const auto call = [&] {
       NoteTrouble();
       observer_->Look();
+      if (operator_->formed()) LookAtService();
       if (recorder_ != nullptr) recorder_->Look();
       if (result_.passed()) failed = Failed();
       if (failed != nullptr) return true;
@@ -377,12 +379,12 @@ class ClusterRun final : private WorldRun {
     if (faults_ == nullptr) BeginFaults();
     for (size_t i = 0; i < clients_.size(); ++i) {
       ClusterClient* const client = clients_[i].get();
-      world_.Start(client_nodes_[i],
-                   InTls(SpeaksTls(), [client](env::Env& env) { client->Run(env); }));
+      world_.Start(client_nodes_[i], AsClient([client](env::Env& env) { client->Run(env); }));
     }
     if (scenario_.cluster.moves_slots()) StartResharding();
     if (upgrader_ != nullptr) BeginUpgrade();
-    RunTended([] { return false; }, stop_at_);
+    AwaitEndOfStory();
+    NoteUnendedOutage();
     operator_->EndBusyTime();
     if (upgrader_ != nullptr) upgrader_->EndBusyTime();
     if (resharder_ != nullptr) resharder_->EndBusyTime();
@@ -405,6 +407,15 @@ class ClusterRun final : private WorldRun {
     if (result_.passed() && !resharder_->resting()) Fail("finish", "a slot cannot be moved");
   }
 
+  void AwaitEndOfStory() {
+    const bool early = upgrader_ != nullptr && scenario_.upgrade.ends_story;
+    if (RunTended([&] { return early && upgrader_->through(); }, stop_at_)) {
+      for (const auto& client : clients_) client->Stop();
+    } else if (early) {
+      Fail("finish", fmt::format("only {} nodes were restarted in time", upgrader_->changes()));
+    }
+  }
+
   void BeginUpgrade() {
     Upgrader::Hands hands;
     hands.end = [this](NodeNumber node, auto done) { EndInOrder(node, std::move(done)); };
@@ -421,7 +432,7 @@ class ClusterRun final : private WorldRun {
       return keys[keys.size() - 1 - back].slot;
     };
     resharder_ = std::make_unique<Resharder>(scenario_, world_, Servers(), *observer_, draw_slot);
-    StartOnNode("resharder", InTls(SpeaksTls(), [this](env::Env& env) { resharder_->Run(env); }));
+    StartOnNode("resharder", AsClient([this](env::Env& env) { resharder_->Run(env); }));
   }
 
   // For good: as many as leave a quorum, and a node of each shard that has its data.
@@ -477,7 +488,7 @@ class ClusterRun final : private WorldRun {
     settings.healed_at = healed_at_;
     settings.serve_within = Duration::Nanos(scenario_.ending.serve_within_ns);
     closing_ = std::make_unique<Closing>(std::move(settings), world_, record_);
-    StartOnNode("closing", InTls(SpeaksTls(), [this](env::Env& env) { closing_->Run(env); }));
+    StartOnNode("closing", AsClient([this](env::Env& env) { closing_->Run(env); }));
     if (!ClosingDone(&Closing::tried)) return;
     AwaitAgreement();
     if (!result_.passed()) return;

@@ -35,9 +35,7 @@ const char kOneDies[] =
     "[budget]\nmachines_down = 1\n";
 
 TEST(ClusterRun, AFailoverPassesAndIsExamined) {
-  // A replica without a copy yet would not be elected.
-  const std::string copies_at_once = "[node.options]\nrepl-diskless-sync-delay = 0\n";
-  const RunResult result = Play(Parsed(kOneDies + copies_at_once), 3);
+  const RunResult result = Play(Parsed(kOneDies), 3);
   EXPECT_TRUE(result.passed()) << result.failed_check << ": " << result.message;
   EXPECT_GT(result.operations, 100u);
   EXPECT_GT(result.writes_survived, 50u);
@@ -47,6 +45,46 @@ TEST(ClusterRun, AFailoverPassesAndIsExamined) {
     EXPECT_GT(result.checks[static_cast<size_t>(id)].examined, 0u)
         << kChecks[static_cast<size_t>(id)].name;
   }
+}
+
+const char kHostDies[] = "[[plan]]\nat = \"1s\"\nkind = \"host_dead\"\nlasts = \"9s\"\n";
+
+// With the default repl-diskless-sync-delay the first copies take 5 s.
+TEST(ClusterRun, APlanBeginsInStepAndItsOutageIsMeasured) {
+  Scenario scenario = Parsed(kHostDies);
+  scenario.duration_ns = Duration::Seconds(2).ns;
+  const RunResult result = Play(scenario, 1);
+  EXPECT_NEAR(static_cast<double>(result.outage_us), 600'000, 200'000);
+  EXPECT_EQ(result.outages_unended, 0u);
+  scenario.cluster.begins_in_step = false;
+  EXPECT_EQ(Play(scenario, 1).outages_unended, 1u);
+}
+
+TEST(ClusterRun, EverydayOptionsHaveTheirEffect) {
+  Scenario scenario =
+      Parsed(std::string("[node.options]\nrequirepass = \"pw\"\nprimaryauth = \"pw\"\nport = 7000\n"
+                         "min-replicas-to-write = 1\nappendonly = true\n") +
+             kHostDies);
+  scenario.duration_ns = Duration::Seconds(3).ns;
+  scenario.checks.emplace_back("none_refused");
+  const RunResult result = Play(scenario, 1);
+  EXPECT_TRUE(result.passed()) << result.failed_check << ": " << result.message;
+  EXPECT_GT(result.writes_survived, 50u);
+  EXPECT_EQ(result.outages_unended, 1u) << "the new primary has no replica";
+}
+
+TEST(ClusterRun, AFaultFollowsTheRoleInShardsOfAnySize) {
+  const auto scenario = ParseScenario(
+      "name = \"x\"\nduration = \"5s\"\n[node.options]\ncluster-node-timeout = "
+      "500\nrepl-diskless-sync-delay = 0\n"
+      "[cluster]\nlayout = \"a b c, b c, c a\"\nseed_config = true\n[clients]\ncount = 0\n"
+      "[[plan]]\nat = \"1s\"\nkind = \"host_dead\"\ntarget = 3\nrole = \"primary\"\nlasts = "
+      "\"9s\"\n",
+      "x.toml");
+  ASSERT_TRUE(scenario.ok()) << scenario.status();
+  const RunResult result = Play(*scenario, 1);
+  EXPECT_THAT(result.zones, ::testing::ElementsAre("a", "b", "c", "b", "c", "c", "a"));
+  EXPECT_NEAR(static_cast<double>(result.outage_us), 600'000, 200'000);
 }
 
 TEST(ClusterRun, TheSeedDecidesAll) {
@@ -111,6 +149,15 @@ TEST(ClusterScenario, ChecksAndFamiliesAreOfTheirKind) {
       ::testing::HasSubstr("linearizability is not for a cluster"));
   EXPECT_THAT(error("name=\"x\"\n[cluster]\nshards=3\n[workload]\nflush=1\n"),
               ::testing::HasSubstr("flush is not for a cluster"));
+  const std::string cluster = "name=\"x\"\n[workload]\nread=1\n[cluster]\nshards=3\n";
+  EXPECT_THAT(error(cluster + "layout=\"a b, b a\""), ::testing::HasSubstr("has 2 shards"));
+  EXPECT_THAT(error(cluster + "node_timeout=\"1s\"\n[node.options]\ncluster-node-timeout=9"),
+              ::testing::HasSubstr("keep one"));
+  EXPECT_THAT(error(cluster + "[node.options]\ncluster-enabled=false"),
+              ::testing::HasSubstr("cluster-enabled is no"));
+  EXPECT_EQ(error(cluster + "[[plan]]\nat=\"1s\"\nkind=\"promote\"\ntarget=3"), "");
+  EXPECT_THAT(error("name = \u201cx\u201d"),
+              ::testing::HasSubstr("the character \u201c stands outside of quotes"));
   EXPECT_THAT(error("name=\"x\"\n[ending]\nkind=\"none\"\n[workload]\nread=1\n"),
               ::testing::HasSubstr("is no ending"));
   EXPECT_THAT(error("name=\"x\"\nchecks=[\"slots_served\"]\n[cluster]\nshards=3\n[ending]\nkind="

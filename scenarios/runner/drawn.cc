@@ -2,10 +2,18 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
+#include "engine/base/number.h"
+#include "engine/base/words.h"
+#include "scenarios/spec/shard_zones.h"
+#include "scenarios/spec/story_options.h"
 #include "sim/world.h"
 
 namespace norn::scenarios {
 namespace {
+
+constexpr int64_t kNodeTimeoutMsMax = 86'400'000;  // no story is longer
 
 void DrawOptions(std::string_view purpose, const std::vector<OptionChoice>& choices,
                  const faults::PrngOf& prng_of, ServerOptions* options) {
@@ -15,8 +23,27 @@ void DrawOptions(std::string_view purpose, const std::vector<OptionChoice>& choi
   }
 }
 
-faults::Extent ExtentOf(const Scenario& scenario, const Drawn& drawn) {
-  return {.machines = 1 + drawn.replicas, .zones = static_cast<size_t>(scenario.node.zones)};
+void LeavePlacesOut(const Scenario& scenario, ServerOptions* options) {
+  if (scenario.drill.enabled()) return;
+  std::erase_if(*options, [](const auto& one) { return IsPlaceOption(one.first, one.second); });
+}
+
+// The first drawn.shards of the layout: their primaries, then the replicas of one shard after another.
+void Place(const std::string& layout, Drawn& drawn) {
+  const ShardZones shards = ParseShardZones(layout);
+  const auto add = [&drawn](size_t shard, const std::string& name) {
+    const auto zone =
+        static_cast<size_t>(std::ranges::find(drawn.zones, name) - drawn.zones.begin());
+    if (zone == drawn.zones.size()) drawn.zones.push_back(name);
+    drawn.places.push_back({shard, zone});
+  };
+  drawn.zones.clear();
+  drawn.shard_replicas = 0;
+  for (size_t i = 0; i < drawn.shards; ++i) add(i, shards[i][0]);
+  for (size_t i = 0; i < drawn.shards; ++i) {
+    drawn.shard_replicas = std::max(drawn.shard_replicas, shards[i].size() - 1);
+    for (size_t rank = 1; rank < shards[i].size(); ++rank) add(i, shards[i][rank]);
+  }
 }
 
 }  // namespace
@@ -37,17 +64,25 @@ Drawn Draw(const Scenario& scenario, const faults::PrngOf& prng_of) {
   drawn.clients = static_cast<size_t>(draw("clients", clients.count));
   drawn.timeout = Duration::Nanos(draw("timeout", clients.timeout_ns));
   DrawOptions("option", scenario.node.options, prng_of, &drawn.options);
+  LeavePlacesOut(scenario, &drawn.options);
+  for (int64_t i = 0; i < scenario.node.zones; ++i)
+    drawn.zones.push_back(ZoneName(static_cast<size_t>(i)));
   drawn.replicas = static_cast<size_t>(draw("replicas", scenario.node.replicas));
   if (scenario.cluster.enabled()) {
     drawn.shards = static_cast<size_t>(draw("shards", scenario.cluster.shards));
     drawn.shard_replicas = static_cast<size_t>(draw("shard replicas", scenario.cluster.replicas));
     drawn.node_timeout = Duration::Millis(
         Duration::Nanos(draw("node timeout", scenario.cluster.node_timeout_ns)).millis());
-    drawn.replicas = drawn.shards * (1 + drawn.shard_replicas) - 1;
+    if (const auto ms = ParseInt64(drawn.Option(kNodeTimeoutOption))) {
+      drawn.node_timeout = Duration::Millis(std::clamp<int64_t>(*ms, 0, kNodeTimeoutMsMax));
+    }
+    if (!scenario.cluster.layout.empty()) Place(scenario.cluster.layout, drawn);
+    drawn.replicas = drawn.layout().nodes() - 1;
     drawn.replicas += static_cast<size_t>(draw("proxies", scenario.drill.proxies));
   }
   drawn.replica_options = drawn.options;
   DrawOptions("replica option", scenario.node.replica_options, prng_of, &drawn.replica_options);
+  LeavePlacesOut(scenario, &drawn.replica_options);
   for (size_t i = 1; i <= drawn.replicas; ++i) {
     const int64_t threads = draw(fmt::format("threads {}", i), scenario.node.threads);
     drawn.replica_threads.push_back(static_cast<size_t>(threads));
@@ -59,7 +94,8 @@ Drawn Draw(const Scenario& scenario, const faults::PrngOf& prng_of) {
   } else {
     const faults::FaultPlan all = faults::DrawPlan(scenario.faults, drawn.kinds,
                                                    Duration::Nanos(scenario.duration_ns), prng_of);
-    drawn.plan = faults::Within(scenario.budget, ExtentOf(scenario, drawn), all);
+    drawn.plan = faults::Within(scenario.budget,
+                                {.machines = 1 + drawn.replicas, .zones = drawn.zones.size()}, all);
   }
   return drawn;
 }
@@ -69,6 +105,19 @@ Drawn Draw(const Scenario& scenario, uint64_t seed) {
   options.seed = seed;
   const sim::World world(options);
   return Draw(scenario, [&world](std::string_view purpose) { return world.PrngOf(purpose); });
+}
+
+size_t Drawn::ZoneOf(size_t node) const {
+  if (node >= layout().nodes()) return node % zones.size();
+  return layout().ZoneOf(static_cast<NodeNumber>(node), zones.size());
+}
+
+std::string Drawn::Option(std::string_view name) const {
+  std::string value;
+  for (const auto& option : options) {
+    if (WordIs(option.first, name)) value = option.second;
+  }
+  return value;
 }
 
 std::string Drawn::Text() const {

@@ -9,6 +9,7 @@
 
 #include "faults/plan.h"
 #include "scenarios/history/history.h"
+#include "scenarios/nodes/layout.h"
 #include "scenarios/nodes/server.h"
 #include "scenarios/spec/scenario.h"
 #include "sim/world.h"
@@ -23,8 +24,10 @@ struct Drawn {
   size_t clients = 0;
   Duration timeout;
   ServerOptions options;
-  size_t shards = 0;          // of a cluster
-  size_t shard_replicas = 0;  // of each
+  size_t shards = 0;               // of a cluster
+  size_t shard_replicas = 0;       // of each
+  std::vector<NodePlace> places;   // where the scenario has a layout
+  std::vector<std::string> zones;  // their names
   Duration node_timeout;
   size_t replicas = 0;  // nodes beside the first
   std::vector<size_t> replica_threads;
@@ -32,6 +35,11 @@ struct Drawn {
   faults::KindSet kinds{};
   faults::FaultPlan plan;
 
+  // Valid as long as this is.
+  ClusterLayout layout() const { return {shards, shard_replicas, places}; }
+  size_t ZoneOf(size_t node) const;
+  // The value that all nodes have; "": none is set.
+  std::string Option(std::string_view name) const;
   std::string Text() const;   // all but the faults, in one line
   std::string Kinds() const;  // their names, each with a blank before it
 };

@@ -225,6 +225,7 @@ class DrillRun final : private WorldRun {
     const auto over = [&] {
       if (recorder_ != nullptr) recorder_->Look();
       if (site_) site_->Look();
+      LookAtService();
       if (looks_inside && !KeepsRules(rules)) return true;
       return done_ || (site_ && site_->stopped()) || Failed() != nullptr;
     };

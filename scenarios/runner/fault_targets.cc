@@ -2,7 +2,7 @@
 
 namespace norn::scenarios {
 
-faults::Targets TargetsOf(sim::World& world, const Scenario& scenario,
+faults::Targets TargetsOf(sim::World& world, const Scenario& scenario, const Drawn& drawn,
                           const std::vector<std::unique_ptr<ServerHost>>& hosts,
                           const ServerOrders& orders) {
   faults::Targets targets;
@@ -14,7 +14,7 @@ faults::Targets TargetsOf(sim::World& world, const Scenario& scenario,
                                 .serving = [host] { return host->serving(); },
                                 .crash = std::bind_front(orders.kill, i),
                                 .restart = std::bind_front(orders.restart, i),
-                                .zone = i % static_cast<size_t>(scenario.node.zones),
+                                .zone = drawn.ZoneOf(i),
                                 .stop = std::bind_front(orders.stop, i)});
   }
   return targets;

@@ -7,6 +7,7 @@
 
 #include "faults/injector.h"
 #include "scenarios/nodes/server_host.h"
+#include "scenarios/runner/drawn.h"
 #include "scenarios/spec/scenario.h"
 
 namespace norn::scenarios {
@@ -19,7 +20,7 @@ struct ServerOrders {
 };
 
 // Returns targets with a machine for each host. The caller adds the clients, and the roles in a cluster.
-faults::Targets TargetsOf(sim::World& world, const Scenario& scenario,
+faults::Targets TargetsOf(sim::World& world, const Scenario& scenario, const Drawn& drawn,
                           const std::vector<std::unique_ptr<ServerHost>>& hosts,
                           const ServerOrders& orders);
 

@@ -52,6 +52,7 @@ void Operator::Run(env::Env& env) {
   env_ = &env;
   if (!scenario_.cluster.seed_config) Form();
   while (!AllOk()) Pause(kTurn);
+  while (BeginsInStep() && !(Missing().empty() && AllTakeWrites())) Pause(kTurn);
   formed_ = true;
   const auto next = [this](const Range& every) {
     return every.high == 0 ? Instant::Never() : world_.now() + Duration::Nanos(every.Draw(prng_));
@@ -133,6 +134,30 @@ bool Operator::AllOk() const {
     const NodeView* const view = host->view();
     return view != nullptr && view->ok() && view->nodes().size() == hosts_.size() &&
            (!view->self().is_primary() || view->self().owns_slots());
+  });
+}
+
+bool Operator::BeginsInStep() const {
+  const ClusterSection& cluster = scenario_.cluster;
+  return cluster.seed_config && cluster.begins_in_step && !cluster.form_in_trouble;
+}
+
+std::string Operator::Missing() const {
+  for (NodeNumber i = 0; BeginsInStep() && i < hosts_.size(); ++i) {
+    const NodeView* const view = hosts_[i]->view();
+    if (view == nullptr || view->self().is_primary() || hosts_[i]->HasCopyFrom(hosts_)) continue;
+    return fmt::format("node {} has not copied its primary's data: {}\n  ", i,
+                       hosts_[i]->LastWords());
+  }
+  return "";
+}
+
+// With min-replicas-to-write a primary counts a replica a moment after its copy.
+bool Operator::AllTakeWrites() const {
+  const auto counts = [](const OptionChoice& option) { return option.name.ends_with("-to-write"); };
+  if (std::ranges::none_of(scenario_.node.options, counts)) return true;
+  return std::ranges::all_of(hosts_, [](const ServerHost* host) {
+    return host->view() != nullptr && (!host->view()->self().is_primary() || host->TakesWrites());
   });
 }
 

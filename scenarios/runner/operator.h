@@ -30,6 +30,8 @@ class Operator {
   void Run(env::Env& env);
   // The cluster is whole and every node of it says that it is ok.
   bool formed() const { return formed_; }
+  // Before that: which replica it waits for, as the beginning of a message; "": none.
+  std::string Missing() const;
   // No more orders than what is needed to put things right.
   void EndBusyTime() { busy_ = false; }
   // Bounds a node's memory by CONFIG SET, or no more, within a moment. `effect` is called when a client was refused for it.
@@ -66,6 +68,8 @@ class Operator {
   void Form();
   bool AllKnowAll() const;
   bool AllOk() const;
+  bool BeginsInStep() const;
+  bool AllTakeWrites() const;
   void TendAll();
   void TakeIn(NodeNumber node);
   void Introduce(NodeNumber node);

@@ -35,10 +35,26 @@ constexpr DiskRow kDiskRows[] = {
 }  // namespace
 
 std::string ResultLine(const RunResult& result, double wall_s) {
-  std::string line = fmt::format(
-      "seed={} hash={:016x} virtual_s={:.1f} wall_s={:.2f} events={} result=", result.seed,
-      result.hash, result.virtual_s, wall_s, result.events);
-  return line + (result.passed() ? "pass" : "FAIL check=" + result.failed_check);
+  std::string line = fmt::format("seed={} hash={:016x} virtual_s={:.1f} wall_s={:.2f} events={} ",
+                                 result.seed, result.hash, result.virtual_s, wall_s, result.events);
+  if (result.outages_measured > 0) line += fmt::format("outage_s={:.3f} ", OutageSeconds(result));
+  if (CountsLosses(result)) line += fmt::format("lost={} ", result.writes_lost);
+  return line + "result=" + (result.passed() ? "pass" : "FAIL check=" + result.failed_check);
+}
+
+double OutageSeconds(const RunCounts& run) { return static_cast<double>(run.outage_us) / 1e6; }
+
+bool CountsLosses(const RunCounts& run) { return run.writes_survived + run.writes_lost > 0; }
+
+std::string FiguresText(const RunCounts& run) {
+  std::string text = "It never took writes.";
+  if (run.outages_measured > 0) {
+    text = fmt::format("Longest outage of writes: {:.3f} s{}.", OutageSeconds(run),
+                       run.outages_unended > 0 ? "; one lasted until the story's end" : "");
+  }
+  if (!CountsLosses(run)) return text + " This story counts no lost writes.";
+  return text + fmt::format(" Acknowledged writes lost: {} of {}.", run.writes_lost,
+                            run.writes_lost + run.writes_survived);
 }
 
 std::string FailureText(const RunResult& result, std::string_view program, std::string_view file) {
@@ -162,7 +178,8 @@ bool ChangesReleases(const Scenario& scenario) {
   const auto takes_turns = [](const OptionChoice& choice) {
     return choice.name == kReleaseOption && choice.values[0].find(' ') != std::string::npos;
   };
-  return (scenario.upgrade.enabled() && scenario.upgrade.every_ns.high > 0) ||
+  const UpgradeSection& upgrade = scenario.upgrade;
+  return (upgrade.enabled() && upgrade.every_ns.high > 0 && upgrade.from != upgrade.to) ||
          std::ranges::any_of(scenario.node.options, takes_turns);
 }
 

@@ -15,8 +15,14 @@ namespace norn::scenarios {
 // A run of so many seeds is of record: every fault kind and every check must have done something in it.
 inline constexpr uint64_t kSeedsOfRecord = 100;
 
-// "seed=7 hash=0123456789abcdef virtual_s=60.0 wall_s=0.21 events=812345 result=pass", without newline.
+// "seed=7 hash=0123456789abcdef virtual_s=60.0 wall_s=0.21 events=812345 outage_s=1.204 lost=3 result=pass", without newline. Figures that
+// the run did not measure are left out.
 std::string ResultLine(const RunResult& result, double wall_s);
+
+// Of one run: its longest outage; whether its clients keep a record by which lost writes show; both in two sentences.
+double OutageSeconds(const RunCounts& run);
+bool CountsLosses(const RunCounts& run);
+std::string FiguresText(const RunCounts& run);
 
 // Several lines: what failed, what the seed drew, and the command that plays it again.
 std::string FailureText(const RunResult& result, std::string_view program, std::string_view file);

@@ -129,6 +129,7 @@ class Run final : private WorldRun {
   }
 
   void AddClients() {
+    result_.begun_s = (world_.now() - Instant{0}).seconds();
     stop_at_ = world_.now() + Duration::Nanos(scenario_.duration_ns);
     for (size_t i = 0; i < drawn_.clients; ++i) AddClient(i);
     faults::Targets targets = FaultTargets();
@@ -139,7 +140,7 @@ class Run final : private WorldRun {
 
   faults::Targets FaultTargets() {
     faults::Targets targets = TargetsOf(
-        world_, scenario_, hosts_,
+        world_, scenario_, drawn_, hosts_,
         {.kill = [this](size_t i, const sim::CrashOptions& how) { Kill(*hosts_[i], how); },
          .restart = [this](size_t i) { Restart(*hosts_[i]); },
          .stop = [this](
@@ -181,7 +182,7 @@ class Run final : private WorldRun {
     sim::Node* const node = AddClient(drawn_.clients);
     audit_ = std::make_unique<Audit>(DurabilityPromise::Of(drawn_.options, slow), *hosts_[0],
                                      *sim_clients_.back(), drawn_.universe.databases, record_);
-    world_.Start(node, [this](env::Env& env) { audit_->Run(env); });
+    world_.Start(node, AsClient([this](env::Env& env) { audit_->Run(env); }));
   }
 
   sim::Node* AddClient(size_t index) {
@@ -260,6 +261,7 @@ class Run final : private WorldRun {
     while (result_.passed() && !refused_) {
       const auto call = [&] {
         if (recorder_ != nullptr) recorder_->Look();
+        if (world_.now() < stop_at_) LookAtService(&primary());
         return Failed() != nullptr || done();
       };
       if (!world_.RunUntil(call, deadline)) return false;
@@ -276,11 +278,12 @@ class Run final : private WorldRun {
     for (size_t i = 0; i < drawn_.clients; ++i) {
       SimClient* client = sim_clients_[i].get();
       world_.Start(world_.nodes()[i + hosts_.size()].get(),
-                   [client](env::Env& env) { client->Run(env); });
+                   AsClient([client](env::Env& env) { client->Run(env); }));
     }
     AddAuditor();
     StartDirector();
     RunTended([] { return false; }, stop_at_);
+    NoteUnendedOutage();
     if (!EndBusyTime()) return;
     faults_->Heal();
     if (recorder_ != nullptr) recorder_->Healed();
@@ -307,7 +310,7 @@ class Run final : private WorldRun {
 
   void StartDirector() {
     if (director_ == nullptr) return;
-    StartOnNode("director", [this](env::Env& env) { director_->Run(env); });
+    StartOnNode("director", AsClient([this](env::Env& env) { director_->Run(env); }));
   }
 
   // The last thing that happens before all heals may be the end of the primary.
@@ -378,7 +381,7 @@ class Run final : private WorldRun {
     world_.RunFor(kDrain);
     sim::Node* host = AddClient(drawn_.clients);
     FinalReading reading(*sim_clients_.back(), drawn_.universe, record_.checks);
-    world_.Start(host, [&reading](env::Env& env) { reading.Run(env); });
+    world_.Start(host, AsClient([&reading](env::Env& env) { reading.Run(env); }));
     if (!world_.RunUntil([&reading] { return reading.done(); }, world_.now() + kFinalMax)) {
       Fail("finish", "the final reading hangs");
       world_.Stop(host);

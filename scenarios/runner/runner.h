@@ -6,6 +6,7 @@
 #include <iterator>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/base/cover.h"
 #include "faults/injector.h"
@@ -46,6 +47,10 @@ struct RunCounts {
   uint64_t refusals = 0;         // of those, lives that ended by themselves or could not begin
   uint64_t writes_survived = 0;  // of the ledger, summed over readings
   uint64_t writes_lost = 0;
+  uint64_t outages_measured = 0;  // runs in which all slots took writes at some time
+  uint64_t outage_us = 0;         // the longest of each run: some slot took no writes
+  uint64_t outages_unended =
+      0;  // runs with an outage when their faults were healed, or at their end
   sim::DiskCounters disk;
 };
 inline constexpr uint64_t RunCounts::*kRunCounters[] = {
@@ -53,7 +58,8 @@ inline constexpr uint64_t RunCounts::*kRunCounters[] = {
     &RunCounts::connections,     &RunCounts::operations_unknown, &RunCounts::connections_lost,
     &RunCounts::exec_done,       &RunCounts::exec_refused,       &RunCounts::search_steps,
     &RunCounts::restarts,        &RunCounts::release_changes,    &RunCounts::refusals,
-    &RunCounts::writes_survived, &RunCounts::writes_lost};
+    &RunCounts::writes_survived, &RunCounts::writes_lost,        &RunCounts::outages_measured,
+    &RunCounts::outage_us,       &RunCounts::outages_unended};
 static_assert(sizeof(RunCounts) ==
               std::size(kRunCounters) * sizeof(uint64_t) + sizeof(sim::DiskCounters));
 
@@ -65,7 +71,9 @@ struct RunResult : RunCounts {
   // "finish" (a client never came to its end), "linearizability_bound" (the search was given up: neither way proved).
   std::string failed_check;
   std::string message;
-  std::string drawn;  // what the seed drew: threads, options, faults
+  std::string drawn;               // what the seed drew: threads, options, faults
+  double begun_s = 0;              // of the world: when clients and the plan began
+  std::vector<std::string> zones;  // by node, of a cluster
   CheckTallies checks;
   FaultCounts faults;
   CoverCounts covers{};  // marks passed in this run, if they are counted

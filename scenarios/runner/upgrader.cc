@@ -52,7 +52,9 @@ void Upgrader::Tick() {
   if (!busy_ || changing_ || world_.now() < next_at_) return;
   TurnBackIfDue();
   const std::optional<NodeNumber> node = Next();
-  if (!node || !AllWell()) return;
+  if (!AllWell()) return;
+  through_ = !node;
+  if (through_) return;
   const std::optional<NodeNumber> replica = ReplicaOf(*node);
   if (upgrade_.hands_over && observer_->IsPrimary(*node) && replica) {
     next_at_ = world_.now() + kFailoverPause;
@@ -97,16 +99,10 @@ bool Upgrader::AllWell() const {
   for (NodeNumber i = 0; i < hosts_.size(); ++i) {
     const NodeView* const view = hosts_[i]->view();
     if (view == nullptr || !view->ok() || view->nodes().size() != hosts_.size()) return false;
-    if (view->self().is_primary() ? !view->self().owns_slots() : !Follows(i)) return false;
+    if (view->self().is_primary() ? !view->self().owns_slots() : !hosts_[i]->HasCopyFrom(hosts_))
+      return false;
   }
   return true;
-}
-
-bool Upgrader::Follows(NodeNumber node) const {
-  const cluster::ClusterNode& self = hosts_[node]->view()->self();
-  const std::optional<NodeNumber> primary = observer_->NumberOf(self.primary);
-  if (!primary || hosts_[*primary]->view() == nullptr || !self.history.has_data) return false;
-  return hosts_[*primary]->data().history == hosts_[node]->data().history;
 }
 
 void Upgrader::Change(NodeNumber node) {

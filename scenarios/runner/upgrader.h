@@ -35,13 +35,14 @@ class Upgrader {
   void EndBusyTime() { busy_ = false; }
   // Nodes that started as another release than before.
   uint64_t changes() const { return changes_; }
+  // The last node is back, and all is well.
+  bool through() const { return through_; }
   // Which release each node has, for the result's line.
   std::string Text() const;
 
  private:
   void Tick();
   bool AllWell() const;
-  bool Follows(NodeNumber node) const;
   void TurnBackIfDue();
   std::optional<NodeNumber> Next() const;
   std::optional<NodeNumber> ReplicaOf(NodeNumber primary) const;
@@ -61,6 +62,7 @@ class Upgrader {
   Instant next_at_;
   bool busy_ = true;
   bool changing_ = false;
+  bool through_ = false;
   uint64_t changes_ = 0;
 };
 

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "scenarios/checks/error_judge.h"
+#include "scenarios/nodes/logged_in.h"
+#include "scenarios/nodes/tls_room.h"
 
 namespace norn::scenarios {
 
@@ -70,6 +72,28 @@ void WorldRun::StartOnNode(const std::string& name, std::function<void(env::Env&
   world_.Start(world_.AddNode(node), std::move(body));
 }
 
+std::function<void(env::Env&)> WorldRun::AsClient(std::function<void(env::Env&)> body) const {
+  return InTls(SpeaksTls(), LoggedIn(drawn_.Option("requirepass"), std::move(body)));
+}
+
+bool WorldRun::AllSlotsTakeWrites() const {
+  size_t slots = 0;
+  for (const auto& host : hosts_) {
+    if (!host->TakesWrites()) continue;
+    if (host->view() == nullptr) return true;
+    for (const cluster::SlotRange& range : host->view()->self().slots) {
+      slots += size_t{range.last.value} - range.first.value + 1;
+    }
+  }
+  return slots >= kSlotCount;
+}
+
+void WorldRun::LookAtService(const ServerHost* primary) {
+  if (world_.now() < service_at_) return;
+  service_at_ = world_.now() + Duration::Millis(1);
+  outage_.Look(primary != nullptr ? primary->TakesWrites() : AllSlotsTakeWrites(), world_.now().ns);
+}
+
 bool WorldRun::SpeaksTls() const {
   const std::pair<std::string, std::string> on("tls-cluster", "yes");
   return std::ranges::find(drawn_.options, on) != drawn_.options.end();
@@ -130,6 +154,12 @@ void WorldRun::Summarise(const CheckTallies& checks) {
   for (const auto& host : hosts_) {
     result_.restarts += host->deaths();
     result_.release_changes += host->release_changes();
+  }
+  result_.outages_measured = outage_.began() ? 1 : 0;
+  result_.outage_us = static_cast<uint64_t>(outage_.longest_ns() / 1000);
+  for (size_t i = 0; scenario_.cluster.enabled() && !scenario_.drill.enabled() && i < hosts_.size();
+       ++i) {
+    result_.zones.push_back(drawn_.zones[drawn_.ZoneOf(i)]);
   }
   result_.checks = checks;
   if (faults_ != nullptr) result_.faults = faults_->counts();

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "faults/injector.h"
+#include "scenarios/checks/outage_meter.h"
 #include "scenarios/nodes/server_host.h"
 #include "scenarios/runner/drawn.h"
 #include "scenarios/runner/runner.h"
@@ -34,6 +35,8 @@ class WorldRun {
   std::vector<ServerHost*> Servers() const;
   // A fiber on a machine of its own.
   void StartOnNode(const std::string& name, std::function<void(env::Env& env)> body);
+  // The first fiber of a client, which speaks TLS and logs in as the nodes' options ask.
+  std::function<void(env::Env&)> AsClient(std::function<void(env::Env&)> body) const;
   // The cluster and its clients speak TLS only.
   bool SpeaksTls() const;
   // A server whose life ended by itself, or null.
@@ -41,6 +44,11 @@ class WorldRun {
 
   // Judges an error reply of the server at `address` by errors_justified, if it is a refusal.
   void JudgeRefusal(std::string_view address, std::string_view error, CheckTallies& checks) const;
+
+  // Before every event: measures the outage. `primary`: the one that clients talk to; null: any that leads.
+  void LookAtService(const ServerHost* primary = nullptr);
+  // The faults are about to be healed.
+  void NoteUnendedOutage() { result_.outages_unended = outage_.out() ? 1 : 0; }
 
   // The first failure is the run's.
   void Fail(std::string check, std::string message);
@@ -61,6 +69,10 @@ class WorldRun {
  private:
   sim::WorldOptions MakeWorld();
   bool MayHaveCause(size_t server, std::string_view code) const;
+  bool AllSlotsTakeWrites() const;
+
+  OutageMeter outage_;
+  Instant service_at_{0};  // when to look again
 };
 
 }  // namespace norn::scenarios

@@ -2,9 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string_view>
 
+#include "engine/base/words.h"
 #include "scenarios/spec/scenario_file.h"
+#include "scenarios/spec/story_options.h"
 
 namespace norn::scenarios {
 namespace {
@@ -78,10 +81,10 @@ std::string_view WithoutVictim(FaultKind kind, const Scenario& scenario) {
       (cluster ? scenario.cluster.replicas.high : scenario.node.replicas.high) > 0;
   switch (kind) {
     case FaultKind::kLinkKill:
-    case FaultKind::kPromote:
     case FaultKind::kRefollow:
       if (cluster) return "is not for a cluster";
       [[fallthrough]];
+    case FaultKind::kPromote:
     case FaultKind::kPrimaryAndReplica:
     case FaultKind::kAllReplicas:
       return replicas ? "" : "strikes replicas, and there are none";
@@ -102,6 +105,7 @@ class Finder {
     FindPlanned();
     for (const FaultRow& row : kFaultRows) FindRule(row);
     FindSections();
+    FindOverruled();
     return std::move(found_);
   }
 
@@ -125,6 +129,10 @@ class Finder {
       }
       if (const std::string_view why = WithoutVictim(fault.kind, scenario_); !why.empty()) {
         Note(line, "plan.kind", fmt::format("{} {}", row.name, why));
+      }
+      const bool of_one = faults::MachineOf(fault, 1).has_value();
+      if (fault.role != faults::AimedRole::kAny && !(of_one && scenario_.cluster.enabled())) {
+        Note(line, "plan.role", "is for a fault of one node of a cluster");
       }
       const IdleKey empty = EmptyMeasure(row, {fault.lasts.ns, fault.latency.ns, fault.amount});
       if (!empty.key.empty()) Note(line, "plan." + empty.key, empty.reason);
@@ -173,6 +181,24 @@ class Finder {
       }
       if (scenario_.clients.count.high == 0 && key.starts_with("workload.")) {
         Note(line, key, "clients.count is 0");
+      }
+    }
+  }
+
+  // What another key says otherwise.
+  void FindOverruled() {
+    if (!scenario_.cluster.layout.empty()) {
+      NoteKey("cluster.replicas", "cluster.layout says how many there are");
+      NoteKey("node.zones", "cluster.layout names the zones");
+    }
+    if (!scenario_.cluster.enabled()) return;
+    for (const OptionChoice& option : scenario_.node.options) {
+      if (WordIs(option.name, kNodeTimeoutOption) && lines_.Has("cluster.node_timeout")) {
+        Note(option.line, "node.options", option.name + " and cluster.node_timeout: keep one");
+      }
+      const auto is_no = [](const std::string& value) { return WordIs(value, "no"); };
+      if (WordIs(option.name, "cluster-enabled") && std::ranges::any_of(option.values, is_no)) {
+        Note(option.line, "node.options", "cluster-enabled is no, and the story has a [cluster]");
       }
     }
   }

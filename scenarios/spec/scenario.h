@@ -38,7 +38,7 @@ struct NodeSection {
   std::vector<OptionChoice> options;
   Range replicas{0, 0};                       // more nodes, which replicate the first
   std::vector<OptionChoice> replica_options;  // theirs, after `options`
-  int64_t zones = 3;                          // node i lies in zone i modulo that
+  int64_t zones = 3;                          // nodes lie in them in turn; so do those of a shard
 };
 
 struct ClientSection {
@@ -83,7 +83,9 @@ struct ClusterSection {
   Range shards{0, 0};
   Range replicas{1, 1};  // of each shard
   Range node_timeout_ns{1'000'000'000, 2'000'000'000};
-  bool seed_config = false;  // nodes find their nodes.conf; else an operator makes the cluster
+  bool seed_config = false;    // nodes find their nodes.conf; else an operator makes the cluster
+  bool begins_in_step = true;  // with seed_config: the story waits for the replicas' first copies
+  std::string layout;          // zones of each shard's nodes (shard_zones.h); "": by node.zones
   int64_t replica_reads_percent = 0;  // clients that read from replicas
   int64_t wait_percent = 0;           // writes after which the client waits for all replicas
   Range failover_every_ns{0, 0};      // CLUSTER FAILOVER, in all its forms; 0: never
@@ -112,6 +114,7 @@ struct UpgradeSection {
   bool hands_over = true;  // replicas change first, and primaries after CLUSTER FAILOVER
   bool replaces = false;   // nodes come back without their data, as new ones
   int64_t back_percent = 0;  // runs that go back, half way or after the last node
+  bool ends_story = false;   // `duration` is its time limit
   bool enabled() const { return !from.empty(); }
 };
 

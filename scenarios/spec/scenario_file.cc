@@ -24,6 +24,7 @@ constexpr void RequireOfToml(bool condition) {
 #include "scenarios/spec/drill_rows.h"
 #include "scenarios/spec/idle_keys.h"
 #include "scenarios/spec/names.h"
+#include "scenarios/spec/shard_zones.h"
 #include "scenarios/spec/steps.h"
 #include "scenarios/spec/vocabulary.h"
 
@@ -32,6 +33,32 @@ namespace {
 
 constexpr size_t kTextBytesMax = 1024 * 1024;  // plans are long
 constexpr size_t kDotsInLineMax = 24;
+constexpr std::string_view kExampleStory = R"(
+An example; `norn-sim whatif --report DIR` writes such files for your own valkey.conf:
+
+    name = "zone_lost"
+    duration = "12s"
+    checks = "all"
+    [node.options]
+    appendonly = true
+    cluster-node-timeout = 3000
+    [cluster]
+    layout = "a b c, b c a, c a b"
+    seed_config = true
+    [clients]
+    count = 4
+    think_time = "20ms"
+    [workload]
+    read = 1
+    write = 1
+    [[plan]]
+    at = "2s"
+    kind = "zone"
+    target = 0
+    lasts = "8s"
+
+All keys:
+)";
 
 std::string CheckNames() {
   std::string names;
@@ -72,8 +99,11 @@ std::string Allowed(const Row& row) {
     case Form::kOptions:
       return "a table of option = value or option = [values]";
     case Form::kPlan:
-      return "tables of at, kind, target (0 to 999; its rest among what is there), other (of two "
-             "directions, ends or sides) and what the kind has of lasts, latency and its number";
+      return "tables of at, kind, target (a node's number, from 0, modulo as many as there are), "
+             "role "
+             "(\"primary\" or \"replica\": the node that is that in the target's shard by then), "
+             "other "
+             "(the second form of a kind) and what the kind has of lasts, latency and its number";
     default:
       break;
   }
@@ -344,6 +374,12 @@ class Reader {
       fault->target = static_cast<uint32_t>(target);
       return true;
     }
+    if (key == "role") {
+      const auto* const role = std::ranges::find(kRoleNames, entry.value_or(std::string_view()));
+      fault->role = static_cast<faults::AimedRole>(role - kRoleNames);
+      return role != std::end(kRoleNames) ||
+             Fail(entry, "plan.role", "is neither \"primary\" nor \"replica\"");
+    }
     if (key != "other") return Fail(entry, "plan." + key, fmt::format("not of {}", kind.name));
     if (!entry.is_boolean()) return Fail(entry, "plan.other", "is neither true nor false");
     fault->other = entry.as_boolean()->get();
@@ -373,6 +409,8 @@ class Reader {
       choice->values.push_back(ascii_.Original(node.as_string()->get()));
     } else if (node.is_integer()) {
       choice->values.push_back(std::to_string(node.as_integer()->get()));
+    } else if (node.is_boolean()) {
+      choice->values.emplace_back(node.as_boolean()->get() ? "yes" : "no");
     } else {
       return Wrong(row, node, choice->name + " is neither text nor a whole number");
     }
@@ -466,9 +504,22 @@ std::string ReplicationContradiction(const Scenario& scenario) {
   return "";
 }
 
+std::string LayoutContradiction(const Scenario& scenario) {
+  constexpr size_t kShardNodesMax = 6;
+  const ShardZones shards = ParseShardZones(scenario.cluster.layout);
+  if (scenario.drill.enabled()) return "cluster.layout: is not for a drill";
+  if (scenario.cluster.shards.high > std::ssize(shards)) {
+    return fmt::format("cluster.layout: has {} shards, fewer than cluster.shards", shards.size());
+  }
+  const auto odd = [](const auto& zones) { return zones.empty() || zones.size() > kShardNodesMax; };
+  return std::ranges::any_of(shards, odd) ? "cluster.layout: a shard has 1 to 6 nodes" : "";
+}
+
 // What no single key can say.
 std::string Contradiction(const Scenario& scenario) {
   if (scenario.name.empty()) return "name: is missing";
+  const std::string layout = scenario.cluster.layout.empty() ? "" : LayoutContradiction(scenario);
+  if (!layout.empty()) return layout;
   if (scenario.drill.enabled()) return DrillContradiction(scenario);
   const bool any_weight = std::any_of(std::begin(scenario.weights), std::end(scenario.weights),
                                       [](int64_t weight) { return weight > 0; });
@@ -577,12 +628,52 @@ std::string Unreadable(std::string_view text) {
   return fmt::format("{}: is in an old code page, not in UTF-8: save the file as UTF-8", line);
 }
 
+// Names the first character beyond ASCII that stands outside of quotes and comments in that line; "": there is none.
+std::string StrayCharacter(std::string_view text, size_t line) {
+  for (; line > 1 && text.find('\n') != text.npos; --line) text.remove_prefix(text.find('\n') + 1);
+  char quote = 0;
+  for (size_t i = 0; i < text.size() && text[i] != '\n' && (quote != 0 || text[i] != '#'); ++i) {
+    const char c = text[i];
+    if (quote == '"' && c == '\\') ++i;
+    if (c == quote || (quote == 0 && (c == '"' || c == '\''))) quote = quote == 0 ? c : '\0';
+    if (quote != 0 || static_cast<unsigned char>(c) < 0x80) continue;
+    const std::string_view character = text.substr(i, Utf8CharacterBytes(text.substr(i)));
+    return fmt::format(
+        "{} stands outside of quotes; TOML has only the plain quotes, space and minus of ASCII",
+        character == "\u00a0" ? "a no-break space" : fmt::format("the character {}", character));
+  }
+  return "";
+}
+
 struct Unit {
   std::string_view name;
   int64_t ns;
 };
 constexpr Unit kUnits[] = {
     {"ns", 1}, {"us", 1000}, {"ms", 1'000'000}, {"s", kSecond}, {"m", 60 * kSecond}};
+
+// One number with its unit.
+bool ParseDurationPart(std::string_view text, int64_t* ns) {
+  const size_t unit_at = text.find_first_not_of("0123456789.");
+  if (unit_at == std::string_view::npos || unit_at == 0) return false;
+  const auto* unit = std::find_if(std::begin(kUnits), std::end(kUnits),
+                                  [&](const Unit& u) { return u.name == text.substr(unit_at); });
+  if (unit == std::end(kUnits)) return false;
+  const std::string_view number = text.substr(0, unit_at);
+  const size_t point = number.find('.');
+  const std::optional<int64_t> whole = ParseInt64(number.substr(0, point));
+  if (!whole || *whole > kDay / unit->ns) return false;
+  *ns = *whole * unit->ns;
+  if (point != std::string_view::npos) {
+    int64_t digit_ns = unit->ns;
+    for (const char digit : number.substr(point + 1)) {
+      if (digit == '.' || digit_ns % 10 != 0) return false;
+      digit_ns /= 10;
+      *ns += (digit - '0') * digit_ns;
+    }
+  }
+  return *ns <= kDay;
+}
 
 }  // namespace
 
@@ -600,9 +691,10 @@ absl::StatusOr<Scenario> ParseScenario(std::string_view bytes, std::string_view 
   try {
     parsed = toml::parse(ascii.text(), path);
   } catch (const toml::parse_error& error) {
+    std::string why = StrayCharacter(*text, error.source().begin.line);
+    if (why.empty()) why = ascii.Original(std::string(error.description()));
     return absl::InvalidArgumentError(
-        fmt::format("{}:{}: {}", path, error.source().begin.line,
-                    ascii.Original(std::string(error.description()))));
+        fmt::format("{}:{}: {}", path, error.source().begin.line, why));
   } catch (const AssertionOfToml&) {
     return absl::InvalidArgumentError(fmt::format("{}:1: is not TOML", path));
   }
@@ -611,6 +703,10 @@ absl::StatusOr<Scenario> ParseScenario(std::string_view bytes, std::string_view 
   Reader reader(path, rows, ascii);
   if (!reader.ReadTable(parsed, "", &scenario)) {
     return absl::InvalidArgumentError(reader.error());
+  }
+  if (!scenario.cluster.layout.empty() && !reader.lines().Has("cluster.shards")) {
+    const int64_t shards = std::ssize(ParseShardZones(scenario.cluster.layout));
+    scenario.cluster.shards = {shards, shards};
   }
   std::string contradiction = ChooseChecks(&scenario);
   if (contradiction.empty()) contradiction = Contradiction(scenario);
@@ -629,6 +725,7 @@ std::string ScenarioHelp() {
   std::string help =
       "A scenario file is TOML. Times are text: \"1.5s\", \"20ms\", \"300us\", \"7ns\", \"2m\". "
       "Where [low, high]\nis allowed, each seed draws its own value.\n";
+  help += kExampleStory;
   std::string section = "-";
   for (const Row& row : Vocabulary()) {
     if (row.section != section) {
@@ -652,25 +749,20 @@ std::string ScenarioHelp() {
 }
 
 bool ParseDuration(std::string_view text, int64_t* ns) {
-  const size_t unit_at = text.find_first_not_of("0123456789.");
-  if (unit_at == std::string_view::npos || unit_at == 0) return false;
-  const auto* unit = std::find_if(std::begin(kUnits), std::end(kUnits),
-                                  [&](const Unit& u) { return u.name == text.substr(unit_at); });
-  if (unit == std::end(kUnits)) return false;
-  const std::string_view number = text.substr(0, unit_at);
-  const size_t point = number.find('.');
-  const std::optional<int64_t> whole = ParseInt64(number.substr(0, point));
-  if (!whole || *whole > kDay / unit->ns) return false;
-  *ns = *whole * unit->ns;
-  if (point != std::string_view::npos) {
-    int64_t digit_ns = unit->ns;
-    for (const char digit : number.substr(point + 1)) {
-      if (digit == '.' || digit_ns % 10 != 0) return false;
-      digit_ns /= 10;
-      *ns += (digit - '0') * digit_ns;
-    }
+  std::string packed;
+  for (size_t i = 0; i < text.size(); ++i) {
+    const bool in_number = i > 0 && i + 1 < text.size() && text[i - 1] <= '9' && text[i + 1] <= '9';
+    if (text[i] != ' ' || in_number) packed += text[i];
   }
-  return *ns <= kDay;
+  *ns = 0;
+  std::string_view rest = packed;
+  do {
+    const size_t end = rest.find_first_of("0123456789", rest.find_first_not_of("0123456789."));
+    int64_t part_ns = 0;
+    if (!ParseDurationPart(rest.substr(0, end), &part_ns) || (*ns += part_ns) > kDay) return false;
+    rest.remove_prefix(std::min(end, rest.size()));
+  } while (!rest.empty());
+  return true;
 }
 
 std::string FormatDuration(int64_t ns) {

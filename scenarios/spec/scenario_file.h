@@ -23,7 +23,7 @@ std::string PlanText(const faults::FaultPlan& plan, size_t machines = 0);
 // Every key with its form, default and meaning.
 std::string ScenarioHelp();
 
-// "1.5s", "200us", "3ms", "7ns", "2m" in nanoseconds; whole nanoseconds only. False: not of that form, or above a day.
+// "1.5s", "200us", "3ms", "7ns", "2m", "5 s", "1m30s" in nanoseconds; whole nanoseconds only. False: not of that form, or above a day.
 bool ParseDuration(std::string_view text, int64_t* ns);
 std::string FormatDuration(int64_t ns);
 

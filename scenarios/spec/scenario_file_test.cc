@@ -372,12 +372,19 @@ TEST(ScenarioFile, HelpNamesEveryKey) {
 
 TEST(Durations, ParseAndFormat) {
   int64_t ns = 0;
-  for (const auto& [text, wanted] : std::vector<std::pair<std::string, int64_t>>{
-           {"0s", 0}, {"7ns", 7}, {"1.5us", 1500}, {"20ms", 20'000'000}, {"2m", 120'000'000'000}}) {
+  for (const auto& [text, wanted] :
+       std::vector<std::pair<std::string, int64_t>>{{"0s", 0},
+                                                    {"7ns", 7},
+                                                    {"1.5us", 1500},
+                                                    {"20ms", 20'000'000},
+                                                    {"2m", 120'000'000'000},
+                                                    {"5 s", 5'000'000'000},
+                                                    {"1m30s", 90'000'000'000}}) {
     EXPECT_TRUE(ParseDuration(text, &ns)) << text;
     EXPECT_EQ(ns, wanted) << text;
   }
-  for (const char* text : {"", "5", "s", "-1s", "1.5ns", "1..5s", "99999999999s", "1h", "1441m"}) {
+  for (const char* text : {"", "5", "s", "-1s", "1.5ns", "1..5s", "99999999999s", "1h", "1441m",
+                           "1 5s", "1m30", "1440m1s"}) {
     EXPECT_FALSE(ParseDuration(text, &ns)) << text;
   }
   EXPECT_EQ(FormatDuration(0), "0s");

@@ -88,6 +88,9 @@ std::string PlannedText(const faults::PlannedFault& fault, size_t machines) {
                                  Quoted(FormatDuration(fault.at.ns)), Quoted(row.name),
                                  fault.target, machine ? fmt::format("  # node{}", *machine) : "");
   if (fault.other) text += "other = true\n";
+  if (fault.role != faults::AimedRole::kAny) {
+    text += fmt::format("role = \"{}\"\n", kRoleNames[static_cast<size_t>(fault.role)]);
+  }
   if (row.lasts) text += fmt::format("lasts = {}\n", Quoted(FormatDuration(fault.lasts.ns)));
   if (row.latency) text += fmt::format("latency = {}\n", Quoted(FormatDuration(fault.latency.ns)));
   if (!row.amount_key.empty()) text += fmt::format("{} = {}\n", row.amount_key, fault.amount);

@@ -116,9 +116,11 @@ void AddNodeRows(std::vector<Row>& rows) {
   rows.push_back(PlainRow(
       "node", "replica_options", Form::kOptions, "likewise, for the replicas on top of the others",
       &Value::options, [](Scenario & s) -> auto& { return s.node.replica_options; }));
-  rows.push_back(NumberRow("node", "zones", Form::kNumber, {1, 1000},
-                           "nodes lie in them in turn; a fault may strike all of one",
-                           [](Scenario& s) -> int64_t& { return s.node.zones; }));
+  rows.push_back(
+      NumberRow("node", "zones", Form::kNumber, {1, 1000},
+                "nodes lie in them in turn, in a cluster those of each shard; a fault may "
+                "strike all of one",
+                [](Scenario& s) -> int64_t& { return s.node.zones; }));
 }
 
 void AddBudgetRows(std::vector<Row>& rows) {
@@ -216,6 +218,24 @@ void AddReplicationRows(std::vector<Row>& rows) {
                            [](S s) -> int64_t& { return s.replication.full_syncs_max; }));
 }
 
+// Of the cluster that a story begins with.
+void AddBeginningRows(std::vector<Row>& rows) {
+  using S = Scenario&;
+  const char* const at = "cluster";
+  rows.push_back(PlainRow(at, "seed_config", Form::kFlag,
+                          "nodes find a nodes.conf that makes them one cluster; else an operator "
+                          "has them meet",
+                          &Value::flag, [](S s) -> bool& { return s.cluster.seed_config; }));
+  rows.push_back(PlainRow(at, "begins_in_step", Form::kFlag,
+                          "with seed_config, clients and faults begin when every replica has its "
+                          "primary's data (default); else as soon as the slots are served",
+                          &Value::flag, [](S s) -> bool& { return s.cluster.begins_in_step; }));
+  rows.push_back(PlainRow(at, "layout", Form::kText,
+                          "in place of replicas and node.zones: the zones of each shard's nodes, "
+                          "the primary's first, as \"a b c, b c, c a b\"",
+                          &Value::text, [](S s) -> std::string& { return s.cluster.layout; }));
+}
+
 void AddClusterRows(std::vector<Row>& rows) {
   using S = Scenario&;
   using R = Range&;
@@ -229,10 +249,7 @@ void AddClusterRows(std::vector<Row>& rows) {
   rows.push_back(RangeRow(at, "node_timeout", kD, {100'000'000, 60 * kSecond},
                           "cluster-node-timeout",
                           [](S s) -> R { return s.cluster.node_timeout_ns; }));
-  rows.push_back(PlainRow(at, "seed_config", Form::kFlag,
-                          "nodes find a nodes.conf that makes them one cluster; else an operator "
-                          "has them meet",
-                          &Value::flag, [](S s) -> bool& { return s.cluster.seed_config; }));
+  AddBeginningRows(rows);
   rows.push_back(NumberRow(at, "replica_reads_percent", Form::kNumber, {0, 100},
                            "clients that send reads to replicas",
                            [](S s) -> int64_t& { return s.cluster.replica_reads_percent; }));
@@ -301,6 +318,10 @@ void AddUpgradeRows(std::vector<Row>& rows) {
   rows.push_back(PlainRow(at, "replaces", Form::kFlag,
                           "nodes come back without their data, as new ones", &Value::flag,
                           [](S s) -> bool& { return s.upgrade.replaces; }));
+  rows.push_back(PlainRow(at, "ends_story", Form::kFlag,
+                          "the story ends when the last node is back, and fails if `duration` is "
+                          "over before",
+                          &Value::flag, [](S s) -> bool& { return s.upgrade.ends_story; }));
   rows.push_back(NumberRow(at, "back_percent", Form::kNumber, {0, 100},
                            "runs that go back, half way or after the last node",
                            [](S s) -> int64_t& { return s.upgrade.back_percent; }));

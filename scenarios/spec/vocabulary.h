@@ -43,6 +43,9 @@ struct Value {
 // By Ending.
 inline constexpr const char* kEndingNames[] = {"heal_all", "heal_quorum", "slo"};
 
+// By faults::AimedRole.
+inline constexpr const char* kRoleNames[] = {"any", "primary", "replica"};
+
 // A key of the vocabulary. `low` and `high` bound numbers and durations (in ns).
 struct Row {
   std::string section;  // "" for the top

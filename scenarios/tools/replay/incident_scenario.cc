@@ -244,8 +244,17 @@ class Writer {
         what += fault.forced ? " got CLUSTER FAILOVER FORCE" : " got CLUSTER FAILOVER";
         break;
     }
+    if (faults::MachineOf(planned, layout_.nodes())) planned.role = RoleAt(fault);
     return fmt::format("# {} {}\n{}", TimeOfDayText(fault.at_ns), what,
                        PlanText({planned}, layout_.nodes()));
+  }
+
+  // In the simulator another replica may have won an earlier election.
+  faults::AimedRole RoleAt(const IncidentFault& fault) const {
+    const View* const view = ViewAt(nodes_, fault.at_ns);
+    if (view == nullptr || !view->nodes.contains(fault.node)) return faults::AimedRole::kAny;
+    return view->nodes.at(fault.node).primary.empty() ? faults::AimedRole::kPrimary
+                                                      : faults::AimedRole::kReplica;
   }
 
   // Pairs have numbers in the order (1, 0), (2, 0), (2, 1) ...; targets lie all over them where there are more.
