@@ -133,7 +133,7 @@ set(NORN_PARTS_scenarios scenarios/spec scenarios/history scenarios/recordings s
     scenarios/tools
     scenarios/tools/campaign scenarios/tools/explain/entry scenarios/tools/explain scenarios/tools/explain/check
     scenarios/tools/explore scenarios/tools/failover scenarios/tools/minimise
-    scenarios/tools/processes scenarios/tools/replay scenarios/tools/serve)
+    scenarios/tools/processes scenarios/tools/replay scenarios/tools/serve scenarios/tools/whatif)
 # Which types and commands there are: lower rungs ask, and the list of all families knows. These objects go into each program that has
 # the families, so that no library names a higher one, and the test of a lower rung is built without them. NORN_TEST_LIBS_<name>: what
 # its tests need beyond their own rung.

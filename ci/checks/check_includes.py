@@ -35,7 +35,7 @@ ORDER = {
     "net": ["wire", "peer", "replication", "cluster", "backup", "sentinel", "http", "endpoint", "endpoint/whole", "endpoint/push", "spread", "", "module"],
     "scenarios": ["spec", "history", "recordings", "clients", "nodes", "trace", "checks", "drills", "drills/cluster", "drills/sync",
                   "drills/large", "drills/script", "drills/endpoint", "drills/transcripts", "runner", "page", "tools/processes", "tools/failover", "tools/minimise",
-                  "tools/explore", "tools/campaign", "tools/serve", "tools/explain/entry", "tools/explain", "tools/explain/check",
+                  "tools/explore", "tools/campaign", "tools/whatif", "tools/serve", "tools/explain/entry", "tools/explain", "tools/explain/check",
                   "tools/replay", "tools"],
 }
 # Headers that include nothing else of their area, and which all of its folders may use.
@@ -77,7 +77,7 @@ WRAPPED = [
     (re.compile(r"^toml"), ("scenarios",)),
     (re.compile(r"^lua"), ("engine/script",)),
     (re.compile(r"^libstemmer"), ("engine/search",)),
-    (re.compile(r"^rapidjson/"), ("engine/families",)),
+    (re.compile(r"^rapidjson/"), ("engine/families", "scenarios")),
     (re.compile(r"^jemalloc/"), ("server",)),
     (re.compile(r"^openssl/(sha|hmac)"), ("engine/base",)),
     (re.compile(r"^openssl/(?!sha|hmac)"), ("engine/tls",)),

@@ -34,8 +34,11 @@
 #include "scenarios/runner/runner.h"
 #include "scenarios/spec/scenario_file.h"
 #include "scenarios/tools/campaign/campaign_command.h"
+#include "scenarios/tools/campaign/campaign_junit.h"
 #include "scenarios/tools/campaign/campaign_state.h"
 #include "scenarios/tools/campaign/campaign_words.h"
+#include "scenarios/tools/campaign/result_files.h"
+#include "scenarios/tools/campaign/run_results.h"
 #include "scenarios/tools/drawn_lines.h"
 #include "scenarios/tools/explain/check/truth_command.h"
 #include "scenarios/tools/explain/explain_command.h"
@@ -45,9 +48,12 @@
 #include "scenarios/tools/minimise/minimise_command.h"
 #include "scenarios/tools/plants.h"
 #include "scenarios/tools/processes/own_process.h"
+#include "scenarios/tools/processes/progress.h"
 #include "scenarios/tools/reached.h"
 #include "scenarios/tools/replay/replay_command.h"
 #include "scenarios/tools/serve/serve_command.h"
+#include "scenarios/tools/story_files.h"
+#include "scenarios/tools/whatif/whatif_command.h"
 #include "sim/trace_diff.h"
 
 namespace norn::scenarios {
@@ -75,6 +81,8 @@ struct Arguments {
   std::string log;
   std::string report;  // the folder of pages
   std::string plant;
+  std::string junit;
+  bool json = false;  // in place of the seeds' lines
   bool first_failure = false;
   std::string until;  // a worker's run ends as soon as this check has failed
   uint64_t jobs = 1;
@@ -91,58 +99,6 @@ double CpuNow() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC; }
 int Usage(const std::string& what) {
   fmt::print(stderr, "norn-sim: {}\n", what);
   return kUsage;
-}
-
-std::optional<std::string> ReadFile(const std::string& path) {
-  std::ifstream in(path, std::ios::binary);
-  if (!in) return std::nullopt;
-  std::ostringstream text;
-  text << in.rdbuf();
-  return in.bad() ? std::nullopt : std::optional<std::string>(text.str());
-}
-
-// The path as it is, or what came with an installed program under that name.
-std::string Installed(const std::string& path) {
-  std::error_code error;
-  if (path.starts_with('/') || std::filesystem::exists(path, error)) return path;
-  const auto program = std::filesystem::read_symlink("/proc/self/exe", error);
-  const auto shared = program.parent_path().parent_path() / "share/norn" / path;
-  return std::filesystem::exists(shared, error) ? shared.string() : path;
-}
-
-// kList: releases that it names need not be there.
-enum class ScenarioUse : uint8_t { kPlay, kList };
-
-// The scenario of the file, with options that its nodes take; prints why not.
-std::optional<Scenario> LoadScenario(const std::string& path,
-                                     ScenarioUse use = ScenarioUse::kPlay) {
-  const std::optional<std::string> text = ReadFile(Installed(path));
-  if (!text) {
-    fmt::print(stderr, "norn-sim: {}: cannot be read\n", path);
-    return std::nullopt;
-  }
-  const auto scenario = ParseScenario(*text, path);
-  if (!scenario.ok()) {
-    fmt::print(stderr, "norn-sim: {}\n", std::string(scenario.status().message()));
-    return std::nullopt;
-  }
-  std::vector<OptionChoice> choices = scenario->node.options;
-  choices.insert(choices.end(), scenario->node.replica_options.begin(),
-                 scenario->node.replica_options.end());
-  const UpgradeSection& upgrade = scenario->upgrade;
-  const std::string release(kReleaseOption);
-  if (upgrade.enabled()) choices.push_back({release, {upgrade.from, upgrade.to}, 0});
-  for (const OptionChoice& choice : choices) {
-    if (use == ScenarioUse::kList && choice.name == release) continue;
-    for (const std::string& value : choice.values) {
-      const absl::Status status = CheckNodeOption(choice.name, value);
-      if (status.ok()) continue;
-      fmt::print(stderr, "norn-sim: {}:{}: node.options: {}\n", path, choice.line,
-                 std::string(status.message()));
-      return std::nullopt;
-    }
-  }
-  return *scenario;
 }
 
 std::optional<SeedRange> ParseSeeds(const Arguments& arguments) {
@@ -165,8 +121,15 @@ std::optional<SeedRange> ParseSeeds(const Arguments& arguments) {
 struct Played {
   std::string line;
   uint64_t hash = 0;
-  Totals totals;
+  FinishedRun run;
 };
+
+FinishedRun Finished(const RunResult& result, double took_s) {
+  return {.seed = result.seed,
+          .totals = Totals::Of(result, took_s),
+          .check = result.failed_check,
+          .message = result.message};
+}
 
 // All that was wanted of this run is known: the process need not clean up after it.
 [[noreturn]] void EndHere(uint64_t seed, std::string_view check) {
@@ -190,7 +153,7 @@ Played PlaySeed(const Scenario& scenario, const Arguments& arguments, const RunO
   if (!result.passed()) {
     fmt::print(stderr, "{}", FailureText(result, arguments.program, arguments.Again()));
   }
-  return {ResultLine(result, wall_s), result.hash, Totals::Of(result, wall_s)};
+  return {ResultLine(result, wall_s), result.hash, Finished(result, wall_s)};
 }
 
 // The seed once more, watched this time. Returns the page's name in the folder, or "".
@@ -202,16 +165,17 @@ std::string WritePage(const Scenario& scenario, const Arguments& arguments, uint
   return WritePage(scenario, arguments.report, command, seed, hash);
 }
 
-// Every `stride`-th seed of the range, each with a line for people and one for the parent.
+// Every `stride`-th seed of the range, each with a line for people and three for the parent.
 int Work(const Scenario& scenario, const Arguments& arguments, const SeedRange& seeds) {
   for (uint64_t seed = seeds.first; seed <= seeds.last; seed += arguments.worker_stride) {
     RunOptions options;
     options.seed = seed;
     const Played played = PlaySeed(scenario, arguments, options);
-    if (!arguments.report.empty() && played.totals.passes == 0) {
+    if (!arguments.report.empty() && !played.run.check.empty()) {
       WritePage(scenario, arguments, seed, played.hash);
     }
-    fmt::print("{}\n{}\n", played.line, played.totals.Encode());
+    fmt::print("{}\n{}\n{}\n{}\n", played.line, played.run.totals.Encode(), played.run.check,
+               EscapeLine(played.run.message));
     std::fflush(stdout);
   }
   return kPassed;
@@ -220,7 +184,8 @@ int Work(const Scenario& scenario, const Arguments& arguments, const SeedRange& 
 using FilePointer = std::unique_ptr<std::FILE, int (*)(std::FILE*)>;
 
 // Seeds here and now; with a trace or a log if asked for (then it is one seed).
-int PlayAlone(const Scenario& scenario, const Arguments& arguments, uint64_t seed, Totals* totals) {
+int PlayAlone(const Scenario& scenario, const Arguments& arguments, uint64_t seed,
+              CampaignState* state) {
   RunOptions options;
   options.seed = seed;
   FilePointer trace(nullptr, &std::fclose);
@@ -242,11 +207,11 @@ int PlayAlone(const Scenario& scenario, const Arguments& arguments, uint64_t see
     };
   }
   const Played played = PlaySeed(scenario, arguments, options);
-  fmt::print("{}\n", played.line);
+  if (!arguments.json) fmt::print("{}\n", played.line);
   std::fflush(stdout);
-  totals->Add(played.totals);
+  state->Add(played.run);
   if (!arguments.report.empty()) WritePage(scenario, arguments, seed, played.hash);
-  return played.totals.passes == 1 ? kPassed : kFailed;
+  return played.run.check.empty() ? kPassed : kFailed;
 }
 
 // ---- many processes ----
@@ -292,31 +257,6 @@ class Worker {
   std::string read_;
 };
 
-class Progress {
- public:
-  explicit Progress(uint64_t total) : total_(total), on_(::isatty(STDERR_FILENO) != 0) {}
-  ~Progress() { Clear(); }
-
-  void Show(const Totals& totals) {
-    if (!on_ || Now() - shown_at_ < 0.1) return;
-    shown_at_ = Now();
-    constexpr uint64_t kWidth = 40;
-    const uint64_t filled = total_ == 0 ? 0 : kWidth * totals.runs / total_;
-    fmt::print(stderr, "\r[{:<{}}] {}/{} seeds, {} failed ", std::string(filled, '='), kWidth,
-               totals.runs, total_, totals.runs - totals.passes);
-    std::fflush(stderr);
-  }
-  // Before other lines are printed.
-  void Clear() {
-    if (on_) fmt::print(stderr, "\r\x1b[K");
-  }
-
- private:
-  const uint64_t total_;
-  const bool on_;
-  double shown_at_ = 0;
-};
-
 class Crew {
  public:
   Crew(const Arguments& arguments, const SeedRange& seeds)
@@ -326,16 +266,18 @@ class Crew {
         progress_(seeds.count()) {}
 
   // Lines come out in the order of the seeds, whoever played them.
-  bool Play(Totals* totals) {
+  bool Play(CampaignState* state) {
     for (uint64_t i = 0; i < workers_.size(); ++i) {
       if (!StartFrom(i, seeds_.first + i)) return false;
     }
+    uint64_t failed = 0;
     for (uint64_t seed = seeds_.first; seed <= seeds_.last; ++seed) {
-      if (!Collect(seed, totals)) return false;
-      progress_.Show(*totals);
-      if (arguments_.first_failure && totals->passes < totals->runs) break;
+      if (!Collect(seed, state)) return false;
+      failed += state->runs().back().check.empty() ? 0 : 1;
+      progress_.Show(state->runs().size(), fmt::format("seeds, {} failed", failed));
+      if (arguments_.first_failure && failed > 0) break;
     }
-    if (totals->runs < seeds_.count()) {
+    if (state->runs().size() < seeds_.count()) {
       for (Worker& worker : workers_) worker.Kill();
     }
     for (Worker& worker : workers_) worker.Finish();
@@ -348,14 +290,16 @@ class Crew {
     return workers_[index].Start(arguments_, seed, seeds_.last, workers_.size());
   }
 
-  bool Collect(uint64_t seed, Totals* totals) {
+  bool Collect(uint64_t seed, CampaignState* state) {
     const uint64_t index = (seed - seeds_.first) % workers_.size();
     std::string line, sums;
-    Totals one;
-    const bool whole = workers_[index].ReadLine(&line) && workers_[index].ReadLine(&sums);
-    if (whole && one.Decode(sums)) {
+    FinishedRun run{.seed = seed};
+    const auto read = [&](std::string* to) { return workers_[index].ReadLine(to); };
+    const bool whole = read(&line) && read(&sums) && read(&run.check) && read(&run.message);
+    if (whole && run.totals.Decode(sums)) {
       Print(line);
-      totals->Add(one);
+      run.message = UnescapeLine(run.message);
+      state->Add(std::move(run));
       return true;
     }
     const std::string died_of = workers_[index].Finish();
@@ -365,14 +309,14 @@ class Crew {
     crashed.message = "the process that played it ended: " + died_of;
     Print(ResultLine(crashed, 0));
     fmt::print(stderr, "{}", FailureText(crashed, arguments_.program, arguments_.Again()));
-    totals->Add(Totals::Of(crashed, 0));
+    state->Add(Finished(crashed, 0));
     const uint64_t next = seed + workers_.size();
     return next > seeds_.last || StartFrom(index, next);
   }
 
   void Print(const std::string& line) {
     progress_.Clear();
-    fmt::print("{}\n", line);
+    if (!arguments_.json) fmt::print("{}\n", line);
     std::fflush(stdout);
   }
 
@@ -410,6 +354,28 @@ int PlantsCommand() {
   return kPassed;
 }
 
+// Prints the sums of the seeds, and writes what was asked for. The exit code.
+int ConcludeRun(const Scenario& scenario, const Arguments& arguments, const CampaignState& state,
+                double elapsed_s) {
+  const std::vector<Scenario> scenarios = {scenario};
+  CampaignSummary summary(state, scenarios);
+  const Totals& totals = summary.all;
+  fmt::print(stderr, "{}{}", Summary(scenario, totals, elapsed_s), RunFiguresText(state.runs()));
+  summary.idlers = MissedFaults(scenario, totals);
+  if (totals.runs >= kSeedsOfRecord) {
+    for (const std::string& idler : Idlers(scenario, totals)) summary.idlers.push_back(idler);
+  }
+  for (const std::string& idler : summary.idlers) {
+    fmt::print(stderr, "  FAIL: {} in {} runs\n", idler, totals.runs);
+  }
+  if (arguments.json) fmt::print("{}", RunJson(scenario, state.runs(), summary.idlers));
+  const CampaignSession session{.program = arguments.program, .verb = "run"};
+  if (!arguments.junit.empty() && !WriteWhole(arguments.junit, CampaignJunit(summary, session))) {
+    return Usage(arguments.junit + ": cannot be written");
+  }
+  return summary.failed() == 0 && summary.idlers.empty() ? kPassed : kFailed;
+}
+
 int RunCommand(const Arguments& arguments) {
   std::optional<SeedRange> seeds = ParseSeeds(arguments);
   if (!seeds) return Usage("a seed is a whole number, --seeds takes FIRST..LAST");
@@ -421,32 +387,21 @@ int RunCommand(const Arguments& arguments) {
     return Usage("--report: this build has no pages; install node-d3 and build again (ci/install)");
   }
   if (!Plant(arguments.plant)) return kUsage;
-  const std::optional<Scenario> scenario = LoadScenario(arguments.file);
+  const std::optional<Scenario> scenario = LoadScenario(
+      arguments.file, arguments.worker_stride != 0 ? ScenarioUse::kWork : ScenarioUse::kPlay);
   if (!scenario) return kUsage;
   if (arguments.seed.empty() && arguments.seeds.empty()) {
     seeds->first = seeds->last = static_cast<uint64_t>(scenario->seed);
   }
   if (arguments.worker_stride != 0) return Work(*scenario, arguments, *seeds);
   const double begun = Now();
-  Totals totals;
+  CampaignState state({.files = {arguments.file}, .hashes = {0}, .plant = arguments.plant});
   if (one) {
-    if (PlayAlone(*scenario, arguments, seeds->first, &totals) == kUsage) return kUsage;
-  } else if (!Crew(arguments, *seeds).Play(&totals)) {
+    if (PlayAlone(*scenario, arguments, seeds->first, &state) == kUsage) return kUsage;
+  } else if (!Crew(arguments, *seeds).Play(&state)) {
     return Usage("cannot start a worker process");
   }
-  fmt::print(stderr, "{}", Summary(*scenario, totals, Now() - begun));
-  bool passed = totals.passes == totals.runs;
-  for (const std::string& missed : MissedFaults(*scenario, totals)) {
-    fmt::print(stderr, "  FAIL: {} in {} runs\n", missed, totals.runs);
-    passed = false;
-  }
-  if (totals.runs >= kSeedsOfRecord) {
-    for (const std::string& idler : Idlers(*scenario, totals)) {
-      fmt::print(stderr, "  FAIL: {} in {} runs\n", idler, totals.runs);
-      passed = false;
-    }
-  }
-  return passed ? kPassed : kFailed;
+  return ConcludeRun(*scenario, arguments, state, Now() - begun);
 }
 
 // ---- campaigns ----
@@ -507,11 +462,9 @@ int WorkCommand(const std::vector<std::string>& files, Arguments arguments) {
     } else {
       const double begun = CpuNow();
       const RunResult result = RunScenario(scenario, ServersOfAllReleases(), options);
-      fmt::print("{}", CampaignState::Line({.story = story,
-                                            .seed = options.seed,
-                                            .totals = Totals::Of(result, CpuNow() - begun),
-                                            .check = result.failed_check,
-                                            .message = result.message}));
+      FinishedRun run = Finished(result, CpuNow() - begun);
+      run.story = story;
+      fmt::print("{}", CampaignState::Line(run));
     }
     std::fflush(stdout);
   }
@@ -638,6 +591,9 @@ CLI::App* AddRun(CLI::App& app, Arguments& arguments) {
   run->add_option("--report", arguments.report,
                   "write a page that shows the run into this folder; with --seeds one for each "
                   "seed that fails");
+  run->add_flag("--json", arguments.json,
+                "print JSON: each seed's verdict, outage and lost writes");
+  run->add_option("--junit", arguments.junit, "write the result to this file as JUnit XML");
   run->add_option("--plant", arguments.plant,
                   "make the engine commit this mistake (build `plants`; see `norn-sim plants`)");
   run->add_flag("--first-failure", arguments.first_failure, "stop --seeds at the first that fails");
@@ -720,12 +676,27 @@ CLI::App* AddPlan(CLI::App& app, Arguments& arguments) {
   return plan;
 }
 
+CLI::App* AddDiff(CLI::App& app, std::string& trace_a, std::string& trace_b) {
+  CLI::App* diff = app.add_subcommand("diff", "show the first event in which two traces differ");
+  diff->add_option("TRACE_A", trace_a)->required();
+  diff->add_option("TRACE_B", trace_b)->required();
+  return diff;
+}
+
+int AskWhatIf(const WhatIfCommand& command, const Arguments& arguments) {
+  const std::optional<SeedRange> seeds =
+      arguments.seeds.empty() ? SeedRange{1, 10} : ParseSeeds(arguments);
+  return seeds ? command.Run(seeds->first, seeds->last) : Usage("--seeds takes FIRST..LAST");
+}
+
 int Main(int argc, char** argv) {
   CLI::App app("Simulates norn clusters under faults, and explains failovers of real ones.",
                "norn-sim");
   app.require_subcommand(1);
   Arguments arguments;
   arguments.program = argv[0];
+  WhatIfCommand what_if;
+  CLI::App* asked = what_if.AddTo(app, arguments.seeds);
   CLI::App* run = AddRun(app, arguments);
   CLI::App* plan = AddPlan(app, arguments);
   ExploreCommand explore;
@@ -738,9 +709,7 @@ int Main(int argc, char** argv) {
   std::vector<std::string> sources;
   CLI::App* stories = AddStories(app, sources);
   std::string trace_a, trace_b;
-  CLI::App* diff = app.add_subcommand("diff", "show the first event in which two traces differ");
-  diff->add_option("TRACE_A", trace_a)->required();
-  diff->add_option("TRACE_B", trace_b)->required();
+  CLI::App* diff = AddDiff(app, trace_a, trace_b);
   CLI::App* plants =
       app.add_subcommand("plants", "list the planted mistakes, each with its scenario");
   CampaignWords campaign;
@@ -771,6 +740,7 @@ int Main(int argc, char** argv) {
     return app.exit(error) == 0 ? kPassed : kUsage;
   }
   CountCover();  // the engine runs in this thread only
+  if (asked->parsed()) return AskWhatIf(what_if, arguments);
   if (run->parsed()) return RunCommand(arguments);
   if (explored->parsed()) return Explore(explore, arguments);
   if (many->parsed()) return CampaignCommand(campaign, arguments);

@@ -14,18 +14,6 @@ namespace {
 
 constexpr size_t kCommandsShown = 5;
 
-// XML has no way to write most control characters, and no other bytes than UTF-8.
-std::string XmlText(std::string_view text) {
-  const bool utf8 = IsUtf8(text);
-  std::string clean;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    const bool control = byte < 0x20 && c != '\n' && c != '\t';
-    clean += control || (byte >= 0x80 && !utf8) ? '?' : c;
-  }
-  return HtmlText(clean);
-}
-
 // By check: the failures of one story, the biggest group first.
 using Failures = std::map<std::string, std::vector<const FinishedRun*>>;
 
@@ -40,8 +28,24 @@ std::string CaseText(const CampaignSummary& summary, const CampaignSession& sess
     commands += CommandOf(summary, session, *runs[i]) + "\n" + runs[i]->message + "\n";
   }
   return fmt::format("{}>\n      <failure message=\"{}\">{}</failure>\n    </testcase>\n", head,
-                     XmlText(fmt::format("{} seeds: {}", runs.size(), CauseOf(runs[0]->message))),
+                     XmlText(fmt::format("{} seeds: {}", runs.size(),
+                                         runs[0]->message.substr(0, runs[0]->message.find('\n')))),
                      XmlText(commands));
+}
+
+// The worst outage and all losses of the story's seeds, as far as they were measured.
+std::string FigureProperties(const CampaignSummary& summary, size_t story) {
+  double outage_s = 0;
+  for (const FinishedRun& run : summary.state.runs()) {
+    if (run.story == story) outage_s = std::max(outage_s, OutageSeconds(run.totals));
+  }
+  const Totals& totals = summary.stories[story];
+  std::string text;
+  if (totals.outages_measured > 0) {
+    text += fmt::format("<property name=\"worst_outage_s\" value=\"{:.3f}\"/>", outage_s);
+  }
+  if (!CountsLosses(totals)) return text;
+  return text + fmt::format("<property name=\"writes_lost\" value=\"{}\"/>", totals.writes_lost);
 }
 
 struct Suite {
@@ -71,13 +75,25 @@ Suite SuiteOf(const CampaignSummary& summary, const CampaignSession& session, si
   const Totals& totals = summary.stories[story];
   suite.text = fmt::format(
       "  <testsuite name=\"{}\" tests=\"{}\" failures=\"{}\" time=\"{:.3f}\">\n"
-      "    <properties><property name=\"seeds\" value=\"{}\"/></properties>\n{}  </testsuite>\n",
+      "    <properties><property name=\"seeds\" value=\"{}\"/>{}</properties>\n{}  </testsuite>\n",
       XmlText(scenario.name), suite.cases, suite.failed, static_cast<double>(totals.wall_us) / 1e6,
-      totals.runs, suite.text);
+      totals.runs, FigureProperties(summary, story), suite.text);
   return suite;
 }
 
 }  // namespace
+
+// XML has no way to write most control characters, and no other bytes than UTF-8.
+std::string XmlText(std::string_view text) {
+  const bool utf8 = IsUtf8(text);
+  std::string clean;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    const bool control = byte < 0x20 && c != '\n' && c != '\t';
+    clean += control || (byte >= 0x80 && !utf8) ? '?' : c;
+  }
+  return HtmlText(clean);
+}
 
 std::string CampaignJunit(const CampaignSummary& summary, const CampaignSession& session) {
   Suite all;
@@ -103,9 +119,10 @@ std::string CampaignJunit(const CampaignSummary& summary, const CampaignSession&
   }
   return fmt::format(
       "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
-      "<testsuites name=\"norn-sim campaign\" tests=\"{}\" failures=\"{}\" time=\"{:.3f}\">\n{}"
+      "<testsuites name=\"norn-sim {}\" tests=\"{}\" failures=\"{}\" time=\"{:.3f}\">\n{}"
       "</testsuites>\n",
-      all.cases, all.failed, static_cast<double>(summary.all.wall_us) / 1e6, all.text);
+      session.verb, all.cases, all.failed, static_cast<double>(summary.all.wall_us) / 1e6,
+      all.text);
 }
 
 }  // namespace norn::scenarios

@@ -50,8 +50,7 @@ TEST_F(Junit, AFailureHoldsItsCommands) {
   Add(4, "loss_model", "write 4 of <k> is lost\x01");
   const std::string text = Text();
   EXPECT_THAT(text, HasSubstr("tests=\"2\" failures=\"1\""));
-  EXPECT_THAT(text,
-              HasSubstr("<failure message=\"2 seeds: write &lt;n&gt; of &lt;k&gt; is lost?\">"));
+  EXPECT_THAT(text, HasSubstr("<failure message=\"2 seeds: write 17 of &lt;k&gt; is lost?\">"));
   EXPECT_THAT(text, HasSubstr("norn-sim run a.toml --seed 3\n"));
 }
 

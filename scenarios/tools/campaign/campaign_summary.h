@@ -43,6 +43,7 @@ struct CampaignSession {
   uint64_t runs = 0;  // finished in that time
   std::string program = "norn-sim";
   bool complete = true;  // no seed is left
+  std::string verb = "campaign";
 };
 
 // The command that plays the run again.

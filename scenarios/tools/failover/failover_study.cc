@@ -89,10 +89,4 @@ uint64_t CountSpuriousFailovers(const HealthySetup& setup, uint64_t seed) {
   return world.promotions();
 }
 
-Duration Percentile(const std::vector<Duration>& sorted, int percent) {
-  CHECK(!sorted.empty() && percent > 0 && percent <= 100);
-  const size_t rank = (sorted.size() * static_cast<size_t>(percent) + 99) / 100;
-  return sorted[rank - 1];
-}
-
 }  // namespace norn::scenarios

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "engine/base/time.h"
+#include "scenarios/tools/processes/percentile.h"
 
 namespace norn::scenarios {
 
@@ -56,8 +57,5 @@ struct HealthySetup {
 // Elections in a cluster where nothing fails, but one node in a hundred is slow at any moment (it stands still for up to half the
 // node timeout) and one link in twenty takes ten times as long.
 uint64_t CountSpuriousFailovers(const HealthySetup& setup, uint64_t seed);
-
-// Of a sorted sample; 0 < percent <= 100.
-Duration Percentile(const std::vector<Duration>& sorted, int percent);
 
 }  // namespace norn::scenarios

@@ -1,0 +1,128 @@
+#include "scenarios/tools/whatif/questions.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <numeric>
+#include <string>
+
+#include "engine/base/check.h"
+#include "engine/base/number.h"
+#include "engine/base/prng.h"
+#include "scenarios/nodes/server.h"
+#include "scenarios/spec/shard_zones.h"
+#include "scenarios/spec/story_options.h"
+#include "scenarios/tools/explore/story_draw.h"
+
+namespace norn::scenarios {
+namespace {
+
+// A fault comes within the second after this: clients have written, and timers are at any phase.
+constexpr Duration kBeforeFault = Duration::Seconds(1);
+// A fault lasts two node timeouts and this. An outage that is still on by then waits for the nodes' return.
+constexpr Duration kBeyondTimeouts = Duration::Seconds(4);
+// The time limit of a rolling restart, for each node, beside two node timeouts.
+constexpr Duration kRestartMax = Duration::Seconds(30);
+constexpr int64_t kWritesOfClient = 25;  // a second
+
+Duration NodeTimeoutOf(const Setting& setting) {
+  return Duration::Millis(
+      ParseInt64(setting.options.ValueOf(std::string(kNodeTimeoutOption))).value());
+}
+
+Scenario CalmStory(const Setting& setting) {
+  Scenario story;
+  // What holds under any options; outages and losses are measured, not judged.
+  story.checks = {"one_claimant", "one_writer", "one_order", "slots_served"};
+  for (const auto& [name, value] : setting.options.simulated)
+    story.node.options.push_back({name, {value}});
+  ShardZones zones;
+  for (const Site::Shard& shard : setting.site.shards) {
+    zones.emplace_back();
+    for (const SiteNode& node : shard) zones.back().push_back(node.zone);
+  }
+  story.cluster.layout = ShardZonesText(zones);
+  story.cluster.shards = {std::ssize(zones), std::ssize(zones)};
+  story.cluster.seed_config = true;
+  story.network.latency_ns = {setting.latency_ns, setting.latency_ns};
+  story.network.jitter_ns = {setting.latency_ns / 5, setting.latency_ns / 5};
+  const int64_t clients = std::max<int64_t>(setting.writes_per_second / kWritesOfClient, 1);
+  const int64_t pause_ns = std::max<int64_t>(
+      Duration::Seconds(clients).ns / setting.writes_per_second - 2 * setting.latency_ns, 0);
+  story.clients.count = {clients, clients};
+  story.clients.think_time_ns = {pause_ns / 2, pause_ns + pause_ns / 2};
+  story.clients.timeout_ns = {Duration::Seconds(1).ns, Duration::Seconds(1).ns};
+  const int64_t groups =
+      std::min<int64_t>(16 * std::ssize(zones), 1000);  // so that each shard has some
+  story.clients.groups = {groups, groups};
+  story.weights[static_cast<size_t>(Family::kWrite)] = 1;
+  story.ending.serve_within_ns = (NodeTimeoutOf(setting) * 4 + kRestartMax).ns;
+  story.ending.converge_within_ns = story.ending.serve_within_ns;
+  return story;
+}
+
+// The number of a primary. Those come first whose shard has the fewest nodes on other hosts.
+uint32_t VictimOf(const Site& site, uint64_t seed) {
+  std::vector<uint32_t> shards(site.shards.size());
+  std::iota(shards.begin(), shards.end(), 0);
+  std::ranges::stable_sort(shards, {}, [&site](uint32_t i) {
+    const Site::Shard& shard = site.shards[i];
+    return std::ssize(shard) - std::ranges::count(shard, shard[0].host, &SiteNode::host);
+  });
+  return shards[(seed + shards.size() - 1) % shards.size()];
+}
+
+faults::FaultPlan PlanOf(const Site& site, Question question, uint64_t seed,
+                         faults::PlannedFault fault) {
+  const std::vector<SiteNode> nodes = site.Nodes();
+  fault.target = VictimOf(site, seed);
+  if (question == Question::kHost) {
+    faults::FaultPlan plan;
+    const std::string& host = nodes[fault.target].host;
+    fault.kind = FaultKind::kHostDead;
+    for (fault.target = 0; fault.target < nodes.size(); ++fault.target) {
+      if (nodes[fault.target].host == host) plan.push_back(fault);
+    }
+    return plan;
+  }
+  if (question == Question::kZone) {
+    const std::vector<std::string> zones = site.Zones();
+    const std::string& zone = zones[(seed + zones.size() - 1) % zones.size()];
+    fault.target =
+        static_cast<uint32_t>(std::ranges::find(nodes, zone, &SiteNode::zone) - nodes.begin());
+    fault.kind = FaultKind::kZone;
+    fault.other = true;
+  } else if (question == Question::kKill) {
+    fault.kind = FaultKind::kKill;
+    fault.amount = 0;
+  } else {
+    fault.kind = FaultKind::kIsolate;
+  }
+  return {fault};
+}
+
+}  // namespace
+
+Scenario StoryOf(const Setting& setting, Question question, uint64_t seed) {
+  Scenario story = CalmStory(setting);
+  story.name = RowOf(question).name;
+  story.description = RowOf(question).doc;
+  story.seed = static_cast<int64_t>(seed);
+  const Duration timeouts = NodeTimeoutOf(setting) * 2;
+  if (question == Question::kRestart || question == Question::kUpgrade) {
+    story.upgrade.from = question == Question::kUpgrade ? kLastRelease : kThisRelease;
+    story.upgrade.hands_over = question == Question::kUpgrade;
+    story.upgrade.every_ns = {Duration::Seconds(1).ns, Duration::Seconds(2).ns};
+    story.upgrade.ends_story = true;
+    story.duration_ns = (timeouts + kRestartMax).ns * std::ssize(setting.site.Nodes());
+    return story;
+  }
+  const Duration at = kBeforeFault + Duration::Millis(Prng(seed).Between(0, 999));
+  const Duration lasts = timeouts + kBeyondTimeouts;
+  story.duration_ns = (at + lasts).ns;
+  // The story's end heals it.
+  story.plan = PlanOf(setting.site, question, seed, {.at = at, .lasts = lasts + kBeforeFault});
+  return story;
+}
+
+}  // namespace norn::scenarios

@@ -1,0 +1,30 @@
+#pragma once
+// What of a valkey.conf the simulated nodes get: the options that bear on failovers. No value of another option is kept, so no secret
+// reaches a report or a scenario file.
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "engine/config/file.h"
+
+namespace norn::scenarios {
+
+struct SiteOptions {
+  // By the name of their row: those that differ from the default, and always `save` and cluster-node-timeout.
+  std::map<std::string, std::string> simulated;
+  std::map<std::string, std::vector<std::string>> left_out;  // names, by the reason
+  std::vector<std::string> notes;
+
+  // Also of one that has its default. Requires: there is such an option.
+  std::string ValueOf(const std::string& name) const;
+};
+
+// Reads the file, if there is one, as norn-server does, and then `settings`, each NAME=VALUE.
+// InvalidArgument: where and why; the line itself is not shown.
+absl::StatusOr<SiteOptions> ReadSiteOptions(const std::string& file,
+                                            const std::vector<std::string>& settings,
+                                            const config::FileAccess& files);
+
+}  // namespace norn::scenarios

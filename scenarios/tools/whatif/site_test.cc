@@ -1,0 +1,153 @@
+// A cluster's listing and its valkey.conf, as people have them.
+
+#include "scenarios/tools/whatif/site.h"
+
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <map>
+#include <set>
+#include <string>
+
+#include "engine/base/status.h"
+#include "engine/base/words.h"
+#include "scenarios/tools/whatif/site_options.h"
+
+namespace norn::scenarios {
+namespace {
+
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::Not;
+using ::testing::Pair;
+
+// `primary`: the digit of its id; 0: it is one.
+std::string ListedLine(char id, const std::string& address, char primary,
+                       const std::string& slots = "") {
+  return fmt::format("{} {}@16379 {} {} 0 1700000000000 1 connected{}\n", std::string(40, id),
+                     address, primary == 0 ? "master" : "slave",
+                     primary == 0 ? "-" : std::string(40, primary), slots);
+}
+
+const std::string kListing =
+    ListedLine('4', "10.0.2.4:6379", '1') + ListedLine('2', "10.0.2.2:6379", 0, " 8001-16383") +
+    ListedLine('1', "10.0.1.1:6379", 0, " 0-7999 8000") + ListedLine('3', "10.0.2.2:6380", '2') +
+    ListedLine('5', "10.0.3.5:6379", '1');
+const std::vector<ZoneRule> kByNet = {{"a", "10.0.1.*"}, {"b", "10.0.2.*"}, {"c", "10.0.3.*"}};
+
+std::string Described(const absl::StatusOr<Site>& site) {
+  if (!site.ok()) return std::string(MessageOf(site.status()));
+  std::string text;
+  for (const Site::Shard& shard : site->shards) {
+    for (const SiteNode& node : shard) text += fmt::format("{}/{} ", node.name, node.zone);
+    text += "| ";
+  }
+  return text;
+}
+
+TEST(ListedSite, HasShardsByTheirSlotsAndZonesByRules) {
+  EXPECT_EQ(Described(ListedSite(kListing, kByNet, 3)),
+            "10.0.1.1:6379/a 10.0.2.4:6379/b 10.0.3.5:6379/c | 10.0.2.2:6379/b 10.0.2.2:6380/b | ");
+}
+
+TEST(ListedSite, IsTheSameHoweverItWasSaved) {
+  std::string crlf, utf16 = "\xff\xfe";
+  for (const char c : kListing) crlf += c == '\n' ? "\r\n" : std::string(1, c);
+  for (const char c : crlf) utf16 += {c, '\0'};
+  for (const std::string& saved :
+       {"\xef\xbb\xbf" + kListing, crlf, utf16, QuoteWord(kListing) + "\n",
+        "$512\r\n" + kListing + "\r\n",
+        "10.0.1.1:6379> CLUSTER NODES\n" + kListing + "10.0.1.1:6379> \n",
+        kListing + "vars currentEpoch 5 lastVoteEpoch 0\n"}) {
+    EXPECT_EQ(Described(ListedSite(saved, kByNet, 3)), Described(ListedSite(kListing, kByNet, 3)))
+        << saved;
+  }
+}
+
+TEST(ListedSite, SaysWhatIsWrongAndQuotesNoStrangeLine) {
+  const auto error = [](const std::string& text) { return Described(ListedSite(text, {}, 3)); };
+  EXPECT_THAT(error(""), HasSubstr("have 0 of 16384 slots"));
+  EXPECT_THAT(error(ListedLine('1', "10.0.1.1:6379", 0, " 0-99")),
+              HasSubstr("have 100 of 16384 slots"));
+  EXPECT_THAT(error(kListing + kListing), HasSubstr("line 6: this node is listed twice"));
+  EXPECT_THAT(error("requirepass hunter2\n"),
+              testing::AllOf(HasSubstr("line 1"), Not(HasSubstr("hunter2"))));
+  EXPECT_THAT(Described(ListedSite(kListing, {kByNet[0]}, 3)),
+              HasSubstr("10.0.2.2:6379 lies in no zone"));
+}
+
+TEST(ListedSite, WithoutZonesSaysWhatItAssumesAndKeepsAHostInOne) {
+  const Site site = ListedSite(kListing, {}, 3).value();
+  EXPECT_THAT(site.notes, Contains(HasSubstr("ASSUMED")));
+  EXPECT_EQ(site.shards[1][0].zone, site.shards[1][1].zone);
+  EXPECT_NE(site.shards[0][0].zone, site.shards[0][1].zone);
+}
+
+TEST(SiteWarnings, NameWhatCannotSurvive) {
+  EXPECT_THAT(SiteWarnings(ListedSite(kListing, kByNet, 3).value()),
+              ElementsAre(HasSubstr("on one host, and falls with it: shard 1 (10.0.2.2:6379)"),
+                          HasSubstr("within one zone, and falls with it: shard 1"),
+                          HasSubstr("Zone b has 3 of the 5 nodes")));
+  EXPECT_THAT(SiteWarnings(SpreadSite(6, 0, 3).value()),
+              ElementsAre(HasSubstr("shard 3 (node3), and 2 more")));
+}
+
+TEST(SpreadSite, PutsNoTwoNodesOfAShardIntoOneZone) {
+  for (size_t shards = 1; shards <= 12; ++shards) {
+    const Site site = SpreadSite(shards, 2, 3).value();
+    for (const Site::Shard& shard : site.shards) {
+      EXPECT_EQ((std::set{shard[0].zone, shard[1].zone, shard[2].zone}).size(), 3u) << shards;
+    }
+    EXPECT_THAT(SiteWarnings(site), IsEmpty());
+  }
+  EXPECT_THAT(Described(SpreadSite(100, 2, 3)), HasSubstr("300 nodes are too many"));
+}
+
+absl::StatusOr<SiteOptions> OptionsOfFile(const std::string& text,
+                                          const std::vector<std::string>& settings = {}) {
+  const std::map<std::string, std::string> files = {{"/etc/v.conf", text},
+                                                    {"/etc/more.conf", "appendonly yes\n"}};
+  const auto read = [&files](const std::string& path) -> absl::StatusOr<std::string> {
+    if (!files.contains(path)) return absl::NotFoundError("not there");
+    return files.at(path);
+  };
+  return ReadSiteOptions("v.conf", settings,
+                         {read, [](const std::string& path) { return std::vector{path}; }, "/etc"});
+}
+
+TEST(SiteOptions, AreThoseThatBearOnFailovers) {
+  const SiteOptions options =
+      OptionsOfFile(
+          "cluster-enabled yes\nport 7000\nrequirepass hunter2\nmasterauth hunter2\nmaxmemory 4gb\n"
+          "min-slaves-to-write 1\ninclude more.conf\nuser app on >hunter2\nsave \"\"\n",
+          {"cluster-node-timeout=3000"})
+          .value();
+  EXPECT_THAT(options.simulated,
+              ElementsAre(Pair("appendonly", "yes"), Pair("cluster-node-timeout", "3000"),
+                          Pair("min-replicas-to-write", "1"), Pair("save", "")));
+  EXPECT_THAT(options.left_out,
+              ElementsAre(Pair("addresses and files", ElementsAre("port")),
+                          Pair("passwords, users and TLS",
+                               ElementsAre("requirepass", "primaryauth", "user")),
+                          Pair("the simulated data is small", ElementsAre("maxmemory"))));
+  EXPECT_THAT(options.notes, IsEmpty());
+  EXPECT_EQ(OptionsOfFile("").value().simulated.at("save"), "3600 1 300 100 60 10000");
+}
+
+TEST(SiteOptions, AnErrorNamesItsLineAndShowsNoSecret) {
+  for (const char* line :
+       {"requirepass \"hunter2", "requirepass hunter2 x", "requirepas hunter2",
+        "masterauth=hunter2", "user app on '>hunter2", "hunter2", "cluster-secret hunter2 x"}) {
+    const std::string error(MessageOf(OptionsOfFile(fmt::format("port 1\n{}\n", line)).status()));
+    EXPECT_THAT(error, HasSubstr("at line 2 of /etc/v.conf")) << line;
+    EXPECT_THAT(error, Not(HasSubstr("hunter2")));
+  }
+  EXPECT_THAT(MessageOf(OptionsOfFile("cluster-node-timeout 90000").status()),
+              HasSubstr("100 to 60000"));
+}
+
+}  // namespace
+}  // namespace norn::scenarios

@@ -1,0 +1,106 @@
+#pragma once
+// What `whatif` finds: the figures of each question over its seeds, the settings that would help, and what breaks a bound.
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "scenarios/nodes/server.h"
+#include "scenarios/tools/whatif/questions.h"
+
+namespace norn::scenarios {
+
+// One run. Plain bytes: it comes from another process.
+struct Trial {
+  uint64_t seed = 0;
+  int64_t outage_ms = 0;  // the longest time in which some slot took no writes
+  bool unended = false;   // it lasted until the fault was healed
+  int64_t lost = 0;       // acknowledged writes
+  int64_t acknowledged = 0;
+  std::array<char, 400> problem = {};  // why its figures mean nothing; empty: they hold
+};
+
+// Plays a story with its own seed. A run whose fault did not strike, or in which no write was acknowledged, has a problem.
+Trial PlayTrial(const Scenario& story, const ServerFactory& servers);
+
+enum class Measure : uint8_t { kOutage, kLost };
+inline constexpr std::array<Measure, 2> kMeasures = {Measure::kOutage, Measure::kLost};
+
+// Milliseconds or writes. An outage that did not end is longer than any that did.
+inline constexpr int64_t kUnended = INT64_MAX;
+int64_t ValueOf(const Trial& trial, Measure measure);
+// "5.12 s", "no end", "14".
+std::string ValueText(int64_t value, Measure measure);
+
+struct Finding {
+  Question question{};
+  std::string not_asked = {};           // why it has no trials
+  std::vector<Trial> trials = {};       // by seed
+  std::vector<std::string> fails = {};  // why the exit code is 1
+
+  // The first problem of a trial, with its seed; "": none.
+  std::string Problem() const;
+  bool has_figures() const { return !trials.empty() && Problem().empty(); }
+  // The trial at that percentile; 100: the worst. Requires trials.
+  Trial At(int percent, Measure measure) const;
+};
+
+// A setting, and what it made of the worst run of one question.
+struct Advice {
+  std::string setting;  // as lines of a valkey.conf, with ", " between
+  std::string_view price;
+  Question question{};
+  Measure measure{};
+  Trial before;
+  Trial after;  // the worst of the seeds that were played again
+};
+
+// Plays the stories, perhaps side by side. Nullopt: a process died, which was told.
+using PlayTrials = std::function<std::optional<std::vector<Trial>>(const std::vector<Scenario>&)>;
+
+struct Study {
+  Setting setting;
+  uint64_t first_seed = 1;
+  uint64_t last_seed = 1;
+  std::vector<Finding> findings;
+  std::vector<Advice> advice;  // at most one for outages and one for losses
+
+  uint64_t seeds() const { return last_seed - first_seed + 1; }
+  bool passed() const;
+};
+
+// Fills the trials of the findings that are asked, and the advice. False: `play` failed.
+bool FindFigures(Study& study, const PlayTrials& play);
+bool FindAdvice(Study& study, const PlayTrials& play);
+
+// The figures of an earlier `whatif --json`.
+struct Baseline {
+  struct Row {
+    std::string name;
+    std::array<int64_t, 2> p50;  // by Measure
+    std::array<int64_t, 2> worst;
+  };
+  uint64_t first_seed = 0;
+  uint64_t last_seed = 0;
+  int64_t writes_per_second = 0;
+  std::vector<Row> rows;  // of the questions that had figures
+};
+// InvalidArgument: it is not that.
+absl::StatusOr<Baseline> ReadBaseline(std::string_view bytes);
+
+struct Bounds {
+  std::array<std::optional<int64_t>, 2> worst;  // by Measure
+  std::optional<Baseline> baseline;
+  int64_t tolerance_percent = 10;  // above the baseline
+
+  bool any() const { return worst[0] || worst[1] || baseline; }
+};
+// Fills `fails`. A problem always fails; with any bound, so does a question that could not be asked.
+void JudgeStudy(Study& study, const Bounds& bounds);
+
+}  // namespace norn::scenarios

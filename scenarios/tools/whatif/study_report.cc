@@ -1,0 +1,325 @@
+#include "scenarios/tools/whatif/study_report.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "engine/base/version.h"
+#include "scenarios/page/json_text.h"
+#include "scenarios/spec/scenario_file.h"
+#include "scenarios/tools/campaign/campaign_junit.h"
+#include "scenarios/tools/explore/story_draw.h"
+
+namespace norn::scenarios {
+namespace {
+
+using Texts = std::vector<std::string>;
+
+struct Rank {
+  int percent;
+  std::string_view name;
+};
+
+// A p99 of fewer than a hundred seeds would be their worst.
+std::vector<Rank> RanksOf(const Study& study) {
+  if (study.seeds() < 100) return {{50, "p50"}, {100, "worst"}};
+  return {{50, "p50"}, {99, "p99"}, {100, "worst"}};
+}
+
+std::string TitleOf(Question question) {
+  const std::string title(RowOf(question).title);
+  return question == Question::kUpgrade ? fmt::format("{} from {}", title, kLastRelease) : title;
+}
+
+std::string StudyHeadline(const Study& study) {
+  const Site& site = study.setting.site;
+  return fmt::format(
+      "This simulates norn {}, not Valkey or Redis: {} nodes in {} shards and {} zones, seeds "
+      "{}..{}, {} "
+      "writes a second, {} between hosts.",
+      kVersion, site.Nodes().size(), site.shards.size(), site.Zones().size(), study.first_seed,
+      study.last_seed, study.setting.writes_per_second, FormatDuration(study.setting.latency_ns));
+}
+
+// The first row is the head. A question without figures has two cells.
+std::vector<Texts> TableOf(const Study& study) {
+  std::vector<Texts> rows = {{""}};
+  for (const Measure measure : kMeasures) {
+    for (const Rank& rank : RanksOf(study)) {
+      rows[0].push_back(
+          fmt::format("{} {} (seed)", measure == Measure::kOutage ? "outage" : "lost", rank.name));
+    }
+  }
+  for (const Finding& finding : study.findings) {
+    Texts& row = rows.emplace_back(1, TitleOf(finding.question));
+    if (!finding.has_figures()) {
+      row.push_back(finding.trials.empty() ? "not asked: " + finding.not_asked
+                                           : "no figures: see below");
+      continue;
+    }
+    for (const Measure measure : kMeasures) {
+      for (const Rank& rank : RanksOf(study)) {
+        const Trial trial = finding.At(rank.percent, measure);
+        row.push_back(
+            fmt::format("{} ({})", ValueText(ValueOf(trial, measure), measure), trial.seed));
+      }
+    }
+  }
+  return rows;
+}
+
+std::string AdviceText(const Advice& advice) {
+  const auto change = [&advice](Measure measure) {
+    return fmt::format("{} -> {}", ValueText(ValueOf(advice.before, measure), measure),
+                       ValueText(ValueOf(advice.after, measure), measure));
+  };
+  return fmt::format("{}: {}, outage {}, lost writes {}. Its price: {}.", advice.setting,
+                     TitleOf(advice.question), change(Measure::kOutage), change(Measure::kLost),
+                     advice.price);
+}
+
+// What stands under the table, by heading; some have no lines.
+std::vector<std::pair<std::string_view, Texts>> RemarksOf(const Study& study) {
+  const SiteOptions& options = study.setting.options;
+  Texts advice, simulated, left_out, notes = study.setting.site.notes, fails;
+  for (const Advice& one : study.advice) advice.push_back(AdviceText(one));
+  for (const auto& [name, value] : options.simulated) {
+    simulated.push_back(fmt::format("{} {}", name, value.empty() ? "\"\"" : value));
+  }
+  for (const auto& [why, names] : options.left_out) {
+    left_out.push_back(fmt::format("{}: {}", why, fmt::join(names, ", ")));
+  }
+  notes.insert(notes.end(), options.notes.begin(), options.notes.end());
+  for (const Finding& finding : study.findings) {
+    for (const std::string& why : finding.fails)
+      fails.push_back(TitleOf(finding.question) + ": " + why);
+  }
+  return {
+      {"Warnings", SiteWarnings(study.setting.site)},
+      {"What would help most, in the worst runs", advice},
+      {"Simulated options, beside the defaults", {fmt::format("{}", fmt::join(simulated, ", "))}},
+      {"Options left out", left_out},
+      {"Notes", notes},
+      {"FAILED", fails}};
+}
+
+constexpr std::string_view kLegend =
+    "outage: the longest time in which some slots took no writes; \"no end\": until the nodes "
+    "returned. "
+    "lost: acknowledged writes.";
+
+std::string JsonTexts(const Texts& texts) {
+  Texts quoted;
+  for (const std::string& text : texts) quoted.push_back(JsonText(text));
+  return fmt::format("[{}]", fmt::join(quoted, ","));
+}
+
+std::string TrialJson(const Trial& trial, Measure measure) {
+  if (measure == Measure::kLost) {
+    return fmt::format(R"({{"writes":{},"of":{},"seed":{}}})", trial.lost, trial.acknowledged,
+                       trial.seed);
+  }
+  return fmt::format(R"({{"seconds":{:.3f},"ended":{},"seed":{}}})",
+                     static_cast<double>(trial.outage_ms) / 1000, !trial.unended, trial.seed);
+}
+
+std::string FindingJson(const Study& study, const Finding& finding) {
+  std::string json =
+      fmt::format(R"({{"name":"{}","passed":{},"fails":{},"not_asked":{})",
+                  RowOf(finding.question).name, finding.fails.empty(), JsonTexts(finding.fails),
+                  finding.not_asked.empty() ? "null" : JsonText(finding.not_asked));
+  if (!finding.has_figures()) return json + "}";
+  for (const Measure measure : kMeasures) {
+    json += fmt::format(",\n  \"{}\":{{", measure == Measure::kOutage ? "outage" : "lost");
+    for (const Rank& rank : RanksOf(study)) {
+      json += fmt::format("\"{}\":{},", rank.name,
+                          TrialJson(finding.At(rank.percent, measure), measure));
+    }
+    Texts all;
+    for (const Trial& trial : finding.trials) all.push_back(TrialJson(trial, measure));
+    json += fmt::format("\"all\":[{}]}}", fmt::join(all, ","));
+  }
+  return json + "}";
+}
+
+// For each question a row of dots, one a seed; equal figures are stacked.
+std::string DistributionSvg(const Study& study, Measure measure) {
+  constexpr int kLeft = 170, kWide = 600, kRow = 44, kNoEndAt = kLeft + kWide + 60;
+  int64_t most = 1;
+  for (const Finding& finding : study.findings) {
+    for (const Trial& trial : finding.trials) {
+      if (ValueOf(trial, measure) != kUnended) most = std::max(most, ValueOf(trial, measure));
+    }
+  }
+  const int height = kRow * static_cast<int>(study.findings.size());
+  std::string svg =
+      fmt::format(R"(<svg viewBox="0 0 {} {}" role="img">)", kNoEndAt + 40, height + 24);
+  const auto tick = [&](int64_t x, int64_t value) {
+    svg += fmt::format(
+        R"(<line x1="{0}" x2="{0}" y2="{1}"/><text x="{0}" y="{2}" text-anchor="middle">{3}</text>)",
+        x, height, height + 16, ValueText(value, measure));
+  };
+  for (int64_t i = 0; i <= 4; ++i) tick(kLeft + kWide * (most * i / 4) / most, most * i / 4);
+  if (measure == Measure::kOutage) tick(kNoEndAt, kUnended);
+  int y = 0;
+  for (const Finding& finding : study.findings) {
+    y += kRow;
+    svg += fmt::format(R"(<text y="{}">{}</text>)", y - 12, HtmlText(TitleOf(finding.question)));
+    if (!finding.has_figures()) continue;
+    std::map<int64_t, int64_t> stacked;
+    for (const Trial& trial : finding.trials) {
+      const int64_t value = ValueOf(trial, measure);
+      const int64_t x = value == kUnended ? kNoEndAt : kLeft + kWide * value / most;
+      const int64_t above = stacked[x / 4]++ * (kRow - 14) / std::ssize(finding.trials);
+      svg += fmt::format(R"(<circle cx="{}" cy="{}" r="4"><title>seed {}: {}</title></circle>)", x,
+                         y - 10 - above, trial.seed, ValueText(value, measure));
+    }
+  }
+  return svg + "</svg>\n";
+}
+
+std::string RunLinks(const Study& study, bool run_pages) {
+  std::string html = "<h2>The worst run of each</h2>\n<ul>";
+  for (const Finding& finding : study.findings) {
+    if (finding.trials.empty()) continue;
+    const std::string name =
+        fmt::format("{}-{}", RowOf(finding.question).name, ShownTrial(finding).seed);
+    const std::string title = HtmlText(TitleOf(finding.question));
+    html += fmt::format(
+        "<li>{0}: {1}. <code>norn-sim run <a href=\"{2}.toml\">{2}.toml</a></code></li>\n",
+        run_pages ? fmt::format("<a href=\"{}.html\">{}</a>", name, title) : title,
+        HtmlText(RowOf(finding.question).doc), name);
+  }
+  html += "</ul>\n";
+  std::vector<const Finding*> figured;
+  for (const Finding& finding : study.findings) {
+    if (finding.has_figures()) figured.push_back(&finding);
+  }
+  if (!run_pages || figured.empty()) return html;
+  const Finding& worst = **std::ranges::max_element(
+      figured, {}, [](const Finding* one) { return ValueOf(ShownTrial(*one), Measure::kOutage); });
+  return html + fmt::format("<iframe title=\"the worst run\" src=\"{}-{}.html\"></iframe>\n",
+                            RowOf(worst.question).name, ShownTrial(worst).seed);
+}
+
+}  // namespace
+
+std::string StudyText(const Study& study) {
+  std::string text = StudyHeadline(study) + "\n\n";
+  for (const Texts& row : TableOf(study)) {
+    text += fmt::format("{:<20}", row[0]);
+    for (size_t i = 1; i < row.size(); ++i) text += fmt::format("  {:>19}", row[i]);
+    text += "\n";
+  }
+  text += fmt::format("\n{}\n", kLegend);
+  for (const auto& [heading, lines] : RemarksOf(study)) {
+    if (!lines.empty()) text += fmt::format("\n{}:\n  {}\n", heading, fmt::join(lines, "\n  "));
+  }
+  // Names come from the user's files.
+  std::ranges::replace_if(
+      text, [](char c) { return c >= 0 && c < ' ' && c != '\n'; }, '?');
+  return text;
+}
+
+std::string StudyJson(const Study& study) {
+  const Setting& setting = study.setting;
+  Texts findings, advice, simulated, left_out, notes = setting.site.notes;
+  for (const Finding& finding : study.findings) findings.push_back(FindingJson(study, finding));
+  for (const Advice& one : study.advice) {
+    const auto figures = [](const Trial& trial) {
+      return fmt::format(R"({{"outage":{},"lost":{}}})", TrialJson(trial, Measure::kOutage),
+                         TrialJson(trial, Measure::kLost));
+    };
+    advice.push_back(fmt::format(
+        R"({{"setting":{},"price":{},"fault":"{}","before":{},"after":{}}})", JsonText(one.setting),
+        JsonText(one.price), RowOf(one.question).name, figures(one.before), figures(one.after)));
+  }
+  for (const auto& [name, value] : setting.options.simulated)
+    simulated.push_back(JsonText(name) + ":" + JsonText(value));
+  for (const auto& [why, names] : setting.options.left_out)
+    left_out.insert(left_out.end(), names.begin(), names.end());
+  notes.insert(notes.end(), setting.options.notes.begin(), setting.options.notes.end());
+  return fmt::format(
+      "{{\"format\":1,\"simulates\":\"norn {}\",\"passed\":{},\"first_seed\":{},\"last_seed\":{},"
+      "\"writes_per_second\":{},\"nodes\":{},\"shards\":{},\"zones\":{},\n\"faults\":[\n{}],"
+      "\n\"warnings\":{},\n"
+      "\"advice\":[{}],\n\"options\":{{{}}},\n\"options_left_out\":{},\n\"notes\":{}}}\n",
+      kVersion, study.passed(), study.first_seed, study.last_seed, setting.writes_per_second,
+      setting.site.Nodes().size(), setting.site.shards.size(), JsonTexts(setting.site.Zones()),
+      fmt::join(findings, ",\n"), JsonTexts(SiteWarnings(setting.site)), fmt::join(advice, ",\n"),
+      fmt::join(simulated, ","), JsonTexts(left_out), JsonTexts(notes));
+}
+
+std::string StudyJunit(const Study& study) {
+  const std::vector<Texts> table = TableOf(study);
+  std::string cases;
+  size_t failed = 0, skipped = 0;
+  for (size_t i = 0; i < study.findings.size(); ++i) {
+    const Finding& finding = study.findings[i];
+    cases += fmt::format("    <testcase classname=\"whatif\" name=\"{}\">",
+                         RowOf(finding.question).title);
+    if (!finding.fails.empty()) {
+      ++failed;
+      cases += fmt::format("<failure message=\"{}\"/>",
+                           XmlText(fmt::format("{}", fmt::join(finding.fails, "; "))));
+    } else if (finding.trials.empty()) {
+      ++skipped;
+      cases += fmt::format("<skipped message=\"{}\"/>", XmlText(finding.not_asked));
+    }
+    cases += "<system-out>";
+    for (size_t cell = 1; finding.has_figures() && cell < table[0].size(); ++cell) {
+      cases += fmt::format("{}: {}\n", table[0][cell], table[i + 1][cell]);
+    }
+    cases += "</system-out></testcase>\n";
+  }
+  return fmt::format(
+      "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"norn-sim whatif\" "
+      "tests=\"{0}\" failures=\"{1}\">\n"
+      "  <testsuite name=\"whatif\" tests=\"{0}\" failures=\"{1}\" skipped=\"{2}\">\n{3}"
+      "    <system-out>{4}</system-out>\n  </testsuite>\n</testsuites>\n",
+      study.findings.size(), failed, skipped, cases, XmlText(StudyText(study)));
+}
+
+Trial ShownTrial(const Finding& finding) {
+  const auto odd = std::ranges::find_if(finding.trials,
+                                        [](const Trial& trial) { return trial.problem[0] != 0; });
+  return odd != finding.trials.end() ? *odd : finding.At(100, Measure::kOutage);
+}
+
+std::string StudyPage(const Study& study, bool run_pages) {
+  std::string html =
+      "<!DOCTYPE html>\n<html lang=\"en\"><meta charset=\"utf-8\"><title>norn-sim "
+      "whatif</title>\n<style>"
+      "body{font:15px system-ui,sans-serif;margin:2em;color:#1d2733}h2{font-size:17px}"
+      "td,th{padding:4px 14px;text-align:right;border-bottom:1px solid "
+      "#d5dae0}td:first-child{text-align:left}"
+      "table{border-collapse:collapse}svg{max-width:900px;font-size:12px}line{stroke:#d5dae0}"
+      "circle{fill:#3b6fb6;fill-opacity:.6}iframe{width:100%;height:1000px;border:1px solid "
+      "#d5dae0}</style>\n";
+  html += fmt::format("<h1>What if</h1>\n<p>{}</p>\n<table>", HtmlText(StudyHeadline(study)));
+  std::string_view tag = "th";
+  for (const Texts& row : TableOf(study)) {
+    html += "<tr>";
+    for (const std::string& cell : row) {
+      html += fmt::format("<{0}{1}>{2}</{0}>", tag,
+                          row.size() == 2 && &cell == &row[1] ? " colspan=6" : "", HtmlText(cell));
+    }
+    html += "</tr>\n";
+    tag = "td";
+  }
+  html += fmt::format("</table>\n<p>{}</p>\n", HtmlText(kLegend));
+  for (const auto& [heading, lines] : RemarksOf(study)) {
+    if (lines.empty()) continue;
+    html += fmt::format("<h2>{}</h2>\n<ul>", heading);
+    for (const std::string& line : lines) html += fmt::format("<li>{}</li>\n", HtmlText(line));
+    html += "</ul>\n";
+  }
+  html += "<h2>The outage of each seed</h2>\n" + DistributionSvg(study, Measure::kOutage);
+  html += "<h2>The lost writes of each seed</h2>\n" + DistributionSvg(study, Measure::kLost);
+  return html + RunLinks(study, run_pages) + "</html>\n";
+}
+
+}  // namespace norn::scenarios

@@ -1,0 +1,169 @@
+// From runs to figures, advice and the exit code; and the runs themselves, in small.
+
+#include "scenarios/tools/whatif/study.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "scenarios/nodes/norn_server.h"
+#include "scenarios/nodes/releases.h"
+#include "scenarios/spec/scenario_file.h"
+#include "scenarios/tools/whatif/study_report.h"
+
+namespace norn::scenarios {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::Not;
+
+Setting SmallSetting(size_t zones = 3, const std::string& timeout_ms = "500") {
+  Setting setting{SpreadSite(3, 1, zones).value(), {}, 100};
+  setting.options.simulated = {{"cluster-node-timeout", timeout_ms},
+                               {"repl-diskless-sync-delay", "0"}};
+  return setting;
+}
+
+std::string OptionOfStory(const Scenario& story, const std::string& name) {
+  const auto option = std::ranges::find(story.node.options, name, &OptionChoice::name);
+  return option == story.node.options.end() ? "" : option->values[0];
+}
+
+// An outage is the node timeout and 10 ms a seed; a partition loses a write a seed unless replication is synchronous.
+std::optional<std::vector<Trial>> PlayByFormula(const std::vector<Scenario>& stories) {
+  std::vector<Trial> trials;
+  for (const Scenario& story : stories) {
+    const bool loses =
+        story.name == "partition" && OptionOfStory(story, "target-sync-replicas").empty();
+    trials.push_back(
+        {.seed = static_cast<uint64_t>(story.seed),
+         .outage_ms = std::stoll(OptionOfStory(story, "cluster-node-timeout")) + 10 * story.seed,
+         .lost = loses ? story.seed : 0,
+         .acknowledged = 100});
+  }
+  return trials;
+}
+
+Study StudyByFormula(const std::string& timeout_ms, uint64_t seeds = 10) {
+  Study study{
+      SmallSetting(3, timeout_ms), 1, seeds, {{Question::kHost}, {Question::kPartition}}, {}};
+  EXPECT_TRUE(FindFigures(study, PlayByFormula));
+  return study;
+}
+
+TEST(Study, HasEachFigureWithItsSeedAndP99FromAHundredOn) {
+  EXPECT_THAT(StudyText(StudyByFormula("15000")),
+              testing::ContainsRegex(
+                  "partition +15.050 s \\(5\\) +15.100 s \\(10\\) +5 \\(5\\) +10 \\(10\\)\n"));
+  EXPECT_THAT(StudyText(StudyByFormula("15000", 99)), Not(HasSubstr("p99")));
+  EXPECT_THAT(StudyJson(StudyByFormula("15000", 100)),
+              HasSubstr(R"("p99":{"seconds":15.990,"ended":true,"seed":99})"));
+}
+
+TEST(Study, AdvisesOnlyWhatHelpedInTheRuns) {
+  Study study = StudyByFormula("15000");
+  ASSERT_TRUE(FindAdvice(study, PlayByFormula));
+  ASSERT_EQ(study.advice.size(), 2u);
+  EXPECT_THAT(StudyText(study),
+              HasSubstr("cluster-node-timeout 5000: silent host, outage 15.100 s -> 5.100 s"));
+  EXPECT_THAT(
+      StudyText(study),
+      HasSubstr(
+          "target-sync-replicas 1: partition, outage 15.100 s -> 15.100 s, lost writes 10 -> 0"));
+  Study tuned = StudyByFormula("2200");
+  tuned.findings.pop_back();
+  ASSERT_TRUE(FindAdvice(tuned, PlayByFormula));
+  EXPECT_THAT(tuned.advice, IsEmpty());
+}
+
+TEST(Study, ABoundDecides) {
+  Study study = StudyByFormula("5000");
+  JudgeStudy(study, {{5100, 10}, std::nullopt});
+  EXPECT_TRUE(study.passed());
+  JudgeStudy(study, {{5099, 9}, std::nullopt});
+  EXPECT_THAT(study.findings[1].fails,
+              ElementsAre("worst outage: 5.100 s with seed 10, and the bound is 5.099 s",
+                          "worst loss: 10 with seed 10, and the bound is 9"));
+  EXPECT_THAT(StudyJunit(study),
+              HasSubstr("<failure message=\"worst outage: 5.100 s with seed 10"));
+}
+
+TEST(Study, ItsJsonIsTheNextBaseline) {
+  const Bounds bounds{{}, ReadBaseline(StudyJson(StudyByFormula("5000"))).value()};
+  for (const auto& [timeout_ms, passes] :
+       {std::pair("4000", true), {"5400", true}, {"5600", false}}) {
+    Study study = StudyByFormula(timeout_ms);
+    JudgeStudy(study, bounds);
+    EXPECT_EQ(study.passed(), passes) << timeout_ms;
+  }
+  for (const char* text : {"", "[]", "{\"faults\":[]}", "killed process 0.3 s"})
+    EXPECT_FALSE(ReadBaseline(text).ok());
+}
+
+TEST(Study, WhatWasNotTestedNeverMeetsABound) {
+  Study study = StudyByFormula("5000");
+  study.findings.push_back({Question::kUpgrade, "no engine"});
+  JudgeStudy(study, {});
+  EXPECT_TRUE(study.passed());
+  study.findings[0].trials[3].unended = true;
+  study.findings[1].trials[2].problem = {"x"};
+  JudgeStudy(study, {{3'600'000, std::nullopt}, std::nullopt});
+  EXPECT_THAT(study.findings[0].fails, ElementsAre(HasSubstr("no end with seed 4")));
+  EXPECT_THAT(study.findings[1].fails, ElementsAre("no figures: seed 3: x"));
+  EXPECT_THAT(study.findings[2].fails, ElementsAre(HasSubstr("could not be asked")));
+}
+
+TEST(Study, NamesOfTheUserStayText) {
+  Study study = StudyByFormula("5000");
+  study.setting.site.notes = {"<script>\x1b"};
+  EXPECT_THAT(StudyPage(study, true), Not(HasSubstr("<script>")));
+  EXPECT_THAT(StudyJunit(study), Not(HasSubstr("<script>")));
+  EXPECT_THAT(StudyText(study), Not(HasSubstr("\x1b")));
+}
+
+TEST(Questions, EachStoryReadsBackAsItIs) {
+  for (const QuestionRow& row : kQuestions) {
+    const std::string text = ScenarioText(StoryOf(SmallSetting(), row.question, 2));
+    const absl::StatusOr<Scenario> read = ParseScenario(text, "x.toml");
+    ASSERT_TRUE(read.ok()) << read.status();
+    EXPECT_EQ(ScenarioText(*read), text);
+  }
+}
+
+TEST(Questions, ASilentHostTakesAllItsNodes) {
+  Setting setting = SmallSetting();
+  setting.site.shards[2][1].host = setting.site.shards[2][0].host;
+  const faults::FaultPlan plan = *StoryOf(setting, Question::kHost, 1).plan;
+  ASSERT_EQ(plan.size(), 2u);
+  EXPECT_EQ(plan[0].target, 2u);
+  EXPECT_EQ(plan[1].target, 5u);
+}
+
+TEST(PlayTrial, APartitionCostsTheNodeTimeoutAndWrites) {
+  const Trial trial =
+      PlayTrial(StoryOf(SmallSetting(), Question::kPartition, 1), NornServerFactory());
+  EXPECT_STREQ(trial.problem.data(), "");
+  EXPECT_GT(trial.outage_ms, 0);
+  EXPECT_LT(trial.outage_ms, 1000);
+  EXPECT_FALSE(trial.unended);
+  EXPECT_GT(trial.lost, 0);
+}
+
+TEST(PlayTrial, TheOnlyZoneHasNoEnd) {
+  const Trial trial = PlayTrial(StoryOf(SmallSetting(1), Question::kZone, 1), NornServerFactory());
+  EXPECT_STREQ(trial.problem.data(), "");
+  EXPECT_TRUE(trial.unended);
+}
+
+TEST(PlayTrial, ARestartThatIsNotThroughHasNoFigures) {
+  Scenario story = StoryOf(SmallSetting(), Question::kRestart, 1);
+  story.duration_ns = Duration::Seconds(2).ns;
+  EXPECT_THAT(PlayTrial(story, ReleasesFactory(NornServerFactory(), nullptr)).problem.data(),
+              HasSubstr("were restarted in time"));
+}
+
+}  // namespace
+}  // namespace norn::scenarios

@@ -1,0 +1,40 @@
+#pragma once
+// `norn-sim whatif`: its arguments, files and processes.
+
+#include <CLI/CLI.hpp>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "scenarios/tools/whatif/study.h"
+
+namespace norn::scenarios {
+
+class WhatIfCommand {
+ public:
+  // Adds the subcommand. This and `seeds` must outlive the parsing.
+  CLI::App* AddTo(CLI::App& app, std::string& seeds);
+  // The exit code: 0; 1: a bound or the baseline is exceeded, or a run gave no figures; 2: wrong usage, or a bad file.
+  int Run(uint64_t first_seed, uint64_t last_seed) const;
+
+ private:
+  absl::StatusOr<Site> ReadSite() const;
+  absl::StatusOr<Study> Prepare(uint64_t first_seed, uint64_t last_seed) const;
+  absl::StatusOr<Bounds> ReadBounds(const Study& study) const;
+  absl::Status WriteReport(const Study& study) const;
+
+  std::string config_, nodes_, baseline_, junit_, report_, max_outage_;
+  std::string latency_ = "500us";
+  std::vector<std::string> settings_, zone_rules_, faults_;
+  size_t shards_ = 3, replicas_ = 1, zones_ = 3;
+  std::optional<int64_t> max_lost_;
+  int64_t tolerance_percent_ = Bounds().tolerance_percent;
+  int64_t writes_per_second_ = Setting().writes_per_second;
+  uint64_t jobs_ = 0;  // one for each core
+  bool json_ = false;
+  bool no_advice_ = false;
+};
+
+}  // namespace norn::scenarios
