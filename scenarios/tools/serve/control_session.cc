@@ -45,7 +45,8 @@ std::string Decoded(std::string_view text) {
 
 std::string_view TypeOf(std::string_view verb) {
   if (verb == "page") return "text/html; charset=utf-8";
-  return verb == "nodes" ? "application/json" : "text/plain; charset=utf-8";
+  const bool json = verb == "nodes" || verb == "traps" || verb == "writes";
+  return json ? "application/json" : "text/plain; charset=utf-8";
 }
 
 // The answer to HELLO [protocol] [AUTH user password] [SETNAME name]: to clients of either protocol this is a server as any other.

@@ -36,13 +36,16 @@ uint16_t PortOf(const Socket& socket);
 
 class Doors {
  public:
-  // `nodes`: a port for each node.
+  // `nodes`: the cluster's ports, in its order.
   Doors(ServedCluster& cluster, Orders& orders, std::vector<Socket> nodes, Socket control);
 
   // Waits for bytes, that long at most, and takes them in.
   void Take(int wait_ms);
   // Hands out what came of it. True: there was something.
   bool Give();
+
+  // An order is not answered yet.
+  bool OrderWaits() const;
 
   // A client has sent something since the last call.
   bool TakeActivity() { return std::exchange(active_, false); }
@@ -51,7 +54,7 @@ class Doors {
   // One connection of a client to a node, or to the control port.
   struct Client {
     Socket socket;
-    std::shared_ptr<Tunnel> tunnel;           // of one of them
+    std::shared_ptr<Line> line;               // of one of them
     std::unique_ptr<ControlSession> session;  // there is one
     bool ended = false;                       // it sends no more
     bool told_end = false;                    // nor does the other side, and it knows
@@ -69,7 +72,7 @@ class Doors {
 
   ServedCluster& cluster_;
   Orders& orders_;
-  std::vector<Socket> listeners_;  // one a node, then the control port's
+  std::vector<Socket> listeners_;  // the nodes', then the control port's
   std::vector<bool> open_;         // listens
   Socket poll_;
   Clients clients_;

@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <utility>
@@ -80,7 +81,7 @@ Doors::Doors(ServedCluster& cluster, Orders& orders, std::vector<Socket> nodes, 
       orders_(orders),
       listeners_(std::move(nodes)),
       poll_(::epoll_create1(EPOLL_CLOEXEC)) {
-  CHECK(listeners_.size() == cluster_.size());
+  CHECK(listeners_.size() == cluster_.size() * cluster_.form().ports_of_node());
   listeners_.push_back(std::move(control));
   open_.assign(listeners_.size(), true);
   next_tag_ = listeners_.size();
@@ -94,10 +95,10 @@ void Doors::Watch(int how, int socket, uint32_t events, uint64_t tag) const {
   CHECK(::epoll_ctl(poll_.number(), how, socket, &event) == 0);
 }
 
-// A port whose node is down refuses connections.
+// A port whose node is down refuses connections. In stepped time it resets them instead: an attempt that is not seen moves no time.
 void Doors::MatchNodes() {
-  for (size_t i = 0; i < cluster_.size(); ++i) {
-    const bool open = !cluster_.Refuses(i);
+  for (size_t i = 0; i + 1 < listeners_.size() && !cluster_.form().stepped; ++i) {
+    const bool open = !cluster_.Refuses(i % cluster_.size());
     if (open == open_[i]) continue;
     const int socket = listeners_[i].number();
     if (open) {
@@ -141,8 +142,8 @@ void Doors::Accept(size_t door) {
     const uint64_t tag = next_tag_++;
     Client client;
     client.socket = std::move(socket);
-    if (door < cluster_.size()) {
-      client.tunnel = cluster_.Connect(door, tag);
+    if (door + 1 < listeners_.size()) {
+      client.line = cluster_.Connect(door, tag);
     } else {
       client.session = std::make_unique<ControlSession>(orders_);
     }
@@ -156,7 +157,7 @@ void Doors::Accept(size_t door) {
 void Doors::Read(Clients::iterator at) {
   Client& client = at->second;
   std::array<char, kReadBytes> bytes;
-  while (!client.ended && (client.tunnel == nullptr || client.tunnel->TakesMore())) {
+  while (!client.ended && (client.line == nullptr || client.line->TakesMore())) {
     const ssize_t count = ::recv(client.socket.number(), bytes.data(), bytes.size(), 0);
     if (count < 0 && errno == EINTR) continue;
     if (count < 0 && errno == EAGAIN) break;
@@ -167,12 +168,12 @@ void Doors::Read(Clients::iterator at) {
       if (count == 0) return Drop(at);
       client.session->Take(read);
     } else if (count > 0) {
-      cluster_.tunnels().Send(*client.tunnel, read);
+      cluster_.relay().Send(*client.line, read);
     } else if (client.told_end) {
       return Drop(at);
     } else {
       client.ended = true;
-      cluster_.tunnels().ShutNear(*client.tunnel);
+      cluster_.relay().ShutNear(*client.line);
     }
   }
   Await(at->first, client);
@@ -182,24 +183,24 @@ void Doors::Write(Clients::iterator at) {
   Client& client = at->second;
   for (;;) {
     const std::string_view left =
-        client.tunnel != nullptr ? client.tunnel->received() : client.session->output();
+        client.line != nullptr ? client.line->received() : client.session->output();
     if (left.empty()) break;
     const ssize_t count = ::send(client.socket.number(), left.data(), left.size(), MSG_NOSIGNAL);
     if (count < 0 && errno == EINTR) continue;
     if (count < 0 && errno == EAGAIN) return Await(at->first, client);
     if (count < 0) return Drop(at);
-    if (client.tunnel != nullptr) {
-      cluster_.tunnels().Take(*client.tunnel, static_cast<size_t>(count));
+    if (client.line != nullptr) {
+      cluster_.relay().Take(*client.line, static_cast<size_t>(count));
     } else {
       client.session->output().erase(0, static_cast<size_t>(count));
     }
   }
   if (client.session != nullptr) {
     if (client.session->over()) return Drop(at);
-  } else if (client.tunnel->far() == Tunnel::Far::kReset) {
+  } else if (client.line->far() == Tunnel::Far::kReset) {
     client.socket.Reset();
     return Drop(at);
-  } else if (client.tunnel->far() == Tunnel::Far::kShut) {
+  } else if (client.line->far() == Tunnel::Far::kShut) {
     if (client.ended) return Drop(at);
     if (!std::exchange(client.told_end, true)) ::shutdown(client.socket.number(), SHUT_WR);
   }
@@ -207,9 +208,9 @@ void Doors::Write(Clients::iterator at) {
 }
 
 void Doors::Await(uint64_t tag, Client& client) const {
-  const bool takes = client.tunnel == nullptr || client.tunnel->TakesMore();
-  const bool left = client.tunnel != nullptr ? !client.tunnel->received().empty()
-                                             : !client.session->output().empty();
+  const bool takes = client.line == nullptr || client.line->TakesMore();
+  const bool left =
+      client.line != nullptr ? !client.line->received().empty() : !client.session->output().empty();
   const uint32_t wanted = (takes && !client.ended ? EPOLLIN : 0u) | (left ? EPOLLOUT : 0u);
   if (wanted == client.awaited) return;
   client.awaited = wanted;
@@ -217,15 +218,21 @@ void Doors::Await(uint64_t tag, Client& client) const {
 }
 
 void Doors::Drop(Clients::iterator at) {
-  if (at->second.tunnel != nullptr) cluster_.tunnels().Close(*at->second.tunnel);
+  if (at->second.line != nullptr) cluster_.relay().Close(*at->second.line);
   clients_.erase(at);
+}
+
+bool Doors::OrderWaits() const {
+  return std::ranges::any_of(clients_, [](const auto& client) {
+    return client.second.session != nullptr && client.second.session->waits();
+  });
 }
 
 bool Doors::Give() {
   MatchNodes();
-  const auto news = cluster_.tunnels().News();
-  for (const auto& tunnel : news) {
-    const auto client = clients_.find(tunnel->tag);
+  const auto news = cluster_.relay().News();
+  for (const uint64_t tag : news) {
+    const auto client = clients_.find(tag);
     if (client != clients_.end()) Write(client);
   }
   bool answered = !news.empty();

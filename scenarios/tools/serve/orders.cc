@@ -10,8 +10,10 @@
 
 #include "engine/base/key_slot.h"
 #include "engine/base/number.h"
+#include "engine/base/status.h"
 #include "engine/base/words.h"
 #include "scenarios/clients/wire.h"
+#include "scenarios/nodes/logged_in.h"
 #include "scenarios/page/json_text.h"
 #include "scenarios/spec/scenario_file.h"
 
@@ -70,6 +72,10 @@ std::span<const OrderRow> OrderRow::All() {
       {"pass", "SPAN", "so much time passes at once", &Orders::Pass},
       {"speed", "FACTOR", "time passes that much faster than outside", &Orders::Speed},
       {"wait", "settled [SPAN]", "until all slots are served, all nodes agree and replicas have the data (30s)", &Orders::Wait, true},
+      {"on", "COMMAND [KEYS] ACTION [ORDER] [then ORDER]...", "a trap for the next command of that name (or: write, any) with a key that matches", &Orders::SetTrap},
+      {"traps", "", "those that still wait, and their orders that failed, as JSON", &Orders::ListTraps, true},
+      {"writes", "", "acknowledged writes that are lost, and writes that ran twice, as JSON", &Orders::ListWrites, true},
+      {"forget", "", "all traps and writes so far", &Orders::Forget},
       {"report", "", "what happened, and when", &Orders::Report, true},
       {"page", "", "the same drawn, in HTML", &Orders::Page, true},
       {"orders", "", "this; `help` too, but redis-cli answers that itself", &Orders::PrintHelp, true},
@@ -83,7 +89,9 @@ Orders::Orders(ServedCluster& cluster, double speed)
     : cluster_(cluster),
       desk_(cluster.world(), "operator"),
       wires_(cluster.world().fabric()),
-      speed_(speed) {}
+      speed_(speed) {
+  cluster_.relay().hands().give = [this](Words words) { return Give(std::move(words)); };
+}
 
 OrderPending Orders::Give(Words words) {
   if (words.empty()) return Fail("no order; `orders` lists them");
@@ -92,6 +100,7 @@ OrderPending Orders::Give(Words words) {
   const std::string said = fmt::format("{}", fmt::join(words, " "));
   Call call;
   call.words.assign(words.begin() + 1, words.end());
+  call.all = call.words;
   const size_t count = call.words.size();
   if (count >= 2 && Lower(call.words[count - 2]) == "for") {
     call.span = SpanOf(call.words.back());
@@ -115,7 +124,10 @@ std::string Orders::Help() {
   }
   return text +
          "NODE: a port, node0, key:K (the primary that has the key K), replica:K (a replica of "
-         "it), primaries, replicas, all\n"
+         "it), zone:NAME, primaries, replicas, all; in a trap also: this (the primary of the "
+         "command's key)\n"
+         "ACTION: before (the orders, then the command), after (the command, the orders, its "
+         "reply), drop-reply, cut-reply BYTES, cut-request BYTES (these close the connection)\n"
          "SPAN, LATENCY: 500us, 20ms, 1.5s, 2m\n";
 }
 
@@ -141,7 +153,8 @@ std::optional<Orders::Nodes> Orders::NodesOf(std::string_view word) const {
   }
   for (size_t i = 0; i < cluster_.size(); ++i) {
     const bool named = port == cluster_.port(i) || word == cluster_.host(i).node()->name() ||
-                       word == "all" || (word == "primaries" && cluster_.IsPrimary(i)) ||
+                       word == "all" || word == "zone:" + cluster_.ZoneOf(i) ||
+                       (word == "primaries" && cluster_.IsPrimary(i)) ||
                        (word == "replicas" && cluster_.PrimaryOf(i));
     if (named) nodes.push_back(i);
   }
@@ -306,16 +319,18 @@ OrderPending Orders::FillDisk(const Call& call) {
 
 OrderPending Orders::Tell(size_t node, const Words& command) {
   auto answer = std::make_shared<std::optional<OrderAnswer>>();
-  desk_.Begin([answer, command, address = cluster_.AddressOf(node)](env::Env& env) {
-    Wire wire(address);
-    std::optional<std::vector<net::Reply>> replies;
-    if (wire.Connect(env, kPatience)) replies = wire.Call(env, {command}, kPatience);
-    if (!replies) {
-      *answer = {false, "the node does not answer"};
-    } else {
-      *answer = {!replies->front().IsError(), replies->front().text};
-    }
-  });
+  desk_.Begin(LoggedIn(cluster_.password(),
+                       [answer, command, address = cluster_.AddressOf(node)](env::Env& env) {
+                         Wire wire(address);
+                         std::optional<std::vector<net::Reply>> replies;
+                         if (wire.Connect(env, kPatience))
+                           replies = wire.Call(env, {command}, kPatience);
+                         if (!replies) {
+                           *answer = {false, "the node does not answer"};
+                         } else {
+                           *answer = {!replies->front().IsError(), replies->front().text};
+                         }
+                       }));
   return [answer] { return *answer; };
 }
 
@@ -342,6 +357,7 @@ OrderPending Orders::FailOver(const Call& call) {
 }
 
 OrderPending Orders::Reshard(const Call& call) {
+  if (cluster_.form().offer == Offer::kSingle) return Fail("a single server has no slots");
   const Words& words = call.words;
   const size_t dash = words.empty() ? std::string::npos : words.front().find('-');
   const auto first = words.empty() ? std::nullopt : ParseUint64(words.front().substr(0, dash));
@@ -384,6 +400,7 @@ OrderPending Orders::Pass(const Call& call) {
 }
 
 OrderPending Orders::Speed(const Call& call) {
+  if (cluster_.form().stepped) return Fail("stepped time has no speed; `pass` moves it");
   const auto speed = call.words.empty() ? std::nullopt : ParseDouble(call.words.front());
   if (!speed || !(*speed > 0) || *speed > kSpeedMax) return Fail("speed takes 1, 10, up to 1000");
   speed_ = *speed;
@@ -416,6 +433,49 @@ OrderPending Orders::Wait(const Call& call) {
   };
 }
 
+// ---- commands of clients ----
+
+OrderPending Orders::SetTrap(const Call& call) {
+  absl::StatusOr<Trap> trap = ParseTrap(call.all);
+  error_ = MessageOf(trap.status());
+  for (size_t i = 0; trap.ok() && i < trap->orders.size(); ++i) {
+    const std::string& verb = trap->orders[i][0];
+    if (Find(Lower(verb)) == nullptr)
+      error_ = fmt::format("no such order: {}; `orders` lists them", verb);
+  }
+  if (error_.empty()) cluster_.relay().Set(*std::move(trap));
+  return Done();
+}
+
+OrderPending Orders::ListTraps(const Call& /*call*/) {
+  Words waiting, failed;
+  for (const Trap& trap : cluster_.relay().traps()) waiting.push_back(JsonText(trap.said));
+  for (const std::string& why : cluster_.relay().failed_orders()) failed.push_back(JsonText(why));
+  return Now({true, fmt::format(R"({{"waiting":[{}],"failed":[{}]}})", fmt::join(waiting, ","),
+                                fmt::join(failed, ","))});
+}
+
+OrderPending Orders::ListWrites(const Call& /*call*/) {
+  const auto list = [](const std::vector<WriteBook::Entry>& entries) {
+    Words texts;
+    for (const WriteBook::Entry& entry : entries) {
+      texts.push_back(fmt::format(R"({{"command":{},"at_s":{:.3f},"times":{}}})",
+                                  JsonText(entry.command), entry.at_s, entry.times));
+    }
+    return fmt::format("[{}]", fmt::join(texts, ",\n  "));
+  };
+  const WriteBook::Fates fates = cluster_.writes().Judge();
+  return Now(
+      {true, fmt::format("{{\"acknowledged\":{},\"unknown\":{},\n \"lost\":{},\n \"twice\":{}}}",
+                         fates.acknowledged, fates.unknown, list(fates.lost), list(fates.twice))});
+}
+
+OrderPending Orders::Forget(const Call& /*call*/) {
+  cluster_.relay().ForgetTraps();
+  cluster_.writes().Forget();
+  return Done();
+}
+
 // ---- what there is to see ----
 
 OrderPending Orders::ListNodes(const Call& /*call*/) {
@@ -423,16 +483,16 @@ OrderPending Orders::ListNodes(const Call& /*call*/) {
   for (size_t i = 0; i < cluster_.size(); ++i) {
     const sim::NodeState state = cluster_.host(i).node()->state();
     const std::optional<size_t> primary = cluster_.PrimaryOf(i);
-    text += fmt::format(R"({}{{"name":{},"port":{},"state":"{}","role":"{}","primary":{}}})",
-                        i == 0 ? "[" : ",\n ", JsonText(cluster_.host(i).node()->name()),
-                        cluster_.port(i),
-                        state == sim::NodeState::kDown     ? "down"
-                        : state == sim::NodeState::kPaused ? "paused"
-                                                           : "up",
-                        cluster_.IsPrimary(i) ? "primary"
-                        : primary             ? "replica"
-                                              : "none",
-                        primary ? std::to_string(cluster_.port(*primary)) : "null");
+    text += fmt::format(
+        R"({}{{"name":{},"port":{},"state":"{}","role":"{}","primary":{},"zone":{}}})",
+        i == 0 ? "[" : ",\n ", JsonText(cluster_.host(i).node()->name()), cluster_.port(i),
+        state == sim::NodeState::kDown     ? "down"
+        : state == sim::NodeState::kPaused ? "paused"
+                                           : "up",
+        cluster_.IsPrimary(i) ? "primary"
+        : primary             ? "replica"
+                              : "none",
+        primary ? std::to_string(cluster_.port(*primary)) : "null", JsonText(cluster_.ZoneOf(i)));
   }
   return Now({true, text + "]"});
 }

@@ -14,17 +14,9 @@
 
 namespace norn::scenarios {
 
-struct OrderAnswer {
-  bool ok = true;
-  std::string text = "OK";
-};
-
-// Asked between steps until it has one.
-using OrderPending = std::function<std::optional<OrderAnswer>()>;
-
 class Orders {
  public:
-  using Words = std::vector<std::string>;
+  using Words = OrderWords;
 
   explicit Orders(ServedCluster& cluster, double speed = 1);
 
@@ -44,6 +36,7 @@ class Orders {
   struct Call {
     Words words;                   // without the verb and what follows
     std::optional<Duration> span;  // `for SPAN`
+    Words all;                     // after the verb
   };
 
   OrderPending Kill(const Call& call);
@@ -61,6 +54,10 @@ class Orders {
   OrderPending Pass(const Call& call);
   OrderPending Speed(const Call& call);
   OrderPending Wait(const Call& call);
+  OrderPending SetTrap(const Call& call);
+  OrderPending ListTraps(const Call& call);
+  OrderPending ListWrites(const Call& call);
+  OrderPending Forget(const Call& call);
   OrderPending ListNodes(const Call& call);
   OrderPending Report(const Call& call);
   OrderPending Page(const Call& call);

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "scenarios/spec/scenario.h"
+#include "scenarios/tools/serve/served_form.h"
 
 namespace norn::scenarios {
 
@@ -24,14 +25,22 @@ class ServeCommand {
 
  private:
   bool Settle(const Load& load);
+  // "": done; else what is wrong.
+  std::string SettleForm();
+  std::string SettleOptions();
+  // Prints where it listens; returns the same as variables for a program.
+  std::vector<std::string> Announce(const std::vector<uint16_t>& ports, uint16_t control,
+                                    uint64_t seed) const;
 
   std::string file_;
   uint16_t port_ = 7000;
   std::optional<uint16_t> control_;
-  std::optional<int64_t> shards_, replicas_, timeout_ms_;
+  std::optional<int64_t> shards_, replicas_, zones_, timeout_ms_;
   std::optional<uint64_t> seed_;
   std::vector<std::string> options_;
   std::string program_;
+  std::string offer_ = "cluster";
+  ServedForm form_;
   double speed_ = 1;
   bool json_ = false;
   bool parent_ = false;

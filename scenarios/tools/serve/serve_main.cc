@@ -9,12 +9,15 @@
 #include <csignal>
 #include <cstdio>
 #include <cstring>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "engine/base/words.h"
 #include "scenarios/nodes/load_engine.h"
+#include "scenarios/spec/story_options.h"
 #include "scenarios/tools/serve/doors.h"
 #include "scenarios/tools/serve/pace.h"
 #include "scenarios/tools/serve/serve_command.h"
@@ -30,9 +33,16 @@ constexpr uint16_t kControlAfter = 100;  // ports after the first node's
 constexpr int kPortMax = 65535;
 // While nobody asks for anything the world moves that often.
 constexpr int kTickMs = 2;
+// In stepped time, so often it looks whether to end.
+constexpr int kIdleMs = 20;
 // A client that has just asked is answered before its time has come outside, as far as that.
 constexpr Duration kAhead = Duration::Millis(20);
 constexpr Duration kAnswer = Duration::Millis(1);
+
+const std::map<std::string, Offer> kOffers = {{"cluster", Offer::kCluster},
+                                              {"single", Offer::kSingle},
+                                              {"endpoint", Offer::kEndpoint},
+                                              {"sentinel", Offer::kSentinel}};
 
 volatile std::sig_atomic_t g_told_to_end = 0;
 void TellToEnd(int /*signal*/) { g_told_to_end = 1; }
@@ -119,6 +129,43 @@ class Guest {
   pid_t pid_ = -1;
 };
 
+// Each serves until `over`.
+void ServeInRealTime(ServedCluster& cluster, const Orders& orders, Doors& doors,
+                     const std::function<bool()>& over) {
+  Pace pace(RealNow(), cluster.now(), orders.speed());
+  bool answered = false;
+  while (!over()) {
+    doors.Take(answered ? 0 : kTickMs);
+    const Instant wanted = pace.At(RealNow(), cluster.now(), orders.speed());
+    cluster.AdvanceTo(wanted);
+    const bool asked = doors.TakeActivity();
+    const Instant ahead =
+        asked ? std::min(cluster.now() + kAnswer, wanted + kAhead) : wanted + kAnswer;
+    if (asked || answered) cluster.AdvanceToNews(ahead);
+    answered = doors.Give();
+  }
+}
+
+// No socket is read while time moves, so the moment at which a client sends, or gives up, changes nothing.
+void ServeStepped(ServedCluster& cluster, Doors& doors, const std::function<bool()>& over) {
+  while (!over()) {
+    doors.Take(kIdleMs);
+    do {
+      doors.Give();
+    } while (g_told_to_end == 0 && cluster.Step(doors.OrderWaits()));
+    doors.Give();
+  }
+}
+
+// A test whose fault never came has shown nothing.
+bool AllTrapsWorked(const Relay& relay) {
+  for (const Trap& trap : relay.traps())
+    fmt::print(stderr, "norn-sim serve: no command fired `{}`\n", trap.said);
+  for (const std::string& why : relay.failed_orders())
+    fmt::print(stderr, "norn-sim serve: {}\n", why);
+  return relay.traps().empty() && relay.failed_orders().empty();
+}
+
 }  // namespace
 
 CLI::App* ServeCommand::AddTo(CLI::App& app) {
@@ -130,21 +177,35 @@ CLI::App* ServeCommand::AddTo(CLI::App& app) {
   serve->add_option("--port", port_,
                     "of the first node, the others follow; 0: free ones (default 7000)");
   serve->add_option("--control", control_, "port for orders (default: 100 after the first node's)");
+  serve
+      ->add_option(
+          "--as", offer_,
+          "cluster (default); single: one server; endpoint: each node also serves the whole "
+          "cluster on a second port; sentinel: one shard, and Sentinel's ports")
+      ->check(CLI::IsMember(kOffers));
+  serve->add_option("--zones", zones_, "the nodes lie in so many, a, b ..., and tell them")
+      ->check(CLI::Range(1, 26));
   serve->add_option("--shards", shards_, "primaries (default 3)")->check(CLI::Range(1, 100));
-  serve->add_option("--replicas", replicas_, "of each (default 1)")->check(CLI::Range(0, 5));
+  serve->add_option("--replicas", replicas_, "of each (default 1; as sentinel 2)")
+      ->check(CLI::Range(0, 5));
   serve->add_option("--node-timeout-ms", timeout_ms_, "cluster-node-timeout (default 500)")
       ->check(CLI::Range(100, 600000));
   serve->add_option("--seed", seed_, "the random seed (default: the file's, or 1)");
   serve->add_option("--set", options_, "an option of the nodes: --set appendonly=yes")
       ->allow_extra_args(false);
+  CLI::Option* stepped = serve->add_flag(
+      "--stepped", form_.stepped,
+      "time moves only on order or while a client waits: the same seed and the same "
+      "commands give the same run");
   serve->add_option("--speed", speed_, "speed of simulated time, relative to real time (default 1)")
-      ->check(CLI::Range(0.01, 1000.0));
+      ->check(CLI::Range(0.01, 1000.0))
+      ->excludes(stepped);
   serve->add_flag("--json", json_, "print the ports as one line of JSON");
   serve->add_flag("--parent", parent_, "end when the process that started this has ended");
-  serve->add_option(
-      "--run", program_,
-      "a command line: run it with NORN_PORT, NORN_PORTS and NORN_CONTROL set, and end "
-      "with it and its exit code");
+  serve->add_option("--run", program_,
+                    "a command line: run it with NORN_PORT, NORN_PORTS, NORN_SENTINELS and "
+                    "NORN_CONTROL set, and end "
+                    "with it and its exit code; with 1 if a trap has not fired");
   return serve;
 }
 
@@ -155,7 +216,7 @@ bool ServeCommand::Settle(const Load& load) {
     std::optional<Scenario> loaded = load(file_);
     if (!loaded) return false;
     scenario_ = *std::move(loaded);
-    if (!scenario_.cluster.enabled() && !shards_) {
+    if (!scenario_.cluster.enabled() && !shards_ && offer_ != "single" && offer_ != "sentinel") {
       Usage(file_ + ": has no [cluster]; --shards makes one");
       return false;
     }
@@ -167,24 +228,77 @@ bool ServeCommand::Settle(const Load& load) {
     Usage(file_ + ": its nodes speak TLS, which clients from outside cannot do with them");
     return false;
   }
-  if (shards_) scenario_.cluster.shards = {*shards_, *shards_};
-  if (replicas_) scenario_.cluster.replicas = {*replicas_, *replicas_};
-  if (timeout_ms_) {
-    const int64_t timeout_ns = Duration::Millis(*timeout_ms_).ns;
-    scenario_.cluster.node_timeout_ns = {timeout_ns, timeout_ns};
+  std::string wrong = SettleForm();
+  if (wrong.empty()) wrong = SettleOptions();
+  if (!wrong.empty()) Usage(wrong);
+  return wrong.empty();
+}
+
+std::string ServeCommand::SettleForm() {
+  ClusterSection& cluster = scenario_.cluster;
+  form_.offer = kOffers.at(offer_);
+  form_.tells_zones = zones_ || !cluster.layout.empty();
+  const bool single = form_.offer == Offer::kSingle;
+  if (single || form_.offer == Offer::kSentinel) {
+    if (shards_.value_or(1) != 1) return fmt::format("--as {} has one shard", offer_);
+    if (single && replicas_.value_or(0) != 0)
+      return "--as single has no replicas; --as sentinel has";
+    shards_ = 1;
+    replicas_ = replicas_.value_or(single ? 0 : 2);
   }
+  if (shards_ || replicas_ || zones_) cluster.layout.clear();
+  if (shards_) cluster.shards = {*shards_, *shards_};
+  if (replicas_) cluster.replicas = {*replicas_, *replicas_};
+  if (zones_) scenario_.node.zones = *zones_;
+  if (timeout_ms_) options_.push_back(fmt::format("{}={}", kNodeTimeoutOption, *timeout_ms_));
+  return "";
+}
+
+std::string ServeCommand::SettleOptions() {
+  constexpr std::string_view kOfOffer[] = {"cluster-enabled", "cluster-single-shard",
+                                           "endpoint-port", "sentinel-port"};
   for (const std::string& option : options_) {
     const size_t equals = option.find('=');
-    const std::string name = option.substr(0, equals);
-    const std::string value = equals == std::string::npos ? "" : option.substr(equals + 1);
-    if (equals == std::string::npos) return Usage("--set takes NAME=VALUE: " + option) == 0;
+    if (equals == std::string::npos) return "--set takes NAME=VALUE: " + option;
+    const std::string name = Lower(option.substr(0, equals)), value = option.substr(equals + 1);
     if (const absl::Status status = CheckNodeOption(name, value); !status.ok()) {
-      return Usage("--set " + std::string(status.message())) == 0;
+      return "--set " + std::string(status.message());
     }
+    const bool agrees =
+        name == "cluster-enabled" && WordIs(value, form_.offer == Offer::kSingle ? "no" : "yes");
+    if (!agrees && std::ranges::find(kOfOffer, name) != std::end(kOfOffer)) {
+      return fmt::format("--set {}: --as single, endpoint or sentinel decides that", name);
+    }
+    if (IsPlaceOption(name, value))
+      return fmt::format("--set {}: the nodes are on 127.0.0.1, and --port says where", name);
     std::erase_if(scenario_.node.options, [&](const auto& other) { return other.name == name; });
     scenario_.node.options.push_back({name, {value}});
   }
-  return true;
+  return "";
+}
+
+std::vector<std::string> ServeCommand::Announce(const std::vector<uint16_t>& ports,
+                                                uint16_t control, uint64_t seed) const {
+  const auto second =
+      ports.begin() + std::ssize(ports) / static_cast<ptrdiff_t>(form_.ports_of_node());
+  const std::string nodes = fmt::format("{}", fmt::join(ports.begin(), second, ","));
+  const std::string others = fmt::format("{}", fmt::join(second, ports.end(), ","));
+  const std::string sentinels = form_.offer == Offer::kSentinel ? others : "";
+  const uint16_t first = form_.offer == Offer::kEndpoint ? *second : ports.front();
+  if (json_) {
+    fmt::print(
+        R"({{"host":"127.0.0.1","ports":[{}],"endpoints":[{}],"sentinels":[{}],"control":{},"pid":{},"seed":{}}})"
+        "\n",
+        nodes, form_.offer == Offer::kEndpoint ? others : "", sentinels, control, ::getpid(), seed);
+  } else if (program_.empty()) {
+    fmt::print("Nodes on {}:  redis-cli {}-p {}\n", nodes,
+               form_.offer == Offer::kCluster ? "-c " : "", first);
+    if (!others.empty()) fmt::print("Their {} ports: {}\n", offer_, others);
+    fmt::print("What may happen to them:  redis-cli -p {} orders\n", control);
+  }
+  std::fflush(stdout);
+  return {fmt::format("NORN_PORT={}", first), "NORN_PORTS=" + nodes, "NORN_SENTINELS=" + sentinels,
+          fmt::format("NORN_CONTROL={}", control)};
 }
 
 int ServeCommand::Run(const Load& load) {
@@ -192,58 +306,39 @@ int ServeCommand::Run(const Load& load) {
   std::signal(SIGTERM, TellToEnd);
   std::signal(SIGINT, TellToEnd);
   if (!Settle(load)) return kUsage;
-  const Instant begun = RealNow();
   const uint64_t seed = seed_.value_or(static_cast<uint64_t>(scenario_.seed));
-  const size_t nodes = LayoutOf(Draw(scenario_, seed)).nodes();
-  if (port_ != 0 && port_ + std::max<size_t>(nodes, kControlAfter) > kPortMax) {
+  const size_t count = Draw(scenario_, seed).layout().nodes() * form_.ports_of_node();
+  if (port_ != 0 && port_ + std::max<size_t>(count, kControlAfter) > kPortMax) {
     return Usage(fmt::format("--port {}: there are not enough ports after it", port_));
   }
   std::string why;
-  std::optional<Ports> reserved = ReservePorts(port_, nodes, control_, &why);
+  std::optional<Ports> reserved = ReservePorts(port_, count, control_, &why);
   if (!reserved) return Usage(why);
   std::vector<uint16_t> ports;
   for (const Socket& socket : reserved->nodes) ports.push_back(PortOf(socket));
   const uint16_t control = PortOf(reserved->control);
 
-  ServedCluster cluster(scenario_, seed, ports, ServersOfAllReleases());
-  if (const absl::Status status = cluster.Form(RealDate()); !status.ok()) {
+  ServedCluster cluster(scenario_, seed, ports, ServersOfAllReleases(), form_);
+  const std::optional<WallTime> date = form_.stepped ? std::nullopt : std::optional(RealDate());
+  if (const absl::Status status = cluster.Form(date); !status.ok()) {
     fmt::print(stderr, "norn-sim serve: {}\n", std::string(status.message()));
     return kFailed;
   }
   Orders orders(cluster, speed_);
   Doors doors(cluster, orders, std::move(reserved->nodes), std::move(reserved->control));
 
-  const std::string all = fmt::format("{}", fmt::join(ports, ","));
-  if (json_) {
-    fmt::print("{{\"host\":\"127.0.0.1\",\"ports\":[{}],\"control\":{},\"pid\":{},\"seed\":{}}}\n",
-               all, control, ::getpid(), seed);
-  } else if (program_.empty()) {
-    fmt::print(
-        "A cluster of {} nodes, up in {:.2f} s:  redis-cli -c -p {}\n"
-        "What may happen to it:  redis-cli -p {} orders\n",
-        nodes, (RealNow() - begun).seconds(), ports.front(), control);
-  }
-  std::fflush(stdout);
+  std::vector<std::string> variables = Announce(ports, control, seed);
   Guest guest;
-  if (!program_.empty() &&
-      !guest.Start(program_, {fmt::format("NORN_PORT={}", ports.front()), "NORN_PORTS=" + all,
-                              fmt::format("NORN_CONTROL={}", control)})) {
-    return kUsage;
-  }
+  if (!program_.empty() && !guest.Start(program_, std::move(variables))) return kUsage;
 
-  Pace pace(RealNow(), cluster.now(), orders.speed());
-  bool answered = false;
-  while (g_told_to_end == 0 && (!parent_ || ::getppid() == parent)) {
-    doors.Take(answered ? 0 : kTickMs);
-    const Instant wanted = pace.At(RealNow(), cluster.now(), orders.speed());
-    cluster.AdvanceTo(wanted);
-    const bool asked = doors.TakeActivity();
-    const Instant ahead =
-        asked ? std::min(cluster.now() + kAnswer, wanted + kAhead) : wanted + kAnswer;
-    if ((asked || answered) && ahead > cluster.now()) cluster.AdvanceToNews(ahead);
-    answered = doors.Give();
-    if (const std::optional<int> code = guest.Code()) return *code;
-  }
+  std::optional<int> code;
+  const auto over = [&] {
+    code = guest.Code();
+    return code || g_told_to_end != 0 || (parent_ && ::getppid() != parent);
+  };
+  form_.stepped ? ServeStepped(cluster, doors, over)
+                : ServeInRealTime(cluster, orders, doors, over);
+  if (code) return *code != 0 || AllTrapsWorked(cluster.relay()) ? *code : kFailed;
   guest.End();
   return 0;
 }

@@ -27,8 +27,8 @@ class Serve : public testing::Test {
 
   // What a client that came to a node's port reads after it sent this.
   std::string Ask(size_t node, const std::string& bytes) {
-    const std::shared_ptr<Tunnel> tunnel = cluster_.Connect(node, 0);
-    cluster_.tunnels().Send(*tunnel, bytes);
+    const std::shared_ptr<Line> tunnel = cluster_.Connect(node, ++tags_);
+    cluster_.relay().Send(*tunnel, bytes);
     const Instant until = cluster_.now() + kPatience;
     while (tunnel->received().empty() && tunnel->far() == Tunnel::Far::kOpen) {
       if (cluster_.now() >= until) return "no answer";
@@ -36,7 +36,7 @@ class Serve : public testing::Test {
     }
     std::string text(tunnel->received());
     if (text.empty()) text = tunnel->far() == Tunnel::Far::kReset ? "reset" : "end";
-    cluster_.tunnels().Close(*tunnel);
+    cluster_.relay().Close(*tunnel);
     return text;
   }
 
@@ -51,6 +51,7 @@ class Serve : public testing::Test {
     return session.output();
   }
 
+  uint64_t tags_ = 100;
   const Scenario scenario_ = ServedByDefault();
   ServedCluster cluster_{scenario_, 1, kPorts, NornServerFactory()};
   Orders orders_{cluster_};
@@ -115,11 +116,11 @@ TEST_F(Serve, ClientsOfEitherProtocolGiveOrders) {
 // Its kernel sends again what nobody acknowledged, to a machine that knows nothing of the connection.
 TEST_F(Serve, ClientsOfASilentMachineAreResetOnceItIsBack) {
   const auto waiting = cluster_.Connect(0, 1);
-  cluster_.tunnels().Send(*waiting, "PING\r\n");
+  cluster_.relay().Send(*waiting, "PING\r\n");
   cluster_.AdvanceTo(cluster_.now() + Duration::Seconds(1));
   EXPECT_EQ(waiting->received(), "+PONG\r\n");
   EXPECT_EQ(Say("kill 7000 silent\r\n"), "+OK\r\n");
-  cluster_.tunnels().Send(*waiting, "PING\r\n");
+  cluster_.relay().Send(*waiting, "PING\r\n");
   cluster_.AdvanceTo(cluster_.now() + Duration::Seconds(10));
   EXPECT_EQ(waiting->far(), Tunnel::Far::kOpen);
   EXPECT_EQ(Say("restart 7000\r\n"), "+OK\r\n");
@@ -188,7 +189,7 @@ partition = { every = ["1s", "3s"], lasts = "300ms" }
     ServedCluster cluster(*scenario, 5, kPorts, NornServerFactory());
     ASSERT_EQ(cluster.Form(kDate).message(), "");
     std::string text;
-    if (busy) cluster.tunnels().Send(*cluster.Connect(0, 0), "PING\r\n");
+    if (busy) cluster.relay().Send(*cluster.Connect(0, 0), "PING\r\n");
     cluster.AdvanceTo(cluster.now() + Duration::Seconds(6));
     for (const ServedCluster::Event& event : cluster.events()) {
       if (event.text.find("(scenario)") == std::string::npos) continue;

@@ -17,6 +17,8 @@ constexpr Duration kFormMax = Duration::Seconds(60);
 constexpr Duration kLookEvery = Duration::Millis(5);
 // A primary without writes pings its replicas by then, unless the scenario has them wait longer.
 constexpr Duration kPingedMax = Duration::Seconds(12);
+// What a command takes at least in stepped time: replicas and subscribers have it by then, unless a fault is in the way.
+constexpr Duration kStep = Duration::Millis(1);
 constexpr const char* kClientsIp = "127.0.0.1";
 
 uint64_t EpochOf(const ServerHost& host) { return host.view()->self().config_epoch; }
@@ -48,18 +50,20 @@ Scenario ServedByDefault() {
 }
 
 ServedCluster::ServedCluster(const Scenario& scenario, uint64_t seed, std::vector<uint16_t> ports,
-                             ServerFactory factory)
+                             ServerFactory factory, ServedForm form)
     : scenario_(scenario),
       seed_(seed),
       ports_(std::move(ports)),
+      form_(form),
       drawn_(Draw(scenario, seed)),
-      layout_(LayoutOf(drawn_)),
+      layout_(drawn_.layout()),
       factory_(std::move(factory)),
+      writes_(std::bind_front(&ServedCluster::SightOf, this)),
       world_(MakeWorld()) {
-  CHECK(ports_.size() == layout_.nodes());
+  CHECK(ports_.size() == layout_.nodes() * form_.ports_of_node());
   AddNodes();
-  tunnels_.emplace(world_);
-  SeedConfigs();
+  AddRelay();
+  if (!single()) SeedConfigs();
 }
 
 ServedCluster::~ServedCluster() {
@@ -82,6 +86,27 @@ sim::WorldOptions ServedCluster::MakeWorld() {
   return options;
 }
 
+ServerOptions ServedCluster::OptionsOf(size_t node) const {
+  ServerOptions options = drawn_.options;
+  options.emplace_back("port", std::to_string(ports_[node]));
+  if (form_.tells_zones) options.emplace_back("availability-zone", ZoneOf(node));
+  if (single()) return options;
+  options.emplace_back("cluster-enabled", "yes");
+  options.emplace_back("cluster-node-timeout", std::to_string(drawn_.node_timeout.millis()));
+  options.emplace_back("cluster-port", std::to_string(kBusPort));
+  options.emplace_back("cluster-announce-client-ipv4", kClientsIp);
+  if (form_.offer == Offer::kCluster) return options;
+  const std::string second_port = std::to_string(ports_[layout_.nodes() + node]);
+  if (form_.offer == Offer::kEndpoint) {
+    options.emplace_back("endpoint-port", second_port);
+    options.emplace_back("endpoint-announce-host", kClientsIp);
+  } else {
+    options.emplace_back("sentinel-port", second_port);
+    options.emplace_back("cluster-single-shard", "yes");
+  }
+  return options;
+}
+
 void ServedCluster::AddNodes() {
   std::vector<ServerHost*> hosts;
   for (size_t i = 0; i < layout_.nodes(); ++i) {
@@ -90,22 +115,43 @@ void ServedCluster::AddNodes() {
     node.executors.executors = i == 0 ? drawn_.threads : drawn_.replica_threads[i - 1];
     node.executors.policy = drawn_.pct ? sim::SchedulePolicy::kPct : sim::SchedulePolicy::kRandom;
     node.clock.drift_ppm = drawn_.drift_ppm * (i % 2 == 0 ? 1 : -1);
-    ServerOptions options = drawn_.options;
-    options.emplace_back("cluster-enabled", "yes");
-    options.emplace_back("cluster-node-timeout", std::to_string(drawn_.node_timeout.millis()));
-    options.emplace_back("port", std::to_string(ports_[i]));
-    options.emplace_back("cluster-port", std::to_string(kBusPort));
-    options.emplace_back("cluster-announce-client-ipv4", kClientsIp);
-    hosts_.push_back(std::make_unique<ServerHost>(world_, world_.AddNode(node), factory_, options));
+    hosts_.push_back(
+        std::make_unique<ServerHost>(world_, world_.AddNode(node), factory_, OptionsOf(i)));
     hosts.push_back(hosts_.back().get());
   }
   roles_.resize(hosts_.size());
+  takes_writes_.resize(hosts_.size());
   believed_roles_ = std::make_unique<ClusterRoles>(hosts);
   tap_ = std::make_unique<BusTap>(world_, timeline_, hosts.size(),
                                   [this](const auto& id) { return believed_roles_->NameOf(id); });
   world_.fabric().SetTap(tap_.get());
-  recorder_ = std::make_unique<Recorder>(scenario_, world_, timeline_, hosts, tallies_,
-                                         [this](size_t lane) { return believed_roles_->Of(lane); });
+  recorder_ = std::make_unique<Recorder>(
+      scenario_, world_, timeline_, hosts, tallies_,
+      [this](size_t lane) { return single() ? std::nullopt : believed_roles_->Of(lane); });
+}
+
+void ServedCluster::AddRelay() {
+  tunnels_.emplace(world_);
+  Relay::Hands& hands = relay_.emplace(world_, *tunnels_, writes_, form_.stepped).hands();
+  hands.note = [this](std::string text) { Note(std::move(text)); };
+  hands.age_s = [this] { return age().seconds(); };
+  hands.victim = [this](size_t node, const Request& request) {
+    const std::vector<std::string>& keys = request.commands.back().keys;
+    return NameOf(keys.empty() ? node : OwnerOf(KeySlot(keys[0])).value_or(node));
+  };
+}
+
+// A node that has just come back, or was just elected, may yet give way to one with more data: it holds keys once it takes writes.
+std::optional<WriteBook::Sight> ServedCluster::SightOf(const WriteBook::KeyName& key,
+                                                       uint64_t last_holder) const {
+  const std::optional<size_t> owner = OwnerOf(KeySlot(key.second));
+  if (!owner) return std::nullopt;
+  const ServerHost& host = *hosts_[*owner];
+  const uint64_t holder = (uint64_t{host.deaths()} << 32) + *owner + 1;
+  if (holder != last_holder && !host.TakesWrites()) return std::nullopt;
+  const std::optional<KeyState> state = host.Peek(key.first, key.second);
+  if (!state) return std::nullopt;
+  return WriteBook::Sight{holder, *state, host.node()->sim_clock().Wall().us / 1000};
 }
 
 void ServedCluster::SeedConfigs() {
@@ -125,7 +171,7 @@ void ServedCluster::SeedConfigs() {
   }
 }
 
-absl::Status ServedCluster::Form(WallTime date) {
+absl::Status ServedCluster::Form(std::optional<WallTime> date) {
   for (const auto& host : hosts_) host->Start();
   const ServerHost* failed = nullptr;
   const auto over = [&] {
@@ -139,10 +185,10 @@ absl::Status ServedCluster::Form(WallTime date) {
   if (failed != nullptr) return absl::UnavailableError(failed->LastWords());
   if (now() >= deadline) return absl::UnavailableError("no cluster came to be: " + Unsettled());
   const Instant pinged_by = now() + kPingedMax;
-  while (!ShowsReplicas() && now() < pinged_by) world_.RunFor(kLookEvery);
+  while (!single() && !ShowsReplicas() && now() < pinged_by) world_.RunFor(kLookEvery);
   for (const auto& host : hosts_) {
     sim::SimClock& clock = host->node()->sim_clock();
-    clock.StepWall(Duration::Micros(date.us - clock.Wall().us));
+    if (date) clock.StepWall(Duration::Micros(date->us - clock.Wall().us));
   }
   formed_at_ = now();
   formed_ = true;
@@ -164,7 +210,7 @@ bool ServedCluster::ShowsReplicas() const {
 
 faults::Targets ServedCluster::FaultTargets() {
   faults::Targets targets = TargetsOf(
-      world_, scenario_, hosts_,
+      world_, scenario_, drawn_, hosts_,
       {.kill = [this](size_t i, const sim::CrashOptions& how) { Kill(i, how); },
        .restart = [this](size_t i) { Restart(i); },
        .stop = [this](size_t i,
@@ -201,13 +247,25 @@ void ServedCluster::EndFaults() { faults_->Heal(); }
 
 void ServedCluster::AdvanceTo(Instant at) {
   while (now() < at) {
-    world_.RunFor(std::min(at - now(), kLookEvery));
+    const Instant until = std::min(at, now() + kLookEvery);
+    do {
+      relay_->Pump();
+    } while (now() < until && world_.RunUntil([this] { return tunnels_->has_news(); }, until));
     Look();
   }
 }
 
 void ServedCluster::AdvanceToNews(Instant at) {
-  world_.RunUntil([this] { return tunnels_->has_news(); }, at);
+  do {
+    relay_->Pump();
+  } while (!relay_->has_news() && now() < at &&
+           world_.RunUntil([this] { return tunnels_->has_news(); }, at));
+}
+
+bool ServedCluster::Step(bool order_waits) {
+  if (!relay_->Admit() && !order_waits) return false;
+  AdvanceTo(now() + kStep);
+  return true;
 }
 
 // What a node became, and processes that ended by themselves.
@@ -227,6 +285,10 @@ void ServedCluster::Look() {
     } else if (view != nullptr) {
       const auto primary = NumberOf(view->self().primary);
       if (primary) role = "replica of " + NameOf(*primary);
+    }
+    if (host.TakesWrites() != takes_writes_[i]) {
+      takes_writes_[i].flip();
+      writes_.LookAtAll();
     }
     if (role == roles_[i] || role.empty()) continue;
     roles_[i] = role;
@@ -255,12 +317,12 @@ std::string ServedCluster::Page() {
 
 std::string ServedCluster::NameOf(size_t node) const { return std::to_string(ports_[node]); }
 
-std::string ServedCluster::AddressOf(size_t node) const {
-  return fmt::format("{}:{}", hosts_[node]->node()->ip(), ports_[node]);
+std::string ServedCluster::AddressOf(size_t door) const {
+  return fmt::format("{}:{}", hosts_[door % size()]->node()->ip(), ports_[door]);
 }
 
-std::shared_ptr<Tunnel> ServedCluster::Connect(size_t node, uint64_t tag) {
-  return tunnels_->Open(AddressOf(node), tag);
+std::shared_ptr<Line> ServedCluster::Connect(size_t door, uint64_t tag) {
+  return relay_->Open(door % size(), AddressOf(door), tag);
 }
 
 bool ServedCluster::Refuses(size_t node) {
@@ -268,6 +330,7 @@ bool ServedCluster::Refuses(size_t node) {
 }
 
 bool ServedCluster::IsPrimary(size_t node) const {
+  if (single()) return hosts_[node]->serving();
   const NodeView* const view = hosts_[node]->view();
   return view != nullptr && view->self().is_primary() && view->self().owns_slots();
 }
@@ -287,6 +350,7 @@ std::optional<size_t> ServedCluster::NumberOf(const cluster::NodeId& id) const {
 }
 
 std::optional<size_t> ServedCluster::OwnerOf(SlotId slot) const {
+  if (single()) return 0;
   std::optional<size_t> owner;
   for (size_t i = 0; i < hosts_.size(); ++i) {
     if (!IsPrimary(i) || hosts_[i]->view()->OwnerOf(slot) != &hosts_[i]->view()->self()) continue;
@@ -295,7 +359,10 @@ std::optional<size_t> ServedCluster::OwnerOf(SlotId slot) const {
   return owner;
 }
 
-void ServedCluster::Kill(size_t node, const sim::CrashOptions& how) { hosts_[node]->Crash(how); }
+void ServedCluster::Kill(size_t node, const sim::CrashOptions& how) {
+  writes_.LookAtAll();
+  hosts_[node]->Crash(how);
+}
 
 void ServedCluster::Restart(size_t node) {
   if (hosts_[node]->node()->state() == sim::NodeState::kDown) hosts_[node]->Start();
@@ -314,6 +381,7 @@ void ServedCluster::Rejoin(const std::vector<size_t>& nodes) {
 }
 
 std::string ServedCluster::Unsettled() const {
+  if (single()) return hosts_[0]->serving() && TakesPart(0) ? "" : "the server does not run";
   std::map<cluster::NodeId, std::vector<cluster::SlotRange>> owners;
   for (size_t i = 0; i < hosts_.size(); ++i) {
     if (!TakesPart(i)) continue;

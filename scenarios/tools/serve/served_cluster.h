@@ -18,7 +18,8 @@
 #include "scenarios/runner/drawn.h"
 #include "scenarios/spec/checks.h"
 #include "scenarios/spec/scenario.h"
-#include "scenarios/tools/serve/tunnels.h"
+#include "scenarios/tools/serve/relay.h"
+#include "scenarios/tools/serve/served_form.h"
 #include "scenarios/trace/bus_tap.h"
 #include "scenarios/trace/cluster_roles.h"
 #include "scenarios/trace/recorder.h"
@@ -29,9 +30,6 @@ namespace norn::scenarios {
 // Three primaries with a replica each, on links as fast as loopback, without faults.
 Scenario ServedByDefault();
 
-// What a seed makes of the cluster of a scenario.
-inline ClusterLayout LayoutOf(const Drawn& drawn) { return {drawn.shards, drawn.shard_replicas}; }
-
 class ServedCluster {
  public:
   // Something that happened, for people.
@@ -40,14 +38,14 @@ class ServedCluster {
     std::string text;
   };
 
-  // `ports`: one a node, none twice. The scenario outlives this.
+  // `ports`: one a node, and then their second ones; none twice. The scenario outlives this.
   ServedCluster(const Scenario& scenario, uint64_t seed, std::vector<uint16_t> ports,
-                ServerFactory factory);
+                ServerFactory factory, ServedForm form = {});
   ~ServedCluster();
 
   // Plays until every node serves and says that the cluster is well, and sets their clocks. From then on the faults of the scenario
-  // happen. Unavailable: why not.
-  absl::Status Form(WallTime date);
+  // happen. Without a date they keep the simulator's. Unavailable: why not.
+  absl::Status Form(std::optional<WallTime> date);
 
   // ---- time ----
   Instant now() const { return world_.now(); }
@@ -57,10 +55,15 @@ class ServedCluster {
   // Until then, or until clients have news.
   void AdvanceTo(Instant at);
   void AdvanceToNews(Instant at);
+  // In stepped time: takes clients' next commands, and lets a millisecond pass if a client or `order_waits`. False: none does.
+  bool Step(bool order_waits);
+  const ServedForm& form() const { return form_; }
 
   // ---- nodes, by number ----
   size_t size() const { return hosts_.size(); }
   uint16_t port(size_t node) const { return ports_[node]; }
+  const std::string& ZoneOf(size_t node) const { return drawn_.zones[drawn_.ZoneOf(node)]; }
+  std::string password() const { return drawn_.Option("requirepass"); }
   ServerHost& host(size_t node) { return *hosts_[node]; }
   const ServerHost& host(size_t node) const { return *hosts_[node]; }
   // Its machine answers that nobody listens.
@@ -81,9 +84,12 @@ class ServedCluster {
   std::string Unsettled() const;
 
   // ---- the rest ----
-  std::shared_ptr<Tunnel> Connect(size_t node, uint64_t tag);
+  // `door`: an index of the constructor's ports.
+  std::shared_ptr<Line> Connect(size_t door, uint64_t tag);
   // A node's address inside of the simulated network.
-  std::string AddressOf(size_t node) const;
+  std::string AddressOf(size_t door) const;
+  Relay& relay() { return *relay_; }
+  WriteBook& writes() { return writes_; }
   Tunnels& tunnels() { return *tunnels_; }
   sim::World& world() { return world_; }
   // What was done to it, and what it made of that.
@@ -98,7 +104,12 @@ class ServedCluster {
 
  private:
   sim::WorldOptions MakeWorld();
+  ServerOptions OptionsOf(size_t node) const;
   void AddNodes();
+  void AddRelay();
+  std::optional<WriteBook::Sight> SightOf(const WriteBook::KeyName& key,
+                                          uint64_t last_holder) const;
+  bool single() const { return form_.offer == Offer::kSingle; }
   void SeedConfigs();
   bool ShowsReplicas() const;
   faults::Targets FaultTargets();
@@ -110,11 +121,13 @@ class ServedCluster {
   const Scenario& scenario_;
   const uint64_t seed_;
   const std::vector<uint16_t> ports_;
+  const ServedForm form_;
   const Drawn drawn_;
   const ClusterLayout layout_;
   const ServerFactory factory_;
   std::vector<std::unique_ptr<ServerHost>> hosts_;
   std::vector<std::string> roles_;  // last noted
+  std::vector<bool> takes_writes_;  // when last looked at
   std::multiset<size_t> cut_off_;
   std::vector<Event> events_;
   Instant formed_at_{0};
@@ -125,9 +138,11 @@ class ServedCluster {
   std::unique_ptr<ClusterRoles> believed_roles_;
   std::unique_ptr<BusTap> tap_;
   std::unique_ptr<Recorder> recorder_;
+  WriteBook writes_;
   // Before what uses it: its fibers hold tunnels and hosts.
   sim::World world_;
   std::optional<Tunnels> tunnels_;  // their machine comes after the nodes
+  std::optional<Relay> relay_;
 };
 
 }  // namespace norn::scenarios

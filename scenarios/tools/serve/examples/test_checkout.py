@@ -5,20 +5,20 @@ from collections.abc import Callable
 from typing import TypeVar
 
 import redis  # type: ignore[import]
-from conftest import Cluster
+from pytest_norn import Norn  # type: ignore[import]
 from redis.cluster import RedisCluster  # type: ignore[import]
 from redis.exceptions import RedisClusterException  # type: ignore[import]
 
 T = TypeVar("T")
 
 
-def patiently(cluster: Cluster, call: Callable[[RedisCluster], T], limit_s: float = 20) -> T:
+def patiently(norn: Norn, call: Callable[[RedisCluster], T], limit_s: float = 20) -> T:
     """The same call again, with a new client, until another node answers. Some releases of redis-py (4.3) never recover by themselves
     when the node dies that they know first."""
     deadline = time.monotonic() + limit_s
     while True:
         try:
-            return call(cluster.client())
+            return call(norn.client())
         except (redis.RedisError, RedisClusterException):
             if time.monotonic() > deadline:
                 raise
@@ -33,26 +33,26 @@ def check_out(shop: RedisCluster, customer: str) -> dict[str, str]:
     return dict(shop.hgetall(order))
 
 
-def test_checkout_survives_a_failover(cluster: Cluster) -> None:
-    shop = cluster.client()
+def test_checkout_survives_a_failover(norn: Norn) -> None:
+    shop = norn.client()
     shop.hset("{ann}:cart", mapping={"book": 2, "pen": 1})
-    cluster.order("wait settled")  # the replica has it too
-    cluster.order("kill key:{ann}")
-    assert patiently(cluster, lambda again: check_out(again, "ann")) == {"book": "2", "pen": "1"}
+    norn.order("wait settled")  # the replica has it too
+    norn.order("kill key:{ann}")
+    assert patiently(norn, lambda again: check_out(again, "ann")) == {"book": "2", "pen": "1"}
 
 
-def test_checkout_waits_for_a_slow_network(cluster: Cluster) -> None:
-    shop = cluster.client()
+def test_checkout_waits_for_a_slow_network(norn: Norn) -> None:
+    shop = norn.client()
     shop.hset("{bob}:cart", mapping={"book": 1})
-    cluster.order("slow 50ms for 500ms")
+    norn.order("slow 50ms for 500ms")
     assert check_out(shop, "bob") == {"book": "1"}
 
 
-def test_cart_is_gone_after_a_day(cluster: Cluster) -> None:
-    shop = cluster.client()
+def test_cart_is_gone_after_a_day(norn: Norn) -> None:
+    shop = norn.client()
     shop.hset("{eve}:cart", mapping={"book": 1})
     shop.expire("{eve}:cart", 24 * 3600)
-    cluster.order("jump 1439m")
+    norn.order("jump 1439m")
     assert shop.exists("{eve}:cart") == 1
-    cluster.order("jump 2m")
+    norn.order("jump 2m")
     assert shop.exists("{eve}:cart") == 0

@@ -1,0 +1,176 @@
+"""A pytest plugin: the fixture `norn` is a simulated cluster of the test's own, which fails when the test says so.
+
+    @pytest.mark.norn(shards=3, replicas=1)      # optional: the options of `norn-sim serve`
+    def test_payment(norn):
+        norn.order("on write balance:* drop-reply then kill this")
+        pay(norn.client(), "order-1")
+        norn.check_writes()
+
+It needs only the standard library, and redis-py for `client()`.
+"""
+
+import http.client
+import json
+import os
+import subprocess
+import tempfile
+from collections.abc import Iterator, Mapping
+from typing import Any, Optional
+
+import pytest
+
+HOST = "127.0.0.1"
+SENTINEL_NAME = "mymaster"
+
+
+class NornError(Exception):
+    """The cluster did not start, or refused an order."""
+
+
+def serve_arguments(options: Mapping[str, Any]) -> list[str]:
+    """The marker's keywords as arguments of `norn-sim serve`: `kind` is --as, `options` are --set, `scenario` is the file."""
+    arguments = []
+    for name, value in options.items():
+        flag = "--as" if name == "kind" else "--" + name.replace("_", "-")
+        if name == "scenario":
+            arguments.append(os.path.abspath(value))
+        elif name == "options":
+            arguments += [f"--set={option}={('no', 'yes')[text] if isinstance(text, bool) else text}" for option, text in value.items()]
+        elif value is True:
+            arguments.append(flag)
+        elif value is not False and value is not None:
+            arguments.append(f"{flag}={value}")
+    return arguments
+
+
+class Norn:
+    """One `norn-sim serve`. `ports` are its nodes'; `endpoints` and `sentinels` their second ports, where they have any."""
+
+    host = HOST
+
+    def __init__(self, program: str = "norn-sim", **options: Any) -> None:
+        options = {"stepped": "speed" not in options, **options}
+        self.kind: str = options.get("kind", "cluster")
+        argv = [program, "serve", "--port=0", "--json", "--parent", *serve_arguments(options)]
+        with tempfile.TemporaryFile() as errors:
+            try:
+                self._process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors)
+            except OSError as error:
+                raise NornError(f"{program}: {error.strerror}; install norn, or name norn-sim by --norn-sim or NORN_SIM") from None
+            assert self._process.stdout is not None
+            with self._process.stdout:
+                line = self._process.stdout.readline()
+            if not line:
+                self._process.wait()
+                errors.seek(0)
+                raise NornError(errors.read().decode(errors="replace").strip())
+        where = json.loads(line)
+        self.ports: list[int] = where["ports"]
+        self.endpoints: list[int] = where["endpoints"]
+        self.sentinels: list[int] = where["sentinels"]
+        self.control: int = where["control"]
+        self.seed: int = where["seed"]
+
+    def __enter__(self) -> "Norn":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._process.terminate()
+        self._process.wait()
+
+    @property
+    def url(self) -> str:
+        """Where an application connects first; with Sentinel, use `sentinels`."""
+        return f"redis://{HOST}:{(self.endpoints or self.ports)[0]}"
+
+    def client(self, **options: Any) -> Any:
+        """A new client of redis-py of the class that fits; it decodes replies."""
+        import redis.cluster  # type: ignore[import]
+        import redis.sentinel  # type: ignore[import]
+        options = {"decode_responses": True, **options}
+        if self.kind == "cluster":
+            return redis.cluster.RedisCluster(startup_nodes=[redis.cluster.ClusterNode(HOST, port) for port in self.ports], **options)
+        if self.kind == "sentinel":
+            return redis.sentinel.Sentinel([(HOST, port) for port in self.sentinels]).master_for(SENTINEL_NAME, **options)
+        return redis.Redis.from_url(self.url, **options)
+
+    def order(self, text: str) -> str:
+        """Gives an order, and returns when it is carried out. `order("orders")` lists them."""
+        connection = http.client.HTTPConnection(HOST, self.control, timeout=600)
+        try:
+            connection.request("POST", "/", text.encode())
+            response = connection.getresponse()
+            answer = response.read().decode(errors="replace").strip()
+        finally:
+            connection.close()
+        if response.status != 200:
+            raise NornError(f"{text}: {answer}")
+        return answer
+
+    def nodes(self) -> list[dict[str, Any]]:
+        """Each node's port, state, role and zone."""
+        return list(json.loads(self.order("nodes")))
+
+    def writes(self) -> dict[str, Any]:
+        """`lost` and `twice` list commands; `acknowledged` and `unknown` count them."""
+        return dict(json.loads(self.order("writes")))
+
+    def check_writes(self, unknown: int = 0) -> None:
+        """Heals all faults. Fails if an acknowledged write is lost, one ran twice, or the fate of more than `unknown` is not known."""
+        __tracebackhide__ = True
+        self.order("heal")
+        self.order("wait settled")
+        writes = self.writes()
+        wrong = [f"acknowledged, and lost: {write['command']}" for write in writes["lost"]]
+        wrong += [f"ran {write['times']} times: {write['command']}" for write in writes["twice"]]
+        if writes["unknown"] > unknown:
+            wrong.append(f"the fate of {writes['unknown']} writes is not known (values above 64 KiB, or scripts that name no key)")
+        if wrong:
+            raise AssertionError("\n".join(wrong))
+
+    def idle_traps(self) -> list[str]:
+        """Why the test has shown less than it says: traps that no command fired, and their orders that failed."""
+        traps = json.loads(self.order("traps"))
+        return [f"no command fired `{trap}`" for trap in traps["waiting"]] + list(traps["failed"])
+
+
+def pytest_addoption(parser: Any) -> None:
+    """Where norn-sim is, and another seed for all tests."""
+    group = parser.getgroup("norn")
+    group.addoption("--norn-sim", default=os.environ.get("NORN_SIM", "norn-sim"), metavar="PATH", help="the program (default: $NORN_SIM, or norn-sim)")
+    group.addoption("--norn-seed", type=int, metavar="N", help="the seed of every cluster, in place of its marker's")
+
+
+def pytest_configure(config: Any) -> None:
+    """Makes the marker known."""
+    config.addinivalue_line("markers", "norn(kind, shards, replicas, zones, seed, stepped, options, scenario): the cluster of the fixture `norn`")
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item: Any, call: Any) -> Iterator[None]:
+    """A test whose trap never fired fails, and one that fails shows what happened to its cluster."""
+    outcome: Any = yield
+    cluster: Optional[Norn] = getattr(item, "funcargs", {}).get("norn")
+    if call.when != "call" or not isinstance(cluster, Norn):
+        return
+    report = outcome.get_result()
+    try:
+        idle = cluster.idle_traps() if report.passed else []
+        if idle:
+            report.outcome, report.longrepr = "failed", "\n".join(idle)
+        if report.failed:
+            report.sections.append((f"norn, seed {cluster.seed}", cluster.order("report")))
+    except OSError as error:
+        report.outcome, report.longrepr = "failed", report.longrepr or f"norn-sim has ended: {error}"
+
+
+@pytest.fixture
+def norn(request: Any) -> Iterator[Norn]:
+    """A new simulated cluster in stepped time: the same commands give the same run."""
+    options: dict[str, Any] = {}
+    for marker in reversed(list(request.node.iter_markers("norn"))):
+        options.update(marker.kwargs)
+    if request.config.getoption("norn_seed") is not None:
+        options["seed"] = request.config.getoption("norn_seed")
+    with Norn(request.config.getoption("norn_sim"), **options) as cluster:
+        yield cluster

@@ -1,0 +1,205 @@
+// A served cluster in stepped time: traps, and what the book of writes says afterwards.
+
+#include "scenarios/tools/serve/relay.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <map>
+#include <numeric>
+#include <string>
+
+#include "engine/base/words.h"
+#include "scenarios/nodes/norn_server.h"
+#include "scenarios/tools/serve/orders.h"
+#include "scenarios/tools/serve/served_cluster.h"
+
+namespace norn::scenarios {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::StartsWith;
+
+class SteppedRoom {
+ public:
+  // One shard with two replicas; a single server has no log.
+  explicit SteppedRoom(Offer offer = Offer::kCluster) {
+    const ServedForm form{.offer = offer, .stepped = true};
+    const int64_t replicas = offer == Offer::kSingle ? 0 : 2;
+    scenario_.cluster.shards = {1, 1};
+    scenario_.cluster.replicas = {replicas, replicas};
+    if (offer == Offer::kSingle) scenario_.node.options.clear();
+    std::vector<uint16_t> ports(static_cast<size_t>(1 + replicas) * form.ports_of_node());
+    std::iota(ports.begin(), ports.end(), 7000);
+    cluster_.emplace(scenario_, 1, ports, NornServerFactory(), form);
+    EXPECT_EQ(cluster_->Form(std::nullopt).message(), "");
+    orders_.emplace(*cluster_);
+  }
+
+  // What comes back on the door's connection, with "<closed>" if it has ended; the next call then makes a new one.
+  std::string Ask(size_t door, const std::string& bytes) {
+    std::shared_ptr<Line>& line = lines_[door];
+    if (line == nullptr) line = cluster_->Connect(door, ++tags_);
+    cluster_->relay().Send(*line, bytes);
+    while (cluster_->Step(false)) {
+    }
+    const std::string text(line->received());
+    cluster_->relay().Take(*line, text.size());
+    if (line->far() == Tunnel::Far::kOpen) return text;
+    cluster_->relay().Close(*std::exchange(line, nullptr));
+    return text + "<closed>";
+  }
+  std::string AskPrimary(const std::string& bytes) { return Ask(primary(), bytes); }
+
+  std::string Order(const std::string& text) {
+    OrderWords words;
+    SplitWords(text, &words);
+    const OrderPending pending = orders_->Give(words);
+    while (!pending()) cluster_->Step(true);
+    return pending()->text;
+  }
+
+  size_t primary() const { return cluster_->OwnerOf(SlotId{0}).value(); }
+  ServedCluster& cluster() { return *cluster_; }
+
+ private:
+  Scenario scenario_ = ServedByDefault();
+  std::optional<ServedCluster> cluster_;
+  std::optional<Orders> orders_;
+  std::map<size_t, std::shared_ptr<Line>> lines_;
+  uint64_t tags_ = 0;
+};
+
+constexpr const char* kNothingWrong = "\"unknown\":0,\n \"lost\":[],\n \"twice\":[]}";
+
+TEST(Stepped, TheSameCommandsGiveTheSameRunInAnyPieces) {
+  std::vector<uint64_t> hashes;
+  const std::string commands = "SET a 1\r\nINCR a\r\n*2\r\n$3\r\nGET\r\n$1\r\na\r\n";
+  for (const size_t piece : {commands.size(), size_t{1}, size_t{11}}) {
+    SteppedRoom room;
+    std::string replies;
+    for (size_t at = 0; at < commands.size(); at += piece)
+      replies += room.Ask(0, commands.substr(at, piece));
+    EXPECT_EQ(replies, "+OK\r\n:2\r\n$1\r\n2\r\n");
+    EXPECT_FALSE(room.cluster().Step(false));
+    room.Order("kill 7000");
+    EXPECT_EQ(room.Order("wait settled"), "OK");
+    hashes.push_back(room.cluster().world().trace().hash());
+  }
+  EXPECT_THAT(hashes, testing::Each(hashes[0]));
+}
+
+TEST(Stepped, TimeMovesWhileAClientWaitsOrIsTurnedAway) {
+  SteppedRoom room(Offer::kSingle);
+  EXPECT_EQ(room.Ask(0, "BLPOP q 2\r\n"), "*-1\r\n");
+  EXPECT_NEAR(room.cluster().age().seconds(), 2, 0.2);
+  room.Order("kill 7000");
+  const Instant killed = room.cluster().now();
+  EXPECT_EQ(room.Ask(0, "PING\r\n"), "<closed>");
+  EXPECT_GE(room.cluster().now() - killed, Relay::kRefusalCosts);
+}
+
+TEST(Traps, ARepeatedWriteWhoseReplyWasDroppedRanTwice) {
+  SteppedRoom room;
+  EXPECT_EQ(
+      room.Order("on write bal* drop-reply then wait settled then kill this then wait settled"),
+      "OK");
+  EXPECT_EQ(room.Ask(0, "INCR other\r\nINCR other\r\nGET balance\r\n"), ":1\r\n:2\r\n$-1\r\n");
+  EXPECT_THAT(room.Ask(1, "DECRBY balance 3\r\n"), StartsWith("-MOVED"));
+  EXPECT_THAT(room.Order("traps"), HasSubstr("on write bal*"));
+  EXPECT_EQ(room.Ask(0, "DECRBY balance 3\r\n"), "<closed>");
+  EXPECT_NE(room.primary(), 0u);
+  EXPECT_THAT(room.Order("writes"), HasSubstr(kNothingWrong));
+  EXPECT_EQ(room.AskPrimary("DECRBY balance 3\r\nDECRBY balance 3\r\n"), ":-6\r\n:-9\r\n");
+  EXPECT_THAT(
+      room.Order("writes"),
+      testing::ContainsRegex(R"("twice":.."command":"DECRBY balance 3",[^}]*"times":2}]})"));
+  EXPECT_EQ(room.Order("traps"), R"({"waiting":[],"failed":[]})");
+}
+
+TEST(Traps, ARepetitionThatChangesNothingIsNone) {
+  SteppedRoom room(Offer::kSingle);
+  room.Order("on set drop-reply");
+  EXPECT_EQ(room.Ask(0, "SET a 1\r\n"), "<closed>");
+  EXPECT_EQ(room.Ask(0, "SET a 1\r\n"), "+OK\r\n");
+  EXPECT_THAT(room.Order("writes"), HasSubstr(kNothingWrong));
+}
+
+TEST(Traps, AFailoverBetweenMultiAndExecRunsNothing) {
+  SteppedRoom room;
+  room.Order("on exec cart before failover this");
+  EXPECT_EQ(room.Ask(0, "MULTI\r\nINCR cart\r\n"), "+OK\r\n+QUEUED\r\n");
+  EXPECT_EQ(room.primary(), 0u);
+  EXPECT_THAT(room.Ask(0, "EXEC\r\n"), StartsWith("-"));
+  EXPECT_NE(room.primary(), 0u);
+  EXPECT_EQ(room.AskPrimary("GET cart\r\n"), "$-1\r\n");
+}
+
+TEST(Traps, CutAfterSoManyBytes) {
+  SteppedRoom room(Offer::kSingle);
+  room.Order("on set cut-request 999");
+  EXPECT_EQ(room.Ask(0, "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n"), "<closed>");
+  room.Order("on get cut-reply 6");
+  EXPECT_EQ(room.Ask(0, "EXISTS a\r\nSET a hello\r\nGET a\r\nDEL a\r\n"),
+            ":0\r\n+OK\r\n$5\r\nhe<closed>");
+  room.Order("on incr drop-reply");
+  EXPECT_EQ(room.Ask(0, "MULTI\r\nINCR n\r\nEXEC\r\n"), "+OK\r\n+QUEUED\r\n<closed>");
+  EXPECT_EQ(room.Ask(0, "MGET a n\r\n"), "*2\r\n$5\r\nhello\r\n$1\r\n1\r\n");
+}
+
+TEST(Traps, ErrorsSayWhatToWrite) {
+  SteppedRoom room(Offer::kSingle);
+  EXPECT_THAT(room.Order("on"), StartsWith("on takes a command"));
+  EXPECT_THAT(room.Order("on sett drop-reply"), StartsWith("no such command: sett"));
+  EXPECT_THAT(room.Order("on set before"), StartsWith("what is to happen?"));
+  EXPECT_THAT(room.Order("on set cut-reply"), StartsWith("after how many bytes?"));
+  EXPECT_THAT(room.Order("on set after explode"), StartsWith("no such order: explode"));
+  room.Order("on set after failover this");
+  EXPECT_EQ(room.Ask(0, "SET a 1\r\n"), "+OK\r\n");
+  EXPECT_THAT(room.Order("traps"), HasSubstr("it has no replica"));
+}
+
+TEST(Writes, ThoseOfACutOffPrimaryAreLost) {
+  SteppedRoom room;
+  room.Ask(0, "RPUSH q kept\r\nSET gone 1\r\nSET short 1 PX 50\r\n");
+  room.Order("partition 7000");
+  EXPECT_EQ(room.Ask(0, "RPUSH q lost\r\nDEL gone\r\nDEL nothing\r\n"), ":2\r\n:1\r\n:0\r\n");
+  room.Order("wait settled");
+  EXPECT_EQ(room.AskPrimary("RPUSH q later\r\n"), ":2\r\n");
+  const WriteBook::Fates fates = room.cluster().writes().Judge();
+  ASSERT_EQ(fates.lost.size(), 2u);
+  EXPECT_EQ(fates.lost[0].command, "RPUSH q lost");
+  EXPECT_EQ(fates.lost[1].command, "DEL gone");
+  EXPECT_EQ(fates.acknowledged, 6u);
+  EXPECT_EQ(fates.unknown, 0u);
+}
+
+TEST(Writes, ARestartLosesWhatWasNotSavedButNotWhatWasFlushed) {
+  SteppedRoom room(Offer::kSingle);
+  room.Ask(0, "SET flushed 1\r\nFLUSHALL\r\nSELECT 3\r\nSET a 1\r\nSAVE\r\nSET a 2\r\n");
+  room.Order("kill 7000");
+  EXPECT_EQ(room.cluster().writes().Judge().unknown, 3u);
+  room.Order("restart 7000");
+  room.Order("wait settled");
+  EXPECT_THAT(room.Order("writes"),
+              testing::ContainsRegex(R"("unknown":0,. "lost":.."command":"SET a 2"[^}]*}],)"));
+}
+
+TEST(Offers, AnEndpointAndASentinelGoOnAfterAKill) {
+  SteppedRoom endpoint(Offer::kEndpoint);
+  EXPECT_EQ(endpoint.Ask(4, "SET a 1\r\n"), "+OK\r\n");
+  endpoint.Order("kill key:a");
+  EXPECT_EQ(endpoint.Ask(4, "GET a\r\n"), "$1\r\n1\r\n");
+  EXPECT_THAT(endpoint.Order("writes"), HasSubstr(kNothingWrong));
+
+  SteppedRoom sentinel(Offer::kSentinel);
+  const std::string where = "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster\r\n";
+  EXPECT_EQ(sentinel.Ask(4, where), "*2\r\n$9\r\n127.0.0.1\r\n$4\r\n7000\r\n");
+  sentinel.Order("kill zone:a");
+  sentinel.Order("wait settled");
+  EXPECT_THAT(sentinel.Ask(4, where), HasSubstr(std::to_string(7000 + sentinel.primary())));
+  EXPECT_NE(sentinel.primary(), 0u);
+}
+
+}  // namespace
+}  // namespace norn::scenarios

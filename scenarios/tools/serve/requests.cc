@@ -1,0 +1,87 @@
+#include "scenarios/tools/serve/requests.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "engine/base/number.h"
+#include "engine/base/words.h"
+#include "engine/command/table.h"
+
+namespace norn::scenarios {
+namespace {
+
+constexpr size_t kShownWordBytes = 60;
+constexpr size_t kShownTextBytes = 300;
+
+Request::Command CommandOfWords(std::span<const std::string_view> words, const CommandSpec* spec) {
+  Request::Command command{.name = Lower(words[0])};
+  if (spec == nullptr) return command;
+  const bool runs_script = spec->placement == Placement::kScript && !command.name.ends_with("_ro");
+  command.writes = spec->Has(kWrite) || runs_script;
+  const auto count = static_cast<int>(words.size());
+  if (spec->arity >= 0 ? count != spec->arity : count < -spec->arity) return command;
+  for (const KeyPosition& key : FindKeys(*spec, words).value_or(std::vector<KeyPosition>())) {
+    command.keys.emplace_back(words[key.word]);
+  }
+  return command;
+}
+
+bool EndsPairing(std::span<const std::string_view> words, const CommandSpec* spec) {
+  if (spec != nullptr && spec->ChangesSubscriptions()) return true;
+  if (WordIs(words[0], "client")) return words.size() > 1 && WordIs(words[1], "reply");
+  constexpr std::string_view kStreams[] = {"monitor", "sync", "psync", "replconf"};
+  return std::ranges::any_of(kStreams,
+                             [&](std::string_view name) { return WordIs(words[0], name); });
+}
+
+std::string ShownWord(std::string_view word) {
+  const std::string_view head = word.substr(0, kShownWordBytes);
+  const auto plain = [](char c) { return c > ' ' && c <= '~' && c != '"'; };
+  const std::string shown =
+      !head.empty() && std::ranges::all_of(head, plain) ? std::string(head) : QuoteWord(head);
+  return head.size() < word.size() ? shown + "..." : shown;
+}
+
+}  // namespace
+
+void RequestReader::AddWrite(std::span<const std::string_view> words,
+                             const Request::Command& command, Request& request) const {
+  for (const std::string& key : command.keys) request.written.emplace_back(db_, key);
+  std::string_view separator = request.text.empty() ? "" : "; ";
+  request.hash = request.hash * 31 + static_cast<uint64_t>(db_);
+  for (const std::string_view word : words) {
+    request.hash = request.hash * 1'000'003 + std::hash<std::string_view>()(word);
+    if (request.text.size() > kShownTextBytes) continue;
+    request.text += std::string(std::exchange(separator, " ")) + ShownWord(word);
+    if (request.text.size() > kShownTextBytes) request.text += " ...";
+  }
+}
+
+Request RequestReader::Read(std::span<const std::string_view> words) {
+  const CommandSpec* const spec = ResolveCommand(words).spec;
+  const auto is = [spec](CommandFlag flag) { return spec != nullptr && spec->Has(flag); };
+  Request::Command command = CommandOfWords(words, spec);
+  Request request;
+  if (is(kRunsMulti) && transaction_) request = *std::exchange(transaction_, std::nullopt);
+  for (const Request::Command& one : request.commands) {
+    command.keys.insert(command.keys.end(), one.keys.begin(), one.keys.end());
+  }
+  if (is(kDropsMulti) || is(kResetsClient)) transaction_.reset();
+  if (is(kResetsClient)) db_ = 0;
+  if (is(kSelectsDb) && words.size() == 2) db_ = ParseInt64(words[1]).value_or(db_);
+  request.queued = transaction_ && !is(kNotQueued);
+  Request& runs_in = request.queued ? *transaction_ : request;
+  runs_in.empties |= is(kWholeDbs);
+  if (command.writes && !is(kWholeDbs)) AddWrite(words, command, runs_in);
+  if (request.queued) transaction_->commands.push_back(command);
+  if (is(kOpensMulti) && !transaction_) transaction_.emplace();
+  request.ends_pairing = EndsPairing(words, spec);
+  request.commands.push_back(std::move(command));
+  std::ranges::sort(request.written);
+  request.written.erase(std::unique(request.written.begin(), request.written.end()),
+                        request.written.end());
+  return request;
+}
+
+}  // namespace norn::scenarios

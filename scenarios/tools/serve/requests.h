@@ -1,0 +1,49 @@
+#pragma once
+// What the commands of one connection mean to an onlooker: their names and keys, whether they write, and which belong to a transaction.
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "scenarios/tools/serve/write_book.h"
+
+namespace norn::scenarios {
+
+struct Request {
+  struct Command {
+    std::string name;  // in lower case
+    bool writes = false;
+    std::vector<std::string> keys = {};
+  };
+
+  std::vector<Command>
+      commands;  // one; of EXEC, those of the transaction and then itself, with all their keys
+  bool queued = false;  // it waits for EXEC
+  bool ends_pairing =
+      false;             // from here on a command may have no reply, or many: SUBSCRIBE, MONITOR
+  bool empties = false;  // FLUSHALL and its kin
+  // Of what runs now and writes.
+  std::vector<WriteBook::KeyName> written;
+  std::string text;  // shortened
+  uint64_t hash = 0;
+
+  bool writes() const { return !text.empty(); }
+};
+
+class RequestReader {
+ public:
+  // The next command of the connection. Requires a word.
+  Request Read(std::span<const std::string_view> words);
+
+ private:
+  void AddWrite(std::span<const std::string_view> words, const Request::Command& command,
+                Request& request) const;
+
+  int64_t db_ = 0;
+  std::optional<Request> transaction_;  // since MULTI
+};
+
+}  // namespace norn::scenarios
