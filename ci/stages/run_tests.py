@@ -122,12 +122,6 @@ def stage_release(run):
         run.step("check symbols", [sys.executable, "ci/checks/check_symbols.py", preset_dir("release")])
 
 
-def stage_package(run):
-    """the Debian package is built and unpacked elsewhere, and its programs run from there"""
-    if build(run, "release", "norn-server", "norn-sim"):
-        run.step("ci/package --unpack", ["ci/package", "--unpack"], limit_s=900)
-
-
 def builds_ahead(run):
     """The command that builds what the later stages of this run need."""
     def ninja(preset, targets):
@@ -245,6 +239,12 @@ def stage_simulate(run):
     print(f"   {run.passed + run.failed - before} seeds of {len(played)} scenarios in {took_s:.0f} s", flush=True)
     if took_s > SIMULATE_S and not run.long:
         print(f"   that is longer than the {SIMULATE_S} s that it may take: a slow or busy machine, or too many seeds", flush=True)
+
+
+def stage_package(run):
+    """the Debian package is built and unpacked elsewhere, and its programs run from there"""
+    if build(run, "release", "norn-server", "norn-sim") and build_releases(run, every=False):
+        run.step("ci/package --unpack", ["ci/package", "--unpack"], limit_s=900)
 
 
 def failures_minimise(run):

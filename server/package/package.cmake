@@ -3,7 +3,22 @@ include(GNUInstallDirs)
 set(PACKAGE ${PROJECT_SOURCE_DIR}/server/package)
 
 install(TARGETS norn-server norn-sim)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/scenarios DESTINATION ${CMAKE_INSTALL_DATADIR}/norn FILES_MATCHING PATTERN "*.toml")
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/scenarios DESTINATION ${CMAKE_INSTALL_DATADIR}/norn FILES_MATCHING PATTERN "*.toml"
+        PATTERN tools EXCLUDE)
+# The last release's engine, for upgrades in norn-sim. ci/package has ci/releases build it, which takes the history of git.
+file(STRINGS ${PROJECT_SOURCE_DIR}/ci/releases.txt RELEASES REGEX "^[0-9]")
+list(GET RELEASES -1 LAST_RELEASE)
+string(REGEX REPLACE " .*" "" LAST_RELEASE "${LAST_RELEASE}")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/ci/releases.txt)
+install(FILES ${PROJECT_SOURCE_DIR}/build/releases/${LAST_RELEASE}/norn-engine.so DESTINATION lib/norn/releases/${LAST_RELEASE} OPTIONAL)
+# The pytest plugin: for Debian's Python, which finds it by its entry point, and with its examples for pip.
+set(SERVE ${PROJECT_SOURCE_DIR}/scenarios/tools/serve)
+install(FILES ${SERVE}/pytest/pytest_norn.py DESTINATION lib/python3/dist-packages)
+file(WRITE ${PROJECT_BINARY_DIR}/pytest_norn-1.0.dist-info/METADATA "Metadata-Version: 2.1\nName: pytest-norn\nVersion: 1.0\n")
+file(WRITE ${PROJECT_BINARY_DIR}/pytest_norn-1.0.dist-info/entry_points.txt "[pytest11]\npytest_norn = pytest_norn\n")
+install(DIRECTORY ${PROJECT_BINARY_DIR}/pytest_norn-1.0.dist-info DESTINATION lib/python3/dist-packages)
+install(FILES ${SERVE}/pytest/pytest_norn.py ${SERVE}/pytest/setup.py DESTINATION ${CMAKE_INSTALL_DATADIR}/norn/pytest)
+install(FILES ${SERVE}/examples/test_checkout.py ${SERVE}/examples/test_payment.py DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
 # Debian wants manual pages and the changelog packed.
 foreach(TEXT norn-server.1 norn-sim.1 changelog)
   add_custom_command(OUTPUT ${TEXT}.gz COMMAND sh -c "gzip -9nc '${PACKAGE}/${TEXT}' >${TEXT}.gz"
@@ -55,7 +70,7 @@ set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_DEPENDS "adduser")
-set(CPACK_DEBIAN_PACKAGE_SUGGESTS "redis-tools")
+set(CPACK_DEBIAN_PACKAGE_SUGGESTS "redis-tools, python3-pytest, python3-redis")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${PACKAGE}/postinst ${PACKAGE}/prerm ${PACKAGE}/postrm
                                        ${PACKAGE}/conffiles)
