@@ -37,7 +37,7 @@ ORDER = {
             "meter", "elastic/kubernetes", "elastic", "", "module"],
     "scenarios": ["spec", "history", "recordings", "clients", "nodes", "trace", "checks", "drills", "drills/cluster", "drills/sync",
                   "drills/large", "drills/script", "drills/endpoint", "drills/fleet", "drills/transcripts", "runner", "page", "tools/processes", "tools/failover", "tools/minimise",
-                  "tools/explore", "tools/campaign", "tools/serve", "tools/explain/entry", "tools/explain", "tools/explain/check",
+                  "tools/explore", "tools/campaign", "tools/whatif", "tools/serve", "tools/explain/entry", "tools/explain", "tools/explain/check",
                   "tools/replay", "tools"],
 }
 # Headers that include nothing else of their area, and which all of its folders may use.
@@ -79,7 +79,7 @@ WRAPPED = [
     (re.compile(r"^toml"), ("scenarios",)),
     (re.compile(r"^lua"), ("engine/script",)),
     (re.compile(r"^libstemmer"), ("engine/search",)),
-    (re.compile(r"^rapidjson/"), ("engine/families",)),
+    (re.compile(r"^rapidjson/"), ("engine/families", "scenarios")),
     (re.compile(r"^jemalloc/"), ("server",)),
     (re.compile(r"^openssl/(sha|hmac)"), ("engine/base",)),
     (re.compile(r"^openssl/(?!sha|hmac)"), ("engine/tls",)),
