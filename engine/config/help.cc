@@ -58,7 +58,7 @@ std::string Wrap(std::string_view text, std::string_view indent) {
   return lines;
 }
 
-std::string Entry(const Row& row) {
+std::string ConfigEntry(const Row& row) {
   std::string entry = "\n# " + Wrap(Doc(row), "# ");
   if (!row.alias.empty()) entry += fmt::format("# Also known as {}.\n", row.alias);
   const std::vector<RewriteLine> lines = RewriteLines(row, Defaults());
@@ -129,7 +129,7 @@ std::string DefaultFile() {
       "# norn {}: every option at its default. Sizes take a unit: 1k is 1000 bytes, 1kb is 1024,\n"
       "# and so with m and g. A line starting with '#' is a comment.\n",
       kVersion);
-  return head + ByGroup("\n################ {} ################\n", Entry);
+  return head + ByGroup("\n################ {} ################\n", ConfigEntry);
 }
 
 }  // namespace norn::config

@@ -7,6 +7,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/number.h"
+#include "engine/base/status.h"
 #include "engine/keyspace/access.h"
 
 namespace norn::persist {

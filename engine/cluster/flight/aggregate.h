@@ -28,7 +28,7 @@ template <typename T, typename Visit>
 requires std::is_aggregate_v<T>
 void VisitMembers(T& value, Visit& visit) {
   constexpr size_t kCount = MemberCount<T>();
-  static_assert(kCount <= 21, "add a row below");
+  static_assert(kCount <= 22, "add a row below");
 #define NORN_MEMBERS(count, ...)     \
   if constexpr (kCount == (count)) { \
     auto& [__VA_ARGS__] = value;     \
@@ -60,6 +60,7 @@ void VisitMembers(T& value, Visit& visit) {
   NORN_MEMBERS(19, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s)
   NORN_MEMBERS(20, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t)
   NORN_MEMBERS(21, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u)
+  NORN_MEMBERS(22, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u, v)
   // clang-format on
 #undef NORN_MEMBERS
 }
