@@ -21,7 +21,7 @@ def compare(old_port, new_port, *options):
 
 class Compare(PeerCase):
     def test_what_is_not_copied_is_named_and_no_secret_is(self):
-        old = self.other({"requirepass": "secret-1", "maxmemory": "100mb", "appendonly": "yes"})
+        old = self.serve({"requirepass": "secret-1", "maxmemory": "100mb", "appendonly": "yes"}, PEER)
         new = self.serve({"masterauth": "secret-1"})
         with old.wire() as wire:
             wire.run("AUTH", "secret-1")

@@ -35,7 +35,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 Line = collections.namedtuple("Line", "table section number text options args expected")
 
 # What version of commands each kind of binary speaks.
-LEVELS = {"redis-server": (7, 0), "valkey-server": (8, 1), "norn-server": (9, 1)}
+LEVELS = {"redis-server": (7, 0), "valkey-server": (9, 1), "norn-server": (9, 1)}
 
 _OPTIONS = re.compile(r"^\{([^}]*)\}\s*")
 _ESCAPES = {"n": b"\n", "r": b"\r", "t": b"\t", "a": b"\a", "b": b"\b"}

@@ -11,6 +11,7 @@ from cluster import me, slot_of
 from harness import HOST, NORN, Server, wait_for
 from peer import REDIS_8, VALKEY_9, PeerCase
 from replication import REDIS, full_syncs, linked, offset
+from wire import parse
 
 # Leaves released entries, and a message that is remembered for a day.
 STATE = [line.split() for line in """XADD {s} 1 f v;XADD {s} 2 f v;XADD {s} 3 f v;XADD {s} 4 f v;XGROUP CREATE {s} g 0
@@ -125,7 +126,7 @@ class OwnState(Redis8Case):
             waiting.send(b"XREADGROUP GROUP g late BLOCK 0 CLAIM 200 STREAMS s >\r\n")
             wait_for(lambda: server.info("clients")["blocked_clients"] == "1", "it waits")
             holdings.send(other, [["MULTI"], ["XADD", "s", 1, "f", "v"], "XREADGROUP GROUP g first STREAMS s >".split(), ["EXEC"]])
-            entry = waiting.read()[0][1][0]
+            entry = parse(waiting.read_raw())[0][1][0]
         self.assertEqual((entry[0], entry[3]), (b"1-0", 1))
         self.assertGreaterEqual(entry[2], 200)
 
@@ -142,10 +143,11 @@ class OwnState(Redis8Case):
 @unittest.skipUnless(REDIS_8, "reason: Redis 8.8 comes from conda-forge; owner: ci")
 class BesideRedis8(Redis8Case):
     def test_drawn_commands_get_the_same_replies(self):
-        # XINFO STREAM of Redis always has the fields of producers.
+        # XINFO STREAM of Redis always has the fields of producers; the others are as in Valkey.
         lines = [(unordered, words) for unordered, words in
                  drawn_commands.drawn(1, 20_000, "--long-lives", "--without", "by-chance", "--without", "by-clock")
-                 if words[0] not in ("DELIFEQ", "XINFO")]
+                 if words[0] not in ("DELIFEQ", "XINFO") and not words[0].startswith("GEO")
+                 and not (words[0] == "HSETEX" and words[2] in ("NX", "XX"))]
         with Server({"enable-debug-command": "yes"}, path=REDIS_8) as peer, Server({"enable-debug-command": "yes"}) as server:
             found = list(drawn_commands.compare(server, peer, lines))
         self.assertEqual(found, [], "\n".join(map(drawn_commands.describe, found[:20])))

@@ -339,10 +339,11 @@ TEST_F(EffectTest, NobodyListensToReadsAndSettings) {
 // A new write command needs a test here, or in its family's folder (*_effect_test.cc).
 TEST_F(EffectTest, EveryWriteCommandIsTested) {
   const std::set<std::string_view> tested = {
-      "append", "copy", "decr", "decrby", "del", "delifeq", "expire", "expireat", "getdel", "getex",
-      "getset", "incr", "incrby", "flushall", "move", "flushdb", "mset", "msetex", "msetnx",
-      "persist", "incrbyfloat", "pexpire", "psetex", "pexpireat", "rename", "renamenx", "restore",
-      "restore-asking", "migrate", "set", "setex", "setnx", "swapdb", "setrange", "unlink",
+      "append", "copy", "decr", "decrby", "del", "delex", "delifeq", "increx", "expire", "expireat",
+      "getdel", "getex", "getset", "incr", "incrby", "flushall", "move", "flushdb", "mset",
+      "msetex", "msetnx", "persist", "incrbyfloat", "pexpire", "psetex", "pexpireat", "rename",
+      "renamenx", "restore", "restore-asking", "migrate", "set", "setex", "setnx", "swapdb",
+      "setrange", "unlink",
       // lists
       "blmove", "blmpop", "blpop", "brpop", "brpoplpush", "linsert", "lmove", "lmpop", "lpop",
       "lpush", "lpushx", "lrem", "lset", "ltrim", "rpop", "rpoplpush", "rpush", "rpushx",
@@ -362,7 +363,10 @@ TEST_F(EffectTest, EveryWriteCommandIsTested) {
       // geo
       "geoadd", "georadius", "georadiusbymember", "geosearchstore",
       // streams
-      "xack", "xadd", "xautoclaim", "xclaim", "xdel", "xreadgroup", "xsetid", "xtrim",
+      "xack", "xadd", "xautoclaim", "xclaim", "xdel", "xreadgroup", "xsetid", "xtrim", "xackdel",
+      "xcfgset", "xdelex", "xidmprecord", "xnack",
+      // needs a cluster: ci/process/redis8_test.py
+      "trimslots",
       // sort
       "sort"};
   std::set<std::string_view>

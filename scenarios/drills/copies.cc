@@ -15,9 +15,11 @@ constexpr Duration kSyncWithin = Duration::Seconds(40);
 // The primary's housekeeping has removed what has expired by then, and told its replicas.
 constexpr Duration kEqualWithin = Duration::Seconds(1);
 
-// Of XINFO STREAM: when a consumer was last active is each node's own, and so is how entries are packed.
+// Of XINFO STREAM: when a consumer was last active is each node's own, and so is how entries are packed. Records of producers
+// expire by its own clock.
 bool IsLocalDetail(const std::string& name) {
-  return name == "seen-time" || name == "active-time" || name.starts_with("radix-tree-");
+  return name == "seen-time" || name == "active-time" || name.starts_with("radix-tree-") ||
+         name.ends_with("-tracked");
 }
 
 void AppendText(const Reply& reply, bool of_stream, std::string* text) {

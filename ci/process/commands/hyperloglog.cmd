@@ -118,9 +118,10 @@ PFDEBUG DECODE k
 PFDEBUG BOGUS k
 PFDEBUG
 PFSELFTEST
-{since:8.1} PFDEBUG SIMD x => (error) ERR Argument must be ON or OFF
 COMMAND INFO pfadd
 COMMAND INFO pfmerge
 COMMAND INFO pfselftest
 COMMAND GETKEYS PFMERGE a b c
 COMMAND GETKEYS PFCOUNT a b c
+# The last of its section: Valkey 9.1 replies twice.
+{since:8.1} PFDEBUG SIMD x => (error) ERR Argument must be ON or OFF

@@ -88,6 +88,20 @@ TEST_F(SettledStreams, AMessageIsAddedOnceWhileItIsRemembered) {
   EXPECT_NE(Said("XADD s IDMPAUTO p * a d c b"), by_fields);
 }
 
+TEST_F(SettledStreams, OtherLimitsDropTheRecords) {
+  Run("XADD s * f v");
+  TakeEffects();
+  Repeat({{"XCFGSET s IDMP-MAXSIZE 1", Note("LIMITS 100 1 0 0")},
+          {"XIDMPRECORD s p m {now+0}-0", Note("RECORD p m {now+0}-0")},
+          {"XIDMPRECORD s p m {now+0}-0", ""},
+          {"XIDMPRECORD s p n 1-1", ""},
+          {"XCFGSET s IDMP-MAXSIZE 1", Note("LIMITS 100 1 1 0")}});
+  EXPECT_THAT(Said("XINFO STREAM s"), HasSubstr("$iids-tracked, :1"));
+  Repeat(
+      {{"XCFGSET s IDMP-DURATION 5", Note("LIMITS 5 1 1 0")}, {"XCFGSET s IDMP-DURATION 0", ""}});
+  EXPECT_THAT(Said("XINFO STREAM s"), HasSubstr("$iids-tracked, :0"));
+}
+
 TEST_F(SettledStreams, RecordsOfSilentProducersLeaveAsEntriesCome) {
   for (int i = 0; i < 100; ++i) Run(fmt::format("XADD s MAXLEN 1 IDMP p{} m * f v", i));
   const int64_t before = Run("MEMORY USAGE s").integer;

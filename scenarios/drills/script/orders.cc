@@ -141,6 +141,7 @@ constexpr auto kChatterForms = std::to_array<std::string_view>({
     "WAIT 1|3 0|20",
     "WAITAOF 0|1 1 0|20",
     "BLPOP|BRPOP $tagjobs 0",
+    "XREADGROUP GROUP g0 c0 BLOCK 0|700 CLAIM 60|400 STREAMS $tagr0 >",
     "FT.CREATE idx ON HASH PREFIX 1 {t SCHEMA f0 TEXT f1 TAG f2 NUMERIC",
     "FT.ALTER idx SCHEMA ADD f3 TAG",
     "FT.SEARCH|FT.AGGREGATE|FT.EXPLAIN|FT.EXPLAINCLI|FT.SPELLCHECK idx *|v1|@f1:{v1}",
