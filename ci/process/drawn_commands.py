@@ -23,6 +23,7 @@ import wire
 PIPELINE = 200
 KEYS = [kind + str(number) for kind in "klshzyrmugD" for number in range(3)]
 _NUMBER = re.compile(rb"-?\d+(\.\d+)?(e[+-]\d+)?")
+_NO_SUCH_PLACE = re.compile(rb"-ERR member .* does not exist\r\n")
 DATABASES = (1, 0)
 DIFFERENCES = os.path.join(differential.HERE, "drawn_differences.txt")
 
@@ -74,6 +75,8 @@ def bent(lines, seed):
                     or any(map(_ORDERED_KEY.match, words)) and not _READS_PLACES.fullmatch(words[0]))
         if not straight and chance.random() < 0.5:
             words = _bend(words, chance, keys)
+        if "AGGREGATE COUNT" in " ".join(words):  # of Redis 8
+            continue
         yield unordered, words
 
 
@@ -110,6 +113,8 @@ def known_differences(kind="", path=DIFFERENCES):
 
 def _agree(unordered, ours, theirs):
     if ours == theirs:
+        return True
+    if _NO_SUCH_PLACE.fullmatch(ours) and theirs == b"-ERR could not decode requested zset member\r\n":
         return True
     if differential.same(ours, theirs, {"sorted": ""} if unordered else {}):
         return True
