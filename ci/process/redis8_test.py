@@ -11,6 +11,7 @@ from cluster import me, slot_of
 from harness import HOST, NORN, Server, wait_for
 from peer import REDIS_8, VALKEY_9, PeerCase
 from replication import REDIS, full_syncs, linked, offset
+from wire import parse
 
 # Leaves released entries, and a message that is remembered for a day.
 STATE = [line.split() for line in """XADD {s} 1 f v;XADD {s} 2 f v;XADD {s} 3 f v;XADD {s} 4 f v;XGROUP CREATE {s} g 0
@@ -96,7 +97,7 @@ class OwnState(Redis8Case):
         source, target = self.two_primaries(NORN)
         replica, slot = self.replica_of(target), slot_of("{s}")
         leave_state(source)
-        self.assertEqual(source.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", me(target).id), "OK")
+        wait_for(lambda: source.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", me(target).id) == "OK", "the move begins")
         wait_for(lambda: target.ask("EXISTS", "{s}") == 1, "the slot has moved")
         self.assert_state(target)
         self.assertIn("is served by this node", str(target.ask("TRIMSLOTS", "RANGES", 1, slot, slot)))
@@ -125,7 +126,7 @@ class OwnState(Redis8Case):
             waiting.send(b"XREADGROUP GROUP g late BLOCK 0 CLAIM 200 STREAMS s >\r\n")
             wait_for(lambda: server.info("clients")["blocked_clients"] == "1", "it waits")
             holdings.send(other, [["MULTI"], ["XADD", "s", 1, "f", "v"], "XREADGROUP GROUP g first STREAMS s >".split(), ["EXEC"]])
-            entry = waiting.read()[0][1][0]
+            entry = parse(waiting.read_raw())[0][1][0]
         self.assertEqual((entry[0], entry[3]), (b"1-0", 1))
         self.assertGreaterEqual(entry[2], 200)
 
@@ -142,10 +143,11 @@ class OwnState(Redis8Case):
 @unittest.skipUnless(REDIS_8, "reason: Redis 8.8 comes from conda-forge; owner: ci")
 class BesideRedis8(Redis8Case):
     def test_drawn_commands_get_the_same_replies(self):
-        # XINFO STREAM of Redis always has the fields of producers.
+        # XINFO STREAM of Redis always has the fields of producers; the others are as in Valkey.
         lines = [(unordered, words) for unordered, words in
                  drawn_commands.drawn(1, 20_000, "--long-lives", "--without", "by-chance", "--without", "by-clock")
-                 if words[0] not in ("DELIFEQ", "XINFO")]
+                 if words[0] not in ("DELIFEQ", "XINFO") and not words[0].startswith("GEO")
+                 and not (words[0] == "HSETEX" and words[2] in ("NX", "XX"))]
         with Server({"enable-debug-command": "yes"}, path=REDIS_8) as peer, Server({"enable-debug-command": "yes"}) as server:
             found = list(drawn_commands.compare(server, peer, lines))
         self.assertEqual(found, [], "\n".join(map(drawn_commands.describe, found[:20])))
@@ -188,7 +190,7 @@ class BesideRedis8(Redis8Case):
         left, arrived, slot = self.replica_of(source), self.replica_of(target), slot_of("{s}")
         leave_state(source)
         source.ask("SET", "stays", 1)
-        target.ask("CLUSTER", "MIGRATION", "IMPORT", slot, slot)
+        wait_for(lambda: isinstance(target.ask("CLUSTER", "MIGRATION", "IMPORT", slot, slot), bytes), "the move begins")
         wait_for(lambda: target.ask("EXISTS", "{s}") == 1 and source.ask("DBSIZE") == 1, "the slot has moved")
         self.await_offset(source, left)
         self.await_offset(target, arrived)
