@@ -126,10 +126,10 @@ class Identity(unittest.TestCase):
     def test_hello_and_info_agree(self) -> None:
         with Server() as server, server.wire() as wire:
             hello, info = wire.run("HELLO", "3"), server.info("server")
-            self.assertEqual(hello[b"version"].decode(), info["redis_version"])
+            self.assertEqual(hello[b"version"].decode(), info["valkey_version"])
             self.assertEqual(hello[b"server"].decode(), info["server_name"])
             self.assertEqual(info["server_name"], "valkey")
-            self.assertRegex(info["valkey_version"], r"^8\.1\.\d+$")
+            self.assertRegex(info["valkey_version"], r"^9\.1\.\d+$")
 
     def test_the_log_knows_the_role(self) -> None:
         with Server() as primary, Server({"replicaof": f"{HOST} {primary.port}"}) as replica:
