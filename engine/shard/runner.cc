@@ -445,10 +445,10 @@ void Runner::Account(const CommandRef& command, Session& session, Duration took,
       cost->output_bytes += reply_bytes;
     }
   }
-  Bill(state_, session, *command.spec, command.request_bytes + reply_bytes,
-       took.ns > options.meter_get_nanoseconds || session.query_time.ns != 0
-           ? TimeToBill(command, session, took)
-           : Duration());
+  const size_t bytes = command.request_bytes + reply_bytes;
+  if (!BillOneUnit(state_, session, *command.spec, bytes, took)) {
+    Bill(state_, session, *command.spec, bytes, TimeToBill(command, session, took));
+  }
   CommandStats& stats = state_.stats.commands[command.spec->id];
   ++stats.calls;
   stats.nanos += static_cast<uint64_t>(took.ns);

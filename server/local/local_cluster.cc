@@ -9,6 +9,7 @@
 #include "engine/config/path.h"
 #include "engine/config/words.h"
 #include "engine/fiber/spawn.h"
+#include "net/elastic/elastic.h"
 #include "net/elastic/fleet_server.h"
 #include "server/container.h"
 
@@ -37,6 +38,25 @@ absl::Status CheckRelease(const cluster::Topology& view, uint32_t from, uint32_t
     }
   }
   return absl::OkStatus();
+}
+
+// The parent is the only process with metrics, so it stands in for the controller: the fields of its status get the names of its INFO.
+std::string FiguresOfController(std::string_view status) {
+  std::string lines;
+  bool answers = false;
+  while (!status.empty()) {
+    const std::string_view line = status.substr(0, status.find("\r\n"));
+    status.remove_prefix(std::min(line.size() + 2, status.size()));
+    constexpr std::string_view kProviderError = "provider_error:";
+    if (line.starts_with("controller:")) {
+      answers = true;
+    } else if (line.starts_with(kProviderError)) {
+      lines += fmt::format("elastic_provider_failing:{:d}\r\n", line != kProviderError);
+    } else {
+      lines += fmt::format("elastic_{}\r\n", line);
+    }
+  }
+  return lines + fmt::format("elastic_controller:{:d}\r\n", answers);
 }
 
 void WarnOfLimits(const config::Options& options, env::Logger& log) {
@@ -70,6 +90,12 @@ absl::StatusOr<std::unique_ptr<LocalCluster>> LocalCluster::Prepare(config::Conf
                  "stays, its log in dir says why.");
   });
   if (!folder.ok()) return folder.status();
+  const config::Options& options = config->options;
+  if (!options.cluster_enabled && !options.cluster_single_shard &&
+      options.databases != config::Defaults().databases &&
+      options.databases > options.cluster_databases) {
+    config->remarks.push_back("databases has no effect in a cluster: set cluster-databases");
+  }
   cluster->folder_ = *std::move(folder);
   if (absl::Status wired = cluster->Wire(config); !wired.ok()) return wired;
   return cluster;
@@ -113,10 +139,11 @@ void LocalCluster::AddHooks(net::NodeHost& host, net::ProcessHooks* hooks) {
   hooks->more_figures = [this, &host] { return Figures(host); };
 }
 
-std::string LocalCluster::Figures(net::NodeHost&) const {
+std::string LocalCluster::Figures(net::NodeHost& host) const {
   const Nursery::Figures figures = nursery_->figures();
-  return fmt::format("local_nodes:{}\r\nlocal_nodes_running:{}\r\nlocal_node_restarts:{}\r\n",
-                     figures.nodes, figures.running, figures.restarts);
+  return fmt::format("local_nodes:{}\r\nlocal_nodes_running:{}\r\nlocal_node_restarts:{}\r\n{}",
+                     figures.nodes, figures.running, figures.restarts,
+                     FiguresOfController(host.elastic()->Status()));
 }
 
 absl::Status LocalCluster::Start(net::NodeHost& host) {

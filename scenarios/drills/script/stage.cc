@@ -109,6 +109,9 @@ Words Stage::Expand(Words words) const {
 
 Words Stage::NextChatter() {
   Words words = Expand(DrawChatter(site.prng(), site.nodes()));
+  // An earlier release would not start with such a user in its files.
+  if (words.back().starts_with("rate=") && !site.Option(kReleaseOption, "").empty())
+    words.pop_back();
   if (words.size() > 1 && words[1] == "UNBLOCK") unblocked_at = site.Now();
   return words;
 }
