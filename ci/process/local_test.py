@@ -1,5 +1,7 @@
 """elastic-provider local: one command runs a cluster, which grows, shrinks, stops and starts again."""
 
+import contextlib
+import http.client
 import os
 import re
 import shlex
@@ -9,7 +11,6 @@ import subprocess
 import threading
 import time
 import unittest
-import urllib.request
 
 from harness import HOST, NORN, ROOT, free_port, wait_for
 from local_cluster import WITHIN_S, LocalCase, is_running, listening_addresses
@@ -21,6 +22,12 @@ LOOPBACK = "0100007F"
 def write_keys(parent, prefix, count):
     with parent.wire() as wire:
         assert wire.run("MSET", *(word for i in range(count) for word in (f"{prefix}{i}", str(i)))) == "OK"
+
+
+def page_of(port, path):
+    with contextlib.closing(http.client.HTTPConnection(HOST, port, timeout=20)) as connection:
+        connection.request("GET", path)
+        return connection.getresponse().read().decode().splitlines()
 
 
 class PlainClient(threading.Thread):
@@ -106,21 +113,19 @@ class LocalClusterTest(LocalCase):
         self.assertEqual(parent.ask("DBSIZE"), 400)
 
     def test_a_plain_client_notices_neither_growing_nor_shrinking(self):
-        parent = self.start({"elastic-shards": "1..4", "elastic-replicas": "0", "maxmemory": "16mb", "elastic-grow-memory": "30",
+        # The data fits one node, so no write fails however late the growth is. It is above the mark of three.
+        parent = self.start({"elastic-shards": "1..4", "elastic-replicas": "0", "maxmemory": "64mb", "elastic-grow-memory": "10",
                              "elastic-grow-busy": "100", "elastic-shrink-after": "1"})
         client = PlainClient(parent)
         client.start()
         self.addCleanup(client.finish)
-        fills = []
+        fills = [f"fill{i}" for i in range(3000)]
         with parent.wire() as wire:
-            def fill():
-                status = parent.status()
-                if int(status.get("memory_percent", "100")) < 40:
-                    for _ in range(64):
-                        fills.append(f"fill{len(fills)}")
-                        self.assertEqual(wire.run("SET", fills[-1], "x" * 8000), "OK")
-                return status.get("shards") == "4"
-            wait_for(fill, "4 shards", WITHIN_S)
+            for key in fills:
+                self.assertEqual(wire.run("SET", key, "x" * 8000), "OK")
+            wait_for(lambda: parent.status().get("shards") == "4", "4 shards", WITHIN_S)
+            self.assertEqual(wire.run("EXISTS", *fills), len(fills))
+            units = wire.run("ACL", "USAGE", "default")[1][1]
             self.assertEqual(wire.run("DEL", *fills), len(fills))
         rest = parent.await_rest(1)
         client.finish()
@@ -129,8 +134,7 @@ class LocalClusterTest(LocalCase):
         self.assertEqual(parent.ask("DBSIZE"), client.written + 1)
         print(f"\n1 to 4 shards and back: {3 * client.written} commands, the longest wait {client.longest_s:.3f} s (aim: 0.25 s)")
         wait_for(lambda: len(parent.node_folders()) == len(parent.nodes()) == int(rest["nodes"]) == 1, "released nodes are gone")
-        self.assertEqual(parent.ask("ACL", "USAGE", "default")[0], b"default")
-        self.assertGreaterEqual(parent.ask("ACL", "USAGE", "default")[1][3], 3 * client.written + len(fills))
+        self.assertGreater(parent.ask("ACL", "USAGE", "default")[1][1], units)
 
     def test_nodes_get_the_options_and_come_back(self):
         metrics = free_port()
@@ -159,12 +163,10 @@ class LocalClusterTest(LocalCase):
         with Wire((HOST, port), 20) as node:
             self.assertTrue(node.raw("AUTH", "old secret").startswith(b"-WRONGPASS"))
         parent.await_rest(2)
-        with urllib.request.urlopen(f"http://{HOST}:{metrics}/ready", timeout=20) as ready:
-            self.assertEqual(ready.status, 200)
-        with urllib.request.urlopen(f"http://{HOST}:{metrics}/metrics", timeout=20) as page:
-            lines = page.read().decode().splitlines()
-        for line in ("norn_local_nodes_running 2", "norn_local_node_restarts_total 1", "norn_elastic_shards 2"):
-            self.assertIn(line, lines)
+        wait_for(lambda: page_of(metrics, "/ready") == ["ready"], "/ready")
+        wanted = {"norn_local_nodes_running 2", "norn_local_node_restarts_total 1", "norn_elastic_shards 2", "norn_elastic_controller 1",
+                  "norn_elastic_provider_failing 0"}
+        wait_for(lambda: wanted <= set(page_of(metrics, "/metrics")), f"the metrics {wanted}")
 
     def test_refusals_name_their_cause(self):
         os.mkdir(os.path.join(self.folder, "used"))

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <utility>
 
+#include "engine/command/usage_control.h"
 #include "engine/config/path.h"
 #include "engine/config/words.h"
 #include "engine/fiber/spawn.h"
@@ -156,6 +157,7 @@ absl::Status LocalCluster::Start(net::NodeHost& host) {
                folder_->IsFounded() ? 1 : NodesOfShards(options.elastic_shards.least, options));
   const auto resize = [this, &host, before = size](uint32_t wanted) mutable {
     if (wanted == 0) return absl::InvalidArgumentError("a cluster needs a node");
+    if (wanted < before) host.node().usage()->Gather();  // what they have counted last
     absl::Status safe = CheckRelease(host.cluster()->member()->view(), wanted, before);
     if (safe.ok()) nursery_->Resize(before = wanted);
     return safe;
