@@ -77,8 +77,9 @@ std::vector<SlotWeight> ReadWeights(VarintDecoder& in) {
 }
 
 constexpr bool Report::*kReportFlags[] = {
-    &Report::enabled,  &Report::has_keys,     &Report::manual, &Report::in_step,
-    &Report::may_lead, &Report::failing_over, &Report::moving, &Report::load_known};
+    &Report::enabled, &Report::has_keys,   &Report::manual,
+    &Report::in_step, &Report::may_lead,   &Report::failing_over,
+    &Report::moving,  &Report::lacks_data, &Report::load_known};
 constexpr std::string Report::*kReportTexts[] = {&Report::zone, &Report::primary,
                                                  &Report::retired_at, &Report::setback};
 constexpr std::vector<std::string> Report::*kReportLists[] = {
@@ -92,6 +93,8 @@ void WriteReport(const Report& report, VarintEncoder& out) {
   WriteRanges(report.slots, out);
   out.Uint(static_cast<uint64_t>(report.duty));
   out.Uint(report.offset);
+  out.Uint(report.open_slot.has_value());
+  if (report.open_slot) WriteSlot(*report.open_slot, 0, out);
   out.Uint(report.slots_leaving);
   out.Uint(report.slots_copied);
   for (const Use& use : {report.used, report.limit}) {
@@ -112,6 +115,7 @@ Report ReadReport(VarintDecoder& in) {
   report.slots = ReadRanges(in);
   report.duty = ReadChoice(in, Duty::kFixed);
   report.offset = in.Uint();
+  if (ReadFlag(in)) report.open_slot = ReadSlot(in, 0);
   report.slots_leaving = static_cast<uint32_t>(in.Uint(kSlotCount));
   report.slots_copied = static_cast<uint32_t>(in.Uint(kSlotCount));
   report.used = {.bytes = ReadAmount(in), .load = ReadAmount(in)};
@@ -159,6 +163,8 @@ std::string Encode(const Request& request) {
   out.Uint(request.ticket);
   WriteStep(request.step, out);
   out.Text(request.name);
+  WriteRanges(request.slots, out);
+  out.Uint(request.epoch);
   return out.Take();
 }
 
@@ -181,6 +187,8 @@ std::optional<Request> DecodeRequest(std::string_view bytes) {
   request.ticket = in.Uint();
   request.step = ReadStep(in);
   request.name = in.Text();
+  request.slots = ReadRanges(in);
+  request.epoch = in.Uint();
   if (!in.ok() || !in.done()) return std::nullopt;
   return request;
 }

@@ -18,7 +18,7 @@ struct Request {
     kStatus,   // to the controller: the text of CLUSTER ELASTIC STATUS
     kDrain,    // to the controller, which changes the list one `name` at a time
     kUndrain,  // likewise
-    kHello,    // is the sender a member?
+    kHello,    // is the sender a member? It still claims `slots` with `epoch`
   };
 
   Kind kind = Kind::kReport;
@@ -26,6 +26,8 @@ struct Request {
   uint64_t ticket = 0;
   Step step = {};
   std::string name = {};
+  std::vector<SlotRange> slots = {};
+  uint64_t epoch = 0;
 
   bool operator==(const Request&) const = default;
 };

@@ -20,6 +20,7 @@ Response FullResponse() {
                            .offset = 9,
                            .in_step = true,
                            .moving = true,
+                           .open_slot = SlotId{5},
                            .targets = {"t"},
                            .slots_leaving = 3,
                            .slots_copied = 2,
@@ -42,7 +43,9 @@ TEST(ElasticCodec, ReadsWhatItWrote) {
                                  .offset = 1,
                                  .gifts = {{"t", SlotSet::All()}},
                                  .version = "v"},
-                        .name = "x"};
+                        .name = "x",
+                        .slots = {{SlotId{3}, SlotId{4}}},
+                        .epoch = 6};
   EXPECT_EQ(DecodeRequest(Encode(request)), request);
   EXPECT_EQ(DecodeResponse(Encode(FullResponse())), FullResponse());
 }

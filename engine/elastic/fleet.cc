@@ -42,9 +42,9 @@ Prospect ProspectOf(Round& round, const NodeFacts* node, uint32_t number) {
   if (node != nullptr && (round.IsDrained(*node) || IsRetiredNow(round, *node))) {
     return Prospect::kHole;
   }
+  if (node != nullptr && !node->away && round.IsInShard(*node)) return Prospect::kThere;
   if (node != nullptr && node->report) {
     const Report& report = *node->report;
-    if (round.IsInShard(*node)) return Prospect::kThere;
     if (report.duty == Duty::kFixed || report.manual) return Prospect::kHole;
     if (report.enabled && !report.has_keys && !IsRetired(*node)) return Prospect::kThere;
   }
@@ -60,6 +60,8 @@ class Prospects {
     for (uint32_t number = 0; number < round.survey.fleet->size; ++number) {
       const auto found = nodes.find(number);
       all_.push_back(ProspectOf(round, found == nodes.end() ? nullptr : found->second, number));
+      if (found == nodes.end() && all_.back() == Prospect::kComing) coming_below_ = number + 1;
+      if (found != nodes.end() && !found->second->away) running_below_ = number + 1;
     }
     for (const NodeFacts& node : round.survey.nodes) {
       const bool holds_data = node.report
@@ -72,13 +74,16 @@ class Prospects {
   // F3.
   uint32_t SizeFor(uint32_t needed) const {
     uint32_t missing = needed - std::min(needed, outside_);
-    const uint32_t size_max = missing + std::max(missing, kHolesMin);
+    const uint32_t size_max = std::max(missing, running_below_) + std::max(missing, kHolesMin);
     uint32_t size = 0;
     for (; missing > 0 && size < size_max; ++size) {
       missing -= size >= all_.size() || all_[size] != Prospect::kHole;
     }
     return std::max(size, nodes_least_);
   }
+
+  // Returns one above the highest number whose node is expected and has not joined.
+  uint32_t coming_below() const { return coming_below_; }
 
   uint32_t CountBelow(uint32_t size, Prospect prospect) const {
     const auto end = all_.begin() + std::min<ptrdiff_t>(size, std::ssize(all_));
@@ -89,6 +94,8 @@ class Prospects {
   const uint32_t nodes_least_;
   std::vector<Prospect> all_;  // by number
   uint32_t outside_ = 0;
+  uint32_t coming_below_ = 0;
+  uint32_t running_below_ = 0;
 };
 
 // Another party may have lowered the size past a node that holds data.
@@ -164,11 +171,13 @@ void SizeFleet(Round& round, const Demand& demand, ExtraNodes extra) {
     const std::string why = raised > size ? "a node above the size holds data"
                             : holes > 0
                                 ? fmt::format("{} needed, and {} away or drained", needed, holes)
-                                : fmt::format("for {}", Counted(shards, "shard"));
+                                : fmt::format("that is what {} {}", Counted(shards, "shard"),
+                                              shards == 1 ? "needs" : "need");
     round.plan.resize = {raised, fmt::format("asking the provider for {} instead of {}: {}",
                                              Counted(raised, "node"), fleet.size, why)};
   }
   round.excess_from = fleet.size;
+  round.coming_below = prospects.coming_below();
   if (round.may_tidy) {
     FindExcess(round, size, prospects.SizeFor(demand.enough * round.shard_size() + extra.shrunk));
   }
@@ -182,6 +191,10 @@ void ReleaseNodes(Round& round) {
   for (const NodeFacts& node : round.survey.nodes) {
     if (!node.number || *node.number >= fleet.size || MayRetire(round, node)) continue;
     size = std::max(size, *node.number + 1);
+  }
+  if (round.coming_below > size) {  // F1: it cannot retire before it has joined
+    size = round.coming_below;
+    round.Say(State::kWaiting, "a node that is to be released has yet to join");
   }
   if (size >= fleet.size) return;
   bool ready = true;  // F1

@@ -1,11 +1,12 @@
 #pragma once
 // How many nodes there should be. The provider ends the highest numbers first and deletes their disks, so:
 //
-//   F1  The size falls only past nodes that are retired as of the version that the change names. A retired node has no role and no
-//       vote, and refuses to get one.
+//   F1  The size falls only past holes, and nodes that are retired as of the version that the change names. A retired node has no role
+//       and no vote, and refuses to get one.
 //   F2  A node is freed from retirement only after the version has changed. So a change of the size that an earlier controller has
 //       sent, and that arrives late, either fails or ends retired nodes only.
-//   F3  A number whose node stays away, or cannot be used, is a hole: the set gets one more node for it, up to twice what it needs.
+//   F3  A number whose node stays away, or cannot be used, is a hole: the set gets one more node for it. If new nodes do not come
+//       either, that ends when as many are outstanding as the cluster needs.
 
 #include <cstdint>
 

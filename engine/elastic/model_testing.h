@@ -28,6 +28,9 @@ class Model {
     std::string retired_at = {};
     bool manual = false;
     bool outdated = false;
+    bool silent = false;
+    bool lacks_data = false;
+    std::optional<SlotId> open_slot = {};
     double rise_bytes_per_s = 0;
     std::optional<int64_t> down_since = {};
     int64_t copied_at = 0;
@@ -196,7 +199,9 @@ class Model {
                   .retired_at = node.retired_at,
                   .manual = node.manual,
                   .in_step = InStep(node),
+                  .lacks_data = node.lacks_data,
                   .moving = IsMoving(node),
+                  .open_slot = node.open_slot,
                   .used = UseOf(node),
                   .limit = {1000, 1},
                   .load_known = true,
@@ -233,7 +238,7 @@ class Model {
                       .outdated = node.outdated};
       if (node.down_since) {
         facts.away = Duration::Seconds(now - *node.down_since);
-      } else if (!node.outdated) {
+      } else if (!node.outdated && !node.silent) {
         facts.report = ReportOf(node);
       }
       survey.nodes.push_back(std::move(facts));

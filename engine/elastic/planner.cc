@@ -24,6 +24,11 @@ void DescribeNodes(Round& round) {
   }
   for (const NodeFacts* node : round.idle) {
     if (node->away || (node->report && node->report->duty == Duty::kFixed)) continue;
+    const std::optional<FleetFacts>& fleet = round.survey.fleet;
+    if (!node->report && fleet && node->number && *node->number >= fleet->size) {
+      round.Say(State::kShrinking, fmt::format("{} is being ended", node->name));
+      continue;
+    }
     const std::string_view flaw = !node->report            ? std::string_view(node->silence)
                                   : !node->report->enabled ? "lacks the option elastic-shards"
                                   : node->report->has_keys ? "has keys but no slots"
@@ -35,10 +40,13 @@ void DescribeNodes(Round& round) {
 void DescribeMoves(Round& round, const Demand& demand) {
   const Figures& figures = round.plan.figures;
   if (std::ranges::none_of(round.shards, &Shard::moving)) return;
-  const auto is_new = [](const Shard& shard) { return shard.slot_count == 0; };
-  const State state = std::ranges::any_of(round.shards, is_new) ? State::kGrowing
-                      : demand.shrink_to < round.shards.size()  ? State::kShrinking
-                                                                : State::kBalancing;
+  // The load of a shard is not known for a moment after it has got its slots.
+  const auto is_new = [](const Shard& shard) {
+    return shard.slot_count == 0 || (shard.primary->report && !shard.report().load_known);
+  };
+  const State state = demand.shrink_to < round.shards.size()      ? State::kShrinking
+                      : std::ranges::any_of(round.shards, is_new) ? State::kGrowing
+                                                                  : State::kBalancing;
   if (figures.slots_moving == 0) return round.Say(state, "slots are changing hands");
   round.Say(state, fmt::format("moving {}, of which {} are copied",
                                Counted(figures.slots_moving, "slot"), figures.slots_copied));

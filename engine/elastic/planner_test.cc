@@ -74,7 +74,7 @@ TEST_F(Planner, AsksForNodesBeforeTheMarkIfMemoryRisesFast) {
   EXPECT_EQ(size, 5u);
   EXPECT_EQ(slots_moved, 0u);
   Spread({.bytes = 440});
-  Wait(4);
+  Wait(6);
   EXPECT_EQ(Primaries().size(), 2u);
 }
 
@@ -170,6 +170,45 @@ TEST_F(Planner, DoesNothingButWaitWhileAShardHasNoPrimary) {
   EXPECT_EQ(slots_moved, 0u);
   EXPECT_EQ(Primaries().size(), 2u);
   EXPECT_THAT(plan.reason, HasSubstr("n-1 has failed, and no replica has taken over"));
+}
+
+TEST_F(Planner, KeepsTheAbsentReplicaOfAPrimaryThatLacksItsData) {
+  RestWith(2, 2);
+  Node& primary = *Primaries()[0];
+  ASSERT_TRUE(Fail(*ReplicasOf(primary)[0]));
+  primary.lacks_data = true;
+  ASSERT_TRUE(Rest());
+  ASSERT_EQ(ReplicasOf(primary).size(), 1u);
+  EXPECT_TRUE(ReplicasOf(primary)[0]->down_since);
+}
+
+TEST_F(Planner, GrowsOneShardWhileANodeOfAnotherIsSilent) {
+  RestWith(2, 8);
+  ReplicasOf(*Primaries()[1])[0]->silent = true;
+  for (const SlotId slot : Primaries()[0]->slots) {
+    if (slot.value % 128 == 0) uses[slot.value].bytes = 10;
+  }
+  ASSERT_TRUE(Rest());
+  EXPECT_EQ(Primaries().size(), 3u);
+}
+
+TEST_F(Planner, HealsAShardWithAnOpenSlotAndNamesTheSlot) {
+  RestWith(2, 2);
+  Primaries()[0]->open_slot = SlotId{7};
+  ASSERT_TRUE(Fail(*ReplicasOf(*Primaries()[0])[0]));
+  ASSERT_TRUE(Rest());
+  EXPECT_EQ(plan.figures.replicas_missing, 0u);
+  EXPECT_THAT(plan.reason, HasSubstr("slot 7 is open"));
+}
+
+TEST_F(Planner, DoesNotLowerTheSizePastANodeThatMayStillJoin) {
+  RestWith(1, 1);
+  goals.replace_after = Duration::Seconds(100);
+  size = 4;
+  Wait(90);
+  EXPECT_EQ(size, 4u);
+  Wait(20);
+  EXPECT_EQ(size, 3u);
 }
 
 TEST_F(Planner, DoesNotAskWithoutEndForNodesThatNeverCome) {

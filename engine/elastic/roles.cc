@@ -68,7 +68,7 @@ bool NeedsWitness(const Round& round, uint32_t shards) {
 ExtraNodes CountExtraNodes(const Round& round, const Demand& demand) {
   const auto wanted = static_cast<uint32_t>(round.shards.size()) + demand.new_shards;
   // A shard votes from its first slot on, so a witness stays until then.
-  const bool keeps_witness = NeedsWitness(round, round.plan.figures.shards) &&
+  const bool keeps_witness = round.survey.fleet && NeedsWitness(round, round.plan.figures.shards) &&
                              std::ranges::any_of(round.idle, IsAppointed);
   uint32_t others =
       std::ranges::any_of(round.shards, [&](const Shard& one) { return LacksZone(round, one); });

@@ -34,7 +34,8 @@ Nodes Shard::members() const {
 
 bool Shard::IsCalm() const {
   const auto keeps_up = [](const NodeFacts* node) { return node->away || node->report->in_step; };
-  return sure && !moving && report().setback.empty() && std::ranges::all_of(replicas, keeps_up);
+  return sure && !moving && !report().open_slot && report().setback.empty() &&
+         std::ranges::all_of(replicas, keeps_up);
 }
 
 Round::Round(const Survey& survey, Timers& timers) : survey(survey), timers(timers) {
@@ -66,7 +67,12 @@ void Round::Arrange() {
     Shard shard{.primary = node, .slot_count = SlotCountOf(*node)};
     if (auto entry = replicas.extract(node->id)) shard.replicas = std::move(entry.mapped());
     shard.moving = targets.contains(node->id) || (node->report && node->report->moving);
-    const bool serves = shard.slot_count > 0 || node->slot_count > 0 || shard.moving;
+    const bool open = node->report && node->report->open_slot;
+    if (open) {
+      Say(State::kWaiting, fmt::format("slot {} is open on {}: complete its move (CLUSTER SETSLOT)",
+                                       node->report->open_slot->value, node->name));
+    }
+    const bool serves = shard.slot_count > 0 || node->slot_count > 0 || shard.moving || open;
     if (!serves && shard.replicas.empty()) {
       idle.push_back(node);
       continue;
@@ -92,9 +98,11 @@ void Round::Judge(Shard& shard, bool serves) {
     if (node->away) {
       doubt = serves ? "has failed, and no replica has taken over" : "has failed";
     } else if (!report) {
-      doubt = node->silence;
+      doubt = node->silence.empty() ? "does not answer" : node->silence;
     } else if (!report->enabled) {
       doubt = "lacks the option elastic-shards";
+    } else if (report->lacks_data) {
+      doubt = "may lack its shard's data, and waits for a member that has it";
     } else if (report->failing_over) {
       doubt = "takes part in a failover";
     } else if (report->primary != node->primary || SlotCountOf(*node) != node->slot_count) {
@@ -102,7 +110,8 @@ void Round::Judge(Shard& shard, bool serves) {
     }
     if (doubt.empty()) continue;
     shard.sure = false;
-    whole &= !serves || report.has_value();
+    led &= !serves || !(node->away || (report && report->lacks_data));
+    whole &= led && (!serves || report.has_value());
     Say(State::kWaiting, fmt::format("{} {}", node->name, doubt));
   }
 }

@@ -71,12 +71,16 @@ class Round {
   Nodes loose;                // replicas of a node that is unknown or no primary
   Nodes idle;                 // all others, also those that have failed; by number
   uint32_t zone_count = 0;
-  // Every slot has one owner, which is up and has reported, and so have all other nodes of shards.
+  // Every shard has a primary that has not failed, and that has its data as far as is known.
+  bool led = true;
+  // Moreover every slot has one owner, and all members of shards that have not failed have reported.
   bool whole = true;
   // No operator has changed roles or slots lately, so what is only untidy may be changed.
   bool may_tidy = true;
-  // Set by the fleet's part: the lowest number that is to go, and whether nodes are still to come.
+  // Set by the fleet's part: the lowest number that is to go, one above the highest whose node is still to come, and whether any that
+  // is needed is.
   std::optional<uint32_t> excess_from;
+  uint32_t coming_below = 0;
   bool expects_nodes = false;
 
  private:

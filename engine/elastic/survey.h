@@ -62,8 +62,10 @@ struct Report {
   bool in_step = false;  // a replica that has its copy and follows the stream
   bool may_lead = true;
   bool failing_over = false;
+  bool lacks_data = false;  // a primary that may not have its shard's writes, and so does not serve
 
   bool moving = false;                    // slots are on their way from or to it
+  std::optional<SlotId> open_slot = {};   // that an operator moves key by key
   std::vector<std::string> targets = {};  // of those that leave
   uint32_t slots_leaving = 0;
   uint32_t slots_copied = 0;  // of those

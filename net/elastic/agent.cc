@@ -94,21 +94,26 @@ void Agent::Tick() {
   if (ground_.Now() - reported_at_ > kUnaskedFor) Rejoin();
 }
 
-// A node that was forgotten while it was away still knows the others, so nothing else makes it meet them.
+// A node that was forgotten while it was away still knows the others, so nothing else makes it meet them. If it was a primary, it
+// does not even learn that it was replaced.
 void Agent::Rejoin() {
   const cluster::Topology& view = ground_.view();
-  if (view.self().owns_slots()) return;
+  if (view.self().owns_slots() &&
+      ground_.Now() < ground_.cluster.member()->election().WritableUntil())
+    return;
   std::vector<std::string> others;
   for (const auto& [id, node] : view.nodes()) {
     if (&node != &view.self() && node.health == cluster::Health::kUp) others.push_back(id.str());
   }
   if (others.empty()) return;
   const std::string& other = others[rejoins_++ % others.size()];
-  const auto response =
-      ground_.Ask(other, {.kind = planning::Request::Kind::kHello}, ground_.Now() + kHelloMax);
+  const planning::Request hello{.kind = planning::Request::Kind::kHello,
+                                .slots = view.self().slots,
+                                .epoch = view.self().config_epoch};
+  const auto response = ground_.Ask(other, hello, ground_.Now() + kHelloMax);
   if (!response.ok() || response->verdict != planning::Response::Verdict::kStranger) return;
   const cluster::ClusterNode* const node = ground_.Find(other);
-  if (node == nullptr || view.self().owns_slots() || ground_.ended) return;
+  if (node == nullptr || ground_.ended) return;
   ground_.log().Verbose("Elastic: node {} does not know this node; meeting it again", other);
   ground_.cluster.member().Do(cluster::input::Meet{
       .endpoint = node->endpoint, .now = ground_.Now(), .wall = ground_.node.env().clock().Wall()});
@@ -118,13 +123,20 @@ void Agent::Rejoin() {
 bool Agent::IsMoving() const {
   const cluster::OwnSlots& slots = ground_.cluster.member()->slots();
   return ground_.view().self().is_primary() &&
-         (ground_.cluster.migrations().Busy(SlotSet::All()) || !slots.migrating().empty() ||
-          !slots.importing().empty() || !slots.GivenUp().empty());
+         (ground_.cluster.migrations().Busy(SlotSet::All()) || !slots.GivenUp().empty());
+}
+
+std::optional<SlotId> Agent::OpenSlot() const {
+  const cluster::OwnSlots& slots = ground_.cluster.member()->slots();
+  if (!slots.migrating().empty()) return slots.migrating().begin()->first;
+  if (!slots.importing().empty()) return slots.importing().begin()->first;
+  return std::nullopt;
 }
 
 void Agent::DescribeMoves(planning::Report& report) {
   report.moving |= IsMoving();
   if (!ground_.view().self().is_primary()) return;
+  report.open_slot = OpenSlot();
   for (const auto& job : ground_.cluster.migrations().exports().all()) {
     const cluster::MigrationRow& row = job->machine.row();
     if (row.ended()) continue;
@@ -178,6 +190,8 @@ planning::Report Agent::MakeReport(bool weigh) {
   report.may_lead = !options.cluster_replica_no_failover &&
                     (data.may_join_set || !member->election().known_set().live());
   report.failing_over = member->election().manual_running();
+  report.lacks_data =
+      self.owns_slots() && (member->election().holds_back() || member->election().LacksData());
   report.setback = Setback();
   DescribeMoves(report);
   if (weigh && self.owns_slots()) scale_.Fill(report);
@@ -207,7 +221,7 @@ std::string Agent::WhyNotEmpty() const {
   if (ground_.options().cluster_witness || ground_.options().endpoint_only)
     return "it takes no role";
   const bool empty = self.is_primary() && !self.owns_slots() && !had_keys_ && !IsMoving() &&
-                     ground_.view().ReplicasOf(self.id).empty();
+                     !OpenSlot() && ground_.view().ReplicasOf(self.id).empty();
   return empty ? "" : "it is not empty";
 }
 

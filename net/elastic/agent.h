@@ -45,6 +45,7 @@ class Agent {
   };
 
   bool IsMoving() const;
+  std::optional<SlotId> OpenSlot() const;
   void DescribeMoves(planning::Report& report);
   std::string Setback();
   void Rejoin();

@@ -161,6 +161,9 @@ planning::NodeFacts Controller::FactsOf(const cluster::ClusterNode& node, Answer
   const auto answer = answers.find(facts.id);
   if (node.health == cluster::Health::kFailed) {
     facts.away = ground_.Now() - node.failed_at;
+    // A primary that was replaced becomes a replica of its successor when it returns.
+    const cluster::ClusterNode* const leader = ground_.view().PrimaryOfShard(node.shard);
+    if (leader != nullptr && !node.owns_slots()) facts.primary = leader->id.str();
   } else if (answer == answers.end()) {
     facts.silence = node.health == cluster::Health::kUp ? "has just joined" : "does not answer";
   } else if (!answer->second.ok()) {
@@ -205,14 +208,20 @@ void Controller::Send(const planning::Survey& survey, const planning::Step& step
 void Controller::Resize(const planning::Plan::Resize& resize) {
   if (ground_.Now() < resize_due_) return;
   const Fleet seen = *fleet_;
-  const absl::Status resized =
-      provider_->Resize(seen, resize.size, ground_.Now() + kProviderWaitMax);
+  // A provider that has no room for all may have it for some.
+  const uint32_t size = std::min(resize.size, seen.size + raise_max_);
+  const absl::Status resized = provider_->Resize(seen, size, ground_.Now() + kProviderWaitMax);
   read_due_ = Instant::Past();
+  const bool halves = !resized.ok() && !absl::IsAborted(resized) && size > seen.size + 1;
+  if (!absl::IsAborted(resized)) raise_max_ = halves ? (size - seen.size) / 2 : kFleetSizeMax;
   if (resized.ok() || absl::IsAborted(resized)) resize_error_.clear();
-  if (resized.ok()) return NoteDone(resize.text);
+  if (resized.ok()) {
+    return NoteDone(size == resize.size ? resize.text
+                                        : fmt::format("{}; it grants {}", resize.text, size));
+  }
   if (absl::IsAborted(resized)) return;
-  resize_error_ = fmt::format("it refuses {} nodes: {}", resize.size, MessageOf(resized));
-  resize_due_ = ground_.Now() + kProviderRetry;
+  resize_error_ = fmt::format("it refuses {} nodes: {}", size, MessageOf(resized));
+  if (!halves) resize_due_ = ground_.Now() + kProviderRetry;
   NoteFailed(resize.text, MessageOf(resized));
 }
 

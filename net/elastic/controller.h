@@ -64,6 +64,7 @@ class Controller {
   std::optional<Fleet> fleet_;  // as it was last read
   Instant read_due_ = Instant::Past();
   Instant resize_due_ = Instant::Past();
+  uint32_t raise_max_ = kFleetSizeMax;
   std::string read_error_;
   std::string resize_error_;
 

@@ -24,6 +24,16 @@ constexpr Duration kStatusAskMax = Duration::Seconds(4);
 constexpr Duration kDrainAskMax = Duration::Seconds(60);
 constexpr size_t kShownNameBytesMax = 128;
 
+// Not a node that was reset, which has left on purpose; and not if the stranger's old claims could win a slot.
+bool MayMeetAgain(const Ground& ground, const planning::Request& hello) {
+  if (ground.Controller() == nullptr) return false;
+  for (const SlotId slot : cluster::ToSet(hello.slots)) {
+    const cluster::ClusterNode* const owner = ground.view().OwnerOf(slot);
+    if (owner == nullptr || owner->config_epoch <= hello.epoch) return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 absl::Status CheckElasticOptions(const config::Options& options) {
@@ -208,9 +218,8 @@ void Elastic::AnswerPeer(std::string_view bytes, const Session& session, ReplyWr
 planning::Response Elastic::Respond(const std::string& from, const planning::Request& request) {
   using Kind = planning::Request::Kind;
   if (ground_.Find(from) == nullptr) {
-    // A node that was reset has left on purpose, and is not to be met again.
-    if (request.kind == Kind::kHello && ground_.Controller() == nullptr)
-      return Refusal("no cluster");
+    if (request.kind == Kind::kHello && !MayMeetAgain(ground_, request))
+      return Refusal("not wanted");
     return {.verdict = planning::Response::Verdict::kStranger};
   }
   std::string why;
