@@ -246,7 +246,9 @@ Nodes Roles::FormShards() {
   }
   if (heals) return ready;
   for (; missing > 0 && round_.goals().replicas == 0 && !pool_.empty(); --missing) {
-    ready.push_back(TakeSpare({}));
+    const NodeFacts* const node = TakeSpare({});
+    if (node->report->setback.empty()) ready.push_back(node);
+    round_.Say(State::kGrowing, fmt::format("the new shard of {} is being prepared", node->name));
   }
   while (missing > 0 && FormShard()) --missing;
   if (missing > 0) {
@@ -261,7 +263,12 @@ Nodes Roles::FormShards() {
 
 // R3.
 bool Roles::FormShard() {
-  const NodeFacts* const witness = pool_.size() < round_.shard_size() ? TakeWitness() : nullptr;
+  // Until the new shard votes, the old one cannot fail over without its witness.
+  const std::optional<FleetFacts>& fleet = round_.survey.fleet;
+  const bool last_resort =
+      pool_.size() < round_.shard_size() && (!fleet || fleet->refuses) &&
+      std::ranges::all_of(round_.shards, [&](const Shard& one) { return IsComplete(round_, one); });
+  const NodeFacts* const witness = last_resort ? TakeWitness() : nullptr;
   if (pool_.empty() || pool_.size() + (witness != nullptr) < round_.shard_size()) return false;
   const Nodes before = pool_;
   Nodes members;

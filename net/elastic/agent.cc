@@ -163,6 +163,8 @@ std::string Agent::Setback() {
   const cluster::ClusterNode& self = ground_.view().self();
   if (self.is_primary()) promotion_.reset();
   if (self.is_primary() && now < rests_until_) return rest_reason_;
+  // For a moment after its start a node would refuse the clients of slots that it got.
+  if (self.is_primary() && !ground_.view().state().ok) return "does not serve clients yet";
   const bool failed = promotion_ && promotion_->from == self.primary && now < promotion_->until;
   return failed ? "pauses after a failover that did not complete" : "";
 }

@@ -65,6 +65,9 @@ std::string StatusText(const Standing& standing, Instant now) {
   keys.reserve(figures.hot_keys.size());
   for (const std::string& key : figures.hot_keys) keys.push_back(QuoteWord(key));
   add("hot_keys", fmt::format("{}", fmt::join(keys, " ")));
+  add("steps", standing.steps);
+  add("steps_failed", standing.steps_failed);
+  add("slots_moved", standing.slots_moved);
   for (size_t i = 0; i < standing.deeds.size(); ++i) {
     const Standing::Deed& deed = standing.deeds[i];
     add(fmt::format("step{}", i),
