@@ -369,8 +369,8 @@ std::string AllFields(const InfoFacts& facts) {
 
 std::string NodeMetrics(const InfoFacts& facts, std::string_view more_info, MetricFormat format) {
   const std::string info = AllFields(facts);
-  Fields fields = FieldsOf(info);
-  fields.merge(FieldsOf(more_info));
+  Fields fields = FieldsOf(more_info);
+  fields.merge(FieldsOf(info));
   Exposition out(format);
   AddIdentity(facts, fields, out);
   AddFields(fields, out);
