@@ -38,11 +38,13 @@ class MeteringTest(FolderCase):
             self.assertIn(r'norn_user_commands_total{user="a,b=\"c\""} 3', page.read().decode())
 
     def test_work_is_counted_and_waiting_is_not(self):
-        server = self.start({"meter-get-nanoseconds": "1000"})
+        server = self.start({"meter-get-nanoseconds": "1"})
         self.client(server, "works").run("EVAL", "local n = 0 for i = 1, 1000000 do n = n + i end", "0")
-        self.assertGreater(usage(server, "works")["units"], 100)
-        self.client(server, "waits").run("WAIT", "1", "50")
-        self.assertEqual(usage(server, "waits")["units"], 1)
+        self.assertGreater(usage(server, "works")["units"], 100_000)
+        waits = self.client(server, "waits")
+        for command in (("WAIT", "1", "50"), ("BLPOP", "none", "0.05"), ("SET", "key", "1"), ("GET", "key")):
+            waits.run(*command)
+        self.assertEqual(usage(server, "waits")["units"], 4)
 
     def test_a_rate_slows_only_its_user_until_it_is_removed(self):
         server = self.start(ONLY_BYTES)
