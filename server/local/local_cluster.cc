@@ -63,7 +63,7 @@ std::string FiguresOfController(std::string_view status) {
 void WarnOfLimits(const config::Options& options, env::Logger& log) {
   const uint32_t nodes = NodesOfShards(options.elastic_shards.most, options);
   if (options.maxmemory == 0) {
-    log.Warning("Without maxmemory the cluster does not grow with its data");
+    log.Warning("Without maxmemory each node counts on all memory of this machine");
   } else if (options.maxmemory > UsableMemoryBytes() / nodes) {
     log.Warning("maxmemory is for each node: {} nodes may take more than the {} MB of this machine",
                 nodes, UsableMemoryBytes() >> 20);
