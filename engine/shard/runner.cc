@@ -429,6 +429,8 @@ bool Runner::FitsMemory(const CommandSpec& spec, std::span<const uint32_t> shard
 [[gnu::noinline]] Duration Runner::TimeToBill(const CommandRef& command, Session& session,
                                               Duration took) const {
   const Duration of_query = std::exchange(session.query_time, Duration());
+  // Such a command takes long only when the system has stopped its thread. A user with a low rate would pay for that for seconds.
+  if (command.spec->complexity == "O(1)" && command.spec->placement == Placement::kKeys) return {};
   const bool works = session.billing == Billing::kPart ||
                      command.spec->placement == Placement::kScript || !HeldBy(command).empty();
   return works ? took : of_query;
@@ -445,10 +447,10 @@ void Runner::Account(const CommandRef& command, Session& session, Duration took,
       cost->output_bytes += reply_bytes;
     }
   }
-  Bill(state_, session, *command.spec, command.request_bytes + reply_bytes,
-       took.ns > options.meter_get_nanoseconds || session.query_time.ns != 0
-           ? TimeToBill(command, session, took)
-           : Duration());
+  const size_t bytes = command.request_bytes + reply_bytes;
+  if (!BillOneUnit(state_, session, *command.spec, bytes, took)) {
+    Bill(state_, session, *command.spec, bytes, TimeToBill(command, session, took));
+  }
   CommandStats& stats = state_.stats.commands[command.spec->id];
   ++stats.calls;
   stats.nanos += static_cast<uint64_t>(took.ns);
