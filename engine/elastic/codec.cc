@@ -77,9 +77,9 @@ std::vector<SlotWeight> ReadWeights(VarintDecoder& in) {
 }
 
 constexpr bool Report::*kReportFlags[] = {
-    &Report::enabled, &Report::has_keys,   &Report::manual,
-    &Report::in_step, &Report::may_lead,   &Report::failing_over,
-    &Report::moving,  &Report::lacks_data, &Report::load_known};
+    &Report::enabled,    &Report::has_keys,     &Report::manual, &Report::in_step,
+    &Report::may_lead,   &Report::failing_over, &Report::moving, &Report::restarted,
+    &Report::lacks_data, &Report::load_known};
 constexpr std::string Report::*kReportTexts[] = {&Report::zone, &Report::primary,
                                                  &Report::retired_at, &Report::setback};
 constexpr std::vector<std::string> Report::*kReportLists[] = {

@@ -136,9 +136,10 @@ void FindExcess(Round& round, uint32_t size_now, uint32_t size_shrunk) {
 void FreeRetired(Round& round) {
   for (const NodeFacts* node : round.idle) {
     if (!IsRetired(*node) || round.IsExcess(*node) || IsRetiredNow(round, *node)) continue;
-    if (round.timers.Held("retired " + node->id) >= kRetiredGrace) {
+    // One that has restarted was ended already, and is back with its disk.
+    if (node->report->restarted || round.timers.Held("retired " + node->id) >= kRetiredGrace) {
       round.Order(*node, {.kind = Step::Kind::kFree}, State::kHealing,
-                  "stays: it was not released");
+                  "is no longer retired: it is needed");
     } else {
       round.Say(State::kWaiting, fmt::format("{} may still be ended by the provider", node->name));
     }

@@ -29,6 +29,7 @@ class Model {
     bool manual = false;
     bool outdated = false;
     bool silent = false;
+    bool restarted = false;
     bool lacks_data = false;
     std::optional<SlotId> open_slot = {};
     double rise_bytes_per_s = 0;
@@ -197,6 +198,7 @@ class Model {
                   .slots = node.slots.Ranges(),
                   .duty = node.duty,
                   .retired_at = node.retired_at,
+                  .restarted = node.restarted,
                   .manual = node.manual,
                   .in_step = InStep(node),
                   .lacks_data = node.lacks_data,

@@ -211,7 +211,6 @@ int64_t HighestRankOf(const Shard* shard) {
 }  // namespace
 
 void Grow(Round& round, const Demand& demand, Nodes ready) {
-  if (!round.led) return;
   const bool partial = !ready.empty() && ready.size() < demand.new_shards;
   const bool waits = partial && round.timers.Held("some new shards are ready") < kOthersPatience;
   if (demand.below_least > 0) {

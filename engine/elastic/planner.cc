@@ -25,8 +25,9 @@ void DescribeNodes(Round& round) {
   for (const NodeFacts* node : round.idle) {
     if (node->away || (node->report && node->report->duty == Duty::kFixed)) continue;
     const std::optional<FleetFacts>& fleet = round.survey.fleet;
-    if (!node->report && fleet && node->number && *node->number >= fleet->size) {
-      round.Say(State::kShrinking, fmt::format("{} is being ended", node->name));
+    const bool retired = !node->report || node->report->duty == Duty::kRetired;
+    if (retired && fleet && node->number && *node->number >= fleet->size) {
+      round.Say(State::kWaiting, fmt::format("the provider is ending {}", node->name));
       continue;
     }
     const std::string_view flaw = !node->report            ? std::string_view(node->silence)
@@ -70,7 +71,7 @@ Plan MakePlan(const Survey& survey, Timers& timers) {
   SizeFleet(round, demand, CountExtraNodes(round, demand));
   Roles roles(round, demand);
   roles.Heal();
-  Grow(round, demand, roles.FormShards());
+  if (round.led) Grow(round, demand, roles.FormShards());  // P1
   roles.AppointWitness();
   Shrink(round, demand);
   roles.Tidy();

@@ -281,6 +281,19 @@ TEST_F(Planner, GivesNoRoleToARetiredNodeWhileItsReleaseMayStillArrive) {
   EXPECT_EQ(Count(Duty::kRetired), 0u);
 }
 
+TEST_F(Planner, UsesAReleasedNodeThatIsBackWithItsDiskAtOnce) {
+  RestWith(1, 1);
+  size = 4;
+  Node& back = Join(3);
+  back.duty = Duty::kRetired;
+  back.retired_at = "earlier";
+  Wait(3);
+  EXPECT_EQ(back.duty, Duty::kRetired);
+  back.restarted = true;
+  Wait(1);
+  EXPECT_EQ(back.duty, Duty::kNone);
+}
+
 TEST_F(Planner, RaisesASizeThatAnotherPartyLoweredPastData) {
   RestWith(2, 2);
   size = 1;

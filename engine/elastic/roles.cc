@@ -32,6 +32,12 @@ uint32_t CountZones(const Round& round, const Nodes& nodes) {
   return std::min(static_cast<uint32_t>(std::ssize(ZonesOf(nodes)) + unknown), round.shard_size());
 }
 
+// Tells whether these members and the spare nodes can make a whole shard in so many zones.
+bool CanReach(const Round& round, Nodes members, const Nodes& spare, uint32_t zones) {
+  members.insert(members.end(), spare.begin(), spare.end());
+  return members.size() >= round.shard_size() && CountZones(round, members) >= zones;
+}
+
 Nodes Without(Nodes nodes, const NodeFacts* one) {
   std::erase(nodes, one);
   return nodes;
@@ -404,6 +410,16 @@ void Roles::RemoveSurplus(const Shard& shard) {
   };
   Nodes members = copies;
   members.push_back(shard.primary);
+  // While the successors are incomplete, those that are there must stay, and others may still be needed for their zones.
+  const Nodes staying = Staying(shard);
+  if (staying.size() < round_.shard_size() &&
+      CanReach(round_, staying, pool_, CountZones(round_, members))) {
+    std::erase_if(copies, [&](const NodeFacts* node) {
+      return !round_.IsExcess(*node) ||
+             CountZones(round_, Without(members, node)) < CountZones(round_, members);
+    });
+    if (copies.empty()) return;
+  }
   const NodeFacts* const worst = *std::ranges::max_element(copies, {}, [&](const NodeFacts* node) {
     return std::tuple(CountZones(round_, Without(members, node)), round_.IsExcess(*node),
                       is_sought(node), RankOf(*node));
@@ -416,12 +432,11 @@ void Roles::Rehouse(const Shard& shard) {
   const Nodes staying = Staying(shard);
   const Zones zones = ZonesOf(staying);
   const bool releases = staying.size() < round_.shard_size();
-  // R2: the nodes that are added after this one can make up for a zone each.
-  const bool any_zone =
-      releases && CountZones(round_, staying) + round_.shard_size() - staying.size() >
-                      CountZones(round_, shard.members());
+  if (!CanReach(round_, staying, pool_, CountZones(round_, shard.members()) + !releases)) {  // R2
+    if (staying.size() + 1 >= round_.shard_size()) TradeZones(zones);
+    return;
+  }
   if (pool_.empty()) return;
-  if (!any_zone && !HasSpareOutside(zones)) return TradeZones(zones);
   Follow(*TakeSpare(zones), *shard.primary, releases ? State::kShrinking : State::kBalancing,
          releases ? "a node of the shard is to be released" : "the shard lacks a zone");
 }

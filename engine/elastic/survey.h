@@ -55,6 +55,7 @@ struct Report {
   std::vector<SlotRange> slots = {};
   Duty duty = Duty::kNone;
   std::string retired_at = {};  // the version of the provider's set
+  bool restarted = false;       // since it retired
   bool has_keys = false;
   bool manual = false;  // an operator changed its role or its slots lately
 

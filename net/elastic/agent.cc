@@ -52,6 +52,7 @@ absl::Status Agent::Load() {
   if (words[0] != ground_.cluster.Keys().id) return absl::OkStatus();
   duty_ = retired ? Duty::kRetired : words[1] == "witness" ? Duty::kWitness : Duty::kNone;
   if (retired) retired_at_ = words[2];
+  duty_is_inherited_ = true;
   ApplyDuty();
   return absl::OkStatus();
 }
@@ -64,6 +65,7 @@ void Agent::ApplyDuty() {
 std::string Agent::SetDuty(Duty duty, std::string retired_at) {
   const Duty duty_before = std::exchange(duty_, duty);
   std::swap(retired_at_, retired_at);
+  duty_is_inherited_ = false;
   ApplyDuty();
   const std::string text = duty == Duty::kRetired   ? "retired " + retired_at_
                            : duty == Duty::kWitness ? "witness"
@@ -185,6 +187,7 @@ planning::Report Agent::MakeReport(bool weigh) {
   report.slots = self.slots;
   report.duty = options.cluster_witness || options.endpoint_only ? Duty::kFixed : duty_;
   report.retired_at = retired_at_;
+  report.restarted = duty_is_inherited_;
   report.manual =
       manual_at_ && reported_at_ - *manual_at_ < Duration::Seconds(options.elastic_shrink_after);
   report.offset = static_cast<uint64_t>(std::max<StreamOffset>(data.offset, 0));

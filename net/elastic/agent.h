@@ -67,6 +67,7 @@ class Agent {
   SlotScale scale_{ground_};
   planning::Duty duty_ = planning::Duty::kNone;
   std::string retired_at_;
+  bool duty_is_inherited_ = false;  // from an earlier life
 
   std::optional<uint64_t> ticket_;
   Instant reported_at_;

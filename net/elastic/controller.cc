@@ -164,6 +164,11 @@ planning::NodeFacts Controller::FactsOf(const cluster::ClusterNode& node, Answer
     // A primary that was replaced becomes a replica of its successor when it returns.
     const cluster::ClusterNode* const leader = ground_.view().PrimaryOfShard(node.shard);
     if (leader != nullptr && !node.owns_slots()) facts.primary = leader->id.str();
+    // Known only by the gossip of a node that came back with an old file: there is nothing to wait for.
+    if (node.told == cluster::NodeDescription{} && facts.primary.empty() && !node.owns_slots()) {
+      facts.away =
+          std::max(*facts.away, Duration::Seconds(ground_.options().elastic_replace_after));
+    }
   } else if (answer == answers.end()) {
     facts.silence = node.health == cluster::Health::kUp ? "has just joined" : "does not answer";
   } else if (!answer->second.ok()) {
