@@ -13,6 +13,8 @@ namespace {
 
 // Slots that go to the first of several new shards might have to move again.
 constexpr Duration kOthersPatience = Duration::Seconds(3);
+// Above this share of its memory a shard does not wait for them.
+constexpr double kUrgentShare = 0.75;
 // Shares end at whole slots, so their room must exceed their quota.
 constexpr double kRoomSlack = 1.1;
 // A move for the sake of memory must not bring its target to the mark of load, nor the other way round.
@@ -226,7 +228,10 @@ void Grow(Round& round, const Demand& demand, Nodes ready) {
     for (const Shard* shard : split.receivers) {
       if (MayGive(round, *shard)) targets.push_back(shard->primary);
     }
-    if (ready.size() < split.new_shards && waits) continue;
+    const Report& report = split.source->report();
+    const bool urgent =
+        report.limit.bytes > 0 && report.used.bytes > kUrgentShare * report.limit.bytes;
+    if (ready.size() < split.new_shards && waits && !urgent) continue;
     const auto taken = ready.begin() + std::min<ptrdiff_t>(split.new_shards, std::ssize(ready));
     targets.insert(targets.end(), ready.begin(), taken);
     ready.erase(ready.begin(), taken);

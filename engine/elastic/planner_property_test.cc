@@ -81,7 +81,7 @@ void ExpectGoodOrder(Model& model) {
 
 uint64_t SeedCount() {
   const char* const wanted = std::getenv("NORN_ELASTIC_SEEDS");
-  return wanted == nullptr ? 40 : std::strtoull(wanted, nullptr, 10);
+  return wanted == nullptr ? 120 : std::strtoull(wanted, nullptr, 10);
 }
 
 TEST(PlannerProperty, ComesToRestAfterAnyHistory) {

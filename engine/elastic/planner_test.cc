@@ -78,6 +78,15 @@ TEST_F(Planner, AsksForNodesBeforeTheMarkIfMemoryRisesFast) {
   EXPECT_EQ(Primaries().size(), 2u);
 }
 
+TEST_F(Planner, AShardThatIsNearlyFullDoesNotWaitForItsLastNewShard) {
+  goals.replicas = 0;
+  RestWith(1, 8);
+  barren = {2};
+  Spread({.bytes = 950});
+  while (nodes.size() < 2) Round();
+  EXPECT_THAT(log, HasSubstr("n-0 gives"));
+}
+
 TEST_F(Planner, UsesShardsWithRoomBeforeNewOnes) {
   RestWith(2, 8);
   for (uint16_t slot = 0; slot < 100; ++slot) uses[slot].bytes = 6;

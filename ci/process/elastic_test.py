@@ -1,0 +1,76 @@
+"""The controller between real processes, with nodes that join by themselves (elastic-provider none): what the operator orders."""
+
+import unittest
+
+from cluster import ClusterCase, me
+from harness import HOST, Server, info_fields, wait_for
+
+FLAGS = {"elastic-shards": "1..1", "cluster-secret": "a-secret-of-this-test", "cluster-node-timeout": "5000", "maxmemory": "64mb",
+         "elastic-grow-busy": "100", "appendonly": "yes"}
+
+
+def flags_of(number):
+    return {**FLAGS, "cluster-announce-human-nodename": f"shop-{number}"}
+
+
+def status(server):
+    return info_fields(server.ask("CLUSTER", "ELASTIC", "STATUS"))
+
+
+def await_status(server, **fields):
+    wait_for(lambda: fields.items() <= status(server).items(), f"the status has {fields}", 90)
+
+
+class Elastic(ClusterCase):
+    def join(self, number, first):
+        server = self.node(flags=flags_of(number))
+        self.assertEqual(server.ask("CLUSTER", "MEET", HOST, first.port), "OK")
+        return server
+
+    def test_orders_and_duties_outlive_a_restart_and_the_controller(self):
+        first = self.node(flags=flags_of(0))
+        self.assertEqual(first.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383), "OK")
+        await_status(first, state="waiting", nodes="1", nodes_wanted="3", replicas_missing="1")
+        replica = self.join(1, first)
+        await_status(first, replicas_missing="0")
+        witness = self.join(2, first)
+        await_status(witness, state="steady", controller="shop-0")
+        wait_for(lambda: first.ask("SET", "key", "value") == "OK", "the primary takes a write")
+
+        wait_for(lambda: replica.ask("CLUSTER", "ELASTIC", "PAUSE") == "OK", "all nodes take the order")
+        wait_for(lambda: witness.ask("CLUSTER", "ELASTIC", "DRAIN", "shop-0") == "OK", "all nodes take the order")
+        witness.kill()
+        witness = self.again(witness, flags_of(2))
+        self.assertEqual(witness.info("cluster")["cluster_witness"], "1")
+        wait_for(lambda: b"yes" in witness.ask("CONFIG", "GET", "elastic-paused"), "it is paused there too")
+        spare = self.join(3, first)
+        await_status(spare, state="paused", draining="shop-0", nodes_spare="1")
+
+        wait_for(lambda: spare.ask("CLUSTER", "ELASTIC", "RESUME") == "OK", "all nodes take the order")
+        await_status(first, state="steady", draining="", replicas_missing="0")
+        self.assertIn("master", me(first).flags)
+        wait_for(lambda: first.ask("DBSIZE") == 0, "the drained node is empty")
+        wait_for(lambda: b"value" in (replica.ask("GET", "key"), spare.ask("GET", "key")), "its successor serves the key")
+        self.assertIn("takes over from shop-0: that node is drained", first.log())
+
+    def test_wrong_orders_are_refused(self):
+        server = self.node(flags={"cluster-single-shard": "yes"})
+        self.assertEqual(status(server)["state"], "off")
+        for args, error in ((["SHARDS", "2..1"], "LEAST <= MOST"), (["SHARDS", "0..1"], "1 <= LEAST"), (["SHARDS", "1.."], "LEAST..MOST"),
+                            (["SHARDS", "1..2"], "cluster-single-shard"), (["DRAIN", "x"], "is off"), (["STATUS", "x"], "syntax error"),
+                            (["PEER", "x"], "NOPERM")):
+            self.assertIn(error, str(server.ask("CLUSTER", "ELASTIC", *args)), args)
+        self.assertIn("cluster-single-shard", str(server.ask("CONFIG", "SET", "elastic-shards", "1..2")))
+        self.assertEqual(server.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383), "OK")
+        wait_for(lambda: server.ask("cluster", "elastic", "shards", "1") == "OK", "the controller is switched on")
+        await_status(server, shards="1", shards_most="1")
+        self.assertIn("Unknown node", str(server.ask("CLUSTER", "ELASTIC", "DRAIN", "x")))
+
+    def test_it_needs_a_cluster(self):
+        with Server({"elastic-shards": "1..2"}, wait=False) as server:
+            self.assertEqual(server.wait_exit(), 1)
+            self.assertIn("elastic-shards needs cluster-enabled", server.log())
+
+
+if __name__ == "__main__":
+    unittest.main()
