@@ -53,6 +53,9 @@ class Elastic(ClusterCase):
         wait_for(lambda: b"value" in (replica.ask("GET", "key"), spare.ask("GET", "key")), "its successor serves the key")
         self.assertIn("takes over from shop-0: that node is drained", first.log())
 
+        wait_for(lambda: first.ask("CLUSTER", "ELASTIC", "UNDRAIN", "shop-0") == "OK", "all nodes take the order")
+        await_status(first, state="steady", nodes_spare="1")
+
     def test_wrong_orders_are_refused(self):
         server = self.node(flags={"cluster-single-shard": "yes"})
         self.assertEqual(status(server)["state"], "off")

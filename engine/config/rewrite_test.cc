@@ -270,6 +270,7 @@ std::vector<std::string> ArbitraryForm(std::string_view name) {
     return {*rc::gen::element<std::string>("", "KEA", "An", "Kgx", "mE")};
   }
   if (name == "replicaof") return {"::1", "70"};
+  if (name == "elastic-shards") return {*rc::gen::element<std::string>("", "3", "1..500")};
   if (name == "latency-tracking-info-percentiles") return {"12.5", "99.999"};
   if (name == "dir") return {*rc::gen::element<std::string>("/a b", "sub", "/x/../y")};
   List addresses = {"-" + ArbitraryText()};  // bind, rdma-bind
