@@ -78,6 +78,15 @@ TEST_F(Planner, AsksForNodesBeforeTheMarkIfMemoryRisesFast) {
   EXPECT_EQ(Primaries().size(), 2u);
 }
 
+TEST_F(Planner, AShardThatIsNearlyFullDoesNotWaitForItsLastNewShard) {
+  goals.replicas = 0;
+  RestWith(1, 8);
+  barren = {2};
+  Spread({.bytes = 950});
+  while (nodes.size() < 2) Round();
+  EXPECT_THAT(log, HasSubstr("n-0 gives"));
+}
+
 TEST_F(Planner, UsesShardsWithRoomBeforeNewOnes) {
   RestWith(2, 8);
   for (uint16_t slot = 0; slot < 100; ++slot) uses[slot].bytes = 6;
@@ -279,6 +288,19 @@ TEST_F(Planner, GivesNoRoleToARetiredNodeWhileItsReleaseMayStillArrive) {
   ASSERT_TRUE(Rest());  // the model refuses a role for a retired node
   EXPECT_EQ(Primaries().size(), 2u);
   EXPECT_EQ(Count(Duty::kRetired), 0u);
+}
+
+TEST_F(Planner, UsesAReleasedNodeThatIsBackWithItsDiskAtOnce) {
+  RestWith(1, 1);
+  size = 4;
+  Node& back = Join(3);
+  back.duty = Duty::kRetired;
+  back.retired_at = "earlier";
+  Wait(3);
+  EXPECT_EQ(back.duty, Duty::kRetired);
+  back.restarted = true;
+  Wait(1);
+  EXPECT_EQ(back.duty, Duty::kNone);
 }
 
 TEST_F(Planner, RaisesASizeThatAnotherPartyLoweredPastData) {
