@@ -61,7 +61,7 @@ class Takeover(PeerCase):
     def write_config(self, *lines):
         """The file from which the old server might have started."""
         with open(self.path("redis.conf"), "w", encoding="utf-8") as file:
-            file.write("\n".join([f"port {self.old.port}", f"bind {HOST}", 'save ""', "daemonize yes", *lines]))
+            file.write("\n".join([f"port {self.old.port}", f"bind {HOST}", 'save ""', "daemonize yes", f"dir {self.old.folder}", *lines]))
 
     def run_lines(self, lines, new_port, **environment):
         """Runs them in one shell, which ends when the server that they start does."""

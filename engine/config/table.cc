@@ -396,7 +396,7 @@ constexpr Row kTable[] = {
     {"stop-writes-on-bgsave-error", "", kMutable, Bool(&O::stop_writes_on_bgsave_error, true), E::kNone, G::kSnapshots, "Refuse writes after a failed snapshot, until one succeeds."},
     {"rdbcompression", "", kMutable, Bool(&O::rdbcompression, true), E::kNone, G::kSnapshots, "Compress strings in snapshots and DUMP payloads."},
     {"rdbchecksum", "", kFixed, Bool(&O::rdbchecksum, true), E::kNone, G::kSnapshots, "Put a checksum at the end of snapshots, and check it."},
-    {"rdb-write-version", "", kMutable, Int(&O::rdb_write_version, 11, 9, 12), E::kNone, G::kSnapshots, "Version of the snapshots and DUMP payloads that are written: 12 (Redis 7.4 and 8.0), 11 (Redis 7.2, Valkey 7.2 and later), 10 (Redis 7.0) or 9 (Redis 5 and 6; replicas and logs then get only commands that those know)."},
+    {"rdb-write-version", "", kMutable, Int(&O::rdb_write_version, 11, 9, 12), E::kNone, G::kSnapshots, "Version of the snapshots and DUMP payloads that are written: 12 (Redis 7.4 and 8), 11 (Redis 7.2, Valkey 7.2 and later), 10 (Redis 7.0) or 9 (Redis 5 and 6; replicas and logs then get only commands that those know)."},
     {"rdb-version-check", "", kMutable, Enum<&O::rdb_version_check>(kVersionChecks, RdbVersionCheck::kStrict), E::kNone, G::kSnapshots, "Refuse snapshots and DUMP payloads of versions that norn does not know (strict), or try to read them (relaxed)."},
     {"rdb-del-sync-files", "", kUnused, Bool(&O::rdb_del_sync_files, false), E::kNone, G::kSnapshots, "Delete snapshots that only served replication, where nothing else persists."},
     {"rdb-save-incremental-fsync", "", kMutable, Bool(&O::rdb_save_incremental_fsync, true), E::kNone, G::kSnapshots, "Sync a snapshot in pieces while it is written."},

@@ -113,8 +113,8 @@ void FeedDirectory::RunCopy(std::vector<ClientId> ids, bool on_disk, CopyContent
 std::string FeedDirectory::WhyUnreadable(std::string_view key) {
   constexpr size_t kShownBytes = 128;
   return fmt::format(
-      "the hash {} has fields with deadlines, which this replica cannot read: upgrade the "
-      "replica (Valkey 9.0, or this norn), set rdb-write-version 12 if it is Redis 8.0, or remove "
+      "the hash {} has fields with deadlines, which this replica cannot read: set "
+      "rdb-write-version 12 if it is Redis 8, upgrade it (Valkey 9.0, or this norn), or remove "
       "the deadlines (HPERSIST)",
       QuoteWord(key.substr(0, kShownBytes)));
 }

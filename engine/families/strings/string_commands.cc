@@ -222,6 +222,7 @@ uint32_t SetKeyFlags(std::span<const std::string_view> words) {
     return c.reply.Ok();
   }
   StringOptions options;
+  options.has_run = c.session.from_primary;
   if (!ParseStringOptions(c.words.subspan(3), OptionsOf::kSet, &options)) {
     return c.reply.Error(kSyntaxError);
   }

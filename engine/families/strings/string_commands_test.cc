@@ -56,6 +56,16 @@ TEST_F(StringCommands, SetGetRepliesTheOldValue) {
   });
 }
 
+TEST_F(StringCommands, SetFollowsSeveralConditionsOfRedis) {
+  session().from_primary = true;
+  for (const auto& [line, value] : {std::pair("SET k a IFNE b NX", "a"),
+                                    {"SET k b IFEQ a XX", "b"},
+                                    {"SET k c IFEQ a IFEQ b", "c"}}) {
+    EXPECT_THAT(Run(line), IsOk());
+    EXPECT_THAT(Run("GET k"), IsBulk(value));
+  }
+}
+
 TEST_F(StringCommands, SetRefusesOptionsThatExclude) {
   for (const std::string_view options : {"NX XX",
                                          "XX NX",

@@ -17,7 +17,7 @@ bool SameKind(const ExpiryArgument& a, const ExpiryArgument& b) {
 }
 
 bool SetCondition(StringOptions* options, Condition condition) {
-  if (Compares(options->condition)) return false;
+  if (Compares(options->condition)) return options->has_run;
   if (options->condition != Condition::kNone && options->condition != condition) return false;
   options->condition = condition;
   return true;
@@ -85,7 +85,8 @@ bool ParseStringOptions(std::span<const std::string_view> words, OptionsOf of,
     }
     const Condition comparison = ParseComparison(words[i]);
     if (of != OptionsOf::kSet || comparison == Condition::kNone) return false;
-    if (options->condition != Condition::kNone) return false;
+    const bool repeats = options->has_run && options->condition == comparison;
+    if (options->condition != Condition::kNone && !repeats) return false;
     options->condition = comparison;
     options->comparison = words[++i];
   }

@@ -37,6 +37,8 @@ struct StringOptions {
   bool keep_deadline = false;
   bool persist = false;
   ExpiryArgument expiry;
+  // Set before parsing. A primary has run the command, so all its conditions held; Redis 8 allows more of them behind a comparison.
+  bool has_run = false;
 };
 
 enum class OptionsOf : uint8_t { kSet, kGetEx, kMSetEx, kHSetEx, kHGetEx };
