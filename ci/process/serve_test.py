@@ -8,6 +8,7 @@ import signal
 import socket
 import subprocess
 import sys
+import tempfile
 import time
 import unittest
 from typing import Any
@@ -22,11 +23,28 @@ from wire import Wire
 
 NORN_SIM = os.environ.get("NORN_SIM", os.path.join(ROOT, "build", "release", "norn-sim"))
 EXAMPLES = os.path.join(ROOT, "scenarios", "tools", "serve", "examples")
+PLUGIN = os.path.join(ROOT, "scenarios", "tools", "serve", "pytest")
 # Debian's, which has the packages.
 PYTHON = "/usr/bin/python3" if os.path.exists("/usr/bin/python3") else sys.executable
 LIMIT_S = 120
 # It prints each lost connection with its stack, unless somebody listens.
 logging.getLogger("redis.cluster").addHandler(logging.NullHandler())
+
+KINDS = """
+import pytest
+
+@pytest.mark.parametrize("_", [pytest.param(0, marks=pytest.mark.norn(kind=kind, zones=3, options={"appendfsync": "always"}))
+                               for kind in ("single", "endpoint", "sentinel")])
+def test_a_write_outlives_its_primary(norn, _):
+    norn.client().set("a", 1)
+    norn.order("kill key:a")
+    norn.check_writes()
+    assert norn.client().get("a") == "1"
+    assert norn.client().info()["availability_zone"] in ("a", "b", "c")
+
+def test_idle(norn):
+    norn.order("on del drop-reply")
+"""
 
 
 class Serve(unittest.TestCase):
@@ -114,15 +132,51 @@ class Serve(unittest.TestCase):
                               capture_output=True, text=True, timeout=LIMIT_S, check=False)
         self.assertEqual((done.returncode, done.stdout), (7, "PONG\n"), done.stderr)
 
-    def run_example(self, *argv: str, **more: str) -> str:
+    def run_example(self, *argv: str, code: int = 0, **more: str) -> str:
         begun = time.monotonic()
         done = subprocess.run(argv, capture_output=True, text=True, timeout=LIMIT_S, check=False, cwd=EXAMPLES,
                               env={**os.environ, "NORN_SIM": NORN_SIM, "PYTHONDONTWRITEBYTECODE": "1", **more})
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return f"{done.stdout}\n{time.monotonic() - begun:.1f} s"
 
-    def test_example_for_pytest(self) -> None:
-        self.assertIn("3 passed", self.run_example(PYTHON, "-m", "pytest", "-q", "-p", "no:cacheprovider", "--durations=0"))
+    def run_pytest(self, *words: str, code: int) -> str:
+        return self.run_example(PYTHON, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-p", "pytest_norn", *words, code=code,
+                                PYTHONPATH=PLUGIN, PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
+
+    def test_example_for_pytest_catches_the_double_charge_and_no_more(self) -> None:
+        said = self.run_pytest("--runxfail", code=1)
+        self.assertIn("AssertionError: ran 2 times: DECRBY {7}:balance 300", said)
+        self.assertIn("1 failed, 4 passed", said)
+
+    def test_plugin_gives_each_kind_and_fails_a_test_whose_trap_never_fired(self) -> None:
+        with tempfile.TemporaryDirectory() as folder:
+            with open(os.path.join(folder, "test_kinds.py"), "w", encoding="utf-8") as file:
+                file.write(KINDS)
+            said = self.run_pytest(folder, code=1)
+        self.assertIn("no command fired `on del drop-reply`", said)
+        self.assertIn("1 failed, 3 passed", said)
+
+    def test_stepped_time_gives_the_same_run_whatever_the_client_waits(self) -> None:
+        reports = set()
+        for pause_s in (0, 0.05, 0.2):
+            where = self.start("--stepped", "--shards", "1", "--replicas", "3")
+            with Wire((HOST, where["ports"][0]), LIMIT_S) as wire:
+                for _ in range(3):
+                    wire.run("INCR", "n")
+                    time.sleep(pause_s)
+                self.order(where, "kill", "key:n")
+            time.sleep(pause_s)
+            self.assertEqual(self.order(where, "wait", "settled"), "OK")
+            report = str(self.order(where, "report"))
+            for number, port in enumerate(where["ports"]):
+                report = report.replace(f" {port}", f" node{number}")
+            reports.add(report)
+        self.assertEqual(len(reports), 1, reports)
+        self.assertRegex(reports.pop(), r"node[123] is primary")
+
+    def test_a_program_whose_trap_never_fired_fails(self) -> None:
+        said = self.run_example(NORN_SIM, "serve", "--port", "0", "--as", "single", "--run", 'redis-cli -p "$NORN_CONTROL" on set drop-reply', code=1)
+        self.assertIn("OK", said)
 
     def test_example_for_node(self) -> None:
         install_client()

@@ -15,6 +15,8 @@ constexpr Duration kCallMax = Duration::Millis(500);
 constexpr Duration kMeetAgain = Duration::Seconds(3);
 // A primary without slots for that long is no primary on its way to become a replica.
 constexpr Duration kSlotlessMax = Duration::Seconds(3);
+// With min-replicas-to-write a primary counts a replica so soon after its copy, if it has enough at all.
+constexpr Duration kCountedWithin = Duration::Seconds(3);
 
 }  // namespace
 
@@ -52,7 +54,9 @@ void Operator::Run(env::Env& env) {
   env_ = &env;
   if (!scenario_.cluster.seed_config) Form();
   while (!AllOk()) Pause(kTurn);
-  while (BeginsInStep() && !(Missing().empty() && AllTakeWrites())) Pause(kTurn);
+  while (!Missing().empty()) Pause(kTurn);
+  const Instant counted_by = world_.now() + kCountedWithin;
+  while (BeginsInStep() && !AllTakeWrites() && world_.now() < counted_by) Pause(kTurn);
   formed_ = true;
   const auto next = [this](const Range& every) {
     return every.high == 0 ? Instant::Never() : world_.now() + Duration::Nanos(every.Draw(prng_));
@@ -152,7 +156,6 @@ std::string Operator::Missing() const {
   return "";
 }
 
-// With min-replicas-to-write a primary counts a replica a moment after its copy.
 bool Operator::AllTakeWrites() const {
   const auto counts = [](const OptionChoice& option) { return option.name.ends_with("-to-write"); };
   if (std::ranges::none_of(scenario_.node.options, counts)) return true;

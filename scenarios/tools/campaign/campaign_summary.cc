@@ -157,7 +157,8 @@ std::string CommandOf(const CampaignSummary& summary, const CampaignSession& ses
                      identity.plant.empty() ? "" : " --plant " + identity.plant);
 }
 
-std::string CampaignText(const CampaignSummary& summary, const CampaignSession& session) {
+std::string CampaignText(const CampaignSummary& summary, const CampaignSession& session,
+                         bool lists_gaps) {
   std::string text;
   for (size_t i = 0; i < summary.stories.size(); ++i) {
     const Totals& totals = summary.stories[i];
@@ -183,9 +184,9 @@ std::string CampaignText(const CampaignSummary& summary, const CampaignSession& 
   text += fmt::format("marks: {} of {} passed\n", kCovers.size() - summary.never.size(),
                       kCovers.size());
   for (const CoverRow* row : summary.never) {
-    text += fmt::format("  never {:<24} {}\n", row->id, row->summary);
+    if (lists_gaps) text += fmt::format("  never {:<24} {}\n", row->id, row->summary);
   }
-  text += InterruptionsText(summary);
+  if (lists_gaps) text += InterruptionsText(summary);
   return text + fmt::format(
                     "{} seeds finished, {} failed in {} groups; now {} in {:.1f} s, {:.2f} "
                     "seeds/s{}\n",

@@ -49,7 +49,9 @@ struct CampaignSession {
 // The command that plays the run again.
 std::string CommandOf(const CampaignSummary& summary, const CampaignSession& session,
                       const FinishedRun& run);
-std::string CampaignText(const CampaignSummary& summary, const CampaignSession& session);
+// `lists_gaps`: also each mark that was never passed, and what faults interrupted; a few seeds leave most of them open.
+std::string CampaignText(const CampaignSummary& summary, const CampaignSession& session,
+                         bool lists_gaps = true);
 std::string CampaignJson(const CampaignSummary& summary, const CampaignSession& session);
 std::string CampaignPage(const CampaignSummary& summary, const CampaignSession& session);
 

@@ -39,7 +39,8 @@ bool WriteResults(const CampaignSummary& summary, const CampaignSession& session
 int Conclude(const CampaignSummary& summary, const CampaignSession& session,
              const Conclusion& wanted) {
   const fs::path out = wanted.folder;
-  fmt::print("{}", CampaignText(summary, session));
+  fmt::print("{}", CampaignText(summary, session,
+                                wanted.require_cover || summary.all.runs >= kSeedsOfRecord));
   if (!WriteResults(summary, session, wanted.folder)) {
     fmt::print(stderr, "norn-sim: {}: result.json or index.html cannot be written\n",
                wanted.folder);

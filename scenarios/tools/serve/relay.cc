@@ -225,10 +225,10 @@ void Relay::MoveEnds(Line& line) {
   if (far == Tunnel::Far::kOpen) {
     const bool drained = line.wants_more_ || line.parsed_ == line.from_client_.size();
     if (!line.ended_ || !drained) return;
-    // What is under way may still run, and the book is to know.
+    // What is under way may still run, and the book is to know: the node closes the connection when it is through.
     if (line.tunnel_ != nullptr) {
       if (!std::exchange(line.told_end_, true)) tunnels_.ShutNear(*line.tunnel_);
-      if (!line.gone_ || !line.asked_.empty()) return;
+      return;
     }
   } else if (!line.tunnel_->received().empty() ||
              (!stepped_ && line.to_client_.size() >= Tunnel::kBytesMax)) {

@@ -120,8 +120,8 @@ TEST(Traps, ARepeatedWriteWhoseReplyWasDroppedRanTwice) {
 TEST(Traps, ARepetitionThatChangesNothingIsNone) {
   SteppedRoom room(Offer::kSingle);
   room.Order("on set drop-reply");
-  EXPECT_EQ(room.Ask(0, "SET a 1\r\n"), "<closed>");
-  EXPECT_EQ(room.Ask(0, "SET a 1\r\n"), "+OK\r\n");
+  EXPECT_EQ(room.Ask(0, "SET a 1 EX 9\r\n"), "<closed>");
+  EXPECT_EQ(room.Ask(0, "SET a 1 EX 9\r\n"), "+OK\r\n");
   EXPECT_THAT(room.Order("writes"), HasSubstr(kNothingWrong));
 }
 

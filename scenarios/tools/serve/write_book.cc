@@ -79,12 +79,14 @@ bool WriteBook::LookAt(const KeyName& key, Trail& trail, Id replied) {
   }
   trail.holder = sight->holder;
   if (ShownAt(trail.values.back().state, sight->now_ms) == sight->state) return true;
+  // SET with EX moves the deadline each time, and may be repeated all the same.
+  const bool other_value = trail.values.back().state.digest != sight->state.digest;
   Value& value = trail.values.emplace_back(Value{sight->state, {}});
   const auto oldest = std::ranges::find_if(trail.under_way, [&](const UnderWay& one) {
     return one.holder == trail.holder && !writes_.at(one.id).ran;
   });
   if (replied != 0 || oldest != trail.under_way.end())
-    Credit(value, replied != 0 ? replied : oldest->id, true);
+    Credit(value, replied != 0 ? replied : oldest->id, other_value);
   return true;
 }
 

@@ -75,7 +75,7 @@ class WriteBook {
     std::vector<KeyName> keys;
     std::optional<End> end;
     bool ran = false;    // a key changed while it was under way
-    bool alone = false;  // ... and no other write can be the cause
+    bool alone = false;  // ... in more than its deadline, and no other write can be the cause
     bool lost = false;
     bool unknown = false;
   };

@@ -1,0 +1,94 @@
+#!/usr/bin/env python3
+"""norn-sim as a newcomer meets it: the lines of server/manual/testbed.md, and files that one verb writes and another reads."""
+
+import json
+import os
+import re
+import shlex
+import subprocess
+import tempfile
+import unittest
+from xml.etree import ElementTree
+
+from harness import ROOT
+from serve_test import NORN_SIM, PLUGIN, PYTHON
+
+PAGE = os.path.join(ROOT, "server", "manual", "testbed.md")
+LIMIT_S = 600
+# The page's lines with one seed and two faults; ci/package asks about the upgrade.
+SHELL = f"""set -euo pipefail
+norn-sim() {{ if [[ $1 == whatif ]]; then set -- "$@" --seeds 1..1 --faults zone,partition --no-advice; fi; {shlex.quote(NORN_SIM)} "$@"; }}
+pytest() {{ PYTHONPATH={shlex.quote(PLUGIN)} {PYTHON} -m pytest -p pytest_norn "$@"; }}
+"""
+SMALL = ("--set", "cluster-node-timeout=500", "--set", "repl-diskless-sync-delay=0", "--seeds", "1..2", "--jobs", "2")
+
+
+class Testbed(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory(prefix="norn-testbed-")
+        self.addCleanup(folder.cleanup)
+        self.folder = folder.name
+
+    def call(self, argv, code=0):
+        env = {**os.environ, "NORN_SIM": NORN_SIM, "NORN_RELEASES": self.folder, "PYTHONDONTWRITEBYTECODE": "1", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+        done = subprocess.run(argv, cwd=self.folder, env=env, capture_output=True, text=True, timeout=LIMIT_S, check=False)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done
+
+    def sim(self, *words, code=0):
+        return self.call([NORN_SIM, *words], code)
+
+    def write(self, name, text, encoding="utf-8"):
+        with open(os.path.join(self.folder, name), "w", encoding=encoding, newline="") as file:
+            file.write(text)
+
+    def read(self, name):
+        with open(os.path.join(self.folder, name), encoding="utf-8") as file:
+            return file.read()
+
+    def test_the_lines_of_the_manual(self):
+        with open(PAGE, encoding="utf-8") as file:
+            text = re.sub(r"^```.*?^```", "", file.read(), flags=re.M | re.S)
+        lines = "\n".join(re.findall(r"^    (.*)$", text, re.M)).replace("-p 7000 ", "-p $NORN_PORT ")
+        self.write("page.sh", SHELL + lines + "\n")
+        said = self.sim("serve", "--port", "0", "--stepped", "--run", "bash page.sh").stdout
+        self.assertRegex(said, r"lost zone +5\.\d+ s \(1\)")
+        self.assertEqual(json.loads(self.read("last.json"))["nodes"], 6)
+        self.assertEqual(len(ElementTree.fromstring(self.read("out.xml")).findall(".//testcase")), 2)
+        self.assertIsNotNone(ElementTree.fromstring(self.read("run.xml")).find(".//property[@name='worst_outage_s']"))
+        self.assertRegex(said, r"seed=3 .* outage_s=5\.\d+ lost=\d+ result=pass")
+        self.assertIn("1 passed", said)
+        self.assertIn('"acknowledged":1,"unknown":0', said)
+        self.assertIn("took over", said)
+
+    def test_run_gives_the_figures_of_whatif_for_its_files(self):
+        study = json.loads(self.sim("whatif", *SMALL, "--faults", "partition,restart", "--report", "out", "--json").stdout)
+        self.assertEqual([advice["setting"] for advice in study["advice"]][-1:], ["target-sync-replicas 1"])
+        for fault in study["faults"]:
+            worst = fault["outage"]["worst"]
+            story = f"out/{fault['name']}-{worst['seed']}.toml"
+            self.write("planned.toml", self.sim("plan", story).stdout)
+            for file in (story, "planned.toml"):
+                run = json.loads(self.sim("run", file, "--json").stdout)["runs"][0]
+                self.assertAlmostEqual(run["outage_s"], worst["seconds"], delta=0.0015)
+                self.assertEqual(run["writes_lost"], fault["lost"]["all"][worst["seed"] - 1]["writes"])
+        nodes = self.sim("serve", story, "--port", "0", "--stepped", "--run", "redis-cli -p $NORN_CONTROL nodes").stdout
+        self.assertEqual([node["zone"] for node in json.loads(nodes)], list("abccab"))
+
+    def test_a_worse_cluster_fails_against_its_baseline_and_no_secret_is_written(self):
+        self.write("valkey.conf", "cluster-enabled yes\r\nrequirepass hunter2\r\nmasterauth hunter2\r\n", "utf-16")
+        ask = ("whatif", "--config", "valkey.conf", "--faults", "host", "--no-advice", "--seeds", "1..1")
+        first = self.sim(*ask, "--set", "cluster-node-timeout=500", "--json", "--report", "out")
+        self.write("last.json", first.stdout, "utf-16")
+        worse = self.sim(*ask, "--set", "cluster-node-timeout=1000", "--baseline", "last.json", "--junit", "out/junit.xml", code=1)
+        self.assertRegex(worse.stdout, r"silent host: worst outage: 1\.\d+ s with seed 1, and 0\.\d+ s in the baseline")
+        self.assertIn("requirepass", worse.stdout)
+        written = [self.read("out/" + name) for name in os.listdir(os.path.join(self.folder, "out"))]
+        self.assertNotIn("hunter2", "".join([first.stdout, first.stderr, worse.stdout, *written]))
+
+    def test_an_upgrade_without_its_engine_is_refused(self):
+        self.assertIn("norn-engine.so is missing", self.sim("whatif", "--faults", "upgrade", code=2).stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
