@@ -16,8 +16,11 @@
 #include "net/cluster/routed_links.h"
 #include "net/cluster/stop_carrier.h"
 #include "net/connection.h"
+#include "net/elastic/elastic.h"
+#include "net/elastic/kubernetes/founders.h"
 #include "net/endpoint/endpoint.h"
 #include "net/endpoint/push/feed_hub.h"
+#include "net/meter/bookkeeper.h"
 #include "net/peer/peer_pool.h"
 #include "net/sentinel/sentinel_port.h"
 #include "net/spread/spread.h"
@@ -70,7 +73,7 @@ std::string CannotListen(std::string_view address) {
 std::vector<BindAddress> PlacesOf(const config::Options& options) {
   std::vector<BindAddress> places;
   const auto add = [&](int64_t port, bool tls, std::string_view prefix) {
-    for (const std::string& word : options.bind) {
+    for (const std::string& word : prefix.empty() ? options.bind : config::EndpointBind(options)) {
       if (port == 0) return;
       BindAddress place = ParseBind(word, port);
       place.address = fmt::format("{}{}{}", tls ? kTlsPrefix : "", prefix, place.address);
@@ -119,6 +122,8 @@ NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
     spread_ = std::make_unique<Spread>(node_, *cluster_, *peer_pool_, *routed_links_);
     node_.SetSpread(*spread_);
     sentinel_ = std::make_unique<SentinelPort>(node_, *cluster_, *peer_pool_, tls_);
+    elastic_ = std::make_unique<elastic::Elastic>(node_, *cluster_, *peer_pool_);
+    cluster_->SetSteward(*elastic_);
   }
   Cluster* const of_slots = node_.state(0).slot_rules ? cluster_.get() : nullptr;
   if (of_slots != nullptr) {
@@ -128,6 +133,8 @@ NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
   snapshot_offer_ = std::make_unique<backup::SnapshotOffer>(
       node_, *replication_, cluster_ ? &cluster_->peers() : nullptr);
   node_.SetBackup(*snapshot_offer_);
+  bookkeeper_ = std::make_unique<Bookkeeper>(node_, cluster_.get(), peer_pool_.get());
+  node_.SetUsage(*bookkeeper_);
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     executors_.push_back(
         std::make_unique<PerExecutor>(node_, node_.state(i), tls_, of_slots, attendances_));
@@ -157,9 +164,11 @@ absl::Status NodeHost::Start() {
   if (spread_ != nullptr) {
     if (absl::Status shared = spread_->Load(); !shared.ok()) return shared;
   }
+  if (absl::Status s = elastic::CheckElasticOptions(node_.config().options); !s.ok()) return s;
   WarnIfOpenToAll();
   if (absl::Status tls = tls_.Apply(node_.config().options); !tls.ok()) return tls;
   if (absl::Status listening = Listen(node_.config().options); !listening.ok()) return listening;
+  metrics_.set_more_figures(process_.more_figures);
   if (absl::Status s = metrics_.Listen(node_.config().options); !s.ok()) return s;
   node_.SetHooks(NodeHooks{
       .apply_effect = [this](config::Effect effect,
@@ -175,6 +184,7 @@ absl::Status NodeHost::Start() {
   });
   if (cluster_ != nullptr) {
     if (absl::Status remembered = cluster_->Remember(); !remembered.ok()) return remembered;
+    if (absl::Status loaded = elastic_->Load(); !loaded.ok()) return loaded;
   }
   if (absl::Status started = node_.Start(); !started.ok()) return started;
   if (cluster_ != nullptr) {
@@ -183,10 +193,14 @@ absl::Status NodeHost::Start() {
   replication_->Start();
   if (cluster_ != nullptr) {
     if (absl::Status started = cluster_->Start(); !started.ok()) return started;
+    elastic_->Start();
     if (absl::Status started = sentinel_->Start(); !started.ok()) return started;
+    const cluster::Topology& view = cluster_->member()->view();
+    if (absl::Status s = elastic::StartRaisingToFounders(node_, view); !s.ok()) return s;
   }
+  bookkeeper_->Start();
   if (spread_ != nullptr) spread_->Start();
-  metrics_.OnStarted();
+  metrics_.OnStarted(cluster_.get());
   OpenDoors();
   return absl::OkStatus();
 }
@@ -204,8 +218,10 @@ void NodeHost::WarnIfOpenToAll() {
   const bool by_endpoint =
       (options.endpoint_port != 0 || options.endpoint_read_port != 0) &&
       (!options.endpoint_tls || options.tls_auth_clients != config::TlsAuthClients::kYes);
-  if (options.protected_mode || (options.port == 0 && !by_tls && !by_endpoint)) return;
-  if (std::ranges::none_of(options.bind, reaches_others)) return;
+  const bool is_open =
+      ((options.port != 0 || by_tls) && std::ranges::any_of(options.bind, reaches_others)) ||
+      (by_endpoint && std::ranges::any_of(config::EndpointBind(options), reaches_others));
+  if (options.protected_mode || !is_open) return;
   if (!acl::Find(*state.users, acl::kDefaultUser)->needs_no_password()) return;
   node_.state(0).log.Warning(
       "WARNING: protected-mode is off and the default user has no password: every machine that "
@@ -364,8 +380,10 @@ void NodeHost::StopListening() {
   if (cluster_ != nullptr) {
     replication_->sync().Seal();
     cluster_->SettleFile();
+    bookkeeper_->Stop();
     PostCall(env_.executor(), 0, [this] { cluster_->Stop(); });
     PostCall(env_.executor(), 0, [this] { sentinel_->Stop(); });
+    PostCall(env_.executor(), 0, [this] { elastic_->Stop(); });
   }
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     PostCall(env_.executor(), i, [this, i] {
@@ -401,6 +419,7 @@ absl::Status NodeHost::ApplyEffect(config::Effect effect, const config::Config& 
   }
   if (effect == config::Effect::kCluster) {
     if (absl::Status s = CheckSyncOptions(after.options); !s.ok()) return s;
+    if (absl::Status s = elastic::CheckElasticOptions(after.options); !s.ok()) return s;
     if (cluster_ != nullptr) {
       if (absl::Status s = cluster_->SwitchSync(after.options); !s.ok()) return s;
     }
@@ -429,6 +448,7 @@ void NodeHost::AcceptLoop(uint32_t executor, env::Listener* listener, Door door)
   PerExecutor& here = *executors_[executor];
   while (!here.open) here.opening.Wait(Instant::Never());
   if (door.kind != Door::Kind::kNode) endpoint_->AwaitHub();
+  if (door.kind != Door::Kind::kNode && process_.await_endpoint) process_.await_endpoint();
   const config::Options& options = node_.state(executor).options();
   LinePace pace;
   for (int64_t accepted = 1;; ++accepted) {
@@ -555,6 +575,7 @@ bool NodeHost::LogInByCertificate(Connection& connection, const std::vector<std:
     }
     if (refused == nullptr) refused = user.get();
   }
+  if (!names.empty()) ++state.stats.tls_certificates_denied;
   if (refused == nullptr) return true;
   state.log.Warning("Client {} refused: its certificate is that of the user '{}', who is off",
                     session.peer_address, refused->name());

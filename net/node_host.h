@@ -25,11 +25,15 @@
 
 namespace norn::net {
 
+namespace elastic {
+class Elastic;
+}  // namespace elastic
 namespace endpoint {
 class Endpoint;
 class FeedHub;
 class Hub;
 }  // namespace endpoint
+class Bookkeeper;
 class PeerPool;
 class RoutedLinks;
 class SentinelPort;
@@ -42,6 +46,10 @@ struct ProcessHooks {
   std::function<absl::Status(config::Effect, const config::Options& after)> apply_effect;
   std::function<void(bool replica)> on_role;  // as NodeHooks::on_role
   std::function<void()> on_end;  // nothing can call the end off any more; executor 0, must not park
+  // Parks until the endpoint may accept its first client. Any executor.
+  std::function<void()> await_endpoint = {};
+  // Returns lines as of INFO, for the metrics. Executor 0; may park.
+  std::function<std::string()> more_figures = {};
 };
 
 class NodeHost {
@@ -63,10 +71,14 @@ class NodeHost {
   // called the end off, and may be told again. `again`: by a second signal, which waits for replicas, but for nothing else. Requires: called from a fiber. Parks.
   bool Stop(StopSignal signal, bool again = false);
 
+  // As /ready says. Executor 0; may park.
+  bool IsReady() { return metrics_.Ready().status == HttpResponse().status; }
+
   Node& node() { return node_; }
   Replication& replication() { return *replication_; }
   // Null: cluster-enabled is no.
   Cluster* cluster() { return cluster_.get(); }
+  elastic::Elastic* elastic() { return elastic_.get(); }
 
  private:
   // By which port a client comes.
@@ -147,10 +159,12 @@ class NodeHost {
   std::unique_ptr<PeerPool> peer_pool_;
   std::unique_ptr<RoutedLinks> routed_links_;
   std::unique_ptr<Spread> spread_;
+  std::unique_ptr<Bookkeeper> bookkeeper_;
   std::unique_ptr<StopCarrier> stop_carrier_;
   std::unique_ptr<endpoint::Endpoint> endpoint_;
   std::unique_ptr<endpoint::FeedHub> feed_hub_;
   std::unique_ptr<SentinelPort> sentinel_;
+  std::unique_ptr<elastic::Elastic> elastic_;
   MetricsServer metrics_{node_, tls_, MakeEntrance()};
   std::vector<Attendance*> attendances_;  // of executors_
   std::vector<std::unique_ptr<PerExecutor>> executors_;

@@ -31,6 +31,7 @@
 #include "engine/config/config.h"
 #include "engine/env/env.h"
 #include "engine/keyspace/keyspace.h"
+#include "engine/meter/usage.h"
 #include "engine/pubsub/invalidations.h"
 #include "engine/pubsub/monitors.h"
 #include "engine/pubsub/pubsub.h"
@@ -41,6 +42,8 @@ class AccessControl;
 class BackupControl;
 class SpreadControl;
 class PeerLinks;
+class UsageControl;
+struct InexactSet;
 
 // What else holds writes back, as bits. Each lets go of its own hold only: neither CLIENT UNPAUSE nor a failover that is over lets
 // clients write while the node ends.
@@ -74,11 +77,13 @@ struct NodeStats {
   PersistenceStats persistence;
   ScriptStats scripts;
   ReplicationStats replication;
-  ExecutorStats totals;         // summed over executors
-  KeyspaceStats keyspace;       // summed over shards (keyspace.h)
-  std::vector<DbStats> dbs;     // by database index, summed over shards
-  SumsByType named;             // values of types that name themselves
-  uint64_t active_threads = 0;  // whose clients send requests
+  ExecutorStats totals;                          // summed over executors
+  KeyspaceStats keyspace;                        // summed over shards (keyspace.h)
+  std::vector<DbStats> dbs;                      // by database index, summed over shards
+  SumsByType named;                              // values of types that name themselves
+  meter::UsageByUser usage;                      // on this node, since its start
+  std::optional<meter::UsageByUser> usage_sums;  // UsageControl::KnownSums
+  uint64_t active_threads = 0;                   // whose clients send requests
   uint64_t connected_clients = 0;
   uint64_t endpoint_clients = 0;
   uint64_t endpoint_links = 0;    // from the endpoints of other nodes
@@ -110,6 +115,7 @@ struct NodeStats {
   uint64_t used_memory_bytes = 0;  // dataset + tables + client buffers + the engine's own
   uint64_t used_memory_peak_bytes = 0;
   uint64_t startup_memory_bytes = 0;
+  uint8_t write_holds = 0;                // bits of WriteHold
   std::optional<int64_t> shutdown_in_ms;  // while the end waits for replicas: at most so long
   double instantaneous_ops_per_s = 0;
   double instantaneous_input_kbps = 0;
@@ -159,6 +165,8 @@ class NodeControl {
   virtual std::string_view run_id() = 0;        // 40 hexadecimal characters
   virtual std::string ListeningPortText() = 0;  // the TCP port in use
   virtual const HostFacts& host() = 0;
+  // Logs each of them that this node has not logged yet (inexact_arguments.h). Never parks.
+  virtual void WarnOnce(const InexactSet&) {}
   // Returns a budget on the node's memory, for the current executor. Handlers use it through command_budget.h. Never parks.
   virtual std::unique_ptr<RequestBudget> NewBudget() { return std::make_unique<RequestBudget>(); }
 
@@ -194,6 +202,7 @@ class NodeControl {
   // Returns true if the message waits for a commit, and is published later. Requires the token of the channel's shard. Never parks.
   virtual bool HoldMessage(Session&, const ChannelMessage&) { return false; }
   virtual AccessControl& access() = 0;                 // access_control.h
+  virtual UsageControl* usage() { return nullptr; }    // usage_control.h; null: there is none
   virtual BackupControl* backup() { return nullptr; }  // backup_control.h; null: there is none
   virtual ReplicationControl& replication() = 0;       // replication_control.h
   virtual MigrationControl& migration() = 0;  // of the current executor; migration_control.h

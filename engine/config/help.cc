@@ -58,7 +58,7 @@ std::string Wrap(std::string_view text, std::string_view indent) {
   return lines;
 }
 
-std::string Entry(const Row& row) {
+std::string ConfigEntry(const Row& row) {
   std::string entry = "\n# " + Wrap(Doc(row), "# ");
   if (!row.alias.empty()) entry += fmt::format("# Also known as {}.\n", row.alias);
   const std::vector<RewriteLine> lines = RewriteLines(row, Defaults());
@@ -93,6 +93,7 @@ constexpr std::string_view kUsage =
        norn-server --print-config    print a configuration file with every option at its default
        norn-server --backup HOST:PORT FOLDER     save a cluster or server as of one moment
        norn-server --restore HOST:PORT FOLDER    load that into an empty one of any size
+       norn-server --compare OLD NEW  say what would differ if norn at NEW replaced the server at OLD
        norn-server --check PATH      check a snapshot, append-only log or backup: a file or folder
        norn-server --repair PATH     check it, and cut off the damage that prevents a start
        norn-server --check-system    report settings of this machine that limit or slow a server
@@ -108,6 +109,8 @@ Examples:
 
 Write an option as "name value" in a file, or as "--name value" on the command line. The last value wins,
 and the command line is read after the file. CONFIG SET changes most options at run time.
+A variable such as NORN_MAXMEMORY_POLICY sets an option that neither names, and NORN_REQUIREPASS_FILE
+reads one from a file.
 Options marked (no effect) are accepted so that a valkey.conf loads.
 CONFIG SET at an endpoint-port changes those marked (shared) on all nodes of a cluster.
 )";
@@ -126,7 +129,7 @@ std::string DefaultFile() {
       "# norn {}: every option at its default. Sizes take a unit: 1k is 1000 bytes, 1kb is 1024,\n"
       "# and so with m and g. A line starting with '#' is a comment.\n",
       kVersion);
-  return head + ByGroup("\n################ {} ################\n", Entry);
+  return head + ByGroup("\n################ {} ################\n", ConfigEntry);
 }
 
 }  // namespace norn::config

@@ -13,6 +13,8 @@
 #include "engine/command/table.h"
 #include "engine/families/server/modules.h"
 
+#include "engine/base/number.h"
+
 namespace norn {
 namespace {
 
@@ -136,6 +138,19 @@ constexpr Row kRows[] = {
     {"cluster_shared_unapplied", "norn_cluster_shared_unapplied", kGauge, "Shared records that this node cannot put into force."},
     {"cluster_shared_last_save_status", "norn_cluster_shared_last_save_ok", kGauge, "0: this node cannot store the shared records."},
     {"cluster_shared_failed_changes", "norn_cluster_shared_failed_changes", kCounter, "Changes through this endpoint that other nodes refused or did not confirm."},
+    {"elastic_controller", "norn_elastic_controller", kGauge, "1: this node is the controller, and has the other figures of norn_elastic."},
+    {"elastic_shards", "norn_elastic_shards", kGauge, "Shards that have slots."},
+    {"elastic_shards_wanted", "norn_elastic_shards_wanted", kGauge, "Shards that the controller works towards."},
+    {"elastic_shards_most", "norn_elastic_shards_max", kGauge, "The most shards that elastic-shards allows."},
+    {"elastic_nodes", "norn_elastic_nodes", kGauge, "Nodes that are up and may have roles."},
+    {"elastic_nodes_wanted", "norn_elastic_nodes_wanted", kGauge, "Nodes that the wanted shards and their witness need."},
+    {"elastic_replicas_missing", "norn_elastic_replicas_missing", kGauge, "Replicas that are absent or still copying."},
+    {"elastic_capacity_percent", "norn_elastic_capacity_ratio", kGauge, "Use as a share of what the most shards take before they would have to grow.", 1e-2},
+    {"elastic_hot_slot", "norn_elastic_hot_slot", kGauge, "A slot that is too large or too busy for one shard; -1: none."},
+    {"elastic_provider_failing", "norn_elastic_provider_failing", kGauge, "1: the provider does not answer, or refuses nodes."},
+    {"elastic_steps", "norn_elastic_steps", kCounter, "Steps that this node has taken as the controller."},
+    {"elastic_steps_failed", "norn_elastic_steps_failed", kCounter, "Steps that were refused or got no answer."},
+    {"elastic_slots_moved", "norn_elastic_slots_moved", kCounter, "Slots that this node has ordered to move."},
     {"cluster_known_nodes", "norn_cluster_known_nodes", kGauge, "Members of the cluster."},
     {"cluster_size", "norn_cluster_shards", kGauge, "Primaries that own slots."},
     {"cluster_current_epoch", "norn_cluster_epoch", kGauge, "The greatest epoch seen; it grows with each failover."},
@@ -148,6 +163,9 @@ constexpr Row kRows[] = {
     {"sentinel_clients", "norn_sentinel_clients", kGauge, "Connections to sentinel-port."},
     {"sentinel_commands", "norn_sentinel_commands", kCounter, "Commands that came to sentinel-port."},
     {"sentinel_failovers", "norn_sentinel_failovers", kCounter, "Failovers that SENTINEL FAILOVER started here."},
+    {"local_nodes", "norn_local_nodes", kGauge, "Nodes that this process keeps running (elastic-provider local)."},
+    {"local_nodes_running", "norn_local_nodes_running", kGauge, "Of these: with a process now."},
+    {"local_node_restarts", "norn_local_node_restarts", kCounter, "Processes of nodes that ended unasked."},
     {"slot_migrations_done", "norn_slot_migrations", kCounter, "Slot migrations that completed."},
     {"slot_migrations_failed", "norn_slot_migrations_failed", kCounter, "Slot migrations that failed."},
 };
@@ -168,6 +186,30 @@ Fields FieldsOf(std::string_view text) {
     if (colon != std::string_view::npos) fields[line.substr(0, colon)] = line.substr(colon + 1);
   }
   return fields;
+}
+
+bool Says(const Fields& fields, std::string_view name, std::string_view value) {
+  const auto found = fields.find(name);
+  return found != fields.end() && found->second == value;
+}
+
+// The reasons that both probes have, around those of one.
+std::string ReasonsAround(const Readiness& node, std::string_view own) {
+  const Fields replication = FieldsOf(node.replication);
+  std::string reasons;
+  if (node.loading) reasons += "loading the data\n";
+  if (node.rebuilding) reasons += "rebuilding search indexes\n";
+  if (replication.contains("master_link_status") &&
+      !Says(replication, "master_link_status", "up")) {
+    reasons += "not connected to the primary\n";
+  }
+  if (Says(FieldsOf(node.cluster), "cluster_routes_known", "0")) {  // endpoint-only
+    reasons += "the routes are not known\n";
+  }
+  reasons += own;
+  if (node.behind) reasons += "catching up with the cluster's users and settings\n";
+  if (node.shutting_down) reasons += "shutting down\n";
+  return reasons;
 }
 
 std::optional<double> ValueOf(std::string_view text) {
@@ -220,6 +262,24 @@ void AddErrors(const InfoFacts& facts, Exposition& out) {
   out.Family("norn_errors", kCounter, "Error replies by their first word.");
   for (const auto& [code, count] : facts.stats.totals.errors) {
     out.Sample(static_cast<double>(count), {{"code", code}});
+  }
+}
+
+void AddUsage(const NodeStats& stats, Exposition& out) {
+  out.Family("norn_node_user_units", kCounter,
+             "Units that a user has consumed on this node since its start.");
+  for (const auto& [user, usage] : stats.usage) out.Sample(usage.units(), {{"user", user}});
+  if (!stats.usage_sums) return;
+  out.Family("norn_user_units", kCounter, "Units that a user has consumed in the whole cluster.");
+  for (const auto& [user, usage] : *stats.usage_sums) out.Sample(usage.units(), {{"user", user}});
+  out.Family("norn_user_commands", kCounter, "Commands of a user in the whole cluster.");
+  for (const auto& [user, usage] : *stats.usage_sums) {
+    out.Sample(static_cast<double>(usage.commands), {{"user", user}});
+  }
+  out.Family("norn_user_delayed_seconds", kCounter,
+             "Time in which a user's rate held clients back, summed over the cluster's threads.");
+  for (const auto& [user, usage] : *stats.usage_sums) {
+    out.Sample(static_cast<double>(usage.delayed_us) / 1e6, {{"user", user}});
   }
 }
 
@@ -300,8 +360,9 @@ void AddReplicas(const Fields& fields, Exposition& out) {
 std::string AllFields(const InfoFacts& facts) {
   constexpr std::string_view kModules[] = {"modules"};
   return ModuleFigures(facts.stats.named, kModules) +
-         InfoText(facts, ~(Bit(InfoSection::kCommandStats) | Bit(InfoSection::kErrorStats) |
-                           Bit(InfoSection::kLatencyStats) | Bit(InfoSection::kKeyspace)));
+         InfoText(facts, ~(Bit(InfoSection::kClusterInfo) | Bit(InfoSection::kCommandStats) |
+                           Bit(InfoSection::kErrorStats) | Bit(InfoSection::kLatencyStats) |
+                           Bit(InfoSection::kUsage) | Bit(InfoSection::kKeyspace)));
 }
 
 }  // namespace
@@ -316,28 +377,34 @@ std::string NodeMetrics(const InfoFacts& facts, std::string_view more_info, Metr
   AddDatabases(facts, out);
   AddReplicas(fields, out);
   AddErrors(facts, out);
+  AddUsage(facts.stats, out);
   AddCommands(facts, out);
   return out.Take();
 }
 
 std::string WhyNotReady(const Readiness& node) {
-  const Fields replication = FieldsOf(node.replication);
   const Fields cluster = FieldsOf(node.cluster);
+  const bool is_down = cluster.contains("cluster_state") && !Says(cluster, "cluster_state", "ok") &&
+                       !cluster.contains("cluster_routes_known");
+  return ReasonsAround(node, is_down ? "the cluster does not serve\n" : "");
+}
+
+std::string WhyNotInStep(const Readiness& node) {
+  const Fields replication = FieldsOf(node.replication);
   std::string reasons;
-  if (node.loading) reasons += "loading the data\n";
-  if (node.rebuilding) reasons += "rebuilding search indexes\n";
-  const auto link = replication.find("master_link_status");
-  if (link != replication.end() && link->second != "up")
-    reasons += "not connected to the primary\n";
-  const auto state = cluster.find("cluster_state");
-  if (const auto routes = cluster.find("cluster_routes_known"); routes != cluster.end()) {
-    if (routes->second != "1") reasons += "the routes are not known\n";  // endpoint-only
-  } else if (state != cluster.end() && state->second != "ok") {
-    reasons += "the cluster does not serve\n";
+  if (Says(FieldsOf(node.cluster), "cluster_slots_assigned", "0")) {
+    reasons += "not yet in a cluster\n";
+  } else if (node.awaits_role) {
+    reasons += "waiting for a role in a shard that lacks a node\n";
   }
-  if (node.behind) reasons += "catching up with the cluster's users and settings\n";
-  if (node.shutting_down) reasons += "shutting down\n";
-  return reasons;
+  if (Says(replication, "sync_state", "may-lack-writes")) reasons += "its data may lack writes\n";
+  if (Says(replication, "sync_state", "replica") && Says(replication, "sync_member", "0")) {
+    const auto members = replication.find("sync_replicas");
+    if (members != replication.end() && ParseInt64(members->second) < node.joins_set_below) {
+      reasons += "not yet in the in-sync set\n";
+    }
+  }
+  return ReasonsAround(node, reasons);
 }
 
 }  // namespace norn

@@ -8,6 +8,7 @@
 #include "engine/base/check.h"
 #include "engine/base/hash.h"
 #include "engine/base/plant.h"
+#include "engine/command/inexact_arguments.h"
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/deletion_word.h"
 #include "engine/shard/gather.h"
@@ -16,6 +17,7 @@
 #include "engine/shard/room.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/script_home.h"
+#include "engine/shard/shared_sum.h"
 #include "engine/shard/subscriptions.h"
 #include "engine/shard/token_set.h"
 #include "engine/shard/transaction.h"
@@ -196,6 +198,23 @@ std::unique_ptr<RequestBudget> Node::NewBudget() {
   return std::make_unique<RequestMemory>(Here().state);
 }
 
+void Node::WarnOnce(const InexactSet& used) {
+  if (used.empty()) return;
+  env::Executor& executor = env_.executor();
+  InexactSet fresh;
+  for (uint64_t seen = LoadWord(executor, &warned_);;) {
+    fresh.bits = used.bits & ~seen;
+    if (fresh.empty()) return;
+    const uint64_t found = executor.CompareAndSwap(&warned_, seen, seen | fresh.bits);
+    if (std::exchange(seen, found) == found) break;
+  }
+  for (const InexactRow& row : kInexactRows) {
+    if (!fresh.Has(row.id)) continue;
+    Here().state.log.Warning("Accepted, but not carried out as written: {}. {}", row.argument,
+                             row.effect);
+  }
+}
+
 // Whoever changes the configuration holds every token.
 void Node::AdoptConfig(const config::Config& config) {
   OnEveryExecutor(env_.executor(), executor_count(), [&](uint32_t i) {
@@ -216,7 +235,8 @@ void Node::ApplyToEngine(PerExecutor& here) {
   here.adopted_policy = options.maxmemory_policy;
   here.state.key_events.set_wanted(options.notify_keyspace_events);
   here.state.scripts->SetInsecureApi(options.lua_enable_insecure_api);
-  const bool counts = HasSlotRules(options) && options.cluster_slot_stats_enabled;
+  const bool counts =
+      HasSlotRules(options) && (options.cluster_slot_stats_enabled || options.elastic_shards.on());
   if (counts != (here.state.slot_counters != nullptr)) {
     here.state.slot_counters = counts ? std::make_unique<SlotCounters>() : nullptr;
   }

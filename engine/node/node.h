@@ -89,6 +89,9 @@ class Node : public NodeControl {
   // Before the first connection; it outlives the node's use of it.
   void SetBackup(BackupControl& backup) { backup_ = &backup; }
   BackupControl* backup() override { return backup_; }
+  // Likewise.
+  void SetUsage(UsageControl& usage) { usage_ = &usage; }
+  UsageControl* usage() override { return usage_; }
   // Executor 0.
   SnapshotWriter& snapshots() { return *snapshots_; }
   persist::RdbEncodeOptions SnapshotEncodeOptions() const { return persistence_->EncodeOptions(); }
@@ -164,6 +167,7 @@ class Node : public NodeControl {
   Monitors& monitors() override { return *monitors_; }
   ReplicationControl& replication() override { return *replication_; }
   std::unique_ptr<RequestBudget> NewBudget() override;
+  void WarnOnce(const InexactSet& used) override;
   MigrationControl& migration() override { return *migration_[env_.executor().Current()]; }
   ClusterControl* cluster() override { return cluster_; }
   PeerLinks* peers() override { return peers_; }
@@ -221,6 +225,7 @@ class Node : public NodeControl {
   HostFacts host_;
   NodeHooks hooks_;
   BackupControl* backup_ = nullptr;
+  UsageControl* usage_ = nullptr;
   SpreadControl* spread_ = nullptr;
   ReplicationControl* replication_ = nullptr;
   std::vector<MigrationControl*> migration_;
@@ -241,6 +246,7 @@ class Node : public NodeControl {
   std::vector<std::unique_ptr<PerExecutor>> executors_;
   std::vector<ExecutorState*> states_;
   std::unique_ptr<IndexService> indexes_;
+  env::SharedWord warned_ = {};  // the bits of an InexactSet
   ClientMemory client_memory_;
   TrackingLimit tracking_limit_;
   std::unique_ptr<NodeClients> clients_;

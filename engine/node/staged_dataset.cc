@@ -8,6 +8,7 @@
 #include "engine/base/status.h"
 #include "engine/command/table.h"
 #include "engine/node/index_records.h"
+#include "engine/persist/foreign_types.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/room.h"
 #include "engine/shard/routing.h"
@@ -19,6 +20,8 @@ namespace {
 
 // Commands or reads between two looks whether others want the executor.
 constexpr Knob kAppliedAtOnce("load-turn-commands", 256);
+// So many slow commands could keep a liveness probe waiting until the node is killed, at every start.
+constexpr Duration kLoadTurnMax = Duration::Millis(20);
 // Of a node that reads a log, whatever `databases` is today.
 constexpr int64_t kLoggedDatabases = 1024;
 
@@ -177,6 +180,9 @@ absl::Status StagedDataset::CheckDatabases() const {
 absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
   const Resolved resolved = Resolve(words);
   if (resolved.spec == nullptr || resolved.unknown_subcommand) {
+    const std::string why = persist::WhyForeignWrite(words);
+    if (!why.empty())
+      return absl::InvalidArgumentError(fmt::format("unknown command '{}': {}", words[0], why));
     return absl::InvalidArgumentError(fmt::format("unknown command '{}'", words[0]));
   }
   const CommandSpec& spec = *resolved.spec;
@@ -193,8 +199,9 @@ absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
   CommandRef command{
       .spec = &spec, .words = words.data(), .word_count = static_cast<uint32_t>(words.size())};
   RouteToOneShard(command, state_->view());
-  if (applied_++ % kAppliedAtOnce.value() == 0) {
+  if (applied_++ % kAppliedAtOnce.value() == 0 || state_->env.clock().Now() >= turn_ends_) {
     state_->env.executor().Yield();
+    turn_ends_ = state_->env.clock().Now() + kLoadTurnMax;
     runner_->RestartClock();
   }
   replies_.Clear();

@@ -7,6 +7,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/number.h"
+#include "engine/base/status.h"
 #include "engine/keyspace/access.h"
 
 namespace norn::persist {
@@ -71,6 +72,11 @@ absl::Status CheckSnapshotDatabase(DbIndex db, uint32_t count) {
       fmt::format("the snapshot has keys in database {}, this server has {} databases; raise the "
                   "option `databases`, in a cluster `cluster-databases`",
                   db.value, count));
+}
+
+bool IsLackOfDatabases(const absl::Status& status) {
+  return absl::IsFailedPrecondition(status) &&
+         MessageOf(status).find(" databases; raise the option") != std::string_view::npos;
 }
 
 absl::Status RdbLoader::OnDb(DbIndex db) {

@@ -83,7 +83,13 @@ struct Context {
     kAsync = 1 << 5,  // CLIENT DURABILITY ASYNC
     kImportSource = 1 << 6,
     kOfNode = 1 << 7,  // it has all rights, whatever `user` says
+    kBilledAsPart = 1 << 8,
+    kNotBilled = 1 << 9,
   };
+  // Two bits of the flags hold the client's library.
+  static constexpr int kLibraryShift = 8;
+
+  ClientLibrary library() const { return static_cast<ClientLibrary>(flags >> kLibraryShift & 3); }
 
   bool operator==(const Context&) const = default;
   static uint32_t FlagsOf(const Session& session);

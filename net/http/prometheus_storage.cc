@@ -37,10 +37,23 @@ constexpr Duration kRemoteReadTime = Duration::Seconds(60);
 bool IsBoundForClients(const config::Options& options, std::string_view address) {
   const int64_t port = ParseInt64(address.substr(address.rfind(':') + 1)).value_or(0);
   const std::string any = AddressText(address.starts_with('[') ? "::" : "0.0.0.0", port);
-  return std::any_of(options.bind.begin(), options.bind.end(), [&](const std::string& word) {
+  const auto covers = [&](const std::string& word) {
     const std::string bound = ParseBind(word, port).address;
     return bound == address || bound == any;
-  });
+  };
+  return std::ranges::any_of(options.bind, covers) ||
+         (options.endpoint_port != 0 && std::ranges::any_of(options.endpoint_bind, covers));
+}
+
+// Returns whether a Content-Type names no message, or that of the path in protocol version 1.
+bool NamesMessageOfPath(std::string_view type, std::string_view path) {
+  constexpr std::string_view kParameter = "proto=";
+  const size_t at = Lower(type).find(kParameter);
+  if (at == std::string::npos) return true;
+  std::string_view name = type.substr(at + kParameter.size());
+  if (name.starts_with('"')) name.remove_prefix(1);
+  return name.substr(0, name.find_first_of("\"; \t")) ==
+         (path == kRemoteWritePath ? "prometheus.WriteRequest" : "prometheus.ReadRequest");
 }
 
 void CheckRemoteRequest(const HttpCall& call) {
@@ -54,13 +67,15 @@ void CheckRemoteRequest(const HttpCall& call) {
   }
   if (request.method != "POST") throw HttpError{405, "POST only"};
   const std::string_view type = request.Header("content-type");
-  if (!type.starts_with("application/x-protobuf") ||
-      type.find("write.v2") != std::string_view::npos) {
+  if (!type.starts_with("application/x-protobuf") || !NamesMessageOfPath(type, request.path)) {
     throw HttpError{415, "the body must be application/x-protobuf, of protocol version 1"};
   }
   const std::string_view encoding = request.Header("content-encoding");
   if (!encoding.empty() && !WordIs(encoding, "snappy")) {
     throw HttpError{415, "the body must be compressed with snappy"};
+  }
+  if (const auto other = request.OtherParameter({"prefix", "retention", "db"})) {
+    throw HttpError{400, "the URL takes prefix, retention and db, but not " + QuoteWord(*other)};
   }
 }
 

@@ -100,8 +100,8 @@ std::optional<HttpRequest> HttpRequest::Parse(std::string_view head) {
   return HttpRequest{method, path, target, head, line.ends_with("1.0")};
 }
 
-std::string_view HttpRequest::Header(std::string_view name) const {
-  for (std::string_view rest = headers; !rest.empty();) {
+std::string_view HttpHeader(std::string_view lines, std::string_view name) {
+  for (std::string_view rest = lines; !rest.empty();) {
     std::string_view value = CutHttpPart(rest, "\r\n");
     if (!WordIs(CutHttpPart(value, ":"), name)) continue;
     value.remove_prefix(std::min(value.find_first_not_of(" \t"), value.size()));
@@ -116,6 +116,17 @@ std::string HttpRequest::Parameter(std::string_view name) const {
     if (CutHttpPart(value, "=") == name) return PercentDecoded(value);
   }
   return {};
+}
+
+std::optional<std::string_view> HttpRequest::OtherParameter(
+    std::initializer_list<std::string_view> known) const {
+  for (std::string_view rest = query; !rest.empty();) {
+    std::string_view pair = CutHttpPart(rest, "&");
+    if (pair.empty()) continue;
+    const std::string_view name = CutHttpPart(pair, "=");
+    if (std::ranges::count(known, name) == 0) return name;
+  }
+  return std::nullopt;
 }
 
 std::optional<HttpRequest::Login> HttpRequest::BasicLogin() const {

@@ -2,20 +2,26 @@
 // The head of an HTTP/1 request, a body in chunks, and a response. Pure.
 
 #include <cstdint>
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
 
 namespace norn::net {
 
+// Returns the value of a header among the lines of a head, or "". `name` is in lower case.
+std::string_view HttpHeader(std::string_view lines, std::string_view name);
+
 // Views of the bytes before the empty line.
 struct HttpRequest {
   static std::optional<HttpRequest> Parse(std::string_view head);
 
-  // Returns the value of a header, or "". `name` is in lower case.
-  std::string_view Header(std::string_view name) const;
+  std::string_view Header(std::string_view name) const { return HttpHeader(headers, name); }
   // Returns the decoded value of a parameter of the query, or "".
   std::string Parameter(std::string_view name) const;
+  // Returns the name of the first parameter that is none of these.
+  std::optional<std::string_view> OtherParameter(
+      std::initializer_list<std::string_view> known) const;
 
   struct Login {
     std::string user;

@@ -78,6 +78,9 @@ Drawn Draw(const Scenario& scenario, const faults::PrngOf& prng_of) {
     }
     if (!scenario.cluster.layout.empty()) Place(scenario.cluster.layout, drawn);
     drawn.replicas = drawn.layout().nodes() - 1;
+    if (scenario.fleet.enabled()) {
+      drawn.replicas = static_cast<size_t>(scenario.fleet.machines + scenario.fleet.neighbours) - 1;
+    }
     drawn.replicas += static_cast<size_t>(draw("proxies", scenario.drill.proxies));
   }
   drawn.replica_options = drawn.options;

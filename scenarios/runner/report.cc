@@ -35,8 +35,9 @@ constexpr DiskRow kDiskRows[] = {
 }  // namespace
 
 std::string ResultLine(const RunResult& result, double wall_s) {
-  std::string line = fmt::format("seed={} hash={:016x} virtual_s={:.1f} wall_s={:.2f} events={} ",
-                                 result.seed, result.hash, result.virtual_s, wall_s, result.events);
+  std::string line =
+      fmt::format("seed={} hash={:016x} virtual_s={:.1f} wall_s={:.2f} events={}{} ", result.seed,
+                  result.hash, result.virtual_s, wall_s, result.events, result.script.figures);
   if (result.outages_measured > 0) line += fmt::format("outage_s={:.3f} ", OutageSeconds(result));
   if (CountsLosses(result)) line += fmt::format("lost={} ", result.writes_lost);
   return line + "result=" + (result.passed() ? "pass" : "FAIL check=" + result.failed_check);

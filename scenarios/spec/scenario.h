@@ -56,7 +56,8 @@ struct ClientSection {
 
   // What typed commands do without (DrawnFormFlag).
   uint8_t without() const {
-    return static_cast<uint8_t>((newer_commands ? 0 : kNewer) | (module_commands ? 0 : kModule));
+    return static_cast<uint8_t>((newer_commands ? 0 : kNewer | kOfRedis8) |
+                                (module_commands ? 0 : kModule));
   }
 };
 
@@ -132,6 +133,18 @@ struct DrillSection {
   bool enabled() const { return !kind.empty(); }
 };
 
+// The machines of a cluster whose controller is on, for the drill `script` (scenarios/drills/fleet); `machines` 0: none.
+struct FleetSection {
+  int64_t machines = 0;
+  Range arrival_ns{1'000'000'000, 1'000'000'000};
+  bool founds = false;     // the first nodes start empty, and found the cluster
+  int64_t neighbours = 0;  // nodes of another cluster
+  int64_t link_bytes_per_second = 0;
+  int64_t value_bytes = 8192;
+  int64_t rest_within_ns = 60'000'000'000;
+  bool enabled() const { return machines > 0; }
+};
+
 // How a cluster's run ends.
 enum class Ending : uint8_t {
   kHealAll,
@@ -195,6 +208,7 @@ struct Scenario {
   UpgradeSection upgrade;
   EndingSection ending;
   DrillSection drill;
+  FleetSection fleet;
   int64_t weights[kFamilies] = {};
   faults::FaultRules faults{};
   faults::Budget budget;  // of what is drawn by those rules
@@ -202,6 +216,14 @@ struct Scenario {
   std::optional<faults::FaultPlan> plan;
   int64_t seed = 1;  // when nobody asks for another
 
+  // kNoted if the story has nodes of earlier releases, which keep only a part of what such commands do; else 0.
+  uint8_t NotedForms() const {
+    bool has_releases = upgrade.enabled();
+    for (const OptionChoice& option : node.options) has_releases |= option.name == "release";
+    return has_releases ? kNoted : 0;
+  }
+  // What typed commands do without (DrawnFormFlag).
+  uint8_t UndrawnForms() const { return clients.without() | NotedForms(); }
   bool HasFault(FaultKind kind) const {
     return plan ? faults::KindsOf(*plan)[static_cast<size_t>(kind)]
                 : faults[static_cast<size_t>(kind)].enabled();

@@ -521,6 +521,7 @@ std::string Contradiction(const Scenario& scenario) {
   const std::string layout = scenario.cluster.layout.empty() ? "" : LayoutContradiction(scenario);
   if (!layout.empty()) return layout;
   if (scenario.drill.enabled()) return DrillContradiction(scenario);
+  if (scenario.fleet.enabled()) return "fleet: is for the drill script in a cluster";
   const bool any_weight = std::any_of(std::begin(scenario.weights), std::end(scenario.weights),
                                       [](int64_t weight) { return weight > 0; });
   if (scenario.clients.count.high > 0 && !any_weight) {

@@ -16,8 +16,10 @@ inline constexpr CommandSpec kClusterRows[] = {
     {"clusterscan", -2, kReadonly | kTouchesArbitraryKeys, "keyspace", "idx:1>range:0:1:0(NOT_KEY)", Placement::kAllShards, handlers::Cluster<ClusterOrder::kScan>, "cluster", "9.1.0", "O(1) for each call, O(N) for a whole iteration, N the keys of the cluster", "Iterates over the keys of a cluster.", "cursor:string [pattern:pattern=MATCH] [count:integer=COUNT] [type:string=TYPE] [slot:integer=SLOT]", "nondeterministic_output,request_policy:special,response_policy:special"},
     {"nodeauth", -3, kAdmin | kNoScript | kLoading | kStale | kNoAuth | kNoMulti | kAllowBusy, "", "", Placement::kHome, handlers::NodeAuth, "cluster", "9.1.0", "O(1)", "Logs in another node of the cluster; internal.", "step:string argument:string...", "", {}, {}, nullptr, nullptr, handlers::IsSecretOfNodeAuth},
     {"nodeshare", -2, kAdmin | kNoScript | kLoading | kStale | kNoMulti | kAllowBusy, "", "", Placement::kHome, handlers::NodeShare, "cluster", "9.1.0", "O(N), N the bytes of the request", "Exchanges users and settings with another node of the cluster; internal.", "piece:string...", "", {}, {}, nullptr, nullptr, handlers::IsSecretOfNodeShare},
+    {"nodeusage", 2, kAdmin | kNoScript | kLoading | kStale | kNoMulti | kAllowBusy, "", "", Placement::kHome, handlers::NodeUsage, "cluster", "9.1.0", "O(N), N the bytes of the request", "Exchanges what users have consumed with another node of the cluster; internal.", "request:string", "", {}, {}, nullptr, nullptr, handlers::IsSecretOfNodeShare},
     {"readonly", 1, kFast | kLoading | kStale, "connection", "", Placement::kHome, handlers::ReadOnly, "cluster", "3.0.0", "O(1)", "Enables read-only queries at a replica.", ""},
     {"readwrite", 1, kFast | kLoading | kStale, "connection", "", Placement::kHome, handlers::ReadWrite, "cluster", "3.0.0", "O(1)", "Disables read-only queries at a replica.", ""},
+    {"trimslots", -5, kWrite | kEveryDb | kWholeDbs, "keyspace,dangerous", "", Placement::kAllShards, handlers::TrimSlots, "cluster", "8.4.0", "O(N), N the keys of the slots", "Deletes the keys of hash slots that the node does not serve.", "ranges:block(numranges:integer slots:block(startslot:integer endslot:integer)...)=RANGES"},
 };
 
 // The subcommands of one container stand together.
@@ -30,7 +32,9 @@ inline constexpr CommandSpec kClusterSubcommandRows[] = {
     {"cluster|countkeysinslot", 3, kStale | kShowsData, "", "", Placement::kAllShards, handlers::Cluster<ClusterOrder::kCountKeysInSlot>, "cluster", "3.0.0", "O(1)", "Returns the number of keys in a hash slot.", "slot:integer"},
     {"cluster|delslots", -3, kNoAsyncLoading | kAdmin | kStale | kTakesTokens, "", "", Placement::kHome, handlers::Cluster<ClusterOrder::kDelSlots>, "cluster", "3.0.0", "O(N), N the slots given", "Unassigns hash slots.", "slot:integer..."},
     {"cluster|delslotsrange", -4, kNoAsyncLoading | kAdmin | kStale | kTakesTokens, "", "", Placement::kHome, handlers::Cluster<ClusterOrder::kDelSlotsRange>, "cluster", "7.0.0", "O(N), N the slots of the ranges", "Unassigns ranges of hash slots.", "range:block(start-slot:integer end-slot:integer)..."},
+    {"cluster|elastic", -3, kAdmin | kNoScript | kLoading | kStale | kNoMulti | kAllowBusy, "", "", Placement::kHome, handlers::Cluster<ClusterOrder::kElastic>, "cluster", "9.1.0", "O(N), N the nodes", "Shows or steers the controller that heals, grows and shrinks the cluster.", "action:oneof(status:STATUS|pause:PAUSE|resume:RESUME|range:string=SHARDS|drained<node>:string=DRAIN|undrained<node>:string=UNDRAIN)", "nondeterministic_output"},
     {"cluster|failover", -2, kNoAsyncLoading | kAdmin | kStale | kTakesTokens, "", "", Placement::kHome, handlers::Cluster<ClusterOrder::kFailover>, "cluster", "3.0.0", "O(1)", "Forces a replica to take over from its primary.", "[options:oneof(force:FORCE|takeover:TAKEOVER)]"},
+    {"cluster|flushslot", -3, kWrite | kAdmin | kNoAsyncLoading | kEveryDb | kWholeDbs, "keyspace", "", Placement::kAllShards, handlers::ClusterFlushSlot, "cluster", "9.0.0", "O(N), N the keys of the slot", "Deletes all keys of a hash slot.", "slot:integer [flush-type:oneof(async:ASYNC|sync:SYNC)]"},
     {"cluster|flushslots", 2, kNoAsyncLoading | kAdmin | kStale | kTakesTokens, "", "", Placement::kAllShards, handlers::Cluster<ClusterOrder::kFlushSlots>, "cluster", "3.0.0", "O(N), N the slots of the node", "Removes all hash slots from the node.", ""},
     {"cluster|forget", 3, kNoAsyncLoading | kAdmin | kStale | kTakesTokens, "", "", Placement::kHome, handlers::Cluster<ClusterOrder::kForget>, "cluster", "3.0.0", "O(N), N the nodes", "Removes a node from the nodes table.", "node-id:string"},
     {"cluster|getkeysinslot", 4, kStale | kShowsData, "", "", Placement::kAllShards, handlers::Cluster<ClusterOrder::kGetKeysInSlot>, "cluster", "3.0.0", "O(N), N the keys asked for", "Returns keys of a hash slot.", "slot:integer count:integer", "nondeterministic_output"},
@@ -56,9 +60,16 @@ inline constexpr CommandSpec kClusterSubcommandRows[] = {
     {"cluster|slots", 2, kLoading | kStale, "", "", Placement::kHome, handlers::Cluster<ClusterOrder::kSlots>, "cluster", "3.0.0", "O(N), N the nodes", "Returns the mapping of hash slots to nodes.", "", "nondeterministic_output"},
     {"cluster|syncslots", -3, kNoAsyncLoading | kAdmin | kStale | kTakesTokens, "", "", Placement::kAllShards, handlers::Cluster<ClusterOrder::kSyncSlots>, "cluster", "9.0.0", "O(N), N the bytes of the message", "An internal command of slot migrations between nodes.", "", "", "", "", AtHome},
 };
+
+inline constexpr UndrawnCommand kClusterUndrawn[] = {
+    {"cluster|flushslot", "needs the slots of a cluster"},
+    {"trimslots", "needs the slots of a cluster"},
+};
 // clang-format on
 
-inline constexpr Family kClusterFamily = {
-    .name = "cluster", .commands = kClusterRows, .subcommands = kClusterSubcommandRows};
+inline constexpr Family kClusterFamily = {.name = "cluster",
+                                          .commands = kClusterRows,
+                                          .subcommands = kClusterSubcommandRows,
+                                          .undrawn = kClusterUndrawn};
 
 }  // namespace norn

@@ -6,6 +6,7 @@
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
 
+#include <algorithm>
 #include <array>
 
 #include "scenarios/drills/script/stage.h"
@@ -29,6 +30,8 @@ constexpr auto kOrderForms = std::to_array<OrderForm>({
     {"CLUSTER ADDSLOTS|DELSLOTS $slot", kCluster},
     {"CLUSTER ADDSLOTSRANGE|DELSLOTSRANGE $slot $slot", kCluster},
     {"CLUSTER FLUSHSLOTS", kCluster},
+    {"CLUSTER FLUSHSLOT $slot", kCluster},
+    {"TRIMSLOTS RANGES 1 $slot $slot", kCluster},
     {"CLUSTER SETSLOT $slot IMPORTING|MIGRATING|NODE $id", kCluster},
     {"FAILOVER", kNoCluster, 30},
     {"FAILOVER TO $ip 6379 TIMEOUT 300", kNoCluster, 10},
@@ -55,6 +58,7 @@ constexpr auto kOrderCosts = std::to_array<OrderCost>({
     {"cluster failover takeover", cost::kOutage | cost::kOverrules},
     {"cluster failover", cost::kHandOver},
     {"cluster migrateslots", cost::kHandOver},
+    {"cluster elastic", cost::kHandOver},
     {"cluster replicate", cost::kOutage | cost::kCopy | cost::kMending},
     {"cluster reset", cost::kOutage | cost::kCopy | cost::kVote | cost::kMending},
     {"cluster forget", cost::kOutage | cost::kAway | cost::kMending},
@@ -62,6 +66,8 @@ constexpr auto kOrderCosts = std::to_array<OrderCost>({
     {"cluster addslots", cost::kRuin},
     {"cluster delslots", cost::kRuin},
     {"cluster flushslots", cost::kRuin},
+    {"cluster flushslot", cost::kKeys},
+    {"trimslots", cost::kKeys},
     {"cluster setslot", cost::kRuin},
     {"failover abort", cost::kKeys | cost::kMending},
     {"failover", cost::kRoles},
@@ -79,6 +85,8 @@ constexpr auto kChatterForms = std::to_array<std::string_view>({
     "OBJECT|PUBSUB|SCRIPT|SLOWLOG|XGROUP|XINFO|JSON.DEBUG HELP",
     "ACL CAT|GENPASS|LIST|LOAD|LOG|SAVE|USERS|WHOAMI",
     "ACL SETUSER guest on nopass +@read|-@all allkeys|resetkeys",
+    "ACL USAGE",
+    "ACL SETUSER guest rate=0|rate=20|rate=5000",
     "ACL GETUSER|DELUSER guest",
     "ACL DRYRUN guest GET $tagk",
     "AUTH guest any",
@@ -93,6 +101,7 @@ constexpr auto kChatterForms = std::to_array<std::string_view>({
     "CLUSTER COUNT-FAILURE-REPORTS|REPLICAS|SLAVES $id",
     "CLUSTER COUNTKEYSINSLOT|KEYSLOT $slot",
     "CLUSTER GETKEYSINSLOT $slot 3",
+    "CLUSTER ELASTIC STATUS",
     "CLUSTER SLOT-STATS SLOTSRANGE $slot $slot",
     "CLUSTERSCAN|SCAN|SELECT|ECHO 0",
     "COMMAND COUNT|INFO|DOCS get|",
@@ -106,6 +115,7 @@ constexpr auto kChatterForms = std::to_array<std::string_view>({
     "HEXPIRETIME|HPEXPIRETIME|HTTL $taghash0 FIELDS 1 f1",
     "HSCAN|SSCAN|ZSCAN $taghash0|$tagset0|$tagzset0 0",
     "LCS $tagstring0 $tagstring1",
+    "XIDMPRECORD $tagwrites p m 1-1",
     "SUBSTR $tagstring0 0 3",
     "OBJECT ENCODING|FREQ|IDLETIME|REFCOUNT $tagwrites",
     "MEMORY DOCTOR|MALLOC-STATS|PURGE|STATS",
@@ -143,7 +153,7 @@ constexpr auto kChatterForms = std::to_array<std::string_view>({
     "FT.TAGVALS idx f1",
     "FT.CURSOR READ|DEL idx 1",
     "FT.CONFIG GET *",
-    "FT._LIST",
+    "FT._LIST|FT._ALIASLIST|TIMESERIES.REFRESHCLUSTER",
     "FT.HYBRID idx SEARCH v1 VSIM @vector $blob PARAMS 2 blob abcd",
     "FT.SUGADD $tagwords hello 1",
     "FT.SUGDEL|FT.SUGGET $tagwords hello|he",
@@ -180,6 +190,7 @@ constexpr auto kUndrawnCommands = std::to_array<Undrawn>({
     {"ts._put", "nodes send it to each other"},
     {"nodeauth", "nodes send it to each other"},
     {"nodeshare", "nodes send it to each other"},
+    {"nodeusage", "nodes send it to each other"},
     {"pubsub._count", "nodes send it to each other"},
     {"pubsub._patterns", "nodes send it to each other"},
     {"pubsub._relay", "nodes send it to each other"},
@@ -226,7 +237,10 @@ Costs CostOfOrder(const Words& command) {
 
 bool IsPlanned(const ScriptStep& step) {
   if (step.act == Act::kSend) return CostOfOrder(step.words) == cost::kHandOver;
-  return step.act == Act::kMove || step.act == Act::kRekey || step.act == Act::kSwitch;
+  constexpr std::array kPlanned = {Act::kMove,  Act::kRekey, Act::kSwitch,  Act::kFill,
+                                   Act::kWork,  Act::kHeat,  Act::kProvide, Act::kProvider,
+                                   Act::kAwait, Act::kHold};
+  return std::ranges::count(kPlanned, step.act) > 0;
 }
 
 }  // namespace norn::scenarios::drills
