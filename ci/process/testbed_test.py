@@ -86,6 +86,12 @@ class Testbed(unittest.TestCase):
         written = [self.read("out/" + name) for name in os.listdir(os.path.join(self.folder, "out"))]
         self.assertNotIn("hunter2", "".join([first.stdout, first.stderr, worse.stdout, *written]))
 
+    def test_a_cluster_that_takes_no_writes_is_never_green(self):
+        self.assertIn("no figures", self.sim("whatif", *SMALL, "--set", "min-replicas-to-write=2", "--faults", "kill", code=1).stdout)
+        self.write("idle.toml", 'name = "idle"\nduration = "1s"\n[node.options]\nmin-replicas-to-write = 2\n'
+                   '[cluster]\nshards = 3\nseed_config = true\n[workload]\nwrite = 1\n')
+        self.assertIn("FAIL: the cluster never took writes", self.sim("run", "idle.toml", code=1).stderr)
+
     def test_an_upgrade_without_its_engine_is_refused(self):
         self.assertIn("norn-engine.so is missing", self.sim("whatif", "--faults", "upgrade", code=2).stderr)
 

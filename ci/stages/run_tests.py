@@ -43,6 +43,7 @@ MINIMISED = (("B41", "scenarios/durability/aof_always.toml", "durable_prefix"),
              ("B28", "scenarios/cluster/manual_failover.toml", "backed_promotions"))
 # What a fuzz target starts from: its corpus begins with these files.
 FUZZ_SEEDS = {"scenario_file_fuzz": "scenarios/**/*.toml", "log_incident_fuzz": "scenarios/tools/explain/testdata/**/*.log",
+              "site_fuzz": "scenarios/tools/whatif/testdata/*.txt",
               "api_reply_fuzz": "net/elastic/kubernetes/testdata/*.http", "config_file_fuzz": "ci/process/conf/*.conf"}
 
 
@@ -262,7 +263,7 @@ def stage_simulate(run):
 
 def stage_package(run):
     """the Debian package is built and unpacked elsewhere, and its programs run from there; the container image is built"""
-    if build(run, "release", "norn-server", "norn-sim") and build_releases(run, every=False):
+    if build(run, "release", "norn-server", "norn-sim"):
         run.step("ci/package --unpack", ["ci/package", "--unpack"], limit_s=900)
         run.step("ci/image", ["ci/image", "--server", "build/release/norn-server"])
 

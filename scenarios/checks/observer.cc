@@ -42,8 +42,9 @@ void Observer::Look() {
   }
   one_writer_.Judge(rivals_);
   const int64_t now_ns = seen_.now_ns();
-  if (now_ns >= data_at_ns_) SeeData();
+  if (polls_ && now_ns >= data_at_ns_) SeeData();
   availability_.Look();
+  if (!polls_) return;
   if (now_ns < suspicions_at_ns_ && !fail_by_quorum_.has_pending()) return;
   suspicions_at_ns_ = now_ns + kSuspicionsEveryNs;
   for (NodeNumber by = 0; by < seen_.size(); ++by) SeeSuspicions(by);

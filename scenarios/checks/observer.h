@@ -34,6 +34,9 @@ class Observer {
   Observer(const Observer&) = delete;
   Observer& operator=(const Observer&) = delete;
 
+  // For a run that is not judged by fail_by_quorum, verdicts_told or best_promotions: only they need every node read again and again.
+  void LookOnlyAtChanges() { polls_ = false; }
+
   // ---- what happens ----
 
   // Before every event.
@@ -89,6 +92,7 @@ class Observer {
   CopyBook copies_;
   DataBook data_;
   Rivals rivals_;
+  bool polls_ = true;
   int64_t data_at_ns_ = 0;
   int64_t suspicions_at_ns_ = 0;
   uint64_t promotions_ = 0;

@@ -17,6 +17,7 @@
 #include "engine/shard/command_names.h"
 #include "engine/tls/materials.h"
 #include "engine/types/dataset_digest.h"
+#include "engine/types/value_types.h"
 #include "net/module/simulated_options.h"
 #include "net/node_host.h"
 #include "scenarios/nodes/index_audit.h"
@@ -51,9 +52,17 @@ bool IsTooLargeToPeek(const Entry& entry) {
 
 // Never 0.
 uint64_t PeekDigest(const Entry& entry) {
+  uint64_t number = 0;
+  // These have one order on every node and thousands of elements, for each of which DatasetDigest takes a SHA-1.
+  if (entry.type() == ValueType::kList || entry.type() == ValueType::kStream) {
+    EmitRebuild(entry, [&number](std::span<const std::string_view> words) {
+      for (const std::string_view word : words)
+        number = number * 1'000'003 + std::hash<std::string_view>()(word);
+    });
+    return number | 1;
+  }
   DatasetDigest digest;
   digest.MixValue(entry);
-  uint64_t number = 0;
   std::memcpy(&number, digest.bytes().data(), sizeof number);
   return number | 1;
 }

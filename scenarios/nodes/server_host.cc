@@ -100,17 +100,17 @@ bool ServerHost::TakesWrites() const {
   if (!serving() || node_->state() != sim::NodeState::kRunning) return false;
   if (server_->refuses_writes()) return false;
   const NodeView* const member = view();
-  return member == nullptr ||
-         (member->self().is_primary() && member->ok() && !member->lacks_replicas() &&
-          node_->sim_clock().Now() < member->writable_until());
+  return member == nullptr || (member->ok() && !member->lacks_replicas() &&
+                               node_->sim_clock().Now() < member->writable_until());
 }
 
 bool ServerHost::HasCopyFrom(const std::vector<ServerHost*>& hosts) const {
-  if (view() == nullptr || !view()->self().history.has_data) return false;
-  return std::ranges::any_of(hosts, [this](const ServerHost* other) {
-    return other->view() != nullptr && other->view()->self().id == view()->self().primary &&
-           other->data().history == data().history;
-  });
+  if (view() == nullptr) return false;
+  const cluster::ClusterNode& self = view()->self();
+  return self.history.has_data && std::ranges::any_of(hosts, [&](const ServerHost* other) {
+           return other->view() != nullptr && other->data().history == data().history &&
+                  other->view()->self().id == self.primary;
+         });
 }
 
 bool ServerHost::EndedUntold() const {

@@ -129,6 +129,10 @@ class ClusterRun final : private WorldRun {
     std::vector<SlotId> watched;
     for (size_t i = 0; i < layout_.shards; ++i) watched.push_back(layout_.SlotsOf(i).first);
     observer_ = std::make_unique<Observer>(world_, hosts, watched, bounds, record_.checks);
+    const bool polls = scenario_.Checks("fail_by_quorum") || scenario_.Checks("verdicts_told") ||
+                       scenario_.Checks("best_promotions");
+    // It would be most of the time of a run with a loaded engine.
+    if (upgrader_ != nullptr && !polls) observer_->LookOnlyAtChanges();
     operator_ = std::make_unique<Operator>(scenario_, layout_, world_, hosts, *observer_);
     if (options_.timeline != nullptr) Record(*options_.timeline, hosts);
     for (const auto& host : hosts_) host->Start();

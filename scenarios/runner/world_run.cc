@@ -76,14 +76,16 @@ std::function<void(env::Env&)> WorldRun::AsClient(std::function<void(env::Env&)>
   return InTls(SpeaksTls(), LoggedIn(drawn_.Option("requirepass"), std::move(body)));
 }
 
-bool WorldRun::AllSlotsTakeWrites() const {
+bool WorldRun::AllSlotsTakeWrites() {
+  own_slots_.resize(hosts_.size());
   size_t slots = 0;
-  for (const auto& host : hosts_) {
-    if (!host->TakesWrites()) continue;
-    if (host->view() == nullptr) return true;
-    for (const cluster::SlotRange& range : host->view()->self().slots) {
-      slots += size_t{range.last.value} - range.first.value + 1;
-    }
+  for (size_t i = 0; i < hosts_.size(); ++i) {
+    if (!hosts_[i]->TakesWrites()) continue;
+    const NodeView* const view = hosts_[i]->view();
+    if (view == nullptr) return true;
+    const std::pair version(hosts_[i]->deaths(), view->routes_version());
+    if (own_slots_[i].version != version) own_slots_[i] = {version, view->self().slot_count};
+    slots += own_slots_[i].count;
   }
   return slots >= kSlotCount;
 }

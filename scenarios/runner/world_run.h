@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "faults/injector.h"
@@ -69,8 +70,14 @@ class WorldRun {
  private:
   sim::WorldOptions MakeWorld();
   bool MayHaveCause(size_t server, std::string_view code) const;
-  bool AllSlotsTakeWrites() const;
+  bool AllSlotsTakeWrites();
 
+  // Asking a loaded engine for its slots is costly, so they are counted once for each version of its routes.
+  struct OwnSlots {
+    std::pair<uint32_t, uint64_t> version{UINT32_MAX, 0};  // the node's life, and its routes
+    size_t count = 0;
+  };
+  std::vector<OwnSlots> own_slots_;  // by server
   OutageMeter outage_;
   Instant service_at_{0};  // when to look again
 };

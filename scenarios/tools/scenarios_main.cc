@@ -362,6 +362,10 @@ int ConcludeRun(const Scenario& scenario, const Arguments& arguments, const Camp
   const Totals& totals = summary.all;
   fmt::print(stderr, "{}{}", Summary(scenario, totals, elapsed_s), RunFiguresText(state.runs()));
   summary.idlers = MissedFaults(scenario, totals);
+  const bool is_whole =
+      scenario.cluster.seed_config && scenario.cluster.begins_in_step && !scenario.drill.enabled();
+  if (is_whole && summary.failed() == 0 && totals.outages_measured == 0)
+    summary.idlers.emplace_back("the cluster never took writes");
   if (totals.runs >= kSeedsOfRecord) {
     for (const std::string& idler : Idlers(scenario, totals)) summary.idlers.push_back(idler);
   }

@@ -11,6 +11,12 @@ list(GET RELEASES -1 LAST_RELEASE)
 string(REGEX REPLACE " .*" "" LAST_RELEASE "${LAST_RELEASE}")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/ci/releases.txt)
 install(FILES ${PROJECT_SOURCE_DIR}/build/releases/${LAST_RELEASE}/norn-engine.so DESTINATION lib/norn/releases/${LAST_RELEASE} OPTIONAL)
+install(CODE "set(ENGINE lib/norn/releases/${LAST_RELEASE}/norn-engine.so)\nset(STRIP \"${CMAKE_STRIP}\")")
+install(CODE [[
+  if(CMAKE_INSTALL_DO_STRIP AND EXISTS "$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/${ENGINE}")
+    execute_process(COMMAND "${STRIP}" --strip-unneeded -R .comment "$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/${ENGINE}")
+  endif()
+]])
 # The pytest plugin: for Debian's Python, which finds it by its entry point, and with its examples for pip.
 set(SERVE ${PROJECT_SOURCE_DIR}/scenarios/tools/serve)
 install(FILES ${SERVE}/pytest/pytest_norn.py DESTINATION lib/python3/dist-packages)

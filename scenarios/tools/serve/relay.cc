@@ -257,7 +257,8 @@ std::optional<Trap> Relay::TakeTrap(const Line& line, const Request& request, bo
   const std::string victim = hands_.victim(line.node_, request);
   for (OrderWords& order : trap.orders) std::ranges::replace(order, std::string("this"), victim);
   hands_.note(fmt::format(
-      "{} fires `{}`", request.writes() ? request.text : request.commands.back().name, trap.said));
+      "{}{} fires `{}`", request.commands.size() > 1 && request.writes() ? "EXEC of " : "",
+      request.writes() ? request.text : request.commands.back().name, trap.said));
   return trap;
 }
 

@@ -82,12 +82,9 @@ SiteNode SiteNodeOf(const NodeLine& line, const std::vector<ZoneRule>& rules) {
   SiteNode node{
       .name = fmt::format("{}:{}", ip, line.tcp_port != 0 ? line.tcp_port : line.tls_port),
       .host = ip,
-      .zone = ""};
+      .zone = line.availability_zone};
   // A cluster on loopback stands for one on many hosts.
   if (ip.empty() || ip.starts_with("127.") || ip == "::1") node.host = line.id.str();
-  for (const std::string& fact : line.other_facts) {
-    if (fact.starts_with("availability-zone=")) node.zone = fact.substr(fact.find('=') + 1);
-  }
   const auto rule = std::ranges::find_if(rules, [&](const ZoneRule& one) {
     return GlobMatch(one.glob, ip) || GlobMatch(one.glob, node.name) ||
            GlobMatch(one.glob, line.hostname);

@@ -119,6 +119,10 @@ absl::StatusOr<SiteOptions> ReadSiteOptions(const std::string& file,
   if (!file.empty()) line.file = file;
   absl::StatusOr<config::Config> config = config::Load(line, "", files);
   if (!config.ok()) return WithoutTheLine(config.status());
+  // What a failed copy leaves would give the figures of the defaults.
+  if (!file.empty() && config->options == plain->options) {
+    return absl::InvalidArgumentError(file + ": changes no option; is it the right file?");
+  }
   for (const std::string& setting : settings) {
     if (const absl::Status status = Apply(setting, config->options); !status.ok()) return status;
   }

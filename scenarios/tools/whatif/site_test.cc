@@ -134,7 +134,8 @@ TEST(SiteOptions, AreThoseThatBearOnFailovers) {
                                ElementsAre("requirepass", "primaryauth", "user")),
                           Pair("the simulated data is small", ElementsAre("maxmemory"))));
   EXPECT_THAT(options.notes, IsEmpty());
-  EXPECT_EQ(OptionsOfFile("").value().simulated.at("save"), "3600 1 300 100 60 10000");
+  EXPECT_THAT(MessageOf(OptionsOfFile("").status()), HasSubstr("changes no option"));
+  EXPECT_EQ(OptionsOfFile("port 1").value().simulated.at("save"), "3600 1 300 100 60 10000");
 }
 
 TEST(SiteOptions, AnErrorNamesItsLineAndShowsNoSecret) {

@@ -77,6 +77,12 @@ absl::Status InFile(const std::string& path, const absl::Status& status) {
   return absl::InvalidArgumentError(fmt::format("{}: {}", path, MessageOf(status)));
 }
 
+// Each story stands for a seed. `jobs` 0: one for each core.
+SeedJobs JobsFor(const std::vector<Scenario>& stories, uint64_t jobs) {
+  if (jobs == 0) jobs = std::max(1U, std::thread::hardware_concurrency());
+  return {.first = 0, .last = stories.size() - 1, .jobs = std::min<uint64_t>(jobs, stories.size())};
+}
+
 PlayTrials InProcesses(uint64_t jobs, std::string what) {
   return [jobs, what](const std::vector<Scenario>& stories) -> std::optional<std::vector<Trial>> {
     std::vector<Trial> trials;
@@ -91,9 +97,7 @@ PlayTrials InProcesses(uint64_t jobs, std::string what) {
       progress.Show(trials.size(), fmt::format("{}: {}", what, stories[i].name));
       return true;
     };
-    const SeedJobs all{
-        .first = 0, .last = stories.size() - 1, .jobs = std::min<uint64_t>(jobs, stories.size())};
-    if (PlaySeeds<Trial>(all, play, take)) return trials;
+    if (PlaySeeds<Trial>(JobsFor(stories, jobs), play, take)) return trials;
     const Scenario& story = stories[trials.size()];
     fmt::print(stderr, "norn-sim whatif: that was --faults {0} --seeds {1}..{1}\n", story.name,
                story.seed);
@@ -240,16 +244,23 @@ absl::Status WhatIfCommand::WriteReport(const Study& study) const {
   const auto write = [this](const std::string& name, const std::string& text) {
     return WriteWhole((std::filesystem::path(report_) / name).string(), text);
   };
-  bool written = write("index.html", StudyPage(study, HasPages()));
+  std::vector<Scenario> stories;
   for (const Finding& finding : study.findings) {
-    if (finding.trials.empty() || !written) continue;
-    const uint64_t seed = ShownTrial(finding).seed;
-    const Scenario story = StoryOf(study.setting, finding.question, seed);
-    const std::string file = fmt::format("{}-{}.toml", story.name, seed);
-    written = write(file, ScenarioText(story, study.setting.site.Nodes().size())) &&
-              (!HasPages() ||
-               !WritePage(story, report_, "norn-sim run " + file, seed, std::nullopt).empty());
+    if (!finding.trials.empty())
+      stories.push_back(StoryOf(study.setting, finding.question, ShownTrial(finding).seed));
   }
+  const auto write_run = [&](uint64_t i) {
+    const Scenario& story = stories[i];
+    const std::string file = fmt::format("{}-{}.toml", story.name, story.seed);
+    const auto seed = static_cast<uint64_t>(story.seed);
+    return write(file, ScenarioText(story, study.setting.site.Nodes().size())) &&
+           (!HasPages() ||
+            !WritePage(story, report_, "norn-sim run " + file, seed, std::nullopt).empty());
+  };
+  bool written = write("index.html", StudyPage(study, HasPages()));
+  const auto take = [&written](uint64_t, bool done) { return written = done; };
+  if (written && !stories.empty() && !PlaySeeds<bool>(JobsFor(stories, jobs_), write_run, take))
+    written = false;
   if (!written) return absl::UnavailableError(report_ + ": cannot be written");
   fmt::print(stderr, "  all: {}\n", (std::filesystem::path(report_) / "index.html").string());
   return absl::OkStatus();
@@ -263,9 +274,8 @@ int WhatIfCommand::Run(uint64_t first_seed, uint64_t last_seed) const {
   std::error_code error;
   if (!report_.empty()) std::filesystem::create_directories(report_, error);
   if (error) return Refused(absl::UnavailableError(report_ + ": " + error.message()));
-  const uint64_t jobs = jobs_ != 0 ? jobs_ : std::max(1U, std::thread::hardware_concurrency());
-  if (!FindFigures(*study, InProcesses(jobs, "runs"))) return 1;
-  if (!no_advice_ && !FindAdvice(*study, InProcesses(jobs, "runs with other settings"))) return 1;
+  if (!FindFigures(*study, InProcesses(jobs_, "runs"))) return 1;
+  if (!no_advice_ && !FindAdvice(*study, InProcesses(jobs_, "runs with other settings"))) return 1;
   JudgeStudy(*study, *bounds);
   fmt::print(json_ ? stderr : stdout, "{}", StudyText(*study));
   if (json_) fmt::print("{}", StudyJson(*study));

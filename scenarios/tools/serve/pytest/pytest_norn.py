@@ -91,7 +91,7 @@ class Norn:
         if self.kind == "cluster":
             return redis.cluster.RedisCluster(startup_nodes=[redis.cluster.ClusterNode(HOST, port) for port in self.ports], **options)
         if self.kind == "sentinel":
-            return redis.sentinel.Sentinel([(HOST, port) for port in self.sentinels]).master_for(SENTINEL_NAME, **options)
+            return redis.sentinel.Sentinel([(HOST, port) for port in self.sentinels], **options).master_for(SENTINEL_NAME)
         return redis.Redis.from_url(self.url, **options)
 
     def order(self, text: str) -> str:
