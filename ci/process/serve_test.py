@@ -165,9 +165,9 @@ class Serve(unittest.TestCase):
                     wire.run("INCR", "n")
                     time.sleep(pause_s)
                 self.order(where, "kill", "key:n")
-            time.sleep(pause_s)
-            self.assertEqual(self.order(where, "wait", "settled"), "OK")
-            report = str(self.order(where, "report"))
+                time.sleep(pause_s)
+                self.assertEqual(self.order(where, "wait", "settled"), "OK")
+                report = str(self.order(where, "report"))
             for number, port in enumerate(where["ports"]):
                 report = report.replace(f" {port}", f" node{number}")
             reports.add(report)

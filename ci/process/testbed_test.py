@@ -60,6 +60,8 @@ class Testbed(unittest.TestCase):
         self.assertIn("1 passed", said)
         self.assertIn('"acknowledged":1,"unknown":0', said)
         self.assertIn("took over", said)
+        self.assertNotIn("look at night.json", said)
+        self.assertTrue(json.loads(self.read("night.json")))
 
     def test_run_gives_the_figures_of_whatif_for_its_files(self):
         study = json.loads(self.sim("whatif", *SMALL, "--faults", "partition,restart", "--report", "out", "--json").stdout)

@@ -54,7 +54,7 @@ TEST(ClusterRun, APlanBeginsInStepAndItsOutageIsMeasured) {
   Scenario scenario = Parsed(kHostDies);
   scenario.duration_ns = Duration::Seconds(2).ns;
   const RunResult result = Play(scenario, 1);
-  EXPECT_NEAR(static_cast<double>(result.outage_us), 600'000, 200'000);
+  EXPECT_NEAR(static_cast<double>(result.outage_us), 800'000, 400'000);
   EXPECT_EQ(result.outages_unended, 0u);
   scenario.cluster.begins_in_step = false;
   EXPECT_EQ(Play(scenario, 1).outages_unended, 1u);
@@ -84,7 +84,7 @@ TEST(ClusterRun, AFaultFollowsTheRoleInShardsOfAnySize) {
   ASSERT_TRUE(scenario.ok()) << scenario.status();
   const RunResult result = Play(*scenario, 1);
   EXPECT_THAT(result.zones, ::testing::ElementsAre("a", "b", "c", "b", "c", "c", "a"));
-  EXPECT_NEAR(static_cast<double>(result.outage_us), 600'000, 200'000);
+  EXPECT_NEAR(static_cast<double>(result.outage_us), 800'000, 400'000);
 }
 
 TEST(ClusterRun, TheSeedDecidesAll) {

@@ -60,8 +60,10 @@ absl::Status WithoutTheLine(const absl::Status& status) {
       config::FindOption(text.substr(at, text.find_first_of(" \t\"'", at) - at));
   std::string reason = text.substr(std::min(text.find('\n', at), text.size() - 1) + 1);
   // A reason may repeat the value, or suggest the line in another form.
-  if (row == nullptr || row->Has(config::kSensitive))
-    reason.erase(std::min(reason.find(" ("), reason.size()));
+  if (row == nullptr || row->Has(config::kSensitive)) {
+    reason.erase(
+        std::min({reason.find(" ("), reason.find(": '"), reason.find(" '"), reason.size()}));
+  }
   return absl::InvalidArgumentError(fmt::format("{}: {}{}", text.substr(0, begin),
                                                 row != nullptr ? std::string(row->name) + ": " : "",
                                                 reason));

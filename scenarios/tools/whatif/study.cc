@@ -228,7 +228,10 @@ bool FindAdvice(Study& study, const PlayTrials& play) {
   for (Advice& advice : tried) {
     const Finding again{.trials = {next, next + each}};
     next += each;
-    advice.after = again.has_figures() ? again.At(100, advice.measure) : advice.before;
+    // The first has the seed of `before`, and is chosen among equals.
+    const auto value = [&advice](const Trial& trial) { return ValueOf(trial, advice.measure); };
+    advice.after =
+        again.has_figures() ? *std::ranges::max_element(again.trials, {}, value) : advice.before;
   }
   for (const Measure measure : kMeasures) {
     const auto gain = [measure](const Advice& one) {
