@@ -225,10 +225,10 @@ void Relay::MoveEnds(Line& line) {
   if (far == Tunnel::Far::kOpen) {
     const bool drained = line.wants_more_ || line.parsed_ == line.from_client_.size();
     if (!line.ended_ || !drained) return;
-    // What is under way may still run, and the book is to know.
+    // What is under way may still run, and the book is to know: the node closes the connection when it is through.
     if (line.tunnel_ != nullptr) {
       if (!std::exchange(line.told_end_, true)) tunnels_.ShutNear(*line.tunnel_);
-      if (!line.gone_ || !line.asked_.empty()) return;
+      return;
     }
   } else if (!line.tunnel_->received().empty() ||
              (!stepped_ && line.to_client_.size() >= Tunnel::kBytesMax)) {
@@ -257,7 +257,8 @@ std::optional<Trap> Relay::TakeTrap(const Line& line, const Request& request, bo
   const std::string victim = hands_.victim(line.node_, request);
   for (OrderWords& order : trap.orders) std::ranges::replace(order, std::string("this"), victim);
   hands_.note(fmt::format(
-      "{} fires `{}`", request.writes() ? request.text : request.commands.back().name, trap.said));
+      "{}{} fires `{}`", request.commands.size() > 1 && request.writes() ? "EXEC of " : "",
+      request.writes() ? request.text : request.commands.back().name, trap.said));
   return trap;
 }
 
