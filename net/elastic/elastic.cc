@@ -124,7 +124,12 @@ std::string Elastic::Status() {
   if (!ground_.on() && (controller == nullptr || controller == &ground_.view().self())) {
     return StatusText("off", "elastic-shards is not set");
   }
-  if (controller == nullptr) return StatusText("unknown", "no slot has a primary that is up");
+  if (controller == nullptr) {
+    const auto owns = [](const auto& entry) { return entry.second.owns_slots(); };
+    return StatusText("unknown", std::ranges::any_of(ground_.view().nodes(), owns)
+                                     ? "no slot has a primary that is up"
+                                     : "the cluster is not founded yet: see INFO cluster");
+  }
   const std::string name = ShownNameOf(*controller);
   const auto response =
       ground_.Ask(controller->id.str(), {.kind = planning::Request::Kind::kStatus},
@@ -160,7 +165,7 @@ std::string Elastic::Drain(std::string_view name, bool drains) {
   if (!drains && std::ranges::count(drained, name) > 0) {
     entry = name;
   } else if (matches == 0) {
-    return fmt::format("ERR Unknown node {}", name.substr(0, kShownNameBytesMax));
+    return fmt::format("ERR Unknown node {}: give its name or its id", name.substr(0, kShownNameBytesMax));
   }
   const cluster::ClusterNode* const controller = ground_.Controller();
   if (controller == nullptr) return "CLUSTERDOWN No slot has a primary that is up";

@@ -155,6 +155,13 @@ void InForce::ApplyUsers(const Due& due, ClientId self) {
     absl::StatusOr<acl::UserRef> user = acl::UserRef();
     if (record.value) user = spread::UserOfRules(name, *record.value, book);
     changed[name] = user.ok() ? *user : std::make_shared<const acl::User>(name, book);  // F3
+    const bool first = !applied_.at(static_cast<size_t>(spread::Kind::kUser)).contains(name);
+    if (first && record.value && acl::Find(*here().users, name) != nullptr) {
+      here().log.Notice(
+          "User '{}' has the passwords and rules that were set at an endpoint of the cluster; "
+          "they win over this node's files and flags",
+          name);
+    }
     NoteApplied(spread::Kind::kUser, name, record, user.status());
   }
   node_.access().AdoptShared(changed, self);
