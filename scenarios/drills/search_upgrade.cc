@@ -75,8 +75,9 @@ class SearchUpgradeDrill {
     const bool adds = added_.begun < deleted_.begun + kUpgradeDocuments;
     Progress& progress = adds ? added_ : deleted_;
     const size_t n = progress.begun++;
-    const Words command = adds ? Words{"HSET", KeyOf(n), "v", std::string(1, static_cast<char>(n)), "x", "red"}
-                               : Words{"DEL", KeyOf(n)};
+    const Words command =
+        adds ? Words{"HSET", KeyOf(n), "v", std::string(1, static_cast<char>(n)), "x", "red"}
+             : Words{"DEL", KeyOf(n)};
     site_.Await(CheckId::kErrorsJustified, kUpgradeStepMax, [&] {
       const Reply reply = Call(links, primaries_[n % primaries_.size()], command);
       return reply.IsError() ? reply.text : "";
@@ -150,7 +151,8 @@ class SearchUpgradeDrill {
     const auto is_new = [this](size_t node) { return is_new_[node]; };
     Link link(site_, *std::find_if(primaries_.begin(), primaries_.end(), is_new));
     link.Call(
-        "FT.CREATE idx PREFIX 1 d: SCHEMA x TEXT PHONETIC dm:en v VECTOR HNSW 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2");
+        "FT.CREATE idx PREFIX 1 d: SCHEMA x TEXT PHONETIC dm:en v VECTOR HNSW 6 TYPE UINT8 DIM 1 "
+        "DISTANCE_METRIC L2");
     created_ = true;
     began_ = site_.Now();
     site_.Sleep(Duration::Millis(5));

@@ -132,6 +132,7 @@ class DialectTranslator {
       const bool has_second = range.find_first_not_of("] \t,", first_end) != range.npos;
       return has_second ? Part{field + range} : Fail();
     }
+    if (Sees("@")) return Fail();  // which would nest without any bracket or sign
     return {.text = field + Operand().Enclosed(), .field = field};
   }
 

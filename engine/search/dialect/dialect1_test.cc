@@ -24,7 +24,7 @@ TEST(Dialect1, LeavesOtherQueriesToDialect2) {
   for (const char* const query :
        {"", "a |", "(a", "a)", "\"a", "$p", "a $p", "*=>[KNN 1 @v $q]", "@v:[VECTOR_RANGE 1 $q]",
         "@n>=3 @x:a", "@n:[3]", "@n:[ 3 ]", "w'a?'", "ismissing(@x)", "@x:'' b", "@t:{a-b}",
-        "@t:{$p}", "@t:({a}|{b})"}) {
+        "@t:{$p}", "@t:({a}|{b})", "@x:@x:a"}) {
     EXPECT_EQ(Dialect1AsDialect2(query), std::nullopt) << query;
   }
   EXPECT_EQ(Dialect1AsDialect2(std::string(100'000, '(')), std::nullopt);
