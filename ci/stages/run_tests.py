@@ -9,6 +9,7 @@ import re
 import shlex
 import shutil
 import signal
+import subprocess
 import sys
 import time
 
@@ -17,6 +18,7 @@ import campaigns
 import determinism
 import fuzz_seeds
 import pages
+import peer_versions
 import release_engines
 import replay
 import steps
@@ -41,7 +43,7 @@ MINIMISED = (("B41", "scenarios/durability/aof_always.toml", "durable_prefix"),
              ("B28", "scenarios/cluster/manual_failover.toml", "backed_promotions"))
 # What a fuzz target starts from: its corpus begins with these files.
 FUZZ_SEEDS = {"scenario_file_fuzz": "scenarios/**/*.toml", "log_incident_fuzz": "scenarios/tools/explain/testdata/**/*.log",
-              "config_file_fuzz": "ci/process/conf/*.conf"}
+              "api_reply_fuzz": "net/elastic/kubernetes/testdata/*.http", "config_file_fuzz": "ci/process/conf/*.conf"}
 
 
 def preset_dir(preset):
@@ -122,12 +124,6 @@ def stage_release(run):
         run.step("check symbols", [sys.executable, "ci/checks/check_symbols.py", preset_dir("release")])
 
 
-def stage_package(run):
-    """the Debian package is built and unpacked elsewhere, and its programs run from there"""
-    if build(run, "release", "norn-server", "norn-sim"):
-        run.step("ci/package --unpack", ["ci/package", "--unpack"], limit_s=900)
-
-
 def builds_ahead(run):
     """The command that builds what the later stages of this run need."""
     def ninja(preset, targets):
@@ -141,7 +137,23 @@ def stage_process(run):
     """the release server as a real process under real clients and tools, and beside redis-server; later stages compile meanwhile"""
     if build(run, "release", "norn-server", "norn-sim"):
         with steps.meanwhile(builds_ahead(run), "build/ci/ahead.log"):  # these tests mostly wait
-            process_tests(run, "release")
+            process_tests(run, "release", **peer_versions.environment(run))
+
+
+def kubernetes(run: steps.Run, *arguments: str) -> bool:
+    """Runs ci/kubernetes with the release server, or counts a skip. Returns False if it fails."""
+    probe = subprocess.run(["ci/kubernetes", "--can-run"], capture_output=True, text=True, check=False)
+    if probe.returncode == 77:
+        run.skip("ci/kubernetes", probe.stdout.strip())
+        return True
+    return bool(run.step(" ".join(["ci/kubernetes", *arguments]), ["ci/kubernetes", "--server", "build/release/norn-server", *arguments],
+                         parse=steps.last_counts, limit_s=3600))
+
+
+def stage_kubernetes(run):
+    """the Helm chart on a real control plane: install, grow, upgrade and shrink under load; needs root and micromamba"""
+    if build(run, "release", "norn-server"):
+        kubernetes(run, *([] if run.long else ["--quick"]))
 
 
 def stage_units(run):
@@ -154,13 +166,14 @@ def stage_units(run):
 # Seeds of each story, by its folder or name: as many as all of them together play in SIMULATE_S on two cores. From 100 seeds on a run
 # is of record (scenarios/README.md); ci/nightly plays that many.
 SEEDS = {"scenarios": 3, "scenarios/cluster": 2, "scenarios/durability": 5, "scenarios/replication": 5, "scenarios/upgrade": 2,
-         "scenarios/production": 10, "scenarios/sync": 6, "scenarios/search": 10, "scenarios/cluster/tls.toml": 1, SMOKE: 20,
+         "scenarios/production": 10, "scenarios/sync": 6, "scenarios/search": 10, "scenarios/elastic": 1,
+         "scenarios/cluster/tls.toml": 1, SMOKE: 20,
          **{f"scenarios/sync/sync_{name}.toml": 100 for name in ("off", "expiry", "clean_slots", "windows", "changes")}}
 LONG_SEEDS = {"scenarios": 50, "scenarios/cluster": 1000, "scenarios/durability": 2000, "scenarios/replication": 2000,
               "scenarios/upgrade": 1000, "scenarios/production": 2000, "scenarios/sync": 2000, "scenarios/search": 2000,
-              SMOKE: 1000}
+              "scenarios/elastic": 200, "scenarios/elastic/capacity.toml": 5, SMOKE: 1000}
 # Only ci/nightly and --long play these. They find no planted mistake, and their first seeds run no line that the other stories miss.
-NIGHT_STORIES = {"scenarios/throughput.toml", "scenarios/sync/sync_failover.toml",
+NIGHT_STORIES = {"scenarios/throughput.toml", "scenarios/elastic/capacity.toml", "scenarios/sync/sync_failover.toml",
                  *(f"scenarios/cluster/{name}.toml" for name in (
                      "asymmetric_partition", "clock_steps", "disk_loss", "flapping_link", "k_of_n", "manual_timeout", "old_nodes_k_of_n",
                      "old_nodes_replicas_lost", "primary_and_replica", "regions", "rolling_restarts", "service_level"))}
@@ -245,6 +258,13 @@ def stage_simulate(run):
     print(f"   {run.passed + run.failed - before} seeds of {len(played)} scenarios in {took_s:.0f} s", flush=True)
     if took_s > SIMULATE_S and not run.long:
         print(f"   that is longer than the {SIMULATE_S} s that it may take: a slow or busy machine, or too many seeds", flush=True)
+
+
+def stage_package(run):
+    """the Debian package is built and unpacked elsewhere, and its programs run from there; the container image is built"""
+    if build(run, "release", "norn-server", "norn-sim") and build_releases(run, every=False):
+        run.step("ci/package --unpack", ["ci/package", "--unpack"], limit_s=900)
+        run.step("ci/image", ["ci/image", "--server", "build/release/norn-server"])
 
 
 def failures_minimise(run):

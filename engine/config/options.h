@@ -37,6 +37,7 @@ struct Options {
   int64_t max_new_tls_connections_per_cycle = 0;
   int64_t endpoint_port = 0;
   int64_t endpoint_read_port = 0;
+  std::vector<std::string> endpoint_bind;
   bool endpoint_tls = false;
   int64_t endpoint_timeout = 0;  // ms; 0: by cluster-node-timeout
   bool endpoint_strict_order = false;
@@ -128,6 +129,7 @@ struct Options {
   std::string aclfile;
   AclPubsubDefault acl_pubsub_default{};
   int64_t acllog_max_len = 0;
+  int64_t meter_get_nanoseconds = 0;
   ProtectedAction enable_protected_configs{};
   ProtectedAction enable_debug_command{};
   ProtectedAction enable_module_command{};
@@ -189,6 +191,8 @@ struct Options {
   int64_t hll_sparse_max_bytes = 0;
   int64_t stream_node_max_bytes = 0;
   int64_t stream_node_max_entries = 0;
+  int64_t stream_idmp_duration = 0;
+  int64_t stream_idmp_maxsize = 0;
   int64_t json_max_document_size = 0;
   int64_t json_max_path_limit = 0;
 
@@ -282,6 +286,17 @@ struct Options {
   std::string cluster_name;
   std::vector<std::string> cluster_seeds;
   int64_t cluster_founders = 0;
+  ShardRange elastic_shards;
+  int64_t elastic_replicas = 0;
+  ElasticProvider elastic_provider{};
+  std::string elastic_provider_address;
+  std::string elastic_kubernetes_account;
+  int64_t elastic_grow_memory = 0;    // percent of maxmemory
+  int64_t elastic_grow_busy = 0;      // percent of the executors' time
+  int64_t elastic_shrink_after = 0;   // seconds
+  int64_t elastic_replace_after = 0;  // seconds
+  bool elastic_paused = false;
+  std::string elastic_drain;  // names or ids, with spaces between them
   int64_t cluster_replica_validity_factor = 0;
   int64_t cluster_migration_barrier = 0;
   bool cluster_allow_replica_migration = false;
@@ -360,6 +375,10 @@ struct Options {
 // Tells whether keys are kept by slot, and a command must keep to one: in a cluster that may have several shards.
 inline bool HasSlotRules(const Options& options) {
   return options.cluster_enabled && !options.cluster_single_shard;
+}
+
+inline const std::vector<std::string>& EndpointBind(const Options& options) {
+  return options.endpoint_bind.empty() ? options.bind : options.endpoint_bind;
 }
 
 }  // namespace norn::config

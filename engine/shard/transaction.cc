@@ -7,6 +7,7 @@
 #include <span>
 #include <utility>
 
+#include "engine/command/errors.h"
 #include "engine/families/linked_keys.h"
 #include "engine/pubsub/tracking_word.h"
 #include "engine/session/watched_wait.h"
@@ -114,9 +115,7 @@ bool CollectForExec(const CommandRef& command, const std::vector<uint32_t>& shar
       tokens.Collect(shards);
     } else if (const BusyWith busy = tokens.TryCollect(shards); busy != BusyWith::kNothing) {
       CloseTransaction(session);
-      runner.Refuse(command.spec,
-                    fmt::format("EXECABORT Transaction discarded because of: {}", BusyText(busy)),
-                    reply);
+      runner.Refuse(command.spec, fmt::format("{}{}", kExecAbortedBecause, BusyText(busy)), reply);
       return false;
     }
     if (AwaitHeldValue(command, session, shards, tokens, state)) continue;
@@ -198,9 +197,7 @@ void Exec(const CommandRef& command, Session& session, ExecutorState& state, Run
   }
   if (hold && refusal.empty() && !FitsMemory(queue, shards, runner)) refusal = kOutOfMemory;
   if (hold && !refusal.empty()) {
-    return runner.Refuse(command.spec,
-                         fmt::format("EXECABORT Transaction discarded because of: {}", refusal),
-                         reply);
+    return runner.Refuse(command.spec, fmt::format("{}{}", kExecAbortedBecause, refusal), reply);
   }
   if (hold) {
     CommandGroup group(state, runner, tokens, shards, TrackedId(session));
@@ -223,7 +220,11 @@ bool Watch(const CommandRef& command, Session& session, ExecutorState& state, Ru
            ReplyWriter& reply) {
   const std::vector<uint32_t> shards = ShardsOf(command, state.view());
   TokenSet tokens(state.env.executor(), state.shards);
-  tokens.Collect(shards);
+  // Valkey: watches beside a busy script. Here the script holds the table of watchers too.
+  if (const BusyWith busy = tokens.TryCollect(shards); busy != BusyWith::kNothing) {
+    runner.Refuse(command.spec, BusyText(busy), reply);
+    return false;
+  }
   runner.RestartClock();
   const Moment moment{.now_ms = runner.wall().unix_ms(),
                       .deletes_expired = !state.condition.replica && !state.options().import_mode};

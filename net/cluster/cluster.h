@@ -27,6 +27,7 @@
 #include "net/cluster/plain_clients.h"
 #include "net/cluster/shard_origin.h"
 #include "net/cluster/slot_migration.h"
+#include "net/cluster/steward.h"
 #include "net/cluster/told_slots.h"
 #include "net/cluster/upstream.h"
 #include "net/replication/replication.h"
@@ -68,6 +69,10 @@ class Cluster : public ClusterControl,
   SlotMigrations& migrations() { return migrations_; }
   // `source` adds lines to Info. It runs on executor 0, and must not park.
   void SetInfoSource(std::function<std::string()> source) { more_info_ = std::move(source); }
+  // Before Remember; it outlives this.
+  void SetSteward(Steward& steward) { steward_ = &steward; }
+  // Requires, for any duty: this node has no slots, no primary and no replica.
+  void SetDuty(NodeDuty duty);
   // Carries out what the member asks for after a call of it from outside.
   void Pump() override;
 
@@ -78,6 +83,7 @@ class Cluster : public ClusterControl,
   void NoteRefusedLink(std::string_view address, std::string_view why) override;
   ClusterLinks Links() override;
   std::string Info() override;
+  std::string State() override;
   void Publish(bool sharded, std::string_view channel, std::string_view message) override;
 
  private:
@@ -97,6 +103,7 @@ class Cluster : public ClusterControl,
     return {bus_.BufferBytes(link), bus_.PendingBytes(link)};
   }
   uint64_t links_over_limit() override { return bus_.links_dropped_by_limit(); }
+  cluster::BusTraffic traffic() override { return bus_.traffic(); }
   bool TakesWrites() override;
   bool IsChangingHands(SlotId slot) override;
   bool MayJoinSyncSet() override;
@@ -183,6 +190,8 @@ class Cluster : public ClusterControl,
   PlainClients plain_clients_{node_};
   Upstream upstream_{node_, replication_, *this, [this] { OnOptions(options()); }};
   std::function<std::string()> more_info_;
+  Steward* steward_ = nullptr;
+  NodeDuty duty_;
   SlotMigrations migrations_;
   NodesFileSaver saver_;
   std::deque<cluster::MemberAction> actions_;

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "scenarios/nodes/server.h"
 #include "sim/world.h"
@@ -54,6 +55,13 @@ class ServerHost {
   std::optional<std::string> AuditIndexes() const {
     return serving() ? server_->AuditIndexes() : std::nullopt;
   }
+  // It runs, and would take a write of its own slots now.
+  bool TakesWrites() const;
+  std::optional<KeyState> Peek(int64_t db, std::string_view key) const {
+    return serving() ? server_->Peek(db, key) : std::nullopt;
+  }
+  // It is a replica of one of these nodes of a cluster, and has copied that one's data.
+  bool HasCopyFrom(const std::vector<ServerHost*>& hosts) const;
   // This life ended by itself without being told to, or its Start failed; Bury it.
   bool failed() const {
     return !start_error_.empty() || (node_->state() == sim::NodeState::kDown && EndedUntold());
@@ -61,6 +69,8 @@ class ServerHost {
   Instant now() const { return world_.now(); }  // the world's
   uint32_t deaths() const { return deaths_; }
   uint64_t lines_logged() const { return lines_logged_; }  // in all lives
+  // Those of them that the controller of an elastic cluster logged.
+  uint64_t controller_lines() const { return controller_lines_; }
   uint32_t release_changes() const { return release_changes_; }
   const std::string& release() const { return release_; }  // of this life, or the last
   Instant died_at() const { return died_at_; }
@@ -97,6 +107,7 @@ class ServerHost {
   std::deque<std::string> log_;  // of this life, the last lines
   uint32_t deaths_ = 0;
   uint64_t lines_logged_ = 0;
+  uint64_t controller_lines_ = 0;
   std::string release_;  // of the last life
   uint32_t release_changes_ = 0;
   Instant died_at_{0};

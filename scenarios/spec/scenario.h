@@ -38,7 +38,7 @@ struct NodeSection {
   std::vector<OptionChoice> options;
   Range replicas{0, 0};                       // more nodes, which replicate the first
   std::vector<OptionChoice> replica_options;  // theirs, after `options`
-  int64_t zones = 3;                          // node i lies in zone i modulo that
+  int64_t zones = 3;                          // nodes lie in them in turn; so do those of a shard
 };
 
 struct ClientSection {
@@ -56,7 +56,8 @@ struct ClientSection {
 
   // What typed commands do without (DrawnFormFlag).
   uint8_t without() const {
-    return static_cast<uint8_t>((newer_commands ? 0 : kNewer) | (module_commands ? 0 : kModule));
+    return static_cast<uint8_t>((newer_commands ? 0 : kNewer | kOfRedis8) |
+                                (module_commands ? 0 : kModule));
   }
 };
 
@@ -83,7 +84,9 @@ struct ClusterSection {
   Range shards{0, 0};
   Range replicas{1, 1};  // of each shard
   Range node_timeout_ns{1'000'000'000, 2'000'000'000};
-  bool seed_config = false;  // nodes find their nodes.conf; else an operator makes the cluster
+  bool seed_config = false;    // nodes find their nodes.conf; else an operator makes the cluster
+  bool begins_in_step = true;  // with seed_config: the story waits for the replicas' first copies
+  std::string layout;          // zones of each shard's nodes (shard_zones.h); "": by node.zones
   int64_t replica_reads_percent = 0;  // clients that read from replicas
   int64_t wait_percent = 0;           // writes after which the client waits for all replicas
   Range failover_every_ns{0, 0};      // CLUSTER FAILOVER, in all its forms; 0: never
@@ -112,6 +115,7 @@ struct UpgradeSection {
   bool hands_over = true;  // replicas change first, and primaries after CLUSTER FAILOVER
   bool replaces = false;   // nodes come back without their data, as new ones
   int64_t back_percent = 0;  // runs that go back, half way or after the last node
+  bool ends_story = false;   // `duration` is its time limit
   bool enabled() const { return !from.empty(); }
 };
 
@@ -127,6 +131,18 @@ struct DrillSection {
   bool witness = false;  // the last replica is one
   Range proxies{0, 0};   // further nodes, with endpoint-only
   bool enabled() const { return !kind.empty(); }
+};
+
+// The machines of a cluster whose controller is on, for the drill `script` (scenarios/drills/fleet); `machines` 0: none.
+struct FleetSection {
+  int64_t machines = 0;
+  Range arrival_ns{1'000'000'000, 1'000'000'000};
+  bool founds = false;     // the first nodes start empty, and found the cluster
+  int64_t neighbours = 0;  // nodes of another cluster
+  int64_t link_bytes_per_second = 0;
+  int64_t value_bytes = 8192;
+  int64_t rest_within_ns = 60'000'000'000;
+  bool enabled() const { return machines > 0; }
 };
 
 // How a cluster's run ends.
@@ -192,6 +208,7 @@ struct Scenario {
   UpgradeSection upgrade;
   EndingSection ending;
   DrillSection drill;
+  FleetSection fleet;
   int64_t weights[kFamilies] = {};
   faults::FaultRules faults{};
   faults::Budget budget;  // of what is drawn by those rules
@@ -199,6 +216,14 @@ struct Scenario {
   std::optional<faults::FaultPlan> plan;
   int64_t seed = 1;  // when nobody asks for another
 
+  // kNoted if the story has nodes of earlier releases, which keep only a part of what such commands do; else 0.
+  uint8_t NotedForms() const {
+    bool has_releases = upgrade.enabled();
+    for (const OptionChoice& option : node.options) has_releases |= option.name == "release";
+    return has_releases ? kNoted : 0;
+  }
+  // What typed commands do without (DrawnFormFlag).
+  uint8_t UndrawnForms() const { return clients.without() | NotedForms(); }
   bool HasFault(FaultKind kind) const {
     return plan ? faults::KindsOf(*plan)[static_cast<size_t>(kind)]
                 : faults[static_cast<size_t>(kind)].enabled();

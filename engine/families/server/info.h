@@ -1,6 +1,6 @@
 #pragma once
 // The text of INFO: sections of name:value lines. Names and their order are Valkey's as far as norn has what they tell; a
-// line that would be a guess is left out, and so is one about what norn does not have (scripts, forks, client-side caching).
+// line that would be a guess is left out, and so is one about what norn does not have, unless dashboards expect it.
 
 #include <cstdint>
 #include <functional>
@@ -29,11 +29,13 @@ enum class InfoSection : uint8_t {
   kCommandStats,
   kErrorStats,
   kLatencyStats,
+  kUsage,
   kCluster,
+  kClusterInfo,
   kKeyspace,
   kTls,
 };
-inline constexpr size_t kInfoSections = 14;
+inline constexpr size_t kInfoSections = 16;
 
 // A set of sections, one bit each.
 using InfoSections = uint32_t;
@@ -58,6 +60,7 @@ struct InfoFacts {
   std::string cluster = {};  // likewise, behind the first
   Pause pause;
   size_t threads = 1;
+  std::function<std::string()> cluster_state = {};  // makes the lines of CLUSTER INFO, and parks
 };
 
 std::string InfoText(const InfoFacts& facts, InfoSections sections);
@@ -78,7 +81,9 @@ std::string InfoModules(const InfoFacts& facts);
 std::string InfoCommandStats(const InfoFacts& facts);
 std::string InfoErrorStats(const InfoFacts& facts);
 std::string InfoLatencyStats(const InfoFacts& facts);
+std::string InfoUsage(const InfoFacts& facts);
 std::string InfoCluster(const InfoFacts& facts);
+std::string InfoClusterState(const InfoFacts& facts);  // empty outside a cluster
 std::string InfoKeyspace(const InfoFacts& facts);
 std::string InfoTls(const InfoFacts& facts);  // empty without TLS
 

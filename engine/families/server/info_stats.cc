@@ -82,6 +82,7 @@ void AddKeys(InfoLines& lines, const NodeStats& stats) {
       .Add("pubsub_channels", stats.pubsub_channels)
       .Add("pubsub_patterns", stats.pubsub_patterns)
       .Add("pubsubshard_channels", stats.pubsub_shard_channels)
+      .Add("latest_fork_usec", 0)
       .Add("migrate_cached_sockets", stats.migrate_cached_sockets)
       .Add("active_defrag_hits", stats.totals.defrag.hits)
       .Add("active_defrag_misses", stats.totals.defrag.misses)
@@ -135,6 +136,7 @@ std::string InfoStats(const InfoFacts& facts) {
       .Add("acl_access_denied_cmd", DenialsOf(facts, acl::Denial::kCommand))
       .Add("acl_access_denied_key", DenialsOf(facts, acl::Denial::kKey))
       .Add("acl_access_denied_channel", DenialsOf(facts, acl::Denial::kChannel))
+      .Add("acl_access_denied_tls_cert", totals.tls_certificates_denied)
       .Add("acl_access_denied_db", DenialsOf(facts, acl::Denial::kDatabase));
   return lines.Take();
 }
@@ -150,6 +152,25 @@ std::string InfoCommandStats(const InfoFacts& facts) {
               fmt::format("calls={},usec={},usec_per_call={:.2f},rejected_calls={},failed_calls={}",
                           stats.calls, micros, each, stats.rejected, stats.failed));
   });
+  return lines.Take();
+}
+
+// A name is a value, in the form of a URL: it may hold any of the separators.
+std::string InfoUsage(const InfoFacts& facts) {
+  InfoLines lines("Usage");
+  const NodeStats& stats = facts.stats;
+  lines.Add("usage_scope", stats.usage_sums && facts.options.cluster_enabled ? "cluster" : "node");
+  size_t number = 0;
+  for (const auto& [user, usage] : stats.usage_sums ? *stats.usage_sums : stats.usage) {
+    std::string name;
+    for (const char c : user) {
+      const bool plain = c > ' ' && c <= '~' && c != ',' && c != '=' && c != ':' && c != '%';
+      name += plain ? std::string{c} : fmt::format("%{:02X}", static_cast<unsigned char>(c));
+    }
+    lines.Add(fmt::format("user{}", number++),
+              fmt::format("name={},units={},commands={},delayed_ms={}", name, usage.whole_units(),
+                          usage.commands, usage.delayed_us / 1000));
+  }
   return lines.Take();
 }
 
