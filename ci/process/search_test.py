@@ -183,12 +183,15 @@ class Search(ServerCase):
         self.assertEqual(flat(ask(self.server, "FT.SEARCH idx * NOCONTENT SORTBY n LIMIT 0 50")[1:]), " ".join(names))
 
     def test_options_by_the_names_of_redis(self):
-        self.addCleanup(self.server.ask, "CONFIG", "SET", "search.default-timeout-ms", 50000, "search.enable-partial-results", "no")
+        self.addCleanup(self.server.ask, "CONFIG", "SET", "search.default-timeout-ms", 50000, "search.enable-partial-results", "no",
+                        "search.default-dialect", 0, "search.max-results", 1000000)
+        self.assertEqual(ask(self.server, "FT.CONFIG SET MAXSEARCHRESULTS -1"), "OK")
+        self.assertEqual(flat(ask(self.server, "FT.CONFIG GET MAXSEARCHRESULTS")), "MAXSEARCHRESULTS unlimited")
         self.assertEqual([ask(self.server, f"FT.CONFIG SET {pair}") for pair in ("timeout 7", "ON_TIMEOUT Return", "DEFAULT_DIALECT 2")],
                          ["OK"] * 3)
         self.assertEqual(flat(ask(self.server, "FT.CONFIG GET *timeout")), "ON_TIMEOUT return TIMEOUT 7")
         self.assertEqual(flat(ask(self.server, "CONFIG GET search.default-timeout-ms")), "search.default-timeout-ms 7")
-        for pair, error in (("TIMEOUT never", "integer"), ("DEFAULT_DIALECT 1", "is always 2"), ("NOGC 1", "Invalid option")):
+        for pair, error in (("TIMEOUT never", "integer"), ("DEFAULT_DIALECT 5", "between 0 and 4"), ("MAXEXPANSIONS 0", "positive"), ("NOGC 1", "Invalid option")):
             self.refused(self.server, f"FT.CONFIG SET {pair}", error)
 
     def test_a_profile_surrounds_the_reply_of_its_query(self):
@@ -263,7 +266,7 @@ class Search(ServerCase):
         ask(self.server, CREATE)
         fill(self.server, 5)
         cursor = ask(self.server, "FT.AGGREGATE idx * SORTBY 1 @n WITHCURSOR COUNT 2")[1]
-        self.assertEqual(ask(self.server, f"FT.CURSOR READ idx {cursor} COUNT 1"), [[1, [b"n", b"2"]], cursor])
+        self.assertEqual(ask(self.server, f"FT.CURSOR READ idx {cursor} COUNT 1"), [[5, [b"n", b"2"]], cursor])
         self.assertEqual(ask(self.server, f"FT.CURSOR DEL idx {cursor}"), "OK")
         self.refused(self.server, f"FT.CURSOR READ idx {cursor}", "Cursor not found")
 

@@ -68,7 +68,8 @@ class FinderModel : public ::testing::TestWithParam<uint64_t> {
       const int x = Below(100);
       const int y = item.vectors.emplace_back(x, Below(100)).second;
       document.fields[3].present = true;
-      document.fields[3].bytes += {static_cast<char>(x), static_cast<char>(y)};
+      document.fields[3].bytes +=
+          *definition_.fields[3].vector.space().FromNumbers(std::vector<double>{1.0 * x, 1.0 * y});
     }
     item.expired = prng_.OneIn(20) && GetParam() % 2 == 0;
     if (item.expired) document.deadline_ms = kNowMs;

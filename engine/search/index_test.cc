@@ -96,7 +96,7 @@ TEST_F(IndexMemory, FurtherVectorsLeaveNothingBehind) {
   for (size_t n = 0; n < 300; ++n) {
     Document document = DocumentOf(n % 100);
     for (size_t more = 0; more < n % 7; ++more)
-      document.fields[3].bytes += {static_cast<char>(n), static_cast<char>(more)};
+      document.fields[3].bytes += DocumentOf(n * 7 + more).fields[3].bytes;
     index_.Put(KeyOf(n % 100), document, pace_);
   }
   for (size_t n = 0; n < 100; ++n) index_.Erase(KeyOf(n), pace_);

@@ -133,8 +133,8 @@ TEST_F(TimeSeries, ATwaRuleAgreesWithTheQueryWhenANanClosesItsBucket) {
   Run("TS.CREATERULE k twa AGGREGATION twa 10");
   for (const char* sample : {"0 0", "5 5", "12 nan", "15 15", "25 25"})
     Run(std::string("TS.ADD k ") + sample);
-  ExpectReplies(
-      {{"TS.RANGE k 0 19 AGGREGATION twa 10", "0 5 10 15"}, {"TS.RANGE twa - +", "0 5 10 15"}});
+  ExpectReplies({{"TS.RANGE k 0 25 COUNT 2 AGGREGATION twa 10", "0 5 10 15"},
+                 {"TS.RANGE twa - +", "0 5 10 15"}});
 }
 
 TEST_F(TimeSeries, RemoteWriteReplacesANumberAndIgnoresOnlyUnderLast) {
