@@ -481,11 +481,21 @@ TS.CREATE private LABELS room a wall north => +OK
 0b: TS.QUERYLABELS LABELS => [room]
 FT.DROPINDEX i => +OK
 EXISTS doc:1 => :1
+== search sees a field expire before it is deleted
+DEBUG SET-ACTIVE-EXPIRE 0 => +OK
+FT.CREATE i SCHEMA g TAG => +OK
+HSET d g a other 1 => :2
+HPEXPIRE d 1 FIELDS 1 g => [:1]
+!sleep 3
+FT.SEARCH i -@g:{a} NOCONTENT => [:1 d]
+DEBUG SET-ACTIVE-EXPIRE 1 => +OK
 == limits of search, and cursors
 FT.CREATE i SCHEMA n NUMERIC SORTABLE => +OK
 EVAL "for n = 1, 5 do redis.call('HSET', 'k' .. n, 'n', n) end" 0 => nil
 FT.CONFIG SET BOGUS 1 => -...Invalid option...
-FT.CONFIG SET DEFAULT_DIALECT 1 => -...DEFAULT_DIALECT is always 2
+FT.CONFIG SET DEFAULT_DIALECT 5 => -...between 0 and 4...
+FT.CONFIG SET MAXEXPANSIONS 200 => +OK
+FT.CONFIG SET MINPREFIX 0 => -...must be a positive integer
 FT.CONFIG SET ON_TIMEOUT maybe => -...ON_TIMEOUT must be RETURN or FAIL
 FT.CONFIG SET ON_TIMEOUT RETURN => +OK
 FT.CONFIG HELP * => -...FT.CONFIG needs GET...
