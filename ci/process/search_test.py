@@ -191,7 +191,7 @@ class Search(ServerCase):
                          ["OK"] * 3)
         self.assertEqual(flat(ask(self.server, "FT.CONFIG GET *timeout")), "ON_TIMEOUT return TIMEOUT 7")
         self.assertEqual(flat(ask(self.server, "CONFIG GET search.default-timeout-ms")), "search.default-timeout-ms 7")
-        for pair, error in (("TIMEOUT never", "integer"), ("DEFAULT_DIALECT 5", "between 0 and 4"), ("MAXEXPANSIONS 0", "positive"), ("NOGC 1", "Invalid option")):
+        for pair, error in (("TIMEOUT never", "integer"), ("DEFAULT_DIALECT 0", "from 1 to 4"), ("MAXEXPANSIONS 0", "positive"), ("NOGC 1", "Invalid option")):
             self.refused(self.server, f"FT.CONFIG SET {pair}", error)
 
     def test_a_profile_surrounds_the_reply_of_its_query(self):

@@ -78,6 +78,10 @@ absl::Status SetSearchOption(CommandContext& c) {
   }
   if (row->option == kMaxResultsOption && (value == "-1" || value == "unlimited"))
     value = std::to_string(INT32_MAX);
+  // Redis has no counterpart of the option's 0.
+  if (row->option == kDialectOption && (ParseInt64(value) < 1 || ParseInt64(value) > 4)) {
+    return absl::InvalidArgumentError("DEFAULT_DIALECT must be from 1 to 4");
+  }
   if (row->name == kOnTimeout) {
     if (!WordIs(value, "return") && !WordIs(value, "fail")) {
       return absl::InvalidArgumentError("ON_TIMEOUT must be RETURN or FAIL");

@@ -493,7 +493,7 @@ DEBUG SET-ACTIVE-EXPIRE 1 => +OK
 FT.CREATE i SCHEMA n NUMERIC SORTABLE => +OK
 EVAL "for n = 1, 5 do redis.call('HSET', 'k' .. n, 'n', n) end" 0 => nil
 FT.CONFIG SET BOGUS 1 => -...Invalid option...
-FT.CONFIG SET DEFAULT_DIALECT 5 => -...between 0 and 4...
+FT.CONFIG SET DEFAULT_DIALECT 5 => -...must be from 1 to 4
 FT.CONFIG SET MAXEXPANSIONS 200 => +OK
 FT.CONFIG SET MINPREFIX 0 => -...must be a positive integer
 FT.CONFIG SET ON_TIMEOUT maybe => -...ON_TIMEOUT must be RETURN or FAIL
