@@ -35,8 +35,8 @@ def line_of_manual(release: str) -> list[str]:
 
 
 class Release:
-    def __init__(self, site: Site, name: str, values: Object, tls: ssl.SSLContext | None = None) -> None:
-        self.site, self.name, self._values, self._tls = site, name, values, tls
+    def __init__(self, site: Site, name: str, values: Object, *flags: str, tls: ssl.SSLContext | None = None) -> None:
+        self.site, self.name, self._values, self._flags, self._tls = site, name, values, flags, tls
         self.plane, self.kubelet = site.plane, site.kubelet
         self.set = f"{name}-norn"
         self._password = b""
@@ -45,7 +45,7 @@ class Release:
         self.ledger = Ledger(self.connect)
 
     def install(self) -> None:
-        self.plane.output("helm", *line_of_manual(self.name), "--values=-", _TIMEOUT, stdin=json.dumps(self._values))
+        self.plane.output("helm", *line_of_manual(self.name), *self._flags, "--values=-", _TIMEOUT, stdin=json.dumps(self._values))
 
     def upgrade(self, values: Object) -> None:
         self.plane.output("helm", "upgrade", self.name, CHART, "--reuse-values", "--values=-", "--wait", _TIMEOUT, stdin=json.dumps(values))

@@ -66,8 +66,8 @@ class Play:
             self._release.uninstall()
             self._site.plane.output("kubectl", "delete", "persistentvolumeclaims,secrets", f"--selector=app.kubernetes.io/instance={self._release.name}")
 
-    def _install(self, *arguments: Any) -> Release:
-        self._release = Release(self._site, *arguments)
+    def _install(self, *arguments: Any, **named: Any) -> Release:
+        self._release = Release(self._site, *arguments, **named)
         return self._release
 
     def _judge(self) -> str:

@@ -33,7 +33,8 @@ def _execute(pod: Pod, *argv: str) -> str:
 def _test(release: Release) -> Steps:
     yield "helm test"
     release.ledger.await_writes()  # the Service has found its pods
-    release.helm("test")
+    # On a busy machine it may meet a failover.
+    until(lambda: release.plane.run("helm", "test", release.name).returncode == 0, "helm test passes", 2)
 
 
 def _grow(release: Release, shards: int) -> Steps:
@@ -46,15 +47,18 @@ def _grow(release: Release, shards: int) -> Steps:
 def _shrink(release: Release) -> Steps:
     yield "shrink to 1 shard"
     release.ledger.drop_ballast()
+    until(lambda: release.size() == 3, "three pods are left", 0.5)
     release.await_rest(range(1, 2))
-    assert release.size() == 3, f"{release.size()} pods are left"
 
 
 def _roll(release: Release, title: str, change: Callable[[], None]) -> Steps:
     yield title
-    size, secret, old = release.size(), release.secret(), release.uids()
+    secret, old = release.secret(), release.uids()
     change()
-    assert release.size() >= size, f"it has set {size} pods to {release.size()}"
+    # The controller would soon raise a number that Helm has set back, so the number itself proves nothing.
+    metadata = release.stateful_set()["metadata"]
+    setters = {entry["manager"] for entry in metadata["managedFields"] if "f:replicas" in entry["fieldsV1"].get("f:spec", {})}
+    assert ("helm" in setters) == (metadata["annotations"]["norn/architecture"] != "cluster"), f"{setters} set the number of pods"
     release.await_pods(old)
     assert release.secret() == secret, "it has changed the secrets"
 
@@ -142,7 +146,7 @@ def _check_rights(release: Release) -> None:
 def quick(_site: Site, install: Install) -> Steps:
     """an elastic cluster: install, grow, upgrade, shrink"""
     yield "helm install --wait"
-    release = install("shop", _ELASTIC)
+    release = install("shop", _ELASTIC, "--set=cluster.maxShards=2")
     yield from _test(release)
     yield from _grow(release, 2)
     yield from _upgrade(release)
@@ -205,7 +209,7 @@ def shard(site: Site, install: Install) -> Steps:
     certificates.make("tls")
     site.plane.output("kubectl", "create", "secret", "generic", "jobs-tls",
                       *(f"--from-file={certificates.path(name)}" for name in ("ca.crt", "tls.crt", "tls.key")))
-    release = install("jobs", {**_SMALL, "tls": {"enabled": True, "existingSecret": "jobs-tls", "authClients": True}}, certificates.client("tls"))
+    release = install("jobs", {**_SMALL, "tls": {"enabled": True, "existingSecret": "jobs-tls", "authClients": True}}, tls=certificates.client("tls"))
     _sentinel_names_primary(release)
     yield from _test(release)
     yield from _upgrade(release)

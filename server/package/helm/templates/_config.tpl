@@ -32,9 +32,9 @@ cluster-secret-file /etc/norn-secrets/cluster-secret
 cluster-seeds {{- range until 3 }} {{ include "norn.fullname" $ }}-{{ . }}.{{ include "norn.headlessHost" $ }}{{ end }}
 cluster-founders 3
 cluster-node-timeout {{ int $v.replica.nodeTimeout }}
+# A released pod that is needed again cannot join before this has passed.
+cluster-blacklist-ttl {{ max 10 (div (int $v.replica.nodeTimeout) 200) }}
 cluster-require-full-coverage no
-cluster-allow-replica-migration no
-repl-diskless-sync-delay 0
 target-sync-replicas {{ int $v.replica.syncReplicas }}
 elastic-replicas {{ int $v.replica.replicaCount }}
 elastic-replace-after {{ int $v.replica.replaceAfter }}
