@@ -134,6 +134,16 @@ def _lose_api_server(release: Release) -> Steps:
     release.await_rest()
 
 
+def _scale_to_zero(release: Release) -> Steps:
+    yield "kubectl scale --replicas=0, and then 1"
+    old = release.uids()
+    release.plane.output("kubectl", "scale", "statefulset", release.set, "--replicas=0")
+    until(lambda: not old & release.uids() or release.size() > 0, "the pods are gone, or the controller has raised the number in time")
+    if release.size() == 0:
+        release.plane.output("kubectl", "scale", "statefulset", release.set, "--replicas=1")
+    release.await_rest()
+
+
 def _check_rights(release: Release) -> None:
     def may(*words: str) -> bool:
         return release.plane.run("kubectl", "auth", "can-i", f"--as=system:serviceaccount:{NAMESPACE}:{release.set}", *words).returncode == 0
@@ -177,6 +187,7 @@ def cluster(_site: Site, install: Install) -> Steps:
     release.uninstall()
     release.install()
     release.await_rest()
+    yield from _scale_to_zero(release)
     yield from _shrink(release)
     yield from _grow(release, 2)  # the new pod finds the volume of a released one
 
