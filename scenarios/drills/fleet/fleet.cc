@@ -27,10 +27,10 @@ constexpr Duration kFleetStatusTimeout = Duration::Millis(500);
 constexpr Duration kFleetFormsWithin = Duration::Seconds(90);
 // The controller has seen the last load by then, and forgotten how it rose.
 constexpr Duration kStillAfter = Duration::Seconds(5);
-// Beyond elastic-shrink-after. A longer one than kShrinkAwaitedMax is not waited for.
+// Beyond elastic-shrink-after.
 constexpr Duration kRestLasts = Duration::Seconds(4);
 constexpr Duration kShrinkAwaitedMax = Duration::Seconds(60);
-constexpr Duration kToppleWithin = Duration::Seconds(20);
+constexpr Duration kToppleWithin = Duration::Seconds(10);
 constexpr Duration kServedSince = Duration::Seconds(1);
 
 class SimulatedFleet final : public Fleet {
@@ -92,10 +92,7 @@ class SimulatedFleet final : public Fleet {
   }
 
   void AwaitRest() override {
-    const Duration shrink_after =
-        Duration::Seconds(ParseInt64(site_.Option("elastic-shrink-after", "300")).value_or(0));
-    const Duration quiet =
-        kRestLasts + (shrink_after > kShrinkAwaitedMax ? Duration() : shrink_after);
+    const Duration quiet = kRestLasts + ShrinkWait().value_or(Duration());
     const Duration within = Duration::Nanos(site_.scenario().fleet.rest_within_ns) + quiet;
     site_.Await(CheckId::kOptionsHold, within - (site_.Now() - trouble_ended_at_), [&] {
       const Instant changed =
@@ -103,10 +100,18 @@ class SimulatedFleet final : public Fleet {
       if (site_.Now() - changed >= quiet) return Unsettled();
       return std::string("restless: roles, slots or the number of nodes still change");
     });
-    site_.Judge(CheckId::kOptionsHold, WhatIsAmiss(site_, machines_, book_));
+    site_.Judge(CheckId::kOptionsHold,
+                WhatIsAmiss(site_, machines_, book_, ShrinkWait().has_value()));
   }
 
  private:
+  // Returns elastic-shrink-after, unless it is too long to be waited for.
+  std::optional<Duration> ShrinkWait() const {
+    const Duration wait =
+        Duration::Seconds(ParseInt64(site_.Option("elastic-shrink-after", "300")).value_or(0));
+    return wait <= kShrinkAwaitedMax ? std::optional(wait) : std::nullopt;
+  }
+
   // ---- what the nodes hold ----
 
   void LookAt(size_t node) {
@@ -216,7 +221,10 @@ class SimulatedFleet final : public Fleet {
       return fmt::format("unsettled: node{} is not there", node);
     }
     StatusFields fields = Status();
-    if (fields["state"] != "steady") return "unsettled: " + Told(Status());
+    const bool would_shrink = fields["state"] == "waiting" && !ShrinkWait() &&
+                              (fields["reason"].starts_with("releasing") ||
+                               absl::StrContains(fields["reason"], "shrinking in"));
+    if (fields["state"] != "steady" && !would_shrink) return "unsettled: " + Told(Status());
     if (fields["shards"] != fields["owners"]) {
       return fmt::format("status: it shows {} shards, and there are {}", fields["shards"],
                          fields["owners"]);

@@ -30,7 +30,7 @@ class RestJudge {
     }
   }
 
-  std::string Amiss() {
+  std::string Amiss(bool has_shrunk) {
     const std::string range = Option("elastic-shards");
     const uint64_t least = ParseUint64(range.substr(0, range.find('.'))).value_or(0);
     const uint64_t most = ParseUint64(range.substr(range.rfind('.') + 1)).value_or(0);
@@ -46,7 +46,7 @@ class RestJudge {
     const size_t needed = std::max({shards_.size() * copies_, site_.founders(),
                                     copies_ > 1 ? kRestingVotersMin : 0}) +
                           drained_.size();
-    if (!machines_.is_asked() || machines_.size() <= needed + ZoneSlack()) return "";
+    if (!has_shrunk || !machines_.is_asked() || machines_.size() <= needed + ZoneSlack()) return "";
     return fmt::format("idle: the provider runs {} nodes, and {} would do", machines_.size(),
                        needed);
   }
@@ -100,8 +100,9 @@ class RestJudge {
 
 }  // namespace
 
-std::string WhatIsAmiss(Site& site, const Machines& machines, const SlotBook& book) {
-  return RestJudge(site, machines, book).Amiss();
+std::string WhatIsAmiss(Site& site, const Machines& machines, const SlotBook& book,
+                        bool has_shrunk) {
+  return RestJudge(site, machines, book).Amiss(has_shrunk);
 }
 
 std::string KnownStranger(const Site& site) {

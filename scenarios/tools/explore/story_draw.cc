@@ -202,6 +202,7 @@ class StoryDrawer {
     SetOption("elastic-shards", fmt::format("{}..3", prng_.OneIn(4) ? layout_.shards : 1));
     SetOption("elastic-replicas", std::to_string(layout_.replicas));
     SetOption("elastic-shrink-after", "2");
+    SetOption("cluster-blacklist-ttl", "3");  // a forgotten node that returns waits so long
     SetOption("elastic-replace-after", Pick(std::array{"2", "4", "120"}));
     story_.clients.count = One(prng_.Between(2, 4));
     story_.duration_ns = Duration::Millis(prng_.Between(7000, 11'000)).ns;
