@@ -217,7 +217,8 @@ class StoryDrawer {
     };
     change(Duration(), prng_.Between(12, 25));
     if (prng_.OneIn(3)) return;
-    change(Duration::Millis(prng_.Between(3000, 6000)), prng_.Between(0, 3));
+    // Executor time is measured for three seconds before it counts.
+    change(Duration::Millis(prng_.Between(3000, 6000) + (bytes ? 0 : 3000)), prng_.Between(0, 3));
   }
 
   void DrawOptions() {
