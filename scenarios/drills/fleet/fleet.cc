@@ -63,10 +63,7 @@ class SimulatedFleet final : public Fleet {
       machines_.End();
       ended_ = true;
     });
-    site_.script_counts().figures = fmt::format(
-        "{} nodes_peak={} slots_moved={} oom_replies={}",
-        awaited_s_.empty() ? "" : fmt::format(" awaited_s={:.1f}", fmt::join(awaited_s_, ",")),
-        machines_.size_peak(), book_.slots_moved(), load_.oom_replies());
+    site_.script_counts().figures = Figures();
   }
 
   bool Perform(const ScriptStep& step) override {
@@ -276,6 +273,7 @@ class SimulatedFleet final : public Fleet {
       return unmet.empty() && lacking ? NeverShown(step) : unmet;
     });
     awaited_s_.push_back(static_cast<double>((site_.Now() - began).ns) / 1e9);
+    owners_then_.push_back(book_.shards());
     return true;
   }
 
@@ -427,6 +425,15 @@ class SimulatedFleet final : public Fleet {
 
   // ---- the end ----
 
+  std::string Figures() const {
+    const std::string awaited =
+        fmt::format(" awaited_s={:.1f} owners_then={}", fmt::join(awaited_s_, ","),
+                    fmt::join(owners_then_, ","));
+    return fmt::format("{} nodes_peak={} slots_moved={} oom_replies={}",
+                       awaited_s_.empty() ? "" : awaited, machines_.size_peak(),
+                       book_.slots_moved(), load_.oom_replies());
+  }
+
   void Audit() {
     constexpr Costs kLosing = cost::kAway | cost::kStop | cost::kCopy | cost::kOverrules;
     const bool evicts = site_.Option("maxmemory-policy", "noeviction") != "noeviction";
@@ -445,7 +452,9 @@ class SimulatedFleet final : public Fleet {
   std::vector<std::pair<uint32_t, uint64_t>> seen_;  // by node: its life, and a version of its view
   Deeds stirs_;                                      // this class's steps that change something
   Instant trouble_ended_at_;
+  // For each `await`, in the order of their ends.
   std::vector<double> awaited_s_;
+  std::vector<size_t> owners_then_;
   bool losing_ = false;
   bool ended_ = false;
 };
