@@ -285,6 +285,13 @@ Replication::Told Replication::TellOnline(std::span<const std::string_view> word
   std::set<uint64_t> told = OnlineReplicas();
   if (!primary_host_.empty()) return Told::kNobodyThere;
   const auto present = [this](uint64_t id) { return stream_.replicas().Find(ClientId{id}); };
+  // A controller moves slots while a zone is down. A replica that has failed would make each move pause writes, and then fail.
+  const config::Options& options = state().options();
+  if (options.elastic_shards.on()) {
+    const Duration silence =
+        std::max(Duration::Millis(options.cluster_node_timeout), Duration::Seconds(2));
+    std::erase_if(told, [&](uint64_t id) { return Now() - present(id)->last_ack > silence; });
+  }
   const size_t online = told.size();
   std::erase_if(told, [&](uint64_t id) { return present(id)->facts.version < kVersion8; });
   // Who is away hears it when it resumes.
