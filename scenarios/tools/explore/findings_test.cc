@@ -10,7 +10,8 @@ StoryOutcome LostWrite() {
           .message = "at 5.1 s lost: node1 lacks write 7\n  why: unknown",
           .counts = {.excuses = {{"forced", 2}, {"no-copy", 40}},
                      .steps = {{"kill", 3}, {"send", 2}},
-                     .idle_steps = {{"send", 1}}}};
+                     .idle_steps = {{"send", 1}},
+                     .figures = ""}};
 }
 
 TEST(StoryOutcome, TravelsAsText) {

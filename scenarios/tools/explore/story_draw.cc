@@ -196,7 +196,8 @@ class StoryDrawer {
     fleet.machines = 3 * static_cast<int64_t>(1 + layout_.replicas) + 12;
     fleet.arrival_ns = {0, Duration::Millis(Pick(std::array{200, 2000})).ns};
     fleet.founds = prng_.OneIn(4);
-    fleet.link_bytes_per_second = Pick(std::array{0, 1'000'000});
+    // Knobs cut a slot's copy into pieces so small that it would take minutes.
+    fleet.link_bytes_per_second = story_.drill.knobs.empty() ? 1'000'000 : 0;
     SetOption("maxmemory", "16mb");
     SetOption("elastic-grow-memory", "10");
     SetOption("elastic-shards", fmt::format("{}..3", prng_.OneIn(4) ? layout_.shards : 1));
