@@ -196,12 +196,14 @@ class StoryDrawer {
     fleet.machines = 3 * static_cast<int64_t>(1 + layout_.replicas) + 12;
     fleet.arrival_ns = {0, Duration::Millis(Pick(std::array{200, 2000})).ns};
     fleet.founds = prng_.OneIn(4);
-    fleet.link_bytes_per_second = Pick(std::array{0, 1'000'000});
+    // Knobs cut a slot's copy into pieces so small that it would take minutes.
+    fleet.link_bytes_per_second = story_.drill.knobs.empty() ? 1'000'000 : 0;
     SetOption("maxmemory", "16mb");
     SetOption("elastic-grow-memory", "10");
     SetOption("elastic-shards", fmt::format("{}..3", prng_.OneIn(4) ? layout_.shards : 1));
     SetOption("elastic-replicas", std::to_string(layout_.replicas));
     SetOption("elastic-shrink-after", "2");
+    SetOption("cluster-blacklist-ttl", "3");  // a forgotten node that returns waits so long
     SetOption("elastic-replace-after", Pick(std::array{"2", "4", "120"}));
     story_.clients.count = One(prng_.Between(2, 4));
     story_.duration_ns = Duration::Millis(prng_.Between(7000, 11'000)).ns;
@@ -216,7 +218,8 @@ class StoryDrawer {
     };
     change(Duration(), prng_.Between(12, 25));
     if (prng_.OneIn(3)) return;
-    change(Duration::Millis(prng_.Between(3000, 6000)), prng_.Between(0, 3));
+    // Executor time is measured for three seconds before it counts.
+    change(Duration::Millis(prng_.Between(3000, 6000) + (bytes ? 0 : 3000)), prng_.Between(0, 3));
   }
 
   void DrawOptions() {
