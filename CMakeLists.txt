@@ -77,7 +77,7 @@ find_package(fmt REQUIRED)
 find_package(Boost REQUIRED COMPONENTS context)
 find_package(Threads REQUIRED)
 find_package(OpenSSL REQUIRED COMPONENTS Crypto SSL)
-find_package(RapidJSON REQUIRED)  # headers alone, where the compiler looks anyway; engine/families/json
+find_package(RapidJSON REQUIRED)  # headers alone, where the compiler looks anyway; engine/families/json, and logs in JSON
 if(NORN_TESTS)
   find_package(GTest REQUIRED)
   find_package(rapidcheck REQUIRED)

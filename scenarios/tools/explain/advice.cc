@@ -3,8 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
-#include <string_view>
+#include <cctype>
 
 #include "scenarios/tools/explain/sentences.h"
 
@@ -13,213 +12,245 @@ namespace {
 
 using Event = Incident::Event;
 using Kind = Incident::Kind;
-using Outcome = Failover::Outcome;
+
+// Why a replica gets no copy.
+struct CopyObstacle {
+  std::string_view marks[4];  // of which the line has one
+  std::string_view why;       // {r} is the replica, {p} the primary, {m} the mark
+  std::string_view remedy;
+  std::string_view command = {};
+  bool on_primary = false;
+};
+
+constexpr CopyObstacle kCopyObstacles[] = {
+    {{"NOAUTH", "WRONGPASS", "invalid password", "password configured"},
+     "{p} refused to let {r} replicate ({m}): primaryauth (masterauth) is missing or wrong",
+     "Give every node the password for its primary, also in its configuration file:",
+     "CONFIG SET masterauth PASSWORD"},
+    {{"NOPERM", "DENIED"},
+     "{p} refused to let {r} replicate ({m}), by an ACL or by protected-mode",
+     "Allow the replica's user PSYNC, REPLCONF and PING, from the replica's address."},
+    {{"output buffer"},
+     "{p} closed the connection of {r}: new writes overflowed its output buffer",
+     "Raise client-output-buffer-limit above what is written during a full sync. Price: that much "
+     "memory.",
+     "CONFIG SET client-output-buffer-limit 'slave 2gb 1gb 300'",
+     true},
+    {{"timedout", "Timeout receiving bulk"},
+     "the connection of {r} with {p} was silent for longer than repl-timeout",
+     "Raise it on both nodes above the time that a snapshot takes:",
+     "CONFIG SET repl-timeout 600",
+     true},
+    {{"RDB format version"},
+     "{r} cannot read the snapshot of {p}, which is a newer release",
+     "Upgrade the replica."},
+    {{"TLS", "SSL"},
+     "the {m} handshake of {r} with {p} fails",
+     "Check the certificates and tls-replication of both nodes."},
+    {{"No space left", "Permission denied", "Read-only file", "fork: "},
+     "the snapshot for {r} could not be written (\"{m}\")",
+     "Give the node disk space and memory, or sync without a disk (repl-diskless-sync)."},
+};
 
 class Adviser {
  public:
   Adviser(const Incident& incident, const Failover& failover)
-      : incident_(incident), failover_(failover) {}
+      : incident_(incident), failover_(failover), replica_(failover.replicas.front()) {}
 
-  std::vector<std::string> Advise() {
-    // Slots that are served need nothing, and what is not known is for the logs that are missing.
-    const bool refused = !IsSolved() && !failover_.replicas.empty() && Has(Reason::kOldSlots);
+  std::vector<Step> Advise() {
+    const bool refused = LineOf(Reason::kOldSlots) != nullptr;
     if (refused) AddOldSlots();
-    if (failover_.outcome != Outcome::kNobody || failover_.replicas.empty()) return advice_;
-    if (failover_.manual && !refused) return advice_;
-    if (Has(Reason::kForbidden)) AddPermission();
-    AddOldPrimary();
+    // What is not known is for the logs that are missing.
+    if (failover_.outcome != Failover::Outcome::kNobody || (failover_.manual && !refused))
+      return steps_;
+    // It still needs the votes, so this cannot make a second primary.
+    if (const Event* const line = LineOf(Reason::kForbidden)) {
+      steps_.push_back(
+          {fmt::format(
+               "Let {} ask for votes, if it may take over. Price: the writes that it lacks.",
+               NameOf(incident_, line->node)),
+           CommandFor(incident_, line->node, "CONFIG SET cluster-replica-no-failover no")});
+    }
+    if (failover_.primary != Incident::kNoNode) {
+      for (Step& step : RestartAdvice(incident_, failover_.primary, replica_))
+        steps_.push_back(std::move(step));
+    }
     if (!refused) AddPromotion();
-    return advice_;
+    return steps_;
   }
 
  private:
-  bool IsSolved() const {
-    return failover_.outcome == Outcome::kTookOver || failover_.outcome == Outcome::kReturned ||
-           failover_.outcome == Outcome::kProbably;
+  const Event* LineOf(Reason reason) const {
+    const auto gives_it = [&](const Event& event) {
+      return event.reason == reason &&
+             failover_.HasReplica(event.kind == Kind::kDeniesVote ? event.about : event.node);
+    };
+    return incident_.LastUntil(failover_.to_ns(), gives_it, failover_.from_ns());
   }
 
-  bool Has(Reason reason) const {
-    // Where nobody took over, the advice is about the present, and so is every later line.
-    const int64_t to_ns =
-        failover_.outcome == Outcome::kNobody ? Failover::kNever : failover_.closed_ns;
-    return std::ranges::any_of(
-        incident_.Between(failover_.from_ns(), to_ns), [&](const Event& event) {
-          const size_t replica = event.kind == Kind::kDeniesVote ? event.about : event.node;
-          return event.reason == reason &&
-                 std::ranges::find(failover_.replicas, replica) != failover_.replicas.end();
-        });
+  void Add(std::string text, std::string_view command) {
+    steps_.push_back({std::move(text), CommandFor(incident_, replica_, command)});
   }
 
-  std::string Command(size_t node, std::string_view command) const {
-    return CommandFor(incident_, node, command);
-  }
-
-  // The process has ended and did not start again: it says so itself, or its port refuses connections.
-  bool IsGone(size_t primary) const {
-    if (primary == Incident::kNoNode) return false;
-    bool gone = false;
-    for (const Event& event : incident_.events) {
-      if (event.node == primary) {
-        gone = event.kind == Kind::kStopped || event.kind == Kind::kCrashed;
-      } else if (event.is_connection_refused() && event.at_ns >= failover_.from_ns() &&
-                 std::ranges::find(failover_.replicas, event.node) != failover_.replicas.end()) {
-        gone = true;
-      } else if (event.kind == Kind::kSeesAgain && event.about == primary) {
-        gone = false;
-      }
-    }
-    return gone;
-  }
-
-  // It still needs the votes, so this cannot make a second primary.
-  void AddPermission() {
-    const Event* const last = incident_.LastUntil(Failover::kNever, [this](const Event& event) {
-      return event.reason == Reason::kForbidden &&
-             std::ranges::count(failover_.replicas, event.node) > 0;
-    });
-    advice_.push_back(
-        fmt::format("If {} may take over after all, let it ask for votes: {}. Price: the writes "
-                    "that it had not received.",
-                    incident_.nodes[last->node].name,
-                    Command(last->node, "CONFIG SET cluster-replica-no-failover no")));
-  }
-
-  void AddOldPrimary() {
+  // Tells whether the primary's process has ended, by its own log or by its port, and CLUSTER NODES agrees that it still has its slots
+  // and only this replica.
+  bool IsOnlyHeir() const {
     const size_t primary = failover_.primary;
-    if (primary == Incident::kNoNode) return;
-    // It stands with the state at the end already.
-    const auto listing = incident_.listed.find(primary);
-    if (listing != incident_.listed.end() && !listing->second.slots.empty() &&
-        !listing->second.answers()) {
-      return;
-    }
-    advice_.push_back(RestartAdvice(incident_, primary, failover_.replicas.front()));
-  }
-
-  // Tells whether the replica may have none of the shard's data: it has not completed a sync since it started, or began a full one.
-  bool MayBeEmpty(size_t replica) const {
-    bool empty = false;
-    for (const Event& event : incident_.events) {
-      if (event.node != replica) continue;
-      if (event.kind == Kind::kStarted || event.kind == Kind::kCopiesAll) empty = true;
-      if (event.is_connection()) empty = false;
-    }
-    return empty || Has(Reason::kNoData) || Has(Reason::kForeignData);
-  }
-
-  // Tells whether CLUSTER NODES agrees that it is the only replica, and that the slots have no other primary.
-  bool IsOnlyHeir(size_t replica) const {
-    return incident_.listed.contains(failover_.primary) &&
+    const Event* const last = incident_.LastUntil(Failover::kNever, [&](const Event& event) {
+      return event.node == primary || (event.kind == Kind::kSeesAgain && event.about == primary) ||
+             (event.is_connection_refused() && event.node == replica_ &&
+              event.at_ns >= failover_.from_ns());
+    });
+    return last != nullptr &&
+           last->Is({Kind::kStopped, Kind::kCrashed, Kind::kCannotReachPrimary}) &&
+           failover_.replicas.size() == 1 && incident_.all_nodes && !failover_.guessed &&
+           incident_.listed.contains(primary) &&
            std::ranges::all_of(incident_.listed, [&](const auto& entry) {
-             if (entry.first == failover_.primary)
+             if (entry.first == primary)
                return !entry.second.slots.empty() && !entry.second.answers();
-             return (entry.second.primary == failover_.primary) == (entry.first == replica);
+             return (entry.second.primary == primary) == (entry.first == replica_);
            });
   }
 
   void AddOldSlots() {
-    const size_t replica = failover_.replicas.front();
-    std::string slot = "the slot";
-    for (const Event& event : incident_.events) {
-      if (event.reason == Reason::kOldSlots && !event.details.empty() &&
-          event.details.find_first_not_of("0123456789") == std::string::npos) {
-        slot = "slot " + event.details;
-      }
-    }
-    advice_.push_back(fmt::format("First find out which node owns {} (it changes nothing): {}",
-                                  slot, Command(replica, "CLUSTER NODES")));
-    advice_.push_back(
-        fmt::format("If it is the failed primary, there is no new one, and {} holds the only copy "
-                    "of the data: never send it "
-                    "CLUSTER REPLICATE or CLUSTER RESET. CLUSTER FAILOVER TAKEOVER on it then ends "
-                    "the outage, once the old "
-                    "primary is down for good; these logs do not prove that. Price: the writes "
-                    "that it had not received, and if the old "
-                    "primary still lives, both take writes, and those of one are lost.",
-                    incident_.nodes[replica].name));
-    advice_.push_back(
-        "From Valkey 7.2.10, 8.0.5 and 8.1.2 on the voters tell the replica, and its next attempt "
-        "wins.");
+    Add(fmt::format("Never send {} CLUSTER REPLICATE or RESET: it may hold the only copy. See who "
+                    "owns the slots:",
+                    name_),
+        "CLUSTER NODES");
+    Add("Only if the failed primary owns them, and is down for good (these logs do not prove it). "
+        "Price: the writes that the replica lacks; if the primary lives, those of one of the two.",
+        "CLUSTER FAILOVER TAKEOVER");
+    steps_.push_back({"From Valkey 7.2.10, 8.0.5 and 8.1.2 on, the next attempt wins."});
   }
 
   // The replica with the data, by a command that needs less than an election.
   void AddPromotion() {
-    const size_t replica = failover_.replicas.front();
-    const std::string& name = incident_.nodes[replica].name;
-    const bool too_old = Has(Reason::kDataTooOld);
-    const bool no_votes = Has(Reason::kNoMajority) || Has(Reason::kExpired) ||
-                          Has(Reason::kMinority) || failover_.declared_ns == Failover::kNever;
-    if (!too_old && !no_votes) return;
-    const bool proved = failover_.replicas.size() == 1 && incident_.all_nodes &&
-                        !failover_.guessed && IsGone(failover_.primary) && IsOnlyHeir(replica);
-    if (MayBeEmpty(replica)) {
-      advice_.push_back(fmt::format(
-          "Do not promote {} manually before you have checked its data: these logs do not show "
-          "that it has a complete copy, and an empty primary empties the shard. This changes "
-          "nothing: {}",
-          name, Command(replica, "DBSIZE")));
+    const bool too_old = LineOf(Reason::kDataTooOld) != nullptr;
+    if (!too_old && !LineOf(Reason::kNoMajority) && !LineOf(Reason::kExpired) &&
+        !LineOf(Reason::kMinority) && failover_.declared_ns != Failover::kNever)
       return;
+    const Event* const last = incident_.LastUntil(Failover::kNever, [this](const Event& event) {
+      return event.node == replica_ &&
+             (event.is_connection() ||
+              event.Is({Kind::kStarted, Kind::kCopiesAll, Kind::kNeedsCopy}));
+    });
+    if ((last != nullptr && !last->is_connection()) || LineOf(Reason::kNoData) ||
+        LineOf(Reason::kForeignData)) {
+      return Add(
+          fmt::format(
+              "Do not promote {} manually before you have counted its keys: it may have no copy.",
+              name_),
+          "DBSIZE");
     }
-    if (!proved) return AddQuestion();
-    advice_.push_back(fmt::format(
-        "If {} cannot be started again: {}. Price: the writes that {} had not received{}.",
-        incident_.nodes[failover_.primary].name,
-        Command(replica, too_old ? "CLUSTER FAILOVER FORCE" : "CLUSTER FAILOVER TAKEOVER"), name,
-        too_old
-            ? ""
-            : "; there is no vote, so the old primary must stay down until it can see the others"));
-  }
-
-  void AddQuestion() {
-    if (incident_.all_nodes) {
-      advice_.emplace_back(
-          "Promoting a replica manually can lose writes, and these logs do not prove that the old "
-          "primary is down and that no other replica has more data. failover.md has the commands "
-          "and their conditions.");
-      return;
+    if (IsOnlyHeir()) {
+      return Add(fmt::format(
+                     "If {} cannot be started again. Price: the writes that {} had not received{}.",
+                     NameOf(incident_, failover_.primary), name_,
+                     too_old ? ""
+                             : "; there is no vote, so the old primary must stay down until it can "
+                               "see the others"),
+                 too_old ? "CLUSTER FAILOVER FORCE" : "CLUSTER FAILOVER TAKEOVER");
     }
-    advice_.push_back(fmt::format(
-        "Promoting a replica manually can lose writes, and these logs do not prove that it is "
-        "safe. Find out the present state first (it changes nothing): {}. Then run explain "
-        "again with that output beside the logs.",
-        Command(failover_.replicas.front(), "CLUSTER NODES")));
+    Add("These logs do not prove that a manual promotion is safe. Give explain this output too:",
+        "CLUSTER NODES");
   }
 
   const Incident& incident_;
   const Failover& failover_;
-  std::vector<std::string> advice_;
+  const size_t replica_;
+  const std::string name_ = NameOf(incident_, replica_);
+  std::vector<Step> steps_;
 };
 
 }  // namespace
 
+std::string ShellWord(std::string_view text) {
+  const auto is_plain = [](unsigned char c) {
+    return std::isalnum(c) != 0 || std::string_view(".-_:").find(c) != std::string_view::npos;
+  };
+  if (!text.empty() && std::ranges::all_of(text, is_plain)) return std::string(text);
+  std::string word = "'";
+  for (const char c : text) word += c == '\'' ? "'\\''" : std::string(1, c);
+  return word + "'";
+}
+
 std::string CommandFor(const Incident& incident, size_t node, std::string_view command) {
-  const std::string& address = incident.nodes[node].address;
+  const std::string address = node == Incident::kNoNode ? "" : incident.nodes[node].address;
   const size_t colon = address.rfind(':');
-  if (address.empty() || colon == std::string::npos) {
+  if (colon == std::string::npos) {
     return fmt::format(
-        "redis-cli -h HOST -p PORT {} (with the address of {}, which these logs do not say)",
-        command, incident.nodes[node].name);
+        "redis-cli -h HOST -p PORT {}{}", command,
+        node == Incident::kNoNode ? "" : "  # on " + ShellWord(NameOf(incident, node)));
   }
-  const std::string host = address.substr(0, colon);
-  return fmt::format("redis-cli {}-p {} {}", host.empty() ? "" : "-h " + host + " ",
-                     address.substr(colon + 1), command);
+  return fmt::format("redis-cli {}-p {} {}",
+                     colon == 0 ? "" : "-h " + ShellWord(address.substr(0, colon)) + " ",
+                     ShellWord(address.substr(colon + 1)), command);
 }
 
-std::string RestartAdvice(const Incident& incident, size_t primary, size_t replica) {
-  const Incident::Node& node = incident.nodes[primary];
-  return fmt::format(
-      "First secure the data of {}: copy its data folder, then run {}, and copy the new snapshot "
-      "too. Then start {}{} again, if it is still down, and only if it has its data on disk (an "
-      "append-only file or a recent snapshot); these logs do not prove that. Price: its replicas "
-      "copy what it loads, so if it starts empty, their data is deleted.",
-      incident.nodes[replica].name, CommandFor(incident, replica, "BGSAVE"), node.name,
-      node.address.empty() || node.address == node.name || node.address.starts_with(':')
-          ? ""
-          : " (" + node.address + ")");
+std::vector<Step> RestartAdvice(const Incident& incident, size_t primary, size_t replica) {
+  return {
+      {fmt::format("First copy the data folder of {}. Then save a new snapshot, and copy that too:",
+                   NameOf(incident, replica)),
+       CommandFor(incident, replica, "BGSAVE")},
+      {fmt::format("Then start {} again, only if it has its data on disk: if it starts empty, "
+                   "it empties its replicas.",
+                   NameOf(incident, primary))}};
 }
 
-std::vector<std::string> AdviceOf(const Incident& incident, const Failover& failover) {
+std::vector<Step> AdviceOf(const Incident& incident, const Failover& failover) {
+  if (failover.winner != Incident::kNoNode || failover.replicas.empty()) return {};
   return Adviser(incident, failover).Advise();
+}
+
+std::optional<Evidence> ObstacleOf(const Incident& incident, size_t replica, size_t primary,
+                                   int64_t to_ns) {
+  const bool has_log = replica != Incident::kNoNode && !incident.nodes[replica].sources.empty();
+  std::optional<Evidence> found;
+  incident.LastUntil(to_ns, [&](const Event& event) {
+    if (has_log ? event.node == replica && event.is_connection()
+                : event.node == primary && event.kind == Kind::kReplicaHasCopy)
+      return true;
+    const bool of_primary = event.node == primary ||
+                            (primary == Incident::kNoNode && event.kind == Kind::kDropsReplica);
+    if ((event.node != replica && !of_primary) ||
+        !event.Is({Kind::kIsRefused, Kind::kCannotReachPrimary, Kind::kDropsReplica,
+                   Kind::kDiskFails, Kind::kOutOfMemory}))
+      return false;
+    for (const CopyObstacle& row : kCopyObstacles) {
+      const auto* const mark = std::ranges::find_if(
+          row.marks, [&event](std::string_view one) { return !one.empty() && event.Says(one); });
+      if (mark == std::end(row.marks)) continue;
+      const size_t from = of_primary ? event.node : primary;
+      found = Evidence{.line = &event, .remedy = {std::string(row.remedy)}};
+      found->text = fmt::format(
+          "At {} {}.", ClockText(incident, event.last_ns()),
+          fmt::format(fmt::runtime(row.why), fmt::arg("p", NameOf(incident, from)),
+                      fmt::arg("m", *mark),
+                      fmt::arg("r", replica == Incident::kNoNode ? "a replica"
+                                                                 : NameOf(incident, replica))));
+      if (!row.command.empty())
+        found->remedy.command = CommandFor(incident, row.on_primary ? from : replica, row.command);
+      return true;
+    }
+    return false;
+  });
+  return found;
+}
+
+const Event* UnfinishedCopy(const Incident& incident, size_t primary, int64_t to_ns) {
+  if (primary == Incident::kNoNode || incident.nodes[primary].sources.empty()) return nullptr;
+  // A replica that asks twice for its data, and is dropped each time, has not got it.
+  const Event* dropped = nullptr;
+  int drops = 0;
+  incident.LastUntil(to_ns, [&](const Event& event) {
+    if (event.node != primary) return false;
+    if (event.kind == Kind::kDropsReplica && event.details != "lost" && drops++ == 0)
+      dropped = &event;
+    const bool succeeds = event.kind == Kind::kReplicaHasCopy ||
+                          (event.kind == Kind::kServesReplica && event.Says("accepted"));
+    return drops > 1 || event.kind == Kind::kStarted || (succeeds && drops == 0);
+  });
+  return drops > 1 ? dropped : nullptr;
 }
 
 }  // namespace norn::scenarios

@@ -20,7 +20,7 @@ constexpr int64_t kMessageNs = 1'000'000'000;
 // By (cause's node, effect's node): the effect's clock is ahead of the cause's by this at most.
 using Leads = std::map<std::pair<size_t, size_t>, int64_t>;
 
-struct Evidence {
+struct ClockEvidence {
   Leads bounds;
   // Verdicts on the same failure, which nodes reach at about the same time: how much later the second of the pair did. Tells a clock that
   // is ahead from a message that was late.
@@ -88,7 +88,7 @@ bool IsZone(int64_t ns) {
 }
 
 // How far the clock of `other` is ahead of that of `known`, by bounds from both sides; nullopt: there are none that agree.
-std::optional<int64_t> AheadByBothSides(const Evidence& evidence, size_t known, size_t other) {
+std::optional<int64_t> AheadByBothSides(const ClockEvidence& evidence, size_t known, size_t other) {
   const auto most = evidence.bounds.find({known, other});
   const auto least = evidence.bounds.find({other, known});
   if (most == evidence.bounds.end() || least == evidence.bounds.end()) return std::nullopt;
@@ -99,7 +99,7 @@ std::optional<int64_t> AheadByBothSides(const Evidence& evidence, size_t known, 
 }
 
 // The same by any evidence; nullopt: nothing connects them.
-std::optional<int64_t> Ahead(const Evidence& evidence, size_t known, size_t other) {
+std::optional<int64_t> Ahead(const ClockEvidence& evidence, size_t known, size_t other) {
   if (const std::optional<int64_t> ahead = AheadByBothSides(evidence, known, other)) return ahead;
   const auto most = evidence.bounds.find({known, other});
   const auto least = evidence.bounds.find({other, known});
@@ -118,7 +118,7 @@ std::optional<int64_t> Ahead(const Evidence& evidence, size_t known, size_t othe
 }
 
 // The node whose clock most others agree with.
-size_t ReferenceOf(const Incident& incident, const Evidence& evidence) {
+size_t ReferenceOf(const Incident& incident, const ClockEvidence& evidence) {
   size_t best = 0, most = 0;
   for (size_t i = 0; i < incident.nodes.size(); ++i) {
     size_t points = 0;
@@ -134,7 +134,7 @@ size_t ReferenceOf(const Incident& incident, const Evidence& evidence) {
 }
 
 // Relates the clocks that `ahead_of` connects with a known one. Returns false if there is none.
-bool RelateClocks(Incident& incident, const Evidence& evidence, decltype(Ahead)& ahead_of) {
+bool RelateClocks(Incident& incident, const ClockEvidence& evidence, decltype(Ahead)& ahead_of) {
   std::vector<size_t> known_before;
   for (size_t i = 0; i < incident.nodes.size(); ++i) {
     if (incident.nodes[i].clock_known) known_before.push_back(i);
@@ -156,7 +156,7 @@ bool RelateClocks(Incident& incident, const Evidence& evidence, decltype(Ahead)&
 }  // namespace
 
 void AlignClocks(Incident& incident) {
-  const Evidence evidence{BoundsOf(incident), SightingsOf(incident)};
+  const ClockEvidence evidence{BoundsOf(incident), SightingsOf(incident)};
   if (evidence.bounds.empty() && evidence.sightings.empty()) return;
   incident.nodes[ReferenceOf(incident, evidence)].clock_known = true;
   // One side alone may have taken a message for another, so it counts only where nothing better does.

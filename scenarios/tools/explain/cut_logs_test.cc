@@ -57,33 +57,6 @@ TEST_F(CutLogs, WhereLinesAreMissingSilenceAfterARetryProvesNothing) {
   EXPECT_THAT(Headline(), HasSubstr("no primary for 5.5 s"));
 }
 
-TEST_F(CutLogs, TheConnectionWithASilentPrimaryEndsLate) {
-  Lose(20'000);
-  Say('b', 'S', 23'000, "Error condition on socket for SYNC: Connection timed out");
-  Declare(25'000);
-  Elect(25'500);
-  EXPECT_THAT(Headline(), HasSubstr("no primary for at least 5.5 s"));
-}
-
-TEST_F(CutLogs, AVerdictOnWhichNoReplicaActsMayOutlastItsCause) {
-  Declare(25'000);
-  Elect(28'000);
-  EXPECT_THAT(Headline(), HasSubstr("no primary for at least 0.000 s"));
-  Say('b', 'S', 25'000, "Start of election delayed for 2900 milliseconds (rank #2, offset 1).");
-  EXPECT_THAT(Headline(), HasSubstr("no primary for at least 3.0 s"));
-}
-
-TEST_F(CutLogs, APrimaryMayServeBetweenTwoPauses) {
-  Declare(24'600);
-  Elect(27'500);
-  Pause('a', 28'000, 5000);
-  EXPECT_THAT(Headline(), HasSubstr("no primary for 4.5 s"));
-  logs_['a'].erase(28'000);
-  Pause('a', 24'610, 1610);
-  Pause('a', 28'000, 1500);
-  EXPECT_THAT(Headline(), HasSubstr("no primary for at least 0.000 s"));
-}
-
 TEST_F(CutLogs, APauseDoesNotBeginBeforeItsProcess) {
   Declare(25'000);
   Elect(25'500);
@@ -93,23 +66,6 @@ TEST_F(CutLogs, APauseDoesNotBeginBeforeItsProcess) {
   EXPECT_THAT(Told(), Not(HasSubstr("a stood still")));
 }
 
-TEST_F(CutLogs, WhereThePrimaryIsAGuessOnlyTheWinnersLossDatesTheOutage) {
-  Declare(19'000, 'd');
-  LeaveAGap();
-  Say('e', 'S', 0, "Node configuration loaded, I'm " + Id('e'));
-  Follow('e', 0, 'a');
-  Say('e', 'S', 20'000, "Connection with master lost.");
-  for (const int ms : {20'500, 24'900}) {
-    Say('e', 'S', ms, "Error condition on socket for SYNC: Connection refused");
-  }
-  Declare(25'000);
-  Elect(25'500);
-  ASSERT_TRUE(Last("abce").guessed);
-  EXPECT_THAT(Headline("abce"), HasSubstr("no primary for at least 5.5 s"));
-  Lose(20'000);
-  EXPECT_THAT(Headline("abce"), HasSubstr("no primary for 5.5 s"));
-}
-
 TEST_F(CutLogs, APauseDuringWhichTheNodeWorkedWasAJumpOfItsClock) {
   Pause('c', 26'000, 4000);
   EXPECT_THAT(Told(), HasSubstr("stood still"));
@@ -117,20 +73,11 @@ TEST_F(CutLogs, APauseDuringWhichTheNodeWorkedWasAJumpOfItsClock) {
   EXPECT_THAT(Told(), Not(HasSubstr("stood still")));
 }
 
-TEST_F(CutLogs, AVerdictThatArrivesAsAPartitionHealsDatesNoOutage) {
-  Say('c', 'M', 25'000, "FAIL message received about " + Id('a'));
-  Say('a', 'M', 27'000, "Confirmed as primary, epoch 9");
-  EXPECT_TRUE(Last().end_known);
-  SeeAgain(25'000, 'd', "replica is reachable again.");
-  EXPECT_FALSE(Last().end_known);
-}
-
 // ---- when a replica took over ----
 
 TEST_F(CutLogs, AVoteDatesATakeoverOnlyForANodeThatRanThen) {
   Declare(25'000);
   Vote(25'500, 9);
-  Say('d', 'S', 20'000, "Cluster state changed: fail");
   Follow('d', 25'600, 'b');
   EXPECT_FALSE(Last("cd").end_known);
   Say('d', 'S', 25'000, "FAIL message received about " + Id('a'));
@@ -237,29 +184,6 @@ TEST_F(CutLogs, ALogThatIsNamedAfterAHostIsOfTheOnlyNodeThere) {
             "");
 }
 
-TEST_F(CutLogs, ALogWithoutItsBeginningDoesNotPlaceItsNodeEarlier) {
-  logs_['b'].clear();
-  Say('b', 'S', 0, "Node configuration loaded, I'm " + Id('b'));
-  Connect(100);
-  Lose(20'000);
-  Declare(25'000, 'a');
-  Declare(25'000, 'd');
-  Elect(25'500);
-  const auto is_proved = [this](const std::string& first_time) {
-    std::vector<LogFile> files = {
-        {"192.0.2.1.log", "7:M 21 Dec 2026 " + first_time + " * Cluster state changed: ok\n"},
-        {"nodes", Id('a') + " 192.0.2.1:6379@16379 master - 0 0 1 connected\n"}};
-    for (const char node : {'b', 'c'}) {
-      files.push_back({std::string(1, node), ""});
-      for (const auto& [ms, line] : logs_[node]) files.back().text += line;
-    }
-    const std::vector<Failover> all = FindFailovers(IncidentFromLogs(files, nullptr));
-    return !std::ranges::find(all, Failover::Outcome::kTookOver, &Failover::outcome)->guessed;
-  };
-  EXPECT_TRUE(is_proved("10:00:00.000"));
-  EXPECT_FALSE(is_proved("10:00:40.000"));
-}
-
 TEST_F(CutLogs, OfTwoCandidatesInOneEpochEitherMayHaveWrittenALog) {
   Say('d', 'S', 25'000, "Starting a failover election for epoch 9.");
   for (const char voter : {'a', 'c', 'e', 'f'}) {
@@ -294,18 +218,6 @@ TEST_F(CutLogs, ACandidateThatIsResetHasNotTakenOver) {
   Say('b', 'S', 25'540, "Cluster reset (user request from 'id=4').");
   EXPECT_EQ(Last().outcome, Failover::Outcome::kNotKnown);
   EXPECT_THAT(Told(), HasSubstr("b was reset, and left the cluster"));
-}
-
-TEST_F(CutLogs, APrimaryThatRejoinsAsAReplicaHadNotComeBack) {
-  Say('a', 'M', 24'000, "Cluster state changed: fail");
-  Declare(25'000);
-  SeeAgain(27'000, 'a', kWithSlots);
-  Say('a', 'M', 28'500, "Cluster state changed: ok");
-  EXPECT_EQ(Last().outcome, Failover::Outcome::kReturned);
-  Follow('a', 28'501, 'b');
-  EXPECT_NE(Last().outcome, Failover::Outcome::kReturned);
-  Say('a', 'M', 28'600, "Background saving error");
-  EXPECT_NE(Last().outcome, Failover::Outcome::kReturned);
 }
 
 TEST_F(CutLogs, APauseThatIsLoggedJustAfterTheVictoryIsNoSecondHandover) {

@@ -10,7 +10,7 @@ namespace norn::scenarios {
 class ExplainCommand {
  public:
   CLI::App* AddTo(CLI::App& app);
-  // The exit code: 0, or 2 where a file could not be read, or is no log.
+  // Returns the exit code: 2 where a file could not be read, or is no log; otherwise 0, or what --exit-code asks for.
   int Run() const;
 
  private:
@@ -18,6 +18,8 @@ class ExplainCommand {
   std::string report_;
   std::string from_;
   std::string to_;
+  bool json_ = false;
+  bool exit_code_ = false;
 };
 
 }  // namespace norn::scenarios

@@ -35,6 +35,7 @@ namespace fs = std::filesystem;
 
 constexpr int kDone = 0;
 constexpr int kUsage = 2;
+constexpr std::array<int, 6> kExitCodes = {1, 3, 4, kDone, kDone, kDone};  // by Episode::State
 constexpr size_t kWidthMin = 60;
 constexpr size_t kWidthMax = 120;
 
@@ -199,6 +200,10 @@ CLI::App* ExplainCommand::AddTo(CLI::App& app) {
                       "also write a page into this folder, or to this file if it ends with .html");
   explain->add_option("--from", from_, "only from then on: 23:12, 23:12:30 or 2026-12-21 23:12");
   explain->add_option("--to", to_, "only until then");
+  explain->add_flag("--json", json_, "print the answer as JSON");
+  explain->add_flag("--exit-code", exit_code_,
+                    "end with 1 if slots are down at the end of the logs, else 3 if data was lost, "
+                    "else 4 if the logs do not say whether slots are down");
   return explain;
 }
 
@@ -231,10 +236,11 @@ int ExplainCommand::Run() const {
     if (!ns) return Complain(*text + ": is no time like 23:12, 23:12:30 or 2026-12-21 23:12");
     *at = *ns;
   }
-  const std::string telling = TellIncident(incident, options);
-  fmt::print("{}", telling);
-  if (!report_.empty() && WriteReport(report_, incident, telling) != kDone) return kUsage;
-  return unread.empty() && readable ? kDone : kUsage;
+  const Telling telling(incident, options);
+  fmt::print("{}", json_ ? telling.Json() : telling.Text());
+  if (!report_.empty() && WriteReport(report_, incident, telling.Text()) != kDone) return kUsage;
+  if (!unread.empty() || !readable) return kUsage;
+  return exit_code_ ? kExitCodes[static_cast<size_t>(telling.state())] : kDone;
 }
 
 }  // namespace norn::scenarios

@@ -1,76 +1,51 @@
 #include "scenarios/tools/explain/failover_cases.h"
 
 #include <algorithm>
-#include <optional>
+#include <map>
+#include <set>
+#include <string>
 #include <utility>
 
-#include "scenarios/tools/explain/old_primary.h"
+#include "scenarios/tools/explain/rules.h"
 
-namespace norn::scenarios {
+namespace norn::scenarios::inference {
 namespace {
 
 class CaseSorter {
  public:
-  CaseSorter(const Incident& incident, const RoleBook& roles)
-      : incident_(incident), roles_(roles), book_(incident, roles) {}
+  explicit CaseSorter(CaseBook& book) : book_(book) {}
 
-  std::vector<FailoverCase> Sort() {
-    for (size_t i = 0; i < incident_.events.size(); ++i) Take(i);
-    return {book_.all().begin(), book_.all().end()};
-  }
-
- private:
-  using Kind = Incident::Kind;
-  using Event = Incident::Event;
-  using Outcome = Failover::Outcome;
-  using NodeState = CaseBook::NodeState;
-  static constexpr size_t kNoNode = Incident::kNoNode;
-  static constexpr int64_t kNever = Failover::kNever;
-  static constexpr int64_t kNewsNs = CaseBook::kNewsNs;
-  static constexpr int64_t kManualNs = CaseBook::kManualNs;
-
-  void Take(size_t index) {
-    const Event& event = incident_.events[index];
+  void Take(const Event& event) {
+    line_ = &event;
     NodeState& state = book_.state(event.node);
-    writer_ = event.node;
-    if (event.kind == Kind::kIsPrimary || event.kind == Kind::kIsReplica) {
-      state.logs_as_primary = event.kind == Kind::kIsPrimary;
-    }
     switch (event.kind) {
       case Kind::kStarted:
-        state.started_ns = event.at_ns;
         state.starting = true;
         if (!event.line.empty()) state.logged_start_ns = event.at_ns;
         state.cluster_down = false;
         for (FailoverCase& one : book_.recent()) one.accusers.erase(event.node);
-        return;
+        [[fallthrough]];
       case Kind::kReset:
-        state.reset_ns = event.at_ns;
+        state.started_ns = event.at_ns;
         return;
-      case Kind::kStoodStill:
-        state.joined_ns = event.resumed_ns();
-        return;
+      case Kind::kIsPrimary:
+      case Kind::kIsReplica:
+        state.logs_as_primary = event.kind == Kind::kIsPrimary;
+        return state.logs_as_primary ? Leads(event) : void();
       case Kind::kDeclaresFailed:
       case Kind::kHearsFailed:
         return Declared(event);
       case Kind::kSeesAgain:
         return SeenAgain(event);
       case Kind::kServesSlots:
-        // It may not have heard yet that a candidate has won.
-        if (const FailoverCase* open = book_.OpenOf(event.node);
-            open != nullptr && !open->attempts.empty()) {
-          return MayBeBack(event.node, event.at_ns);
-        }
-        return Returned(event.node, event.at_ns, true);
       case Kind::kConfirmed:
-        return Returned(event.node, event.at_ns, true);
+        return Returned(event.node);
       case Kind::kLosesPrimary:
       case Kind::kCannotReachPrimary:
         if (!roles_.HasOwnPrimary(event.node, event.at_ns)) return;
         state.lost_primary = true;
-        if (event.kind == Kind::kCannotReachPrimary) {
+        if (event.kind == Kind::kCannotReachPrimary)
           state.unreachable_ns = std::min(state.unreachable_ns, event.at_ns);
-        }
         return;
       case Kind::kHasCopied:
       case Kind::kResumes:
@@ -81,57 +56,65 @@ class CaseSorter {
       case Kind::kClusterUp:
         return ClusterUp(event);
       default:
-        return TakeElection(index);
+        return TakeElection(event, state);
     }
   }
 
-  void TakeElection(size_t index) {
-    const Event& event = incident_.events[index];
+ private:
+  using NodeState = CaseBook::NodeState;
+
+  void TakeElection(const Event& event, NodeState& state) {
+    const auto index = static_cast<size_t>(&event - book_.incident.events.data());
     switch (event.kind) {
       case Kind::kAskedToTakeOver:
       case Kind::kHasAllData:
-        book_.state(event.node).gave_up_ns = INT64_MIN;
-        AskedByUser(event.node, book_.PrimaryOf(event.node, event.at_ns), event);
+        state.gave_up_ns = INT64_MIN;
+        AskedByUser(event.node, book_.PrimaryOf(event.node, event.at_ns));
         if (event.details != "TAKEOVER") return;
-        book_.state(event.node).handover_ns = INT64_MIN;
-        book_.state(event.node).seized_ns = event.at_ns;
-        return Won(event.node, 0, event.at_ns);
+        state.handover_ns = INT64_MIN;
+        state.seized_ns = event.at_ns;
+        return Won(event);
       case Kind::kHandsOver:
-        return HandsOver(event);
+        if (!Holds(Claim::kNoRequest, event.about)) AskedByUser(event.about, event.node);
+        return;
       case Kind::kHandoverTimedOut:
         return TimedOut(event);
       case Kind::kPlansElection:
-        // A manual failover has no delay.
-        return Tries(event, event.amount > 0);
       case Kind::kCannotElect:
-        if (event.reason != Reason::kForeignData)
-          Tries(event, event.reason == Reason::kDataTooOld || event.reason == Reason::kExpired);
+        return Tries(event);
+      case Kind::kCallsElection: {
+        Attempt& attempt = AttemptOf(event.node);
+        if (!std::exchange(attempt.told, true)) attempt.asked_ns = event.at_ns;
+        attempt.config_epoch = static_cast<uint64_t>(event.amount);
         return;
-      case Kind::kCallsElection:
-        return Called(event);
+      }
       case Kind::kGrantsVote:
-        if (book_.OpenOf(event.about) != nullptr) MayBeBack(event.about, event.at_ns);
-        return AttemptOf(event.about, event.epoch, event.at_ns).granted.push_back(index);
+        if (book_.OpenOf(event.about) != nullptr) MayBeBack(event.about);
+        return AttemptOf(event.about).granted.push_back(index);
       case Kind::kDeniesVote:
-        return AttemptOf(event.about, event.epoch, event.at_ns).denied.push_back(index);
+        return AttemptOf(event.about).denied.push_back(index);
       case Kind::kWinsElection:
-        return Won(event.node, event.epoch, event.at_ns);
+        return Won(event);
       case Kind::kReplaces:
-        Won(event.node, 0, event.at_ns);
-        return SeenTakeover(event.about, event.node, 0, event.at_ns);
-      case Kind::kIsPrimary:
-        return Leads(event);
+        Won(event);
+        return SeenTakeover(event.about, event.node);
       case Kind::kSeesTakeover:
-        return SeenTakeover(event.from, event.about, event.epoch, event.at_ns);
+        return SeenTakeover(event.from, event.about);
       case Kind::kSeesPrimary:
         return SeenAsPrimary(event);
       case Kind::kFollows:
-        book_.state(event.node).followed_ns = event.at_ns;
+        state.followed_ns = event.at_ns;
         return Followed(event);
       default:
         return;
     }
   }
+
+  // Asks the rules about the line at hand.
+  bool Holds(Claim claim, size_t node, const FailoverCase* one = nullptr) const {
+    return Ask(claim, {book_, one != nullptr ? *one : no_case_, line_, node});
+  }
+  int64_t now_ns() const { return line_->at_ns; }
 
   // ---- failures and returns ----
 
@@ -139,8 +122,8 @@ class CaseSorter {
     FailoverCase* open = book_.OpenOf(event.about);
     // A node logs one verdict for each failure.
     if (open != nullptr &&
-        (open->manual || open->back_ns != kNever || book_.IsPast(*open, event.at_ns) ||
-         (open->accusers.contains(event.node) && event.at_ns > open->last_ns + kNewsNs / 10))) {
+        (open->manual || open->back_ns != kNever || open->IsPast(event.at_ns) ||
+         (open->accusers.contains(event.node) && event.at_ns > open->last_ns + kClockNs))) {
       open->closed_ns = event.at_ns;
       NodeState& state = book_.state(event.about);
       state.back_ns = std::max(state.back_ns, open->manual ? open->lost_ns : open->last_ns + 1);
@@ -149,161 +132,99 @@ class CaseSorter {
     if (open == nullptr) {
       open = &book_.Open(event.about, event.at_ns);
       open->of_replica = book_.IsReplaced(event.about) ||
-                         roles_.RoleOf(event.about, event.at_ns) == RoleBook::Role::kReplica;
+                         roles_.RoleOf(event.about, event.at_ns) == Role::kReplica;
     }
-    if (std::exchange(open->hearsay, false) && open->attempts.empty() &&
-        open->last_ns + kNewsNs < event.at_ns) {
-      open->after_ns = open->last_ns + 1;
-      open->lost_ns = open->declared_ns = event.at_ns;
-    }
-    open->hearsay = event.kind == Kind::kHearsFailed && open->declared_ns == kNever;
     open->declared_ns = std::min(open->declared_ns, event.at_ns);
     open->last_ns = event.at_ns;
     open->failed = true;
     open->accusers.insert(event.node);
   }
 
-  void MayBeBack(size_t primary, int64_t at_ns) {
-    book_.state(primary).back_ns = at_ns;
+  void MayBeBack(size_t primary) {
+    book_.state(primary).back_ns = now_ns();
     FailoverCase* const open = book_.OpenOf(primary);
-    if (open != nullptr && !open->manual) open->back_ns = std::min(open->back_ns, at_ns);
+    if (open != nullptr && !open->manual) open->back_ns = std::min(open->back_ns, now_ns());
   }
 
   void SeenAgain(const Event& event) {
-    book_.state(event.node).reached_ns = event.at_ns;
-    for (size_t node = 0; node < incident_.nodes.size(); ++node) {
-      NodeState& state = book_.state(node);
-      if (state.doubted_primary == event.about) state.doubted_primary = kNoNode;
-    }
     if (event.amount == Incident::kSeenWithSlots) {
       book_.state(event.about).slots_ns = event.at_ns;
-      return Returned(event.about, event.at_ns, false);
+      return Returned(event.about);
     }
-    if (event.amount != 0) book_.state(event.about).slotless_ns = event.at_ns;
-    MayBeBack(event.about, event.at_ns);
+    MayBeBack(event.about);
     FailoverCase* const open = book_.OpenOf(event.about);
     if (open == nullptr || open->seen_again_ns != kNever) return;
     open->seen_again_ns = event.at_ns;
-    open->of_replica |= event.amount == Incident::kSeenAsReplica && !open->took_cluster_down();
+    open->of_replica |= event.amount == Incident::kSeenAsReplica && !open->took_down;
     open->lost_slots = event.amount != 0;
   }
 
   // Ends the case of a primary that leads its shard again.
-  void Returned(size_t primary, int64_t at_ns, bool exact) {
-    // A primary that starts again believes in its slots until it hears of its successor.
-    if (IsReplicaBy(primary, at_ns, at_ns + kNewsNs)) return;
-    book_.state(primary).back_ns = at_ns;
+  void Returned(size_t primary) {
+    if (Holds(Claim::kNoReturn, primary)) return;
+    book_.state(primary).back_ns = now_ns();
     FailoverCase* const open = book_.OpenOf(primary);
     if (open == nullptr || open->manual || open->of_replica || open->lost_slots) return;
-    if (!open->failed || RejoinsAsReplica(primary, at_ns)) return MayBeBack(primary, at_ns);
+    if (!open->failed) return MayBeBack(primary);
     open->winner = primary;
     open->outcome = Outcome::kReturned;
-    open->served_ns = at_ns;
-    open->end_known = exact && !book_.IsPast(*open, at_ns);
-  }
-
-  // A primary that was cut off may be reached by some nodes before it hears of its successor.
-  bool RejoinsAsReplica(size_t primary, int64_t at_ns) const {
-    if (!book_.state(primary).cluster_down) return false;
-    for (const Event& event : incident_.Between(at_ns, at_ns + kManualNs)) {
-      if (event.node != primary || event.kind != Kind::kClusterUp) continue;
-      return IsReplicaBy(primary, at_ns, event.at_ns + FailoverCase::kClockNs);
-    }
-    return false;
-  }
-
-  // Tells whether the node is a replica at `until_ns`, or became one after `at_ns` and leads again by then.
-  bool IsReplicaBy(size_t node, int64_t at_ns, int64_t until_ns) const {
-    return roles_.RoleOf(node, until_ns) == RoleBook::Role::kReplica ||
-           std::ranges::any_of(incident_.Between(at_ns + 1, until_ns), [node](const Event& event) {
-             return event.node == node &&
-                    (event.kind == Kind::kIsReplica || event.kind == Kind::kFollows);
-           });
+    open->served_ns = now_ns();
+    open->end_known = line_->node == primary && !open->IsPast(now_ns());
   }
 
   void Connected(const Event& event) {
     book_.state(event.node).lost_primary = false;
     book_.state(event.node).unreachable_ns = kNever;
     const size_t primary = book_.PrimaryOf(event.node, event.at_ns + 1);
-    const FailoverCase* const open = book_.OpenOf(primary);
-    const bool down =
-        open != nullptr && open->declared_ns != kNever && open->seen_again_ns == kNever;
-    book_.state(event.node).doubted_primary = down ? primary : kNoNode;
-    if (primary != kNoNode) MayBeBack(primary, event.at_ns);
+    if (primary != kNoNode) MayBeBack(primary);
     for (FailoverCase& one : book_.recent()) {
-      if (!one.is_open() || one.manual || !one.HasCandidate(event.node)) continue;
-      one.back_ns = std::min(one.back_ns, event.at_ns);
+      if (one.is_open() && !one.manual && one.HasCandidate(event.node))
+        one.back_ns = std::min(one.back_ns, event.at_ns);
     }
   }
 
   // To a node that had seen the failure, all slots are served again.
   void ClusterUp(const Event& event) {
-    const bool was_down = std::exchange(book_.state(event.node).cluster_down, false);
-    if (std::exchange(book_.state(event.node).starting, false) || !was_down)
-      book_.state(event.node).joined_ns = event.at_ns;
-    if (roles_.RoleOf(event.node, event.at_ns) == RoleBook::Role::kPrimary) {
-      MayBeBack(event.node, event.at_ns);
-    }
+    NodeState& state = book_.state(event.node);
+    const bool was_down = std::exchange(state.cluster_down, false);
+    state.starting = false;
+    if (roles_.RoleOf(event.node, event.at_ns) == Role::kPrimary) MayBeBack(event.node);
+    const auto has_its_vote = [&](const Attempt& attempt) {
+      return std::ranges::any_of(attempt.granted, [&](size_t vote) {
+        return book_.incident.events[vote].node == event.node;
+      });
+    };
     for (FailoverCase& one : book_.recent()) {
       if (!one.is_open() || one.manual) continue;
-      const bool saw_it = one.accusers.contains(event.node) || HasVoted(one, event.node);
-      // The verdict may have been one of a minority, whose logs end before the partition heals.
-      const bool ran_through = one.declared_ns != kNever &&
-                               one.declared_ns + kNewsNs / 4 < event.at_ns &&
-                               book_.state(event.node).started_ns + kNewsNs * 3 < one.declared_ns;
+      const bool saw_it =
+          one.accusers.contains(event.node) || std::ranges::any_of(one.attempts, has_its_vote);
       // Once that node was back, it is another failure that took the cluster down.
-      if (was_down && saw_it && one.up_ns == kNever &&
-          book_.state(event.node).down_ns <= one.back_ns) {
-        one.up_ns = event.at_ns;
-        one.up_by_return = book_.state(event.node).reached_ns + kNewsNs / 10 > event.at_ns;
-      }
-      if (saw_it || (ran_through && was_down)) one.back_ns = std::min(one.back_ns, event.at_ns);
+      one.took_down |= was_down && saw_it && state.down_ns <= one.back_ns;
+      if (saw_it) one.back_ns = std::min(one.back_ns, event.at_ns);
     }
-  }
-
-  bool HasVoted(const FailoverCase& one, size_t voter) const {
-    return std::ranges::any_of(one.attempts, [&](const Attempt& attempt) {
-      return std::ranges::any_of(attempt.granted,
-                                 [&](size_t vote) { return incident_.events[vote].node == voter; });
-    });
   }
 
   // ---- elections ----
 
-  void AskedByUser(size_t replica, size_t primary, const Event& event) {
+  void AskedByUser(size_t replica, size_t primary) {
+    const bool paused = line_->kind != Kind::kAskedToTakeOver;
     // With a primary that is gone it is no handover.
-    const bool handover =
-        event.kind != Kind::kAskedToTakeOver || !book_.state(replica).lost_primary;
-    if (event.kind != Kind::kAskedToTakeOver) book_.state(replica).handover_ns = event.at_ns;
+    const bool handover = paused || !book_.state(replica).lost_primary;
+    if (paused) book_.state(replica).handover_ns = now_ns();
     FailoverCase* const before = book_.OpenOf(primary);
-    if (before != nullptr && !before->manual &&
-        (before->back_ns != kNever || event.kind != Kind::kAskedToTakeOver)) {
-      before->closed_ns = event.at_ns;
-    }
+    if (before != nullptr && !before->manual && (before->back_ns != kNever || paused))
+      before->closed_ns = now_ns();
     // Another request, after one that came to nothing.
     FailoverCase* const earlier = book_.Last([&](const FailoverCase& one) {
-      return one.manual && one.is_open() && one.last_ns + kNewsNs < event.at_ns &&
+      return one.manual && one.is_open() && one.last_ns + kNewsNs < now_ns() &&
              (one.HasCandidate(replica) || (primary != kNoNode && one.primary == primary));
     });
-    if (earlier != nullptr && event.kind != Kind::kHasAllData) earlier->closed_ns = event.at_ns;
-    const size_t count = book_.all().size();
-    FailoverCase& one = book_.CaseOf(replica, primary, event.at_ns);
+    if (earlier != nullptr && line_->kind != Kind::kHasAllData) earlier->closed_ns = now_ns();
+    const size_t count = book_.cases.size();
+    FailoverCase& one = book_.CaseOf(replica, primary, now_ns());
     one.requested = true;
-    one.unreachable = !handover && book_.state(replica).unreachable_ns < event.at_ns - kNewsNs;
-    if (book_.all().size() == count) return;
-    one.manual = one.begin_known = handover;
-  }
-
-  // A primary that stood still or was cut off pauses for a request that its replica has given up, or after that one's victory.
-  void HandsOver(const Event& event) {
-    const NodeState& replica = book_.state(event.about);
-    const bool still_leads =
-        replica.promoted_ns > std::max(replica.followed_ns, event.at_ns - kManualNs);
-    const bool has_won =
-        (still_leads || replica.promoted_ns > event.at_ns - FailoverCase::kClockNs) &&
-        roles_.RoleOf(event.about, event.at_ns) == RoleBook::Role::kPrimary;
-    if (replica.gave_up_ns > event.at_ns - kManualNs || has_won) return;
-    AskedByUser(event.about, event.node, event);
+    one.unreachable = !handover && book_.state(replica).unreachable_ns < now_ns() - kNewsNs;
+    if (book_.cases.size() > count) one.manual = one.begin_known = handover;
   }
 
   // The request may be missing.
@@ -311,170 +232,113 @@ class CaseSorter {
     book_.state(event.node).gave_up_ns = event.at_ns;
     const bool known = book_.Last([&](const FailoverCase& one) {
       return one.HasCandidate(event.node) && one.last_ns + kManualNs > event.at_ns;
-    }) != nullptr;
-    if (known || roles_.RoleOf(event.node, event.at_ns) != RoleBook::Role::kReplica) return;
+    });
+    if (known || roles_.RoleOf(event.node, event.at_ns) != Role::kReplica) return;
     FailoverCase& one = book_.Open(book_.PrimaryOf(event.node, event.at_ns), event.at_ns);
     one.replicas.push_back(event.node);
     one.manual = one.requested = true;
     one.closed_ns = event.at_ns;
   }
 
-  void Tries(const Event& event, bool proves_failure) {
+  void Tries(const Event& event) {
+    if (event.reason == Reason::kForeignData) return;
     FailoverCase& one = book_.ElectionOf(event.node, event.at_ns);
-    one.failed |= proves_failure && !one.manual;
+    // A manual failover has no delay.
+    one.failed |= !one.manual && (event.amount > 0 || event.reason == Reason::kDataTooOld ||
+                                  event.reason == Reason::kExpired);
   }
 
-  // Tells whether a vote is for a node that leads already, and so replaces no other. A norn primary that was cut off asks to be
-  // confirmed, and a voter that stood still answers a request of long ago.
-  bool AsksAsPrimary(size_t candidate, uint64_t epoch, int64_t at_ns) const {
-    const NodeState& state = book_.state(candidate);
-    if (const std::optional<Kind> own = roles_.VictoryIn(candidate, epoch))
-      return own == Kind::kConfirmed;
-    if (state.slots_ns > std::max({at_ns - kNewsNs, state.followed_ns, state.replaced_ns}))
-      return true;
-    return roles_.RoleOf(candidate, at_ns) == RoleBook::Role::kPrimary &&
-           roles_.RoleOf(candidate, at_ns - kNewsNs / 10) == RoleBook::Role::kPrimary &&
-           (roles_.LastLineOf(candidate) >= at_ns ||
-            (epoch == 0 && state.promoted_ns + kManualNs > at_ns));
+  // Tells whether the line at hand may tell of the victory that has ended the case.
+  bool IsOfVictory(const FailoverCase& one, size_t winner) const {
+    if (one.winner != winner || one.outcome != Outcome::kTookOver) return false;
+    if (one.epoch != 0 && line_->epoch != 0) return one.epoch == line_->epoch;
+    return now_ns() < one.served_ns + kNewsNs;
   }
 
-  // Tells whether a line of that epoch and time may tell of the victory that has ended the case.
-  static bool IsRecentVictory(const FailoverCase& one, uint64_t epoch, int64_t at_ns) {
-    const auto won = std::ranges::find(one.attempts, true, &Attempt::won);
-    const bool other =
-        epoch != 0 && won != one.attempts.end() && won->epoch != 0 && won->epoch < epoch;
-    return at_ns < one.served_ns + (other ? kNewsNs / 4 : kNewsNs);
-  }
-
-  Attempt& AttemptOf(size_t candidate, uint64_t epoch, int64_t at_ns) {
+  Attempt& AttemptOf(size_t candidate) {
+    const uint64_t epoch = line_->epoch;
     for (auto one = book_.recent().rbegin(); one != book_.recent().rend(); ++one) {
       std::vector<Attempt>& attempts = one->get().attempts;
       for (auto attempt = attempts.rbegin(); attempt != attempts.rend(); ++attempt) {
         if (attempt->candidate != candidate) continue;
         // A denial does not always name the epoch: then it answers the last request.
-        const bool recent = at_ns < attempt->asked_ns + kNewsNs;
+        const bool recent = now_ns() < attempt->asked_ns + kNewsNs;
         if (epoch == 0 || attempt->epoch == 0 ? !recent : attempt->epoch != epoch) continue;
         attempt->epoch = std::max(attempt->epoch, epoch);
         return *attempt;
       }
     }
-    FailoverCase* const won = book_.Last([&](const FailoverCase& one) {
-      if (one.winner != candidate || one.outcome != Outcome::kTookOver) return false;
-      return one.epoch != 0 ? one.epoch == epoch : IsRecentVictory(one, epoch, at_ns);
-    });
-    if (won == nullptr && AsksAsPrimary(candidate, epoch, at_ns)) return ignored_ = {};
-    FailoverCase& one = won != nullptr ? *won : book_.ElectionOf(candidate, at_ns);
+    FailoverCase* const won =
+        book_.Last([&](const FailoverCase& one) { return IsOfVictory(one, candidate); });
+    if (won == nullptr && Holds(Claim::kNoElection, candidate)) return ignored_ = {};
+    FailoverCase& one = won != nullptr ? *won : book_.ElectionOf(candidate, now_ns());
     one.attempts.push_back(
-        {.candidate = candidate, .epoch = epoch, .asked_ns = at_ns, .won = won != nullptr});
+        {.candidate = candidate, .epoch = epoch, .asked_ns = now_ns(), .won = won != nullptr});
     return one.attempts.back();
   }
 
-  void Called(const Event& event) {
-    Attempt& attempt = AttemptOf(event.node, event.epoch, event.at_ns);
-    if (!attempt.told) attempt.asked_ns = event.at_ns;
-    attempt.told = true;
-    attempt.config_epoch = static_cast<uint64_t>(event.amount);
-  }
-
-  // `exact`: it took over at that time; otherwise by then.
-  void End(FailoverCase& one, size_t winner, uint64_t epoch, int64_t at_ns, bool exact) {
+  // `exact`: it took over at the time of the line at hand; otherwise by then.
+  void End(FailoverCase& one, size_t winner, bool exact = false) {
     one.winner = winner;
     one.outcome = Outcome::kTookOver;
-    one.served_ns = at_ns;
+    one.served_ns = book_.state(winner).promoted_ns = now_ns();
     one.end_known = exact;
-    one.epoch = epoch;
-    book_.state(winner).promoted_ns = at_ns;
+    one.epoch = line_->epoch;
     book_.state(winner).lost_primary = false;
     book_.state(winner).unreachable_ns = kNever;
     one.manual |= one.requested && !one.failed && !one.unreachable;
-    one.guessed |= !IsOldPrimaryProved(incident_, roles_, book_, one);
-    if (one.primary != kNoNode) book_.state(one.primary).replaced_ns = at_ns;
-    if (FailoverCase* const own = book_.OpenOf(winner)) own->closed_ns = at_ns;
+    Ask(Claim::kOtherPrimary, {book_, one, line_}, &one.evidence);
+    if (one.primary != kNoNode) book_.state(one.primary).replaced_ns = now_ns();
+    if (FailoverCase* const own = book_.OpenOf(winner)) own->closed_ns = now_ns();
     MarkWon(one);
-  }
-
-  // Tells whether the node ran at that time, and would have heard of an earlier victory. A vote may also answer an old request, or
-  // confirm a node that leads already.
-  bool WasInformed(size_t node, const FailoverCase& one, int64_t at_ns) const {
-    if (roles_.FirstLineOf(node) > at_ns) return false;
-    if (node == one.winner) return true;
-    const NodeState& state = book_.state(node);
-    const auto is_own = [&](const Event& event) {
-      return event.node == node && event.kind != Kind::kIsPrimary &&
-             event.kind != Kind::kIsReplica && (event.at_ns < one.served_ns || event.is_vote());
-    };
-    const auto rejoins = [&](const Event& event) {
-      return event.kind == Kind::kSeesAgain && event.node == node && event.about == one.winner;
-    };
-    if (incident_.LastUntil(one.served_ns + kNewsNs / 50, rejoins, at_ns) != nullptr) return false;
-    const bool starts = state.starting && at_ns < state.started_ns + 10 * kNewsNs;
-    return !starts && state.joined_ns + kNewsNs < at_ns &&
-           incident_.LastUntil(at_ns + kNewsNs / 50, is_own,
-                               std::min(one.from_ns(), at_ns - 3 * kNewsNs)) != nullptr;
   }
 
   void MarkWon(FailoverCase& one) const {
     for (auto attempt = one.attempts.rbegin(); attempt != one.attempts.rend(); ++attempt) {
-      if (attempt->candidate != one.winner || (one.epoch != 0 && attempt->epoch != one.epoch)) {
+      if (attempt->candidate != one.winner || (one.epoch != 0 && attempt->epoch != one.epoch))
         continue;
-      }
       attempt->won = true;
       // Votes come at once or never, so a vote and the news of the victory enclose it.
-      one.end_known |= !attempt->granted.empty() &&
-                       one.served_ns < attempt->asked_ns + kNewsNs / 4 &&
-                       WasInformed(writer_, one, attempt->asked_ns);
+      one.end_known |= !attempt->granted.empty() && one.served_ns < attempt->asked_ns + kClockNs &&
+                       roles_.FirstLineOf(line_->node) <= attempt->asked_ns;
       // Without its time and epoch, any attempt may have been the one.
       if (one.end_known || one.epoch != 0) return;
     }
   }
 
-  // Its own log says when.
-  void Won(size_t winner, uint64_t epoch, int64_t at_ns) {
+  // Its own log says when. Another line may have told of this victory, unless the node has lost the slots or seized them since.
+  void Won(const Event& event) {
+    const NodeState& state = book_.state(event.node);
     FailoverCase* const known = book_.Last([&](const FailoverCase& one) {
-      return one.winner == winner && one.outcome == Outcome::kTookOver &&
-             IsRecentVictory(one, epoch, at_ns) &&
-             (book_.state(winner).replaced_ns <= one.served_ns || one.epoch == epoch) &&
-             book_.state(winner).seized_ns < one.served_ns + FailoverCase::kClockNs &&
-             (book_.state(winner).followed_ns < one.served_ns + kNewsNs / 1000 ||
-              (epoch != 0 && one.epoch == epoch)) &&
-             (one.epoch == 0 || epoch == 0 || one.epoch == epoch);
+      return IsOfVictory(one, event.node) && event.at_ns < one.served_ns + kNewsNs &&
+             state.seized_ns < one.served_ns + kClockNs &&
+             ((one.epoch != 0 && one.epoch == event.epoch) ||
+              std::max(state.replaced_ns, state.followed_ns) <= one.served_ns);
     });
     if (known == nullptr) {
-      return End(book_.CaseOf(winner, book_.PrimaryOf(winner, at_ns), at_ns), winner, epoch, at_ns,
-                 true);
+      const size_t primary = book_.PrimaryOf(event.node, event.at_ns);
+      return End(book_.CaseOf(event.node, primary, event.at_ns), event.node, true);
     }
-    if (!known->end_known || known->epoch == 0) known->served_ns = at_ns;
+    if (!known->end_known || known->epoch == 0) known->served_ns = event.at_ns;
     known->end_known = true;
     known->by_role = false;
-    known->epoch = std::max(known->epoch, epoch);
+    known->epoch = std::max(known->epoch, event.epoch);
     MarkWon(*known);
   }
 
-  // The lines of the victory are missing, but its later lines are a primary's. A node that starts is one for a moment, too.
+  // The lines of the victory are missing, but the later lines of a candidate are a primary's.
   void Leads(const Event& event) {
-    FailoverCase* const tried = book_.Last(
-        [&](const FailoverCase& one) { return one.is_open() && one.HasCandidate(event.node); });
-    if (tried == nullptr) return;
-    // Otherwise it may be the line of its start that is missing.
-    const bool asked =
-        tried->requested || std::ranges::find(tried->attempts, event.node, &Attempt::candidate) !=
-                                tried->attempts.end();
-    const NodeState& state = book_.state(event.node);
-    if (!asked || std::max(state.started_ns, state.reset_ns) >= tried->lost_ns ||
-        roles_.RoleOf(event.node, event.at_ns - 1) != RoleBook::Role::kReplica ||
-        roles_.RoleOf(event.node, event.at_ns + kNewsNs) != RoleBook::Role::kPrimary) {
+    FailoverCase* const tried = book_.OpenFor(event.node);
+    if (tried == nullptr || (!tried->requested && !tried->HasAsked(event.node)) ||
+        roles_.RoleOf(event.node, event.at_ns - 1) != Role::kReplica ||
+        roles_.RoleOf(event.node, event.at_ns + kNewsNs) != Role::kPrimary ||
+        Scene{book_, *tried}.First(event.at_ns, event.at_ns + kNewsNs,
+                                   By(event.node, Kind::kWinsElection)) ||
+        Holds(Claim::kNoTakeover, event.node, tried)) {
       return;
     }
-    const auto later = std::ranges::lower_bound(incident_.events, event.at_ns, {}, &Event::at_ns);
-    for (auto next = later; next != incident_.events.end() && next->at_ns <= event.at_ns + kNewsNs;
-         ++next) {
-      const bool tells = next->kind == Kind::kStarted || next->kind == Kind::kLoaded ||
-                         next->kind == Kind::kReset || next->kind == Kind::kWinsElection;
-      if (tells && next->node == event.node) return;
-    }
-    tried->guessed |= book_.IsPast(*tried, event.at_ns);
-    End(*tried, event.node, 0, event.at_ns, false);
-    // A replica that is reset is a primary too, and not every release logs that.
+    tried->by_time |= tried->IsPast(event.at_ns);
+    End(*tried, event.node);
     tried->by_role = true;
   }
 
@@ -482,190 +346,106 @@ class CaseSorter {
   void SeenAsPrimary(const Event& event) {
     const size_t winner = event.about;
     const NodeState& state = book_.state(winner);
-    const bool tried = book_.Last([&](const FailoverCase& one) {
-      return one.is_open() && one.HasCandidate(winner);
-    }) != nullptr;
-    if (roles_.RoleOf(winner, event.at_ns - 1) == RoleBook::Role::kPrimary ||
-        (state.promoted_ns > state.replaced_ns && !tried)) {
+    if (roles_.RoleOf(winner, event.at_ns - 1) == Role::kPrimary ||
+        (state.promoted_ns > state.replaced_ns && book_.OpenFor(winner) == nullptr) ||
+        Holds(Claim::kNoTakeover, winner)) {
       return;
     }
-    // A replica that was reset is a primary too, but then its old primary goes on as one.
     const size_t primary = book_.PrimaryOf(winner, event.at_ns);
-    const int64_t later_ns = event.at_ns + 3 * kNewsNs;
-    if (!tried && primary != kNoNode && book_.OpenOf(primary) == nullptr &&
-        roles_.LastLineOf(primary) >= later_ns &&
-        roles_.RoleOf(primary, later_ns) == RoleBook::Role::kPrimary) {
-      return;
-    }
     FailoverCase& one = book_.CaseOf(winner, primary, event.at_ns);
-    one.guessed |= one.primary != primary;
-    End(one, winner, 0, event.at_ns, false);
+    one.by_time |= one.primary != primary;
+    End(one, winner);
     one.by_role = true;
   }
 
-  // A survivor names both. It may do so only when the old primary returns, long after the election.
-  void SeenTakeover(size_t primary, size_t winner, uint64_t epoch, int64_t at_ns) {
+  // A line names both. A survivor may write it only when the old primary returns, long after the election.
+  void SeenTakeover(size_t primary, size_t winner) {
+    const uint64_t epoch = line_->epoch;
     FailoverCase* one = book_.Last([&](const FailoverCase& known) {
-      return known.winner == winner && known.outcome == Outcome::kTookOver &&
-             (known.epoch == 0 || epoch == 0 || known.epoch == epoch);
-    });
-    if (one == nullptr)
-      one = book_.Last([&](const FailoverCase& tried) {
-        return !tried.is_over() && std::ranges::any_of(tried.attempts, [&](const Attempt& attempt) {
-          return attempt.candidate == winner && attempt.epoch == epoch;
-        });
+      if (known.is_over()) {
+        return known.winner == winner && known.outcome == Outcome::kTookOver &&
+               (known.epoch == 0 || epoch == 0 || known.epoch == epoch);
+      }
+      return std::ranges::any_of(known.attempts, [&](const Attempt& attempt) {
+        return attempt.candidate == winner && attempt.epoch == epoch;
       });
+    });
     FailoverCase* const declared = book_.OpenOf(primary);
-    if (one == nullptr) one = declared != nullptr ? declared : &book_.Open(primary, at_ns);
+    if (one == nullptr) one = declared != nullptr ? declared : &book_.Open(primary, now_ns());
     if (one->primary == kNoNode) {
       one->primary = primary;
-      one->guessed = false;
-      if (declared != nullptr && declared != one && declared->from_ns() <= one->last_ns) {
-        Absorb(*one, *declared);
-      }
+      if (declared != nullptr && declared->from_ns() <= one->last_ns) Absorb(*one, *declared);
     }
-    one->named = one->primary == primary && (!one->is_over() || at_ns < one->served_ns + kNewsNs);
+    one->named = one->primary == primary && now_ns() - kNewsNs < one->served_ns;
     one->by_role = false;
-    if (one->is_over()) {
-      if (one->primary == primary && at_ns < one->served_ns + kNewsNs && epoch == 0)
-        one->guessed = false;
-      book_.state(primary).replaced_ns = std::max(book_.state(primary).replaced_ns, one->served_ns);
-      return;
-    }
-    End(*one, winner, epoch, std::min(at_ns, UpAfterVote(*one)), false);
-  }
-
-  // Returns when the cluster was up again for a voter, if that was just after its vote, and no other candidate got one meanwhile.
-  int64_t UpAfterVote(const FailoverCase& one) const {
-    if (one.attempts.empty() || one.up_ns != one.back_ns || one.up_by_return) return kNever;
-    const Attempt& last = one.attempts.back();
-    if (one.back_ns < last.asked_ns || one.back_ns >= last.asked_ns + kNewsNs) return kNever;
-    return OtherGotVotes(last.candidate, last.asked_ns - kNewsNs, one.back_ns) ? kNever
-                                                                               : one.back_ns;
-  }
-
-  // Tells whether another node than the candidate, of any shard, got a vote in that time.
-  bool OtherGotVotes(size_t candidate, int64_t from_ns, int64_t to_ns) const {
-    return std::ranges::any_of(book_.recent(), [&](const FailoverCase& one) {
-      return std::ranges::any_of(one.attempts, [&](const Attempt& other) {
-        return other.candidate != candidate && !other.granted.empty() &&
-               other.asked_ns >= from_ns && other.asked_ns <= to_ns;
-      });
-    });
+    if (!one->is_over()) return End(*one, winner);
+    book_.state(primary).replaced_ns = std::max(book_.state(primary).replaced_ns, one->served_ns);
   }
 
   // Moves what is known of the failure to the case of its election, unless the failure was over before.
-  void Absorb(FailoverCase& election, FailoverCase& failure) const {
-    if (book_.IsPast(failure, election.lost_ns)) {
+  static void Absorb(FailoverCase& election, FailoverCase& failure) {
+    if (failure.IsPast(election.lost_ns)) {
       failure.closed_ns = election.lost_ns;
       election.after_ns = std::max(election.after_ns, std::min(failure.back_ns, election.lost_ns));
       return;
     }
     election.declared_ns = failure.declared_ns;
-    election.after_ns = std::max(election.after_ns, failure.after_ns);
     election.failed |= failure.failed;
-    election.tried_ns = std::min(election.tried_ns, failure.tried_ns);
-    election.attempts.insert(election.attempts.begin(), failure.attempts.begin(),
-                             failure.attempts.end());
-    election.replicas.insert(election.replicas.end(), failure.replicas.begin(),
-                             failure.replicas.end());
-    failure = FailoverCase();
-    failure.closed_ns = INT64_MIN;
+    election.TakeCandidatesOf(failure);
   }
 
   // A winner without a log is known by the old primary or another replica that follows it.
   void Followed(const Event& event) {
-    if (event.about == kNoNode || event.line.starts_with("Migrating")) return;
     const size_t winner = event.about;
-    const bool slots_moved = event.line.starts_with("Configuration change detected");
-    const bool led = roles_.RoleOf(event.node, event.at_ns - 1) != RoleBook::Role::kReplica;
+    if (winner == kNoNode || event.amount == Incident::kToOrphan) return;
+    const bool slots_moved = event.amount == Incident::kAfterSlots;
+    const bool led = roles_.RoleOf(event.node, event.at_ns - 1) != Role::kReplica;
     const size_t before = led ? event.node : book_.PrimaryOf(event.node, event.at_ns);
-    // Hearsay may turn it to another node for a moment.
-    const bool returns =
-        !slots_moved && !led && roles_.PrimaryOf(event.node, event.at_ns + kNewsNs / 100) == before;
-    if (before == winner || returns) return;
-    if (slots_moved && before == kNoNode) Leaves(event);
+    if (before == winner) return;
+    for (FailoverCase& one : book_.recent()) {
+      // Its next election belongs to another failure.
+      if (slots_moved && before == kNoNode && one.is_open() && one.primary == kNoNode &&
+          one.HasCandidate(event.node))
+        one.left_ns = std::min(one.left_ns, event.at_ns);
+    }
     if (slots_moved) book_.state(winner).slots_ns = event.at_ns;
     FailoverCase* const failure = book_.OpenOf(before);
     FailoverCase* const tried = book_.Last([&](const FailoverCase& one) {
       return one.is_open() && std::ranges::any_of(one.attempts, [&](const Attempt& attempt) {
-               // Its own log may show that these votes were not enough.
-               const int64_t after_ns = attempt.asked_ns + kNewsNs;
-               const bool lost = after_ns < event.at_ns && after_ns <= roles_.LastLineOf(winner) &&
-                                 roles_.RoleOf(winner, after_ns) == RoleBook::Role::kReplica;
-               return attempt.candidate == winner && !attempt.granted.empty() && !lost;
+               return attempt.candidate == winner && !attempt.granted.empty();
              });
     });
     // It leads already, unless it has just been elected again.
     const bool old_news = !slots_moved || (led && book_.IsReplaced(event.node));
-    if (book_.state(winner).promoted_ns > book_.state(winner).replaced_ns &&
-        (tried == nullptr || tried->last_ns + kNewsNs < event.at_ns || old_news)) {
+    if ((book_.state(winner).promoted_ns > book_.state(winner).replaced_ns &&
+         (tried == nullptr || tried->last_ns + kNewsNs < event.at_ns || old_news)) ||
+        Holds(Claim::kNoTakeover, winner, tried)) {
       return;
     }
-    // A node that starts may follow one that has failed since its votes, and was a primary before them.
-    const FailoverCase* const own = book_.OpenOf(winner);
-    if (tried != nullptr && own != nullptr && own->declared_ns != kNever &&
-        own->declared_ns > tried->last_ns && own->back_ns == kNever)
-      return;
-    // Votes may confirm a primary, whose recording begins later as a replica's.
-    const bool was_replica =
-        tried != nullptr && (tried->failed || tried->requested ||
-                             roles_.FollowsSince(winner, event.at_ns) != INT64_MIN ||
-                             roles_.FirstLineOf(winner) <= event.at_ns);
-    if (tried != nullptr && (slots_moved || (tried == failure && was_replica))) {
-      const bool same = tried->primary == kNoNode && failure != nullptr && !failure->of_replica &&
-                        failure->from_ns() <= tried->last_ns;
-      if (same) {
+    if (tried != nullptr && (slots_moved || tried == failure)) {
+      if (tried->primary == kNoNode && failure != nullptr && !failure->of_replica &&
+          failure->from_ns() <= tried->last_ns) {
         tried->primary = before;
-        // A replica that starts logs as a primary at first, and a primary that was cut off may have been replaced before.
-        tried->guessed =
-            book_.IsPast(*failure, tried->last_ns) ||
-            OtherGotVotes(winner, failure->from_ns(), tried->last_ns) ||
-            (led && roles_.RoleOf(before, failure->from_ns()) != RoleBook::Role::kPrimary);
         Absorb(*tried, *failure);
       }
       // The node that it has replaced by now may be a later one.
-      tried->guessed |= led && tried->primary != before;
-      return End(*tried, winner, 0, event.at_ns, false);
+      tried->by_time |= led && tried->primary != before;
+      return End(*tried, winner);
     }
     if (!slots_moved) return;
     if (!led) return Outrun(event);
     if (failure == nullptr) return Demoted(event);
-    if (failure->of_replica) return;
-    End(*failure, winner, 0, event.at_ns, false);
-  }
-
-  // A replica whose primary no line names has a new one, so its next election belongs to another failure.
-  void Leaves(const Event& event) {
-    for (FailoverCase& one : book_.recent()) {
-      if (one.is_open() && one.primary == kNoNode && one.HasCandidate(event.node))
-        one.left_ns = std::min(one.left_ns, event.at_ns);
-    }
+    if (!failure->of_replica) End(*failure, winner);
   }
 
   // A replica that was about to replace its failed primary follows another node. Without that it may have moved to another shard.
   void Outrun(const Event& event) {
     FailoverCase* const own = book_.Last([&](const FailoverCase& one) {
       return one.is_open() && one.failed && one.back_ns == kNever && one.primary != event.about &&
-             one.last_ns + 3 * kNewsNs > event.at_ns &&
-             book_.state(event.node).started_ns < one.lost_ns &&
-             std::ranges::find(one.replicas, event.node) != one.replicas.end();
+             one.last_ns + kSoonNs > event.at_ns &&
+             book_.state(event.node).started_ns < one.lost_ns && one.HasReplica(event.node);
     });
-    if (own != nullptr) End(*own, event.about, 0, event.at_ns, false);
-  }
-
-  // A primary whose last slots were moved follows their new owner in the same words. That one has been a primary all along.
-  bool GaveItsSlotsAway(const Event& event) const {
-    const NodeState& follower = book_.state(event.node);
-    const NodeState& owner = book_.state(event.about);
-    const Event* const before =
-        incident_.LastUntil(event.at_ns - 3 * kNewsNs,
-                            [&event](const Event& line) { return line.IsLineOf(event.node); });
-    return before != nullptr && !follower.starting && follower.down_ns < before->at_ns &&
-           !follower.cluster_down && roles_.FirstLineOf(event.about) <= before->at_ns &&
-           roles_.LastLineOf(event.about) > before->at_ns &&
-           roles_.RoleOf(event.about, before->at_ns) == RoleBook::Role::kPrimary &&
-           std::max(owner.promoted_ns, owner.followed_ns) < before->at_ns;
+    if (own != nullptr) End(*own, event.about);
   }
 
   // A primary hears that another node has its slots, and no other line tells of that takeover.
@@ -674,24 +454,240 @@ class CaseSorter {
       return one.outcome == Outcome::kTookOver &&
              (one.primary == event.node || one.primary == kNoNode) &&
              one.served_ns >= book_.state(event.node).promoted_ns;
-    }) != nullptr;
-    if (told || !book_.state(event.node).logs_as_primary || GaveItsSlotsAway(event)) return;
+    });
+    if (told || !book_.state(event.node).logs_as_primary) return;
     FailoverCase& one = book_.Open(event.node, event.at_ns);
     one.replicas.push_back(event.about);
-    End(one, event.about, 0, event.at_ns, false);
+    End(one, event.about);
   }
 
-  const Incident& incident_;
-  const RoleBook& roles_;
-  CaseBook book_;
-  size_t writer_ = kNoNode;  // of the line at hand
-  Attempt ignored_;          // takes the votes that belong to no case
+  CaseBook& book_;
+  const RoleBook& roles_ = book_.roles;
+  const Event* line_ = nullptr;  // at hand
+  const FailoverCase no_case_;
+  Attempt ignored_;  // takes the votes that belong to no case
+};
+
+class CaseJoiner {
+ public:
+  explicit CaseJoiner(CaseBook& book) : book_(book) {}
+
+  void JoinAll() {
+    book_.DropJoined();
+    JoinStrangers();
+    // Without a cluster there are no elections.
+    if (incident_.IsOfCluster()) AddUndeclared();
+    JoinSilent();
+  }
+
+ private:
+  // Returns, by each election of a replica whose primary no line names, the failures that were declared and not over when it began.
+  std::map<size_t, std::vector<size_t>> FailuresOfStrangers() const {
+    std::multimap<int64_t, size_t> strangers;  // by their beginning
+    for (size_t i = 0; i < found_.size(); ++i) {
+      if (found_[i].primary == kNoNode && !found_[i].manual)
+        strangers.emplace(found_[i].lost_ns, i);
+    }
+    std::map<size_t, std::vector<size_t>> failures;
+    for (size_t i = 0; i < found_.size(); ++i) {
+      const FailoverCase& one = found_[i];
+      if (one.primary == kNoNode || one.declared_ns == kNever || one.of_replica) continue;
+      const int64_t over_ns = std::min({one.back_ns, one.closed_ns, one.served_ns});
+      for (auto at = strangers.lower_bound(one.declared_ns - kNewsNs); at != strangers.end();
+           ++at) {
+        const FailoverCase& stranger = found_[at->second];
+        if (one.last_ns + kFailureNs < stranger.lost_ns || over_ns < stranger.lost_ns - kClockNs)
+          break;
+        if (one.declared_ns < stranger.after_ns || stranger.HasCandidate(one.primary)) continue;
+        failures[at->second].push_back(i);
+      }
+    }
+    return failures;
+  }
+
+  // Joins the elections of replicas whose primary no line names. If one node alone had failed, it was most likely that one.
+  void JoinStrangers() {
+    std::map<size_t, std::vector<size_t>> strangers;  // by failure
+    for (auto& [i, failures] : FailuresOfStrangers()) {
+      const FailoverCase& stranger = found_[i];
+      const auto follows_it_now = [&](size_t failure) {
+        return stranger.is_over() &&
+               incident_.nodes[found_[failure].primary].later_primary == stranger.winner;
+      };
+      if (std::ranges::count_if(failures, follows_it_now) == 1) {
+        failures = {*std::ranges::find_if(failures, follows_it_now)};
+      }
+      if (failures.size() == 1) strangers[failures[0]].push_back(i);
+    }
+    for (const auto& [failure, elections] : strangers) {
+      if (AreOfSeveralShards(elections)) continue;
+      for (const size_t i : elections) {
+        if (found_[failure].is_over() && !LostTo(found_[i], found_[failure])) continue;
+        Join(found_[failure], found_[i]);
+      }
+    }
+    book_.DropJoined();
+  }
+
+  // Tells whether the candidates of an election without a winner followed the winner of the other case right after it.
+  bool LostTo(const FailoverCase& election, const FailoverCase& over) const {
+    if (election.is_over() || over.outcome != Outcome::kTookOver) return false;
+    return std::ranges::all_of(election.replicas, [&](size_t replica) {
+      const int64_t after_ns = over.served_ns + 2 * kNewsNs;
+      return replica == over.winner || (roles_.PrimaryOf(replica, after_ns) == over.winner &&
+                                        roles_.FollowsSince(replica, after_ns) >= election.lost_ns);
+    });
+  }
+
+  static void Join(FailoverCase& known, FailoverCase& stranger) {
+    known.by_time |= !known.is_over();
+    known.last_ns = std::max(known.last_ns, stranger.last_ns);
+    if (known.address.empty()) known.address = stranger.address;
+    if (!stranger.is_over()) {
+      known.back_ns = std::min(known.back_ns, stranger.back_ns);
+      return known.TakeCandidatesOf(stranger);
+    }
+    known.winner = stranger.winner;
+    known.outcome = stranger.outcome;
+    known.served_ns = stranger.served_ns;
+    known.end_known = stranger.end_known;
+    known.requested = stranger.requested;
+    known.by_role = stranger.by_role;
+    known.TakeCandidatesOf(stranger);
+  }
+
+  // Replicas of one shard have one primary, one config epoch and one winner, and a voter does not vote for two of them at once.
+  bool AreOfSeveralShards(const std::vector<size_t>& elections) const {
+    std::set<uint64_t> epochs;
+    std::set<size_t> winners;
+    std::set<std::string> addresses;
+    std::vector<const Event*> votes;
+    for (const size_t i : elections) {
+      if (found_[i].is_over()) winners.insert(found_[i].winner);
+      if (!found_[i].address.empty()) addresses.insert(found_[i].address);
+      for (const Attempt& attempt : found_[i].attempts) {
+        if (attempt.config_epoch != 0) epochs.insert(attempt.config_epoch);
+        for (const size_t vote : attempt.granted) votes.push_back(&incident_.events[vote]);
+      }
+    }
+    if (epochs.size() > 1 || winners.size() > 1 || addresses.size() > 1) return true;
+    std::ranges::stable_sort(votes, {}, &Event::at_ns);
+    std::map<size_t, const Event*> last;  // by voter
+    for (const Event* vote : votes) {
+      const Event* const before = std::exchange(last[vote->node], vote);
+      if (before != nullptr && before->about != vote->about &&
+          vote->at_ns - before->at_ns < kNewsNs) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  // Adds the primaries that are gone for a replica while no majority says so.
+  void AddUndeclared() {
+    // By node: until when there is a case with it as the primary, and as a candidate.
+    std::vector<int64_t> missed_ns(incident_.nodes.size(), INT64_MIN), stands_ns = missed_ns;
+    for (const FailoverCase& one : found_) {
+      const auto extend = [&one](int64_t& until_ns) {
+        until_ns = std::max(until_ns, std::min(one.served_ns, one.closed_ns));
+      };
+      if (one.primary != kNoNode) extend(missed_ns[one.primary]);
+      for (const size_t replica : one.replicas) extend(stands_ns[replica]);
+      for (const Attempt& attempt : one.attempts) extend(stands_ns[attempt.candidate]);
+    }
+    for (size_t i = 0; i < incident_.events.size(); ++i) {
+      const Event& event = incident_.events[i];
+      if (event.kind != Kind::kLosesPrimary || !roles_.HasOwnPrimary(event.node, event.at_ns))
+        continue;
+      const size_t primary = roles_.PrimaryOf(event.node, event.at_ns);
+      if (primary == kNoNode) continue;
+      const bool known =
+          std::max(missed_ns[primary], stands_ns[event.node]) > event.at_ns - kNewsNs;
+      if (known || !StaysLost(i) || incident_.LivesOn(primary, event.at_ns + kSoonNs)) continue;
+      missed_ns[primary] = kNever;
+      FailoverCase& one = found_.emplace_back();
+      one.primary = primary;
+      one.lost_ns = one.last_ns = event.at_ns;
+      one.after_ns = event.at_ns - kSoonNs;
+    }
+  }
+
+  // Joins a replica that tries in vain to reach a primary which no line names, and asks for no votes. If it heard of one failure only
+  // meanwhile, that was most likely its primary's.
+  void JoinSilent() {
+    std::map<size_t, std::pair<int64_t, int64_t>>
+        cut_off;  // by replica: its first and last attempt
+    for (const Event& event : incident_.events) {
+      if (event.is_connection() || event.kind == Kind::kIsPrimary) cut_off.erase(event.node);
+      if (event.kind != Kind::kCannotReachPrimary) continue;
+      cut_off.try_emplace(event.node, event.at_ns, 0).first->second.second = event.last_ns();
+    }
+    for (const auto& [replica, times] : cut_off) {
+      std::vector<FailoverCase*> heard;
+      bool known = roles_.PrimaryOf(replica, times.second) != kNoNode;
+      for (FailoverCase& one : found_) {
+        known |= one.HasCandidate(replica) && one.last_ns >= times.first;
+        if (one.accusers.contains(replica) && !one.of_replica && one.declared_ns >= times.first) {
+          heard.push_back(&one);
+        }
+      }
+      if (known || heard.size() != 1 || heard[0]->is_over() ||
+          heard[0]->declared_ns > times.second || heard[0]->back_ns != kNever) {
+        continue;
+      }
+      heard[0]->replicas.push_back(replica);
+      heard[0]->by_time = true;
+      if (heard[0]->address.empty()) heard[0]->address = roles_.AddressOf(replica, times.second);
+    }
+  }
+
+  // The logs go on, and the replica neither has a primary again, nor is one, nor was about to stop.
+  bool StaysLost(size_t lost) const {
+    const Event& event = incident_.events[lost];
+    for (size_t i = lost; i < incident_.events.size(); ++i) {
+      const Event& next = incident_.events[i];
+      if (next.node != event.node) continue;
+      const bool stops = next.kind == Kind::kStopping || next.kind == Kind::kStopped;
+      if (next.is_connection() || next.kind == Kind::kIsPrimary ||
+          (stops && next.at_ns - event.at_ns <= kSoonNs)) {
+        return false;
+      }
+    }
+    return incident_.end_ns - event.at_ns > kSoonNs;
+  }
+
+  CaseBook& book_;
+  const Incident& incident_ = book_.incident;
+  const RoleBook& roles_ = book_.roles;
+  std::deque<FailoverCase>& found_ = book_.cases;
 };
 
 }  // namespace
 
-std::vector<FailoverCase> SortIntoCases(const Incident& incident, const RoleBook& roles) {
-  return CaseSorter(incident, roles).Sort();
+void SortIntoCases(CaseBook& book) {
+  CaseSorter sorter(book);
+  for (const Event& event : book.incident.events) sorter.Take(event);
 }
 
-}  // namespace norn::scenarios
+void JoinCases(CaseBook& book) { CaseJoiner(book).JoinAll(); }
+
+void CompleteCase(const CaseBook& book, FailoverCase& one) {
+  const Incident& incident = book.incident;
+  one.known_ns = one.lost_ns = one.from_ns();
+  std::set<size_t> replicas(one.replicas.begin(), one.replicas.end());
+  for (size_t i = 0; i < incident.nodes.size() && one.primary != kNoNode; ++i) {
+    if (i != one.primary && book.roles.PrimaryOf(i, one.known_ns) == one.primary &&
+        book.roles.RoleOf(i, one.known_ns) == Role::kReplica)
+      replicas.insert(i);
+  }
+  if (one.outcome == Outcome::kTookOver && incident.nodes[one.winner].id.empty()) {
+    // A candidate that only the voters name may be the winner itself.
+    const auto has_no_log = [&](size_t node) { return incident.nodes[node].sources.empty(); };
+    std::erase_if(replicas, has_no_log);
+    std::erase_if(one.attempts, [&](const Attempt& other) { return has_no_log(other.candidate); });
+  }
+  for (const Attempt& attempt : one.attempts) replicas.insert(attempt.candidate);
+  one.replicas.assign(replicas.begin(), replicas.end());
+}
+
+}  // namespace norn::scenarios::inference

@@ -4,10 +4,15 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "scenarios/tools/explain/evidence.h"
 #include "scenarios/tools/explain/incident.h"
+#include "scenarios/tools/explain/role_book.h"
 
 namespace norn::scenarios {
 
@@ -17,15 +22,14 @@ struct Attempt {
   uint64_t epoch = 0;         // 0: not known
   uint64_t config_epoch = 0;  // of the shard, which tells shards apart; 0: not known
   int64_t asked_ns = 0;
-  bool told =
-      false;  // by the candidate itself; otherwise `asked_ns` is when the first voter answered
+  bool told = false;  // by the candidate; otherwise `asked_ns` is when the first voter answered
   std::vector<size_t> granted = {};
   std::vector<size_t> denied = {};
   bool won = false;
-  bool lost =
-      false;  // as the candidate's own log proves; another winner does not, for two may win in a row
+  bool lost = false;  // by the candidate's own log; two may win in a row
 };
 
+// Its evidence points into the incident.
 struct Failover {
   static constexpr int64_t kNever = INT64_MAX;
 
@@ -39,11 +43,11 @@ struct Failover {
 
   size_t primary = Incident::kNoNode;  // the old one; kNoNode: not known
   std::string address = {};            // of the old one, as its replicas log it; "": not known
-  bool guessed = false;    // `primary` is the only one that is known to have failed then
-  bool requested = false;  // a user asked a replica to take over
-  bool manual = false;     // and its primary was not known to be gone then
-  bool by_role = false;    // only the role of the winner's later lines shows that it took over
-  bool failed = false;     // a line proves that it failed; a lost connection does not
+  bool guessed = false;                // it may have been another node than `primary`
+  bool requested = false;              // a user asked a replica to take over
+  bool manual = false;                 // and its primary was not known to be gone then
+  bool by_role = false;  // only the role of the winner's later lines shows that it took over
+  bool failed = false;   // a line proves that it failed; a lost connection does not
   int64_t alive_ns = INT64_MIN;    // the last sign that it was there
   int64_t lost_ns = kNever;        // the first sign that it was gone
   bool begin_known = false;        // that sign is the beginning itself
@@ -61,16 +65,43 @@ struct Failover {
   std::vector<size_t> replicas = {};  // that followed it then, as far as known
   std::vector<size_t> unsure = {};    // of these, those that may have had another primary by then
   std::vector<Attempt> attempts = {};
+  std::optional<Evidence> data = {};  // with which the winner took over; nullopt: not known
+  std::vector<Evidence> causes = {};
+  std::vector<Evidence> evidence = {};  // all that the above is concluded from
 
   // Tells whether the lines show an outage. A takeover alone may have been a handover.
   bool has_outage() const { return !manual && failed; }
-  int64_t from_ns() const { return lost_ns < declared_ns ? lost_ns : declared_ns; }
+  bool is_takeover() const {
+    return outcome == Outcome::kTookOver || outcome == Outcome::kProbably;
+  }
+  bool lost_data() const {
+    return data && (data->claim == Claim::kNoData || data->claim == Claim::kOldData);
+  }
+  bool HasReplica(size_t node) const { return std::ranges::count(replicas, node) > 0; }
+  bool HasAsked(size_t node) const {
+    return std::ranges::count(attempts, node, &Attempt::candidate) > 0;
+  }
+  int64_t from_ns() const { return std::min(lost_ns, declared_ns); }
   // Returns since when its slots had no primary, at the latest.
-  int64_t outage_ns() const { return from_ns() < doubted_ns ? doubted_ns : from_ns(); }
+  int64_t outage_ns() const { return std::max(from_ns(), doubted_ns); }
+  // Returns until when lines tell of it. Without a winner that is the present.
+  int64_t to_ns() const {
+    if (outcome == Outcome::kNotKnown) return std::min(seen_again_ns, closed_ns);
+    return manual ? std::min(served_ns, closed_ns) : served_ns;
+  }
+};
+
+// For counting what rules decide.
+struct RuleUse {
+  std::string_view left_out = {};
+  std::set<std::string_view> held = {};  // the rules that found something
 };
 
 // In the order of their times.
-std::vector<Failover> FindFailovers(const Incident& incident);
+std::vector<Failover> FindFailovers(const Incident& incident, RuleUse* use = nullptr);
+
+// Returns what is known of the data of a replica outside a cluster, which that line makes a primary.
+Failover PromotionAt(const Incident& incident, const RoleBook& roles, const Incident::Event& told);
 
 // Returns the line in which a node that logged the cluster as down with the verdict logs it as up again, or null.
 const Incident::Event* UpAgainAfter(const Incident& incident, const Failover& failover);
@@ -79,8 +110,9 @@ const Incident::Event* UpAgainAfter(const Incident& incident, const Failover& fa
 // that primary at an earlier time.
 bool TookPart(const Incident& incident, const Failover& failover, size_t replica);
 
-// Of each shard the last one: what has become of its slots.
-std::vector<Failover> LastOfShards(const Incident& incident,
-                                   const std::vector<Failover>& failovers);
+// Returns of each shard the last one that has begun by that time: what has become of its slots.
+std::vector<const Failover*> LastOfShards(const Incident& incident,
+                                          const std::vector<Failover>& failovers,
+                                          int64_t at_ns = Failover::kNever);
 
 }  // namespace norn::scenarios

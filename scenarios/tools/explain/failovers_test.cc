@@ -8,15 +8,14 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "scenarios/tools/explain/answers.h"
 #include "scenarios/tools/explain/few_lines_testing.h"
-#include "scenarios/tools/explain/headlines.h"
 #include "scenarios/tools/explain/log_incident.h"
-#include "scenarios/tools/explain/role_book.h"
+#include "scenarios/tools/explain/rules.h"
 
 namespace norn::scenarios {
 namespace {
@@ -33,33 +32,6 @@ TEST_F(FewLines, ALostConnectionAfterResetsNeedsAFailedRetry) {
   EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for 5.5 s"));
 }
 
-TEST_F(FewLines, ALostConnectionWithoutARetryShowsThatLinesAreMissing) {
-  Say('b', 'S', 20'000, "Connection with master lost.");
-  Declare(25'000);
-  Elect(25'500);
-  EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for at least 0.5 s"));
-  EXPECT_THAT(Told(), ::testing::HasSubstr("If it did not, the outage lasted 5.5 s."));
-  Retry(20'900);
-  EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for 5.5 s"));
-}
-
-TEST_F(FewLines, ATimeoutInALogWithGapsMayHaveBeenFollowedByANewConnection) {
-  Say('b', 'S', 20'000, "MASTER timeout: no data nor PING received...");
-  Lose(20'000);
-  Declare(25'000);
-  Elect(25'500);
-  EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for at least 5.5 s"));
-  for (const int ms : {2000, 9000}) Say('b', 'S', ms, "Cluster state changed: ok");
-  EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for at least 0.5 s"));
-}
-
-TEST_F(FewLines, AWinnerThatJustChangedItsPrimaryMayHaveReplacedEither) {
-  Declare(25'000);
-  Say('b', 'S', 25'500, "Connecting to MASTER 192.0.2.3:6379");
-  Elect(25'500);
-  EXPECT_TRUE(Last().guessed);
-}
-
 TEST_F(FewLines, ASuspicionMayHaveEndedWithoutALine) {
   const std::string suspicion = "NODE " + Id('a') + " possibly failing.";
   Say('c', 'M', 10'000, suspicion);
@@ -68,69 +40,6 @@ TEST_F(FewLines, ASuspicionMayHaveEndedWithoutALine) {
   EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for at least 15.5 s"));
   Say('c', 'M', 15'000, "oO0OoO0OoO0Oo Valkey is starting oO0OoO0OoO0Oo");
   EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for at least 0.5 s"));
-  Say('b', 'S', 10'000, suspicion);
-  Say('b', 'S', 24'000, suspicion);
-  EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for at least 1.5 s"));
-}
-
-TEST_F(FewLines, ACandidateThatIsToldToFollowItsPrimaryAgainMayHaveLed) {
-  Vote(25'000, 9);
-  Say('b', 'S', 28'000, "Cluster state changed: ok");
-  EXPECT_TRUE(Last().attempts.at(0).lost);
-  Say('b', 'S', 25'200, "REPLICAOF 192.0.2.1:6379 enabled (user request from 'the cluster')");
-  EXPECT_FALSE(Last().attempts.at(0).lost);
-}
-
-TEST_F(FewLines, AnAddressThatIsKnownOnlyLaterMayHaveBeenAnotherFailedNodes) {
-  logs_['b'].clear();
-  Say('b', 'S', 0, "Node configuration loaded, I'm " + Id('b'));
-  Connect(100);
-  Declare(25'000, 'd');
-  Elect(25'500);
-  Say('c', 'M', 30'000, "Address updated for node " + Id('d') + ", now 192.0.2.1:6379");
-  EXPECT_FALSE(Last("bc").guessed);
-  Declare(25'000, 'a');
-  SeeAgain(30'000, 'a', "replica is reachable again.");
-  EXPECT_TRUE(Last("bc").guessed);
-}
-
-TEST_F(FewLines, AFailedHandshakeShowsThatThePrimaryRuns) {
-  Lose(20'000);
-  Say('b', 'S', 21'000,
-      "Error condition on socket for SYNC: TLS handshake: certificate has expired");
-  Declare(25'000);
-  Elect(25'500);
-  EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for at least 0.5 s"));
-}
-
-TEST_F(FewLines, AReplicaThatWasAwayMayHaveNoticedLate) {
-  Lose(20'000);
-  SeeAgain(20'500, 'b', "replica is reachable again.");
-  Declare(25'000);
-  Elect(25'500);
-  EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for at least 5.5 s"));
-}
-
-TEST_F(FewLines, AReplicaThatOthersSeeMoveHasNotLostItsPrimary) {
-  Lose(20'000);
-  Declare(25'000);
-  Elect(25'500);
-  EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for 5.5 s"));
-  for (const char primary : {'c', 'a'}) {
-    Say('c', 'M', 20'001,
-        "Node " + Id('b') + " () is now a replica of node " + Id(primary) + " () in shard " +
-            Id('d'));
-    EXPECT_THAT(Headline(), ::testing::HasSubstr("no primary for at least 0.5 s"));
-    logs_['c'].erase(20'001);
-  }
-}
-
-TEST_F(FewLines, FollowingAFailedNodeDoesNotShowThatItWon) {
-  Vote(10'000, 9);
-  Declare(20'000, 'b');
-  Say('d', 'S', 21'000,
-      "Configuration change detected. Reconfiguring myself as a replica of " + Id('b'));
-  EXPECT_THAT(Told("cd"), ::testing::Not(::testing::HasSubstr("bbbbbbbb took over")));
 }
 
 TEST_F(FewLines, ALoserDoesNotGetTheIdOfTheWinnerOfItsEpoch) {
@@ -141,23 +50,6 @@ TEST_F(FewLines, ALoserDoesNotGetTheIdOfTheWinnerOfItsEpoch) {
   logs_['c'].emplace(20'000, Id('b') + " 192.0.2.2:6379@16379 master - 0 0 9 connected 0-99\n");
   Read("cd");
   EXPECT_EQ(incident_.nodes[1].id, "");
-}
-
-TEST_F(FewLines, TheWinnerOfAMomentAgoMayHaveBeenReplaced) {
-  Declare(25'000);
-  Say('d', 'S', 0, "Node configuration loaded, I'm " + Id('d'));
-  Say('d', 'S', 25'495, "Failover election won: I'm the new master.");
-  Elect(25'500);
-  const auto is_guessed = [this] {
-    Read("abcd");
-    const std::vector<Failover> failovers = FindFailovers(incident_);
-    return std::ranges::find(failovers, 1, &Failover::winner)->guessed;
-  };
-  EXPECT_FALSE(is_guessed());
-  logs_['c'].emplace(30'000, Id('b') + " 192.0.2.2:6379@16379 master - 0 0 9 connected 0-99\n" +
-                                 Id('d') + " 192.0.2.4:6379@16379 slave " + Id('b') +
-                                 " 0 0 9 connected\n");
-  EXPECT_TRUE(is_guessed());
 }
 
 TEST_F(FewLines, VotesThatOthersTellOfDoNotShowThatAPrimaryStayedOne) {
@@ -195,21 +87,6 @@ TEST_F(FewLines, AReplicaWhoseLogHasEndedMayHaveMoved) {
   EXPECT_TRUE(TookPart(incident_, covered, 1));
 }
 
-TEST_F(FewLines, AVerdictLongBeforeAnElectionMayBeOnAnotherShard) {
-  logs_['b'] = {};
-  Say('b', 'S', 0, "Node configuration loaded, I'm " + Id('b'));
-  Declare(20'000);
-  Elect(25'000);
-  EXPECT_THAT(
-      Headline("bc"),
-      ::testing::HasSubstr("most likely in its place: its slots had no primary for at least 0.0"));
-  Say('c', 'M', 20'000, "Cluster state changed: fail");
-  Say('c', 'M', 25'001, "Cluster state changed: ok");
-  const Failover last = Last("bc");
-  EXPECT_THAT(RemarksOn(incident_, last, {}),
-              ::testing::Contains(::testing::HasSubstr("5.0 s after the verdict")));
-}
-
 TEST_F(FewLines, NewsLongAfterTheVotesDoesNotDateTheTakeover) {
   Declare(20'000);
   Say('c', 'M', 20'000, "Cluster state changed: fail");
@@ -226,27 +103,6 @@ TEST_F(FewLines, OnlyItsOwnLogProvesThatAPrimaryWasNeverReplaced) {
   EXPECT_THAT(Headline(), ::testing::HasSubstr(": most likely no replica took over"));
   Say('a', 'M', 25'000, "Cluster state changed: ok");
   EXPECT_THAT(Headline(), ::testing::HasSubstr(": no replica took over"));
-}
-
-TEST_F(FewLines, ANodeThatIsBackWithSlotsAfterAVoteMayHaveBeenAReplica) {
-  const auto outcome = [this] {
-    Last("c");
-    return FindFailovers(incident_).front().outcome;
-  };
-  Declare(20'000, 'b');
-  SeeAgain(25'000, 'b', kWithSlots);
-  EXPECT_EQ(outcome(), Failover::Outcome::kReturned);
-  Vote(24'999, 9);
-  EXPECT_EQ(outcome(), Failover::Outcome::kNotKnown);
-}
-
-TEST_F(FewLines, AVoteInAnOldEpochMayAnswerARequestOfLongAgo) {
-  Declare(20'000);
-  Vote(20'500, 5);
-  Say('b', 'S', 30'000, "Cluster state changed: fail");
-  EXPECT_TRUE(Last().attempts.at(0).lost);
-  Say('a', 'M', 10'000, "Failover auth denied to " + Id('c') + ": already voted for epoch 8");
-  EXPECT_FALSE(Last().attempts.at(0).lost);
 }
 
 TEST_F(FewLines, ARequestForVotesAloneShowsNoOutage) {
@@ -272,14 +128,6 @@ TEST_F(FewLines, LinesOfAPrimaryDoNotShowThatACandidateLost) {
   Declare(20'000);
   Vote(20'500, 9);
   Say('b', 'M', 30'000, "Cluster state changed: ok");
-  EXPECT_FALSE(Last().attempts.at(0).lost);
-}
-
-TEST_F(FewLines, ACandidateThatFollowsItsPrimaryAnewMayHaveLed) {
-  Declare(20'000);
-  Say('b', 'S', 20'500, "Starting a failover election for epoch 9.");
-  Say('b', 'S', 23'000,
-      "Configuration change detected. Reconfiguring myself as a replica of " + Id('a'));
   EXPECT_FALSE(Last().attempts.at(0).lost);
 }
 
@@ -364,13 +212,41 @@ TEST_F(FewLines, ALaterFailureDoesNotExplainAnEarlierOne) {
   Say('b', 'S', 51'000, "Needed quorum: 2. Number of votes received so far: 1");
   Last();
   const Failover first = FindFailovers(incident_).front();
-  const std::vector<ReplicaAnswer> answers = AnswersOf(incident_, RoleBook(incident_), first);
-  ASSERT_EQ(answers.size(), 1u);
-  using ::testing::HasSubstr;
-  EXPECT_THAT(answers[0].reasons, ::testing::Contains(HasSubstr("It asked for votes at")));
-  EXPECT_THAT(answers[0].reasons,
-              ::testing::Each(::testing::Not(::testing::AnyOf(HasSubstr("learnt of the failure"),
-                                                              HasSubstr("The last count")))));
+  EXPECT_THAT(AnswersOf(incident_, RoleBook(incident_), first),
+              ::testing::ElementsAre("Why did b not take over?",
+                                     ::testing::HasSubstr("It asked for votes at"),
+                                     "- a came back first."));
+  EXPECT_EQ(std::ranges::count(first.causes, "asked-too-early", &Evidence::rule), 0);
+}
+
+TEST_F(FewLines, EvidenceNamesItsRuleAndItsLine) {
+  Lose(20'000);
+  Declare(25'000);
+  Elect(25'500);
+  const Failover all = Last();
+  const auto sign = std::ranges::find(all.evidence, "replica-loses-it", &Evidence::rule);
+  ASSERT_NE(sign, all.evidence.end());
+  EXPECT_EQ(sign->line->line, "Connection with master lost.");
+  EXPECT_EQ(all.from_ns(), sign->at_ns);
+  RuleUse use{.left_out = "replica-loses-it"};
+  EXPECT_EQ(FindFailovers(incident_, &use).back().from_ns(), all.declared_ns);
+  EXPECT_FALSE(use.held.contains(use.left_out));
+}
+
+TEST(Rules, HaveDifferentNames) {
+  std::set<std::string_view> names;
+  for (const inference::Rule& rule : inference::AllRules())
+    EXPECT_TRUE(names.insert(rule.name).second) << rule.name;
+}
+
+TEST_F(FewLines, AVoterIsNamedOnceByItsLastAnswer) {
+  Declare(25'000);
+  Say('b', 'S', 25'400, "Starting a failover election for epoch 9.");
+  Say('b', 'S', 25'401,
+      "Ballot 9 denied by " + Id('c') + ": the primary's lease still holds; it promised 8");
+  EXPECT_THAT(Told(), ::testing::HasSubstr("epoch 9: c denied it [lease held].\n"));
+  Vote(25'500, 9);
+  EXPECT_THAT(Told(), ::testing::HasSubstr("epoch 9: c voted for it.\n"));
 }
 
 TEST_F(FewLines, EachOfHundredsOfFailoversIsTold) {

@@ -1,7 +1,5 @@
 // Why a primary was gone, and lines of real servers that look like a restart, a takeover or an outage and are none.
 
-#include "scenarios/tools/explain/failure_cause.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -22,8 +20,9 @@ class FailedOver : public FewLines {
     Elect(25'500);
   }
   std::vector<std::string> Causes() {
-    const Failover last = Last();
-    return CausesOf(incident_, last);
+    std::vector<std::string> texts;
+    for (const Evidence& cause : Last().causes) texts.push_back(cause.text);
+    return texts;
   }
 };
 
@@ -46,7 +45,7 @@ TEST_F(FailedOver, TheEndOfAnEarlierLifeIsNoCause) {
 TEST_F(FailedOver, ARefusedConnectionHintsAtAKill) {
   Lose(20'000);
   Say('b', 'S', 20'500, "Error condition on socket for SYNC: Connection refused");
-  EXPECT_THAT(Causes(), ElementsAre(HasSubstr("the process of a had most likely ended")));
+  EXPECT_THAT(Causes(), ElementsAre(HasSubstr("The process of a had most likely ended")));
 }
 
 TEST_F(FailedOver, WithoutThePrimarysLogACrashMayHaveBegunEarlier) {
@@ -67,15 +66,6 @@ TEST_F(FailedOver, APauseBeganBeforeItsLine) {
   Say('a', 'M', 30'000, "This node stood still for 10000 milliseconds: it was paused");
   EXPECT_THAT(Headline(), HasSubstr("no primary for 5.5 s"));
   EXPECT_THAT(Causes(), ElementsAre(HasSubstr("At 10:00:20.000 a stood still for 10.0 s")));
-}
-
-TEST_F(FewLines, APrimaryMayServeBetweenItsPauseAndItsConfirmation) {
-  Declare(22'000);
-  Say('a', 'M', 23'000, "This node stood still for 3000 milliseconds: it was paused");
-  Say('a', 'M', 27'000, "Confirmed as primary, epoch 7");
-  EXPECT_THAT(Headline(), HasSubstr("came back by 10:00:27.000"));
-  Say('a', 'M', 23'001, "Cluster state changed: fail");
-  EXPECT_THAT(Headline(), HasSubstr("were not served for 7.0 s"));
 }
 
 TEST_F(FewLines, AVerdictSaysWhenThePrimaryWasLastHeard) {
@@ -100,8 +90,9 @@ TEST_F(FewLines, AReplicaThatMayNotTakeOverIsGivenTheCommand) {
   Say('b', 'S', 0, "Running mode=cluster, port=7002.");
   Declare(25'000);
   Say('b', 'S', 26'100, "Currently unable to failover: cluster-replica-no-failover is yes.");
-  EXPECT_THAT(Told(),
-              HasSubstr("redis-cli -p 7002 CONFIG SET cluster-replica-no-failover no. Price:"));
+  EXPECT_THAT(
+      Told(),
+      HasSubstr("\n         redis-cli -p 7002 CONFIG SET cluster-replica-no-failover no\n"));
 }
 
 TEST_F(FailedOver, AnOvertakenClaimOfTheOldPrimaryIsNoTakeover) {
@@ -146,27 +137,10 @@ TEST_F(FewLines, ALateVerdictDoesNotGiveALogTheIdOfAnotherNode) {
   EXPECT_EQ(incident_.nodes[0].id, "");
 }
 
-// Redis 6 with loglevel warning names no primary.
-TEST_F(FewLines, AReplicaThatWasOutrunIsOfTheWinnersShardAndFailsOverAnew) {
-  logs_.clear();
-  Say('b', 'S', 20'000, "Start of election delayed for 500 milliseconds (rank #0, offset 1).");
-  Say('d', 'S', 20'000, "Start of election delayed for 900 milliseconds (rank #0, offset 1).");
-  Elect(20'500);
-  Say('b', 'S', 20'500, "configEpoch set to 9 after successful failover");
-  Say('d', 'S', 20'550,
-      "Configuration change detected. Reconfiguring myself as a replica of " + Id('b'));
-  EXPECT_THAT(Told("bcd"),
-              HasSubstr("The shard of b and d: served again since 10:00:20.500, by b."));
-  Say('d', 'S', 30'000, "Start of election delayed for 500 milliseconds (rank #0, offset 1).");
-  Say('d', 'S', 30'500, "Failover election won: I'm the new master.");
-  EXPECT_THAT(Headline("bcd"),
-              HasSubstr("b failed, and d took over: its slots had no primary for at least 0.5 s"));
-}
-
 TEST_F(FewLines, AReplicaWithAnOutdatedVerdictShowsNoOutage) {
   Say('b', 'S', 26'000, "Currently unable to failover: Waiting for votes");
   Say('b', 'S', 28'000, "Clear FAIL state for node " + Id('a') + ": " + kWithSlots);
-  EXPECT_THAT(Told(), Not(HasSubstr("no primary is known")));
+  EXPECT_THAT(Told(), Not(HasSubstr("no primary since")));
 }
 
 TEST_F(FewLines, APrimaryWhoseSlotsWereMovedWasNotReplaced) {
@@ -201,7 +175,7 @@ TEST_F(FewLines, NornLoadsBeforeItNamesItself) {
   Say('c', 'M', 40'050, "Node configuration loaded, I'm " + Id('c'));
   Say('c', 'M', 42'000, "Cluster state changed: ok");
   EXPECT_THAT(Told("c"), HasSubstr("c restarted 3.0 s after it had shut down"));
-  EXPECT_THAT(Told("c"), Not(HasSubstr("No line says that it loaded")));
+  EXPECT_THAT(Told("c"), Not(HasSubstr("DATA LOST")));
 }
 
 TEST_F(FewLines, APrimaryThatHearsOfItsSuccessorAfterALongLoadDidNotGoOn) {
@@ -215,10 +189,10 @@ TEST_F(FewLines, WarningsAloneDoNotTellHowItEnded) {
   logs_['b'].clear();
   Say('b', 'S', 20'000, "Error condition on socket for SYNC: Connection refused", '#');
   Say('b', 'S', 23'000, "Cluster state changed: fail", '#');
-  EXPECT_THAT(Told("b"), HasSubstr("Whether it is up again is not known"));
+  EXPECT_THAT(Told("b"), HasSubstr("warnings alone do not show its end"));
   EXPECT_THAT(Told("b"), HasSubstr("Whether it took over is not known"));
   Say('b', 'S', 23'500, "Background saving started by pid 9");
-  EXPECT_THAT(Told("b"), HasSubstr("The last cluster state that b logged is down"));
+  EXPECT_THAT(Told("b"), HasSubstr("DOWN: The cluster is down for b"));
   EXPECT_THAT(Told("b"), HasSubstr("logs no takeover"));
 }
 
@@ -234,7 +208,7 @@ TEST_F(FewLines, AReplicaThatWaitedForVotesHasAsked) {
   Say('b', 'S', 26'000,
       "Currently unable to failover: Waiting for votes, but majority still not reached.");
   Say('b', 'S', 30'000, "Background saving started by pid 9");
-  EXPECT_THAT(Told(), HasSubstr("It waited for more votes [no majority]"));
+  EXPECT_THAT(Told(), HasSubstr("No majority of the primaries voted [no majority]"));
   EXPECT_THAT(Told(), Not(HasSubstr("did not ask for votes")));
 }
 

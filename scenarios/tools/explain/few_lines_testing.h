@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "scenarios/tools/explain/failovers.h"
-#include "scenarios/tools/explain/headlines.h"
 #include "scenarios/tools/explain/log_incident.h"
 #include "scenarios/tools/explain/telling.h"
 
@@ -69,7 +68,7 @@ class FewLines : public ::testing::Test {
   }
   std::string Told(std::string_view nodes = "abc") {
     Read(nodes);
-    return TellIncident(incident_, {.width = 1000});
+    return Telling(incident_, {.width = 1000}).Text();
   }
   // Returns the last failover in the logs of these nodes.
   Failover Last(std::string_view nodes = "abc") {

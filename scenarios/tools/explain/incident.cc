@@ -1,15 +1,8 @@
 #include "scenarios/tools/explain/incident.h"
 
 #include <algorithm>
-#include <string_view>
 
 namespace norn::scenarios {
-
-bool Incident::Event::IsTimeout() const {
-  constexpr std::string_view kMarks[] = {"timeout", "timed out", "no data"};
-  return std::ranges::any_of(
-      kMarks, [this](std::string_view mark) { return line.find(mark) != std::string::npos; });
-}
 
 void Incident::Order() {
   std::stable_sort(events.begin(), events.end(),

@@ -5,10 +5,12 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <map>
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -26,10 +28,11 @@ struct Incident {
   static constexpr int64_t kSomeKeys = -1;
   // The amount of kHasCopied and kResumes where the line that names the primary of that connection is missing.
   static constexpr int64_t kUnnamedPrimary = -1;
-  // The amount of kLosesPrimary where the lines of the next connection attempt are missing, though the log has others of that kind.
-  static constexpr int64_t kRetryMissing = -1;
   // The amount of kCrashed and kStopped whose line has no time: it happened at `at_ns` or later.
   static constexpr int64_t kUndated = -1;
+  // The amount of kFollows where the node follows the new owner of its shard's slots, and where it moves to a primary without replicas.
+  static constexpr int64_t kAfterSlots = 1;
+  static constexpr int64_t kToOrphan = 2;
   // Time zones differ by quarters of an hour.
   static constexpr int64_t kZoneStepNs = 900'000'000'000;
 
@@ -43,6 +46,7 @@ struct Incident {
         kNoNode;                 // that it followed when CLUSTER NODES was asked, after a failover
     std::string slots = {};      // "0-5460", as CLUSTER NODES says
     int64_t clock_ahead_ns = 0;  // of the reference's; its events are corrected by it
+    bool unnamed = false;        // nothing names its log, so `name` is made up
     bool clock_known = false;    // by events that it shares with others
     bool only_warnings =
         false;  // its log has no line of a lower level, so elections may be missing
@@ -110,9 +114,16 @@ struct Incident {
     kReachesPrimary,      // which answers its PING
     kCopiesAll,           // a full synchronization begins
     kHasCopied,
-    kResumes,        // a partial resynchronization
-    kDropsReplica,   // details: why
-    kServesReplica,  // which asks for its data; about: if known; details: its address
+    kResumes,         // a partial resynchronization
+    kDropsReplica,    // details: why
+    kServesReplica,   // which asks for its data; about: if known; details: its address
+    kReplicaHasCopy,  // one that it served has its full copy
+    // What data it has.
+    kNeedsCopy,       // it has no position in its primary's stream, as after a start
+    kFlushes,         // it deletes its data to load a copy
+    kLeadsFrom,       // amount: the offset after the last one that it had when it took over
+    kReplicaIsAhead,  // amount: the offset that a node asks for; of: the last that it could ask for
+    kMovesSlots,      // about: their new owner
     // Trouble of its machine.
     kOutOfMemory,  // details
     kSlowDisk,
@@ -141,18 +152,27 @@ struct Incident {
     int64_t until_ns = 0;
     std::string line = {};  // what it was read from, for people
 
+    bool Is(std::initializer_list<Kind> kinds) const { return std::ranges::count(kinds, kind) > 0; }
+    bool Says(std::string_view words) const { return line.find(words) != std::string::npos; }
+    int64_t last_ns() const { return times > 1 ? until_ns : at_ns; }
+    bool is_end() const { return Is({Kind::kStopped, Kind::kCrashed, Kind::kStoodStill}); }
+    bool changes_role() const {
+      return Is({Kind::kIsReplica, Kind::kFollows, Kind::kWinsElection});
+    }
+    bool is_cluster_state() const { return kind == Kind::kClusterUp || kind == Kind::kClusterDown; }
+    bool is_loss() const { return Is({Kind::kLosesPrimary, Kind::kCannotReachPrimary}); }
     bool is_connection() const { return kind == Kind::kHasCopied || kind == Kind::kResumes; }
     bool is_answer() const { return kind >= Kind::kIsRefused && kind <= Kind::kResumes; }
     bool is_verdict() const { return kind == Kind::kDeclaresFailed || kind == Kind::kHearsFailed; }
     bool is_vote() const { return kind == Kind::kGrantsVote || kind == Kind::kDeniesVote; }
     bool is_victory() const { return kind == Kind::kWinsElection || kind == Kind::kConfirmed; }
     bool is_connection_refused() const {
-      return kind == Kind::kCannotReachPrimary && details.find("refused") != std::string::npos;
+      return kind == Kind::kCannotReachPrimary && Says("refused");
     }
     // Of kStoodStill: when the node ran again.
     int64_t resumed_ns() const { return at_ns + amount * 1'000'000; }
     // Tells whether its line says that nothing came for too long.
-    bool IsTimeout() const;
+    bool IsTimeout() const { return Says("timeout") || Says("timed out") || Says("no data"); }
     // Tells whether it shows that the node's own log covers that time. A vote does not: the candidate may have told of it.
     bool IsLineOf(size_t writer) const { return node == writer && !is_vote(); }
   };

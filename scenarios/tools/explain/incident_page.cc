@@ -11,10 +11,9 @@
 
 #include "scenarios/page/json_text.h"
 #include "scenarios/page/run_page.h"
-#include "scenarios/tools/explain/answers.h"
 #include "scenarios/tools/explain/entry/calendar.h"
+#include "scenarios/tools/explain/episodes.h"
 #include "scenarios/tools/explain/failovers.h"
-#include "scenarios/tools/explain/headlines.h"
 #include "scenarios/tools/explain/role_book.h"
 #include "scenarios/tools/explain/sentences.h"
 
@@ -75,7 +74,7 @@ class Drawing {
       if (members.empty()) continue;
       const auto known =
           std::ranges::find_if(members, [&](size_t node) { return lanes.contains(node); });
-      const std::string primary = OldPrimaryText(incident_, failover);
+      const std::string primary = OldPrimaryText(incident_, failover, "");
       const size_t lane =
           known != members.end()
               ? lanes[*known]

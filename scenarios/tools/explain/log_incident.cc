@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
-#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -56,7 +55,7 @@ void AddNodeLines(const std::vector<cluster::NodeLine>& lines, uint64_t first_ep
     named.address = std::string(line.ip.str()) + ":" + std::to_string(port);
     book.AddPlace({.node = node, .address = named.address, .since_ns = INT64_MAX});
     // A name of people is better, a process id is worse.
-    if (named.sources.empty() || named.name.starts_with("pid ")) named.name = named.address;
+    if (named.sources.empty() || named.unnamed) named.name = named.address;
   }
   for (const cluster::NodeLine& line : lines) {
     if (line.replica_of.empty()) continue;
@@ -92,24 +91,6 @@ bool IsAddressName(std::string_view name) {
   return colon != name.npos && colon > 0 && colon + 1 < name.size() &&
          name.find_first_not_of("0123456789", colon + 1) == name.npos &&
          name.find(' ') == name.npos;
-}
-
-// A replica tries to reconnect within a second, and logs that. A log without any such line was filtered, and tells nothing by that.
-void MarkMissingRetries(const LogSource& source, std::span<Incident::Event> events) {
-  constexpr int64_t kRetryNs = 2'300'000'000;
-  std::set<int64_t> tried_ns;
-  for (const LogSource::Line& line : source.lines) {
-    if (line.meaning && line.meaning->fact == LogMeaning::Fact::kPrimaryAddress) {
-      tried_ns.insert(line.at_ns);
-    }
-  }
-  if (tried_ns.empty()) return;
-  for (Incident::Event& event : events) {
-    if (event.kind != Kind::kLosesPrimary) continue;
-    const auto next = tried_ns.lower_bound(event.at_ns);
-    if (next == tried_ns.end() || *next > event.at_ns + kRetryNs)
-      event.amount = Incident::kRetryMissing;
-  }
 }
 
 // Tells whether a line is missing that every release writes: a change of the cluster's state between two others, or the attempt to
@@ -148,26 +129,6 @@ bool MayLackNotices(const LogSource& source) {
          });
 }
 
-// Two connections join each pair of nodes. So the claim of an old primary that has just returned may arrive after its word that it is
-// a replica now, and Valkey believes it for a moment.
-void DropOvertakenClaims(Incident& incident) {
-  constexpr int64_t kOnItsWayNs = 1'000'000'000;
-  std::map<size_t, int64_t> demoted_ns;  // of those without a vote since
-  std::vector<Incident::Event> kept;
-  for (Incident::Event& event : incident.events) {
-    if (event.kind == Kind::kSeesReplica) demoted_ns[event.about] = event.at_ns;
-    if (event.kind == Kind::kFollows) demoted_ns[event.node] = event.at_ns;
-    if (event.kind == Kind::kGrantsVote) demoted_ns.erase(event.about);
-    if (event.kind == Kind::kWinsElection) demoted_ns.erase(event.node);
-    const auto demoted = demoted_ns.find(event.about);
-    if (event.kind != Kind::kSeesPrimary || demoted == demoted_ns.end() ||
-        demoted->second + kOnItsWayNs < event.at_ns) {
-      kept.push_back(std::move(event));
-    }
-  }
-  incident.events = std::move(kept);
-}
-
 class Assembly {
  public:
   explicit Assembly(Incident& incident) : incident_(incident), book_(incident) {}
@@ -188,7 +149,6 @@ class Assembly {
     DropRetoldVotes(incident_);
     book_.MakeNamesUnique();
     incident_.Order();
-    DropOvertakenClaims(incident_);
     DoubtFirstPrimaries();
   }
 
@@ -217,7 +177,7 @@ class Assembly {
       Incident::Node& node = incident_.nodes[event.node];
       const bool moved = event.kind == Kind::kFollows && event.about != node.primary &&
                          event.about != Incident::kNoNode;
-      const bool named = event.kind == Kind::kFollows && event.line.starts_with("Configuration");
+      const bool named = event.kind == Kind::kFollows && event.amount == Incident::kAfterSlots;
       if (!from_nodes_.contains(event.node) || (!moved && !named)) continue;
       if (node.primary != Incident::kNoNode) node.later_primary = node.primary;
       node.primary = Incident::kNoNode;
@@ -231,12 +191,15 @@ class Assembly {
     node.sources.insert(node.sources.end(), source.paths.begin(), source.paths.end());
     if (node.address.empty()) node.address = source.address;
     node.only_warnings = MayLackNotices(source);
-    if (node.name.starts_with("pid ")) node.name = source.name;
+    if (!known || node.unnamed) {
+      node.name = source.name;
+      node.unnamed = source.unnamed;
+    }
     // Before it names itself, the log may be that of another node.
     const int64_t first_ns = source.lines.empty() ? 0 : source.lines.front().at_ns;
     const int64_t since_ns = source.id_ns != LogSource::kNeverNs ? source.id_ns : first_ns;
     book_.AddPlace({index, source.address, source.name, since_ns});
-    if (source.id_ns != LogSource::kNeverNs && source.name.starts_with("pid ")) {
+    if (source.id_ns != LogSource::kNeverNs && source.unnamed) {
       const std::string_view file = LogNameOf(source.paths.front());
       book_.AddPlace(
           {index, source.address, std::string(file.substr(file.rfind('/') + 1)), since_ns});
@@ -299,7 +262,6 @@ class Assembly {
   }
 
   void AddLines(const LogSource& source, size_t node) {
-    const size_t first = incident_.events.size();
     bool ended = true;
     for (const LogSource::Line& line : source.lines) {
       const Kind kind = line.meaning ? line.meaning->kind : Kind::kIsPrimary;
@@ -316,7 +278,6 @@ class Assembly {
     if (!ended && source.last_ns != LogSource::kNeverNs) {
       Add(node, source.last_ns, Kind::kLastSign);
     }
-    MarkMissingRetries(source, std::span(incident_.events).subspan(first));
   }
 
   void AddMeaning(const LogMeaning& said, const LogSource::Line& line, size_t node) {
@@ -352,11 +313,6 @@ class Assembly {
       if (replica.since_ns <= line.at_ns && replica.node != node) event.about = replica.node;
     }
     if (event.kind == Kind::kTakesEpoch || Repeats(event)) return;
-    // Of several answers in a row the last one counts.
-    if (event.kind == Kind::kReachesPrimary && !incident_.events.empty() &&
-        incident_.events.back().kind == event.kind && incident_.events.back().node == node) {
-      incident_.events.pop_back();
-    }
     incident_.events.push_back(std::move(event));
   }
 
@@ -396,21 +352,30 @@ class Assembly {
 
   // A replica without a primary says so once a second, for days.
   bool Repeats(const Incident::Event& event) {
-    const bool lasts = event.kind == Kind::kCannotReachPrimary || event.kind == Kind::kIsRefused ||
-                       event.kind == Kind::kCannotElect || event.kind == Kind::kDeniesVote ||
-                       event.kind >= Kind::kOutOfMemory;
-    if (!lasts || incident_.events.empty()) return false;
-    // A primary that refuses a replica may answer its PING before each refusal.
-    const bool pinged =
-        incident_.events.back().kind == Kind::kReachesPrimary && incident_.events.size() > 1;
-    Incident::Event& before = *(incident_.events.end() - (pinged ? 2 : 1));
-    const bool same = before.node == event.node && before.kind == event.kind &&
-                      before.about == event.about && before.epoch == event.epoch &&
-                      before.reason == event.reason && before.details == event.details;
-    if (!same) return false;
-    ++before.times;
-    before.until_ns = event.at_ns;
-    return true;
+    // A primary that refuses a replica does so in several lines, each time.
+    const auto is_of_refusal = [](const Incident::Event& line) {
+      return line.Is({Kind::kReachesPrimary, Kind::kNeedsCopy, Kind::kIsRefused});
+    };
+    if (!is_of_refusal(event) && event.kind < Kind::kOutOfMemory &&
+        !event.Is({Kind::kCannotReachPrimary, Kind::kCannotElect, Kind::kDeniesVote}))
+      return false;
+    constexpr size_t kLinesMax = 8;
+    const auto last =
+        std::span(incident_.events).last(std::min(incident_.events.size(), kLinesMax));
+    for (auto before = last.rbegin(); before != last.rend() && before->node == event.node;
+         ++before) {
+      if (before->kind == event.kind && before->about == event.about &&
+          before->epoch == event.epoch && before->reason == event.reason &&
+          before->details == event.details) {
+        ++before->times;
+        before->until_ns = event.at_ns;
+        return true;
+      }
+      if (before->kind != Kind::kReachesPrimary &&
+          !(is_of_refusal(event) && is_of_refusal(*before)))
+        break;
+    }
+    return false;
   }
 
   Incident& incident_;
@@ -433,7 +398,6 @@ Incident IncidentFromLogs(const std::vector<LogFile>& files, std::vector<std::st
   const std::vector<cluster::NodeLine> pasted = reading.TakeNodes();
   std::ranges::copy(pasted, std::back_inserter(nodes));
   ExpandShortIds(sources, nodes);
-  SplitWhereIdsMove(sources);
   ReplaceFormerIds(sources);
   FindOwnIds(sources, nodes);
   JoinSources(sources, std::move(others.sources));

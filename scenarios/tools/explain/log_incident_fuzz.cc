@@ -21,6 +21,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   Incident incident =
       IncidentFromLogs({{"a.log", text->substr(0, cut)}, {"b.log", text->substr(cut)}}, &unread);
   AlignClocks(incident);
-  TellIncident(incident, {});
+  const Telling telling(incident, {});
+  telling.Text();
+  telling.Json();
   return 0;
 }

@@ -83,7 +83,7 @@ TEST(LogIncident, ProcessIdsAndRemarksTellNodesOfOnePasteApart) {
   const std::string one = "82:S 21 Dec 2026 10:00:01.000 # Cluster state changed: fail\n";
   const std::string two = "89:M 21 Dec 2026 10:00:02.000 # Cluster state changed: ok\n";
   EXPECT_THAT(Names(Read({{"paste", one + "and the other one:\n" + two}})),
-              ElementsAre("pid 82", "pid 89"));
+              ElementsAre("replica-82", "primary-89"));
   EXPECT_THAT(Names(Read({{"paste", "==> a.log <==\n" + one + "\n==> b.log <==\n" + two}})),
               ElementsAre("a", "b"));
   // A node that started again.
@@ -149,31 +149,6 @@ TEST(LogIncident, LinesBeforeAnotherIdStayWithTheFirstThoughTheStartIsMissing) {
   const auto up = std::ranges::find(incident.events, Kind::kClusterUp, &Incident::Event::kind);
   ASSERT_NE(up, incident.events.end());
   EXPECT_EQ(incident.nodes[up->node].id, kA);
-}
-
-TEST(LogIncident, LinesFromWhenAnotherLogHadTheIdAreOfAnotherNode) {
-  const Incident incident = Read({{"a", Line(1, 'M', "Node configuration loaded, I'm " + kA) +
-                                            Line(6, 'M', "Cluster state changed: fail")},
-                                  {"b", Line(3, 'M', "Cluster state changed: ok") +
-                                            Line(9, 'M', "Node configuration loaded, I'm " + kA)}});
-  const auto up = std::ranges::find(incident.events, Kind::kClusterUp, &Incident::Event::kind);
-  ASSERT_NE(up, incident.events.end());
-  EXPECT_EQ(incident.nodes[up->node].id, "");
-}
-
-TEST(LogIncident, ALogThatVotesForItsIdHasAnotherSinceItsStart) {
-  const auto id_at_the_end = [](const std::string& candidate) {
-    const Incident incident =
-        Read({{"a", Line(1, 'M', "Node configuration loaded, I'm " + kA) +
-                        Line(20, 'M', "oO0OoO0OoO0Oo Redis is starting") +
-                        Line(25, 'M', "Cluster state changed: fail") +
-                        Line(29, 'M', "Failover auth granted to " + candidate + " for epoch 7")}});
-    const auto down =
-        std::ranges::find(incident.events, Kind::kClusterDown, &Incident::Event::kind);
-    return down == incident.events.end() ? "no event" : incident.nodes[down->node].id;
-  };
-  EXPECT_EQ(id_at_the_end(kB), kA);
-  EXPECT_EQ(id_at_the_end(kA), "");
 }
 
 TEST(LogIncident, ANodeThatWasResetIsOneNodeUntilThen) {

@@ -83,7 +83,7 @@ const Sample kSamples[] = {
     {"Configuration change detected. Reconfiguring myself as a replica of node A (redis-0) in "
      "shard "
      "0123",
-     Kind::kFollows},
+     Kind::kFollows, Reason::kNone, 0, Incident::kAfterSlots},
     {"Failover auth denied to A (): slot 0 epoch (5) > reqConfigEpoch (2)", Kind::kDeniesVote,
      Reason::kOldSlots},
     {"Failover auth NACK [already-voted] from A (redis-0) for epoch 11 (NACKs 1/7)",
@@ -99,7 +99,8 @@ const Sample kSamples[] = {
      Reason::kNone, 11},
     {"Failed primary rank updated to #1, added 500 milliseconds of delay.", Kind::kPlansElection,
      Reason::kNone, 0, 500},
-    {"Migrating to orphaned primary A (redis-0) in shard 0123", Kind::kFollows},
+    {"Migrating to orphaned primary A (redis-0) in shard 0123", Kind::kFollows, Reason::kNone, 0,
+     Incident::kToOrphan},
     {"Cluster is currently down: I am part of a minority partition.", Kind::kClusterDown},
     {"Error reply to PING from primary: '-NOAUTH'", Kind::kIsRefused},
     {"Slow script detected: still in execution after 5001 milliseconds.", Kind::kSlowScript,

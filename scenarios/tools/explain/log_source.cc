@@ -8,6 +8,7 @@
 #include <span>
 #include <utility>
 
+#include "absl/strings/str_replace.h"
 #include "engine/base/words.h"
 #include "scenarios/tools/explain/entry/calendar.h"
 #include "scenarios/tools/explain/entry/log_entry.h"
@@ -23,6 +24,8 @@ constexpr int64_t kSecondNs = 1'000'000'000;
 constexpr int64_t kBackNs = kSecondNs;
 // A winner logs its victory and changes its role within this time.
 constexpr int64_t kPromotionNs = kSecondNs / 50;
+// In containers every process has the id 1, or the same small one under a wrapper.
+constexpr int64_t kWrappedPidMax = 32;
 constexpr int64_t kDayNs = 86'400 * kSecondNs;
 constexpr int64_t kHalfYearNs = 183 * 86'400 * kSecondNs;
 constexpr int64_t kYearNs = 366 * 86'400 * kSecondNs;
@@ -44,11 +47,19 @@ std::optional<cluster::NodeLine> NodeLineOf(std::string_view text) {
   return line;
 }
 
+bool IsWholeId(std::string_view word) {
+  return word.size() == cluster::kNodeIdChars &&
+         word.find_first_not_of("0123456789abcdef") == word.npos;
+}
+
 // "==> 7001.log <==" of tail, "db1 | CHANGED | rc=0 >>" of ansible, "[db1]# grep ..." of a shell. nullopt: no such line.
 std::optional<std::string> SectionOf(std::string_view line) {
   if (line.starts_with("==> ") && line.ends_with(" <==")) {
     return std::string(LogNameOf(line.substr(4, line.size() - 8)));
   }
+  // "## NODE ID" of a person.
+  const std::string_view id = line.substr(line.rfind(' ') + 1);
+  if (IsWholeId(id) && std::ranges::count(line, ' ') <= 2) return std::string(id);
   const size_t bar = line.find(" | ");
   if (bar != std::string_view::npos && line.ends_with(">>"))
     return std::string(line.substr(0, bar));
@@ -214,6 +225,18 @@ void LearnAddress(std::string_view message, LogSource& source) {
   }
 }
 
+// Returns the address, or "replica", "primary-4711" and the like.
+std::string MadeUpName(const LogSource& source, char role, int64_t pid) {
+  if (source.address.find(':') != std::string::npos && !source.address.ends_with(":6379") &&
+      !source.address.ends_with(":26379"))
+    return source.address.substr(source.address.starts_with(':') ? 1 : 0);
+  const std::string name = role == 'M'   ? "primary"
+                           : role == 'S' ? "replica"
+                           : role == 'X' ? "sentinel"
+                                         : "node";
+  return pid > kWrappedPidMax ? fmt::format("{}-{}", name, pid) : name;
+}
+
 // Names of files are short; where that does not tell them apart, the folder does. A process id ("db[4711]") says less than a port.
 void NameSources(std::vector<LogSource>& sources) {
   for (LogSource& source : sources) {
@@ -232,67 +255,49 @@ void NameSources(std::vector<LogSource>& sources) {
   }
 }
 
-// Where other logs have a year, that is this one's too.
-void AddYears(std::vector<LogSource>& sources) {
-  const auto dated = std::ranges::find_if(sources, [](const LogSource& source) {
-    return !source.no_year && source.last_ns != LogSource::kNeverNs;
-  });
-  if (dated == sources.end()) return;
-  const int64_t year = CalendarOf(dated->last_ns / kSecondNs).year;
-  const auto put = [year](int64_t& at_ns) {
-    if (at_ns == LogSource::kNeverNs) return;
-    Calendar date = CalendarOf(at_ns / kSecondNs);
-    date.year += year - kNoYear;
-    at_ns = SecondsOf(date) * kSecondNs + at_ns % kSecondNs;
+template <typename Change>
+void ChangeTimes(LogSource& source, Change change) {
+  const auto put = [&change](int64_t& at_ns) {
+    at_ns = at_ns == LogSource::kNeverNs ? at_ns : change(at_ns);
   };
-  for (LogSource& source : sources) {
-    if (!source.no_year) continue;
-    for (LogSource::Line& line : source.lines) {
-      put(line.at_ns);
-      put(line.before_ns);
-    }
-    for (int64_t* at_ns : {&source.id_ns, &source.last_id_ns, &source.last_ns}) put(*at_ns);
+  for (LogSource::Line& line : source.lines) {
+    put(line.at_ns);
+    put(line.before_ns);
   }
+  for (int64_t* at_ns : {&source.id_ns, &source.last_id_ns, &source.last_ns}) put(*at_ns);
 }
 
-// Puts logs that have times of day only on the day of the others.
+// Puts logs that have times of day only on the day of the others, and those without a year into their year.
 void AddDates(std::vector<LogSource>& sources) {
   const auto dated = std::ranges::find_if(
       sources, [](const LogSource& source) { return !source.no_date && source.last_ns > kDayNs; });
-  if (dated == sources.end()) return;
   for (LogSource& source : sources) {
-    if (!source.no_date) continue;
+    if (!source.no_date || dated == sources.end()) continue;
     const int64_t days = (dated->last_ns - source.last_ns + kDayNs / 2 + kYearNs) / kDayNs;
-    const int64_t shift_ns = days * kDayNs - kYearNs;
-    for (LogSource::Line& line : source.lines) {
-      line.at_ns += shift_ns;
-      if (line.before_ns != LogSource::kNeverNs) line.before_ns += shift_ns;
-    }
-    for (int64_t* at_ns : {&source.id_ns, &source.last_id_ns, &source.last_ns}) {
-      if (*at_ns != LogSource::kNeverNs) *at_ns += shift_ns;
-    }
+    ChangeTimes(source, [days](int64_t at_ns) { return at_ns + days * kDayNs - kYearNs; });
     source.no_date = false;
     source.no_year = dated->no_year;
   }
-}
-
-std::string Replaced(std::string_view text, std::string_view from, std::string_view to) {
-  std::string result;
-  for (size_t at = text.find(from); at != std::string_view::npos; at = text.find(from)) {
-    result.append(text.substr(0, at)).append(to);
-    text.remove_prefix(at + from.size());
+  const auto whole = std::ranges::find_if(sources, [](const LogSource& source) {
+    return !source.no_year && source.last_ns != LogSource::kNeverNs;
+  });
+  for (LogSource& source : sources) {
+    if (!source.no_year || whole == sources.end()) continue;
+    ChangeTimes(source, [year = CalendarOf(whole->last_ns / kSecondNs).year](int64_t at_ns) {
+      Calendar date = CalendarOf(at_ns / kSecondNs);
+      date.year += year - kNoYear;
+      return SecondsOf(date) * kSecondNs + at_ns % kSecondNs;
+    });
   }
-  return result.append(text);
 }
 
 // Returns the line without what a browser, a chat or a table export adds.
 std::string Cleaned(std::string_view raw) {
   std::string line = WithoutColours(raw);
-  constexpr std::pair<std::string_view, std::string_view> kReplaced[] = {
-      {"\xc2\xa0", " "}, {"\xe2\x80\x99", "'"}, {"&lt;", "<"}, {"&gt;", ">"}, {"&#39;", "'"}};
-  for (const auto& [from, to] : kReplaced) {
-    if (line.find(from) != std::string::npos) line = Replaced(line, from, to);
-  }
+  if (line.find_first_of("&\xc2\xe2") != std::string::npos)
+    absl::StrReplaceAll(
+        {{"\xc2\xa0", " "}, {"\xe2\x80\x99", "'"}, {"&lt;", "<"}, {"&gt;", ">"}, {"&#39;", "'"}},
+        &line);
   // Markdown's bold print.
   if (line.size() > 4 && line.starts_with("**") && line.ends_with("**")) {
     line = line.substr(2, line.size() - 4);
@@ -363,6 +368,13 @@ std::vector<LogSources::Pasted> LogSources::Parse(std::string_view path, std::st
     if (!entry) entry = CutEntry(line);
     if (entry) {
       std::string key = entry->stream.empty() ? section : entry->stream;
+      // A child that saves is no node. Only its errors count, as those of the last process that logged.
+      if ((entry->role == 'C' && !entry->message.starts_with("oO0OoO0OoO0Oo")) ||
+          entry->message.find(" in child") != std::string::npos) {
+        if (lines.empty() || !MeaningOf(entry->message)) continue;
+        entry->pid = 0;
+        if (key.ends_with(']')) key = lines.back().key;
+      }
       while (!lines.empty() && lines.back().key == key &&
              PrecedesStart(lines.back().entry, *entry)) {
         remark |= lines.back().after_remark;
@@ -428,8 +440,6 @@ LogSources::Growing& LogSources::PartOf(Parts& parts, const Pasted& pasted,
   };
   for (auto part = parts.rbegin(); part != parts.rend(); ++part) {
     if (part->pid != entry.pid || !fits(*part)) continue;
-    // In containers every process has the id 1, or the same small one under a wrapper.
-    constexpr int64_t kWrappedPidMax = 32;
     const bool other_role = (entry.role == 'M' || entry.role == 'S') && part->role != '?' &&
                             entry.role != part->role && !starts;
     const bool other = entry.pid <= 1 ? !follows(*part) || other_role
@@ -439,8 +449,8 @@ LogSources::Growing& LogSources::PartOf(Parts& parts, const Pasted& pasted,
   }
   if (parts.empty() || !fits(parts.back())) return begin_part();
   Growing& last = parts.back();
-  // A child that saves has an id of its own, and a line without a prefix has none.
-  if ((entry.role == 'C' && !starts) || entry.pid == 0 || last.pid == 0) return last;
+  // A line of a child that saves, or without a prefix, has no process id.
+  if (entry.pid == 0 || last.pid == 0) return last;
   const bool ended = lines_left_[{pasted.key, last.pid}] == 0;
   // Without a start, a process that logs in the same second as the last one is another node.
   const bool restarted = starts || (!pasted.after_remark && parts.size() == 1 &&
@@ -489,11 +499,11 @@ void LogSources::Take(std::string_view path, const Pasted& pasted) {
     source.last_ns = LogSource::kNeverNs;
     growing.role = '?';
   }
-  // A child that saves has the role C, and says nothing of its parent's.
   // The lines of a victory still have the role S. If later ones have it too, the node has lost its slots again.
   const bool fell_back = entry.role == 'S' && entry.at_ns - kPromotionNs > growing.won_ns;
   const bool new_role =
       fell_back || ((entry.role == 'M' || entry.role == 'S') && entry.role != growing.role);
+  if (growing.first_role == '?' && entry.role != 'C') growing.first_role = entry.role;
   if (new_role) {
     growing.role = entry.role;
     growing.won_ns = INT64_MAX;
@@ -506,7 +516,10 @@ void LogSources::Take(std::string_view path, const Pasted& pasted) {
   if (meaning && meaning->fact == Fact::kEvent && meaning->kind == Incident::Kind::kStarted) {
     growing.life = source.lines.size();
   }
-  const int64_t before_ns = source.last_ns;
+  // A process writes other lines before it names itself.
+  if (entry.at_ns - kSecondNs > source.last_ns) growing.paused_ns = source.last_ns;
+  const bool names_itself = meaning && meaning->fact == Fact::kOwnId && entry.role == '?';
+  const int64_t before_ns = names_itself ? growing.paused_ns : source.last_ns;
   int64_t at_ns = Advance(source, entry, growing.unsure);
   if (meaning) TakeOwn(entry.message, at_ns, meaning, source);
   if (meaning && meaning->kind == Incident::Kind::kStoodStill) {
@@ -534,15 +547,20 @@ std::vector<LogSource> LogSources::Finish() {
       std::erase_if(source.lines, [&known](const LogSource::Line& line) {
         return line.at_ns > kDayNs && !known.emplace(line.at_ns, line.text).second;
       });
-      if (parts.size() > 1 && growing.pid > 1) source.name = fmt::format("pid {}", growing.pid);
-      if (parts.size() > 1 && growing.pid <= 1 && !growing.heading.empty())
+      if (IsWholeId(source.name)) {
+        if (source.id.empty()) source.id = source.name;
+        source.name.resize(8);
+      } else if ((parts.size() > 1 && growing.pid <= 1) && !growing.heading.empty()) {
         source.name = growing.heading;
+      } else if ((parts.size() > 1 && growing.pid > 1) || name == "stdin") {
+        source.unnamed = true;
+        source.name = MadeUpName(source, growing.first_role, parts.size() > 1 ? growing.pid : 0);
+      }
       sources.push_back(std::move(source));
     }
   }
   sources_.clear();
   AddDates(sources);
-  AddYears(sources);
   NameSources(sources);
   return sources;
 }

@@ -28,6 +28,8 @@ struct LogSource {
   };
 
   std::string name;
+  bool unnamed =
+      false;  // nothing names it: `name` is its first role, with its process id if that helps
   std::vector<std::string> paths;
   std::vector<Line> lines;        // in the order of their times once all is read
   std::string id;                 // "": it does not say
@@ -68,7 +70,9 @@ class LogSources {
     size_t unsure = 0;           // lines at the end whose time is only known to the second
     size_t life = 0;             // its first line of this process
     int64_t won_ns = INT64_MAX;  // it won an election, and has not logged as a primary yet
+    int64_t paused_ns = LogSource::kNeverNs;  // its last line before a second without any
     bool sentinel = false;
+    char first_role = '?';
     std::string heading = {};  // the remark above its first line, if that is a name
   };
   using Parts = std::vector<Growing>;

@@ -1,102 +1,33 @@
-#include "scenarios/tools/explain/no_election.h"
+// Trouble that no election shows.
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 #include <map>
 #include <set>
 #include <utility>
 
 #include "scenarios/tools/explain/advice.h"
-#include "scenarios/tools/explain/role_book.h"
+#include "scenarios/tools/explain/episodes.h"
+#include "scenarios/tools/explain/rules.h"
 #include "scenarios/tools/explain/sentences.h"
 
 namespace norn::scenarios {
+namespace inference {
 namespace {
 
-bool IsSettled(size_t primary, const std::vector<Failover>& failovers) {
-  const auto last = std::find_if(failovers.rbegin(), failovers.rend(),
-                                 [primary](const Failover& one) { return one.primary == primary; });
-  return last != failovers.rend() && last->winner != Incident::kNoNode;
-}
-
-// Returns "" if enough voters are left, or if the list does not show all of them.
-std::string MajorityText(const Incident& incident) {
-  if (!incident.all_nodes) return "";
-  size_t voters = 0, reachable = 0, without_slots = 0;
-  for (const auto& [node, listing] : incident.listed) {
-    const bool votes = !listing.slots.empty();
-    voters += votes ? 1 : 0;
-    reachable += votes && listing.answers() ? 1 : 0;
-    without_slots += !votes && listing.primary == Incident::kNoNode ? 1 : 0;
-  }
-  const size_t needed = voters / 2 + 1;
-  if (reachable >= needed) return "";
-  return fmt::format(
-      "No majority is left: in Redis and Valkey only primaries with slots vote, the list shows {} "
-      "of {} as reachable, and a failover takes {}.{}{}",
-      reachable, voters, needed, without_slots > 0 ? " Primaries without slots do not count." : "",
-      voters < 3 ? " Automatic failover needs at least three primaries with slots." : "");
-}
-
-std::vector<std::string> ListedReasons(const Incident& incident, size_t primary) {
-  std::vector<std::string> reasons;
-  std::vector<size_t> replicas, fit;
-  for (const auto& [node, listing] : incident.listed) {
-    if (listing.primary != primary) continue;
-    replicas.push_back(node);
-    const std::string& name = incident.nodes[node].name;
-    if (!listing.answers()) {
-      reasons.push_back(fmt::format("Its replica {} does not answer either.", name));
-    } else if (listing.no_failover) {
-      reasons.push_back(fmt::format(
-          "Its replica {} never asks for votes: it has cluster-replica-no-failover yes.", name));
-    } else {
-      fit.push_back(node);
-    }
-  }
-  if (replicas.empty()) reasons.emplace_back("The list shows no replica of it.");
-  if (std::string majority = MajorityText(incident); !majority.empty()) {
-    reasons.push_back(std::move(majority));
-  } else if (!fit.empty()) {
-    reasons.push_back(fmt::format("The list does not say why {} did not take over; {} would.",
-                                  NamesText(incident, fit),
-                                  fit.size() == 1 ? "its log" : "their logs"));
-  }
-  if (!replicas.empty()) {
-    reasons.push_back(RestartAdvice(incident, primary, fit.empty() ? replicas[0] : fit[0]));
-  }
-  return reasons;
-}
+using State = Episode::State;
 
 // Follows each node from a start, or from the loss of its primary, to the next full sync.
 class RestartWatch {
  public:
-  RestartWatch(const Incident& incident, const std::vector<Failover>& failovers)
-      : incident_(incident),
-        roles_(incident),
-        nodes_(incident.nodes.size()),
-        outages_(nodes_.size()) {
-    for (const Failover& one : failovers) {
-      if (one.primary == Incident::kNoNode || one.manual) continue;
-      std::map<int64_t, int64_t>& outages = outages_[one.primary];
-      const int64_t before_ns = outages.empty() ? INT64_MIN : outages.rbegin()->second;
-      outages[one.from_ns()] = std::max(before_ns, one.served_ns);
-    }
-  }
-
-  std::vector<SentinelAnswer> Answers() {
+  RestartWatch(const Incident& incident, const RoleBook& roles, Episodes& episodes)
+      : incident_(incident), roles_(roles), episodes_(episodes), nodes_(incident.nodes.size()) {
     for (const Event& event : incident_.events) Take(event);
     for (const Restart& restart : restarts_) Tell(restart);
-    return std::move(answers_);
   }
 
  private:
-  using Event = Incident::Event;
-  using Kind = Incident::Kind;
-  // A primary that has loaded its data hears of its successor within this time.
-  static constexpr int64_t kSettledNs = 2'000'000'000;
   static constexpr size_t kNoRestart = SIZE_MAX;
 
   struct Restart {
@@ -104,7 +35,7 @@ class RestartWatch {
     const Event* stop = nullptr;
     bool loaded = false;
     bool leads = false;  // it served a replica, or logged the cluster as up, as a primary
-    std::vector<std::string> copies = {};
+    std::vector<size_t> copied = {};  // the replicas that replaced their data with its own
   };
   struct NodeWatch {
     const Event* last = nullptr;
@@ -116,149 +47,313 @@ class RestartWatch {
   void Take(const Event& event) {
     NodeWatch& node = nodes_[event.node];
     const Event* const before = node.last;
-    if (event.kind != Kind::kIsPrimary && event.kind != Kind::kIsReplica) node.last = &event;
+    if (!event.Is({Kind::kIsPrimary, Kind::kIsReplica})) node.last = &event;
     if (event.kind == Kind::kStarted) {
+      // A recording does not tell of loads, and norn loads before it names itself.
+      const bool loaded = event.line.empty() || (node.loaded && node.loaded->amount != 0 &&
+                                                 node.loaded->at_ns + kNewsNs > event.at_ns);
       node = {.last = &event};
-      if (before == nullptr || roles_.RoleOf(event.node, before->at_ns) != RoleBook::Role::kPrimary)
-        return;
+      if (before == nullptr || roles_.RoleOf(event.node, before->at_ns) != Role::kPrimary) return;
       node.restart = restarts_.size();
-      return restarts_.push_back({&event, before->kind == Kind::kStopped ? before : nullptr});
+      return restarts_.push_back(
+          {&event, before->kind == Kind::kStopped ? before : nullptr, loaded});
     }
     if (event.kind == Kind::kLosesPrimary) node.lost = &event;
-    if (event.kind == Kind::kLosesPrimary || event.kind == Kind::kLoaded) node.loaded = nullptr;
-    if (event.kind == Kind::kLoaded) node.loaded = &event;
-    if (event.kind == Kind::kHasCopied) Copied(event, node);
+    if (event.kind == Kind::kLosesPrimary) node.loaded = nullptr;
+    // A line without a count follows the one with it.
+    const bool counted = event.amount < 0 && node.loaded != nullptr && !event.Says("append");
+    if (event.kind == Kind::kLoaded && !counted) node.loaded = &event;
+    if (event.kind == Kind::kHasCopied && node.lost != nullptr) Copied(event, node);
     if (event.is_connection()) node.lost = nullptr;
-    if (event.kind == Kind::kIsReplica || event.kind == Kind::kFollows) node.restart = kNoRestart;
+    if (event.changes_role()) node.restart = kNoRestart;
     if (node.restart == kNoRestart) return;
     Restart& restart = restarts_[node.restart];
-    restart.loaded |= event.kind == Kind::kLoaded && event.amount != 0;
-    restart.leads |=
-        (event.kind == Kind::kServesReplica || event.kind == Kind::kClusterUp) &&
-        roles_.RoleOf(event.node, event.at_ns + kSettledNs) == RoleBook::Role::kPrimary;
+    restart.loaded |= node.loaded != nullptr && node.loaded->amount != 0;
+    // A primary that has loaded its data soon hears of its successor.
+    restart.leads |= event.Is({Kind::kServesReplica, Kind::kClusterUp}) &&
+                     roles_.RoleOf(event.node, event.at_ns + kSoonNs) == Role::kPrimary;
   }
 
   void Copied(const Event& event, const NodeWatch& replica) {
-    if (replica.lost == nullptr) return;
-    const bool empty = replica.loaded != nullptr && replica.loaded->amount == 0;
-    const std::string& name = incident_.nodes[event.node].name;
     const size_t primary = roles_.PrimaryOf(event.node, event.at_ns);
-    if (primary != Incident::kNoNode && nodes_[primary].restart != kNoRestart &&
-        replica.lost->at_ns < restarts_[nodes_[primary].restart].start->at_ns + kSettledNs) {
-      return restarts_[nodes_[primary].restart].copies.push_back(
-          fmt::format("{} replaced its data with a full copy of it at {}{}.", name,
-                      ClockText(incident_, event.at_ns), empty ? ", which had no keys" : ""));
+    const size_t restart = primary == kNoNode ? kNoRestart : nodes_[primary].restart;
+    const bool empty = replica.loaded != nullptr && replica.loaded->amount == 0;
+    if (restart != kNoRestart && replica.lost->at_ns < restarts_[restart].start->at_ns + kSoonNs) {
+      return restarts_[restart].copied.push_back(event.node);
     }
     if (!empty || !roles_.HasOwnPrimary(event.node, replica.lost->at_ns)) return;
-    answers_.push_back({replica.lost->at_ns,
-                        fmt::format("{} lost its primary, and at {} replaced its data with a full "
-                                    "copy of {}, which had no keys.",
-                                    name, ClockText(incident_, event.at_ns),
-                                    PrimaryText(incident_, roles_, event.node, event.at_ns)),
-                        {"A primary that restarts without its data empties its replicas. Its own "
-                         "log would say whether it did."}});
+    episodes_.push_back(
+        {.at_ns = replica.lost->at_ns,
+         .state = State::kDataLost,
+         .now = fmt::format("{} lost its primary, and at {} replaced its data with a full copy of "
+                            "{}, which had no keys.",
+                            NameOf(incident_, event.node), ClockText(incident_, event.at_ns),
+                            PrimaryText(incident_, roles_, event.node, event.at_ns)),
+         .causes = {"A primary that restarts without its data empties its replicas. Its log would "
+                    "say whether it did."},
+         .steps = {{std::string(kSecure)}}});
   }
 
   void Tell(const Restart& restart) {
     const size_t node = restart.start->node;
     const int64_t at_ns = restart.start->at_ns;
-    const auto later = outages_[node].upper_bound(at_ns + kSettledNs);
-    const bool told = later != outages_[node].begin() && std::prev(later)->second >= at_ns;
-    const bool emptied = !restart.loaded && !restart.copies.empty();
-    if (!restart.leads || (told && !emptied)) return;
-    SentinelAnswer& answer = answers_.emplace_back();
-    answer.at_ns = at_ns;
-    answer.headline = fmt::format(
-        "{} restarted{}, and went on as a primary.", incident_.nodes[node].name,
+    if (!restart.leads) return;
+    const bool told = std::ranges::any_of(episodes_, [&](const Episode& episode) {
+      const Failover* const one = episode.failover;
+      return one && one->primary == node && !one->manual && one->from_ns() <= at_ns + kSoonNs &&
+             one->served_ns >= at_ns;
+    });
+    if (told && restart.loaded) return;
+    const std::string name = NameOf(incident_, node);
+    Episode& episode = episodes_.emplace_back(Episode{.at_ns = at_ns});
+    episode.headline = fmt::format(
+        "{} restarted{}, and went on as a primary.", name,
         restart.stop == nullptr || !incident_.has_times
             ? ""
             : fmt::format(" {} after it had shut down", SpanText(at_ns - restart.stop->at_ns)));
-    if (!told) {
-      answer.reasons.emplace_back(
-          "No replica takes over from a primary that answers again before it is declared failed.");
-    }
-    if (!restart.loaded) answer.reasons.emplace_back("No line says that it loaded any keys.");
-    answer.reasons.insert(answer.reasons.end(), restart.copies.begin(), restart.copies.end());
-    if (!emptied) return;
-    answer.reasons.emplace_back(
-        "If it had data before, look for an older snapshot of these nodes before they save a new "
-        "one. To prevent this, turn on persistence (appendonly yes), or restart a primary only "
-        "after a replica has taken over.");
+    if (!told)
+      episode.causes = {
+          "No replica takes over from a primary that answers again before it is declared failed."};
+    if (!restart.loaded) episode.data = fmt::format("No line says that {} loaded any keys. ", name);
+    if (!restart.copied.empty())
+      episode.data += NamesText(incident_, restart.copied) +
+                      " took a full copy of it, in place of the old data. ";
+    if (!episode.data.empty()) episode.data.pop_back();
+    if (restart.loaded) return;
+    episode.state = State::kDataLost;
+    episode.now =
+        fmt::format("{} is a primary since its restart at {}, most likely without its data.", name,
+                    ClockText(incident_, at_ns));
+    episode.steps = {
+        {std::string(kSecure) + " Count the keys:", CommandFor(incident_, node, "DBSIZE")},
+        {"To prevent this, turn on persistence (appendonly yes), or restart a primary only after a "
+         "replica has taken over."}};
   }
+
+  static constexpr std::string_view kSecure =
+      "Look for an older snapshot of these nodes before they save a new one.";
 
   const Incident& incident_;
-  const RoleBook roles_;
+  const RoleBook& roles_;
+  Episodes& episodes_;
   std::vector<NodeWatch> nodes_;
-  // By primary, and by the beginning of each of its outages: when that one and all before it have ended.
-  std::vector<std::map<int64_t, int64_t>> outages_;
   std::vector<Restart> restarts_;
-  std::vector<SentinelAnswer> answers_;
 };
 
-}  // namespace
-
-std::vector<SentinelAnswer> RestartedPrimaries(const Incident& incident,
-                                               const std::vector<Failover>& failovers) {
-  return RestartWatch(incident, failovers).Answers();
-}
-
-std::vector<ListedOutage> ListedOutages(const Incident& incident,
-                                        const std::vector<Failover>& failovers) {
-  std::vector<ListedOutage> outages;
+// Returns "" if enough voters are left, or if the list does not show all of them.
+std::string MajorityText(const Incident& incident) {
+  size_t voters = 0, reachable = 0;
   for (const auto& [node, listing] : incident.listed) {
-    if (listing.slots.empty() || listing.answers() || IsSettled(node, failovers)) continue;
-    outages.push_back(
-        {fmt::format("CLUSTER NODES shows slots {} still on {}, which {}.", listing.slots,
-                     incident.nodes[node].name,
-                     listing.failed ? "a majority has declared failed (fail)"
-                                    : "does not answer, and which no majority has declared failed "
-                                      "(fail?)"),
-         ListedReasons(incident, node)});
+    voters += listing.slots.empty() ? 0 : 1;
+    reachable += !listing.slots.empty() && listing.answers() ? 1 : 0;
   }
-  return outages;
+  const size_t needed = voters / 2 + 1;
+  if (!incident.all_nodes || reachable >= needed) return "";
+  return fmt::format(
+      "No majority is left: in Redis and Valkey only primaries with slots vote, the list shows {} "
+      "of {} as reachable, and a failover takes {}.{}",
+      reachable, voters, needed, voters < 3 ? " Automatic failover needs at least three." : "");
 }
 
-std::vector<SentinelAnswer> UnconfirmedFailures(const Incident& incident) {
-  using Kind = Incident::Kind;
-  std::map<size_t, const Incident::Event*> suspicions;  // the first, by the suspected node
-  std::set<size_t> declared;
-  const Incident::Event* down = nullptr;
-  for (const Incident::Event& event : incident.events) {
-    if (event.kind == Kind::kSuspects) suspicions.try_emplace(event.about, &event);
-    if (event.is_verdict()) {
-      declared.insert(event.about);
+// Says why no replica has the slots of a primary that CLUSTER NODES shows as failed or suspected.
+void ExplainListed(const Incident& incident, size_t primary, Episode& episode) {
+  std::vector<size_t> replicas, fit;
+  if (std::string text = MajorityText(incident); !text.empty())
+    episode.causes.insert(episode.causes.begin(), std::move(text));
+  for (const auto& [node, listing] : incident.listed) {
+    if (listing.primary != primary) continue;
+    replicas.push_back(node);
+    if (listing.answers() && !listing.no_failover) {
+      fit.push_back(node);
+      continue;
     }
-    if (event.kind == Kind::kClusterDown && down == nullptr) down = &event;
+    episode.causes.push_back(fmt::format(
+        "Its replica {} {}.", NameOf(incident, node),
+        listing.answers() ? "never asks for votes: it has cluster-replica-no-failover yes"
+                          : "does not answer either"));
   }
-  std::vector<SentinelAnswer> answers;
-  for (const auto& [node, event] : suspicions) {
-    if (declared.contains(node)) continue;
-    answers.push_back(
-        {event->at_ns,
-         fmt::format("{} got no answer from {}, and no line says that a majority declared it "
-                     "failed. No replica may ask for votes before it has heard that verdict.",
-                     incident.nodes[event->node].name, incident.nodes[node].name)});
+  if (replicas.empty()) return episode.causes.push_back("The list shows no replica of it.");
+  if (episode.causes.empty())
+    episode.causes = {"Not in the list: the log of " + NamesText(incident, fit) +
+                      " would say why it did not take over."};
+  if (episode.steps.empty())
+    episode.steps = RestartAdvice(incident, primary, fit.empty() ? replicas[0] : fit[0]);
+}
+
+void AddListedOutages(const Incident& incident, Episodes& episodes) {
+  for (const auto& entry : incident.listed) {
+    const size_t node = entry.first;
+    if (entry.second.slots.empty() || entry.second.answers()) continue;
+    const auto last = std::find_if(episodes.rbegin(), episodes.rend(), [node](const Episode& one) {
+      return one.failover != nullptr && one.failover->primary == node;
+    });
+    // The list is older than the logs.
+    if (last != episodes.rend() && last->failover->winner != kNoNode) continue;
+    Episode& episode =
+        last != episodes.rend() ? *last : episodes.emplace_back(Episode{.at_ns = incident.end_ns});
+    episode.state = State::kDown;
+    episode.now =
+        fmt::format("CLUSTER NODES shows slots {} still on {}, which {}.", entry.second.slots,
+                    NameOf(incident, node),
+                    entry.second.failed ? "is declared failed (fail)" : "does not answer (fail?)");
+    ExplainListed(incident, node, episode);
   }
-  if (down != nullptr && declared.empty()) {
-    const bool minority =
-        std::ranges::any_of(incident.events, [down](const Incident::Event& event) {
-          return event.kind == Kind::kClusterDown && event.node == down->node &&
-                 event.at_ns < down->at_ns + 1'000'000'000 && !event.details.empty();
-        });
-    answers.push_back(
-        {down->at_ns,
-         fmt::format("The cluster was down for {}, and these logs name no failed node.",
-                     incident.nodes[down->node].name),
-         {fmt::format(
-             "{} Whether a replica took over is not known from these logs: the logs of the "
-             "other primaries would settle it.",
-             minority ? "It says that it reached no majority of the primaries: most of them were "
-                        "down, or it was cut off."
-                      : "A node logs that when it reaches no majority of the primaries, or when a "
-                        "slot has no primary.")}});
+}
+
+// Replicas that are without their primary at the end of their logs. Unless an obstacle says why, only where no other episode does.
+void AddCutOffReplicas(const Incident& incident, const RoleBook& roles, Episodes& episodes) {
+  const bool explained = !episodes.empty();
+  std::map<size_t, std::pair<const Event*, const Event*>>
+      losses;  // by replica: the first sign, the last
+  for (const Event& event : incident.events) {
+    if (event.is_connection() ||
+        event.Is({Kind::kIsPrimary, Kind::kWinsElection, Kind::kToldToLead})) {
+      losses.erase(event.node);
+    } else if (event.is_loss() || event.kind == Kind::kIsRefused) {
+      losses.try_emplace(event.node, &event, &event).first->second.second = &event;
+    }
   }
-  std::ranges::stable_sort(answers, {}, &SentinelAnswer::at_ns);
-  return answers;
+  for (const auto& [replica, signs] : losses) {
+    const Event& last = *signs.second;
+    const std::optional<Evidence> obstacle =
+        ObstacleOf(incident, replica, roles.PrimaryOf(replica, last.at_ns), kNever);
+    const auto has_it = [&](const Episode& one) {
+      return std::ranges::count(one.causes, obstacle->text) > 0;
+    };
+    if (obstacle ? std::ranges::any_of(episodes, has_it) : explained) continue;
+    const bool alive = obstacle || last.kind == Kind::kIsRefused;
+    Episode& episode = episodes.emplace_back(
+        Episode{.at_ns = signs.first->at_ns, .state = alive ? State::kAtRisk : State::kNotKnown});
+    episode.now = fmt::format(
+        "{} has been cut off from {} since {}{}{}", NameOf(incident, replica),
+        PrimaryText(incident, roles, replica, last.at_ns), ClockText(incident, episode.at_ns),
+        last.details.empty() || obstacle ? "" : " (error: " + last.details + ")",
+        alive ? ": it has no current copy to take over with."
+        : incident.nodes[replica].only_warnings
+            ? ". Whether it took over is not known from warnings alone."
+            : ", and logs no takeover.");
+    if (obstacle) {
+      episode.causes = {obstacle->text};
+      episode.steps = {obstacle->remedy};
+    } else if (!alive) {
+      episode.causes = {
+          "A replica takes over only after the other primaries have declared the failure, or when "
+          "a "
+          "Sentinel or a user promotes it. Neither is in these lines: their logs would say why."};
+      episode.steps = {{"See what it is now:", CommandFor(incident, replica, "ROLE")}};
+    }
+  }
+  for (size_t primary = 0; primary < incident.nodes.size(); ++primary) {
+    const Event* const dropped = UnfinishedCopy(incident, primary, kNever);
+    const std::optional<Evidence> obstacle =
+        dropped ? ObstacleOf(incident, kNoNode, primary, dropped->at_ns) : std::nullopt;
+    const auto has_it = [&](const Episode& one) {
+      return std::ranges::count(one.steps, obstacle->remedy.text, &Step::text) > 0;
+    };
+    if (!obstacle || std::ranges::any_of(episodes, has_it)) continue;
+    const Event* const asks = incident.LastUntil(dropped->at_ns, By(primary, Kind::kServesReplica));
+    episodes.push_back(
+        {.at_ns = dropped->at_ns,
+         .state = State::kAtRisk,
+         .now = fmt::format("The replica {}of {} never completes its copy, so it cannot take over.",
+                            asks != nullptr ? asks->details + " " : "", NameOf(incident, primary)),
+         .causes = {obstacle->text},
+         .steps = {obstacle->remedy}});
+  }
+}
+
+// Suspicions that no majority confirmed, and moves that look like a failover.
+void AddNonFailures(const Incident& incident, Episodes& episodes) {
+  const bool explained = !episodes.empty();
+  std::set<size_t> told;
+  for (const Event& event : incident.events) {
+    if (event.is_verdict()) told.insert(event.about);
+  }
+  for (const Event& event : incident.events) {
+    const std::string who = NameOf(incident, event.node), other = NameOf(incident, event.about);
+    if (event.kind == Kind::kSuspects && !explained && told.insert(event.about).second) {
+      episodes.push_back(
+          {event.at_ns,
+           fmt::format("{} got no answer from {}, and no line says that a majority declared it "
+                       "failed. No replica may ask for votes before that verdict.",
+                       who, other)});
+    }
+    if (event.kind != Kind::kFollows) continue;
+    const auto gives = [&event](const Event& move) {
+      return move.node == event.node && About(event.about, Kind::kMovesSlots)(move);
+    };
+    if (incident.LastUntil(event.at_ns, gives, event.at_ns - kSoonNs) == nullptr) continue;
+    episodes.push_back(
+        {event.at_ns,
+         fmt::format("No failover: the last slot of the shard of {} moved to {}, and {} "
+                     "follows it (cluster-allow-replica-migration).",
+                     who, other, who)});
+  }
+}
+
+// The nodes whose last cluster state is down, unless a later line of any node shows a change.
+void AddClusterDown(const Incident& incident, Episodes& episodes) {
+  std::map<size_t, const Event*> down;  // by node: its first line
+  bool minority = false;
+  for (const Event& event : incident.events) {
+    if (event.kind == Kind::kClusterUp || event.is_victory() || event.kind == Kind::kSeesTakeover)
+      down.clear();
+    if (event.Is({Kind::kStarted, Kind::kStopped})) down.erase(event.node);
+    if (event.kind != Kind::kClusterDown) continue;
+    minority = (minority && !down.empty()) || !event.details.empty();
+    // A primary that was replaced may not know it.
+    const auto replaces_it = [&event](const Episode& one) {
+      return one.state == State::kServed && one.failover && one.failover->is_takeover() &&
+             one.failover->primary == event.node;
+    };
+    if (std::ranges::none_of(episodes, replaces_it)) down.try_emplace(event.node, &event);
+  }
+  if (down.empty()) return;
+  std::vector<size_t> nodes;
+  Episode episode{.at_ns = kNever, .state = State::kNotKnown};
+  for (const auto& [node, event] : down) {
+    nodes.push_back(node);
+    episode.at_ns = std::min(episode.at_ns, event->at_ns);
+    if (!incident.nodes[node].only_warnings) episode.state = State::kDown;
+  }
+  episode.now =
+      fmt::format("The cluster is down for {} since {}{}", NamesText(incident, nodes),
+                  ClockText(incident, episode.at_ns),
+                  episode.state == State::kDown ? " (commands get CLUSTERDOWN)."
+                                                : ", or was: warnings alone do not show its end.");
+  // The one failure whose end is not known is what took it down.
+  const auto is_open = [](const Episode& one) {
+    return one.state == State::kNotKnown && one.failover && one.failover->failed &&
+           one.failover->winner == kNoNode;
+  };
+  if (const auto open = std::ranges::find_if(episodes, is_open); open != episodes.end()) {
+    open->state = episode.state;
+    open->now = episode.now;
+    return;
+  }
+  if (std::ranges::count(episodes, State::kDown, &Episode::state) > 0) {
+    return std::ranges::find(episodes, State::kDown, &Episode::state)
+        ->details.push_back(episode.now);
+  }
+  episode.causes = {
+      minority
+          ? "It reached no majority of the primaries: most of them were down, or it was cut off."
+          : "A node logs that when it reaches no majority of the primaries, or when a slot has no "
+            "primary."};
+  episode.steps = {{"Give explain this output too, and the logs of the other primaries:",
+                    CommandFor(incident, nodes[0], "CLUSTER NODES")}};
+  episodes.push_back(std::move(episode));
+}
+
+}  // namespace
+}  // namespace inference
+
+void AddTroubles(const Incident& incident, const RoleBook& roles, Episodes& episodes) {
+  inference::AddCutOffReplicas(incident, roles, episodes);
+  inference::AddNonFailures(incident, episodes);
+  const inference::RestartWatch restarts(incident, roles, episodes);
+  inference::AddListedOutages(incident, episodes);
+  inference::AddClusterDown(incident, episodes);
 }
 
 }  // namespace norn::scenarios

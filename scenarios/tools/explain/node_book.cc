@@ -63,14 +63,14 @@ NodeBook::Place NodeBook::OfAddress(std::string_view address, int64_t at_ns) con
 
 void NodeBook::Call(size_t node, std::string_view name) {
   Incident::Node& named = incident_.nodes[node];
-  if (!name.empty() && named.sources.empty()) named.name = std::string(name);
+  if (!name.empty() && (named.sources.empty() || named.unnamed)) named.name = std::string(name);
 }
 
 void NodeBook::MakeNamesUnique() {
   std::map<std::string, size_t> taken;
   for (Incident::Node& node : incident_.nodes) {
     const size_t before = taken[node.name]++;
-    if (before > 0) node.name = fmt::format("{} ({})", node.name, before + 1);
+    if (before > 0) node.name = fmt::format("{}-{}", node.name, before + 1);
   }
 }
 

@@ -247,56 +247,6 @@ std::string BestOf(const Scores& scores) {
   return "";
 }
 
-// No node logs a verdict on itself or a vote for itself, so the writer of such a line did not have that id.
-bool NamesAsAnother(const LogSource::Line& line, const std::string& id) {
-  if (!line.meaning || line.meaning->about.id != id) return false;
-  const Kind kind = line.meaning->kind;
-  return kind == Kind::kDeclaresFailed || kind == Kind::kHearsFailed || kind == Kind::kGrantsVote;
-}
-
-// Tells whether the line is of a victory for which only other nodes got votes.
-bool WinsAsAnother(const LogSource::Line& line, const std::string& id, const Clues& clues) {
-  if (!line.meaning || !IsVictory(*line.meaning)) return false;
-  const auto votes = clues.voted_for.find(line.meaning->epoch);
-  return votes != clues.voted_for.end() && !votes->second.contains(id);
-}
-
-// Tells whether a line before the one that says its id shows that the log had another one.
-bool HadAnotherId(const LogSource& source, const Clues& clues) {
-  return std::ranges::any_of(source.lines, [&](const LogSource::Line& line) {
-    return line.at_ns < source.id_ns &&
-           (NamesAsAnother(line, source.id) || WinsAsAnother(line, source.id, clues));
-  });
-}
-
-// Returns since when the log may have had another id, if a line shows that it had one in the end; otherwise INT64_MAX.
-int64_t LeftItsIdAt(const LogSource& source) {
-  const auto later = [&source](const LogSource::Line& line) {
-    return line.at_ns > source.last_id_ns + kAtOnceNs;
-  };
-  const auto proof = std::ranges::find_if(source.lines, [&](const LogSource::Line& line) {
-    return later(line) && NamesAsAnother(line, source.id);
-  });
-  if (proof == source.lines.end()) return INT64_MAX;
-  const auto start = std::find_if(source.lines.begin(), proof, [&](const LogSource::Line& line) {
-    return later(line) && line.meaning && line.meaning->kind == Kind::kStarted;
-  });
-  return (start != proof ? start : std::ranges::find_if(source.lines, later))->at_ns;
-}
-
-// Returns the part of the log that begins with a start at that time, and leaves the part before it. nullopt: there is none before it.
-std::optional<LogSource> SplitAt(LogSource& source, int64_t at_ns) {
-  const auto from = std::ranges::find_if(source.lines, [at_ns](const LogSource::Line& line) {
-    return line.at_ns > at_ns - kAtOnceNs / 10;
-  });
-  if (from == source.lines.begin()) return std::nullopt;
-  LogSource rest = source;
-  rest.lines.erase(rest.lines.begin(), rest.lines.begin() + (from - source.lines.begin()));
-  source.lines.erase(from, source.lines.end());
-  source.last_ns = source.lines.back().at_ns;
-  return rest;
-}
-
 // Shorter beginnings fit other ids by chance.
 constexpr size_t kIdPrefixMin = 4;
 
@@ -350,38 +300,6 @@ void ReplaceFormerIds(std::vector<LogSource>& sources) {
         const auto reset = resets.find(*id);
         if (reset != resets.end() && line.at_ns <= reset->second->id_ns) *id = reset->second->id;
       }
-    }
-  }
-}
-
-void SplitWhereIdsMove(std::vector<LogSource>& sources) {
-  const Clues clues = CluesOf(sources, {});
-  const size_t count = sources.size();
-  for (size_t i = 0; i < count; ++i) {
-    const LogSource& source = sources[i];
-    if (source.last_id_ns == LogSource::kNeverNs || source.last_ns == LogSource::kNeverNs) continue;
-    int64_t left_ns = INT64_MAX;
-    bool came = HadAnotherId(source, clues);
-    for (const LogSource& other : sources) {
-      if (other.id != source.id || other.id_ns == LogSource::kNeverNs) continue;
-      if (other.id_ns > source.last_id_ns + kAtOnceNs) left_ns = std::min(left_ns, other.id_ns);
-      came |= other.id_ns + kAtOnceNs < source.id_ns && !source.lines.empty() &&
-              source.lines.front().at_ns + kAtOnceNs < other.last_ns;
-    }
-    if (left_ns >= source.last_ns - kAtOnceNs) left_ns = INT64_MAX;
-    left_ns = std::min(left_ns, LeftItsIdAt(source));
-    if (left_ns != INT64_MAX) {
-      if (std::optional<LogSource> rest = SplitAt(sources[i], left_ns)) {
-        rest->id.clear();
-        rest->id_ns = left_ns;
-        sources.push_back(*std::move(rest));
-      }
-    }
-    if (!came) continue;
-    if (std::optional<LogSource> rest = SplitAt(sources[i], sources[i].id_ns)) {
-      sources[i].id.clear();
-      sources[i].id_ns = sources[i].last_id_ns = LogSource::kNeverNs;
-      sources.push_back(*std::move(rest));
     }
   }
 }

@@ -22,7 +22,4 @@ void ExpandShortIds(std::vector<LogSource>& sources, const std::vector<cluster::
 // Gives a node that was reset its later id in the lines before that, so that it is one node.
 void ReplaceFormerIds(std::vector<LogSource>& sources);
 
-// Splits each log that has lines from a time at which another node had its id. Those are of another node, whose "I'm ID" is missing.
-void SplitWhereIdsMove(std::vector<LogSource>& sources);
-
 }  // namespace norn::scenarios

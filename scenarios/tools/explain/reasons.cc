@@ -28,9 +28,8 @@ constexpr ReasonRow kReasons[] = {
      "The replica asked for an epoch that is over, as it had missed an election.",
      "Nothing to do: it learns the present epoch, and asks again.", ""},
     {Reason::kOldSlots, "old slots",
-     "To the voter a slot of this shard has a later config epoch than the replica knows. Either "
-     "the failed primary raised its epoch just before, and the replica did not hear of it, or "
-     "another node owns the slot now.",
+     "The replica missed that its primary raised its config epoch, or another node owns a slot of "
+     "the shard now.",
      "Do not send the replica CLUSTER REPLICATE or CLUSTER RESET before you know which: in the "
      "first case it holds the only copy of the data.",
      "the shard has a later primary"},
@@ -57,7 +56,7 @@ constexpr ReasonRow kReasons[] = {
      "another replica has more data"},
     {Reason::kNoData, "no data",
      "The replica has not completed its first synchronization, or restarted without its data.",
-     "Start the old primary again: it has the data.", "this node has no data"},
+     "Start the old primary again: it has the data.", "this node has no data", true},
     {Reason::kOldData, "old data",
      "The replica's data predates the last failover of the shard, and a node with newer data may "
      "return (norn).",
@@ -71,7 +70,7 @@ constexpr ReasonRow kReasons[] = {
      "default).",
      "Find out why it was disconnected: an unfinished copy, a wrong password, a full output "
      "buffer.",
-     ""},
+     "", true},
     {Reason::kWaiting, "waiting",
      "The last attempt of the replica is less than four node timeouts ago.",
      "Nothing to do: it asks again. Look at why that attempt failed.", ""},
@@ -83,12 +82,12 @@ constexpr ReasonRow kReasons[] = {
      "few did.",
      "Bring back failed primaries, or the network between them.", ""},
     {Reason::kMinority, "minority", "The replica (norn) reaches no more than half of the voters.",
-     "Bring back failed nodes, or the network between the replica and the others.", ""},
+     "Bring back failed nodes, or the network between the replica and the others.", "", true},
     {Reason::kForbidden, "forbidden", "The replica is configured never to take over on its own.",
-     "Start the old primary again, or change that setting.", ""},
+     "Start the old primary again, or change that setting.", "", true},
     {Reason::kForeignData, "foreign data",
      "The dataset of the replica belongs to another shard (norn).",
-     "It may be elected once it has copied its primary's data.", ""},
+     "It may be elected once it has copied its primary's data.", "", true},
     {Reason::kHopeless, "hopeless",
      "So many voters denied the vote that a majority was out of reach.",
      "Nothing to do: the replica starts another election at once, with a new epoch.", ""},

@@ -45,6 +45,7 @@ struct ReasonRow {
   std::string_view
       remedy;  // another: what to look at. Commands that change something are in advice.h, with their condition
   std::string_view norn;  // how a norn node says it in its log; "": it does not
+  bool forbids = false;   // a replica that logs it does not ask for votes
 };
 
 std::span<const ReasonRow> Reasons();

@@ -59,7 +59,7 @@ TEST_F(RecordedIncidents, TellWhoVotedAndWhoServes) {
     return event.kind == Kind::kGrantsVote && event.about == kSuccessor && event.epoch > 0;
   });
   EXPECT_GE(votes, 3);
-  const std::string text = TellIncident(incident, {.width = 1000});
+  const std::string text = Telling(incident, {.width = 1000}).Text();
   EXPECT_THAT(text, HasSubstr("node-1 failed, and node-4 took over"));
   EXPECT_THAT(text, HasSubstr("Told from the recordings of node-1, node-2"));
   EXPECT_THAT(text, HasSubstr("node-4 had everything that node-1 is known to have written"));

@@ -52,9 +52,7 @@ void RoleBook::AddOwn(const Incident::Event& event) {
   const bool marked = event.kind == Kind::kIsPrimary || event.kind == Kind::kIsReplica;
   const bool logs_as_primary = marked ? event.kind == Kind::kIsPrimary : now.logs_as_primary;
   if (event.kind == Kind::kFollows) {
-    const int64_t placed_ns =
-        now.primary == event.about ? std::min(now.placed_ns, event.of) : event.of;
-    now = {event.at_ns, Role::kReplica, event.about, event.details, event.at_ns, placed_ns};
+    now = {event.at_ns, Role::kReplica, event.about, event.details, event.at_ns};
   } else if (event.kind == Kind::kIsReplica) {
     now.role = Role::kReplica;
   } else {
@@ -70,7 +68,7 @@ void RoleBook::AddHearsay(const Incident::Event& event) {
   const Since now = known.back();
   if (event.kind == Kind::kSeesReplica) {
     if (!now.own || (now.role != Role::kPrimary && now.primary == Incident::kNoNode)) {
-      known.push_back({event.at_ns, Role::kReplica, event.from, "", event.at_ns, 0, now.own});
+      known.push_back({event.at_ns, Role::kReplica, event.from, "", event.at_ns, now.own});
     } else if (now.primary != event.from && now.named_ns < event.at_ns - kNewsNs) {
       // Its own log knows better, unless a line is missing in it.
       known.push_back(now);
@@ -125,20 +123,10 @@ bool RoleBook::MayHaveMoved(size_t node, int64_t at_ns) const {
   return now.primary != Incident::kNoNode && now.named_ns != INT64_MIN && (now.unnamed || ended);
 }
 
-bool RoleBook::HasLeft(size_t node, size_t primary, int64_t since_ns, int64_t at_ns) const {
-  const Since& now = At(node, at_ns - 1);
-  return primary != Incident::kNoNode && now.primary != Incident::kNoNode &&
-         now.primary != primary && now.named_ns > since_ns;
-}
-
 std::optional<Kind> RoleBook::VictoryIn(size_t node, uint64_t epoch) const {
   const auto found = logs_[node].victories.find(epoch);
   if (found == logs_[node].victories.end()) return std::nullopt;
   return found->second;
-}
-
-int64_t RoleBook::PlacedSince(size_t node, int64_t at_ns) const {
-  return At(node, at_ns).placed_ns;
 }
 
 }  // namespace norn::scenarios

@@ -29,13 +29,9 @@ class RoleBook {
   bool HasOwnPrimary(size_t node, int64_t at_ns) const;
   // Returns the time of the last line that named that primary.
   int64_t FollowsSince(size_t node, int64_t at_ns) const;
-  // Returns the time from which the lines prove that this primary is the node at that address.
-  int64_t PlacedSince(size_t node, int64_t at_ns) const;
   // Tells whether a line that names another primary may be missing: the node has connected without one since, or its log
   // has ended.
   bool MayHaveMoved(size_t node, int64_t at_ns) const;
-  // Tells whether it has named another node than `primary` as its own between the two times.
-  bool HasLeft(size_t node, size_t primary, int64_t since_ns, int64_t at_ns) const;
   // Tells whether its last line by then is marked as a primary's. A line that names a primary may be marked so too.
   bool LogsAsPrimary(size_t node, int64_t at_ns) const { return At(node, at_ns).logs_as_primary; }
 
@@ -52,7 +48,6 @@ class RoleBook {
     size_t primary = Incident::kNoNode;
     std::string address = {};
     int64_t named_ns = INT64_MIN;
-    int64_t placed_ns = 0;
     bool own = false;      // its own log has begun
     bool unnamed = false;  // it connected to a primary that no line names
     bool logs_as_primary = false;

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "scenarios/tools/explain/entry/calendar.h"
-#include "scenarios/tools/explain/sync_answers.h"
+#include "scenarios/tools/explain/episodes.h"
 
 namespace norn::scenarios {
 namespace {
@@ -17,10 +17,6 @@ using Kind = Incident::Kind;
 using Event = Incident::Event;
 
 constexpr int64_t kSecondNs = 1'000'000'000;
-
-std::string NameOf(const Incident& incident, size_t node) {
-  return node == Incident::kNoNode ? "its primary" : incident.nodes[node].name;
-}
 
 std::string InBrackets(const std::string& text) { return text.empty() ? "" : " (" + text + ")"; }
 
@@ -133,8 +129,6 @@ std::string Replication(const Incident& incident, const RoleBook& roles, const E
       return fmt::format("{} could not replicate from {}{}", who, primary, Behind(event.details));
     case Kind::kIsRefused:
       return fmt::format("{} refused to let {} follow{}", primary, who, Behind(event.details));
-    case Kind::kReachesPrimary:
-      return "";
     case Kind::kCopiesAll:
       return fmt::format("{} began a full resync from {}", who, primary);
     case Kind::kHasCopied:
@@ -144,12 +138,17 @@ std::string Replication(const Incident& incident, const RoleBook& roles, const E
     case Kind::kDropsReplica:
       // The replica tells of that, and a full sync ends so too.
       if (event.details == "lost") return "";
-      return fmt::format("{} disconnected a replica that did not keep up", who);
+      return fmt::format("{} disconnected a replica {}", who,
+                         event.Says("buffer") ? "whose output buffer was full" : "that timed out");
+    case Kind::kFlushes:
+      return fmt::format("{} deleted its data, to load the copy", who);
+    case Kind::kFollows:
+      return fmt::format(
+          "{} {} {}", who,
+          event.Says("onnecting to") ? "tried to connect to" : "became a replica of",
+          event.about != Incident::kNoNode ? NameOf(incident, event.about) : event.details);
     default:
-      return fmt::format(event.line.find("onnecting to") == std::string::npos
-                             ? fmt::runtime("{} became a replica of {}")
-                             : fmt::runtime("{} tried to connect to the primary {}"),
-                         who, primary);
+      return "";
   }
 }
 
@@ -166,9 +165,10 @@ std::string LifeSentence(const Event& event, const std::string& who) {
     case Kind::kStopped:
       return fmt::format("{} shut down{}", who, undated);
     case Kind::kCrashed:
-      return fmt::format(
-          "{} crashed{}{}", who, undated,
-          event.details.empty() ? ": an assertion failed" : ", signal " + event.details);
+      return fmt::format("{} crashed{}{}", who, undated,
+                         !event.details.empty() ? ", signal " + event.details
+                         : event.Says("ASSERT") ? ": an assertion failed"
+                                                : "");
     case Kind::kLastSign:
       return fmt::format("nothing more came from {}, and no shutdown was logged", who);
     case Kind::kStoodStill:
@@ -182,7 +182,7 @@ std::string LifeSentence(const Event& event, const std::string& who) {
       return fmt::format("the cluster was down for {}: {}", who,
                          event.details.empty() ? "commands got CLUSTERDOWN" : event.details);
     case Kind::kOutOfMemory:
-      return fmt::format("{} had no memory left{}", who, Behind(event.details));
+      return fmt::format("{} had no memory left{}", who, InBrackets(event.details));
     case Kind::kSlowDisk:
       return fmt::format("{} waited for a slow disk (fsync of the append-only file)", who);
     case Kind::kSlowScript:
@@ -197,6 +197,20 @@ std::string LifeSentence(const Event& event, const std::string& who) {
     default:
       return fmt::format("{} could not write to its disk{}", who, Behind(event.details));
   }
+}
+
+std::string NameOf(const Incident& incident, size_t node) {
+  return node == Incident::kNoNode ? "its primary" : incident.nodes[node].name;
+}
+
+std::string OldPrimaryText(const Incident& incident, const Failover& failover,
+                           std::string_view otherwise) {
+  if (failover.primary != Incident::kNoNode) return incident.nodes[failover.primary].name;
+  return failover.address.empty() ? std::string(otherwise) : failover.address;
+}
+
+std::string ReasonText(Reason reason) {
+  return reason == Reason::kNone ? "" : fmt::format(" [{}]", RowOf(reason).name);
 }
 
 std::string ListText(const std::vector<std::string>& names) {
@@ -218,11 +232,12 @@ std::string SpanText(int64_t ns) {
   const int64_t seconds = std::llround(exact), minutes = std::llround(exact / 60);
   if (seconds >= 3600) return fmt::format("{} h {} min", minutes / 60, minutes % 60);
   if (seconds >= 60) return fmt::format("{} min {} s", seconds / 60, seconds % 60);
+  if (exact < 0.001) return "under 0.001 s";
   return fmt::format("{:.{}f} s", exact, exact < 0.1 ? 3 : 1);
 }
 
 std::string ClockText(const Incident& incident, int64_t at_ns) {
-  if (!incident.has_times) return "an unknown time";
+  if (!incident.has_times) return fmt::format("line {}", at_ns + 1);
   return TimeOfDayText(at_ns + incident.zone_s.value_or(0) * kSecondNs);
 }
 
@@ -236,56 +251,20 @@ std::string PrimaryText(const Incident& incident, const RoleBook& roles, size_t 
 std::string SentenceOf(const Incident& incident, const RoleBook& roles, const Event& event,
                        const std::vector<size_t>& nodes) {
   const std::string who = NamesText(incident, nodes);
-  switch (event.kind) {
-    case Kind::kSync:
-      return SyncSentence(incident, event, who);
-    case Kind::kToldToFollow:
-    case Kind::kToldToLead:
-      // In a cluster other lines say why.
-      return incident.IsOfCluster() ? "" : LifeSentence(event, who);
-    case Kind::kIsPrimary:
-    case Kind::kIsReplica:
-    case Kind::kReplaces:
-    case Kind::kTakesEpoch:
-    case Kind::kSeesReplica:
-    case Kind::kServesReplica:
-    case Kind::kLoaded:
-      return "";
-    case Kind::kSuspects:
-    case Kind::kDeclaresFailed:
-    case Kind::kHearsFailed:
-    case Kind::kSeesAgain:
-    case Kind::kSeesTakeover:
-    case Kind::kSeesPrimary:
-      return Failure(incident, event, who);
-    case Kind::kPlansElection:
-    case Kind::kCallsElection:
-    case Kind::kGrantsVote:
-    case Kind::kDeniesVote:
-    case Kind::kCannotElect:
-    case Kind::kCountsVotes:
-    case Kind::kWinsElection:
-    case Kind::kAskedToTakeOver:
-    case Kind::kConfirmed:
-    case Kind::kHasAllData:
-    case Kind::kHandsOver:
-    case Kind::kHandoverTimedOut:
-    case Kind::kServesSlots:
-    case Kind::kLacksWrites:
-      return Election(incident, event, who);
-    case Kind::kFollows:
-    case Kind::kLosesPrimary:
-    case Kind::kCannotReachPrimary:
-    case Kind::kIsRefused:
-    case Kind::kCopiesAll:
-    case Kind::kHasCopied:
-    case Kind::kResumes:
-    case Kind::kReachesPrimary:
-    case Kind::kDropsReplica:
-      return Replication(incident, roles, event, who);
-    default:
-      return LifeSentence(event, who);
-  }
+  const auto is_in = [&event](Kind first, Kind last) {
+    return event.kind >= first && event.kind <= last;
+  };
+  if (event.kind == Kind::kSync) return SyncSentence(incident, event, who);
+  // In a cluster other lines say why a node is told what to be.
+  if (event.Is({Kind::kIsPrimary, Kind::kIsReplica, Kind::kReplaces, Kind::kTakesEpoch,
+                Kind::kSeesReplica, Kind::kLoaded}) ||
+      (is_in(Kind::kToldToFollow, Kind::kToldToLead) && incident.IsOfCluster()))
+    return "";
+  if (is_in(Kind::kSuspects, Kind::kSeesPrimary)) return Failure(incident, event, who);
+  if (is_in(Kind::kPlansElection, Kind::kLacksWrites)) return Election(incident, event, who);
+  if (event.kind == Kind::kFollows || is_in(Kind::kLosesPrimary, Kind::kMovesSlots))
+    return Replication(incident, roles, event, who);
+  return LifeSentence(event, who);
 }
 
 }  // namespace norn::scenarios

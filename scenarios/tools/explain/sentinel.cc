@@ -1,4 +1,9 @@
-#include "scenarios/tools/explain/sentinel.h"
+// Redis and Valkey Sentinel: what its events say about the primaries that it watches, and why a failover did not come about.
+//
+//   +sdown master NAME IP PORT                      one Sentinel does not reach it
+//   +odown master NAME IP PORT #quorum 2/2          enough of them do not
+//   +switch-master NAME OLD-IP OLD-PORT IP PORT     it was replaced
+//   -failover-abort-REASON master NAME IP PORT      an attempt failed
 
 #include <fmt/format.h>
 
@@ -10,8 +15,9 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/str_split.h"
 #include "scenarios/tools/explain/advice.h"
-#include "scenarios/tools/explain/role_book.h"
+#include "scenarios/tools/explain/episodes.h"
 #include "scenarios/tools/explain/sentences.h"
 
 namespace norn::scenarios {
@@ -22,66 +28,45 @@ using Kind = Incident::Kind;
 
 // All Sentinels report one replacement within this time.
 constexpr int64_t kSameNs = 60'000'000'000;
-// Hardly any failover is faster.
-constexpr int64_t kFailoverNs = 1'000'000'000;
 
-// Every Sentinel since Redis 3.0 writes these alike.
-constexpr std::string_view kEvents[] = {"+sdown ",
-                                        "-sdown ",
-                                        "+odown master ",
-                                        "-odown master ",
-                                        "+try-failover master ",
-                                        "+elected-leader master ",
-                                        "+selected-slave ",
-                                        "+promoted-slave ",
-                                        "+switch-master ",
-                                        "+convert-to-slave ",
-                                        "-failover-abort-",
-                                        "+failover-end ",
-                                        "+failover-end-for-timeout ",
-                                        "+monitor master ",
-                                        "-monitor master ",
-                                        "+reset-master master ",
-                                        "+reboot ",
-                                        "+tilt",
-                                        "-tilt",
-                                        "+vote-for-leader ",
-                                        "Next failover delay: ",
-                                        "Executing user requested FAILOVER of ",
-                                        "Failed to resolve hostname "};  // since Redis 6.2
+// Every Sentinel since Redis 3.0 writes these alike, the last one since 6.2.
+// clang-format off
+constexpr std::string_view kEvents[] = {
+    "+sdown ", "-sdown ", "+odown master ", "-odown master ", "+slave slave ", "+sentinel sentinel ",
+    "+try-failover master ", "+vote-for-leader ", "+elected-leader master ", "+selected-slave ",
+    "+promoted-slave ", "+switch-master ", "+convert-to-slave ", "-failover-abort-", "+failover-end ",
+    "+failover-end-for-timeout ", "+monitor master ", "-monitor master ", "+reset-master master ",
+    "+reboot ", "+tilt", "-tilt", "Next failover delay: ", "Executing user requested FAILOVER of ",
+    "Failed to resolve hostname "};
+// clang-format on
 
 struct Abort {
   std::string_view event;
   std::string_view why;
+  std::string_view helps;
   std::string_view command;  // for the Sentinel; {}: the name of the primary
-  std::string_view helps;    // {0}: that name; {1}: that command
 };
 constexpr Abort kAborts[] = {
     {"-failover-abort-not-elected",
-     "this Sentinel was not elected to lead the failover. That takes the votes of more than half "
-     "of "
-     "all known Sentinels, dead ones included, and of the quorum; votes may also be split",
-     "SENTINEL CKQUORUM {}",
-     "{1} says whether enough are reachable, and SENTINEL SENTINELS "
-     "{0} lists them. Start those that are down. Price: none. They try again after twice the "
-     "failover-timeout."},
+     "this Sentinel was not elected: that takes the quorum, and more than half of all known "
+     "Sentinels, dead ones included",
+     "Start the Sentinels that are down; they try again after twice the failover-timeout. See "
+     "whether enough are up:",
+     "SENTINEL CKQUORUM {}"},
     {"-failover-abort-no-good-slave",
-     "no replica was fit to take over: each one is down, unknown to the Sentinel, has "
-     "replica-priority 0, or was without the primary for too long",
-     "SENTINEL SLAVES {}",
-     "{1} shows which. Start one that is down, or, if the primary cannot be started again with its "
-     "data, send CONFIG SET "
-     "replica-priority 100 to one with priority 0. Price: the writes that this replica lacks."},
+     "each replica is down, unknown, has replica-priority 0, or was without the primary for too "
+     "long",
+     "Start a replica, or raise a replica-priority of 0. Price: the writes that it lacks. See "
+     "which applies:",
+     "SENTINEL SLAVES {}"},
     {"-failover-abort-slave-timeout",
-     "the chosen replica did not become a primary in time: it died, or refuses the Sentinels' "
-     "commands (password, ACL, rename-command)",
-     "",
-     "Look at the log of that replica, and at auth-pass and auth-user of {0} in the Sentinels' "
-     "configuration. They try again after twice the failover-timeout."},
-    {"-failover-abort-master-timeout",
-     "the old primary did not hand over in time (SENTINEL FAILOVER {} COORDINATED)",
-     "SENTINEL FAILOVER {} COORDINATED",
-     "Repeat it, as the old primary still serves: {1}. Price: writes pause meanwhile."},
+     "the chosen replica died, or refuses the Sentinels' commands (password, ACL, rename-command)",
+     "Look at the log of that replica, and at auth-pass and auth-user in the Sentinels' "
+     "configuration.",
+     ""},
+    {"-failover-abort-master-timeout", "the old primary did not hand over in time",
+     "Repeat it, as the old primary still serves. Price: writes pause meanwhile.",
+     "SENTINEL FAILOVER {} COORDINATED"},
 };
 
 // "mymaster 192.0.2.1 6379" of an event about a primary.
@@ -90,14 +75,8 @@ struct Watched {
   std::string address;
 };
 
-std::vector<std::string_view> Words(std::string_view text) {
-  std::vector<std::string_view> words;
-  while (!text.empty()) {
-    const size_t end = std::min(text.find(' '), text.size());
-    if (end > 0) words.push_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
-  return words;
+std::vector<std::string> Words(std::string_view text) {
+  return absl::StrSplit(std::string(text), ' ', absl::SkipEmpty());
 }
 
 std::string Address(std::string_view ip, std::string_view port) {
@@ -105,32 +84,38 @@ std::string Address(std::string_view ip, std::string_view port) {
 }
 
 // "EVENT master NAME IP PORT", "EVENT slave X IP PORT @ NAME IP PORT".
-std::optional<Watched> WatchedOf(const std::vector<std::string_view>& words) {
+std::optional<Watched> WatchedOf(const std::vector<std::string>& words) {
   if (words.size() >= 5 && words[1] == "master") {
-    return Watched{std::string(words[2]), Address(words[3], words[4])};
+    return Watched{words[2], Address(words[3], words[4])};
   }
   const auto at = std::ranges::find(words, "@");
   if (words.end() - at < 2 || at - words.begin() < 5) return std::nullopt;
   // A terminal may have wrapped the line.
-  if (words.end() - at < 4) return Watched{std::string(at[1]), ""};
-  return Watched{std::string(at[1]), Address(at[2], at[3])};
+  if (words.end() - at < 4) return Watched{at[1], ""};
+  return Watched{at[1], Address(at[2], at[3])};
 }
 
 class Watching {
  public:
-  explicit Watching(const Incident& incident) : incident_(incident) {
+  Watching(const Incident& incident, const RoleBook& roles, Episodes& episodes)
+      : incident_(incident), roles_(roles), episodes_(episodes) {
+    const size_t before = episodes.size();
     for (const Event& event : incident_.events) {
       if (event.kind == Kind::kSentinel) Take(event);
-      if (event.kind == Kind::kToldToFollow || event.kind == Kind::kToldToLead) Told(event);
     }
     for (const auto& [name, state] : states_) Leave(name, state);
-    if (answers_.empty()) TellTrouble();
+    if (episodes.size() == before && !trouble_.empty()) {
+      episodes.push_back({trouble_.front()->at_ns,
+                          "No Sentinel logs a primary as down (+sdown master), or a failover."});
+      AddTrouble(INT64_MIN, episodes.back());
+    }
     TellReboots();
-    std::ranges::stable_sort(answers_, {}, &SentinelAnswer::at_ns);
+    if (incident.IsOfCluster()) return;
+    for (const Event& event : incident_.events) {
+      if (event.Is({Kind::kToldToFollow, Kind::kToldToLead}) && !promotions_.contains(&event))
+        Told(event);
+    }
   }
-
-  const std::vector<SentinelAnswer>& answers() const { return answers_; }
-  const std::map<std::string, std::string>& ends() const { return ends_; }
 
  private:
   static constexpr int64_t kNever = INT64_MAX;
@@ -163,7 +148,7 @@ class Watching {
   std::string Clock(int64_t at_ns) const { return ClockText(incident_, at_ns); }
 
   void Take(const Event& event) {
-    const std::vector<std::string_view> words = Words(event.details);
+    const std::vector<std::string> words = Words(event.details);
     if (words[0] == "+switch-master" && words.size() >= 6) return Switched(event, words);
     if (words[0] == "+tilt" || words[0] == "Failed") return trouble_.push_back(&event);
     if (words[0] == "Next") {
@@ -180,9 +165,13 @@ class Watching {
     }
     const std::optional<Watched> watched = WatchedOf(words);
     if (!watched || (watched->address.empty() && !words[0].ends_with("sdown"))) return;
+    if (words[0] == "+monitor") unanswered_.try_emplace(watched->name, event.at_ns);
+    if (words[0] == "+slave" || words[0] == "+sentinel" || words[0] == "-sdown" ||
+        words[1] == "slave")
+      unanswered_[watched->name] = kNever;
     if (words[0] == "+reboot" && words[1] == "master") reboots_.emplace_back(&event, *watched);
     if (words[1] != "master" && words[0].ends_with("sdown")) {
-      auto& down = others_down_[{watched->name, std::string(words[1])}];
+      auto& down = others_down_[{watched->name, words[1]}];
       if (words[0] == "+sdown") {
         down.insert(Address(words[3], words[4]));
       } else {
@@ -196,8 +185,7 @@ class Watching {
     Note(event, words, *watched);
   }
 
-  void Note(const Event& event, const std::vector<std::string_view>& words,
-            const Watched& watched) {
+  void Note(const Event& event, const std::vector<std::string>& words, const Watched& watched) {
     State& state = states_[watched.name];
     const std::string_view what = words[0];
     const auto abort = std::ranges::find(kAborts, what, &Abort::event);
@@ -240,7 +228,7 @@ class Watching {
   }
 
   // The first vote after +try-failover is the Sentinel's own, for itself.
-  void Voted(const Event& event, const std::vector<std::string_view>& words) {
+  void Voted(const Event& event, const std::vector<std::string>& words) {
     const auto ballot = ballots_.find(event.node);
     if (ballot == ballots_.end() || words.size() < 3) return;
     const std::string vote = fmt::format("{} {}", words[words.size() - 2], words.back());
@@ -259,17 +247,16 @@ class Watching {
       if (replaced != replaced_.end() && std::llabs(replaced->second - at_ns) < kSameNs) continue;
       const auto [last, fresh] = told.try_emplace(watched.address, at_ns);
       if (!fresh && at_ns - std::exchange(last->second, at_ns) < kSameNs) continue;
-      answers_.push_back(
-          {at_ns,
-           fmt::format("{}: {} was restarted, and came back as the primary (+reboot).",
-                       watched.name, watched.address),
-           {"A primary that answers again before a failover begins keeps its role. If it came "
-            "back without its data, its replicas copy the empty dataset: its own log says what it "
-            "loaded."}});
+      episodes_.push_back(
+          {.at_ns = at_ns,
+           .headline = fmt::format("{}: {} was restarted, and came back as the primary (+reboot).",
+                                   watched.name, watched.address),
+           .data = "If it came back without its data, its replicas copy the empty dataset: its own "
+                   "log says what it loaded."});
     }
   }
 
-  void Switched(const Event& event, const std::vector<std::string_view>& words) {
+  void Switched(const Event& event, const std::vector<std::string>& words) {
     const std::string name(words[1]);
     const std::string from = Address(words[2], words[3]), to = Address(words[4], words[5]);
     const auto [last, fresh] = replaced_.try_emplace({name, from}, event.at_ns);
@@ -289,95 +276,110 @@ class Watching {
     TellReplacement(name, state);
   }
 
-  // Returns how long there was no primary, if the promoted replica's own log has both ends of that time.
-  std::string OutageOf(const State& state) const {
-    if (state.down_ns > state.promoted_ns || !incident_.has_times) return "";
-    const RoleBook roles(incident_);
-    std::map<size_t, const Event*> losses;  // by replica
-    for (const Event& event : incident_.events) {
-      if (event.at_ns > state.promoted_ns) break;
-      if (event.is_connection()) losses.erase(event.node);
-      if (event.kind == Kind::kLosesPrimary && event.at_ns < state.down_ns)
-        losses[event.node] = &event;
-      const auto loss = losses.find(event.node);
-      if (event.kind != Kind::kToldToLead || event.at_ns < state.down_ns || loss == losses.end() ||
-          roles.AddressOf(event.node, state.down_ns) != state.address) {
-        continue;
-      }
-      return fmt::format(
-          ". It was promoted at {}, {} after it had lost its connection with that primary at {}",
-          Clock(event.at_ns), SpanText(event.at_ns - loss->second->at_ns),
-          Clock(loss->second->at_ns));
-    }
-    return "";
+  // Returns the line in which the node at that address is made a primary in that time, or null. "": any node.
+  const Event* PromotionOf(const std::string& address, int64_t from_ns, int64_t to_ns) const {
+    return incident_.LastUntil(
+        to_ns,
+        [&](const Event& event) {
+          const std::string& own = incident_.nodes[event.node].address;
+          return event.kind == Kind::kToldToLead && (address.empty() || address.ends_with(own)) &&
+                 !promotions_.contains(&event);
+        },
+        from_ns);
+  }
+
+  // Adds the episode that now holds for that name.
+  Episode& Add(const std::string& name, Episode episode) {
+    const auto [last, fresh] = last_.try_emplace(name, episodes_.size());
+    Episode::State* const before =
+        fresh ? nullptr : &episodes_[std::exchange(last->second, episodes_.size())].state;
+    if (before != nullptr && *before != Episode::State::kDataLost) *before = Episode::State::kPast;
+    return episodes_.emplace_back(std::move(episode));
   }
 
   void TellReplacement(const std::string& name, const State& state) {
-    std::string after = OutageOf(state);
-    if (after.empty() && state.down_ns <= state.promoted_ns && incident_.has_times) {
+    constexpr int64_t kClocksNs = 1'000'000'000;
+    const Event* const own =
+        PromotionOf(state.promoted, state.promoted_ns - kSameNs, state.promoted_ns + kClocksNs);
+    const std::optional<Failover> promotion =
+        own ? std::optional(PromotionAt(incident_, roles_, *own)) : std::nullopt;
+    std::string after;
+    if (promotion && promotion->begin_known &&
+        promotion->lost_ns < std::min(state.down_ns, state.promoted_ns)) {
+      after = fmt::format(", {} after it had lost its connection with it",
+                          SpanText(own->at_ns - promotion->lost_ns));
+    } else if (state.down_ns <= state.promoted_ns) {
       after = fmt::format(
           ", {} after a Sentinel first missed it. The outage began down-after-milliseconds before "
           "that",
           SpanText(state.promoted_ns - state.down_ns));
     }
-    SentinelAnswer answer{
-        .at_ns = state.promoted_ns,
-        .headline = fmt::format("{}: {} replaced {} as its primary{}{}.", name, state.promoted,
-                                state.address, state.forced ? " at a user's request" : "", after)};
-    AddAborts(name, state, false, answer);
-    answers_.push_back(std::move(answer));
-    ends_[name] = fmt::format("{}: its primary is {}, since {}.", name, state.promoted,
-                              Clock(state.promoted_ns));
+    Episode& episode = Add(
+        name,
+        {.at_ns = state.promoted_ns,
+         .headline = fmt::format("{}: {} replaced {} as its primary{}{}.", name, state.promoted,
+                                 state.address, state.forced ? " at a user's request" : "",
+                                 incident_.has_times ? after : ""),
+         .state = Episode::State::kServed,
+         .now = fmt::format("{}: its primary is {}, since {}.", name, state.promoted,
+                            Clock(state.promoted_ns)),
+         .data = fmt::format("With what data {} took over is not known: only its log would tell.",
+                             state.promoted)});
+    promotions_.insert(own);
+    if (promotion) AddDataAndCauses(incident_, *promotion, episode);
+    AddAborts(name, state, false, episode);
   }
 
   // `open`: the outage lasts, so it says what helps.
-  void AddAborts(const std::string& name, const State& state, bool open, SentinelAnswer& answer) {
+  void AddAborts(const std::string& name, const State& state, bool open, Episode& episode) {
     std::set<const Abort*> said;
     for (const auto& [at_ns, abort] : state.aborts) {
       if (!said.insert(abort).second) continue;
-      answer.reasons.push_back(fmt::format("An attempt failed at {} ({}): {}.", Clock(at_ns),
-                                           abort->event,
-                                           fmt::format(fmt::runtime(abort->why), name)));
+      episode.causes.push_back(
+          fmt::format("An attempt failed at {} ({}): {}.", Clock(at_ns), abort->event, abort->why));
       if (abort->event.ends_with("elected") && state.votes > 1) {
-        answer.reasons.push_back(fmt::format(
+        episode.details.push_back(fmt::format(
             "In the last attempt {} votes for it are logged, its own included. If no others came, "
             "the quorum is higher, or it knows at least {} Sentinels: it never forgets one that "
             "was removed or came back with a new id.",
             state.votes, 2 * state.votes));
       }
       if (abort->event.ends_with("slave-timeout") && state.converted_ns != kNever) {
-        answer.reasons.push_back(fmt::format(
-            "Here a Sentinel made the chosen one, {}, a replica again at {} (+convert-to-slave), "
+        episode.causes.push_back(fmt::format(
+            "A Sentinel made the chosen one, {}, a replica again at {} (+convert-to-slave), "
             "before the leader had seen it as a primary.",
             state.selected, Clock(state.converted_ns)));
       }
       if (!open) continue;
-      AddOthersDown(name, abort->event.ends_with("elected") ? "sentinel" : "slave", answer);
-      const std::string command =
-          CommandFor(incident_, state.sentinel, fmt::format(fmt::runtime(abort->command), name));
-      answer.reasons.push_back(fmt::format(fmt::runtime(abort->helps), name, command));
+      AddOthersDown(name, abort->event.ends_with("elected") ? "sentinel" : "slave", episode);
+      episode.steps.push_back({std::string(abort->helps),
+                               abort->command.empty() ? "" : Command(state, abort->command, name)});
     }
   }
 
-  void AddOthersDown(const std::string& name, const std::string& kind, SentinelAnswer& answer) {
+  std::string Command(const State& state, std::string_view command, const std::string& name) const {
+    return CommandFor(incident_, state.sentinel,
+                      fmt::format(fmt::runtime(command), ShellWord(name)));
+  }
+
+  void AddOthersDown(const std::string& name, const std::string& kind, Episode& episode) {
     const std::set<std::string>& down = others_down_[{name, kind}];
     if (down.empty()) return;
-    answer.reasons.push_back(fmt::format("{} that a Sentinel could not reach (+sdown): {}.",
+    episode.causes.push_back(fmt::format("{} that a Sentinel could not reach (+sdown): {}.",
                                          kind == "slave" ? "Replicas" : "Other Sentinels",
                                          ListText({down.begin(), down.end()})));
   }
 
   // Names what keeps a Sentinel from acting, whichever primary it watches.
-  void AddTrouble(int64_t from_ns, SentinelAnswer& answer) const {
+  void AddTrouble(int64_t from_ns, Episode& episode) const {
     std::set<std::string> said;
     for (const Event* event : trouble_) {
       const bool tilt = event->details.starts_with("+tilt");
-      if (std::max(event->at_ns, event->until_ns) < from_ns ||
-          !said.insert(tilt ? "" : event->details).second) {
+      if (event->last_ns() < from_ns || !said.insert(tilt ? "" : event->details).second) {
         continue;
       }
       const std::string& name = incident_.nodes[event->node].name;
-      answer.reasons.push_back(
+      episode.causes.push_back(
           tilt
               ? fmt::format("{} entered TILT mode at {}: it was blocked for over 2 s, or its clock "
                             "jumped. It starts no failover until 30 s after the last +tilt.",
@@ -390,124 +392,151 @@ class Watching {
     }
   }
 
-  void TellTrouble() {
-    if (trouble_.empty()) return;
-    SentinelAnswer answer{
-        .at_ns = trouble_.front()->at_ns,
-        .headline = "No Sentinel logs a primary as down (+sdown master), or a failover."};
-    AddTrouble(INT64_MIN, answer);
-    answers_.push_back(std::move(answer));
+  // A Sentinel learns of replicas and of other Sentinels from the primary. Returns false if any has, or may have.
+  bool TellUnanswered(const std::string& name, const State& state) {
+    const auto watched = unanswered_.find(name);
+    if (watched == unanswered_.end() || state.down_ns == kNever ||
+        watched->second > state.down_ns || state.down_ns - watched->second > kSameNs ||
+        state.back_ns != kNever)
+      return false;
+    const Event* const runs = incident_.LastUntil(
+        kNever,
+        [&](const Event& event) {
+          return roles_.RoleOf(event.node, event.at_ns) == RoleBook::Role::kPrimary &&
+                 !event.is_end() && state.address.ends_with(incident_.nodes[event.node].address);
+        },
+        state.down_ns);
+    Add(name,
+        {.at_ns = state.down_ns,
+         .state = runs ? Episode::State::kAtRisk : Episode::State::kNotKnown,
+         .now = fmt::format(
+             "{}: no Sentinel has had an answer from {}{}, so none can replace it.", name,
+             state.address,
+             runs ? ", though the log of " + NameOf(incident_, runs->node) + " goes on" : ""),
+         .causes = {"+sdown follows +monitor without any +slave or +sentinel: look at auth-pass, "
+                    "auth-user, TLS and the address in the Sentinels' configuration."},
+         .steps = {{"If the primary has a password, give it to each Sentinel:",
+                    Command(state, "SENTINEL SET {} auth-pass PASSWORD", name)}}});
+    return true;
   }
 
   // Tells of a failure that ends without +switch-master.
-  void Leave(const std::string& name, const State& state) {
-    if (state.first_ns == kNever) return;
-    if (state.promoted_ns != kNever) return TellReplacement(name, state);
-    SentinelAnswer answer{.at_ns = state.first_ns};
+  void Leave(const std::string& name, State state) {
+    if (state.first_ns == kNever || TellUnanswered(name, state)) return;
     const bool back = state.back_ns != kNever;
+    // The log of a replica may go on where those of the Sentinels end.
+    const Event* const own =
+        back || state.promoted_ns != kNever ? nullptr : PromotionOf("", state.first_ns, kNever);
+    const std::string followed = own != nullptr ? roles_.AddressOf(own->node, state.first_ns) : "";
+    if (own != nullptr && (followed.empty() || followed == state.address)) {
+      state.promoted_ns = own->at_ns;
+      const Incident::Node& node = incident_.nodes[own->node];
+      state.promoted =
+          state.selected.ends_with(node.address) && !state.selected.empty()
+              ? state.selected
+              : node.name + (node.name.ends_with(node.address) ? "" : " at " + node.address);
+    }
+    if (state.promoted_ns != kNever) return TellReplacement(name, state);
+    const bool agreed = state.agreed_ns != kNever || !state.aborts.empty() || state.forced;
+    Episode& episode = Add(name, {.at_ns = state.first_ns, .state = Episode::State::kServed});
     if (back) {
-      answer.headline =
+      episode.headline =
           fmt::format("{}: {} did not answer, and answered again at {}; no replacement is logged.",
                       name, state.address, Clock(state.back_ns));
-      ends_[name] = fmt::format("{}: its primary is still {}, reachable again since {}.", name,
-                                state.address, Clock(state.back_ns));
+      episode.now = fmt::format("{}: its primary is still {}.", name, state.address);
     } else {
-      answer.headline =
-          fmt::format("{}: {} {}, and no replacement is logged by {}.", name, state.address,
+      const bool stuck = state.down_ns != kNever && (!state.aborts.empty() || !agreed);
+      episode.state = stuck ? Episode::State::kDown : Episode::State::kNotKnown;
+      episode.now =
+          fmt::format("{}: {} {} at {}, and no replacement is logged by {}.", name, state.address,
                       state.down_ns == kNever ? "was to be replaced" : "did not answer",
-                      Clock(incident_.end_ns));
-      ends_[name] =
-          fmt::format("{}: no new primary is logged in place of {}.", name, state.address);
+                      Clock(state.first_ns), Clock(incident_.end_ns));
     }
-    if (state.agreed_ns == kNever && state.aborts.empty() && !state.forced) {
-      answer.reasons.push_back(fmt::format(
+    if (!agreed) {
+      episode.causes = {
           "No quorum of Sentinels is logged to agree (+odown), and without it none may begin a "
-          "failover. {} says whether enough of them reach each other.",
-          CommandFor(incident_, state.sentinel, "SENTINEL CKQUORUM " + name)));
-      AddOthersDown(name, "sentinel", answer);
-    } else if (state.aborts.empty() && !back && !state.selected.empty()) {
-      answer.reasons.push_back(fmt::format(
-          "A Sentinel chose {} to replace it. Whether that succeeded is not known from these logs: "
-          "later lines of that Sentinel would settle it.",
-          state.selected));
+          "failover."};
+      AddOthersDown(name, "sentinel", episode);
+      if (!back)
+        episode.steps = {{"See whether enough of them reach each other:",
+                          Command(state, "SENTINEL CKQUORUM {}", name)}};
     } else if (state.aborts.empty() && !back) {
-      answer.reasons.push_back(
-          "How the failover ended is not known from these logs: the log of the Sentinel that was "
-          "elected (+elected-leader) would settle it.");
+      episode.headline = state.selected.empty()
+                             ? "How the failover ended is not known: the log of the Sentinel that "
+                               "was elected (+elected-leader) would settle it."
+                             : "A Sentinel chose " + state.selected +
+                                   ". Its later lines would say whether that succeeded.";
     }
-    AddAborts(name, state, !back, answer);
+    AddAborts(name, state, !back, episode);
     if (!back && delay_ != nullptr && delay_->at_ns >= state.first_ns) {
-      constexpr std::string_view kBefore = "before ";
-      const size_t before = delay_->details.find(kBefore);
-      answer.reasons.push_back(fmt::format(
+      const size_t before = delay_->details.find("before ");
+      episode.causes.push_back(fmt::format(
           "{} starts no failover {}: a Sentinel waits twice the failover-timeout after its own "
           "attempt, or after it voted for another Sentinel.",
           incident_.nodes[delay_->node].name,
           before == std::string::npos ? "for now" : delay_->details.substr(before)));
     }
     if (state.reset_ns != kNever) {
-      answer.reasons.push_back(fmt::format(
+      episode.causes.push_back(fmt::format(
           "A Sentinel was reset at {} (SENTINEL RESET or REMOVE). It forgot all replicas, and "
           "learns them again only from a primary that answers.",
           Clock(state.reset_ns)));
     }
-    if (!back) AddTrouble(state.first_ns - kSameNs, answer);
-    answers_.push_back(std::move(answer));
+    if (!back) AddTrouble(state.first_ns - kSameNs, episode);
   }
 
   // The log of a node without a cluster.
   void Told(const Event& event) {
-    if (of_cluster_) return;
-    const bool by_sentinel = event.line.find("name=sentinel-") != std::string::npos;
-    const std::string who =
+    const bool leads = event.kind == Kind::kToldToLead;
+    // The episode of a Sentinel tells why the others follow.
+    const auto names_it = [&event](const Event& other) {
+      std::string address = event.details;
+      std::ranges::replace(address, ':', ' ');
+      return other.kind == Kind::kSentinel && other.Says(address);
+    };
+    if (!leads && std::ranges::any_of(
+                      incident_.Between(event.at_ns - kSameNs, event.at_ns + kSameNs), names_it))
+      return;
+    const bool by_sentinel = event.Says("name=sentinel-");
+    const std::string_view who =
         by_sentinel ? "A Sentinel" : "A client (a user, a program or a Sentinel)";
     const std::string& name = incident_.nodes[event.node].name;
-    SentinelAnswer answer{.at_ns = event.at_ns};
-    if (event.kind == Kind::kToldToLead && event.details.starts_with("failover request")) {
-      answer.headline = fmt::format("{} took over at the request of its primary (FAILOVER).", name);
-    } else if (event.kind == Kind::kToldToLead) {
-      answer.headline = fmt::format("{} made {} a primary: it took over.", who, name);
-    } else {
-      answer.headline =
-          fmt::format("{} told {} to follow another primary, {}.", who, name, event.details);
-      AddRefusals(event, answer);
+    Episode& episode = episodes_.emplace_back(Episode{.at_ns = event.at_ns});
+    if (by_sentinel) episode.causes = {"The log of that Sentinel says why (+switch-master)."};
+    if (leads) {
+      episode.headline = event.details.starts_with("failover request")
+                             ? name + " took over at the request of its primary (FAILOVER)."
+                             : fmt::format("{} made {} a primary: it took over.", who, name);
+      return AddDataAndCauses(incident_, PromotionAt(incident_, roles_, event), episode);
     }
-    const bool has_its_log = std::ranges::find(incident_.events, Kind::kSentinel, &Event::kind) !=
-                             incident_.events.end();
-    if (by_sentinel && !has_its_log) {
-      answer.reasons.push_back("The log of that Sentinel says why (+switch-master).");
-    }
-    answers_.push_back(std::move(answer));
-  }
-
-  void AddRefusals(const Event& told, SentinelAnswer& answer) const {
-    for (const Event& event : incident_.events) {
-      if (event.node != told.node || event.at_ns < told.at_ns) continue;
-      if (event.is_connection()) {
-        answer.reasons.push_back(
-            fmt::format("It was in sync with that primary at {}.", Clock(event.at_ns)));
-        return;
-      }
-      if (event.kind != Kind::kIsRefused && event.kind != Kind::kCannotReachPrimary) continue;
-      answer.reasons.push_back(fmt::format("That failed at {}: {}.", Clock(event.at_ns),
-                                           event.details.empty() ? event.line : event.details));
-      return;
-    }
-    answer.reasons.push_back("Whether that succeeded is not known from these logs.");
+    const auto later = incident_.Since(event.at_ns);
+    const auto next = std::ranges::find_if(later, [&event](const Event& other) {
+      return other.node == event.node &&
+             (other.is_connection() || other.Is({Kind::kIsRefused, Kind::kCannotReachPrimary}));
+    });
+    episode.headline = fmt::format(
+        "{} told {} to follow another primary, {}. {}", who, name, event.details,
+        next == later.end() ? "Whether that succeeded is not known from these logs."
+        : next->is_connection()
+            ? "It was in sync at " + Clock(next->at_ns) + "."
+            : "The first attempt failed: " + (next->details.empty() ? next->line : next->details));
   }
 
   const Incident& incident_;
+  const RoleBook& roles_;
+  Episodes& episodes_;
   std::map<std::string, State> states_;
-  const bool of_cluster_ = incident_.IsOfCluster();
+  std::map<std::string, size_t> last_;  // by name: its last episode
+  std::map<std::string, int64_t>
+      unanswered_;  // by name: watched since then without an answer, or kNever
   std::map<std::pair<std::string, std::string>, int64_t> replaced_;  // by name and old address
   // Addresses, by name and "slave" or "sentinel".
   std::map<std::pair<std::string, std::string>, std::set<std::string>> others_down_;
   std::vector<const Event*> trouble_;
   std::vector<std::pair<const Event*, Watched>> reboots_;
-  std::map<size_t, Ballot> ballots_;         // by Sentinel
-  const Event* delay_ = nullptr;             // the last "Next failover delay"
-  std::map<std::string, std::string> ends_;  // by name
-  std::vector<SentinelAnswer> answers_;
+  std::set<const Event*> promotions_;  // the lines of nodes that a Sentinel's episode tells of
+  std::map<size_t, Ballot> ballots_;   // by Sentinel
+  const Event* delay_ = nullptr;       // the last "Next failover delay"
 };
 
 }  // namespace
@@ -523,58 +552,8 @@ bool IsSentinelEvent(std::string_view message) {
       kEvents, [message](std::string_view event) { return message.starts_with(event); });
 }
 
-std::vector<SentinelAnswer> SentinelAnswers(const Incident& incident) {
-  return Watching(incident).answers();
-}
-
-std::vector<std::string> SentinelStates(const Incident& incident) {
-  const Watching watching(incident);
-  std::vector<std::string> states;
-  for (const auto& [name, state] : watching.ends()) states.push_back(state);
-  return states;
-}
-
-std::vector<SentinelAnswer> LostPrimaries(const Incident& incident) {
-  std::map<size_t, std::pair<const Event*, const Event*>>
-      losses;  // by replica: the first sign, the last
-  for (const Event& event : incident.events) {
-    if (event.is_connection() || event.kind == Kind::kIsPrimary) {
-      losses.erase(event.node);
-    } else if (event.kind >= Kind::kLosesPrimary && event.kind <= Kind::kIsRefused) {
-      losses.try_emplace(event.node, &event, &event).first->second.second = &event;
-    }
-  }
-  const RoleBook roles(incident);
-  std::vector<SentinelAnswer> answers;
-  for (const auto& [replica, signs] : losses) {
-    const Event& last = *signs.second;
-    const std::string primary = PrimaryText(incident, roles, replica, last.at_ns);
-    SentinelAnswer& answer = answers.emplace_back();
-    answer.at_ns = signs.first->at_ns;
-    answer.headline = fmt::format("{} was cut off from {}{}", incident.nodes[replica].name, primary,
-                                  last.details.empty() ? "" : " (error: " + last.details + ")");
-    const bool refused = last.kind == Kind::kIsRefused;
-    if (!refused && incident.nodes[replica].only_warnings) {
-      answer.headline +=
-          ". Whether it took over is not known from warnings alone: its answer to ROLE would "
-          "settle it.";
-      continue;
-    }
-    const bool ends = incident.has_times && roles.LastLineOf(replica) < answer.at_ns + kFailoverNs;
-    answer.headline += ends ? ", and logs no takeover before its log ends a moment later."
-                            : ", and logs no takeover and no new connection.";
-    answer.reasons.push_back(
-        refused
-            ? "The primary answered, so it was alive: no replica takes over from it."
-            : "A replica does not take over only because it lost its primary. In a cluster a "
-              "majority "
-              "of the primaries must first declare that one failed; without a cluster a Sentinel "
-              "or a "
-              "user must promote the replica. Neither is in these lines: the logs of the other "
-              "primaries, or of the Sentinels, would say why.");
-  }
-  std::ranges::stable_sort(answers, {}, &SentinelAnswer::at_ns);
-  return answers;
+void AddSentinels(const Incident& incident, const RoleBook& roles, Episodes& episodes) {
+  const Watching watching(incident, roles, episodes);
 }
 
 }  // namespace norn::scenarios

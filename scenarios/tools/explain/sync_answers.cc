@@ -1,9 +1,11 @@
-#include "scenarios/tools/explain/sync_answers.h"
+// What the events of synchronous replication (sync_lines.h) come to: why a shard takes no writes, and which writes were at risk.
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
+#include "scenarios/tools/explain/advice.h"
+#include "scenarios/tools/explain/episodes.h"
 #include "scenarios/tools/explain/sync_lines.h"
 
 namespace norn::scenarios {
@@ -26,19 +28,27 @@ std::string SyncDetail(const Incident& incident, const Incident::Event& event,
   return text;
 }
 
-// Returns what helps a node that takes no writes for this reason; empty if it is no such reason.
-std::string_view SyncAdvice(SyncNews news) {
-  switch (news) {
+// Returns what helps a node that takes no writes for this reason; no text if it is no such reason.
+Step SyncAdvice(const Incident& incident, const Incident::Event& event) {
+  const auto command = [&](std::string_view text) {
+    return CommandFor(incident, event.node, text);
+  };
+  switch (SyncNewsOf(event)) {
     case SyncNews::kTooFew:
-      return "Start a replica, or accept a single copy: CONFIG SET min-sync-replicas 0.";
+      return {"Start a replica, or accept a single copy:",
+              command("CONFIG SET min-sync-replicas 0")};
     case SyncNews::kStalled:
-      return "Bring back the node that is named, or a majority of the voters.";
+      return {"Bring back the node that is named, or a majority of the voters."};
     case SyncNews::kUnfit:
     case SyncNews::kOutsider:
-      return "Start a member of the in-sync set with its data. If none can return, send CLUSTER "
-             "FAILOVER FORCE to the node with the most data: the writes that it lacks are lost.";
+      return {
+          "Start a member of the in-sync set with its data. If none can return, promote the node "
+          "with the most data. "
+          "Price: the writes that it lacks.",
+          CommandFor(incident, Incident::kNoNode, "CLUSTER FAILOVER FORCE")};
     case SyncNews::kOldNodes:
-      return "Upgrade or forget that node, or set target-sync-replicas to 0.";
+      return {"Upgrade or forget that node, or end synchronous replication:",
+              command("CONFIG SET target-sync-replicas 0")};
     default:
       return {};
   }
@@ -66,6 +76,8 @@ std::string_view SyncRisk(SyncNews news) {
       return "A failover may lose the writes since then.";
     case SyncNews::kForced:
       return "Acknowledged writes that it lacked are lost.";
+    case SyncNews::kSetAside:
+      return "The shard lacks them; that file may be their only copy.";
     case SyncNews::kReplaced:
       return "They may be lost. They were acknowledged only under durability-max-lag, or to a "
              "connection with CLIENT DURABILITY ASYNC.";
@@ -105,6 +117,9 @@ std::string SyncSentence(const Incident& incident, const Incident::Event& event,
       return who + " refused to serve, as the cluster has a node that is not norn 0.3.0 or later";
     case SyncNews::kForced:
       return who + " took over by an operator's order, from outside the in-sync set";
+    case SyncNews::kSetAside:
+      return fmt::format("the shard started again without the keys of {}, which it saved in {}",
+                         who, detail("", ","));
     case SyncNews::kReplaced:
       break;
   }
@@ -112,30 +127,33 @@ std::string SyncSentence(const Incident& incident, const Incident::Event& event,
                      detail("", " may be lost"));
 }
 
-std::vector<SyncFinding> SyncAnswers(const Incident& incident, int64_t from_ns, int64_t to_ns) {
-  std::vector<SyncFinding> answers;
+void AddSyncEpisodes(const Incident& incident, int64_t to_ns, Episodes& episodes) {
   const auto end = std::ranges::find_if(
       incident.events, [to_ns](const Incident::Event& event) { return event.at_ns > to_ns; });
   for (auto event = incident.events.begin(); event != end; ++event) {
     if (event->kind != Incident::Kind::kSync) continue;
     const SyncNews news = SyncNewsOf(*event);
-    const auto sentence = [&] {
-      return SyncSentence(incident, *event, incident.nodes[event->node].name);
-    };
-    if (!SyncRisk(news).empty() && event->at_ns >= from_ns) {
-      answers.push_back(
-          {event->at_ns, fmt::format("Writes at risk: {}. {}", sentence(), SyncRisk(news))});
+    const std::string sentence = SyncSentence(incident, *event, incident.nodes[event->node].name);
+    if (!SyncRisk(news).empty()) {
+      episodes.push_back({.at_ns = event->at_ns,
+                          .state = news == SyncNews::kForced || news == SyncNews::kSetAside
+                                       ? Episode::State::kDataLost
+                                       : Episode::State::kAtRisk,
+                          .now = fmt::format("Writes at risk: {}. {}", sentence, SyncRisk(news))});
     }
     const auto ends_it = [&](const Incident::Event& later) {
-      return later.node == event->node && EndsRefusal(news, later);
+      // A replica outside the set does not matter once a member is elected.
+      return (later.node == event->node && EndsRefusal(news, later)) ||
+             (news == SyncNews::kOutsider && later.is_victory());
     };
-    if (SyncAdvice(news).empty() || std::any_of(event + 1, end, ends_it)) continue;
-    answers.push_back(
-        {event->at_ns,
-         fmt::format("No writes: {}. Its log does not show that this ended.", sentence()),
-         SyncAdvice(news)});
+    const Step advice = SyncAdvice(incident, *event);
+    if (advice.text.empty() || std::any_of(event + 1, end, ends_it)) continue;
+    episodes.push_back(
+        {.at_ns = event->at_ns,
+         .state = Episode::State::kDown,
+         .now = fmt::format("No writes: {}. Its log does not show that this ended.", sentence),
+         .steps = {advice}});
   }
-  return answers;
 }
 
 }  // namespace norn::scenarios

@@ -1,10 +1,9 @@
 // From the lines that nodes log about synchronous replication to the answers of explain.
 
-#include "scenarios/tools/explain/sync_answers.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "scenarios/tools/explain/episodes.h"
 #include "scenarios/tools/explain/log_incident.h"
 
 namespace norn::scenarios {
@@ -19,9 +18,10 @@ std::string SyncAnswersOf(const std::vector<std::string>& messages) {
   std::vector<std::string> unread;
   const Incident incident = IncidentFromLogs({{"one.log", log}}, &unread);
   std::string text;
-  for (const SyncFinding& answer : SyncAnswers(incident, INT64_MIN, INT64_MAX)) {
-    text += fmt::format("{} {}\n", answer.text, answer.advice);
-  }
+  Episodes episodes;
+  AddSyncEpisodes(incident, INT64_MAX, episodes);
+  for (const Episode& one : episodes)
+    text += one.now + (one.steps.empty() ? "" : one.steps[0].command);
   return text;
 }
 

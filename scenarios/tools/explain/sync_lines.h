@@ -23,6 +23,7 @@ enum class SyncNews : uint8_t {
   kOutsider,
   kOldNodes,
   kForced,
+  kSetAside,  // details: "FILE, which ..."
   kReplaced,  // details: "after offset 10 up to 20 may be lost. ..."
 };
 
@@ -32,7 +33,7 @@ inline SyncNews SyncNewsOf(const Incident::Event& event) {
 
 inline std::optional<LogMeaning> SyncMeaningOf(std::string_view message) {
   // By SyncNews.
-  constexpr std::array<std::string_view, 11> kBeginnings = {
+  constexpr std::array<std::string_view, 12> kBeginnings = {
       "In-sync set ",
       "Synchronous replication of this shard has ended",
       "Fewer synchronous replicas answer than min-sync-replicas",
@@ -44,6 +45,7 @@ inline std::optional<LogMeaning> SyncMeaningOf(std::string_view message) {
       "A voter denied this replica's election: it is not in the in-sync set",
       "Synchronous replication needs every node of the cluster to be norn",
       "This node leads by an operator's order without being in the in-sync set",
+      "The shard started again without this node's keys. They are saved in ",
       "Uncommitted writes are replaced by the new primary's data: those ",
   };
   for (size_t news = 0; news < kBeginnings.size(); ++news) {

@@ -3,23 +3,18 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <optional>
 #include <set>
+#include <tuple>
 #include <utility>
 #include <vector>
 
-#include "scenarios/tools/explain/advice.h"
-#include "scenarios/tools/explain/answers.h"
+#include "scenarios/page/json_text.h"
 #include "scenarios/tools/explain/entry/calendar.h"
 #include "scenarios/tools/explain/entry/log_entry.h"
-#include "scenarios/tools/explain/failovers.h"
-#include "scenarios/tools/explain/headlines.h"
-#include "scenarios/tools/explain/no_election.h"
-#include "scenarios/tools/explain/role_book.h"
 #include "scenarios/tools/explain/sentences.h"
-#include "scenarios/tools/explain/sentinel.h"
-#include "scenarios/tools/explain/sync_answers.h"
 
 namespace norn::scenarios {
 namespace {
@@ -53,7 +48,7 @@ std::string Fold(const std::string& lead, const std::string& text, size_t width)
 }
 
 std::string TimeLead(const Incident& incident, int64_t at_ns) {
-  return incident.has_times ? ClockText(incident, at_ns) + "  " : "";
+  return incident.has_times && !incident.events.empty() ? ClockText(incident, at_ns) + "  " : "";
 }
 
 struct Told {
@@ -182,128 +177,234 @@ std::string SourcesText(const Incident& incident, size_t width) {
   return Fold("", text, width);
 }
 
-std::string ReasonsText(const std::set<Reason>& named, size_t width) {
+// Explains the reasons that the text names in brackets.
+std::string ReasonsText(const std::string& told, size_t width) {
   std::string text;
-  for (const Reason reason : named) {
-    const ReasonRow& row = RowOf(reason);
-    text += Fold("  ", fmt::format("[{}] {} {}", row.name, row.meaning, row.remedy), width);
+  for (const ReasonRow& row : Reasons()) {
+    if (told.find(ReasonText(row.reason)) != std::string::npos)
+      text += Fold("  ", fmt::format("[{}] {} {}", row.name, row.meaning, row.remedy), width);
   }
   return text.empty() ? "" : "\nReasons, and what helps\n" + text;
 }
 
-// Tells of the nodes with such a log whose last cluster state is down. "": there are none.
-std::string DownText(const Incident& incident, bool only_warnings) {
-  std::map<size_t, const Event*> states;  // by node
-  for (const Event& event : incident.events) {
-    if (event.kind == Kind::kClusterUp || event.kind == Kind::kClusterDown)
-      states[event.node] = &event;
+// By Episode::State.
+constexpr std::array<std::string_view, 5> kStateLabels = {"DOWN", "DATA LOST", "NOT KNOWN",
+                                                          "AT RISK", "SERVED"};
+
+// Lines of an episode that stay together.
+struct Piece {
+  std::string text;
+  int rank = 0;  // the summary takes the lowest that fit; 0: never
+};
+
+// The state, the headline, the data, the causes, the steps and the details. A command is never folded.
+std::vector<Piece> PiecesOf(const Incident& incident, const Episode& episode, size_t width) {
+  std::vector<Piece> pieces;
+  const auto add = [&](const std::string& lead, const std::string& text, int rank) {
+    pieces.push_back({text.empty() ? "" : Fold(lead, text, width), rank});
+  };
+  const bool past = episode.state == Episode::State::kPast;
+  add(past ? "" : fmt::format("{}: ", kStateLabels[static_cast<size_t>(episode.state)]),
+      past ? "" : episode.now, 1);
+  add(TimeLead(incident, episode.at_ns), episode.headline,
+      episode.state <= Episode::State::kDataLost ? 8 : 1);
+  add("  Data:  ", episode.data, 4);
+  for (const std::string& cause : episode.causes)
+    add("  Cause: ", cause, &cause == &episode.causes[0] ? 2 : 7);
+  for (const Step& step : episode.steps) {
+    const std::ptrdiff_t index = &step - episode.steps.data();
+    add("  Do:    ", step.text, index == 0 ? 3 : index == 1 ? 6 : 0);
+    if (!step.command.empty()) pieces.back().text += "         " + step.command + "\n";
   }
-  std::vector<size_t> down;
-  int64_t since_ns = INT64_MAX;
-  for (const auto& [node, event] : states) {
-    if (event->kind != Kind::kClusterDown || incident.nodes[node].only_warnings != only_warnings)
-      continue;
-    down.push_back(node);
-    since_ns = std::min(since_ns, event->at_ns);
+  for (const std::string& detail : episode.details) {
+    const bool answers = detail.starts_with("- ");
+    add(answers ? "  - " : "  ", detail.substr(answers ? 2 : 0), 0);
   }
-  if (down.empty()) return "";
-  if (only_warnings) {
-    return fmt::format(
-        "The cluster went down for {} at {}. Whether it is up again is not known from warnings "
-        "alone: CLUSTER INFO would settle it.",
-        NamesText(incident, down), ClockText(incident, since_ns));
-  }
-  return fmt::format(
-      "The last cluster state that {} logged is down, from {} on (commands get CLUSTERDOWN).",
-      NamesText(incident, down), ClockText(incident, since_ns));
+  return pieces;
 }
 
-// Which slots are served, before why and how: what one wants to know first at night.
-std::string EndText(const Incident& incident, const std::vector<Failover>& failovers,
-                    size_t width) {
-  std::string text;
-  for (const std::string& state : SentinelStates(incident)) text += Fold("  ", state, width);
-  std::vector<size_t> open;
-  for (const Failover& failover : LastOfShards(incident, failovers)) {
-    const bool known = failover.outcome != Failover::Outcome::kNotKnown ||
-                       UpAgainAfter(incident, failover) != nullptr;
-    if (known) {
-      text += Fold("  ", StateOf(incident, failover), width);
-    } else if (failover.primary == Incident::kNoNode) {
-      text += Fold("  ", StateOf(incident, failover), width);
-    } else if (failover.seen_again_ns == Failover::kNever) {
-      open.push_back(failover.primary);
+// Returns the first lines: as much of the worst episode as fits, and the states of the next two. Empties the pieces that it takes.
+std::string TakeSummary(const Episodes& episodes, std::vector<std::vector<Piece>>& pieces) {
+  constexpr int kOthersRank = 5, kRanks = 9;
+  std::vector<size_t> order;
+  for (size_t i = episodes.size(); i-- > 0;) order.push_back(i);
+  std::ranges::stable_sort(order, {}, [&](size_t i) {
+    const Episode& one = episodes[i];
+    return std::tuple(one.state,
+                      one.failover && !one.failover->failed && !one.failover->is_takeover(),
+                      one.causes.empty());
+  });
+  std::vector<Piece*> shown;
+  for (size_t at = 0; at < std::min<size_t>(order.size(), 3); ++at) {
+    shown.push_back(&pieces[order[at]][0]);
+    if (at > 0) shown.back()->rank = kOthersRank;
+  }
+  for (size_t i = 1; i < pieces[order[0]].size(); ++i) shown.push_back(&pieces[order[0]][i]);
+  // One line may have to count the other states.
+  auto room = static_cast<std::ptrdiff_t>(Telling::kSummaryLines) - (episodes.size() > 1 ? 1 : 0);
+  std::set<const Piece*> taken;
+  for (int rank = 1; rank < kRanks; ++rank) {
+    for (const Piece* piece : shown) {
+      const std::ptrdiff_t lines = std::ranges::count(piece->text, '\n');
+      if (piece->rank != rank || (lines > room && rank > 1)) continue;
+      room -= lines;
+      taken.insert(piece);
     }
   }
-  if (!open.empty()) {
-    text += Fold("  ",
-                 fmt::format("The slots of {}: not known whether they have a primary.",
-                             NamesText(incident, open)),
-                 width);
+  std::string text, more;
+  for (Piece* piece : shown) text += taken.contains(piece) ? std::exchange(piece->text, "") : "";
+  std::map<Episode::State, size_t> counts;
+  for (const size_t i : order) {
+    if (!pieces[i][0].text.empty()) ++counts[episodes[i].state];
   }
-  for (const ListedOutage& outage : ListedOutages(incident, failovers)) {
-    text += Fold("  ", outage.state, width);
-    for (const std::string& reason : outage.reasons) text += Fold("  - ", reason, width);
-  }
-  for (const bool only_warnings : {false, true}) {
-    const std::string down = DownText(incident, only_warnings);
-    if (!down.empty()) text += Fold("  ", down, width);
-  }
-  return text.empty() ? "" : "\nAt the end of the logs\n" + text;
+  for (const auto& [state, count] : counts)
+    more += fmt::format("{} {} {}", more.empty() ? "More below:" : ",", count,
+                        kStateLabels[static_cast<size_t>(state)]);
+  return text + (more.empty() ? "" : more + ".\n");
 }
+
+// ---- JSON: failover.md describes the fields; they are only ever added to ----
+
+// By Episode::State, Failover::Outcome, and Claim from kNoData on.
+constexpr std::array kJsonStates = {"down", "data_lost", "not_known", "at_risk", "served", "past"};
+constexpr std::array kJsonOutcomes = {"not_known", "took_over", "likely_took_over", "returned",
+                                      "no_takeover"};
+constexpr std::array kJsonData = {"none", "all", "old", "lacks_writes", "recent"};
+
+std::string TextOrNull(std::string_view text) { return text.empty() ? "null" : JsonText(text); }
+
+template <typename Items, typename Write>
+std::string JsonArray(const Items& items, Write write, std::string_view indent = "") {
+  std::string text;
+  for (const auto& item : items)
+    text += fmt::format("{}{}{}", text.empty() ? "" : ",", indent, write(item));
+  return "[" + text + "]";
+}
+
+struct IncidentJson {
+  const Incident& incident;
+
+  std::string Time(int64_t at_ns) const {
+    if (!incident.has_times || at_ns == Failover::kNever || incident.events.empty()) return "null";
+    const int64_t local_ns = at_ns + incident.zone_s.value_or(0) * 1'000'000'000;
+    return JsonText((incident.has_dates ? ShownDateText(local_ns) + " " : "") +
+                    TimeOfDayText(local_ns));
+  }
+  std::string Name(size_t node) const {
+    return node == Incident::kNoNode ? "null" : JsonText(incident.nodes[node].name);
+  }
+
+  std::string Of(const Evidence& found) const {
+    return fmt::format(R"({{"rule":"{}","time":{},"node":{},"line":{}}})", found.rule,
+                       Time(found.at_ns), Name(found.line ? found.line->node : found.node),
+                       TextOrNull(found.line ? found.line->line : ""));
+  }
+
+  std::string Of(const Failover& one) const {
+    const bool timed = one.has_outage() && one.end_known && incident.has_times;
+    return fmt::format(
+        R"({{"outcome":"{}","primary":{},"primary_proved":{},"winner":{},"requested":{},"served":{},)"
+        R"("outage_ms":{},"outage_exact":{},"data":"{}","evidence":{}}})",
+        kJsonOutcomes[static_cast<size_t>(one.outcome)],
+        TextOrNull(OldPrimaryText(incident, one, "")),
+        one.primary != Incident::kNoNode && !one.guessed, Name(one.winner), one.requested,
+        Time(one.served_ns),
+        timed ? std::to_string((one.served_ns - one.outage_ns()) / 1'000'000) : "null",
+        timed && one.begin_known,
+        one.data
+            ? kJsonData[static_cast<size_t>(one.data->claim) - static_cast<size_t>(Claim::kNoData)]
+            : "not_known",
+        JsonArray(
+            one.evidence, [this](const Evidence& found) { return Of(found); }, "\n    "));
+  }
+
+  std::string Of(const Episode& one) const {
+    const auto step_of = [](const Step& step) {
+      return fmt::format(R"({{"text":{},"command":{}}})", JsonText(step.text),
+                         TextOrNull(step.command));
+    };
+    return fmt::format(
+        R"({{"time":{},"state":"{}","now":{},"headline":{},"data":{},"causes":{},"steps":{},"details":{},"failover":{}}})",
+        Time(one.at_ns), kJsonStates[static_cast<size_t>(one.state)], TextOrNull(one.now),
+        TextOrNull(one.headline), TextOrNull(one.data), JsonArray(one.causes, JsonText),
+        JsonArray(one.steps, step_of), JsonArray(one.details, JsonText),
+        one.failover ? Of(*one.failover) : "null");
+  }
+};
 
 }  // namespace
 
-std::string TellIncident(const Incident& incident, const TellingOptions& options) {
-  std::vector<Failover> failovers = FindFailovers(incident);
-  std::erase_if(failovers, [&options](const Failover& failover) {
-    return failover.from_ns() > options.to_ns || failover.served_ns < options.from_ns;
+Telling::Telling(const Incident& incident, const TellingOptions& options)
+    : incident_(incident),
+      options_(options),
+      roles_(incident),
+      failovers_(FindFailovers(incident)) {
+  const std::vector<const Failover*> last = LastOfShards(incident, failovers_, options.to_ns);
+  for (const Failover& one : failovers_)
+    episodes_.push_back(EpisodeOf(incident, roles_, one, std::ranges::count(last, &one) > 0));
+  AddSentinels(incident, roles_, episodes_);
+  AddTroubles(incident, roles_, episodes_);
+  AddSyncEpisodes(incident, options.to_ns, episodes_);
+  std::erase_if(episodes_, [&options](const Episode& one) {
+    const bool lasts =
+        one.state != Episode::State::kDataLost && one.state < Episode::State::kServed;
+    const int64_t end_ns = one.failover ? one.failover->served_ns : one.at_ns;
+    return one.at_ns > options.to_ns || (end_ns < options.from_ns && !lasts);
   });
-  std::vector<SentinelAnswer> sentinels = SentinelAnswers(incident);
-  if (failovers.empty() && sentinels.empty()) sentinels = LostPrimaries(incident);
-  if (failovers.empty() && sentinels.empty()) sentinels = UnconfirmedFailures(incident);
-  for (SentinelAnswer& restart : RestartedPrimaries(incident, failovers)) {
-    sentinels.push_back(std::move(restart));
-  }
-  std::erase_if(sentinels,
-                [&options](const SentinelAnswer& answer) { return answer.at_ns > options.to_ns; });
-  std::ranges::stable_sort(sentinels, {}, &SentinelAnswer::at_ns);
-  std::string text = SourcesText(incident, options.width) + ClocksText(incident, options.width);
-  text += EndText(incident, failovers, options.width) + "\n";
-  if (failovers.empty() && sentinels.empty() && ListedOutages(incident, failovers).empty()) {
-    text +=
-        Fold("", "These logs do not show a primary that failed or was replaced.", options.width);
-  }
-  const RoleBook roles(incident);
-  std::set<Reason> named;
-  for (const Failover& failover : failovers) {
-    text +=
-        Fold(TimeLead(incident, failover.from_ns()), HeadlineOf(incident, failover), options.width);
-    for (const std::string& remark : RemarksOn(incident, failover, failovers)) {
-      text += Fold("  ", remark, options.width);
+  std::ranges::stable_sort(episodes_, {}, &Episode::at_ns);
+}
+
+Episode::State Telling::state() const {
+  if (episodes_.empty()) return Episode::State::kPast;
+  return std::ranges::min_element(episodes_, {}, &Episode::state)->state;
+}
+
+std::string Telling::Text() const {
+  const size_t width = options_.width;
+  std::vector<std::vector<Piece>> pieces;
+  for (const Episode& episode : episodes_) pieces.push_back(PiecesOf(incident_, episode, width));
+  std::string text = episodes_.empty()
+                         ? "These logs do not show a primary that failed or was replaced.\n"
+                         : TakeSummary(episodes_, pieces);
+  constexpr std::string_view kNoMajority = "  Cause: No majority";
+  std::string rest;
+  for (size_t i = 0; i < episodes_.size(); ++i) {
+    std::string lines;
+    for (const Piece& piece : pieces[i]) {
+      // The shards that lack a majority lack the same one.
+      const bool said = episodes_[i].state == Episode::State::kDown &&
+                        piece.text.starts_with(kNoMajority) &&
+                        (text + rest + lines).find(kNoMajority) != std::string::npos;
+      if (!said) lines += piece.text;
     }
-    for (const ReplicaAnswer& answer : AnswersOf(incident, roles, failover)) {
-      text += Fold("  ", answer.question, options.width);
-      named.insert(answer.named.begin(), answer.named.end());
-      for (const std::string& reason : answer.reasons) {
-        text += Fold("  - ", reason, options.width);
-      }
+    // What is left of an episode needs its first line again.
+    if (lines.starts_with("  ") && episodes_.size() > 1) {
+      lines =
+          Fold(TimeLead(incident_, episodes_[i].at_ns),
+               episodes_[i].headline.empty() ? episodes_[i].now : episodes_[i].headline, width) +
+          lines;
     }
-    const std::vector<std::string> advice = AdviceOf(incident, failover);
-    if (!advice.empty()) text += "  What helps\n";
-    for (const std::string& line : advice) text += Fold("  - ", line, options.width);
+    rest += lines;
   }
-  for (const SentinelAnswer& answer : sentinels) {
-    text += Fold(TimeLead(incident, answer.at_ns), answer.headline, options.width);
-    for (const std::string& reason : answer.reasons) text += Fold("  - ", reason, options.width);
-  }
-  for (const SyncFinding& answer : SyncAnswers(incident, options.from_ns, options.to_ns)) {
-    text += Fold(TimeLead(incident, answer.at_ns), answer.text, options.width);
-    if (!answer.advice.empty()) text += Fold("  - ", std::string(answer.advice), options.width);
-  }
-  text += ReasonsText(named, options.width);
-  if (incident.events.empty()) return text;
-  return text + "\nWhat happened\n" + StoryText(incident, roles, options);
+  if (!rest.empty()) text += "\nIn detail\n" + rest;
+  text += ReasonsText(text, width) + "\n" + SourcesText(incident_, width) +
+          ClocksText(incident_, width);
+  if (incident_.events.empty()) return text;
+  return text + "\nWhat happened\n" + StoryText(incident_, roles_, options_);
+}
+
+std::string Telling::Json() const {
+  const IncidentJson json{incident_};
+  const auto node_of = [](const Incident::Node& node) {
+    return fmt::format(R"({{"name":{},"id":{},"address":{},"has_log":{},"clock_ahead_ms":{}}})",
+                       JsonText(node.name), TextOrNull(node.id), TextOrNull(node.address),
+                       !node.sources.empty(), node.clock_ahead_ns / 1'000'000);
+  };
+  return fmt::format("{{\"state\":\"{}\",\"logs_end\":{},\n\"nodes\":{},\n\"episodes\":{}}}\n",
+                     kJsonStates[static_cast<size_t>(state())], json.Time(incident_.end_ns),
+                     JsonArray(incident_.nodes, node_of, "\n  "),
+                     JsonArray(
+                         episodes_, [&json](const Episode& one) { return json.Of(one); }, "\n  "));
 }
 
 std::optional<int64_t> ShownTime(const Incident& incident, std::string_view text) {

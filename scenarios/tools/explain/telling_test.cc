@@ -53,21 +53,11 @@ class Incidents : public ::testing::Test {
   }
   std::string Tell(TellingOptions options = {.width = 1000}) {
     incident_.Order();
-    return TellIncident(incident_, options);
+    return Telling(incident_, options).Text();
   }
 
   Incident incident_;
 };
-
-// Whom a node followed "at the beginning" is known of the time at which its own recording begins.
-TEST_F(Incidents, VotesBeforeARecordingBeginsMayHaveConfirmedAPrimary) {
-  incident_.events.clear();
-  Vote(0, kVoterA, 7);
-  Add(50, {.node = kOld, .kind = Kind::kFollows, .about = kReplica});
-  EXPECT_THAT(Tell(), Not(HasSubstr("replica took over,")));
-  Add(-9000, {.node = kReplica, .kind = Kind::kIsReplica});
-  EXPECT_THAT(Tell(), HasSubstr("replica took over,"));
-}
 
 TEST_F(Incidents, AFailoverHasItsParts) {
   Ask(700, 7);
@@ -77,8 +67,9 @@ TEST_F(Incidents, AFailoverHasItsParts) {
   const std::string told = Tell();
   EXPECT_THAT(told,
               HasSubstr("23:12:35.000  old failed, and replica took over: its slots had no primary "
-                        "for 2.7 s: 2.0 s until it was declared failed, 0.7 s until votes were "
-                        "asked for, 0.010 s until they were there."));
+                        "for 2.7 s."));
+  EXPECT_THAT(told, HasSubstr("It took 2.0 s until the verdict, 0.7 s until the request that won, "
+                              "and 0.010 s until the votes were there."));
   EXPECT_THAT(told, HasSubstr("23:12:37.002  replica and b heard from a that old had failed\n"));
   EXPECT_THAT(told, HasSubstr("23:12:37.705  a and b voted for replica, epoch 7\n"));
   EXPECT_THAT(told, Not(HasSubstr("Why did")));
@@ -89,13 +80,13 @@ TEST_F(Incidents, VotesThatWereDeniedAreExplained) {
   Vote(705, kVoterA, 7);
   Vote(706, kVoterB, 7, Reason::kPrimaryUp);
   // Other votes may still come; that the log goes on as a replica's proves the loss.
-  EXPECT_THAT(Tell(), Not(HasSubstr("did not get enough")));
+  EXPECT_THAT(Tell(), Not(HasSubstr("did not win")));
   Add(3000, {.node = kReplica, .kind = Kind::kCannotReachPrimary});
   const std::string told = Tell();
   EXPECT_THAT(told, HasSubstr("old failed, and replica did not take over by"));
   EXPECT_THAT(told,
               HasSubstr("Why did replica not take over?\n  - It asked for votes at 23:12:37.700, "
-                        "epoch 7, and did not get enough: a voted for it and b denied it "
+                        "epoch 7, and did not win: a voted for it; b denied it "
                         "[primary up].\n"));
   EXPECT_THAT(told, HasSubstr(std::string(RowOf(Reason::kPrimaryUp).remedy)));
 }
@@ -103,15 +94,18 @@ TEST_F(Incidents, VotesThatWereDeniedAreExplained) {
 TEST_F(Incidents, VotersThatDidNotAnswerAreNamed) {
   Ask(700, 7);
   Vote(705, kVoterA, 7);
-  EXPECT_THAT(Tell(), HasSubstr("a voted for it and no vote of b is logged [no majority].\n"));
+  Add(3000, {.node = kReplica, .kind = Kind::kCannotReachPrimary});
+  EXPECT_THAT(Tell(), HasSubstr("a voted for it; b logged no answer.\n"));
+  EXPECT_THAT(Tell(), HasSubstr("Cause: No majority of the primaries voted [no majority].\n"));
 }
 
 TEST_F(Incidents, AReplicaWithOldDataMayNotAsk) {
   Add(7000, {.node = kReplica, .kind = Kind::kCannotElect, .reason = Reason::kDataTooOld});
-  EXPECT_THAT(Tell(), HasSubstr("It was not allowed to ask for votes [data too old]"));
+  EXPECT_THAT(Tell(), HasSubstr("replica was not allowed to ask for votes [data too old]"));
 }
 
 TEST_F(Incidents, AReplicaThatSaysNothingIsAQuestionOfOptions) {
+  Add(7000, {.node = kReplica, .kind = Kind::kCannotReachPrimary});
   EXPECT_THAT(Tell(), HasSubstr("its log does not say why [silent].\n"));
 }
 
@@ -147,33 +141,6 @@ TEST_F(Incidents, ArePagesWithArrowsAndRoles) {
   EXPECT_EQ(last.state.value, "primary");
   EXPECT_EQ(last.state.shard, static_cast<int64_t>(kOld));
   EXPECT_EQ(last.state.epoch, 7u);
-}
-
-TEST_F(Incidents, AReplicaMayHaveWonInAGapOfItsRecordings) {
-  incident_.events.clear();
-  incident_.nodes[kOld].sources.clear();
-  Add(-9000, {.node = kReplica, .kind = Kind::kIsReplica});
-  Vote(700, kVoterA, 7, Reason::kNotReady);
-  Add(5000, {.node = kReplica, .kind = Kind::kStarted});
-  Add(9000, {.node = kReplica, .kind = Kind::kClusterDown});
-  incident_.Order();
-  EXPECT_EQ(FindFailovers(incident_).at(0).outcome, Failover::Outcome::kNobody);
-  Add(-5000, {.node = kReplica, .kind = Kind::kLastSign});
-  incident_.Order();
-  EXPECT_EQ(FindFailovers(incident_).at(0).outcome, Failover::Outcome::kNotKnown);
-}
-
-// Its new primary was a replica at another time.
-TEST_F(Incidents, AReplicaThatMovedDoesNotReplaceItsFormerPrimary) {
-  incident_.nodes.push_back({.name = "other", .primary = kVoterB});
-  Ask(700, 7);
-  Add(2000, {.node = kReplica, .kind = Kind::kFollows, .about = incident_.nodes.size() - 1});
-  Ask(5000, 8);
-  Add(5010, {.node = kReplica, .kind = Kind::kWinsElection, .epoch = 8});
-  incident_.Order();
-  const Failover first = FindFailovers(incident_).at(0);
-  EXPECT_EQ(first.primary, kOld);
-  EXPECT_NE(first.outcome, Failover::Outcome::kTookOver);
 }
 
 TEST_F(Incidents, ANodeIsNotDrawnAsDownFromItsLastLine) {

@@ -137,6 +137,7 @@ TrueRun PlayTrueRun(const Scenario& scenario, const ServerFactory& servers, uint
   RunResult result =
       RunScenario(scenario, copied, {.seed = seed, .log = hear, .timeline = &timeline});
   TrueRun run;
+  run.seed = seed;
   run.failed_check = std::move(result.failed_check);
   run.message = std::move(result.message);
   for (size_t lane = 0; lane < timeline.lanes().size(); ++lane) {

@@ -24,7 +24,9 @@ class TruthCommand {
  private:
   std::vector<std::string> paths_;
   std::string keep_;
+  std::string save_;
   uint32_t cuts_ = 1;
+  bool rules_ = false;
 };
 
 }  // namespace norn::scenarios

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <set>
 #include <utility>
 
 #include "scenarios/tools/explain/clocks.h"
@@ -386,18 +387,46 @@ class TruthJudge {
   bool by_machine_ = false;
 };
 
+// Returns all that is said of the failovers.
+std::string Signature(const std::vector<Failover>& failovers) {
+  std::string text;
+  for (const Failover& one : failovers) {
+    text += fmt::format("{} {} {} {} {} {} {} {} {} {} {} {} {} {} [{}] [{}] {}",
+                        static_cast<int>(one.outcome), one.primary, one.winner, one.guessed,
+                        one.manual, one.failed, one.never_replaced, one.begin_known, one.end_known,
+                        one.lost_ns, one.outage_ns(), one.served_ns, one.until_ns,
+                        one.seen_again_ns, fmt::join(one.replicas, " "),
+                        fmt::join(std::set(one.unsure.begin(), one.unsure.end()), " "),
+                        one.data ? one.data->text : "");
+    text += one.lost_data() ? " lost data" : "";
+    for (const Attempt& attempt : one.attempts) text += attempt.lost ? " lost" : " asked";
+    for (const Evidence& cause : one.causes) text += cause.text;
+  }
+  return text;
+}
+
+void JudgeIncident(const TrueRun& run, const Incident& incident, bool whole, TruthVerdict& verdict,
+                   RuleCounts* rules) {
+  JudgeFailovers(run, incident, FindFailovers(incident), whole, verdict);
+  const auto is_false = [&](const std::vector<Failover>& failovers) {
+    TruthVerdict other;
+    JudgeFailovers(run, incident, failovers, whole, other);
+    return other.false_statements.size() > verdict.false_statements.size();
+  };
+  if (rules != nullptr) CountRules(incident, is_false, *rules);
+}
+
 TruthVerdict JudgeLogs(const TrueRun& run, const RunLogs& logs, const LogVariant& variant,
-                       Prng& random) {
+                       Prng& random, RuleCounts* rules) {
   TruthVerdict verdict{.variant = variant.Name(), .files = logs.Files(variant, random)};
   std::vector<std::string> unread;
   Incident incident = IncidentFromLogs(verdict.files, &unread);
   AlignClocks(incident);
-  JudgeFailovers(run, incident, FindFailovers(incident),
-                 variant.missing == LogVariant::Missing::kNothing, verdict);
+  JudgeIncident(run, incident, variant.missing == LogVariant::Missing::kNothing, verdict, rules);
   return verdict;
 }
 
-TruthVerdict JudgeRecorded(const TrueRun& run, bool whole, Prng& random) {
+TruthVerdict JudgeRecorded(const TrueRun& run, bool whole, Prng& random, RuleCounts* rules) {
   TruthVerdict verdict{.variant = whole ? "recordings-whole" : "recordings-some-nodes"};
   RecordedIncident recorded;
   for (const TrueRun::Node& node : run.nodes) {
@@ -410,12 +439,28 @@ TruthVerdict JudgeRecorded(const TrueRun& run, bool whole, Prng& random) {
   Incident incident = IncidentFromLogs({}, nullptr, recorded.TakeSources());
   recorded.AddMessages(incident);
   AlignClocks(incident);
+  recorded.AddLosses(incident);
   // A crash or a lost disk takes recordings with it, so no set of them has to tell each promotion.
-  JudgeFailovers(run, incident, FindFailovers(incident), false, verdict);
+  JudgeIncident(run, incident, false, verdict, rules);
   return verdict;
 }
 
 }  // namespace
+
+void CountRules(const Incident& incident,
+                const std::function<bool(const std::vector<Failover>&)>& is_false,
+                RuleCounts& counts) {
+  RuleUse all;
+  const std::string answer = Signature(FindFailovers(incident, &all));
+  for (const std::string_view rule : all.held) {
+    RuleUse use{.left_out = rule};
+    const std::vector<Failover> without = FindFailovers(incident, &use);
+    ++counts[rule].holds;
+    if (Signature(without) == answer) continue;
+    ++counts[rule].decides;
+    counts[rule].prevents += is_false && is_false(without) ? 1 : 0;
+  }
+}
 
 void JudgeFailovers(const TrueRun& run, const Incident& incident,
                     const std::vector<Failover>& failovers, bool whole, TruthVerdict& verdict) {
@@ -424,11 +469,11 @@ void JudgeFailovers(const TrueRun& run, const Incident& incident,
   for (const Failover& failover : failovers) judge.Judge(failover);
   if (!whole) return;
   judge.JudgeOmissions();
-  for (const Failover& last : LastOfShards(incident, failovers)) judge.JudgeEnd(last);
+  for (const Failover* last : LastOfShards(incident, failovers)) judge.JudgeEnd(*last);
 }
 
 std::vector<TruthVerdict> JudgeExplanations(const TrueRun& run, const RunLogs& logs, uint64_t seed,
-                                            uint32_t cut) {
+                                            uint32_t cut, RuleCounts* rules) {
   using Missing = LogVariant::Missing;
   Prng random(seed + (uint64_t{cut} << 32));
   std::vector<TruthVerdict> verdicts;
@@ -437,11 +482,12 @@ std::vector<TruthVerdict> JudgeExplanations(const TrueRun& run, const RunLogs& l
                                   Missing::kEnds, Missing::kLines}) {
       if (cut > 0 && missing == Missing::kNothing) continue;
       const LogVariant variant{release, missing, random.OneIn(2)};
-      verdicts.push_back(JudgeLogs(run, logs, variant, random));
+      verdicts.push_back(JudgeLogs(run, logs, variant, random, rules));
     }
   }
   if (run.wrong_clocks || cut > 0) return verdicts;
-  for (const bool whole : {true, false}) verdicts.push_back(JudgeRecorded(run, whole, random));
+  for (const bool whole : {true, false})
+    verdicts.push_back(JudgeRecorded(run, whole, random, rules));
   return verdicts;
 }
 

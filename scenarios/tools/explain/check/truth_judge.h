@@ -3,6 +3,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -13,6 +15,17 @@
 #include "scenarios/tools/explain/log_incident.h"
 
 namespace norn::scenarios {
+
+// Of a rule, in how many explanations: it found something; the answer differs without it; a false statement is made without it.
+struct RuleCount {
+  size_t holds = 0, decides = 0, prevents = 0;
+};
+using RuleCounts = std::map<std::string_view, RuleCount>;
+
+// Explains the incident again without each rule that finds something. `is_false` judges an answer; it may be empty.
+void CountRules(const Incident& incident,
+                const std::function<bool(const std::vector<Failover>&)>& is_false,
+                RuleCounts& counts);
 
 struct TruthVerdict {
   std::string variant;
@@ -29,6 +42,6 @@ void JudgeFailovers(const TrueRun& run, const Incident& incident,
 // Explains the run's logs in each variant (run_logs.h), and its recordings. The seed and the cut decide what is missing. Cuts after
 // the first, 0, are only of incomplete logs.
 std::vector<TruthVerdict> JudgeExplanations(const TrueRun& run, const RunLogs& logs, uint64_t seed,
-                                            uint32_t cut);
+                                            uint32_t cut, RuleCounts* rules = nullptr);
 
 }  // namespace norn::scenarios

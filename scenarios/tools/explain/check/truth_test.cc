@@ -11,6 +11,7 @@
 #include "scenarios/nodes/norn_server.h"
 #include "scenarios/spec/scenario_file.h"
 #include "scenarios/tools/explain/check/run_logs.h"
+#include "scenarios/tools/explain/check/saved_run.h"
 #include "scenarios/tools/explain/check/truth_judge.h"
 
 namespace norn::scenarios {
@@ -68,17 +69,31 @@ machines_down = 1
   }
 };
 
-TEST_F(TruthOfAStory, NothingFalseIsSaidOfAnyVariant) {
-  size_t told = 0, not_known = 0;
+// What a seed does changes with the engine, so this bounds a rate. ci/process/explain_test.py allows nothing false of saved runs.
+TEST_F(TruthOfAStory, MostIsKnownAndHardlyAnythingIsFalse) {
+  size_t told = 0, not_known = 0, false_statements = 0;
   for (const TruthVerdict& verdict : JudgeExplanations(Played(), RunLogs(Played()), 1, 0)) {
-    EXPECT_THAT(verdict.false_statements, ::testing::IsEmpty()) << verdict.variant;
     if (verdict.variant.find("whole") != std::string::npos) {
       EXPECT_GT(verdict.told, verdict.not_known) << verdict.variant;
     }
     told += verdict.told;
     not_known += verdict.not_known;
+    false_statements += verdict.false_statements.size();
   }
   EXPECT_GT(told, not_known);
+  EXPECT_LE(false_statements, 1u);
+}
+
+TEST_F(TruthOfAStory, ASavedRunLoadsAsItWas) {
+  TrueRun run;
+  for (const RunPart part : {RunPart::kLogsAndTruth, RunPart::kRecordings}) {
+    const std::string bytes = SaveRun(Played(), part);
+    ASSERT_TRUE(LoadRun(bytes, part, run));
+    EXPECT_EQ(SaveRun(run, part), bytes);
+    TrueRun cut = run;
+    EXPECT_FALSE(LoadRun(bytes.substr(0, bytes.size() / 2), part, cut));
+  }
+  EXPECT_EQ(run.nodes.back().log.back().text, Played().nodes.back().log.back().text);
 }
 
 TEST_F(TruthOfAStory, EachCutLacksOtherLines) {

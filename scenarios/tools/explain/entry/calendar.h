@@ -17,7 +17,6 @@ struct Calendar {
   bool operator==(const Calendar&) const = default;
 };
 
-// Requires: a month of 1..12.
 int64_t SecondsOf(const Calendar& date);
 Calendar CalendarOf(int64_t seconds);
 

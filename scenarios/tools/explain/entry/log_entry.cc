@@ -1,12 +1,13 @@
 #include "scenarios/tools/explain/entry/log_entry.h"
 
+#include <rapidjson/document.h>
+
 #include <algorithm>
 #include <array>
 #include <cctype>
 #include <utility>
 
 #include "scenarios/tools/explain/entry/calendar.h"
-#include "scenarios/tools/explain/entry/json_fields.h"
 
 namespace norn::scenarios {
 namespace {
@@ -199,13 +200,26 @@ std::string LabelStream(std::string_view prefix) {
   return is_name ? std::string(label) : "";
 }
 
+// Returns the name before a bar: its first word that is no part of a date, as "Tue, 03 Mar 2026 02:10:00 GMT".
+std::string BarStream(std::string_view prefix) {
+  const bool dated = std::ranges::count(prefix, ':') >= 2 && prefix.find("::") == prefix.npos;
+  while (!prefix.empty()) {
+    const std::string_view word = prefix.substr(0, prefix.find(' '));
+    prefix.remove_prefix(std::min(word.size() + 1, prefix.size()));
+    const std::string_view head = word.substr(0, word.find(','));
+    const bool of_date =
+        word.find_first_not_of("0123456789-+/:.,TZ[]") == word.npos || MonthOf(head) != 0 ||
+        (head.size() == 3 &&
+         std::string_view("Mon Tue Wed Thu Fri Sat Sun GMT UTC").find(head) != head.npos);
+    if (!word.empty() && !(dated && of_date)) return std::string(word);
+  }
+  return "";
+}
+
 // "redis-1  | " of docker compose, "[pod/redis-0/redis] " of kubectl, "Nov 20 10:12:14 host redis[4711]: " of syslog and journald.
 std::string StreamOf(std::string_view prefix) {
   const size_t bar = prefix.find('|');
-  if (bar != std::string_view::npos) {
-    const std::string_view name = prefix.substr(0, prefix.find(' '));
-    return std::string(name.substr(0, bar));
-  }
+  if (bar != std::string_view::npos) return BarStream(prefix.substr(0, bar));
   if (prefix.starts_with("[pod/")) {
     const std::string_view pod = prefix.substr(5);
     return std::string(pod.substr(0, pod.find_first_of("/]")));
@@ -357,6 +371,21 @@ std::optional<LogEntry> Syslog(std::string_view line) {
   return entry;
 }
 
+// "12.000345 node1 Ready" of `norn-sim run --log`: seconds since the world began, and the node.
+std::optional<LogEntry> Simulated(std::string_view line) {
+  const std::optional<int64_t> seconds = TakeNumber(line, 7);
+  if (!seconds || !Take(line, ".") || line.find(' ') != 6) return std::nullopt;
+  const std::optional<int64_t> micros = TakeNumber(line, 6);
+  const size_t end = line.find(' ', 1);
+  if (!micros || !line.starts_with(' ') || end == line.npos) return std::nullopt;
+  return LogEntry{.stream = std::string(line.substr(1, end - 1)),
+                  .at_ns = (SecondsOf({.year = kNoYear}) + *seconds) * kSecondNs + *micros * 1000,
+                  .zone_s = std::nullopt,
+                  .no_year = true,
+                  .no_date = true,
+                  .message = std::string(line.substr(end + 1))};
+}
+
 std::optional<LogEntry> Legacy(std::string_view line) {
   for (size_t at = line.find(':'); at != std::string_view::npos; at = line.find(':', at + 1)) {
     if (std::optional<LogEntry> entry = LegacyAt(line, at)) return entry;
@@ -418,25 +447,33 @@ std::optional<LogEntry> Logfmt(std::string_view line) {
 std::optional<LogEntry> Json(std::string_view line) {
   const size_t begin = line.find('{');
   if (begin == std::string_view::npos || !line.ends_with("}")) return std::nullopt;
-  const JsonFields fields(line.substr(begin));
-  const auto message = fields.Find("message");
-  const auto time = fields.Find("timestamp");
-  const auto pid = fields.Find("pid");
+  rapidjson::Document object;
+  object.Parse<rapidjson::kParseIterativeFlag | rapidjson::kParseNumbersAsStringsFlag>(
+      line.data() + begin, line.size() - begin);
+  if (object.HasParseError()) return std::nullopt;
+  const auto field = [&object](const char* name) -> std::optional<std::string> {
+    const auto found = object.FindMember(name);
+    if (found == object.MemberEnd() || !found->value.IsString()) return std::nullopt;
+    return std::string(found->value.GetString(), found->value.GetStringLength());
+  };
+  const auto message = field("message");
+  const auto time = field("timestamp");
+  const auto pid = field("pid");
   if (message && time && pid) {
-    auto entry = OfFields(*pid, fields.Find("role").value_or(""), *time,
-                          fields.Find("level").value_or(""), *message);
+    auto entry =
+        OfFields(*pid, field("role").value_or(""), *time, field("level").value_or(""), *message);
     if (entry) entry->stream = StreamOf(line.substr(0, begin));
     if (entry) return entry;
   }
-  for (const std::string_view name : {"log", "MESSAGE", "message", "msg"}) {
-    const auto text = fields.Find(name);
+  for (const char* name : {"log", "MESSAGE", "message", "msg"}) {
+    const auto text = field(name);
     if (!text || text->find('{') == 0) continue;
     std::string_view inner = *text;
     while (inner.ends_with('\n') || inner.ends_with('\r')) inner.remove_suffix(1);
     std::optional<LogEntry> entry = ParseLogLine(inner);
     if (!entry) continue;
-    for (const std::string_view who : {"pod_name", "CONTAINER_NAME", "_SYSTEMD_UNIT", "host"}) {
-      if (entry->stream.empty()) entry->stream = fields.Find(who).value_or("");
+    for (const char* who : {"pod_name", "CONTAINER_NAME", "_SYSTEMD_UNIT", "host"}) {
+      if (entry->stream.empty()) entry->stream = field(who).value_or("");
     }
     return entry;
   }
@@ -485,6 +522,7 @@ std::optional<LogEntry> ParseLogLine(std::string_view line) {
   if (std::optional<LogEntry> entry = Legacy(line)) return entry;
   if (std::optional<LogEntry> entry = Bracketed(line)) return entry;
   if (std::optional<LogEntry> entry = Timeless(line)) return entry;
+  if (std::optional<LogEntry> entry = Simulated(line)) return entry;
   return Syslog(line);
 }
 

@@ -7,6 +7,7 @@
 //   I1120 10:12:14.123456  1 *142] 4711:M Ready to accept connections      a wrapper took the time away and left its own
 //   [4711] 20 Nov 10:12:14.123 * Ready to accept connections               Redis for Windows
 //   Nov 20 10:12:14 db1 redis[4711]: Ready to accept connections           syslog-enabled
+//   12.000345 node1 Ready to accept connections                            norn-sim run --log
 //   pid=4711 role=primary timestamp="20 Nov 2026 10:12:14.123" level=notice message="Ready ..."       logfmt, Valkey 8.1 and norn
 //   {"pid":4711,"role":"primary","timestamp":"...","level":"notice","message":"Ready ..."}            json, norn
 //   {"log":"4711:M 20 Nov ... Ready ...\n","stream":"stdout","time":"..."}                            Docker's files
