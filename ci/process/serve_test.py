@@ -44,6 +44,23 @@ def test_a_write_outlives_its_primary(norn, _):
 
 def test_idle(norn):
     norn.order("on del drop-reply")
+
+@pytest.mark.norn(kind="single", port=0)
+def test_no_write(norn):
+    with pytest.raises(AssertionError, match="^no write .* nothing was tested"):
+        norn.check_writes()
+
+@pytest.mark.norn("sentinel")
+def test_positional(norn):
+    pass
+
+def test_the_client_outlives_its_first_node(norn):
+    client = norn.client()
+    assert client.get_node_from_key("stock").port == norn.ports[0]
+    client.incr("stock")
+    for order in ("wait settled", "kill key:stock", "wait settled"):
+        norn.order(order)
+    assert client.incr("stock") == 2
 """
 
 
@@ -154,7 +171,8 @@ class Serve(unittest.TestCase):
                 file.write(KINDS)
             said = self.run_pytest(folder, code=1)
         self.assertIn("no command fired `on del drop-reply`", said)
-        self.assertIn("1 failed, 3 passed", said)
+        self.assertIn("takes only keywords, such as kind=\"sentinel\"; it got 'sentinel'", said)
+        self.assertRegex(said, r"1 failed, 5 passed, .*1 error")
 
     def test_stepped_time_gives_the_same_run_whatever_the_client_waits(self) -> None:
         reports = set()
@@ -177,6 +195,11 @@ class Serve(unittest.TestCase):
     def test_a_program_whose_trap_never_fired_fails(self) -> None:
         said = self.run_example(NORN_SIM, "serve", "--port", "0", "--as", "single", "--run", 'redis-cli -p "$NORN_CONTROL" on set drop-reply', code=1)
         self.assertIn("OK", said)
+
+    def test_check_decides_the_exit_code_of_a_program(self) -> None:
+        for command, code in (("get a", 1), ("incr a", 0)):
+            self.run_example(NORN_SIM, "serve", "--port", "0", "--stepped", "--as", "single", "--run",
+                             f'redis-cli -p "$NORN_PORT" {command} && redis-cli -e -p "$NORN_CONTROL" check', code=code)
 
     def test_example_for_node(self) -> None:
         install_client()

@@ -51,6 +51,29 @@ const OrderRow* Find(std::string_view verb) {
   return row == rows.end() ? nullptr : &*row;
 }
 
+// Why a test has failed, or has shown nothing.
+OrderWords FailuresOfTest(const WriteBook::Fates& fates, uint64_t unknown_max, const Relay& relay) {
+  constexpr size_t kListedMax = 10;
+  OrderWords wrong;
+  for (const WriteBook::Entry& write : fates.lost)
+    wrong.push_back("acknowledged, and lost: " + write.command);
+  for (const WriteBook::Entry& write : fates.twice)
+    wrong.push_back(fmt::format("ran {} times: {}", write.times, write.command));
+  if (const size_t count = wrong.size(); count > kListedMax) {
+    wrong.resize(kListedMax);
+    wrong.push_back(fmt::format("{} more, which `writes` lists", count - kListedMax));
+  }
+  if (fates.unknown > unknown_max) {
+    wrong.push_back(fmt::format(
+        "the fate of {} writes is not known (values above 64 KiB, or scripts that name no key)",
+        fates.unknown));
+  }
+  if (fates.acknowledged == 0)
+    wrong.emplace_back("no write that changed data was acknowledged, so nothing was tested");
+  for (std::string& why : relay.TrapFailures()) wrong.push_back(std::move(why));
+  return wrong;
+}
+
 }  // namespace
 
 // clang-format off
@@ -75,6 +98,7 @@ std::span<const OrderRow> OrderRow::All() {
       {"on", "COMMAND [KEYS] ACTION [ORDER] [then ORDER]...", "a trap for the next command of that name (or: write, any) with a key that matches", &Orders::SetTrap},
       {"traps", "", "those that still wait, and their orders that failed, as JSON", &Orders::ListTraps, true},
       {"writes", "", "acknowledged writes that are lost, and writes that ran twice, as JSON", &Orders::ListWrites, true},
+      {"check", "[unknown COUNT]", "heals, waits, and is an error if a write is lost, ran twice or has an unknown fate, if none was acknowledged, or a trap never fired", &Orders::CheckWrites},
       {"forget", "", "all traps and writes so far", &Orders::Forget},
       {"report", "", "what happened, and when", &Orders::Report, true},
       {"page", "", "the same drawn, in HTML", &Orders::Page, true},
@@ -468,6 +492,24 @@ OrderPending Orders::ListWrites(const Call& /*call*/) {
   return Now(
       {true, fmt::format("{{\"acknowledged\":{},\"unknown\":{},\n \"lost\":{},\n \"twice\":{}}}",
                          fates.acknowledged, fates.unknown, list(fates.lost), list(fates.twice))});
+}
+
+OrderPending Orders::CheckWrites(const Call& call) {
+  std::optional<uint64_t> unknown_max = 0;
+  if (!call.all.empty()) {
+    const bool named = call.all.size() == 2 && Lower(call.all[0]) == "unknown";
+    unknown_max = named ? ParseUint64(call.all[1]) : std::nullopt;
+  }
+  if (!unknown_max) return Fail("write: check, or check unknown 3");
+  Heal({});
+  const OrderPending settled = Wait({{"settled"}, std::nullopt, {}});
+  return [this, settled, most = *unknown_max]() -> std::optional<OrderAnswer> {
+    std::optional<OrderAnswer> answer = settled();
+    if (!answer || !answer->ok) return answer;
+    const Words wrong = FailuresOfTest(cluster_.writes().Judge(), most, cluster_.relay());
+    if (wrong.empty()) return answer;
+    return OrderAnswer{false, fmt::format("{}", fmt::join(wrong, "; "))};
+  };
 }
 
 OrderPending Orders::Forget(const Call& /*call*/) {

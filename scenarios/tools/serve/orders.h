@@ -57,6 +57,7 @@ class Orders {
   OrderPending SetTrap(const Call& call);
   OrderPending ListTraps(const Call& call);
   OrderPending ListWrites(const Call& call);
+  OrderPending CheckWrites(const Call& call);
   OrderPending Forget(const Call& call);
   OrderPending ListNodes(const Call& call);
   OrderPending Report(const Call& call);

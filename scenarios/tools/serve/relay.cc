@@ -280,6 +280,12 @@ bool Relay::CarryOut(Line& line) {
   return true;
 }
 
+std::vector<std::string> Relay::TrapFailures() const {
+  std::vector<std::string> failures = failed_orders_;
+  for (const Trap& trap : traps_) failures.push_back("no command fired `" + trap.said + "`");
+  return failures;
+}
+
 void Relay::ForgetTraps() {
   traps_.clear();
   failed_orders_.clear();

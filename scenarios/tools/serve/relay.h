@@ -114,6 +114,8 @@ class Relay {
   void Set(Trap trap) { traps_.push_back(std::move(trap)); }
   const std::vector<Trap>& traps() const { return traps_; }  // that have not fired
   const std::vector<std::string>& failed_orders() const { return failed_orders_; }
+  // Traps that have not fired, and orders of traps that failed: a test whose fault never came has shown nothing.
+  std::vector<std::string> TrapFailures() const;
   void ForgetTraps();
 
  private:

@@ -99,6 +99,33 @@ TEST(Stepped, TimeMovesWhileAClientWaitsOrIsTurnedAway) {
   EXPECT_GE(room.cluster().now() - killed, Relay::kRefusalCosts);
 }
 
+TEST(CheckOrder, PassesOnlyIfSomethingWasTestedAndNothingIsWrong) {
+  SteppedRoom room(Offer::kSingle);
+  EXPECT_EQ(room.Ask(0, "DEL a\r\n"), ":0\r\n");
+  EXPECT_THAT(room.Order("check"), HasSubstr("nothing was tested"));
+  EXPECT_EQ(room.Ask(0, "INCR a\r\n"), ":1\r\n");
+  EXPECT_EQ(room.Order("check"), "OK");
+  EXPECT_THAT(room.Order("check all"), StartsWith("write: check"));
+  room.Order("on incr drop-reply");
+  EXPECT_EQ(room.Order("check"), "no command fired `on incr drop-reply`");
+  EXPECT_EQ(room.Ask(0, "INCR a\r\n"), "<closed>");
+  EXPECT_EQ(room.Ask(0, "INCR a\r\n"), ":3\r\n");
+  EXPECT_EQ(room.Order("check"), "ran 2 times: INCR a");
+  room.Order("kill 7000");
+  EXPECT_THAT(room.Order("check"), StartsWith("acknowledged, and lost: INCR a"));
+}
+
+TEST(CheckOrder, ARepetitionThatChangesNothingAcknowledgesTheWrite) {
+  SteppedRoom room(Offer::kSingle);
+  room.Order("on set drop-reply");
+  EXPECT_EQ(room.Ask(0, "SET a 1\r\n"), "<closed>");
+  EXPECT_THAT(room.Order("check"), HasSubstr("nothing was tested"));
+  EXPECT_EQ(room.Ask(0, "SET a 1\r\n"), "+OK\r\n");
+  EXPECT_EQ(room.Order("check"), "OK");
+  room.Order("kill 7000");
+  EXPECT_EQ(room.Order("check"), "acknowledged, and lost: SET a 1");
+}
+
 TEST(Traps, ARepeatedWriteWhoseReplyWasDroppedRanTwice) {
   SteppedRoom room;
   EXPECT_EQ(

@@ -157,13 +157,10 @@ void ServeStepped(ServedCluster& cluster, Doors& doors, const std::function<bool
   }
 }
 
-// A test whose fault never came has shown nothing.
 bool AllTrapsWorked(const Relay& relay) {
-  for (const Trap& trap : relay.traps())
-    fmt::print(stderr, "norn-sim serve: no command fired `{}`\n", trap.said);
-  for (const std::string& why : relay.failed_orders())
-    fmt::print(stderr, "norn-sim serve: {}\n", why);
-  return relay.traps().empty() && relay.failed_orders().empty();
+  const std::vector<std::string> failures = relay.TrapFailures();
+  for (const std::string& why : failures) fmt::print(stderr, "norn-sim serve: {}\n", why);
+  return failures.empty();
 }
 
 }  // namespace

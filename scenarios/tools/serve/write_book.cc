@@ -50,7 +50,19 @@ void WriteBook::Ended(Id id, End end) {
     write.unknown |= replied && !seen && !write.ran;
     trail.under_way.erase(own);
   }
+  if (end != End::kRefused) NoteRepetition(id, write);
   if (end == End::kRefused || !(write.ran || write.unknown)) writes_.erase(found);
+}
+
+void WriteBook::NoteRepetition(Id id, const Write& write) {
+  if (write.end != End::kAcknowledged) {
+    if (write.ran) unanswered_[write.hash] = id;
+    return;
+  }
+  const auto earlier = unanswered_.extract(write.hash);
+  if (earlier.empty() || write.ran || write.unknown) return;
+  Write& first = writes_.at(earlier.mapped());
+  if (!first.lost) first.end = End::kAcknowledged;
 }
 
 void WriteBook::Mark(std::span<const Value> values, bool Write::*fate) {
@@ -136,6 +148,7 @@ WriteBook::Fates WriteBook::Judge() {
 void WriteBook::Forget() {
   writes_.clear();
   trails_.clear();
+  unanswered_.clear();
   unwatched_ = 0;
 }
 

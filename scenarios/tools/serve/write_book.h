@@ -98,11 +98,14 @@ class WriteBook {
   bool LookAt(const KeyName& key, Trail& trail, Id replied);
   void ChangeHolder(Trail& trail, const Sight& sight);
   void Mark(std::span<const Value> values, bool Write::*fate);
+  // A repetition that is acknowledged and changes nothing acknowledges the write whose reply the client did not get.
+  void NoteRepetition(Id id, const Write& write);
   void Credit(Value& value, Id id, bool alone);
 
   const Look look_;
   std::map<Id, Write> writes_;
   std::map<KeyName, Trail> trails_;
+  std::map<uint64_t, Id> unanswered_;  // by hash: it ran, and the client does not know
   Id last_id_ = 0;
   uint64_t unwatched_ = 0;
 };

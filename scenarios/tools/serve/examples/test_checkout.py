@@ -13,8 +13,7 @@ T = TypeVar("T")
 
 
 def patiently(norn: Norn, call: Callable[[RedisCluster], T], limit_s: float = 20) -> T:
-    """The same call again, with a new client, until another node answers. Some releases of redis-py (4.3) never recover by themselves
-    when the node dies that they know first."""
+    """The same call again, with a new client, until another node answers."""
     deadline = time.monotonic() + limit_s
     while True:
         try:

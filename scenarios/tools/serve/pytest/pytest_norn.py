@@ -49,9 +49,9 @@ class Norn:
     host = HOST
 
     def __init__(self, program: str = "norn-sim", **options: Any) -> None:
-        options = {"stepped": "speed" not in options, **options}
+        options = {"port": 0, "stepped": "speed" not in options, **options, "json": True, "parent": True}
         self.kind: str = options.get("kind", "cluster")
-        argv = [program, "serve", "--port=0", "--json", "--parent", *serve_arguments(options)]
+        argv = [program, "serve", *serve_arguments(options)]
         with tempfile.TemporaryFile() as errors:
             try:
                 self._process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors)
@@ -89,7 +89,13 @@ class Norn:
         import redis.sentinel  # type: ignore[import]
         options = {"decode_responses": True, **options}
         if self.kind == "cluster":
-            return redis.cluster.RedisCluster(startup_nodes=[redis.cluster.ClusterNode(HOST, port) for port in self.ports], **options)
+            class Cluster(redis.cluster.RedisCluster):  # type: ignore[misc,type-arg]
+                """redis-py 4.3 copies the client with its options when it looks for another node, and fails at the client's lock."""
+
+                def __deepcopy__(self, _: object) -> "Cluster":
+                    return self
+
+            return Cluster(startup_nodes=[redis.cluster.ClusterNode(HOST, port) for port in self.ports], **options)
         if self.kind == "sentinel":
             return redis.sentinel.Sentinel([(HOST, port) for port in self.sentinels], **options).master_for(SENTINEL_NAME)
         return redis.Redis.from_url(self.url, **options)
@@ -116,17 +122,14 @@ class Norn:
         return dict(json.loads(self.order("writes")))
 
     def check_writes(self, unknown: int = 0) -> None:
-        """Heals all faults. Fails if an acknowledged write is lost, one ran twice, or the fate of more than `unknown` is not known."""
+        """The order `check`: heals all faults, and fails if an acknowledged write is lost, one ran twice, the fate of more than `unknown`
+        is not known, none was acknowledged, or a trap has not fired."""
         __tracebackhide__ = True
-        self.order("heal")
-        self.order("wait settled")
-        writes = self.writes()
-        wrong = [f"acknowledged, and lost: {write['command']}" for write in writes["lost"]]
-        wrong += [f"ran {write['times']} times: {write['command']}" for write in writes["twice"]]
-        if writes["unknown"] > unknown:
-            wrong.append(f"the fate of {writes['unknown']} writes is not known (values above 64 KiB, or scripts that name no key)")
-        if wrong:
-            raise AssertionError("\n".join(wrong))
+        order = f"check unknown {unknown}"
+        try:
+            self.order(order)
+        except NornError as error:
+            raise AssertionError(str(error).removeprefix(f"{order}: ")) from None
 
     def idle_traps(self) -> list[str]:
         """Why the test has shown less than it says: traps that no command fired, and their orders that failed."""
@@ -169,6 +172,8 @@ def norn(request: Any) -> Iterator[Norn]:
     """A new simulated cluster in stepped time: the same commands give the same run."""
     options: dict[str, Any] = {}
     for marker in reversed(list(request.node.iter_markers("norn"))):
+        if marker.args:
+            raise NornError(f'@pytest.mark.norn takes only keywords, such as kind="sentinel"; it got {marker.args[0]!r}')
         options.update(marker.kwargs)
     if request.config.getoption("norn_seed") is not None:
         options["seed"] = request.config.getoption("norn_seed")
