@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <numeric>
 #include <string_view>
+#include <utility>
 
 #include "engine/base/check.h"
 #include "engine/base/status.h"
@@ -48,7 +50,42 @@ std::string_view WhyLeftOut(const config::Row& row) {
   return bears ? "" : kOfNoBearing;
 }
 
-// Load quotes the line that it refuses. What stays is the place, the reason, and the name if it is that of an option.
+// Letters to add, drop or replace.
+size_t TyposBetween(std::string_view one, std::string_view other) {
+  std::vector<size_t> row(other.size() + 1);
+  std::iota(row.begin(), row.end(), size_t{0});
+  for (const char letter : one) {
+    size_t diagonal = row[0]++;
+    for (size_t i = 1; i < row.size(); ++i) {
+      const size_t replaced = diagonal + (letter == other[i - 1] ? 0 : 1);
+      diagonal = std::exchange(row[i], std::min({replaced, row[i] + 1, row[i - 1] + 1}));
+    }
+  }
+  return row.back();
+}
+
+// Names a word that is no option, if it is so near to one that it is no secret. "": it may be one.
+std::string MistypedOption(std::string_view word) {
+  constexpr size_t kLettersOfTypo = 6, kTyposMax = 2, kLettersMax = 80;
+  if (word.size() > kLettersMax ||
+      word.find_first_not_of("abcdefghijklmnopqrstuvwxyz-_") != word.npos)
+    return "";
+  size_t fewest = std::min(word.size() / kLettersOfTypo, kTyposMax) + 1;
+  std::string_view meant;
+  for (const config::Row& row : config::OptionTable()) {
+    for (const std::string_view name : {row.name, row.alias}) {
+      if (name.empty()) continue;
+      if (row.Has(config::kSensitive) && word.starts_with(name)) return "";  // a blank is missing
+      const size_t typos = TyposBetween(word, name);
+      if (typos >= fewest) continue;
+      fewest = typos;
+      meant = name;
+    }
+  }
+  return meant.empty() ? "" : fmt::format("no such option: {}; did you mean {}?", word, meant);
+}
+
+// Load quotes the line that it refuses. What stays is the place, the reason, and the name if it is that of an option, or nearly.
 absl::Status WithoutTheLine(const absl::Status& status) {
   std::string text(MessageOf(status));
   if (const size_t head = text.find("***\n"); head != text.npos) text.erase(0, head + 4);
@@ -56,8 +93,10 @@ absl::Status WithoutTheLine(const absl::Status& status) {
   const size_t begin = text.find(kQuote);
   if (begin == text.npos) return absl::InvalidArgumentError(text);
   const size_t at = begin + kQuote.size();
-  const config::Row* const row =
-      config::FindOption(text.substr(at, text.find_first_of(" \t\"'", at) - at));
+  const std::string word = text.substr(at, text.find_first_of(" \t\"'", at) - at);
+  const config::Row* const row = config::FindOption(word);
+  if (const std::string typo = row == nullptr ? MistypedOption(word) : ""; !typo.empty())
+    return absl::InvalidArgumentError(fmt::format("{}: {}", text.substr(0, begin), typo));
   std::string reason = text.substr(std::min(text.find('\n', at), text.size() - 1) + 1);
   // A reason may repeat the value, or suggest the line in another form.
   if (row == nullptr || row->Has(config::kSensitive)) {
@@ -71,7 +110,10 @@ absl::Status WithoutTheLine(const absl::Status& status) {
 
 absl::Status Apply(const std::string& setting, config::Options& options) {
   const size_t equals = setting.find('=');
-  const config::Row* const row = config::FindOption(setting.substr(0, equals));
+  const std::string name = setting.substr(0, equals);
+  const config::Row* const row = config::FindOption(name);
+  if (const std::string typo = row == nullptr ? MistypedOption(name) : ""; !typo.empty())
+    return absl::InvalidArgumentError("--set: " + typo);
   if (equals == setting.npos || row == nullptr) {
     return absl::InvalidArgumentError("--set takes NAME=VALUE, with the name of an option");
   }

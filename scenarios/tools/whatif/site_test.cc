@@ -138,6 +138,19 @@ TEST(SiteOptions, AreThoseThatBearOnFailovers) {
   EXPECT_EQ(OptionsOfFile("port 1").value().simulated.at("save"), "3600 1 300 100 60 10000");
 }
 
+TEST(SiteOptions, AMistypedOptionIsNamedAndNoOtherWord) {
+  for (const auto& options : {OptionsOfFile("cluster-node-timout 2345"),
+                              OptionsOfFile("port 1", {"cluster-node-timout=2345"})}) {
+    EXPECT_THAT(MessageOf(options.status()),
+                HasSubstr("option: cluster-node-timout; did you mean cluster-node-timeout?"));
+    EXPECT_THAT(MessageOf(options.status()), Not(HasSubstr("2345")));
+  }
+  for (const char* word : {"correct-horse-battery", "requirepassxy", "requirepas=x"}) {
+    EXPECT_THAT(MessageOf(OptionsOfFile(word).status()), Not(HasSubstr(word)));
+    EXPECT_THAT(MessageOf(OptionsOfFile("port 1", {word}).status()), Not(HasSubstr(word)));
+  }
+}
+
 TEST(SiteOptions, AnErrorNamesItsLineAndShowsNoSecret) {
   for (const char* line :
        {"requirepass \"hunter2", "requirepass hunter2 x", "requirepas hunter2",

@@ -142,6 +142,11 @@ void JudgeFigures(const Bounds& bounds, Finding& finding) {
                                         ValueText(ValueOf(worst, measure), measure), worst.seed,
                                         ValueText(*bound, measure)));
   }
+  const Trial longest = finding.At(100, Measure::kOutage);
+  if (longest.unended && bounds.any() && !bounds.worst[static_cast<size_t>(Measure::kOutage)]) {
+    finding.fails.push_back(
+        fmt::format("worst outage: no end with seed {}, which meets no bound", longest.seed));
+  }
   if (!bounds.baseline) return;
   const auto& rows = bounds.baseline->rows;
   const auto row = std::ranges::find(rows, RowOf(finding.question).name, &Baseline::Row::name);

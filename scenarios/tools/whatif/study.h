@@ -100,7 +100,7 @@ struct Bounds {
 
   bool any() const { return worst[0] || worst[1] || baseline; }
 };
-// Fills `fails`. A problem always fails; with any bound, so does a question that could not be asked.
+// Fills `fails`. A problem always fails; with any bound, so do an outage without end and a question that could not be asked.
 void JudgeStudy(Study& study, const Bounds& bounds);
 
 }  // namespace norn::scenarios

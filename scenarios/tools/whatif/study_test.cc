@@ -116,6 +116,18 @@ TEST(Study, WhatWasNotTestedNeverMeetsABound) {
   EXPECT_THAT(study.findings[2].fails, ElementsAre(HasSubstr("could not be asked")));
 }
 
+TEST(Study, AnOutageWithoutEndMeetsNoBoundAndNoBaseline) {
+  Study endless = StudyByFormula("5000");
+  endless.findings[0].trials[3].unended = true;
+  const Baseline same = ReadBaseline(StudyJson(endless)).value();
+  for (const Bounds& bounds :
+       {Bounds{}, Bounds{{std::nullopt, 99}, std::nullopt}, Bounds{{}, same}}) {
+    Study study = endless;
+    JudgeStudy(study, bounds);
+    EXPECT_EQ(study.passed(), !bounds.any());
+  }
+}
+
 TEST(Study, NamesOfTheUserStayText) {
   Study study = StudyByFormula("5000");
   study.setting.site.notes = {"<script>\x1b"};
