@@ -94,6 +94,12 @@ class Testbed(unittest.TestCase):
                    '[cluster]\nshards = 3\nseed_config = true\n[workload]\nwrite = 1\n')
         self.assertIn("FAIL: the cluster never took writes", self.sim("run", "idle.toml", code=1).stderr)
 
+    def test_a_story_without_checks_says_so(self):
+        story = 'name = "calm"\nduration = "200ms"\n[clients]\ncount = 1\n[workload]\nwrite = 1\n'
+        for checks in ("", 'checks = "all"\n'):
+            self.write("calm.toml", checks + story)
+            self.assertEqual("WARNING: nothing was checked" in self.sim("run", "calm.toml").stderr, not checks)
+
     def test_an_upgrade_without_its_engine_is_refused(self):
         self.assertIn("norn-engine.so is missing", self.sim("whatif", "--faults", "upgrade", code=2).stderr)
 

@@ -372,6 +372,11 @@ int ConcludeRun(const Scenario& scenario, const Arguments& arguments, const Camp
   for (const std::string& idler : summary.idlers) {
     fmt::print(stderr, "  FAIL: {} in {} runs\n", idler, totals.runs);
   }
+  if (scenario.checks.empty()) {
+    fmt::print(stderr,
+               "  WARNING: nothing was checked: the story has no `checks`, so it passes whatever "
+               "is lost. Add checks = \"all\"; --json has the figures for a bound of your own.\n");
+  }
   if (arguments.json) fmt::print("{}", RunJson(scenario, state.runs(), summary.idlers));
   const CampaignSession session{.program = arguments.program, .verb = "run"};
   if (!arguments.junit.empty() && !WriteWhole(arguments.junit, CampaignJunit(summary, session))) {
