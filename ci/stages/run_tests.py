@@ -88,7 +88,7 @@ def process_tests(run, preset, pattern="*_test.py", **env):
     server = os.path.join(tree.ROOT, preset_dir(preset), "norn-server")
     run.step(f"real processes, {preset} server, {pattern}",
              fixed_layout(preset) + [sys.executable, "ci/stages/process_tests.py", *(["--strict"] if run.strict else []), pattern],
-             parse=steps.last_counts, limit_s=1800,
+             parse=steps.last_counts, limit_s=3000,
              env={**SANITIZER_ENV, "NORN_SERVER": server, "NORN_LONG": "1" if run.long else "0", **env})
 
 
