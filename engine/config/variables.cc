@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <utility>
 
@@ -30,6 +31,12 @@ VariableMeaning MeaningOf(std::string_view variable) {
   if (row != nullptr || !name.ends_with(kFileSuffix)) return {row, false};
   name.resize(name.size() - kFileSuffix.size());
   return {FindOption(name), true};
+}
+
+bool GuardsAccess(VariableMeaning meaning) {
+  constexpr std::array<std::string_view, 5> kGuards = {"requirepass", "aclfile", "cluster-secret",
+                                                       "cluster-secret-file", "sentinel-password"};
+  return meaning.row != nullptr && std::ranges::count(kGuards, meaning.row->name) > 0;
 }
 
 // V3. NORN_METRICS_PORT=tcp://... is that of a Service called norn-metrics.
@@ -98,9 +105,13 @@ absl::Status ApplyVariables(const Variables& variables, const std::set<std::stri
   std::map<std::string_view, std::string_view> setters;  // by the name of a row
   for (const auto& [name, value] : variables) {
     if (!name.starts_with(kVariablePrefix) || IsOfServiceLink(name, value)) continue;
-    // Templates and the downward API leave a variable empty where they have no value.
-    if (value.empty() && name != "NORN_SAVE") continue;
     const VariableMeaning meaning = MeaningOf(name);
+    // Templates and the downward API leave a variable empty where they have no value.
+    if (value.empty() && name != "NORN_SAVE") {
+      if (!GuardsAccess(meaning) || taken.contains(meaning.row->name)) continue;
+      return absl::InvalidArgumentError(
+          fmt::format("The variable {} is empty, which would leave the server open", name));
+    }
     if (meaning.row == nullptr || taken.contains(meaning.row->name)) {
       (meaning.row == nullptr ? unknown : overridden).push_back(name);
       continue;

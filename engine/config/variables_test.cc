@@ -100,6 +100,9 @@ TEST_F(ConfigVariables, SecretsComeFromFilesWithAnyLineEnd) {
 
 TEST_F(ConfigVariables, ASecretThatIsMissingOrAmbiguousStopsTheStart) {
   files_ = {{"/empty", "\n"}, {"/two", "a\nb\n"}, {"/one", "a"}};
+  EXPECT_THAT(Refusal({{"NORN_REQUIREPASS", ""}}), HasSubstr("NORN_REQUIREPASS is empty"));
+  EXPECT_THAT(Refusal({{"NORN_REQUIREPASS_FILE", ""}}),
+              HasSubstr("NORN_REQUIREPASS_FILE is empty"));
   EXPECT_THAT(Refusal({{"NORN_REQUIREPASS_FILE", "/none"}}), HasSubstr("/none: No such file"));
   EXPECT_THAT(Refusal({{"NORN_REQUIREPASS_FILE", "/empty"}}), HasSubstr("/empty is empty"));
   EXPECT_THAT(Refusal({{"NORN_REQUIREPASS_FILE", "/two"}}), HasSubstr("more than one line"));

@@ -16,6 +16,8 @@ _REFUSED = (("architecture=sharded", "architecture"), ("auth.pasword=x", "paswor
             ("cluster.minShards=9", "is above cluster.maxShards"), ("sentinel.enabled=true", "needs architecture replication"),
             ("tls.enabled=true", "needs tls.existingSecret"), ("tls.existingSecret=x", "need tls.enabled"),
             ("auth.enabled=false,auth.password=x", "need auth.enabled"), ("resources=null", "needs resources.limits.memory"),
+            ("architecture=replication,replica.syncReplicas=3", "must lie between"), ("replica.replicaCount=2", "need architecture"),
+            ("cluster.minShards=2", "needs architecture cluster"), ("maxmemory=150%", "maxmemory"),
             ("terminationGracePeriodSeconds=30", "killed during its handover"),
             ("architecture=cluster,serviceAccount.create=false", "a service account of its own"))
 _UNUSUAL: Object = {

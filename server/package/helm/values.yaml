@@ -36,7 +36,8 @@ tls:
 # For replication and cluster.
 replica:
   replicaCount: 1   # of each shard
-  syncReplicas: 1   # that have a write before it is answered; 0: asynchronous
+  syncReplicas: 1   # that have a write before it is answered, as long as they are up; 0: asynchronous
+  minSyncReplicas: 0 # with fewer of them, writes are refused
   nodeTimeout: 2000 # milliseconds after which a silent node is suspected
   replaceAfter: 120 # seconds after which a node that stays away is replaced
 
@@ -59,10 +60,10 @@ endpoints:
     requests: {cpu: 250m, memory: 256Mi}
     limits: {memory: 256Mi}
 
-maxmemory: 75%  # of each pod's memory limit, or a size
+maxmemory: 75%  # of each pod's memory limit, or a size, which you must keep below that limit
 maxmemoryPolicy: noeviction
 threads: 0      # 0: the CPU limit, or else the CPU request, rounded up
-extraConfig: "" # lines of norn.conf, which win over all other values
+extraConfig: "" # lines of norn.conf, which win over all other values, also auth, and are not checked
 
 resources:
   requests: {cpu: 250m, memory: 1Gi}

@@ -12,6 +12,16 @@
 {{- if and (eq $v.architecture "replication") (eq (int $v.replica.replicaCount) 0) }}
 {{- fail "architecture replication needs a replica.replicaCount of 1 or more" }}
 {{- end }}
+{{- $sync := ternary $v.replica.replicaCount $v.replica.syncReplicas (lt (int $v.replica.syncReplicas) 0) | int }}
+{{- if or (gt $sync (int $v.replica.replicaCount)) (gt (int $v.replica.minSyncReplicas) $sync) }}
+{{- fail "replica.syncReplicas must lie between replica.minSyncReplicas and replica.replicaCount" }}
+{{- end }}
+{{- if and (eq $v.architecture "standalone") (or (gt (int $v.replica.replicaCount) 1) (gt (int $v.replica.minSyncReplicas) 0)) }}
+{{- fail "replicas need architecture replication or cluster" }}
+{{- end }}
+{{- if and (not $cluster) (gt (int $v.cluster.minShards) 1) }}
+{{- fail "cluster.minShards needs architecture cluster" }}
+{{- end }}
 {{- if and $v.sentinel.enabled (ne $v.architecture "replication") }}
 {{- fail "sentinel.enabled needs architecture replication" }}
 {{- end }}
@@ -32,6 +42,9 @@
 {{- end }}
 {{- if and (hasSuffix "%" $v.maxmemory) (not (dig "limits" "memory" "" ($v.resources | default dict))) }}
 {{- fail "maxmemory as a percentage needs resources.limits.memory: it would be a share of the host's memory" }}
+{{- end }}
+{{- if and $v.endpoints.replicaCount (hasSuffix "%" $v.maxmemory) (not (dig "limits" "memory" "" ($v.endpoints.resources | default dict))) }}
+{{- fail "maxmemory as a percentage needs endpoints.resources.limits.memory" }}
 {{- end }}
 {{- if le (int $v.terminationGracePeriodSeconds) (add $v.preStopSeconds $v.shutdownTimeout) }}
 {{- fail "terminationGracePeriodSeconds must be above preStopSeconds plus shutdownTimeout, or a pod is killed during its handover" }}

@@ -36,6 +36,7 @@ cluster-node-timeout {{ int $v.replica.nodeTimeout }}
 cluster-blacklist-ttl {{ max 10 (div (int $v.replica.nodeTimeout) 200) }}
 cluster-require-full-coverage no
 target-sync-replicas {{ int $v.replica.syncReplicas }}
+min-sync-replicas {{ int $v.replica.minSyncReplicas }}
 elastic-replicas {{ int $v.replica.replicaCount }}
 elastic-replace-after {{ int $v.replica.replaceAfter }}
 endpoint-port 6379

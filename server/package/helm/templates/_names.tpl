@@ -39,7 +39,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{/* Takes the root, a suffix of the name, and perhaps more labels. */}}
 {{- define "norn.metadata" -}}
 {{- $root := index . 0 -}}
-name: {{ include "norn.fullname" $root }}{{ index . 1 }}
+name: {{ print (include "norn.fullname" $root) (index . 1) | quote }}
 namespace: {{ $root.Release.Namespace | quote }}
 labels:
   {{- merge (dict) (gt (len .) 2 | ternary (last .) dict) (include "norn.labels" $root | fromYaml) | toYaml | nindent 2 }}

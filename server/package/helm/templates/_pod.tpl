@@ -54,7 +54,7 @@ template:
       {{- end }}
   spec:
     {{- include "norn.podBasics" $root | nindent 4 }}
-    serviceAccountName: {{ include "norn.serviceAccount" $root }}
+    serviceAccountName: {{ include "norn.serviceAccount" $root | quote }}
     automountServiceAccountToken: {{ and (eq $v.architecture "cluster") (not $endpoint) }}
     terminationGracePeriodSeconds: {{ int $v.terminationGracePeriodSeconds }}
     {{- with $v.affinity }}
@@ -131,7 +131,7 @@ template:
           {{- toYaml . | nindent 10 }}
           {{- end }}
     volumes:
-      - {name: config, configMap: {name: {{ include "norn.fullname" $root }}}}
+      - {name: config, configMap: {name: {{ include "norn.fullname" $root | quote }}}}
       {{- if or $endpoint (not $v.persistence.enabled) }}
       - {name: data, emptyDir: {}}
       {{- end }}

@@ -2,7 +2,7 @@
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ include "norn.serviceAccount" . }}
+  name: {{ include "norn.serviceAccount" . | quote }}
   namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "norn.labels" . | nindent 4 }}
@@ -27,7 +27,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   {{- include "norn.metadata" (list . "") | nindent 2 }}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ include "norn.fullname" . }}}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ include "norn.fullname" . | quote }}}
 subjects:
-  - {kind: ServiceAccount, name: {{ include "norn.serviceAccount" . }}, namespace: {{ .Release.Namespace | quote }}}
+  - {kind: ServiceAccount, name: {{ include "norn.serviceAccount" . | quote }}, namespace: {{ .Release.Namespace | quote }}}
 {{- end }}
