@@ -165,7 +165,8 @@ std::string Elastic::Drain(std::string_view name, bool drains) {
   if (!drains && std::ranges::count(drained, name) > 0) {
     entry = name;
   } else if (matches == 0) {
-    return fmt::format("ERR Unknown node {}: give its name or its id", name.substr(0, kShownNameBytesMax));
+    return fmt::format("ERR Unknown node {}: give its name or its id",
+                       name.substr(0, kShownNameBytesMax));
   }
   const cluster::ClusterNode* const controller = ground_.Controller();
   if (controller == nullptr) return "CLUSTERDOWN No slot has a primary that is up";

@@ -108,7 +108,8 @@ class NornServer : public Server {
   std::optional<KeyState> Peek(int64_t db, std::string_view name) override {
     const KeyspaceView keys = host_->node().state(0).view();
     const Key key = keys.MakeKey(name);
-    const Db* const found = std::as_const(keys.ShardFor(key)).FindDb(static_cast<DbIndex>(db));
+    const Db* const found =
+        std::as_const(keys.ShardFor(key)).FindDb(DbIndex{static_cast<uint32_t>(db)});
     const EntryRef entry = found == nullptr ? EntryRef() : found->FindAny(key);
     if (!entry || entry->ExpiredAt(env_.clock().Wall().us / 1000)) return KeyState{};
     if (IsTooLargeToPeek(*entry)) return std::nullopt;
