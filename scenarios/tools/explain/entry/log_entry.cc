@@ -452,9 +452,8 @@ std::optional<LogEntry> Json(std::string_view line) {
       line.data() + begin, line.size() - begin);
   if (object.HasParseError()) return std::nullopt;
   const auto field = [&object](const char* name) -> std::optional<std::string> {
-    const auto found = object.FindMember(name);
-    if (found == object.MemberEnd() || !found->value.IsString()) return std::nullopt;
-    return std::string(found->value.GetString(), found->value.GetStringLength());
+    if (!object.HasMember(name) || !object[name].IsString()) return std::nullopt;
+    return std::string(object[name].GetString(), object[name].GetStringLength());
   };
   const auto message = field("message");
   const auto time = field("timestamp");
