@@ -20,7 +20,9 @@ constexpr double kHeavySlot = kSplitFill / 2;
 // With the most shards, two are levelled if they differ by more.
 constexpr double kLevelGap = 0.25;
 
-uint32_t Percent(double share) { return static_cast<uint32_t>(std::min(share, 1e4) * 100 + 0.5); }
+uint32_t Percent(double share) {
+  return static_cast<uint32_t>(std::lround(std::min(share, 1e4) * 100));
+}
 
 uint32_t RoundUp(double count) { return static_cast<uint32_t>(std::ceil(std::min(count, 1e4))); }
 

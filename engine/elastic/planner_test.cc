@@ -44,7 +44,8 @@ TEST_F(Planner, DividesAnEmptyClusterEvenly) {
   for (const uint32_t least : {4u, 6u}) {
     RestWith(least, 8);
     ASSERT_EQ(Primaries().size(), least);
-    for (const Node* node : Primaries()) EXPECT_NEAR(node->slots.count(), kSlotCount / least, 100);
+    for (const Node* node : Primaries())
+      EXPECT_NEAR(node->slots.count(), double{kSlotCount} / least, 100);
     EXPECT_EQ(size, 2 * least);
   }
 }

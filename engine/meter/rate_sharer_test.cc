@@ -43,7 +43,7 @@ class SharedRate : public testing::Test {
 };
 
 TEST_F(SharedRate, ANodeAloneGetsAllOfIt) {
-  EXPECT_NEAR(Play({1e9, 0, 0}, 10)[0], kTestRate, kTestRate / 100);
+  EXPECT_NEAR(Play({1e9, 0, 0}, 10)[0], kTestRate, kTestRate / 100.0);
 }
 
 TEST_F(SharedRate, ModestNodesKeepTheirsAndTheOthersShareTheRest) {

@@ -120,7 +120,7 @@ absl::Status LocalCluster::Wire(config::Config* config) {
   nursery_ = std::make_unique<Nursery>(
       *folder_, *config, wiring, *std::move(first),
       [this](env::LogLevel level, std::string_view line) { Log(level, line); });
-  *config = ParentConfig(*std::move(config), wiring, own_ports_.numbers());
+  *config = ParentConfig(std::move(*config), wiring, own_ports_.numbers());
   return absl::OkStatus();
 }
 
