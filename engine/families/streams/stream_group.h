@@ -49,7 +49,7 @@ class StreamPending {
   bool is_released() const { return consumer_ == nullptr; }
   // Of a released entry: empty, and 0.
   std::string_view consumer_name() const {
-    return is_released() ? std::string_view() : consumer_->name();
+    return is_released() ? std::string_view("") : consumer_->name();
   }
   int64_t delivered_ms() const { return is_released() ? 0 : age_order_; }
   bool IsIdleFor(int64_t idle_ms, int64_t now_ms) const {
