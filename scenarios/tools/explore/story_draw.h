@@ -11,7 +11,7 @@
 namespace norn::scenarios {
 
 // The last row of ci/releases.txt.
-inline constexpr std::string_view kLastRelease = "0.3.0";
+inline constexpr std::string_view kLastRelease = "0.4.0";
 
 // `release`: the value of the nodes' option of that name; "": as the seed draws it.
 Scenario DrawStory(uint64_t seed, std::string_view release = "");
