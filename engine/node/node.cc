@@ -160,6 +160,7 @@ absl::Status Node::Start() {
   MemoryShare from_now_on;  // maxmemory limits all that used_memory shows
   memory_.Count(env_.executor(), from_now_on, startup_bytes);
   if (absl::Status loaded = persistence_->Load(); !loaded.ok()) return loaded;
+  node_replication_->StartLogPositions();
   answers_->Start();
   OnEveryExecutor(env_.executor(), executor_count(),
                   [this](uint32_t) { SpawnFiber(env_.executor(), [this] { RunCron(); }); });

@@ -165,6 +165,7 @@ absl::Status NodeReplication::WriteSnapshot(
             fields.emplace_back("repl-offset", std::to_string(place.offset));
             const uint64_t origin = copy_hooks_.origin ? copy_hooks_.origin() : 0;
             if (origin != 0) fields.emplace_back("norn-origin", std::to_string(origin));
+            if (origin != 0) fields.emplace_back("norn-origin-start", copy_hooks_.origin_start());
             return fields;
           },
       .content = content,

@@ -56,12 +56,14 @@ class NodeReplication : public ReplicationHost,
   // The node will follow somebody from the start, though `replicaof` does not say so. Before the data is read.
   void SetStartsAsReplica() { starts_as_replica_ = true; }
   // Asked for each snapshot: (RdbInfo::cluster_shard, cluster_reign).
-  void SetDataOrigin(std::function<DataOrigin()> origin) { data_origin_ = std::move(origin); }
+  void SetDataOrigin(std::function<DataOrigin()> origin);
   // What the file that was loaded at the start said there.
   const std::optional<DataOrigin>& loaded_origin() const { return loaded_origin_; }
   struct CopyHooks {
     // RdbInfo::shard_origin of a copy that is given. Never parks.
     std::function<uint64_t()> origin;
+    // RdbInfo::shard_origin_start of that copy. Never parks.
+    std::function<std::string()> origin_start;
     // A copy has arrived whole, and is about to replace the data. An error drops it. Parks.
     std::function<absl::Status(const persist::RdbInfo&)> before_swap;
   };
@@ -82,6 +84,16 @@ class NodeReplication : public ReplicationHost,
   persist::AofLog& log() { return persistence_.log(); }
   // The log may have been synced further. Never parks.
   void OnLogSynced();
+
+  // ---- the log's replication position (node_log_position.cc); nothing here parks ----
+  // After the data is loaded. In a cluster the stream's offset goes on from the log's, so that members can compare their copies.
+  void StartLogPositions();
+  // This replica's stream has moved behind the commands that Apply ran.
+  void OnStreamApplied();
+  // Ten times a second: appends what no write round has recorded, such as a new term.
+  void TickLogPosition();
+  // Before the log's last sync: appends the final position.
+  void RecordFinalLogPosition();
 
   // ---- ReplicationHost ----
   void SetJournaling(bool on) override { hooks_.set_journaling(on); }
@@ -117,6 +129,12 @@ class NodeReplication : public ReplicationHost,
   void NoteFailure(size_t command, const ReplyError& error);
   void Close() override;
   void Open() override;
+  // nullopt: there is no history to record.
+  std::optional<persist::AofPosition> StreamPosition() const;
+  // The log holds exactly the stream up to its offset.
+  bool LogMatchesStream() const;
+  void NoteLogPosition(std::optional<persist::AofPosition> position);
+  void RecordLogPosition(bool offset_alone);
 
   ExecutorState* const* states_;
   SnapshotWriter& snapshots_;
@@ -133,6 +151,9 @@ class NodeReplication : public ReplicationHost,
 
   std::deque<Mark> marks_;
   StreamOffset synced_stream_ = 0;
+  StreamOffset noted_offset_ = 0;  // of the last position that the log was given
+  std::optional<uint64_t> noted_term_;
+  size_t positions_in_flight_ = 0;  // posted by OnStreamApplied
 
   // ---- the primary's commands ----
   Session session_;

@@ -16,6 +16,7 @@
 #include "engine/persist/aof_cut.h"
 #include "engine/persist/command_reader.h"
 #include "engine/persist/file_source.h"
+#include "engine/persist/load/position_finder.h"
 #include "engine/persist/rdb_repair.h"
 
 namespace norn::persist {
@@ -155,6 +156,7 @@ class Loader {
   AofLoadTarget& target_;
   AofLoadResult result_;
   std::vector<LogFile> files_;
+  PositionFinder positions_;
   uint64_t commands_from_ = 0;  // in the file that is being read
   bool stopped_ = false;        // a survey that cannot read on
   uint64_t done_before_file_ = 0;
@@ -382,11 +384,16 @@ absl::Status Loader::LoadCommands(env::File& file, const LogFile& log_file, uint
   FileSource source(file, offset);
   CommandReader reader(source, offset, options_.word_bytes_max);
   if (surveys()) reader.ReadChangedBlocks();
+  positions_.OnFile();
+  reader.ListenToAnnotations([&](std::string_view line, uint64_t at) {
+    if (!log_file.is_base) positions_.OnAnnotation(line, at, reader.block());
+  });
   Transaction transaction;
   CommandReader::Outcome outcome;
   while ((outcome = reader.Next()) == CommandReader::Outcome::kCommand) {
     const absl::Status taken = Take(reader, log_file, &transaction);
     if (!taken.ok()) return taken;
+    if (!log_file.is_base) positions_.OnCommand(reader.end());
     ReportProgress(reader.end());
   }
   if (surveys()) {
@@ -507,6 +514,7 @@ absl::StatusOr<AofLoadResult> Loader::Run() {
   }
   if (!status.ok()) return status;
   target_.Progress(result_.total_bytes, result_.total_bytes);
+  result_.end = positions_.end();
   return std::move(result_);
 }
 

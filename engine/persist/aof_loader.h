@@ -35,6 +35,7 @@
 #include "engine/persist/aof_cut.h"
 #include "engine/persist/aof_directory.h"
 #include "engine/persist/aof_manifest.h"
+#include "engine/persist/aof_position.h"
 #include "engine/persist/byte_source.h"
 
 namespace norn::persist {
@@ -88,6 +89,7 @@ struct AofLoadResult {
   uint64_t total_bytes = 0;  // after the cut
   uint64_t commands = 0;
   uint64_t transactions = 0;
+  AofEnd end;
 
   // What was cut off.
   uint64_t cut_bytes = 0;

@@ -70,6 +70,7 @@ bool AofLog::TakesAppends() const {
 
 uint64_t AofLog::Append(DbIndex db, std::string_view commands) {
   CHECK(!commands.empty());
+  if (noted_position_) AppendPosition();
   if (!TakesAppends()) return appended();
   if (options_.timestamps) {
     const int64_t now_s = env_.clock().Wall().unix_s();
@@ -85,12 +86,35 @@ uint64_t AofLog::Append(DbIndex db, std::string_view commands) {
     selected_db_ = db;
   }
   buffer_.Append(commands);
+  needs_position_ = true;
   NoteAppended();
-  if (writer_idle_) {
-    writer_idle_ = false;
-    writer_work_.WakeAll();
-  }
+  WakeIdleWriter();
   return appended();
+}
+
+void AofLog::WakeIdleWriter() {
+  if (std::exchange(writer_idle_, false)) writer_work_.WakeAll();
+}
+
+// ---- the replication position ----
+
+void AofLog::NotePosition(AofPosition position) {
+  noted_position_ = std::move(position);
+  needs_position_ = false;
+}
+
+void AofLog::AppendPosition() {
+  std::optional<AofPosition> position = std::exchange(noted_position_, std::nullopt);
+  if (!position || !TakesAppends()) return;
+  buffer_.Append(position->Format(appended_position_));
+  appended_position_ = std::move(position);
+  NoteAppended();
+  WakeIdleWriter();
+}
+
+void AofLog::AppendCurrentPosition() {
+  if (needs_position_ && position_source_) position_source_();
+  AppendPosition();
 }
 
 // ---- waiting ----

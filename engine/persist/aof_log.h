@@ -57,6 +57,7 @@
 #include "engine/persist/aof_directory.h"
 #include "engine/persist/aof_info.h"
 #include "engine/persist/aof_loader.h"
+#include "engine/persist/aof_position.h"
 #include "engine/persist/aof_rewrite_schedule.h"
 
 namespace norn::persist {
@@ -114,6 +115,21 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   // Adds whole commands, preceded by a SELECT and a timestamp where needed; MULTI and EXEC may come in calls of their own.
   // Returns the position behind them. Never parks. Ignored when the log is off, or waits for a rewrite that does not run.
   uint64_t Append(DbIndex db, std::string_view commands);
+
+  // ---- the replication position (aof_position.h); nothing here parks ----
+
+  // What is appended so far is the stream up to `position`. Causes no write: the line goes with the next commands or write round.
+  void NotePosition(AofPosition position);
+  // Appends the position that was noted, unless it is appended already.
+  void AppendPosition();
+  // Commands were appended since the last position was noted, or a new file has begun.
+  bool needs_position() const { return needs_position_; }
+  // `source` is called before a write round and at the cut of a rewrite while needs_position(), and may call NotePosition.
+  void SetPositionSource(std::function<void()> source) { position_source_ = std::move(source); }
+  // Of the log that Open went on with. nullopt: there was none, or the node had gone on without it (AofManifest::ended).
+  const std::optional<AofEnd>& loaded_end() const { return loaded_end_; }
+
+  // ---- progress ----
 
   uint64_t appended() const { return buffer_.end(); }
   uint64_t written() const { return written_max_; }
@@ -189,6 +205,8 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   bool TakesAppends() const;
   bool SyncsSuspended() const { return options_.no_sync_on_rewrite && disk_users_ > 0; }
   void NoteAppended();
+  void WakeIdleWriter();
+  void AppendCurrentPosition();
   void ForgetBatches(uint64_t position);
   Duration OldestUnsynced() const;
   absl::Status Await(uint64_t position, bool safe, Instant deadline);
@@ -260,6 +278,13 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   uint64_t force_sync_to_ = 0;  // asked for whatever the options say
   std::deque<Batch> batches_;   // not yet synced
   uint64_t timed_chunk_ = 0;    // the begin of the last chunk whose time is in them
+
+  // ---- the replication position ----
+  std::function<void()> position_source_;
+  std::optional<AofPosition> noted_position_;     // not appended yet
+  std::optional<AofPosition> appended_position_;  // the last in the file that takes appends
+  bool needs_position_ = false;
+  std::optional<AofEnd> loaded_end_;
 
   // ---- the file ----
   std::unique_ptr<env::File> file_;       // the writer's

@@ -115,6 +115,7 @@ absl::Status AofLog::Open(const AofLoadResult& loaded) {
   CHECK(loaded.total_bytes >= size);
   settled_bytes_ = loaded.total_bytes - size;
   size_after_rewrite_ = loaded.base_bytes;
+  if (!loaded.manifest.empty() && !loaded.manifest.ended) loaded_end_ = loaded.end;
   state_ = State::kOn;
   // What a log that was being switched on had gathered; no manifest ever named it.
   if (const absl::StatusOr<bool> left = FileExists(env_.disk(), names_.TempIncrPath());
@@ -220,11 +221,16 @@ absl::Status AofLog::CutForRewrite() {
     return absl::OkStatus();
   }
   rewrite_ = Rewrite::kSwitching;
+  AppendCurrentPosition();
   buffer_.Seal();
   switch_at_ = appended();
   switch_wanted_ = true;
   selected_db_.reset();
   last_timestamp_s_ = 0;
+  // The base has no position, so the file behind it begins with one.
+  appended_position_.reset();
+  needs_position_ = true;
+  AppendCurrentPosition();
   force_sync_to_ = std::max(force_sync_to_, switch_at_);
   writer_work_.WakeAll();
   syncer_work_.WakeAll();
@@ -270,6 +276,8 @@ void AofLog::SwitchFile() {
     sync_file_ = std::move(handles.sync);
     file_begin_ = switch_at_;
     file_base_offset_ = AofBlockLine::kBytes;
+    // The file's first position is not left unsynced while the base replaces the files that have one.
+    if (appended_position_) force_sync_to_ = std::max(force_sync_to_, switch_at_ + 1);
   }
   switch_wanted_ = false;
   switch_status_ = status;

@@ -38,7 +38,8 @@ void AofLog::RunWriter() {
     if (target > written_) {
       at = MayWriteAt(Now());
       if (at <= Now()) {
-        WriteRound(target);
+        AppendCurrentPosition();
+        WriteRound(WriteTarget());
         continue;
       }
     }

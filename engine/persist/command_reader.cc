@@ -126,6 +126,10 @@ CommandReader::Step CommandReader::ReadAnnotation() {
     const Step step = CheckBlock(length + 1);
     if (step != Step::kOk) return step;
   }
+  // Not `line`: CheckBlock may have moved the buffer.
+  if (annotation_listener_) {
+    annotation_listener_(std::string_view(bytes_).substr(at_, length - 1), end());
+  }
   at_ += length + 1;
   return Step::kOk;
 }

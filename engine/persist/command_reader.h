@@ -19,10 +19,12 @@
 #include <absl/status/status.h>
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "engine/persist/aof_block.h"
@@ -46,6 +48,11 @@ class CommandReader {
   // From now on a block that does not match its checksum is noted in changed_blocks(), and read as far as it goes. For repairs.
   void ReadChangedBlocks() { reads_changed_ = true; }
   const std::vector<AofBlock>& changed_blocks() const { return changed_blocks_; }
+
+  // `listener` gets each whole annotation, without its line end, and the offset at which it begins.
+  void ListenToAnnotations(std::function<void(std::string_view line, uint64_t offset)> listener) {
+    annotation_listener_ = std::move(listener);
+  }
 
   // Parks in the source. After anything but kCommand: do not call again.
   Outcome Next();
@@ -113,6 +120,7 @@ class CommandReader {
   std::optional<AofBlock> block_;
   std::vector<uint64_t> outdated_lines_;
   std::vector<AofBlock> changed_blocks_;
+  std::function<void(std::string_view, uint64_t)> annotation_listener_;
   bool reads_changed_ = false;
   bool blocks_seen_ = false;
   bool clipped_ = false;  // bytes_ ends before the source did (R1)

@@ -98,6 +98,11 @@ void PrimaryStream::RestoreAsReplica(std::string id, StreamOffset at, DbIndex db
   stream_db_ = db;
 }
 
+void PrimaryStream::StartAt(StreamOffset at) {
+  CHECK(!active_);
+  backlog_.Start(at);
+}
+
 void PrimaryStream::Promote() {
   CHECK(following_);
   following_ = false;

@@ -72,6 +72,8 @@ class PrimaryStream {
   // a new id. Requires: not active.
   void RestoreAsPrimary(std::string id, StreamOffset at);
   void RestoreAsReplica(std::string id, StreamOffset at, DbIndex db);
+  // The data was loaded as of that offset, of a history that is not resumed: offsets go on from there. Requires: not active.
+  void StartAt(StreamOffset at);
   // This node was a replica and goes on as a primary, under a new id. Requires: following. Replicas must be disconnected to learn the new id.
   void Promote();
   // This node was a primary and will follow another: it keeps its place, so that it may resume there.

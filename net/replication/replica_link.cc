@@ -396,6 +396,7 @@ bool ReplicaLink::ApplyBatch(const CommandBatch& batch, std::span<const ParsedCo
     stream_.AppendFromPrimary(uncounted_.view().substr(0, applied), progress_.applied_db());
     uncounted_.Consume(applied);
     progress_.TakeApplied();
+    node_.replication_host().OnStreamApplied();
   }
   if (missed) {
     Miss(*missed);

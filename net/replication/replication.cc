@@ -186,6 +186,7 @@ void Replication::RunCron() {
 void Replication::Tick(Instant now) {
   feeds_.Tick(now);
   sync_.Tick(now);
+  node_.replication_host().TickLogPosition();
   if (!state().options().appendonly) waits_.EndThoseForLog();
   link_.ReportRebuilt();
   StepFailover(now);
@@ -457,6 +458,7 @@ void Replication::FinishFeeds() {
     node_.env().executor().Park(Now() + Duration::Millis(1));
   }
   feeds_.DropCopies();
+  node_.replication_host().RecordFinalLogPosition();
 }
 
 }  // namespace norn::net
