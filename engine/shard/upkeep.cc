@@ -46,7 +46,16 @@ Duration RoundBudget(const config::Options& options) {
 // While writes are held back, so is every deletion: a pause ends with the stream where it began.
 bool IsPaused(const ExecutorState& state) { return state.PauseInForce().mode != PauseMode::kNone; }
 
+// A primary that has restarted compares its offset with those of its replicas before it serves. Deletions would raise that offset.
+bool AwaitsFirstLease(const ExecutorState& state) {
+  const cluster::SlotRoutes& routes = state.routes;
+  if (!state.options().cluster_enabled || routes.state.ok) return false;
+  return routes.owners.empty() ||
+         (routes.self != cluster::kNoRoute && state.fence.until == Instant::Past());
+}
+
 bool MayExpire(const ExecutorState& state) {
+  if (AwaitsFirstLease(state)) return false;
   // A deletion that cannot be committed would fail every reply that waits for all writes.
   if (state.fence.StopsCommits()) return false;
   return !state.condition.replica && !state.options().import_mode && !IsPaused(state);
@@ -58,6 +67,7 @@ bool MayEvict(const ExecutorState& state) {
     return false;
   }
   if (state.condition.loading || IsPaused(state)) return false;
+  if (AwaitsFirstLease(state)) return false;
   if (NORN_PLANTED("replica-evicts")) return true;
   return !state.condition.replica || !options.replica_ignore_maxmemory;
 }

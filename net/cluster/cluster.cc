@@ -204,6 +204,7 @@ absl::Status Cluster::Start() {
   const cluster::ClusterShardId shard = cluster::ClusterShardId::Random(entropy);
   const uint64_t boot = entropy.Next();
   const uint64_t seed = entropy.Next();
+  const std::optional<uint64_t> log_term = origin_.TermOfLog(file_);
   member_ = cluster::RecordedMember({.options = OptionsFrom(options()),
                                      .file = std::exchange(file_, {}),
                                      .fresh_id = id,
@@ -215,10 +216,7 @@ absl::Status Cluster::Start() {
                                     &flight_.log());
   // A snapshot may be older than the order to follow another shard's primary.
   std::optional<DataOrigin> loaded = node_.replication_host().loaded_origin();
-  // Such a log is a snapshot of unknown age.
-  if (node_.replication_host().found_ended_log()) {
-    loaded = {.shard = loaded ? loaded->shard : member_->view().self().shard.str(), .reign = 0};
-  }
+  if (log_term) loaded = {.shard = member_->view().self().shard.str(), .reign = log_term};
   if (loaded) {
     member_.Do(input::DataLoaded{.shard = loaded->shard, .reign = loaded->reign, .now = Now()});
   }

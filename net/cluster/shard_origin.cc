@@ -2,11 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "engine/base/number.h"
 #include "engine/base/status.h"
-#include "engine/cluster/file/nodes_file.h"
+#include "engine/base/words.h"
 #include "engine/fiber/spawn.h"
 #include "engine/persist/file_source.h"
 #include "engine/shard/routing.h"
@@ -22,6 +24,13 @@ bool MayLoseKeys(Node& node, const cluster::RecordedMember& member, const persis
   const std::optional<DataOrigin>& loaded = node.replication_host().loaded_origin();
   return !member->DataShard().empty() ||
          (loaded && loaded->shard == member->view().self().shard.view());
+}
+
+// Such replicas missed the primary's last writes.
+bool AllReplicasHadFailed(const cluster::NodesFile& file) {
+  return std::ranges::all_of(file.nodes, [&](const cluster::NodeLine& line) {
+    return line.replica_of != file.Myself().id || (line.flags & cluster::node_flag::kFailed) != 0;
+  });
 }
 
 }  // namespace
@@ -42,14 +51,32 @@ absl::Status ShardOrigin::Load() {
              Tick();
              return mark_;
            },
+       .origin_start = [this] { return start_; },
        .before_swap = [this](const persist::RdbInfo& copy) { return BeforeCopy(copy); }});
   return absl::OkStatus();
 }
 
+std::optional<uint64_t> ShardOrigin::TermOfLog(const std::optional<cluster::NodesFile>& file) {
+  NodeReplication& host = node_.replication_host();
+  if (host.found_ended_log()) return 0;  // it is a snapshot of unknown age
+  const std::optional<persist::AofEnd>& end = host.log().loaded_end();
+  if (!end || !file) return std::nullopt;
+  if (end->position && end->position->term) return end->position->term;
+  if (!file->Myself().replica_of.empty() || AllReplicasHadFailed(*file)) return std::nullopt;
+  log_lacks_position_ = true;
+  return UINT64_MAX;
+}
+
 void ShardOrigin::Tick() {
   if (member_ == nullptr || !member_->view().self().is_primary()) return;
+  if (log_lacks_position_) {
+    log_lacks_position_ = member_->election().holds_back();
+    gave_way_ = log_lacks_position_ && (gave_way_ || member_->election().LacksData());
+  }
   const uint64_t passed_over = member_->empty_start().passed_over();
   if (std::exchange(passed_over_, passed_over) == passed_over) return;
+  const std::optional<cluster::History>& files = member_->empty_start().passed_over_with();
+  start_ = files ? fmt::format("{} {} {}", mark_, files->reign, files->offset) : "";
   Set(node_.env().entropy().Next() | 1);
 }
 
@@ -83,21 +110,45 @@ bool ShardOrigin::HasKeysOnDisk() {
   return keys > 0;
 }
 
-absl::Status ShardOrigin::BeforeCopy(const persist::RdbInfo& copy) {
-  if (copy.shard_origin == 0 || copy.shard_origin == mark_) return absl::OkStatus();
-  if (member_ != nullptr && MayLoseKeys(node_, member_, copy) && HasKeysOnDisk()) {
-    const absl::StatusOr<std::string> path = node_.replication_host().SaveAside();
-    if (!path.ok()) {
-      return absl::UnavailableError(
-          fmt::format("the shard started again without this node's keys, and they cannot be saved "
-                      "aside: {}",
-                      MessageOf(path.status())));
-    }
-    node_.state(0).log.Warning(
-        "The shard started again without this node's keys. They are saved in {}, which norn never "
-        "reads or deletes; this node now takes the primary's data.",
-        *path);
+// Had this node answered when the copy's origin began, the primary would have led all the same.
+bool ShardOrigin::IsCoveredBy(const persist::RdbInfo& copy) const {
+  std::vector<std::string> words;
+  if (!SplitWords(copy.shard_origin_start, &words) || words.size() != 3) return false;
+  const std::optional<uint64_t> term = ParseUint64(words[1]);
+  const std::optional<int64_t> offset = ParseInt64(words[2]);
+  if (ParseUint64(words[0]) != mark_ || !term || !offset) return false;
+  const StreamOffset own = node_.replication_host().stream()->offset();
+  if (own == 0 && *offset != 0) return false;  // this node's files tell no offset
+  return std::pair(member_->DataReign(), own) <= std::pair(*term, *offset);
+}
+
+absl::Status ShardOrigin::SaveKeysAside(std::string_view why) {
+  const absl::StatusOr<std::string> path = node_.replication_host().SaveAside();
+  if (!path.ok()) {
+    return absl::UnavailableError(fmt::format("the shard {}, and they cannot be saved aside: {}",
+                                              why, MessageOf(path.status())));
   }
+  node_.state(0).log.Warning(
+      "The shard {}. They are saved in {}, which norn never reads or deletes; this node now takes "
+      "the primary's data.",
+      why, *path);
+  return absl::OkStatus();
+}
+
+absl::Status ShardOrigin::BeforeCopy(const persist::RdbInfo& copy) {
+  const bool other_origin = copy.shard_origin != 0 && copy.shard_origin != mark_;
+  const bool passed_over =
+      other_origin && member_ != nullptr && MayLoseKeys(node_, member_, copy) && !IsCoveredBy(copy);
+  if ((passed_over || gave_way_) && HasKeysOnDisk()) {
+    const absl::Status saved = SaveKeysAside(
+        passed_over
+            ? "started again without this node's keys"
+            : "went on with a replica's data, since no offset is known for this node's keys");
+    if (!saved.ok()) return saved;
+  }
+  log_lacks_position_ = gave_way_ = false;
+  if (!other_origin) return absl::OkStatus();
+  start_ = copy.shard_origin_start;
   Set(copy.shard_origin);
   // After a crash the new keys would be saved aside too.
   while (saving_) node_.env().executor().Park(node_.env().clock().Now() + Duration::Millis(1));

@@ -164,7 +164,8 @@ void Failover(const ClusterCall& call) {
     call.reply.Simple(lossy ? "OK This node may lack acknowledged writes: those will be lost"
                             : "OK");
   };
-  if (election.LacksData() && mode != ManualMode::kNormal) return start();
+  const bool waits = election.LacksData() || election.holds_back();
+  if (waits && mode != ManualMode::kNormal) return start();
   if (mode == ManualMode::kTakeover && election.LacksQuorum(call.now)) return start();
   if (self.is_primary()) {
     return call.reply.Error("ERR You should send CLUSTER FAILOVER to a replica");

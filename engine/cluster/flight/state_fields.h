@@ -90,11 +90,13 @@ struct StateFields {
     auto& [view, options, record, won, change, voter, candidate, legacy, manual, lease, released,
            holds_writes, needs_term, stood_for_term, stepped_at, outdated_since, keeper, data_id,
            imports, old_nodes, accepts_loss, denied_as_outsider, told_unfit, set_asked_at,
-           successor, successor_asked_at, paused_for, paused_at, hold_back] = election;
+           successor, successor_asked_at, paused_for, paused_at, hold_back, lost_paused_for,
+           awaits_table, awaits_table_since] = election;
     codec(options, record, won, change, voter, candidate, legacy, manual, lease, released,
           holds_writes, needs_term, stood_for_term, stepped_at, outdated_since, keeper, data_id,
           imports, old_nodes, accepts_loss, denied_as_outsider, told_unfit, set_asked_at, successor,
-          successor_asked_at, paused_for, paused_at, hold_back);
+          successor_asked_at, paused_for, paused_at, hold_back, lost_paused_for, awaits_table,
+          awaits_table_since);
   }
   template <typename Codec>
   static void Of(Codec& codec, DataLineage& lineage) {
@@ -276,8 +278,8 @@ struct StateFields {
   }
   template <typename Codec>
   static void Of(Codec& codec, EmptyStart& start) {
-    auto& [ground, listens_since, told_at, passed_over, has_snapshot] = start;
-    codec(listens_since, told_at, passed_over, has_snapshot);
+    auto& [ground, listens_since, told_at, passed_over, has_snapshot, passed_over_with] = start;
+    codec(listens_since, told_at, passed_over, has_snapshot, passed_over_with);
   }
   template <typename Codec>
   static void Of(Codec& codec, Member& member) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/plant.h"
 #include "engine/cluster/file/norn_memory.h"
@@ -107,24 +108,46 @@ HoldBack EmptyStart::StepEmpty(Instant now) {
 HoldBack EmptyStart::StepFromSnapshot(Instant now) {
   const History own{
       .has_data = true, .reign = ground_.lineage.now().reign, .offset = ground_.data.offset};
-  if (!listens_since_ || !ground_.self().hears_quorum) listens_since_ = now;
+  const bool could_lead = ground_.self().hears_quorum || ground_.view->IsDecisive();
+  if (!listens_since_ || !could_lead) listens_since_ = now;
   const Duration waited = now - *listens_since_;
+  const ElectionOptions& options = ground_.options.election;
   const ClusterNode* silent = nullptr;
+  const ClusterNode* ahead = nullptr;
   for (const ClusterNode* member : Members()) {
     if (!HasSpoken(*member)) silent = member;
     if (!HasSpoken(*member) || !ShowsData(*member)) continue;
     const bool is_norn = member->told.norn_level > 0;
     if (is_norn ? member->history <= own : member->offset <= own.offset) continue;
     const bool may_take_over = ground_.view->electorate().norn_rules && !member->told.no_failover;
-    const ElectionOptions& options = ground_.options.election;
-    if (may_take_over && waited <= options.old_data_wait()) return HoldBack::kLacksData;
-    PassOver(*member, "has later writes, and does not take over");
-    return HoldBack::kNo;
+    if (may_take_over && waited <= options.old_data_wait()) {
+      TellGiveWay(*member, now);
+      return HoldBack::kLacksData;
+    }
+    ahead = member;
   }
-  if (silent == nullptr) return HoldBack::kNo;
-  if (waited < std::min(kListening, ground_.options.election.node_timeout)) return HoldBack::kAsks;
-  PassOver(*silent, "is silent, and may have later writes than the snapshot");
+  if (silent == nullptr && ahead == nullptr) return HoldBack::kNo;
+  if (silent != nullptr && waited < std::min(kListening, options.node_timeout)) {
+    return HoldBack::kAsks;
+  }
+  if (ahead != nullptr) {
+    PassOver(*ahead, "has later writes, and does not take over");
+  } else {
+    PassOver(*silent, "is silent, and may have later writes than the snapshot or log");
+  }
+  passed_over_with_ = own;
   return HoldBack::kNo;
+}
+
+void EmptyStart::TellGiveWay(const ClusterNode& member, Instant now) {
+  if (std::exchange(told_at_, now)) return;
+  ground_.Note(
+      Level::kWarning,
+      fmt::format("Node {} is further along (term {}, offset {}) than this primary's files (term "
+                  "{}, offset {}): waiting for a replica to take over. CLUSTER FAILOVER FORCE here "
+                  "keeps the older data.",
+                  member.id.view(), member.history.reign, member.history.offset,
+                  ground_.lineage.now().reign, ground_.data.offset));
 }
 
 void EmptyStart::PassOver(const ClusterNode& member, std::string_view why) {
@@ -148,6 +171,7 @@ void EmptyStart::TellWait(const ClusterNode& awaited, Instant now) {
 
 void EmptyStart::OnForced() {
   ++passed_over_;
+  passed_over_with_.reset();
   ground_.election->SetHoldBack(HoldBack::kNo);
 }
 

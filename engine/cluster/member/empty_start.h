@@ -5,9 +5,9 @@
 // (ShowsUnfit of voter.h). It leads again when it has heard a quorum for a moment and no other member of its shard has shown data.
 // For a member that is silent it waits old_data_wait(), as a replica with old data does (E3 of election.h).
 //
-// A snapshot may be hours old, so a primary that starts from one asks too. It waits only for the members' first words, and gives way
-// to one that is further in the stream, for old_data_wait() at most. A log tells no offset, and lacks only the last writes;
-// one that was switched off counts as the oldest of snapshots.
+// A snapshot may be hours old, and a log may lack its end, so a primary that starts from either asks too. It waits only for the members'
+// first words, and gives way to one that is further in the stream, for old_data_wait() at most. Where the files do not tell their
+// term and offset, net/cluster/shard_origin.h chooses them.
 //
 // Where the shard has an in-sync set, the data id decides instead (S2 of sync_keeper.h).
 //
@@ -33,7 +33,7 @@ class EmptyStart {
 
   // This process started as a primary with slots, and the data here is not its shard's.
   void Begin();
-  // Likewise, and the data is a snapshot that tells its place in the stream.
+  // Likewise, and the data is a snapshot or log that tells its place in the stream.
   void BeginFromSnapshot();
   // Returns true if this node now shows something else than before.
   bool Step(Instant now);
@@ -42,6 +42,8 @@ class EmptyStart {
 
   // How often, in this life, this node began to lead without data that another member may have.
   uint64_t passed_over() const { return passed_over_; }
+  // The term and offset of its files, if it led with them when it last did so.
+  const std::optional<History>& passed_over_with() const { return passed_over_with_; }
 
  private:
   friend struct StateFields;
@@ -56,6 +58,7 @@ class EmptyStart {
   Election::HoldBack StepEmpty(Instant now);
   Election::HoldBack StepFromSnapshot(Instant now);
   void PassOver(const ClusterNode& member, std::string_view why);
+  void TellGiveWay(const ClusterNode& member, Instant now);
   void TellWait(const ClusterNode& awaited, Instant now);
 
   MemberGround& ground_;
@@ -63,6 +66,7 @@ class EmptyStart {
   std::optional<Instant> told_at_;
   uint64_t passed_over_ = 0;
   bool has_snapshot_ = false;
+  std::optional<History> passed_over_with_;
 };
 
 }  // namespace norn::cluster

@@ -337,7 +337,8 @@ void Member::Failover(ManualMode mode, Instant now) {
                  "Failover by user request to a node that may lack acknowledged writes: those that "
                  "it lacks will be lost.");
   }
-  const bool may_lack = !ground_.OwnHistory().has_data || ground_.election->MayLackWrites(mode);
+  const bool may_lack = !ground_.OwnHistory().has_data || ground_.election->holds_back() ||
+                        ground_.election->MayLackWrites(mode);
   if (mode != ManualMode::kNormal && may_lack) empty_start_.OnForced();
   if (ground_.self().is_primary()) {
     const bool overrules = mode == ManualMode::kTakeover && ground_.election->LacksQuorum(now);

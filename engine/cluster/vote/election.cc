@@ -155,6 +155,7 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
   needs_term_ &= view_.UsesTables() && self.is_primary() && self.owns_slots();
   StepOrders(facts.hears_quorum, actions, now);
   StepSet(facts.sync, actions, now);
+  StepHandover(actions, now);
   if (norn_rules) {
     Append(actions, change_.Step(facts.hears_quorum, now));
     if (voter_.SettleTable(now)) actions.push_back(Persist{});
@@ -299,9 +300,7 @@ ElectionActions Election::Answer(const ElectionMessage& message, Instant now) {
   return actions;
 }
 
-void Election::OnManualStart(const NodeId& replica, ElectionActions& actions, Instant now) {
-  const ClusterNode* node = view_.Find(replica);
-  if (node == nullptr || node->primary != view_.self().id) return;
+void Election::BeginHandover(const NodeId& replica, ElectionActions& actions, Instant now) {
   if (!keeper_.serves() || manual_.paused()) return PauseFor(replica, actions, now);
   successor_ = replica;
   successor_asked_at_ = now;
@@ -313,6 +312,7 @@ void Election::PauseFor(const NodeId& replica, ElectionActions& actions, Instant
   holds_writes_ = true;
   paused_for_ = replica;
   paused_at_ = now;
+  lost_paused_for_ = false;
   actions.push_back(election_action::Tell{
       .line = fmt::format("Manual failover requested by replica {}.", replica.view())});
   actions.push_back(PauseWrites{until});
@@ -323,12 +323,22 @@ void Election::PauseFor(const NodeId& replica, ElectionActions& actions, Instant
 void Election::EndPauseForFailed(ElectionActions& actions) {
   if (!manual_.paused() || !view_.electorate().norn_rules) return;
   const ClusterNode* const replica = view_.Find(paused_for_);
-  if (replica == nullptr || replica->health != Health::kFailed) return;
-  if (replica->failed_at <= paused_at_) return;  // it has asked since
+  // One that failed before the pause has asked since.
+  const bool failed =
+      replica != nullptr && replica->health == Health::kFailed && replica->failed_at > paused_at_;
+  if (!failed && !lost_paused_for_) return;
   manual_.Stop();
   actions.push_back(election_action::Tell{
       .warning = true,
       .line = fmt::format("Manual failover aborted: replica {} failed.", paused_for_.view())});
+}
+
+// A replica that restarts forgets its failover, and may be back before any node declares it failed.
+void Election::OnLinkDown(const NodeId& id) {
+  lease_.OnLinkDown(id);
+  if (manual_.paused() && id == paused_for_) lost_paused_for_ = true;
+  if (!manual_.paused() && id == successor_) successor_ = NodeId();
+  if (id == awaits_table_) awaits_table_ = NodeId();
 }
 
 ElectionActions Election::DeliverOwn(ElectionActions actions, Instant now) {

@@ -17,7 +17,8 @@
 //       heard from R's primary (granted it a lease), or started itself, less than old_data_wait() ago. So within that time
 //       from the last write of R only nodes with data of R, or the primary of R itself, lead the shard.
 //   E3  After that time without a word of R it is given up: the best of what is left may win. A shard whose later data never returns
-//       is without primary for old_data_wait() (10 s, or two node timeouts where that is more) and one round of votes.
+//       is without primary for old_data_wait() (10 s, or two node timeouts where that is more) and one round of votes. Voters do not
+//       wait if R's primary is back without its data, and every other member answers and has none of R either.
 //
 // The age that cluster-replica-validity-factor bounds is taken when the primary failed, so that waiting makes nobody too old. A
 // person who knows better need not wait: CLUSTER FAILOVER FORCE asks past V6, TAKEOVER asks nobody. What is left: a reign
@@ -83,7 +84,7 @@ class Election {
   void OnOvertaken(uint64_t epoch);
   // This node follows another primary: a candidacy against the former one is over.
   void OnFollow();
-  void OnLinkDown(const NodeId& id) { lease_.OnLinkDown(id); }
+  void OnLinkDown(const NodeId& id);
   // This node got slots by a command. With its first ones a primary needs a lease: it asks at once, and its clients' writes wait.
   ElectionActions OnSlotsGiven(Instant now);
   // Requests the lease before that is due, if this node holds one.
@@ -164,6 +165,10 @@ class Election {
   ElectionActions Answer(const ElectionMessage& message, Instant now);
   ElectionActions AnswerOfTables(const ElectionMessage& message, Instant now);
   void OnManualStart(const NodeId& replica, ElectionActions& actions, Instant now);
+  void StepHandover(ElectionActions& actions, Instant now);
+  bool HandoverNeedsTable(Instant now) const;
+  bool Follows(const NodeId& replica) const;
+  void BeginHandover(const NodeId& replica, ElectionActions& actions, Instant now);
   void PauseFor(const NodeId& replica, ElectionActions& actions, Instant now);
   void EndPauseForFailed(ElectionActions& actions);
   // A primary that needs a lease: it owns slots, or imports some under synchronous replication.
@@ -211,6 +216,9 @@ class Election {
   NodeId paused_for_;                             // the replica that asked for the last pause
   Instant paused_at_ = Instant::Past();
   HoldBack hold_back_ = HoldBack::kNo;
+  bool lost_paused_for_ = false;  // the link to that replica broke during the pause
+  NodeId awaits_table_;           // asked for a manual failover (election_handover.cc)
+  Instant awaits_table_since_ = Instant::Past();
 };
 
 }  // namespace norn::cluster

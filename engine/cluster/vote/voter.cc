@@ -63,6 +63,20 @@ bool HasWon(const Topology& view, const ShardPromise& promise) {
          candidate->config_epoch >= promise.ballot;
 }
 
+// The last leader and all other members of the shard answer, and none has data of that term: waiting brings none back.
+bool IsTermLost(const Topology& view, const FailureDetector& detector, const BallotRequest& request,
+                const NodeId& leader, uint64_t term, Instant now) {
+  const ClusterNode* const last = view.Find(leader);
+  if (last == nullptr || last->shard != request.shard || !ShowsUnfit(*last)) return false;
+  return std::ranges::all_of(view.MembersOf(request.shard), [&](const ClusterNode* member) {
+    if (member->id == request.candidate) return true;
+    const bool answers = member == &view.self() ||
+                         (detector.AnswersOnLink(member->id) && detector.Hears(member->id, now));
+    return answers && member->offset_at != Instant::Past() &&
+           (!member->history.has_data || member->history.reign < term);
+  });
+}
+
 }  // namespace
 
 Voter::Voter(const Topology& view, const FailureDetector& detector, const ElectionOptions& options,
@@ -223,6 +237,12 @@ bool Voter::KnowsBetter(const BallotRequest& request, Instant now) const {
   const bool failed = primary != nullptr && primary->health == Health::kFailed;
   const bool early = failed && now - primary->failed_at < kNewsWait;
   const bool leads = primary != nullptr && primary->id == request.candidate && !failed;
+  // A primary that is back stays marked as failed for two node timeouts at most.
+  const bool is_back = failed && primary->offset_at > primary->failed_at &&
+                       now - primary->failed_at <= options_.node_timeout * 2 &&
+                       detector_.AnswersOnLink(primary->id);
+  if (is_back && primary->id != request.candidate && primary->history > request.history)
+    return true;
   for (const ClusterNode* node : view_.MembersOf(request.shard)) {
     if (node->id == request.candidate || node->is_primary()) continue;
     const bool able = node->health == Health::kUp && node->hears_quorum && !node->told.no_failover;
@@ -237,6 +257,8 @@ bool Voter::MayBeOutlived(const BallotRequest& request, Instant now) const {
   if (NORN_PLANTED("old-data-wins")) return false;
   const auto latest = record_.reigns.find(request.shard);
   if (latest == record_.reigns.end() || request.history.reign >= latest->second) return false;
+  const NodeId leader = LastLeader(request.shard);
+  if (IsTermLost(view_, detector_, request, leader, latest->second, now)) return false;
   const auto given = given_.find(request.shard);
   // By the table before others may have heard of it later.
   const Instant heard_of =

@@ -8,7 +8,7 @@
 //   V3  no grant to a reign below the promised ballot, but to the node that it was promised to.
 //   V4  a vote goes only to a history that no reachable, able replica of the shard is known to exceed, and never to a node
 //       without data unless a person insists (copied_promotions). The shard's primary, if it is up, is exceeded by later terms only:
-//       its replicas copy from it whatever they have of its own.
+//       its replicas copy from it whatever they have of its own. One that is back after a failure counts like a replica.
 //   V5  no vote for a configuration older than what is known here (the requester is told, B11).
 //   V6  no vote for data of an earlier reign than the latest that this node granted a lease to, until that reign was not heard of
 //       for old_data_wait(), unless a person insists. The latest is durable before the first grant leaves (election.h):

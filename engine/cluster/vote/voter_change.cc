@@ -188,6 +188,14 @@ ElectionActions VoterChange::Dismiss(const NodeId& id, Instant now) {
   return Begin(now);
 }
 
+ElectionActions VoterChange::ProposeNow(Instant now) {
+  if (proposes() || failures_ > 0 || !view_.IsVoter(view_.self())) return {};
+  if (!IsQuiet(now) || LeavesItToOthers(now)) return {};
+  wanted_ = FittingVoters(view_, now);
+  return wanted_.empty() || wanted_ == record_.voters.table.entries ? ElectionActions{}
+                                                                    : Begin(now);
+}
+
 uint32_t VoterChange::UnlistedVotes() const {
   uint32_t votes = 0;
   for (const VoterTable::Entry& entry : record_.voters.table.entries) {

@@ -83,6 +83,8 @@ class VoterChange {
 
   // W9: proposes a table without that node at once. It may be this node.
   ElectionActions Dismiss(const NodeId& id, Instant now);
+  // Proposes the table that fits without the usual delay, if this node could propose it later.
+  ElectionActions ProposeNow(Instant now);
   // A table is being proposed by this node.
   bool proposes() const { return phase_ != Phase::kIdle; }
   void OnForgotten(const NodeId& id) { forgotten_.insert(id); }

@@ -1,0 +1,141 @@
+// Manual failovers and restarts: which member leads afterwards, and how soon.
+
+#include <gtest/gtest.h>
+
+#include <optional>
+
+#include "engine/cluster/file/norn_memory.h"
+#include "engine/cluster/member/member.h"
+#include "engine/cluster/member/member_testing.h"
+
+namespace norn::cluster {
+namespace {
+
+using namespace testing;
+
+// Plays the carrier's part of a manual failover.
+void HandOver(MemberRoom& room, int primary, int replica) {
+  room.Of(replica).Failover(ManualMode::kNormal, room.now());
+  ASSERT_TRUE(room.RunUntil(3000, [&] { return room.Of(primary).election().paused(); }));
+  room.Of(primary).OnWritesHeld(room.PlaceOf(primary).data, room.now());
+  ASSERT_TRUE(room.RunUntil(3000, [&] { return !room.Of(primary).view().self().is_primary(); }));
+}
+
+// Restarts a primary whose files end at `offset` of its last term.
+void RestartFromFiles(MemberRoom& room, int primary, StreamOffset offset) {
+  const uint64_t term = room.Of(primary).DataReign();
+  room.Stop(primary);
+  room.PlaceOf(primary).data.offset = offset;
+  room.StartAgain(primary);
+  room.Of(primary).OnDataLoaded(Shard(primary).view(), term, room.now());
+}
+
+TEST(Handover, TheClusterOutlivesAPrimaryThatHandedOverToANewReplica) {
+  MemberRoom room(3);
+  room.Form(2);
+  ASSERT_GT(room.Of(1).view().electorate().table, 0u);
+  ASSERT_FALSE(room.Of(1).view().IsVoter(*room.Of(1).view().Find(Node(3))));
+  HandOver(room, 1, 3);
+  room.Stop(1);
+  for (const int node : {2, 3}) room.Of(node).Forget(Node(1), room.now());
+  room.Run(10000);
+  for (const int node : {2, 3}) {
+    EXPECT_TRUE(room.CanWrite(node)) << node;
+    EXPECT_TRUE(room.Of(node).view().self().hears_quorum) << node;
+  }
+}
+
+TEST(Handover, APauseEndsWhenItsReplicaRestarts) {
+  MemberRoom room(6);
+  room.Form(3);
+  room.PlaceOf(1).data.offset = 500;
+  room.Of(4).Failover(ManualMode::kNormal, room.now());
+  room.Run(300);
+  room.Of(1).OnWritesHeld(room.PlaceOf(1).data, room.now());
+  room.Run(1000);
+  ASSERT_FALSE(room.CanWrite(1));
+  room.Stop(4);
+  room.StartAgain(4);
+  EXPECT_TRUE(room.RunUntil(500, [&] { return room.CanWrite(1); }));
+  EXPECT_EQ(CountDone<member_action::ResumeWrites>(room.PlaceOf(1)), 1u);
+}
+
+// Node 4 has taken over from node 1, which has no data of the new term; `sibling` has.
+void LoseTheNewPrimarysData(MemberRoom& room, std::optional<int> sibling) {
+  room.Form(3);
+  room.Run(3000);
+  HandOver(room, 1, 4);
+  room.Stop(1);
+  if (sibling) room.PlaceOf(*sibling).data.link_up = true;
+  room.Run(1000);
+  ASSERT_TRUE(room.CanWrite(4));
+  if (sibling) room.Stop(*sibling);
+  room.Stop(4);
+  NodesFile file = ParseNodesFile(room.PlaceOf(4).file, false).value();
+  NornMemory memory = ParseNornMemory(file.norn).value();
+  memory.uncopied = true;
+  file.norn = NornMemoryText(memory);
+  room.Start(4, file);
+  room.StartAgain(1);
+}
+
+TEST(Handover, OlderDataDoesNotWaitForAPrimaryThatSaysItHasNone) {
+  MemberRoom room(6);
+  LoseTheNewPrimarysData(room, std::nullopt);
+  EXPECT_TRUE(room.RunUntil(5000, [&] { return room.CanWrite(1); }));
+}
+
+TEST(Handover, OlderDataStillWaitsForASilentReplicaOfThatPrimary) {
+  MemberRoom room(7);
+  LoseTheNewPrimarysData(room, 7);
+  EXPECT_FALSE(room.RunUntil(5000, [&] { return room.Of(1).view().self().is_primary(); }));
+}
+
+TEST(Restart, AReplicaThatMayNotTakeOverDoesNotHideOneThatMay) {
+  MemberRoom room(7);
+  room.Form(3);
+  room.PlaceOf(4).options.no_failover = true;
+  room.Of(4).SetOptions(room.PlaceOf(4).options, room.now());
+  for (const int node : {1, 4, 7}) room.PlaceOf(node).data.offset = 500;
+  room.Run(3000);
+  RestartFromFiles(room, 1, 400);
+  EXPECT_TRUE(room.RunUntil(5000, [&] { return room.CanWrite(7); }));
+}
+
+TEST(Restart, AReplicaThatIsBehindDoesNotReplaceAPrimaryThatIsBack) {
+  MemberRoom room(6);
+  room.Form(3);
+  room.PlaceOf(1).data.offset = 500;
+  room.PlaceOf(4).data.offset = 400;
+  room.Run(3000);
+  MemberOptions barred = room.PlaceOf(4).options;
+  barred.no_failover = true;
+  room.Of(4).SetOptions(barred, room.now());
+  room.Stop(1);
+  const auto failed = [&] { return room.Of(4).view().Find(Node(1))->health == Health::kFailed; };
+  ASSERT_TRUE(room.RunUntil(2000, failed));
+  room.Of(4).SetOptions(room.PlaceOf(4).options, room.now());
+  room.PlaceOf(4).cut = true;
+  room.Run(100);
+  room.StartAgain(1);
+  room.Run(300);
+  room.PlaceOf(4).cut = false;
+  room.Run(5000);
+  EXPECT_TRUE(room.CanWrite(1));
+}
+
+TEST(Restart, ATakeoverEndsTheWaitOfAPrimaryWithoutAQuorum) {
+  MemberRoom room(6);
+  room.Form(3);
+  room.Run(3000);
+  for (const int node : {2, 3, 4, 5, 6}) room.Stop(node);
+  RestartFromFiles(room, 1, 400);
+  room.Run(3000);
+  ASSERT_TRUE(room.Of(1).election().holds_back());
+  room.Of(1).Failover(ManualMode::kTakeover, room.now());
+  room.Run(100);
+  EXPECT_FALSE(room.Of(1).election().holds_back());
+}
+
+}  // namespace
+}  // namespace norn::cluster
