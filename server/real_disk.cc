@@ -10,7 +10,10 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
+#include <map>
 #include <memory>
+#include <mutex>
+#include <optional>
 #include <utility>
 
 #include "server/errno_status.h"
@@ -218,7 +221,66 @@ absl::Status ReplaceNow(IoPool& pool, QuickWrites& quick_writes, const std::stri
   return SyncDirNow(name_begin == 0 ? "." : target->substr(0, name_begin));
 }
 
+// The locks of this process, by device and inode: one file has many paths.
+struct ProcessLocks {
+  using FileId = std::pair<dev_t, ino_t>;
+
+  static ProcessLocks& Get() {
+    static auto* const locks = new ProcessLocks;  // threads of the pool may outlive main
+    return *locks;
+  }
+  static std::optional<FileId> IdOf(const std::string& path) {
+    struct stat info;
+    if (stat(path.c_str(), &info) != 0) return std::nullopt;
+    return FileId(info.st_dev, info.st_ino);
+  }
+
+  std::mutex mutex;
+  std::map<FileId, int> descriptors;
+};
+
+// Unlinks before it unlocks, so that no process holds the lock of a file that is about to lose its name.
+absl::Status RemoveNow(const std::string& path) {
+  ProcessLocks& locks = ProcessLocks::Get();
+  const std::optional<ProcessLocks::FileId> id = ProcessLocks::IdOf(path);
+  std::unique_lock guard(locks.mutex);
+  const auto held = id ? locks.descriptors.find(*id) : locks.descriptors.end();
+  if (held == locks.descriptors.end()) guard.unlock();  // a large file takes long
+  absl::Status status = StatusOf(std::remove(path.c_str()), path, "remove");
+  if (guard.owns_lock()) {
+    close(held->second);
+    locks.descriptors.erase(held);
+  }
+  return status;
+}
+
 }  // namespace
+
+absl::Status LockFile(const std::string& path) {
+  ProcessLocks& locks = ProcessLocks::Get();
+  const std::lock_guard guard(locks.mutex);
+  for (;;) {
+    const std::optional<ProcessLocks::FileId> known = ProcessLocks::IdOf(path);
+    if (known && locks.descriptors.contains(*known)) return absl::OkStatus();
+    int fd = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kFileMode);
+    // Another user's process may have left the file.
+    if (fd < 0 && errno == EACCES && known) fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return ErrnoStatus(errno, path + ": open");
+    struct stat info;
+    if (flock(fd, LOCK_EX | LOCK_NB) != 0 || fstat(fd, &info) != 0) {
+      const int error = errno;
+      close(fd);
+      if (error != EWOULDBLOCK) return ErrnoStatus(error, path + ": flock");
+      return absl::FailedPreconditionError(path + ": another process has the lock");
+    }
+    const ProcessLocks::FileId id(info.st_dev, info.st_ino);
+    if (ProcessLocks::IdOf(path) == id) {
+      locks.descriptors[id] = fd;
+      return absl::OkStatus();
+    }
+    close(fd);  // its last holder has removed it since the open
+  }
+}
 
 bool QuickWrites::Allows(size_t bytes, Instant now) const {
   return bytes <= kQuickBytesMax && pool_.idle() &&
@@ -251,7 +313,7 @@ absl::Status RealDisk::Rename(std::string_view from, std::string_view to) {
 
 absl::Status RealDisk::Remove(std::string_view path) {
   const std::string name(path);
-  return OnPool(pool_, [&] { return StatusOf(std::remove(name.c_str()), name, "remove"); });
+  return OnPool(pool_, [&] { return RemoveNow(name); });
 }
 
 absl::Status RealDisk::MakeDir(std::string_view path) {
@@ -271,27 +333,12 @@ absl::StatusOr<std::vector<std::string>> RealDisk::List(std::string_view path) {
 
 absl::Status RealDisk::Lock(std::string_view path) {
   const std::string name(path);
-  return OnPool(pool_, [&] { return LockNow(name); });
+  return OnPool(pool_, [&] { return LockFile(name); });
 }
 
 absl::Status RealDisk::Replace(std::string_view path, std::span<const char> data) {
   const std::string name(path);
   return OnPool(pool_, [&] { return ReplaceNow(pool_, quick_writes_, name, data); });
-}
-
-absl::Status RealDisk::LockNow(const std::string& path) {
-  const std::lock_guard guard(locks_mutex_);
-  if (locks_.contains(path)) return absl::OkStatus();
-  const int fd = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kFileMode);
-  if (fd < 0) return ErrnoStatus(errno, path + ": open");
-  if (flock(fd, LOCK_EX | LOCK_NB) == 0) {
-    locks_[path] = fd;
-    return absl::OkStatus();
-  }
-  const int error = errno;
-  close(fd);
-  if (error != EWOULDBLOCK) return ErrnoStatus(error, path + ": flock");
-  return absl::FailedPreconditionError(path + ": another process has the lock");
 }
 
 }  // namespace norn::server

@@ -3,8 +3,6 @@
 
 #include <atomic>
 #include <cstddef>
-#include <map>
-#include <mutex>
 #include <string>
 
 #include "engine/env/disk.h"
@@ -27,6 +25,9 @@ class QuickWrites {
   std::atomic<int64_t> not_before_ns_{INT64_MIN};
 };
 
+// env::Disk::Lock on the calling thread, also before there is an Env. Locks belong to the process, whichever RealDisk took them.
+absl::Status LockFile(const std::string& path);
+
 class RealDisk : public env::Disk {
  public:
   explicit RealDisk(IoPool& pool) : pool_(pool), quick_writes_(pool) {}
@@ -42,12 +43,8 @@ class RealDisk : public env::Disk {
   absl::Status Replace(std::string_view path, std::span<const char> data) override;
 
  private:
-  absl::Status LockNow(const std::string& path);
-
   IoPool& pool_;
   QuickWrites quick_writes_;
-  std::mutex locks_mutex_;
-  std::map<std::string, int> locks_;  // descriptors, never closed: the kernel does, at the end
 };
 
 }  // namespace norn::server

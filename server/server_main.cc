@@ -3,15 +3,18 @@
 #include <fmt/format.h>
 #include <glob.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include <chrono>
 #include <csignal>
 #include <cstdio>
 #include <fstream>
 #include <iostream>
 #include <iterator>
 #include <sstream>
+#include <thread>
 
 #include "engine/base/status.h"
 #include "engine/base/version.h"
@@ -20,6 +23,7 @@
 #include "engine/config/help.h"
 #include "engine/families/acl/configured_users.h"
 #include "engine/fiber/spawn.h"
+#include "engine/node/log_lock.h"
 #include "net/node_host.h"
 #include "server/backup_tool.h"
 #include "server/compare_tool.h"
@@ -31,6 +35,7 @@
 #include "server/log_file.h"
 #include "server/oom_score.h"
 #include "server/process.h"
+#include "server/real_disk.h"
 #include "server/real_env.h"
 #include "server/signals.h"
 #include "server/system_check.h"
@@ -316,6 +321,26 @@ absl::StatusOr<std::vector<std::string>> ServerArgs(int argc, char** argv,
                   std::strerror(errno)));
 }
 
+// Enters `dir` and locks the append-only log there. A second server is refused before it touches the first one's pid file, socket or
+// temporary files. The node reports any other trouble with the lock.
+absl::Status EnterDir(const config::Options& options) {
+  if (::chdir(options.dir.c_str()) != 0) {
+    return absl::NotFoundError(fmt::format("cannot enter directory '{}' (option dir): {}",
+                                           options.dir, std::strerror(errno)));
+  }
+  if (!options.appendonly) return absl::OkStatus();
+  const persist::AofNames names{options.dir, options.appenddirname, options.appendfilename};
+  const std::string lock_path = LogLockPath({".", names.dir_name, names.prefix});
+  constexpr mode_t kLogDirMode = 0755;
+  ::mkdir(options.appenddirname.c_str(), kLogDirMode);
+  constexpr int64_t kRetryMs = 10;
+  for (int64_t waited_ms = 0; waited_ms < kLogLockPatience.millis(); waited_ms += kRetryMs) {
+    if (!absl::IsFailedPrecondition(LockFile(lock_path))) return absl::OkStatus();
+    std::this_thread::sleep_for(std::chrono::milliseconds(kRetryMs));
+  }
+  return LogInUseError(names);
+}
+
 int Main(int argc, char** argv) {
   const config::Variables variables = config::VariablesOf(environ);
   absl::StatusOr<std::vector<std::string>> given = ServerArgs(argc, argv, variables);
@@ -364,9 +389,8 @@ int Main(int argc, char** argv) {
   const auto nodes = local::IsParent(options) ? local::LocalCluster::Prepare(&*config)
                                               : std::unique_ptr<local::LocalCluster>();
   if (!nodes.ok()) return Fail(fmt::format("norn-server: {}", MessageOf(nodes.status())));
-  if (::chdir(options.dir.c_str()) != 0) {
-    return Fail(fmt::format("norn-server: cannot enter directory '{}' (option dir): {}",
-                            options.dir, std::strerror(errno)));
+  if (absl::Status entered = EnterDir(options); !entered.ok()) {
+    return Fail(fmt::format("norn-server: {}", MessageOf(entered)));
   }
   if (options.daemonize) {
     if (absl::Status status = Daemonize(); !status.ok()) return Fail(std::string(status.message()));

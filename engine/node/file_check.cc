@@ -1,5 +1,6 @@
 #include "engine/node/file_check.h"
 
+#include <absl/cleanup/cleanup.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -8,6 +9,7 @@
 #include "engine/base/status.h"
 #include "engine/config/path.h"
 #include "engine/config/table.h"
+#include "engine/node/log_lock.h"
 #include "engine/node/staged_dataset.h"
 #include "engine/persist/aof_repair.h"
 #include "engine/persist/file_source.h"
@@ -116,11 +118,40 @@ std::string FileCheck::FindFile(const std::string& path) const {
   return has_snapshot ? JoinPath(path, options().dbfilename) : "";
 }
 
+absl::Status FileCheck::LockLogOf(const std::string& file, std::vector<std::string>* created) {
+  const auto [folder, name] = SplitPath(file);
+  const std::vector<std::string> siblings =
+      disk().List(folder).value_or(std::vector<std::string>());
+  for (const std::string& manifest : siblings) {
+    if (!IsManifestName(manifest)) continue;
+    const std::string prefix = manifest.substr(0, manifest.size() - kManifestEnd.size());
+    if (name != prefix && !name.starts_with(prefix + ".")) continue;
+    const persist::AofNames names = NamesIn(folder, prefix);
+    const bool existed = persist::FileExists(disk(), LogLockPath(names)).value_or(true);
+    const absl::Status locked = LockLog(states_[0]->env, names, kLogLockPatience);
+    if (absl::IsFailedPrecondition(locked)) {
+      return absl::FailedPreconditionError(fmt::format(
+          "{}: the append-only log is in use by another process. Stop the server before a repair.",
+          names.ManifestPath()));
+    }
+    if (locked.ok() && !existed) created->push_back(LogLockPath(names));
+  }
+  return absl::OkStatus();
+}
+
 FileCheck::Result FileCheck::Run(const std::string& path, bool repair) {
   const std::string file = FindFile(path);
   if (file.empty()) {
     tell_(fmt::format("{}: no append-only log and no snapshot lies there", path));
     return Result::kFailed;
+  }
+  // The server may run as another user, who could not remove them.
+  std::vector<std::string> lock_files;
+  const absl::Cleanup unlock = [&] {
+    for (const std::string& lock_path : lock_files) UnlockLog(disk(), lock_path);
+  };
+  if (repair) {
+    if (absl::Status locked = LockLogOf(file, &lock_files); !locked.ok()) return Fail(locked);
   }
   const Result result = CheckFile(file, repair);
   // The options of a start decide whether it loads the log or the snapshot beside it.

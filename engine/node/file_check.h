@@ -41,6 +41,8 @@ class FileCheck {
   const config::Options& options() const { return states_[0]->options(); }
   // The manifest or snapshot in a folder; `path` itself where it is a file. Empty: there is none.
   std::string FindFile(const std::string& path) const;
+  // Locks the log that `file` belongs to, if any, and appends the lock files that this created.
+  absl::Status LockLogOf(const std::string& file, std::vector<std::string>* created);
   Result CheckFile(const std::string& file, bool repair);
   Result CheckSnapshot(const std::string& path, bool repair);
   Result CheckManifest(const persist::AofNames& names, bool repair);

@@ -95,7 +95,7 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   // After an error: still off; the caller exits.
   absl::Status Open(const AofLoadResult& loaded);
 
-  // Where the log begins when it is switched on next. Requires: kOff, and no rewrite runs.
+  // Where the log begins when it is switched on next; its manifest is read again. Requires: kOff, and no rewrite runs.
   void MoveTo(AofNames names);
   // appendonly yes at run time: kOff -> kWaitRewrite. Now the caller rewrites; the log is on once that succeeds.
   void TurnOn();
@@ -104,6 +104,8 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   void TurnOff();
   // Notes in the manifest, if there is one, that writes from now on are not in this log (AofManifest::ended). Parks.
   absl::Status MarkEnded();
+  // Parks until the changes of the manifest that have begun, such as the removal of history, are over.
+  void AwaitManifestIdle();
 
   void SetOptions(const AofOptions& options);
   // A snapshot or rewrite begins or ends to be written: for no-appendfsync-on-rewrite. Calls come in pairs (DiskInUse).

@@ -128,7 +128,6 @@ absl::Status AofLog::Open(const AofLoadResult& loaded) {
 
 void AofLog::MoveTo(AofNames names) {
   CHECK(state_ == State::kOff);
-  if (names.Dir() == names_.Dir()) return;
   names_ = std::move(names);
   manifest_ = {};
   manifest_loaded_ = false;
@@ -150,6 +149,8 @@ absl::Status AofLog::MarkEnded() {
   if (std::exchange(manifest_.ended, true)) return absl::OkStatus();
   return StoreManifest(env_.disk(), names_, manifest_);
 }
+
+void AofLog::AwaitManifestIdle() { const ManifestLock lock(*this); }
 
 void AofLog::TurnOff() {
   if (state_ == State::kOff) return;
