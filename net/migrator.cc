@@ -58,6 +58,8 @@ MigrationResult Migrator::Migrate(const MigrationRequest& request) {
   const std::string slot_target = request.copy ? std::string() : moves.TargetOf(slot);
   transfer.leaves_slot = !slot_target.empty();
   transfer.login.node = ExpectedAt(request, slot_target);
+  transfer.syncs_log = transfer.leaves_slot && state_.options().appendonly &&
+                       cluster_->peers().Find(slot_target).value_or(PeerNode()).norn;
   transfer.login.durable = state_.options().target_sync_replicas != 0;
   Carry(transfer);
   std::vector<std::string_view> doubtful;
@@ -165,6 +167,8 @@ Migrator::Outcome Migrator::SendKeys(Transfer& transfer, RespClient& client) {
   for (const MovingKey& key : request.keys) {
     AppendRestore(out, key, cluster_ != nullptr, request.replace);
   }
+  const std::string_view sync_log[] = {"CLUSTER", "SYNCSLOTS", "SYNCLOG"};
+  if (transfer.syncs_log) AppendCommand(&out, sync_log);
   const std::vector<bool> sent_before =
       std::exchange(transfer.unconfirmed, std::vector<bool>(request.keys.size(), true));
   const Instant deadline = Now() + request.timeout;
@@ -178,7 +182,11 @@ Migrator::Outcome Migrator::SendKeys(Transfer& transfer, RespClient& client) {
     transfer.unconfirmed[i] = sent_before[i] || IsUncommitted(*reply);
     if (reply->IsError() && result.error.empty()) result.error = TargetError(reply->text);
   }
-  return Outcome::kDone;
+  // An error is that of an earlier release, or of a user without the right.
+  if (!transfer.syncs_log || client.Read(deadline)) return Outcome::kDone;
+  result.arrived.assign(request.keys.size(), false);
+  transfer.unconfirmed.assign(request.keys.size(), true);
+  return Outcome::kReadFailed;
 }
 
 void Migrator::Tick() {

@@ -48,6 +48,7 @@ class Migrator : public MigrationControl {
     const MigrationRequest& request;
     Login login;
     bool leaves_slot = false;  // takes keys out of a slot that migrates
+    bool syncs_log = false;    // V3 of move_durability.h
     MigrationResult result = {};
     std::vector<bool> unconfirmed = {};  // by key: the target may have it all the same
   };

@@ -15,7 +15,7 @@ namespace fs = std::filesystem;
 // Of saves, of copies from a primary, of rewrites of the log and of repairs.
 const std::regex& UnfinishedName() {
   static const std::regex kName(
-      R"(temp-(\d+|repl-\d+(-\d+)?|repair)\.rdb|temp-(rewriteaof-bg-\d+|repair)\.aof)");
+      R"(temp-(\d+|previous-\d+|repl-\d+(-\d+)?|repair)\.rdb|temp-(rewriteaof-bg-\d+|repair)\.aof)");
   return kName;
 }
 

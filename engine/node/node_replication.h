@@ -80,6 +80,7 @@ class NodeReplication : public ReplicationHost,
   // nullopt: the log is not on, or not in time.
   std::optional<uint64_t> SyncLog(Instant deadline);
   persist::AofLog& log() { return persistence_.log(); }
+  Persistence& persistence() { return persistence_; }
   // The log may have been synced further. Never parks.
   void OnLogSynced();
 

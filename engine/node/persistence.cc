@@ -5,7 +5,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <numeric>
+#include <utility>
 
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
@@ -13,6 +15,7 @@
 #include "engine/config/path.h"
 #include "engine/fiber/spawn.h"
 #include "engine/persist/atomic_file.h"
+#include "engine/persist/file_source.h"
 
 namespace norn {
 namespace {
@@ -20,6 +23,9 @@ namespace {
 constexpr Duration kDiskLinePeriod = Duration::Seconds(10);
 // After a failed save, how long the save points wait before the next try.
 constexpr int64_t kRetryS = 5;
+// After a requested save: this, or twice as long as the last save took.
+constexpr Duration kSoonSavePauseMin = Duration::Seconds(1);
+constexpr Duration kDurableRequestLasts = Duration::Seconds(30);
 
 double Megabytes(uint64_t bytes) { return static_cast<double>(bytes) / (1024.0 * 1024.0); }
 
@@ -118,8 +124,12 @@ absl::Status Persistence::WriteSnapshotFile() {
   const Instant began = env().clock().Now();
   absl::Status status = snapshots_.Write(request, file);
   NoteSaveCut();
-  if (!file.exists()) return status;
+  if (!file.exists()) {
+    NoteSaveEnded(status, began);
+    return status;
+  }
   const uint64_t bytes = file->bytes_written();
+  if (status.ok()) status = GuardSnapshotFile();
   if (status.ok() && cancel_save_) status = absl::CancelledError("cancelled");
   if (status.ok()) {
     const Instant commit_began = env().clock().Now();
@@ -129,9 +139,10 @@ absl::Status Persistence::WriteSnapshotFile() {
   } else {
     file->Abandon();
   }
+  NoteSaveEnded(status, began);
   if (!status.ok()) return status;
   saved_changes_ = changes_at_cut;
-  snapshot_is_of_replaced_data_ = false;
+  if (committed_save_ >= full_sync_save_) snapshot_is_of_replaced_data_ = false;
   last_save_unix_s_ = UnixSeconds();
   const double seconds = static_cast<double>((env().clock().Now() - began).ns) / 1e9;
   log_lines().Notice("DB saved on disk: {:.1f} MB in {:.2f} s ({:.1f} MB/s)", Megabytes(bytes),
@@ -139,7 +150,56 @@ absl::Status Persistence::WriteSnapshotFile() {
   return absl::OkStatus();
 }
 
+void Persistence::NoteSaveEnded(const absl::Status& status, Instant began) {
+  const Instant now = env().clock().Now();
+  if (status.ok()) {
+    committed_save_ = saves_;
+    if (saving_on_request_) next_soon_save_ = now + std::max(kSoonSavePauseMin, (now - began) * 2);
+    next_save_retry_ = Instant::Past();
+  } else if (!absl::IsCancelled(status)) {
+    failed_save_ = saves_;
+    save_error_ = status;
+    next_save_retry_ = now + Duration::Seconds(kRetryS);
+  }
+}
+
+absl::Status Persistence::GuardSnapshotFile() {
+  const auto cancelled = [this] { return cancel_save_; };
+  if (snapshot_guard_ == nullptr || snapshot_guard_(cancelled)) return absl::OkStatus();
+  return CopySnapshotAside();
+}
+
+std::string Persistence::AsidePath() const {
+  return InDir(fmt::format("{}.aside-{}", options().dbfilename, env().clock().Wall().unix_ms()));
+}
+
+// Not by a rename: a crash right after it would leave no snapshot.
+absl::Status Persistence::CopySnapshotAside() {
+  const auto old = env().disk().Open(InDir(options().dbfilename), env::OpenMode::kRead);
+  if (!old.ok()) return absl::IsNotFound(old.status()) ? absl::OkStatus() : old.status();
+  const std::string path = AsidePath();
+  auto copy = persist::AtomicFile::Create(
+      env().disk(),
+      {.path = path, .temporary_name = fmt::format("temp-previous-{}.rdb", env().Stats().pid)});
+  if (!copy.ok()) return copy.status();
+  persist::FileSource source(**old);
+  std::string piece(persist::FileSource::kPieceBytes, '\0');
+  for (;;) {
+    const absl::StatusOr<size_t> read = source.Read(piece);
+    if (read.ok() && *read == 0) break;
+    const absl::Status copied = read.ok() ? (*copy)->Write({piece.data(), *read}) : read.status();
+    if (copied.ok()) continue;
+    (*copy)->Abandon();
+    return copied;
+  }
+  if (absl::Status kept = (*copy)->Commit(); !kept.ok()) return kept;
+  log_lines().Warning("The previous snapshot may have the only saved copy of them: kept as {}",
+                      path);
+  return absl::OkStatus();
+}
+
 absl::Status Persistence::Save() {
+  CancelRequestedSave();
   if (saving_) return absl::FailedPreconditionError("Background save already in progress");
   saving_ = true;
   cancel_save_ = false;
@@ -157,8 +217,7 @@ absl::Status Persistence::Save() {
 }
 
 absl::StatusOr<std::string> Persistence::SaveAside() {
-  const std::string path =
-      InDir(fmt::format("{}.aside-{}", options().dbfilename, env().clock().Wall().unix_ms()));
+  const std::string path = AsidePath();
   auto file = persist::AtomicFile::Create(
       env().disk(),
       {.path = path, .temporary_name = fmt::format("temp-aside-{}.rdb", env().Stats().pid)});
@@ -183,7 +242,7 @@ void Persistence::BeginBackgroundSave() {
   log_lines().Notice("Background saving started");
   SpawnFiber(env().executor(), [this] {
     const absl::Status status = WriteSnapshotFile();
-    saving_ = false;
+    saving_ = saving_on_request_ = false;
     last_bgsave_s_ = UnixSeconds() - save_began_unix_s_;
     if (status.ok()) {
       if (!NORN_PLANTED("misconf-stays")) last_bgsave_ok_ = true;
@@ -199,6 +258,11 @@ void Persistence::BeginBackgroundSave() {
 }
 
 absl::StatusOr<std::string> Persistence::SaveInBackground(PersistenceControl::BackgroundSave how) {
+  if (how.awaits_cut) CancelRequestedSave();
+  if (saving_on_request_) {
+    save_scheduled_ = true;
+    return "Background saving scheduled";
+  }
   if (saving_) return absl::FailedPreconditionError("Background save already in progress");
   if (rewriting_ || snapshots_.progress().running) {
     if (!how.schedule) {
@@ -243,7 +307,8 @@ absl::StatusOr<std::string> Persistence::CancelSave() {
 }
 
 uint64_t Persistence::ChangesSinceSave(uint64_t changes_now) const {
-  return changes_now > saved_changes_ ? changes_now - saved_changes_ : 0;
+  const uint64_t full_syncs = snapshot_is_of_replaced_data_ ? 1 : 0;
+  return (changes_now > saved_changes_ ? changes_now - saved_changes_ : 0) + full_syncs;
 }
 
 bool Persistence::SavePointReached() const {
@@ -258,6 +323,75 @@ bool Persistence::SavePointReached() const {
       return true;
     }
   }
+  return false;
+}
+
+// ---- data whose other durable copy is about to be given up ----
+
+void Persistence::RequestSave() {
+  requested_save_ = saves_cut_ + 1;
+  BeginRequestedSave();
+}
+
+void Persistence::BeginRequestedSave() {
+  if (requested_save_ <= committed_save_ || !restarts_from_snapshot()) return;
+  if (loading_ || swapping_ || saving_ || rewriting_ || snapshots_.progress().running) return;
+  const Instant now = env().clock().Now();
+  if (now < next_save_retry_ || (urgent_save_ <= committed_save_ && now < next_soon_save_)) return;
+  log_lines().Notice("This node has received data, or its shard has lost a member. Saving...");
+  saving_on_request_ = true;
+  BeginBackgroundSave();
+}
+
+bool Persistence::can_persist_now() const {
+  if (options().appendonly) return log_is_current();
+  return !saving_ && !snapshots_.progress().running && env().clock().Now() >= next_soon_save_;
+}
+
+// An operator's save takes its place, and is not refused because of it. Parks.
+void Persistence::CancelRequestedSave() {
+  while (saving_on_request_) {
+    CancelRunningSave();
+    env().executor().Park(env().clock().Now() + Duration::Millis(1));
+  }
+}
+
+absl::StatusOr<bool> Persistence::PollDurable(ClientId client, DurableScope scope,
+                                              Instant deadline) {
+  journal_.Settle();
+  if (!keeps_files()) return true;
+  if (!durable_requests_.contains(client)) {
+    if (scope == DurableScope::kAll) requested_save_ = saves_cut_ + 1;
+    urgent_save_ = requested_save_;
+    durable_requests_[client] = {.save = requested_save_, .log_position = log_->appended()};
+  }
+  durable_requests_[client].polled_at = env().clock().Now();
+  const DurableRequest request = durable_requests_[client];
+  absl::StatusOr<bool> durable = IsDurable(request);
+  while (durable.ok() && !*durable && env().clock().Now() < deadline) {
+    env().executor().Park(std::min(deadline, env().clock().Now() + Duration::Millis(1)));
+    durable = IsDurable(request);
+  }
+  if (!durable.ok() || *durable) durable_requests_.erase(client);
+  return durable;
+}
+
+// Also starts the save or sync that is missing.
+absl::StatusOr<bool> Persistence::IsDurable(const DurableRequest& request) {
+  if (restarts_from_snapshot()) {
+    if (committed_save_ >= request.save) return true;
+    if (failed_save_ >= request.save && !saving_) return save_error_;
+    BeginRequestedSave();
+    return false;
+  }
+  if (!options().appendonly) return true;
+  if (!log_is_current()) {
+    if (rewriting_ || switching_ || log_->Info().aof_last_bgrewrite_status) return false;
+    return absl::DataLossError("the first rewrite of the append-only log has failed");
+  }
+  if (log_->synced() >= request.log_position) return true;
+  if (!log_->ok()) return log_->last_error();
+  log_->Flush(env().clock().Now()).IgnoreError();
   return false;
 }
 
@@ -314,9 +448,14 @@ void Persistence::Tick() {
     const bool healed = std::exchange(told_log_broken_, log_broken()) && !log_broken();
     if (!(healed && NORN_PLANTED("log-misconf-stays"))) hooks_.on_condition();
   }
-  if (!saving_ && !rewriting_ && !snapshots_.progress().running) {
+  if (!saving_ && !rewriting_ && !swapping_ && !snapshots_.progress().running) {
     if (save_scheduled_ || SavePointReached()) BeginBackgroundSave();
   }
+  BeginRequestedSave();
+  std::erase_if(durable_requests_, [now = env().clock().Now()](const auto& entry) {
+    return now - entry.second.polled_at > kDurableRequestLasts;
+  });
+  ReleaseLogLocks();
   if (NORN_PLANTED("log-without-base") && first_log_pending()) return;
   // Who switches the log on begins its first rewrite, once effects are recorded.
   if (!saving_ && !rewriting_ && !switching_ && log_->RewriteDue()) BeginBackgroundRewrite();

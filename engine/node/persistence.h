@@ -6,7 +6,9 @@
 
 #include <array>
 #include <functional>
+#include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -57,7 +59,7 @@ class Persistence : private JournalListener {
   // Before the node ends: the data is safe as the options and the request want it, which may become more urgent meanwhile. An error:
   // it is not. Parks.
   absl::Status BeforeExit(const ShutdownRequest& request);
-  // The folder of the log that `after` switches on is there, or the error says why not. Parks.
+  // The folder of the log that `after` switches on is there and the log is locked, or the error says why not. Parks.
   absl::Status MakeLogFolder(const config::Options& after);
   // CONFIG SET changed something. Never parks.
   void OnConfig();
@@ -74,6 +76,27 @@ class Persistence : private JournalListener {
   absl::Status Reload(bool save);  // parks
   absl::Status ReloadLog();        // parks
   int64_t last_save_unix_s() const { return last_save_unix_s_; }
+
+  // ---- data whose other durable copy is about to be given up ----
+  // What the next start loads.
+  bool keeps_files() const { return options().appendonly || !options().save.empty(); }
+  bool restarts_from_snapshot() const { return !options().appendonly && !options().save.empty(); }
+  // Has a snapshot of all that has run so far saved, if restarts_from_snapshot(). A pause follows each such save, so that many
+  // requests share few saves. A save that fails is retried. Never parks.
+  void RequestSave();
+  // kRequested: of a snapshot, only what RequestSave was called for.
+  enum class DurableScope : uint8_t { kAll, kRequested };
+  // Makes what had run at the first call of `client` durable, and returns whether it is; true without files. The client calls again
+  // until then; its next call after true or an error begins a new request. An error: the save or the log has failed. Parks until `deadline` at most.
+  absl::StatusOr<bool> PollDurable(ClientId client, DurableScope scope, Instant deadline);
+  // A save or sync would neither wait for another snapshot, nor cut short the pause of RequestSave.
+  bool can_persist_now() const;
+  // Grows at the cut of each save.
+  uint64_t saves_cut() const { return saves_cut_; }
+  // `guard` is called before a finished snapshot replaces the file, and may park until its argument returns true. If it returns
+  // false, the old file is copied aside first.
+  using SnapshotGuard = std::function<bool(const std::function<bool()>& cancelled)>;
+  void SetSnapshotGuard(SnapshotGuard guard) { snapshot_guard_ = std::move(guard); }
 
   // How many changes the shards that `executor` keeps have counted; each tells now and then.
   void NoteChanges(uint32_t executor, uint64_t changes) { changes_[executor] = changes; }
@@ -112,6 +135,11 @@ class Persistence : private JournalListener {
  private:
   absl::Status FlushLog(const ShutdownRequest& request);
   class LogTarget;
+  struct DurableRequest {
+    uint64_t save = 0;  // the number of the first save that has the data
+    uint64_t log_position = 0;
+    Instant polled_at = {};
+  };
 
   const config::Options& options() const { return states_[0]->options(); }
   env::Env& env() const { return states_[0]->env; }
@@ -126,6 +154,13 @@ class Persistence : private JournalListener {
   std::string InDir(const std::string& name, const config::Options& o) const;
   absl::Status WriteSnapshotFile();
   void NoteSaveCut();
+  std::string AsidePath() const;
+  absl::Status GuardSnapshotFile();
+  absl::Status CopySnapshotAside();
+  void NoteSaveEnded(const absl::Status& status, Instant began);
+  void BeginRequestedSave();
+  void CancelRequestedSave();
+  absl::StatusOr<bool> IsDurable(const DurableRequest& request);
   void BeginBackgroundSave();
   void CancelRunningSave();
   void CancelWriting();
@@ -151,6 +186,10 @@ class Persistence : private JournalListener {
   void SwitchLog(bool on);
   void MarkLogEnded();
   void TellWhereLogLies();
+  // FailedPrecondition: another process writes that log. Parks.
+  absl::Status AcquireLogLock(const persist::AofNames& names, Duration patience);
+  bool NeedsLogLock(const std::string& lock_path) const;
+  void ReleaseLogLocks();
   void Die(const absl::Status& status);
 
   ExecutorState* const* states_;
@@ -169,6 +208,7 @@ class Persistence : private JournalListener {
   bool save_scheduled_ = false;
   bool cancel_save_ = false;
   bool snapshot_is_of_replaced_data_ = false;  // the file; by a primary's copy
+  bool swapping_ = false;  // from BeforeSwap to AfterSwap: no save begins by itself
   bool rewriting_ = false;
   bool switching_ = false;  // the log, on or off
   bool cancel_rewrite_ = false;
@@ -182,6 +222,24 @@ class Persistence : private JournalListener {
   uint64_t saves_ = 0;
   uint64_t saves_cut_ = 0;  // of those: past their instant, or ended
   WaitQueue save_cut_;
+
+  // Saves are numbered by saves_.
+  uint64_t requested_save_ = 0;  // due while above committed_save_
+  uint64_t urgent_save_ = 0;     // likewise, without a pause
+  uint64_t full_sync_save_ = 0;  // the first with the data of the last full sync
+  uint64_t committed_save_ = 0;
+  uint64_t failed_save_ = 0;
+  absl::Status save_error_;         // of failed_save_
+  bool saving_on_request_ = false;  // RequestSave began the running save
+  Instant next_soon_save_ = Instant::Past();
+  Instant next_save_retry_ = Instant::Past();
+  std::map<ClientId, DurableRequest> durable_requests_;
+  SnapshotGuard snapshot_guard_;
+
+  std::set<std::string> log_locks_;  // the paths of those that are held
+  std::string reserved_log_lock_;    // by a CONFIG SET that is under way
+  int log_lock_users_ = 0;           // fibers that need their lock to stay
+  bool releasing_log_locks_ = false;
 
   bool loading_ = false;
   Instant loading_began_;

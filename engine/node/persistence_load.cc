@@ -1,5 +1,6 @@
 // The start: the data comes from the append-only log if there is one and it is on, else from the snapshot file.
 
+#include <absl/cleanup/cleanup.h>
 #include <fmt/format.h>
 
 #include "engine/base/plant.h"
@@ -8,6 +9,7 @@
 #include "engine/config/path.h"
 #include "engine/config/table.h"
 #include "engine/node/file_check.h"
+#include "engine/node/log_lock.h"
 #include "engine/node/persistence.h"
 #include "engine/persist/aof_loader.h"
 #include "engine/persist/file_source.h"
@@ -139,6 +141,12 @@ absl::Status Persistence::LoadSnapshotFile(StagedDataset& dataset, bool* found) 
 }
 
 absl::Status Persistence::LoadLog(StagedDataset& dataset, persist::AofLoadResult* result) {
+  // Loading cuts off a torn tail, which may be what another process is writing.
+  if (absl::Status locked = AcquireLogLock(LogNames(), kLogLockPatience); !locked.ok()) {
+    return locked;
+  }
+  ++log_lock_users_;
+  const absl::Cleanup loaded_all = [this] { --log_lock_users_; };
   LogTarget target(*this, dataset);
   auto loaded = persist::LoadAof(
       env().disk(), LogNames(),

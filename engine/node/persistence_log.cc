@@ -7,6 +7,7 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
+#include "engine/node/log_lock.h"
 #include "engine/node/persistence.h"
 #include "engine/persist/block_sink.h"
 #include "engine/persist/file_sink.h"
@@ -18,10 +19,60 @@ persist::AofNames Persistence::LogNames(const config::Options& o) const {
 }
 
 absl::Status Persistence::MakeLogFolder(const config::Options& after) {
+  reserved_log_lock_.clear();
   if (!after.appendonly) return absl::OkStatus();
   const persist::AofNames names = LogNames(after);
   if (absl::Status made = persist::MakeAofDir(env().disk(), names); !made.ok()) return made;
-  return env().disk().List(names.Dir()).status();  // a file of that name is no folder
+  const absl::Status listed = env().disk().List(names.Dir()).status();
+  if (!listed.ok()) return listed;  // a file of that name is no folder
+  // Before Load, and while the log is on, there is no other log to lock.
+  if (log_ == nullptr || options().appendonly) return absl::OkStatus();
+  absl::Status locked = AcquireLogLock(names, kLogLockPatience);
+  if (locked.ok()) reserved_log_lock_ = LogLockPath(names);
+  return locked;
+}
+
+absl::Status Persistence::AcquireLogLock(const persist::AofNames& names, Duration patience) {
+  while (releasing_log_locks_) env().executor().Park(env().clock().Now() + Duration::Millis(1));
+  const std::string lock_path = LogLockPath(names);
+  if (log_locks_.contains(lock_path)) return absl::OkStatus();
+  ++log_lock_users_;
+  const absl::Status locked = LockLog(env(), names, patience);
+  --log_lock_users_;
+  if (absl::IsFailedPrecondition(locked)) return locked;
+  if (!locked.ok()) {
+    log_lines().Warning("Can't lock the append-only log against a second server: {}",
+                        MessageOf(locked));
+  }
+  const bool is_new = log_locks_.insert(lock_path).second;
+  // Another process may have changed the manifest since this one read it.
+  if (is_new && log_->state() == persist::AofLog::State::kOff && !log_->rewriting()) {
+    log_->MoveTo(log_->names());
+  }
+  return absl::OkStatus();
+}
+
+bool Persistence::NeedsLogLock(const std::string& lock_path) const {
+  if (log_lock_users_ > 0 || switching_ || rewriting_ || lock_path == reserved_log_lock_) {
+    return true;
+  }
+  return options().appendonly && lock_path == LogLockPath(log_->names());
+}
+
+// Never parks.
+void Persistence::ReleaseLogLocks() {
+  const auto needed = [this](const std::string& lock_path) { return NeedsLogLock(lock_path); };
+  if (releasing_log_locks_ || std::ranges::all_of(log_locks_, needed)) return;
+  releasing_log_locks_ = true;
+  SpawnFiber(env().executor(), [this] {
+    log_->AwaitManifestIdle();
+    for (const std::string& lock_path : std::set(log_locks_)) {
+      if (NeedsLogLock(lock_path)) continue;
+      log_locks_.erase(lock_path);
+      UnlockLog(env().disk(), lock_path);
+    }
+    releasing_log_locks_ = false;
+  });
 }
 
 persist::AofOptions Persistence::LogOptions() const {
@@ -68,6 +119,7 @@ void Persistence::OnConfig() {
   if (log_ == nullptr) return;
   log_->SetOptions(LogOptions());
   TellWhereLogLies();
+  if (options().appendonly) reserved_log_lock_.clear();
   const auto differs = [this] {
     return (log_->state() != persist::AofLog::State::kOff) != options().appendonly;
   };
@@ -79,6 +131,7 @@ void Persistence::OnConfig() {
     while (differs()) SwitchLog(options().appendonly);
     switching_ = false;
     hooks_.on_condition();
+    ReleaseLogLocks();
   });
 }
 
@@ -112,6 +165,13 @@ void Persistence::SwitchLog(bool on) {
 
 void Persistence::MarkLogEnded() {
   if (NORN_PLANTED("ended-log-leads")) return;
+  if (log_->state() != persist::AofLog::State::kOn) {
+    const absl::StatusOr<bool> exists =
+        persist::FileExists(env().disk(), log_->names().ManifestPath());
+    if (exists.ok() && !*exists) return;
+    // A log that another process writes is not this server's, and has not ended.
+    if (!AcquireLogLock(log_->names(), Duration{}).ok()) return;
+  }
   if (const absl::Status marked = log_->MarkEnded(); !marked.ok()) {
     log_lines().Warning(
         "Could not note in {} that this log ends here ({}): a start with appendonly yes would "
@@ -128,6 +188,7 @@ void Persistence::CancelWriting() {
 }
 
 void Persistence::BeforeSwap() {
+  swapping_ = true;
   if (saving_ || rewriting_) {
     log_lines().Notice("Cancelling the save: the dataset is about to be replaced");
     CancelWriting();
@@ -137,13 +198,16 @@ void Persistence::BeforeSwap() {
 
 void Persistence::AtSwap() {
   snapshot_is_of_replaced_data_ = true;
+  full_sync_save_ = urgent_save_ = requested_save_ = saves_cut_ + 1;
   if (!options().appendonly) return;
   log_->TurnOn();
   hooks_.on_condition();
 }
 
 void Persistence::AfterSwap() {
+  swapping_ = false;
   if (options().appendonly && !rewriting_) BeginBackgroundRewrite();
+  BeginRequestedSave();
 }
 
 bool Persistence::log_is_current() const {
@@ -151,6 +215,10 @@ bool Persistence::log_is_current() const {
 }
 
 absl::StatusOr<std::string> Persistence::RewriteInBackground() {
+  if (!options().appendonly) {
+    if (absl::Status locked = AcquireLogLock(log_->names(), Duration{}); !locked.ok())
+      return locked;
+  }
   if (rewriting_) {
     return absl::FailedPreconditionError(
         "Background append only file rewriting already in progress");
@@ -176,6 +244,7 @@ void Persistence::BeginBackgroundRewrite() {
       log_lines().Warning("Background AOF rewrite failed: {}", MessageOf(status));
     }
     hooks_.on_condition();
+    ReleaseLogLocks();
   });
 }
 
@@ -183,6 +252,9 @@ absl::Status Persistence::RewriteLog() {
   const std::string path =
       log_->names().Path(fmt::format("temp-rewriteaof-bg-{}.aof", env().Stats().pid));
   if (absl::Status made = persist::MakeAofDir(env().disk(), log_->names()); !made.ok()) return made;
+  if (absl::Status locked = AcquireLogLock(log_->names(), kLogLockPatience); !locked.ok()) {
+    return locked;
+  }
   absl::Status status = WriteBase(path);
   const auto kind = options().aof_use_rdb_preamble ? persist::AofBaseKind::kSnapshot
                                                    : persist::AofBaseKind::kCommands;

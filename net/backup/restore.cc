@@ -51,6 +51,10 @@ class BackupRestorer {
       tell_("The target may have a part of the backup. Empty it before another attempt.");
       return status;
     }
+    if (status = Insist([this] { return Persist(); }); !status.ok()) {
+      tell_("The target has all keys, but not on its disk. Keep the backup until SAVE succeeds.");
+      return status;
+    }
     tell_(fmt::format("Restored {} keys, {} into {} shards", sent_, backup_.definitions.Describe(),
                       primaries_.list().size()));
     return status;
@@ -207,6 +211,27 @@ class BackupRestorer {
         "the target has {} keys, and should have {}: it has evicted some (maxmemory), lost them in "
         "a failover, or a client has deleted them",
         keys, expected));
+  }
+
+  // R4
+  absl::Status Persist() {
+    Progress progress(env_, tell_);
+    const std::vector<std::string> all = primaries_.Addresses();
+    for (std::vector<std::string> saving = all; !saving.empty();) {
+      const auto replies = primaries_.AskEach(saving, {"SNAPSHOT", "PERSIST"});
+      if (MessageOf(replies.status()).ends_with("ERR syntax error")) {
+        tell_("A node before norn 0.5.0 cannot be asked to save: send SAVE to every primary.");
+        return absl::OkStatus();
+      }
+      if (!replies.ok()) return replies.status();
+      std::vector<std::string> left;
+      for (size_t i = 0; i < saving.size(); ++i) {
+        if ((*replies)[i].text == "0") left.push_back(saving[i]);
+      }
+      saving = std::move(left);
+      progress.Note("shards saved", all.size() - saving.size());
+    }
+    return absl::OkStatus();
   }
 
   env::Env& env_;

@@ -5,6 +5,7 @@
 //   R2  Of a key that was at both ends of an open slot the owner's copy counts, as it did for clients.
 //   R3  At the end the target has at least as many keys as were sent and still live. So eviction, and a failover that loses
 //       writes, are errors.
+//   R4  Success is reported only after every primary that has save points or a log has the keys on its disk.
 
 #include <string>
 

@@ -274,6 +274,7 @@ void SnapshotOffer::ListSources(const Session& session, ReplyWriter& reply) {
 
 SnapshotOffer::Answer SnapshotOffer::Step(std::string_view verb, ClientId client) {
   if (WordIs(verb, "prepare")) return Prepare(client);
+  if (WordIs(verb, "persist")) return Persist(client);
   const std::shared_ptr<Offer> offer = offer_ && offer_->client() == client ? offer_ : nullptr;
   if (WordIs(verb, "drop")) {
     if (offer) offer->Drop();
@@ -285,6 +286,13 @@ SnapshotOffer::Answer SnapshotOffer::Step(std::string_view verb, ClientId client
   offer->Touch();
   if (WordIs(verb, "hold")) return offer->Hold();
   return WordIs(verb, "cut") ? offer->Cut() : offer->Read();
+}
+
+SnapshotOffer::Answer SnapshotOffer::Persist(ClientId client) {
+  const absl::StatusOr<bool> durable = node_.replication_host().persistence().PollDurable(
+      client, Persistence::DurableScope::kAll, node_.env().clock().Now() + kOfferLook);
+  if (durable.ok()) return {.kind = Answer::Kind::kNumber, .number = *durable ? 1 : 0};
+  return {Answer::Kind::kError, fmt::format("IOERR cannot save: {}", MessageOf(durable.status()))};
 }
 
 SnapshotOffer::Answer SnapshotOffer::Prepare(ClientId client) {

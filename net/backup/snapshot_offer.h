@@ -7,6 +7,7 @@
 //   CUT      cuts the snapshot and lets writes go on; answers with the slots that the node owned, imported and migrated at the cut
 //   READ     the next bytes, perhaps none; null after the last
 //   DROP     ends it all
+//   PERSIST  for a restore: makes the node's data durable; 1 when it is, 0 to be asked again
 //
 //   O1  The data stands still from HOLD's reply to the cut. The client sends no CUT before all nodes have answered HOLD, so there is a
 //       moment at which every node had the data of its cut.
@@ -45,6 +46,7 @@ class SnapshotOffer final : public BackupControl {
   // Executor 0.
   Answer Step(std::string_view verb, ClientId client);
   Answer Prepare(ClientId client);
+  Answer Persist(ClientId client);
 
   Node& node_;
   Replication& replication_;

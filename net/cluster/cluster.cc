@@ -611,7 +611,7 @@ void Cluster::RunHere(const cluster::ClusterCall& call) {
   } else {
     const std::optional<Duration> timeout = cluster::CheckSetSlot(call);
     tokens.Release();
-    if (!timeout) return;
+    if (!timeout || !migrations_.imports().durability().SaveBeforeSetSlot(call)) return;
     ++slot_orders_;
     using Told = Replication::Told;
     const Told told =

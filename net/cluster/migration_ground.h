@@ -75,6 +75,7 @@ struct MigrationGround {
   cluster::RecordedMember& member() { return host.member(); }
   const cluster::Topology& view() { return member()->view(); }
   const config::Options& options() { return node.state(0).options(); }
+  Persistence& persistence() { return node.replication_host().persistence(); }
   env::Logger& log() { return node.state(0).log; }
   Instant Now() { return node.env().clock().Now(); }
   int64_t UnixSeconds() { return node.env().clock().Wall().unix_ms() / 1000; }

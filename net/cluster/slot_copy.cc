@@ -1,5 +1,7 @@
 // The source's copy of slots: what makes their keys, put into the stream of what changes them.
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <iterator>
 #include <utility>
@@ -7,12 +9,14 @@
 #include "engine/base/knob.h"
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
+#include "engine/base/status.h"
 #include "engine/base/work.h"
 #include "engine/persist/dump_payload.h"
 #include "engine/persist/paced_commands.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/token_set.h"
+#include "net/cluster/move_durability.h"
 #include "net/cluster/slot_export.h"
 
 namespace norn::net {
@@ -273,6 +277,65 @@ bool SlotExports::SendHeld(Export& job) {
   job.pieces.pop_front();
   job.queued_bytes -= first.value_bytes;
   return goes_on;
+}
+
+// V1 of move_durability.h. False: the job has ended meanwhile.
+bool SlotExports::AwaitTargetSaved(Export& job) {
+  // A snapshot that this node cuts meanwhile has later writes than the target's. With frequent save points there is always one.
+  constexpr int kSaveRoundsMax = 3;
+  const Persistence& persistence = ground_.persistence();
+  for (int round = 0; round < kSaveRoundsMax; ++round) {
+    const uint64_t saves = persistence.saves_cut();
+    if (!SendWhileTargetSaves(job)) return false;
+    if (persistence.saves_cut() == saves || !persistence.restarts_from_snapshot()) break;
+  }
+  return true;
+}
+
+// Also sends what was queued meanwhile, so that the pause stays short.
+bool SlotExports::SendWhileTargetSaves(Export& job) {
+  constexpr uint64_t kPauseBytesMin = uint64_t{64} * 1024;
+  constexpr Duration kPollTimeout = Duration::Seconds(5);
+  constexpr Duration kSendBetweenPolls = Duration::Millis(200);
+  const cluster::MigrationRow& row = job.machine.row();
+  const auto step = job.machine.next();
+  const int64_t pause_bytes_max = ground_.options().slot_migration_max_failover_repl_bytes;
+  const auto lags = [&] {
+    return pause_bytes_max >= 0 &&
+           job.queued_bytes > std::max<uint64_t>(pause_bytes_max, kPauseBytesMin);
+  };
+  PersistRequest request(ground_, tls_, row.target, row.name);
+  for (absl::StatusOr<bool> saved = false; !*saved || lags();) {
+    if (!*saved) saved = request.Poll(kPollTimeout);
+    // An earlier release does not save.
+    if (absl::IsUnimplemented(saved.status())) {
+      if (ground_.persistence().restarts_from_snapshot()) {
+        ground_.log().Warning("Slot migration {}: the target cannot be asked to save: send it SAVE",
+                              row.name);
+      }
+      saved = true;
+    }
+    if (!saved.ok()) {
+      job.machine.Abort(fmt::format("the target has not saved: {}", MessageOf(saved.status())),
+                        false);
+      return false;
+    }
+    // The target drops an import whose source is silent, also while only its replicas are saving.
+    if (!*saved && job.queued_bytes == 0) {
+      const std::string offset = fmt::format("{}", job.sent_bytes);
+      const std::string_view args[] = {"CLUSTER", "SYNCSLOTS", "DATA", row.name, offset, ""};
+      const auto reply = Request(job, ground_.view().Find(row.target), args, kPollTimeout);
+      if (EndsBy(job, reply)) return false;
+    }
+    const Instant until = ground_.Now() + kSendBetweenPolls;
+    while ((*saved ? lags() : job.queued_bytes > 0) && ground_.Now() < until) {
+      if (!SendMessage(job)) return false;
+    }
+    if (const std::string lost = WhyLost(job); !lost.empty()) job.machine.Abort(lost, false);
+    if (ground_.ended || job.machine.next() != step) return false;
+    Report(job);
+  }
+  return true;
 }
 
 void SlotExports::Abandon(const std::deque<Piece>& unsent) {

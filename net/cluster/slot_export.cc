@@ -279,6 +279,7 @@ void SlotExports::Release(Export& job) {
 }
 
 void SlotExports::Pause(Export& job) {
+  if (!AwaitTargetSaved(job)) return;
   // What the target's replicas and disk lag behind is caught up with before anybody waits.
   const MigrationRow& row = job.machine.row();
   const std::string_view words[] = {"CLUSTER", "SYNCSLOTS", "READY", row.name};

@@ -140,6 +140,8 @@ class SlotExports {
                       const std::function<cluster::SlotSet(ExecutorState&, Copy&)>& copy);
   void Hand(Export& job, const Copy& copy);
   bool SendHeld(Export& job);
+  bool AwaitTargetSaved(Export& job);
+  bool SendWhileTargetSaves(Export& job);
   void Abandon(const std::deque<Piece>& unsent);
 
   MigrationGround& ground_;

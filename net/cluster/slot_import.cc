@@ -8,6 +8,7 @@
 #include "engine/base/knob.h"
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
+#include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
 #include "engine/replication/reply_errors.h"
 #include "engine/shard/routing.h"
@@ -72,6 +73,7 @@ void SlotImports::Tick(Duration silence) {
   }
   if (due) SpawnFiber(ground_.node.env().executor(), [this] { CleanUpAll(); });
   OutbidGrant();
+  durability_.Tick();
 }
 
 // The ballot that elected a replica which ran CLAIM may be older than the grant (slot_migration.h, G4).
@@ -100,7 +102,9 @@ void SlotImports::OnSync(const ClusterCall& call) {
   if (order && count >= 5 && call.session.from_primary) return OnOrder(call);
   // A primary of Redis 8 tells how far its slot moves are. The keys come as ordinary writes.
   if (WordIs(verb, "conf") && call.session.from_primary) return call.reply.Ok();
+  if (WordIs(verb, "persist") && count == 6) return OnPersist(call);
   if (!ground_.Leads()) return call.reply.Error("ERR this node is not a primary");
+  if (WordIs(verb, "synclog") && count == 3) return durability_.OnSyncLog(call);
   if (WordIs(verb, "establish") && count >= 6) return OnEstablish(call);
   if (WordIs(verb, "part") && count == 7) return OnPart(call);
   if (WordIs(verb, "data") && count == 6) return OnData(call);
@@ -130,6 +134,7 @@ void SlotImports::OnOrder(const ClusterCall& call) {
         cluster::input::TakeBack{.slots = *slots, .above_epoch = 0, .now = call.now});
     if (WordIs(call.words[2], "claim")) {
       claimed_after_ = std::max(claimed_after_, EpochOfId(call.words[3]));
+      ground_.persistence().RequestSave();
     }
   }
   call.reply.Ok();
@@ -345,6 +350,7 @@ void SlotImports::HideKeys() {
 }
 
 void SlotImports::OnRoutes() {
+  durability_.OnRoutes();
   // Who was promoted deletes what is another shard's; until then it shows none of it, as before.
   if (!ground_.member()->view().self().is_primary()) {
     hides_foreign_ = true;
@@ -378,11 +384,42 @@ void SlotImports::CleanUp(Import& job) {
 
 // ---- the hand-over ----
 
+// PERSIST scope ... (move_durability.h)
+void SlotImports::OnPersist(const ClusterCall& call) {
+  const std::shared_ptr<Import> job = FindImport(call.words[3]);
+  if (job != nullptr) {
+    job->heard = ground_.Now();
+    if (!job->saved_bytes) job->saved_bytes = job->machine.applied();
+  }
+  durability_.OnPersist(call, !importing().empty());
+}
+
+// A source before 0.5.0 sends no PERSIST, and gives up on READY after 5 s. A longer save goes on beside the hand-over.
+absl::Status SlotImports::SaveForOlderSource(Import& job, ClientId client) {
+  constexpr Duration kSaveWaitMax = Duration::Seconds(2);
+  constexpr Duration kSavePoll = Duration::Millis(100);
+  job.saved_bytes = job.machine.applied();
+  for (const Instant until = ground_.Now() + kSaveWaitMax; ground_.Now() < until;) {
+    job.heard = ground_.Now();
+    const absl::StatusOr<bool> durable = ground_.persistence().PollDurable(
+        client, Persistence::DurableScope::kAll, ground_.Now() + kSavePoll);
+    if (!durable.ok() || *durable) return durable.status();
+  }
+  ground_.log().Warning("Slot migration {}: its source cannot wait until this node has saved",
+                        job.machine.row().name);
+  return absl::OkStatus();
+}
+
 // READY name: once replicas and disk have what came so far.
 void SlotImports::OnReady(const ClusterCall& call) {
   const std::shared_ptr<Import> job = FindImport(call.words[3]);
   if (job == nullptr || !job->machine.active())
     return call.reply.Error("ERR no such slot migration");
+  if (!job->saved_bytes) {
+    if (const absl::Status saved = SaveForOlderSource(*job, call.session.id); !saved.ok()) {
+      return call.reply.Error(fmt::format("ERR this node cannot save: {}", MessageOf(saved)));
+    }
+  }
   const std::string_view ping[] = {"PING"};
   const auto told = ground_.replication.TellReplicas(ping, kTellMax);
   ground_.node.AwaitAnswerable();
@@ -429,6 +466,9 @@ std::string_view SlotImports::TakeOver(Import& job, uint64_t end, uint64_t epoch
   if (!ground_.MayWrite()) return drop("the target may have been replaced");
   if (!job.machine.BeginTaking(end)) return drop("it stands elsewhere in the stream");
   ground_.node.AwaitAnswerable();
+  // V1 of move_durability.h
+  ground_.node.replication_host().SyncLog(Instant::Never());
+  if (job.saved_bytes != end) ground_.persistence().RequestSave();
   const SlotSet& slots = job.machine.row().slots;
   std::vector<std::string> room;
   const std::string granted_at = EpochAsId(epoch_max - cluster::kTakeEpochRoom);

@@ -7,12 +7,14 @@
 #include <cstdint>
 #include <list>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "engine/cluster/commands/cluster_commands.h"
 #include "engine/shard/dispatcher.h"
 #include "net/cluster/migration_ground.h"
+#include "net/cluster/move_durability.h"
 
 namespace norn::net {
 
@@ -27,10 +29,11 @@ class SlotImports : private ReplySink {
     std::string parts;   // the beginning of the next DATA
     bool hidden = true;  // its slots are, with the keys that came
     bool cleaning = false;
+    std::optional<uint64_t> saved_bytes;  // of the stream, when a save was last asked for
   };
 
-  explicit SlotImports(MigrationGround& ground)
-      : ground_(ground), dispatcher_(ground.node.state(0)) {}
+  SlotImports(MigrationGround& ground, TlsEndpoint& tls)
+      : ground_(ground), durability_(ground, tls), dispatcher_(ground.node.state(0)) {}
 
   // SYNCSLOTS: exactly one reply. Parks.
   void OnSync(const cluster::ClusterCall& call);
@@ -43,6 +46,8 @@ class SlotImports : private ReplySink {
   // What that means for the keys that are here: they are shown, or not. Requires: no token is held. Parks.
   void HideKeys();
 
+  MoveDurability& durability() { return durability_; }
+
   // The latest first.
   std::list<std::shared_ptr<Import>>& all() { return imports_; }
   const std::list<std::shared_ptr<Import>>& all() const { return imports_; }
@@ -52,6 +57,8 @@ class SlotImports : private ReplySink {
   std::shared_ptr<Import> FindActive(const cluster::ClusterCall& call);
   void OnPart(const cluster::ClusterCall& call);
   void OnData(const cluster::ClusterCall& call);
+  void OnPersist(const cluster::ClusterCall& call);
+  absl::Status SaveForOlderSource(Import& job, ClientId client);
   void OnReady(const cluster::ClusterCall& call);
   void OnTake(const cluster::ClusterCall& call);
   void OnDrop(const cluster::ClusterCall& call);
@@ -72,6 +79,7 @@ class SlotImports : private ReplySink {
   bool Gone() const override { return !ground_.Leads(); }
 
   MigrationGround& ground_;
+  MoveDurability durability_;
   std::list<std::shared_ptr<Import>> imports_;
   cluster::SlotSet hidden_;     // as the shards were told
   bool hides_foreign_ = false;  // what a replica must not show

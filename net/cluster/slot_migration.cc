@@ -26,7 +26,7 @@ SlotMigrations::SlotMigrations(Node& node, Replication& replication, TlsEndpoint
                                PeerDirectory& peers, SlotMigrationHost& host)
     : ground_(node, replication, peers, host, *this),
       exports_(ground_, tls),
-      imports_(ground_),
+      imports_(ground_, tls),
       key_moves_(ground_, tls) {
   node.ListenToJournal(this);
 }

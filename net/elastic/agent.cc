@@ -271,6 +271,8 @@ std::string Agent::Leave(const Step& step) {
   const cluster::Topology& view = ground_.view();
   const cluster::ClusterNode& self = view.self();
   if (self.is_primary() || self.primary.view() != step.primary) return "it follows another primary";
+  if (auto why = ground_.cluster.migrations().imports().durability().WhyNotLeave(); !why.empty())
+    return why;
   if (ground_.cluster.member()->election().manual_running()) return "it is taking over";
   const cluster::ClusterNode* const primary = view.Find(self.primary);
   if (view.PrimaryOfShard(self.shard) != nullptr || (primary != nullptr && primary->owns_slots())) {
