@@ -351,15 +351,19 @@ bool Db::Load(const Key& key, const ValueView& value, uint32_t access, int64_t d
 
 // ---- WATCH ----
 
+// A replica or a pause keeps a key that has expired. The lowest bit of the version notes that, since the later deletion of such a key is
+// no change.
 uint64_t Db::Watch(const Key& key, const Moment& moment) {
-  Lookup(key, moment);
-  return keyspace_->watch().Watch(index_, key.bytes);
+  const bool expired = !Lookup(key, moment) && FindAny(key);
+  return keyspace_->watch().Watch(index_, key.bytes) << 1 | (expired ? 1 : 0);
 }
 
 bool Db::ChangedSince(const Key& key, uint64_t version, const Moment& moment) const {
-  if (keyspace_->watch().Version(index_, key.bytes) != version) return true;
+  const uint64_t changes = keyspace_->watch().Version(index_, key.bytes) - (version >> 1);
   const EntryRef ref = FindAny(key);
-  return ref && ref->ExpiredAt(moment.expired_up_to_ms());
+  const bool had_expired = (version & 1) != 0;
+  if (had_expired) return changes != (ref ? 0 : 1);
+  return changes != 0 || (ref && ref->ExpiredAt(moment.expired_up_to_ms()));
 }
 
 void Db::Unwatch(const Key& key) { keyspace_->watch().Unwatch(index_, key.bytes); }

@@ -87,6 +87,18 @@ TEST_F(WatchTest, ExpiryBeforeWatchIsNoChange) {
   EXPECT_FALSE(Changed());
 }
 
+TEST_F(WatchTest, NorIsItWhereTheExpiredKeyHasToStay) {
+  Set(0, "key", now_.now_ms + 10);
+  now_.now_ms += 10;
+  now_.deletes_expired = false;
+  Watch();
+  EXPECT_FALSE(Changed());
+  EXPECT_EQ(db(0).ExpireSome(100, now_.now_ms), 1u);
+  EXPECT_FALSE(Changed());
+  Set(0, "key");
+  EXPECT_TRUE(Changed());
+}
+
 TEST_F(WatchTest, SwappingInAnExpiredKeyForAnAbsentOneIsNoChange) {
   Set(1, "key", now_.now_ms + 10);
   now_.now_ms += 10;

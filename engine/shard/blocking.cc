@@ -16,6 +16,9 @@
 namespace norn {
 namespace {
 
+// Most slots have moved sooner. Their waiters get -MOVED, as in Valkey.
+constexpr Duration kRetryInMigratingSlot = Duration::Seconds(1);
+
 // 0: never.
 Instant EndOfWait(int64_t wait_ms, Instant now) {
   if (wait_ms == 0) return Instant::Never();
@@ -92,10 +95,11 @@ void BlockedCommand::ServeKey(Serving& serving, uint32_t shard, const DbKey& key
     BlockedCommand& waiter = Of(**at++);
     const EntryRef found = keyspace.db(key.db).FindAny(name);
     // An expired key is as good as none, and goes when somebody else meets it. S9 of sync_keeper.h: the waiter does.
-    const bool filled = found && found->type() == waiter.type &&
-                        (!found->ExpiredAt(here.env.clock().Wall().unix_ms()) ||
-                         here.options().target_sync_replicas != 0);
-    if (!filled && !waiter.on_any_change) continue;
+    const bool present = found && (!found->ExpiredAt(here.env.clock().Wall().unix_ms()) ||
+                                   here.options().target_sync_replicas != 0);
+    const bool filled = present && found->type() == waiter.type;
+    const bool at_target = !present && here.routes.migrating.contains(name.slot);  // B7
+    if (!filled && !at_target && !waiter.on_any_change) continue;
     if (!serving.Reaches(waiter.shards_) ||
         FindHeldValue(waiter.command_, waiter.db_, waiter.shards_, here)) {
       waiter.WakeFor(here, key.db, key);
@@ -157,8 +161,6 @@ BlockedCommand::BlockedCommand(ExecutorState& state, const CommandRef& command, 
       db_(session.db),
       shards_(std::move(shards)),
       deadline_(EndOfWait(wait.timeout_ms, state.env.clock().Now())),
-      retry_at_(wait.retry_ms == 0 ? Instant::Never()
-                                   : EndOfWait(wait.retry_ms, state.env.clock().Now())),
       fiber_(state.env.executor().Self()) {
   KeyWaiter::type = wait.type;
   KeyWaiter::on_any_change = wait.on_any_change;
@@ -174,6 +176,7 @@ BlockedCommand::BlockedCommand(ExecutorState& state, const CommandRef& command, 
     wanted.place = state.keyspaces[shard]->waits().Add(db_, key, *this);
     wanted_.push_back(std::move(wanted));
   }
+  retry_at_ = NextRetry(wait.retry_ms);
   listed_ = state.blocked_commands.insert(state.blocked_commands.end(), this);
   session_.blocked = true;
   session_.blocked_call = this;
@@ -234,13 +237,22 @@ bool BlockedCommand::AwaitHeldValues(TokenSet& tokens) {
   return !served_;
 }
 
+Instant BlockedCommand::NextRetry(int64_t retry_ms) const {
+  const bool migrates =
+      state_.slot_rules && state_.routes.migrating.contains(SlotId{command_.slot});
+  if (retry_ms == 0 && !migrates) return Instant::Never();
+  const Instant now = state_.env.clock().Now();
+  return std::min(EndOfWait(retry_ms, now),
+                  migrates ? now + kRetryInMigratingSlot : Instant::Never());
+}
+
 void BlockedCommand::Retry() {
   retry_at_ = Instant::Never();
   TokenSet tokens(state_.env.executor(), state_.shards);
   CollectAfterPause(tokens);
   if (ended_ || !AwaitHeldValues(tokens)) return;
   Serving serving(state_, shards_);
-  if (!Serve(state_)) retry_at_ = EndOfWait(retry_ms_, state_.env.clock().Now());
+  if (!Serve(state_)) retry_at_ = NextRetry(retry_ms_);
   serving.ServeReady();
 }
 
@@ -282,7 +294,13 @@ void BlockedCommand::AskForRedirect() {
   if (refusal.empty() && migrates && session_.routed && wanted_.size() == 1) {
     refusal.text = "TRYAGAIN The slot has begun to move";
   }
-  if (refusal.empty()) return;
+  if (refusal.empty()) {
+    if (const Instant retry_at = NextRetry(0); retry_at < retry_at_) {
+      retry_at_ = retry_at;
+      state_.env.executor().Wake(fiber_);
+    }
+    return;
+  }
   Unblock(End::kError);
   error_ = std::move(refusal);
 }

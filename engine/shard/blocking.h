@@ -28,6 +28,8 @@
 //   B5  A woken waiter that still finds nothing passes the turn to those behind it, never to those before it: else two such
 //       waiters would wake each other for ever.
 //   B6  A command that time alone can serve (XREADGROUP CLAIM) tries again by itself, whatever its place in the queue is.
+//   B7  In a slot that migrates, a key that is absent here is written at the target. So a waiter runs again, and is redirected like a new
+//       command, when such a key is touched, and once a second.
 
 #include <list>
 #include <span>
@@ -91,7 +93,9 @@ class BlockedCommand final : public BlockedCall, private KeyWaiter, private env:
   // False: the wait has ended meanwhile. Requires `tokens` collected.
   bool AwaitHeldValues(TokenSet& tokens);
   void TryUnderAllTokens();
-  void Retry();  // B6
+  void Retry();  // B6, B7
+  // `retry_ms` is that of KeyWait.
+  Instant NextRetry(int64_t retry_ms) const;
   void LeaveQueues();
   // `first`: the waiter to begin with; null: the first in the queue.
   static void ServeKey(Serving& serving, uint32_t shard, const DbKey& key,

@@ -767,8 +767,7 @@ bool Dispatcher::AwaitSlot(Prepared& prepared, Session& session) {
 uint64_t Dispatcher::FlagsOf(const CommandRef& command, const Session& session) const {
   // A failover takes the lease away, which reads need too under synchronous replication.
   if (state_.fence.reads && FailsOver(state_) && NeedsLease(command)) return kMayReplicate;
-  if (command.spec->placement == Placement::kScript) return FlagsOfScript(command, state_);
-  return FlagsWithQueue(*command.spec, session);
+  return FlagsWithScripts(command, session, state_);
 }
 
 bool Dispatcher::AwaitPause(const CommandRef& command, Session& session) {

@@ -13,9 +13,12 @@
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
 #include "engine/families/expired_fields.h"
+#include "engine/families/linked_keys.h"
 #include "engine/families/reach.h"
 #include "engine/session/watched_wait.h"
 #include "engine/shard/gates.h"
+#include "engine/shard/script_run.h"
+#include "engine/shard/subscriptions.h"
 
 namespace norn {
 namespace {
@@ -30,30 +33,35 @@ constexpr std::string_view kKeyInDoubt =
 struct PlacedKey {
   std::string_view key;
   DbIndex db;
+  bool follows_links = false;  // the command also needs the keys that its value names
+  bool belongs_here = false;   // even if it is absent
 };
 
 // What is learnt of keys that come one after the other.
 class KeySurvey {
  public:
-  void Add(std::string_view key, DbIndex db) {
-    const SlotId slot = KeySlot(key);
-    if (!query_) {
-      first_ = key;
-      query_.emplace().slot = slot;
-    }
+  // A channel or a cursor.
+  void AddSlotOf(std::string_view name) {
+    const SlotId slot = KeySlot(name);
+    if (!query_) query_.emplace().slot = slot;
     query_->several_slots |= slot != query_->slot;
-    query_->several_keys |= key != first_;
-    keys_.push_back({key, db});
+  }
+  void Add(const PlacedKey& placed) {
+    AddSlotOf(placed.key);
+    keys_.push_back(placed);
+    query_->several_keys |= placed.key != keys_[0].key || placed.db != keys_[0].db;
   }
   // nullopt: there was no key.
   std::optional<SlotQuery> Take() { return query_; }
   void MarkSeveralDbs() {
     if (query_) query_->several_dbs = true;
   }
+  void MarkByPattern() {
+    if (query_) query_->by_pattern = true;
+  }
   const std::vector<PlacedKey>& keys() const { return keys_; }
 
  private:
-  std::string_view first_;
   std::optional<SlotQuery> query_;
   std::vector<PlacedKey> keys_;
 };
@@ -86,8 +94,14 @@ void AddKeys(const CommandSpec& spec, std::span<const std::string_view> words, D
   if (HasCursor(spec) && words[1] == "0") return;  // begins anywhere
   const auto keys = FindKeys(spec, words, /*channels=*/true);
   if (!keys) return;  // Valkey: the handler says what is wrong with the words
-  for (const KeyPosition& key : *keys) survey.Add(words[key.word], db);
+  const bool names_keys = !spec.Has(kPubSub) && !HasCursor(spec);
+  const bool follows_links = spec.Has(kFollowsLinks) && NeedsLinkedKeys(spec, words);
+  for (const KeyPosition& key : *keys) {
+    const std::string_view name = words[key.word];
+    names_keys ? survey.Add({name, db, follows_links}) : survey.AddSlotOf(name);
+  }
   if (LeavesItsDb(spec, words)) survey.MarkSeveralDbs();
+  if (spec.PlacementOf(words) != spec.placement) survey.MarkByPattern();
 }
 
 bool IsWritingScript(const CommandSpec& spec) {
@@ -97,7 +111,9 @@ bool IsWritingScript(const CommandSpec& spec) {
 struct Surveyed {
   SlotQuery query;
   std::vector<PlacedKey> keys;
-  bool brings_key = false;  // RESTORE-ASKING
+  bool brings_key = false;               // RESTORE-ASKING
+  bool queued = false;                   // it does not run yet
+  std::vector<std::string> linked = {};  // the bytes of the keys that AddLinkedKeys has added
 };
 
 // Of a command, or of what waits for this EXEC; nullopt: no keys.
@@ -124,12 +140,13 @@ std::optional<Surveyed> Survey(const CommandRef& command, const Session& session
   if (!query) return std::nullopt;
   query->write = write;
   query->scripted = scripted;
-  query->channels = channels;
-  query->keyless = channels || HasCursor(*command.spec);
+  query->keyless = survey.keys().empty();
+  query->channels = channels && query->keyless;
   query->migrate = command.spec->Has(kMigratesKeys);
   query->asking = session.asking || command.spec->Has(kAsking);
   query->readonly_client = session.readonly;
-  return Surveyed{*query, survey.keys(), command.spec->Has(kAsking)};
+  return Surveyed{*query, survey.keys(), command.spec->Has(kAsking),
+                  session.transaction.open && !exec};
 }
 
 // One key at a fixed place, as most commands have: no list is made.
@@ -160,10 +177,11 @@ std::optional<SlotVerdict> JudgeOpenSlot(const SlotRoutes& routes, const SlotQue
   if (query.migrate && routes.is_primary) return SlotVerdict{SlotAnswer::kServe};
   const bool invited = opening == Opening::kImporting && query.asking;
   // Valkey: of 9.0, as are several databases in a cluster.
-  if (query.several_dbs && (opening == Opening::kMigrating || invited)) {
+  if ((query.several_dbs || query.by_pattern) && (opening == Opening::kMigrating || invited)) {
     return SlotVerdict{SlotAnswer::kTryAgain};
   }
-  if (!query.keyless && (opening == Opening::kMigrating || (invited && query.several_keys))) {
+  const bool beyond_invitation = invited && (query.several_keys || query.unasked);
+  if (!query.keyless && (opening == Opening::kMigrating || beyond_invitation)) {
     if (!query.census) return SlotVerdict{SlotAnswer::kNeedsCensus};
     if (query.census->missing > 0) {
       const bool elsewhere = opening == Opening::kMigrating && query.census->existing == 0;
@@ -173,6 +191,10 @@ std::optional<SlotVerdict> JudgeOpenSlot(const SlotRoutes& routes, const SlotQue
   }
   if (invited) return SlotVerdict{SlotAnswer::kServe};
   return std::nullopt;
+}
+
+bool IsOpen(SlotId slot, const SlotRoutes& routes) {
+  return routes.migrating.contains(slot) || routes.importing.contains(slot);
 }
 
 SlotQuery::Census Count(const std::vector<PlacedKey>& keys, ExecutorState& state, Moment moment) {
@@ -185,7 +207,7 @@ SlotQuery::Census Count(const std::vector<PlacedKey>& keys, ExecutorState& state
     const Key key = state.view().MakeKey(placed.key);
     const bool in_range = placed.db.value < state.view().ShardFor(key).database_count();
     const bool here = in_range && state.view().DbFor(key, placed.db).Find(key, moment);
-    ++(here ? census.existing : census.missing);
+    ++(here || placed.belongs_here ? census.existing : census.missing);
   }
   return census;
 }
@@ -366,7 +388,9 @@ std::string ReasonToWait(const CommandRef& command, const Session& session,
   if (ServesAtAGlance(command, state, now)) return {};
   const DataUse use = DataUseOf(*command.spec, session);
   if (!RefusalByRole(use, SlotId{command.slot}, session, state.routes).empty()) return {};
-  return TextWithoutLease(use.write || use.scripted, session, state, now);
+  const bool script_writes =
+      use.scripted && (FlagsWithScripts(command, session, state) & (kWrite | kMayReplicate)) != 0;
+  return TextWithoutLease(use.write || script_writes, session, state, now);
 }
 
 bool MayBeReplaced(const ExecutorState& state) {
@@ -424,7 +448,7 @@ bool HasOpenSlot(const CommandRef& command, const ExecutorState& state) {
   if (!command.has_slot() || state.single_server) return false;
   const SlotId slot{command.slot};
   if (state.routes.held.Contains(slot)) return false;  // EXEC will wait
-  return state.routes.migrating.contains(slot) || state.routes.importing.contains(slot);
+  return IsOpen(slot, state.routes);
 }
 
 namespace {
@@ -445,15 +469,84 @@ bool MeetsDoubt(const Surveyed& surveyed, SlotAnswer answer, ExecutorState& stat
 // F4 of net/cluster/key_discards.h. Requires that the command is served.
 void NoteImportedWrites(const Surveyed& surveyed, ExecutorState& state) {
   const SlotQuery& query = surveyed.query;
-  if (!query.asking || !query.write || query.keyless || surveyed.brings_key) return;
+  if (!query.asking || !query.write || surveyed.queued || surveyed.brings_key) return;
   if (!state.routes.is_primary || !state.routes.importing.contains(query.slot)) return;
   for (const PlacedKey& placed : surveyed.keys) {
     state.node.migration().NoteWritten(query.slot, placed.db, placed.key);
   }
 }
 
-SlotVerdict JudgeUnderTokens(const Surveyed& surveyed, ExecutorState& state, Moment moment,
-                             Instant now) {
+// In an open slot, the other ends of compaction rules count as keys of the command.
+void AddLinkedKeys(Surveyed& surveyed, ExecutorState& state) {
+  SlotQuery& query = surveyed.query;
+  if (query.several_slots || !IsOpen(query.slot, state.routes)) return;
+  std::vector<DbIndex> dbs;
+  for (const PlacedKey& placed : surveyed.keys) {
+    const Key key = state.view().MakeKey(placed.key);
+    if (!placed.follows_links || placed.db.value >= state.view().ShardFor(key).database_count())
+      continue;
+    const EntryRef found = state.view().DbFor(key, placed.db).FindAny(key);
+    if (!found) continue;
+    for (std::string& name : LinkedKeysOf(*found)) {
+      if (name.empty() || KeySlot(name) != query.slot) continue;
+      surveyed.linked.push_back(std::move(name));
+      dbs.push_back(placed.db);
+    }
+  }
+  for (size_t i = 0; i < dbs.size(); ++i) surveyed.keys.push_back({surveyed.linked[i], dbs[i]});
+  query.several_keys |= !dbs.empty();
+}
+
+std::vector<PlacedKey> WatchedIn(SlotId slot, const Session& session) {
+  std::vector<PlacedKey> keys;
+  for (const WatchedKey& watched : session.watched) {
+    if (watched.slot == slot) keys.push_back({watched.key, watched.db});
+  }
+  return keys;
+}
+
+// At the target: marks the keys that the source is known to lack. It says -ASK to one command only if it lacks all its keys. A transaction
+// may have come here for the key that it watches. Only an endpoint is trusted to ask the source before each further WATCH.
+// Valkey: serves no command with several keys of which one is absent, and ignores WATCH.
+void MarkAskedKeys(Surveyed& surveyed, const CommandSpec& spec, const Session& session) {
+  if (!session.transaction.open) {
+    const bool asked = spec.Has(kBlocking) || (spec.Has(kWatches) && ServesEndpoint(session));
+    for (PlacedKey& placed : surveyed.keys) placed.belongs_here = asked;
+    return;
+  }
+  const std::vector<PlacedKey> watched = WatchedIn(surveyed.query.slot, session);
+  surveyed.query.unasked = !watched.empty();
+  if (watched.size() > 1 && !ServesEndpoint(session)) return;
+  for (PlacedKey& placed : surveyed.keys) {
+    placed.belongs_here = std::ranges::any_of(watched, [&](const PlacedKey& one) {
+      return one.key == placed.key && one.db == placed.db;
+    });
+  }
+}
+
+void MarkKeysOfScript(Surveyed& surveyed, const ScriptSlots& slots) {
+  surveyed.query.unasked = true;
+  for (PlacedKey& placed : surveyed.keys) {
+    placed.belongs_here =
+        (placed.db == slots.db && std::ranges::count(slots.declared, placed.key) > 0) ||
+        slots.found.contains({placed.db.value, std::string(placed.key)});
+  }
+}
+
+// For a script that has written: only the place of its keys can refuse a call.
+SlotVerdict JudgeKeysOnly(Surveyed& surveyed, ExecutorState& state, Moment moment) {
+  AddLinkedKeys(surveyed, state);
+  SlotQuery& query = surveyed.query;
+  query.census = Count(surveyed.keys, state, moment);
+  const Opening opening = OpeningOf(query.slot, state.routes, query.readonly_client);
+  SlotVerdict verdict = JudgeOpenSlot(state.routes, query, opening).value_or(SlotVerdict());
+  if (MeetsDoubt(surveyed, verdict.answer, state)) verdict.answer = SlotAnswer::kInDoubt;
+  if (!Refuses(verdict)) NoteImportedWrites(surveyed, state);
+  return verdict;
+}
+
+SlotVerdict JudgeUnderTokens(Surveyed& surveyed, ExecutorState& state, Moment moment, Instant now) {
+  AddLinkedKeys(surveyed, state);
   SlotQuery query = surveyed.query;
   SlotVerdict verdict = Judge(query, state);
   if (verdict.answer == SlotAnswer::kNeedsCensus) {
@@ -580,9 +673,22 @@ std::string TextInScriptOfOneShard(const CommandRef& command, const Session& ses
 
 SlotRefusal SlotRefusalUnderTokens(const CommandRef& command, const Session& session,
                                    ExecutorState& state, Moment moment, Instant now) {
-  const std::optional<Surveyed> surveyed = Survey(command, session);
+  std::optional<Surveyed> surveyed = Survey(command, session);
   if (!surveyed) return {};
+  const SlotQuery& query = surveyed->query;
+  if (OpeningOf(query.slot, state.routes, query.readonly_client) == Opening::kImporting) {
+    MarkAskedKeys(*surveyed, *command.spec, session);
+  }
   SlotVerdict verdict = JudgeUnderTokens(*surveyed, state, moment, now);
+  // A transaction cannot run at the target while a key that it watches is here.
+  if (verdict.answer == SlotAnswer::kAsk && session.transaction.open &&
+      Count(WatchedIn(query.slot, session), state, moment).existing > 0) {
+    verdict.answer = SlotAnswer::kTryAgain;
+  }
+  if (verdict.answer == SlotAnswer::kAsk && (query.write || query.scripted)) {
+    for (const PlacedKey& placed : surveyed->keys)
+      NoteRedirectedWrite(state, placed.db, placed.key);
+  }
   if (!Refuses(verdict) && LeavesToPrimary(command, *surveyed, state, moment)) {
     verdict = {SlotAnswer::kAsk, state.routes.primary};
   }
@@ -624,17 +730,25 @@ std::string RedirectInScript(const CommandRef& command, const Session& session,
     slots->fenced = !text.empty();
     return text;
   };
-  const std::optional<Surveyed> surveyed =
+  std::optional<Surveyed> surveyed =
       command.spec->key_spec_count == 0 ? std::nullopt : Survey(command, session);
   if (!surveyed) return command.spec->Has(kWrite) ? fence_text({SlotAnswer::kServe}) : "";
   const SlotQuery& query = surveyed->query;
   const bool known = std::ranges::find(slots->served, query.slot) != slots->served.end();
   const bool goes_on = slots->wrote && known && !query.several_slots;
+  const bool open = IsOpen(query.slot, state.routes);
+  if (open) MarkKeysOfScript(*surveyed, *slots);
   if (!goes_on || NORN_PLANTED("half-event")) {
     const SlotVerdict verdict = JudgeUnderTokens(*surveyed, state, moment, now);
     std::string fenced = OnlyChannels(query) ? "" : fence_text(verdict);
     if (!fenced.empty()) return fenced;
     if (Refuses(verdict)) return TextInScript(verdict.answer, *command.spec);
+  } else if (open && !state.routes.held.Contains(query.slot)) {  // else it opened during this run
+    const SlotVerdict verdict = JudgeKeysOnly(*surveyed, state, moment);
+    if (Refuses(verdict)) return TextInScript(verdict.answer, *command.spec);
+  }
+  for (const PlacedKey& placed : surveyed->keys) {
+    if (open && !placed.belongs_here) slots->found.emplace(placed.db.value, placed.key);
   }
   if (known) return {};
   if (slots->one_only && !slots->served.empty()) {

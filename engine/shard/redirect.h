@@ -7,6 +7,10 @@
 // under its tokens, because slots and roles may have changed while it waited, and because only there it may be asked which of
 // its keys exist. A write at a primary that lost its quorum is refused there too (cluster::WriteFence).
 //
+// An open slot has one rule: a command may take a key for absent only at the target, and only if the source has said -ASK for that key.
+// So all else that it relies on must exist where it runs: the other keys of a transaction, keys that a script has not declared, and the
+// other ends of compaction rules. SORT with a pattern waits for the end of the move.
+//
 // With cluster-single-shard there are no slot rules, and only the node's role and lease decide. Every command that uses data gets a
 // slot, so that it is asked again: its key's, or 0. Clients know no redirects there. A replica serves their reads and answers
 // READONLY, and a primary that cannot serve makes them wait. Only Session::routed gets the answers of any cluster.
@@ -16,8 +20,11 @@
 // Runs on any executor with its own copy of the routes; never parks.
 
 #include <optional>
+#include <set>
+#include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/container/inlined_vector.h"
 #include "engine/cluster/names/redirect.h"
@@ -35,6 +42,8 @@ struct SlotQuery {
   bool several_slots = false;  // another key lies elsewhere
   bool several_keys = false;   // not all keys are the same
   bool several_dbs = false;    // needs keys of another database than the session's
+  bool by_pattern = false;     // reads keys that a pattern names
+  bool unasked = false;        // -ASK may have been for another key, even if it has only one
   bool write = false;          // changes keys
   bool scripted = false;       // a script that may change them
   bool channels = false;       // of shard channels, which replicas serve too
@@ -150,10 +159,15 @@ struct ScriptSlots {
   bool wrote = false;     // what it has begun is done to its end, whatever the cluster thinks since
   bool fenced = false;    // the fence refused a command before the script wrote
   absl::InlinedVector<SlotId, 2> served;
+  // In an open slot, the keys that belong to this node even if they are absent: the declared ones, in the database in which the script
+  // began, and those that it has found here.
+  std::span<const std::string_view> declared;
+  DbIndex db;
+  std::set<std::pair<uint32_t, std::string>> found;
 };
 
 // The same question for a command of a script that runs under its tokens, with the answers that scripts get; the fence gives
-// its own error. Requires state.cluster_mode.
+// its own error. Requires state.cluster_mode, and in an open slot the token of the keys.
 std::string RedirectInScript(const CommandRef& command, const Session& session,
                              ExecutorState& state, Moment moment, Instant now, ScriptSlots* slots);
 

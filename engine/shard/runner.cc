@@ -282,9 +282,11 @@ void Runner::TellOthers(const CommandRef& command, const Session& session, DbInd
 
 Moment Runner::MomentOf(const CommandRef& command, const Session& session) const {
   const bool importing = state_.options().import_mode;
-  // CLIENT PAUSE keeps the dataset and the replication offset as they are. Synchronous replication may not hide a key, so it erases.
-  const bool paused = __builtin_expect(state_.pause.mode != PauseMode::kNone, 0) &&
-                      instant() < state_.pause.until && state_.options().target_sync_replicas == 0;
+  // A pause keeps the dataset and the replication offset as they are. Synchronous replication may not hide a key, so it erases.
+  const bool client_pause =
+      __builtin_expect(state_.pause.mode != PauseMode::kNone, 0) && instant() < state_.pause.until;
+  const bool paused =
+      (client_pause || state_.write_holds != 0) && state_.options().target_sync_replicas == 0;
   const bool deletes =
       (!state_.condition.replica && !importing && !paused) || command.spec->Has(kWrite);
   const bool shows_expired =
@@ -418,6 +420,8 @@ bool Runner::FitsMemory(const CommandSpec& spec, std::span<const uint32_t> shard
   if (options.maxmemory == 0) return true;
   // A replica has what its primary has, however much that is.
   if (state_.condition.replica && options.replica_ignore_maxmemory) return true;
+  // Nothing is evicted during a pause. A write that it holds back asks again afterwards.
+  if (state_.PauseInForce().mode != PauseMode::kNone) return true;
   const Room room =
       MakeRoom(state_, *this, shards, EvictionLimit(options.maxmemory_eviction_tenacity),
                grows ? RoomFor::kGrowth : RoomFor::kOther);

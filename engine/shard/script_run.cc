@@ -240,12 +240,27 @@ uint64_t FlagsOfScript(const CommandRef& command, const ExecutorState& state) {
   return declares ? RowFlags(spec.flags, script->flags) : spec.flags;
 }
 
+static uint64_t FlagsOfQueued(const QueuedCommand& queued, const ExecutorState& state) {
+  if (queued.spec->placement != Placement::kScript) return queued.spec->flags;
+  const std::string_view words[] = {queued.words[0], queued.words[1]};
+  return FlagsOfScript({.spec = queued.spec, .words = words, .word_count = 2}, state);
+}
+
+uint64_t FlagsWithScripts(const CommandRef& command, const Session& session,
+                          const ExecutorState& state) {
+  if (command.spec->placement == Placement::kScript) return FlagsOfScript(command, state);
+  uint64_t flags = command.spec->flags;
+  if (!command.spec->Has(kRunsMulti)) return flags;
+  for (const QueuedCommand& queued : session.transaction.queue) {
+    flags |= FlagsOfQueued(queued, state);
+  }
+  return flags;
+}
+
 bool QueuesWritingScript(const Session& session, const ExecutorState& state) {
   return std::ranges::any_of(session.transaction.queue, [&](const QueuedCommand& queued) {
     if (queued.spec->placement != Placement::kScript || queued.spec->Has(kReadonly)) return false;
-    const std::string_view words[] = {queued.words[0], queued.words[1]};
-    const CommandRef script{.spec = queued.spec, .words = words, .word_count = 2};
-    return (FlagsOfScript(script, state) & (kWrite | kMayReplicate)) != 0;
+    return (FlagsOfQueued(queued, state) & (kWrite | kMayReplicate)) != 0;
   });
 }
 
@@ -276,6 +291,8 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
     name = is_function ? std::string_view(call.function_.function->name) : View(call.script_->sha);
     words = call.command_.Words();
     began = paused_at_ = runner.instant();
+    slots_.declared = words.subspan(kFirstKey, call.key_count_);
+    slots_.db = session.db;
     slots_.one_only = call.declares_flags_ && !call.flags_.allow_cross_slot_keys;
     if (slots_.one_only && state.slot_rules && call.key_count_ > 0) {
       slots_.served.push_back(KeySlot(words[kFirstKey]));
@@ -452,7 +469,12 @@ std::string ScriptRun::RefusalOfWrite(const CommandSpec& spec) {
 std::string ScriptRun::RefusalByTokens(CommandRef& command) {
   const bool one_shard =
       RouteToOneShard(command, state_.view()) && !MayFollowLinks(*command.spec, state_.key_map);
-  if (state_.cluster_mode && !session_.from_primary) {
+  const bool held = state_.single() || command.spec->placement == Placement::kHome ||
+                    (one_shard ? std::ranges::binary_search(held_, command.shard)
+                               : Includes(held_, ShardsOf(command, state_.view())));
+  // The check of an open slot looks at the keys, which needs their token.
+  const bool has_open_slots = !state_.routes.migrating.empty() || !state_.routes.importing.empty();
+  if (state_.cluster_mode && !session_.from_primary && (held || !has_open_slots)) {
     slots_.wrote = wrote;
     std::string refusal = RedirectInScript(
         command, session_, state_, runner_.MomentOf(command, session_), runner_.instant(), &slots_);
@@ -461,10 +483,6 @@ std::string ScriptRun::RefusalByTokens(CommandRef& command) {
   }
   if (state_.single()) return {};
   const bool changes = (command.spec->flags & (kWrite | kMayReplicate)) != 0;
-  const bool needs_no_shard = command.spec->placement == Placement::kHome;
-  const bool held =
-      needs_no_shard || (one_shard ? std::ranges::binary_search(held_, command.shard)
-                                   : Includes(held_, ShardsOf(command, state_.view())));
   if (held && (!changes || may_write_)) return {};
   if (wrote) return std::string(kStrayedText);
   throw NeedsEveryShard();

@@ -96,6 +96,9 @@ std::vector<uint32_t> ShardsOfQueuedScript(const CommandRef& command, const Exec
 
 // The flags that decide what holds the command back: those of the script where it declares any, else those of its row.
 uint64_t FlagsOfScript(const CommandRef& command, const ExecutorState& state);
+// The same for any command; for EXEC, those of all queued commands together.
+uint64_t FlagsWithScripts(const CommandRef& command, const Session& session,
+                          const ExecutorState& state);
 // Whether the open transaction has a script that may write.
 bool QueuesWritingScript(const Session& session, const ExecutorState& state);
 

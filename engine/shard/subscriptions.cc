@@ -1,12 +1,37 @@
 #include "engine/shard/subscriptions.h"
 
+#include <algorithm>
+
+#include "engine/base/check.h"
 #include "engine/base/key_slot.h"
 #include "engine/fiber/spawn.h"
+#include "engine/shard/blocking.h"
 #include "engine/shard/routing.h"
+#include "engine/shard/runner.h"
 #include "engine/shard/token_set.h"
 
 namespace norn {
 namespace {
+
+// The tracking table has no index by slot. Scanning a larger one for each slot of a reshard would stall its shard for too long, so it
+// is emptied once.
+constexpr size_t kScannedTrackingKeysMax = 50'000;
+
+void InvalidateIn(Keyspace& keyspace, const SlotSet& slots, const cluster::SlotRoutes& routes) {
+  for (uint32_t i = 0; i < keyspace.databases_used() && !keyspace.watch().empty(); ++i) {
+    keyspace.watch().BumpIf(DbIndex{i}, [&](std::string_view name) {
+      const Key key = keyspace.MakeKey(name);
+      return slots.Contains(key.slot) &&
+             !(routes.ShardServes(key.slot) && keyspace.db(DbIndex{i}).FindAny(key));
+    });
+  }
+  TrackingTable& tracking = keyspace.tracking();
+  // Keys that are tracked by prefix have no rows.
+  if (tracking.has_listeners() || tracking.keys() > kScannedTrackingKeysMax) {
+    return tracking.ChangedAll();
+  }
+  tracking.ChangedIf([&](std::string_view name) { return slots.Contains(KeySlot(name)); });
+}
 
 std::vector<uint32_t> ShardsOfNames(const PubSub::NameList& names, ExecutorState& state) {
   std::vector<char> wanted(state.shard_count);
@@ -65,6 +90,31 @@ void EndLostShardChannels(ExecutorState& state) {
   if (ended.empty()) return;
   SpawnFiber(state.env.executor(),
              [&state, ended = std::move(ended)] { ForgetInDirectories(ended, state); });
+}
+
+void InvalidateSlots(ExecutorState& state, const SlotSet& slots) {
+  CHECK(state.slot_rules);
+  std::vector<uint32_t> shards;
+  for (const SlotId slot : slots) shards.push_back(state.key_map.ShardOfSlot(slot));
+  std::ranges::sort(shards);
+  shards.erase(std::unique(shards.begin(), shards.end()), shards.end());
+  TokenSet tokens(state.env.executor(), state.shards);
+  tokens.Collect(shards);
+  for (const uint32_t shard : shards) InvalidateIn(*state.keyspaces[shard], slots, state.routes);
+  Runner(state).TellTrackers(shards, ClientId{});
+}
+
+void NoteRedirectedWrite(ExecutorState& state, DbIndex db, std::string_view name) {
+  const Key key = state.view().MakeKey(name);
+  const uint32_t shard = state.key_map.ShardOf(key);
+  Keyspace& keyspace = *state.keyspaces[shard];
+  if (db.value >= keyspace.database_count()) return;
+  if (keyspace.db(db).FindAny(key)) {  // it has expired, and clients may have cached it
+    keyspace.tracking().Changed(name);
+    Runner(state).TellTrackers({&shard, 1}, ClientId{});
+  }
+  keyspace.waits().Touch(db, name);
+  if (keyspace.waits().has_ready()) ServeWaiters(state, {&shard, 1});
 }
 
 void MarkEchoes(std::vector<KeyEvent>& events, const cluster::SlotRoutes& routes, bool moves) {

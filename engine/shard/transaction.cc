@@ -51,9 +51,20 @@ void Unwatch(Session& session, ExecutorState& state) {
   session.watched.clear();
 }
 
+// Tells whether writes of the key go to another node, so that this one would not see them.
+bool IsWrittenElsewhere(const WatchedKey& watched, ExecutorState& state, const Moment& moment) {
+  const cluster::SlotRoutes& routes = state.routes;
+  if (!state.slot_rules || routes.importing.contains(watched.slot)) return false;
+  if (!routes.ShardServes(watched.slot)) return true;
+  if (!routes.migrating.contains(watched.slot)) return false;
+  const EntryRef found = DbOf(watched, state).FindAny(KeyOf(watched));
+  return !found || found->ExpiredAt(moment.now_ms);
+}
+
 bool WatchesHold(const Session& session, ExecutorState& state, const Moment& moment) {
   for (const WatchedKey& watched : session.watched) {
     if (DbOf(watched, state).ChangedSince(KeyOf(watched), watched.version, moment)) return false;
+    if (IsWrittenElsewhere(watched, state, moment)) return false;
   }
   return true;
 }
@@ -122,7 +133,8 @@ bool CollectForExec(const CommandRef& command, const std::vector<uint32_t>& shar
     // What is held back since then waits for those who hold tokens, not for us.
     if (session.from_primary) return true;
     const Pause pause = state.PauseInForce();
-    const bool paused = HeldByPause(FlagsWithQueue(*command.spec, session), pause.mode);
+    const bool paused = pause.mode != PauseMode::kNone &&
+                        HeldByPause(FlagsWithScripts(command, session, state), pause.mode);
     const bool slot_held = command.has_slot() && state.routes.held.Contains(SlotId{command.slot});
     if (!paused && !slot_held) return true;
     tokens.Release();
@@ -226,8 +238,10 @@ bool Watch(const CommandRef& command, Session& session, ExecutorState& state, Ru
     return false;
   }
   runner.RestartClock();
-  const Moment moment{.now_ms = runner.wall().unix_ms(),
-                      .deletes_expired = !state.condition.replica && !state.options().import_mode};
+  const bool paused = state.PauseInForce().mode != PauseMode::kNone;
+  const Moment moment{
+      .now_ms = runner.wall().unix_ms(),
+      .deletes_expired = !state.condition.replica && !state.options().import_mode && !paused};
   const Refusal redirect = RedirectUnderTokens(command, session, state, moment, runner.instant());
   if (!redirect.empty()) {
     runner.Refuse(command.spec, redirect, reply);

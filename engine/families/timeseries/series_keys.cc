@@ -142,6 +142,11 @@ std::vector<std::string> LinkedKeysOf(const Entry& entry) {
   return keys;
 }
 
+bool NeedsLinkedKeys(const CommandSpec& spec, std::span<const std::string_view> args) {
+  return spec.Has(kWrite) || spec.name == "ts.info" ||
+         std::ranges::any_of(args, [](std::string_view arg) { return WordIs(arg, "latest"); });
+}
+
 bool HoldsLinkedKeys(CommandContext& c, const Entry& entry) {
   const timeseries::Series* const series = FindSeriesOf(entry);
   return series == nullptr || series->links().empty() || timeseries::HoldsEveryShard(c);

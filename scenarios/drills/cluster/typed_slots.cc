@@ -191,14 +191,15 @@ class TypedSlotDrill {
 
   void JudgeBystanders(Bystanders& all) {
     all.transaction.Send({{"EXEC"}});
-    const auto expect = [this](Link& link, std::string_view client, std::string_view start) {
+    const auto expect = [this](Link& link, std::string_view client, std::string_view start,
+                               bool may_ask = false) {
       const std::optional<Reply> reply = link.TryRead(Duration::Seconds(5));
       const std::string text = reply ? FlatText(*reply) : "nothing";
-      site_.Judge(
-          CheckId::kRepliesTrue,
-          text.starts_with(start) ? "" : fmt::format("after the move {} gets {}", client, text));
+      const bool right = text.starts_with(start) || (may_ask && text.starts_with("ASK"));
+      site_.Judge(CheckId::kRepliesTrue,
+                  right ? "" : fmt::format("after the move {} gets {}", client, text));
     };
-    expect(all.blocked, "a blocked client", "MOVED");
+    expect(all.blocked, "a blocked client", "MOVED", /*may_ask=*/by_key_);
     expect(all.subscriber, "a subscriber", "sunsubscribe");
     expect(all.transaction, "EXEC", "MOVED");
     expect(all.cache, "a client that caches a key", "invalidate");
