@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <vector>
 
@@ -24,6 +25,7 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
     NodeId node;
     bool asking = false;
     bool broken = false;  // no node can tell any more whether they changed
+    std::set<std::string> keys = {};
   };
   // A node that has the client's writes.
   struct Written {

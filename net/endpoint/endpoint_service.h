@@ -10,6 +10,7 @@
 
 #include <deque>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -107,6 +108,12 @@ class EndpointService final : public CommandService, private Request {
   // ---- endpoint_transactions.cc ----
   void Queue();
   void Watch(SlotId slot);
+  void NoteWatch(const Job& job, SlotId slot, bool watches);
+  // Watches the keys of `queue` as well, and `more`, without a reply to the client. Parks.
+  void WatchQueue(const std::vector<QueuedCommand>& queue, std::set<std::string> more);
+  // Parks until one node can serve the watched keys and those of `queue`, for at most endpoint-timeout.
+  void AwaitKeysOnOneNode(const std::vector<QueuedCommand>& queue);
+  bool ReachesWatch() const;
   void Exec();
   void ExecAt(const Target& to, bool repeatable);
   void EndTransaction();

@@ -2,12 +2,17 @@
 //
 // A transaction is queued at the endpoint, and goes to its node in one piece at EXEC. So it can be repeated like one command. A watch
 // lives at the node that took WATCH; if that node cannot run the EXEC, the client is told that a key has changed.
+//
+// While a slot moves key by key, a watch at the target says nothing about the other keys of the transaction. So they are watched too, by
+// way of the source, before EXEC follows. If the keys are on both nodes, the null reply waits until they are on one: the client's next
+// attempt would fail like this one.
 
 #include <algorithm>
 #include <utility>
 
 #include "engine/base/number.h"
 #include "engine/command/errors.h"
+#include "engine/command/table.h"
 #include "engine/shard/transaction.h"
 #include "net/endpoint/endpoint_service.h"
 
@@ -17,6 +22,18 @@ namespace {
 constexpr std::string_view kBoundToConnection =
     "EXECABORT Transaction discarded because of: an endpoint runs commands for the connection or "
     "the server only in transactions without data";
+
+// Bounds the rate of attempts that fail for another reason than the place of the keys that they name, such as a pattern of SORT.
+constexpr Duration kNullReplyDelay = Duration::Millis(50);
+
+bool SelectsDb(const QueuedCommand& queued) { return queued.spec->Has(kSelectsDb); }
+
+// Tells whether a slot that moves key by key may be why the job has not run.
+bool MayHaveMetOpenSlot(const Job& job) {
+  const Returned* const returned = job.exchange.returned.get();
+  return returned != nullptr &&
+         (returned->why == Returned::Why::kAsk || returned->why == Returned::Why::kLater);
+}
 
 // It would act on the stand-in or on the owner, and not on the client or its endpoint.
 bool IsBoundToConnection(const QueuedCommand& queued) {
@@ -48,21 +65,62 @@ void EndpointService::Watch(SlotId slot) {
   const bool here = job.place == Job::Place::kHere;
   const bool watches = here ? !session_->watched.empty() : job.exchange.reply.starts_with('+');
   Emit(job.exchange.reply);
+  NoteWatch(job, slot, watches);
+  if (!watch || !state_.slot_rules) return;
+  for (const std::string_view key : args().subspan(1)) watch->keys.emplace(key);
+}
+
+// Ends the job's round.
+void EndpointService::NoteWatch(const Job& job, SlotId slot, bool watches) {
+  std::optional<Client::Watch>& watch = client_->watch();
+  const bool here = job.place == Job::Place::kHere;
   Client::Watch now{.slot = slot, .node = job.node, .asking = job.options.asking};
   courier_.EndRound();
   // After an error a node may or may not watch these keys.
   if (!watches && !watch) return;
   now.broken = !watches || (watch && (watch->broken || watch->node != now.node));
+  if (watch) now.keys = std::move(watch->keys);
   if (watch && watch->node != now.node) {
     client_->Unwatch();
     if (!here) AbandonTransaction(*session_, state_);
   }
-  watch = now;
+  watch = std::move(now);
+}
+
+void EndpointService::WatchQueue(const std::vector<QueuedCommand>& queue,
+                                 std::set<std::string> more) {
+  for (const QueuedCommand& queued : queue) {
+    const std::vector<std::string_view> words(queued.words.begin(), queued.words.end());
+    const auto keys = FindKeys(*queued.spec, words);
+    if (!keys) continue;
+    for (const KeyPosition& key : *keys) more.emplace(words[key.word]);
+  }
+  if (more.empty()) return;
+  const SlotId slot = client_->watch()->slot;
+  Call call{.to = Target::PrimaryOf(slot), .args = {"WATCH"}, .repeatable = true};
+  call.args.insert(call.args.end(), more.begin(), more.end());
+  // This node may run it, and would refuse it inside MULTI.
+  Transaction transaction = std::exchange(session_->transaction, {});
+  const Job& job = RunErrand(ErrandOf(call));
+  NoteWatch(job, slot, job.exchange.reply.starts_with('+'));
+  session_->transaction = std::move(transaction);
+}
+
+// A node returns WATCH while it has only some of the keys, and the courier repeats it.
+void EndpointService::AwaitKeysOnOneNode(const std::vector<QueuedCommand>& queue) {
+  if (!state_.slot_rules) return;
+  client_->Pause(state_.env.clock().Now() + kNullReplyDelay);
+  WatchQueue(queue, std::move(client_->watch()->keys));
+}
+
+bool EndpointService::ReachesWatch() const {
+  const NodeId& node = client_->watch()->node;
+  return node == hub_.map().self() || client_->FindStream(node) != nullptr;
 }
 
 void EndpointService::Exec() {
   const Transaction& transaction = session_->transaction;
-  const std::optional<Client::Watch>& watch = client_->watch();
+  std::optional<Client::Watch>& watch = client_->watch();
   KeySlots slots;
   if (watch) slots.Add(watch->slot);
   bool needs_data = false;
@@ -80,9 +138,15 @@ void EndpointService::Exec() {
     return Refuse(slots.several ? kCrossSlot : kBoundToConnection);
   }
   if (!watch) return ExecAt(Target::PrimaryOf(slots.first.value_or(AnySlot())), reads_only);
-  const bool holds =
-      watch->node == hub_.map().self() || client_->FindStream(watch->node) != nullptr;
-  if (holds && !watch->broken) return ExecAt(Target::Node(watch->node), /*repeatable=*/false);
+  if (watch->asking && !watch->broken && ReachesWatch()) {
+    // WATCH covers only the database of the connection.
+    watch->broken = std::ranges::any_of(transaction.queue, SelectsDb);
+    if (!watch->broken) WatchQueue(transaction.queue, {});
+  }
+  if (ReachesWatch()) {
+    if (!watch->broken) return ExecAt(Target::Node(watch->node), /*repeatable=*/false);
+    AwaitKeysOnOneNode(transaction.queue);
+  }
   EndTransaction();
   own_reply_.NullArray();
 }
@@ -98,10 +162,13 @@ void EndpointService::ExecAt(const Target& to, bool repeatable) {
   errand.once = client_->watch().has_value();
   const Job& job = RunErrand(errand);
   if (errand.once && job.outcome == Call::Outcome::kNotRun) {
-    own_reply_.NullArray();
-  } else {
-    Emit(job.exchange.reply);
+    const bool waits = MayHaveMetOpenSlot(job);
+    courier_.EndRound();
+    if (waits) AwaitKeysOnOneNode(queue);
+    EndTransaction();
+    return own_reply_.NullArray();
   }
+  Emit(job.exchange.reply);
   const std::string_view reply = job.exchange.reply;
   const bool ran_there =
       job.place == Job::Place::kThere && reply.starts_with('*') && !reply.starts_with("*-");
