@@ -60,6 +60,13 @@ MigrationResult Migrator::Migrate(const MigrationRequest& request) {
   transfer.login.node = ExpectedAt(request, slot_target);
   transfer.login.durable = state_.options().target_sync_replicas != 0;
   Carry(transfer);
+  if (transfer.leaves_slot && moves.MayBeReplaced()) {  // M6 of key_moves.h
+    for (size_t i = 0; i < request.keys.size(); ++i) {
+      if (transfer.result.arrived[i]) transfer.unconfirmed[i] = true;
+      transfer.result.arrived[i] = false;
+    }
+    if (transfer.result.error.empty()) transfer.result.error = kMayBeReplaced;
+  }
   std::vector<std::string_view> doubtful;
   for (size_t i = 0; i < request.keys.size(); ++i) {
     if (transfer.unconfirmed[i] && !transfer.result.arrived[i])

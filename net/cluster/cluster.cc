@@ -597,7 +597,9 @@ void Cluster::RunHere(const cluster::ClusterCall& call) {
       !why.empty()) {
     return call.reply.Error(why);
   }
-  if (migrations_.Run(call)) return;
+  if (migrations_.key_moves().Run(call) || migrations_.Run(call)) return;
+  const KeyDiscards::Assignment assignment(migrations_.key_discards(), call);
+  if (assignment.refused()) return;
   const bool sets_slot = call.order == ClusterOrder::kSetSlot;
   const bool sets_role =
       call.order == ClusterOrder::kReset || call.order == ClusterOrder::kReplicate;

@@ -10,10 +10,14 @@
 //   F4  A client writes a key here only after the source has said that it lacks it. A source that has the key again has gone back in
 //       time, by an older snapshot or a failover. RECONCILE is DISCARD, but keeps such keys and answers with their names. They are
 //       known only to this process, and while the slot is open.
+//   F5  A mover that talks to a replaced source may take the move for complete, though the successor has had keys dropped here. So after
+//       a DISCARD, and if the import began before this node led its shard, SETSLOT NODE first asks the owner for the keys that it has
+//       left (SYNCSLOTS REMAINING), and is refused unless there are none. Nothing is dropped while that command runs.
 //
 // The fence of a slot belongs to whoever holds its token.
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -22,13 +26,32 @@
 #include "engine/cluster/commands/cluster_commands.h"
 #include "engine/cluster/view/slot_routes.h"
 #include "net/cluster/migration_ground.h"
+#include "net/peer/login.h"
 
 namespace norn::net {
 
 class KeyDiscards {
  public:
-  explicit KeyDiscards(MigrationGround& ground)
-      : ground_(ground), fences_(ground.node.state(0).shard_count) {}
+  // F5. Lives while a CLUSTER subcommand runs, and does nothing unless that assigns an importing slot to this node.
+  class Assignment {
+   public:
+    // Requires a fiber of executor 0 that holds no token. Parks.
+    Assignment(KeyDiscards& discards, const cluster::ClusterCall& call);
+    ~Assignment();
+    Assignment(const Assignment&) = delete;
+    Assignment& operator=(const Assignment&) = delete;
+
+    // The error is replied.
+    bool refused() const { return refused_; }
+
+   private:
+    KeyDiscards& discards_;
+    const std::optional<SlotId> slot_;
+    bool refused_ = false;
+  };
+
+  KeyDiscards(MigrationGround& ground, TlsEndpoint& tls)
+      : ground_(ground), tls_(tls), fences_(ground.node.state(0).shard_count) {}
 
   // Runs SYNCSLOTS FENCE, DISCARD or RECONCILE, with exactly one reply. False: it is another verb. Requires: a fiber of executor 0 that holds no
   // token. Parks.
@@ -54,9 +77,20 @@ class KeyDiscards {
   std::string_view Discard(const cluster::ClusterCall& call, SlotId slot,
                            std::vector<std::string_view>* kept);
 
+  // ---- F5 ----
+  std::optional<SlotId> AssignedSlot(const cluster::ClusterCall& call);
+  // Returns the error for the assignment; empty: it may run. Parks.
+  std::string CheckOwnerIsEmpty(SlotId slot);
+  absl::StatusOr<uint64_t> CountKeysAt(const PeerNode& owner, SlotId slot);
+
   MigrationGround& ground_;
+  TlsEndpoint& tls_;
   std::vector<std::map<SlotId, SlotFence>> fences_;  // by shard
   std::set<SlotId> imported_;                        // executor 0
+  // ---- F5; executor 0 ----
+  std::set<SlotId> may_lack_keys_;
+  std::multiset<SlotId> assigning_;
+  bool has_routes_ = false;
 };
 
 }  // namespace norn::net

@@ -5,8 +5,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/number.h"
 #include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
+#include "engine/shard/gather.h"
+#include "engine/shard/routing.h"
+#include "engine/shard/subscriptions.h"
 #include "engine/shard/token_set.h"
 #include "net/wire/zero.h"
 
@@ -22,6 +26,25 @@ constexpr Duration kSettleWarnAfter = Duration::Seconds(5);
 // M4: asking again does not help.
 bool CannotTakePart(const absl::Status& status) {
   return absl::IsUnauthenticated(status) || absl::IsUnimplemented(status);
+}
+
+// Returns the slots whose new keys are created in this node's shard.
+SlotSet SlotsOfNewKeys(const cluster::SlotRoutes& routes) {
+  SlotSet slots;
+  const cluster::RouteIndex primary = routes.is_primary ? routes.self : routes.primary;
+  const auto begin = routes.owners.begin();
+  const auto end = primary == cluster::kNoRoute ? begin : routes.owners.end();
+  const auto slot_at = [begin](auto at) { return SlotId{static_cast<uint16_t>(at - begin)}; };
+  for (auto first = std::find(begin, end, primary); first != end;) {
+    const auto gap = std::find_if(first, end, [primary](auto owner) { return owner != primary; });
+    slots.SetRange({slot_at(first), slot_at(gap - 1)});
+    first = std::find(gap, end, primary);
+  }
+  for (const auto& [slot, source] : routes.importing) slots.Set(slot);
+  for (const auto& [slot, target] : routes.migrating) {
+    if (target != cluster::kNoRoute && routes.ShardServes(slot)) slots.Clear(slot);
+  }
+  return slots;
 }
 
 }  // namespace
@@ -48,6 +71,7 @@ KeyMoves::KeyMoves(MigrationGround& ground, TlsEndpoint& tls)
 // ---- what is in doubt ----
 
 void KeyMoves::OnRoutes(cluster::SlotRoutes& routes) {
+  if (Here().slot_rules) InvalidateLeavingSlots(routes);
   std::erase_if(inherited_, [&](const auto& old) { return !routes.migrating.contains(old.first); });
   const bool starts = !std::exchange(has_routes_, true);
   if (starts || !routes.is_primary || ground_.replication.following()) {
@@ -76,6 +100,15 @@ std::string KeyMoves::TargetOf(SlotId slot) {
 }
 
 bool KeyMoves::Leads() { return Here().Leads(ground_.Now()); }
+
+bool KeyMoves::MayBeReplaced() {
+  if (Leads()) return false;
+  bool alone = false;
+  AtZero(ground_.node.env().executor(), [&] {
+    alone = ground_.Leads() && ground_.view().ReplicasOf(ground_.view().self().id).empty();
+  });
+  return !alone;
+}
 
 uint64_t KeyMoves::OpenInheritance(SlotId slot) {
   const auto& inherited = Here().routes.inherited;
@@ -257,6 +290,92 @@ absl::StatusOr<Reply> KeyMoves::Order(Attempt& attempt, std::string_view verb,
     return absl::UnimplementedError("it does not know the command");
   }
   return absl::UnavailableError(reply->text);
+}
+
+// ---- the end of a move ----
+
+bool KeyMoves::Run(const cluster::ClusterCall& call) {
+  // CLUSTER SYNCSLOTS REMAINING target slot
+  const bool remaining = call.order == ClusterOrder::kSyncSlots && call.words.size() == 5 &&
+                         WordIs(call.words[2], "remaining");
+  const bool names_slot = call.order == ClusterOrder::kGetKeysInSlot ||
+                          call.order == ClusterOrder::kCountKeysInSlot ||
+                          call.order == ClusterOrder::kSetSlot;
+  if (!remaining && !names_slot) return false;
+  const std::optional<uint64_t> number = ParseUint64(call.words[remaining ? 4 : 2]);
+  if (!number || *number >= kSlotCount) return false;
+  const SlotId slot{static_cast<uint16_t>(*number)};
+  if (remaining) {
+    ReplyRemaining(call, slot);
+    return true;
+  }
+  if (TargetOf(slot).empty() || !WouldEndMove(call, slot) || !MayBeReplaced()) return false;
+  call.reply.Error(kMayBeReplaced);  // M6
+  return true;
+}
+
+bool KeyMoves::WouldEndMove(const cluster::ClusterCall& call, SlotId slot) {
+  if (call.order != ClusterOrder::kSetSlot) return call.keys.KeysInSlot(slot, call.session.db) == 0;
+  return !call.session.from_primary && call.words.size() > 4 && WordIs(call.words[3], "node") &&
+         call.words[4] != ground_.view().self().id.view();
+}
+
+// Replies how many keys of the slot this shard has, in all databases.
+void KeyMoves::ReplyRemaining(const cluster::ClusterCall& call, SlotId slot) {
+  TokenSet tokens(ground_.node.env().executor(), Here().shards);
+  tokens.Collect(EveryShard(Here().shard_count));
+  const cluster::Topology& view = ground_.view();
+  const cluster::ClusterNode* const owner = view.OwnerOf(slot);
+  if (owner == &view.self()) {
+    if (MayBeReplaced()) return call.reply.Error(kMayBeReplaced);
+    return call.reply.Integer(static_cast<int64_t>(call.keys.KeysInSlot(slot, std::nullopt)));
+  }
+  const cluster::ClusterNode* const target =
+      view.Find(cluster::NodeId::Parse(call.words[3]).value_or(cluster::NodeId()));
+  const bool given = owner == nullptr || (target != nullptr && owner->shard == target->shard);
+  given ? call.reply.Integer(0) : call.reply.Error("ERR the slot has another owner");
+}
+
+// ---- slots whose new keys are created elsewhere ----
+
+void KeyMoves::InvalidateLeavingSlots(cluster::SlotRoutes& routes) {
+  const SlotSet before = std::exchange(creates_keys_, SlotsOfNewKeys(routes));
+  if (const SlotSet leaving = before - creates_keys_; !leaving.empty()) {
+    const auto opening = opening_.emplace(opening_.end());
+    for (const auto& [slot, target] : routes.migrating) {
+      if (routes.is_primary && leaving.Contains(slot) && routes.ShardServes(slot)) {
+        opening->Set(slot);
+      }
+    }
+    SpawnFiber(ground_.node.env().executor(), [this, leaving, opening] {
+      OnEveryExecutor(ground_.node.env().executor(), ground_.node.executor_count(),
+                      [](uint32_t) {});
+      InvalidateSlots(Here(), leaving);
+      const bool held = !opening->empty();
+      opening_.erase(opening);
+      if (held) PublishHeldSlots();
+    });
+  }
+  held_by_member_ = routes.held;
+  if (!opening_.empty()) routes.held = HeldSlots();
+}
+
+SlotSet KeyMoves::HeldSlots() const {
+  SlotSet held = held_by_member_;
+  for (const SlotSet& slots : opening_) held |= slots;
+  return held;
+}
+
+// As the cluster publishes routes, so that the two keep their order.
+void KeyMoves::PublishHeldSlots() {
+  for (uint32_t i = 0; i < ground_.node.executor_count(); ++i) {
+    const auto adopt = [&state = ground_.node.state(i), held = HeldSlots()] {
+      cluster::SlotRoutes routes = state.routes;
+      routes.held = held;
+      state.AdoptRoutes(std::move(routes));
+    };
+    i == 0 ? adopt() : PostCall(ground_.node.env().executor(), i, adopt);
+  }
 }
 
 // ---- the settler ----

@@ -18,10 +18,16 @@
 //   M4  A target that cannot take part (Valkey, an older norn, a user without the right) ends the doubt, with a warning.
 //   M5  After a failover or restart this node may have keys again that had left. So it sends RECONCILE for DISCARD, and deletes its
 //       own copy of each key that clients have written at the target (F4).
+//   M6  A primary that may have been replaced confirms no step of a move, since its successor may have had the target drop keys. MIGRATE
+//       keeps its keys, and the slot is neither reported as empty nor given away. The target checks as well (F5).
+//   M7  When new keys of a slot begin to be created at another node, watches and client-side caches of its keys are invalidated here.
+//       Clients of a slot that has begun to migrate wait for that, and until every executor has the routes: else one could still create a
+//       key for which another has said -ASK.
 //
 // The doubts of a slot belong to whoever holds its token.
 
 #include <cstdint>
+#include <list>
 #include <map>
 #include <optional>
 #include <set>
@@ -29,6 +35,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/cluster/commands/cluster_commands.h"
 #include "engine/cluster/view/slot_routes.h"
 #include "engine/fiber/wait_queue.h"
 #include "net/cluster/migration_ground.h"
@@ -36,18 +43,25 @@
 
 namespace norn::net {
 
+inline constexpr std::string_view kMayBeReplaced =
+    "CLUSTERDOWN This node may have been replaced: continue the move at the primary of its shard";
+
 class KeyMoves {
  public:
   KeyMoves(MigrationGround& ground, TlsEndpoint& tls);
 
-  // Fills in `routes.inherited`, and begins to settle those slots. Executor 0; never parks.
+  // Fills in `routes.inherited`, and begins to settle those slots. Adds to `routes.held` (M7). Executor 0; never parks.
   void OnRoutes(cluster::SlotRoutes& routes);
+  // Runs SYNCSLOTS REMAINING (F5), or refuses a subcommand by M6, with exactly one reply. False: the caller runs it. Executor 0; parks.
+  bool Run(const cluster::ClusterCall& call);
 
   // ---- any executor; these require the slot's token ----
   // Returns the node that leads the shard to which the slot migrates; empty: the slot does not migrate from this primary.
   std::string TargetOf(SlotId slot);
   // Tells whether this node may still send the target keys or orders.
   bool Leads();
+  // Tells whether another node may lead this shard. Parks, except on executor 0.
+  bool MayBeReplaced();
   bool IsInDoubt(SlotId slot, std::string_view key);
   // Notes keys that MIGRATE has sent without a confirmation. `credentials` are those of that command. Never parks.
   void Doubt(SlotId slot, const std::vector<std::string_view>& keys, Credentials credentials);
@@ -80,6 +94,12 @@ class KeyMoves {
   // ---- executor 0 ----
   void Watch(SlotId slot);
   void RunSettler();
+  void ReplyRemaining(const cluster::ClusterCall& call, SlotId slot);
+  bool WouldEndMove(const cluster::ClusterCall& call, SlotId slot);
+  // M7
+  void InvalidateLeavingSlots(cluster::SlotRoutes& routes);
+  SlotSet HeldSlots() const;
+  void PublishHeldSlots();
 
   MigrationGround& ground_;
   TlsEndpoint& tls_;
@@ -90,6 +110,9 @@ class KeyMoves {
   std::set<SlotId> watched_;  // those that the settler has yet to look at
   bool settling_ = false;
   WaitQueue settler_;
+  SlotSet creates_keys_;        // slots whose new keys are created in this shard
+  std::list<SlotSet> opening_;  // held, for each invalidation that is under way
+  SlotSet held_by_member_;
 };
 
 }  // namespace norn::net

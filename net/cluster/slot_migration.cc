@@ -27,7 +27,8 @@ SlotMigrations::SlotMigrations(Node& node, Replication& replication, TlsEndpoint
     : ground_(node, replication, peers, host, *this),
       exports_(ground_, tls),
       imports_(ground_),
-      key_moves_(ground_, tls) {
+      key_moves_(ground_, tls),
+      key_discards_(ground_, tls) {
   node.ListenToJournal(this);
 }
 

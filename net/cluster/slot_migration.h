@@ -61,7 +61,7 @@ class SlotMigrations : private JournalListener, private MigrationList {
   SlotExports exports_;
   SlotImports imports_;
   KeyMoves key_moves_;
-  KeyDiscards key_discards_{ground_};
+  KeyDiscards key_discards_;
   bool journaling_ = false;
   bool watching_ = false;  // journaling_ is being changed
   Instant rejoin_from_;    // not before
