@@ -3,11 +3,38 @@
 #include <fmt/format.h>
 
 #include "engine/base/glob.h"
+#include "engine/base/hash.h"
 #include "engine/base/number.h"
 #include "engine/command/arguments.h"
 
 namespace norn {
 namespace {
+
+// A cursor is a point in the hash space of one node, and behind an endpoint the next call may reach another. There it has 53 bits,
+// which are exact as a double: the highest 37 of its own 48, and a fingerprint of the hash seed. The lowest 11 are zero unless a
+// table has more than four million segments.
+constexpr int kDroppedCursorBits = 11;
+constexpr int kSeedFingerprintBits = 16;
+
+bool IsBehindEndpoint(const Session& session) {
+  return session.endpoint != nullptr || session.forwarded;
+}
+
+uint64_t SeedFingerprint(CommandContext& c) {
+  return HashBytes("scan", c.keys.map().hash_seed) >> (64 - kSeedFingerprintBits);
+}
+
+uint64_t ShownCursor(CommandContext& c, uint64_t cursor) {
+  if (cursor == 0 || !IsBehindEndpoint(c.session)) return cursor;
+  return cursor >> kDroppedCursorBits << kSeedFingerprintBits | SeedFingerprint(c);
+}
+
+// The cursor of another node begins the scan again.
+uint64_t TableCursor(CommandContext& c, uint64_t shown) {
+  if (shown == 0 || !IsBehindEndpoint(c.session)) return shown;
+  const uint64_t cursor = shown >> kSeedFingerprintBits << kDroppedCursorBits;
+  return ShownCursor(c, cursor) == shown ? cursor : 0;
+}
 
 // False: the error is replied.
 bool ReadPair(CommandContext& c, size_t at, CollectionScan* scan) {
@@ -38,7 +65,7 @@ std::optional<uint64_t> ScanCursorAt(CommandContext& c, size_t at) {
 
 std::optional<CollectionScan> ReadCollectionScan(CommandContext& c, uint64_t cursor,
                                                  std::string_view names_only) {
-  CollectionScan scan{.cursor = cursor};
+  CollectionScan scan{.cursor = TableCursor(c, cursor)};
   for (size_t i = 3; i < c.count();) {
     if (WordIs(c.word(i), "novalues") || WordIs(c.word(i), "noscores")) {
       if (names_only.empty() || !WordIs(c.word(i), names_only)) {
@@ -69,7 +96,7 @@ void ReplyEmptyScan(CommandContext& c) {
 
 void BeginScanReply(CommandContext& c, uint64_t next_cursor, size_t words) {
   c.reply.Array(2);
-  c.reply.Bulk(fmt::format_int(next_cursor).c_str());
+  c.reply.Bulk(fmt::format_int(ShownCursor(c, next_cursor)).c_str());
   c.reply.Array(words);
 }
 
