@@ -11,7 +11,7 @@
 #include "engine/env/env.h"
 #include "engine/env/quiet_stream.h"
 #include "engine/node/node.h"
-#include "engine/session/client_registry.h"
+#include "engine/session/client_login.h"
 #include "engine/shard/held_replies.h"
 #include "net/replication/replication.h"
 #include "net/wire/output.h"
@@ -35,7 +35,7 @@ class ConnectionKeeper {
   ~ConnectionKeeper() = default;
 };
 
-class Connection : public ClientHandle, private ReplySink {
+class Connection : public LoginHandle, private ReplySink {
  public:
   Connection(Node& node, Replication& replication, ExecutorState& state, WorkAreaPool& pool,
              std::unique_ptr<env::Stream> stream, ClientId id);
@@ -66,7 +66,15 @@ class Connection : public ClientHandle, private ReplySink {
   void set_place(Place place) { place_ = place; }
   Place place() const { return place_; }
 
+  // Tells whether it has read commands that have not ended, and whether one of them is parked in a watched wait.
+  bool runs_commands() const { return area_ != nullptr; }
+  bool command_waits() const { return command_waits_; }
+  bool HasUnsentReplies() const {
+    return output_.pending_bytes() > 0 || (area_ != nullptr && area_->replies.whole_bytes() > 0);
+  }
+
   Session& session() override { return session_; }
+  ClientLogin& login() override { return login_; }
   void Kill(bool after_reply) override;
   void RefreshSizes() override;
   bool BeginWait() override;
@@ -150,6 +158,7 @@ class Connection : public ClientHandle, private ReplySink {
   std::unique_ptr<env::Stream> stream_;
   env::QuietStream* const quiet_;  // the same; null: it always needs a fiber
   Session session_;
+  ClientLogin login_;
   std::unique_ptr<ClientExtension> extension_;
   RespParser parser_;
   ByteBuffer input_;  // an incomplete command's bytes; while commands run, what was read ahead

@@ -20,6 +20,7 @@
 #include "net/elastic/kubernetes/founders.h"
 #include "net/endpoint/endpoint.h"
 #include "net/endpoint/push/feed_hub.h"
+#include "net/endpoint_drain.h"
 #include "net/meter/bookkeeper.h"
 #include "net/peer/peer_pool.h"
 #include "net/sentinel/sentinel_port.h"
@@ -42,6 +43,12 @@ void SendLastWords(env::Stream& stream, std::string_view error) {
 
 bool IsLoopback(std::string_view peer) {
   return peer.starts_with("127.") || peer.starts_with("[::1]") || peer.starts_with("unix:");
+}
+
+// Tells whether clients of other machines are refused.
+bool IsProtected(const ExecutorState& state) {
+  return state.options().protected_mode &&
+         acl::Find(*state.users, acl::kDefaultUser)->needs_no_password();
 }
 
 std::string_view PortOf(std::string_view address) { return address.substr(address.rfind(':') + 1); }
@@ -374,6 +381,25 @@ absl::Status NodeHost::ListenOnEvery(const std::string& address,
   return absl::OkStatus();
 }
 
+void NodeHost::CloseClientPorts(bool only_endpoint) {
+  std::vector<std::string> closed = addresses_;
+  std::erase_if(closed, [only_endpoint](std::string_view address) {
+    if (address.starts_with(kTlsPrefix)) address.remove_prefix(kTlsPrefix.size());
+    return only_endpoint && !address.starts_with(kEndpointPrefix) &&
+           !address.starts_with(kReadsPrefix);
+  });
+  CloseAddresses(closed);
+}
+
+void NodeHost::ReopenClientPorts() {
+  const config::Options options = node_.config().options;  // CONFIG SET may run while this parks
+  if (options.endpoint_port == 0 && options.endpoint_read_port == 0) return;
+  if (const absl::Status status = Listen(options); !status.ok()) {
+    node_.state(0).log.Warning("The endpoint stays closed after the shutdown was called off: {}",
+                               MessageOf(status));
+  }
+}
+
 void NodeHost::StopListening() {
   if (process_.on_end) process_.on_end();
   PostCall(env_.executor(), 0, [this] { metrics_.Stop(); });
@@ -489,11 +515,11 @@ void NodeHost::Admit(uint32_t executor, std::unique_ptr<env::Stream> stream, Doo
 void NodeHost::Welcome(uint32_t executor, std::unique_ptr<env::Stream> stream, Door door) {
   const bool tls = door.tls;
   ExecutorState& state = node_.state(executor);
-  if (!tls && RefusedByProtectedMode(state, *stream)) return;
+  if (!tls && !DefersLogin(door) && RefusedByProtectedMode(state, *stream)) return;
   const std::optional<ClientId> id = TakeClientId(state, *stream, tls);
   if (!id) return;
   std::vector<std::string> names;
-  if (tls) stream = Secure(executor, std::move(stream), &names);
+  if (tls) stream = Secure(executor, std::move(stream), door, &names);
   if (stream == nullptr) return node_.clients().Release();
   Attend(executor, std::move(stream), *id, door, names);
 }
@@ -509,7 +535,7 @@ std::optional<ClientId> NodeHost::TakeClientId(ExecutorState& state, env::Stream
 
 ClientEntrance NodeHost::MakeEntrance() {
   const auto secure = [this](std::unique_ptr<env::Stream> stream, ClientEntrance::Names* names) {
-    return Secure(0, std::move(stream), names);
+    return Secure(0, std::move(stream), {.tls = true}, names);
   };
   const auto admit = [this](std::unique_ptr<env::Stream> stream, const ClientEntrance::Names& names,
                             bool tls_ports) {
@@ -528,7 +554,13 @@ void NodeHost::Attend(uint32_t executor, std::unique_ptr<env::Stream> stream, Cl
                       Door door, const std::vector<std::string>& names) {
   ExecutorState& state = node_.state(executor);
   std::unique_ptr<Connection> connection = Connect(executor, std::move(stream), id, door);
-  if (!LogInByCertificate(*connection, names)) {
+  connection->login().certificate_names = names;
+  if (Session& session = connection->session(); DefersLogin(door)) {
+    connection->login().kind = ClientLogin::Kind::kPending;
+    // Until it is decided, the login only sets the limits of the client's input.
+    if (IsProtected(state) && !session.is_local()) session.LogOut(session.user);
+  } else if (const std::string_view refusal = DecideLogin(session); !refusal.empty()) {
+    connection->Refuse(refusal);
     connection.reset();
     return node_.clients().Release();
   }
@@ -537,12 +569,13 @@ void NodeHost::Attend(uint32_t executor, std::unique_ptr<env::Stream> stream, Cl
 }
 
 std::unique_ptr<env::Stream> NodeHost::Secure(uint32_t executor,
-                                              std::unique_ptr<env::Stream> stream,
+                                              std::unique_ptr<env::Stream> stream, Door door,
                                               std::vector<std::string>* names) {
   ExecutorState& state = node_.state(executor);
   std::unique_ptr<tls::Stream> secured =
       tls_.Accept(std::move(stream), TlsEndpoint::CheckOfClients(state.options()));
-  if (secured == nullptr || RefusedByProtectedMode(state, *secured)) return nullptr;
+  if (secured == nullptr) return nullptr;
+  if (!DefersLogin(door) && RefusedByProtectedMode(state, *secured)) return nullptr;
   *names = secured->PeerNames(state.options().tls_auth_clients_user);
   return secured;
 }
@@ -560,33 +593,35 @@ std::unique_ptr<Connection> NodeHost::Connect(uint32_t executor,
   return connection;
 }
 
+bool NodeHost::DefersLogin(Door door) {
+  return door.kind != Door::Kind::kNode && !spread_->IsCurrent();
+}
+
 // A name that no user has leaves the client what it is without one; that of a user who is off must not, as the default user may do
 // more.
-bool NodeHost::LogInByCertificate(Connection& connection, const std::vector<std::string>& names) {
-  Session& session = connection.session();
+std::string_view NodeHost::DecideLogin(Session& session) {
   ExecutorState& state = node_.state(session.executor);
-  const acl::User* refused = nullptr;
-  for (const std::string& name : names) {
-    const acl::UserRef user = acl::Find(*state.users, name);
-    if (user == nullptr) continue;
-    if (user->on() || NORN_PLANTED("tls-off-user")) {
-      session.LogIn(user);
-      return true;
-    }
-    if (refused == nullptr) refused = user.get();
+  ClientLogin& login = *ClientLogin::Of(session);
+  login.kind = ClientLogin::Kind::kConnect;
+  if (IsProtected(state) && !session.is_local()) {
+    ++state.stats.connections_rejected;
+    return kProtectedMode;
   }
-  if (!names.empty()) ++state.stats.tls_certificates_denied;
-  if (refused == nullptr) return true;
+  const acl::UserRef user = UserOfCertificate(login.certificate_names, *state.users);
+  if (user != nullptr && (user->on() || NORN_PLANTED("tls-off-user"))) {
+    session.LogIn(user);
+    return {};
+  }
+  BeginAsDefault(session, *state.users);
+  if (!login.certificate_names.empty()) ++state.stats.tls_certificates_denied;
+  if (user == nullptr) return {};
   state.log.Warning("Client {} refused: its certificate is that of the user '{}', who is off",
-                    session.peer_address, refused->name());
-  connection.Refuse(kWrongPassword);
-  return false;
+                    session.peer_address, user->name());
+  return kWrongPassword;
 }
 
 bool NodeHost::RefusedByProtectedMode(ExecutorState& state, env::Stream& stream) {
-  if (!state.options().protected_mode) return false;
-  if (!acl::Find(*state.users, acl::kDefaultUser)->needs_no_password()) return false;
-  if (IsLoopback(stream.PeerAddress())) return false;
+  if (!IsProtected(state) || IsLoopback(stream.PeerAddress())) return false;
   ++state.stats.connections_rejected;
   SendLastWords(stream, kProtectedMode);
   return true;

@@ -34,6 +34,7 @@ class FeedHub;
 class Hub;
 }  // namespace endpoint
 class Bookkeeper;
+class EndpointDrain;
 class PeerPool;
 class RoutedLinks;
 class SentinelPort;
@@ -116,6 +117,9 @@ class NodeHost {
   absl::Status ListenOnEvery(const std::string& address, const env::ListenOptions& options);
   void CloseAddresses(const std::vector<std::string>& addresses);
   void StopListening();
+  // For a shutdown. Both park.
+  void CloseClientPorts(bool only_endpoint);
+  void ReopenClientPorts();
   // Connections that came before are served from now on, and all that follow. Executor 0; never parks.
   void OpenDoors();
   absl::Status ApplyEffect(config::Effect effect, const config::Config& after);
@@ -133,11 +137,13 @@ class NodeHost {
   ClientEntrance MakeEntrance();
   // Null: there is no connection. `names`: of the certificate that the client showed.
   std::unique_ptr<env::Stream> Secure(uint32_t executor, std::unique_ptr<env::Stream> stream,
-                                      std::vector<std::string>* names);
+                                      Door door, std::vector<std::string>* names);
   std::unique_ptr<Connection> Connect(uint32_t executor, std::unique_ptr<env::Stream> stream,
                                       ClientId id, Door door);
-  // False: the certificate is that of a user who may not log in.
-  bool LogInByCertificate(Connection& connection, const std::vector<std::string>& names);
+  // Tells whether the login of a client of that port has to wait until this node has caught up.
+  bool DefersLogin(Door door);
+  // Logs a new client in by its certificate, or as the default user. Returns the error if it is to be closed, else nothing.
+  std::string_view DecideLogin(Session& session);
   bool RefusedByProtectedMode(ExecutorState& state, env::Stream& stream);
 
   // ---- node_host_endpoint.cc ----
@@ -163,6 +169,7 @@ class NodeHost {
   std::unique_ptr<StopCarrier> stop_carrier_;
   std::unique_ptr<endpoint::Endpoint> endpoint_;
   std::unique_ptr<endpoint::FeedHub> feed_hub_;
+  std::unique_ptr<EndpointDrain> drain_;
   std::unique_ptr<SentinelPort> sentinel_;
   std::unique_ptr<elastic::Elastic> elastic_;
   MetricsServer metrics_{node_, tls_, MakeEntrance()};

@@ -14,6 +14,7 @@
 #include "net/endpoint/push/push_hook.h"
 #include "net/endpoint/stand_in_service.h"
 #include "net/endpoint/whole/whole_hook.h"
+#include "net/endpoint_drain.h"
 #include "net/node_host.h"
 #include "net/spread/spread_hook.h"
 
@@ -26,18 +27,23 @@ constexpr size_t kKeptEndpointAreas = 256;
 }  // namespace
 
 void NodeHost::MakeEndpoint() {
-  const endpoint::Surroundings around{node_, *replication_, tls_, cluster_->peers()};
+  const endpoint::Surroundings around{node_, *replication_, tls_, cluster_->peers(),
+                                      [this](Session& session) { return DecideLogin(session); }};
   endpoint_ = std::make_unique<endpoint::Endpoint>(around, cluster_->member());
   feed_hub_ = std::make_unique<endpoint::FeedHub>(endpoint_->hub(0));
+  drain_ = std::make_unique<EndpointDrain>(
+      node_, *endpoint_,
+      EndpointDrain::Ports{.close = [this](bool only_endpoint) { CloseClientPorts(only_endpoint); },
+                           .reopen = [this] { ReopenClientPorts(); }});
+  node_.SetClientDrain(*drain_);
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     endpoint::Hub& hub = endpoint_->hub(i);
     AddEndpointHooks(hub);
     PerExecutor& here = *executors_[i];
     here.endpoint_pool = std::make_unique<WorkAreaPool>(
         [&hub] { return std::make_unique<endpoint::EndpointService>(hub); }, kKeptEndpointAreas);
-    here.stand_in_pool = std::make_unique<WorkAreaPool>([this, i] {
-      return std::make_unique<endpoint::StandInService>(node_.state(i), *replication_);
-    });
+    here.stand_in_pool = std::make_unique<WorkAreaPool>(
+        [this, i] { return std::make_unique<endpoint::StandInService>(endpoint_->hub(i)); });
     const auto serve = [this, i](env::Stream& stream, const Session& link, std::string_view first) {
       endpoint::ServeOwnerLink(endpoint_->AwaitHub(), stream, link, first,
                                [this, i](std::unique_ptr<env::Stream> linked, ClientId id) {

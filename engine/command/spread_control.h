@@ -40,6 +40,8 @@ class SpreadControl {
   virtual std::string Info() = 0;
   // Tells whether this node serves an endpoint and is not current.
   virtual bool IsBehind() = 0;
+  // Tells whether this node is not current, though it has an endpoint, seeds or shared records. Never parks.
+  virtual bool MayLackUsers() = 0;
 
  protected:
   ~SpreadControl() = default;

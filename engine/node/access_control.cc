@@ -37,6 +37,27 @@ void Overlay(const acl::Users& shared, acl::Users* users) {
   }
 }
 
+// Tells whether the client would have been admitted by the users `before`, but not by the users `after`.
+bool LosesLogin(const Session& session, const acl::Users& before, const acl::Users& after,
+                const config::Options& options) {
+  const ClientLogin* const login = ClientLogin::Of(session);
+  if (login == nullptr || session.user == nullptr || session.forwarded) return false;
+  const auto is_open = [](const acl::Users& users) {
+    return acl::Find(users, acl::kDefaultUser)->needs_no_password();
+  };
+  if (options.protected_mode && !session.is_local() && !is_open(before) && is_open(after)) {
+    return true;
+  }
+  if (session.authenticated) return RevokesLogin(session, *login, before, after);
+  const acl::UserRef named = UserOfCertificate(login->certificate_names, after);
+  return named != nullptr && !named->on();
+}
+
+bool AwaitsAdmission(const Session& session) {
+  const ClientLogin* const login = session.endpoint != nullptr ? ClientLogin::Of(session) : nullptr;
+  return login != nullptr && login->kind == ClientLogin::Kind::kPending;
+}
+
 }  // namespace
 
 // Whether the users who began what the client listens to may still listen to it.
@@ -125,11 +146,11 @@ void NodeAccess::OnRequirePass() {
   Publish(std::move(changed), {});
 }
 
-void NodeAccess::AdoptShared(const acl::Users& changed, ClientId self) {
+void NodeAccess::AdoptShared(const acl::Users& changed, ClientId self, Logins logins) {
   for (const auto& [name, user] : changed) shared_.insert_or_assign(name, user);
   acl::Users after = users();
   Overlay(changed, &after);
-  Publish(std::move(after), self);
+  Publish(std::move(after), self, logins);
 }
 
 void NodeAccess::ForgetShared() {
@@ -140,13 +161,13 @@ void NodeAccess::ForgetShared() {
   Publish(std::move(left), {});
 }
 
-void NodeAccess::Publish(acl::Users users, ClientId self) {
+void NodeAccess::Publish(acl::Users users, ClientId self, Logins logins) {
   const auto shared = std::make_shared<const acl::Users>(std::move(users));
   env::Executor& executor = node_.env().executor();
   std::vector<PubSub::NameList> ended(node_.executor_count());
   const NodeClients::InPlace in_place(node_.clients());
   OnEveryExecutor(executor, node_.executor_count(),
-                  [&](uint32_t i) { ended[i] = Adopt(i, shared, self); });
+                  [&](uint32_t i) { ended[i] = Adopt(i, shared, self, logins); });
   // One after another: all of them change the same directories.
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     if (ended[i].empty()) continue;
@@ -159,11 +180,21 @@ void NodeAccess::Publish(acl::Users users, ClientId self) {
 }
 
 PubSub::NameList NodeAccess::Adopt(uint32_t executor,
-                                   const std::shared_ptr<const acl::Users>& users, ClientId self) {
-  node_.state(executor).users = users;
+                                   const std::shared_ptr<const acl::Users>& users, ClientId self,
+                                   Logins logins) {
+  ExecutorState& state = node_.state(executor);
+  const std::shared_ptr<const acl::Users> before = std::exchange(state.users, users);
   std::vector<ClientHandle*> cut;
   for (const auto& [id, client] : node_.clients().registry(executor)) {
     Session& session = client->session();
+    if (AwaitsAdmission(session)) continue;
+    if (logins == Logins::kRecheck && LosesLogin(session, *before, *users, state.options())) {
+      state.log.Notice(
+          "Closing client {} of user '{}': a change that this node had missed revokes its login",
+          session.peer_address, session.user_name());
+      cut.push_back(client);
+      continue;
+    }
     if (!session.authenticated) {
       if (!session.close_after_reply) BeginAsDefault(session, *users);
       continue;

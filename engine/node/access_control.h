@@ -27,8 +27,13 @@ class NodeAccess final : public AccessControl {
   void OnRequirePass();
 
   // ---- users that all nodes of a cluster share; require every token ----
+  // What a change does to a client that could no longer log in as it has.
+  enum class Logins : uint8_t {
+    kKeep,
+    kRecheck,  // it is closed: the change may be older than its login
+  };
   // Puts these users in the place of the node's own, also after ACL LOAD. Null deletes a user, but never the default one. Parks.
-  void AdoptShared(const acl::Users& changed, ClientId self);
+  void AdoptShared(const acl::Users& changed, ClientId self, Logins logins);
   // ACL LOAD decides about this user again.
   void Unshare(const std::string& name) { shared_.erase(name); }
   // Deletes the shared users that this node's own files do not define, and unshares all. Parks.
@@ -54,10 +59,10 @@ class NodeAccess final : public AccessControl {
   // At the client's home.
   bool MayKeepListening(const acl::Users& users, const Session& session);
   // Hands `users` to every executor and its clients.
-  void Publish(acl::Users users, ClientId self);
+  void Publish(acl::Users users, ClientId self, Logins logins = Logins::kKeep);
   // Returns what clients that were cut off listened to.
   PubSub::NameList Adopt(uint32_t executor, const std::shared_ptr<const acl::Users>& users,
-                         ClientId self);
+                         ClientId self, Logins logins);
   // At the client's home.
   void Keep(const Session& session, const CommandSpec& spec, acl::DenialEntry entry);
 

@@ -81,6 +81,7 @@ class Node : public NodeControl {
   void SetCluster(ClusterControl& cluster) { cluster_ = &cluster; }
   void SetPeers(PeerLinks& peers) { peers_ = &peers; }
   void SetClusterExit(ClusterExit& exit) { shutdown_->SetCluster(exit); }
+  void SetClientDrain(ClientDrain& drain) { shutdown_->SetDrain(drain); }
   // Effects are wanted for slots that move, or no longer; `listener` is told of all of them, wanted or not. Executor 0; the first
   // parks.
   void SetMigrationJournal(bool on) { SetJournaling(Listener::kMigration, on); }
@@ -113,7 +114,7 @@ class Node : public NodeControl {
 
   // As INFO tells them. Executor 0; never park.
   bool IsLoading() const { return persistence_->loading(); }
-  bool IsShuttingDown() const { return shutdown_->deadline().has_value(); }
+  bool IsShuttingDown() const { return shutdown_->under_way(); }
 
   // ---- NodeControl ----
   env::Env& env() override { return env_; }

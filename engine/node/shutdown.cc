@@ -20,6 +20,10 @@ constexpr Duration kReturnWithin = Duration::Seconds(2);
 constexpr Duration kForcedPatience = Duration::Millis(100);
 // NOW waits for no replica, but FAILOVER beside it asks for one election.
 constexpr Duration kHastyFailover = Duration::Seconds(1);
+// What commands in flight get however hasty the end is, and what their errors get after that.
+constexpr Duration kDrainMin = Duration::Seconds(1);
+constexpr Duration kLastReplies = Duration::Millis(250);
+constexpr Duration kDrainTurn = Duration::Millis(2);
 constexpr Duration kToldAfter = Duration::Seconds(1);
 // Beyond what a forced end may take for its replicas: more than a disk that fails is tried for.
 constexpr Duration kStuckAfter = Duration::Seconds(5);
@@ -60,11 +64,13 @@ absl::Status ShutdownSequence::Run(const ShutdownRequest& request) {
       "User requested shutdown...{}",
       request.who.empty() ? "" : fmt::format(" (user request from '{}')", request.who));
   absl::Status prepared = LeaveCluster();
+  if (prepared.ok()) prepared = DrainClients();
   if (prepared.ok()) {
     hooks_.hold_writes(true);
     prepared = Prepare();
   }
   if (prepared.ok()) {
+    if (drain_ != nullptr) drain_->Close();
     state_.log.Warning("norn is now ready to exit, bye bye...");
     hooks_.exit();
     return prepared;
@@ -72,6 +78,7 @@ absl::Status ShutdownSequence::Run(const ShutdownRequest& request) {
   if (events_cut_) hooks_.stop_events(false);
   if (cluster_ != nullptr) cluster_->CallOff();
   hooks_.hold_writes(false);
+  if (drain_ != nullptr) drain_->CallOff();
   under_way_ = false;
   outcome_.WakeAll();
   return prepared;
@@ -107,6 +114,7 @@ absl::Status ShutdownSequence::LeaveCluster() {
   cluster_took_ = Duration();
   if (cluster_ == nullptr) return absl::OkStatus();
   if (request_.safe && !request_.failover && !CheckSafe().ok()) return Failed();
+  if (drain_ != nullptr) drain_->StopAccepting();
   const Instant began = Now();
   const Duration timeout = Duration::Seconds(request_.now ? 0 : state_.options().shutdown_timeout);
   const bool hasty = request_.failover && timeout == Duration();
@@ -117,8 +125,7 @@ absl::Status ShutdownSequence::LeaveCluster() {
   deadline_ = until;
   const auto waits = [&] { return hasty ? cluster_->IsNeeded() : ClusterNeedsNode(); };
   for (bool told = false; !aborted_ && Now() < serves_until && waits();) {
-    const std::optional<RunningScript> script = state_.scripts->FindRunning();
-    if (script && forced() && script->took_ms >= kForcedPatience.millis()) break;  // E4
+    if (CutsScript()) break;
     if (Now() - began >= kToldAfter && !std::exchange(told, true)) {
       state_.log.Notice("Waiting until the cluster can do without this node before shutting down.");
     }
@@ -126,6 +133,39 @@ absl::Status ShutdownSequence::LeaveCluster() {
   }
   deadline_.reset();
   cluster_took_ = std::min(Now() - began, timeout);
+  return aborted_ ? Failed() : absl::OkStatus();
+}
+
+bool ShutdownSequence::CutsScript() {
+  const std::optional<RunningScript> script = state_.scripts->FindRunning();
+  return script && forced() && script->took_ms >= kForcedPatience.millis();
+}
+
+// E6
+absl::Status ShutdownSequence::DrainClients() {
+  if (drain_ == nullptr) return absl::OkStatus();
+  const Instant began = Now();
+  const Duration timeout = Duration::Seconds(state_.options().shutdown_timeout);
+  for (bool told = false; !aborted_ && drain_->Poll() > 0;) {
+    const bool has_replicas = hooks_.stream() != nullptr && !hooks_.stream()->replicas().empty();
+    const Duration share = (has_replicas ? timeout / 2 : timeout) - cluster_took_;
+    const bool hasty = request_.now || insisted_ || CutsScript() || !BusyText().empty();
+    deadline_ = began + (hasty ? kDrainMin : std::max(kDrainMin, share));
+    if (Now() >= *deadline_) {
+      state_.log.Warning("Not waiting any longer for the commands of endpoints.");
+      break;
+    }
+    if (Now() - began >= kToldAfter && !std::exchange(told, true)) {
+      state_.log.Notice("Waiting for the commands of endpoints before shutting down.");
+    }
+    state_.env.executor().Park(Now() + kDrainTurn);
+  }
+  for (const Instant until = Now() + kLastReplies;
+       !aborted_ && drain_->PollLast() > 0 && Now() < until;) {
+    state_.env.executor().Park(Now() + kDrainTurn);
+  }
+  deadline_.reset();
+  cluster_took_ = std::min(cluster_took_ + (Now() - began), timeout);
   return aborted_ ? Failed() : absl::OkStatus();
 }
 

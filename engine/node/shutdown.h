@@ -18,6 +18,8 @@
 //       signal asked for it: then it waits for that, too, and after shutdown-timeout kills a script that has only read.
 //   E5  In a cluster the node first serves on while a replica takes over, or the others need it (cluster_exit.h). After half of
 //       shutdown-timeout it holds writes all the same, so that replicas have the other half to catch up.
+//   E6  Before writes are held, the commands of endpoints are finished or cancelled, and their replies sent (client_drain.h). That
+//       shares the time of E5, or all of shutdown-timeout if there is no replica. It may always take a second, and no more with NOW.
 //
 // Executor 0.
 
@@ -29,6 +31,7 @@
 #include "absl/status/status.h"
 #include "engine/command/node_control.h"
 #include "engine/fiber/wait_queue.h"
+#include "engine/node/client_drain.h"
 #include "engine/node/cluster_exit.h"
 #include "engine/node/persistence.h"
 #include "engine/replication/primary.h"
@@ -55,14 +58,16 @@ class ShutdownSequence {
 
   ShutdownSequence(ExecutorState& state, Persistence& persistence, Hooks hooks);
 
-  // `cluster` outlives every shutdown.
+  // Both outlive every shutdown.
   void SetCluster(ClusterExit& cluster) { cluster_ = &cluster; }
+  void SetDrain(ClientDrain& drain) { drain_ = &drain; }
 
   // Ok: the process ends when the calling fiber parks. An error: it serves on; Unavailable with its text as a client reads it: a
   // script is busy. Parks.
   absl::Status Run(const ShutdownRequest& request);
   // False: none is under way.
   bool Abort();
+  bool under_way() const { return under_way_; }
 
   // While it waits, for the cluster, for replicas or for the first append only file: until when at most.
   std::optional<Instant> deadline() const { return deadline_; }
@@ -75,6 +80,10 @@ class ShutdownSequence {
   absl::Status LeaveCluster();
   absl::Status CheckSafe();
   bool ClusterNeedsNode();
+  // An error: it was aborted.
+  absl::Status DrainClients();
+  // Tells whether a script has run for so long that a forced end does not wait for it (E4).
+  bool CutsScript();
   // An error: it was aborted, the disk failed, or a script is busy.
   absl::Status Prepare();
   absl::Status AwaitEvents();
@@ -92,6 +101,7 @@ class ShutdownSequence {
   Persistence& persistence_;
   const Hooks hooks_;
   ClusterExit* cluster_ = nullptr;  // null: this node is in no cluster
+  ClientDrain* drain_ = nullptr;    // likewise
   Duration cluster_took_;           // of shutdown-timeout, before writes were held
   ShutdownRequest request_;         // under way, with what joined it
   bool insisted_ = false;           // by a second signal

@@ -17,6 +17,12 @@ constexpr Duration kUnblockAgain = Duration::Millis(50);
 
 }  // namespace
 
+bool ReturnBlockedCommand(Session& session) {
+  if (session.blocked_call == nullptr || session.last_command->key_spec_count == 0) return false;
+  session.blocked_call->Unblock(BlockedCall::End::kRoleChange);
+  return true;
+}
+
 void Client::Unwatch() {
   if (!watch_) return;
   if (Stream* const stream = FindStream(watch_->node)) stream->Unwatch();
@@ -53,8 +59,10 @@ void Client::ResumeStreams() {
   for (const std::unique_ptr<Stream>& stream : streams_) stream->Resume();
 }
 
-void Client::Await(bool blocks, Instant deadline) {
-  if (under_way_ == 0) return;
+bool Client::Await(Wait wait, Instant deadline) {
+  if (under_way_ == 0) return false;
+  wait_ = wait;
+  const bool blocks = wait != Wait::kReplies;
   env::Executor& executor = hub().state().env.executor();
   waiter_ = executor.Self();
   waits_long_ = blocks;
@@ -62,10 +70,37 @@ void Client::Await(bool blocks, Instant deadline) {
   }
   if (waits() && waits_long_) AwaitWatched(blocks, deadline);
   waiter_.reset();
-  if (under_way_ == 0) return;
+  if (under_way_ > 0) AbandonStreams();
+  return std::exchange(cancelled_, false);
+}
+
+void Client::AbandonStreams() {
   for (const std::unique_ptr<Stream>& stream : streams_) {
     if (!stream->idle()) stream->Abandon();
   }
+}
+
+void Client::AwaitStop() {
+  CHECK(under_way_ == 0);
+  const bool was_running = std::exchange(running_, false);
+  while (hub().stopping() && WaitWatched(session_, hub().stop_called_off(), Instant::Never())) {
+  }
+  running_ = was_running;
+}
+
+bool Client::PollStop() {
+  if (!running_ || gone_) return false;
+  if (session_.blocked_call == this) {
+    if (wait_ != Wait::kBlockedWrite) return false;
+    if (!unblocked_) {
+      cancelled_ = true;
+      Unblock(End::kError);
+    }
+  } else if (session_.blocked_call != nullptr) {
+    return ReturnBlockedCommand(session_);
+  }
+  if (hub().stop_phase() >= StopPhase::kDrained) AbandonStreams();
+  return !session_.paused || held_bytes_ > 0;
 }
 
 void Client::AwaitWatched(bool blocks, Instant deadline) {

@@ -2,12 +2,13 @@
 // Client: what an endpoint keeps of one of its clients besides the session: a stream to each node that it uses, and where it watches and
 // has written.
 //
-// Belongs to the executor of its connection. Only Await and Pause park.
+// Belongs to the executor of its connection. Only Await, AwaitStop and Pause park.
 
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "engine/session/client_registry.h"
@@ -15,6 +16,10 @@
 #include "net/endpoint/stream.h"
 
 namespace norn::net::endpoint {
+
+// If the session's command waits for keys on this node, ends that wait, so that the command is returned unless it is served already.
+// Returns whether it waits. Requires that a LocalRunner runs the command. Never parks.
+bool ReturnBlockedCommand(Session& session);
 
 class Client final : public ClientExtension, private StreamOwner, private BlockedCall {
  public:
@@ -48,6 +53,9 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
   bool reads_at_replicas() const { return reads_at_replicas_; }
   bool gone() const { return gone_; }
 
+  // Tells whether its login may still be pending (ClientLogin), which is true once.
+  bool TakeIsNew() { return std::exchange(is_new_, false); }
+
   std::optional<Watch>& watch() { return watch_; }
   // Forgets the watch, and ends it at another node.
   void Unwatch();
@@ -67,13 +75,24 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
             const SendOptions& options) {
     if (stream.Send(args, exchange, options)) ++under_way_;
   }
-  // Parks until all that was sent has ended. What is under way at the deadline, or when the client leaves, is lost. `blocks`: the
-  // client counts as blocked meanwhile.
-  void Await(bool blocks, Instant deadline);
+  // With the last two, the client counts as blocked.
+  enum class Wait : uint8_t { kReplies, kBlockedRead, kBlockedWrite };
+  // Parks until all that was sent has ended. What is under way at the deadline, or when the client leaves, is lost. Returns whether a
+  // stop of this node has asked the owner to unblock the command with an error.
+  bool Await(Wait wait, Instant deadline);
   // Parks until the map changes, at most until `until`.
   void Pause(Instant until);
   // The replies that it held are in the connection's output now.
   void ReleaseReplies() { held_bytes_ = 0; }
+
+  // ---- a planned stop of this node ----
+  // Whether it has commands that have begun and are not answered.
+  void set_running(bool running) { running_ = running; }
+  // Parks until the stop is called off or the client has left. Requires that no reply is held.
+  void AwaitStop();
+  // Cancels a blocked write, and in StopPhase::kDrained gives up what is under way. Returns whether a command is in flight that may
+  // have an effect.
+  bool PollStop();
 
   // ---- ClientExtension ----
   size_t held_bytes() const override { return held_bytes_; }
@@ -92,6 +111,7 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
 
   bool waits() const { return under_way_ > 0 && !gone_; }
   void AwaitWatched(bool blocks, Instant deadline);
+  void AbandonStreams();
   void Wake();
 
   const std::span<const std::unique_ptr<Hub>> hubs_;
@@ -106,7 +126,11 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
   std::optional<env::FiberId> waiter_;
   std::optional<End> unblocked_;
   Loss loss_ = Loss::kNone;
+  Wait wait_ = Wait::kReplies;
   bool waits_long_ = false;
+  bool running_ = false;
+  bool cancelled_ = false;  // by PollStop, during this Await
+  bool is_new_ = true;
   bool gone_ = false;
 };
 

@@ -25,7 +25,7 @@ constexpr int kHopsAtOnce = 4;
 // A read that ends its stream each time, as by an output limit, is not repeated for ever.
 constexpr int kLossesMax = 3;
 constexpr Duration kPauseMax = Duration::Millis(100);
-// For what a failover does not cure: a slot without an owner, a user that has not reached a node.
+// For what a failover does not cure: a slot without an owner, a user that has not reached a node. And while this node stops.
 constexpr Duration kShortPatience = Duration::Seconds(1);
 constexpr size_t kKeptJobs = 256;
 constexpr size_t kKeptReplyBytes = 1024;
@@ -48,6 +48,11 @@ bool MayWrite(const Job& job) {
   return !job.repeatable && job.spec != nullptr &&
          ((job.spec->flags & (kWrite | kMayReplicate | kRunsMulti)) != 0 ||
           job.spec->placement == Placement::kScript);
+}
+
+// Its cursor holds at one node, and the client's next call may come by a connection that reads at another replica.
+bool ScansCollection(const CommandSpec& spec) {
+  return spec.name == "hscan" || spec.name == "sscan" || spec.name == "zscan";
 }
 
 // While it lives, the session is as the job needs it here.
@@ -107,7 +112,8 @@ void Courier::Place(Job& job) {
   const MapNode* node = map.OwnerOf(job.to.slot);
   job.options.asking = job.options.at_replica = false;
   if (client_->reads_at_replicas() && node != nullptr && job.to.kind == Target::Kind::kSlot &&
-      job.spec != nullptr && job.spec->Has(kReadonly) && !client_->watch()) {
+      job.spec != nullptr && job.spec->Has(kReadonly) && !ScansCollection(*job.spec) &&
+      !client_->watch()) {
     const MapNode& reader = hub_.ReaderOf(*node, client_->session().id.value);
     job.options.at_replica = &reader != node;
     node = &reader;
@@ -135,8 +141,7 @@ void Courier::PlaceAt(Job& job, const MapNode* node) {
 
 void Courier::Send(Instant deadline) {
   deadline_ = deadline;
-  blocks_ = count_ > 0 && jobs_[0].blocks;
-  if (blocks_) blocked_since_ = Now();
+  if (count_ > 0 && jobs_[0].blocks) blocked_since_ = Now();
   client_->ResumeStreams();
   for (Job& job : jobs()) {
     if (job.place == Job::Place::kThere) SendOne(job);
@@ -154,9 +159,19 @@ void Courier::SendOne(Job& job) {
   client_->Send(stream, {job.command.words, job.command.word_count}, &job.exchange, job.options);
 }
 
+void Courier::AwaitFrom(Job& first) {
+  using Wait = Client::Wait;
+  const Wait blocked = MayWrite(first) ? Wait::kBlockedWrite : Wait::kBlockedRead;
+  const bool cancelled = client_->Await(first.blocks ? blocked : Wait::kReplies, deadline_);
+  if (cancelled && first.exchange.state == State::kAnswered &&
+      first.exchange.reply.starts_with("-UNBLOCKED")) {
+    first.exchange.Return({.why = Why::kLater});
+  }
+}
+
 void Courier::Await() {
-  client_->Await(blocks_, deadline_);
   if (count_ == 0) return;
+  AwaitFrom(jobs_[0]);
   if (NORN_PLANTED("endpoint-reorders")) Finish(jobs_[count_ - 1]);
 }
 
@@ -222,9 +237,11 @@ void Courier::RunApart(std::span<Job> jobs) {
 
 void Courier::Repeat(Job& job) {
   Tries tries;
+  tries.args.assign(job.repeat_args.begin(), job.repeat_args.end());  // K4
   const RawCommand command = job.command;
   bool troubled = false;
   while (!job.outcome && job.exchange.state != State::kAnswered) {
+    if (hub_.stopping() && job.exchange.state == State::kReturned && !OutlastsStop(job)) break;
     const Instant began = Now();
     if (job.exchange.state != State::kIdle) {
       const bool lost = job.exchange.state == State::kLost;
@@ -237,7 +254,7 @@ void Courier::Repeat(Job& job) {
     } else if (job.place == Job::Place::kThere) {
       client_->ResumeStreams();
       SendOne(job);
-      client_->Await(job.blocks, deadline_);
+      AwaitFrom(job);
     } else {
       job.apart ? RunApart({&job, 1}) : RunOneHere(job);
     }
@@ -253,6 +270,18 @@ void Courier::Repeat(Job& job) {
   if (troubled && job.outcome.value_or(Call::Outcome::kAnswered) == Call::Outcome::kAnswered) {
     troubled_since_.reset();
   }
+}
+
+bool Courier::OutlastsStop(Job& job) {
+  if (job.blocks && job.spec->key_spec_count > 0) {
+    client_->AwaitStop();
+    troubled_since_.reset();
+    if (!client_->gone()) return true;
+  } else if (hub_.stop_phase() == StopPhase::kDraining) {
+    return true;
+  }
+  GiveUp(job, *job.exchange.returned);
+  return false;
 }
 
 bool Courier::AfterLoss(Job& job, Tries& tries) {
@@ -316,8 +345,8 @@ bool Courier::Waits(Job& job, const Returned& returned, Tries& tries) {
   if (job.to.kind == Target::Kind::kNode && job.node.empty()) return false;
   const Instant now = Now();
   if (!troubled_since_) troubled_since_ = now;
-  const Duration patience =
-      returned.why == Why::kRefused ? std::min(kShortPatience, hub_.timeout()) : hub_.timeout();
+  const bool is_short = returned.why == Why::kRefused || hub_.stopping();
+  const Duration patience = is_short ? std::min(kShortPatience, hub_.timeout()) : hub_.timeout();
   const Instant until = std::min(*troubled_since_ + patience, deadline_);
   if (now >= until) return false;
   client_->Pause(std::min(now + tries.pause, until));
@@ -332,7 +361,9 @@ void Courier::ShortenTimeout(Job& job, Tries& tries) {
   // The views may lie in what AfterReturn has replaced.
   if (tries.args.empty()) tries.args.assign(args.begin(), args.end());
   tries.views.assign(tries.args.begin(), tries.args.end());
-  if (const std::optional<TimeoutArg> arg = FindTimeout(*job.spec, tries.views)) {
+  const bool is_wait = job.spec->key_spec_count == 0;  // WAIT or WAITAOF
+  if (const std::optional<TimeoutArg> arg =
+          is_wait ? TimeoutArg{tries.views.size() - 1} : FindTimeout(*job.spec, tries.views)) {
     if (tries.timeout.empty()) tries.timeout = tries.args[arg->at];
     tries.args[arg->at] = RestOfTimeout(tries.timeout, arg->in_seconds, Now() - blocked_since_);
     tries.views[arg->at] = tries.args[arg->at];

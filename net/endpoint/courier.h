@@ -7,6 +7,7 @@
 //   K2  Jobs of one slot take effect in their order. They share a stream, which stops at a return (S2 of stream.h), and nothing is
 //       under way while a job is repeated. A lost read is not repeated behind a later write that may have run.
 //   K3  No redirect, TRYAGAIN or error of a node's role reaches the client.
+//   K4  A command that is repeated means what it meant at first: it has the rest of its timeout, and reads from the same position.
 //
 // Belongs to one executor, and serves one client at a time.
 
@@ -34,6 +35,8 @@ struct Errand {
   bool blocks = false;
   // Its reply is wanted in the exchange even if it runs here. Otherwise that goes straight to the client.
   bool apart = false;
+  // Of a command that blocks: the args to repeat it with (read_position.h). Empty: the same.
+  std::span<const std::string> repeat_args = {};
 };
 
 struct Job : Errand {
@@ -95,9 +98,12 @@ class Courier {
   void Place(Job& job);
   void PlaceAt(Job& job, const MapNode* node);
   void SendOne(Job& job);
+  // `first` is the only job under way, or blocks if any does.
+  void AwaitFrom(Job& first);
   void RunOneHere(Job& job);
   void Repeat(Job& job);
-  // Both return false if the job has got its outcome.
+  // These three return false if the job has got its outcome.
+  bool OutlastsStop(Job& job);
   bool AfterLoss(Job& job, Tries& tries);
   bool AfterReturn(Job& job, Tries& tries);
   bool FollowsRedirect(Job& job, const Returned& returned);
@@ -114,7 +120,6 @@ class Courier {
   size_t count_ = 0;
   Instant deadline_ = Instant::Never();
   Instant blocked_since_;
-  bool blocks_ = false;
   // Since when the client waits for a node. One wait counts for all commands of its batch.
   std::optional<Instant> troubled_since_;
 };

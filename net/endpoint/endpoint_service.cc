@@ -5,10 +5,12 @@
 #include "engine/base/check.h"
 #include "engine/base/knob.h"
 #include "engine/command/spread_control.h"
+#include "engine/session/client_login.h"
 #include "engine/shard/access_gate.h"
 #include "engine/shard/billing.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/transaction.h"
+#include "net/endpoint/read_position.h"
 
 namespace norn::net::endpoint {
 namespace {
@@ -51,8 +53,17 @@ void EndpointService::Run(std::span<const RawCommand> commands, Session& session
   sink_ = &sink;
   local_.Begin(session, reply, sink);
   courier_.Begin(*client_);
+  client_->set_running(true);
+  RunCommands(reply);
+  client_->set_running(false);
+}
+
+void EndpointService::RunCommands(ReplyWriter& reply) {
+  const std::span<const RawCommand> commands = commands_;
+  Session& session = *session_;
+  ReplySink& sink = *sink_;
   for (at_ = 0; at_ < commands.size() && !session.close_after_reply;) {
-    if (!hub_.node().spread()->IsCurrent() && !AwaitSharedUsers()) return;
+    if (!AwaitAdmission()) return;
     if (BeginsWithOwnKey()) {
       at_ += local_.RunOwnKeys(commands.subspan(at_));
       if (session.wrote || session.wrote_before)
@@ -80,12 +91,39 @@ void EndpointService::Run(std::span<const RawCommand> commands, Session& session
   }
 }
 
+// A stop lets a batch finish that has begun, while there is time.
+bool EndpointService::AwaitAdmission() {
+  while (!session_->close_after_reply) {
+    if (hub_.stopping() && (at_ == 0 || hub_.stop_phase() != StopPhase::kDraining)) {
+      if (!sink_->Drain()) return false;
+      client_->AwaitStop();
+    } else if (hub_.node().spread()->IsCurrent()) {
+      return !client_->TakeIsNew() || DecideLogin();
+    } else if (!AwaitSharedUsers()) {
+      return false;
+    }
+  }
+  return false;
+}
+
+bool EndpointService::DecideLogin() {
+  if (ClientLogin::Of(*session_)->kind != ClientLogin::Kind::kPending) return true;
+  const std::string_view refusal = hub_.around().decide_login(*session_);
+  if (refusal.empty()) return true;
+  own_reply_.Error(refusal);
+  EmitOwnReply();
+  session_->close_after_reply = true;
+  return false;
+}
+
 // A refused MULTI, EXEC or DISCARD would leave the client wrong about its transaction, so such a client is closed.
 bool EndpointService::AwaitSharedUsers() {
   Session& session = *session_;
-  if (hub_.node().spread()->AwaitCurrent(state_.env.clock().Now() + hub_.timeout())) {
-    return !session.close_after_reply;
-  }
+  client_->set_running(false);  // a stop does not wait for it
+  const bool current =
+      hub_.node().spread()->AwaitCurrent(state_.env.clock().Now() + hub_.timeout());
+  client_->set_running(true);
+  if (current) return !session.close_after_reply;
   bool in_transaction = session.transaction.open;
   for (; at_ < commands_.size(); ++at_) {
     spec_ = Resolve(args());
@@ -344,14 +382,46 @@ void EndpointService::Forward(const Target& to) {
   owes_bill_ = false;
   Errand errand = ErrandTo(to);
   errand.blocks = FindTimeout(*spec_, args()).has_value();
+  const auto repeat_args = errand.blocks ? ArgsForRepeat(to) : std::vector<std::string>();
+  if (repeat_args) errand.repeat_args = *repeat_args;
+  errand.repeatable &= repeat_args.has_value();
   const Job& job = RunErrand(errand);
-  // Workers of job queues connect again after a crash of their server, but exit on an error reply.
-  if (errand.blocks && state_.single_server && job.outcome == Call::Outcome::kUnknown) {
+  // Workers of job queues connect again after a crash or stop of their server, but exit on an error reply.
+  const bool server_is_gone =
+      job.outcome == Call::Outcome::kUnknown ||
+      (job.outcome == Call::Outcome::kNotRun && job.exchange.reply.starts_with("-CLUSTERDOWN"));
+  if (errand.blocks && state_.single_server && server_is_gone) {
     session_->close_after_reply = true;
   } else {
     Emit(job.exchange.reply);
   }
   courier_.EndRound();
+}
+
+std::optional<std::vector<std::string>> EndpointService::ArgsForRepeat(const Target& to) {
+  const std::vector<RelativePosition> positions = FindRelativePositions(*spec_, args());
+  if (positions.empty()) return std::vector<std::string>();
+  std::vector<Call> lookups;
+  lookups.reserve(positions.size());
+  for (const RelativePosition& position : positions) {
+    lookups.push_back({.to = to, .args = position.lookup, .as_node = true});
+    Errand errand = ErrandOf(lookups.back());
+    errand.options.billing = Billing::kNone;
+    courier_.Add(errand);
+  }
+  courier_.RunRound(Instant::Never());
+  std::optional<std::vector<std::string>> fixed(std::in_place, args().begin(), args().end());
+  for (size_t i = 0; i < positions.size() && fixed; ++i) {
+    std::string& arg = (*fixed)[positions[i].at];
+    if (auto absolute = AbsolutePosition(*spec_, arg, courier_.jobs()[i].exchange.reply)) {
+      arg = *std::move(absolute);
+    } else {
+      fixed.reset();
+    }
+  }
+  courier_.EndRound();
+  client_->ReleaseReplies();
+  return fixed;
 }
 
 Job& EndpointService::RunErrand(Errand errand) {

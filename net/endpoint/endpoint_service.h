@@ -78,8 +78,13 @@ class EndpointService final : public CommandService, private Request {
   // ---- endpoint_service.cc ----
   const CommandSpec* Resolve(std::span<const std::string_view> args);
   bool PassesOwnGates(const CommandSpec& spec, const RawCommand& command) const;
-  // Parks until this node has the users of its cluster. Returns false if the rest of the batch must not run; it is answered.
+  void RunCommands(ReplyWriter& reply);
+  // These three return false if the rest of the batch must not run.
+  // Parks until the command at `at_` may run: this node is current and does not stop, and the client's login is decided.
+  bool AwaitAdmission();
+  // Parks until this node has the users of its cluster, or answers the rest.
   bool AwaitSharedUsers();
+  bool DecideLogin();
   bool BringsNewScript(const Plan& plan) const;
   bool BeginsWithOwnKey();
   Plan MakePlan();
@@ -91,6 +96,8 @@ class EndpointService final : public CommandService, private Request {
   void AnswerSplit(const Item& item, std::span<Job> jobs, std::span<Call> calls);
   void RunAlone(const Plan& plan);
   void Follow(const Plan& plan);
+  // Returns the args with `$` and `+` replaced (read_position.h); none if there are no such, nullopt if a lookup has failed. Parks.
+  std::optional<std::vector<std::string>> ArgsForRepeat(const Target& to);
   Errand ErrandTo(const Target& to) const;
   Errand ErrandOf(const Call& call);
   // Runs one errand to its end; the reply is still to be emitted. The job lives until EndRound.
@@ -116,7 +123,9 @@ class EndpointService final : public CommandService, private Request {
   void Wait();
   // Both return false if a later try may tell more.
   bool FollowHandovers();
-  bool CountAcks(Acks* acks);
+  bool CountAcks(Acks* acks, Instant began);
+  // Returns the args of the command, with what is left of its timeout since `began`.
+  std::vector<std::string_view> ArgsOfWait(Instant began);
 
   Hub& hub_;
   ExecutorState& state_;

@@ -47,10 +47,12 @@ struct EndpointService::Acks {
 
 void EndpointService::Wait() {
   sink_->Drain();
+  const Instant began = state_.env.clock().Now();
   Acks acks;
   for (std::optional<Instant> until;;) {
     acks = {};
-    if (FollowHandovers() && (client_->loss() != Client::Loss::kNone || CountAcks(&acks))) break;
+    if (FollowHandovers() && (client_->loss() != Client::Loss::kNone || CountAcks(&acks, began)))
+      break;
     const Instant now = state_.env.clock().Now();
     if (!until) until = now + kHandoverPatience;
     if (now < *until && !client_->gone()) {
@@ -114,10 +116,20 @@ bool EndpointService::FollowHandovers() {
   return settled;
 }
 
-bool EndpointService::CountAcks(Acks* acks) {
+// K4 of courier.h. A successor is left the time to hear from its replicas.
+std::vector<std::string_view> EndpointService::ArgsOfWait(Instant began) {
+  const Duration waited = state_.env.clock().Now() - began - kHandoverPatience;
+  std::vector<std::string_view> rest(args().begin(), args().end());
+  if (waited > Duration()) rest.back() = Keep(RestOfTimeout(rest.back(), false, waited));
+  return rest;
+}
+
+bool EndpointService::CountAcks(Acks* acks, Instant began) {
   std::vector<Client::Written>& written = client_->written();
+  const std::vector<std::string_view> rest = ArgsOfWait(began);
   for (const Client::Written& one : written) {
     Errand errand = ErrandTo(Target::Node(one.node));
+    errand.command.words = rest.data();
     errand.options.at_primary = errand.options.after_writes = true;
     errand.blocks = errand.apart = true;
     errand.options.billing = Billing::kNone;

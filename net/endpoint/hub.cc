@@ -20,7 +20,8 @@ Hub::Hub(const Surroundings& around, uint32_t executor)
     : around_(around),
       state_(around.node.state(executor)),
       map_(std::make_shared<ClusterMap>()),
-      map_changed_(state_.env.executor()) {}
+      map_changed_(state_.env.executor()),
+      stop_called_off_(state_.env.executor()) {}
 
 Hub::~Hub() = default;
 
@@ -28,6 +29,30 @@ Duration Hub::timeout() const {
   const config::Options& options = state_.options();
   if (options.endpoint_timeout != 0) return Duration::Millis(options.endpoint_timeout);
   return Duration::Millis(2 * std::min<int64_t>(options.cluster_node_timeout, INT32_MAX) + 5000);
+}
+
+bool Hub::ChecksRightsOfParts(const NodeId& node) const {
+  const Link* const link = UpLink(node);
+  return node == map_->self() || (link != nullptr && link->checks_rights_of_parts());
+}
+
+bool Hub::IsOlder(const NodeId& node) const {
+  const auto found = peers_.find(node);
+  return found != peers_.end() && state_.env.clock().Now() < found->second.older_until;
+}
+
+void Hub::set_stop_phase(StopPhase phase) {
+  CHECK(phase == StopPhase::kNone || phase >= stop_phase_);
+  stop_phase_ = phase;
+  if (!stopping()) stop_called_off_.WakeAll();
+}
+
+void Hub::FinishIncomingLinks(bool all_answered) {
+  CHECK(stop_phase_ == StopPhase::kClosing);
+  for (Outbox* const outbox : incoming_links_) {
+    outbox->Finish(FrameType::kStatus, kChecksRightsOfParts | (all_answered ? kHasStopped : 0),
+                   OwnStatus().Encode());
+  }
 }
 
 void Hub::Adopt(std::shared_ptr<const ClusterMap> map, const OwnerStatus& own) {

@@ -3,6 +3,7 @@
 //
 // Belongs to its executor. Only AwaitMap and Run park.
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -20,6 +21,15 @@
 namespace norn::net::endpoint {
 
 class Link;
+class Outbox;
+
+// How far a planned stop of this node has come (net/endpoint_drain.h).
+enum class StopPhase : uint8_t {
+  kNone,
+  kDraining,  // no request of a client begins, and the writes and blocking commands of other endpoints are returned
+  kDrained,   // no further command of a client is sent or repeated
+  kClosing,   // no command of another endpoint runs; the exit follows
+};
 
 // All outlive the hubs.
 struct Surroundings {
@@ -27,6 +37,8 @@ struct Surroundings {
   Replication& replication;
   TlsEndpoint& tls;
   PeerDirectory& directory;
+  // Decides a pending login. Returns the error if the client is to be closed, else nothing. Never parks.
+  std::function<std::string_view(Session&)> decide_login;
 };
 
 class Hub {
@@ -47,6 +59,21 @@ class Hub {
   }
   // How long a command waits for a node that serves it (endpoint-timeout).
   Duration timeout() const;
+
+  // Tells whether the node checks the user of SLOTS._READ. False if no link to it is up.
+  bool ChecksRightsOfParts(const NodeId& node) const;
+  // Tells whether the node is known to need plain links.
+  bool IsOlder(const NodeId& node) const;
+
+  // ---- a planned stop ----
+  StopPhase stop_phase() const { return stop_phase_; }
+  bool stopping() const { return stop_phase_ != StopPhase::kNone; }
+  void set_stop_phase(StopPhase phase);
+  WaitQueue& stop_called_off() { return stop_called_off_; }
+  // The outboxes of the links that other endpoints have to this executor.
+  std::vector<Outbox*>& incoming_links() { return incoming_links_; }
+  // Ends them behind what they hold. `all_answered`: no command that has run lacks its reply there.
+  void FinishIncomingLinks(bool all_answered);
 
   // Before the first client.
   void AddHook(std::unique_ptr<Hook> hook) { hooks_.push_back(std::move(hook)); }
@@ -95,6 +122,9 @@ class Hub {
   std::map<NodeId, Peer> peers_;
   std::vector<std::weak_ptr<Link>> plain_links_;
   WaitQueue map_changed_;
+  StopPhase stop_phase_ = StopPhase::kNone;
+  WaitQueue stop_called_off_;
+  std::vector<Outbox*> incoming_links_;
   std::vector<std::unique_ptr<Hook>> hooks_;
 };
 

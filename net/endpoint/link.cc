@@ -88,6 +88,33 @@ void Link::Detach(Lane& lane) {
   if (plain_) Close();
 }
 
+void Link::UnblockPlain(bool with_error) {
+  CHECK(plain_);
+  if (connection_ == nullptr || std::exchange(unblocking_, true)) return;
+  try {
+    SpawnFiber(hub_.state().env.executor(), [self = shared_from_this(), with_error] {
+      if (!self->AskToUnblock(with_error)) self->Close();
+      self->unblocking_ = false;
+    });
+  } catch (const std::bad_alloc&) {
+    Close();
+  }
+}
+
+bool Link::AskToUnblock(bool with_error) {
+  if (plain_client_id_.empty()) return false;
+  const Instant deadline = hub_.state().env.clock().Now() + kDialPatience;
+  // The request must not reach a later command of the stream.
+  const uint64_t turns = outbox_.turns();
+  absl::StatusOr<RespClient> client = LogIn(deadline);
+  if (turns != outbox_.turns()) return true;
+  if (!client.ok()) return false;
+  const std::string_view args[] = {"CLIENT", "UNBLOCK", plain_client_id_,
+                                   with_error ? "ERROR" : "TIMEOUT"};
+  const std::optional<Reply> reply = AskPeer(*client, args, deadline);
+  return reply && !reply->IsError();
+}
+
 void Link::Run(Instant not_before) {
   env::Env& env = hub_.state().env;
   while (env.clock().Now() < not_before) env.executor().Park(not_before);
@@ -108,16 +135,19 @@ void Link::Run(Instant not_before) {
   End(Returned::Why::kUnreachable, {});
 }
 
-absl::StatusOr<std::unique_ptr<env::Stream>> Link::Dial() {
+absl::StatusOr<RespClient> Link::LogIn(Instant deadline) {
   const Surroundings& around = hub_.around();
   const std::optional<PeerNode> peer = around.directory.Find(node_.view());
   if (!peer || closed_) return absl::UnavailableError("it is not known");
-  const Instant deadline = hub_.state().env.clock().Now() + std::min(kDialPatience, hub_.timeout());
   Login login{.credentials = NodeCredentials(hub_.state().options())};
   if (!plain_) login.kind = LinkKind::kForward;
   if (plain_ && plain_->db != 0) login.db = plain_->db;
-  absl::StatusOr<RespClient> client =
-      DialPeer(around.tls, around.directory, *peer, std::move(login), deadline);
+  return DialPeer(around.tls, around.directory, *peer, std::move(login), deadline);
+}
+
+absl::StatusOr<std::unique_ptr<env::Stream>> Link::Dial() {
+  const Instant deadline = hub_.state().env.clock().Now() + std::min(kDialPatience, hub_.timeout());
+  absl::StatusOr<RespClient> client = LogIn(deadline);
   if (!client.ok()) return client.status();
   if (!plain_) return client->TakeStream();
   for (const std::vector<std::string_view>& args : PlainSetUp(*plain_)) {
@@ -125,6 +155,10 @@ absl::StatusOr<std::unique_ptr<env::Stream>> Link::Dial() {
     if (!reply) return absl::UnavailableError("no answer");
     if (reply->IsError()) return absl::InvalidArgumentError(reply->text);
   }
+  constexpr std::string_view kAskId[] = {"CLIENT", "ID"};
+  const std::optional<Reply> id = AskPeer(*client, kAskId, deadline);
+  if (!id) return absl::UnavailableError("no answer");
+  if (!id->IsError()) plain_client_id_ = id->text;
   return client->TakeStream();
 }
 
@@ -156,7 +190,8 @@ bool Link::OnFrame(const Frame& frame) {
     std::optional<OwnerStatus> status = OwnerStatus::Decode(frame.payload);
     if (!status) return false;
     status_ = std::move(status);
-    return true;
+    status_flags_ = frame.stream;
+    return (status_flags_ & kHasStopped) == 0;
   }
   if (!status_ || (frame.type != FrameType::kData && frame.type != FrameType::kClose)) return false;
   const auto found = streams_.find(frame.stream);
@@ -174,7 +209,8 @@ void Link::End(Returned::Why why, std::string_view error) {
   std::vector<std::pair<uint32_t, Stream*>> streams(streams_.begin(), streams_.end());
   streams_.clear();
   std::ranges::sort(streams, {}, &std::pair<uint32_t, Stream*>::first);
-  for (const auto& [number, stream] : streams) stream->OnEnd(why, error);
+  const bool none_ran = (status_flags_ & kHasStopped) != 0;
+  for (const auto& [number, stream] : streams) stream->OnEnd(why, error, none_ran);
 }
 
 }  // namespace norn::net::endpoint

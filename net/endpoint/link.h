@@ -17,6 +17,7 @@
 #include "net/endpoint/cluster_map.h"
 #include "net/endpoint/frames.h"
 #include "net/endpoint/outbox.h"
+#include "net/wire/resp_client.h"
 
 namespace norn::net::endpoint {
 
@@ -40,6 +41,8 @@ class Link : public std::enable_shared_from_this<Link> {
   // Returns the stream's number.
   uint32_t Attach(Stream& stream, std::string_view peer_address);
   void Detach(Lane& lane);
+  // As CLIENT UNBLOCK, for the command of a plain link, over a connection of its own. Closes the link if the node refuses that.
+  void UnblockPlain(bool with_error);
 
   const NodeId& node() const { return node_; }
   Outbox& outbox() { return outbox_; }
@@ -47,13 +50,16 @@ class Link : public std::enable_shared_from_this<Link> {
   // The node has answered.
   bool up() const { return status_.has_value() && !ended_; }
   bool ended() const { return ended_; }
+  bool checks_rights_of_parts() const { return (status_flags_ & kChecksRightsOfParts) != 0; }
   // Requires that it has been up.
   const OwnerStatus& status() const { return *status_; }
 
  private:
-  // These two park.
+  // These four park.
   void Run(Instant not_before);
   absl::StatusOr<std::unique_ptr<env::Stream>> Dial();
+  absl::StatusOr<RespClient> LogIn(Instant deadline);
+  bool AskToUnblock(bool with_error);
 
   bool Take(std::string_view* input);
   bool OnFrame(const Frame& frame);
@@ -66,10 +72,13 @@ class Link : public std::enable_shared_from_this<Link> {
   Outbox outbox_;
   env::Stream* connection_ = nullptr;  // its fiber owns it
   std::optional<OwnerStatus> status_;
+  uint32_t status_flags_ = 0;
+  std::string plain_client_id_;  // at the node; empty: it does not tell
   absl::flat_hash_map<uint32_t, Stream*> streams_;
   uint32_t last_stream_ = 0;
   int64_t ticks_ = 0;
   int64_t silent_ticks_ = 0;
+  bool unblocking_ = false;
   bool closed_ = false;
   bool ended_ = false;
 };

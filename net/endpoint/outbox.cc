@@ -106,6 +106,11 @@ void Outbox::Run(env::Stream& connection) {
   ByteBuffer leaving;
   while (!stopped_) {
     if (next_.empty() && waiting_.empty()) {
+      if (!last_frame_.empty()) {
+        if (WriteAll(connection, last_frame_, Instant::Never())) connection.ShutdownWrite();
+        while (!stopped_) work_.Wait(Instant::Never());
+        return;
+      }
       work_.Wait(Instant::Never());
       continue;
     }
@@ -117,6 +122,15 @@ void Outbox::Run(env::Stream& connection) {
     leaving.Release(2 * kOutboxBytesMax);
     if (!waiting_.empty()) executor_.Yield();
   }
+}
+
+void Outbox::Finish(FrameType type, uint32_t stream, std::string_view payload) {
+  CHECK(!plain_);
+  if (!last_frame_.empty()) return;
+  last_frame_.resize(kFrameHeaderBytes);
+  WriteFrameHeader(type, stream, payload.size(), last_frame_.data());
+  last_frame_ += payload;
+  work_.WakeOne();
 }
 
 void Outbox::Stop() {

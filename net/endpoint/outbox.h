@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -44,6 +45,8 @@ class Outbox {
   // Writes until Stop, or until the connection fails.
   void Run(env::Stream& connection);
   void Stop();
+  // Once nothing else waits, writes this frame and ends the sending side of the connection. Only the first call counts.
+  void Finish(FrameType type, uint32_t stream, std::string_view payload);
 
   // The most data in one frame.
   static size_t frame_bytes();
@@ -69,6 +72,7 @@ class Outbox {
   size_t open_at_ = kNoFrame;  // of the last frame in next_, if it holds data
   uint32_t open_stream_ = 0;
   std::vector<Lane*> waiting_;  // those with a backlog
+  std::string last_frame_;      // of Finish
   WaitQueue work_;
   WaitQueue room_;
   uint64_t turns_ = 0;

@@ -143,7 +143,7 @@ class OwnerLink {
 
   bool OnFrame(const Frame& frame) {
     if (frame.type == FrameType::kPing) {
-      outbox().AddFrame(FrameType::kStatus, 0, hub_.OwnStatus().Encode());
+      outbox().AddFrame(FrameType::kStatus, kChecksRightsOfParts, hub_.OwnStatus().Encode());
       return true;
     }
     const auto found = end_->streams.find(frame.stream);
@@ -215,7 +215,9 @@ void ServeOwnerLink(Hub& hub, env::Stream& connection, const Session& link, std:
     keys.Prefetch();
     return goes_on;
   };
+  hub.incoming_links().push_back(&owner.outbox());
   Pump(env.executor(), connection, owner.outbox(), {first, deadline, take});
+  std::erase(hub.incoming_links(), &owner.outbox());
   owner.EndStreams();
 }
 

@@ -8,7 +8,10 @@
 #include "engine/base/plant.h"
 #include "engine/command/errors.h"
 #include "engine/pubsub/tracking_word.h"
+#include "engine/shard/gates.h"
+#include "engine/shard/script_run.h"
 #include "engine/shard/transaction.h"
+#include "net/endpoint/command_keys.h"
 
 namespace norn::net::endpoint {
 namespace {
@@ -28,8 +31,12 @@ void StandInService::Run(std::span<const RawCommand> commands, Session& session,
       commands = commands.subspan(1);
       continue;
     }
-    const auto run =
-        static_cast<size_t>(std::ranges::find_if(commands, IsDirective) - commands.begin());
+    const auto end =
+        hub_.stopping() ? commands.begin() + 1 : std::ranges::find_if(commands, IsDirective);
+    const auto run = static_cast<size_t>(end - commands.begin());
+    if (hub_.stopping() && !session.drops_commands && !RunsDuringStop(commands[0], session)) {
+      Return({.why = Returned::Why::kLater}, session);
+    }
     if (!session.drops_commands) {
       local_.Run(commands.first(run), LocalRunner::Leave::kAnyTime);
       if (const std::unique_ptr<Returned> returned = local_.TakeReturned())
@@ -37,6 +44,18 @@ void StandInService::Run(std::span<const RawCommand> commands, Session& session,
     }
     commands = commands.subspan(run);
   }
+}
+
+bool StandInService::RunsDuringStop(const RawCommand& command, const Session& session) const {
+  if (hub_.stop_phase() == StopPhase::kClosing) return false;
+  const std::span<const std::string_view> args(command.words, command.word_count);
+  const CommandSpec* const spec = state_.names.Resolve(args).spec;
+  if (spec == nullptr || !RefusalText(*spec, args, session, state_).empty()) return true;
+  if (!session.transaction.open && FindTimeout(*spec, args)) return false;
+  const CommandRef ref{.spec = spec, .words = command.words, .word_count = command.word_count};
+  const uint64_t flags = spec->placement == Placement::kScript ? FlagsOfScript(ref, state_)
+                                                               : FlagsWithQueue(*spec, session);
+  return !HeldByPause(flags, PauseMode::kWrite);
 }
 
 bool StandInService::Obey(std::span<const std::string_view> args, Session& session,
@@ -71,7 +90,6 @@ std::string StandInService::Refusal(const Context& context, const Session& sessi
   if ((context.flags & Context::kSync) != 0 && state_.options().target_sync_replicas == 0) {
     return "ERR Synchronous replication is off at the node that serves this command";
   }
-  if ((context.flags & Context::kOfNode) != 0) return {};
   if (state_.options().protected_mode && !session.is_local() &&
       acl::Find(*state_.users, acl::kDefaultUser)->needs_no_password()) {
     return "DENIED The node that serves this command runs in protected mode";

@@ -5,14 +5,15 @@
 #include <span>
 
 #include "engine/shard/command_service.h"
+#include "net/endpoint/hub.h"
 #include "net/endpoint/local_runner.h"
 
 namespace norn::net::endpoint {
 
 class StandInService final : public CommandService {
  public:
-  StandInService(ExecutorState& state, Replication& replication)
-      : state_(state), local_(state, replication) {}
+  explicit StandInService(Hub& hub)
+      : hub_(hub), state_(hub.state()), local_(state_, hub.around().replication) {}
 
   void Run(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
            ReplySink& sink) override;
@@ -20,11 +21,14 @@ class StandInService final : public CommandService {
  private:
   // Returns false if it is no directive that this release knows.
   bool Obey(std::span<const std::string_view> args, Session& session, ReplySink& sink);
+  // Tells whether the command may run though this node stops.
+  bool RunsDuringStop(const RawCommand& command, const Session& session) const;
   // Returns the error if the client may not act here.
   std::string Refusal(const Context& context, const Session& session) const;
   void Adopt(const Context& context, Session& session, ReplySink& sink);
   void Return(const Returned& returned, Session& session);
 
+  Hub& hub_;
   ExecutorState& state_;
   LocalRunner local_;
 };

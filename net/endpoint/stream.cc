@@ -122,8 +122,8 @@ void Stream::Unwatch() {
 }
 
 void Stream::Unblock(bool with_error) {
-  if (plain_) return Abandon();
   if (link_ == nullptr) return;
+  if (plain_) return link_->UnblockPlain(with_error);
   link_->outbox().AddFrame(FrameType::kUnblock, lane_.stream, with_error ? "e" : "");
 }
 
@@ -198,13 +198,13 @@ void Stream::JudgePlainReply(Exchange& exchange) {
   }
 }
 
-void Stream::OnEnd(Returned::Why why, std::string_view error) {
+void Stream::OnEnd(Returned::Why why, std::string_view error, bool none_ran) {
   const std::shared_ptr<Link> link = std::move(link_);
   link->outbox().Close(lane_);
   refusal_.clear();
   while (!idle()) {
     Exchange& exchange = Pop();
-    if (exchange.turn == link->outbox().turns()) {
+    if (none_ran || exchange.turn == link->outbox().turns()) {
       exchange.Return({.why = why, .error = std::string(error)});
     } else {
       exchange.state = Exchange::State::kLost;

@@ -112,8 +112,8 @@ class Stream {
   // ---- from the link ----
   // Returns false if the bytes are not the replies that are due.
   bool OnBytes(std::string_view bytes);
-  // What has not left is returned, and the rest is lost.
-  void OnEnd(Returned::Why why, std::string_view error);
+  // What has not left is returned, and the rest is lost, unless the node has said that none of it ran.
+  void OnEnd(Returned::Why why, std::string_view error, bool none_ran = false);
 
   bool OnWhole();
   void JudgePlainReply(Exchange& exchange);

@@ -10,6 +10,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "engine/base/number.h"
 #include "engine/base/words.h"
+#include "engine/command/spread_control.h"
 #include "net/http/remote_read.h"
 #include "net/http/remote_write.h"
 #include "net/peer/login.h"
@@ -23,6 +24,9 @@ constexpr std::string_view kRemoteReadPath = "/api/v1/read";
 constexpr size_t kRemoteBodyBytesMax = 32 << 20;  // compressed, and uncompressed
 // Three bytes of snappy make at most 64.
 constexpr size_t kSnappyRatioMax = 22;
+
+// A node that has just started catches up within this time, unless it is cut off.
+constexpr Duration kCatchUpPatience = Duration::Seconds(2);
 
 // One Prometheus sends up to 200 writes and 20 reads at once, and waits for them as long as these times. One thread runs them all, so
 // more turns would only take more memory.
@@ -143,6 +147,12 @@ std::optional<HttpResponse> PrometheusStorage::Run(HttpCall& call, Room& room) {
   }
   ++room.admitted;
   const absl::Cleanup leave = [&room] { --room.admitted; };
+  // A request reaches other shards with the rights of this node.
+  SpreadControl* const spread = node_.spread();
+  if (spread != nullptr && spread->MayLackUsers() &&
+      !spread->AwaitCurrent(call.Now() + kCatchUpPatience)) {
+    throw HttpError{503, std::string(kNotCurrent)};
+  }
   LocalClient client(call, entrance_, tls_.Secures(PeerLinkPurpose(tls_)));
   HttpCall::Share share(call);
   Turn intake(room.intakes, call);

@@ -2,6 +2,7 @@
 
 #include "engine/acl/users.h"
 #include "engine/base/status.h"
+#include "engine/command/spread_control.h"
 #include "engine/fiber/spawn.h"
 #include "net/wire/address_text.h"
 #include "net/wire/resp_parser.h"
@@ -134,6 +135,7 @@ bool SentinelPort::IsProtectedFrom(std::string_view peer) {
 
 void SentinelPort::Welcome(std::unique_ptr<env::Stream> stream, bool tls) {
   const bool denied = IsProtectedFrom(stream->PeerAddress());
+  const bool recheck = node_.spread()->MayLackUsers();
   const std::optional<ClientId> id = denied ? std::nullopt : node_.clients().Admit();
   if (!id) {
     ++node_.state(0).stats.connections_rejected;
@@ -148,6 +150,7 @@ void SentinelPort::Welcome(std::unique_ptr<env::Stream> stream, bool tls) {
   if (tls) stream = tls_.Accept(std::move(stream), TlsEndpoint::CheckOfClients(options()));
   if (stream != nullptr) {
     Client client(*this, node_.env().executor(), *stream, std::move(audience), *id);
+    client.recheck = recheck;
     clients_[id->value] = &client;
     Converse(client);
     clients_.erase(id->value);
@@ -157,12 +160,18 @@ void SentinelPort::Welcome(std::unique_ptr<env::Stream> stream, bool tls) {
   node_.clients().Release();
 }
 
+bool SentinelPort::StaysAdmitted(Client& client) {
+  if (!client.recheck) return true;
+  client.recheck = node_.spread()->MayLackUsers();
+  return !IsProtectedFrom(client.stream.PeerAddress());
+}
+
 void SentinelPort::Converse(Client& client) {
   SentinelSession& session = client.session;
   RespParser parser;
   CommandBatch batch;
   std::string input;
-  for (bool ends = false; !ends;) {
+  for (bool ends = false; !ends && StaysAdmitted(client);) {
     const ParseLimits limits{.bulk_bytes_max = kSentinelRequestBytesMax,
                              .authenticated = session.authenticated()};
     size_t consumed = 0;

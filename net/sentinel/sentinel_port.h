@@ -43,6 +43,8 @@ class SentinelPort final : private SentinelHost {
     env::Stream& stream;
     Output output;
     SentinelSession session;
+    // Protected mode has admitted it by users that may be out of date.
+    bool recheck = false;
   };
 
   // ---- SentinelHost ----
@@ -54,6 +56,8 @@ class SentinelPort final : private SentinelHost {
   void AcceptLoop(env::Listener& listener, bool tls);
   void Welcome(std::unique_ptr<env::Stream> stream, bool tls);
   bool IsProtectedFrom(std::string_view peer);
+  // Returns false if protected mode refuses the client by the users that this node has by now.
+  bool StaysAdmitted(Client& client);
   void Converse(Client& client);
   // Publishes changes while the node runs.
   void Watch();

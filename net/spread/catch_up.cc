@@ -69,6 +69,7 @@ void CatchUp::Step() {
   const bool hears = in_every_majority || view.self().hears_quorum || view.state().ok;
   const bool stalled = Now() - std::exchange(stepped_at_, Now()) >= Lease();
   const bool no_voters = voters.size == 0;
+  if (!hears || stalled) own_.NoteAbsence();
   if (std::exchange(hears_quorum_, hears) != hears || stalled) Lapse();
   if (std::exchange(told_without_voters_, no_voters) != no_voters) {
     Lapse();
@@ -79,7 +80,10 @@ void CatchUp::Step() {
   AskDue();
   caught_up_ = caught_up_ || HasCaughtUp();
   if (NORN_PLANTED("spread-serves-behind")) return Tell(true);
-  Tell(caught_up_ && hears);
+  const config::Options& options = node_.state(0).options();
+  const bool must_join =
+      !options.cluster_seeds.empty() || options.endpoint_only || options.cluster_witness;
+  Tell(caught_up_ && hears && !(no_voters && must_join));  // U3
 }
 
 void CatchUp::FollowView() {

@@ -6,6 +6,7 @@
 //   U1  After a start, a stall, or a time without a quorum, a node is not current until it has merged the states of enough voters that
 //       every majority includes one of them. Those nodes see it up, so they pass later changes on to it (X3 of exchange.h).
 //   U2  Each executor is told until when the node is current. So a process that was frozen is not current when it wakes.
+//   U3  A node that knows no voter is current only if it may be a cluster by itself: it has no seeds, and can hold data.
 //
 // Runs on executor 0, but for IsCurrent and AwaitCurrent.
 

@@ -72,6 +72,18 @@ Duration Exchange::patience() const {
   return Duration::Millis(timeout_ms) + Duration::Seconds(5);
 }
 
+void Exchange::DropChangesAtJoin() {
+  const bool alone = view().nodes().size() == 1;
+  const bool joins = std::exchange(was_alone_, alone) && !alone;
+  if (!joins || view().self().owns_slots()) return;
+  own_.turn().End();  // of a change that is under way
+  if (own_.empty()) return;
+  node_.state(0).log.Warning(
+      "This node has joined a cluster without slots of its own: the users and settings that its "
+      "endpoint took before are no longer shared.");
+  own_.Forget(self());
+}
+
 // ---- asking ----
 
 Exchange::Outcome Exchange::Send(const std::string& node, spread::Request request,
@@ -110,6 +122,7 @@ Exchange::Outcome Exchange::SendWhole(const std::string& node, spread::Request r
 
 Exchange::Outcome Exchange::Ask(const std::string& node, const spread::Request& request,
                                 Instant deadline) {
+  DropChangesAtJoin();
   const auto differs = [](const Outcome& outcome) {
     return outcome.ok() && outcome->verdict == spread::Response::Verdict::kDiffers;
   };

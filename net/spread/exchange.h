@@ -4,6 +4,8 @@
 //   X1  Records are taken only from requests (C1 of engine/spread/codec.h), and only from members of this node's view.
 //   X2  A response kDone means that the responder's users, options and scripts are in force.
 //   X3  A node that takes a commit passes it on to the nodes that it sees up and the proposer does not.
+//   X4  A node that joins others without slots of its own drops the changes that it took while it was alone. No user of the cluster
+//       has made them.
 //
 // Runs on executor 0. Requires that the cluster has started.
 
@@ -41,6 +43,9 @@ class Exchange {
   uint32_t VotesOf(const std::string& node) const;
   // How long a change may take: until a silent node is suspected, and a little more.
   Duration patience() const;
+
+  // X4; before each exchange. Parks if it drops any.
+  void DropChangesAtJoin();
 
   // This node needs no promise up to that version.
   void Finish(uint64_t version) { finished_ = version; }
@@ -80,6 +85,7 @@ class Exchange {
   OwnCopy& own_;
   uint64_t finished_ = 0;
   uint64_t states_sent_ = 0;
+  bool was_alone_ = false;
 };
 
 }  // namespace norn::net

@@ -148,6 +148,7 @@ void InForce::ApplySettings(ClientId self) {
 }
 
 void InForce::ApplyUsers(const Due& due, ClientId self) {
+  const bool missed = std::exchange(missed_user_, false);
   if (due.empty()) return;
   const acl::Rulebook book = RulebookOf(here().options());
   acl::Users changed;
@@ -164,7 +165,8 @@ void InForce::ApplyUsers(const Due& due, ClientId self) {
     }
     NoteApplied(spread::Kind::kUser, name, record, user.status());
   }
-  node_.access().AdoptShared(changed, self);
+  node_.access().AdoptShared(changed, self,
+                             missed ? NodeAccess::Logins::kRecheck : NodeAccess::Logins::kKeep);
   for (const auto& [name, record] : due) {
     if (record.version == 0) node_.access().Unshare(name);
   }

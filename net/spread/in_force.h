@@ -6,6 +6,8 @@
 //   F2  Libraries are data. A primary loads them as a client would, so they reach its log and its replicas. A replica loads none, and
 //       applies all records when it is promoted.
 //   F3  A user whose rules this node cannot read is off.
+//   F4  A change of a user that this node has missed may be older than its clients' logins, so those are checked again. After a change
+//       that it took part in, clients stay logged in, as on one server.
 //
 // Runs on executor 0.
 
@@ -39,6 +41,9 @@ class InForce {
   void ApplyLibraries();
   // After Forget. Deletes the shared users that no file of this node defines.
   void DropSharedUsers();
+
+  // F4, for the next ApplySettings.
+  void NoteMissedUser() { missed_user_ = true; }
 
   // The state was emptied, and what it has put into force stays. Never parks.
   void Forget();
@@ -80,6 +85,7 @@ class InForce {
   const spread::State& state_;
   std::array<std::map<std::string, Stamp>, spread::kKinds.size()> applied_;
   uint64_t scripts_floor_ = 0;
+  bool missed_user_ = false;
   std::map<std::pair<spread::Kind, std::string>, std::string> problems_;
 };
 

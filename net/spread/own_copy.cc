@@ -67,6 +67,7 @@ void OwnCopy::Forget(const std::string& id) {
   if (turn_.clock() == 0) return;
   state_ = {};
   turn_.End();
+  promised_version_ = 0;
   in_force_.Forget();
   forgets_ = true;
   OnChange();
@@ -76,8 +77,18 @@ void OwnCopy::Forget(const std::string& id) {
   AwaitStored(deadline);
 }
 
+bool OwnCopy::BringsMissedUser(const spread::State& other) const {
+  return std::ranges::any_of(other.table(spread::Kind::kUser).records, [this](const auto& entry) {
+    if (entry.second.version == promised_version_) return false;
+    const spread::Record* const own = state_.Find(spread::Kind::kUser, entry.first);
+    return own == nullptr || entry.second.WinsOver(*own);
+  });
+}
+
 void OwnCopy::Merge(const spread::State& other, ClientId self) {
+  const bool missed = BringsMissedUser(other);
   if (!state_.Merge(other)) return;
+  if (missed) in_force_.NoteMissedUser();
   if (self != ClientId{}) proposer_ = self;
   OnChange();
   if (NORN_PLANTED("spread-not-stored")) return;
@@ -95,6 +106,7 @@ void OwnCopy::OnChange() {
 bool OwnCopy::Promise(std::string_view node, uint64_t version, Duration lease) {
   const uint64_t before = turn_.clock();
   if (!turn_.Promise(node, version, Now(), lease)) return false;
+  promised_version_ = version;
   if (turn_.clock() != before) file_.Order();  // T1
   return true;
 }

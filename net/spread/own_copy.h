@@ -40,6 +40,8 @@ class OwnCopy {
   void Merge(const spread::State& other, ClientId self = {});
   // Returns whether `node` has the promise, as Turn::Promise does.
   bool Promise(std::string_view node, uint64_t version, Duration lease);
+  // The others may go on without this node, so it counts as having missed the change that it has promised.
+  void NoteAbsence() { promised_version_ = 0; }
   // Repeats what has failed. Call it about ten times a second.
   void Tick();
 
@@ -52,6 +54,8 @@ class OwnCopy {
   bool save_failed() const { return save_failed_; }
 
  private:
+  // Tells whether `other` has a newer user, from a change that this node took no part in.
+  bool BringsMissedUser(const spread::State& other) const;
   void OnChange();
   void Save();
   absl::Status WriteFile();
@@ -63,6 +67,7 @@ class OwnCopy {
   spread::State state_;
   uint64_t digest_;
   uint64_t last_version_ = 0;
+  uint64_t promised_version_ = 0;
   spread::Turn turn_;
   InForce in_force_;
   ClientId proposer_;

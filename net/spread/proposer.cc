@@ -58,7 +58,8 @@ std::string Proposer::RunAlone(Attempt& attempt) {
     const spread::Request check{.step = spread::Request::Step::kCheck, .state = delta};
     status = Judge(attempt, exchange_.AskAll(exchange_.NodesUp(), check, attempt.deadline));
   }
-  // The promises have run out, or this node has been reset.
+  exchange_.DropChangesAtJoin();
+  // The promises have run out, or this node has been reset or has joined a cluster.
   if (status.ok() && own_.turn().holder(Now()) != exchange_.self()) {
     status = absl::AbortedError("the other nodes took too long");
   }

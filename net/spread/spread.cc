@@ -36,6 +36,7 @@ Spread::Spread(Node& node, Cluster& cluster, PeerPool& pool, PeerLinks& links)
 void Spread::Start() {
   own_.Start(exchange_.self());
   exchange_.Finish(own_.turn().clock());  // an earlier process may have held promises
+  exchange_.DropChangesAtJoin();
   started_ = true;
   Wake();
 }
@@ -59,6 +60,13 @@ bool Spread::IsBehind() {
   return ServesEndpoint() && !IsCurrent();
 }
 
+bool Spread::MayLackUsers() {
+  const bool has_seeds = !node_.state(0).options().cluster_seeds.empty();
+  if (!ServesEndpoint() && !has_seeds && own_.empty()) return false;
+  if (started_) catch_up_.Start();
+  return !IsCurrent();
+}
+
 void Spread::Run(const CommandSpec& spec, std::span<const std::string_view> args,
                  const Session& session, ReplyWriter& reply) {
   CHECK(Spreads(spec));
@@ -76,6 +84,7 @@ absl::StatusOr<std::string> Spread::Answer(std::string_view node, std::string_vi
     return absl::InvalidArgumentError("ERR The request is malformed, or of a later release");
   std::optional<spread::Response> response;
   OnExecutorFiber(node_.env().executor(), 0, [&] {
+    if (started_) exchange_.DropChangesAtJoin();
     if (!started_ || node == exchange_.self() || exchange_.Find(node) == nullptr) return;
     response = exchange_.Respond(std::string(node), *decoded);
     Wake();

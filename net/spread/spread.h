@@ -37,6 +37,7 @@ class Spread final : public SpreadControl {
   void Forget() override;
   std::string Info() override;
   bool IsBehind() override;
+  bool MayLackUsers() override;
 
  private:
   bool ServesEndpoint();

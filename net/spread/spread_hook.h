@@ -1,11 +1,13 @@
 #pragma once
 // Hands the commands that change all nodes from an endpoint to SpreadControl. They show in the statistics and logs of this node.
 
+#include "engine/base/status.h"
 #include "engine/command/spread_control.h"
 #include "engine/command/table.h"
 #include "engine/shard/runner.h"
 #include "net/endpoint/hook.h"
 #include "net/endpoint/hub.h"
+#include "net/endpoint/whole/owner_rights.h"
 
 namespace norn::net {
 
@@ -17,6 +19,10 @@ class SpreadHook final : public endpoint::Hook {
 
   void Run(endpoint::Request& request) override {
     if (request.session().transaction.open) return request.Refuse(kSpreadInMulti);
+    const uint32_t rights = request.session().rights;  // the runner notices a change from here on
+    if (const absl::Status allowed = endpoint::CheckRightsAtPrimaries(request); !allowed.ok()) {
+      return request.Refuse(MessageOf(allowed));
+    }
     // The same row, but it needs no token, and this node's role and memory do not matter.
     CommandSpec spec = request.spec();
     spec.placement = Placement::kHome;
@@ -28,7 +34,7 @@ class SpreadHook final : public endpoint::Hook {
     const CommandRef command{.spec = &spec,
                              .words = args.data(),
                              .word_count = static_cast<uint32_t>(args.size()),
-                             .rights = request.session().rights};
+                             .rights = rights};
     Runner runner(request.hub().state());
     runner.RestartClock();
     runner.Run(command, request.session(), request.reply());

@@ -1,9 +1,12 @@
 #pragma once
 // Who a client is: its user and its name. Shared by AUTH, HELLO, RESET, CLIENT and new connections.
 
+#include <span>
+#include <string>
 #include <string_view>
 
 #include "engine/acl/users.h"
+#include "engine/session/client_login.h"
 #include "engine/session/session.h"
 
 namespace norn {
@@ -15,6 +18,14 @@ inline constexpr std::string_view kBadClientName =
 
 // A client that has said nothing yet is the default user, who may need a password first.
 void BeginAsDefault(Session& session, const acl::Users& users);
+
+// Returns the first user that a certificate names and that is on, else the first that is off, else null.
+acl::UserRef UserOfCertificate(std::span<const std::string> names, const acl::Users& users);
+
+// Tells whether the users `before` would let the client in as the user that it is, and the users `after` would not.
+// Requires a session with a user, and a login that is not pending.
+bool RevokesLogin(const Session& session, const ClientLogin& login, const acl::Users& before,
+                  const acl::Users& after);
 
 // Printable ASCII without blanks, so that CLIENT LIST can be split at blanks. "" fits: it takes a name away.
 bool IsClientAttribute(std::string_view text);

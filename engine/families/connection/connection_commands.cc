@@ -5,6 +5,7 @@
 #include <string>
 
 #include "engine/base/number.h"
+#include "engine/base/sha256.h"
 #include "engine/base/version.h"
 #include "engine/command/access_control.h"
 #include "engine/command/node_control.h"
@@ -43,6 +44,10 @@ bool Authenticate(CommandContext& c, std::string_view name, std::string_view pas
     return false;
   }
   c.session.LogIn(user);
+  if (ClientLogin* const login = ClientLogin::Of(c.session)) {
+    login->kind = ClientLogin::Kind::kPassword;
+    login->password_hash = Sha256Hex(password);
+  }
   return true;
 }
 
@@ -187,6 +192,7 @@ void Reset(CommandContext& c) {
   session.db = DbIndex{};
   SetProtocol(c, Resp::k2);
   BeginAsDefault(session, c.node.access().users());
+  if (ClientLogin* const login = ClientLogin::Of(session)) login->kind = ClientLogin::Kind::kReset;
   session.name.clear();
   session.reply_mode = ReplyMode::kOn;
   session.no_touch = false;

@@ -1,9 +1,11 @@
 // A primary's part of a command that covers all shards (engine/command/slot_gather.h):
 //
-//   SLOTS._READ request (DBSIZE | INFO | KEYS pattern | SCAN cursor [option ...])
+//   SLOTS._READ request (DBSIZE [RANDOMKEY] | INFO | KEYS pattern | SCAN cursor [option ...])
 //   SLOTS._FLUSH request (FLUSHALL | FLUSHDB) [SYNC | ASYNC]
 //
 // The first two count keys. SLOTS._READ of a flush only reports the slots that SLOTS._FLUSH would cover. Which slots the node holds is read under the same tokens as the keys.
+//
+// An endpoint sends them with a node's rights. Its client's user needs the right to the inner command, or to RANDOMKEY if that is named.
 
 #include <algorithm>
 #include <memory>
@@ -15,6 +17,8 @@
 #include "engine/base/knob.h"
 #include "engine/base/number.h"
 #include "engine/base/work.h"
+#include "engine/command/access.h"
+#include "engine/command/access_control.h"
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
 #include "engine/families/cluster_links.h"
@@ -35,11 +39,36 @@ bool WrapsFlush(const CommandContext& c) {
   return WordIs(c.word(2), "flushall") || WordIs(c.word(2), "flushdb");
 }
 
+// Returns false after an error reply.
+bool NeedClientRights(CommandContext& c) {
+  if (c.session.payer == nullptr) return true;  // no endpoint has sent it
+  const bool names_command = WordIs(c.word(2), "dbsize") && c.count() > 3;
+  const std::span<const std::string_view> args = c.words.subspan(names_command ? 3 : 2);
+  const CommandSpec* const spec = FindCommand(args[0]);
+  if (spec == nullptr) return c.reply.Error(kSyntaxError), false;
+  // The session does not follow changes of this user.
+  const std::string& name = c.session.payer->name();
+  const acl::UserRef user = acl::Find(c.node.access().users(), name);
+  if (user == nullptr) {
+    c.reply.Error("NOPERM User " + name + " is not known to the node that serves this command");
+    return false;
+  }
+  const CommandLineOf line{*spec, args, c.session.db.value,
+                           static_cast<uint32_t>(c.options.databases)};
+  const acl::Verdict verdict = CheckAccess(*user, line);
+  if (verdict.allowed()) return true;
+  c.node.access().NoteDenial(
+      c.session, *spec,
+      {verdict.denial, acl::DenialContext::kTopLevel, DeniedObject(line, verdict), name});
+  c.reply.Error("NOPERM " + DenialText(*user, line, verdict));
+  return false;
+}
+
 class SlotPart {
  public:
   // Returns null after an error reply. It is on the heap because of its sets of slots.
   static std::unique_ptr<SlotPart> Begin(CommandContext& c, PeerLinks::Use use) {
-    if (!NeedNodeRights(c)) return nullptr;
+    if (!NeedNodeRights(c) || !NeedClientRights(c)) return nullptr;
     auto part = std::make_unique<SlotPart>(c, use);
     if (ClusterLinksOf(c) == nullptr || !c.keys.map().slots) {
       c.reply.Error("ERR This node does not keep its keys by slot");

@@ -129,7 +129,7 @@ void AnswerKeys(Request& request) {
 }
 
 void AnswerRandomKey(Request& request) {
-  const std::string_view args[] = {"DBSIZE"};
+  const std::string_view args[] = {"DBSIZE", "RANDOMKEY"};
   std::map<NodeId, uint64_t> keys_by_node;
   const absl::Status status =
       GatherParts(request, {args}, [&](const SlotRequest&, PartAnswer& answer) {

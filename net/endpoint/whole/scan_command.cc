@@ -13,6 +13,7 @@
 #include "engine/base/status.h"
 #include "engine/families/whole/slot_scan.h"
 #include "net/endpoint/hub.h"
+#include "net/endpoint/whole/owner_rights.h"
 #include "net/endpoint/whole/raw_replies.h"
 #include "net/endpoint/whole/slot_calls.h"
 #include "net/endpoint/whole/whole_commands.h"
@@ -77,7 +78,9 @@ class ClusterScan {
     // The owner will name the target's successor.
     if (!target.empty() && call.outcome != Call::Outcome::kAnswered) return absl::OkStatus();
     const auto answer = std::make_unique<PartAnswer>();
-    if (absl::Status status = ReadPartAnswer(call, answer.get()); !status.ok()) return status;
+    absl::Status status = ReadPartAnswer(call, answer.get());
+    if (status.ok()) status = CheckRightsOfPart(request_, call.node, Instant::Never());
+    if (!status.ok()) return status;
     if (!budget_->Take(call.reply.size())) return absl::AbortedError(budget_->error());
     Take(*answer);
     return absl::OkStatus();
