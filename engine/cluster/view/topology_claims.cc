@@ -284,7 +284,8 @@ void Topology::ApplySlots(ClusterNode& claimant, ClaimEpochs epochs, const SlotS
     }
     if (owner == nullptr) continue;
     if (owner == self_) from_self.Set(slot);
-    lost_mine |= owner->id == mine;
+    // A replica is told of its primary's new slot first, while the source still claims it. That is no loss.
+    lost_mine |= owner->id == mine && !promised_.Contains(slot);
   }
   NoteClaimed(heard);
   kept -= slots;
