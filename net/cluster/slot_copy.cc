@@ -1,5 +1,7 @@
 // The source's copy of slots: what makes their keys, put into the stream of what changes them.
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <iterator>
 #include <utility>
@@ -12,8 +14,10 @@
 #include "engine/persist/paced_commands.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/routing.h"
+#include "engine/shard/script_home.h"
 #include "engine/shard/token_set.h"
 #include "net/cluster/slot_export.h"
+#include "net/replication/library_copy.h"
 
 namespace norn::net {
 
@@ -282,6 +286,36 @@ void SlotExports::Abandon(const std::deque<Piece>& unsent) {
     token.Collect({piece.shard});
     piece.value->Abandon();
   }
+}
+
+// Sends the function libraries before the first key, and again if they change before the slots are given up.
+void SlotExports::CopyLibraries(Export& job) {
+  constexpr Duration kListMax = Duration::Seconds(5);
+  const bool copies = job.established && !job.machine.granted() &&
+                      job.machine.next() != cluster::SlotExport::Step::kWithdraw;
+  const LibrarySet& own = ground_.node.state(0).scripts->libraries();
+  if (!copies || own.libraries() == job.libraries.libraries()) return;
+  const cluster::MigrationRow& row = job.machine.row();
+  const cluster::ClusterNode* const target = ground_.view().Find(row.target);
+  // A successor in this shard has later libraries than this node.
+  if (target == nullptr || target->shard == ground_.view().self().shard) return;
+  const bool has_slots = target->owns_slots();
+  const LibrarySet before = std::exchange(job.libraries, own);
+  const std::string_view list[] = {"FUNCTION", "LIST", "WITHCODE"};
+  const std::optional<Reply> listed = Request(job, target, list, kListMax);
+  if (!listed) return void(EndsBy(job, listed));
+  const LibraryCopy copy = LibraryCopy::Plan({.source = job.libraries,
+                                              .source_before = before,
+                                              .target_list = *listed,
+                                              .target_has_slots = has_slots});
+  if (!copy.conflicts.empty()) {
+    ground_.log().Warning(
+        "Slot migration {}: the target keeps its own function libraries, which conflict with {}",
+        row.name, fmt::join(copy.conflicts, ", "));
+  }
+  if (!SendData(job, copy.commands.view()) || copy.sent.empty()) return;
+  ground_.log().Notice("Slot migration {}: sent the function libraries {}", row.name,
+                       fmt::join(copy.sent, ", "));
 }
 
 }  // namespace norn::net

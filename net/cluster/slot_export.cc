@@ -63,6 +63,7 @@ void SlotExports::RunExport(Export& job) {
                        cluster::RangesText(row.slots), row.target.view());
   ground_.list.WatchJournal();
   while (job.machine.next() != SlotExport::Step::kNone && !ground_.ended) {
+    CopyLibraries(job);
     Advance(job);
     Report(job);
   }

@@ -32,6 +32,7 @@
 
 #include "engine/keyspace/effect_log.h"
 #include "engine/keyspace/held_values.h"
+#include "engine/script/library.h"
 #include "net/cluster/migration_ground.h"
 #include "net/wire/resp_client.h"
 #include "net/wire/tls_endpoint.h"
@@ -83,6 +84,7 @@ class SlotExports {
     cluster::NodeId connected_to;
     RespClient client;  // to the target
     WaitQueue answered;
+    LibrarySet libraries = {};  // of this node, when they were last copied
   };
 
   SlotExports(MigrationGround& ground, TlsEndpoint& tls) : ground_(ground), tls_(tls) {}
@@ -141,6 +143,7 @@ class SlotExports {
   void Hand(Export& job, const Copy& copy);
   bool SendHeld(Export& job);
   void Abandon(const std::deque<Piece>& unsent);
+  void CopyLibraries(Export& job);
 
   MigrationGround& ground_;
   TlsEndpoint& tls_;
