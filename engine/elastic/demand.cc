@@ -146,17 +146,25 @@ class Takers {
         .FitsIn(round_.MarkOf(*shard.primary) * fill);
   }
 
+  // Returns those of `shards` where the slots would have as many copies as at their source (P4 of planner.h).
+  std::vector<const Shard*> SafeFor(const Split& split, std::vector<const Shard*> shards) const {
+    std::erase_if(shards, [&](const Shard* shard) {
+      return round_.CopiesOf(*shard) < round_.CopiesOf(*split.source);
+    });
+    return shards;
+  }
+
   // D3.
   bool FindRoom(Split& split, double leaves) {
     std::vector<const Shard*> found;
-    for (const Shard* shard : others_) {
+    for (const Shard* shard : SafeFor(split, others_)) {
       const double pressure = round_.PressureOf(*shard);
       if (leaves <= 0 || pressure > kHeavySlot || !TakesHeaviest(split, *shard, kSplitFill)) break;
       found.push_back(shard);
       leaves -= kSplitFill - pressure;
     }
     if (leaves > 0 || found.empty()) return false;
-    others_.erase(others_.begin(), others_.begin() + static_cast<ptrdiff_t>(found.size()));
+    for (const Shard* shard : found) std::erase(others_, shard);
     split.receivers = std::move(found);
     return true;
   }
@@ -165,13 +173,15 @@ class Takers {
     const auto pressure = [&](const Shard* shard) {
       return shard->report().used.*split.by / round_.MarkOf(*shard->primary).*split.by;
     };
-    std::vector<const Shard*>& from = others_.empty() ? givers_ : others_;
+    std::vector<const Shard*> from = SafeFor(split, others_);
+    if (from.empty()) from = SafeFor(split, givers_);
     const auto lightest = std::ranges::min_element(from, {}, pressure);
     if (lightest == from.end() || pressure(split.source) - pressure(*lightest) <= kLevelGap) {
       return false;
     }
     split.receivers = {*lightest};
-    from.erase(lightest);
+    std::erase(others_, *lightest);
+    std::erase(givers_, *lightest);
     return true;
   }
 

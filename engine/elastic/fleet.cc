@@ -12,6 +12,8 @@ namespace {
 
 // The size may have fallen and risen again, and a node that the provider is ending must get no role.
 constexpr Duration kRetiredGrace = Duration::Seconds(30);
+// Longer than the controller pauses after a request that the provider has refused.
+constexpr Duration kRenewalTurn = Duration::Seconds(5);
 constexpr uint32_t kHolesMin = 3;
 
 using ByNumber = std::map<uint32_t, const NodeFacts*>;
@@ -154,6 +156,26 @@ bool MayRetire(const Round& round, const NodeFacts& node) {
   return dutiless && report.enabled && !report.has_keys;
 }
 
+// F4. Requires: the set is too small. Not every provider takes the same size for a change, and not every one allows a lower size, so
+// the two requests take turns.
+void RenewVersion(Round& round) {
+  const FleetFacts& fleet = *round.survey.fleet;
+  const NodeFacts* highest = nullptr;
+  for (const auto& [number, node] : NumberedNodes(round)) {
+    if (number < fleet.size && IsRetiredNow(round, *node)) highest = node;
+  }
+  if (highest == nullptr) return;
+  const Duration held = round.timers.Held("a retired node is needed");
+  if (!fleet.refuses) return;
+  const bool lowers = held.ns / kRenewalTurn.ns % 2 == 1 && *highest->number + 1 == fleet.size &&
+                      MayRetire(round, *highest) && !highest->votes && round.whole;  // F1
+  const uint32_t size = fleet.size - lowers;
+  round.plan.resize = {size,
+                       fmt::format("asking the provider for {}: it refuses more, and {} stays "
+                                   "retired until the set changes",
+                                   Counted(size, "node"), highest->name)};
+}
+
 }  // namespace
 
 void SizeFleet(Round& round, const Demand& demand, ExtraNodes extra) {
@@ -176,6 +198,7 @@ void SizeFleet(Round& round, const Demand& demand, ExtraNodes extra) {
                                               shards == 1 ? "needs" : "need");
     round.plan.resize = {raised, fmt::format("asking the provider for {} instead of {}: {}",
                                              Counted(raised, "node"), fleet.size, why)};
+    if (raised == size) RenewVersion(round);
   }
   round.excess_from = fleet.size;
   round.coming_below = prospects.coming_below();

@@ -7,6 +7,7 @@
 //       sent, and that arrives late, either fails or ends retired nodes only.
 //   F3  A number whose node stays away, or cannot be used, is a hole: the set gets one more node for it. If new nodes do not come
 //       either, that ends when as many are outstanding as the cluster needs.
+//   F4  A retired node is a hole too. If the provider refuses to grow, it is asked for a size that it allows, only to change the version.
 
 #include <cstdint>
 

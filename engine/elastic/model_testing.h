@@ -37,6 +37,7 @@ class Model {
     int64_t copied_at = 0;
     std::vector<Gift> gifts = {};
     int64_t given_at = 0;
+    int64_t votes_from = 0;  // the voter table follows a new role after a moment
   };
 
   Model() {
@@ -87,6 +88,11 @@ class Model {
     }
     return sum;
   }
+  bool Votes(const Node& node) const { return IsToVote(node) && now >= node.votes_from; }
+  size_t CountVoters() const {
+    return static_cast<size_t>(std::ranges::count_if(
+        nodes, [&](const auto& one) { return Votes(one.second) && !one.second.down_since; }));
+  }
   // Replaces all use by this, spread over 128 slots.
   void Spread(Use total) {
     uses.clear();
@@ -120,13 +126,16 @@ class Model {
     Advance();
     plan = MakePlan(Look(), timers_);
     weigh_ = plan.weigh;
+    const size_t voters = std::min<size_t>(CountVoters(), goals.replicas > 0 ? kVotersMin : 0);
     for (const Step& step : plan.steps) Do(step);
+    EXPECT_GE(CountVotersToBe(), voters) << log;
     for (const Plan::Forget& forget : plan.forget) {
       EXPECT_TRUE(nodes.at(forget.node).down_since && nodes.at(forget.node).slots.empty());
       nodes.erase(forget.node);
       Note(forget.text);
     }
-    if (plan.resize) Resize(*plan.resize);
+    refuses_ = plan.resize && plan.resize->size > size_max;
+    if (plan.resize && !refuses_) Resize(*plan.resize);
   }
   void Wait(int64_t seconds) {
     for (const int64_t end = now + seconds; now < end;) Round();
@@ -146,6 +155,8 @@ class Model {
   bool has_provider = true;
   int64_t arrival = 3;
   uint32_t size = 1;
+  uint32_t size_max = UINT32_MAX;  // the provider refuses more
+  bool same_size_is_change = true;
   std::set<uint32_t> barren;  // numbers for which no node comes
   std::map<std::string, Node> nodes;
   std::map<uint16_t, Use> uses;  // by slot
@@ -158,6 +169,19 @@ class Model {
   std::map<uint16_t, std::set<std::string>> owners;
 
  private:
+  bool IsToVote(const Node& node) const {
+    const auto primary = nodes.find(node.primary);
+    return node.duty == Duty::kWitness || !node.slots.empty() ||
+           (primary != nodes.end() && !primary->second.slots.empty());
+  }
+  size_t CountVotersToBe() const {
+    return static_cast<size_t>(std::ranges::count_if(
+        nodes, [&](const auto& one) { return IsToVote(one.second) && !one.second.down_since; }));
+  }
+  // A4 of net/elastic/agent.h, for a node that has just lost its role.
+  void KeepVoteIfNeeded(Node& node) {
+    if (goals.replicas > 0 && CountVotersToBe() < kVotersMin) node.duty = Duty::kWitness;
+  }
   bool InStep(const Node& node) const {
     return !node.primary.empty() && !node.down_since && now >= node.copied_at &&
            nodes.contains(node.primary) && !nodes.at(node.primary).down_since;
@@ -174,6 +198,9 @@ class Model {
 
   void Advance() {
     for (auto& [id, node] : nodes) {
+      if (!IsToVote(node)) node.votes_from = now + 2;
+    }
+    for (auto& [id, node] : nodes) {
       if (node.gifts.empty() || now < node.given_at) continue;
       for (const Gift& gift : std::exchange(node.gifts, {})) {
         node.slots -= gift.slots;
@@ -185,6 +212,7 @@ class Model {
           returns += owners[slot].contains(gift.target);
         }
       }
+      if (node.slots.empty()) KeepVoteIfNeeded(node);
     }
     std::erase_if(arriving_, [&](const auto& one) {
       if (one.first < size && (now < one.second || barren.contains(one.first))) return false;
@@ -226,7 +254,9 @@ class Model {
 
   Survey Look() const {
     Survey survey{.now = Instant{} + Duration::Seconds(now), .goals = goals};
-    if (has_provider) survey.fleet = {.size = size, .version = std::to_string(version_)};
+    if (has_provider) {
+      survey.fleet = {.size = size, .version = std::to_string(version_), .refuses = refuses_};
+    }
     for (const auto& [id, node] : nodes) {
       const bool witness = node.duty == Duty::kWitness;
       NodeFacts facts{.id = id,
@@ -235,7 +265,7 @@ class Model {
                       .zone = ZoneOf(node),
                       .primary = node.primary,
                       .slot_count = node.slots.count(),
-                      .votes = witness || !node.slots.empty(),
+                      .votes = Votes(node),
                       .witness = witness,
                       .outdated = node.outdated};
       if (node.down_since) {
@@ -266,6 +296,7 @@ class Model {
       EXPECT_TRUE(target.primary.empty() && target.duty == Duty::kNone && !target.down_since)
           << log;
       EXPECT_TRUE(!target.slots.empty() || CopiesOf(target) >= goals.replicas) << log;
+      EXPECT_GE(CopiesOf(target), std::min<size_t>(CopiesOf(node), goals.replicas)) << log;
     }
     node.gifts = step.gifts;
     node.given_at = now + 2;
@@ -287,7 +318,7 @@ class Model {
         node.primary.clear();
         if (!nodes.contains(step.primary) || nodes.at(step.primary).slots.empty()) return;
         EXPECT_GE(CopiesOf(nodes.at(step.primary)), goals.replicas) << log;
-        return;
+        return KeepVoteIfNeeded(node);
       case Step::Kind::kPromote:
         EXPECT_TRUE(InStep(node) && !IsMoving(nodes.at(node.primary))) << log;
         return TakeOver(node);
@@ -307,6 +338,7 @@ class Model {
 
   void Resize(const Plan::Resize& resize) {
     Note(resize.text);
+    if (resize.size == size && !same_size_is_change) return;
     for (auto& [id, node] : nodes) {
       if (node.number < resize.size || node.down_since) continue;
       EXPECT_TRUE(node.duty == Duty::kRetired && node.retired_at == std::to_string(version_))
@@ -322,6 +354,7 @@ class Model {
   std::set<std::string> weigh_;
   std::map<uint32_t, int64_t> arriving_;
   uint64_t version_ = 0;
+  bool refuses_ = false;
   uint32_t joined_ = 0;
   int64_t changed_at_ = 0;
 };

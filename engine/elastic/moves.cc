@@ -253,7 +253,10 @@ void Shrink(Round& round, const Demand& demand) {
     if (forced || round.PressureOf(shard) <= kMergeFill) light.push_back(&shard);
   }
   if (light.size() < 2) return;
-  std::ranges::stable_sort(light, {}, HighestRankOf);
+  // Shards that lack replicas are emptied first, so no slot loses a copy (P4 of planner.h).
+  std::ranges::stable_sort(light, {}, [&](const Shard* shard) {
+    return std::pair(goals.replicas - round.CopiesOf(*shard), HighestRankOf(shard));
+  });
   const size_t surplus = count - (forced ? goals.most : demand.shrink_to);
   const size_t staying = light.size() - std::min(surplus, light.size() - 1);
   std::vector<Receiver> receivers;

@@ -19,6 +19,8 @@ void DescribeNodes(Round& round) {
   for (const NodeFacts& node : round.survey.nodes) {
     const bool fixed = node.report ? node.report->duty == Duty::kFixed : node.endpoint_only;
     figures.nodes += !node.away && !fixed;
+    // A drained node is among `nodes`, but another has to do its work.
+    figures.nodes_wanted += !node.away && !fixed && round.IsDrained(node);
     const bool has_role = round.IsInShard(node) || (node.witness && !fixed);
     if (round.IsDrained(node) && has_role) figures.draining.push_back(node.name);
   }
@@ -35,6 +37,17 @@ void DescribeNodes(Round& round) {
                                   : node->report->has_keys ? "has keys but no slots"
                                                            : "";
     if (!flaw.empty()) round.Say(State::kWaiting, fmt::format("{} {}", node->name, flaw));
+  }
+}
+
+void DescribeVoters(Round& round) {
+  for (const Shard& shard : round.shards) {
+    if (shard.slot_count == 0) continue;
+    for (const NodeFacts* node : shard.members()) {
+      if (!node->report || node->votes) continue;
+      round.Say(shard.primary->votes ? State::kHealing : State::kGrowing,
+                fmt::format("{} has yet to get its vote", node->name));
+    }
   }
 }
 
@@ -79,6 +92,7 @@ Plan MakePlan(const Survey& survey, Timers& timers) {
   ForgetNodes(round);
   roles.SpreadPrimaries();
   DescribeNodes(round);
+  DescribeVoters(round);
   if (round.plan.resize) round.Say(State::kWaiting, round.plan.resize->text);
   if (!round.may_tidy) {
     round.Say(State::kWaiting, "an operator has changed roles or slots: only healing and growing");

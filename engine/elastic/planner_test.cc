@@ -245,12 +245,98 @@ TEST_F(Planner, WithoutAProviderShowsWhatItWantsAndUsesWhatJoins) {
   for (uint32_t number = 1; number < 3; ++number) Join(number);
   RestWith(2, 2);
   EXPECT_EQ(plan.state, State::kWaiting);
-  EXPECT_EQ(plan.figures.nodes_wanted, 4u);
-  EXPECT_EQ(Count(Duty::kWitness), 1u);
+  EXPECT_EQ(plan.figures.nodes_wanted, 5u);
   Join(3);
   ASSERT_TRUE(Rest());
+  EXPECT_EQ(Primaries().size(), 1u);
+  EXPECT_EQ(Count(Duty::kWitness), 1u);
+  Join(4);
+  ASSERT_TRUE(Rest());
   EXPECT_EQ(Primaries().size(), 2u);
+  EXPECT_EQ(plan.figures.nodes_wanted, 4u);
   EXPECT_EQ(plan.state, State::kSteady);
+}
+
+TEST_F(Planner, KeepsTheWitnessIfTheProviderRefusesAFifthNode) {
+  RestWith(1, 1);
+  size = size_max = 4;
+  Join(3);
+  RestWith(2, 2);
+  EXPECT_EQ(Primaries().size(), 1u);
+  EXPECT_EQ(CountVoters(), 3u);
+  EXPECT_EQ(plan.state, State::kWaiting);
+}
+
+TEST_F(Planner, KeepsTheWitnessAndIsNotSteadyUntilTheNewShardVotes) {
+  RestWith(1, 1);
+  goals.least = goals.most = 2;
+  while (Primaries().size() < 2 && now < 500) Round();
+  for (auto& [id, node] : nodes) {
+    if (!Votes(node)) node.votes_from = now + 10;
+  }
+  for (int second = 0; second < 9; ++second) {
+    Round();
+    EXPECT_EQ(Count(Duty::kWitness), 1u);
+    EXPECT_EQ(plan.state, State::kGrowing);
+  }
+  ASSERT_TRUE(Rest());
+  EXPECT_EQ(Count(Duty::kWitness), 0u);
+}
+
+TEST_F(Planner, KeepsTheWitnessUntilASecondReplicaVotes) {
+  RestWith(1, 1);
+  goals.replicas = goals.least = goals.most = 2;
+  arrival = 10;
+  for (int second = 0; second < 20; ++second) {
+    Round();
+    EXPECT_GE(CountVoters(), 3u);
+  }
+}
+
+TEST_F(Planner, AsksForAnotherNodeWhileADrainedOneHasTheThirdVote) {
+  has_provider = false;
+  for (uint32_t number = 1; number < 3; ++number) Join(number);
+  RestWith(1, 1);
+  goals.drain = {"n-1"};
+  ASSERT_TRUE(Rest());
+  EXPECT_EQ(plan.figures.nodes_wanted, 4u);
+  EXPECT_THAT(plan.figures.draining, ElementsAre("n-1"));
+  EXPECT_THAT(plan.reason, HasSubstr("n-1 is drained, but its vote is needed"));
+  Join(3);
+  ASSERT_TRUE(Rest());
+  EXPECT_TRUE(plan.figures.draining.empty());
+  EXPECT_EQ(plan.state, State::kSteady);
+}
+
+// The model checks the copies of each slot that moves.
+TEST_F(Planner, MovesNoSlotToAShardThatLacksItsReplica) {
+  goals.replace_after = Duration::Seconds(1000);
+  RestWith(2, 2);
+  ASSERT_TRUE(Fail(*ReplicasOf(Numbered(0))[0]));
+  for (const SlotId slot : Primaries()[1]->slots) {
+    if (slot.value % 128 == 0) uses[slot.value].bytes = 10;
+  }
+  ASSERT_TRUE(Rest());
+  EXPECT_EQ(slots_moved, 0u);
+  uses.clear();
+  RestWith(1, 1);
+  ASSERT_EQ(Primaries().size(), 1u);
+  EXPECT_EQ(plan.figures.replicas_missing, 0u);
+}
+
+TEST_F(Planner, UsesARetiredNodeAgainAtTheProvidersCeiling) {
+  for (const bool changes : {true, false}) {
+    same_size_is_change = changes;
+    goals.replicas = 0;
+    size_max = 2;
+    RestWith(2, 2);
+    goals.least = goals.most = 1;
+    while (Count(Duty::kRetired) == 0 && now < 5000) Round();
+    ChangeController();
+    RestWith(2, 2);
+    EXPECT_EQ(Primaries().size(), 2u);
+    EXPECT_EQ(Count(Duty::kRetired), 0u);
+  }
 }
 
 TEST_F(Planner, SpreadsPrimariesButNotAgainstAnOperator) {

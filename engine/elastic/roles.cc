@@ -10,7 +10,6 @@
 namespace norn::elastic {
 namespace {
 
-constexpr uint32_t kVotersMin = 3;
 constexpr Duration kZonePatience = Duration::Seconds(5);
 // An empty shard may be needed in a moment, and a replica of an unknown node may just be ahead of the gossip.
 constexpr Duration kIdlePatience = Duration::Seconds(10);
@@ -69,12 +68,26 @@ bool NeedsWitness(const Round& round, uint32_t shards) {
   return round.goals().replicas > 0 && voters < kVotersMin;
 }
 
+// Counts the nodes that answer, are in the voter table, and will stay in it without an appointment.
+uint32_t CountPermanentVoters(const Round& round) {
+  const auto votes = [](const NodeFacts* node) { return node->report && node->votes; };
+  uint32_t voters = 0;
+  for (const Shard& shard : round.shards) {
+    if (shard.slot_count == 0) continue;
+    voters += static_cast<uint32_t>(std::ranges::count_if(shard.members(), votes));
+  }
+  for (const NodeFacts* node : round.idle) {
+    voters += votes(node) && node->witness && node->report->duty == Duty::kFixed;
+  }
+  return voters;
+}
+
 }  // namespace
 
 ExtraNodes CountExtraNodes(const Round& round, const Demand& demand) {
   const auto wanted = static_cast<uint32_t>(round.shards.size()) + demand.new_shards;
   // A shard votes from its first slot on, so a witness stays until then.
-  const bool keeps_witness = round.survey.fleet && NeedsWitness(round, round.plan.figures.shards) &&
+  const bool keeps_witness = NeedsWitness(round, round.plan.figures.shards) &&
                              std::ranges::any_of(round.idle, IsAppointed);
   uint32_t others =
       std::ranges::any_of(round.shards, [&](const Shard& one) { return LacksZone(round, one); });
@@ -126,7 +139,7 @@ bool Roles::AwaitsOtherZone(const Zones& zones, const std::string& purpose) {
          round_.timers.Held("no other zone for " + purpose) < kZonePatience;
 }
 
-// A copy of the data is worth more than a third vote.
+// Only for a shard with slots, where it keeps its vote as a replica (P4).
 const NodeFacts* Roles::TakeWitness() {
   if (round_.expects_nodes) return nullptr;
   const auto found = std::ranges::find_if(round_.idle, [&](const NodeFacts* node) {
@@ -151,9 +164,7 @@ void Roles::SayShortage(State state, const std::string& what) {
 
 void Roles::Heal() {
   for (const Shard& shard : round_.shards) {
-    const auto copies = static_cast<uint32_t>(std::ranges::count_if(shard.replicas, IsInStep));
-    const uint32_t wanted = round_.goals().replicas;
-    round_.plan.figures.replicas_missing += wanted - std::min(copies, wanted);
+    round_.plan.figures.replicas_missing += round_.goals().replicas - round_.CopiesOf(shard);
   }
   // Shards without any replica first.
   for (const bool bare : {true, false}) {
@@ -178,7 +189,7 @@ void Roles::HealShard(const Shard& shard) {
   while (members.size() < round_.shard_size()) {
     const Zones zones = ZonesOf(members);
     const NodeFacts* node = AwaitsOtherZone(zones, shard.primary->id) ? nullptr : TakeSpare(zones);
-    if (node == nullptr) node = TakeWitness();
+    if (node == nullptr && shard.slot_count > 0) node = TakeWitness();
     if (node == nullptr) {
       return SayShortage(State::kHealing,
                          fmt::format("the shard of {} needs another node", shard.name()));
@@ -202,7 +213,8 @@ void Roles::AppointWitness() {
     const bool reserved = short_of_nodes_ && round_.expects_nodes;
     if (!reserved) candidates.insert(candidates.end(), pool_.begin(), pool_.end());
     if (candidates.empty()) {
-      if (demand_.new_shards > 0 || round_.shards.size() > 1) return;
+      const bool kept_vote = std::ranges::any_of(round_.empty, IsAppointed, &Shard::primary);
+      if (demand_.new_shards > 0 || round_.shards.size() > 1 || kept_vote) return;
       return SayShortage(State::kHealing, "the shard needs a witness to fail over");
     }
     const Zones zones = ZonesOf(round_.shards.front().members());
@@ -218,9 +230,24 @@ void Roles::AppointWitness() {
     if (!best->votes) {
       return round_.Say(State::kHealing, fmt::format("{} has yet to get its vote", best->name));
     }
+    if (round_.IsDrained(*best)) {
+      SayShortage(State::kHealing,
+                  fmt::format("{} is drained, but its vote is needed", best->name));
+    }
   }
-  if (!round_.whole) return;
-  for (const NodeFacts* node : Without(witnesses, best)) {
+  if (round_.whole) FreeWitnesses(Without(witnesses, best), best != nullptr);
+}
+
+// P4. A new member of a shard votes only once the voters have agreed on a table that has it.
+void Roles::FreeWitnesses(const Nodes& witnesses, bool keeps_another) {
+  uint32_t voters = CountPermanentVoters(round_) + keeps_another;
+  for (const NodeFacts* node : witnesses) {
+    if (round_.goals().replicas > 0 && voters < kVotersMin) {
+      ++voters;
+      round_.Say(State::kWaiting,
+                 fmt::format("{} stays a witness until there are enough voters", node->name));
+      continue;
+    }
     round_.Order(*node, {.kind = Step::Kind::kFree}, State::kBalancing,
                  "is no longer a witness: there are enough voters");
   }
@@ -230,7 +257,8 @@ void Roles::AppointWitness() {
 
 bool Roles::IsSound(const Shard& empty) const {
   return std::ranges::none_of(empty.members(), [&](const NodeFacts* node) {
-    return node->away || round_.IsLeaving(*node) || (node->report && !node->report->enabled);
+    return node->away || round_.IsLeaving(*node) || IsAppointed(node) ||
+           (node->report && !node->report->enabled);
   });
 }
 
@@ -267,18 +295,12 @@ Nodes Roles::FormShards() {
   return ready;
 }
 
-// R3.
+// R3. Never with the witness: until the new shard votes, the old one cannot fail over without it (P4).
 bool Roles::FormShard() {
-  // Until the new shard votes, the old one cannot fail over without its witness.
-  const std::optional<FleetFacts>& fleet = round_.survey.fleet;
-  const bool last_resort =
-      pool_.size() < round_.shard_size() && (!fleet || fleet->refuses) &&
-      std::ranges::all_of(round_.shards, [&](const Shard& one) { return IsComplete(round_, one); });
-  const NodeFacts* const witness = last_resort ? TakeWitness() : nullptr;
-  if (pool_.empty() || pool_.size() + (witness != nullptr) < round_.shard_size()) return false;
+  if (pool_.size() < round_.shard_size()) return false;
   const Nodes before = pool_;
   Nodes members;
-  while (members.size() < round_.shard_size() && !pool_.empty()) {
+  while (members.size() < round_.shard_size()) {
     if (AwaitsOtherZone(ZonesOf(members), "a new shard")) {
       pool_ = before;
       return false;
@@ -288,7 +310,6 @@ bool Roles::FormShard() {
   const NodeFacts* const primary = *std::ranges::min_element(
       members, {}, [&](const NodeFacts* node) { return primaries_[node->zone]; });
   ++primaries_[primary->zone];
-  if (witness != nullptr) members.push_back(witness);
   for (const NodeFacts* node : Without(members, primary)) {
     Follow(*node, *primary, State::kGrowing, "they form a new shard");
   }

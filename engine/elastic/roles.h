@@ -49,6 +49,7 @@ class Roles {
   void Follow(const NodeFacts& node, const NodeFacts& primary, State state, const std::string& why);
   void SayShortage(State state, const std::string& what);
   void HealShard(const Shard& shard);
+  void FreeWitnesses(const Nodes& witnesses, bool keeps_another);
 
   bool IsSound(const Shard& empty) const;
   bool FormShard();

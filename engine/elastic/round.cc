@@ -129,6 +129,12 @@ bool Round::IsExcess(const NodeFacts& node) const {
   return node.number && excess_from && *node.number >= *excess_from;
 }
 
+uint32_t Round::CopiesOf(const Shard& shard) const {
+  const auto copies = std::ranges::count_if(
+      shard.replicas, [](const NodeFacts* node) { return node->report && node->report->in_step; });
+  return std::min(static_cast<uint32_t>(copies), goals().replicas);
+}
+
 Use Round::MarkOf(const NodeFacts& node) const {
   CHECK(node.report.has_value());
   const Use& limit = node.report->limit;

@@ -49,6 +49,9 @@ class Round {
   bool IsInShard(const NodeFacts& node) const { return in_shards_.contains(&node); }
   bool HasStep(const NodeFacts& node) const { return stepped_.contains(&node); }
 
+  // Counts the replicas that have their copies, up to the number that a shard is to have.
+  uint32_t CopiesOf(const Shard& shard) const;
+
   // Returns the use above which a primary is to give slots away, and the most that it may be given. Requires: it has reported.
   Use MarkOf(const NodeFacts& node) const;
   Use BrimOf(const NodeFacts& node) const;

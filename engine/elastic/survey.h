@@ -14,6 +14,9 @@
 
 namespace norn::elastic {
 
+// With fewer voters, one of them is a majority or is needed for one, so its loss stops the cluster.
+inline constexpr uint32_t kVotersMin = 3;
+
 // An amount of the two things that a shard runs out of.
 struct Use {
   double bytes = 0;

@@ -9,6 +9,7 @@
 
 #include "engine/base/status.h"
 #include "engine/cluster/file/nodes_file.h"
+#include "engine/fiber/spawn.h"
 #include "engine/persist/file_source.h"
 
 namespace norn::net::elastic {
@@ -27,6 +28,9 @@ constexpr Duration kCatchUpLook = Duration::Millis(20);
 constexpr Duration kPromotionRest = Duration::Seconds(10);
 constexpr Duration kMoveRestMin = Duration::Seconds(1);
 constexpr Duration kMoveRestMax = Duration::Seconds(60);
+constexpr Duration kVoteCheckPeriod = Duration::Millis(50);
+// Other voters may lose their roles at the same time, and that takes a moment to be known here.
+constexpr Duration kVoteCheckLasts = Duration::Seconds(2);
 
 std::string OrderWith(Cluster& cluster, ClusterOrder order, const std::vector<std::string>& args) {
   return GiveOrder(cluster, order, std::vector<std::string_view>(args.begin(), args.end()));
@@ -84,6 +88,39 @@ void Agent::DropDuty() {
   if (duty_ == Duty::kNone) return;
   const std::string why = SetDuty(Duty::kNone);
   if (!why.empty()) ground_.log().Warning("Elastic: this node keeps its duty: {}", why);
+}
+
+// Tells whether this node has a vote but no role, and the cluster cannot fail over without that vote.
+bool Agent::IsVoteNeeded() const {
+  const cluster::Topology& view = ground_.view();
+  const cluster::ClusterNode& self = view.self();
+  if (!self.is_primary() || self.owns_slots() || duty_ != Duty::kNone || !view.IsVoter(self)) {
+    return false;
+  }
+  const auto others = std::ranges::count_if(view.nodes(), [&](const auto& entry) {
+    const cluster::ClusterNode& node = entry.second;
+    return &node != &self && node.health == cluster::Health::kUp &&
+           (node.told.witness || view.PrimaryOfShard(node.shard) != nullptr);
+  });
+  return ground_.ReplicasWanted() > 0 && std::cmp_less(others, planning::kVotersMin);
+}
+
+void Agent::KeepVoteIfNeeded() {
+  SpawnFiber(ground_.executor(), [this, step = steps_done_] {
+    Instant until = ground_.Now() + kVoteCheckLasts;
+    while (!ground_.ended && ground_.on() && step == steps_done_ && ground_.Now() < until) {
+      if (!stepping_ && IsVoteNeeded()) {
+        stepping_ = true;
+        const std::string why = SetDuty(Duty::kWitness);
+        stepping_ = false;
+        if (!why.empty())
+          return ground_.log().Warning("Elastic: this node loses its vote: {}", why);
+        return ground_.log().Notice("Elastic: this node becomes a witness: its vote is needed");
+      }
+      if (IsMoving()) until = ground_.Now() + kVoteCheckLasts;
+      ground_.executor().Park(ground_.Now() + kVoteCheckPeriod);
+    }
+  });
 }
 
 // ---- reports ----
@@ -218,7 +255,10 @@ std::string Agent::Do(const std::string& from, uint64_t ticket, const Step& step
   stepping_ = true;
   std::string why = Run(step);
   stepping_ = false;
-  return why;
+  if (!why.empty()) return why;
+  ++steps_done_;
+  if (step.kind == Step::Kind::kLeave || step.kind == Step::Kind::kGive) KeepVoteIfNeeded();
+  return {};
 }
 
 std::string Agent::WhyNotEmpty() const {
@@ -259,8 +299,10 @@ std::string Agent::Run(const Step& step) {
 
 std::string Agent::Follow(const Step& step) {
   if (std::string why = WhyNotEmpty(); !why.empty()) return why;
-  if (ground_.Find(step.primary) == nullptr) return "it does not know that primary yet";
+  const cluster::ClusterNode* const primary = ground_.Find(step.primary);
+  if (primary == nullptr) return "it does not know that primary yet";
   if (duty_ == Duty::kWitness) {
+    if (!primary->owns_slots()) return "it is a witness, and would lose its vote";  // A4
     if (std::string why = SetDuty(Duty::kNone); !why.empty()) return why;
   }
   return OrderWith(ground_.cluster, ClusterOrder::kReplicate,

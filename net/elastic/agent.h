@@ -7,6 +7,8 @@
 //       present state, and no other controller has asked since.
 //   A2  The sender must be the controller in this node's own view, and the controller must not be paused here.
 //   A3  Each step checks its own conditions: only an empty node gets a role, and a replica leaves only a shard that can spare it.
+//   A4  A voter whose role a step ends becomes a witness if too few voters are left. It does so by itself, because the voter table drops
+//       it after a second, and the controller may be slow, paused or gone. A witness joins only a shard that votes.
 //
 // Executor 0.
 
@@ -59,6 +61,9 @@ class Agent {
   std::string Give(const planning::Step& step);
   std::string SetDuty(planning::Duty duty, std::string retired_at = {});
 
+  bool IsVoteNeeded() const;
+  // A4. Starts a fiber, which ends soon after the step's slot moves, or with the next step.
+  void KeepVoteIfNeeded();
   void ApplyDuty();
   std::string DutyPath() const { return ground_.options().cluster_config_file + ".duty"; }
 
@@ -73,6 +78,7 @@ class Agent {
   Instant reported_at_;
   bool had_keys_ = false;  // in that report
   bool stepping_ = false;
+  uint64_t steps_done_ = 0;
   size_t rejoins_ = 0;
 
   std::optional<Instant> manual_at_;

@@ -25,6 +25,9 @@ constexpr Duration kProviderReadEvery = Duration::Seconds(1);
 constexpr Duration kProviderRetry = Duration::Seconds(3);
 constexpr size_t kRequestsAtOnce = 64;
 constexpr size_t kDeedsKept = 10;
+// A pause that ends later by this much means that the process was stopped.
+constexpr Duration kStallMin = Duration::Seconds(2);
+constexpr size_t kOnceHeardMax = size_t{4} * kFleetSizeMax;
 
 // Runs work(0) to work(count - 1) on a bounded number of fibers. Parks until all are done.
 void RunSideBySide(env::Executor& executor, size_t count, const std::function<void(size_t)>& work) {
@@ -48,7 +51,9 @@ std::string_view NameOfProvider(config::ElasticProvider provider) {
 }  // namespace
 
 void Controller::Run() {
+  Instant due = Instant::Past();
   while (!ground_.ended) {
+    ObserveNodes(/*stalled=*/due == Instant::Past() || ground_.Now() - due > kStallMin);
     bool soon = false;
     if (!ground_.on() || ground_.Controller() != &ground_.view().self()) {
       Resign();
@@ -59,7 +64,17 @@ void Controller::Run() {
       soon = true;
     }
     rounds_.WakeAll();
-    pause_.Wait(ground_.Now() + (soon ? kRoundAtWork : kRoundAtRest));
+    due = ground_.Now() + (soon ? kRoundAtWork : kRoundAtRest);
+    pause_.Wait(due);
+  }
+}
+
+void Controller::ObserveNodes(bool stalled) {
+  const cluster::Topology& view = ground_.view();
+  if (stalled || !(view.self().hears_quorum || view.state().ok)) in_contact_since_ = ground_.Now();
+  if (once_heard_.size() > kOnceHeardMax) once_heard_.clear();
+  for (const auto& [id, node] : view.nodes()) {
+    if (node.told != cluster::NodeDescription{}) once_heard_.insert(id);
   }
 }
 
@@ -160,12 +175,16 @@ planning::NodeFacts Controller::FactsOf(const cluster::ClusterNode& node, Answer
                             .endpoint_only = node.told.endpoint_only};
   const auto answer = answers.find(facts.id);
   if (node.health == cluster::Health::kFailed) {
-    facts.away = ground_.Now() - node.failed_at;
+    // While this node was cut off or stopped, that one may have returned and failed again.
+    facts.away = ground_.Now() - std::max(node.failed_at, in_contact_since_);
     // A primary that was replaced becomes a replica of its successor when it returns.
     const cluster::ClusterNode* const leader = ground_.view().PrimaryOfShard(node.shard);
     if (leader != nullptr && !node.owns_slots()) facts.primary = leader->id.str();
-    // Known only by the gossip of a node that came back with an old file: there is nothing to wait for.
-    if (node.told == cluster::NodeDescription{} && facts.primary.empty() && !node.owns_slots()) {
+    // It was forgotten, and is known again only by the gossip of a node that came back with an old file: there is nothing to wait
+    // for. One that this node has never heard may be a member that failed before this node joined.
+    const bool was_forgotten =
+        node.told == cluster::NodeDescription{} && once_heard_.contains(node.id);
+    if (was_forgotten && facts.primary.empty() && !node.owns_slots()) {
       facts.away =
           std::max(*facts.away, Duration::Seconds(ground_.options().elastic_replace_after));
     }

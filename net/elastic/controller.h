@@ -35,10 +35,13 @@ class Controller {
   // Returns the text of CLUSTER ELASTIC STATUS. If the options have changed since the last plan, it parks for the next.
   std::string Status();
   std::string Info() const;
+  // This node has left its cluster.
+  void OnReset() { once_heard_.clear(); }
 
  private:
   using Answers = std::map<std::string, absl::StatusOr<planning::Response>>;
 
+  void ObserveNodes(bool stalled);
   bool MayAct() const;
   planning::Goals GoalsNow() const;
   // Returns true if the next round should come soon.
@@ -60,6 +63,10 @@ class Controller {
   std::set<std::string> to_weigh_;
   bool active_ = false;
   Standing standing_;
+
+  // Kept on every node, since any may become the controller.
+  Instant in_contact_since_;              // with a majority, without a break
+  std::set<cluster::NodeId> once_heard_;  // nodes that have described themselves to this one
 
   std::optional<Fleet> fleet_;  // as it was last read
   Instant read_due_ = Instant::Past();

@@ -88,7 +88,10 @@ void Elastic::StartFibers() {
 void Elastic::OnOperatorsOrder(ClusterOrder order) {
   constexpr std::array kManual = {ClusterOrder::kFailover, ClusterOrder::kMigrateSlots,
                                   ClusterOrder::kReplicate, ClusterOrder::kSetSlot};
-  if (order == ClusterOrder::kReset) agent_.DropDuty();
+  if (order == ClusterOrder::kReset) {
+    controller_.OnReset();
+    agent_.DropDuty();
+  }
   if (ground_.on() && std::ranges::count(kManual, order) > 0) agent_.NoteManualOrder();
 }
 
