@@ -15,6 +15,12 @@ namespace norn::server {
 namespace {
 
 absl::Status BackUpOrRestore(const BackupRequest& request, Node& node, net::TlsEndpoint& tls) {
+  if (request.restore && !request.partial) {
+    const auto manifest = net::backup::ReadManifest(node.env().disk(), request.folder);
+    if (!manifest.ok()) return manifest.status();
+    absl::Status complete = net::backup::CheckAllSlots(*manifest, request.folder);
+    if (!complete.ok()) return complete;
+  }
   const config::Options& options = node.config().options;
   if (absl::Status status = tls.Apply(options); !status.ok()) return status;
   const net::TlsEndpoint::Purpose purpose = net::PeerLinkPurpose(tls);
@@ -22,6 +28,7 @@ absl::Status BackUpOrRestore(const BackupRequest& request, Node& node, net::TlsE
       .address = request.address,
       .credentials = net::NodeCredentials(options),
       .tls = tls.Secures(purpose),
+      .partial = request.partial,
       .connect = [&tls, purpose](std::string_view address, Instant deadline) {
         return tls.Connect(address, purpose, deadline);
       }};
@@ -36,12 +43,13 @@ absl::StatusOr<std::optional<BackupRequest>> TakeBackupRequest(std::vector<std::
   if (args->empty() || (args->front() != "--backup" && args->front() != "--restore")) {
     return std::optional<BackupRequest>();
   }
+  const bool partial = std::erase(*args, "--partial") > 0;
   if (args->size() < 3 || (*args)[1].find(':') == std::string::npos ||
       (*args)[2].starts_with("--")) {
-    return absl::InvalidArgumentError(
-        fmt::format("usage: norn-server {} HOST:PORT FOLDER [CONFIG] [options]", args->front()));
+    return absl::InvalidArgumentError(fmt::format(
+        "usage: norn-server {} HOST:PORT FOLDER [CONFIG] [options] [--partial]", args->front()));
   }
-  BackupRequest request{args->front() == "--restore", (*args)[1], (*args)[2]};
+  BackupRequest request{args->front() == "--restore", (*args)[1], (*args)[2], partial};
   args->erase(args->begin(), args->begin() + 3);
   return std::optional(std::move(request));
 }

@@ -14,9 +14,10 @@ struct BackupRequest {
   bool restore = false;
   std::string address;
   std::string folder;
+  bool partial = false;
 };
 
-// Takes the first three of `args` where they are --backup or --restore, an address and a folder; the others give the login and TLS.
+// Takes the first three of `args` where they are --backup or --restore, an address and a folder, and any --partial; the others give the login and TLS.
 // nullopt: neither is asked for. An error says how to ask.
 absl::StatusOr<std::optional<BackupRequest>> TakeBackupRequest(std::vector<std::string>* args);
 

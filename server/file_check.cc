@@ -13,9 +13,14 @@ namespace {
 FileCheck::Result CheckBackup(env::Disk& disk, const FileCheckRequest& request) {
   const auto backup = net::backup::VerifyBackup(disk, request.path, PrintLine);
   if (backup.ok()) {
-    PrintLine(fmt::format("{}: a whole backup: {} keys of {} shards, as of Unix time {}",
-                          request.path, backup->keys(), backup->manifest.shards.size(),
-                          backup->manifest.taken_unix_ms / 1000));
+    const absl::Status complete = net::backup::CheckAllSlots(backup->manifest, request.path);
+    if (!complete.ok() && !request.partial) {
+      PrintLine(std::string(MessageOf(complete)));
+      return FileCheck::Result::kDamaged;
+    }
+    PrintLine(fmt::format("{}: a {} backup: {} keys of {} shards, as of Unix time {}", request.path,
+                          complete.ok() ? "whole" : "partial", backup->keys(),
+                          backup->manifest.shards.size(), backup->manifest.taken_unix_ms / 1000));
     return FileCheck::Result::kWhole;
   }
   PrintLine(std::string(MessageOf(backup.status())));
@@ -33,6 +38,7 @@ std::optional<FileCheckRequest> TakeFileCheck(std::vector<std::string>* args) {
   if (!repair && args->front() != "--check") return std::nullopt;
   FileCheckRequest request{.path = (*args)[1], .repair = repair};
   args->erase(args->begin(), args->begin() + 2);
+  request.partial = std::erase(*args, "--partial") > 0;
   return request;
 }
 

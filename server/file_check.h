@@ -12,6 +12,7 @@ namespace norn::server {
 struct FileCheckRequest {
   std::string path;
   bool repair = false;
+  bool partial = false;  // --partial: a backup may lack slots
 };
 
 // Takes the first two of `args` where they are --check or --repair and a path; the others say how a server would be started there.

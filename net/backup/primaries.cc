@@ -123,13 +123,28 @@ absl::Status Primaries::Refresh() {
   return status;
 }
 
-absl::Status Primaries::AddTargets() {
-  for (const std::string& address : Addresses()) {
-    const absl::StatusOr<std::vector<Primary>> known = SourcesAt(address);
-    if (!known.ok()) return known.status();
-    for (const Primary& one : *known) {
-      const bool is_new = std::ranges::find(list_, one.id, &Primary::id) == list_.end();
-      if (is_new && one.slots.empty()) list_.push_back(one);
+absl::Status Primaries::JoinViews() {
+  SlotSet claimed;
+  for (size_t asked = 0; asked < list_.size();) {
+    std::map<std::string, Primary> named;  // by id, with the slots of all views
+    for (; asked < list_.size(); ++asked) {
+      const absl::StatusOr<std::vector<Primary>> view = SourcesAt(list_[asked].address);
+      if (!view.ok()) return view.status();
+      for (const Primary& one : *view) {
+        if (one.id != list_[asked].id) {
+          named.try_emplace(one.id, one).first->second.slots |= one.slots;
+          continue;
+        }
+        claimed |= one.slots;
+        list_[asked].slots |= one.slots;
+      }
+    }
+    // A view that lags names a replaced primary, whose slots its successor claims.
+    for (auto& [id, one] : named) {
+      const bool is_new = std::ranges::find(list_, id, &Primary::id) == list_.end();
+      if (is_new && (one.slots.empty() || !one.slots.IsSubsetOf(claimed))) {
+        list_.push_back(std::move(one));
+      }
     }
   }
   return absl::OkStatus();

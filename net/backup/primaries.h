@@ -25,7 +25,8 @@ namespace norn::net::backup {
 struct Access {
   std::string address;  // of any node or endpoint
   Credentials credentials = {};
-  bool tls = false;  // `connect` speaks it
+  bool tls = false;      // `connect` speaks it
+  bool partial = false;  // a backup may leave out slots that have no owner
   Duration patience =
       Duration::Seconds(60);  // with errors that may pass; ten times as long with BUSY
   std::function<absl::StatusOr<std::unique_ptr<env::Stream>>(std::string_view address, Instant)>
@@ -46,8 +47,9 @@ class Primaries {
 
   // Asks who the primaries are: at the given address, or at one of the last answer if that is away.
   absl::Status Refresh();
-  // Adds primaries without slots to which keys are moving. Only the source of such a move knows of it.
-  absl::Status AddTargets();
+  // Asks every primary, and adds the nodes that the first answer lacked: owners of slots that no listed primary claims itself, and
+  // primaries without slots to which keys are moving, of which only the source knows. Their views are joined in turn.
+  absl::Status JoinViews();
   const std::vector<Primary>& list() const { return list_; }
   std::vector<std::string> Addresses() const;
   Duration patience() const { return access_.patience; }

@@ -167,10 +167,9 @@ bool LooksLikeBackup(env::Disk& disk, const std::string& folder) {
   });
 }
 
-absl::StatusOr<Backup> VerifyBackup(env::Disk& disk, const std::string& folder, const Tell& tell) {
+absl::StatusOr<Manifest> ReadManifest(env::Disk& disk, const std::string& folder) {
   if (const auto names = disk.List(folder); !names.ok()) return names.status();
-  Backup backup{.folder = folder};
-  const std::string path = backup.PathOf(kManifestName);
+  const std::string path = Backup{.folder = folder}.PathOf(kManifestName);
   const absl::StatusOr<std::string> text = persist::ReadWhole(disk, path, kManifestBytesMax);
   if (absl::IsNotFound(text.status())) {
     return absl::DataLossError(fmt::format(
@@ -182,7 +181,24 @@ absl::StatusOr<Backup> VerifyBackup(env::Disk& disk, const std::string& folder, 
     return absl::Status(manifest.status().code(),
                         fmt::format("{}: {}", path, MessageOf(manifest.status())));
   }
-  backup.manifest = *std::move(manifest);
+  return manifest;
+}
+
+absl::Status CheckAllSlots(const Manifest& manifest, const std::string& folder) {
+  SlotSet slots;
+  for (const ShardEntry& shard : manifest.shards) slots |= shard.slots;
+  const std::optional<SlotId> first = slots.NextGapFrom(0);
+  if (!first) return absl::OkStatus();
+  return absl::DataLossError(
+      fmt::format("{}: a partial backup: it lacks {} slots, the first is {}. To accept that, give "
+                  "--partial.",
+                  folder, kSlotCount - slots.count(), first->value));
+}
+
+absl::StatusOr<Backup> VerifyBackup(env::Disk& disk, const std::string& folder, const Tell& tell) {
+  absl::StatusOr<Manifest> manifest = ReadManifest(disk, folder);
+  if (!manifest.ok()) return manifest.status();
+  Backup backup{.folder = folder, .manifest = *std::move(manifest)};
   for (const ShardEntry& shard : backup.manifest.shards) {
     if (absl::Status status = VerifyShard(disk, shard, &backup); !status.ok()) return status;
     tell(fmt::format("{}: whole: {} bytes, {} keys of {} slots", backup.PathOf(shard.name),

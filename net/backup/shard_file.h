@@ -54,6 +54,11 @@ struct Backup {
 // Tells whether the folder has a manifest, or the first file of a backup.
 bool LooksLikeBackup(env::Disk& disk, const std::string& folder);
 
+// Errors are those of VerifyBackup.
+absl::StatusOr<Manifest> ReadManifest(env::Disk& disk, const std::string& folder);
+// DataLoss: no file of the backup in `folder` has some slots.
+absl::Status CheckAllSlots(const Manifest& manifest, const std::string& folder);
+
 // Reads every byte. DataLoss: it is no backup, or a damaged one. Other errors: it could not be read.
 absl::StatusOr<Backup> VerifyBackup(env::Disk& disk, const std::string& folder, const Tell& tell);
 

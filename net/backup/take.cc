@@ -2,11 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "engine/base/check.h"
 #include "engine/base/status.h"
 #include "engine/base/version.h"
 #include "engine/persist/atomic_file.h"
@@ -14,10 +16,17 @@
 namespace norn::net::backup {
 namespace {
 
+// Slots that change hands, or a node that has just joined, leave a gap for a moment.
+constexpr Duration kUnownedPatience = Duration::Seconds(3);
+
 class BackupTaker {
  public:
   BackupTaker(env::Env& env, const Access& access, const std::string& folder, const Tell& tell)
-      : env_(env), tell_(tell), primaries_(env, access), backup_{.folder = folder} {}
+      : env_(env),
+        tell_(tell),
+        partial_(access.partial),
+        primaries_(env, access),
+        backup_{.folder = folder} {}
 
   absl::Status Run() {
     if (absl::Status status = primaries_.Refresh(); !status.ok()) return status;
@@ -39,7 +48,8 @@ class BackupTaker {
 
   absl::Status Attempt() {
     if (absl::Status status = primaries_.Refresh(); !status.ok()) return status;
-    if (absl::Status status = primaries_.AddTargets(); !status.ok()) return status;
+    if (absl::Status status = primaries_.JoinViews(); !status.ok()) return status;
+    if (absl::Status status = CheckCoverage(); !status.ok()) return status;
     addresses_ = primaries_.Addresses();
     absl::Status status = Cut();
     if (status.ok()) status = Fetch();
@@ -50,6 +60,26 @@ class BackupTaker {
     }
     files_.clear();
     return status;
+  }
+
+  SlotSet ListedSlots() const {
+    SlotSet slots;
+    for (const Primary& primary : primaries_.list()) slots |= primary.slots;
+    return slots;
+  }
+
+  // A slot without an owner may be that of a primary which every other node has forgotten.
+  absl::Status CheckCoverage() {
+    const SlotSet listed = ListedSlots();
+    const std::optional<SlotId> first = listed.NextGapFrom(0);
+    const Instant now = env_.clock().Now();
+    unowned_since_ = first ? std::min(unowned_since_, now) : Instant::Never();
+    if (!first) return absl::OkStatus();
+    const std::string gap = fmt::format("no primary knows an owner of {} slots, the first is {}",
+                                        kSlotCount - listed.count(), first->value);
+    if (now - unowned_since_ < kUnownedPatience) return absl::UnavailableError(gap);
+    if (partial_) return absl::OkStatus();
+    return absl::FailedPreconditionError(gap + ". To save the others, give --partial.");
   }
 
   // A MIGRATE that has begun ends only while its target takes writes, so sources are held first.
@@ -80,11 +110,9 @@ class BackupTaker {
   }
 
   absl::Status FitTogether(const std::vector<Reply>& cuts) {
-    SlotSet expected;
     SlotSet owned;
     SlotSet importing;
     SlotSet migrating;
-    for (const Primary& primary : primaries_.list()) expected |= primary.slots;
     for (const Reply& cut : cuts) {
       const auto part = [&cut](size_t i) {
         return cut.elements.size() == 3 ? SlotSet::FromBytes(cut.elements[i].text) : std::nullopt;
@@ -101,13 +129,16 @@ class BackupTaker {
       std::vector<ShardEntry>& shards = backup_.manifest.shards;
       shards.push_back({.name = ShardFileName(shards.size()), .slots = *slots, .importing = *open});
     }
-    if (!expected.IsSubsetOf(owned)) return absl::UnavailableError("no primary claims some slots");
+    if (!ListedSlots().IsSubsetOf(owned))
+      return absl::UnavailableError("no primary claims some slots");
     if (const std::optional<SlotId> slot = (migrating - importing).NextFrom(0)) {
       return absl::UnavailableError(
           fmt::format("slot {} is migrating, and no primary imports it", slot->value));
     }
     if (owned.count() < kSlotCount) {
-      tell_(fmt::format("Warning: {} slots belong to no shard", kSlotCount - owned.count()));
+      CHECK(partial_);
+      tell_(fmt::format("Warning: the backup is partial: {} slots belong to no shard",
+                        kSlotCount - owned.count()));
     }
     return absl::OkStatus();
   }
@@ -172,6 +203,8 @@ class BackupTaker {
 
   env::Env& env_;
   const Tell& tell_;
+  const bool partial_;
+  Instant unowned_since_ = Instant::Never();
   Primaries primaries_;
   Backup backup_;
   std::vector<std::string> addresses_;  // by shard, as are the manifest's entries and the files

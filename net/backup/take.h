@@ -2,7 +2,7 @@
 // Takes a backup: a snapshot of every primary, all cut at one moment (snapshot_offer.h), then the manifest.
 //
 // The cuts count only if the slots that the nodes owned at them fit together exactly. If a slot changed hands or a node failed over
-// just then, all begins again.
+// just then, all begins again. They must cover every slot, unless Access::partial is set.
 
 #include <string>
 
