@@ -8,7 +8,9 @@
 
 #include "absl/strings/str_split.h"
 #include "engine/base/number.h"
+#include "engine/base/slot_set.h"
 #include "engine/base/words.h"
+#include "engine/cluster/slots/slot_migration.h"
 #include "net/compare/differences.h"
 #include "net/wire/address_text.h"
 
@@ -22,6 +24,7 @@ struct ListedNode {
   std::string primary_id;
   bool has_slots = false;
   bool is_away = false;
+  SlotSet slots = {};
 };
 
 // `asked`: the address of the node that replied, which stands for its own.
@@ -42,8 +45,17 @@ std::vector<ListedNode> ParseListedNodes(const std::string& text, const std::str
          .primary_id = fields[3],
          .has_slots = fields.size() > kFieldsBeforeSlots,
          .is_away = flags.contains("fail") || flags.contains("noaddr")});
+    for (size_t i = kFieldsBeforeSlots; i < fields.size(); ++i) {
+      if (!fields[i].starts_with('[')) cluster::AddRange(fields[i], nodes.back().slots);
+    }
   }
   return nodes;
+}
+
+SlotSet SlotsWithoutOwner(const std::vector<ListedNode>& nodes) {
+  SlotSet slots = SlotSet::All();
+  for (const ListedNode& node : nodes) slots -= node.slots;
+  return slots;
 }
 
 std::string ServerTitle(const ServerFacts& facts, const std::string& address) {
@@ -81,10 +93,34 @@ class Comparer {
       return absl::FailedPreconditionError(
           fmt::format("{} refuses CLUSTER NODES: {}", request.old_address, QuoteWord(nodes.text)));
     }
-    return CompareShards(ParseListedNodes(nodes.text, request.old_address), request);
+    std::vector<ListedNode> listed = ParseListedNodes(nodes.text, request.old_address);
+    if (absl::Status status = JoinViews(listed); !status.ok()) return status;
+    if (absl::Status status = CompareShards(listed, request); !status.ok()) return status;
+    const uint32_t unowned = SlotsWithoutOwner(listed).count();
+    const bool is_unused = listed.size() == 1 && unowned == kSlotCount;
+    if (unowned == 0 || is_unused) return absl::OkStatus();
+    tell_(fmt::format("{} slots have no known owner: their shards were not compared", unowned));
+    ++differences_;
+    return absl::OkStatus();
   }
 
  private:
+  // While slots have no owner in `nodes`, adds the nodes that the primaries know besides.
+  absl::Status JoinViews(std::vector<ListedNode>& nodes) {
+    for (size_t i = 0; i < nodes.size() && !SlotsWithoutOwner(nodes).empty(); ++i) {
+      if (!nodes[i].has_slots) continue;
+      absl::StatusOr<ServerLink> link = ServerLink::Open(env_, dialer_, nodes[i].address);
+      if (!link.ok()) return link.status();
+      const Reply view = link->Ask({"CLUSTER", "NODES"});
+      if (view.IsError()) continue;
+      for (ListedNode& node : ParseListedNodes(view.text, link->address())) {
+        const auto known = std::ranges::find(nodes, node.id, &ListedNode::id);
+        if (known == nodes.end()) nodes.push_back(std::move(node));
+      }
+    }
+    return absl::OkStatus();
+  }
+
   absl::StatusOr<bool> IsNorn(const std::string& address) {
     absl::StatusOr<ServerLink> link = ServerLink::Open(env_, dialer_, address);
     if (!link.ok()) return link.status();

@@ -80,12 +80,22 @@ Coordinator::Statuses Coordinator::Push(const std::vector<std::string>& nodes) {
 absl::Status Coordinator::NeedMajority(const Statuses& statuses) {
   const std::map<std::string, SlotSet> owners = links_.Owners();
   if (owners.empty()) return absl::UnavailableError("no node owns slots");
+  uint32_t owned_slots = 0;
+  for (const auto& [node, slots] : owners) owned_slots += slots.count();
   size_t answered = 0;
+  uint32_t answered_slots = 0;
   std::string reason = "the shards have changed";
   for (const auto& [node, status] : statuses) {
     if (!owners.contains(node)) continue;
     answered += status.ok() ? 1 : 0;
+    answered_slots += status.ok() ? owners.at(node).count() : 0;
     if (!status.ok()) reason = MessageOf(status);
+  }
+  // Slots without an owner may belong to any number of shards that this node does not know.
+  if (owned_slots < kSlotCount && 2 * answered_slots <= kSlotCount) {
+    return absl::UnavailableError(
+        fmt::format("{} slots have no owner, and the shards that answered own only {}",
+                    kSlotCount - owned_slots, answered_slots));
   }
   if (2 * answered > owners.size()) return absl::OkStatus();
   return absl::UnavailableError(

@@ -1,7 +1,8 @@
 // The commands that an endpoint sends to several nodes, or to the one that their args name, and how their replies become one.
 //
 // A command that lists, counts or closes leaves out the nodes that are down. One that changes every node fails for such a node, after
-// it has run on the others.
+// it has run on the others. So does one that needs every node or every primary while a slot has no owner: this node may have forgotten
+// that primary, or not have met it yet.
 
 #include <fmt/format.h>
 
@@ -52,13 +53,22 @@ NodeCalls AskLivingNodes(Request& request, const NodeArgs& args) {
   return calls;
 }
 
+// Returns a failed call in place of the unknown owners, or none if every slot has an owner.
+NodeCalls CallsOfUnknownOwners(Request& request) {
+  if (request.hub().map().covers_all_slots()) return {};
+  return {
+      {.reply =
+           "-CLUSTERDOWN Some slots have no owner: the command reached only the known nodes\r\n"}};
+}
+
 NodeCalls AskEveryPrimary(Request& request) {
+  const NodeCalls unknown = CallsOfUnknownOwners(request);
   NodeCalls calls;
   for (const MapNode* shard : request.hub().map().shards()) {
     calls.push_back({Target::PrimaryOf(shard->slots.front().first), ArgsOfRequest(request)});
   }
-  if (calls.empty()) calls.push_back({Target::PrimaryOf(SlotId{0}), ArgsOfRequest(request)});
-  request.Ask(calls, Instant::Never());
+  if (!calls.empty()) request.Ask(calls, Instant::Never());
+  calls.insert(calls.end(), unknown.begin(), unknown.end());
   return calls;
 }
 
@@ -87,7 +97,10 @@ int64_t SumOfCalls(const NodeCalls& calls) {
 }
 
 void ChangeEveryNode(Request& request) {
-  ReplyIfAllSucceeded(request, AskEveryNode(request, ArgsOfRequest(request)));
+  const NodeCalls unknown = CallsOfUnknownOwners(request);
+  NodeCalls calls = AskEveryNode(request, ArgsOfRequest(request));
+  calls.insert(calls.end(), unknown.begin(), unknown.end());
+  ReplyIfAllSucceeded(request, calls);
 }
 
 void SumOverNodes(Request& request) {
