@@ -258,6 +258,7 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
      "a manual failover waits for the end of the lease that the primary gave up"},
     {"lease-unawaited", "a winner refuses clients until its first lease is granted"},
     {"fails-back", "a primary that handed its shard over asks to have it back"},
+    {"no-failover", "a replica never stands for election unless an operator tells it to"},
     {"epoch-unread", "the current epoch is not read from nodes.conf"},
     {"keys-stay", "a node keeps the keys of a slot that it gave away"},
     {"elastic-release-early",

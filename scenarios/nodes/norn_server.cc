@@ -106,14 +106,21 @@ class NornServer : public Server {
   bool refuses_writes() override { return !host_->node().state(0).condition.usual(); }
 
   std::optional<KeyState> Peek(int64_t db, std::string_view name) override {
-    const KeyspaceView keys = host_->node().state(0).view();
-    const Key key = keys.MakeKey(name);
-    const Db* const found =
-        std::as_const(keys.ShardFor(key)).FindDb(DbIndex{static_cast<uint32_t>(db)});
-    const EntryRef entry = found == nullptr ? EntryRef() : found->FindAny(key);
+    const EntryRef entry = FindEntry(db, name);
     if (!entry || entry->ExpiredAt(env_.clock().Wall().us / 1000)) return KeyState{};
     if (IsTooLargeToPeek(*entry)) return std::nullopt;
     return KeyState{.digest = PeekDigest(*entry), .deadline_ms = entry->deadline_ms()};
+  }
+
+  std::vector<std::string> PeekList(std::string_view name) override {
+    std::vector<std::string> elements;
+    const EntryRef entry = FindEntry(0, name);
+    if (!entry || entry->type() != ValueType::kList) return elements;
+    // Each command is RPUSH, the key, and some elements.
+    EmitRebuild(*entry, [&elements](std::span<const std::string_view> words) {
+      elements.insert(elements.end(), words.begin() + 2, words.end());
+    });
+    return elements;
   }
 
   std::optional<InnerState> inner() override {
@@ -142,6 +149,14 @@ class NornServer : public Server {
   }
 
  private:
+  EntryRef FindEntry(int64_t db, std::string_view name) {
+    const KeyspaceView keys = host_->node().state(0).view();
+    const Key key = keys.MakeKey(name);
+    const Db* const found =
+        std::as_const(keys.ShardFor(key)).FindDb(DbIndex{static_cast<uint32_t>(db)});
+    return found == nullptr ? EntryRef() : found->FindAny(key);
+  }
+
   // A replica that is about to end, or is not eligible, signs no acknowledgement.
   StreamOffset Acknowledged(net::Replication& replication) {
     const StreamOffset safe = replication.link().safe_offset();

@@ -81,6 +81,8 @@ class Server {
   virtual std::optional<KeyState> Peek(int64_t /*db*/, std::string_view /*key*/) {
     return std::nullopt;
   }
+  // Likewise: the elements of a list in database 0. Empty if there is no such list, and for a loaded engine.
+  virtual std::vector<std::string> PeekList(std::string_view /*key*/) { return {}; }
   // Likewise. A loaded engine shows none.
   virtual std::optional<InnerState> inner() { return std::nullopt; }
   // Likewise: what IndexAudit::Look finds.

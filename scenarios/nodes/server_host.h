@@ -60,6 +60,9 @@ class ServerHost {
   std::optional<KeyState> Peek(int64_t db, std::string_view key) const {
     return serving() ? server_->Peek(db, key) : std::nullopt;
   }
+  std::vector<std::string> PeekList(std::string_view key) const {
+    return serving() ? server_->PeekList(key) : std::vector<std::string>();
+  }
   // It is a replica of one of these nodes of a cluster, and has copied that one's data.
   bool HasCopyFrom(const std::vector<ServerHost*>& hosts) const;
   // This life ended by itself without being told to, or its Start failed; Bury it.

@@ -31,6 +31,13 @@ bool ReadStepTime(const std::string& word, ScriptStep* step) {
   return ParseDuration(word.substr(0, plus), &step->at.ns);
 }
 
+bool ReadStepLength(const std::string& word, ScriptStep* step) {
+  if (word != "forever")
+    return ParseDuration(word, &step->lasts.ns) && step->lasts <= kStepLastsMax;
+  step->lasts = kForever;
+  return MayLastForever(step->act);
+}
+
 // Returns what the word of a step of a fleet should be, or "".
 std::string_view ExpectedWord(Act act, const std::string& word) {
   constexpr uint64_t kFillBytesMax = uint64_t{4} << 30;
@@ -93,8 +100,7 @@ absl::StatusOr<ScriptStep> ParseStep(std::string_view line) {
     if (ReadStepNumber(words[at], at == 2 ? &step.node : &step.other)) continue;
     return wrong_word(at, "number from 0 to 999");
   }
-  if (row->lasts &&
-      (!ParseDuration(words[fixed - 1], &step.lasts.ns) || step.lasts > kStepLastsMax)) {
+  if (row->lasts && !ReadStepLength(words[fixed - 1], &step)) {
     return wrong_word(fixed - 1, "length such as 200ms, of at most 60s");
   }
   for (size_t at = fixed; at < words.size(); ++at) {
@@ -112,7 +118,7 @@ std::string StepText(const ScriptStep& step) {
   text += fmt::format(" {}", row.name);
   if (row.numbered) text += fmt::format(" {}", step.node);
   if (row.other) text += fmt::format(" {}", step.other);
-  if (row.lasts) text += " " + FormatDuration(step.lasts.ns);
+  if (row.lasts) text += step.lasts == kForever ? " forever" : " " + FormatDuration(step.lasts.ns);
   for (const std::string& word : step.words) text += " " + word;
   return text;
 }

@@ -70,10 +70,10 @@ inline constexpr size_t kStepWordsMax = 64;
 
 // By Act.
 inline constexpr auto kActRows = std::to_array<ActRow>({
-    {"kill", false, true, 0, 0, "kill NODE LASTS"},
-    {"power", false, true, 0, 0, "power NODE LASTS"},
+    {"kill", false, true, 0, 0, "kill NODE LASTS|forever"},
+    {"power", false, true, 0, 0, "power NODE LASTS|forever"},
     {"wipe", false, true, 0, 0, "wipe NODE LASTS"},
-    {"term", false, true, 0, 0, "term NODE LASTS"},
+    {"term", false, true, 0, 0, "term NODE LASTS|forever"},
     {"shutdown", false, true, 0, 4, "shutdown NODE LASTS [FLAG...]"},
     {"pause", false, true, 0, 0, "pause NODE LASTS"},
     {"isolate", false, true, 0, 0, "isolate NODE LASTS"},
@@ -105,6 +105,12 @@ inline constexpr auto kActRows = std::to_array<ActRow>({
     {"await", false, true, 1, 8, "await LASTS FIELD=VALUE...", false},
     {"hold", false, true, 1, 8, "hold LASTS FIELD=VALUE...", false},
 });
+
+// The length `forever`: the node is not started again.
+inline constexpr Duration kForever = Duration::Seconds(86'400);
+inline bool MayLastForever(Act act) {
+  return act == Act::kKill || act == Act::kPower || act == Act::kTerm;
+}
 
 // A node is in the zone of its number modulo this.
 inline constexpr size_t kScriptZones = 3;

@@ -24,8 +24,8 @@ TEST(ScriptSteps, SayWhatIsExpected) {
   const auto error = [](const char* line) {
     return std::string(ParseStep(line).status().message());
   };
-  EXPECT_THAT(error(""), ::testing::HasSubstr("one of kill NODE LASTS, power"));
-  EXPECT_THAT(error("1s melt 0"), ::testing::HasSubstr("one of kill NODE LASTS, power"));
+  EXPECT_THAT(error(""), ::testing::HasSubstr("one of kill NODE LASTS|forever, power"));
+  EXPECT_THAT(error("1s melt 0"), ::testing::HasSubstr("one of kill NODE LASTS|forever, power"));
   for (const char* const line :
        {"1s kill 0", "soon kill 0 1s", "1s kill -1 1s", "1s kill 0 1s x"}) {
     EXPECT_THAT(error(line), ::testing::HasSubstr("expected TIME kill NODE LASTS"));
@@ -55,6 +55,13 @@ TEST(ScriptSteps, MayWaitForMoments) {
     EXPECT_EQ(ParseStep(line)->moments, 3U);
     EXPECT_EQ(StepText(*ParseStep(line)), line);
   }
+}
+
+TEST(ScriptSteps, LastForeverOnlyIfTheyEndAProcess) {
+  EXPECT_EQ(ParseStep("1s power 0 forever")->lasts, kForever);
+  EXPECT_EQ(StepText(*ParseStep("1s kill 0 forever")), "1s kill 0 forever");
+  EXPECT_THAT(ParseStep("1s pause 0 forever").status().ToString(),
+              ::testing::HasSubstr("forever is no length"));
 }
 
 TEST(ScriptKnobs, AreReadByNameWithinTheirRange) {

@@ -19,6 +19,7 @@ void GiveSecrets(Site& site, size_t node, const std::string& secret, const std::
   const Words set = {"CONFIG", "SET", "cluster-secret", secret, "cluster-secret-previous",
                      previous};
   site.Await(CheckId::kOptionsHold, kReachedWithin, [&] {
+    if (!site.is_present(node)) return std::string();
     // Without a limit that could leave a command behind, to run after the next one.
     const Answer answer = Caller(site, kReachedWithin).Ask(node, Commands{set});
     return answer.ok() ? ""
@@ -30,7 +31,8 @@ void AwaitRenewedLinks(Site& site) {
   Caller caller(site, kOrderTimeout);
   for (size_t node = 0; node < site.nodes(); ++node) {
     site.Await(CheckId::kOptionsHold, kReachedWithin, [&] {
-      const bool done = caller.Info(node, "cluster", "cluster_links_to_renew") == "0";
+      const bool done =
+          !site.is_present(node) || caller.Info(node, "cluster", "cluster_links_to_renew") == "0";
       return done ? "" : fmt::format("secret: node{} does not renew its links", node);
     });
   }

@@ -99,6 +99,7 @@ void AwaitService(Stage& stage, const Door& door) {
   while (!stage.ended) GuestThinks(site);
   if (stage.Happened(cost::kRuin)) return;
   for (const size_t node : door.nodes) {
+    if (!site.is_present(node)) continue;
     PortClient client(site, door.At(node), kPatientTimeout);
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
       site.Await(CheckId::kOptionsHold, kServesWithin, [&] {

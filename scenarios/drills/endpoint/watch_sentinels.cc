@@ -126,6 +126,7 @@ void ListenToSentinel(Stage& stage, const Door& door) {
 void AwaitSentinels(Stage& stage, const Door& door) {
   Site& site = stage.site;
   for (const size_t node : door.nodes) {
+    if (!site.is_present(node)) continue;
     PortClient sentinel(site, door.At(node), kSentinelTimeout);
     site.Await(CheckId::kOptionsHold, kSentinelsAgreeWithin, [&] {
       if (const std::optional<size_t> primary = AskForPrimary(site, sentinel)) {

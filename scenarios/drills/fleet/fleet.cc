@@ -78,6 +78,13 @@ class SimulatedFleet final : public Fleet {
 
   void NoteAddresses() override { machines_.RenewSeeds(); }
 
+  void NoteReplicatedValues() override {
+    load_.NoteReplicated();
+    last_fault_ = stage_.deeds.size();
+  }
+
+  void ReplaceMachine(size_t node) override { machines_.Lose(node, Duration()); }
+
   void EndTrouble() override {
     site_.Await(CheckId::kOptionsHold, kFleetFormsWithin, [this] {
       if (!MayBePaused()) return std::string();
@@ -440,7 +447,10 @@ class SimulatedFleet final : public Fleet {
     const bool excused =
         stage_.Happened(cost::kKeys | cost::kWarned) ||
         ((!stage_.promised || stage_.Happened(cost::kPromise)) && stage_.Happened(kLosing));
-    if (!evicts && !excused) site_.Judge(CheckId::kRepliesTrue, load_.Audit());
+    const bool one_fault = last_fault_ && IsOnlyFault(stage_.deeds, *last_fault_, stage_.recovery);
+    if (evicts || (excused && !one_fault)) return;
+    site_.Judge(CheckId::kRepliesTrue,
+                load_.Audit(excused ? Load::Scope::kReplicated : Load::Scope::kAll));
   }
 
   Stage& stage_;
@@ -452,6 +462,7 @@ class SimulatedFleet final : public Fleet {
   std::vector<std::pair<uint32_t, uint64_t>> seen_;  // by node: its life, and a version of its view
   Deeds stirs_;                                      // this class's steps that change something
   Instant trouble_ended_at_;
+  std::optional<size_t> last_fault_;  // the index of its deed
   // For each `await`, in the order of their ends.
   std::vector<double> awaited_s_;
   std::vector<size_t> owners_then_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/key_slot.h"
+#include "scenarios/drills/script/true_state.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -109,15 +110,32 @@ void Load::SendValues(Caller& caller, size_t node, const SlotSet& slots) {
   }
 }
 
-std::string Load::Audit() {
+void Load::NoteReplicated() {
+  replicated_.clear();
+  for (const ReplicationPair& pair : ReplicationPairs(site_)) {
+    for (uint64_t number = first_; number < next_; ++number) {
+      const std::string key = ValueKey(number);
+      const auto has = [&](size_t node) { return site_.host(node).Peek(0, key) != KeyState{}; };
+      if (ServesSlot(site_, pair.primary, KeySlot(key)) && has(pair.primary) && has(pair.replica)) {
+        replicated_.insert(number);
+      }
+    }
+  }
+}
+
+std::string Load::Audit(Scope scope) {
+  std::vector<std::string> keys;
+  for (uint64_t number = first_; number < next_; ++number) {
+    const bool wanted = scope == Scope::kAll || replicated_.contains(number);
+    if (wanted && !unwritten_.contains(number)) keys.push_back(ValueKey(number));
+  }
   uint64_t read = 0;
   Caller caller(site_, kOrderTimeout);
   for (const size_t node : site_.PresentNodes()) {
     const SlotSet slots = SlotsOf(node);
     Commands commands;
-    for (uint64_t number = first_; number < next_ && !slots.empty(); ++number) {
-      if (unwritten_.contains(number) || !slots.Contains(KeySlot(ValueKey(number)))) continue;
-      commands.push_back({"STRLEN", ValueKey(number)});
+    for (const std::string& key : keys) {
+      if (slots.Contains(KeySlot(key))) commands.push_back({"STRLEN", key});
     }
     if (commands.empty()) continue;
     const Answer answer = caller.Ask(node, commands);
@@ -127,7 +145,7 @@ std::string Load::Audit() {
                          commands[i][1], node, answer.replies[i].text);
     }
   }
-  const uint64_t written = next_ - first_ - unwritten_.size();
+  const uint64_t written = keys.size();
   return read == written ? "" : fmt::format("unread: {} of {} values were read", read, written);
 }
 

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,8 +30,11 @@ class Load {
   // Sends that node its share, until End.
   void Run(size_t node);
   void End() { ended_ = true; }
-  // Reads every value that was acknowledged and not deleted. Returns what is wrong, or "". Requires: all nodes are well.
-  std::string Audit();
+  // Notes which values a primary and its replica both have at this moment.
+  void NoteReplicated();
+  enum class Scope : uint8_t { kAll, kReplicated };
+  // Reads the values that were acknowledged and not deleted. Returns what is wrong, or "". Requires: all nodes are well.
+  std::string Audit(Scope scope);
 
   uint64_t oom_replies() const { return oom_replies_; }
   // Values that are still to be written or deleted.
@@ -65,6 +69,7 @@ class Load {
   uint64_t next_ = 0;
   Values unwritten_;
   Values undeleted_;
+  std::set<uint64_t> replicated_;
   uint64_t oom_replies_ = 0;
   bool ended_ = false;
 };

@@ -21,6 +21,10 @@ class Fleet {
   virtual bool Perform(const ScriptStep& step) = 0;
   // A machine has a new address. Nodes that start from now on find it by their seeds, as they would by its name.
   virtual void NoteAddresses() = 0;
+  // Notes the values of `fill` that a primary and its replica both have. The next deed is a fault.
+  virtual void NoteReplicatedValues() = 0;
+  // The provider replaces the machine of a node that is down by an empty one.
+  virtual void ReplaceMachine(size_t node) = 0;
   // The steps are over. The load stays as it is, and a paused controller is resumed.
   virtual void EndTrouble() = 0;
   // Waits until the controller changes nothing any more, and judges what it has made.

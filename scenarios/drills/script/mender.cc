@@ -73,6 +73,7 @@ void Mender::Rejoin(size_t node, const std::vector<ListedNode>& listed) {
 
 // "A majority is lost for good", "No write commits" and "No member has all writes" of recovery.md.
 void Mender::Force(size_t node) {
+  if (stage_.WasAbleRecently()) return;  // it must recover by itself
   const std::string state = caller_.Info(node, "replication", "sync_state");
   if (state == "too-few-replicas") caller_.Ask(node, "CONFIG SET min-sync-replicas 0");
   // Only a primary without a majority accepts that.

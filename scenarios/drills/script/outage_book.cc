@@ -5,8 +5,6 @@
 namespace norn::scenarios::drills {
 namespace {
 
-// Two actions may leave only old data, or a hand-over that times out: each waits 10 s.
-constexpr Duration kWaitOfSeveral = Duration::Seconds(11);
 // durability.md: a silent member is removed from the in-sync set within this.
 constexpr Duration kRemovalWithin = Duration::Seconds(1);
 

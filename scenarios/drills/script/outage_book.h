@@ -12,6 +12,9 @@
 
 namespace norn::scenarios::drills {
 
+// Two actions may leave only old data, or a hand-over that times out: each waits 10 s.
+inline constexpr Duration kWaitOfSeveral = Duration::Seconds(11);
+
 class OutageBook {
  public:
   struct Settings {

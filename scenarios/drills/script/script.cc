@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "scenarios/drills/drills.h"
+#include "scenarios/drills/script/availability_checker.h"
 #include "scenarios/drills/script/fleet.h"
 #include "scenarios/drills/script/mender.h"
 #include "scenarios/drills/script/orders.h"
@@ -159,8 +160,16 @@ class ScriptDrill {
   void WatchOutages() {
     // An order that is refused costs nothing, but is known for that only with its reply.
     std::vector<Instant> explained_at(kScriptTags, site_.Now());
+    AvailabilityChecker availability(stage_);
     for (; !stage_.ended; site_.Sleep(kWatchPause)) {
+      availability.Look();
       for (size_t tag = 0; tag < kScriptTags; ++tag) {
+        if (std::max(availability.due(), stage_.served_at[tag]) <
+            site_.Now() - kUnexplainedOutageMax) {
+          const std::string able = availability.Describe();
+          site_.Judge(CheckId::kOptionsHold,
+                      fmt::format("unavailable: {}, and {}", able, Unserved(tag)));
+        }
         const Instant until = stage_.outages.ExplainedUntil(
             [&](size_t node) { return stage_.book.MayBeMember(tag, node); });
         explained_at[tag] = std::max(explained_at[tag], std::min(until, site_.Now()));
@@ -193,6 +202,7 @@ class ScriptDrill {
     Mender mender(stage_);
     const Instant until = site_.Now() + kHealWithin;
     for (Instant since = site_.Now();; site_.Sleep(kMendPause)) {
+      steps_.RestartNeededNodes();
       const bool undone = steps_.UndoOptions();
       const auto least = std::ranges::min_element(stage_.served_at);
       const bool served = *least >= since;
@@ -209,6 +219,12 @@ class ScriptDrill {
     }
   }
 
+  // The other nodes keep whatever they last heard of such a node.
+  bool StaysDown(const std::string& id) const {
+    return stage_.fleet == nullptr &&
+           std::ranges::any_of(stage_.stopped, [&](size_t node) { return stage_.ids[node] == id; });
+  }
+
   std::string ViewsDiffer() {
     if (!site_.is_cluster()) return "";
     Caller caller(site_, kOrderTimeout);
@@ -217,14 +233,15 @@ class ScriptDrill {
     for (const size_t node : nodes) {
       std::vector<std::string> view;
       for (const ListedNode& listed : ListNodes(caller, node)) {
+        if (listed.slots.empty() && StaysDown(listed.id)) continue;
         view.push_back(fmt::format("{} of {:.8}: {}", listed.id.substr(0, 8), listed.follows,
                                    fmt::join(listed.slots, " ")));
       }
       std::ranges::sort(view);
-      if (node == 0) first = view;
+      if (node == nodes.front()) first = view;
       if (view == first && view.size() == nodes.size()) continue;
-      return fmt::format("views: node0 has [{}], node{} has [{}]", fmt::join(first, "; "), node,
-                         fmt::join(view, "; "));
+      return fmt::format("views: node{} has [{}], node{} has [{}]", nodes.front(),
+                         fmt::join(first, "; "), node, fmt::join(view, "; "));
     }
     return "";
   }

@@ -10,6 +10,7 @@
 #include "scenarios/drills/script/fleet.h"
 #include "scenarios/drills/script/orders.h"
 #include "scenarios/drills/script/slot_mover.h"
+#include "scenarios/drills/script/true_state.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -18,6 +19,8 @@ namespace {
 constexpr Duration kStopWithin = Duration::Seconds(40);
 constexpr Duration kStopLook = Duration::Millis(2);
 constexpr Duration kRestoreTakes = Duration::Millis(50);
+constexpr Duration kServiceLook = Duration::Millis(100);
+constexpr Duration kServiceAwaitedMax = Duration::Seconds(60);
 constexpr Duration kMomentsWithin = Duration::Seconds(4);
 // A slow disk or link delays each operation by this part of the step's length.
 constexpr int64_t kDiskDelayShare = 40;
@@ -217,7 +220,8 @@ bool ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& whil
   const bool ended = EndProcess(step);
   if (ended) {
     deed.costs |= CostOfStop(step);
-    site_.Sleep(step.lasts);
+    if (step.lasts != kForever) site_.Sleep(step.lasts);
+    if (step.lasts == kForever && StaysDown(deed)) return true;
     if (while_down) while_down();
     if (site_.is_present(step.node)) {
       site_.Outside([&host] { host.Start(); });
@@ -231,6 +235,60 @@ bool ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& whil
   if (!undoes_roles) deed.ended = site_.Now();
   stage_.stopped.erase(step.node);
   return ended;
+}
+
+// Waits until all tags take writes without the node. False: the cluster cannot do without it, so an operator starts it again.
+bool ScriptSteps::StaysDown(Deed& deed) {
+  // By then the others have noticed the failure.
+  const Instant noticed = site_.Now() + site_.settings().node_timeout * 2;
+  const auto is_served = [&] { return std::ranges::min(stage_.served_at) >= noticed; };
+  while (!is_served() && site_.Now() < noticed + kServiceAwaitedMax &&
+         (site_.Now() < noticed + kServiceLook * 3 || stage_.WasAbleRecently())) {
+    site_.Sleep(kServiceLook);
+  }
+  // A provider destroys the disk, and no later step can bring it back.
+  const bool replaceable = stage_.stopped.size() == 1 && stage_.able_at >= noticed;
+  if (!is_served() || (stage_.fleet != nullptr && !replaceable)) {
+    stage_.Tell(fmt::format("node{} starts again, because the cluster needs it", deed.node));
+    return false;
+  }
+  deed.costs |= cost::kCopy;
+  if (stage_.fleet == nullptr) {
+    site_.SetPresent(deed.node, false);
+    endless_.push_back(&deed);
+    return true;
+  }
+  stage_.fleet->ReplaceMachine(deed.node);
+  stage_.stopped.erase(deed.node);
+  deed.ended = site_.Now();
+  return true;
+}
+
+// The replicas of a primary without slots elect no successor.
+bool ScriptSteps::LeavesOrphans(size_t node) const {
+  return std::ranges::any_of(site_.PresentNodes(), [&](size_t other) {
+    const NodeView* const view = RunningView(site_, other);
+    if (view == nullptr || view->self().primary.str() != stage_.ids[node]) return false;
+    return std::ranges::none_of(view->nodes(), [view](const auto& known) {
+      return known.second.shard == view->self().shard && known.second.owns_slots();
+    });
+  });
+}
+
+void ScriptSteps::RestartNeededNodes() {
+  // The manual's recipes that Mender follows begin with "start the lost nodes if you can".
+  const bool needs_all = stage_.Happened(cost::kMending) || !stage_.WasAbleRecently();
+  for (Deed* const deed : std::exchange(endless_, {})) {
+    if (!needs_all && !LeavesOrphans(deed->node)) {
+      endless_.push_back(deed);
+      continue;
+    }
+    stage_.Tell(fmt::format("node{} starts again, because the cluster needs it", deed->node));
+    site_.SetPresent(deed->node, true);
+    site_.Outside([&] { site_.host(deed->node).Start(); });
+    stage_.stopped.erase(deed->node);
+    if (site_.is_cluster() || (deed->costs & cost::kMending) == 0) deed->ended = site_.Now();
+  }
 }
 
 bool ScriptSteps::Replace(const ScriptStep& step, const DataFiles& files) {

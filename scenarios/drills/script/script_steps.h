@@ -29,6 +29,8 @@ class ScriptSteps {
   bool Perform(ScriptStep step);
   // Undoes the options that a node was not there to have undone. Returns true if none is left.
   bool UndoOptions();
+  // Starts the nodes that were stopped `forever`, if the cluster cannot recover without them.
+  void RestartNeededNodes();
 
  private:
   using NodeOption = std::pair<size_t, std::string>;
@@ -36,6 +38,8 @@ class ScriptSteps {
   std::optional<size_t> AwaitMoments(const ScriptStep& step);
   bool Stop(const ScriptStep& step, const std::function<void()>& while_down = nullptr,
             Costs more = cost::kNothing);
+  bool StaysDown(Deed& deed);
+  bool LeavesOrphans(size_t node) const;
   bool Replace(const ScriptStep& step, const DataFiles& files);
   bool Restore(ScriptStep step);
   bool Readdress(const ScriptStep& step);
@@ -60,6 +64,7 @@ class ScriptSteps {
   size_t address_changes_ = 0;
   std::map<std::pair<size_t, size_t>, int> blocked_;  // by how many steps
   std::map<NodeOption, Changed> changed_;
+  std::vector<Deed*> endless_;  // of the nodes that stay down
 };
 
 }  // namespace norn::scenarios::drills

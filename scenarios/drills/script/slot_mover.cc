@@ -6,11 +6,25 @@
 #include <vector>
 
 #include "engine/base/words.h"
+#include "scenarios/drills/script/true_state.h"
 
 namespace norn::scenarios::drills {
 namespace {
 
 constexpr int kBatchesMax = 200;
+
+// Returns `node`; if that stays down, a running member of its shard.
+size_t MemberInPlaceOf(const Stage& stage, size_t node) {
+  if (stage.site.is_present(node)) return node;
+  for (const size_t other : stage.site.PresentNodes()) {
+    const NodeView* const view = RunningView(stage.site, other);
+    if (view == nullptr) continue;
+    for (const auto& [id, known] : view->nodes()) {
+      if (id.str() == stage.ids[node] && known.shard == view->self().shard) return other;
+    }
+  }
+  return node;
+}
 
 class SlotMover {
  public:
@@ -116,7 +130,8 @@ void ContinueMove(Stage& stage, size_t tag, Duration pause) {
   SlotMover mover(stage, tag);
   const std::optional<size_t> from = mover.Owner();
   const std::optional<size_t> importer = mover.Importer();
-  const std::optional<size_t> to = importer ? importer : mover.PrimaryOf(stage.open_moves.at(tag));
+  const std::optional<size_t> to =
+      importer ? importer : mover.PrimaryOf(MemberInPlaceOf(stage, stage.open_moves.at(tag)));
   if (!from || !to) return;
   stage.book.NoteOpen(tag, *to, stage.site.Now());
   if (!mover.Move(*from, *to, pause)) return;

@@ -5,6 +5,7 @@
 #include "engine/base/key_slot.h"
 #include "engine/base/number.h"
 #include "scenarios/drills/script/orders.h"
+#include "scenarios/drills/script/true_state.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -70,6 +71,7 @@ Stage::Stage(Site& on)
 Deed& Stage::Begin(size_t node, Costs costs) {
   // The others need no proxy, for anything.
   if (site.is_proxy(node) && (costs & cost::kFault) != 0) costs = cost::kAway;
+  if (site.is_cluster() && (costs & cost::kFault) != 0) NoteReplicatedWrites(*this);
   const NodeView* const view = site.host(node).view();
   const bool led = site.is_cluster() ? view == nullptr || view->self().owns_slots()
                                      : node == 0 || Happened(cost::kRoles);

@@ -40,6 +40,8 @@ struct Stage {
   bool Happened(Costs costs) const;
   // At that node, at some moment since then.
   bool HappenedAt(size_t node, Costs costs, Instant since) const;
+  // Tells whether the true state has let the cluster serve within the last two seconds.
+  bool WasAbleRecently() const { return able_at >= site.Now() - Duration::Seconds(2); }
   uint16_t SlotOf(size_t tag) const;
   std::string ListOf(size_t tag) const { return tags[tag] + "writes"; }
   // Puts what they stand for in place of $id(N), $ip(N), $slot(T), $tag(T), and a blank in place of '~'.
@@ -63,6 +65,8 @@ struct Stage {
   std::string secret;  // "": there is none, or it is being changed
   size_t steps_begun = 0;
   Instant unblocked_at = Instant::Past();  // when the last CLIENT UNBLOCK was drawn
+  Instant able_at =
+      Instant::Past();       // when the cluster was last able to serve (availability_checker.h)
   bool only_planned = true;  // none of them may disturb a client of an endpoint (IsPlanned)
   Deeds deeds;
   WriteBook book;

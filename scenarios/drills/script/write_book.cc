@@ -9,6 +9,18 @@
 
 namespace norn::scenarios::drills {
 
+bool IsOnlyFault(const Deeds& deeds, size_t index, Duration recovery) {
+  const Deed& fault = deeds[index];
+  // recovery.md: a primary cannot tell that its log was restored or repaired.
+  if ((fault.costs & cost::kFault) == 0 || (fault.costs & cost::kEdited) != 0) return false;
+  return std::ranges::all_of(deeds, [&](const Deed& other) {
+    if (&other == &fault || (other.costs & ~cost::kHandOver) == 0) return true;
+    if ((other.costs & (cost::kFiles | cost::kMending)) != 0) return false;
+    if (other.node == fault.node && (other.costs & cost::kStop) != 0) return true;
+    return other.ended < fault.began - recovery;
+  });
+}
+
 WriteBook::WriteBook(const Settings& settings, const Deeds& deeds)
     : settings_(settings),
       deeds_(deeds),
@@ -51,6 +63,10 @@ void WriteBook::SawAt(size_t node, std::span<const size_t> numbers, Instant aske
   for (const size_t number : numbers) {
     if (number < writes_.size()) writes_[number].seen_at[node] = asked;
   }
+}
+
+void WriteBook::NoteReplicated(size_t number) {
+  if (number < writes_.size()) writes_[number].replicated_before = deeds_.size();
 }
 
 void WriteBook::NoteMove(size_t tag, size_t to, Instant now) {
@@ -151,8 +167,9 @@ std::string WriteBook::Read(size_t tag, size_t node, std::span<const size_t> lis
     const std::string_view excuse = Excuse(write);
     if (excuse.empty()) {
       return fmt::format(
-          "lost: node{} lacks write {} of tag {}, which node{} confirmed {:.6f} s ago", node,
-          number, tag, write.node, static_cast<double>((now - write.known_at).ns) / 1e9);
+          "lost: node{} lacks write {} of tag {}, which node{} confirmed {:.6f} s ago{}", node,
+          number, tag, write.node, static_cast<double>((now - write.known_at).ns) / 1e9,
+          MustSurvive(write) ? ", and which two nodes had when one failed" : "");
     }
     write.gone_at = now;
     ++excuses_[excuse];
@@ -180,6 +197,11 @@ bool WriteBook::AnyMember(const Write& write, const NodeTest& test) const {
     if ((members[node].is || members[node].was_at >= write.sent) && test(node)) return true;
   }
   return false;
+}
+
+bool WriteBook::MustSurvive(const Write& write) const {
+  return write.fate == Fate::kAcknowledged && write.replicated_before &&
+         IsOnlyFault(deeds_, *write.replicated_before, settings_.recovery);
 }
 
 // The source of an open slot confirmed the write, and went back to older data. Its copy of a key counts unless the target has confirmed
@@ -217,6 +239,7 @@ std::string_view WriteBook::Excuse(const Write& write) const {
   if (AnyMember(write, [&](size_t node) { return Did(node, cost::kKeys, write.sent); })) {
     return "deleted";
   }
+  if (MustSurvive(write)) return "";
   if (!settings_.promised || AnyDid(cost::kPromise)) {
     return write.at_endpoint ? ExcuseAtEndpoint(write) : ExcuseWithoutPromise(write);
   }

@@ -5,6 +5,8 @@
 // none, none is there twice, and the two of a transaction are there together. With synchronous replication, one that a read has
 // shown to be deleted never returns. Acknowledged writes of one pipeline are in its order.
 //
+// No excuse covers an acknowledged write that a primary and its replica both had when the only fault of that time began.
+//
 // Pure.
 
 #include <cstddef>
@@ -21,6 +23,10 @@
 #include "scenarios/drills/script/costs.h"
 
 namespace norn::scenarios::drills {
+
+// Tells whether the deed with that index is a fault of one node that no other action has come near, from `recovery` before it until
+// now. Manual failovers, slot moves and an orderly stop of the same node do not count.
+bool IsOnlyFault(const Deeds& deeds, size_t index, Duration recovery);
 
 class WriteBook {
  public:
@@ -49,6 +55,8 @@ class WriteBook {
   void SetMember(size_t tag, size_t node, bool member, Instant now);
   // It had these numbers when it was asked.
   void SawAt(size_t node, std::span<const size_t> numbers, Instant asked);
+  // A primary and its replica both have the write, and the next deed is a fault.
+  void NoteReplicated(size_t number);
   // The tag's slot is being given to the shard of that node.
   void NoteMove(size_t tag, size_t to, Instant now);
   // The same, key by key: the slot is open until NoteClosed.
@@ -86,6 +94,7 @@ class WriteBook {
     size_t node = 0;                      // that acknowledged or showed it
     std::vector<Instant> seen_at = {};    // by node; Past(): never
     Instant gone_at = Instant::Never();   // a read lacked it, and an excuse applied
+    std::optional<size_t> replicated_before = std::nullopt;  // the index of a deed
   };
   struct Member {
     bool is = false;
@@ -108,6 +117,7 @@ class WriteBook {
   bool AnyDidSince(Costs costs, Instant since) const;
   bool AnyDid(Costs costs) const { return AnyDidSince(costs, Instant::Past()); }
   bool AnyMember(const Write& write, const NodeTest& test) const;
+  bool MustSurvive(const Write& write) const;
   bool IsTakenBack(const Write& write) const;
   bool IsTargetsOwn(const Write& write) const;
   bool Keeps(const Write& write, size_t node) const;

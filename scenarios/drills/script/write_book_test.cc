@@ -60,6 +60,23 @@ TEST(WriteBook, HoldsAcknowledgedWritesOfAPipelineToTheirOrder) {
   EXPECT_THAT(one.Read({0, 3, 1, 2}), StartsWith("reordered"));
 }
 
+TEST(WriteBook, AWriteThatTwoNodesHadSurvivesTheFailureOfOne) {
+  constexpr Costs kKilled = cost::kFault | cost::kAway | cost::kOlderCopy;
+  const auto replicated = [](BookOfOneWrite& one) -> BookOfOneWrite& {
+    one.book().NoteReplicated(0);
+    return one;
+  };
+  EXPECT_EQ(BookOfOneWrite(false, false).Did(0, kKilled).Verdict(), "no-copy");
+  BookOfOneWrite alone(false, false);
+  EXPECT_EQ(replicated(alone).Did(0, kKilled).Did(1, cost::kHandOver).Verdict(), "lost");
+  BookOfOneWrite both(false, false);
+  EXPECT_EQ(replicated(both).Did(0, kKilled).Did(1, kKilled).Verdict(), "no-copy");
+  BookOfOneWrite long_after(false, false);
+  EXPECT_EQ(replicated(long_after.Did(1, kKilled, 2)).Did(0, kKilled).Verdict(), "lost");
+  BookOfOneWrite repaired(false, false);
+  EXPECT_EQ(replicated(repaired).Did(0, kKilled | cost::kEdited).Verdict(), "no-copy");
+}
+
 TEST(WriteBook, AWriteThroughAnEndpointIsLostOnlyWithAFaultOfItsShard) {
   const auto verdict = [](bool promised, size_t node, Costs costs, WriteBook::Source source) {
     BookOfOneWrite one(promised, true);
