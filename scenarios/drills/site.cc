@@ -12,6 +12,8 @@
 #include "engine/fiber/spawn.h"
 #include "engine/node/node.h"
 #include "net/module/simulated_options.h"
+#include "scenarios/spec/steps.h"
+#include "scenarios/trace/message_tap.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -31,7 +33,17 @@ Site::Site(SiteSettings settings, const Scenario& scenario, sim::World& world, e
       checks_(checks),
       errors_(At(checks, CheckId::kErrorsJustified)),
       prng_(world.PrngOf("drill")),
-      present_(settings_.hosts.size() - static_cast<size_t>(scenario.fleet.neighbours), true) {}
+      present_(settings_.hosts.size() - static_cast<size_t>(scenario.fleet.neighbours), true) {
+  const bool counts_steps = std::ranges::any_of(scenario.drill.steps, [](const std::string& line) {
+    const absl::StatusOr<ScriptStep> step = ParseStep(line);
+    return step.ok() && step->at_protocol_step;
+  });
+  if (!counts_steps) return;
+  messages_ = std::make_unique<MessageTap>(nodes());
+  world_.fabric().AddTap(*messages_);
+}
+
+Site::~Site() = default;
 
 std::vector<size_t> Site::PresentNodes() const {
   std::vector<size_t> present;

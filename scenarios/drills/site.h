@@ -10,6 +10,7 @@
 #include <functional>
 #include <initializer_list>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -24,6 +25,10 @@
 #include "scenarios/spec/checks.h"
 #include "scenarios/spec/scenario.h"
 #include "scenarios/spec/script_counts.h"
+
+namespace norn::scenarios {
+class MessageTap;
+}
 
 namespace norn::scenarios::drills {
 
@@ -53,6 +58,8 @@ class Site {
   // `checks` and `scenario` outlive it. Only the checks that `scenario` asks for end the drill.
   Site(SiteSettings settings, const Scenario& scenario, sim::World& world, env::Env& env,
        CheckTallies& checks);
+  // Requires: all nodes are down.
+  ~Site();
 
   const SiteSettings& settings() const { return settings_; }
   const Scenario& scenario() const { return scenario_; }
@@ -98,6 +105,8 @@ class Site {
   void Await(CheckId check, Duration within, const std::function<std::string()>& obstacle);
   // Waits for the first step of the world after which `has_come` holds. It is called between steps. False: not before `deadline`.
   bool AwaitStep(Instant deadline, const std::function<bool()>& has_come);
+  // Sees what the servers send. Requires: a step of the scenario waits for a protocol step.
+  MessageTap& messages() { return *messages_; }
   // Call between all steps.
   void Look();
 
@@ -165,6 +174,7 @@ class Site {
   uint64_t commands_ = 0;  // answered
   ScriptCounts script_counts_;
   std::vector<StepWaiter*> step_waiters_;
+  std::unique_ptr<MessageTap> messages_;
   bool stopped_ = false;
 };
 

@@ -130,6 +130,7 @@ std::string ServerHost::LastWords() const {
 void ServerHost::Hear(env::LogLevel level, std::string_view line) {
   if (factory_.onlooker != nullptr) factory_.onlooker->Hears(*node_, line);
   ++lines_logged_;
+  last_line_ = line;
   if (line.starts_with("Elastic: ")) ++controller_lines_;
   if (level < env::LogLevel::kWarning) return;
   log_.emplace_back(line);

@@ -72,6 +72,7 @@ class ServerHost {
   Instant now() const { return world_.now(); }  // the world's
   uint32_t deaths() const { return deaths_; }
   uint64_t lines_logged() const { return lines_logged_; }  // in all lives
+  const std::string& last_line() const { return last_line_; }
   // Those of them that the controller of an elastic cluster logged.
   uint64_t controller_lines() const { return controller_lines_; }
   uint32_t release_changes() const { return release_changes_; }
@@ -110,6 +111,7 @@ class ServerHost {
   std::deque<std::string> log_;  // of this life, the last lines
   uint32_t deaths_ = 0;
   uint64_t lines_logged_ = 0;
+  std::string last_line_;
   uint64_t controller_lines_ = 0;
   std::string release_;  // of the last life
   uint32_t release_changes_ = 0;

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 namespace norn::scenarios {
 
@@ -15,6 +16,8 @@ struct ScriptCounts {
   ByName
       idle_steps;  // those of them that had no effect: left out, refused, or unfit for the moment
   std::string figures;  // of a fleet, for the seed's line: " NAME=VALUE" for each
+  // Those that a step with '#' has counted, one line each: "node1 sends bus ballot-vote".
+  std::vector<std::string> protocol_steps = {};
 
   bool operator==(const ScriptCounts&) const = default;
 };

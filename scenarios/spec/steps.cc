@@ -12,7 +12,6 @@
 namespace norn::scenarios {
 namespace {
 
-constexpr uint64_t kStepNumberMax = 999;
 constexpr Duration kStepAtMax = Duration::Seconds(600);
 constexpr Duration kStepLastsMax = Duration::Seconds(60);
 
@@ -23,11 +22,12 @@ bool ReadStepNumber(const std::string& word, size_t* number) {
 }
 
 bool ReadStepTime(const std::string& word, ScriptStep* step) {
-  const size_t plus = word.find_first_of("+@");
+  const size_t plus = word.find_first_of("+@#");
   if (plus != std::string::npos && !ReadStepNumber(word.substr(plus + 1), &step->moments)) {
     return false;
   }
   step->at_marks = step->moments > 0 && word[plus] == '@';
+  step->at_protocol_step = step->moments > 0 && word[plus] == '#';
   return ParseDuration(word.substr(0, plus), &step->at.ns);
 }
 
@@ -90,11 +90,11 @@ absl::StatusOr<ScriptStep> ParseStep(std::string_view line) {
   const auto wrong_word = [&](size_t at, std::string_view what) {
     return wrong(fmt::format("{}, and {} is no {}", row->form, words[at], what));
   };
-  if (IsOfFleet(step.act) && words[0].find_first_of("+@") != std::string::npos) {
+  if (IsOfFleet(step.act) && words[0].find_first_of("+@#") != std::string::npos) {
     return wrong_word(0, "plain time such as 1500ms");
   }
   if (!ReadStepTime(words[0], &step) || step.at > kStepAtMax) {
-    return wrong_word(0, "time such as 1500ms, 2s+3 or 2s@3, up to 600s and 999 moments");
+    return wrong_word(0, "time such as 1500ms, 2s+3, 2s@3 or 2s#3, up to 600s and 999 moments");
   }
   for (size_t at = 2; at < numbers_end; ++at) {
     if (ReadStepNumber(words[at], at == 2 ? &step.node : &step.other)) continue;
@@ -114,7 +114,8 @@ absl::StatusOr<ScriptStep> ParseStep(std::string_view line) {
 std::string StepText(const ScriptStep& step) {
   const ActRow& row = kActRows[static_cast<size_t>(step.act)];
   std::string text = FormatDuration(step.at.ns);
-  if (step.moments > 0) text += fmt::format("{}{}", step.at_marks ? '@' : '+', step.moments);
+  const char sign = step.at_protocol_step ? '#' : step.at_marks ? '@' : '+';
+  if (step.moments > 0) text += fmt::format("{}{}", sign, step.moments);
   text += fmt::format(" {}", row.name);
   if (row.numbered) text += fmt::format(" {}", step.node);
   if (row.other) text += fmt::format(" {}", step.other);

@@ -40,6 +40,9 @@ enum class Act : uint8_t {
   kSplit,
   kRekey,
   kSwitch,
+  kRemove,
+  kJoin,
+  kUser,
   // The rest need a fleet.
   kFill,
   kWork,
@@ -67,6 +70,8 @@ struct ActRow {
 };
 
 inline constexpr size_t kStepWordsMax = 64;
+// Of nodes and moments.
+inline constexpr size_t kStepNumberMax = 999;
 
 // By Act.
 inline constexpr auto kActRows = std::to_array<ActRow>({
@@ -93,6 +98,9 @@ inline constexpr auto kActRows = std::to_array<ActRow>({
     {"split", false, true, 0, 0, "split ZONE LASTS"},
     {"rekey", false, true, 0, 0, "rekey FIRST-NODE LASTS"},
     {"switch", false, false, 0, 0, "switch NODE"},
+    {"remove", false, false, 0, 0, "remove NODE"},
+    {"join", false, false, 0, 0, "join NODE"},
+    {"user", false, false, 0, 0, "user NODE"},
     {"fill", false, true, 1, 1, "fill LASTS BYTES", false},
     {"work", false, true, 1, 1, "work LASTS PERCENT", false},
     {"heat", false, true, 1, 1, "heat TAG LASTS PERCENT"},
@@ -122,6 +130,8 @@ struct ScriptStep {
   size_t moments = 0;
   // "2s@3": only the moments count in which a node passes another rare branch (engine/base/cover.h); nodes count from it.
   bool at_marks = false;
+  // "2s#3": the moments are the protocol steps of all nodes (protocol_steps.h), until `duration` ends; nodes count as with '@'.
+  bool at_protocol_step = false;
   Act act = Act::kKill;
   size_t node = 0;
   size_t other = 0;

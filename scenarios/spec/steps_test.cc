@@ -51,7 +51,7 @@ TEST(ScriptSteps, OfAFleetHaveTheirWordsChecked) {
 }
 
 TEST(ScriptSteps, MayWaitForMoments) {
-  for (const char* const line : {"1s+3 kill 0 1s", "1s@3 kill 0 1s"}) {
+  for (const char* const line : {"1s+3 kill 0 1s", "1s@3 kill 0 1s", "1s#3 kill 0 1s"}) {
     EXPECT_EQ(ParseStep(line)->moments, 3U);
     EXPECT_EQ(StepText(*ParseStep(line)), line);
   }

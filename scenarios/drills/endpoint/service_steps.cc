@@ -1,5 +1,7 @@
-// The steps `rekey` and `switch`.
+// The steps `rekey`, `switch` and `user`.
 
+#include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -38,6 +40,8 @@ void AwaitRenewedLinks(Site& site) {
   }
 }
 
+std::string PatternOfChange(size_t change) { return fmt::format("~change{}:*", change); }
+
 }  // namespace
 
 bool ChangeSecret(Stage& stage, size_t first, Duration pause) {
@@ -66,6 +70,38 @@ bool SwitchBySentinel(Stage& stage, size_t node) {
   stage.Tell(fmt::format("node{} to SENTINEL FAILOVER: {}", node, answer.text()));
   deed.ended = site.Now() + (answer.answered() ? Duration() : stage.recovery);
   return answer.ok();
+}
+
+bool ChangeSharedUser(Stage& stage, size_t node) {
+  const Door door = EndpointDoor(stage.site);
+  if (std::ranges::count(door.nodes, node) == 0) return stage.Idle("that node has no endpoint");
+  const size_t change = stage.user_changes.size();
+  stage.user_changes.push_back(false);
+  const Words command = {"ACL", "SETUSER", "shared", "on", ">password", PatternOfChange(change)};
+  const Answer answer = PortClient(stage.site, door.At(node), kPatientTimeout).Ask({command});
+  stage.Tell(fmt::format("node{} to {}: {}", node, Shown(command), answer.text()));
+  stage.user_changes[change] = answer.ok();
+  return answer.sent;
+}
+
+std::string SharedUserDiffers(Stage& stage) {
+  Caller caller(stage.site, kOrderTimeout);
+  std::optional<std::string> first;
+  for (const size_t node : stage.site.PresentNodes()) {
+    const Answer answer = caller.Ask(node, "ACL GETUSER shared");
+    if (!answer.ok()) return fmt::format("users: node{} does not show them", node);
+    const std::string user = FlatText(answer.replies[0]);
+    if (user != first.value_or(user)) {
+      return fmt::format("users: node{} has [{}], and another [{}]", node, user, *first);
+    }
+    first = user;
+    for (size_t change = 0; change < stage.user_changes.size(); ++change) {
+      const std::string pattern = PatternOfChange(change);
+      if (!stage.user_changes[change] || user.find(pattern) != std::string::npos) continue;
+      return fmt::format("users: node{} lacks {}, which was acknowledged", node, pattern);
+    }
+  }
+  return "";
 }
 
 }  // namespace norn::scenarios::drills

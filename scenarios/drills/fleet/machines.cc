@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "scenarios/drills/script/data_files.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -211,10 +212,7 @@ void Machines::Destroy(size_t node) {
 
 void Machines::Arrive(size_t node) {
   ServerHost& host = site_.host(node);
-  const bool users = site_.settings().users;
-  host.PrepareWith([users](env::Env& env) {
-    if (users) CHECK(env.disk().Replace(kAclFile, kAclText).ok());
-  });
+  PrepareEmptyDisk(site_, node);
   stage_.Tell(fmt::format("node{} arrives as {}", node, NameOf(node)));
   stage_.was_replica[node] = false;
   site_.SetPresent(node, true);

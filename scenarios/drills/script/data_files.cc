@@ -43,6 +43,12 @@ void PutDataFiles(env::Env& env, const DataFiles& files) {
   env.disk().SyncDir(".").IgnoreError();
 }
 
+void PrepareEmptyDisk(Site& site, size_t node) {
+  site.host(node).PrepareWith([users = site.settings().users](env::Env& env) {
+    if (users) CHECK(env.disk().Replace(kAclFile, kAclText).ok());
+  });
+}
+
 void DamageAndRepairLog(Site& site, size_t node) {
   CHECK(site.host(node).node()->state() == sim::NodeState::kDown);
   sim::SimDisk& disk = site.host(node).disk();

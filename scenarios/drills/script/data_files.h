@@ -16,6 +16,8 @@ using DataFiles = std::vector<std::pair<std::string, std::string>>;  // path and
 DataFiles CopyDataFiles(const sim::SimDisk& disk);
 // Replaces them all. Parks.
 void PutDataFiles(env::Env& env, const DataFiles& files);
+// The node's next start writes the files that an operator puts on a new disk.
+void PrepareEmptyDisk(Site& site, size_t node);
 // Makes a command in the log's last file unreadable, and runs `norn-server --repair`. Requires: the node is down.
 void DamageAndRepairLog(Site& site, size_t node);
 

@@ -53,7 +53,6 @@ void Mender::Reunite() {
   }
 }
 
-// A node without a role becomes a replica of the primary that has the fewest.
 void Mender::Rejoin(size_t node, const std::vector<ListedNode>& listed) {
   const ListedNode& self = listed[0];
   const bool follows_nobody = self.primary

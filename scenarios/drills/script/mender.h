@@ -15,10 +15,11 @@ class Mender {
 
   // One look at all nodes, and the orders that follow from it.
   void Round();
+  // Makes a node without a role a replica of the primary that has the fewest. `listed`: its CLUSTER NODES.
+  void Rejoin(size_t node, const std::vector<ListedNode>& listed);
 
  private:
   void Reunite();
-  void Rejoin(size_t node, const std::vector<ListedNode>& listed);
   void Force(size_t node);
   void RestoreRoles();
 

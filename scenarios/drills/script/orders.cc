@@ -240,7 +240,7 @@ bool IsPlanned(const ScriptStep& step) {
   if (step.act == Act::kSend) return CostOfOrder(step.words) == cost::kHandOver;
   constexpr std::array kPlanned = {Act::kMove,  Act::kRekey, Act::kSwitch,  Act::kFill,
                                    Act::kWork,  Act::kHeat,  Act::kProvide, Act::kProvider,
-                                   Act::kAwait, Act::kHold};
+                                   Act::kAwait, Act::kHold,  Act::kUser};
   return std::ranges::count(kPlanned, step.act) > 0;
 }
 

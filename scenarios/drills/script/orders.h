@@ -42,7 +42,7 @@ Words DrawForm(std::string_view form, Prng& prng, size_t nodes);
 Words DrawChatter(Prng& prng, size_t nodes);
 // Of a command that was not refused.
 Costs CostOfOrder(const Words& command);
-// Slot moves, manual failovers and a change of the secret, which no client of an endpoint may notice.
+// Slot moves, manual failovers, and changes of the secret or a user, which no client of an endpoint may notice.
 bool IsPlanned(const ScriptStep& step);
 
 // The values that an option may be given; none: it is not drawn.

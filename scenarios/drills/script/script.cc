@@ -9,6 +9,7 @@
 #include "scenarios/drills/drills.h"
 #include "scenarios/drills/script/availability_checker.h"
 #include "scenarios/drills/script/fleet.h"
+#include "scenarios/drills/script/membership_steps.h"
 #include "scenarios/drills/script/mender.h"
 #include "scenarios/drills/script/orders.h"
 #include "scenarios/drills/script/script_clients.h"
@@ -113,7 +114,7 @@ class ScriptDrill {
       const std::string verb(kActRows[static_cast<size_t>(step.act)].name);
       ++site_.script_counts().steps[verb];
       ++stage_.steps_begun;
-      stage_.only_planned &= IsPlanned(step);
+      if (!step.at_protocol_step) stage_.only_planned &= IsPlanned(step);
       if (!steps_.Perform(step)) ++site_.script_counts().idle_steps[verb];
     });
     if (!stage_.Happened(cost::kRuin)) {
@@ -208,14 +209,16 @@ class ScriptDrill {
       const bool served = *least >= since;
       since = site_.Now();
       mender.Round();
-      if (undone && served && stage_.open_moves.empty() && ViewsDiffer().empty()) return;
+      const bool joined = ContinueMembershipChanges(stage_);
+      if (undone && joined && served && stage_.open_moves.empty() && ViewsDiffer().empty()) return;
       if (site_.Now() < until) continue;
       const auto tag = static_cast<size_t>(least - stage_.served_at.begin());
-      site_.Abort(CheckId::kOptionsHold, !served   ? "unhealed: " + Unserved(tag)
-                                         : !undone ? "option: it cannot be set back"
-                                         : !stage_.open_moves.empty()
-                                             ? "move: it cannot be finished"
-                                             : ViewsDiffer());
+      site_.Abort(CheckId::kOptionsHold,
+                  !served   ? "unhealed: " + Unserved(tag)
+                  : !undone ? "option: it cannot be set back"
+                  : !joined ? "members: a node cannot join, or cannot be forgotten"
+                  : !stage_.open_moves.empty() ? "move: it cannot be finished"
+                                               : ViewsDiffer());
     }
   }
 
@@ -269,6 +272,9 @@ class ScriptDrill {
       mender.Round();
       return Disagreement();
     });
+    if (!stage_.user_changes.empty()) {
+      site_.Await(CheckId::kCopiesEqual, kHealWithin, [this] { return SharedUserDiffers(stage_); });
+    }
     stage_.book.Settle();
     Seeker seeker(site_, kOrderTimeout);
     for (size_t tag = 0; tag < kScriptTags; ++tag) {

@@ -8,7 +8,9 @@
 #include "engine/base/cover.h"
 #include "engine/base/words.h"
 #include "scenarios/drills/script/fleet.h"
+#include "scenarios/drills/script/membership_steps.h"
 #include "scenarios/drills/script/orders.h"
+#include "scenarios/drills/script/protocol_steps.h"
 #include "scenarios/drills/script/slot_mover.h"
 #include "scenarios/drills/script/true_state.h"
 
@@ -38,16 +40,30 @@ bool HasFlag(const ScriptStep& step, std::string_view flag) {
   return std::ranges::any_of(step.words, [flag](const auto& word) { return WordIs(word, flag); });
 }
 
+sim::CrashOptions CrashOfStep(const ScriptStep& step) {
+  const bool power = step.act == Act::kPower;
+  return {.host_alive = !power,
+          .unsynced = power ? sim::UnsyncedFate::kNone : sim::UnsyncedFate::kAll};
+}
+
 }  // namespace
 
 bool ScriptSteps::Perform(ScriptStep step) {
   if (IsOfFleet(step.act)) return stage_.fleet->Perform(step);
   step.node %= site_.nodes();
-  if (!site_.is_present(step.node) && step.act != Act::kSplit) step.node = site_.DrawNode();
+  const bool may_be_absent = step.act == Act::kSplit || step.act == Act::kJoin;
+  if (!site_.is_present(step.node) && !may_be_absent && !step.at_protocol_step) {
+    step.node = site_.DrawNode();
+  }
   const std::optional<size_t> hit = AwaitMoments(step);
   if (!hit) return stage_.Idle("left out, as its moment did not come: " + StepText(step));
   stage_.Tell(fmt::format("at node{}: {}", *hit, StepText(step)));
   step.node = *hit;
+  if (step.at_protocol_step) stage_.only_planned &= IsPlanned(step);
+  return Dispatch(step);
+}
+
+bool ScriptSteps::Dispatch(const ScriptStep& step) {
   std::vector<size_t> all;
   for (size_t i = 0; i < site_.nodes(); ++i) all.push_back((step.node + i) % site_.nodes());
   std::erase_if(all, [this](size_t node) { return !site_.is_present(node); });
@@ -90,6 +106,12 @@ bool ScriptSteps::Perform(ScriptStep step) {
       return ChangeSecret(stage_, step.node, step.lasts);
     case Act::kSwitch:
       return SwitchBySentinel(stage_, step.node);
+    case Act::kRemove:
+      return RemoveNode(stage_, step.node);
+    case Act::kJoin:
+      return JoinNode(stage_, step.node);
+    case Act::kUser:
+      return ChangeSharedUser(stage_, step.node);
     case Act::kForget:
       return std::ranges::count_if(all, [&](size_t node) {
                return node != step.node && Send(node, Args("CLUSTER FORGET $id({})", step.node));
@@ -102,6 +124,10 @@ bool ScriptSteps::Perform(ScriptStep step) {
 // Returns the node that the step is for; nullopt: the moment did not come.
 std::optional<size_t> ScriptSteps::AwaitMoments(const ScriptStep& step) {
   if (step.moments == 0) return step.node;
+  if (step.at_protocol_step) {
+    const std::optional<size_t> actor = AwaitProtocolStep(stage_, step.moments);
+    return actor ? std::optional((*actor + step.node) % site_.nodes()) : std::nullopt;
+  }
   const auto changes_of = [this](size_t node) {
     const ServerHost& host = site_.host(node);
     return host.lines_logged() + (host.view() != nullptr ? host.view()->file_version() : 0);
@@ -200,24 +226,42 @@ bool ScriptSteps::EndProcess(const ScriptStep& step) {
     });
     return ended->value_or(false);
   }
-  const bool power = step.act == Act::kPower;
-  site_.Outside([&] {
-    host.Crash({.host_alive = !power,
-                .unsynced = power ? sim::UnsyncedFate::kNone : sim::UnsyncedFate::kAll});
-  });
+  site_.Outside([&] { host.Crash(CrashOfStep(step)); });
   return true;
+}
+
+// Kills a node that is still ending on SIGTERM, and waits until the step `term` has given it up. Null: it is in no such state.
+Deed* ScriptSteps::InterruptStop(const ScriptStep& step) {
+  ServerHost& host = site_.host(step.node);
+  Deed* deed = nullptr;
+  Deed* term = nullptr;
+  if (!terminating_.contains(step.node)) return nullptr;
+  site_.Outside([&] {
+    if (!host.serving() || !terminating_.contains(step.node)) return;
+    term = terminating_.at(step.node);
+    deed = &stage_.Begin(step.node, CostOfStop(step));
+    host.Crash(CrashOfStep(step));
+  });
+  if (deed == nullptr) return nullptr;
+  while (terminating_.contains(step.node)) site_.Sleep(kStopLook);
+  term->costs = cost::kHandOver;
+  return deed;
 }
 
 bool ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& while_down,
                        Costs more) {
   ServerHost& host = site_.host(step.node);
   const bool in_order = step.act == Act::kTerm || step.act == Act::kShutdown;
+  Deed* const interruption = step.at_protocol_step && !in_order ? InterruptStop(step) : nullptr;
   if ((in_order && !host.serving()) || !site_.is_present(step.node) ||
       !stage_.stopped.insert(step.node).second) {
     return stage_.Idle(fmt::format("node{} is down already", step.node));
   }
-  Deed& deed = stage_.Begin(step.node, CostOfStop(step) | more);
-  const bool ended = EndProcess(step);
+  Deed& deed =
+      interruption != nullptr ? *interruption : stage_.Begin(step.node, CostOfStop(step) | more);
+  if (step.act == Act::kTerm) terminating_[step.node] = &deed;
+  const bool ended = interruption != nullptr || EndProcess(step);
+  terminating_.erase(step.node);
   if (ended) {
     deed.costs |= CostOfStop(step);
     if (step.lasts != kForever) site_.Sleep(step.lasts);

@@ -20,6 +20,10 @@ namespace norn::scenarios::drills {
 bool ChangeSecret(Stage& stage, size_t first, Duration pause);
 // SENTINEL FAILOVER at that node.
 bool SwitchBySentinel(Stage& stage, size_t node);
+// Gives a shared user one more key pattern, at that node's endpoint.
+bool ChangeSharedUser(Stage& stage, size_t node);
+// Returns how the nodes differ in that user, or which acknowledged change they lack; "": all is well.
+std::string SharedUserDiffers(Stage& stage);
 
 class ScriptSteps {
  public:
@@ -36,6 +40,8 @@ class ScriptSteps {
   using NodeOption = std::pair<size_t, std::string>;
 
   std::optional<size_t> AwaitMoments(const ScriptStep& step);
+  bool Dispatch(const ScriptStep& step);
+  Deed* InterruptStop(const ScriptStep& step);
   bool Stop(const ScriptStep& step, const std::function<void()>& while_down = nullptr,
             Costs more = cost::kNothing);
   bool StaysDown(Deed& deed);
@@ -64,7 +70,8 @@ class ScriptSteps {
   size_t address_changes_ = 0;
   std::map<std::pair<size_t, size_t>, int> blocked_;  // by how many steps
   std::map<NodeOption, Changed> changed_;
-  std::vector<Deed*> endless_;  // of the nodes that stay down
+  std::map<size_t, Deed*> terminating_;  // by node: it has got SIGTERM, and has not ended
+  std::vector<Deed*> endless_;           // of the nodes that stay down
 };
 
 }  // namespace norn::scenarios::drills

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/number.h"
 #include "engine/base/words.h"
 #include "scenarios/drills/script/true_state.h"
 
@@ -26,6 +27,16 @@ size_t MemberInPlaceOf(const Stage& stage, size_t node) {
   return node;
 }
 
+// Of CLUSTER MIGRATESLOTS SLOTSRANGE FIRST LAST ... NODE ID.
+bool NamesSlot(const Words& words, uint16_t slot) {
+  for (size_t i = 3; i + 1 < words.size(); i += 2) {
+    const std::optional<uint64_t> first = ParseUint64(words[i]);
+    const std::optional<uint64_t> last = ParseUint64(words[i + 1]);
+    if (first && last && *first <= slot && slot <= *last) return true;
+  }
+  return false;
+}
+
 class SlotMover {
  public:
   SlotMover(Stage& stage, size_t tag)
@@ -37,11 +48,15 @@ class SlotMover {
     }
   }
 
-  // The primary of that node's shard, if it has slots.
+  // The primary of that node's shard, if it has slots or has given them all away.
   std::optional<size_t> PrimaryOf(size_t node) const {
     const std::string& id = selves_[node].primary ? selves_[node].id : selves_[node].follows;
+    // Otherwise a primary without slots may be a witness, a proxy, a spare node, or outside the cluster.
+    const bool of_shard = stage_.fleet == nullptr && stage_.witness != node &&
+                          !stage_.site.is_proxy(node) && !stage_.joining.contains(node) &&
+                          !stage_.Happened(cost::kMending | cost::kRuin);
     return Find([&](const ListedNode& self) {
-      return self.primary && self.id == id && !self.slots.empty();
+      return self.primary && self.id == id && (of_shard || !self.slots.empty());
     });
   }
 
@@ -119,7 +134,7 @@ bool BeginMove(Stage& stage, size_t tag, size_t to, Duration pause) {
   const SlotMover mover(stage, tag);
   const std::optional<size_t> target = mover.PrimaryOf(to);
   if (!target || !mover.Owner() || mover.Owner() == target) {
-    return stage.Idle("no slot moves: that takes one owner, and another primary with slots");
+    return stage.Idle("no slot moves: that takes one owner, and the primary of another shard");
   }
   if (!stage.open_moves.try_emplace(tag, *target).second) return stage.Idle("it moves already");
   ContinueMove(stage, tag, pause);
@@ -144,7 +159,7 @@ void NoteWholeMove(Stage& stage, const Words& words) {
   const auto target = std::ranges::find(stage.ids, words.back());
   if (target == stage.ids.end()) return;
   for (size_t tag = 0; tag < kScriptTags; ++tag) {
-    if (std::ranges::find(words, std::to_string(stage.SlotOf(tag))) == words.end()) continue;
+    if (!NamesSlot(words, stage.SlotOf(tag))) continue;
     stage.book.NoteMove(tag, static_cast<size_t>(target - stage.ids.begin()), stage.site.Now());
   }
 }

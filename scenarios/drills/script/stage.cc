@@ -105,6 +105,10 @@ Words Stage::Expand(Words words) const {
     if (name == "ip") word = site.host(*number % ids.size()).node()->ip() + rest;
     if (name == "slot") word = std::to_string(SlotOf(*number % kScriptTags)) + rest;
     if (name == "tag") word = tags[*number % kScriptTags] + rest;
+    if ((name != "first" && name != "last") || !site.is_cluster()) continue;
+    const ClusterLayout& layout = site.settings().layout;
+    const cluster::SlotRange slots = layout.SlotsOf(*number % layout.shards);
+    word = std::to_string((name == "first" ? slots.first : slots.last).value) + rest;
   }
   return words;
 }

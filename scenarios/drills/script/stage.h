@@ -44,7 +44,7 @@ struct Stage {
   bool WasAbleRecently() const { return able_at >= site.Now() - Duration::Seconds(2); }
   uint16_t SlotOf(size_t tag) const;
   std::string ListOf(size_t tag) const { return tags[tag] + "writes"; }
-  // Puts what they stand for in place of $id(N), $ip(N), $slot(T), $tag(T), and a blank in place of '~'.
+  // Puts what they stand for in place of $id(N), $ip(N), $slot(T), $tag(T), $first(S), $last(S), and a blank in place of '~'.
   Words Expand(Words words) const;
   // A command that costs nothing, ready to be sent.
   Words NextChatter();
@@ -59,7 +59,10 @@ struct Stage {
   std::vector<bool> was_replica;
   std::vector<Instant> served_at;       // by tag: when the latest acknowledged write was sent
   std::map<size_t, size_t> open_moves;  // by tag: a node of the shard that it goes to
-  std::set<size_t> stopped;  // nodes that one step or the provider is stopping or starting
+  std::set<size_t> stopped;           // nodes that one step or the provider is stopping or starting
+  std::set<std::string> removed_ids;  // by the step `remove`
+  std::set<size_t> joining;           // nodes that the step `join` has started
+  std::vector<bool> user_changes;     // of the step `user`: whether each was acknowledged
   Fleet* fleet = nullptr;
   std::optional<size_t> witness;
   std::string secret;  // "": there is none, or it is being changed

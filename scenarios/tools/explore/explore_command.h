@@ -8,6 +8,7 @@
 #include <string>
 
 #include "scenarios/spec/scenario.h"
+#include "scenarios/tools/explore/sweep.h"
 
 namespace norn::scenarios {
 
@@ -32,6 +33,9 @@ struct ExploreCommand {
   bool first_failure = false;
   bool prints = false;
   bool works = false;  // it is a worker, which plays one seed
+  bool sweeps = false;
+  bool lists = false;
+  SweepChoice sweep = {};
 };
 
 }  // namespace norn::scenarios

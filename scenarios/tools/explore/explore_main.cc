@@ -10,7 +10,9 @@
 #include <deque>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <map>
+#include <optional>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -19,11 +21,13 @@
 #include "scenarios/nodes/load_engine.h"
 #include "scenarios/runner/runner.h"
 #include "scenarios/spec/scenario_file.h"
+#include "scenarios/spec/steps.h"
 #include "scenarios/tools/explore/explore_command.h"
 #include "scenarios/tools/explore/findings.h"
 #include "scenarios/tools/explore/story_draw.h"
 #include "scenarios/tools/minimise/minimise_command.h"
 #include "scenarios/tools/processes/own_process.h"
+#include "scenarios/tools/processes/progress.h"
 
 namespace norn::scenarios {
 namespace {
@@ -33,31 +37,26 @@ class Explorer {
   Explorer(const ExploreCommand& command, std::vector<KnownFinding> known)
       : command_(command), known_(std::move(known)) {}
 
-  // Returns what could not be done, or "".
+  // Both return what could not be done, or "".
   std::string Explore() {
-    const uint64_t jobs =
-        command_.jobs != 0 ? command_.jobs : std::max(1U, std::thread::hardware_concurrency());
-    // Outcomes are taken in the order of their seeds, so the output does not depend on the jobs.
-    std::deque<Worker> workers;
-    for (uint64_t next = command_.first_seed;;) {
-      auto running = static_cast<uint64_t>(std::ranges::count_if(workers, &Worker::running));
-      for (; running < jobs && IsWanted(next); ++next) {
-        if (!can_mix_ && MixesReleases(next, command_.release)) {
-          ++left_out_;
-          continue;
-        }
-        ++running;
-        workers.push_back({.seed = next});
-        if (!workers.back().process.Start(WorkerWords(next), {})) return "start a worker process";
+    uint64_t seed = command_.first_seed;
+    const auto next = [&]() -> std::optional<Job> {
+      for (; IsWanted(seed) && !can_mix_ && MixesReleases(seed, command_.release); ++seed) {
+        ++left_out_;
       }
-      if (workers.empty()) return "";
-      ReadSome(workers);
-      for (; !workers.empty() && !workers.front().running(); workers.pop_front()) {
-        if (!Take(workers.front().seed, workers.front().outcome)) return "write to " + command_.out;
-        if (command_.first_failure && !passed()) return "";
-      }
-      TellProgress();
+      if (!IsWanted(seed)) return std::nullopt;
+      const uint64_t drawn = seed++;
+      return Job{DrawStory(drawn, command_.release), WorkerWords(drawn)};
+    };
+    return Play(next, [this](const Job&, StoryOutcome&) { TellProgress(); });
+  }
+
+  std::string Sweep() {
+    const uint64_t last = command_.last_seed.value_or(command_.first_seed);
+    for (uint64_t seed = command_.first_seed; seed <= last && HasTime() && !Stops(); ++seed) {
+      if (std::string failed = SweepSeed(seed); !failed.empty()) return failed;
     }
+    return "";
   }
 
   bool passed() const { return failed_.empty(); }
@@ -68,6 +67,7 @@ class Explorer {
       fmt::print("{} seeds left out, which mix this release with {}: ci/releases builds it\n",
                  left_out_, kLastRelease);
     }
+    if (unplayed_ > 0) fmt::print("{} runs of the sweep left out\n", unplayed_);
     std::string idle;
     for (const auto& [verb, count] : idle_steps_) {
       idle += fmt::format(" {}={}/{}", verb, count, steps_.at(verb));
@@ -82,10 +82,15 @@ class Explorer {
 
  private:
   using Counts = std::map<std::string, uint64_t>;
+  struct Job {
+    Scenario story;
+    std::vector<std::string> worker_words;
+    size_t number = 0;  // in the caller's list
+  };
   struct Worker {
     bool running() const { return process.running(); }
 
-    uint64_t seed = 0;
+    Job job;
     OwnProcess process = {};
     std::string text = {};
     StoryOutcome outcome = {};  // once it has ended
@@ -106,9 +111,12 @@ class Explorer {
     return std::chrono::duration<double>(std::chrono::steady_clock::now() - began_).count();
   }
 
+  bool HasTime() const { return command_.for_s == 0 || Elapsed() < command_.for_s; }
+  bool Stops() const { return command_.first_failure && !passed(); }
+
   bool IsWanted(uint64_t seed) const {
     if (command_.last_seed && seed > *command_.last_seed) return false;
-    if (command_.for_s > 0) return Elapsed() < command_.for_s;
+    if (command_.for_s > 0) return HasTime();
     return command_.last_seed || Elapsed() < kUsualTimeS;
   }
 
@@ -118,6 +126,93 @@ class Explorer {
     if (!command_.release.empty()) words.insert(words.end(), {"--release", command_.release});
     if (!command_.plant.empty()) words.insert(words.end(), {"--plant", command_.plant});
     return words;
+  }
+
+  // Plays jobs until `next` has none. `see` gets each outcome before it is counted, in the order of the jobs, so the output does not
+  // depend on the number of processes.
+  std::string Play(const std::function<std::optional<Job>()>& next,
+                   const std::function<void(const Job&, StoryOutcome&)>& see) {
+    const uint64_t jobs =
+        command_.jobs != 0 ? command_.jobs : std::max(1U, std::thread::hardware_concurrency());
+    for (std::deque<Worker> workers;;) {
+      auto running = static_cast<uint64_t>(std::ranges::count_if(workers, &Worker::running));
+      for (std::optional<Job> job; running < jobs && (job = next()); ++running) {
+        Worker& worker = workers.emplace_back(Worker{*std::move(job)});
+        if (!worker.process.Start(worker.job.worker_words, {})) return "start a worker process";
+      }
+      if (workers.empty()) return "";
+      ReadSome(workers);
+      for (; !workers.empty() && !workers.front().running(); workers.pop_front()) {
+        Worker& worker = workers.front();
+        see(worker.job, worker.outcome);
+        if (!Take(worker.job.story, worker.outcome)) return "write to " + command_.out;
+        if (Stops()) return "";
+      }
+    }
+  }
+
+  // Plays the runs in their order while there is time, and shows the progress.
+  std::string PlayRuns(const std::vector<SweepRun>& runs, std::string_view what,
+                       const std::function<void(size_t number, StoryOutcome&)>& see) {
+    Progress progress(runs.size(), Progress::InLogs::kTenths);
+    size_t begun = 0;
+    const auto next = [&]() -> std::optional<Job> {
+      if (begun == runs.size() || !HasTime()) return std::nullopt;
+      const SweepRun& run = runs[begun];
+      std::vector<std::string> words = WorkerWords(run.seed);
+      words.insert(words.end(), {"--sweep", "--operation", std::string(run.operation->name),
+                                 "--variant", std::string(run.variant->name)});
+      if (run.fault != nullptr) {
+        words.insert(words.end(),
+                     {"--fault", std::string(run.fault->name), "--step", std::to_string(run.step)});
+      }
+      return Job{run.ToScenario(command_.release), std::move(words), begun++};
+    };
+    const std::string failed = Play(next, [&](const Job& job, StoryOutcome& outcome) {
+      see(job.number, outcome);
+      progress.Show(job.number + 1, fmt::format("runs {}, {} failed", what, Sum(failed_)));
+      if (!outcome.check.empty()) progress.Clear();
+    });
+    unplayed_ += runs.size() - begun;
+    return failed;
+  }
+
+  std::string SweepSeed(uint64_t seed) {
+    const std::vector<SweepCase> cases = command_.sweep.Cases(seed);
+    std::vector<SweepRun> clean;
+    for (const SweepCase& one : cases) clean.push_back(one.clean);
+    std::vector<SweepRun> runs;
+    std::vector<std::string> step_of_run;
+    const auto plan = [&](size_t number, StoryOutcome& outcome) {
+      const std::vector<std::string>& steps = outcome.counts.protocol_steps;
+      if (outcome.check.empty() && (steps.empty() || steps.size() >= kStepNumberMax)) {
+        outcome.check = "sweep";
+        outcome.message = fmt::format("steps: the operation has {}", steps.size());
+      }
+      // Its step `kill` only takes the place of the fault.
+      for (Counts* const counts : {&outcome.counts.steps, &outcome.counts.idle_steps}) {
+        if (counts->contains("kill") && --counts->at("kill") == 0) counts->erase("kill");
+      }
+      if (!outcome.check.empty()) return;
+      for (const SweepRun& run : command_.sweep.RunsOf(cases[number], steps.size())) {
+        runs.push_back(run);
+        step_of_run.push_back(steps[run.step - 1]);
+      }
+    };
+    std::string failed = PlayRuns(clean, "without faults", plan);
+    if (!failed.empty() || Stops()) return failed;
+    return PlayRuns(runs, "with faults", [&](size_t number, StoryOutcome& outcome) {
+      const std::vector<std::string>& steps = outcome.counts.protocol_steps;
+      const bool replayed =
+          steps.size() == runs[number].step && steps.back() == step_of_run[number];
+      if (outcome.check.empty() && replayed) return;
+      if (outcome.check.empty()) {
+        outcome.check = "sweep";
+        outcome.message = "diverged: the run differs from the one without faults before its fault";
+      }
+      outcome.message +=
+          fmt::format("\n  the fault: {} after {}", runs[number].fault->name, step_of_run[number]);
+    });
   }
 
   // Waits until a worker has written or ended. Requires: one runs.
@@ -139,13 +234,12 @@ class Explorer {
     }
   }
 
-  bool Take(uint64_t seed, const StoryOutcome& outcome) {
+  bool Take(Scenario story, const StoryOutcome& outcome) {
     ++stories_;
     for (const auto& [name, count] : outcome.counts.excuses) ++excuses_[name];
     for (const auto& [verb, count] : outcome.counts.steps) steps_[verb] += count;
     for (const auto& [verb, count] : outcome.counts.idle_steps) idle_steps_[verb] += count;
     if (outcome.check.empty()) return true;
-    Scenario story = DrawStory(seed, command_.release);
     for (const KnownFinding& known : known_) {
       if (!known.Explains(story, outcome)) continue;
       ++met_again_[known.name];
@@ -159,8 +253,8 @@ class Explorer {
     file << ScenarioText(story);
     file.close();
     if (!file) return false;
-    fmt::print("seed={} result=FAIL check={} after={:.0f}s file={}\n  {}\n", seed, outcome.Kind(),
-               Elapsed(), path, outcome.message);
+    fmt::print("seed={} result=FAIL check={} after={:.0f}s file={}\n  {}\n", story.seed,
+               outcome.Kind(), Elapsed(), path, outcome.message);
     std::fflush(stdout);
     if (++failed_[outcome.Kind()] <= kMinimisedMax && command_.minimise_runs > 0) {
       RunMinimise({.program = command_.program,
@@ -188,6 +282,7 @@ class Explorer {
   double told_s_ = 0;
   uint64_t stories_ = 0;
   uint64_t left_out_ = 0;
+  uint64_t unplayed_ = 0;  // of a sweep
   Counts excuses_;
   Counts steps_;
   Counts idle_steps_;
@@ -195,12 +290,80 @@ class Explorer {
   Counts met_again_;  // by the name of the known finding
 };
 
-void PlayOneStory(const Scenario& story) {
+StoryOutcome PlayOneStory(const Scenario& story) {
   // A story takes about a second: one that spins ends as a crash.
   constexpr rlimit kCpuSeconds{.rlim_cur = 60, .rlim_max = 60};
   ::setrlimit(RLIMIT_CPU, &kCpuSeconds);
   const RunOptions options{.seed = static_cast<uint64_t>(story.seed)};
-  fmt::print("{}", StoryOutcome::Of(RunScenario(story, ServersOfAllReleases(), options)).Encode());
+  return StoryOutcome::Of(RunScenario(story, ServersOfAllReleases(), options));
+}
+
+// The first scenario that the options choose. Of a sweep it has a fault only if they name a step.
+Scenario FirstStory(const ExploreCommand& command) {
+  if (!command.sweeps) return DrawStory(command.first_seed, command.release);
+  const SweepChoice& sweep = command.sweep;
+  const SweepCase first = sweep.Cases(command.first_seed).front();
+  const SweepRun run = sweep.step == 0 ? first.clean : sweep.RunsOf(first, sweep.step).front();
+  return run.ToScenario(command.release);
+}
+
+template <typename Row>
+std::vector<std::string> NamesOfRows(std::span<const Row> rows) {
+  std::vector<std::string> names;
+  for (const Row& row : rows) names.emplace_back(row.name);
+  return names;
+}
+
+// Lists the operations; of one that is chosen, the protocol steps. Returns the exit code.
+int ListSweep(const ExploreCommand& command) {
+  if (command.sweep.operations.empty()) {
+    for (const SweepOperation& row : SweepOperations()) {
+      fmt::print("{:<20}{}\n", row.name, row.summary);
+    }
+    return 0;
+  }
+  const Scenario story =
+      command.sweep.Cases(command.first_seed).front().clean.ToScenario(command.release);
+  const StoryOutcome outcome = PlayOneStory(story);
+  size_t number = 0;
+  for (const std::string& step : outcome.counts.protocol_steps) {
+    fmt::print("{:>3} {}\n", ++number, step);
+  }
+  if (outcome.check.empty()) return 0;
+  fmt::print(stderr, "{} fails {}: {}\n", story.name, outcome.check, outcome.message);
+  return 1;
+}
+
+void AddSweepOptions(CLI::App& verb, ExploreCommand& command) {
+  constexpr const char* kGroup = "Sweep";
+  CLI::Option* const sweeps =
+      verb.add_flag("--sweep", command.sweeps,
+                    "instead of drawing stories, play each operation once for each of its protocol "
+                    "steps and each fault (default: seed 1, without a time limit)")
+          ->group(kGroup);
+  const auto add_names = [&](const char* name, std::vector<std::string>& names, const char* doc,
+                             const std::vector<std::string>& known) {
+    verb.add_option(name, names, fmt::format("{} (repeatable): {}", doc, fmt::join(known, ", ")))
+        ->check(CLI::IsMember(known).description(""))
+        ->needs(sweeps)
+        ->group(kGroup);
+  };
+  SweepChoice& sweep = command.sweep;
+  add_names("--operation", sweep.operations, "only this operation", NamesOfRows(SweepOperations()));
+  add_names("--variant", sweep.variants, "only these settings", NamesOfRows(SweepVariants()));
+  add_names("--fault", sweep.faults, "only this fault", NamesOfRows(SweepFaults()));
+  verb.add_option("--step", sweep.step, "only after the protocol step with this number")
+      ->check(CLI::Range(size_t{1}, kStepNumberMax - 1))
+      ->needs(sweeps)
+      ->group(kGroup);
+  verb.add_option("--sample", sweep.sample, "play so many runs with faults, drawn by the seed")
+      ->check(CLI::Range(size_t{1}, size_t{1'000'000}))
+      ->needs(sweeps)
+      ->group(kGroup);
+  verb.add_flag("--list", command.lists,
+                "list the operations; with --operation, its protocol steps in the first variant")
+      ->needs(sweeps)
+      ->group(kGroup);
 }
 
 int RefuseToExplore(const std::string& why) {
@@ -211,8 +374,10 @@ int RefuseToExplore(const std::string& why) {
 }  // namespace
 
 CLI::App* ExploreCommand::AddTo(CLI::App& app, std::string& seeds) {
-  CLI::App* const verb = app.add_subcommand(
-      "explore", "draw whole stories and play them; a failure is minimised and written as a file");
+  CLI::App* const verb =
+      app.add_subcommand("explore",
+                         "draw whole stories, or try a fault at every step of each operation "
+                         "(--sweep); a failure is minimised and written as a file");
   const std::map<std::string, double> units = {{"s", 1}, {"m", 60}, {"h", 3600}};
   verb->add_option("--for", for_s, "end after this time: 90s, 2h (default: 10m, or the seeds)")
       ->transform(CLI::AsNumberWithUnit(units))
@@ -233,6 +398,7 @@ CLI::App* ExploreCommand::AddTo(CLI::App& app, std::string& seeds) {
   verb->add_flag("--first-failure", first_failure, "stop at the first story that fails");
   verb->add_flag("--print", prints, "print the story of the first seed, and play nothing");
   verb->add_flag("--worker", works)->group("");
+  AddSweepOptions(*verb, *this);
   return verb;
 }
 
@@ -244,8 +410,9 @@ int ExploreCommand::Run(const Load& load) const {
   if (first_seed > INT64_MAX || last_seed.value_or(0) > INT64_MAX) {
     return RefuseToExplore(fmt::format("--seeds: a seed is at most {}", INT64_MAX));
   }
-  if (prints) fmt::print("{}", ScenarioText(DrawStory(first_seed, release)));
-  if (works) PlayOneStory(DrawStory(first_seed, release));
+  if (lists) return ListSweep(*this);
+  if (prints) fmt::print("{}", ScenarioText(FirstStory(*this)));
+  if (works) fmt::print("{}", PlayOneStory(FirstStory(*this)).Encode());
   if (prints || works) return 0;
   std::vector<KnownFinding> findings;
   std::error_code no_folder;
@@ -257,9 +424,8 @@ int ExploreCommand::Run(const Load& load) const {
   }
   std::ranges::sort(findings, {}, &KnownFinding::name);
   Explorer explorer(*this, std::move(findings));
-  if (const std::string failed = explorer.Explore(); !failed.empty()) {
-    return RefuseToExplore("cannot " + failed);
-  }
+  const std::string failed = sweeps ? explorer.Sweep() : explorer.Explore();
+  if (!failed.empty()) return RefuseToExplore("cannot " + failed);
   explorer.Summarise();
   return explorer.passed() ? 0 : 1;
 }

@@ -36,13 +36,13 @@ std::string StoryOutcome::Encode() const {
     for (const auto& [name, count] : counts.*line) text += fmt::format("{} {} ", name, count);
     text += "\n";
   }
-  return text + message;
+  return fmt::format("{}{}\n{}", text, fmt::join(counts.protocol_steps, "\t"), message);
 }
 
 StoryOutcome StoryOutcome::Decode(std::string_view text) {
   std::vector<std::string> parts =
-      absl::StrSplit(std::string(text), absl::MaxSplits('\n', kCountLines.size() + 1));
-  parts.resize(kCountLines.size() + 2);
+      absl::StrSplit(std::string(text), absl::MaxSplits('\n', kCountLines.size() + 2));
+  parts.resize(kCountLines.size() + 3);
   StoryOutcome outcome{.check = parts.front(), .message = parts.back()};
   for (size_t line = 0; line < kCountLines.size(); ++line) {
     const std::vector<std::string> words = absl::StrSplit(parts[line + 1], ' ', absl::SkipEmpty());
@@ -50,6 +50,8 @@ StoryOutcome StoryOutcome::Decode(std::string_view text) {
       (outcome.counts.*kCountLines[line])[words[i]] = ParseUint64(words[i + 1]).value_or(0);
     }
   }
+  outcome.counts.protocol_steps =
+      absl::StrSplit(parts[kCountLines.size() + 1], '\t', absl::SkipEmpty());
   return outcome;
 }
 

@@ -11,7 +11,8 @@ StoryOutcome LostWrite() {
           .counts = {.excuses = {{"forced", 2}, {"no-copy", 40}},
                      .steps = {{"kill", 3}, {"send", 2}},
                      .idle_steps = {{"send", 1}},
-                     .figures = {}}};
+                     .figures = {},
+                     .protocol_steps = {"node0 sends psync", "node1 changes nodes.conf"}}};
 }
 
 TEST(StoryOutcome, TravelsAsText) {

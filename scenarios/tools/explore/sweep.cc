@@ -1,0 +1,217 @@
+#include "scenarios/tools/explore/sweep.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/prng.h"
+#include "scenarios/nodes/server.h"
+#include "scenarios/spec/steps.h"
+#include "sim/seed.h"
+
+namespace norn::scenarios {
+namespace {
+
+using enum SweepSetup;
+using Persistence = SweepVariant::Persistence;
+
+// Primaries have the first numbers, and tag T begins at shard T. Shard 0 keeps a slot, as the watchers need.
+constexpr std::string_view kEmptyShard2 =
+    "0s send 2 CLUSTER MIGRATESLOTS SLOTSRANGE $first(2) $last(2) NODE $id(0)";
+constexpr std::string_view kSmallFill = "0s fill 100ms 96kb";
+
+// clang-format off
+constexpr auto kSweepOperations = std::to_array<SweepOperation>({
+    {"migrate-slot", "CLUSTER MIGRATESLOTS of one slot", 2, 1, kPlain, 400, 700, {"400ms send 0 CLUSTER MIGRATESLOTS SLOTSRANGE $slot(0) $slot(0) NODE $id(1)"}},
+    {"migrate-first", "CLUSTER MIGRATESLOTS to a shard without slots", 3, 1, kEmptyShards, 1500, 1900, {kEmptyShard2, "1500ms send 0 CLUSTER MIGRATESLOTS SLOTSRANGE $slot(2) $slot(2) NODE $id(2)"}},
+    {"migrate-last", "CLUSTER MIGRATESLOTS of all slots of a shard", 3, 1, kPlain, 400, 800, {"400ms send 2 CLUSTER MIGRATESLOTS SLOTSRANGE $first(2) $last(2) NODE $id(0)"}},
+    {"reshard-slot", "one slot moves key by key", 2, 1, kPlain, 400, 700, {"400ms move 1 0 10ms"}},
+    {"reshard-first", "a slot moves key by key to a shard without slots", 3, 1, kEmptyShards, 1500, 1900, {kEmptyShard2, "1500ms move 2 2 10ms"}},
+    {"reshard-last", "the last slot of a shard moves key by key", 3, 1, kEmptyShards, 2000, 2400, {kEmptyShard2, "400ms send 0 CLUSTER MIGRATESLOTS SLOTSRANGE $slot(2) $slot(2) NODE $id(2)", "2s move 0 2 10ms"}},
+    {"failover-manual", "CLUSTER FAILOVER", 2, 1, kPlain, 400, 800, {"400ms send 2 CLUSTER FAILOVER"}},
+    {"failover-forced", "CLUSTER FAILOVER FORCE", 2, 1, kPlain, 400, 1400, {"400ms send 2 CLUSTER FAILOVER FORCE"}},
+    {"failover-automatic", "a primary with two replicas is killed for good", 2, 2, kPlain, 400, 1600, {"400ms kill 0 forever"}},
+    {"failover-sentinel", "SENTINEL FAILOVER of one shard with a witness", 1, 2, kSentinel, 400, 800, {"400ms switch 1"}},
+    {"stop", "a primary gets SIGTERM", 2, 1, kPlain, 400, 800, {"400ms term 0 1s"}},
+    {"start", "a former primary starts, and copies its successor", 2, 1, kPlain, 700, 3400, {"200ms term 0 700ms"}},
+    {"remove", "a replica is stopped and forgotten", 2, 2, kPlain, 400, 900, {"400ms remove 5"}},
+    {"join", "an empty node meets the cluster, and becomes a replica", 2, 2, kPlain, 800, 1800, {"0s remove 5", "800ms join 5"}},
+    {"grow", "the controller adds a second shard", 1, 1, kController, 400, 6000, {kSmallFill, "400ms send 0 CLUSTER ELASTIC SHARDS 2"}},
+    {"shrink", "the controller merges two shards", 2, 1, kController, 400, 6000, {kSmallFill, "400ms send 0 CLUSTER ELASTIC SHARDS 1"}},
+    {"drain", "the controller hands a primary's role to a new node", 2, 1, kController, 400, 6000, {kSmallFill, "400ms send 0 CLUSTER ELASTIC DRAIN shop-1"}},
+    {"backup", "norn-server --backup", 2, 1, kBackups, 0, 250},
+    {"user", "ACL SETUSER at an endpoint", 2, 1, kEndpoints, 400, 700, {"0s user 1", "400ms user 0"}},
+    {"secret", "cluster-secret changes in two rounds", 2, 1, kSecret, 400, 1200, {"400ms rekey 0 80ms"}},
+});
+
+// Any two of the three choices meet in every way.
+constexpr auto kSweepVariants = std::to_array<SweepVariant>({
+    {"async-memory", false, Persistence::kNone, false},
+    {"async-snapshots-endpoints", false, Persistence::kSnapshots, true},
+    {"async-everysec", false, Persistence::kLog, false},
+    {"async-always-endpoints", false, Persistence::kSyncedLog, true},
+    {"sync-memory-endpoints", true, Persistence::kNone, true},
+    {"sync-snapshots", true, Persistence::kSnapshots, false},
+    {"sync-everysec-endpoints", true, Persistence::kLog, true},
+    {"sync-always", true, Persistence::kSyncedLog, false},
+});
+// clang-format on
+
+constexpr Duration kSweepNodeTimeout = Duration::Millis(500);
+
+// A restart ends before the others notice the failure; a pause or a cut ends after a failover.
+constexpr auto kSweepFaults = std::to_array<SweepFault>({
+    {"kill", "kill 0 forever"},
+    {"wipe", "wipe 0 20ms"},
+    {"restart", "kill 0 20ms"},
+    {"pause", "pause 0 1500ms"},
+    {"isolate", "isolate 0 1500ms"},
+});
+
+void AddSweepOption(Scenario& scenario, std::string name, std::string value) {
+  scenario.node.options.push_back({std::move(name), {std::move(value)}, 0});
+}
+
+void ApplyVariant(const SweepVariant& variant, bool has_endpoints, Scenario& scenario) {
+  const bool has_log = variant.persistence >= Persistence::kLog;
+  AddSweepOption(scenario, "save", variant.persistence == Persistence::kSnapshots ? "1 1" : "");
+  if (has_log) AddSweepOption(scenario, "appendonly", "yes");
+  if (variant.persistence == Persistence::kSyncedLog) {
+    AddSweepOption(scenario, "appendfsync", "always");
+  }
+  if (variant.sync) AddSweepOption(scenario, "target-sync-replicas", "1");
+  if (variant.endpoints || has_endpoints) AddSweepOption(scenario, "endpoint-port", "6380");
+  if (!variant.endpoints) return;
+  scenario.drill.watchers.insert(scenario.drill.watchers.end(), {"pipelines", "caches"});
+}
+
+void ApplySetup(const SweepOperation& operation, Scenario& scenario) {
+  switch (operation.setup) {
+    case kEmptyShards:
+      return AddSweepOption(scenario, "cluster-allow-replica-migration", "no");
+    case kSentinel:
+      scenario.drill.witness = true;
+      scenario.drill.watchers.emplace_back("sentinels");
+      AddSweepOption(scenario, "cluster-single-shard", "yes");
+      return AddSweepOption(scenario, "sentinel-port", "26379");
+    case kBackups:
+      scenario.drill.watchers.emplace_back("backups");
+      return;
+    case kSecret:
+      return AddSweepOption(scenario, "cluster-secret", "the secret of this scenario");
+    case kController:
+      scenario.fleet.machines = 12;
+      scenario.fleet.arrival_ns = {Duration::Millis(100).ns, Duration::Millis(100).ns};
+      scenario.fleet.value_bytes = 1024;
+      AddSweepOption(scenario, "maxmemory", "16mb");
+      AddSweepOption(scenario, "elastic-shards", std::to_string(operation.shards));
+      AddSweepOption(scenario, "elastic-shrink-after", "1");
+      AddSweepOption(scenario, "elastic-replace-after", "4");
+      return AddSweepOption(scenario, "cluster-blacklist-ttl", "3");
+    case kPlain:
+    case kEndpoints:
+      return;
+  }
+}
+
+template <typename Row>
+std::vector<const Row*> ChosenRows(std::span<const Row> rows,
+                                   const std::vector<std::string>& names) {
+  std::vector<const Row*> chosen;
+  for (const Row& row : rows) {
+    if (names.empty() || std::ranges::count(names, row.name) > 0) chosen.push_back(&row);
+  }
+  return chosen;
+}
+
+template <typename Item>
+std::vector<Item> InDrawnOrder(std::vector<Item> items, Prng& prng) {
+  for (size_t left = items.size(); left > 1; --left) {
+    std::swap(items[left - 1], items[prng.Below(left)]);
+  }
+  return items;
+}
+
+}  // namespace
+
+std::span<const SweepOperation> SweepOperations() { return kSweepOperations; }
+std::span<const SweepVariant> SweepVariants() { return kSweepVariants; }
+std::span<const SweepFault> SweepFaults() { return kSweepFaults; }
+
+Scenario SweepRun::ToScenario(std::string_view release) const {
+  Scenario scenario;
+  scenario.name = fmt::format("swept_{}_{}_{}", operation->name, variant->name, seed);
+  if (fault != nullptr) scenario.name += fmt::format("_{}_{}", fault->name, step);
+  scenario.description = std::string(operation->summary);
+  scenario.seed = static_cast<int64_t>(seed);
+  scenario.duration_ns = Duration::Millis(operation->until_ms).ns;
+  scenario.checks = {"connection",   "replies_true", "copies_equal",
+                     "options_hold", "inner_rules",  "short_turns"};
+  scenario.cluster.shards = {operation->shards, operation->shards};
+  scenario.cluster.replicas = {operation->replicas, operation->replicas};
+  scenario.cluster.node_timeout_ns = {kSweepNodeTimeout.ns, kSweepNodeTimeout.ns};
+  // A fault then strikes before any node has received the message of its step.
+  scenario.network.latency_ns = {Duration::Millis(1).ns, Duration::Millis(1).ns};
+  scenario.clients.count = {2, 2};  // a writer and a reader
+  scenario.drill.kind = "script";
+  AddSweepOption(scenario, "repl-diskless-sync-delay", "0");
+  if (!release.empty()) AddSweepOption(scenario, std::string(kReleaseOption), std::string(release));
+  ApplyVariant(*variant, operation->setup == kEndpoints, scenario);
+  ApplySetup(*operation, scenario);
+  // A further step would change the whole run. So the run without faults has one too, which waits for more steps than there are.
+  scenario.drill.steps.push_back(fmt::format("{}ms#{} {}", operation->from_ms,
+                                             fault != nullptr ? step : kStepNumberMax,
+                                             (fault != nullptr ? *fault : kSweepFaults[0]).step));
+  for (const std::string_view line : operation->steps) {
+    if (!line.empty()) scenario.drill.steps.emplace_back(line);
+  }
+  return scenario;
+}
+
+std::vector<SweepCase> SweepChoice::Cases(uint64_t seed) const {
+  Prng prng = sim::PrngFor(seed, "sweep cases");
+  auto chosen = ChosenRows(SweepOperations(), operations);
+  const auto chosen_variants = ChosenRows(SweepVariants(), variants);
+  if (sample > 0) chosen = InDrawnOrder(std::move(chosen), prng);
+  std::vector<std::vector<const SweepVariant*>> turns;
+  for (size_t i = 0; i < chosen.size(); ++i) {
+    turns.push_back(sample > 0 ? InDrawnOrder(chosen_variants, prng) : chosen_variants);
+  }
+  std::vector<SweepCase> cases;
+  for (size_t turn = 0; turn < chosen_variants.size(); ++turn) {
+    for (size_t i = 0; i < chosen.size(); ++i) cases.push_back({{chosen[i], turns[i][turn], seed}});
+  }
+  if (sample == 0) return cases;
+  // Each case costs a run without faults, so it gets each fault once before another case is added.
+  const size_t kinds = ChosenRows(SweepFaults(), faults).size();
+  cases.resize(std::min(cases.size(), (sample + kinds - 1) / kinds));
+  for (size_t i = 0; i < cases.size(); ++i) {
+    cases[i].runs_max = sample / cases.size() + (i < sample % cases.size() ? 1 : 0);
+  }
+  return cases;
+}
+
+std::vector<SweepRun> SweepChoice::RunsOf(const SweepCase& one, size_t steps) const {
+  const SweepRun& clean = one.clean;
+  Prng prng =
+      sim::PrngFor(clean.seed, fmt::format("{} {}", clean.operation->name, clean.variant->name));
+  std::vector<size_t> numbers;
+  for (size_t number = 1; number <= steps; ++number) {
+    if (step == 0 || step == number) numbers.push_back(number);
+  }
+  const auto chosen = ChosenRows(SweepFaults(), faults);
+  std::vector<std::vector<size_t>> turns;
+  for (size_t i = 0; i < chosen.size(); ++i) {
+    turns.push_back(sample > 0 ? InDrawnOrder(numbers, prng) : numbers);
+  }
+  std::vector<SweepRun> runs;
+  for (size_t turn = 0; turn < numbers.size(); ++turn) {
+    for (size_t i = 0; i < chosen.size() && runs.size() < one.runs_max; ++i) {
+      runs.push_back({clean.operation, clean.variant, clean.seed, chosen[i], turns[i][turn]});
+    }
+  }
+  return runs;
+}
+
+}  // namespace norn::scenarios
