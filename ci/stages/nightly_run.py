@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """What ci/test has no time for, in a budget of time: linters on every file and tests of real processes without a second try, planted
-mistakes, property tests with more cases, fuzz targets, the tools around a release, a campaign of every story, and for the rest of the time
-`norn-sim explore`. Half of the campaign goes to the stories that run what changed since the last release, by scenarios/reached.tsv. Each
-piece that is finished is written down, and not done again until the commit changes; within a part, what has waited longest comes first.
-Ended at any moment, the same command continues.
+mistakes, property tests with more cases, fuzz targets, the tools around a release, a campaign of every story, the sweep of every
+operation, and for the rest of the time `norn-sim explore`. Half of the campaign goes to the stories that run what changed since the last
+release, by scenarios/reached.tsv. Each piece that is finished is written down, and not done again until the commit changes; within a part,
+what has waited longest comes first. Ended at any moment, the same command continues.
 
 A new commit begins at seeds that no other machine or day has played (played.txt in --out has them). All of it runs at the lowest
 priority, and one job at a time while others use the machine. What was found stands at the end: a line each, with the command that
@@ -14,6 +14,7 @@ interrupted by a fault (--require-cover).
 """
 
 import argparse
+import functools
 import glob
 import hashlib
 import json
@@ -39,7 +40,7 @@ PROPERTY_CASES = 2000
 PLANT_SEEDS = 1000
 FUZZ_SECONDS_MIN, FUZZ_SECONDS_MAX = 10, 1800
 # Of the whole time; explore has the rest.
-SHARES = {"checks": 0.25, "tools": 0.10, "plants": 0.15, "properties": 0.05, "fuzz": 0.10, "campaign": 0.10}
+SHARES = {"checks": 0.25, "tools": 0.10, "plants": 0.15, "properties": 0.05, "fuzz": 0.10, "campaign": 0.10, "sweep": 0.15}
 _UNITS = {"s": 1, "m": 60, "h": 3600}
 
 
@@ -294,6 +295,29 @@ def campaign(night, folder, share, require_cover, fresh=False):
         print(f"   see {part.folder}/index.html and {part.folder}/result.json", flush=True)
 
 
+def note_explored(night: Night, code: int, output: str) -> tuple[int, int]:
+    """Notes the file of each failure that norn-sim explore printed, and returns its counts."""
+    files = re.findall(r"^seed=\d+ result=FAIL check=(\S+) .*file=(\S+)", output, re.M)
+    night.done.found += [f"{check}: build/release/norn-sim run {path}" for check, path in files]
+    return explore_counts(code, output)
+
+
+def sweep(night: Night, folder: str) -> None:
+    """Each operation is a piece. The seed follows from the commit, so that another commit is swept with other timing."""
+    if not night.builds("sweep", "release", "norn-sim"):
+        return
+    command = ["build/release/norn-sim", "explore", "--sweep"]
+    listing = subprocess.run([*command, "--list"], capture_output=True, text=True, check=True).stdout
+    seed = int(night.done.commit[:7], 16)
+    def play(operation: str) -> None:
+        night.run.step(f"norn-sim explore --sweep --operation {operation}",
+                       [*command, "--operation", operation, "--seeds", f"{seed}..{seed}", "--jobs", str(night.run.jobs), "--minimise", "0",
+                        "--out", os.path.join(folder, "explored")],
+                       parse=functools.partial(note_explored, night), limit_s=4 * 3600)
+    operations = [line.split()[0] for line in listing.splitlines()]
+    night.do("sweep", [(operation, functools.partial(play, operation)) for operation in operations], SHARES["sweep"])
+
+
 def explore(night, folder):
     if not night.builds("explore", "release", "norn-sim", releases=True):
         return
@@ -301,15 +325,11 @@ def explore(night, folder):
         night.leave_out("explore", "the time is up")
         return
     night.choose_jobs()
-    def counts(code, output):
-        files = re.findall(r"^seed=\d+ result=FAIL check=(\S+) .*file=(\S+)", output, re.M)
-        night.done.found += [f"{check}: build/release/norn-sim run {path}" for check, path in files]
-        return explore_counts(code, output)
     first = int(time.time()) * 1000  # no machine plays a thousand stories a second
     night.run.step(f"norn-sim explore for {night.left_s():.0f} s, {night.run.jobs} jobs",
                    ["build/release/norn-sim", "explore", "--for", f"{night.left_s():.0f}s", "--seeds", f"{first}..{2 * first}",
                     "--jobs", str(night.run.jobs), "--out", os.path.join(folder, "explored")],
-                   parse=counts, limit_s=night.left_s() + 3600)
+                   parse=functools.partial(note_explored, night), limit_s=night.left_s() + 3600)
 
 
 def parse_arguments():
@@ -340,6 +360,7 @@ def main():
         "fuzz": lambda _: fuzz(night),
         "campaign": lambda _: campaign(night, arguments.out, SHARES["campaign"] if "explore" in chosen else 1, arguments.require_cover,
                                        arguments.fresh),
+        "sweep": lambda _: sweep(night, arguments.out),
         "explore": lambda _: explore(night, arguments.out),
     }
     chosen = [name for name in parts if name in (arguments.only or parts)]
@@ -347,6 +368,7 @@ def main():
             "plants": "the simulator finds every planted mistake", "properties": f"property tests with {PROPERTY_CASES} cases each",
             "fuzz": "each fuzz target from its saved corpus", "campaign": "every story, seed after seed",
             "tools": "Kubernetes, an upgrade of real processes, the package, a project that uses norn, other servers",
+            "sweep": "a fault at every protocol step of every operation",
             "explore": "stories that the simulator draws, for the rest of the time"}
     for number, name in enumerate(chosen, 1):
         parts[name].__doc__ = docs[name]

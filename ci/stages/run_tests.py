@@ -180,6 +180,7 @@ NIGHT_STORIES = {"scenarios/throughput.toml", "scenarios/elastic/capacity.toml",
                      "old_nodes_replicas_lost", "primary_and_replica", "regions", "rolling_restarts", "service_level"))}
 SIMULATE_S = 200
 EXPLORE_SEEDS = "1..120"
+SWEEP_SAMPLE = 100  # each fault once in each operation
 
 
 def seeds_of(scenario, long):
@@ -241,7 +242,7 @@ def all_explored(code, output):
 
 
 def stage_simulate(run):
-    """fixed seeds of most stories and of explore, upgrades from the last release (--long: all stories and releases); pages, campaigns"""
+    """fixed seeds of most stories and of explore, a sample of the sweep, upgrades from the last release (--long: all stories and releases); pages, campaigns"""
     if not build(run, "release", "norn-sim") or not build_releases(run, every=False):
         return
     run.together([functools.partial(pages_open, run), functools.partial(campaigns_work, run),
@@ -250,6 +251,9 @@ def stage_simulate(run):
                   functools.partial(run.step, f"norn-sim explore, seeds {EXPLORE_SEEDS}",
                                     ["build/release/norn-sim", "explore", "--seeds", EXPLORE_SEEDS, "--jobs", "1", "--out", "build/ci/explored"],
                                     parse=all_explored),
+                  functools.partial(run.step, f"norn-sim explore --sweep, a sample of {SWEEP_SAMPLE} runs",
+                                    ["build/release/norn-sim", "explore", "--sweep", "--sample", str(SWEEP_SAMPLE), "--jobs", "1",
+                                     "--minimise", "0", "--out", "build/ci/explored"]),
                   functools.partial(run.step, "scenarios/reached.tsv has every story", [sys.executable, "ci/stages/reached.py", "--names"])])
     began, before = time.monotonic(), run.passed + run.failed
     played = {scenario if run.long else with_last_release(scenario): seeds_of(scenario, run.long) for scenario in played_stories(run.long)}
