@@ -33,16 +33,18 @@ void Injector::ScheduleNext() {
   if (next_ == plan_.size()) return;
   const Instant due = begun_ + plan_[next_].at;
   After(std::max(due - targets_.world->now(), Duration{0}), [this] {
-    const PlannedFault& fault = plan_[next_++];
-    aimed_at_.clear();
-    const bool fired = Fire(fault);
-    if (fired) {
-      ++counts_[static_cast<size_t>(fault.kind)].fired;
-      ++fired_;
-    }
+    const bool fired = FireNow(plan_[next_++]);
     if (targets_.told) targets_.told(next_ - 1, fired, aimed_at_);
     ScheduleNext();
   });
+}
+
+bool Injector::FireNow(const PlannedFault& fault) {
+  aimed_at_.clear();
+  if (!Fire(fault)) return false;
+  ++counts_[static_cast<size_t>(fault.kind)].fired;
+  ++fired_;
+  return true;
 }
 
 bool Injector::Fire(const PlannedFault& fault) {

@@ -80,6 +80,8 @@ class Injector {
 
   // The plan begins.
   void Arm();
+  // Plays a fault that is not of the plan, at once. Returns whether it found something to act upon.
+  bool FireNow(const PlannedFault& fault);
   // Ends what lasts: links as they were, the node running.
   void Heal();
   // Ends the pauses only.

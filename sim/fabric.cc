@@ -254,6 +254,15 @@ bool Fabric::HalfOpen(uint64_t id, End vanishing) {
   return true;
 }
 
+void Fabric::EndHalfOpen(uint64_t id) {
+  const auto found = connections_.find(id);
+  if (found == connections_.end()) return;
+  Connection& connection = *found->second;
+  for (const End end : {End::kClient, End::kServer}) {
+    if (connection.vanished(Other(end))) return connection.ResetEnd(end);
+  }
+}
+
 Connection* Fabric::NewConnection(NodeIndex from, size_t executor, const Address& to) {
   Host& host = hosts_[from.value];
   NodeIndex target = from;

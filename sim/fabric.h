@@ -146,6 +146,8 @@ class Fabric {
   bool ResetRandom(Prng& prng);
   // One end vanishes: its own calls report kReset, the other end notices nothing.
   bool HalfOpen(uint64_t connection, End vanishing);
+  // The end that is left of such a connection sees a reset, as when its keep-alive fails. Does nothing if it has closed.
+  void EndHalfOpen(uint64_t connection);
 
   // Null: none. It stays until another is set.
   void SetTap(Tap* tap);

@@ -217,6 +217,14 @@ void Site::SetDiskFull(size_t node, bool full) {
   Outside([&] { host(node).disk().SetCapacity(full ? 0 : sim::SimDisk::kUnlimited); });
 }
 
+void Site::SetMayFail(size_t node, bool may_fail) {
+  if (may_fail) {
+    may_fail_.insert(node);
+  } else {
+    may_fail_.erase(node);
+  }
+}
+
 // ---- verdicts ----
 
 void Site::JudgeError(size_t node, std::string_view error) {

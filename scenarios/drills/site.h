@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -114,6 +115,8 @@ class Site {
   // Runs `call` between two steps of the world, as its hooks require.
   void Outside(const std::function<void()>& call);
   sim::World& world() { return world_; }
+  // The machine that the drill runs on.
+  sim::Node& own_machine() { return *world_.nodes()[settings_.hosts.size()]; }
   // Kills the process; what it wrote to its disk stays.
   void Kill(size_t node);
   // Cuts the power; only what was synced stays.
@@ -136,6 +139,9 @@ class Site {
   sim::LinkOptions ChangeLink(size_t from, size_t to,
                               const std::function<void(sim::LinkOptions&)>& change);
   void SetDiskFull(size_t node, bool full);
+  // While set, it is no failure of the run if the node's process exits or does not start.
+  void SetMayFail(size_t node, bool may_fail);
+  bool may_fail(size_t node) const { return may_fail_.contains(node); }
 
   // ---- verdicts ----
   // Says whether `node` has a cause to reply errors with this code from now on.
@@ -171,6 +177,7 @@ class Site {
   ErrorJudge errors_;
   Prng prng_;
   std::vector<bool> present_;
+  std::set<size_t> may_fail_;
   uint64_t commands_ = 0;  // answered
   ScriptCounts script_counts_;
   std::vector<StepWaiter*> step_waiters_;

@@ -230,6 +230,13 @@ class DrillRun final : private WorldRun {
     return tally.failures == 0;
   }
 
+  const ServerHost* FailedWithoutCause() const {
+    for (size_t node = 0; node < hosts_.size(); ++node) {
+      if (hosts_[node]->failed() && !(site_ && site_->may_fail(node))) return hosts_[node].get();
+    }
+    return nullptr;
+  }
+
   void Watch() {
     const bool looks_inside = scenario_.Checks("inner_rules");
     InnerRules rules(hosts_.size());
@@ -238,10 +245,10 @@ class DrillRun final : private WorldRun {
       if (site_) site_->Look();
       LookAtService();
       if (looks_inside && !KeepsRules(rules)) return true;
-      return done_ || (site_ && site_->stopped()) || Failed() != nullptr;
+      return done_ || (site_ && site_->stopped()) || FailedWithoutCause() != nullptr;
     };
     world_.RunUntil(over, world_.now() + kDrillMax);
-    if (const ServerHost* const failed = Failed()) {
+    if (const ServerHost* const failed = FailedWithoutCause()) {
       Fail(failed->node()->exit_code() ? "exit" : "start",
            fmt::format("{}: {}", failed->node()->name(), failed->LastWords()));
     }

@@ -85,7 +85,8 @@ std::string DrillContradiction(const Scenario& scenario) {
   }
   for (const FaultRow& fault : kFaultRows) {
     if (scenario.HasFault(fault.kind))
-      return "faults: a drill causes its own, and allows no others";
+      return "faults: a drill causes its own, and allows no others; the drill script has the step "
+             "fault";
   }
   if (std::ranges::any_of(scenario.weights, [](int64_t weight) { return weight > 0; })) {
     return "workload: a drill has its own clients";

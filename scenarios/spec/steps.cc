@@ -38,6 +38,23 @@ bool ReadStepLength(const std::string& word, ScriptStep* step) {
   return MayLastForever(step->act);
 }
 
+// Removes the word after the verb.
+bool TakeFaultKind(std::vector<std::string>* words, FaultKind* kind) {
+  if (words->size() < 3) return false;
+  const auto* const row = std::ranges::find(kFaultRows, (*words)[2], &FaultRow::name);
+  if (row == kFaultRows.end()) return false;
+  *kind = row->kind;
+  words->erase(words->begin() + 2);
+  return true;
+}
+
+std::string FaultKindNames() {
+  std::string names;
+  for (const FaultRow& row : kFaultRows)
+    names += (names.empty() ? "" : ", ") + std::string(row.name);
+  return names;
+}
+
 // Returns what the word of a step of a fleet should be, or "".
 std::string_view ExpectedWord(Act act, const std::string& word) {
   constexpr uint64_t kFillBytesMax = uint64_t{4} << 30;
@@ -74,7 +91,7 @@ std::string StepForms() {
 }
 
 absl::StatusOr<ScriptStep> ParseStep(std::string_view line) {
-  const std::vector<std::string> words = absl::StrSplit(std::string(line), ' ', absl::SkipEmpty());
+  std::vector<std::string> words = absl::StrSplit(std::string(line), ' ', absl::SkipEmpty());
   const auto wrong = [line](std::string_view expected) {
     return absl::InvalidArgumentError(fmt::format("\"{}\": expected TIME {}", line, expected));
   };
@@ -82,6 +99,9 @@ absl::StatusOr<ScriptStep> ParseStep(std::string_view line) {
       words.size() < 2 ? kActRows.end() : std::ranges::find(kActRows, words[1], &ActRow::name);
   if (row == kActRows.end()) return wrong("and one of " + StepForms());
   ScriptStep step{.act = static_cast<Act>(row - kActRows.begin())};
+  if (step.act == Act::kFault && !TakeFaultKind(&words, &step.fault)) {
+    return wrong(fmt::format("{}, where KIND is one of {}", row->form, FaultKindNames()));
+  }
   const size_t numbers_end = 2U + (row->numbered ? 1U : 0U) + (row->other ? 1U : 0U);
   const size_t fixed = numbers_end + (row->lasts ? 1U : 0U);
   if (words.size() < fixed + row->words_min || words.size() > fixed + row->words_max) {
@@ -117,6 +137,7 @@ std::string StepText(const ScriptStep& step) {
   const char sign = step.at_protocol_step ? '#' : step.at_marks ? '@' : '+';
   if (step.moments > 0) text += fmt::format("{}{}", sign, step.moments);
   text += fmt::format(" {}", row.name);
+  if (step.act == Act::kFault) text += fmt::format(" {}", NameOf(step.fault));
   if (row.numbered) text += fmt::format(" {}", step.node);
   if (row.other) text += fmt::format(" {}", step.other);
   if (row.lasts) text += step.lasts == kForever ? " forever" : " " + FormatDuration(step.lasts.ns);

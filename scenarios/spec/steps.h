@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "engine/base/knob.h"
 #include "engine/base/time.h"
+#include "faults/rules.h"
 
 namespace norn::scenarios {
 
@@ -40,6 +41,7 @@ enum class Act : uint8_t {
   kSplit,
   kRekey,
   kSwitch,
+  kFault,
   kRemove,
   kJoin,
   kUser,
@@ -98,6 +100,7 @@ inline constexpr auto kActRows = std::to_array<ActRow>({
     {"split", false, true, 0, 0, "split ZONE LASTS"},
     {"rekey", false, true, 0, 0, "rekey FIRST-NODE LASTS"},
     {"switch", false, false, 0, 0, "switch NODE"},
+    {"fault", false, true, 0, 0, "fault KIND NODE LASTS"},
     {"remove", false, false, 0, 0, "remove NODE"},
     {"join", false, false, 0, 0, "join NODE"},
     {"user", false, false, 0, 0, "user NODE"},
@@ -137,6 +140,7 @@ struct ScriptStep {
   size_t other = 0;
   Duration lasts = {};
   std::vector<std::string> words = {};
+  faults::FaultKind fault = {};  // of the step `fault`
   bool operator==(const ScriptStep&) const = default;
 };
 

@@ -64,6 +64,21 @@ TEST(ScriptSteps, LastForeverOnlyIfTheyEndAProcess) {
               ::testing::HasSubstr("forever is no length"));
 }
 
+TEST(ScriptSteps, NameAnyKindOfFault) {
+  for (const faults::FaultRow& row : faults::kFaultRows) {
+    const std::string line = "1s+2 fault " + std::string(row.name) + " 3 400ms";
+    const absl::StatusOr<ScriptStep> step = ParseStep(line);
+    ASSERT_TRUE(step.ok()) << step.status();
+    EXPECT_EQ(step->fault, row.kind);
+    EXPECT_EQ(StepText(*step), line);
+  }
+  for (const char* const line : {"1s fault", "1s fault melt 0 1s", "1s fault 0 1s"}) {
+    EXPECT_THAT(ParseStep(line).status().ToString(),
+                ::testing::HasSubstr("one of reset, slow_link"));
+  }
+  EXPECT_FALSE(ParseStep("1s fault clock_jump 0").ok());
+}
+
 TEST(ScriptKnobs, AreReadByNameWithinTheirRange) {
   const std::vector<std::string> lines = {"feed-piece-bytes 200"};
   EXPECT_EQ((*ParseKnobs(lines))[FindKnob("feed-piece-bytes")], 200U);

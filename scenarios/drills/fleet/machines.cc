@@ -25,7 +25,7 @@ Machines::Machines(Stage& stage, Hooks hooks)
     : stage_(stage),
       site_(stage.site),
       hooks_(std::move(hooks)),
-      own_(*site_.world().nodes()[site_.settings().hosts.size()]),
+      own_(site_.own_machine()),
       secret_(site_.Option("cluster-secret", "the secret of this fleet")),
       is_asked_(site_.Option("elastic-provider", "local") == "local"),
       tells_zones_(is_asked_ && site_.prng().OneIn(2)),

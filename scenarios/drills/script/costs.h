@@ -34,6 +34,7 @@ inline constexpr Costs kHandOver = 1U << 17;  // nothing, unless another action 
 inline constexpr Costs kSlow = 1U << 18;      // the node's replies are late
 inline constexpr Costs kEdited = 1U << 19;    // what a primary's restored or repaired log lacks
 inline constexpr Costs kDeath = 1U << 20;     // what the node had run and not answered
+inline constexpr Costs kCorrupt = 1U << 21;   // values may change in the node's files
 }  // namespace cost
 
 // An action at one node.

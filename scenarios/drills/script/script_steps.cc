@@ -28,8 +28,6 @@ constexpr Duration kMomentsWithin = Duration::Seconds(4);
 constexpr int64_t kDiskDelayShare = 40;
 constexpr int64_t kLinkDelayShare = 10;
 
-constexpr Costs kAbsence = cost::kOutage | cost::kAway | cost::kFault;
-
 std::string StepOutcome(const Words& command, const Answer& answer) {
   const std::string reply =
       answer.answered() ? QuoteWord(answer.text().substr(0, 200)) : "no reply";
@@ -85,15 +83,16 @@ bool ScriptSteps::Dispatch(const ScriptStep& step) {
     case Act::kSlowDisk:
       SlowDisk(step);
       return true;
-    case Act::kLag:
-      return Lag(step);
     case Act::kPause:
       return Pause(step);
+    case Act::kFault:
+      return Inject(step);
+    case Act::kLag:
     case Act::kIsolate:
     case Act::kCut:
     case Act::kBlock:
     case Act::kSplit:
-      return Separate(step);
+      return ChangeLinks(step);
     case Act::kSend:
       return Send(step.node, step.words);
     case Act::kSet:
@@ -390,7 +389,7 @@ bool ScriptSteps::Readdress(const ScriptStep& step) {
 
 bool ScriptSteps::Pause(const ScriptStep& step) {
   sim::Node* const node = site_.host(step.node).node();
-  Deed& deed = stage_.Begin(step.node, kAbsence);
+  Deed& deed = stage_.Begin(step.node, cost::kAbsence);
   bool ran = false;
   site_.Outside([&] {
     ran = node->state() == sim::NodeState::kRunning;
@@ -406,22 +405,36 @@ bool ScriptSteps::Pause(const ScriptStep& step) {
 
 void ScriptSteps::SlowDisk(const ScriptStep& step) {
   sim::SimDisk& disk = site_.host(step.node).disk();
-  Deed& deed = stage_.Begin(step.node, cost::kOutage | cost::kAway | cost::kSlow);
+  Deed& deed = stage_.Begin(step.node, cost::kLate);
   site_.Outside([&] { disk.SlowDown(step.lasts / kDiskDelayShare); });
   site_.Sleep(step.lasts);
   site_.Outside([&] { disk.SlowDown({}); });
   deed.ended = site_.Now();
 }
 
+bool ScriptSteps::Inject(const ScriptStep& step) {
+  const auto overlaps = [&step](const InjectedFault& fault) { return fault.Overlaps(step); };
+  if (std::ranges::any_of(injected_, overlaps))
+    return stage_.Idle("the node has that fault already");
+  return injected_.emplace_back(stage_, *this, step).Play();
+}
+
 // ---- links ----
+
+bool ScriptSteps::ChangeLinks(const ScriptStep& step) {
+  if (stage_.injects_link_fault) return stage_.Idle("a step `fault` changes links");
+  ++stage_.link_steps;
+  const bool changed = step.act == Act::kLag ? Lag(step) : Separate(step);
+  --stage_.link_steps;
+  return changed;
+}
 
 bool ScriptSteps::Lag(const ScriptStep& step) {
   const size_t other = step.other % site_.nodes();
   if (other == step.node) return stage_.Idle("a node has no link to itself");
   const Duration delay = step.lasts / kLinkDelayShare;
-  constexpr Costs kLate = cost::kOutage | cost::kAway | cost::kSlow;
-  Deed& sender = stage_.Begin(step.node, kLate);
-  Deed& receiver = stage_.Begin(other, kLate);
+  Deed& sender = stage_.Begin(step.node, cost::kLate);
+  Deed& receiver = stage_.Begin(other, cost::kLate);
   site_.ChangeLink(step.node, other, [&](auto& link) { link.latency = link.latency + delay; });
   site_.Sleep(step.lasts);
   site_.ChangeLink(step.node, other, [&](auto& link) { link.latency = link.latency - delay; });
@@ -448,7 +461,7 @@ bool ScriptSteps::Separate(const ScriptStep& step) {
   }
   std::vector<Deed*> deeds;
   deeds.reserve(hit.size());
-  for (const size_t node : hit) deeds.push_back(&stage_.Begin(node, kAbsence));
+  for (const size_t node : hit) deeds.push_back(&stage_.Begin(node, cost::kAbsence));
   for (const auto& link : links) {
     if (blocked_[link]++ == 0) site_.Block(link.first, link.second, true);
   }

@@ -3,6 +3,7 @@
 // down, does nothing.
 
 #include <cstddef>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -11,6 +12,7 @@
 #include <vector>
 
 #include "scenarios/drills/script/data_files.h"
+#include "scenarios/drills/script/injected_fault.h"
 #include "scenarios/drills/script/stage.h"
 #include "scenarios/spec/steps.h"
 
@@ -35,6 +37,8 @@ class ScriptSteps {
   bool UndoOptions();
   // Starts the nodes that were stopped `forever`, if the cluster cannot recover without them.
   void RestartNeededNodes();
+  // Of a step that ends the node's process, if it began now.
+  Costs CostOfStop(const ScriptStep& step) const;
 
  private:
   using NodeOption = std::pair<size_t, std::string>;
@@ -51,9 +55,10 @@ class ScriptSteps {
   bool Readdress(const ScriptStep& step);
   bool EndProcess(const ScriptStep& step);
   bool Shutdown(const ScriptStep& step);
-  Costs CostOfStop(const ScriptStep& step) const;
   bool Pause(const ScriptStep& step);
   void SlowDisk(const ScriptStep& step);
+  bool Inject(const ScriptStep& step);
+  bool ChangeLinks(const ScriptStep& step);
   bool Lag(const ScriptStep& step);
   bool Separate(const ScriptStep& step);
   bool Send(size_t node, const Words& command);
@@ -70,6 +75,7 @@ class ScriptSteps {
   size_t address_changes_ = 0;
   std::map<std::pair<size_t, size_t>, int> blocked_;  // by how many steps
   std::map<NodeOption, Changed> changed_;
+  std::deque<InjectedFault> injected_;
   std::map<size_t, Deed*> terminating_;  // by node: it has got SIGTERM, and has not ended
   std::vector<Deed*> endless_;           // of the nodes that stay down
 };

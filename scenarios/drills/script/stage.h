@@ -63,6 +63,9 @@ struct Stage {
   std::set<std::string> removed_ids;  // by the step `remove`
   std::set<size_t> joining;           // nodes that the step `join` has started
   std::vector<bool> user_changes;     // of the step `user`: whether each was acknowledged
+  // A fault of the injector sets a link back to what it was before, so no other step may change links meanwhile.
+  size_t link_steps = 0;  // under way, without `fault`
+  bool injects_link_fault = false;
   Fleet* fleet = nullptr;
   std::optional<size_t> witness;
   std::string secret;  // "": there is none, or it is being changed

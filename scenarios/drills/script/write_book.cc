@@ -124,6 +124,7 @@ std::string WriteBook::WhatIsDisordered(size_t tag, std::span<const size_t> list
 
 std::string WriteBook::ReadAtEndpoint(size_t tag, Source source, std::span<const size_t> list,
                                       Instant asked) const {
+  if (AnyDid(cost::kCorrupt)) return "";
   std::vector<bool> present(writes_.size());
   std::string wrong = WhatIsForeign(tag, list, &present);
   if (!wrong.empty() || source == Source::kAnyMember) return wrong;
@@ -145,6 +146,7 @@ std::string WriteBook::ReadAtEndpoint(size_t tag, Source source, std::span<const
 
 std::string WriteBook::Read(size_t tag, size_t node, std::span<const size_t> list, Instant asked,
                             Instant now) {
+  if (AnyDid(cost::kCorrupt)) return "";
   std::vector<bool> present(writes_.size());
   if (std::string wrong = WhatIsForeign(tag, list, &present); !wrong.empty()) return wrong;
   SetMember(tag, node, true, now);

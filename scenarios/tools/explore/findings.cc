@@ -70,6 +70,7 @@ std::string StepShape(std::string_view line) {
   const absl::StatusOr<ScriptStep> step = ParseStep(line);
   if (!step.ok()) return "";
   std::string shape(kActRows[static_cast<size_t>(step->act)].name);
+  if (step->act == Act::kFault) shape += fmt::format(" {}", NameOf(step->fault));
   for (const std::string& word : step->words) {
     if (std::isalpha(static_cast<unsigned char>(word[0])) != 0) shape += " " + word;
   }

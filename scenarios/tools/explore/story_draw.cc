@@ -30,7 +30,7 @@ constexpr auto kActWeights = std::to_array<ActWeight>({
     {Act::kReaddress, 2}, {Act::kSwap, 3},   {Act::kSlowDisk, 5}, {Act::kLag, 4},
     {Act::kSplit, 4},     {Act::kRekey, 12}, {Act::kSwitch, 30},
 });
-static_assert(kActWeights.size() == static_cast<size_t>(Act::kRemove),
+static_assert(kActWeights.size() == static_cast<size_t>(Act::kFault),
               "all but those of the sweep and of a fleet");
 
 constexpr std::array kLinkActs = {Act::kIsolate, Act::kCut, Act::kBlock, Act::kLag, Act::kSplit};

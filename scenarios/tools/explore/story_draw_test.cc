@@ -22,8 +22,9 @@ TEST(DrawStory, WritesOrdinaryScenariosWithEveryKindOfStep) {
     for (const std::string& line : read->drill.steps) acts.insert(ParseStep(line)->act);
     shards.insert(read->cluster.shards.low);
   }
-  acts.insert({Act::kProvide, Act::kAwait, Act::kHold});  // only for stories that are written
-  acts.insert({Act::kRemove, Act::kJoin, Act::kUser});    // for the sweep
+  acts.insert(
+      {Act::kFault, Act::kProvide, Act::kAwait, Act::kHold});  // only for stories that are written
+  acts.insert({Act::kRemove, Act::kJoin, Act::kUser});         // for the sweep
   EXPECT_EQ(acts.size(), kActRows.size());
   EXPECT_EQ(shards, (std::set<int64_t>{0, 1, 2, 3, 4}));
 }

@@ -1,0 +1,291 @@
+#include "scenarios/drills/script/injected_fault.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "scenarios/drills/script/data_files.h"
+#include "scenarios/drills/script/script_steps.h"
+
+namespace norn::scenarios::drills {
+namespace {
+
+constexpr Duration kFaultLook = Duration::Millis(10);
+constexpr Duration kRecoversWithin = Duration::Seconds(30);
+// By then a node has acted on the last error of its disk.
+constexpr Duration kDiskErrorsNoticed = Duration::Millis(200);
+// As of the steps `lag` and `slow-disk`: an operation is delayed by this part of the step's length.
+constexpr int64_t kLatencyShareOfLink = 10;
+constexpr int64_t kLatencyShareOfDisk = 40;
+
+size_t PlaceIn(const std::vector<size_t>& nodes, size_t node) {
+  return static_cast<size_t>(std::ranges::find(nodes, node) - nodes.begin());
+}
+
+}  // namespace
+
+InjectedFault::InjectedFault(Stage& stage, ScriptSteps& steps, ScriptStep step)
+    : stage_(stage),
+      site_(stage.site),
+      steps_(steps),
+      step_(std::move(step)),
+      row_(CostOfFault(step_.fault)) {}
+
+bool InjectedFault::Overlaps(const ScriptStep& other) const {
+  return lasts_ && other.fault == step_.fault && other.node == step_.node;
+}
+
+bool InjectedFault::ChangesLinks() const {
+  using enum FaultScope;
+  return row_.scope == kLink || row_.scope == kNodeLinks || row_.scope == kNetwork;
+}
+
+bool InjectedFault::Play() {
+  if (row_.scope == FaultScope::kCommand) return PlayCommand();
+  if (ChangesLinks() && (stage_.link_steps > 0 || std::exchange(stage_.injects_link_fault, true))) {
+    return stage_.Idle("another step changes links");
+  }
+  lasts_ = true;
+  bool fired = false;
+  site_.Outside([&] { fired = Fire(); });
+  if (fired) {
+    site_.Sleep(step_.lasts);
+    while (!injector_->quiet()) site_.Sleep(kFaultLook);
+    End();
+  }
+  for (const size_t node : claimed_) {
+    if (!stage_.Happened(cost::kRuin)) site_.SetMayFail(node, false);
+    stage_.stopped.erase(node);
+  }
+  if (ChangesLinks()) stage_.injects_link_fault = false;
+  lasts_ = false;
+  return fired || stage_.Idle("the fault finds nothing to act upon");
+}
+
+// The injector asks its caller to send these commands.
+bool InjectedFault::PlayCommand() {
+  const auto send = [this](const std::string& line) {
+    return steps_.Perform({.act = Act::kSend, .node = step_.node, .words = SplitArgs(line)});
+  };
+  const size_t next = step_.node + 1;
+  switch (step_.fault) {
+    case FaultKind::kLinkKill: {
+      const bool killed = send("CLIENT KILL TYPE replica");
+      return send("CLIENT KILL TYPE master") || killed;
+    }
+    case FaultKind::kPromote:
+      return send(site_.is_cluster() ? "CLUSTER FAILOVER" : "REPLICAOF NO ONE");
+    case FaultKind::kRefollow:
+      return send(site_.is_cluster() ? fmt::format("CLUSTER REPLICATE $id({})", next)
+                                     : fmt::format("REPLICAOF $ip({}) {}", next, kServerPort));
+    case FaultKind::kMemoryPressure:
+      return steps_.Perform({.act = Act::kSet,
+                             .node = step_.node,
+                             .lasts = step_.lasts,
+                             .words = {"maxmemory", "1"}});
+    default:
+      CHECK(step_.fault == FaultKind::kStop);
+      return steps_.Perform({.act = Act::kTerm, .node = step_.node, .lasts = step_.lasts});
+  }
+}
+
+// ---- the beginning ----
+
+bool InjectedFault::Fire() {
+  ChooseMachines();
+  if (std::ranges::count(machines_, step_.node) == 0) return false;
+  const bool of_disk = step_.fault == FaultKind::kSlowDisk;
+  faults::PlannedFault fault{
+      .kind = step_.fault,
+      .target = static_cast<uint32_t>(PlaceIn(machines_, step_.node)),
+      .other = row_.scope != FaultScope::kNodeLinks && site_.prng().OneIn(2),
+      .lasts = step_.lasts,
+      .latency = step_.lasts / (of_disk ? kLatencyShareOfDisk : kLatencyShareOfLink),
+      .amount = row_.amount != 0 ? row_.amount : step_.lasts.millis()};
+  std::vector<size_t> hit;
+  if (!Aim(&fault, &hit)) return false;
+  // A death at a disk operation comes later, and no other step may stop the node meanwhile.
+  const bool dies_later =
+      step_.fault >= FaultKind::kKill && step_.fault <= FaultKind::kReorderedWrites;
+  if (row_.scope == FaultScope::kDisk || dies_later) Claim(step_.node);
+  Costs costs = row_.costs;
+  if (row_.scope == FaultScope::kDisk) {
+    costs |= steps_.CostOfStop({.act = Act::kPower, .node = step_.node}) & ~cost::kFault;
+  }
+  // First, because a deed notes what the nodes hold while they still run.
+  for (const size_t node : hit) deeds_[node] = &stage_.Begin(node, costs);
+  if (injector_.emplace(MakeTargets(), faults::FaultPlan(), faults::KindSet{}).FireNow(fault)) {
+    return true;
+  }
+  for (const auto& [node, deed] : deeds_) *deed = {.node = node, .ended = site_.Now()};
+  return false;
+}
+
+void InjectedFault::ChooseMachines() {
+  const bool alone = row_.scope == FaultScope::kNode || row_.scope == FaultScope::kDisk;
+  const bool stops = row_.scope == FaultScope::kDeath || row_.scope == FaultScope::kDisk;
+  machines_ = site_.PresentNodes();
+  std::erase_if(machines_, [&](size_t node) {
+    return (alone && node != step_.node) || (stops && stage_.stopped.contains(node));
+  });
+}
+
+faults::Targets InjectedFault::MakeTargets() {
+  faults::Targets targets;
+  targets.world = &site_.world();
+  targets.bus_port = site_.is_cluster() ? kBusPort : 0;
+  for (const size_t node : machines_) {
+    const ServerHost& host = site_.host(node);
+    const auto is_primary = [this, &host, node] {
+      if (!site_.is_cluster()) return node == 0;
+      return host.view() != nullptr && host.view()->self().owns_slots();
+    };
+    const auto follows = [this, &host, node]() -> std::optional<size_t> {
+      if (site_.is_cluster() ? host.view() == nullptr : node == 0) return std::nullopt;
+      const auto primary = std::ranges::find_if(machines_, [&](size_t other) {
+        return site_.is_cluster() ? stage_.ids[other] == host.view()->self().primary.str()
+                                  : other == 0;
+      });
+      if (primary == machines_.end()) return std::nullopt;
+      return static_cast<size_t>(primary - machines_.begin());
+    };
+    targets.machines.push_back({.node = host.node(),
+                                .serving = [&host] { return host.serving(); },
+                                .crash = std::bind_front(&InjectedFault::Crash, this, node),
+                                .restart = std::bind_front(&InjectedFault::Restart, this, node),
+                                .zone = node % kScriptZones,
+                                .is_primary = is_primary,
+                                .follows = follows});
+  }
+  // With clients, the injector would also choose among their links.
+  if (step_.fault != FaultKind::kClientsCut) return targets;
+  targets.clients.push_back({.host = &site_.own_machine(),
+                             .pipelines = [this] { return site_.commands(); },
+                             .connections_lost = [] { return uint64_t{0}; },
+                             .waiting = [] { return true; }});
+  return targets;
+}
+
+// Sets the target where it is not the node's number, and lists the nodes whose costs begin at once.
+bool InjectedFault::Aim(faults::PlannedFault* fault, std::vector<size_t>* hit) {
+  switch (row_.scope) {
+    case FaultScope::kConnection:
+      return AimAtConnection(fault, hit);
+    case FaultScope::kLink: {
+      if (machines_.size() < 2) return false;
+      const size_t own = fault->target;
+      const size_t other = (own + 1 + site_.prng().Below(machines_.size() - 1)) % machines_.size();
+      const auto [low, high] = std::minmax(own, other);
+      fault->target = static_cast<uint32_t>(high * (high - 1) / 2 + low);  // Injector::PairNumber
+      *hit = {machines_[low], machines_[high]};
+      return true;
+    }
+    case FaultScope::kNetwork:
+      *hit = machines_;
+      return true;
+    case FaultScope::kDeath:
+      return true;
+    default:
+      *hit = {step_.node};
+      return true;
+  }
+}
+
+// One to another node; a single server has only those of its clients.
+bool InjectedFault::AimAtConnection(faults::PlannedFault* fault, std::vector<size_t>* hit) {
+  const sim::Fabric& fabric = site_.world().fabric();
+  const sim::NodeIndex own = site_.host(step_.node).node()->index();
+  std::vector<std::pair<uint64_t, size_t>> choices;  // with the node at the other end
+  for (const size_t other : machines_) {
+    if (other == step_.node && machines_.size() > 1) continue;
+    const sim::Node& peer = other == step_.node ? site_.own_machine() : *site_.host(other).node();
+    for (const uint64_t id : fabric.ConnectionsBetween(own, peer.index())) {
+      choices.emplace_back(id, other);
+    }
+  }
+  if (choices.empty()) return false;
+  const auto [id, other] = choices[site_.prng().Below(choices.size())];
+  const std::vector<uint64_t> all = fabric.Connections();
+  fault->target = static_cast<uint32_t>(std::ranges::find(all, id) - all.begin());
+  connection_ = id;
+  *hit = {step_.node};
+  if (other != step_.node) hit->push_back(other);
+  return true;
+}
+
+// ---- processes ----
+
+void InjectedFault::Claim(size_t node) {
+  if (std::ranges::count(claimed_, node) > 0) return;
+  CHECK(stage_.stopped.insert(node).second);
+  claimed_.push_back(node);
+  site_.SetMayFail(node, true);
+}
+
+void InjectedFault::Crash(size_t node, const sim::CrashOptions& how) {
+  Claim(node);
+  const Act act = step_.fault == FaultKind::kWipe           ? Act::kWipe
+                  : how.unsynced == sim::UnsyncedFate::kAll ? Act::kKill
+                                                            : Act::kPower;
+  Deed& deed = stage_.Begin(node, steps_.CostOfStop({.act = act, .node = node}));
+  deed.costs |= row_.costs;
+  // A primary with an empty disk has given up its slots, as after CLUSTER RESET.
+  if (act == Act::kWipe && site_.is_cluster() && deed.led) deed.costs |= cost::kRuin;
+  deeds_[node] = &deed;
+  site_.host(node).Crash(how);
+}
+
+void InjectedFault::Restart(size_t node) {
+  if (!site_.is_present(node)) return;
+  if (step_.fault == FaultKind::kWipe) PrepareEmptyDisk(site_, node);
+  site_.host(node).Start();
+}
+
+// ---- the end ----
+
+void InjectedFault::End() {
+  if (row_.scope == FaultScope::kDisk) {
+    site_.Outside([this] { injector_->Heal(); });
+    site_.Sleep(kDiskErrorsNoticed);
+  }
+  if (connection_) site_.Outside([this] { site_.world().fabric().EndHalfOpen(*connection_); });
+  for (const size_t node : claimed_) Recover(node);
+  for (const auto& [node, deed] : deeds_) {
+    // Outside a cluster a restart may undo the roles, until the operator restores them.
+    if (site_.is_cluster() || (deed->costs & cost::kMending) == 0) deed->ended = site_.Now();
+  }
+}
+
+// Starts a process that has exited. If it refuses files that a disk has damaged, deletes them. Any other failure to start ends the run.
+void InjectedFault::Recover(size_t node) {
+  ServerHost& host = site_.host(node);
+  const Instant until = site_.Now() + kRecoversWithin;
+  for (int starts = 0; !host.serving(); site_.Sleep(kFaultLook)) {
+    if (!site_.is_present(node) || site_.Now() > until || stage_.Happened(cost::kRuin)) return;
+    if (!host.failed()) continue;
+    // A process that died in the fault has had its first start from the injector.
+    const int allowed = host.MayRefuse() ? 2 : row_.scope == FaultScope::kDisk ? 1 : 0;
+    if (starts >= allowed) return;
+    stage_.Tell(fmt::format("node{} has failed, and is started again: {}", node, host.LastWords()));
+    if (starts++ > 0) {
+      deeds_.at(node)->costs |=
+          steps_.CostOfStop({.act = Act::kWipe, .node = node}) & ~cost::kFault;
+      host.PrepareWith([](env::Env& env) { PutDataFiles(env, {}); });
+    }
+    site_.Outside([&host] {
+      host.Bury();
+      host.Start();
+    });
+  }
+  if (row_.scope != FaultScope::kDisk) return;
+  // start.md: after a failed snapshot a node refuses writes until one succeeds.
+  Caller caller(site_, kOrderTimeout);
+  if (caller.Info(node, "persistence", "rdb_last_bgsave_status") == "err") {
+    caller.Ask(node, "BGSAVE SCHEDULE");
+  }
+}
+
+}  // namespace norn::scenarios::drills
