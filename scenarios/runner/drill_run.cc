@@ -6,6 +6,7 @@
 #include <array>
 #include <optional>
 #include <string_view>
+#include <utility>
 
 #include "engine/base/check.h"
 #include "scenarios/checks/inner_rules.h"
@@ -230,6 +231,11 @@ class DrillRun final : private WorldRun {
     return tally.failures == 0;
   }
 
+  bool ExceedsWork() const {
+    const int64_t limit = scenario_.drill.events_max;
+    return limit > 0 && std::cmp_greater_equal(world_.events(), limit);
+  }
+
   const ServerHost* FailedWithoutCause() const {
     for (size_t node = 0; node < hosts_.size(); ++node) {
       if (hosts_[node]->failed() && !(site_ && site_->may_fail(node))) return hosts_[node].get();
@@ -245,7 +251,8 @@ class DrillRun final : private WorldRun {
       if (site_) site_->Look();
       LookAtService();
       if (looks_inside && !KeepsRules(rules)) return true;
-      return done_ || (site_ && site_->stopped()) || FailedWithoutCause() != nullptr;
+      return done_ || ExceedsWork() || (site_ && site_->stopped()) ||
+             FailedWithoutCause() != nullptr;
     };
     world_.RunUntil(over, world_.now() + kDrillMax);
     if (const ServerHost* const failed = FailedWithoutCause()) {
@@ -259,6 +266,10 @@ class DrillRun final : private WorldRun {
       if (tally.failures == 0) continue;
       if (scenario_.Checks(std::string(row.name))) Fail(std::string(row.name), tally.message);
       unasked = tally.message;
+    }
+    if (!done_ && ExceedsWork()) {
+      Fail("work", fmt::format("at {:.6f} s the run has taken its {} events (drill.events_max)",
+                               (world_.now() - Instant{0}).seconds(), world_.events()));
     }
     if (!done_) Fail("finish", unasked);
   }

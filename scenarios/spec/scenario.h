@@ -124,6 +124,7 @@ struct DrillSection {
   std::string kind;
   int64_t rounds = 3;
   int64_t users_percent = 0;  // runs in which the default user is off, and clients and nodes log in
+  int64_t events_max = 0;     // a run that takes more fails; 0: no limit
   std::vector<std::string> knobs;  // steps.h
   // Of the drill `script`; steps.h.
   std::vector<std::string> steps;

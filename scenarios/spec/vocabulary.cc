@@ -364,6 +364,9 @@ void AddDrillRows(std::vector<Row>& rows) {
   rows.push_back(NumberRow("drill", "users_percent", Form::kNumber, {0, 100},
                            "runs in which the default user is off, and clients and nodes log in",
                            [](S s) -> int64_t& { return s.drill.users_percent; }));
+  rows.push_back(NumberRow("drill", "events_max", Form::kNumber, {0, int64_t{1} << 40},
+                           "a run that takes more events fails the check `work`; 0: no limit",
+                           [](S s) -> int64_t& { return s.drill.events_max; }));
   rows.push_back(PlainRow("drill", "witness", Form::kFlag,
                           "drill `script`: the last replica becomes a witness first", &Value::flag,
                           [](S s) -> bool& { return s.drill.witness; }));

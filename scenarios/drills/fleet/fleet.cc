@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -17,6 +18,7 @@
 #include "scenarios/drills/fleet/machines.h"
 #include "scenarios/drills/fleet/rest.h"
 #include "scenarios/drills/fleet/slot_book.h"
+#include "scenarios/drills/script/true_state.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -326,13 +328,21 @@ class SimulatedFleet final : public Fleet {
 
   // The loss of a shard's only copy, or of most votes, is for an operator to mend.
   bool CanBeLost(size_t node) {
-    const NodeView* const view = site_.is_present(node) ? site_.host(node).view() : nullptr;
-    if (view == nullptr || view->nodes().size() > site_.PresentNodes().size()) return false;
-    const bool others_gone = std::ranges::any_of(view->nodes(), [&](const auto& known) {
-      return known.second.health != cluster::Health::kUp;
-    });
-    const cluster::Electorate& voters = view->electorate();
-    if (others_gone || view->VotesOf(view->self()) + voters.quorum() > voters.size) return false;
+    // A node that is cut off or paused has a stale view, so the true state decides, and then the views of all nodes.
+    std::vector<size_t> present = site_.PresentNodes();
+    std::erase_if(present, [this](size_t other) { return site_.is_proxy(other); });
+    if (ConnectedNodes(site_) != present || std::ranges::count(present, node) == 0) return false;
+    const NodeView* const view = site_.host(node).view();
+    for (const size_t other : present) {
+      const NodeView& seen = *site_.host(other).view();
+      const bool all_up = std::ranges::all_of(seen.nodes(), [](const auto& known) {
+        return known.second.health == cluster::Health::kUp;
+      });
+      if (!all_up || seen.nodes().size() > site_.PresentNodes().size()) return false;
+      const cluster::Electorate& voters = seen.electorate();
+      const uint32_t votes = seen.VotesOf(std::set{view->self().id});
+      if (votes > 0 && votes + voters.quorum() > voters.size) return false;
+    }
     if (!view->self().owns_slots()) return true;
     return Caller(site_, kFleetStatusTimeout)
                .Ask(node, "INFO replication")

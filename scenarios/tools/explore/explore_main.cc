@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <csignal>
 #include <cstdio>
 #include <deque>
 #include <filesystem>
@@ -31,6 +32,9 @@
 
 namespace norn::scenarios {
 namespace {
+
+constexpr rlim_t kCpuLimitS = 300;
+constexpr std::string_view kCpuLimitCheck = "cpu_limit";
 
 class Explorer {
  public:
@@ -231,6 +235,9 @@ class Explorer {
       worker.outcome = StoryOutcome::Decode(worker.text);
       if (end.signal == 0 && end.code == 0) continue;
       worker.outcome = {.check = "crash", .message = "its process ended by " + end.Text()};
+      if (end.signal != SIGXCPU) continue;
+      worker.outcome = {.check = std::string(kCpuLimitCheck),
+                        .message = fmt::format("it was ended after {} s of CPU time", kCpuLimitS)};
     }
   }
 
@@ -256,7 +263,9 @@ class Explorer {
     fmt::print("seed={} result=FAIL check={} after={:.0f}s file={}\n  {}\n", story.seed,
                outcome.Kind(), Elapsed(), path, outcome.message);
     std::fflush(stdout);
-    if (++failed_[outcome.Kind()] <= kMinimisedMax && command_.minimise_runs > 0) {
+    // Each run that still failed in one of these ways would take a minute or more.
+    const bool is_slow = outcome.check == kCpuLimitCheck || outcome.check == "work";
+    if (++failed_[outcome.Kind()] <= kMinimisedMax && command_.minimise_runs > 0 && !is_slow) {
       RunMinimise({.program = command_.program,
                    .file = path,
                    .plant = command_.plant,
@@ -291,8 +300,8 @@ class Explorer {
 };
 
 StoryOutcome PlayOneStory(const Scenario& story) {
-  // A story takes about a second: one that spins ends as a crash.
-  constexpr rlimit kCpuSeconds{.rlim_cur = 60, .rlim_max = 60};
+  // drill.events_max bounds the work. This ends an endless loop within one event, by SIGXCPU.
+  constexpr rlimit kCpuSeconds{.rlim_cur = kCpuLimitS, .rlim_max = kCpuLimitS + 10};
   ::setrlimit(RLIMIT_CPU, &kCpuSeconds);
   const RunOptions options{.seed = static_cast<uint64_t>(story.seed)};
   return StoryOutcome::Of(RunScenario(story, ServersOfAllReleases(), options));

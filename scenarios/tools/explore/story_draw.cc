@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/number.h"
+#include "scenarios/drills/script/fault_costs.h"
 #include "scenarios/drills/script/orders.h"
 #include "scenarios/drills/script/stage.h"
 #include "scenarios/nodes/layout.h"
@@ -31,7 +33,7 @@ constexpr auto kActWeights = std::to_array<ActWeight>({
     {Act::kSplit, 4},     {Act::kRekey, 12}, {Act::kSwitch, 30},
 });
 static_assert(kActWeights.size() == static_cast<size_t>(Act::kFault),
-              "all but those of the sweep and of a fleet");
+              "all but `fault`, and those of the sweep and of a fleet");
 
 constexpr std::array kLinkActs = {Act::kIsolate, Act::kCut, Act::kBlock, Act::kLag, Act::kSplit};
 
@@ -85,6 +87,9 @@ constexpr auto kFleetOrders = std::to_array<std::string_view>({
     "CLUSTER ELASTIC SHARDS 1..1|1..3|2..3|3..3",
 });
 
+// Longer than costs.md lets a cluster wait that is able to serve, with the longest node timeout that is drawn.
+constexpr Duration kOutlastsRecovery = Duration::Seconds(22);
+
 constexpr std::string_view kShutdownForm = "|SAVE|NOSAVE |NOW |||FORCE |||SAFE|FAILOVER";
 
 constexpr auto kTlsOptions = std::to_array<std::pair<const char*, const char*>>({
@@ -111,6 +116,7 @@ class StoryDrawer {
     story_.checks = {"connection",   "replies_true", "copies_equal",
                      "options_hold", "inner_rules",  "short_turns"};
     story_.drill.kind = "script";
+    story_.drill.events_max = kExploredEventsMax;
     for (const config::Row& row : config::OptionTable()) {
       if (!drills::ValuesOf(row).empty()) options_.push_back(&row);
     }
@@ -209,6 +215,7 @@ class StoryDrawer {
     story_.clients.count = One(prng_.Between(2, 4));
     story_.duration_ns = Duration::Millis(prng_.Between(7000, 11'000)).ns;
     const bool bytes = prng_.OneIn(2);
+    if (bytes) ScaleKnobsToFill();
     const auto change = [&](Duration at, int64_t tenths_of_shard) {
       story_.drill.steps.push_back(
           StepText({.at = at,
@@ -221,6 +228,18 @@ class StoryDrawer {
     if (prng_.OneIn(3)) return;
     // Executor time is measured for three seconds before it counts.
     change(Duration::Millis(prng_.Between(3000, 6000) + (bytes ? 0 : 3000)), prng_.Between(0, 3));
+  }
+
+  // `fill` writes megabytes where other stories have kilobytes. Pieces of a few bytes would then take millions of events.
+  void ScaleKnobsToFill() {
+    constexpr uint64_t kScale = 64;
+    constexpr uint64_t kBytesMin = 1024;
+    for (std::string& line : story_.drill.knobs) {
+      const size_t blank = line.find(' ');
+      if (!line.substr(0, blank).ends_with("-bytes")) continue;
+      const uint64_t bytes = ParseUint64(line.substr(blank + 1)).value();
+      line = fmt::format("{} {}", line.substr(0, blank), std::max(bytes * kScale, kBytesMin));
+    }
   }
 
   void DrawOptions() {
@@ -416,6 +435,38 @@ class StoryDrawer {
     return fellows;
   }
 
+  // Shortly before or after another step.
+  Duration DrawTimeNear(const std::vector<ScriptStep>& steps) {
+    const Duration at = Pick(steps).at;
+    const Duration apart = Span(Duration::Micros(5), Duration::Millis(300));
+    return prng_.OneIn(3) && apart < at ? at - apart : at + apart;
+  }
+
+  // Of the kinds that no verb has, or has in that form, and that need no operator.
+  void DrawInjectedFaults(std::vector<ScriptStep>& steps) {
+    std::vector<FaultKind> kinds;
+    for (const drills::FaultCost& row : drills::kFaultCosts) {
+      const bool needs_operator = (row.costs & (drills::cost::kRuin | drills::cost::kMending)) != 0;
+      if (!needs_operator && row.scope != drills::FaultScope::kCommand) kinds.push_back(row.kind);
+    }
+    for (int64_t count = prng_.Between(1, 3); count > 0; --count) {
+      ScriptStep step = DrawStep({.act = Act::kFault}, DrawTimeNear(steps));
+      step.fault = Pick(kinds);
+      steps.push_back(std::move(step));
+    }
+  }
+
+  // The cluster must recover while this fault lasts. One that never ends is the cheaper, because the run need not wait for it.
+  void DrawLongFault(std::vector<ScriptStep>& steps) {
+    const bool endless = !fleet_ && !prng_.OneIn(5);
+    const Act act = endless ? Pick(std::array{Act::kKill, Act::kKill, Act::kPower, Act::kTerm})
+                            : Pick(std::array{Act::kKill, Act::kPause, Act::kIsolate, Act::kSplit});
+    ScriptStep step = DrawStep({.act = act}, DrawTimeNear(steps));
+    if (!step.at_marks && !prng_.OneIn(3)) step.node = prng_.Below(layout_.shards);
+    step.lasts = endless ? kForever : kOutlastsRecovery;
+    steps.push_back(std::move(step));
+  }
+
   void DrawSteps() {
     std::vector<Kind> kinds(static_cast<size_t>(prng_.Between(2, 5)));
     for (Kind& kind : kinds) kind = DrawKind();
@@ -432,6 +483,11 @@ class StoryDrawer {
         }
         at = at + Span(Duration::Micros(5), Duration::Seconds(1));
       }
+    }
+    if (own_engine_ && !planned_) {
+      if (prng_.OneIn(3)) DrawInjectedFaults(steps);
+      const bool may_fail_over = layout_.replicas > 0 && layout_.nodes() >= 3;
+      if (may_fail_over && prng_.OneIn(fleet_ ? 8 : 2)) DrawLongFault(steps);
     }
     std::ranges::stable_sort(steps, {}, &ScriptStep::at);
     for (const ScriptStep& step : steps) story_.drill.steps.push_back(StepText(step));

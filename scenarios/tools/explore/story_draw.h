@@ -13,6 +13,9 @@ namespace norn::scenarios {
 // The last row of ci/releases.txt.
 inline constexpr std::string_view kLastRelease = "0.4.0";
 
+// The events that a drawn story or a run of the sweep may take: about five times as many as the longest ones do.
+inline constexpr int64_t kExploredEventsMax = 20'000'000;
+
 // `release`: the value of the nodes' option of that name; "": as the seed draws it.
 Scenario DrawStory(uint64_t seed, std::string_view release = "");
 // Whether the seed draws a cluster in which each start takes this release or the last one.

@@ -22,11 +22,30 @@ TEST(DrawStory, WritesOrdinaryScenariosWithEveryKindOfStep) {
     for (const std::string& line : read->drill.steps) acts.insert(ParseStep(line)->act);
     shards.insert(read->cluster.shards.low);
   }
-  acts.insert(
-      {Act::kFault, Act::kProvide, Act::kAwait, Act::kHold});  // only for stories that are written
-  acts.insert({Act::kRemove, Act::kJoin, Act::kUser});         // for the sweep
+  acts.insert({Act::kProvide, Act::kAwait, Act::kHold});  // only for stories that are written
+  acts.insert({Act::kRemove, Act::kJoin, Act::kUser});    // for the sweep
   EXPECT_EQ(acts.size(), kActRows.size());
   EXPECT_EQ(shards, (std::set<int64_t>{0, 1, 2, 3, 4}));
+}
+
+TEST(DrawStory, DrawsFaultsThatOutlastTheRecoveryAndFaultsThatNeverEnd) {
+  std::set<Duration> lengths;
+  for (uint64_t seed = 1; seed <= 100; ++seed) {
+    for (const std::string& line : DrawStory(seed).drill.steps)
+      lengths.insert(ParseStep(line)->lasts);
+  }
+  EXPECT_EQ(lengths.erase(kForever), 1U);
+  EXPECT_GT(*lengths.rbegin(), Duration::Seconds(20));
+}
+
+TEST(DrawStory, CutsMegabytesIntoPiecesOfAKilobyteAtLeast) {
+  for (const uint64_t seed : {900'151U, 7'000'311U}) {
+    const KnobSettings knobs = ParseKnobs(DrawStory(seed).drill.knobs).value();
+    for (size_t row = 0; row < kKnobs.size(); ++row) {
+      if (knobs[row] == 0 || !kKnobs[row].id.ends_with("-bytes")) continue;
+      EXPECT_GE(knobs[row], 1024U) << kKnobs[row].id;
+    }
+  }
 }
 
 TEST(DrawStory, DrawsEveryWatcherAndNothingNewForEarlierReleases) {

@@ -8,6 +8,7 @@
 #include "engine/base/prng.h"
 #include "scenarios/nodes/server.h"
 #include "scenarios/spec/steps.h"
+#include "scenarios/tools/explore/story_draw.h"
 #include "sim/seed.h"
 
 namespace norn::scenarios {
@@ -155,6 +156,7 @@ Scenario SweepRun::ToScenario(std::string_view release) const {
   scenario.network.latency_ns = {Duration::Millis(1).ns, Duration::Millis(1).ns};
   scenario.clients.count = {2, 2};  // a writer and a reader
   scenario.drill.kind = "script";
+  scenario.drill.events_max = kExploredEventsMax;
   AddSweepOption(scenario, "repl-diskless-sync-delay", "0");
   if (!release.empty()) AddSweepOption(scenario, std::string(kReleaseOption), std::string(release));
   ApplyVariant(*variant, operation->setup == kEndpoints, scenario);
