@@ -12,6 +12,8 @@
 #include "engine/fiber/spawn.h"
 #include "engine/node/node.h"
 #include "net/module/simulated_options.h"
+#include "scenarios/spec/steps.h"
+#include "scenarios/trace/message_tap.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -31,7 +33,17 @@ Site::Site(SiteSettings settings, const Scenario& scenario, sim::World& world, e
       checks_(checks),
       errors_(At(checks, CheckId::kErrorsJustified)),
       prng_(world.PrngOf("drill")),
-      present_(settings_.hosts.size() - static_cast<size_t>(scenario.fleet.neighbours), true) {}
+      present_(settings_.hosts.size() - static_cast<size_t>(scenario.fleet.neighbours), true) {
+  const bool counts_steps = std::ranges::any_of(scenario.drill.steps, [](const std::string& line) {
+    const absl::StatusOr<ScriptStep> step = ParseStep(line);
+    return step.ok() && step->at_protocol_step;
+  });
+  if (!counts_steps) return;
+  messages_ = std::make_unique<MessageTap>(nodes());
+  world_.fabric().AddTap(*messages_);
+}
+
+Site::~Site() = default;
 
 std::vector<size_t> Site::PresentNodes() const {
   std::vector<size_t> present;
@@ -203,6 +215,14 @@ sim::LinkOptions Site::ChangeLink(size_t from, size_t to,
 
 void Site::SetDiskFull(size_t node, bool full) {
   Outside([&] { host(node).disk().SetCapacity(full ? 0 : sim::SimDisk::kUnlimited); });
+}
+
+void Site::SetMayFail(size_t node, bool may_fail) {
+  if (may_fail) {
+    may_fail_.insert(node);
+  } else {
+    may_fail_.erase(node);
+  }
 }
 
 // ---- verdicts ----

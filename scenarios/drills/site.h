@@ -10,7 +10,9 @@
 #include <functional>
 #include <initializer_list>
 #include <map>
+#include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,6 +26,10 @@
 #include "scenarios/spec/checks.h"
 #include "scenarios/spec/scenario.h"
 #include "scenarios/spec/script_counts.h"
+
+namespace norn::scenarios {
+class MessageTap;
+}
 
 namespace norn::scenarios::drills {
 
@@ -53,6 +59,8 @@ class Site {
   // `checks` and `scenario` outlive it. Only the checks that `scenario` asks for end the drill.
   Site(SiteSettings settings, const Scenario& scenario, sim::World& world, env::Env& env,
        CheckTallies& checks);
+  // Requires: all nodes are down.
+  ~Site();
 
   const SiteSettings& settings() const { return settings_; }
   const Scenario& scenario() const { return scenario_; }
@@ -98,6 +106,8 @@ class Site {
   void Await(CheckId check, Duration within, const std::function<std::string()>& obstacle);
   // Waits for the first step of the world after which `has_come` holds. It is called between steps. False: not before `deadline`.
   bool AwaitStep(Instant deadline, const std::function<bool()>& has_come);
+  // Sees what the servers send. Requires: a step of the scenario waits for a protocol step.
+  MessageTap& messages() { return *messages_; }
   // Call between all steps.
   void Look();
 
@@ -105,6 +115,8 @@ class Site {
   // Runs `call` between two steps of the world, as its hooks require.
   void Outside(const std::function<void()>& call);
   sim::World& world() { return world_; }
+  // The machine that the drill runs on.
+  sim::Node& own_machine() { return *world_.nodes()[settings_.hosts.size()]; }
   // Kills the process; what it wrote to its disk stays.
   void Kill(size_t node);
   // Cuts the power; only what was synced stays.
@@ -127,6 +139,9 @@ class Site {
   sim::LinkOptions ChangeLink(size_t from, size_t to,
                               const std::function<void(sim::LinkOptions&)>& change);
   void SetDiskFull(size_t node, bool full);
+  // While set, it is no failure of the run if the node's process exits or does not start.
+  void SetMayFail(size_t node, bool may_fail);
+  bool may_fail(size_t node) const { return may_fail_.contains(node); }
 
   // ---- verdicts ----
   // Says whether `node` has a cause to reply errors with this code from now on.
@@ -162,9 +177,11 @@ class Site {
   ErrorJudge errors_;
   Prng prng_;
   std::vector<bool> present_;
+  std::set<size_t> may_fail_;
   uint64_t commands_ = 0;  // answered
   ScriptCounts script_counts_;
   std::vector<StepWaiter*> step_waiters_;
+  std::unique_ptr<MessageTap> messages_;
   bool stopped_ = false;
 };
 

@@ -12,7 +12,6 @@
 namespace norn::scenarios {
 namespace {
 
-constexpr uint64_t kStepNumberMax = 999;
 constexpr Duration kStepAtMax = Duration::Seconds(600);
 constexpr Duration kStepLastsMax = Duration::Seconds(60);
 
@@ -23,12 +22,37 @@ bool ReadStepNumber(const std::string& word, size_t* number) {
 }
 
 bool ReadStepTime(const std::string& word, ScriptStep* step) {
-  const size_t plus = word.find_first_of("+@");
+  const size_t plus = word.find_first_of("+@#");
   if (plus != std::string::npos && !ReadStepNumber(word.substr(plus + 1), &step->moments)) {
     return false;
   }
   step->at_marks = step->moments > 0 && word[plus] == '@';
+  step->at_protocol_step = step->moments > 0 && word[plus] == '#';
   return ParseDuration(word.substr(0, plus), &step->at.ns);
+}
+
+bool ReadStepLength(const std::string& word, ScriptStep* step) {
+  if (word != "forever")
+    return ParseDuration(word, &step->lasts.ns) && step->lasts <= kStepLastsMax;
+  step->lasts = kForever;
+  return MayLastForever(step->act);
+}
+
+// Removes the word after the verb.
+bool TakeFaultKind(std::vector<std::string>* words, FaultKind* kind) {
+  if (words->size() < 3) return false;
+  const auto* const row = std::ranges::find(kFaultRows, (*words)[2], &FaultRow::name);
+  if (row == kFaultRows.end()) return false;
+  *kind = row->kind;
+  words->erase(words->begin() + 2);
+  return true;
+}
+
+std::string FaultKindNames() {
+  std::string names;
+  for (const FaultRow& row : kFaultRows)
+    names += (names.empty() ? "" : ", ") + std::string(row.name);
+  return names;
 }
 
 // Returns what the word of a step of a fleet should be, or "".
@@ -67,7 +91,7 @@ std::string StepForms() {
 }
 
 absl::StatusOr<ScriptStep> ParseStep(std::string_view line) {
-  const std::vector<std::string> words = absl::StrSplit(std::string(line), ' ', absl::SkipEmpty());
+  std::vector<std::string> words = absl::StrSplit(std::string(line), ' ', absl::SkipEmpty());
   const auto wrong = [line](std::string_view expected) {
     return absl::InvalidArgumentError(fmt::format("\"{}\": expected TIME {}", line, expected));
   };
@@ -75,6 +99,9 @@ absl::StatusOr<ScriptStep> ParseStep(std::string_view line) {
       words.size() < 2 ? kActRows.end() : std::ranges::find(kActRows, words[1], &ActRow::name);
   if (row == kActRows.end()) return wrong("and one of " + StepForms());
   ScriptStep step{.act = static_cast<Act>(row - kActRows.begin())};
+  if (step.act == Act::kFault && !TakeFaultKind(&words, &step.fault)) {
+    return wrong(fmt::format("{}, where KIND is one of {}", row->form, FaultKindNames()));
+  }
   const size_t numbers_end = 2U + (row->numbered ? 1U : 0U) + (row->other ? 1U : 0U);
   const size_t fixed = numbers_end + (row->lasts ? 1U : 0U);
   if (words.size() < fixed + row->words_min || words.size() > fixed + row->words_max) {
@@ -83,18 +110,17 @@ absl::StatusOr<ScriptStep> ParseStep(std::string_view line) {
   const auto wrong_word = [&](size_t at, std::string_view what) {
     return wrong(fmt::format("{}, and {} is no {}", row->form, words[at], what));
   };
-  if (IsOfFleet(step.act) && words[0].find_first_of("+@") != std::string::npos) {
+  if (IsOfFleet(step.act) && words[0].find_first_of("+@#") != std::string::npos) {
     return wrong_word(0, "plain time such as 1500ms");
   }
   if (!ReadStepTime(words[0], &step) || step.at > kStepAtMax) {
-    return wrong_word(0, "time such as 1500ms, 2s+3 or 2s@3, up to 600s and 999 moments");
+    return wrong_word(0, "time such as 1500ms, 2s+3, 2s@3 or 2s#3, up to 600s and 999 moments");
   }
   for (size_t at = 2; at < numbers_end; ++at) {
     if (ReadStepNumber(words[at], at == 2 ? &step.node : &step.other)) continue;
     return wrong_word(at, "number from 0 to 999");
   }
-  if (row->lasts &&
-      (!ParseDuration(words[fixed - 1], &step.lasts.ns) || step.lasts > kStepLastsMax)) {
+  if (row->lasts && !ReadStepLength(words[fixed - 1], &step)) {
     return wrong_word(fixed - 1, "length such as 200ms, of at most 60s");
   }
   for (size_t at = fixed; at < words.size(); ++at) {
@@ -108,11 +134,13 @@ absl::StatusOr<ScriptStep> ParseStep(std::string_view line) {
 std::string StepText(const ScriptStep& step) {
   const ActRow& row = kActRows[static_cast<size_t>(step.act)];
   std::string text = FormatDuration(step.at.ns);
-  if (step.moments > 0) text += fmt::format("{}{}", step.at_marks ? '@' : '+', step.moments);
+  const char sign = step.at_protocol_step ? '#' : step.at_marks ? '@' : '+';
+  if (step.moments > 0) text += fmt::format("{}{}", sign, step.moments);
   text += fmt::format(" {}", row.name);
+  if (step.act == Act::kFault) text += fmt::format(" {}", NameOf(step.fault));
   if (row.numbered) text += fmt::format(" {}", step.node);
   if (row.other) text += fmt::format(" {}", step.other);
-  if (row.lasts) text += " " + FormatDuration(step.lasts.ns);
+  if (row.lasts) text += step.lasts == kForever ? " forever" : " " + FormatDuration(step.lasts.ns);
   for (const std::string& word : step.words) text += " " + word;
   return text;
 }

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "engine/base/knob.h"
 #include "engine/base/time.h"
+#include "faults/rules.h"
 
 namespace norn::scenarios {
 
@@ -40,6 +41,10 @@ enum class Act : uint8_t {
   kSplit,
   kRekey,
   kSwitch,
+  kFault,
+  kRemove,
+  kJoin,
+  kUser,
   // The rest need a fleet.
   kFill,
   kWork,
@@ -67,13 +72,15 @@ struct ActRow {
 };
 
 inline constexpr size_t kStepWordsMax = 64;
+// Of nodes and moments.
+inline constexpr size_t kStepNumberMax = 999;
 
 // By Act.
 inline constexpr auto kActRows = std::to_array<ActRow>({
-    {"kill", false, true, 0, 0, "kill NODE LASTS"},
-    {"power", false, true, 0, 0, "power NODE LASTS"},
+    {"kill", false, true, 0, 0, "kill NODE LASTS|forever"},
+    {"power", false, true, 0, 0, "power NODE LASTS|forever"},
     {"wipe", false, true, 0, 0, "wipe NODE LASTS"},
-    {"term", false, true, 0, 0, "term NODE LASTS"},
+    {"term", false, true, 0, 0, "term NODE LASTS|forever"},
     {"shutdown", false, true, 0, 4, "shutdown NODE LASTS [FLAG...]"},
     {"pause", false, true, 0, 0, "pause NODE LASTS"},
     {"isolate", false, true, 0, 0, "isolate NODE LASTS"},
@@ -93,6 +100,10 @@ inline constexpr auto kActRows = std::to_array<ActRow>({
     {"split", false, true, 0, 0, "split ZONE LASTS"},
     {"rekey", false, true, 0, 0, "rekey FIRST-NODE LASTS"},
     {"switch", false, false, 0, 0, "switch NODE"},
+    {"fault", false, true, 0, 0, "fault KIND NODE LASTS"},
+    {"remove", false, false, 0, 0, "remove NODE"},
+    {"join", false, false, 0, 0, "join NODE"},
+    {"user", false, false, 0, 0, "user NODE"},
     {"fill", false, true, 1, 1, "fill LASTS BYTES", false},
     {"work", false, true, 1, 1, "work LASTS PERCENT", false},
     {"heat", false, true, 1, 1, "heat TAG LASTS PERCENT"},
@@ -106,6 +117,12 @@ inline constexpr auto kActRows = std::to_array<ActRow>({
     {"hold", false, true, 1, 8, "hold LASTS FIELD=VALUE...", false},
 });
 
+// The length `forever`: the node is not started again.
+inline constexpr Duration kForever = Duration::Seconds(86'400);
+inline bool MayLastForever(Act act) {
+  return act == Act::kKill || act == Act::kPower || act == Act::kTerm;
+}
+
 // A node is in the zone of its number modulo this.
 inline constexpr size_t kScriptZones = 3;
 
@@ -116,11 +133,14 @@ struct ScriptStep {
   size_t moments = 0;
   // "2s@3": only the moments count in which a node passes another rare branch (engine/base/cover.h); nodes count from it.
   bool at_marks = false;
+  // "2s#3": the moments are the protocol steps of all nodes (protocol_steps.h), until `duration` ends; nodes count as with '@'.
+  bool at_protocol_step = false;
   Act act = Act::kKill;
   size_t node = 0;
   size_t other = 0;
   Duration lasts = {};
   std::vector<std::string> words = {};
+  faults::FaultKind fault = {};  // of the step `fault`
   bool operator==(const ScriptStep&) const = default;
 };
 

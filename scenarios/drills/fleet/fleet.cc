@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -17,6 +18,7 @@
 #include "scenarios/drills/fleet/machines.h"
 #include "scenarios/drills/fleet/rest.h"
 #include "scenarios/drills/fleet/slot_book.h"
+#include "scenarios/drills/script/true_state.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -77,6 +79,13 @@ class SimulatedFleet final : public Fleet {
   }
 
   void NoteAddresses() override { machines_.RenewSeeds(); }
+
+  void NoteReplicatedValues() override {
+    load_.NoteReplicated();
+    last_fault_ = stage_.deeds.size();
+  }
+
+  void ReplaceMachine(size_t node) override { machines_.Lose(node, Duration()); }
 
   void EndTrouble() override {
     site_.Await(CheckId::kOptionsHold, kFleetFormsWithin, [this] {
@@ -319,13 +328,21 @@ class SimulatedFleet final : public Fleet {
 
   // The loss of a shard's only copy, or of most votes, is for an operator to mend.
   bool CanBeLost(size_t node) {
-    const NodeView* const view = site_.is_present(node) ? site_.host(node).view() : nullptr;
-    if (view == nullptr || view->nodes().size() > site_.PresentNodes().size()) return false;
-    const bool others_gone = std::ranges::any_of(view->nodes(), [&](const auto& known) {
-      return known.second.health != cluster::Health::kUp;
-    });
-    const cluster::Electorate& voters = view->electorate();
-    if (others_gone || view->VotesOf(view->self()) + voters.quorum() > voters.size) return false;
+    // A node that is cut off or paused has a stale view, so the true state decides, and then the views of all nodes.
+    std::vector<size_t> present = site_.PresentNodes();
+    std::erase_if(present, [this](size_t other) { return site_.is_proxy(other); });
+    if (ConnectedNodes(site_) != present || std::ranges::count(present, node) == 0) return false;
+    const NodeView* const view = site_.host(node).view();
+    for (const size_t other : present) {
+      const NodeView& seen = *site_.host(other).view();
+      const bool all_up = std::ranges::all_of(seen.nodes(), [](const auto& known) {
+        return known.second.health == cluster::Health::kUp;
+      });
+      if (!all_up || seen.nodes().size() > site_.PresentNodes().size()) return false;
+      const cluster::Electorate& voters = seen.electorate();
+      const uint32_t votes = seen.VotesOf(std::set{view->self().id});
+      if (votes > 0 && votes + voters.quorum() > voters.size) return false;
+    }
     if (!view->self().owns_slots()) return true;
     return Caller(site_, kFleetStatusTimeout)
                .Ask(node, "INFO replication")
@@ -440,7 +457,10 @@ class SimulatedFleet final : public Fleet {
     const bool excused =
         stage_.Happened(cost::kKeys | cost::kWarned) ||
         ((!stage_.promised || stage_.Happened(cost::kPromise)) && stage_.Happened(kLosing));
-    if (!evicts && !excused) site_.Judge(CheckId::kRepliesTrue, load_.Audit());
+    const bool one_fault = last_fault_ && IsOnlyFault(stage_.deeds, *last_fault_, stage_.recovery);
+    if (evicts || (excused && !one_fault)) return;
+    site_.Judge(CheckId::kRepliesTrue,
+                load_.Audit(excused ? Load::Scope::kReplicated : Load::Scope::kAll));
   }
 
   Stage& stage_;
@@ -452,6 +472,7 @@ class SimulatedFleet final : public Fleet {
   std::vector<std::pair<uint32_t, uint64_t>> seen_;  // by node: its life, and a version of its view
   Deeds stirs_;                                      // this class's steps that change something
   Instant trouble_ended_at_;
+  std::optional<size_t> last_fault_;  // the index of its deed
   // For each `await`, in the order of their ends.
   std::vector<double> awaited_s_;
   std::vector<size_t> owners_then_;

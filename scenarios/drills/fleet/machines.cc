@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "scenarios/drills/script/data_files.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -24,7 +25,7 @@ Machines::Machines(Stage& stage, Hooks hooks)
     : stage_(stage),
       site_(stage.site),
       hooks_(std::move(hooks)),
-      own_(*site_.world().nodes()[site_.settings().hosts.size()]),
+      own_(site_.own_machine()),
       secret_(site_.Option("cluster-secret", "the secret of this fleet")),
       is_asked_(site_.Option("elastic-provider", "local") == "local"),
       tells_zones_(is_asked_ && site_.prng().OneIn(2)),
@@ -211,10 +212,7 @@ void Machines::Destroy(size_t node) {
 
 void Machines::Arrive(size_t node) {
   ServerHost& host = site_.host(node);
-  const bool users = site_.settings().users;
-  host.PrepareWith([users](env::Env& env) {
-    if (users) CHECK(env.disk().Replace(kAclFile, kAclText).ok());
-  });
+  PrepareEmptyDisk(site_, node);
   stage_.Tell(fmt::format("node{} arrives as {}", node, NameOf(node)));
   stage_.was_replica[node] = false;
   site_.SetPresent(node, true);

@@ -7,7 +7,9 @@
 #include <vector>
 
 #include "scenarios/drills/drills.h"
+#include "scenarios/drills/script/availability_checker.h"
 #include "scenarios/drills/script/fleet.h"
+#include "scenarios/drills/script/membership_steps.h"
 #include "scenarios/drills/script/mender.h"
 #include "scenarios/drills/script/orders.h"
 #include "scenarios/drills/script/script_clients.h"
@@ -112,7 +114,7 @@ class ScriptDrill {
       const std::string verb(kActRows[static_cast<size_t>(step.act)].name);
       ++site_.script_counts().steps[verb];
       ++stage_.steps_begun;
-      stage_.only_planned &= IsPlanned(step);
+      if (!step.at_protocol_step) stage_.only_planned &= IsPlanned(step);
       if (!steps_.Perform(step)) ++site_.script_counts().idle_steps[verb];
     });
     if (!stage_.Happened(cost::kRuin)) {
@@ -159,8 +161,16 @@ class ScriptDrill {
   void WatchOutages() {
     // An order that is refused costs nothing, but is known for that only with its reply.
     std::vector<Instant> explained_at(kScriptTags, site_.Now());
+    AvailabilityChecker availability(stage_);
     for (; !stage_.ended; site_.Sleep(kWatchPause)) {
+      availability.Look();
       for (size_t tag = 0; tag < kScriptTags; ++tag) {
+        if (std::max(availability.due(), stage_.served_at[tag]) <
+            site_.Now() - kUnexplainedOutageMax) {
+          const std::string able = availability.Describe();
+          site_.Judge(CheckId::kOptionsHold,
+                      fmt::format("unavailable: {}, and {}", able, Unserved(tag)));
+        }
         const Instant until = stage_.outages.ExplainedUntil(
             [&](size_t node) { return stage_.book.MayBeMember(tag, node); });
         explained_at[tag] = std::max(explained_at[tag], std::min(until, site_.Now()));
@@ -193,20 +203,29 @@ class ScriptDrill {
     Mender mender(stage_);
     const Instant until = site_.Now() + kHealWithin;
     for (Instant since = site_.Now();; site_.Sleep(kMendPause)) {
+      steps_.RestartNeededNodes();
       const bool undone = steps_.UndoOptions();
       const auto least = std::ranges::min_element(stage_.served_at);
       const bool served = *least >= since;
       since = site_.Now();
       mender.Round();
-      if (undone && served && stage_.open_moves.empty() && ViewsDiffer().empty()) return;
+      const bool joined = ContinueMembershipChanges(stage_);
+      if (undone && joined && served && stage_.open_moves.empty() && ViewsDiffer().empty()) return;
       if (site_.Now() < until) continue;
       const auto tag = static_cast<size_t>(least - stage_.served_at.begin());
-      site_.Abort(CheckId::kOptionsHold, !served   ? "unhealed: " + Unserved(tag)
-                                         : !undone ? "option: it cannot be set back"
-                                         : !stage_.open_moves.empty()
-                                             ? "move: it cannot be finished"
-                                             : ViewsDiffer());
+      site_.Abort(CheckId::kOptionsHold,
+                  !served   ? "unhealed: " + Unserved(tag)
+                  : !undone ? "option: it cannot be set back"
+                  : !joined ? "members: a node cannot join, or cannot be forgotten"
+                  : !stage_.open_moves.empty() ? "move: it cannot be finished"
+                                               : ViewsDiffer());
     }
+  }
+
+  // The other nodes keep whatever they last heard of such a node.
+  bool StaysDown(const std::string& id) const {
+    return stage_.fleet == nullptr &&
+           std::ranges::any_of(stage_.stopped, [&](size_t node) { return stage_.ids[node] == id; });
   }
 
   std::string ViewsDiffer() {
@@ -217,14 +236,15 @@ class ScriptDrill {
     for (const size_t node : nodes) {
       std::vector<std::string> view;
       for (const ListedNode& listed : ListNodes(caller, node)) {
+        if (listed.slots.empty() && StaysDown(listed.id)) continue;
         view.push_back(fmt::format("{} of {:.8}: {}", listed.id.substr(0, 8), listed.follows,
                                    fmt::join(listed.slots, " ")));
       }
       std::ranges::sort(view);
-      if (node == 0) first = view;
+      if (node == nodes.front()) first = view;
       if (view == first && view.size() == nodes.size()) continue;
-      return fmt::format("views: node0 has [{}], node{} has [{}]", fmt::join(first, "; "), node,
-                         fmt::join(view, "; "));
+      return fmt::format("views: node{} has [{}], node{} has [{}]", nodes.front(),
+                         fmt::join(first, "; "), node, fmt::join(view, "; "));
     }
     return "";
   }
@@ -252,6 +272,9 @@ class ScriptDrill {
       mender.Round();
       return Disagreement();
     });
+    if (!stage_.user_changes.empty()) {
+      site_.Await(CheckId::kCopiesEqual, kHealWithin, [this] { return SharedUserDiffers(stage_); });
+    }
     stage_.book.Settle();
     Seeker seeker(site_, kOrderTimeout);
     for (size_t tag = 0; tag < kScriptTags; ++tag) {

@@ -8,8 +8,11 @@
 #include "engine/base/cover.h"
 #include "engine/base/words.h"
 #include "scenarios/drills/script/fleet.h"
+#include "scenarios/drills/script/membership_steps.h"
 #include "scenarios/drills/script/orders.h"
+#include "scenarios/drills/script/protocol_steps.h"
 #include "scenarios/drills/script/slot_mover.h"
+#include "scenarios/drills/script/true_state.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -18,12 +21,12 @@ namespace {
 constexpr Duration kStopWithin = Duration::Seconds(40);
 constexpr Duration kStopLook = Duration::Millis(2);
 constexpr Duration kRestoreTakes = Duration::Millis(50);
+constexpr Duration kServiceLook = Duration::Millis(100);
+constexpr Duration kServiceAwaitedMax = Duration::Seconds(60);
 constexpr Duration kMomentsWithin = Duration::Seconds(4);
 // A slow disk or link delays each operation by this part of the step's length.
 constexpr int64_t kDiskDelayShare = 40;
 constexpr int64_t kLinkDelayShare = 10;
-
-constexpr Costs kAbsence = cost::kOutage | cost::kAway | cost::kFault;
 
 std::string StepOutcome(const Words& command, const Answer& answer) {
   const std::string reply =
@@ -35,16 +38,30 @@ bool HasFlag(const ScriptStep& step, std::string_view flag) {
   return std::ranges::any_of(step.words, [flag](const auto& word) { return WordIs(word, flag); });
 }
 
+sim::CrashOptions CrashOfStep(const ScriptStep& step) {
+  const bool power = step.act == Act::kPower;
+  return {.host_alive = !power,
+          .unsynced = power ? sim::UnsyncedFate::kNone : sim::UnsyncedFate::kAll};
+}
+
 }  // namespace
 
 bool ScriptSteps::Perform(ScriptStep step) {
   if (IsOfFleet(step.act)) return stage_.fleet->Perform(step);
   step.node %= site_.nodes();
-  if (!site_.is_present(step.node) && step.act != Act::kSplit) step.node = site_.DrawNode();
+  const bool may_be_absent = step.act == Act::kSplit || step.act == Act::kJoin;
+  if (!site_.is_present(step.node) && !may_be_absent && !step.at_protocol_step) {
+    step.node = site_.DrawNode();
+  }
   const std::optional<size_t> hit = AwaitMoments(step);
   if (!hit) return stage_.Idle("left out, as its moment did not come: " + StepText(step));
   stage_.Tell(fmt::format("at node{}: {}", *hit, StepText(step)));
   step.node = *hit;
+  if (step.at_protocol_step) stage_.only_planned &= IsPlanned(step);
+  return Dispatch(step);
+}
+
+bool ScriptSteps::Dispatch(const ScriptStep& step) {
   std::vector<size_t> all;
   for (size_t i = 0; i < site_.nodes(); ++i) all.push_back((step.node + i) % site_.nodes());
   std::erase_if(all, [this](size_t node) { return !site_.is_present(node); });
@@ -66,15 +83,16 @@ bool ScriptSteps::Perform(ScriptStep step) {
     case Act::kSlowDisk:
       SlowDisk(step);
       return true;
-    case Act::kLag:
-      return Lag(step);
     case Act::kPause:
       return Pause(step);
+    case Act::kFault:
+      return Inject(step);
+    case Act::kLag:
     case Act::kIsolate:
     case Act::kCut:
     case Act::kBlock:
     case Act::kSplit:
-      return Separate(step);
+      return ChangeLinks(step);
     case Act::kSend:
       return Send(step.node, step.words);
     case Act::kSet:
@@ -87,6 +105,12 @@ bool ScriptSteps::Perform(ScriptStep step) {
       return ChangeSecret(stage_, step.node, step.lasts);
     case Act::kSwitch:
       return SwitchBySentinel(stage_, step.node);
+    case Act::kRemove:
+      return RemoveNode(stage_, step.node);
+    case Act::kJoin:
+      return JoinNode(stage_, step.node);
+    case Act::kUser:
+      return ChangeSharedUser(stage_, step.node);
     case Act::kForget:
       return std::ranges::count_if(all, [&](size_t node) {
                return node != step.node && Send(node, Args("CLUSTER FORGET $id({})", step.node));
@@ -99,6 +123,10 @@ bool ScriptSteps::Perform(ScriptStep step) {
 // Returns the node that the step is for; nullopt: the moment did not come.
 std::optional<size_t> ScriptSteps::AwaitMoments(const ScriptStep& step) {
   if (step.moments == 0) return step.node;
+  if (step.at_protocol_step) {
+    const std::optional<size_t> actor = AwaitProtocolStep(stage_, step.moments);
+    return actor ? std::optional((*actor + step.node) % site_.nodes()) : std::nullopt;
+  }
   const auto changes_of = [this](size_t node) {
     const ServerHost& host = site_.host(node);
     return host.lines_logged() + (host.view() != nullptr ? host.view()->file_version() : 0);
@@ -197,27 +225,46 @@ bool ScriptSteps::EndProcess(const ScriptStep& step) {
     });
     return ended->value_or(false);
   }
-  const bool power = step.act == Act::kPower;
-  site_.Outside([&] {
-    host.Crash({.host_alive = !power,
-                .unsynced = power ? sim::UnsyncedFate::kNone : sim::UnsyncedFate::kAll});
-  });
+  site_.Outside([&] { host.Crash(CrashOfStep(step)); });
   return true;
+}
+
+// Kills a node that is still ending on SIGTERM, and waits until the step `term` has given it up. Null: it is in no such state.
+Deed* ScriptSteps::InterruptStop(const ScriptStep& step) {
+  ServerHost& host = site_.host(step.node);
+  Deed* deed = nullptr;
+  Deed* term = nullptr;
+  if (!terminating_.contains(step.node)) return nullptr;
+  site_.Outside([&] {
+    if (!host.serving() || !terminating_.contains(step.node)) return;
+    term = terminating_.at(step.node);
+    deed = &stage_.Begin(step.node, CostOfStop(step));
+    host.Crash(CrashOfStep(step));
+  });
+  if (deed == nullptr) return nullptr;
+  while (terminating_.contains(step.node)) site_.Sleep(kStopLook);
+  term->costs = cost::kHandOver;
+  return deed;
 }
 
 bool ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& while_down,
                        Costs more) {
   ServerHost& host = site_.host(step.node);
   const bool in_order = step.act == Act::kTerm || step.act == Act::kShutdown;
+  Deed* const interruption = step.at_protocol_step && !in_order ? InterruptStop(step) : nullptr;
   if ((in_order && !host.serving()) || !site_.is_present(step.node) ||
       !stage_.stopped.insert(step.node).second) {
     return stage_.Idle(fmt::format("node{} is down already", step.node));
   }
-  Deed& deed = stage_.Begin(step.node, CostOfStop(step) | more);
-  const bool ended = EndProcess(step);
+  Deed& deed =
+      interruption != nullptr ? *interruption : stage_.Begin(step.node, CostOfStop(step) | more);
+  if (step.act == Act::kTerm) terminating_[step.node] = &deed;
+  const bool ended = interruption != nullptr || EndProcess(step);
+  terminating_.erase(step.node);
   if (ended) {
     deed.costs |= CostOfStop(step);
-    site_.Sleep(step.lasts);
+    if (step.lasts != kForever) site_.Sleep(step.lasts);
+    if (step.lasts == kForever && StaysDown(deed)) return true;
     if (while_down) while_down();
     if (site_.is_present(step.node)) {
       site_.Outside([&host] { host.Start(); });
@@ -231,6 +278,60 @@ bool ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& whil
   if (!undoes_roles) deed.ended = site_.Now();
   stage_.stopped.erase(step.node);
   return ended;
+}
+
+// Waits until all tags take writes without the node. False: the cluster cannot do without it, so an operator starts it again.
+bool ScriptSteps::StaysDown(Deed& deed) {
+  // By then the others have noticed the failure.
+  const Instant noticed = site_.Now() + site_.settings().node_timeout * 2;
+  const auto is_served = [&] { return std::ranges::min(stage_.served_at) >= noticed; };
+  while (!is_served() && site_.Now() < noticed + kServiceAwaitedMax &&
+         (site_.Now() < noticed + kServiceLook * 3 || stage_.WasAbleRecently())) {
+    site_.Sleep(kServiceLook);
+  }
+  // A provider destroys the disk, and no later step can bring it back.
+  const bool replaceable = stage_.stopped.size() == 1 && stage_.able_at >= noticed;
+  if (!is_served() || (stage_.fleet != nullptr && !replaceable)) {
+    stage_.Tell(fmt::format("node{} starts again, because the cluster needs it", deed.node));
+    return false;
+  }
+  deed.costs |= cost::kCopy;
+  if (stage_.fleet == nullptr) {
+    site_.SetPresent(deed.node, false);
+    endless_.push_back(&deed);
+    return true;
+  }
+  stage_.fleet->ReplaceMachine(deed.node);
+  stage_.stopped.erase(deed.node);
+  deed.ended = site_.Now();
+  return true;
+}
+
+// The replicas of a primary without slots elect no successor.
+bool ScriptSteps::LeavesOrphans(size_t node) const {
+  return std::ranges::any_of(site_.PresentNodes(), [&](size_t other) {
+    const NodeView* const view = RunningView(site_, other);
+    if (view == nullptr || view->self().primary.str() != stage_.ids[node]) return false;
+    return std::ranges::none_of(view->nodes(), [view](const auto& known) {
+      return known.second.shard == view->self().shard && known.second.owns_slots();
+    });
+  });
+}
+
+void ScriptSteps::RestartNeededNodes() {
+  // The manual's recipes that Mender follows begin with "start the lost nodes if you can".
+  const bool needs_all = stage_.Happened(cost::kMending) || !stage_.WasAbleRecently();
+  for (Deed* const deed : std::exchange(endless_, {})) {
+    if (!needs_all && !LeavesOrphans(deed->node)) {
+      endless_.push_back(deed);
+      continue;
+    }
+    stage_.Tell(fmt::format("node{} starts again, because the cluster needs it", deed->node));
+    site_.SetPresent(deed->node, true);
+    site_.Outside([&] { site_.host(deed->node).Start(); });
+    stage_.stopped.erase(deed->node);
+    if (site_.is_cluster() || (deed->costs & cost::kMending) == 0) deed->ended = site_.Now();
+  }
 }
 
 bool ScriptSteps::Replace(const ScriptStep& step, const DataFiles& files) {
@@ -288,7 +389,7 @@ bool ScriptSteps::Readdress(const ScriptStep& step) {
 
 bool ScriptSteps::Pause(const ScriptStep& step) {
   sim::Node* const node = site_.host(step.node).node();
-  Deed& deed = stage_.Begin(step.node, kAbsence);
+  Deed& deed = stage_.Begin(step.node, cost::kAbsence);
   bool ran = false;
   site_.Outside([&] {
     ran = node->state() == sim::NodeState::kRunning;
@@ -304,22 +405,36 @@ bool ScriptSteps::Pause(const ScriptStep& step) {
 
 void ScriptSteps::SlowDisk(const ScriptStep& step) {
   sim::SimDisk& disk = site_.host(step.node).disk();
-  Deed& deed = stage_.Begin(step.node, cost::kOutage | cost::kAway | cost::kSlow);
+  Deed& deed = stage_.Begin(step.node, cost::kLate);
   site_.Outside([&] { disk.SlowDown(step.lasts / kDiskDelayShare); });
   site_.Sleep(step.lasts);
   site_.Outside([&] { disk.SlowDown({}); });
   deed.ended = site_.Now();
 }
 
+bool ScriptSteps::Inject(const ScriptStep& step) {
+  const auto overlaps = [&step](const InjectedFault& fault) { return fault.Overlaps(step); };
+  if (std::ranges::any_of(injected_, overlaps))
+    return stage_.Idle("the node has that fault already");
+  return injected_.emplace_back(stage_, *this, step).Play();
+}
+
 // ---- links ----
+
+bool ScriptSteps::ChangeLinks(const ScriptStep& step) {
+  if (stage_.injects_link_fault) return stage_.Idle("a step `fault` changes links");
+  ++stage_.link_steps;
+  const bool changed = step.act == Act::kLag ? Lag(step) : Separate(step);
+  --stage_.link_steps;
+  return changed;
+}
 
 bool ScriptSteps::Lag(const ScriptStep& step) {
   const size_t other = step.other % site_.nodes();
   if (other == step.node) return stage_.Idle("a node has no link to itself");
   const Duration delay = step.lasts / kLinkDelayShare;
-  constexpr Costs kLate = cost::kOutage | cost::kAway | cost::kSlow;
-  Deed& sender = stage_.Begin(step.node, kLate);
-  Deed& receiver = stage_.Begin(other, kLate);
+  Deed& sender = stage_.Begin(step.node, cost::kLate);
+  Deed& receiver = stage_.Begin(other, cost::kLate);
   site_.ChangeLink(step.node, other, [&](auto& link) { link.latency = link.latency + delay; });
   site_.Sleep(step.lasts);
   site_.ChangeLink(step.node, other, [&](auto& link) { link.latency = link.latency - delay; });
@@ -346,7 +461,7 @@ bool ScriptSteps::Separate(const ScriptStep& step) {
   }
   std::vector<Deed*> deeds;
   deeds.reserve(hit.size());
-  for (const size_t node : hit) deeds.push_back(&stage_.Begin(node, kAbsence));
+  for (const size_t node : hit) deeds.push_back(&stage_.Begin(node, cost::kAbsence));
   for (const auto& link : links) {
     if (blocked_[link]++ == 0) site_.Block(link.first, link.second, true);
   }

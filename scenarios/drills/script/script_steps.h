@@ -3,6 +3,7 @@
 // down, does nothing.
 
 #include <cstddef>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -11,6 +12,7 @@
 #include <vector>
 
 #include "scenarios/drills/script/data_files.h"
+#include "scenarios/drills/script/injected_fault.h"
 #include "scenarios/drills/script/stage.h"
 #include "scenarios/spec/steps.h"
 
@@ -20,6 +22,10 @@ namespace norn::scenarios::drills {
 bool ChangeSecret(Stage& stage, size_t first, Duration pause);
 // SENTINEL FAILOVER at that node.
 bool SwitchBySentinel(Stage& stage, size_t node);
+// Gives a shared user one more key pattern, at that node's endpoint.
+bool ChangeSharedUser(Stage& stage, size_t node);
+// Returns how the nodes differ in that user, or which acknowledged change they lack; "": all is well.
+std::string SharedUserDiffers(Stage& stage);
 
 class ScriptSteps {
  public:
@@ -29,21 +35,30 @@ class ScriptSteps {
   bool Perform(ScriptStep step);
   // Undoes the options that a node was not there to have undone. Returns true if none is left.
   bool UndoOptions();
+  // Starts the nodes that were stopped `forever`, if the cluster cannot recover without them.
+  void RestartNeededNodes();
+  // Of a step that ends the node's process, if it began now.
+  Costs CostOfStop(const ScriptStep& step) const;
 
  private:
   using NodeOption = std::pair<size_t, std::string>;
 
   std::optional<size_t> AwaitMoments(const ScriptStep& step);
+  bool Dispatch(const ScriptStep& step);
+  Deed* InterruptStop(const ScriptStep& step);
   bool Stop(const ScriptStep& step, const std::function<void()>& while_down = nullptr,
             Costs more = cost::kNothing);
+  bool StaysDown(Deed& deed);
+  bool LeavesOrphans(size_t node) const;
   bool Replace(const ScriptStep& step, const DataFiles& files);
   bool Restore(ScriptStep step);
   bool Readdress(const ScriptStep& step);
   bool EndProcess(const ScriptStep& step);
   bool Shutdown(const ScriptStep& step);
-  Costs CostOfStop(const ScriptStep& step) const;
   bool Pause(const ScriptStep& step);
   void SlowDisk(const ScriptStep& step);
+  bool Inject(const ScriptStep& step);
+  bool ChangeLinks(const ScriptStep& step);
   bool Lag(const ScriptStep& step);
   bool Separate(const ScriptStep& step);
   bool Send(size_t node, const Words& command);
@@ -60,6 +75,9 @@ class ScriptSteps {
   size_t address_changes_ = 0;
   std::map<std::pair<size_t, size_t>, int> blocked_;  // by how many steps
   std::map<NodeOption, Changed> changed_;
+  std::deque<InjectedFault> injected_;
+  std::map<size_t, Deed*> terminating_;  // by node: it has got SIGTERM, and has not ended
+  std::vector<Deed*> endless_;           // of the nodes that stay down
 };
 
 }  // namespace norn::scenarios::drills

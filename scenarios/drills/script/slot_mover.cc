@@ -5,12 +5,37 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/number.h"
 #include "engine/base/words.h"
+#include "scenarios/drills/script/true_state.h"
 
 namespace norn::scenarios::drills {
 namespace {
 
 constexpr int kBatchesMax = 200;
+
+// Returns `node`; if that stays down, a running member of its shard.
+size_t MemberInPlaceOf(const Stage& stage, size_t node) {
+  if (stage.site.is_present(node)) return node;
+  for (const size_t other : stage.site.PresentNodes()) {
+    const NodeView* const view = RunningView(stage.site, other);
+    if (view == nullptr) continue;
+    for (const auto& [id, known] : view->nodes()) {
+      if (id.str() == stage.ids[node] && known.shard == view->self().shard) return other;
+    }
+  }
+  return node;
+}
+
+// Of CLUSTER MIGRATESLOTS SLOTSRANGE FIRST LAST ... NODE ID.
+bool NamesSlot(const Words& words, uint16_t slot) {
+  for (size_t i = 3; i + 1 < words.size(); i += 2) {
+    const std::optional<uint64_t> first = ParseUint64(words[i]);
+    const std::optional<uint64_t> last = ParseUint64(words[i + 1]);
+    if (first && last && *first <= slot && slot <= *last) return true;
+  }
+  return false;
+}
 
 class SlotMover {
  public:
@@ -23,11 +48,15 @@ class SlotMover {
     }
   }
 
-  // The primary of that node's shard, if it has slots.
+  // The primary of that node's shard, if it has slots or has given them all away.
   std::optional<size_t> PrimaryOf(size_t node) const {
     const std::string& id = selves_[node].primary ? selves_[node].id : selves_[node].follows;
+    // Otherwise a primary without slots may be a witness, a proxy, a spare node, or outside the cluster.
+    const bool of_shard = stage_.fleet == nullptr && stage_.witness != node &&
+                          !stage_.site.is_proxy(node) && !stage_.joining.contains(node) &&
+                          !stage_.Happened(cost::kMending | cost::kRuin);
     return Find([&](const ListedNode& self) {
-      return self.primary && self.id == id && !self.slots.empty();
+      return self.primary && self.id == id && (of_shard || !self.slots.empty());
     });
   }
 
@@ -105,7 +134,7 @@ bool BeginMove(Stage& stage, size_t tag, size_t to, Duration pause) {
   const SlotMover mover(stage, tag);
   const std::optional<size_t> target = mover.PrimaryOf(to);
   if (!target || !mover.Owner() || mover.Owner() == target) {
-    return stage.Idle("no slot moves: that takes one owner, and another primary with slots");
+    return stage.Idle("no slot moves: that takes one owner, and the primary of another shard");
   }
   if (!stage.open_moves.try_emplace(tag, *target).second) return stage.Idle("it moves already");
   ContinueMove(stage, tag, pause);
@@ -116,7 +145,8 @@ void ContinueMove(Stage& stage, size_t tag, Duration pause) {
   SlotMover mover(stage, tag);
   const std::optional<size_t> from = mover.Owner();
   const std::optional<size_t> importer = mover.Importer();
-  const std::optional<size_t> to = importer ? importer : mover.PrimaryOf(stage.open_moves.at(tag));
+  const std::optional<size_t> to =
+      importer ? importer : mover.PrimaryOf(MemberInPlaceOf(stage, stage.open_moves.at(tag)));
   if (!from || !to) return;
   stage.book.NoteOpen(tag, *to, stage.site.Now());
   if (!mover.Move(*from, *to, pause)) return;
@@ -129,7 +159,7 @@ void NoteWholeMove(Stage& stage, const Words& words) {
   const auto target = std::ranges::find(stage.ids, words.back());
   if (target == stage.ids.end()) return;
   for (size_t tag = 0; tag < kScriptTags; ++tag) {
-    if (std::ranges::find(words, std::to_string(stage.SlotOf(tag))) == words.end()) continue;
+    if (!NamesSlot(words, stage.SlotOf(tag))) continue;
     stage.book.NoteMove(tag, static_cast<size_t>(target - stage.ids.begin()), stage.site.Now());
   }
 }

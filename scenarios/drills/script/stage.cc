@@ -5,6 +5,7 @@
 #include "engine/base/key_slot.h"
 #include "engine/base/number.h"
 #include "scenarios/drills/script/orders.h"
+#include "scenarios/drills/script/true_state.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -70,6 +71,7 @@ Stage::Stage(Site& on)
 Deed& Stage::Begin(size_t node, Costs costs) {
   // The others need no proxy, for anything.
   if (site.is_proxy(node) && (costs & cost::kFault) != 0) costs = cost::kAway;
+  if (site.is_cluster() && (costs & cost::kFault) != 0) NoteReplicatedWrites(*this);
   const NodeView* const view = site.host(node).view();
   const bool led = site.is_cluster() ? view == nullptr || view->self().owns_slots()
                                      : node == 0 || Happened(cost::kRoles);
@@ -103,6 +105,10 @@ Words Stage::Expand(Words words) const {
     if (name == "ip") word = site.host(*number % ids.size()).node()->ip() + rest;
     if (name == "slot") word = std::to_string(SlotOf(*number % kScriptTags)) + rest;
     if (name == "tag") word = tags[*number % kScriptTags] + rest;
+    if ((name != "first" && name != "last") || !site.is_cluster()) continue;
+    const ClusterLayout& layout = site.settings().layout;
+    const cluster::SlotRange slots = layout.SlotsOf(*number % layout.shards);
+    word = std::to_string((name == "first" ? slots.first : slots.last).value) + rest;
   }
   return words;
 }

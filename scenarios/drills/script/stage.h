@@ -40,9 +40,11 @@ struct Stage {
   bool Happened(Costs costs) const;
   // At that node, at some moment since then.
   bool HappenedAt(size_t node, Costs costs, Instant since) const;
+  // Tells whether the true state has let the cluster serve within the last two seconds.
+  bool WasAbleRecently() const { return able_at >= site.Now() - Duration::Seconds(2); }
   uint16_t SlotOf(size_t tag) const;
   std::string ListOf(size_t tag) const { return tags[tag] + "writes"; }
-  // Puts what they stand for in place of $id(N), $ip(N), $slot(T), $tag(T), and a blank in place of '~'.
+  // Puts what they stand for in place of $id(N), $ip(N), $slot(T), $tag(T), $first(S), $last(S), and a blank in place of '~'.
   Words Expand(Words words) const;
   // A command that costs nothing, ready to be sent.
   Words NextChatter();
@@ -57,12 +59,20 @@ struct Stage {
   std::vector<bool> was_replica;
   std::vector<Instant> served_at;       // by tag: when the latest acknowledged write was sent
   std::map<size_t, size_t> open_moves;  // by tag: a node of the shard that it goes to
-  std::set<size_t> stopped;  // nodes that one step or the provider is stopping or starting
+  std::set<size_t> stopped;           // nodes that one step or the provider is stopping or starting
+  std::set<std::string> removed_ids;  // by the step `remove`
+  std::set<size_t> joining;           // nodes that the step `join` has started
+  std::vector<bool> user_changes;     // of the step `user`: whether each was acknowledged
+  // A fault of the injector sets a link back to what it was before, so no other step may change links meanwhile.
+  size_t link_steps = 0;  // under way, without `fault`
+  bool injects_link_fault = false;
   Fleet* fleet = nullptr;
   std::optional<size_t> witness;
   std::string secret;  // "": there is none, or it is being changed
   size_t steps_begun = 0;
   Instant unblocked_at = Instant::Past();  // when the last CLIENT UNBLOCK was drawn
+  Instant able_at =
+      Instant::Past();       // when the cluster was last able to serve (availability_checker.h)
   bool only_planned = true;  // none of them may disturb a client of an endpoint (IsPlanned)
   Deeds deeds;
   WriteBook book;
