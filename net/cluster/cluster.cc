@@ -66,7 +66,7 @@ Cluster::Cluster(Node& node, Replication& replication, TlsEndpoint& tls)
       saver_(node.state(0), member_, [this] { PublishRoutes(); }),
       clock_(node.env().executor()) {
   replication.SetCopyListener([this](const LoadedSnapshot& copy) {
-    told_slots_.OnCopy(copy.open_slots);
+    told_slots_.OnCopy(copy.open_slots, Now());
     if (member_ != nullptr) Pump();
   });
 }
@@ -192,7 +192,7 @@ absl::Status Cluster::Start() {
   }
   follows_by_tls_ = options().tls_replication;
   replication_.SetAdmission([this] { return member_ != nullptr && Leads(); });
-  replication_.SetKinship([this](const ReplicaFacts& replica) { return IsNornMember(replica); });
+  replication_.SetKinship([this](const ReplicaFacts& replica) { return NornLevelOf(replica) > 0; });
   replication_.SetCopyPermission([this] { return member_ != nullptr && MayGiveCopy(); });
   if (options().cluster_witness) state().log.Notice("This node is a witness: it only votes.");
   if (absl::Status empty = CheckEndpointOnly(); !empty.ok()) return empty;
@@ -238,14 +238,16 @@ absl::Status Cluster::Start() {
   return absl::OkStatus();
 }
 
-bool Cluster::IsNornMember(const ReplicaFacts& replica) const {
-  if (member_ == nullptr) return false;
-  return std::ranges::any_of(member_->view().nodes(), [&](const auto& entry) {
-    const cluster::NodeEndpoint& endpoint = entry.second.endpoint;
+uint16_t Cluster::NornLevelOf(const ReplicaFacts& replica) const {
+  if (member_ == nullptr) return 0;
+  for (const auto& [id, node] : member_->view().nodes()) {
+    const cluster::NodeEndpoint& endpoint = node.endpoint;
     const bool same_port =
         endpoint.port == replica.listening_port || endpoint.tls_port == replica.listening_port;
-    return entry.second.told.norn_level > 0 && endpoint.ip == replica.ip() && same_port;
-  });
+    const bool found = endpoint.ip == replica.ip() && same_port;
+    if (found && node.told.norn_level > 0) return node.told.norn_level;
+  }
+  return 0;
 }
 
 void Cluster::SettleFile() {
@@ -513,7 +515,7 @@ bool Cluster::DoNow(const cluster::MemberAction& next) {
 
 bool Cluster::Leads() const {
   const cluster::ClusterNode& self = member_->view().self();
-  return self.owns_slots() || !member_->view().ReplicasOf(self.id).empty();
+  return member_->view().HoldsSlots(self) || !member_->view().ReplicasOf(self.id).empty();
 }
 
 void Cluster::Write(const action::Log& log) {
@@ -607,6 +609,7 @@ void Cluster::RunHere(const cluster::ClusterCall& call) {
   tokens.Collect(EveryShard(state().shard_count));
   if (sets_role) return cluster::RunClusterCommand(call);
   if (call.session.from_primary) {
+    if (told_slots_.RunOrderForSet(call.words, Now())) return call.reply.Ok();
     told_slots_.OnOrder(call.words, Now());
   } else {
     const std::optional<Duration> timeout = cluster::CheckSetSlot(call);
@@ -624,10 +627,12 @@ void Cluster::RunHere(const cluster::ClusterCall& call) {
     if (!refused) tokens.Collect(EveryShard(state().shard_count));
     --slot_orders_;
     const SlotId slot{static_cast<uint16_t>(ParseUint64(call.words[2]).value_or(0))};
-    open_at_replicas_.erase(slot);
+    // Another node's claim may close the slot here before TellOpenSlots has seen it open.
+    const bool opens = WordIs(call.words[3], "migrating") || WordIs(call.words[3], "importing");
+    open_at_replicas_.Clear(slot);
+    if (opens || refused) open_at_replicas_.Set(slot);
     if (refused) {
       // Replicas have the order, or will get it. They are told again how the slots stand.
-      open_at_replicas_.insert(slot);
       told_replicas_.clear();
       return call.reply.Error("NOREPLICAS Not enough good replicas to write.");
     }
@@ -643,26 +648,21 @@ void Cluster::RunHere(const cluster::ClusterCall& call) {
 void Cluster::TellOpenSlots() {
   if (slot_orders_ > 0) return;
   const std::set<uint64_t> before = std::exchange(told_replicas_, replication_.OnlineReplicas());
-  const std::set<SlotId> were_open = std::exchange(open_at_replicas_, {});
+  cluster::SlotSet closed = std::exchange(open_at_replicas_, {});
   if (!member_->view().self().is_primary()) return;
-  const auto tell = [this](SlotId slot, std::string_view state, std::string_view other) {
-    const std::string number = fmt::format("{}", slot.value);
-    const std::string_view words[] = {"CLUSTER", "SETSLOT", number, state, other};
-    replication_.AppendOrder(std::span(words).first(other.empty() ? 4 : 5));
-  };
-  const cluster::OwnSlots& slots = member_->slots();
-  for (const auto& [slot, to] : slots.migrating()) {
-    if (member_->view().OwnShardHas(slot)) open_at_replicas_.insert(slot);
-  }
-  for (const auto& [slot, from] : slots.importing()) open_at_replicas_.insert(slot);
+  open_at_replicas_ = told_slots_.OpenByKey();
   // Closed by another node's claim, or opened by an order that was refused here: the stream does not say so.
-  for (const SlotId slot : were_open) {
-    const bool closed = !slots.migrating().contains(slot) && !slots.importing().contains(slot);
-    if (closed) tell(slot, "STABLE", "");
-  }
-  if (std::ranges::includes(before, told_replicas_)) return;
-  for (const auto& [slot, to] : slots.migrating()) tell(slot, "MIGRATING", to.view());
-  for (const auto& [slot, from] : slots.importing()) tell(slot, "IMPORTING", from.view());
+  closed -= open_at_replicas_;
+  const bool linked = !std::ranges::includes(before, told_replicas_);
+  if (closed.empty() && !linked) return;
+  const bool as_sets = std::ranges::all_of(told_replicas_, [this](uint64_t id) {
+    return NornLevelOf(replication_.stream().replicas().Find(ClientId{id})->facts) >=
+           cluster::LevelOf(cluster::Feature::kOrdersForSets);
+  });
+  told_slots_.TellClosed(closed, as_sets);
+  if (!linked) return;
+  told_slots_.TellOpen(as_sets);
+  migrations_.RepeatGrants();
   open_slots_told_at_ = replication_.stream().offset();
 }
 

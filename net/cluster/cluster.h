@@ -124,8 +124,8 @@ class Cluster : public ClusterControl,
   absl::Status CheckEndpointOnly();
   std::string EndpointOnlyInfo();
 
-  // A replica that is a norn node of this cluster.
-  bool IsNornMember(const ReplicaFacts& replica) const;
+  // The level (features.h) of a replica that is a norn node of this cluster; else 0.
+  uint16_t NornLevelOf(const ReplicaFacts& replica) const;
   absl::StatusOr<std::optional<cluster::NodesFile>> LoadFile();
   // FailedPrecondition: another server uses the file.
   absl::Status LockFile();
@@ -211,7 +211,7 @@ class Cluster : public ClusterControl,
   uint64_t routes_version_ = 0;
   cluster::WriteFence fence_;          // as it was published
   std::set<uint64_t> told_replicas_;   // those who were there when open slots were last told
-  std::set<SlotId> open_at_replicas_;  // perhaps; no order in the stream has closed them
+  cluster::SlotSet open_at_replicas_;  // perhaps; no order in the stream has closed them
   int slot_orders_ = 0;                // SETSLOTs that replicas hear of before they are done here
   WaitQueue clock_;
   StreamOffset open_slots_told_at_ = -1;  // the end of the orders to told_replicas_

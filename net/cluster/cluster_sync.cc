@@ -69,9 +69,7 @@ bool Cluster::PromisesCommits() {
   const cluster::SyncSet& set = member_->election().known_set();
   const bool ended_by_primary = !view.self().is_primary() && set.version != 0 && !set.live();
   if (!member_->election().KeepsSet() || ended_by_primary || upstream_.is_set()) return false;
-  return std::ranges::any_of(view.MembersOf(view.self().shard),
-                             &cluster::ClusterNode::owns_slots) ||
-         Imports();
+  return view.HasSlots(view.self().shard) || Imports();
 }
 
 void Cluster::PublishCommitRule(cluster::WriteFence& fence) {

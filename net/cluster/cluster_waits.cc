@@ -27,7 +27,7 @@ constexpr Duration kDismissalLook = Duration::Millis(1);
 void Cluster::GiveWay() {
   if (!file_ || NORN_PLANTED("B50-cluster")) return;
   const cluster::NodeLine& mine = file_->Myself();
-  if (!mine.replica_of.empty() || mine.slots.empty()) return;
+  if (!mine.replica_of.empty() || (mine.slots.empty() && mine.open_slots.empty())) return;
   cluster::NornMemory memory =
       cluster::ParseNornMemory(file_->norn).value_or(cluster::NornMemory());
   // Nor does it give way by a file that no life of a norn node wrote: a cluster begins, and has no data.

@@ -56,7 +56,9 @@ void KeyMoves::OnRoutes(cluster::SlotRoutes& routes) {
   }
   routes.inherited = inherited_;
   if (!routes.is_primary) return;
-  for (const auto& [slot, number] : inherited_) Watch(slot);
+  for (const auto& [slot, number] : inherited_) {
+    if (routes.ShardServes(slot)) Watch(slot);
+  }
 }
 
 ExecutorState& KeyMoves::Here() {

@@ -57,6 +57,16 @@ SlotExports::Export& SlotExports::Begin(SlotExport machine) {
   return *job;
 }
 
+void SlotExports::BeginAsking(const SlotSet& slots, const NodeId& target, uint64_t epoch) {
+  MigrationRow row{
+      .name = NodeId::Random(ground_.node.env().entropy()).str(), .exports = true, .slots = slots};
+  row.source = ground_.view().self().id;
+  row.target = target;
+  row.message = "given up before; asking for the outcome";
+  Export& job = Begin(SlotExport::OfGivenUp(std::move(row)));
+  if (epoch != 0) job.epoch_max = epoch + cluster::kTakeEpochRoom;
+}
+
 void SlotExports::RunExport(Export& job) {
   const MigrationRow& row = job.machine.row();
   ground_.log().Notice("Slot migration {}: exporting slots {} to {}", row.name,
@@ -367,8 +377,14 @@ const ClusterNode* SlotExports::LeaderFor(const NodeId& target) {
   const cluster::Topology& view = ground_.member()->view();
   const ClusterNode* node = view.Find(target);
   if (node == nullptr) return nullptr;
-  if (const ClusterNode* leader = view.PrimaryOfShard(node->shard)) return leader;
-  return node->is_primary() ? node : view.Find(node->primary);
+  const ClusterNode* leader = view.PrimaryOfShard(node->shard);
+  if (leader == nullptr) leader = node->is_primary() ? node : view.Find(node->primary);
+  // The successor of a new shard's primary has no slots.
+  for (const ClusterNode* member : view.MembersOf(node->shard)) {
+    if (!member->is_primary()) continue;
+    if (leader == nullptr || member->history.reign > leader->history.reign) leader = member;
+  }
+  return leader;
 }
 
 // Empty: none.
@@ -398,6 +414,11 @@ void SlotExports::Ask(Export& job) {
     job.machine.row().message = "this node is no longer the primary of its shard";
     return job.machine.OnTakenBack();
   }
+  // If its shard has another member, that one is asked next (TakeUpGivenUp).
+  if (ground_.view().Find(row.target) == nullptr) {
+    job.machine.row().message = "the target was forgotten";
+    return job.machine.OnTakenBack();
+  }
   // Replaced without knowing it, this node has nothing to take back: its claim would only confuse others.
   if (!ground_.MayWrite()) {
     ground_.node.env().executor().Park(ground_.Now() + kAskEvery);
@@ -406,14 +427,22 @@ void SlotExports::Ask(Export& job) {
   const std::string answer = AskLeader(job, LeaderFor(row.target));
   if (answer == kSlotsTaken) return job.machine.OnAnswer(SlotExport::Answer::kTaken);
   if (answer == kSlotsDropped) return job.machine.OnAnswer(SlotExport::Answer::kDropped);
-  if (answer.starts_with(kSlotsMixed)) {
-    // Several migrations of an earlier life: each slot is asked for by itself.
-    one_by_one_ = true;
-    job.machine.row().message = "parts of it have gone; asking slot by slot";
-    return job.machine.OnTakenBack();
-  }
+  if (answer.starts_with(kSlotsMixed) && row.slots.count() > 1) return AskInHalves(job);
   job.client.Close();
   ground_.node.env().executor().Park(ground_.Now() + kAskEvery);
+}
+
+// The slots are those of several migrations, of which some were taken.
+void SlotExports::AskInHalves(Export& job) {
+  MigrationRow& row = job.machine.row();
+  SlotSet lower;
+  for (const SlotId slot : row.slots) {
+    if (lower.count() < row.slots.count() / 2) lower.Set(slot);
+  }
+  row.message = "parts of it have gone; asking for each half";
+  job.machine.OnTakenBack();
+  BeginAsking(lower, row.target, GrantedAt(job.epoch_max));
+  BeginAsking(row.slots - lower, row.target, GrantedAt(job.epoch_max));
 }
 
 void SlotExports::TakeBack(Export& job) {
@@ -449,7 +478,9 @@ void SlotExports::Delete(Export& job) {
     ground_.host.DropSlots(row.slots);
   }
   const ClusterNode* leader = LeaderFor(row.target);
-  const bool empty = ground_.Leads() && !ground_.member()->view().self().owns_slots();
+  // Slots that were given up to another target may yet come back.
+  const bool empty = ground_.Leads() && !ground_.view().self().owns_slots() &&
+                     ground_.member()->slots().GivenUp().empty();
   if (empty && leader != nullptr && leader->is_primary() &&
       ground_.member()->options().allow_replica_migration) {
     ground_.member().Do(cluster::input::Replicate{.primary = leader->id, .now = ground_.Now()});

@@ -89,6 +89,8 @@ class SlotExports {
 
   // Its fiber begins.
   Export& Begin(cluster::SlotExport machine);
+  // Begins to ask for the outcome of slots that were given up to `target`. `epoch`: the greatest known then; 0: not known.
+  void BeginAsking(const cluster::SlotSet& slots, const cluster::NodeId& target, uint64_t epoch);
   // An effect of this node, with its keys: words of it. Those that are on their way hear of it.
   void OnEffect(DbIndex db, Words words, std::span<const size_t> keys, bool leaves_db,
                 std::string_view raw);
@@ -96,8 +98,6 @@ class SlotExports {
   // The latest first.
   std::list<std::unique_ptr<Export>>& all() { return exports_; }
   const std::list<std::unique_ptr<Export>>& all() const { return exports_; }
-  // Of what was given up, some was taken and some was not.
-  bool one_by_one() const { return one_by_one_; }
 
  private:
   // ---- slot_export.cc ----
@@ -121,6 +121,7 @@ class SlotExports {
   void Take(Export& job);
   std::string AskLeader(Export& job, const cluster::ClusterNode* leader);
   void Ask(Export& job);
+  void AskInHalves(Export& job);
   void TakeBack(Export& job);
   void Delete(Export& job);
   void Withdraw(Export& job);
@@ -145,7 +146,6 @@ class SlotExports {
   MigrationGround& ground_;
   TlsEndpoint& tls_;
   std::list<std::unique_ptr<Export>> exports_;
-  bool one_by_one_ = false;
 };
 
 }  // namespace norn::net

@@ -45,10 +45,22 @@ bool SlotMigrations::Run(const ClusterCall& call) {
       Cancel(call);
       return true;
     case ClusterOrder::kSyncSlots:
+      if (WordIs(call.words[2], "ready")) AwaitFirstLease();
       if (!key_discards_.Run(call)) imports_.OnSync(call);
       return true;
     default:
       return false;
+  }
+}
+
+// TAKE needs a lease, which the primary of a new shard lacks for a moment after its start and after its first replica has come.
+void SlotMigrations::AwaitFirstLease() {
+  constexpr Duration kWaitMax = Duration::Seconds(2);
+  constexpr Duration kPoll = Duration::Millis(5);
+  const Instant until = ground_.Now() + kWaitMax;
+  while (ground_.Leads() && !ground_.view().self().owns_slots() && !ground_.MayWrite() &&
+         ground_.Now() < until) {
+    ground_.node.env().executor().Park(ground_.Now() + kPoll);
   }
 }
 
@@ -219,7 +231,8 @@ void SlotMigrations::RejoinShard() {
   const cluster::ClusterNode& self = view.self();
   if (!self.owns_slots()) return;
   for (const cluster::ClusterNode* other : view.MembersOf(self.shard)) {
-    const bool leads = other != &self && other->is_primary() && other->owns_slots() &&
+    const bool leads = other != &self && other->is_primary() &&
+                       (other->owns_slots() || !ground_.MayWrite()) &&
                        other->history.reign > self.history.reign;
     if (!leads || other->health != cluster::Health::kUp || other->told.norn_level == 0) continue;
     rejoin_from_ = ground_.Now() + Duration::Millis(ground_.options().cluster_node_timeout) * 2;
@@ -236,27 +249,32 @@ void SlotMigrations::RejoinShard() {
   }
 }
 
-// What was given up before this process began, or before this node led its shard.
-void SlotMigrations::TakeUpGivenUp() {
-  const auto begin = [this](const cluster::NodeId& to, uint64_t epoch, const SlotSet& slots) {
-    if (Busy(slots)) return;
-    MigrationRow row{.name = NewName(), .exports = true, .slots = slots};
-    row.source = ground_.member()->view().self().id;
-    row.target = to;
-    row.message = "given up before; asking for the outcome";
-    SlotExports::Export& job = exports_.Begin(cluster::SlotExport::OfGivenUp(std::move(row)));
-    if (epoch != 0) job.epoch_max = epoch + cluster::kTakeEpochRoom;
-  };
+SlotMigrations::Grants SlotMigrations::OpenGrants() {
+  Grants grants;
   for (const auto& [to, slots] : ground_.member()->slots().GivenUp()) {
-    std::map<uint64_t, SlotSet> by_epoch;
     for (const SlotId slot : slots) {
       const auto granted = ground_.granted_at.find(slot);
-      const uint64_t epoch = granted == ground_.granted_at.end() ? 0 : granted->second;
-      by_epoch[epoch].Set(slot);
-      if (exports_.one_by_one()) begin(to, epoch, SlotSet::OfRange({slot, slot}));
+      grants[{to, granted == ground_.granted_at.end() ? 0 : granted->second}].Set(slot);
     }
-    if (exports_.one_by_one()) continue;
-    for (const auto& [epoch, part] : by_epoch) begin(to, epoch, part);
+  }
+  return grants;
+}
+
+// What was given up before this process began, or before this node led its shard.
+void SlotMigrations::TakeUpGivenUp() {
+  for (const auto& [grant, slots] : OpenGrants()) {
+    const bool known = ground_.view().Find(grant.first) != nullptr;
+    if (known && !Busy(slots)) exports_.BeginAsking(slots, grant.first, grant.second);
+  }
+}
+
+void SlotMigrations::RepeatGrants() {
+  for (const auto& [grant, slots] : OpenGrants()) {
+    std::vector<std::string> room;
+    std::vector<std::string_view> args = SlotOrder("GRANT", slots, grant.first.view(), room);
+    const std::string epoch = fmt::format("{}", grant.second);
+    args.insert(args.begin() + 4, epoch);
+    ground_.replication.AppendOrder(args);
   }
 }
 

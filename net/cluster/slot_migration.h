@@ -4,8 +4,10 @@
 //
 // Executor 0.
 
+#include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "engine/node/journal.h"
@@ -27,6 +29,8 @@ class SlotMigrations : private JournalListener, private MigrationList {
   bool Run(const cluster::ClusterCall& call);
   // Ten times a second: targets whose source went silent, slots that were given up and that nobody asks for. Never parks.
   void Tick();
+  // Puts a GRANT for the slots that are given up into the stream, for a replica that may have missed it. Never parks.
+  void RepeatGrants();
   bool Busy(const cluster::SlotSet& slots) const override;
   SlotImports& imports() { return imports_; }
   const SlotImports& imports() const { return imports_; }
@@ -42,6 +46,9 @@ class SlotMigrations : private JournalListener, private MigrationList {
  private:
   using Words = std::span<const std::string_view>;
 
+  // Slots that were given up, by their target and the greatest epoch that was known then (0: not known).
+  using Grants = std::map<std::pair<cluster::NodeId, uint64_t>, cluster::SlotSet>;
+
   void Migrate(const cluster::ClusterCall& call);
   bool ParseRequests(const cluster::ClusterCall& call, std::vector<cluster::MigrationRow>& rows);
   std::string WhyNot(const cluster::MigrationRow& row);
@@ -54,6 +61,8 @@ class SlotMigrations : private JournalListener, private MigrationList {
   void WatchJournal() override;
   void TrimLog() override;
   std::string NewName();
+  void AwaitFirstLease();
+  Grants OpenGrants();
   void TakeUpGivenUp();
   void RejoinShard();
 

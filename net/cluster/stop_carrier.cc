@@ -13,7 +13,7 @@ constexpr int32_t kValkey9 = 9 << 16;
 
 }  // namespace
 
-bool StopCarrier::OwnsSlots() { return started() && view().self().owns_slots(); }
+bool StopCarrier::OwnsSlots() { return started() && view().HoldsSlots(view().self()); }
 
 void StopCarrier::Begin(Instant until, bool failover) {
   if (!started()) return;

@@ -4,6 +4,13 @@
 // Valkey lists its open slots in a full copy. A norn primary repeats them in the stream to each replica that links; until then the
 // replica keeps those that it has, since it may be elected at any moment, and afterwards it closes the others.
 //
+// Each order makes a replica save nodes.conf. So if all linked replicas know the form (Feature::kOrdersForSets), one order names a set:
+//
+//     CLUSTER SETSLOT first MIGRATING|IMPORTING node SLOTS range ...
+//     CLUSTER SETSLOT first STABLE SLOTS range ...
+//
+// Any other replica that reads it later ignores the words from SLOTS on, and is told slot by slot because it has linked.
+//
 // Executor 0; never parks. The caller carries out what the member asks for.
 
 #include <optional>
@@ -26,14 +33,30 @@ class ToldSlots {
   ToldSlots(cluster::RecordedMember& member, Replication& replication)
       : member_(member), replication_(replication) {}
 
+  // ---- at a primary; `as_sets`: every linked replica takes orders for sets ----
+  // The slots that move key by key, to or from this shard.
+  cluster::SlotSet OpenByKey() const;
+  // Puts orders that open them into the stream.
+  void TellOpen(bool as_sets);
+  // Likewise orders that close these, but for those that were given up in one piece.
+  void TellClosed(cluster::SlotSet slots, bool as_sets);
+
+  // ---- at a replica ----
+  // Runs the primary's CLUSTER SETSLOT if it is for a set. False: it is not, and nothing has changed.
+  bool RunOrderForSet(std::span<const std::string_view> args, Instant now);
   // A full copy has replaced the data. If the member has not begun, the next call takes it up.
-  void OnCopy(std::string_view slot_states);
+  void OnCopy(std::string_view slot_states, Instant now);
   // The primary's CLUSTER SETSLOT is about to run.
   void OnOrder(std::span<const std::string_view> args, Instant now);
   void Tick(Instant now);
 
  private:
-  void TakeUpCopy();
+  // `other` is empty for STABLE.
+  void Tell(const cluster::SlotSet& slots, std::string_view state, std::string_view other,
+            bool as_set);
+  void NoteTold(SlotId slot, std::string_view state);
+  void TakeUpCopy(Instant now);
+  void UnbindUnclaimed(const cluster::ClusterNode& primary, Instant now);
   void NoteStream(Instant now);
   // Spares slots that were given up in one piece: they end by the rules of slot_migration.h.
   void CloseAllBut(const cluster::SlotSet& kept);

@@ -195,8 +195,8 @@ planning::Report Agent::MakeReport(bool weigh) {
   report.may_lead = !options.cluster_replica_no_failover &&
                     (data.may_join_set || !member->election().known_set().live());
   report.failing_over = member->election().manual_running();
-  report.lacks_data =
-      self.owns_slots() && (member->election().holds_back() || member->election().LacksData());
+  report.lacks_data = ground_.view().HoldsKeys(self) &&
+                      (member->election().holds_back() || member->election().LacksData());
   report.setback = Setback();
   DescribeMoves(report);
   if (weigh && self.owns_slots()) scale_.Fill(report);

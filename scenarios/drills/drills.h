@@ -8,6 +8,7 @@ namespace norn::scenarios::drills {
 void LongReads(Site& site);
 void BigValues(Site& site);
 void BigSlots(Site& site);
+void FirstAndLastSlots(Site& site);
 void Propagation(Site& site);
 void Contention(Site& site);
 void Memory(Site& site);

@@ -32,6 +32,7 @@ constexpr auto kDrills = std::to_array<NamedDrill>({
     {"long_reads", drills::LongReads},
     {"big_values", drills::BigValues},
     {"big_slots", drills::BigSlots},
+    {"first_and_last_slots", drills::FirstAndLastSlots},
     {"propagation", drills::Propagation},
     {"contention", drills::Contention},
     {"memory", drills::Memory},

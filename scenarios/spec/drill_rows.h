@@ -24,6 +24,7 @@ inline constexpr auto kDrillRows = std::to_array<DrillRow>({
     {"long_reads", 0, 0, false, "replies_true"},
     {"big_values", 1, 0, false, "copies_equal"},
     {"big_slots", 0, 2, true, "replies_true copies_equal"},
+    {"first_and_last_slots", 1, 3, true, "replies_true options_hold copies_equal"},
     {"propagation", 1, 0, false, "copies_equal"},
     {"contention", 1, 0, false, "replies_true copies_equal"},
     {"memory", 1, 0, false, "options_hold copies_equal"},

@@ -31,8 +31,10 @@ absl::Status CheckRelease(const cluster::Topology& view, uint32_t from, uint32_t
     for (const auto& [id, node] : view.nodes()) {
       if (node.told.human_name != name) continue;
       if (node.owns_slots()) return absl::FailedPreconditionError(name + " still owns slots");
+      // A successor has no slots until it has taken back those that its shard was handing over.
+      const cluster::ClusterNode* const owner = view.PrimaryOfShard(node.shard);
       const cluster::ClusterNode* const primary =
-          node.is_primary() ? nullptr : view.Find(node.primary);
+          owner != nullptr ? owner : view.Find(node.primary);
       if (primary != nullptr && primary->owns_slots() && primary->health != cluster::Health::kUp) {
         return absl::FailedPreconditionError(name + " may have the only copy of its shard");
       }

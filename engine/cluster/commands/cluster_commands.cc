@@ -256,7 +256,7 @@ void Replicate(const ClusterCall& call) {
   for (const std::string_view refusal : {RefusalOfData(self), RefusalOfData(*node)}) {
     if (self.primary != node->id && !refusal.empty()) return call.reply.Error(refusal);
   }
-  if (self.is_primary() && (self.owns_slots() || call.keys.KeyCount() > 0)) {
+  if (self.is_primary() && (call.member->view().HoldsSlots(self) || call.keys.KeyCount() > 0)) {
     return call.reply.Error(
         "ERR To set a master the node must be empty and without assigned slots.");
   }

@@ -260,7 +260,7 @@ void Assign(const ClusterCall& call, SlotId slot, const NodeId& owner) {
   }
   if (owner == view.self().id && !was_mine) member.Do(input::HoldUntilSaved{.slots = slots});
   // The shard's last slot went elsewhere: so does the shard.
-  const bool empty = was_mine && !mine->owns_slots() && owner != mine->id;
+  const bool empty = was_mine && !view.HoldsSlots(*mine) && owner != mine->id;
   const bool shard_goes = empty && member->options().allow_replica_migration;
   if (shard_goes) member.Do(input::Replicate{.primary = owner, .now = call.now});
   // The source gives a slot up because the target said that it has it.

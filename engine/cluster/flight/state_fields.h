@@ -123,12 +123,12 @@ struct StateFields {
            last_claims, promised, current_epoch, forgotten_until, state, first_judged,
            last_minority, voters_stale, electorate, uses_tables, table, voters_version,
            health_stale, covered, reachable, shards, suspects, next_seat, membership_version,
-           own_slots_version, imported] = topology;
+           own_slots_version, imported, hands_over, imports_keys] = topology;
     NodeId own = self->id;
     codec(own, options, nodes, unclaimed_by_owner, last_claims, promised, current_epoch,
           forgotten_until, state, first_judged, last_minority, voters_stale, electorate,
           uses_tables, voters_version, health_stale, covered, reachable, suspects, next_seat,
-          membership_version, own_slots_version, imported);
+          membership_version, own_slots_version, imported, hands_over, imports_keys);
     if constexpr (Codec::kReads) {
       if (!nodes.contains(own)) return codec.Fail(flight::Reader::Fault::kMalformed);
       Relink(topology, own);

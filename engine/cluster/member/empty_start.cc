@@ -75,7 +75,7 @@ bool EmptyStart::Step(Instant now) {
   Election& election = *ground_.election;
   if (!election.holds_back()) return false;
   const bool lacked = election.LacksData();
-  const bool leads = ground_.self().is_primary() && ground_.self().owns_slots();
+  const bool leads = ground_.self().is_primary() && ground_.view->HoldsKeys(ground_.self());
   election.SetHoldBack(!leads          ? HoldBack::kNo
                        : has_snapshot_ ? StepFromSnapshot(now)
                                        : StepEmpty(now));

@@ -74,8 +74,8 @@ void FailoverLog::NotePause(Instant now) {
 bool FailoverLog::IsOverdue(Instant now) const {
   if (ground_.self().is_primary()) return false;
   const ClusterNode* const primary = ground_.view->Find(ground_.self().primary);
-  return primary != nullptr && primary->owns_slots() && primary->health == Health::kFailed &&
-         now - primary->failed_at >= kOverdue;
+  return primary != nullptr && ground_.view->HoldsKeys(*primary) &&
+         primary->health == Health::kFailed && now - primary->failed_at >= kOverdue;
 }
 
 void FailoverLog::Step(const SelfFacts& facts, Instant now) {

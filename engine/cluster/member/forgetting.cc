@@ -36,7 +36,8 @@ bool Forgetting::Remove(const NodeId& id, Instant now) {
     const auto* const tell = std::get_if<election_action::Tell>(&action);
     if (tell != nullptr) ground_.Note(member_action::Log::Level::kWarning, tell->line);
   }
-  open_slots_.Rename([this](SlotId slot) { return ground_.view->OwnShardHas(slot); },
+  // Also those that were given up to it: its shard still has to say whether it took them.
+  open_slots_.Rename([](SlotId) { return true; },
                      [&](const NodeId& other) { return other == id ? heir : other; });
   const auto is_with = [&](SlotId, const NodeId& other) { return other == id; };
   open_slots_.EndMigratingIf(is_with);

@@ -187,7 +187,7 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
   const std::optional<HeartbeatFacts> facts = DecodeHeartbeatFacts(beat.extensions.norn);
   // Who leads this node's shard is decided by histories (T6 of topology.h): one that was not told must not be taken for none.
   const bool untold = norn_level > 0 && !facts;
-  if (untold && ground_.self().owns_slots() && known.shard == ground_.self().shard) return;
+  if (untold && ground_.self().is_primary() && known.shard == ground_.self().shard) return;
   if (norn_level > 0 && facts) {
     claim.history = facts->history;
     claim.hears_quorum = facts->hears_quorum;

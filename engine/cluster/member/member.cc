@@ -60,7 +60,7 @@ void Member::MakeElection(ElectionRecord record, Instant now) {
   auto election =
       std::make_unique<Election>(*ground_.view, *ground_.detector, ground_.options.election,
                                  std::move(record), ground_.boot, ground_.random.Fork(), now);
-  if (ground_.election != nullptr && ground_.self().owns_slots()) {
+  if (ground_.election != nullptr && ground_.view->HoldsKeys(ground_.self())) {
     election->Succeed(*ground_.election);
   }
   ground_.election = std::move(election);
@@ -100,12 +100,14 @@ ElectionRecord Member::Boot(const NodesFile& file, Instant now) {
   }
   open_slots_.Load(mine.open_slots);
   for (const auto& [to, slots] : slots_.GivenUp()) ground_.view->Promise(slots);
+  slots_.NoteOpenMoves();
   if (mine.replica_of.empty()) reactions_.DropForeignSlots();
   ground_.own_ip = mine.ip.str();
   const bool was_primary = mine.replica_of.empty();
   ground_.lineage.Load({.reign = was_primary ? memory.record.reign : memory.data_reign,
                         .of_shard = !memory.uncopied});
-  began_as_primary_ = was_primary && !mine.slots.empty() && IsOfEarlierLife(file);
+  began_as_primary_ =
+      was_primary && ground_.view->HoldsKeys(ground_.self()) && IsOfEarlierLife(file);
   ElectionRecord record = memory.record;
   record.last_vote_epoch = file.last_vote_epoch;
   return record;
@@ -157,6 +159,7 @@ void Member::Step(const DataFacts& data, Instant now, WallTime wall) {
   ground_.wall = wall;
   failover_log_.NotePause(now);
   ground_.last_step = now;
+  slots_.NoteOpenMoves();
   if (empty_start_.Step(now)) speaker_.TellSoon();
   ground_.DescribeSelf(now);
   speaker_.NoteClaim();

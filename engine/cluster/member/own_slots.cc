@@ -19,6 +19,13 @@ void EndPromiseAtReplica(Topology& view, SlotId slot) {
   view.SetOwner(SlotSet::OfRange({slot, slot}), owner->id);
 }
 
+// A primary repeats its open slots to a replica that links, which need not save those that it has.
+bool IsRepeatedAtReplica(const Topology& view, const OpenSlots::Others& open, SlotId slot,
+                         const NodeId& other) {
+  const auto found = open.find(slot);
+  return !view.self().is_primary() && found != open.end() && found->second == other;
+}
+
 }  // namespace
 
 void OwnSlots::SetOwner(const SlotSet& slots, const NodeId& owner, Instant now) {
@@ -41,11 +48,13 @@ void OwnSlots::SetOwner(const SlotSet& slots, const NodeId& owner, Instant now) 
 
 void OwnSlots::SetMigrating(SlotId slot, const NodeId& to, AnswerWhen answer) {
   EndPromiseAtReplica(*ground_.view, slot);
+  if (IsRepeatedAtReplica(*ground_.view, migrating(), slot, to)) return;
   open_slots_.SetMigrating(slot, to);
   ChangedOpenSlot(slot, answer);
 }
 
 void OwnSlots::SetImporting(SlotId slot, const NodeId& from, AnswerWhen answer) {
+  if (IsRepeatedAtReplica(*ground_.view, importing(), slot, from)) return;
   open_slots_.SetImporting(slot, from);
   // The slot may have gone there from here a moment ago. Until the source hears a claim without it, it would take the one at the end
   // of this move for a stale one, and outbid it (T8 of topology.h).
@@ -93,6 +102,16 @@ void OwnSlots::Step(Instant now) {
   }
 }
 
+void OwnSlots::NoteOpenMoves() {
+  Topology& view = *ground_.view;
+  const auto untaken = [&view](const auto& open) {
+    const SlotId slot = open.first;
+    return view.OwnerOf(slot) == nullptr || (!view.ClaimedWith(slot) && !view.OwnShardHas(slot));
+  };
+  view.SetHandsOver(std::ranges::any_of(migrating(), untaken));
+  view.SetImportsKeys(!importing().empty());
+}
+
 // Only where it is sure that nobody else leads this shard: a claim of one that was replaced would take them from its successor.
 void OwnSlots::OnGivenTo(const NodeId& from, const GivenSlots& given, Instant now) {
   if (ground_.options.endpoint_only) return;  // an older node does not refuse such an order
@@ -126,13 +145,15 @@ void OwnSlots::GiveUp(const SlotSet& slots, const NodeId& to, Instant now) {
   // A replica that was cut off may not have heard yet that it is a primary: then they have no owner until that claims them.
   const ClusterNode* const target = ground_.view->Find(to);
   const bool known = target != nullptr && target->is_primary();
+  ground_.view->SetHandsOver(true);  // SetOwner counts the votes
   SetOwner(slots, known ? to : NodeId(), now);
   // A replica that follows the target by now is no longer of the shard that has to ask for the outcome.
-  if (ground_.self().primary == to) return;
+  if (ground_.self().primary == to) return NoteOpenMoves();
   for (const SlotId slot : slots) {
     open_slots_.SetMigrating(slot, to);
     open_slots_.EndImporting(slot);
   }
+  NoteOpenMoves();
   ground_.Changed(true);
 }
 
@@ -151,6 +172,7 @@ void OwnSlots::TakeBack(const SlotSet& slots, uint64_t above_epoch, Instant now)
   // The order of a primary that has been replaced since, as others said already.
   if (leader == nullptr || !leader->is_primary()) return ground_.Changed(true);
   SetOwner(slots, leader->id, now);
+  NoteOpenMoves();
   if (!self.is_primary()) return;
   ClaimAbove(above_epoch);
   speaker_.TellEveryone(now);
@@ -158,6 +180,7 @@ void OwnSlots::TakeBack(const SlotSet& slots, uint64_t above_epoch, Instant now)
 
 void OwnSlots::LetGo(const SlotSet& slots) {
   for (const SlotId slot : slots) open_slots_.EndMigrating(slot);
+  NoteOpenMoves();
   ground_.Changed(true);
 }
 
@@ -171,6 +194,7 @@ SlotSet OwnSlots::AllHeld() const {
 void OwnSlots::Clear() {
   open_slots_.Clear();
   orders_ = {};
+  NoteOpenMoves();
 }
 
 bool OwnSlots::BumpEpoch() {

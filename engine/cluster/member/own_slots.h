@@ -48,6 +48,8 @@ class OwnSlots {
   bool AwaitsClaims(const NodeId& source) const;
   void OnGivenTo(const NodeId& from, const GivenSlots& given, Instant now);
   void Step(Instant now);
+  // Tells the view whether this shard hands slots over (T10 of topology.h) or imports keys.
+  void NoteOpenMoves();
 
   // ---- slots handed over in one piece (slot_migration.h) ----
   // This primary's clients of them wait; no others do any more.

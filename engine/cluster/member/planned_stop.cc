@@ -90,7 +90,7 @@ bool PlannedStop::ChooseSuccessor(Instant now) {
 }
 
 bool PlannedStop::MayHandOver(Instant now) const {
-  return phase_ == StopPhase::kLeaving && now < until_ && ground_.self().owns_slots() &&
+  return phase_ == StopPhase::kLeaving && now < until_ && ground_.view->HoldsKeys(ground_.self()) &&
          !ground_.election->unfit() && QuorumIsAlive(now);
 }
 
@@ -203,7 +203,7 @@ bool PlannedStop::Needs(const ClusterNode& leaver, Instant until, Instant now) c
 bool PlannedStop::ShardNeeds(const ClusterNode& leaver, Instant now) const {
   const ClusterNode& self = ground_.self();
   const Election& election = *ground_.election;
-  if (!self.owns_slots() || leaver.shard != self.shard) return false;
+  if (!ground_.view->HoldsKeys(self) || leaver.shard != self.shard) return false;
   if (election.unfit() || !QuorumIsAlive(now)) return false;
   if (now >= election.WritableUntil() || election.keeper().asks()) return true;
   if (!HasNode(election.known_set(), leaver.id)) return false;
@@ -228,7 +228,7 @@ bool PlannedStop::QuorumNeeds(const ClusterNode& leaver, Instant until, Instant 
   // No table helps a cluster that refuses all commands for the slots that go with this primary.
   const auto stays = [&](const ClusterNode* node) { return Stays(*node, now); };
   const bool uncovers =
-      leaver.owns_slots() && std::ranges::none_of(view.MembersOf(leaver.shard), stays);
+      view.HoldsSlots(leaver) && std::ranges::none_of(view.MembersOf(leaver.shard), stays);
   if (uncovers && view.options().require_full_coverage) return false;
   uint32_t all = 0;
   uint32_t staying = 0;

@@ -30,11 +30,12 @@ bool EndClaimedImports(const Topology& view, OpenSlots& open) {
 
 // This shard claims slots that it had given up. A primary takes them back with a new epoch; its order may never arrive, and once elected
 // this node would answer ASK for good. A claim without a new epoch predates the grant, which stands (G2 of slot_migration.h).
+// The claim of a primary that this node has replaced decides nothing: this node has the keys, and asks for the outcome itself.
 void JudgeGivenUp(const TopologyEffects& effects, Topology& view, OpenSlots& open) {
   const bool taken_back = effects.overtaken_by != 0 || !view.UsesTables();
   std::map<NodeId, SlotSet> still_given;
   for (const SlotId slot : effects.gained_slots) {
-    if (taken_back) open.EndMigrating(slot);
+    if (taken_back && !view.IsPredecessor(*view.OwnerOf(slot))) open.EndMigrating(slot);
     const auto mark = open.migrating().find(slot);
     if (mark != open.migrating().end()) still_given[mark->second].Set(slot);
   }
@@ -51,7 +52,7 @@ void JudgeGivenUp(const TopologyEffects& effects, Topology& view, OpenSlots& ope
 void Reactions::JudgeState(Instant now) {
   const ClusterState before = ground_.view->state();
   const ClusterNode& self = ground_.self();
-  const bool leads = self.is_primary() && self.owns_slots() &&
+  const bool leads = self.is_primary() && ground_.view->HoldsSlots(self) &&
                      ground_.view->electorate().norn_rules && now < ground_.election->Fence().until;
   const bool holds_back = self.is_primary() && ground_.election->holds_back();
   const ClusterState after = ground_.view->UpdateState(now, leads, holds_back);
@@ -80,6 +81,10 @@ void Reactions::Apply(const TopologyEffects& effects, Instant now) {
     Follow(effects.follow->same_shard);
   }
   if (effects.changed) NameLeadersOfOpenSlots();
+  // With its first replica a primary without slots needs a lease.
+  const ClusterNode& self = ground_.self();
+  hurries_ |= effects.changed && self.is_primary() && !self.owns_slots() &&
+              ground_.view->MembersOf(self.shard).size() > 1;
   if (EndClaimedImports(*ground_.view, open_slots_)) ground_.Changed(false);
   if (effects.tell_everyone) speaker_.TellEveryone(now);
 }
@@ -162,7 +167,7 @@ void Reactions::Follow(bool same_shard) {
   // What the shard gave up may not have been taken: whoever leads it next has to ask (slot_migration.h, G3), and that may be this node.
   open_slots_.EndMigratingIf([&](SlotId slot, const NodeId& to) {
     const ClusterNode* const owner = ground_.view->OwnerOf(slot);
-    const bool given_up = owner != nullptr && owner->id == to;
+    const bool given_up = owner == nullptr || owner->id == to;
     return !same_shard || !(given_up || ground_.view->OwnShardHas(slot));
   });
   // Open slots are the shard's: elected without them, this node would delete imported keys, and deny that moved ones exist.

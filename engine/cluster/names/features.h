@@ -17,6 +17,7 @@ enum class Feature : uint8_t {
   kPatientTables,  // who failed lately keeps its votes (W7 of voter_change.h)
   kSyncSets,       // voters store in-sync sets (sync_keeper.h); witnesses vote
   kLaterClaims,    // replicas are told which slots left their shard (T9 of topology.h)
+  kOrdersForSets,  // a replica takes one SETSLOT for a set of slots (net/cluster/told_slots.h)
 };
 
 struct FeatureRow {
@@ -26,9 +27,12 @@ struct FeatureRow {
 };
 
 inline constexpr std::array kFeatures = {
-    FeatureRow{Feature::kBallots, 1, "0.1.0"},       FeatureRow{Feature::kVoterTables, 2, "0.2.0"},
-    FeatureRow{Feature::kPatientTables, 3, "0.3.0"}, FeatureRow{Feature::kSyncSets, 3, "0.3.0"},
+    FeatureRow{Feature::kBallots, 1, "0.1.0"},
+    FeatureRow{Feature::kVoterTables, 2, "0.2.0"},
+    FeatureRow{Feature::kPatientTables, 3, "0.3.0"},
+    FeatureRow{Feature::kSyncSets, 3, "0.3.0"},
     FeatureRow{Feature::kLaterClaims, 3, "0.3.0"},
+    FeatureRow{Feature::kOrdersForSets, 4, "0.5.0"},
 };
 
 constexpr uint16_t LevelOf(Feature feature) {
@@ -40,6 +44,6 @@ inline constexpr uint16_t kNornLevel = kFeatures.back().level;
 
 // By Feature, and levels never fall.
 static_assert(std::ranges::is_sorted(kFeatures, {}, &FeatureRow::level));
-static_assert(kFeatures.back().feature == Feature::kLaterClaims);
+static_assert(kFeatures.back().feature == Feature::kOrdersForSets);
 
 }  // namespace norn::cluster

@@ -31,10 +31,12 @@
 //   G5  The source deletes its keys after TAKEN, the target has synced and replicated by then.
 //   G6  A primary that was replaced, and alone has slots which came a moment before, gives them to the primary with the later reign
 //       in its shard by a migration of its own; then it follows that one (net: RejoinShard).
+//   G7  Until the target claims them the slots count as the source shard's (T10 of topology.h), also if it has no others: it keeps its
+//       votes, its in-sync set and its members. Either primary is replaced if it fails, with or without slots (election.h).
 //
 // Asking again. Replicas hear the grant's epoch too, since an older claim of the target is no answer to it. Whoever was promoted may
 // have been told of several migrations, and asks for all slots of a target and epoch at once: an answer is one only if it holds for
-// every slot, else each is asked for alone.
+// every slot, else it asks for each half.
 //
 // What can fail. Both shards lose all nodes that know: the slots are given up and nobody claims them, until an operator assigns
 // them (`redis-cli --cluster fix`). The target dies for good and has no replica: the slots wait as long as its own do.

@@ -377,7 +377,7 @@ bool FailureDetector::CouldBeReplaced(const ClusterNode& node) const {
 
 void FailureDetector::ClearIfAllowed(const ClusterNode& node, Instant now,
                                      DetectorActions& actions) {
-  const bool owner = node.is_primary() && node.owns_slots();
+  const bool owner = node.is_primary() && view_.HoldsKeys(node);
   const bool norn_rules = view_.electorate().norn_rules;
   const bool waits = !norn_rules || CouldBeReplaced(node);
   const Duration undo = timeout() * kUndoTimeouts;

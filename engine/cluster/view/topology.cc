@@ -66,10 +66,22 @@ std::vector<const ClusterNode*> Topology::ReplicasOf(const NodeId& primary) cons
   return replicas;
 }
 
+bool Topology::HasSlots(const ClusterShardId& shard) const {
+  return std::ranges::any_of(MembersOf(shard),
+                             [this](const ClusterNode* node) { return HoldsSlots(*node); });
+}
+
+// A node that has not spoken since this process started shows term 0.
+bool Topology::IsPredecessor(const ClusterNode& node) const {
+  return self_->is_primary() && node.is_primary() && SameShard(node, *self_) &&
+         electorate().norn_rules && node.offset_at != Instant::Past() &&
+         node.history.reign < self_->history.reign;
+}
+
 const ClusterNode* Topology::PrimaryOfShard(const ClusterShardId& shard) const {
   const ClusterNode* best = nullptr;
   for (const ClusterNode* node : MembersOf(shard)) {
-    if (!node->is_primary() || !node->owns_slots()) continue;
+    if (!node->is_primary() || !HoldsSlots(*node)) continue;
     if (best == nullptr || node->config_epoch > best->config_epoch) best = node;
   }
   return best;
@@ -123,13 +135,12 @@ void Topology::RecountVoters() const {
   uint32_t primaries = 0;
   uint16_t level = UINT16_MAX;
   for (const auto& [shard, nodes] : shards_) {
-    const auto owns_slots = [](const ClusterNode* node) { return node->owns_slots(); };
-    const bool counts = std::ranges::any_of(nodes, owns_slots);
+    const bool counts = HasSlots(shard);
     for (const ClusterNode* node : nodes) {
       index_.find(node->id)->second->votes = counts ? 1 : 0;
       if (!counts) continue;
       ++members;
-      primaries += node->is_primary() && node->owns_slots() ? 1 : 0;
+      primaries += node->is_primary() && HoldsSlots(*node) ? 1 : 0;
       level = std::min(level, node->told.norn_level);
     }
   }
@@ -144,7 +155,7 @@ void Topology::RecountVoters() const {
   for (const auto& [id, node] : index_) {
     if (by_table) node->votes = table_->VotesOf(id);
     electorate_.most = std::max(electorate_.most, node->votes);
-    if (!members_vote) node->votes = node->is_primary() && node->owns_slots() ? 1 : 0;
+    if (!members_vote) node->votes = node->is_primary() && HoldsSlots(*node) ? 1 : 0;
   }
   voters_stale_ = false;
   health_stale_ = true;
@@ -296,6 +307,10 @@ TopologyEffects Topology::SetOwner(const SlotSet& slots, const NodeId& owner) {
   CHECK(owner.empty() || (node != nullptr && node->is_primary()));
   Bind(slots, node);
   return {.changed = true, .must_sync = true};
+}
+
+void Topology::SetHandsOver(bool hands_over) {
+  voters_stale_ |= std::exchange(hands_over_, hands_over) != hands_over;
 }
 
 // ---- own deeds ----

@@ -27,6 +27,8 @@
 //       rules it claims again above every epoch of the source, until it has heard the source give the slot up.
 //   T9  a replica is told which of the slots that it shows for its primary another shard claimed later, so that it does not claim
 //       them when it is elected. Valkey: voters refuse such a candidate; a ballot names no slots.
+//   T10 a slot belongs to its shard until another shard has claimed it. Other shards see that by T7. The shard that gives a slot up
+//       binds it to the target at once, so it asks HoldsSlots and HasSlots wherever votes, elections or its data depend on slots.
 //   T5  this node is in nodes() always, up, and follows only what it was told to or what T1 made necessary.
 //
 // Who votes (Electorate). Among Valkey nodes: primaries with slots. Where every member of a shard that owns slots is a norn
@@ -160,7 +162,19 @@ class Topology {
     electorate();
     return voters_version_;
   }
-  // The primary that owns slots in this shard, the greatest epoch's; null: none.
+  // T10: `node` owns slots, or leads this node's shard while that hands some over.
+  bool HoldsSlots(const ClusterNode& node) const {
+    return node.owns_slots() || (hands_over_ && LeadsOwnShard(node));
+  }
+  // Likewise, or it leads this node's shard while that imports a slot key by key.
+  bool HoldsKeys(const ClusterNode& node) const {
+    return HoldsSlots(node) || (imports_keys_ && LeadsOwnShard(node));
+  }
+  // A member of the shard holds slots.
+  bool HasSlots(const ClusterShardId& shard) const;
+  // `node` shows itself as a primary of this primary's shard, but of an earlier term.
+  bool IsPredecessor(const ClusterNode& node) const;
+  // The primary that holds slots in this shard, the greatest epoch's; null: none.
   const ClusterNode* PrimaryOfShard(const ClusterShardId& shard) const;
   // Returns the node that leads the shard of `member`, also a shard without slots. Returns `member` if it is unknown or of this
   // node's shard, or if its shard has no primary.
@@ -236,6 +250,9 @@ class Topology {
   // Their owner has them by a word of this shard (SETSLOT, a slot migration) and has yet to claim them: with whatever epoch it
   // has now, nobody else is to hear that it does.
   void Promise(const SlotSet& slots) { promised_ |= slots; }
+  // Whether this node's shard has given up slots that no other shard has claimed yet, and whether it imports a slot key by key.
+  void SetHandsOver(bool hands_over);
+  void SetImportsKeys(bool imports_keys) { imports_keys_ = imports_keys; }
   // T8: this node takes the slot from `source`, whose keys it has.
   void NoteImported(SlotId slot, const NodeId& source) {
     if (Find(source) != nullptr) imported_[source].Set(slot);
@@ -277,6 +294,9 @@ class Topology {
   friend struct StateFields;
   ClusterNode* Mutable(const NodeId& id);
   bool SameShard(const ClusterNode& a, const ClusterNode& b) const { return a.shard == b.shard; }
+  bool LeadsOwnShard(const ClusterNode& node) const {
+    return node.id == (self_->is_primary() ? self_->id : self_->primary);
+  }
   bool IsStaleRole(const ClusterNode& sender, const Claim& claim) const;
   bool Outranks(const ClusterNode& claimant, uint64_t epoch, const SlotSet& slots) const;
   void ClaimAgain(TopologyEffects& effects);
@@ -346,6 +366,8 @@ class Topology {
   uint64_t membership_version_ = 0;
   uint64_t own_slots_version_ = 0;
   std::map<NodeId, SlotSet> imported_;  // by their source, which may still claim them (T8)
+  bool hands_over_ = false;
+  bool imports_keys_ = false;
 };
 
 // Sets as the ranges that nodes keep them in, and back.

@@ -48,6 +48,11 @@ TopologyEffects Topology::ApplyClaim(const Claim& claim, Instant now) {
   } else if (!self_->owns_slots() && SameShard(*sender, *self_)) {
     AfterLosingSlots(*sender, claim.config_epoch, false, effects);
   }
+  // T6 where neither has slots: the predecessor follows the greater epoch.
+  const bool both_empty = !self_->owns_slots() && claim.slots.empty();
+  if (both_empty && claim.config_epoch >= self_->config_epoch && IsPredecessor(*sender)) {
+    ClaimAgain(effects);
+  }
   ResolveCollision(*sender, claim.config_epoch, effects);
   return effects;
 }
@@ -307,8 +312,11 @@ void Topology::AfterLosingSlots(ClusterNode& claimant, uint64_t epoch, bool lost
   const bool same_shard = SameShard(claimant, *self_);
   // A primary without slots does not stay one beside a later one in its shard, nor beside one that has slots: its own epoch may
   // be of slots that it took back and lost to another shard (views_converge). Valkey: only beside a later one, and if that has none either.
+  // It does not follow a predecessor, whose slots come to this node instead (G3 and G6 of slot_migration.h): as its replica, this
+  // node would be elected again for its later term, without their keys.
   const bool leads_us = same_shard && self_->primary != claimant.id && !mine->owns_slots() &&
-                        (mine->config_epoch < epoch || claimant.owns_slots());
+                        (mine->config_epoch < epoch || claimant.owns_slots()) &&
+                        !IsPredecessor(claimant);
   if (!lost_mine && !leads_us) return;
   if (mine->owns_slots()) return;
   if (!same_shard) {
@@ -317,7 +325,7 @@ void Topology::AfterLosingSlots(ClusterNode& claimant, uint64_t epoch, bool lost
       if (member == self_ || !member->is_primary() || !member->owns_slots()) continue;
       return AfterLosingSlots(*Mutable(member->id), member->config_epoch, true, effects);
     }
-    if (!options_.allow_replica_migration) return;
+    if (!options_.allow_replica_migration || hands_over_) return;  // T10
   }
   NORN_COVER("slots_lost_to_shard");
   if (!same_shard) NORN_COVER("last_slot_moved");
@@ -399,6 +407,10 @@ TopologyEffects Topology::ApplyUpdate(const NodeId& owner, uint64_t config_epoch
     NORN_COVER("update_outranked");
     ClaimAgain(effects);
     return effects;
+  }
+  if (!node->is_primary() && SameShard(*node, *self_) && !self_->owns_slots()) {
+    // Its last known term is that of its time as a replica, which does not make it a predecessor.
+    node->history.reign = std::max(node->history.reign, self_->history.reign);
   }
   MakePrimary(*node);
   node->config_epoch = config_epoch;

@@ -86,7 +86,10 @@ uint64_t Candidate::FailedShardsBefore() const {
 
 ElectionActions Candidate::Begin(Mission mission, const SelfFacts& facts, LeaseStamp released,
                                  uint64_t seen, Instant now) {
-  const ClusterNode* primary = view_.PrimaryOfShard(view_.self().shard);
+  const ClusterNode& self = view_.self();
+  const ClusterNode* primary = view_.PrimaryOfShard(self.shard);
+  // Voters may see slots in a shard that has none in this view, and then compare epochs (V5).
+  if (primary == nullptr) primary = self.is_primary() ? &self : view_.Find(self.primary);
   ballot_ = BallotAfter(std::max({view_.current_epoch(), seen, seen_}), FailedShardsBefore());
   view_.ObserveEpoch(ballot_);
   phase_ = Phase::kAsking;

@@ -82,17 +82,27 @@ Obstacle Election::ObstacleOf(const SelfFacts& facts, Instant now) const {
   return fresh ? Obstacle::kNone : Obstacle::kDataTooOld;
 }
 
+bool Election::NeedsLease() const {
+  const ClusterNode& self = view_.self();
+  return Leads() || (self.is_primary() && view_.MembersOf(self.shard).size() > 1);
+}
+
+// Redis 7 would not follow a successor that takes no slot from it.
+bool Election::MayBeReplaced(const ClusterNode& primary) const {
+  return view_.HoldsKeys(primary) || (primary.is_primary() && primary.told.norn_level > 0);
+}
+
 Candidate::Mission Election::Mission(const SelfFacts& facts, Instant now) const {
   const ClusterNode& self = view_.self();
   if (self.is_primary()) {
     const bool lost = lease_.overtaken_by() > record_.reign && !lease_.IsHeld(now);
     const bool hears = facts.hears_quorum || view_.IsDecisive() || candidate_.asks();
-    const bool able = self.owns_slots() && hears && !manual_.paused() && !unfit() && !holds_back();
+    const bool able = NeedsLease() && hears && !manual_.paused() && !unfit() && !holds_back();
     if (needs_term_ && voter_.IsYoung(self.id, now)) return Candidate::Mission::kNone;
     return (lost || needs_term_) && able ? Candidate::Mission::kRenew : Candidate::Mission::kNone;
   }
   const ClusterNode* primary = view_.Find(self.primary);
-  if (primary == nullptr || !primary->owns_slots()) return Candidate::Mission::kNone;
+  if (primary == nullptr || !MayBeReplaced(*primary)) return Candidate::Mission::kNone;
   // Only FORCE goes to a node that has come to rebuild its indexes since the order.
   const bool early = facts.rebuilds_indexes && manual_.HasCaughtUp(facts.history);
   if (manual_.MayStand(facts.history) && !early) return Candidate::Mission::kReplaceByHand;
@@ -152,7 +162,7 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
   NoteOutdated(facts, now);
   const ClusterNode& self = view_.self();
   const bool norn_rules = view_.electorate().norn_rules;
-  needs_term_ &= view_.UsesTables() && self.is_primary() && self.owns_slots();
+  needs_term_ &= view_.UsesTables() && NeedsLease() && view_.HoldsKeys(self);
   StepOrders(facts.hears_quorum, actions, now);
   StepSet(facts.sync, actions, now);
   if (norn_rules) {
@@ -165,7 +175,7 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
     const bool stands = by_hand || mission == Candidate::Mission::kReplaceFailed;
     Append(actions, legacy_.Step(stands, by_hand, facts.history, now));
   }
-  if (!Leads()) {
+  if (!NeedsLease()) {
     lease_.Reset();
   } else if (WantsLease(now)) {
     AskForLease(actions, now);
@@ -244,7 +254,7 @@ ElectionActions Election::AnswerOfTables(const ElectionMessage& message, Instant
   keeper_.OnNewTable();
   candidate_.Stop();  // a ballot is counted by one table
   // Voters answered no request while the table changed (W2), and clients wait.
-  if (Leads() && WantsLease(now) && !lease_.IsHeld(now)) AskForLease(actions, now);
+  if (NeedsLease() && WantsLease(now) && !lease_.IsHeld(now)) AskForLease(actions, now);
   return actions;
 }
 
@@ -259,7 +269,7 @@ ElectionActions Election::OnSlotsGiven(Instant now) {
 
 ElectionActions Election::RenewLease(Instant now) {
   ElectionActions actions;
-  if (Leads() && !needs_term_ && !unfit() && lease_.IsHeld(now)) AskForLease(actions, now);
+  if (NeedsLease() && !needs_term_ && !unfit() && lease_.IsHeld(now)) AskForLease(actions, now);
   return DeliverOwn(std::move(actions), now);
 }
 
@@ -389,7 +399,7 @@ Instant Election::WritableUntil() const {
     const bool serves = keeper_.serves() && view_.electorate().norn_rules;
     return serves ? lease_.HeldUntil() : Instant::Past();
   }
-  if (!view_.electorate().norn_rules || !self.owns_slots()) return Instant::Never();
+  if (!view_.electorate().norn_rules || !NeedsLease()) return Instant::Never();
   return lease_.HeldUntil();
 }
 

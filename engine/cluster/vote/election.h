@@ -29,6 +29,9 @@
 // asks for leave to write only after that. Not where a member is a norn node of 0.1: those would deny it while a replica has more. And
 // not for longer than old_data_wait(): where disks are too slow for votes, a shard that is served counts for more.
 //
+// A shard without slots. Its primary answers for slots that are on their way to or from it (G3 of slot_migration.h), and its replicas
+// may not know of them. So it needs a lease as soon as the shard has another member, and is replaced like any other primary.
+//
 // The caller: feeds every message and a Step every 10 to 100 ms (next_at()); carries out all actions in order, with nothing
 // behind a Persist before that is durable, be it of a later event; lets writes through only while now < WritableUntil(); reports facts about itself truly, above
 // all History (history.h). Pure; executor 0.
@@ -166,8 +169,11 @@ class Election {
   void OnManualStart(const NodeId& replica, ElectionActions& actions, Instant now);
   void PauseFor(const NodeId& replica, ElectionActions& actions, Instant now);
   void EndPauseForFailed(ElectionActions& actions);
-  // A primary that needs a lease: it owns slots, or imports some under synchronous replication.
+  // A primary that has data to answer for: it holds slots, or imports some under synchronous replication.
   bool Leads() const;
+  // It Leads, or is a primary that another member of its shard could replace.
+  bool NeedsLease() const;
+  bool MayBeReplaced(const ClusterNode& primary) const;
   // Tells whether a primary should ask for its lease now.
   bool WantsLease(Instant now) const;
 

@@ -40,7 +40,7 @@ ElectionActions Election::OnForgotten(const NodeId& id, const ClusterShardId& sh
 
 bool Election::LacksQuorum(Instant now) const {
   const ClusterNode& self = view_.self();
-  if (!self.is_primary() || !self.owns_slots() || manual_.paused()) return false;
+  if (!NeedsLease() || manual_.paused()) return false;
   if (!view_.electorate().norn_rules) return false;
   return lease_.VotedUntil() <= now || (!self.hears_quorum && !view_.IsDecisive());
 }

@@ -40,7 +40,7 @@ bool Election::KeepsSet() const {
 
 bool Election::Leads() const {
   const ClusterNode& self = view_.self();
-  return self.is_primary() && (self.owns_slots() || imports_);
+  return self.is_primary() && (view_.HoldsSlots(self) || imports_);
 }
 
 bool Election::InSet() const { return known_set().Has(OwnMember()) && !denied_as_outsider_; }
@@ -58,8 +58,7 @@ void Election::AcceptLoss() {
 bool Election::AllKnowSets() const {
   return std::ranges::all_of(view_.nodes(), [this](const auto& entry) {
     const ClusterNode& node = entry.second;
-    return node.told.norn_level >= LevelOf(Feature::kSyncSets) ||
-           std::ranges::none_of(view_.MembersOf(node.shard), &ClusterNode::owns_slots);
+    return node.told.norn_level >= LevelOf(Feature::kSyncSets) || !view_.HasSlots(node.shard);
   });
 }
 
@@ -93,6 +92,9 @@ void Election::StepSet(const SyncFacts& facts, ElectionActions& actions, Instant
   data_id_ = facts.data_id;
   imports_ = facts.imports && options_.sync.on();
   if (!view_.self().is_primary() && !manual_.running()) accepts_loss_ = false;
+  // Voters keep the set of a shard that was emptied. It has no writes to lose, so its primary may begin the next set with any data.
+  const bool empty = view_.self().is_primary() && !Leads() && !view_.HoldsKeys(view_.self());
+  if (empty) accepts_loss_ = KeepsSet();
   if (!KeepsSet() || !Leads()) {
     old_nodes_ = false;
     successor_ = NodeId();
@@ -152,7 +154,7 @@ void Election::StepKeeper(const SyncFacts& facts, ElectionActions& actions, Inst
   }
   if (opens && changed) {
     accepts_loss_ = false;
-    if (outsider) {
+    if (outsider && view_.HoldsKeys(self)) {
       actions.push_back(SyncWarning(
           "This node leads by an operator's order without being in the in-sync set: acknowledged "
           "writes that it lacks are lost."));

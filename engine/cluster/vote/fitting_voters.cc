@@ -42,14 +42,13 @@ std::vector<Member> MembersOf(const Topology& view, Instant now, const NodeId& l
   const Duration gone_after = GoneAfter(view.options().node_timeout);
   std::vector<Member> members;
   for (const auto& [id, node] : view.nodes()) {
-    const bool has_slots =
-        std::ranges::any_of(view.MembersOf(node.shard), &ClusterNode::owns_slots);
-    if ((!has_slots && !node.told.witness) || id == leaving) continue;
+    if ((!view.HasSlots(node.shard) && !node.told.witness) || id == leaving) continue;
     Presence presence = Presence::kUp;
     if (node.health == Health::kFailed) {
       presence = now - node.failed_at < gone_after ? Presence::kLately : Presence::kGone;
     }
-    members.push_back({id, node.is_primary() && node.owns_slots(), presence, node.told.norn_level});
+    members.push_back(
+        {id, node.is_primary() && view.HoldsSlots(node), presence, node.told.norn_level});
   }
   return members;
 }

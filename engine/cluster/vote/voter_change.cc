@@ -242,7 +242,7 @@ void VoterChange::Fail(Instant now) {
 bool VoterChange::IsQuiet(Instant now) const {
   if (!view_.suspects().empty()) return false;
   for (const auto& [id, node] : view_.nodes()) {
-    if (!node.owns_slots() || &node == &view_.self()) continue;
+    if (!view_.HoldsSlots(node) || &node == &view_.self()) continue;
     if (node.health != Health::kFailed) {
       // Who has just died is not suspected yet.
       const Duration interval = std::max(detector_.PingInterval(node), kPingIntervalMin);
