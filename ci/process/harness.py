@@ -101,7 +101,12 @@ class Server:
                                         preexec_fn=cores and (lambda: os.sched_setaffinity(0, cores)))
         self.pid, self.last_words = self.process.pid, ""
         if wait:
-            self.wait_ready()
+            try:
+                self.wait_ready()
+            except BaseException:
+                self.process.kill()  # the caller gets no object to stop it with
+                self.process.wait()
+                raise
 
     def __enter__(self):
         return self
