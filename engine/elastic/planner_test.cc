@@ -311,8 +311,9 @@ TEST_F(Planner, AsksForAnotherNodeWhileADrainedOneHasTheThirdVote) {
 // The model checks the copies of each slot that moves.
 TEST_F(Planner, MovesNoSlotToAShardThatLacksItsReplica) {
   goals.replace_after = Duration::Seconds(1000);
+  zones = 0;
   RestWith(2, 2);
-  ASSERT_TRUE(Fail(*ReplicasOf(Numbered(0))[0]));
+  ASSERT_TRUE(Fail(*ReplicasOf(Numbered(0)).at(0)));
   for (const SlotId slot : Primaries()[1]->slots) {
     if (slot.value % 128 == 0) uses[slot.value].bytes = 10;
   }
