@@ -4,6 +4,7 @@ import os
 import signal
 import unittest
 
+from cluster import cluster_info
 from endpoints import HIGH, EndpointCase, count, pipeline
 from harness import wait_for
 from replication import ReplicationCase
@@ -23,19 +24,20 @@ def assert_reads_run(case, wire):
     case.assertEqual(pipeline(wire, ("WATCH", KEY), ("MULTI",), *reads, ("EXEC",))[-1], [b"v"] * len(reads))
 
 
-class OneServer(ReplicationCase):
-    def stall(self, replica):
-        replica.process.send_signal(signal.SIGSTOP)
-        self.addCleanup(replica.process.send_signal, signal.SIGCONT)
-        os.waitid(os.P_PID, replica.pid, os.WSTOPPED)
+def stall(case, server):
+    server.process.send_signal(signal.SIGSTOP)
+    case.addCleanup(server.process.send_signal, signal.SIGCONT)
+    os.waitid(os.P_PID, server.pid, os.WSTOPPED)
 
+
+class OneServer(ReplicationCase):
     def test_each_kind_of_pause_keeps_the_data_and_serves_reads(self):
         for pause, end in ((("CLIENT", "PAUSE", 60000, "WRITE"), ("CLIENT", "UNPAUSE")), (("FAILOVER",), ("FAILOVER", "ABORT")),
                            (("SHUTDOWN",), ("SHUTDOWN", "ABORT"))):
             with self.subTest(pause=pause[0]):
                 primary, replica = self.pair({"shutdown-timeout": "60", "maxmemory-policy": "allkeys-random"})
                 wire, operator = self.enterContext(primary.wire(5)), self.enterContext(primary.wire())
-                self.stall(replica)
+                stall(self, replica)
                 pipeline(wire, ("FUNCTION", "LOAD", LIBRARY), ("DEBUG", "SET-ACTIVE-EXPIRE", 0), ("SET", KEY, "v"),
                          ("SET", "expires", 1, "PX", 1))
                 operator.send(encode(pause))
@@ -72,6 +74,24 @@ class Endpoints(EndpointCase):
             assert_reads_run(self, wire)
             self.assertEqual(pipeline(wire, ("DBSIZE",), ("KEYS", "*"), ("MGET", KEY, "none")), [1, [KEY.encode()], [b"v", None]])
         self.assertEqual(wires[0].run("CLIENT", "UNPAUSE"), "OK")
+
+    def test_reads_of_all_shards_run_during_a_manual_failover(self):
+        other, owner, replica = (self.member({"cluster-node-timeout": "60000", "cluster-manual-failover-timeout": "60000"})
+                                 for _ in range(3))
+        self.form([other, owner], [(replica, owner)])
+        wire = self.connect(other)
+        self.assertEqual(wire.run("SET", KEY, "v"), "OK")
+        wait_for(lambda: "cluster_lease_milliseconds" in owner.info("cluster"), "the owner has a lease")
+        stall(self, owner)
+        self.assertEqual(replica.ask("CLUSTER", "FAILOVER"), "OK")
+        wait_for(lambda: cluster_info(replica).get("cluster_stats_messages_mfstart_sent"), "the replica has asked for the pause")
+        stall(self, replica)
+        owner.process.send_signal(signal.SIGCONT)
+        wait_for(lambda: owner.info("cluster")["cluster_lease_milliseconds"] == "0", "the owner has given up its lease")
+        self.assertEqual(pipeline(wire, ("GET", KEY), ("DBSIZE",), ("KEYS", "*"), ("TS.QUERYINDEX", "a=b")), [b"v", 1, [KEY.encode()], []])
+        self.assertEqual(owner.info("clients")["paused_reason"], "failover_in_progress")
+        for server in (owner, replica):
+            server.kill()
 
 
 if __name__ == "__main__":

@@ -61,7 +61,11 @@ std::map<std::string, SlotSet> RoutedLinks::Owners() {
 PeerLinks::Holding RoutedLinks::Held(Use use) {
   const ExecutorState& here = state();
   const cluster::SlotRoutes& routes = here.routes;
-  const bool up = routes.state.ok && node_.env().clock().Now() < here.fence.until;
+  // A manual failover gives the lease up while writes are paused. Reads go on, as those of keys do.
+  const bool reads_in_pause = use == Use::kRead && !here.fence.reads &&
+                              (here.write_holds & static_cast<uint8_t>(WriteHold::kFailover)) != 0;
+  const bool up =
+      routes.state.ok && (reads_in_pause || node_.env().clock().Now() < here.fence.until);
   const bool reads_anyway = use == Use::kRead && here.options().cluster_allow_reads_when_down;
   if (!routes.is_primary || here.condition.replica || !(up || reads_anyway)) return {};
   cluster::SlotSet owned = up ? here.stable_slots : SlotsByRoute(routes)[routes.self];
