@@ -221,10 +221,13 @@ HttpResponse MetricsServer::Probe(std::string (*why_not)(const Readiness&)) {
   const config::Options& options = node_.state(0).options();
   const int64_t target =
       options.target_sync_replicas < 0 ? INT64_MAX : options.target_sync_replicas;
+  // Before its join a proxy has no cluster to catch up with, and reports the routes that it lacks.
+  const bool unjoined = cluster_ != nullptr && options.endpoint_only &&
+                        cluster_->member()->view().nodes().size() == 1;
   const std::string reasons =
       why_not({.loading = !started_ || node_.IsLoading(),
                .rebuilding = node_.state(0).indexes->Rebuilding(),
-               .behind = spread != nullptr && spread->IsBehind(),
+               .behind = spread != nullptr && spread->IsBehind() && !unjoined,
                .shutting_down = node_.IsShuttingDown(),
                .replication = node_.replication().View().info,
                .cluster = ClusterInfo(),
