@@ -1,9 +1,10 @@
-"""Usage and rates on one server. The story `metering` has a cluster's."""
+"""Usage and rates on one server, and at the owner behind an endpoint. The story `metering` has a cluster's."""
 
 import time
 import unittest
 import urllib.request
 
+from endpoints import HIGH, EndpointCase
 from harness import HOST, FolderCase, free_port, wait_for
 from wire import encode, parse
 
@@ -78,6 +79,22 @@ class MeteringTest(FolderCase):
         self.assertEqual(server.ask("ACL", "GETUSER", "slow")[-2:], [b"rate", 70])
         server.ask("ACL", "SETUSER", "slow", "rate=0")
         self.assertNotIn(b"rate", b" ".join(server.ask("ACL", "LIST")))
+
+
+class ForwardedMetering(EndpointCase):
+    def test_the_owner_bills_a_client_whatever_library_it_names(self):
+        first, second = self.member(ONLY_BYTES), self.member(ONLY_BYTES)
+        self.form([first, second])
+        for library in ("valkey-py", "redis-py", "node-redis"):
+            with self.subTest(library):
+                wire = self.connect(first)
+                self.assertEqual(wire.run("ACL", "SETUSER", library, "on", ">secret", "+@all", "~*"), "OK")
+                wire.run("CLIENT", "SETINFO", "LIB-NAME", library)
+                wire.run("AUTH", library, "secret")
+                for _ in range(10):
+                    self.assertEqual(wire.run("SET", HIGH, "x" * 10240), "OK")
+                wait_for(lambda name=library: usage(second, name)["commands"] >= 10 and usage(second, name)["units"] >= 100,
+                         "the owner has counted the writes")
 
 
 if __name__ == "__main__":

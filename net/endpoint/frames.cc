@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "engine/base/number.h"
@@ -12,6 +13,13 @@
 
 namespace norn::net::endpoint {
 namespace {
+
+// Two-bit fields of Context::flags. 0.4.0 writes and reads both the library and the billing in the shared one, and ignores the others.
+constexpr uint32_t kFieldMask = 3;
+constexpr int kSharedFieldShift = 8;
+constexpr uint32_t kSeparateFields = 1 << 10;
+constexpr int kLibraryShift = 11;
+constexpr int kBillingShift = 13;
 
 template <typename Number>
 void PutLittle(Number value, char* to) {
@@ -71,8 +79,21 @@ std::optional<OwnerStatus> OwnerStatus::Decode(std::string_view payload) {
                      std::string(payload.substr(8 + cluster::kNodeIdChars))};
 }
 
-uint32_t Context::FlagsOf(const Session& session) {
-  uint32_t flags = static_cast<uint32_t>(session.library) << kLibraryShift;
+ClientLibrary Context::library() const {
+  const int shift = (flags & kSeparateFields) != 0 ? kLibraryShift : kSharedFieldShift;
+  return static_cast<ClientLibrary>(flags >> shift & kFieldMask);
+}
+
+Billing Context::billing() const {
+  const int shift = (flags & kSeparateFields) != 0 ? kBillingShift : kSharedFieldShift;
+  return std::min(static_cast<Billing>(flags >> shift & kFieldMask), Billing::kNone);
+}
+
+uint32_t Context::FlagsOf(const Session& session, Billing billing) {
+  const auto library = static_cast<uint32_t>(session.library);
+  const auto billed = static_cast<uint32_t>(billing);
+  uint32_t flags = (library | billed) << kSharedFieldShift | kSeparateFields |
+                   library << kLibraryShift | billed << kBillingShift;
   if (session.resp == Resp::k3) flags |= kResp3;
   if (session.no_touch) flags |= kNoTouch;
   if (session.no_evict) flags |= kNoEvict;

@@ -88,16 +88,14 @@ struct Context {
     kAsync = 1 << 5,  // CLIENT DURABILITY ASYNC
     kImportSource = 1 << 6,
     kOfNode = 1 << 7,  // it has all rights, whatever `user` says
-    kBilledAsPart = 1 << 8,
-    kNotBilled = 1 << 9,
   };
-  // Two bits of the flags hold the client's library.
-  static constexpr int kLibraryShift = 8;
 
-  ClientLibrary library() const { return static_cast<ClientLibrary>(flags >> kLibraryShift & 3); }
+  // The higher bits of the flags hold these two.
+  ClientLibrary library() const;
+  Billing billing() const;
 
   bool operator==(const Context&) const = default;
-  static uint32_t FlagsOf(const Session& session);
+  static uint32_t FlagsOf(const Session& session, Billing billing = Billing::kWhole);
   // The whole directive.
   std::vector<std::string> Encode() const;
   static std::optional<Context> Decode(std::span<const std::string_view> args);

@@ -113,9 +113,7 @@ void StandInService::Adopt(const Context& context, Session& session, ReplySink& 
   session.LogIn(has(Context::kOfNode) ? nullptr : acl::Find(*state_.users, context.user));
   if (NORN_PLANTED("endpoint-drops-rights")) session.LogIn(nullptr);
   session.payer = has(Context::kOfNode) ? acl::Find(*state_.users, context.user) : nullptr;
-  session.billing = has(Context::kNotBilled)      ? Billing::kNone
-                    : has(Context::kBilledAsPart) ? Billing::kPart
-                                                  : Billing::kWhole;
+  session.billing = context.billing();
   if (NORN_PLANTED("meter-counts-twice")) session.billing = Billing::kWhole;
   session.db = DbIndex{context.db};
   session.resp = has(Context::kResp3) ? Resp::k3 : Resp::k2;

@@ -77,10 +77,8 @@ void Stream::Write(std::initializer_list<std::string_view> args) {
 }
 
 void Stream::WriteContext(const SendOptions& options) {
-  uint32_t flags = Context::FlagsOf(session_);
+  uint32_t flags = Context::FlagsOf(session_, options.billing);
   if (options.as_node) flags |= Context::kOfNode;
-  if (options.billing == Billing::kPart) flags |= Context::kBilledAsPart;
-  if (options.billing == Billing::kNone) flags |= Context::kNotBilled;
   if (options.at_replica) flags |= Context::kReadsAtReplica;
   const uint64_t tracking = TrackingWord(session_);
   if (context_ && rights_ == session_.rights && context_->flags == flags &&
