@@ -72,6 +72,7 @@ class FurthestCopy(ClusterCase):
         wait_for(lambda: leader.ask("SET", "probe", "1") == "OK", "the expected node leads")
         self.assertEqual((leader.ask("GET", "early"), leader.ask("GET", "late")), (b"1", late))
         wait_for(lambda: follower.info("replication").get("master_link_status") == "up", "the other node has copied it")
+        wait_for(lambda: follower.info("persistence")["aof_rewrite_in_progress"] == "0", "its log has the copy")
 
     def assert_replica_takes_over(self):
         self.restart("primary")
