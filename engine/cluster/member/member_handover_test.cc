@@ -108,18 +108,14 @@ TEST(Restart, AReplicaThatIsBehindDoesNotReplaceAPrimaryThatIsBack) {
   room.PlaceOf(1).data.offset = 500;
   room.PlaceOf(4).data.offset = 400;
   room.Run(3000);
-  MemberOptions barred = room.PlaceOf(4).options;
-  barred.no_failover = true;
-  room.Of(4).SetOptions(barred, room.now());
+  room.PlaceOf(4).sync_held = true;  // its ballot does not leave yet
   room.Stop(1);
-  const auto failed = [&] { return room.Of(4).view().Find(Node(1))->health == Health::kFailed; };
+  const auto failed = [&] { return room.Of(2).view().Find(Node(1))->health == Health::kFailed; };
   ASSERT_TRUE(room.RunUntil(2000, failed));
-  room.Of(4).SetOptions(room.PlaceOf(4).options, room.now());
-  room.PlaceOf(4).cut = true;
-  room.Run(100);
   room.StartAgain(1);
-  room.Run(300);
-  room.PlaceOf(4).cut = false;
+  room.Run(200);
+  ASSERT_TRUE(failed());
+  room.PlaceOf(4).sync_held = false;
   room.Run(5000);
   EXPECT_TRUE(room.CanWrite(1));
 }
