@@ -278,6 +278,7 @@ class Copies(MoveCase):
         self.await_replicas([replica])
         self.await_agreement([self.source, self.target, replica])
         self.source.ask("SET", "{b}late", "v")
+        wait_for(lambda: me(replica).id in str(self.source.ask("CLUSTER", "SLOTS")), "clients are told of the replica")
         self.assertEqual(self.source.ask("CLUSTER", "FORGET", me(replica).id), "OK")
         wait_for(lambda: is_saved(self.source), "the primary saves")
 

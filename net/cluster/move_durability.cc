@@ -175,17 +175,19 @@ void MoveDurability::OnRoutes() {
   if (importing < std::exchange(importing_slots_, importing)) {
     persistence().RequestSave();  // V2
   }
-}
-
-void MoveDurability::Tick() {
   const cluster::Topology& view = ground_.view();
   const bool same_shard = std::exchange(shard_, view.self().shard) == view.self().shard;
-  const size_t members = view.MembersOf(shard_).size();
+  // A replica's role may be known before its shard, and older nodes never tell their shard.
+  const size_t members =
+      std::max(view.MembersOf(shard_).size(), view.ReplicasOf(view.self().id).size() + 1);
   const bool shrunk = members < std::exchange(shard_members_, members);
   if (same_shard && shrunk && view.PrimaryOfShard(shard_) != nullptr) {
     persistence().RequestSave();  // V4
   }
-  NoteReceivers();
+}
+
+void MoveDurability::Tick() {
+  OnRoutes();  // not every change of membership changes the routes
   if (receivers_.empty() || confirming_ || ground_.Now() < confirm_at_) return;
   confirming_ = true;
   SpawnFiber(ground_.node.env().executor(), [this] {
