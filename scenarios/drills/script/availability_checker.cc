@@ -12,9 +12,8 @@
 namespace norn::scenarios::drills {
 namespace {
 
-// A replica has linked to a primary that it reaches, and all voters know of a shard's first slots.
+// By then a replica has linked to a primary that it reaches.
 constexpr Duration kLinkedWithin = Duration::Seconds(2);
-constexpr Duration kSlotsKnownWithin = Duration::Seconds(1);
 
 // Options that may stop writes, in ways that the checker sees in the true state or in the deeds.
 constexpr auto kVisibleOptions =
@@ -32,12 +31,6 @@ bool IsCheckable(const Stage& stage) {
   });
 }
 
-// Keeps `since` at the first of the consecutive looks at which a condition held. Returns whether it has held for `span`.
-bool HasHeldFor(Duration span, bool holds, Instant now, Instant* since) {
-  *since = holds ? std::min(*since, now) : Instant::Never();
-  return *since <= now - span;
-}
-
 }  // namespace
 
 AvailabilityChecker::AvailabilityChecker(Stage& stage)
@@ -51,7 +44,7 @@ void AvailabilityChecker::Look() {
   if (!applies_) return;
   connected_ = ConnectedNodes(site_);
   for (size_t node = 0; node < records_.size(); ++node) Record(node);
-  const std::set<cluster::ClusterShardId> shards = ShardsWithSlots();
+  const std::set<cluster::ClusterShardId> shards = ShardsThatNeedAPrimary();
   const bool able = !shards.empty() && HasQuorum() && OrdersAllowWrites() &&
                     OtherPrimariesAreOut() &&
                     std::ranges::all_of(shards, [this](const auto& id) { return ShardIsAble(id); });
@@ -92,19 +85,14 @@ void AvailabilityChecker::Record(size_t node) {
   if (restarted || std::ranges::count(connected_, node) == 0) {
     record.with_primary_since = Instant::Never();
     record.offset = INT64_MAX;
-    if (!site_.is_present(node)) record.has_slots_since = Instant::Never();
     return;
   }
   record.connected_at = now;
-  const NodeView& view = ViewOf(node);
-  const cluster::ClusterNode& self = view.self();
-  const cluster::ClusterNode* const leader = self.is_primary() ? &self : view.Find(self.primary);
-  const bool has_slots = leader != nullptr && leader->owns_slots();
-  if (HasHeldFor(kSlotsKnownWithin, has_slots, now, &record.has_slots_since)) {
-    record.had_slots_at = now;
-  }
+  const cluster::ClusterNode& self = ViewOf(node).self();
   const bool with_primary = !self.is_primary() && IsConnected(self.primary);
-  const bool linked = HasHeldFor(kLinkedWithin, with_primary, now, &record.with_primary_since);
+  record.with_primary_since =
+      with_primary ? std::min(record.with_primary_since, now) : Instant::Never();
+  const bool linked = record.with_primary_since <= now - kLinkedWithin;
   const int64_t offset = site_.host(node).data().offset;
   const bool advanced = std::exchange(record.offset, offset) < offset;
   if (with_primary && (linked || advanced)) record.replicated_at = now;
@@ -134,38 +122,35 @@ bool AvailabilityChecker::OtherPrimariesAreOut() const {
   return true;
 }
 
-// The votes are as the nodes count them. But a controller must keep a cluster able to lose any one voter while it grows (elastic.md),
-// so there a first fault of one node leaves a quorum whatever they count.
+// The votes are as the nodes count them. But a controller must keep a cluster with replicas able to lose any one voter (elastic.md), so
+// there the first fault of one node leaves a quorum whatever they count.
 bool AvailabilityChecker::HasQuorum() {
   std::set<cluster::NodeId> ids;
   for (const size_t node : connected_) ids.insert(ViewOf(node).self().id);
+  bool has_voter = false;
   bool has_quorum = true;
   bool spares_any = true;
-  size_t shards = 0;
   for (const size_t node : connected_) {
     const NodeView& view = ViewOf(node);
     if (view.VotesOf(view.self()) == 0) continue;
     const cluster::Electorate& voters = view.electorate();
+    has_voter = true;
     has_quorum &= view.VotesOf(ids) >= voters.quorum();
     spares_any &= view.VotesOf(view.self()) + voters.quorum() <= voters.size;
-    const auto owners = std::ranges::count_if(
-        view.nodes(), [](const auto& known) { return known.second.owns_slots(); });
-    shards = std::max(shards, static_cast<size_t>(owners));
   }
-  if (shards == 0) return false;
-  if (stage_.fleet == nullptr) return has_quorum;
+  if (!has_voter) return false;
+  if (stage_.fleet == nullptr || site_.settings().layout.replicas == 0) return has_quorum;
   const auto faults = std::ranges::count_if(
       stage_.deeds, [](const Deed& deed) { return (deed.costs & cost::kFault) != 0; });
-  if (faults == 0 && (spares_any || shards < fault_tolerant_shards_)) {
-    fault_tolerant_shards_ = spares_any ? shards : 0;
-  }
-  return has_quorum || (faults == 1 && fault_tolerant_shards_ == 1 && shards == 1);
+  was_fault_tolerant_ |= faults == 0 && spares_any;
+  return has_quorum || (faults == 1 && was_fault_tolerant_);
 }
 
-std::set<cluster::ClusterShardId> AvailabilityChecker::ShardsWithSlots() const {
+std::set<cluster::ClusterShardId> AvailabilityChecker::ShardsThatNeedAPrimary() const {
   std::set<cluster::ClusterShardId> shards;
   for (const size_t node : connected_) {
     const NodeView& view = ViewOf(node);
+    if (!view.self().is_primary()) shards.insert(view.self().shard);
     for (const auto& [id, known] : view.nodes()) {
       if (known.owns_slots()) shards.insert(known.shard);
     }
@@ -200,11 +185,8 @@ bool AvailabilityChecker::MayLead(size_t node) const {
   if (self.told.no_failover || primary == stage_.ids.end()) return false;
   const Instant left = records_[static_cast<size_t>(primary - stage_.ids.begin())].connected_at;
   if (left == Instant::Past()) return false;
-  // The replicas of a shard that is only taking its first slots cannot be elected (elastic.md). Outside an in-sync set, neither can
-  // one whose data is too old (cluster-replica-validity-factor).
-  const NodeRecord& record = records_[node];
-  return record.had_slots_at >= left - kSlotsKnownWithin &&
-         (own != nullptr || record.replicated_at >= left - view.node_timeout());
+  // Outside an in-sync set, a replica whose data is too old is not elected (cluster-replica-validity-factor).
+  return own != nullptr || records_[node].replicated_at >= left - view.node_timeout();
 }
 
 }  // namespace norn::scenarios::drills

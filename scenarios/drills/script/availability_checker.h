@@ -3,7 +3,7 @@
 //
 //   A1  run and all reach each other, and every other primary with slots is down, paused or cut off from all of them;
 //   A2  have a quorum of the votes;
-//   A3  include, for each shard that owns or imports slots, its primary or a replica that may be elected, and min-sync-replicas more;
+//   A3  include, for each shard with slots, imports or replicas, its primary or a replica that may be elected, and min-sync-replicas more;
 //
 // and no setting or order refuses writes. Once the same nodes have been able for the time of costs.md, every slot must take writes.
 // Where the state is unclear the cluster counts as unable, and only outage_book.h applies.
@@ -36,12 +36,9 @@ class AvailabilityChecker {
     uint32_t life = 0;
     int64_t offset = 0;
     Instant connected_at = Instant::Past();
-    // Since when it is connected together with its primary, and since when its shard owns slots. Past(): since the first look.
+    // Since when it is connected together with its primary. Past(): since the first look.
     Instant with_primary_since = Instant::Past();
-    Instant has_slots_since = Instant::Past();
-    // The last looks at which it replicated, and at which its shard was an established owner of slots.
     Instant replicated_at = Instant::Past();
-    Instant had_slots_at = Instant::Past();
   };
 
   const NodeView& ViewOf(size_t node) const { return *site_.host(node).view(); }
@@ -50,7 +47,7 @@ class AvailabilityChecker {
   bool OrdersAllowWrites() const;
   bool OtherPrimariesAreOut() const;
   bool HasQuorum();
-  std::set<cluster::ClusterShardId> ShardsWithSlots() const;
+  std::set<cluster::ClusterShardId> ShardsThatNeedAPrimary() const;
   bool ShardIsAble(const cluster::ClusterShardId& shard) const;
   bool MayLead(size_t node) const;
 
@@ -61,8 +58,7 @@ class AvailabilityChecker {
   std::vector<size_t> connected_;
   std::vector<std::pair<size_t, uint32_t>> able_lives_;  // connected_ with their lives
   Instant able_since_ = Instant::Never();
-  // Of a fleet: with so many shards it could do without any one voter. 0: it never could.
-  size_t fault_tolerant_shards_ = 0;
+  bool was_fault_tolerant_ = false;  // before the first fault it could do without any one voter
 };
 
 }  // namespace norn::scenarios::drills

@@ -12,7 +12,6 @@
 #include "scenarios/drills/script/orders.h"
 #include "scenarios/drills/script/protocol_steps.h"
 #include "scenarios/drills/script/slot_mover.h"
-#include "scenarios/drills/script/true_state.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -284,14 +283,15 @@ bool ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& whil
 bool ScriptSteps::StaysDown(Deed& deed) {
   // By then the others have noticed the failure.
   const Instant noticed = site_.Now() + site_.settings().node_timeout * 2;
-  const auto is_served = [&] { return std::ranges::min(stage_.served_at) >= noticed; };
+  const auto is_served = [&] {
+    return std::min(std::ranges::min(stage_.served_at), stage_.able_at) >= noticed;
+  };
   while (!is_served() && site_.Now() < noticed + kServiceAwaitedMax &&
          (site_.Now() < noticed + kServiceLook * 3 || stage_.WasAbleRecently())) {
     site_.Sleep(kServiceLook);
   }
   // A provider destroys the disk, and no later step can bring it back.
-  const bool replaceable = stage_.stopped.size() == 1 && stage_.able_at >= noticed;
-  if (!is_served() || (stage_.fleet != nullptr && !replaceable)) {
+  if (!is_served() || (stage_.fleet != nullptr && stage_.stopped.size() > 1)) {
     stage_.Tell(fmt::format("node{} starts again, because the cluster needs it", deed.node));
     return false;
   }
@@ -307,25 +307,10 @@ bool ScriptSteps::StaysDown(Deed& deed) {
   return true;
 }
 
-// The replicas of a primary without slots elect no successor.
-bool ScriptSteps::LeavesOrphans(size_t node) const {
-  return std::ranges::any_of(site_.PresentNodes(), [&](size_t other) {
-    const NodeView* const view = RunningView(site_, other);
-    if (view == nullptr || view->self().primary.str() != stage_.ids[node]) return false;
-    return std::ranges::none_of(view->nodes(), [view](const auto& known) {
-      return known.second.shard == view->self().shard && known.second.owns_slots();
-    });
-  });
-}
-
 void ScriptSteps::RestartNeededNodes() {
   // The manual's recipes that Mender follows begin with "start the lost nodes if you can".
-  const bool needs_all = stage_.Happened(cost::kMending) || !stage_.WasAbleRecently();
+  if (!stage_.Happened(cost::kMending) && stage_.WasAbleRecently()) return;
   for (Deed* const deed : std::exchange(endless_, {})) {
-    if (!needs_all && !LeavesOrphans(deed->node)) {
-      endless_.push_back(deed);
-      continue;
-    }
     stage_.Tell(fmt::format("node{} starts again, because the cluster needs it", deed->node));
     site_.SetPresent(deed->node, true);
     site_.Outside([&] { site_.host(deed->node).Start(); });

@@ -49,7 +49,6 @@ class ScriptSteps {
   bool Stop(const ScriptStep& step, const std::function<void()>& while_down = nullptr,
             Costs more = cost::kNothing);
   bool StaysDown(Deed& deed);
-  bool LeavesOrphans(size_t node) const;
   bool Replace(const ScriptStep& step, const DataFiles& files);
   bool Restore(ScriptStep step);
   bool Readdress(const ScriptStep& step);

@@ -11,8 +11,7 @@ namespace norn::scenarios::drills {
 
 bool IsOnlyFault(const Deeds& deeds, size_t index, Duration recovery) {
   const Deed& fault = deeds[index];
-  // recovery.md: a primary cannot tell that its log was restored or repaired.
-  if ((fault.costs & cost::kFault) == 0 || (fault.costs & cost::kEdited) != 0) return false;
+  if ((fault.costs & cost::kFault) == 0) return false;
   return std::ranges::all_of(deeds, [&](const Deed& other) {
     if (&other == &fault || (other.costs & ~cost::kHandOver) == 0) return true;
     if ((other.costs & (cost::kFiles | cost::kMending)) != 0) return false;

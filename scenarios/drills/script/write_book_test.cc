@@ -74,7 +74,7 @@ TEST(WriteBook, AWriteThatTwoNodesHadSurvivesTheFailureOfOne) {
   BookOfOneWrite long_after(false, false);
   EXPECT_EQ(replicated(long_after.Did(1, kKilled, 2)).Did(0, kKilled).Verdict(), "lost");
   BookOfOneWrite repaired(false, false);
-  EXPECT_EQ(replicated(repaired).Did(0, kKilled | cost::kEdited).Verdict(), "no-copy");
+  EXPECT_EQ(replicated(repaired).Did(0, kKilled | cost::kEdited).Verdict(), "lost");
 }
 
 TEST(WriteBook, AWriteThroughAnEndpointIsLostOnlyWithAFaultOfItsShard) {
