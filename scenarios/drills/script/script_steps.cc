@@ -184,7 +184,7 @@ Costs ScriptSteps::CostOfStop(const ScriptStep& step) const {
     if (stage_.Happened(cost::kRoles)) return costs | cost::kKeys | cost::kMending;
     return costs | (loses && step.node == 0 ? cost::kKeys : cost::kNothing);
   }
-  // A log tells no offset, so a primary cannot know that its replicas have more.
+  // A primary passes over replicas that are silent at its start, and an edited log may tell no offset.
   const bool unguarded = !stage_.promised || stage_.Happened(cost::kPromise);
   if (edited && has_log && unguarded) costs |= cost::kEdited;
   // A shard whose members have all lost their data ids waits for an operator.
