@@ -13,7 +13,7 @@ namespace norn::scenarios {
 // The last row of ci/releases.txt.
 inline constexpr std::string_view kLastRelease = "0.4.0";
 
-// The events that a drawn story or a run of the sweep may take: about five times as many as the longest ones do.
+// The events that a drawn story or a run of the sweep may take. A usual one takes 100,000.
 inline constexpr int64_t kExploredEventsMax = 20'000'000;
 
 // `release`: the value of the nodes' option of that name; "": as the seed draws it.
