@@ -288,6 +288,13 @@ bool SlotExports::AwaitTargetSaved(Export& job) {
   const Persistence& persistence = ground_.persistence();
   for (int round = 0; round < kSaveRoundsMax; ++round) {
     const uint64_t saves = persistence.saves_cut();
+    // The target's save must have all that this node's last snapshot has, so the request may not overtake what is queued. The bound
+    // allows for the SELECTs between the pieces, and ends the loop under steady writes.
+    ground_.node.journal().Settle();
+    const uint64_t sent_bytes_max = job.sent_bytes + 3 * job.queued_bytes;
+    while (!job.pieces.empty() && job.sent_bytes <= sent_bytes_max) {
+      if (!SendMessage(job)) return false;
+    }
     if (!SendWhileTargetSaves(job)) return false;
     if (persistence.saves_cut() == saves || !persistence.restarts_from_snapshot()) break;
   }
