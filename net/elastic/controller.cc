@@ -19,6 +19,7 @@ constexpr Duration kRoundAtWork = Duration::Millis(250);
 constexpr Duration kReportWaitMax = Duration::Seconds(1);
 constexpr Duration kStepWaitMax = Duration::Seconds(2);
 constexpr Duration kStatusWaitMax = Duration::Seconds(2);
+constexpr Duration kLeasePoll = Duration::Millis(20);
 constexpr Duration kProviderWaitMax = Duration::Seconds(2);
 constexpr Duration kProviderReadEvery = Duration::Seconds(1);
 // A provider that is silent must not slow every round.
@@ -305,6 +306,11 @@ void Controller::Publish(const planning::Survey& survey, const planning::Plan& p
 
 std::string Controller::Status() {
   const Instant until = ground_.Now() + kStatusWaitMax;
+  // Voters grant no lease while their table changes, as it does each time that a node gets a role.
+  while (!MayAct() && !ground_.ended && ground_.on() && ground_.Now() < until &&
+         ground_.Controller() == &ground_.view().self()) {
+    ground_.executor().Park(ground_.Now() + kLeasePoll);
+  }
   while (MayAct() && (!active_ || standing_.goals != GoalsNow()) && ground_.Now() < until) {
     pause_.WakeAll();
     rounds_.Wait(until);
