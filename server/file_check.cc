@@ -36,9 +36,10 @@ std::optional<FileCheckRequest> TakeFileCheck(std::vector<std::string>* args) {
   if (args->size() < 2) return std::nullopt;
   const bool repair = args->front() == "--repair";
   if (!repair && args->front() != "--check") return std::nullopt;
-  FileCheckRequest request{.path = (*args)[1], .repair = repair};
+  const bool partial = args->size() > 2 && std::erase(*args, "--partial") > 0;
+  if (args->size() < 2) return std::nullopt;
+  FileCheckRequest request{.path = (*args)[1], .repair = repair, .partial = partial};
   args->erase(args->begin(), args->begin() + 2);
-  request.partial = std::erase(*args, "--partial") > 0;
   return request;
 }
 

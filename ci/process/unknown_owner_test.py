@@ -43,6 +43,7 @@ class UnknownOwner(EndpointCase):
         self.ends_with(0, "the backup is partial", "--backup", address(self.asked), folder, "--partial")
         self.ends_with(1, "it lacks 8192 slots", "--check", folder)
         self.ends_with(0, "a partial backup: 1 keys", "--check", folder, "--partial")
+        self.ends_with(0, "a partial backup: 1 keys", "--check", "--partial", folder)
         target = self.start({"save": ""})
         self.ends_with(1, "it lacks 8192 slots", "--restore", address(target), folder)
         self.assertEqual(target.ask("DBSIZE"), 0)

@@ -93,6 +93,7 @@ constexpr std::string_view kUsage =
        norn-server --print-config    print a configuration file with every option at its default
        norn-server --backup HOST:PORT FOLDER     save a cluster or server as of one moment
        norn-server --restore HOST:PORT FOLDER    load that into an empty one of any size
+                   ... --partial     lets these two, and --check, accept a backup that lacks slots
        norn-server --compare OLD NEW  say what would differ if norn at NEW replaced the server at OLD
        norn-server --check PATH      check a snapshot, append-only log or backup: a file or folder
        norn-server --repair PATH     check it, and cut off the damage that prevents a start
