@@ -10,6 +10,7 @@ import subprocess
 import unittest
 
 from cluster import ClusterCase, me, slot_of
+from endpoints import pipeline
 from harness import HOST, NORN, wait_for
 from local_cluster import LocalCase, is_running
 from slot_migration_test import migrations
@@ -96,6 +97,16 @@ class WholeSlots(MoveCase):
         self.assertEqual(saves(self.target), 2)
         _, target = self.crash(self.source, self.target)
         self.assertEqual(self.keys_at(target), len(KEYS))
+
+    def test_the_target_saves_the_last_keys_of_a_copy_too(self):
+        self.pair(SNAPSHOTS, SNAPSHOTS)
+        keys = [key for key in map(str, range(12000)) if slot_of(key) <= 8000]
+        with self.source.wire() as wire:
+            self.assertEqual(set(pipeline(wire, *(("SET", key, "v") for key in keys))), {"OK"})
+        self.assertEqual(self.source.ask("SAVE"), "OK")
+        self.move()
+        _, target = self.crash(self.source, self.target)
+        self.assertEqual(target.ask("DBSIZE"), len(keys) + len(KEYS))
 
     def test_a_target_with_save_points_saves_what_a_log_had(self):
         self.pair(LOG, SNAPSHOTS)
