@@ -32,6 +32,10 @@ SANITIZER_ENV = {
 SMOKE = "scenarios/smoke.toml"
 # The rungs where threads meet; ThreadSanitizer has nothing to find in the others.
 TSAN_RUNGS = ["engine/fiber", "engine/shard", "engine/node", "net", "server"]
+# Process tests that ThreadSanitizer watches besides the loads of stage_tsan: what endpoints, metering, defragmentation, slot moves and
+# persistence share between threads.
+TSAN_PROCESS_TESTS = ["endpoint*_test.py", "metering_test.py", "large_memory_test.py", "open_slots_test.py", "saved_copies_test.py",
+                      "write_pause_test.py"]
 # Their tests simulate whole nodes and clusters, too slowly for ci/test under sanitizers: the stage units runs them without, thorough with.
 SIMULATING_RUNGS = ["engine/cluster", "scenarios"]
 # Stories of which the stage debug plays a seed, so that sanitizers see elections, replication and logs too.
@@ -337,7 +341,8 @@ def stage_tsan(run):
     if build(run, "tsan", *tsan_targets()):
         unit_tests(run, "tsan", TSAN_RUNGS)
         process_tests(run, "tsan", "mixed_load_test.py", NORN_LOAD_S="60" if run.long else "12")
-        process_tests(run, "tsan", "threads_test.py")
+        for pattern in ("threads_test.py", *TSAN_PROCESS_TESTS):
+            process_tests(run, "tsan", pattern)
         process_tests(run, "tsan", "pubsub_test.py", NORN_LOAD_S="60" if run.long else "6")
         if build(run, "release", "norn-sim"):  # which draws the commands
             process_tests(run, "tsan", "drawn_load_test.py", NORN_LOAD_S="120" if run.long else "12",
