@@ -1,9 +1,12 @@
 #!/usr/bin/env python3
 """Memory comes back after deletions, and a large key is saved as it was while clients change it."""
 
+import itertools
 import os
 import shutil
+import threading
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import FolderCase, wait_for
 from wire import encode
@@ -44,6 +47,32 @@ class MemoryComesBack(FolderCase):
             wait_for(lambda: ratio() < 1.25, "resident memory near used_memory", 60)
             self.assertGreater(int(server.info("stats")["active_defrag_key_hits"]), 10_000)
             self.assertEqual(wire.run("DEBUG", "DIGEST"), digest)
+
+    def test_entries_move_while_clients_of_other_threads_use_them(self):
+        """The engine's own pools shrink with any allocator, so sanitizers see this too."""
+        server = self.start({"save": "", "activedefrag": "no"}, threads=4)
+        value, kept = b"v" * 180, range(0, 40_000, 4)
+        with server.wire() as wire:
+            pipeline(wire, (["MSET", *(word for i in range(first, first + 100) for word in (f"k{i}", value))]
+                            for first in range(0, 40_000, 100)))
+            pipeline(wire, (["DEL", *(f"k{i}" for i in range(first, first + 100) if i % 4)] for first in range(0, 40_000, 100)))
+        moved = threading.Event()
+
+        def swap_values(part):
+            with server.wire() as wire:
+                for i in itertools.takewhile(lambda _: not moved.is_set(), itertools.cycle(kept[part::3])):
+                    self.assertEqual(wire.run("SET", f"k{i}", value, "GET"), value)
+
+        with ThreadPoolExecutor(3) as pool:
+            clients = [pool.submit(swap_values, part) for part in range(3)]
+            try:
+                server.ask("CONFIG", "SET", "activedefrag", "yes")
+                wait_for(lambda: int(server.info("stats")["active_defrag_key_hits"]) > 2000, "entries are moved", 60)
+            finally:
+                moved.set()
+            for client in clients:
+                client.result()
+        self.assertEqual(server.ask("MGET", *(f"k{i}" for i in kept)), [value] * len(kept))
 
 
 class LargeKeys(FolderCase):
