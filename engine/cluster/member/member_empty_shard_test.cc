@@ -69,6 +69,7 @@ TEST_F(EmptyShard, TheSuccessorKeepsAGrantThatItsPredecessorTookBackUnheard) {
   room_.Run(500);
   room_.PlaceOf(1).cut = true;
   room_.Of(1).slots().TakeBack(slots_, 1000, room_.now());
+  room_.Settle();  // saves nodes.conf
   room_.Stop(1);
   ASSERT_TRUE(room_.RunUntil(8000, [&] { return Leads(4); }));
   room_.PlaceOf(1).cut = false;
@@ -82,6 +83,7 @@ TEST_F(EmptyShard, AReplacedPrimaryFollowsWhateverEpochItTookUnheard) {
   MoveAll();
   room_.PlaceOf(1).cut = true;
   room_.Of(1).slots().ClaimAbove(1000);
+  room_.Settle();
   room_.Stop(1);
   ASSERT_TRUE(room_.RunUntil(8000, [&] { return Leads(4); }));
   room_.PlaceOf(1).cut = false;

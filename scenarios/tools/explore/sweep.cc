@@ -161,6 +161,8 @@ Scenario SweepRun::ToScenario(std::string_view release) const {
   if (!release.empty()) AddSweepOption(scenario, std::string(kReleaseOption), std::string(release));
   ApplyVariant(*variant, operation->setup == kEndpoints, scenario);
   ApplySetup(*operation, scenario);
+  // As the reader of a file has them, so that a failure replays from its file.
+  std::ranges::sort(scenario.node.options, {}, &OptionChoice::name);
   // A further step would change the whole run. So the run without faults has one too, which waits for more steps than there are.
   scenario.drill.steps.push_back(fmt::format("{}ms#{} {}", operation->from_ms,
                                              fault != nullptr ? step : kStepNumberMax,

@@ -217,6 +217,7 @@ TEST(Offers, AnEndpointAndASentinelGoOnAfterAKill) {
   EXPECT_EQ(endpoint.Ask(4, "SET a 1\r\n"), "+OK\r\n");
   endpoint.Order("kill key:a");
   EXPECT_EQ(endpoint.Ask(4, "GET a\r\n"), "$1\r\n1\r\n");
+  endpoint.Order("wait settled");  // a new primary serves reads before it takes writes
   EXPECT_THAT(endpoint.Order("writes"), HasSubstr(kNothingWrong));
 
   SteppedRoom sentinel(Offer::kSentinel);
