@@ -1,6 +1,5 @@
 #include "engine/node/file_check.h"
 
-#include <absl/cleanup/cleanup.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -145,15 +144,12 @@ FileCheck::Result FileCheck::Run(const std::string& path, bool repair) {
     tell_(fmt::format("{}: no append-only log and no snapshot lies there", path));
     return Result::kFailed;
   }
-  // The server may run as another user, who could not remove them.
   std::vector<std::string> lock_files;
-  const absl::Cleanup unlock = [&] {
-    for (const std::string& lock_path : lock_files) UnlockLog(disk(), lock_path);
-  };
-  if (repair) {
-    if (absl::Status locked = LockLogOf(file, &lock_files); !locked.ok()) return Fail(locked);
-  }
-  const Result result = CheckFile(file, repair);
+  const absl::Status locked = repair ? LockLogOf(file, &lock_files) : absl::OkStatus();
+  const Result result = locked.ok() ? CheckFile(file, repair) : Fail(locked);
+  // The server may run as another user, who could not remove them.
+  for (const std::string& lock_path : lock_files) UnlockLog(disk(), lock_path);
+  if (!locked.ok()) return result;
   // The options of a start decide whether it loads the log or the snapshot beside it.
   const std::string snapshot = JoinPath(path, options().dbfilename);
   if (file == path || file == snapshot) return result;
