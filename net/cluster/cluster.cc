@@ -388,13 +388,22 @@ void Cluster::RunClock() {
 
 // ---- links ----
 
+// A primary that has restarted compares its files with the first offset that a replica reports on a new link. So that may not be the
+// offset of the last tick.
+static void RefreshReplicaOffset(cluster::RecordedMember& member, const input::Step& step) {
+  const cluster::ClusterNode& self = member->view().self();
+  if (!self.is_primary() && self.history.offset != step.data.offset) member.Do(step);
+}
+
 void Cluster::OnAccepted(cluster::LinkId link, const cluster::LinkFacts& facts) {
+  RefreshReplicaOffset(member_, {.data = Data(), .now = Now(), .wall = Wall()});
   member_.Do(input::Accepted{.link = link, .facts = facts, .now = Now()});
   Pump();
 }
 
 void Cluster::OnConnected(const cluster::NodeId& node, cluster::LinkId link,
                           const cluster::LinkFacts& facts) {
+  RefreshReplicaOffset(member_, {.data = Data(), .now = Now(), .wall = Wall()});
   member_.Do(input::LinkUp{.node = node, .link = link, .facts = facts, .now = Now()});
   Pump();
 }
