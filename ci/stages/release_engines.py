@@ -75,10 +75,10 @@ def unpack(root: str, version: str, commit: str, to: str) -> None:
 
 
 def compile_target(to: str, target: str, jobs: int) -> None:
-    """Leaves to/build/TARGET."""
+    """Leaves to/build/TARGET. Warnings are off: a release was free of them only with its own flags, and cannot be changed."""
     seam = os.path.join(to, "seam")
     configure = ["cmake", "-S", os.path.join(to, "source"), "-B", os.path.join(to, "build"), "-G", "Ninja",
-                 "-DCMAKE_BUILD_TYPE=Release", "-DCMAKE_CXX_FLAGS_RELEASE=-O1", "-DNORN_TESTS=OFF",
+                 "-DCMAKE_BUILD_TYPE=Release", "-DCMAKE_CXX_FLAGS_RELEASE=-O1 -w", "-DNORN_TESTS=OFF",
                  "-DCMAKE_POSITION_INDEPENDENT_CODE=ON", f"-DNORN_SEAM={seam}", f"-DNORN_GROUPS={os.path.join(tree.ROOT, GROUPS)}",
                  f"-DCMAKE_PROJECT_norn_INCLUDE={seam}/net/module/old_release.cmake"]
     for command in (configure, ["ninja", "-C", os.path.join(to, "build"), f"-j{jobs}", target]):
