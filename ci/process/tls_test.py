@@ -8,7 +8,7 @@ import unittest
 
 import redis
 from certificates import Certificates, openssl
-from cluster import ClusterCase, nodes_of
+from cluster import ClusterCase, nodes_of, slot_of
 from harness import HOST, NORN, FolderCase, Server, free_port, wait_for
 from replication import ReplicationCase
 from wire import ErrorReply, Wire, WireError, encode
@@ -284,15 +284,16 @@ class TlsCluster(ClusterCase):
                     reply = wire.run("GET", key)
                     if isinstance(reply, ErrorReply):
                         self.assertIn(int(str(reply).rsplit(":", 1)[1]), wanted)
+        key = next(name for name in map(str, range(10_000)) if slot_of(name) < 100)  # a reshard takes the lowest slots
         owner = next(i for i, s in enumerate(servers) if any("myself" in n.flags and n.slots for n in nodes_of(s))
-                     and not isinstance(s.ask("GET", "key"), ErrorReply))
-        self.assertEqual(servers[owner].ask("SET", "key", "moves"), "OK")
+                     and not isinstance(s.ask("GET", key), ErrorReply))
+        self.assertEqual(servers[owner].ask("SET", key, "moves"), "OK")
         target = next(i for i in range(3) if i != owner)
         ids = [next(n.id for n in nodes_of(s) if "myself" in n.flags) for s in servers]
-        self.cli("reshard", addresses[0], "--cluster-from", ids[owner], "--cluster-to", ids[target], "--cluster-slots", "16384",
+        self.cli("reshard", addresses[0], "--cluster-from", ids[owner], "--cluster-to", ids[target], "--cluster-slots", "100",
                  "--cluster-yes", "--cluster-timeout", "5000", *tls)
         self.await_agreement(servers)
-        self.assertEqual(servers[target].ask("GET", "key"), b"moves")
+        self.assertEqual(servers[target].ask("GET", key), b"moves")
 
     def test_slots_move_by_tls_where_only_the_cluster_speaks_it(self) -> None:
         ports, bus_ports = [free_port(), free_port()], [free_port(), free_port()]
