@@ -1,5 +1,6 @@
 """What a cluster of real processes survives: replicas, majorities, all but one; killed, and silent."""
 
+import os
 import signal
 import time
 import unittest
@@ -14,6 +15,9 @@ SETTLED_S = 5
 
 
 class Losses(ClusterCase):
+    # Voters grant no lease while they store a change of their table. A disk that stalls for seconds would be a second fault.
+    PARENT = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
+
     def six(self):
         """Three primaries, their replicas, and a key that each primary serves."""
         servers = [self.node(flags=FLAGS) for _ in range(6)]

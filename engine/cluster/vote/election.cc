@@ -415,7 +415,11 @@ Instant Election::WritableUntil() const {
 
 WriteFence Election::Fence() const {
   const bool fenced = view_.self().is_primary() && view_.electorate().norn_rules;
-  const WriteFence fence{WritableUntil(), fenced ? lease_.AwaitedUntil() : Instant::Past()};
+  WriteFence fence{WritableUntil(), Instant::Past()};
+  if (fenced) {
+    const bool table_changes = record_.voters.accepted.round != 0;
+    fence.awaited_until = table_changes ? lease_.AwaitedDuringTableChange() : lease_.AwaitedUntil();
+  }
   return KeepsSet() && Leads() ? SetFence(fence) : fence;
 }
 

@@ -111,6 +111,21 @@ TEST(FencingRules, AnAcceptorGrantsNothingByTheOldTable) {
   ExpectNeeded(AcceptorIsNotTold, Mistake::kGrantsAfterAccepting);
 }
 
+TEST(FencingRules, WritesWaitForALeaseThatEndsDuringATableChange) {
+  ElectionWorld world(6, 3, 1, Mistake::kNone);
+  world.Run(Duration::Seconds(3));
+  ASSERT_TRUE(Shrink(world, {4, 5, 6}, 3));
+  world.Run(Duration::Seconds(1));
+  world.Heal();
+  const Election& election = world.ElectionOf(2);
+  ASSERT_TRUE(RunUntil(world, [&] { return election.record().voters.accepted.round != 0; }));
+  for (const int other : {1, 3, 4, 5, 6}) world.Cut(other, 2);  // the change does not end for it
+  ASSERT_TRUE(RunUntil(world, [&] { return !world.IsWriter(2); }));
+  EXPECT_TRUE(election.Fence().Awaits(world.Local(2)));
+  world.Run(Duration::Seconds(2));
+  EXPECT_FALSE(election.Fence().Awaits(world.Local(2)));
+}
+
 TEST(FencingRules, NewVotersWaitForLeasesOfTheOldTable) {
   ExpectNeeded(NewVotersPromisedNothing, Mistake::kVotesBeforeReady);
 }

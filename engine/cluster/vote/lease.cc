@@ -25,6 +25,8 @@ constexpr uint32_t kAsksAll = 64;
 constexpr size_t kSentKept = 256;
 // A round of messages and a sync, on a busy machine.
 constexpr Duration kFirstGrantPatience = Duration::Millis(500);
+// Several rounds, each with a sync on slow disks.
+constexpr Duration kTableChangePatience = Duration::Millis(1500);
 
 }  // namespace
 
@@ -49,7 +51,10 @@ LeaseRequest Lease::Ask(uint64_t reign, Instant now) {
   ++stamp_.number;
   sent_[stamp_.number] = now;
   while (sent_.size() > kSentKept) sent_.erase(sent_.begin());
-  if (!last_asked_) awaited_until_ = now + kFirstGrantPatience;
+  if (!last_asked_) {
+    const bool new_table = kept_until_ != Instant::Past();  // other voters may still be storing it
+    awaited_until_ = now + (new_table ? kTableChangePatience : kFirstGrantPatience);
+  }
   last_asked_ = now;
   const Electorate& electorate = view_.electorate();
   electorate_asked_ = electorate.size;
@@ -138,6 +143,12 @@ Instant Lease::HeldByShardUntil(Instant safe_until) const {
 Instant Lease::AwaitedUntil() const {
   HeldUntil();
   return awaited_until_;
+}
+
+Instant Lease::AwaitedDuringTableChange() const {
+  const Instant voted = VotedUntil();
+  if (voted == Instant::Past()) return AwaitedUntil();
+  return std::max(AwaitedUntil(), voted + kTableChangePatience);
 }
 
 // L6

@@ -37,7 +37,8 @@
 //
 // A lease that is not there yet. A node that just took a shard over has no grant, and one whose electorate grew may need more
 // than it has; each is a round of messages away. Nothing failed, so clients wait that long (AwaitedUntil) instead of being told
-// that the cluster is down. That nodes which do not vote yet are asked as well keeps the second case rare.
+// that the cluster is down. That nodes which do not vote yet are asked as well keeps the second case rare. Clients also wait when a lease
+// runs out during a change of the voter table, which takes several syncs of each voter's disk.
 //
 // Who is asked. Everybody, in a small cluster; N primaries that ask N voters are N * N messages. So a holder whose last request
 // was granted by a quorum sends the next one to little more than a quorum, and later; and to all again, soon, should that not do.
@@ -87,6 +88,8 @@ class Lease {
 
   // Until when writes wait rather than be refused while it is not held. Instant::Past(): it is, or was.
   Instant AwaitedUntil() const;
+  // The same while the voters agree on a new table and therefore grant nothing (W2 of voter_change.h).
+  Instant AwaitedDuringTableChange() const;
 
   // Gives the lease up and says which grants are void. No request may be sent before Resume().
   LeaseStamp Release();

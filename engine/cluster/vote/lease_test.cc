@@ -107,6 +107,15 @@ TEST_F(LeaseTest, OneThatIsTakenUpAgainAfterAReleaseIsAwaited) {  // L2
   EXPECT_EQ(lease_.AwaitedUntil(), At(1500));
 }
 
+TEST_F(LeaseTest, TheFirstGrantsOfANewTableAreAwaitedLonger) {
+  Ask(10);
+  Grant(1);
+  Grant(2);
+  lease_.OnNewTable(lease_.HeldUntil());
+  Ask(1000);
+  EXPECT_EQ(lease_.AwaitedUntil(), At(2500));
+}
+
 TEST_F(LeaseTest, AmongManyAQuorumIsAskedAsLongAsItAnswers) {
   for (int i = 4; i <= 100; ++i) view_.Add(MemberNode(i, 1, 1, 1), At(0));
   EXPECT_FALSE(lease_.SparesVoters());
