@@ -1,14 +1,17 @@
 #!/usr/bin/env python3
 """Every test asserts: each TEST body, and each Python test method, reaches an assertion that can fail, itself or through
-helpers of the tests. A disabled or skipped test says why, in a comment with `reason:` and `owner:` just above it.
+helpers of its own file and of those that the file includes or imports. A disabled or skipped test says why, in a comment with `reason:` and `owner:` just above it.
 
 Usage: check_tests.py [ROOT]
 """
 
 import ast
+import collections
 import os
 import re
 import sys
+from collections.abc import Iterable
+from typing import Any
 
 sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 import cxx
@@ -20,24 +23,35 @@ _HOLLOW = re.compile(r"\b(EXPECT|ASSERT)_(TRUE\s*\(\s*(true|1)\s*\)|FALSE\s*\(\s
                      r"|EQ\s*\(\s*(\d+)\s*,\s*\5\s*\))")
 _CALL = re.compile(r"\b([A-Za-z_]\w*)\s*(?:<[^<>;]*>)?\s*\(")
 _SKIPPED = re.compile(r"\bDISABLED_\w+|\bGTEST_SKIP\b|@unittest\.skip\w*|\bself\.skipTest\b")
+_INCLUDE = re.compile(r'^#include "(.+)"', re.M)
+_IMPORT = re.compile(r"^\s*(?:from|import) (\w+)", re.M)
 _REASON = re.compile(r"reason:.+owner:|owner:.+reason:", re.S)
 
-
-def _asserts(function, helpers):
-    code = _HOLLOW.sub("", function.code)
-    body = code.split("{", 1)[-1]
-    return bool(_ASSERT.search(body)) or any(name in helpers for name in _CALL.findall(body))
+Helper = tuple[str, bool, set[str]]  # its name, whether it asserts itself, and the names that it calls
 
 
-def _asserting_helpers(functions):
-    """Names of non-test functions that reach an assertion, through each other too."""
-    candidates = [f for f in functions if not _TEST_MACRO.match(f.name)]
-    helpers = set()
-    while True:
-        more = {f.name.split("::")[-1] for f in candidates if _asserts(f, helpers)} - helpers
-        if not more:
-            return helpers
-        helpers |= more
+def _reachable(path: str, neighbours: dict[str, list[str]]) -> set[str]:
+    """The file, and all that it leads to among the keys of `neighbours`."""
+    found, waiting = {path}, [path]
+    while waiting:
+        new = {other for other in neighbours[waiting.pop()] if other in neighbours} - found
+        found |= new
+        waiting.extend(new)
+    return found
+
+
+def _asserting_helpers(helpers: Iterable[Helper]) -> set[str]:
+    """Names of those that reach an assertion, through each other too."""
+    candidates = list(helpers)
+    names: set[str] = set()
+    while more := {name for name, asserts, calls in candidates if asserts or calls & names} - names:
+        names |= more
+    return names
+
+
+def _cxx_helper(function: Any) -> Helper:
+    body = _HOLLOW.sub("", function.code).split("{", 1)[-1]
+    return function.name.split("::")[-1], bool(_ASSERT.search(body)), set(_CALL.findall(body))
 
 
 def _check_cxx(root, problems):
@@ -46,13 +60,17 @@ def _check_cxx(root, problems):
         text = tree.read(root, path)
         if re.search(r"_test\.cc$|testing|_contract\w*\.h$", path) or "gtest" in text:
             by_file[path] = (text, cxx.functions(text))
-    helpers = _asserting_helpers([f for _, found in by_file.values() for f in found])
+    included = {path: [name for header in _INCLUDE.findall(text) for name in (header, header.removesuffix(".h") + ".cc")]
+                for path, (text, _) in by_file.items()}
+    defined = {path: [_cxx_helper(f) for f in found if not _TEST_MACRO.match(f.name)] for path, (_, found) in by_file.items()}
     for path, (text, found) in by_file.items():
+        helpers = _asserting_helpers(helper for other in _reachable(path, included) for helper in defined[other])
         for function in found:
             if not _TEST_MACRO.match(function.name):
                 continue
             tests += 1
-            if not _asserts(function, helpers):
+            _, asserts, calls = _cxx_helper(function)
+            if not asserts and not calls & helpers:
                 title = " ".join(function.code.split("{", 1)[0].split())
                 problems.append(f"{path}:{function.first_line}: {title} asserts nothing")
         _check_skips(path, text, problems)
@@ -68,25 +86,30 @@ def _python_calls(node):
             yield target.attr if isinstance(target, ast.Attribute) else getattr(target, "id", "")
 
 
+def _python_helper(node: ast.FunctionDef) -> Helper:
+    calls = set(_python_calls(node))
+    return node.name, any(call.startswith(("assert", "fail")) for call in calls), calls
+
+
 def _check_python(root, problems):
     tests, modules = 0, {}
     for path in tree.files(root, (".py",)):
         text = tree.read(root, path)
         modules[path] = (text, [node for node in ast.walk(ast.parse(text)) if isinstance(node, ast.FunctionDef)])
-    helpers = {"assert"}
-    functions = [node for _, found in modules.values() for node in found if not node.name.startswith("test")]
-    grown = True
-    while grown:
-        more = {node.name for node in functions
-                if any(c in helpers or c.startswith(("assert", "fail")) for c in _python_calls(node))}
-        grown = not more <= helpers
-        helpers |= more
+    by_name = collections.defaultdict(list)
+    for path in modules:
+        by_name[os.path.basename(path).removesuffix(".py")].append(path)
+    imported = {path: [other for name in _IMPORT.findall(text) for other in by_name[name]] for path, (text, _) in modules.items()}
+    defined = {path: [_python_helper(node) for node in found if not node.name.startswith("test")] for path, (_, found) in modules.items()}
     for path, (text, found) in modules.items():
+        helpers = _asserting_helpers(helper for other in _reachable(path, imported) for helper in defined[other])
         for node in found:
             if not node.name.startswith("test_"):
                 continue
             tests += 1
-            if not any(c in helpers or c.startswith(("assert", "fail")) for c in _python_calls(node)):
+            _, asserts, calls = _python_helper(node)
+            # wait_for fails at its deadline. It counts only in the test itself: most set-ups wait for something.
+            if not asserts and not calls & {*helpers, "wait_for"}:
                 problems.append(f"{path}:{node.lineno}: {node.name} asserts nothing")
         _check_skips(path, text, problems)
     return tests

@@ -328,6 +328,16 @@ class Tests(PlantedTree):
         self.plant("b_test.py", "class T:\n    def test_nothing(self):\n        print('x')\n")
         self.assert_found(check_tests.check, "A, Empty", "A, Hollow", "A, Said", "A, Succeeds", "A, Long", "test_nothing")
 
+    def test_a_helper_counts_only_where_it_is_included_or_imported(self):
+        self.plant("testing.h", "void Set(int x) { EXPECT_EQ(x, 1); }\n")
+        self.plant("a_test.cc", '#include "testing.h"\nTEST(A, Includes) { Set(1); }\n')
+        self.plant("helpers.py", "def put(x):\n    assert x\n")
+        self.plant("a_test.py", "from helpers import put\ndef test_imports():\n    put(1)\n")
+        self.assert_clean(check_tests.check)
+        self.plant("b_test.cc", 'TEST(A, B) { db.Set("a"); }\n')
+        self.plant("b_test.py", "def test_other():\n    db.put(1)\n")
+        self.assert_found(check_tests.check, "A, B", "test_other")
+
     def test_comparing_a_number_with_itself_asserts_nothing(self):
         self.plant("a_test.cc", "TEST(A, Differs) { EXPECT_EQ(1, 12); }\nTEST(A, Also) {\n  EXPECT_EQ(1, 1);\n  EXPECT_EQ(f(), 1);\n}\n")
         self.assert_clean(check_tests.check)
