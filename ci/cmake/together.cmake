@@ -1,5 +1,5 @@
 include(${CMAKE_CURRENT_LIST_DIR}/planted_copy.cmake)
-# norn_precompiled(NAME HEADERS OPTIONS): the libraries' headers that most files include, parsed once a build folder. Files still
+# norn_precompiled(NAME HEADERS OPTIONS): the headers that most files include, parsed once a build folder. Files still
 # include what they use; a build with -DNORN_PCH=OFF -DNORN_TOGETHER=OFF fails where one does not.
 option(NORN_PCH "precompile the headers of the libraries" ON)
 function(norn_precompiled NAME HEADERS OPTIONS)
