@@ -6,14 +6,24 @@
 #include "engine/base/plant.h"
 
 namespace norn {
+namespace {
+
+// A node of the table, its bucket, and the header of the list of readers.
+constexpr uint64_t kTrackedRowBytes = 88;
+
+}  // namespace
 
 void TrackingTable::Remember(std::string_view key, Reader reader, size_t keys_max) {
   auto row = rows_.find(key);
-  if (row == rows_.end()) row = rows_.emplace(std::string(key), std::vector<Reader>()).first;
-  const bool known = std::ranges::any_of(
-      row->second, [&](const Reader& other) { return other.client == reader.client; });
-  if (known) return;
-  row->second.push_back(reader);
+  if (row == rows_.end()) {
+    row = rows_.emplace(std::string(key), std::vector<Reader>()).first;
+    used_bytes_ += kTrackedRowBytes + key.size();
+  }
+  std::vector<Reader>& readers = row->second;
+  const auto at = std::ranges::lower_bound(readers, reader.client, {}, &Reader::client);
+  if (at != readers.end() && at->client == reader.client) return;
+  readers.insert(at, reader);
+  used_bytes_ += sizeof(Reader);
   ++readers_;
   if (keys_max != 0 && rows_.size() > keys_max) GiveUpOne(key);
 }
@@ -34,6 +44,7 @@ void TrackingTable::Invalidate(std::string_view key) {
 
 void TrackingTable::GiveUpRow(Rows::iterator row) {
   readers_ -= row->second.size();
+  used_bytes_ -= kTrackedRowBytes + row->first.size() + row->second.size() * sizeof(Reader);
   auto node = rows_.extract(row);
   changes_.push_back({.key = std::move(node.key()), .readers = std::move(node.mapped())});
 }
@@ -59,6 +70,7 @@ void TrackingTable::GiveUpSome(size_t keys_max, size_t rows) {
 void TrackingTable::Flushed() {
   rows_.clear();
   readers_ = 0;
+  used_bytes_ = 0;
   if (!changes_.empty() && changes_.back().everything) return;
   changes_.push_back({.everything = true});
 }

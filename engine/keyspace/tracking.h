@@ -82,6 +82,7 @@ class TrackingTable {
 
   size_t keys() const { return rows_.size(); }
   size_t readers() const { return readers_; }  // of all keys
+  uint64_t UsedBytes() const { return used_bytes_; }
 
  private:
   struct Hash {
@@ -95,7 +96,8 @@ class TrackingTable {
   void GiveUpRow(Rows::iterator row);
   void GiveUpOne(std::optional<std::string_view> but);
 
-  Rows rows_;
+  Rows rows_;  // readers in order of their ids
+  uint64_t used_bytes_ = 0;
   size_t readers_ = 0;
   uint32_t listeners_ = 0;
   size_t next_bucket_ = 0;  // where GiveUpOne looks next

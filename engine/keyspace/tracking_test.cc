@@ -111,5 +111,17 @@ TEST_F(TrackingTableTest, BeyondTheLimitAnotherKeyIsGivenUpAndToldOf) {
   EXPECT_THAT(Changes(), ElementsAre("99:1"));
 }
 
+TEST_F(TrackingTableTest, CountsTheMemoryOfRowsUntilTheyGo) {
+  Read(2, "a");
+  const uint64_t one_reader = table.UsedBytes();
+  EXPECT_GT(one_reader, 0);
+  Read(1, "a");
+  Read(2, "a");
+  EXPECT_EQ(table.UsedBytes(), one_reader + sizeof(TrackingTable::Reader));
+  table.Changed("a");
+  EXPECT_EQ(table.UsedBytes(), 0);
+  EXPECT_THAT(Changes(), ElementsAre("a:1,2"));
+}
+
 }  // namespace
 }  // namespace norn

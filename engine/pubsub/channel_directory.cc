@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "engine/base/check.h"
-#include "engine/base/glob.h"
 #include "engine/base/plant.h"
 
 namespace norn {
@@ -12,20 +11,29 @@ void ChannelDirectory::Add(ChannelKind kind, std::string_view name, uint32_t exe
   Rows& rows = RowsOf(kind);
   auto at = rows.find(name);
   if (at == rows.end()) {
-    at = rows.emplace(std::string(name), Row{std::vector<uint32_t>(executors_), 0}).first;
-    if (StandsInEveryShard(kind, name)) ++everywhere_[static_cast<size_t>(kind)];
+    at = rows.emplace(std::string(name), Row()).first;
+    if (kind == ChannelKind::kPattern) patterns_.Add(at->first, at->second);
   }
-  ++at->second.by_executor[executor];
-  ++at->second.total;
+  Row& row = at->second;
+  ++row.total;
+  auto* const share = std::ranges::find(row.shares, executor, &Share::executor);
+  if (share != row.shares.end()) {
+    ++share->clients;
+  } else {
+    row.shares.push_back({executor, 1});
+  }
 }
 
 void ChannelDirectory::Remove(ChannelKind kind, std::string_view name, uint32_t executor) {
   Rows& rows = RowsOf(kind);
   const auto at = rows.find(name);
-  CHECK(at != rows.end() && at->second.by_executor[executor] > 0);  // D1
-  --at->second.by_executor[executor];
-  if (--at->second.total > 0) return;
-  if (StandsInEveryShard(kind, name)) --everywhere_[static_cast<size_t>(kind)];
+  CHECK(at != rows.end());
+  Row& row = at->second;
+  auto* const share = std::ranges::find(row.shares, executor, &Share::executor);
+  CHECK(share != row.shares.end());  // D1
+  if (--share->clients == 0) row.shares.erase(share);
+  if (--row.total > 0) return;
+  if (kind == ChannelKind::kPattern) patterns_.Remove(at->first);
   rows.erase(at);
 }
 
@@ -45,24 +53,26 @@ std::vector<std::string> ChannelDirectory::Names(ChannelKind kind) const {
   return names;
 }
 
-void ChannelDirectory::Mark(const Row& row) {
-  for (uint32_t i = 0; i < executors_; ++i) marked_[i] |= row.by_executor[i] > 0 ? 1 : 0;
+void ChannelDirectory::AddExecutors(const Row& row, ChannelAudience* audience) {
+  auto& executors = audience->executors;
+  for (const Share& share : row.shares) {
+    const auto* const at = std::ranges::lower_bound(executors, share.executor);
+    if (at == executors.end() || *at != share.executor) executors.insert(at, share.executor);
+  }
 }
 
-uint64_t ChannelDirectory::MarkAudience(ChannelKind kind, std::string_view channel) {
-  uint64_t receivers = 0;
+void ChannelDirectory::AddAudience(ChannelKind kind, std::string_view channel,
+                                   ChannelAudience* audience) const {
   const Rows& rows = RowsOf(kind);
-  if (const auto at = rows.find(channel); at != rows.end()) {
-    receivers = at->second.total;
-    Mark(at->second);
+  if (const auto at = rows.empty() ? rows.end() : rows.find(channel); at != rows.end()) {
+    audience->receivers += at->second.total;
+    AddExecutors(at->second, audience);
   }
-  if (kind != ChannelKind::kChannel) return receivers;
-  for (const auto& [pattern, row] : RowsOf(ChannelKind::kPattern)) {
-    if (!GlobMatch(pattern, channel)) continue;
-    receivers += row.total;
-    if (!NORN_PLANTED("pattern-threads")) Mark(row);
-  }
-  return receivers;
+  if (kind != ChannelKind::kChannel) return;
+  patterns_.ForEachMatch(channel, [audience](std::string_view, const Row& row) {
+    audience->receivers += row.total;
+    if (!NORN_PLANTED("pattern-threads")) AddExecutors(row, audience);
+  });
 }
 
 }  // namespace norn

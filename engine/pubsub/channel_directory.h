@@ -1,27 +1,35 @@
 #pragma once
-// On which executors the channels of one shard have subscribers, and how many. What PUBLISH looks up.
+// On which executors channels have subscribers, and how many. What PUBLISH looks up.
 //
-//   D1  A row counts, for each executor, its clients that listen to the name; rows without any do not exist.
+//   D1  A row counts, for each executor that has any, its clients that listen to the name; rows without any do not exist.
 //
-// Guarded by the shard's token, as its keyspace is. Never parks.
+// Its owner guards it; several threads may call its const methods at once. Never parks.
 
 #include <array>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <string>
 #include <string_view>
 #include <unordered_map>
-#include <utility>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "engine/pubsub/channel_kind.h"
+#include "engine/pubsub/prefix_index.h"
 
 namespace norn {
 
+// Who is to hear of one message.
+struct ChannelAudience {
+  uint64_t receivers = 0;                      // a client that listens in two ways counts twice
+  absl::InlinedVector<uint32_t, 8> executors;  // ascending, distinct
+};
+
 class ChannelDirectory {
  public:
-  explicit ChannelDirectory(uint32_t executors) : executors_(executors), marked_(executors) {}
+  ChannelDirectory() = default;
+  ChannelDirectory(const ChannelDirectory&) = delete;
+  ChannelDirectory& operator=(const ChannelDirectory&) = delete;
 
   void Add(ChannelKind kind, std::string_view name, uint32_t executor);
   // Requires: it was added.
@@ -29,27 +37,19 @@ class ChannelDirectory {
 
   uint64_t Subscribers(ChannelKind kind, std::string_view name) const;
   size_t Count(ChannelKind kind) const;
-  // Of those, the ones that stand in every shard.
-  size_t CountEverywhere(ChannelKind kind) const { return everywhere_[static_cast<size_t>(kind)]; }
   // In order.
   std::vector<std::string> Names(ChannelKind kind) const;
 
-  // Calls reach(executor) once for each executor with a client that is to hear of a message on `channel`; returns how many
-  // times clients are to hear of it (a client that listens in two ways hears twice).
-  template <typename Reach>
-  uint64_t ForAudience(ChannelKind kind, std::string_view channel, Reach&& reach) {
-    const uint64_t receivers = MarkAudience(kind, channel);
-    if (receivers == 0) return 0;
-    for (uint32_t i = 0; i < executors_; ++i) {
-      if (!std::exchange(marked_[i], 0)) continue;
-      reach(i);
-    }
-    return receivers;
-  }
+  // Adds the subscribers of `channel` and, for kChannel, of the patterns that match it.
+  void AddAudience(ChannelKind kind, std::string_view channel, ChannelAudience* audience) const;
 
  private:
+  struct Share {
+    uint32_t executor;
+    uint32_t clients;
+  };
   struct Row {
-    std::vector<uint32_t> by_executor;
+    absl::InlinedVector<Share, 2> shares;
     uint64_t total = 0;
   };
   struct Hash {
@@ -61,13 +61,10 @@ class ChannelDirectory {
 
   Rows& RowsOf(ChannelKind kind) { return rows_[static_cast<size_t>(kind)]; }
   const Rows& RowsOf(ChannelKind kind) const { return rows_[static_cast<size_t>(kind)]; }
-  uint64_t MarkAudience(ChannelKind kind, std::string_view channel);
-  void Mark(const Row& row);
+  static void AddExecutors(const Row& row, ChannelAudience* audience);
 
-  const uint32_t executors_;
   std::array<Rows, kChannelKinds> rows_;
-  std::array<size_t, kChannelKinds> everywhere_ = {};
-  std::vector<char> marked_;  // scratch of ForAudience
+  PatternIndex<Row> patterns_;
 };
 
 }  // namespace norn

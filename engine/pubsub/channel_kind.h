@@ -22,6 +22,11 @@ inline Subscriptions::Names& NamesOf(Subscriptions& subscriptions, ChannelKind k
   return kind == ChannelKind::kShardChannel ? subscriptions.shard_channels : subscriptions.channels;
 }
 
+// Estimates what a subscription takes in the client's list, the registry and the directory, each of which has its name.
+inline size_t SubscriptionBytes(ChannelKind kind, std::string_view name) {
+  return (kind == ChannelKind::kPattern ? 768 : 352) + 3 * name.size();
+}
+
 // Which of this node's clients get a message. Those of its endpoint hear of other nodes by feeds (feeds.h), so they must not also get
 // the copy that reaches this node as a member of a shard.
 enum class Hearers : uint8_t { kAll, kOfNormalPort, kOfEndpoint };
@@ -40,7 +45,7 @@ inline bool IsKeyEventChannel(std::string_view channel) {
   return channel.starts_with(kKeyspacePrefix) || channel.starts_with(kKeyeventPrefix);
 }
 
-// Whether every shard's directory must know of subscribers to it, and not just the channel's own.
+// Whether a message for its subscribers may come from any shard, and not just from the channel's own.
 inline bool StandsInEveryShard(ChannelKind kind, std::string_view name) {
   return kind == ChannelKind::kPattern ||
          (kind == ChannelKind::kChannel && IsKeyEventChannel(name));

@@ -4,7 +4,6 @@
 
 #include "engine/base/byte_buffer.h"
 #include "engine/base/check.h"
-#include "engine/base/glob.h"
 
 namespace norn {
 namespace {
@@ -33,15 +32,19 @@ ChannelRegistry::ChannelRegistry(env::Executor& executor, uint32_t index)
 
 void ChannelRegistry::Add(ChannelKind kind, std::string_view name, ClientHandle& client) {
   ++subscriptions_;
-  if (kind == ChannelKind::kPattern) return AddTo(patterns_, name, client);
-  AddTo(ChannelsOf(kind), name, client);
+  if (kind != ChannelKind::kPattern) return AddTo(ChannelsOf(kind), name, client);
+  AddTo(patterns_, name, client);
+  const auto& [pattern, clients] = *patterns_.find(name);
+  if (clients.size() == 1) pattern_index_.Add(pattern, clients);
 }
 
 void ChannelRegistry::Remove(ChannelKind kind, std::string_view name, const ClientHandle& client) {
   --subscriptions_;
   const uint64_t id = const_cast<ClientHandle&>(client).session().id.value;
-  if (kind == ChannelKind::kPattern) return RemoveFrom(patterns_, name, id);
-  RemoveFrom(ChannelsOf(kind), name, id);
+  if (kind != ChannelKind::kPattern) return RemoveFrom(ChannelsOf(kind), name, id);
+  const auto at = patterns_.find(name);
+  if (at != patterns_.end() && at->second.size() == 1) pattern_index_.Remove(name);
+  RemoveFrom(patterns_, name, id);
 }
 
 void ChannelRegistry::Forget(const ClientHandle& client) { std::erase(unflushed_, &client); }
@@ -54,10 +57,9 @@ void ChannelRegistry::Deliver(ChannelKind kind, std::string_view channel, std::s
     Tell(at->second, {kind, {}, channel, message, hearers});
   }
   if (kind != ChannelKind::kChannel) return;
-  for (const auto& [pattern, clients] : patterns_) {
-    if (!GlobMatch(pattern, channel)) continue;
+  pattern_index_.ForEachMatch(channel, [&](std::string_view pattern, const Clients& clients) {
     Tell(clients, {ChannelKind::kPattern, pattern, channel, message, hearers});
-  }
+  });
 }
 
 void ChannelRegistry::Tell(const Clients& clients, const Message& message) {

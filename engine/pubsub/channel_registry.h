@@ -16,6 +16,7 @@
 
 #include "engine/env/executor.h"
 #include "engine/pubsub/channel_kind.h"
+#include "engine/pubsub/prefix_index.h"
 #include "engine/session/client_registry.h"
 
 namespace norn {
@@ -84,6 +85,7 @@ class ChannelRegistry : private env::Task {
   Channels channels_;
   Channels shard_channels_;
   Patterns patterns_;
+  PatternIndex<Clients> pattern_index_;
   uint64_t subscriptions_ = 0;
   std::vector<ClientHandle*> unflushed_;
   bool flush_posted_ = false;

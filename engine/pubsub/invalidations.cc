@@ -60,15 +60,30 @@ std::string Encode(Resp resp, const std::vector<std::string_view>* keys) {
   return std::string(out.view());
 }
 
+// BCAST without a prefix listens to every key.
+std::vector<std::string> ListenedPrefixes(const ClientTracking& tracking) {
+  if (!tracking.broadcast) return {};
+  return tracking.prefixes.empty() ? std::vector<std::string>(1) : tracking.prefixes;
+}
+
 }  // namespace
 
 Invalidations::Invalidations(env::Executor& executor, PubSub& pubsub, Find find)
-    : executor_(executor), pubsub_(pubsub), find_(std::move(find)), clients_(executor.Count()) {}
+    : executor_(executor),
+      pubsub_(pubsub),
+      find_(std::move(find)),
+      clients_(executor.Count()),
+      listeners_(executor.Count()) {}
 
 void Invalidations::Begin(Session& session, ClientTracking tracking) {
   CHECK(session.handle != nullptr);
   CountWants(session, tracking, 1);  // first, so that the wants which stay never end
-  if (session.tracking != nullptr) CountWants(session, *session.tracking, -1);
+  if (session.tracking != nullptr) {
+    CountWants(session, *session.tracking, -1);
+    RemoveListener(session.id, *session.tracking);
+  }
+  AddListener(session.id, tracking);
+  if (tracking.broadcast) ForgetEndedPrefixes();
   session.tracking = std::make_shared<ClientTracking>(std::move(tracking));
   session.pinned = true;  // rows of the tracking tables outlive CLIENT TRACKING OFF
   Here()[session.id.value] = session.handle;
@@ -83,6 +98,7 @@ bool Invalidations::End(Session& session) {
   const std::shared_ptr<ClientTracking> tracking = std::exchange(session.tracking, nullptr);
   if (tracking == nullptr || tracking->stands_in()) return false;
   CountWants(session, *tracking, -1);
+  RemoveListener(session.id, *tracking);
   Here().erase(session.id.value);
   if (IsEndpointClient(session)) {
     PostCall(executor_, 0, [this, id = session.id.value] { endpoint_clients_.erase(id); });
@@ -104,13 +120,31 @@ void Invalidations::CountWants(Session& session, const ClientTracking& tracking,
   for (const std::string& prefix : tracking.prefixes) count(prefix);
 }
 
-size_t Invalidations::prefixes() const {
-  size_t count = 0;
-  for (const auto& [id, client] : Here()) {
-    const ClientTracking& tracking = *client->session().tracking;
-    if (tracking.broadcast) count += std::max<size_t>(tracking.prefixes.size(), 1);
+void Invalidations::AddListener(ClientId client, const ClientTracking& tracking) {
+  const auto here = static_cast<uint32_t>(executor_.Current());
+  for (const std::string& prefix : ListenedPrefixes(tracking)) {
+    listeners_[here].by_prefix.Add(prefix, client.value) = true;
+    ++listeners_[here].prefixes;
+    ++listening_executors_.Add(prefix, here);
   }
-  return count;
+}
+
+void Invalidations::RemoveListener(ClientId client, const ClientTracking& tracking) {
+  Listeners& listeners = listeners_[executor_.Current()];
+  for (std::string& prefix : ListenedPrefixes(tracking)) {
+    listeners.by_prefix.Remove(prefix, client.value);
+    --listeners.prefixes;
+    listeners.ended.push_back(std::move(prefix));
+  }
+}
+
+void Invalidations::ForgetEndedPrefixes() {
+  const auto here = static_cast<uint32_t>(executor_.Current());
+  for (const std::string& prefix : std::exchange(listeners_[here].ended, {})) {
+    uint32_t& clients = listening_executors_.Add(prefix, here);
+    CHECK(clients > 0);
+    if (--clients == 0) listening_executors_.Remove(prefix, here);
+  }
 }
 
 void Invalidations::Tell(std::span<TrackingTable* const> tables, ClientId cause, bool at_replica) {
@@ -125,16 +159,17 @@ void Invalidations::Tell(std::span<TrackingTable* const> tables, ClientId cause,
   auto batch =
       std::make_shared<const KeyChanges>(KeyChanges{std::move(changes), cause, at_replica});
   PassToEndpoints(batch);
-  std::vector<char> reached(clients_.size());
-  const bool all = everything || std::ranges::any_of(tables, &TrackingTable::has_listeners);
-  if (all) std::ranges::fill(reached, 1);
+  std::set<uint32_t> reached;
+  for (uint32_t i = 0; everything && i < clients_.size(); ++i) reached.insert(i);
   for (const TrackingTable::Change& change : batch->changes) {
     for (const TrackingTable::Reader& reader : change.readers) {
-      if (reader.executor != TrackingTable::kAtEndpoint) reached[reader.executor] = 1;
+      if (reader.executor != TrackingTable::kAtEndpoint) reached.insert(reader.executor);
     }
+    listening_executors_.ForEachPrefixOf(change.key, [&](std::string_view, uint32_t executor,
+                                                         uint32_t) { reached.insert(executor); });
   }
-  for (uint32_t i = 0; i < reached.size(); ++i) {
-    if (!reached[i]) continue;
+  const bool all = everything || !listening_executors_.empty();
+  for (const uint32_t i : reached) {
     if (i == executor_.Current()) {
       Deliver(*batch, Hearers::kAll);
     } else if (all || !NORN_PLANTED("cache-own-thread")) {
@@ -204,6 +239,7 @@ void Invalidations::BreakRedirect(ClientId client) {
 }
 
 void Invalidations::Deliver(const KeyChanges& batch, Hearers hearers) {
+  const size_t here = executor_.Current();
   for (const TrackingTable::Change& change : batch.changes) {
     if (change.everything) {
       for (const auto& [id, client] : Here()) {
@@ -215,7 +251,7 @@ void Invalidations::Deliver(const KeyChanges& batch, Hearers hearers) {
     }
     const std::vector<std::string_view> key = {change.key};
     for (const TrackingTable::Reader& reader : change.readers) {
-      if (reader.executor == TrackingTable::kAtEndpoint) continue;
+      if (reader.executor != here) continue;
       const auto client = Here().find(reader.client.value);
       if (client == Here().end()) continue;
       const ClientTracking& tracking = *client->second->session().tracking;
@@ -228,12 +264,20 @@ void Invalidations::Deliver(const KeyChanges& batch, Hearers hearers) {
 
 // As Valkey: a message for each prefix.
 void Invalidations::DeliverToListeners(const KeyChanges& batch, Hearers hearers) {
-  for (const auto& [id, client] : Here()) {
-    // Sending may end the client's tracking.
-    const std::shared_ptr<ClientTracking> tracking = client->session().tracking;
-    if (!tracking->broadcast || !HearsOfAny(client->session(), batch, hearers)) continue;
-    if (tracking->prefixes.empty()) SendOfPrefix(*client, "", batch);
-    for (const std::string& prefix : tracking->prefixes) SendOfPrefix(*client, prefix, batch);
+  const Listeners& listeners = listeners_[executor_.Current()];
+  if (listeners.prefixes == 0) return;
+  std::set<std::pair<uint64_t, std::string_view>> matches;  // client and prefix
+  for (const TrackingTable::Change& change : batch.changes) {
+    if (change.everything) continue;
+    const std::string_view key = change.key;
+    listeners.by_prefix.ForEachPrefixOf(key, [&](std::string_view prefix, uint64_t client, bool) {
+      matches.emplace(client, key.substr(0, prefix.size()));
+    });
+  }
+  for (const auto& [id, prefix] : matches) {
+    const auto client = Here().find(id);  // sending may have ended its tracking
+    if (client == Here().end() || !HearsOfAny(client->second->session(), batch, hearers)) continue;
+    SendOfPrefix(*client->second, prefix, batch);
   }
 }
 

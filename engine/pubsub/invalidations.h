@@ -29,6 +29,7 @@
 
 #include "engine/env/executor.h"
 #include "engine/keyspace/tracking.h"
+#include "engine/pubsub/prefix_index.h"
 #include "engine/pubsub/pubsub.h"
 #include "engine/session/client_registry.h"
 
@@ -50,13 +51,17 @@ class Invalidations {
   Invalidations(env::Executor& executor, PubSub& pubsub, Find find);
 
   // ---- the client's executor ----
-  // The client tracks from now on, or does so in another way. Requires every token.
+  // The client tracks from now on, or does so in another way. Requires every token if it listens to prefixes or is a client of
+  // the endpoint.
   void Begin(Session& session, ClientTracking tracking);
-  // It does not, or has gone. True: it listened to prefixes, and TrackingTable::RemoveListener is to be called in each shard.
+  // It does not, or has gone. True: it listened to prefixes, and ForgetEndedPrefixes is to be called, and
+  // TrackingTable::RemoveListener in each shard.
   bool End(Session& session);
+  // Requires every token.
+  void ForgetEndedPrefixes();
   // Clients of this executor that track, and the prefixes that they listen to.
   size_t clients() const { return Here().size(); }
-  size_t prefixes() const;
+  size_t prefixes() const { return listeners_[executor_.Current()].prefixes; }
 
   // ---- any executor, with the tokens of `tables` ----
   // Passes on what changed there, together. `cause` and `at_replica` are those of KeyChanges.
@@ -82,6 +87,15 @@ class Invalidations {
   // By id: the order in which clients are told.
   using Clients = std::map<uint64_t, ClientHandle*>;
 
+  // The clients of one executor that listen to prefixes.
+  struct Listeners {
+    PrefixIndex<uint64_t, bool> by_prefix;  // their ids
+    size_t prefixes = 0;
+    std::vector<std::string> ended;  // prefixes that listening_executors_ still counts
+  };
+
+  void AddListener(ClientId client, const ClientTracking& tracking);
+  void RemoveListener(ClientId client, const ClientTracking& tracking);
   Clients& Here() { return clients_[executor_.Current()]; }
   const Clients& Here() const { return clients_[executor_.Current()]; }
   void CountWants(Session& session, const ClientTracking& tracking, int change);
@@ -100,8 +114,11 @@ class Invalidations {
   env::Executor& executor_;
   PubSub& pubsub_;
   const Find find_;
-  std::vector<Clients> clients_;  // that track, by executor
-  std::set<uint64_t> own_tags_;   // of the endpoint's clients; changes under every token
+  std::vector<Clients> clients_;      // that track, by executor
+  std::vector<Listeners> listeners_;  // by executor
+  // For each prefix, how many clients each executor has. Changes under every token.
+  PrefixIndex<uint32_t, uint32_t> listening_executors_;
+  std::set<uint64_t> own_tags_;  // of the endpoint's clients; changes under every token
   // ---- executor 0's own ----
   std::map<uint64_t, uint32_t> endpoint_clients_;  // that track: their executors, by id
   std::function<void(const Relayed&)> relay_;

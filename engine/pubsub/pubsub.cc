@@ -30,7 +30,7 @@ PubSub::PubSub(env::Executor& executor, const KeyMap& key_map)
     registries_.push_back(std::make_unique<ChannelRegistry>(executor, i));
   }
   for (uint32_t i = 0; i < key_map.shard_count; ++i) {
-    directories_.push_back(std::make_unique<ChannelDirectory>(executors));
+    directories_.push_back(std::make_unique<ChannelDirectory>());
   }
   interested_.resize(executors);
 }
@@ -38,6 +38,10 @@ PubSub::PubSub(env::Executor& executor, const KeyMap& key_map)
 PubSub::~PubSub() = default;
 
 // ---- subscriptions ----
+
+ChannelDirectory& PubSub::DirectoryOf(ChannelKind kind, std::string_view name) {
+  return StandsInEveryShard(kind, name) ? shared_directory_ : *directories_[ShardOf(name)];
+}
 
 bool PubSub::Subscribe(ChannelKind kind, std::string_view name, Session& session) {
   CHECK(session.handle != nullptr);
@@ -47,11 +51,8 @@ bool PubSub::Subscribe(ChannelKind kind, std::string_view name, Session& session
   registries_[here]->Add(kind, name, *session.handle);
   wants_.CountSubscription(session, kind, name, 1);
   if (registries_[here]->subscriptions() == 1) TellInterest(true);
-  if (StandsInEveryShard(kind, name)) {
-    for (const auto& directory : directories_) directory->Add(kind, name, here);
-  } else {
-    directories_[ShardOf(name)]->Add(kind, name, here);
-  }
+  DirectoryOf(kind, name).Add(kind, name, here);
+  session.subscriptions->bytes += SubscriptionBytes(kind, name);
   return true;
 }
 
@@ -61,11 +62,12 @@ bool PubSub::Unsubscribe(ChannelKind kind, std::string_view name, Session& sessi
   const auto at = names.find(name);
   if (at == names.end()) return false;
   const NameList ended = {{kind, *at}};
+  session.subscriptions->bytes -= SubscriptionBytes(kind, name);
   names.erase(at);
   Here().Remove(kind, ended[0].second, *session.handle);
   wants_.CountSubscription(session, kind, ended[0].second, -1);
   if (Here().subscriptions() == 0) TellInterest(false);
-  for (uint32_t i = 0; i < directories_.size(); ++i) ForgetIn(i, ended);
+  Forget(ended);
   return true;
 }
 
@@ -92,6 +94,7 @@ void PubSub::EndShardChannel(const std::string& name, NameList* ended) {
     if (IsEndpointClient(session)) continue;
     Here().Remove(ChannelKind::kShardChannel, name, *client);
     session.subscriptions->shard_channels.erase(name);
+    session.subscriptions->bytes -= SubscriptionBytes(ChannelKind::kShardChannel, name);
     ended->emplace_back(ChannelKind::kShardChannel, name);
     ByteBuffer told;
     ReplyWriter writer(told, session.resp);
@@ -108,12 +111,9 @@ void PubSub::EndShardChannel(const std::string& name, NameList* ended) {
   if (!ended->empty() && Here().subscriptions() == 0) TellInterest(false);
 }
 
-void PubSub::ForgetIn(uint32_t shard, const NameList& names) {
+void PubSub::Forget(const NameList& names) {
   const auto here = static_cast<uint32_t>(executor_.Current());
-  for (const auto& [kind, name] : names) {
-    if (!StandsInEveryShard(kind, name) && ShardOf(name) != shard) continue;
-    directories_[shard]->Remove(kind, name, here);
-  }
+  for (const auto& [kind, name] : names) DirectoryOf(kind, name).Remove(kind, name, here);
 }
 
 void PubSub::TellInterest(bool any) {
@@ -135,13 +135,22 @@ uint64_t PubSub::Publish(bool sharded, std::string_view channel, std::string_vie
 
 uint64_t PubSub::Audience(bool sharded, std::string_view channel) {
   const ChannelKind kind = sharded ? ChannelKind::kShardChannel : ChannelKind::kChannel;
-  const uint64_t here = directories_[ShardOf(channel)]->ForAudience(kind, channel, [](uint32_t) {});
+  const uint64_t here = AudienceIn(ShardOf(channel), kind, channel).receivers;
   return sharded ? here + feeds_.Subscribers(channel) : here;
 }
 
+ChannelAudience PubSub::AudienceIn(uint32_t shard, ChannelKind kind,
+                                   std::string_view channel) const {
+  ChannelAudience audience;
+  directories_[shard]->AddAudience(kind, channel, &audience);
+  if (kind == ChannelKind::kChannel) shared_directory_.AddAudience(kind, channel, &audience);
+  return audience;
+}
+
 uint64_t PubSub::PublishIn(uint32_t shard, const Message& message) {
-  return directories_[shard]->ForAudience(message.kind, message.channel,
-                                          [&](uint32_t executor) { DeliverAt(executor, message); });
+  const ChannelAudience audience = AudienceIn(shard, message.kind, message.channel);
+  for (const uint32_t executor : audience.executors) DeliverAt(executor, message);
+  return audience.receivers;
 }
 
 void PubSub::DeliverAt(uint32_t executor, const Message& message) {
@@ -192,29 +201,28 @@ void PubSub::TellEvents(uint32_t shard, const std::vector<KeyEvent>& events, uin
 // ---- questions ----
 
 uint64_t PubSub::Subscribers(ChannelKind kind, std::string_view name) {
-  return directories_[ShardOf(name)]->Subscribers(kind, name);
+  return DirectoryOf(kind, name).Subscribers(kind, name);
 }
 
 std::vector<std::string> PubSub::Names(ChannelKind kind) {
-  std::vector<std::string> all;
-  for (uint32_t i = 0; i < directories_.size(); ++i) {
-    for (std::string& name : directories_[i]->Names(kind)) {
-      if (ShardOf(name) == i) all.push_back(std::move(name));
-    }
+  std::vector<std::string> all = shared_directory_.Names(kind);
+  if (kind == ChannelKind::kPattern) return all;
+  for (const auto& directory : directories_) {
+    for (std::string& name : directory->Names(kind)) all.push_back(std::move(name));
   }
   return all;
 }
 
 size_t PubSub::Count(ChannelKind kind) {
+  if (kind == ChannelKind::kPattern) return shared_directory_.Count(kind);
   size_t count = 0;
   for (uint32_t shard = 0; shard < directories_.size(); ++shard) count += CountAt(shard, kind);
   return count;
 }
 
-// What stands in every directory is counted in the first.
+// What all shards share is counted in the first.
 size_t PubSub::CountAt(uint32_t shard, ChannelKind kind) const {
-  const ChannelDirectory& directory = *directories_[shard];
-  return directory.Count(kind) - (shard == 0 ? 0 : directory.CountEverywhere(kind));
+  return directories_[shard]->Count(kind) + (shard == 0 ? shared_directory_.Count(kind) : 0);
 }
 
 }  // namespace norn

@@ -2,8 +2,8 @@
 // A node's channels: who listens, and getting messages to them. See README.md for the way of a message.
 //
 //   P1  A subscription stands in the registry of its client's executor, in the client's own list, and is counted in the
-//       directory of its channel's shard (of every shard: StandsInEveryShard). The first two change together; the directory
-//       changes with them, or later when a client goes or a slot is lost.
+//       directory of its channel's shard, or in the one that all shards share (StandsInEveryShard). The first two change together;
+//       the directory changes with them, or later when a client goes or a slot is lost.
 //   P2  Messages of one publisher reach a client in the order of their PUBLISH: each is posted to the client's executor before
 //       its publisher is answered, and posts keep the order of cause and effect (executor.h O1).
 //
@@ -47,10 +47,10 @@ class PubSub {
 
   // ---- the client's executor, in two steps for those who hold no tokens yet ----
   using NameList = std::vector<std::pair<ChannelKind, std::string>>;
-  // The client hears no more; returns what ForgetIn is to be told.
+  // The client hears no more; returns what Forget is to be told.
   NameList EndSubscriptions(Session& session);
   // Ends subscriptions to shard channels for which `lost` is true and tells their clients; those of the endpoint keep
-  // theirs. Returns what ForgetIn is to be told, a name as often as it had clients.
+  // theirs. Returns what Forget is to be told, a name as often as it had clients.
   template <typename Lost>
   NameList EndShardChannels(Lost&& lost) {
     NameList ended;
@@ -59,8 +59,8 @@ class PubSub {
     }
     return ended;
   }
-  // Takes them out of the directory of `shard`, whose token is held, as far as they stand there.
-  void ForgetIn(uint32_t shard, const NameList& names);
+  // Takes them out of the directories. Requires the tokens of the names' shards.
+  void Forget(const NameList& names);
 
   // ---- any executor, with the token of the channel's shard ----
   // Returns how many times clients hear of it; of a shard channel, also those of other endpoints.
@@ -68,7 +68,7 @@ class PubSub {
   // Returns what Publish would, and sends nothing.
   uint64_t Audience(bool sharded, std::string_view channel);
   uint64_t Subscribers(ChannelKind kind, std::string_view name);
-  // With every token. Names in order of their shards.
+  // With every token, or with any for patterns. Names in order of their shards, behind those that all shards share.
   std::vector<std::string> Names(ChannelKind kind);
   size_t Count(ChannelKind kind);
   // What `shard` adds to that. With its token only.
@@ -94,6 +94,9 @@ class PubSub {
 
   ChannelRegistry& Here() { return *registries_[executor_.Current()]; }
   void EndShardChannel(const std::string& name, NameList* ended);
+  ChannelDirectory& DirectoryOf(ChannelKind kind, std::string_view name);
+  // Requires the token of `shard`: the channel's own, or any for a channel of key events.
+  ChannelAudience AudienceIn(uint32_t shard, ChannelKind kind, std::string_view channel) const;
   uint64_t PublishIn(uint32_t shard, const Message& message);
   void DeliverAt(uint32_t executor, const Message& message);
   void DeliverEverywhere(const Message& message);
@@ -104,7 +107,8 @@ class PubSub {
   const KeyMap key_map_;
   std::vector<std::unique_ptr<ChannelRegistry>> registries_;    // by executor
   std::vector<std::unique_ptr<ChannelDirectory>> directories_;  // by shard
-  std::vector<char> interested_;  // executor 0's: which executors have subscribers at all
+  ChannelDirectory shared_directory_;  // changes under every token, and is read under any
+  std::vector<char> interested_;       // executor 0's: which executors have subscribers at all
   Feeds feeds_{executor_, registries_};
   Wants wants_{executor_};
 };

@@ -173,7 +173,7 @@ TEST_F(PubSubTest, WhoLeavesHearsNothingMore) {
   const PubSub::NameList ended = pubsub_.EndSubscriptions(a_.session());
   EXPECT_EQ(ended.size(), 3u);
   EXPECT_EQ(a_.session().subscriptions, nullptr);
-  for (uint32_t shard = 0; shard < kExecutors; ++shard) pubsub_.ForgetIn(shard, ended);
+  pubsub_.Forget(ended);
   EXPECT_EQ(Publish("news", "x"), 0u);
   EXPECT_THAT(a_.sent, IsEmpty());
   for (size_t kind = 0; kind < kChannelKinds; ++kind) {
@@ -221,7 +221,7 @@ TEST_F(PubSubTest, LostShardChannelsAreToldOf) {
   EXPECT_THAT(b_.sent, ElementsAre("*3 $12 sunsubscribe $4 lost :0 "));
   EXPECT_EQ(a_.session().client_class, ClientClass::kPubSub);
   EXPECT_EQ(b_.session().client_class, ClientClass::kNormal);
-  pubsub_.ForgetIn(pubsub_.ShardOf("lost"), ended);
+  pubsub_.Forget(ended);
   EXPECT_EQ(pubsub_.Subscribers(ChannelKind::kShardChannel, "lost"), 0u);
   EXPECT_EQ(pubsub_.Subscribers(ChannelKind::kShardChannel, "mine"), 1u);
 }

@@ -33,24 +33,12 @@ void InvalidateIn(Keyspace& keyspace, const SlotSet& slots, const cluster::SlotR
   tracking.ChangedIf([&](std::string_view name) { return slots.Contains(KeySlot(name)); });
 }
 
-std::vector<uint32_t> ShardsOfNames(const PubSub::NameList& names, ExecutorState& state) {
-  std::vector<char> wanted(state.shard_count);
-  for (const auto& [kind, name] : names) {
-    if (StandsInEveryShard(kind, name)) return EveryShard(state.shard_count);
-    wanted[state.node.pubsub().ShardOf(name)] = 1;
-  }
-  std::vector<uint32_t> shards;
-  for (uint32_t i = 0; i < state.shard_count; ++i) {
-    if (wanted[i]) shards.push_back(i);
-  }
-  return shards;
-}
-
 void ForgetInDirectories(const PubSub::NameList& names, ExecutorState& state) {
+  ShardSet shards(state.shard_count);
+  for (const auto& [kind, name] : names) shards.AddChannel(kind, name, state.view());
   TokenSet tokens(state.env.executor(), state.shards);
-  const std::vector<uint32_t> shards = ShardsOfNames(names, state);
-  tokens.Collect(shards);
-  for (const uint32_t shard : shards) state.node.pubsub().ForgetIn(shard, names);
+  tokens.Collect(shards.Ascending());
+  state.node.pubsub().Forget(names);
 }
 
 void AbandonFeed(Session& session, ExecutorState& state) {
@@ -74,6 +62,7 @@ void AbandonSubscriptions(Session& session, ExecutorState& state) {
   if (state.node.invalidations().End(session)) {
     TokenSet tokens(state.env.executor(), state.shards);
     tokens.Collect(EveryShard(state.shard_count));
+    state.node.invalidations().ForgetEndedPrefixes();
     for (uint32_t i = 0; i < state.shard_count; ++i) {
       state.keyspaces[i]->tracking().RemoveListener();
     }

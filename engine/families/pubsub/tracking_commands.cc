@@ -1,7 +1,7 @@
 // CLIENT TRACKING and what belongs to it: clients that cache what they read, and are told when it changes. And MONITOR, whose clients
 // are told of everything.
 //
-// TRACKING runs under every token (Placement::kAllShards): a client that listens to prefixes is known to each shard before it is
+// TRACKING with BCAST runs under every token (Placement::kAllShards): a client that listens to prefixes is known to each shard before it is
 // answered, so that it misses nothing.
 
 #include <algorithm>
@@ -121,6 +121,7 @@ std::string RefusalOf(const ClientTracking& wanted, const ClientTracking* now) {
 
 void EndTracking(CommandContext& c) {
   if (!c.node.invalidations().End(c.session)) return;
+  c.node.invalidations().ForgetEndedPrefixes();
   c.node.OnEveryShard([](uint32_t, Keyspace& keyspace) { keyspace.tracking().RemoveListener(); });
 }
 

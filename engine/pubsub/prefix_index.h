@@ -1,0 +1,88 @@
+#pragma once
+// Values that are found by any text that begins with their prefix, in a time that depends on the number of distinct prefix lengths
+// and not on the number of prefixes.
+
+#include <algorithm>
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "engine/base/check.h"
+#include "engine/base/glob.h"
+
+namespace norn {
+
+// Each prefix has a row of values with distinct keys.
+template <typename Key, typename Value>
+class PrefixIndex {
+ public:
+  // Returns the value, which is made if it is missing.
+  Value& Add(std::string_view prefix, const Key& key) {
+    auto row = rows_.find(prefix);
+    if (row == rows_.end()) {
+      row = rows_.emplace(std::string(prefix), Row()).first;
+      ++lengths_[prefix.size()];
+    }
+    return row->second[key];
+  }
+
+  // Requires: it was added.
+  void Remove(std::string_view prefix, const Key& key) {
+    const auto row = rows_.find(prefix);
+    CHECK(row != rows_.end() && row->second.erase(key) == 1);
+    if (!row->second.empty()) return;
+    const size_t length = prefix.size();
+    rows_.erase(row);
+    if (--lengths_[length] == 0) lengths_.erase(length);
+  }
+
+  bool empty() const { return rows_.empty(); }
+
+  // Calls visit(prefix, key, value) for each prefix of `text`: shorter prefixes first, then by key. `visit` must not change the index.
+  template <typename Visit>
+  void ForEachPrefixOf(std::string_view text, Visit visit) const {
+    for (const auto& [length, count] : lengths_) {
+      if (length > text.size()) return;
+      const auto row = rows_.find(text.substr(0, length));
+      if (row == rows_.end()) continue;
+      for (const auto& [key, value] : row->second) visit(std::string_view(row->first), key, value);
+    }
+  }
+
+ private:
+  using Row = std::map<Key, Value>;
+
+  std::map<std::string, Row, std::less<>> rows_;
+  std::map<size_t, size_t> lengths_;  // how many prefixes have each
+};
+
+// Glob patterns by the literal text that they begin with. A pattern and its value must stay in place until Remove.
+template <typename Value>
+class PatternIndex {
+ public:
+  void Add(std::string_view pattern, const Value& value) {
+    index_.Add(LiteralPrefix(pattern), pattern) = &value;
+  }
+  void Remove(std::string_view pattern) { index_.Remove(LiteralPrefix(pattern), pattern); }
+
+  // Calls visit(pattern, value) for each pattern that matches `text`.
+  template <typename Visit>
+  void ForEachMatch(std::string_view text, Visit visit) const {
+    index_.ForEachPrefixOf(text,
+                           [&](std::string_view, std::string_view pattern, const Value* value) {
+                             if (GlobMatch(pattern, text)) visit(pattern, *value);
+                           });
+  }
+
+ private:
+  static std::string_view LiteralPrefix(std::string_view pattern) {
+    constexpr size_t kPrefixBytesMax = 128;  // bounds the number of lengths
+    return pattern.substr(0, std::min(pattern.find_first_of("*?[\\"), kPrefixBytesMax));
+  }
+
+  PrefixIndex<std::string_view, const Value*> index_;
+};
+
+}  // namespace norn
