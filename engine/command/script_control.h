@@ -52,6 +52,20 @@ class ScriptControl {
   virtual absl::StatusOr<LibraryPtr> LoadLibrary(LibrarySet* libraries, std::string_view code,
                                                  bool replace) = 0;
   virtual void PublishLibraries(const LibrarySet& libraries) = 0;
+  // Each of these changes one library, and publishes the change.
+  virtual absl::StatusOr<LibraryPtr> AddLibrary(std::string_view code, bool replace) {
+    LibrarySet changed = libraries();
+    absl::StatusOr<LibraryPtr> library = LoadLibrary(&changed, code, replace);
+    if (library.ok()) PublishLibraries(changed);
+    return library;
+  }
+  // False: there is none of that name.
+  virtual bool RemoveLibrary(std::string_view name) {
+    LibrarySet changed = libraries();
+    if (!changed.Remove(name)) return false;
+    PublishLibraries(changed);
+    return true;
+  }
 
   // ---- what runs: the one that has run longest; park ----
   virtual std::optional<RunningScript> FindRunning() = 0;

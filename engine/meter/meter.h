@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "engine/acl/users.h"
 #include "engine/base/time.h"
@@ -49,6 +50,11 @@ class Meter {
   bool HasRates(const std::shared_ptr<const acl::Users>& users) {
     if (__builtin_expect(users != users_, 0)) Adopt(users);
     return has_rates_;
+  }
+  // Spares HasRates the search through `users`.
+  void NoteUsers(std::shared_ptr<const acl::Users> users, bool has_rates) {
+    users_ = std::move(users);
+    has_rates_ = has_rates;
   }
   // Pays for what the user has run here. Returns from when on it may run more. Requires a user with a rate.
   Instant Pay(const acl::UserRef& user, Instant now);

@@ -37,6 +37,13 @@ void Overlay(const acl::Users& shared, acl::Users* users) {
   }
 }
 
+bool HasRate(const acl::UserRef& user) { return user != nullptr && user->rate() != 0; }
+
+size_t CountRates(const acl::Users& users) {
+  return static_cast<size_t>(
+      std::ranges::count_if(users, [](const auto& entry) { return HasRate(entry.second); }));
+}
+
 // Tells whether the client would have been admitted by the users `before`, but not by the users `after`.
 bool LosesLogin(const Session& session, const acl::Users& before, const acl::Users& after,
                 const config::Options& options) {
@@ -84,8 +91,9 @@ NodeAccess::NodeAccess(Node& node) : node_(node), save_turn_(node.env().executor
   const absl::StatusOr<acl::Users> users = ConfiguredUsers(node.state(0).config);
   CHECK_MSG(users.ok(), std::string(users.status().message()));
   configured_ = *users;
-  const auto shared = std::make_shared<const acl::Users>(*users);
-  for (uint32_t i = 0; i < node.executor_count(); ++i) node.state(i).users = shared;
+  current_ = std::make_shared<acl::Users>(*users);
+  users_with_rates_ = CountRates(*current_);
+  for (uint32_t i = 0; i < node.executor_count(); ++i) node.state(i).users = current_;
 }
 
 absl::Status NodeAccess::Start() {
@@ -124,19 +132,21 @@ const acl::Users& NodeAccess::users() {
 
 absl::Status NodeAccess::SetUser(std::string_view name, std::span<const std::string> rules,
                                  ClientId self) {
-  acl::Users changed = users();
+  acl::Users changed;
+  if (acl::UserRef known = acl::Find(users(), name)) changed.emplace(name, std::move(known));
   const absl::Status status =
       acl::ChangeUser(&changed, name, rules, RulebookOf(node_.config().options));
-  if (status.ok()) Publish(std::move(changed), self);
+  if (status.ok()) PublishChanges(changed, self);
   return status;
 }
 
 size_t NodeAccess::DeleteUsers(std::span<const std::string> names, ClientId self) {
-  acl::Users left = users();
-  size_t deleted = 0;
-  for (const std::string& name : names) deleted += left.erase(name);
-  if (deleted > 0) Publish(std::move(left), self);
-  return deleted;
+  acl::Users deleted;
+  for (const std::string& name : names) {
+    if (users().contains(name)) deleted.emplace(name, nullptr);
+  }
+  if (!deleted.empty()) PublishChanges(deleted, self);
+  return deleted.size();
 }
 
 void NodeAccess::OnRequirePass() {
@@ -148,9 +158,7 @@ void NodeAccess::OnRequirePass() {
 
 void NodeAccess::AdoptShared(const acl::Users& changed, ClientId self, Logins logins) {
   for (const auto& [name, user] : changed) shared_.insert_or_assign(name, user);
-  acl::Users after = users();
-  Overlay(changed, &after);
-  Publish(std::move(after), self, logins);
+  PublishChanges(changed, self, logins);
 }
 
 void NodeAccess::ForgetShared() {
@@ -162,33 +170,54 @@ void NodeAccess::ForgetShared() {
 }
 
 void NodeAccess::Publish(acl::Users users, ClientId self, Logins logins) {
-  const auto shared = std::make_shared<const acl::Users>(std::move(users));
+  current_ = std::make_shared<acl::Users>(std::move(users));
+  spare_.reset();
+  users_with_rates_ = CountRates(*current_);
+  HandOver(self, logins, /*affects_clients=*/true);
+}
+
+void NodeAccess::PublishChanges(const acl::Users& changed, ClientId self, Logins logins) {
+  if (spare_ == nullptr) spare_ = std::make_shared<acl::Users>(*current_);
+  Overlay(changed, spare_.get());
+  bool affects_clients = logins == Logins::kRecheck;
+  for (const auto& [name, user] : changed) {
+    const acl::UserRef before = acl::Find(*current_, name);
+    affects_clients |= before != nullptr;
+    if (HasRate(before)) --users_with_rates_;
+    if (HasRate(acl::Find(*spare_, name))) ++users_with_rates_;
+  }
+  std::shared_ptr<acl::Users> old = std::exchange(current_, std::exchange(spare_, nullptr));
+  HandOver(self, logins, affects_clients);
+  if (old.use_count() > 1) return;  // a reader has kept it
+  Overlay(changed, old.get());
+  spare_ = std::move(old);
+}
+
+void NodeAccess::HandOver(ClientId self, Logins logins, bool affects_clients) {
   env::Executor& executor = node_.env().executor();
   std::vector<PubSub::NameList> ended(node_.executor_count());
   const NodeClients::InPlace in_place(node_.clients());
-  OnEveryExecutor(executor, node_.executor_count(),
-                  [&](uint32_t i) { ended[i] = Adopt(i, shared, self, logins); });
+  OnEveryExecutor(executor, node_.executor_count(), [&](uint32_t i) {
+    ExecutorState& state = node_.state(i);
+    const std::shared_ptr<const acl::Users> before = std::exchange(state.users, current_);
+    state.meter.NoteUsers(state.users, users_with_rates_ != 0);
+    if (affects_clients) ended[i] = Adopt(i, *before, self, logins);
+  });
   // One after another: all of them change the same directories.
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
-    if (ended[i].empty()) continue;
-    OnExecutor(executor, i, [&] {
-      for (uint32_t shard = 0; shard < node_.state(i).shard_count; ++shard) {
-        node_.pubsub().ForgetIn(shard, ended[i]);
-      }
-    });
+    if (!ended[i].empty()) OnExecutor(executor, i, [&] { node_.pubsub().Forget(ended[i]); });
   }
 }
 
-PubSub::NameList NodeAccess::Adopt(uint32_t executor,
-                                   const std::shared_ptr<const acl::Users>& users, ClientId self,
+PubSub::NameList NodeAccess::Adopt(uint32_t executor, const acl::Users& before, ClientId self,
                                    Logins logins) {
   ExecutorState& state = node_.state(executor);
-  const std::shared_ptr<const acl::Users> before = std::exchange(state.users, users);
+  const acl::Users* const users = state.users.get();
   std::vector<ClientHandle*> cut;
   for (const auto& [id, client] : node_.clients().registry(executor)) {
     Session& session = client->session();
     if (AwaitsAdmission(session)) continue;
-    if (logins == Logins::kRecheck && LosesLogin(session, *before, *users, state.options())) {
+    if (logins == Logins::kRecheck && LosesLogin(session, before, *users, state.options())) {
       state.log.Notice(
           "Closing client {} of user '{}': a change that this node had missed revokes its login",
           session.peer_address, session.user_name());

@@ -1,6 +1,7 @@
 #pragma once
 // The users of a node. All executors hold the same immutable table; a change makes a new one and hands it to each of them, together
 // with the new rights of its clients, while the one who changes holds every token (A1 in engine/command/access_control.h).
+// A change of a few users copies no table: it is made to the table that was in use before the last change, and later to the other one.
 
 #include <memory>
 #include <optional>
@@ -60,15 +61,21 @@ class NodeAccess final : public AccessControl {
   bool MayKeepListening(const acl::Users& users, const Session& session);
   // Hands `users` to every executor and its clients.
   void Publish(acl::Users users, ClientId self, Logins logins = Logins::kKeep);
+  // The same for the present users with these changes. Null deletes a user, but never the default one.
+  void PublishChanges(const acl::Users& changed, ClientId self, Logins logins = Logins::kKeep);
+  // Hands over current_. `affects_clients`: false where no client can have logged in as a user that has changed.
+  void HandOver(ClientId self, Logins logins, bool affects_clients);
   // Returns what clients that were cut off listened to.
-  PubSub::NameList Adopt(uint32_t executor, const std::shared_ptr<const acl::Users>& users,
-                         ClientId self, Logins logins);
+  PubSub::NameList Adopt(uint32_t executor, const acl::Users& before, ClientId self, Logins logins);
   // At the client's home.
   void Keep(const Session& session, const CommandSpec& spec, acl::DenialEntry entry);
 
   Node& node_;
 
   // ---- under every token ----
+  std::shared_ptr<acl::Users> current_;  // which the executors have
+  std::shared_ptr<acl::Users> spare_;    // an equal table that nobody has, or null
+  size_t users_with_rates_ = 0;
   acl::Users configured_;  // as the files were read last
   acl::Users shared_;      // null: deleted
 

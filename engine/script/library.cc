@@ -68,6 +68,11 @@ absl::Status CheckFunctions(const std::vector<LibraryFunction>& functions) {
   return absl::OkStatus();
 }
 
+size_t BytesOfLibrary(const Library& library) {
+  return sizeof(Library) + library.name.size() + library.code.size() +
+         library.functions.size() * sizeof(LibraryFunction);
+}
+
 }  // namespace
 
 bool LibrarySet::AnyCase::operator()(std::string_view a, std::string_view b) const {
@@ -106,6 +111,7 @@ absl::Status LibrarySet::Add(LibraryPtr library, bool replace) {
   for (const LibraryFunction& function : library->functions) {
     functions_[function.name] = {library, &function};
   }
+  used_bytes_ += BytesOfLibrary(*library);
   std::string name = library->name;
   libraries_[std::move(name)] = std::move(library);
   return absl::OkStatus();
@@ -116,6 +122,7 @@ bool LibrarySet::Remove(std::string_view name) {
   if (library == libraries_.end()) return false;
   for (const LibraryFunction& function : library->second->functions)
     functions_.erase(function.name);
+  used_bytes_ -= BytesOfLibrary(*library->second);
   libraries_.erase(library);
   return true;
 }

@@ -61,6 +61,7 @@ class LibrarySet {
   // In the order of names.
   const std::map<std::string, LibraryPtr, std::less<>>& libraries() const { return libraries_; }
   size_t function_count() const { return functions_.size(); }
+  size_t UsedBytes() const { return used_bytes_; }
 
  private:
   std::map<std::string, LibraryPtr, std::less<>> libraries_;
@@ -68,6 +69,7 @@ class LibrarySet {
     bool operator()(std::string_view a, std::string_view b) const;
   };
   std::map<std::string_view, Found, AnyCase> functions_;  // the names lie in the libraries
+  size_t used_bytes_ = 0;
 };
 
 }  // namespace norn

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/check.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/script_keys.h"
 
@@ -161,6 +162,34 @@ void ScriptHome::PublishLibraries(const LibrarySet& libraries) {
   });
 }
 
+absl::StatusOr<LibraryPtr> ScriptHome::AddLibrary(std::string_view code, bool replace) {
+  absl::StatusOr<LibraryPtr> loaded = LoadLibrary(&libraries_, code, replace);
+  if (!loaded.ok()) return loaded;
+  const LibraryPtr& library = *loaded;
+  const bool keeps_to_keys = LibraryNamesDeclaredKeysOnly(library->code);
+  keeps_to_keys_.erase(library->name);  // this executor has the new code already
+  Everywhere([&](ScriptHome& home) {
+    CHECK(home.libraries_.Add(library, /*replace=*/true).ok());  // S2
+    home.keeps_to_keys_.erase(library->name);
+    if (keeps_to_keys) home.keeps_to_keys_.insert(library->name);
+  });
+  return loaded;
+}
+
+bool ScriptHome::RemoveLibrary(std::string_view name) {
+  const LibraryPtr library = libraries_.Find(name);
+  if (library == nullptr) return false;
+  if (libraries_.libraries().size() == 1) {
+    PublishLibraries(LibrarySet());
+    return true;
+  }
+  Everywhere([&](ScriptHome& home) {
+    home.libraries_.Remove(library->name);
+    home.keeps_to_keys_.erase(library->name);
+  });
+  return true;
+}
+
 // ---- runs ----
 
 ScriptProgress* ScriptHome::LongestRun() const {
@@ -238,10 +267,7 @@ ScriptStats ScriptHome::stats() const {
                     .functions = libraries_.function_count(),
                     .evicted_scripts = evicted_,
                     .scripts_bytes = script_bytes_ + scripts_.size() * kBytesEach};
-  for (const auto& [name, library] : libraries_.libraries()) {
-    stats.functions_bytes += sizeof(Library) + library->name.size() + library->code.size() +
-                             library->functions.size() * sizeof(LibraryFunction);
-  }
+  stats.functions_bytes = libraries_.UsedBytes();
   if (interpreter_ != nullptr) {
     const ScriptMemory memory = interpreter_->memory();
     stats.vm_eval_bytes = memory.eval_bytes;

@@ -80,6 +80,8 @@ class ScriptHome final : public ScriptControl {
   absl::StatusOr<LibraryPtr> LoadLibrary(LibrarySet* libraries, std::string_view code,
                                          bool replace) override;
   void PublishLibraries(const LibrarySet& libraries) override;
+  absl::StatusOr<LibraryPtr> AddLibrary(std::string_view code, bool replace) override;
+  bool RemoveLibrary(std::string_view name) override;
   std::optional<RunningScript> FindRunning() override;
   ScriptKill KillRunning(bool is_function) override;
   // What clients read while a busy script keeps every key from them; empty: none does.

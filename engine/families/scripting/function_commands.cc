@@ -126,11 +126,15 @@ absl::StatusOr<LibrarySet> RestoredLibraries(CommandContext& c, std::string_view
   return joined;
 }
 
-void PublishLibraries(CommandContext& c, const LibrarySet& libraries) {
-  c.scripts->PublishLibraries(libraries);
+void PropagateLibraryChange(CommandContext& c) {
   // Such a node takes shared libraries without logging them, so its log could not replay a change of one.
   if (c.options.endpoint_only || c.options.cluster_witness) return;
   c.effect.Always();
+}
+
+void PublishLibraries(CommandContext& c, const LibrarySet& libraries) {
+  c.scripts->PublishLibraries(libraries);
+  PropagateLibraryChange(c);
 }
 
 }  // namespace
@@ -138,13 +142,8 @@ void PublishLibraries(CommandContext& c, const LibrarySet& libraries) {
 namespace handlers {
 
 void FunctionDelete(CommandContext& c) {
-  LibrarySet libraries = c.scripts->libraries();
-  if (!libraries.Remove(c.word(2))) return c.reply.Error("ERR Library not found");
-  if (NORN_PLANTED("function-delete")) {
-    c.scripts->PublishLibraries(libraries);
-  } else {
-    PublishLibraries(c, libraries);
-  }
+  if (!c.scripts->RemoveLibrary(c.word(2))) return c.reply.Error("ERR Library not found");
+  if (!NORN_PLANTED("function-delete")) PropagateLibraryChange(c);
   c.reply.Ok();
 }
 
@@ -214,11 +213,9 @@ void FunctionLoad(CommandContext& c) {
     }
     replace = true;
   }
-  LibrarySet libraries = c.scripts->libraries();
-  const absl::StatusOr<LibraryPtr> library =
-      c.scripts->LoadLibrary(&libraries, c.word(c.count() - 1), replace);
+  const absl::StatusOr<LibraryPtr> library = c.scripts->AddLibrary(c.word(c.count() - 1), replace);
   if (!library.ok()) return ReplyFailure(c, "ERR ", library.status());
-  PublishLibraries(c, libraries);
+  PropagateLibraryChange(c);
   c.reply.Bulk((*library)->name);
 }
 
