@@ -68,21 +68,6 @@ bool HasLongArg(const CommandBatch& batch, const ParsedCommand& command) {
       [](std::string_view arg) { return arg.size() >= kPlacedBytesMin.value(); });
 }
 
-// What it watches and listens to.
-size_t BytesOfNames(const Session& session) {
-  constexpr size_t kNodeBytes = 64;
-  size_t bytes = 0;
-  for (const WatchedKey& watched : session.watched)
-    bytes += sizeof(WatchedKey) + watched.key.size();
-  if (session.subscriptions == nullptr) return bytes;
-  for (const Subscriptions::Names* names :
-       {&session.subscriptions->channels, &session.subscriptions->patterns,
-        &session.subscriptions->shard_channels}) {
-    for (const std::string& name : *names) bytes += kNodeBytes + name.size();
-  }
-  return bytes;
-}
-
 }  // namespace
 
 Connection::Connection(Node& node, Replication& replication, ExecutorState& state,
@@ -120,6 +105,7 @@ void Connection::Unregister() {
 }
 
 Connection::Outcome Connection::Run() {
+  NoteChange();
   rests_ = false;
   while (!closing_ && !session_.close_after_reply) {
     if (!AwaitInput() || !ServeInput()) break;
@@ -198,6 +184,7 @@ bool Connection::AwaitInput() {
   waits_ = true;
   const env::IoResult result = stream_->Read({}, deadline);
   waits_ = false;
+  NoteChange();
   if (arrival_.awaited && result.code == env::IoCode::kDeadline) {
     rests_ = true;
     return false;
@@ -226,6 +213,7 @@ bool Connection::BeginWait() {
 
 bool Connection::EndWait() {
   command_waits_ = false;
+  NoteChange();
   if (arrival_.awaited && quiet_->CancelPost()) arrival_.awaited = false;
   while (arrival_.awaited) state_->env.executor().Yield();
   return !closing_;
@@ -234,6 +222,7 @@ bool Connection::EndWait() {
 void Connection::ReadAhead() {
   CHECK(area_ != nullptr);
   if (arrival_.awaited) return;
+  NoteChange();
   while (!closing_ && input_.size() < kAheadBytesMax) {
     env::IoResult result = stream_->Read({}, Instant::Past());  // a silent client needs no buffer
     if (result.ok()) {
@@ -282,6 +271,7 @@ void Connection::OnArrival() {
 
 // To what is in them.
 void Connection::ShrinkBuffers() {
+  NoteChange();
   if (pushes_.empty()) pushes_.Release();
   if (!HasPlacedArgs()) placed_.reset();
   if (input_.capacity() < 2 * input_.size()) return;
@@ -549,6 +539,7 @@ bool Connection::Push(std::string_view bytes) {
   if (closing_ || session_.close_after_reply) return false;  // nobody will read it
   const bool first = pushes_.empty();
   pushes_.Append(bytes);
+  NoteChange();
   if (pushes_.size() >= kPushedBytesMax.value()) FlushPushes();
   return first;
 }
@@ -584,7 +575,10 @@ void Connection::Tick() {
   if (!std::exchange(keeps_alive_, true)) {
     stream_->SetKeepAlive(env::KeepAlive{static_cast<int>(state_->options().tcp_keepalive)});
   }
-  if (extension_ != nullptr) extension_->Tick();
+  if (extension_ != nullptr) {
+    extension_->Tick();
+    NoteChange();
+  }
   // For streams that cannot tell when they are readable.
   if (command_waits_) {
     ReadAhead();
@@ -691,14 +685,18 @@ void Connection::RefreshSizes() {
                           NameBytes() + (extension_ == nullptr ? 0 : extension_->memory_bytes());
 }
 
-// They are many sometimes, and change seldom.
+// What it watches and listens to.
 size_t Connection::NameBytes() {
-  const size_t subscriptions =
-      session_.subscriptions == nullptr ? 0 : session_.subscriptions->total();
-  const size_t names = session_.watched.size() + subscriptions;
-  if (names != std::exchange(names_counted_, names)) name_bytes_ = BytesOfNames(session_);
-  return name_bytes_;
+  return session_.watched_bytes +
+         (session_.subscriptions == nullptr ? 0 : session_.subscriptions->bytes);
 }
+
+bool Connection::IsSettled() const {
+  const bool waits = waits_ || rests_ || (command_waits_ && extension_ == nullptr);
+  return waits && UnsentBytes() == 0 && (extension_ == nullptr || extension_->held_bytes() == 0);
+}
+
+bool Connection::NeedsPolling() { return session_.blocked_call != nullptr && !arrival_.awaited; }
 
 std::string Connection::Describe() {
   RefreshSizes();

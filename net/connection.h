@@ -77,6 +77,8 @@ class Connection : public LoginHandle, private ReplySink {
   ClientLogin& login() override { return login_; }
   void Kill(bool after_reply) override;
   void RefreshSizes() override;
+  bool IsSettled() const override;
+  bool NeedsPolling() override;
   bool BeginWait() override;
   bool EndWait() override;
   std::vector<std::string> Converse() override;
@@ -97,6 +99,8 @@ class Connection : public LoginHandle, private ReplySink {
 
   // False: the connection is over, or rests.
   bool AwaitInput();
+  // Required whenever IsSettled ends, or a size changes while it holds.
+  void NoteChange() { node_.clients().registry(state_->index).NoteChange(*this); }
   void MayRest();
   bool MayMove() const;
   // Begins a move, if one is due and possible.

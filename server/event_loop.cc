@@ -127,6 +127,7 @@ void EventLoop::RunTasks() {
     }
     env::Task* task = batch.PopFront();
     trace_.Add(now_.ns, LoopStep::kTask, reinterpret_cast<uint64_t>(task->run));
+    CountStep();
     task->run(task);
   }
 }
@@ -136,7 +137,10 @@ void EventLoop::RunFibers() {
   const size_t ready = fibers_.ReadyCount();
   if (ready == 0) return;
   trace_.Add(now_.ns, LoopStep::kFibers, ready);
-  for (size_t i = 0; i < ready && !stopped(); ++i) fibers_.RunOne();
+  for (size_t i = 0; i < ready && !stopped(); ++i) {
+    CountStep();
+    fibers_.RunOne();
+  }
 }
 
 void EventLoop::Poll() {

@@ -30,6 +30,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 
 #include "absl/status/status.h"
@@ -56,6 +57,11 @@ class EventLoop final : private SocketRing::Owner {
   FiberSet& fibers() { return fibers_; }
   bool InFiber() const { return fibers_.InFiber(); }
   const LoopTrace& trace() const { return trace_; }
+  // As env::MeteredExecutor::StepsOf. Any thread.
+  std::optional<uint64_t> Steps() const {
+    if (mailbox_.HasMail()) return std::nullopt;
+    return steps_.load(std::memory_order_relaxed);
+  }
   // Connections that were accepted for this loop and live. Any thread.
   std::atomic<int64_t>& accepted() { return accepted_; }
   TscClock& clock() { return clock_; }
@@ -139,6 +145,10 @@ class EventLoop final : private SocketRing::Owner {
   bool stopped() const { return stop_.load(std::memory_order_relaxed); }
   bool HasWork() const { return !tasks_.empty() || fibers_.HasReady(); }
 
+  void CountStep() {
+    steps_.store(steps_.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
+  }
+
   static constexpr size_t kEventsMax = 256;
   inline static constinit thread_local EventLoop* current_ = nullptr;
 
@@ -150,6 +160,7 @@ class EventLoop final : private SocketRing::Owner {
   int wake_fd_ = -1;
   Instant now_;  // when the loop last looked
   Instant polled_at_;
+  std::atomic<uint64_t> steps_{0};  // only this loop writes it
   TaskList tasks_;
   FiberSet fibers_;
   TurnPace pace_;

@@ -61,13 +61,13 @@ class Mailbox {
     return head == &asleep_;
   }
 
-  // The rest is the owner's. Cheap enough between any two fibers.
+  // Any thread. Cheap enough between any two fibers.
   bool HasMail() const {
     const env::Task* head = head_.load(std::memory_order_relaxed);
     return head != nullptr && head != &asleep_;
   }
 
-  // False: there is mail, do not sleep.
+  // The rest is the owner's. False: there is mail, do not sleep.
   [[nodiscard]] bool PrepareToSleep() {
     env::Task* empty = nullptr;
     return head_.compare_exchange_strong(empty, &asleep_, std::memory_order_acq_rel,

@@ -24,6 +24,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -77,6 +78,7 @@ class RealEnv : public env::Env, public RealAllocator, private env::MeteredExecu
   uint64_t CompareAndSwap(env::SharedWord* word, uint64_t expected, uint64_t desired) override;
   Duration BusyTime() override;
   void FavorBatches() override { Here().FavorBatches(); }
+  std::optional<uint64_t> StepsOf(size_t executor) override { return loops_[executor]->Steps(); }
 
   static EventLoop& Here();
   void RunLoop(size_t index);

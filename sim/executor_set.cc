@@ -142,11 +142,18 @@ uint64_t ExecutorSet::CompareAndSwap(env::SharedWord* word, uint64_t expected, u
     }
   }
   if (expected != 0) MeetOthers();
+  ++shared_writes_.looks;
   const uint64_t found = word->Exchange(expected, desired);
   if (found != expected || desired == expected) return found;
   ++shared_writes_.words;
   MeetOthers();
   return found;
+}
+
+std::optional<uint64_t> ExecutorSet::StepsOf(size_t executor) {
+  const Lane& lane = lanes_[executor];
+  if (!lane.inbox.empty() || !lane.inbound.tasks.empty()) return std::nullopt;
+  return lane.steps;
 }
 
 Duration ExecutorSet::BusyTime() {
@@ -437,6 +444,7 @@ Duration ExecutorSet::RunOne(size_t index) {
   if (run_task && lane.fibers->HasReady()) run_task = (choice_prng_.Next() & 1) != 0;
   if (lane.preempted) run_task = false;
   current_ = index;
+  ++lane.steps;
   const WorkMeter work(lane.preempted ? lane.preempted_work : 0);
   if (run_task) {
     trace_.Add(TraceKind::kTaskStep, node_, static_cast<uint16_t>(index),

@@ -83,6 +83,7 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
   // Invents a load that changes by the seed, between idle and saturated: real load needs more steps than a story has.
   // After MeasureBusyTime it counts steps and charges instead.
   Duration BusyTime() override;
+  std::optional<uint64_t> StepsOf(size_t executor) override;
 
   // ---- for the node and what stands behind its Env ----
   // Starts an incarnation with one fiber on executor 0. Requires: not running.
@@ -109,6 +110,7 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
   struct SharedWrites {
     uint64_t words = 0;  // changes of a SharedWord
     uint64_t posts = 0;  // to another executor
+    uint64_t looks = 0;  // at a SharedWord, with or without a change
   };
   const SharedWrites& shared_writes() const { return shared_writes_; }
   // The most work (engine/base/work.h) that an executor has done without a yield, in any incarnation.
@@ -152,6 +154,7 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
     std::vector<int64_t> alarms_at_ns;  // pending alarm events, each earlier than the one before
     uint64_t tasks_in = 0;
     uint64_t tasks_out = 0;
+    uint64_t steps = 0;
     bool waiting = false;  // runnable since waiting_since
     Instant waiting_since;
     int64_t priority = 0;  // kPct: the highest goes first

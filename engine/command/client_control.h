@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -43,6 +44,12 @@ class ClientControl {
   virtual std::vector<ClientInfo> List() = 0;  // parks; ascending id
   // Closes those for which `wanted` is true; returns their count. `self` is closed only after its reply. Parks.
   virtual size_t Kill(const std::function<bool(const ClientInfo&)>& wanted, ClientId self) = 0;
+  // The same two for a caller that wants only clients with one of `ids` (ascending). They may look at others too.
+  virtual std::vector<ClientInfo> ListAmong(std::span<const uint64_t> /*ids*/) { return List(); }
+  virtual size_t KillAmong(std::span<const uint64_t> /*ids*/,
+                           const std::function<bool(const ClientInfo&)>& wanted, ClientId self) {
+    return Kill(wanted, self);
+  }
   // RESET: drops the queue and the watches, as DISCARD does, also when no MULTI is open. Parks.
   virtual void DiscardTransaction(Session& session) = 0;
   // RESET: the client listens to nothing any more, without being told. Parks.

@@ -237,7 +237,10 @@ struct NextStep {
   size_t done = 0;
   size_t listed = 0;
   ByteBuffer kept;
-  bool awaits_freeing = false;  // of a flush: the reply leaves when what it deleted is freed
+  bool awaits_freeing = false;   // of a flush: the reply leaves when what it deleted is freed
+  bool met_empty_shard = false;  // of SCAN: the next one may be empty too
+  // The dispatcher's, for DBSIZE and RANDOMKEY: the keys of the database in all shards. Only the token of `shard` is held.
+  uint64_t key_count = 0;
   // The runner's: what the steps so far have cost.
   Duration took;
   size_t reply_bytes = 0;

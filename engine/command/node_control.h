@@ -154,6 +154,13 @@ struct ChannelMessage {
   std::string_view text;
 };
 
+// What a caller of NodeControl::GatherSomeStats needs, and holds.
+struct StatsRequest {
+  bool details = true;  // the counters of each command, and the usage of each user
+  // The caller holds the guard of the node's summary alone, and has refreshed that (engine/shard/summary). Else it holds every token.
+  bool from_summary = false;
+};
+
 class NodeControl {
  public:
   virtual ~NodeControl() = default;
@@ -178,8 +185,9 @@ class NodeControl {
   // Writes the file that the node was started with. Parks.
   virtual absl::Status RewriteConfig() = 0;
 
-  // Both look at every shard. Require: the caller holds every token (Placement::kAllShards). Park.
+  // These look at every shard. Require: the caller holds every token (Placement::kAllShards). Park.
   virtual NodeStats GatherStats() = 0;
+  virtual NodeStats GatherSomeStats(const StatsRequest&) { return GatherStats(); }
   virtual void ResetStats() = 0;                                            // CONFIG RESETSTAT
   virtual void ResetLatency(const std::vector<uint32_t>& command_ids) = 0;  // parks; empty: all
 

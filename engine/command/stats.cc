@@ -39,6 +39,8 @@ void AddEndpointStats(EndpointStats& to, const EndpointStats& from) {
 
 }  // namespace
 
+void CommandStats::Add(const CommandStats& other) { AddCommand(*this, other); }
+
 void ExecutorStats::Add(const ExecutorStats& other) {
   if (commands.size() < other.commands.size()) commands.resize(other.commands.size());
   for (size_t i = 0; i < other.commands.size(); ++i) AddCommand(commands[i], other.commands[i]);

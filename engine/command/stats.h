@@ -18,6 +18,8 @@ struct CommandStats {
   uint64_t rejected = 0;  // refused before the handler (arity, auth, memory ...)
   uint64_t failed = 0;    // the handler answered with an error
   std::array<uint32_t, kLatencyBuckets> latency = {};
+
+  void Add(const CommandStats& other);
 };
 
 // Of `metrics-port`. "Writes" and "reads" are the requests of Prometheus.

@@ -2,6 +2,10 @@
 // Executors that can tell how busy they are. Those of a simulator of another release cannot, so this stands beside env::Executor,
 // which stays as releases know it.
 
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
 #include "engine/base/time.h"
 #include "engine/env/executor.h"
 
@@ -20,6 +24,10 @@ class MeteredExecutor : public Executor {
   // Tells the current executor that this round has a cost which more requests could share. If many clients keep it busy, it may leave
   // their next requests unread for a fraction of a millisecond. Posts and deadlines do not wait.
   virtual void FavorBatches() {}
+
+  // Returns how many tasks and turns of fibers `executor` has begun; nullopt: tasks wait for it, or it does not count. While the number
+  // stays the same, nothing that this executor owns changes. Callable from every executor.
+  virtual std::optional<uint64_t> StepsOf(size_t /*executor*/) { return std::nullopt; }
 };
 
 }  // namespace norn::env

@@ -5,6 +5,7 @@
 // What is told is that a key changes, and not what it becomes: the value may be the old one still, or half way. A listener notes the
 // key, and reads it when the command is over. Some commands tell of each element (LPUSH). Groups of streams are no part of a value.
 
+#include <cstdint>
 #include <string_view>
 
 #include "engine/base/ids.h"
@@ -22,6 +23,15 @@ class ChangeListener {
   virtual void DbChanged(DbIndex db) = 0;
   // All keys of the slot are gone.
   virtual void SlotCleared(DbIndex db, SlotId slot) = 0;
+};
+
+// Is told before the number of a shard's keys may change. Runs under the shard's token.
+class KeyCountListener {
+ public:
+  virtual void BeforeKeyCountChange(uint32_t shard) = 0;
+
+ protected:
+  ~KeyCountListener() = default;
 };
 
 }  // namespace norn

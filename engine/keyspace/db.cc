@@ -101,6 +101,7 @@ void Db::NoteUnwatchedChanges(const Key& key, size_t changes) {
 
 void Db::Remove(EntryRef ref, Table table) {
   Entry* entry = ref.entry_;
+  keyspace_->BeforeKeyCountChange();
   TellReads(entry->key(), entry);
   if (table == Table::kMayShrink) {
     contents_.tables.Erase(*entry, ref.at_);
@@ -185,6 +186,7 @@ Entry* Db::Rebuild(EntryRef found, const ValueView& value, int64_t deadline_ms) 
 void Db::Store(const Key& key, EntryRef found, const ValueView& value, int64_t deadline_ms,
                uint32_t access) {
   if (!found) {
+    keyspace_->BeforeKeyCountChange();
     TellReads(key.bytes, nullptr);
     access = keyspace_->AccessOfNewKey(index_, key, access);
     Entry* entry = EntryBuilder::New(contents_.pool, key.bytes, deadline_ms, access, value);
@@ -303,6 +305,7 @@ DetachedValue Db::Take(const Key& key, EntryRef found) {
     value.word_ = reinterpret_cast<uint64_t>(StringBlock::New(view.block()->view()));
     StringBlock::Free(view.block());
   }
+  keyspace_->BeforeKeyCountChange();
   contents_.tables.Erase(*found, found.at_);
   EntryBuilder::FreeShell(contents_.pool, found.entry_);
   return value;
@@ -379,9 +382,11 @@ void Db::Clear(Free when) {
   keyspace_->tracking().ChangedAll();
   keyspace_->NoteDbChange(index_);
   keyspace_->stats().changes += Size();
+  keyspace_->BeforeKeyCountChange();
   DbContents old(std::move(contents_));
   old.held = &keyspace_->held();
   expire_walk_ = {};
+  expiry_pass_ = {};
   average_ttl_ms_ = 0;
   const bool snapshot_needs_it = old.tables.snapshot_running();
   if (when == Free::kLater || snapshot_needs_it) keyspace_->reclaimer().Discard(std::move(old));
@@ -426,6 +431,7 @@ size_t Db::ClearSlot(SlotId slot, Free when) {
   }
   if (ChangeListener* listener = keyspace_->change_listener()) listener->SlotCleared(index_, slot);
   keyspace_->stats().changes += keys;
+  keyspace_->BeforeKeyCountChange();
   contents_.tables.slots()->Detach(slot);
   if (when == Free::kNow) ReclaimSome(SIZE_MAX);
   return keys;
@@ -462,11 +468,36 @@ EntryRef Db::Random(Prng& prng, const Moment& moment) {
   }
 }
 
+bool Db::IsUnchangedSince(const ExpiryPass& pass) const {
+  return pass.changes == keyspace_->stats().changes && pass.deadlines == DeadlineCount();
+}
+
+void Db::EndExpiryPass(int64_t now_ms) {
+  // The next pass comes by then anyway: it keeps the average TTL current, and finds what a table that shrank has hidden from this one.
+  constexpr int64_t kPassIntervalMaxMs = 10'000;
+  ExpiryPass& pass = expiry_pass_;
+  if (pass.met == 0 || !IsUnchangedSince(pass)) return;
+  pass.complete = true;
+  pass.earliest_ms = std::min(pass.earliest_ms, now_ms + kPassIntervalMaxMs);
+  average_ttl_ms_ =
+      pass.deadline_sum_ms / static_cast<double>(pass.met) - static_cast<double>(now_ms);
+}
+
+int64_t Db::NextExpiryMs() const {
+  if (TimedObjectCount() > 0) return 0;
+  if (DeadlineCount() == 0) return INT64_MAX;
+  return expiry_pass_.complete && IsUnchangedSince(expiry_pass_) ? expiry_pass_.earliest_ms : 0;
+}
+
 size_t Db::ExpireSome(size_t buckets, int64_t now_ms) {
   constexpr size_t kLinesAtOnce = 8;
   size_t deleted = 0, met = 0;
   double ttl_sum_ms = 0;  // deadlines may be near the end of int64
-  while (buckets > 0 && DeadlineCount() > 0) {
+  bool went_round = false;
+  while (buckets > 0 && DeadlineCount() > 0 && !went_round) {
+    if (expire_walk_.AtStart()) {
+      expiry_pass_ = {.changes = keyspace_->stats().changes, .deadlines = DeadlineCount()};
+    }
     std::array<EntryRef, 7 * kLinesAtOnce> due;
     size_t due_count = 0;
     const size_t work = contents_.tables.VisitMarked(
@@ -477,6 +508,9 @@ size_t Db::ExpireSome(size_t buckets, int64_t now_ms) {
             due[due_count++] = EntryRef(&entry, at);
           } else {
             ttl_sum_ms += static_cast<double>(entry.deadline_ms()) - static_cast<double>(now_ms);
+            expiry_pass_.earliest_ms = std::min(expiry_pass_.earliest_ms, entry.deadline_ms());
+            expiry_pass_.deadline_sum_ms += static_cast<double>(entry.deadline_ms());
+            ++expiry_pass_.met;
           }
         });
     const SlotId slot = due_count == 0 ? SlotId() : contents_.tables.SlotOf(*due[0]);
@@ -484,7 +518,7 @@ size_t Db::ExpireSome(size_t buckets, int64_t now_ms) {
     contents_.tables.CompactSlot(slot, due_count / 8 + 1);
     deleted += due_count;
     buckets -= std::min(buckets, work);
-    if (expire_walk_.AtStart()) break;
+    went_round = expire_walk_.AtStart();
   }
   if (met > deleted) {
     const double mean_ms = ttl_sum_ms / static_cast<double>(met - deleted);
@@ -494,6 +528,7 @@ size_t Db::ExpireSome(size_t buckets, int64_t now_ms) {
     double& stale = keyspace_->stats().expired_stale_percent;
     stale = stale * 0.95 + 100.0 * static_cast<double>(deleted) / static_cast<double>(met) * 0.05;
   }
+  if (went_round) EndExpiryPass(now_ms);
   return deleted;
 }
 

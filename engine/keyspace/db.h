@@ -230,6 +230,8 @@ class Db {
   // Deletes expired keys, going round the table, for up to `buckets` buckets or to the end of the round; returns the count
   // deleted. Parts of the table without deadlines cost next to nothing.
   size_t ExpireSome(size_t buckets, int64_t now_ms);
+  // Returns the unix time from which it is worth looking for expired keys or fields; INT64_MAX: never, unless the database changes.
+  int64_t NextExpiryMs() const;
   // Mean remaining life in ms of what ExpireSome met lately; INFO's avg_ttl.
   int64_t AverageTtlMs() const { return static_cast<int64_t>(average_ttl_ms_); }
   // Objects with deadlines of their own (a hash with fields that expire): how many, and the key of the first whose bytes are
@@ -243,6 +245,7 @@ class Db {
   void Reserve(size_t keys) { contents_.tables.Reserve(keys); }
   // Shrinks what stands too empty, bounded work; cron calls it.
   void CompactSome(size_t segments);
+  bool compacting() const { return contents_.tables.compacting(); }
 
   // ---- one slot; requires slot mode (KeyspaceOptions::slots) ----
   // A slot of another shard has no keys here. Expired keys count, and are visited, as long as they are there.
@@ -275,6 +278,19 @@ class Db {
   friend class Defragmenter;
   friend class Keyspace;
 
+  // What ExpireSome has met since it last began to go round the table.
+  struct ExpiryPass {
+    // Both as they were at its start. While they stay so, no TTL has changed.
+    uint64_t changes = 0;
+    size_t deadlines = 0;
+    int64_t earliest_ms = INT64_MAX;
+    double deadline_sum_ms = 0;
+    size_t met = 0;
+    bool complete = false;
+  };
+
+  bool IsUnchangedSince(const ExpiryPass& pass) const;
+  void EndExpiryPass(int64_t now_ms);
   EntryRef Lookup(const Key& key, const Moment& moment);
   void Touch(Entry* entry, int64_t now_ms);
   void NoteChange(const Key& key) { NoteChanges(key, 1); }
@@ -308,6 +324,7 @@ class Db {
   MarkedWalk expire_walk_;
   std::string timed_walk_;
   double average_ttl_ms_ = 0;
+  ExpiryPass expiry_pass_;
 };
 
 }  // namespace norn

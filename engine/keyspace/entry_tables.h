@@ -102,6 +102,8 @@ class EntryTables {
     if (one()) return one_.CompactSome(segments);
     slots_->CompactSome(segments);
   }
+  // CompactSome may have more to do.
+  bool compacting() const { return one() ? one_.shrinking() : slots_->compacting(); }
   // What Erase would have done for entries of this slot, had it not been EraseKeepingSize.
   void CompactSlot(SlotId slot, size_t segments) {
     if (one()) return one_.CompactSome(segments);

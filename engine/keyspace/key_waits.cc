@@ -1,6 +1,5 @@
 #include "engine/keyspace/key_waits.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace norn {
@@ -8,7 +7,7 @@ namespace norn {
 KeyWaits::Place KeyWaits::Add(DbIndex db, std::string_view key, KeyWaiter& waiter) {
   auto row = rows_.find(DbKeyView{db, key});
   if (row == rows_.end()) row = rows_.emplace(DbKey{db, std::string(key)}, Row()).first;
-  row->second.on_any_change += waiter.on_any_change ? 1 : 0;
+  if (waiter.on_any_change && ++row->second.on_any_change == 1) ++on_any_change_rows_;
   Place place;
   place.row_ = row;
   place.at_ = row->second.queue.insert(row->second.queue.end(), &waiter);
@@ -17,7 +16,7 @@ KeyWaits::Place KeyWaits::Add(DbIndex db, std::string_view key, KeyWaiter& waite
 
 void KeyWaits::Remove(const Place& place) {
   Row& row = place.row_->second;
-  row.on_any_change -= (*place.at_)->on_any_change ? 1 : 0;
+  if ((*place.at_)->on_any_change && --row.on_any_change == 0) --on_any_change_rows_;
   row.queue.erase(place.at_);
   if (row.queue.empty()) rows_.erase(place.row_);
 }
@@ -47,11 +46,6 @@ std::optional<DbKey> KeyWaits::TakeReady() {
   const auto row = rows_.find(key);
   if (row != rows_.end()) row->second.ready = false;
   return key;
-}
-
-size_t KeyWaits::OnAnyChangeCount() const {
-  return static_cast<size_t>(
-      std::ranges::count_if(rows_, [](const auto& row) { return row.second.on_any_change > 0; }));
 }
 
 }  // namespace norn

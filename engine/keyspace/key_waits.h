@@ -67,13 +67,14 @@ class KeyWaits {
 
   // Keys waited for; those whose deletion ends a wait.
   size_t KeyCount() const { return rows_.size(); }
-  size_t OnAnyChangeCount() const;
+  size_t OnAnyChangeCount() const { return on_any_change_rows_; }
 
  private:
   void TouchRow(Rows::iterator row);
 
   Rows rows_;
   std::deque<DbKey> ready_;
+  size_t on_any_change_rows_ = 0;
 };
 
 }  // namespace norn

@@ -12,6 +12,7 @@ Keyspace::Keyspace(const KeyspaceOptions& options)
       slot_share_(options.slots ? std::optional(SlotShare{options.shard_index, options.shard_count})
                                 : std::nullopt),
       prng_(options.prng_seed),
+      shard_index_(options.shard_index),
       tracking_(options.hash_seed),
       dbs_(options.databases) {}
 
@@ -50,6 +51,7 @@ void Keyspace::SwapDb(DbIndex a, DbIndex b, const Moment& moment) {
   waits_.TouchAll(b);
   tracking_.ChangedAll();
   open_reads_.BeforeAll();
+  BeforeKeyCountChange();
   NoteDbChange(a);
   NoteDbChange(b);
   std::swap(db(a).index_, db(b).index_);
@@ -73,6 +75,7 @@ void Keyspace::Adopt(Keyspace& staged) {
   const uint64_t changes = stats_->changes;
   Flush(Db::Free::kLater);  // which tells the listener of the databases that are there
   stats_->changes = changes;
+  BeforeKeyCountChange();
   tracking_.ChangedAll();
   for (uint32_t i = 0; i < dbs_.size(); ++i) {
     watch_.BumpIf(DbIndex{i}, [](std::string_view) { return true; });
@@ -81,12 +84,14 @@ void Keyspace::Adopt(Keyspace& staged) {
     if (staged.dbs_[i] == nullptr) continue;
     dbs_[i] = std::move(staged.dbs_[i]);
     dbs_[i]->keyspace_ = this;
+    dbs_[i]->expiry_pass_ = {};
     databases_used_ = std::max(databases_used_, i + 1);
   }
 }
 
 void Keyspace::set_hidden_slots(std::vector<bool> by_slot) {
   if (by_slot != hidden_slots_) open_reads_.BeforeAll();
+  BeforeKeyCountChange();
   hidden_slots_ = std::move(by_slot);
 }
 
@@ -98,7 +103,7 @@ uint32_t Keyspace::RecallUses(DbIndex db, const Key& key, uint32_t access) {
 size_t Keyspace::RememberedFor() const { return access_policy_.adaptive ? KeyCount() : 0; }
 
 uint64_t Keyspace::UsedBytes() const {
-  uint64_t bytes = reclaimer_.UsedBytes() + evicted_keys_.UsedBytes();
+  uint64_t bytes = reclaimer_.UsedBytes() + evicted_keys_.UsedBytes() + tracking_.UsedBytes();
   for (const auto& db : UsedDbs()) bytes += db == nullptr ? 0 : db->UsedBytes();
   return bytes;
 }
@@ -115,6 +120,14 @@ bool Keyspace::HasDeleted() const {
     const SlotTables* slots = db == nullptr ? nullptr : db->contents_.tables.slots();
     return slots != nullptr && slots->has_detached();
   });
+}
+
+int64_t Keyspace::NextExpiryMs() const {
+  int64_t next_ms = INT64_MAX;
+  for (const auto& db : UsedDbs()) {
+    if (db != nullptr) next_ms = std::min(next_ms, db->NextExpiryMs());
+  }
+  return next_ms;
 }
 
 bool Keyspace::ReclaimSome(size_t effort) {

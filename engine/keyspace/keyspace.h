@@ -140,6 +140,12 @@ class Keyspace {
   void NoteDbChange(DbIndex db) {
     if (change_listener_ != nullptr) change_listener_->DbChanged(db);
   }
+  // `listener` is told once, before CountShown next changes for any database.
+  void ListenToKeyCount(KeyCountListener* listener) { count_listener_ = listener; }
+  void BeforeKeyCountChange() {
+    if (__builtin_expect(count_listener_ == nullptr, 1)) return;
+    std::exchange(count_listener_, nullptr)->BeforeKeyCountChange(shard_index_);
+  }
   Reclaimer& reclaimer() { return reclaimer_; }
   const AccessPolicy& access_policy() const { return access_policy_; }
   void set_access_policy(const AccessPolicy& policy) { access_policy_ = policy; }
@@ -177,12 +183,14 @@ class Keyspace {
   Prng& prng() { return prng_; }
 
   // ---- memory ----
-  uint64_t UsedBytes() const;  // keys, values, tables, and what awaits ReclaimSome
+  uint64_t UsedBytes() const;  // keys, values, tables, tracked keys, and what awaits ReclaimSome
   size_t KeyCount() const;
   // Frees about `effort` allocations of what was deleted lazily; true when nothing is left that may be freed now.
   bool ReclaimSome(size_t effort);
   // False: ReclaimSome has nothing to do.
   bool HasDeleted() const;
+  // The earliest Db::NextExpiryMs of its databases.
+  int64_t NextExpiryMs() const;
 
   // ---- snapshot: one at a time ----
   // A consistent cut of all databases at this instant: every entry as it now is comes to visit(db, entry) exactly once,
@@ -207,6 +215,8 @@ class Keyspace {
   Prng prng_;
   AccessPolicy access_policy_;
   KeyspaceStats* stats_ = &own_stats_;
+  KeyCountListener* count_listener_ = nullptr;
+  const uint32_t shard_index_;
   WatchTable watch_;
   KeyWaits waits_;
   TrackingTable tracking_;

@@ -33,6 +33,10 @@ void SumsByType::AddAll(const SumsByType& others) {
   for (const ObjectSums& row : others.rows_) Add(row);
 }
 
+void SumsByType::RemoveAll(const SumsByType& others) {
+  for (const ObjectSums& row : others.rows_) Remove(row);
+}
+
 ObjectSums SumsByType::Of(const NamedType& type) const {
   for (const ObjectSums& row : rows_) {
     if (row.type == &type) return row;

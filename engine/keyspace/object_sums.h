@@ -25,6 +25,7 @@ class SumsByType {
   void Add(const ObjectSums& sums);
   void Remove(const ObjectSums& sums);
   void AddAll(const SumsByType& others);
+  void RemoveAll(const SumsByType& others);
   ObjectSums Of(const NamedType& type) const;
   bool operator==(const SumsByType& others) const;
 

@@ -81,7 +81,7 @@ void Reclaimer::EndSnapshot() {
   for (Pending& pending : databases_) pending.contents.tables.EndSnapshot();
 }
 
-uint64_t Reclaimer::UsedBytes() const {
+uint64_t Reclaimer::PendingBytes() const {
   uint64_t bytes = objects_.UsedBytes() + values_.UsedBytes();
   for (const Pending& pending : databases_) bytes += pending.contents.UsedBytes();
   return bytes;

@@ -29,7 +29,7 @@ class Reclaimer {
   void EndSnapshot();
 
   bool empty() const { return databases_.empty() && objects_.size() == 0; }
-  uint64_t UsedBytes() const;
+  uint64_t UsedBytes() const { return empty() ? 0 : PendingBytes(); }
   size_t PendingCount() const;                            // keys and objects
   uint64_t ReclaimedCount() const { return reclaimed_; }  // since the start
 
@@ -58,6 +58,8 @@ class Reclaimer {
     DbContents contents;
     size_t keys;
   };
+
+  uint64_t PendingBytes() const;
 
   std::deque<Pending> databases_;
   ObjectQueue objects_;

@@ -113,6 +113,7 @@ class SlotTables {
   // Shrinks a slot's table; goes round all of them and does so, for up to `segments` segments.
   void CompactSlot(SlotId slot, size_t segments);
   void CompactSome(size_t segments);
+  bool compacting() const { return compact_rounds_ != 0; }
 
   // As HashTable's, for one segment; `walk` is at its start again after the last one.
   void MoveSome(MarkedWalk* walk, BlockMover& mover, absl::FunctionRef<Entry*(Entry&)> move);

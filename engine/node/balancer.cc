@@ -53,6 +53,17 @@ void Balancer::Sample(const ExecutorState& state, Instant now, Duration period) 
   lane.credit = kFirstCredit;
 }
 
+bool Balancer::IsIdle(const ExecutorState& state) const {
+  constexpr uint32_t kIdleLoad = 20;
+  const Lane& lane = lanes_[state.index];
+  return !lane.had_requests &&
+         (state.options().io_threads_always_active || lane.load.recent < kIdleLoad);
+}
+
+void Balancer::Rest(const ExecutorState& state, Instant until) {
+  if (!state.options().io_threads_always_active) Show(lanes_[state.index], until);
+}
+
 void Balancer::FavorBatches(const ExecutorState& state) {
   const config::Options& options = state.options();
   if (meter_ == nullptr || options.io_threads_always_active) return;

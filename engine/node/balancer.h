@@ -21,6 +21,11 @@ class Balancer {
   // Measures the load since the last call, and replaces the plan. `period`: how often it is called. Requires a fiber.
   void Sample(const ExecutorState& state, Instant now, Duration period);
 
+  // Tells whether samples would find nothing new until the executor has work again.
+  bool IsIdle(const ExecutorState& state) const;
+  // The executor takes no sample before `until`, unless it has work. Others must not take it for overloaded.
+  void Rest(const ExecutorState& state, Instant until);
+
   bool has_plan(uint32_t executor) const { return lanes_[executor].plan.share != 0; }
   // Returns where a connection should move, if it should. Each is judged once by a plan: `*judged_by` is the connection's record of that.
   std::optional<uint32_t> Judge(uint32_t executor, uint64_t* judged_by);

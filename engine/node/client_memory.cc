@@ -43,15 +43,10 @@ Found Look(ClientRegistry& clients, uint32_t executor) {
 
 }  // namespace
 
-uint64_t ClientMemoryBytes(const ClientRegistry& clients, ReplicaBuffers replicas) {
-  uint64_t bytes = 0;
-  for (const auto& [id, client] : clients) {
-    const bool is_replica = client->session().client_class == ClientClass::kReplica;
-    if (is_replica && replicas == ReplicaBuffers::kLeaveOut) continue;
-    client->RefreshSizes();
-    bytes += client->session().memory_bytes;
-  }
-  return bytes;
+uint64_t ClientMemoryBytes(ClientRegistry& clients, ReplicaBuffers replicas) {
+  const ClientCounts& counts = clients.Count();
+  const bool all = replicas == ReplicaBuffers::kCount;
+  return counts.memory_bytes - (all ? 0 : counts.replica_memory_bytes);
 }
 
 uint64_t ClientMemoryLimit(const config::Options& options) {

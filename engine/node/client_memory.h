@@ -21,7 +21,7 @@ uint64_t ClientMemoryLimit(const config::Options& options);
 
 enum class ReplicaBuffers : uint8_t { kCount, kLeaveOut };
 // Measures the buffers of the calling executor's clients.
-uint64_t ClientMemoryBytes(const ClientRegistry& clients, ReplicaBuffers replicas);
+uint64_t ClientMemoryBytes(ClientRegistry& clients, ReplicaBuffers replicas);
 
 class ClientMemory {
  public:

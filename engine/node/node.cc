@@ -19,6 +19,7 @@
 #include "engine/shard/script_home.h"
 #include "engine/shard/shared_sum.h"
 #include "engine/shard/subscriptions.h"
+#include "engine/shard/summary/shard_summary.h"
 #include "engine/shard/token_set.h"
 #include "engine/shard/transaction.h"
 
@@ -28,6 +29,16 @@ namespace {
 // What a node holds before it has data counts up to here, which is what Valkey holds. More threads hold more, and that does not count:
 // a limit of 2 MB has room for the same keys with any number of threads.
 constexpr uint64_t kStartupBytesMax = 1 << 20;
+
+// More shards let threads meet less often. But each takes some lines of the processor's cache, and time in commands that visit all.
+uint32_t ShardCountFor(uint32_t executors, const config::Options& options) {
+  constexpr uint32_t kDefaultShardsMax = 1024;
+  constexpr uint32_t kPerThreadMax = 64;
+  if (executors == 1) return 1;
+  if (options.shards_per_thread != 0)
+    return executors * static_cast<uint32_t>(options.shards_per_thread);
+  return executors * std::clamp<uint32_t>(kDefaultShardsMax / executors, 1, kPerThreadMax);
+}
 
 std::string RandomHex40(env::Entropy& entropy) {
   std::string text;
@@ -55,6 +66,7 @@ Node::Node(env::Env& env, config::Config config, HostFacts host)
   const KeyMap key_map = MakeShards(config.options);
   MakeChannels(key_map);
   MakeExecutors(config, key_map);
+  WatchShards();
   indexes_ = std::make_unique<IndexService>(*states_[0]);
   for (ExecutorState* state : states_) state->indexes = indexes_.get();
   for (Keyspace* keyspace : keyspace_pointers_) ApplyToKeyspace(*keyspace, config.options);
@@ -128,10 +140,23 @@ void Node::MakeExecutors(const config::Config& config, const KeyMap& key_map) {
   }
 }
 
+void Node::WatchShards() {
+  for (const auto& executor : executors_) {
+    const auto count = static_cast<uint32_t>(executor->kept.size());
+    executor->used_shards = std::make_unique<ShardFlags>(env_.executor(), count);
+    for (uint32_t i = 0; i < count; ++i) {
+      shards_[executor->kept[i].shard]->token().uses().Connect(ShardWatcher::kHousekeeping,
+                                                               *executor->used_shards, i);
+    }
+  }
+  if (shard_count() == 1) return;
+  summary_ = std::make_unique<ShardSummary>(*states_[0]);
+  for (ExecutorState* state : states_) state->summary = summary_.get();
+}
+
 KeyMap Node::MakeShards(const config::Options& options) {
   const auto executors = static_cast<uint32_t>(env_.executor().Count());
-  const uint32_t count =
-      executors == 1 ? 1 : executors * static_cast<uint32_t>(options.shards_per_thread);
+  const uint32_t count = ShardCountFor(executors, options);
   const uint64_t drawn_seed = env_.entropy().Next();
   const KeyMap key_map{
       .hash_seed = options.hash_seed.empty() ? drawn_seed : HashBytes(options.hash_seed, 0),

@@ -34,6 +34,7 @@
 #include "engine/session/client_registry.h"
 #include "engine/shard/executor_state.h"
 #include "engine/shard/shard.h"
+#include "engine/shard/summary/shard_flags.h"
 
 namespace norn {
 
@@ -50,6 +51,7 @@ struct NodeHooks {
   std::function<void(bool replica)> on_role;
 };
 
+class ShardSummary;
 class Upkeep;
 
 class Node : public NodeControl {
@@ -132,6 +134,11 @@ class Node : public NodeControl {
   NodeStats GatherStats() override {
     return statistics_->Gather(NodeStatistics::Looks::kUnderTokens);
   }
+  NodeStats GatherSomeStats(const StatsRequest& request) override {
+    using Looks = NodeStatistics::Looks;
+    return statistics_->Gather(request.from_summary ? Looks::kInSummary : Looks::kUnderTokens,
+                               request.details);
+  }
   // The same for those who hold no token, and need not be told all of one moment: it waits for no script. Parks.
   NodeStats GatherStatsInPassing() {
     return statistics_->Gather(NodeStatistics::Looks::kInPassing);
@@ -181,6 +188,8 @@ class Node : public NodeControl {
     uint64_t used_bytes = 0;
     uint64_t wasted_bytes = 0;  // in entry pools
     size_t tracked_keys = 0;
+    int64_t next_expiry_ms = 0;  // Keyspace::NextExpiryMs
+    bool wants_visit = true;     // it was used, or has work left other than expiry
   };
   struct PerExecutor {
     PerExecutor(env::Env& env, NodeControl& node, uint32_t index, config::Config config,
@@ -190,6 +199,12 @@ class Node : public NodeControl {
     ExecutorState state;
     ClientRegistry clients;
     std::vector<KeptShard> kept;
+    std::unique_ptr<ShardFlags> used_shards;  // by position in `kept`; shared with all executors
+    size_t first_kept = 0;                    // where the next round begins
+    env::FiberId cron;
+    bool cron_rests = false;  // it is parked for longer than a period
+    // Shared with executor 0: while cron rests, the executor's steps when it began to (cron.cc).
+    env::SharedWord rests_at_step{1};
     size_t tracked_keys = 0;     // of them
     MemoryShare clients_memory;  // what its clients hold, for maxmemory
     uint64_t house_rounds = 0;
@@ -201,7 +216,15 @@ class Node : public NodeControl {
   PerExecutor& Here() { return *executors_[env_.executor().Current()]; }
   void RunCron();
   void KeepHouse(PerExecutor& here);
-  void KeepShard(PerExecutor& here, uint32_t shard, Upkeep& upkeep, size_t* tracked_excess);
+  // Returns false if it has left the shard's expired keys to a later round.
+  bool VisitShard(PerExecutor& here, KeptShard& kept, Upkeep& upkeep, size_t* tracked_excess);
+  void KeepShard(PerExecutor& here, uint32_t shard, Upkeep& upkeep, bool expires,
+                 size_t* tracked_excess);
+  // Returns until when cron has nothing to do, unless its executor or its shards are used; at most `next_tick`.
+  Instant IdleUntil(PerExecutor& here, Instant next_tick);
+  void AwaitRound(PerExecutor& here, Duration period, Instant next_tick);
+  void WakeUsedCrons();
+  void WatchShards();
   void TickClients(PerExecutor& here);
   void TellChanges(PerExecutor& here);
   void TellUsage(PerExecutor& here);
@@ -246,6 +269,8 @@ class Node : public NodeControl {
   std::unique_ptr<NodeAccess> access_;
   std::vector<std::unique_ptr<PerExecutor>> executors_;
   std::vector<ExecutorState*> states_;
+  std::unique_ptr<ShardSummary> summary_;  // null with one shard
+  env::MeteredExecutor* const metered_ = env::MeteredExecutor::Of(env_.executor());
   std::unique_ptr<IndexService> indexes_;
   env::SharedWord warned_ = {};  // the bits of an InexactSet
   ClientMemory client_memory_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <exception>
 #include <memory>
+#include <numeric>
 #include <utility>
 
 #include "engine/base/plant.h"
@@ -20,6 +21,7 @@ constexpr Duration kHttpLogPause = Duration::Seconds(60);
 // NodeClients::travel_ counts moves in its low half, and walks above.
 constexpr int64_t kOneMove = 1;
 constexpr int64_t kOneWalk = int64_t{1} << 32;
+constexpr size_t kHintsPerExecutor = 512;
 constexpr Duration kMovePoll = Duration::Micros(50);
 
 }  // namespace
@@ -30,7 +32,15 @@ NodeClients::NodeClients(std::vector<ExecutorState*> states,
       states_(std::move(states)),
       registries_(std::move(registries)),
       monitors_(monitors),
-      travel_(SharedSum::NeverZero{}) {}
+      hints_(states_.size() == 1 ? 1 : states_.size() * kHintsPerExecutor, env::SharedWord{1}),
+      travel_(SharedSum::NeverZero{}) {
+  for (uint32_t i = 1; i <= registries_.size() && hints_.size() > 1; ++i) {
+    registries_[i - 1]->set_on_add([this, i](ClientId id) {
+      env::SharedWord& hint = HintFor(id.value);
+      executor_.CompareAndSwap(&hint, LoadWord(executor_, &hint), i);
+    });
+  }
+}
 
 NodeClients::InPlace::InPlace(NodeClients& clients) : clients_(clients) {
   if (clients.states_.size() == 1) return;
@@ -58,6 +68,40 @@ void NodeClients::EndMove() { travel_.Add(executor_, -kOneMove); }
 
 void NodeClients::OnEach(const std::function<void(uint32_t executor)>& work) {
   OnEveryExecutor(executor_, states_.size(), work);
+}
+
+void NodeClients::OnClients(std::span<const uint64_t> ids,
+                            const std::function<void(size_t at, ClientHandle&)>& work) {
+  const InPlace in_place(*this);
+  std::vector<std::vector<size_t>> found;  // by position in `executors`
+  std::vector<size_t> missing;
+  std::vector<uint32_t> executors;
+  for (size_t at = 0; at < ids.size(); ++at) {
+    if (at > 0 && ids[at] == ids[at - 1]) continue;
+    missing.push_back(at);
+    executors.push_back(static_cast<uint32_t>(LoadWord(executor_, &HintFor(ids[at])) - 1));
+  }
+  std::ranges::sort(executors);
+  executors.erase(std::unique(executors.begin(), executors.end()), executors.end());
+  const auto look = [&](uint32_t executor) {
+    const auto place = std::ranges::lower_bound(executors, executor) - executors.begin();
+    for (const size_t at : missing) {
+      ClientHandle* const client = registries_[executor]->Find(ClientId{ids[at]});
+      if (client == nullptr) continue;
+      found[static_cast<size_t>(place)].push_back(at);
+      work(at, *client);
+    }
+  };
+  found.resize(executors.size());
+  OnExecutors(executor_, executors, look);
+  for (const std::vector<size_t>& part : found) {
+    std::erase_if(missing, [&part](size_t at) { return std::ranges::binary_search(part, at); });
+  }
+  if (missing.empty() || executors.size() == states_.size()) return;
+  executors.resize(states_.size());
+  std::iota(executors.begin(), executors.end(), 0U);
+  found.resize(executors.size());
+  OnExecutors(executor_, executors, look);
 }
 
 std::optional<ClientId> NodeClients::Admit() {
@@ -108,6 +152,7 @@ ClientInfo NodeClients::Describe(ClientHandle& client) {
   }
   info.session.transaction.queue.clear();
   info.session.watched.clear();
+  info.session.watched_by_hash.reset();
   return info;
 }
 
@@ -143,6 +188,29 @@ size_t NodeClients::Kill(const std::function<bool(const ClientInfo&)>& wanted, C
   return total;
 }
 
+std::vector<ClientInfo> NodeClients::ListAmong(std::span<const uint64_t> ids) {
+  std::vector<std::unique_ptr<ClientInfo>> found(ids.size());
+  OnClients(ids, [&](size_t at, ClientHandle& client) {
+    if (!client.session().forwarded) found[at] = std::make_unique<ClientInfo>(Describe(client));
+  });
+  std::vector<ClientInfo> clients;
+  for (const auto& info : found) {
+    if (info != nullptr) clients.push_back(std::move(*info));
+  }
+  return clients;
+}
+
+size_t NodeClients::KillAmong(std::span<const uint64_t> ids,
+                              const std::function<bool(const ClientInfo&)>& wanted, ClientId self) {
+  std::vector<char> killed(ids.size(), 0);
+  OnClients(ids, [&](size_t at, ClientHandle& client) {
+    if (client.session().forwarded || !wanted(Describe(client))) return;
+    client.Kill(/*after_reply=*/client.session().id == self);
+    killed[at] = 1;
+  });
+  return static_cast<size_t>(std::ranges::count(killed, 1));
+}
+
 void NodeClients::BeginMonitor(Session& session) {
   monitors_.Begin(session);
   const uint32_t home = Here().index;
@@ -150,26 +218,22 @@ void NodeClients::BeginMonitor(Session& session) {
 }
 
 bool NodeClients::Unblock(ClientId id, bool with_error) {
-  std::vector<char> unblocked(states_.size(), 0);
-  OnEach([&](uint32_t i) {
-    if (NORN_PLANTED("unblock-own-thread") && i > 0) return;
-    ClientHandle* client = registries_[i]->Find(id);
-    if (client == nullptr || client->session().blocked_call == nullptr) return;
-    client->session().blocked_call->Unblock(with_error ? BlockedCall::End::kError
-                                                       : BlockedCall::End::kTimeout);
-    unblocked[i] = 1;
+  bool unblocked = false;  // written by one executor at most
+  OnClients({&id.value, 1}, [&](size_t, ClientHandle& client) {
+    if (NORN_PLANTED("unblock-own-thread") && executor_.Current() > 0) return;
+    BlockedCall* const call = client.session().blocked_call;
+    if (call == nullptr) return;
+    call->Unblock(with_error ? BlockedCall::End::kError : BlockedCall::End::kTimeout);
+    unblocked = true;
   });
-  return std::count(unblocked.begin(), unblocked.end(), 1) > 0;
+  return unblocked;
 }
 
 std::optional<uint32_t> NodeClients::Pin(ClientId id) {
   std::optional<uint32_t> found;  // written by one executor at most
-  const InPlace in_place(*this);
-  OnEach([&](uint32_t i) {
-    ClientHandle* const client = registries_[i]->Find(id);
-    if (client == nullptr) return;
-    client->session().pinned = !NORN_PLANTED("redirect-moves");
-    found = i;
+  OnClients({&id.value, 1}, [&](size_t, ClientHandle& client) {
+    client.session().pinned = !NORN_PLANTED("redirect-moves");
+    found = static_cast<uint32_t>(executor_.Current());
   });
   return found;
 }

@@ -7,6 +7,7 @@
 
 #include <functional>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "engine/command/client_control.h"
@@ -57,6 +58,9 @@ class NodeClients final : public ClientControl {
   // ---- ClientControl ----
   std::vector<ClientInfo> List() override;
   size_t Kill(const std::function<bool(const ClientInfo&)>& wanted, ClientId self) override;
+  std::vector<ClientInfo> ListAmong(std::span<const uint64_t> ids) override;
+  size_t KillAmong(std::span<const uint64_t> ids,
+                   const std::function<bool(const ClientInfo&)>& wanted, ClientId self) override;
   void DiscardTransaction(Session& session) override;
   void EndSubscriptions(Session& session) override;
   bool Unblock(ClientId id, bool with_error) override;
@@ -71,10 +75,17 @@ class NodeClients final : public ClientControl {
   // Parks.
   void OnEach(const std::function<void(uint32_t executor)>& work);
 
+  // Calls `work` once for each of `ids` (ascending) that is a client, on its executor, with its position in `ids`. Parks.
+  void OnClients(std::span<const uint64_t> ids,
+                 const std::function<void(size_t at, ClientHandle&)>& work);
+  env::SharedWord& HintFor(uint64_t id) { return hints_[id % hints_.size()]; }
+
   env::Executor& executor_;
   const std::vector<ExecutorState*> states_;
   const std::vector<ClientRegistry*> registries_;
   Monitors& monitors_;
+  // One more than the executor to which a client with such an id came last. Others may be elsewhere.
+  std::vector<env::SharedWord> hints_;
   SharedSum ids_;  // given out
   SharedSum admitted_;
   SharedSum travel_;                          // moves under way, and walks

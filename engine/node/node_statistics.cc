@@ -4,21 +4,21 @@
 #include <optional>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "engine/base/check.h"
 #include "engine/command/usage_control.h"
 #include "engine/node/client_memory.h"
-#include "engine/session/peer_link.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/index_service.h"
 #include "engine/shard/script_home.h"
 #include "engine/shard/shard.h"
+#include "engine/shard/summary/shard_summary.h"
 
 namespace norn {
 namespace {
 
 void AddExecutor(const NodeStats& part, NodeStats* sum) {
   sum->totals.Add(part.totals);
-  for (const auto& [user, usage] : part.usage) sum->usage[user].Add(usage);
   const ScriptStats before = sum->scripts;
   sum->scripts = part.scripts;
   sum->scripts.vm_eval_bytes += before.vm_eval_bytes;
@@ -46,52 +46,63 @@ void AddExecutor(const NodeStats& part, NodeStats* sum) {
   sum->instantaneous_output_kbps += part.instantaneous_output_kbps;
 }
 
-void AddKeyspace(const KeyspaceStats& from, KeyspaceStats* to) {
-  to->hits += from.hits;
-  to->misses += from.misses;
-  to->expired_keys += from.expired_keys;
-  to->expired_fields += from.expired_fields;
-  to->evicted_keys += from.evicted_keys;
-  to->changes += from.changes;
-  to->expired_stale_percent = std::max(to->expired_stale_percent, from.expired_stale_percent);
-}
+// Holds CachedReport::lock if it was free. Nobody waits for it.
+class ReportLock {
+ public:
+  static constexpr uint64_t kFree = 1;  // not 0: see Executor::CompareAndSwap
+  static constexpr uint64_t kTaken = 2;
 
-void AddDb(const DbStats& from, DbStats* to) {
-  // The mean of shards' means, weighted by their keys with a deadline.
-  const uint64_t expires = to->expires + from.expires;
-  if (expires > 0) {
-    to->avg_ttl_ms = (to->avg_ttl_ms * static_cast<int64_t>(to->expires) +
-                      from.avg_ttl_ms * static_cast<int64_t>(from.expires)) /
-                     static_cast<int64_t>(expires);
+  ReportLock(env::Executor& executor, env::SharedWord& word)
+      : executor_(executor),
+        word_(word),
+        held_(executor.CompareAndSwap(&word, kFree, kTaken) == kFree) {}
+  ReportLock(const ReportLock&) = delete;
+  ReportLock& operator=(const ReportLock&) = delete;
+  ~ReportLock() {
+    if (held_) executor_.CompareAndSwap(&word_, kTaken, kFree);
   }
-  to->keys += from.keys;
-  to->expires = expires;
-  to->timed_objects += from.timed_objects;
-  to->used_bytes += from.used_bytes;
-  to->overhead_bytes += from.overhead_bytes;
-}
 
-void AddShard(const NodeStats& part, NodeStats* sum) {
-  AddKeyspace(part.keyspace, &sum->keyspace);
-  sum->named.AddAll(part.named);
-  sum->used_memory_bytes += part.used_memory_bytes;
-  sum->watched_keys += part.watched_keys;
-  sum->tracked_keys += part.tracked_keys;
-  sum->unfreed_objects += part.unfreed_objects;
-  sum->lazily_freed_objects += part.lazily_freed_objects;
-  sum->tracked_items += part.tracked_items;
-  sum->blocking_keys += part.blocking_keys;
-  sum->blocking_keys_nokey += part.blocking_keys_nokey;
-  sum->shard_waits += part.shard_waits;
-  sum->shard_wait_us += part.shard_wait_us;
-  sum->pubsub_channels += part.pubsub_channels;
-  sum->pubsub_patterns += part.pubsub_patterns;
-  sum->pubsub_shard_channels += part.pubsub_shard_channels;
-  if (sum->dbs.size() < part.dbs.size()) sum->dbs.resize(part.dbs.size());
-  for (size_t db = 0; db < part.dbs.size(); ++db) AddDb(part.dbs[db], &sum->dbs[db]);
-}
+  bool held() const { return held_; }
+
+ private:
+  env::Executor& executor_;
+  env::SharedWord& word_;
+  const bool held_;
+};
 
 }  // namespace
+
+// What one executor adds to the node's figures.
+struct NodeStatistics::Report {
+  NodeStats stats;  // without the next two
+  bool has_details = false;
+  std::vector<std::pair<uint32_t, CommandStats>> commands;  // by id; those that were used
+  meter::UsageByUser usage;
+};
+
+// An executor's last report. It is true for as long as that executor runs nothing.
+struct NodeStatistics::CachedReport {
+  alignas(64) env::SharedWord lock{ReportLock::kFree};  // guards the next two
+  std::optional<uint64_t> steps;                        // of the executor, when it made the report
+  Report report;
+  // ---- the executor's own ----
+  bool was_asked = false;
+  bool was_asked_for_details = false;
+};
+
+struct NodeStatistics::Sum {
+  void Add(const Report& report, bool details) {
+    AddExecutor(report.stats, &stats);
+    // Each executor has seen the requests of all, so only the most that one of them adds to its peak counts.
+    request_peak_bytes = std::max(request_peak_bytes, report.stats.request_memory_bytes);
+    if (!details) return;
+    for (const auto& [id, command] : report.commands) stats.totals.commands[id].Add(command);
+    for (const auto& [user, usage] : report.usage) stats.usage[user].Add(usage);
+  }
+
+  NodeStats stats;
+  uint64_t request_peak_bytes = 0;
+};
 
 NodeStatistics::NodeStatistics(std::vector<ExecutorState*> states, const Sources& sources)
     : states_(std::move(states)),
@@ -103,7 +114,11 @@ NodeStatistics::NodeStatistics(std::vector<ExecutorState*> states, const Sources
       persistence_(sources.persistence),
       access_(sources.access),
       shutdown_(sources.shutdown),
-      executors_(states_.size()) {}
+      executors_(states_.size()),
+      metered_(env::MeteredExecutor::Of(env_.executor())),
+      cached_(states_.size()) {}
+
+NodeStatistics::~NodeStatistics() = default;
 
 void NodeStatistics::Sample(const ExecutorState& state, Instant now) {
   PerExecutor& here = executors_[state.index];
@@ -124,37 +139,35 @@ void NodeStatistics::NoteUsedBytes(const ExecutorState& state, uint64_t used_byt
       std::max(here.peak_with_requests_bytes, used_bytes + request_bytes);
 }
 
+bool NodeStatistics::IsIdle(const ExecutorState& state) const {
+  const PerExecutor& here = executors_[state.index];
+  return here.commands_rate.PerSecond() == 0 && here.input_rate.PerSecond() == 0 &&
+         here.output_rate.PerSecond() == 0;
+}
+
 void NodeStatistics::DescribeExecutor(uint32_t executor, NodeStats* part) {
   ExecutorState& state = *states_[executor];
-  const ClientRegistry& clients = clients_.registry(executor);
+  ClientRegistry& clients = clients_.registry(executor);
   const PerExecutor& here = executors_[executor];
+  std::vector<CommandStats> commands = std::exchange(state.stats.commands, {});  // too long to copy
+  const absl::Cleanup put_back = [&] { state.stats.commands = std::move(commands); };
   part->totals = state.stats;
-  state.meter.AddTo(&part->usage);
   part->scripts = state.scripts->stats();
   part->active_threads = balancer_.is_active(executor) ? 1 : 0;
-  for (const auto& [id, client] : clients) {
-    const Session& session = client->session();
-    const PeerLink* const peer = PeerOf(session);
-    part->endpoint_clients += session.endpoint != nullptr ? 1 : 0;
-    part->endpoint_links += peer != nullptr && peer->kind() == LinkKind::kForward ? 1 : 0;
-    part->endpoint_streams += session.forwarded ? 1 : 0;
-    part->connected_clients +=
-        session.client_class != ClientClass::kReplica && !session.forwarded ? 1 : 0;
-    part->paused_clients += session.paused ? 1 : 0;
-    part->blocked_clients += session.blocked || session.paused ? 1 : 0;
-    part->watching_clients += session.watched.empty() ? 0 : 1;
-    part->pubsub_clients += session.client_class == ClientClass::kPubSub ? 1 : 0;
-  }
+  const ClientCounts& counts = clients.Count();
+  part->endpoint_clients = counts.of_endpoint;
+  part->endpoint_links = counts.endpoint_links;
+  part->endpoint_streams = counts.endpoint_streams;
+  part->connected_clients = counts.connected;
+  part->paused_clients = counts.paused;
+  part->blocked_clients = counts.blocked;
+  part->watching_clients = counts.watching;
+  part->pubsub_clients = counts.subscribed;
   part->tracking_clients = node_.invalidations().clients();
   part->tracked_prefixes = node_.invalidations().prefixes();
   part->client_memory_bytes = ClientMemoryBytes(clients, ReplicaBuffers::kCount);
-  for (const auto& [id, client] : clients) {
-    const Session& session = client->session();
-    part->largest_input_buffer_bytes =
-        std::max<uint64_t>(part->largest_input_buffer_bytes, session.query_buffer_bytes);
-    part->largest_output_buffer_bytes =
-        std::max<uint64_t>(part->largest_output_buffer_bytes, session.output_pending_bytes);
-  }
+  part->largest_input_buffer_bytes = clients.largest_input_bytes();
+  part->largest_output_buffer_bytes = clients.largest_output_bytes();
   part->used_memory_peak_bytes = here.used_memory_peak_bytes;
   part->request_memory_bytes = std::max(here.peak_with_requests_bytes - here.used_memory_peak_bytes,
                                         state.stats.request_peak_bytes);
@@ -164,40 +177,109 @@ void NodeStatistics::DescribeExecutor(uint32_t executor, NodeStats* part) {
   part->instantaneous_output_kbps = here.output_rate.PerSecond() / 1024;
 }
 
-NodeStats NodeStatistics::Gather(Looks looks) {
-  std::vector<NodeStats> parts(executor_count());
-  {
-    const NodeClients::InPlace in_place(clients_);
-    OnEveryExecutor(env_.executor(), executor_count(),
-                    [&](uint32_t i) { DescribeExecutor(i, &parts[i]); });
+void NodeStatistics::MakeReport(uint32_t executor, bool details, Report* report) {
+  DescribeExecutor(executor, &report->stats);
+  report->has_details = details;
+  if (!details) return;
+  const ExecutorState& state = *states_[executor];
+  state.meter.AddTo(&report->usage);
+  for (uint32_t id = 0; id < state.stats.commands.size(); ++id) {
+    const CommandStats& command = state.stats.commands[id];
+    if (command.calls + command.rejected + command.failed != 0)
+      report->commands.emplace_back(id, command);
   }
-  NodeStats sum;
-  // Each executor has seen the requests of all, so only the most that one of them adds to its peak counts.
-  uint64_t request_peak_bytes = 0;
-  for (const NodeStats& part : parts) {
-    AddExecutor(part, &sum);
-    request_peak_bytes = std::max(request_peak_bytes, part.request_memory_bytes);
+}
+
+// Requires: the executor changes nothing more in this step.
+void NodeStatistics::KeepReport(uint32_t executor, const Report& report) {
+  CachedReport& cached = cached_[executor];
+  const ReportLock lock(env_.executor(), cached.lock);
+  if (!lock.held() || metered_ == nullptr) return;
+  cached.steps = metered_->StepsOf(executor);
+  cached.report = report;
+}
+
+void NodeStatistics::CacheReport(const ExecutorState& state) {
+  const CachedReport& cached = cached_[state.index];
+  if (!cached.was_asked || !IsIdle(state)) return;
+  Report report;
+  MakeReport(state.index, cached.was_asked_for_details, &report);
+  KeepReport(state.index, report);
+}
+
+bool NodeStatistics::AddCachedReport(uint32_t executor, bool details, Sum* sum) {
+  CachedReport& cached = cached_[executor];
+  const ReportLock lock(env_.executor(), cached.lock);
+  if (!lock.held() || !cached.steps || cached.steps != metered_->StepsOf(executor)) return false;
+  if (details && !cached.report.has_details) return false;
+  sum->Add(cached.report, details);
+  return true;
+}
+
+NodeStats NodeStatistics::GatherExecutors(bool details) {
+  Sum sum;
+  const auto here = static_cast<uint32_t>(env_.executor().Current());
+  if (details) sum.stats.totals.commands.resize(states_[here]->stats.commands.size());
+  const NodeClients::InPlace in_place(clients_);
+  std::vector<uint32_t> asked;
+  for (uint32_t i = 0; i < executor_count(); ++i) {
+    if (i != here && !AddCachedReport(i, details, &sum)) asked.push_back(i);
   }
-  sum.used_memory_peak_bytes += request_peak_bytes;
-  sum.request_memory_bytes = states_[0]->memory->requests().Load(env_.executor());
-  std::vector<NodeStats> of_shards(states_[0]->shard_count);
-  for (uint32_t i = 0; i < states_[0]->shard_count; ++i) {
+  std::vector<Report> reports(asked.size() + 1);
+  OnExecutors(env_.executor(), asked, [&](uint32_t i) {
+    CachedReport& cached = cached_[i];
+    cached.was_asked = true;
+    cached.was_asked_for_details |= details;
+    Report& report =
+        reports[static_cast<size_t>(std::ranges::lower_bound(asked, i) - asked.begin())];
+    MakeReport(i, cached.was_asked_for_details, &report);
+    KeepReport(i, report);
+  });
+  MakeReport(here, details, &reports.back());
+  for (const Report& report : reports) sum.Add(report, details);
+  sum.stats.used_memory_peak_bytes += sum.request_peak_bytes;
+  return std::move(sum.stats);
+}
+
+void NodeStatistics::AddShards(Looks looks, NodeStats* sum) {
+  env::Executor& executor = env_.executor();
+  const ExecutorState& state = *states_[executor.Current()];
+  const auto databases = static_cast<size_t>(state.options().databases);
+  if (looks == Looks::kInSummary) {
+    CHECK(shards_[ShardSummary::kGuardShard]->token().IsHeld(executor));  // by the caller
+    sum->used_memory_bytes += state.indexes->UsedBytes();
+    return state.summary->totals().AddTo(sum, databases);
+  }
+  ShardTotals totals(state.shard_count);
+  ShardFigures figures;
+  for (uint32_t i = 0; i < state.shard_count; ++i) {
     Token& token = shards_[i]->token();
-    const auto look = [&] { DescribeShard(i, &of_shards[i]); };
+    const auto look = [&] {
+      figures.Read(state, i);
+      if (i == 0) sum->used_memory_bytes += state.indexes->UsedBytes();
+    };
     if (looks == Looks::kInPassing) {
-      token.Visit(env_.executor(), look);
+      token.Visit(executor, look);
     } else {
-      CHECK(token.IsHeld(env_.executor()));  // by the caller, or this would be a race
+      CHECK(token.IsHeld(executor));  // by the caller, or this would be a race
       look();
     }
+    totals.Add(i, figures);
   }
-  for (const NodeStats& part : of_shards) AddShard(part, &sum);
+  totals.AddTo(sum, databases);
+}
+
+NodeStats NodeStatistics::Gather(Looks looks, bool details) {
+  NodeStats sum = GatherExecutors(details);
+  sum.request_memory_bytes = states_[0]->memory->requests().Load(env_.executor());
+  AddShards(looks, &sum);
   OnExecutor(env_.executor(), 0, [&] {
     sum.tls = tls_facts_;
     sum.write_holds = states_[0]->write_holds;
     sum.persistence = persistence_.Stats(sum.keyspace.changes);
     sum.denials = access_.log().totals();
-    if (UsageControl* const usage = node_.usage()) sum.usage_sums = usage->KnownSums(sum.usage);
+    UsageControl* const usage = details ? node_.usage() : nullptr;
+    if (usage != nullptr) sum.usage_sums = usage->KnownSums(sum.usage);
     const std::optional<Instant> ends_by = shutdown_.deadline();
     if (ends_by) sum.shutdown_in_ms = (*ends_by - env_.clock().Now()).millis();
     sum.instantaneous_repl_input_kbps = repl_input_rate_.PerSecond() / 1024;
@@ -216,38 +298,6 @@ NodeStats NodeStatistics::Gather(Looks looks) {
   sum.used_memory_peak_bytes =
       std::max(sum.used_memory_peak_bytes + startup_memory_bytes_, sum.used_memory_bytes);
   return sum;
-}
-
-void NodeStatistics::DescribeShard(uint32_t shard, NodeStats* out) {
-  const ExecutorState& state = *states_[env_.executor().Current()];
-  Keyspace& keyspace = shards_[shard]->keyspace();
-  out->shard_waits = shards_[shard]->token().waits().count;
-  out->shard_wait_us = shards_[shard]->token().waits().nanos / 1000;
-  out->pubsub_channels = node_.pubsub().CountAt(shard, ChannelKind::kChannel);
-  out->pubsub_patterns = node_.pubsub().CountAt(shard, ChannelKind::kPattern);
-  out->pubsub_shard_channels = node_.pubsub().CountAt(shard, ChannelKind::kShardChannel);
-  out->keyspace = keyspace.stats();
-  out->used_memory_bytes = keyspace.UsedBytes() + (shard == 0 ? state.indexes->UsedBytes() : 0);
-  out->watched_keys = keyspace.watch().size();
-  out->tracked_keys = keyspace.tracking().keys();
-  out->unfreed_objects = keyspace.reclaimer().PendingCount();
-  out->lazily_freed_objects = keyspace.reclaimer().ReclaimedCount();
-  out->tracked_items = keyspace.tracking().readers();
-  out->blocking_keys = keyspace.waits().KeyCount();
-  out->blocking_keys_nokey = keyspace.waits().OnAnyChangeCount();
-  const auto databases = static_cast<uint32_t>(state.options().databases);
-  out->dbs.resize(databases);
-  for (uint32_t i = 0; i < databases; ++i) {
-    const Db* db = keyspace.FindDb(DbIndex{i});
-    if (db == nullptr) continue;
-    out->named.AddAll(db->NamedSums());
-    out->dbs[i] = DbStats{.keys = keyspace.CountShown(DbIndex{i}),
-                          .expires = keyspace.CountShownDeadlines(DbIndex{i}),
-                          .avg_ttl_ms = db->AverageTtlMs(),
-                          .timed_objects = db->TimedObjectCount(),
-                          .used_bytes = db->UsedBytes(),
-                          .overhead_bytes = db->OverheadBytes()};
-  }
 }
 
 void NodeStatistics::Reset() {

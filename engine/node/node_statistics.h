@@ -29,6 +29,7 @@ class NodeStatistics {
 
   // `states` by executor. All outlive it.
   NodeStatistics(std::vector<ExecutorState*> states, const Sources& sources);
+  ~NodeStatistics();
 
   // Both before the first connection.
   void SetReplication(ReplicationControl& replication) { replication_ = &replication; }
@@ -40,14 +41,23 @@ class NodeStatistics {
   void Sample(const ExecutorState& state, Instant now);
   void NoteUsedBytes(const ExecutorState& state, uint64_t used_bytes);
 
-  // kUnderTokens: the caller holds every token. kInPassing: it holds none, and the figures are not all of one moment. Parks.
-  enum class Looks : uint8_t { kUnderTokens, kInPassing };
-  NodeStats Gather(Looks looks);
+  // Tells whether all rates of the calling executor are 0.
+  bool IsIdle(const ExecutorState& state) const;
+  // Spares Gather a post to the calling executor while that runs nothing. Requires: the caller parks next.
+  void CacheReport(const ExecutorState& state);
+
+  // kUnderTokens: the caller holds every token. kInPassing: it holds none, and the figures are not all of one moment. kInSummary and
+  // `details`: as StatsRequest says. Parks.
+  enum class Looks : uint8_t { kUnderTokens, kInPassing, kInSummary };
+  NodeStats Gather(Looks looks, bool details = true);
   // As NodeControl::ResetStats and ResetLatency.
   void Reset();
   void ResetLatency(const std::vector<uint32_t>& command_ids);
 
  private:
+  struct Report;
+  struct CachedReport;
+  struct Sum;
   struct PerExecutor {  // its own
     RateSampler commands_rate;
     RateSampler input_rate;
@@ -59,8 +69,13 @@ class NodeStatistics {
   uint32_t executor_count() const { return static_cast<uint32_t>(states_.size()); }
   // On that executor.
   void DescribeExecutor(uint32_t executor, NodeStats* part);
-  // On whatever executor that may look.
-  void DescribeShard(uint32_t shard, NodeStats* out);
+  void MakeReport(uint32_t executor, bool details, Report* report);
+  void KeepReport(uint32_t executor, const Report& report);
+  // Returns false if the executor has no cached report that is still true.
+  bool AddCachedReport(uint32_t executor, bool details, Sum* sum);
+  // Both park.
+  NodeStats GatherExecutors(bool details);
+  void AddShards(Looks looks, NodeStats* sum);
 
   const std::vector<ExecutorState*> states_;
   env::Env& env_;
@@ -74,6 +89,8 @@ class NodeStatistics {
   ReplicationControl* replication_ = nullptr;
   uint64_t startup_memory_bytes_ = 0;
   std::vector<PerExecutor> executors_;
+  env::MeteredExecutor* const metered_;  // null: no report is cached
+  std::vector<CachedReport> cached_;     // by executor
 
   // ---- executor 0's own ----
   RateSampler repl_input_rate_;

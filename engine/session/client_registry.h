@@ -2,12 +2,16 @@
 // The clients connected to one executor, in order of id.
 
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "engine/base/byte_buffer.h"
+#include "engine/session/client_tally.h"
 #include "engine/session/session.h"
 
 namespace norn {
@@ -34,6 +38,11 @@ class ClientHandle {
   virtual bool BeginWait() { return true; }
   virtual bool EndWait() { return true; }
 
+  // Tells whether its ClientTally will stay as it is until it calls ClientRegistry::NoteChange.
+  virtual bool IsSettled() const { return false; }
+  // Tells whether it waits in a command, and only Tick would notice the end of its connection.
+  virtual bool NeedsPolling() { return session().blocked_call != nullptr; }
+
   // Within a command of the client: sends what it was replied so far, and waits for its next words. None: it has gone. Parks.
   virtual std::vector<std::string> Converse() = 0;
 
@@ -50,6 +59,10 @@ class ClientHandle {
   virtual void FlushPushes() = 0;
   // Puts what was pushed to the end of `replies`, so that what follows there comes behind it.
   virtual void TakePushes(ByteBuffer& replies) = 0;
+
+ private:
+  friend class ClientRegistry;
+  ClientTally tally_;
 };
 
 // What a connection keeps for a service besides the session. Of the connection's executor; nothing here parks.
@@ -74,8 +87,9 @@ inline bool AsksForCommits(const Session& session) {
 
 class ClientRegistry {
  public:
-  void Add(ClientHandle& client) { clients_[client.session().id.value] = &client; }
-  void Remove(ClientHandle& client) { clients_.erase(client.session().id.value); }
+  void Add(ClientHandle& client);
+  void Remove(ClientHandle& client);
+  void set_on_add(std::function<void(ClientId)> on_add) { on_add_ = std::move(on_add); }
   size_t size() const { return clients_.size(); }
   auto begin() const { return clients_.begin(); }
   auto end() const { return clients_.end(); }
@@ -84,8 +98,28 @@ class ClientRegistry {
     return at == clients_.end() ? nullptr : at->second;
   }
 
+  // What is counted of the client may change, or has.
+  void NoteChange(ClientHandle& client) {
+    if (__builtin_expect(!client.tally_.outdated, 0)) MarkOutdated(client);
+  }
+  // Returns the totals of all clients. Looks only at those that changed, or were not settled when it last did.
+  const ClientCounts& Count();
+  // As of the last Count.
+  uint64_t largest_input_bytes() const { return input_sizes_.empty() ? 0 : *input_sizes_.rbegin(); }
+  uint64_t largest_output_bytes() const {
+    return output_sizes_.empty() ? 0 : *output_sizes_.rbegin();
+  }
+
  private:
+  void MarkOutdated(ClientHandle& client);
+  void Replace(ClientHandle& client, const ClientTally& tally);
+
   std::map<uint64_t, ClientHandle*> clients_;
+  std::function<void(ClientId)> on_add_;
+  ClientCounts totals_;
+  std::multiset<uint64_t> input_sizes_;  // of buffers that are not empty
+  std::multiset<uint64_t> output_sizes_;
+  std::vector<ClientId> outdated_;
 };
 
 }  // namespace norn

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -73,6 +74,7 @@ struct Subscriptions {
   Names channels;
   Names patterns;
   Names shard_channels;
+  size_t bytes = 0;  // that they take in the whole node
 
   size_t total() const { return channels.size() + patterns.size() + shard_channels.size(); }
 };
@@ -165,6 +167,9 @@ struct Session {
   std::shared_ptr<ReplicaSide> replica;  // since its first REPLCONF, PSYNC or SYNC
   std::shared_ptr<PeerLink> peer_link;   // since NODEAUTH; ask PeerOf (peer_link.h)
   std::vector<WatchedKey> watched;
+  size_t watched_bytes = 0;
+  std::shared_ptr<std::multimap<uint64_t, size_t>>
+      watched_by_hash;                  // positions; null while they are few
   ClientExtension* endpoint = nullptr;  // not null: it came by an endpoint's port (net/endpoint)
   bool drops_commands = false;  // forwarded: one was returned, and the endpoint has yet to resume
   bool forwarded = false;       // it stands for the client of another node's endpoint

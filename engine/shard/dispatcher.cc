@@ -580,6 +580,7 @@ void Dispatcher::RunInSteps(CommandRef command, Session& session, ReplyWriter& r
       state_.env.executor().Yield();
       shards = 0;
     }
+    if (std::exchange(next.met_empty_shard, false)) SkipEmptyShards(session.db, next);
     next.asked = false;
     command.shard = next.shard;
     const size_t step_begin = reply.out().size();
@@ -689,6 +690,8 @@ void Dispatcher::RunScript(CommandRef command, Session& session, ReplyWriter& re
 }
 
 void Dispatcher::RunWithTokens(CommandRef command, Session& session, ReplyWriter& reply) {
+  const bool whole = command.spec->placement == Placement::kAllShards;
+  if (whole && RunOnFewShards(command, session, reply)) return;
   if (HasPauses(*command.spec)) return RunLongRead(command, session, reply);
   const std::vector<uint32_t> shards = OwnShardsOf(command, state_.view());
   if (command.spec->Has(kWholeDbs)) {

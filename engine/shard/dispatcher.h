@@ -101,6 +101,13 @@ class Dispatcher final : public CommandService {
   bool MayQueue(const CommandRef& command, Session& session, ReplyWriter& reply);
   void RunSingleNow(Prepared& prepared, Session& session, ReplyWriter& reply);
   void RunWithTokens(CommandRef command, Session& session, ReplyWriter& reply);
+  // Runs a command of Placement::kAllShards that needs only some shards (summary/README.md). False: it is no such command.
+  bool RunOnFewShards(CommandRef command, Session& session, ReplyWriter& reply);
+  // Brings the summary up to date, and leaves `tokens` with its guard. Returns as TakeTokens does.
+  bool RefreshSummary(CommandRef& command, bool key_counts_only, TokenSet& tokens, Session& session,
+                      ReplyWriter& reply);
+  // Moves a SCAN that is at the start of a shard on to one that may have keys. Requires no token. Never parks.
+  void SkipEmptyShards(DbIndex db, NextStep& next);
   // Takes the tokens, and waits for keys if the command asks to.
   void RunOnShards(CommandRef command, const std::vector<uint32_t>& shards, NextStep* next,
                    Session& session, ReplyWriter& reply);

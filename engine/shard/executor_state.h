@@ -74,6 +74,7 @@ env::LogLevel LogMinimum(const config::Options& options);
 class BlockedCommand;
 class IndexService;
 class ScriptHome;
+class ShardSummary;
 
 struct ExecutorState {
   ExecutorState(env::Env& env, NodeControl& node, uint32_t index, config::Config config,
@@ -140,6 +141,7 @@ struct ExecutorState {
   std::shared_ptr<const acl::Users>
       users;  // the same on every executor; by post, under every token
   const std::unique_ptr<ScriptHome> scripts;
+  ShardSummary* summary = nullptr;  // the node's; null: commands visit every shard themselves
   ExecutorStats stats;
   meter::Meter meter{env.executor()};
   NodeCondition condition;

@@ -3,23 +3,26 @@
 
 #include <cstdint>
 #include <functional>
+#include <numeric>
+#include <utility>
+#include <vector>
 
 #include "engine/env/executor.h"
 #include "engine/fiber/spawn.h"
 
 namespace norn {
 
-// Runs `work(i)` as a task on each of `count` executors, the own one included, and parks until all are done. What the
+// Runs `work(i)` as a task on each executor of `targets`, which may include the own one, and parks until all are done. What the
 // work wrote is visible afterwards. `work` must not park; calls on different executors may run at the same time.
-template <typename Work>
-void OnEveryExecutor(env::Executor& executor, uint32_t count, Work work) {
+template <typename Targets, typename Work>
+void OnExecutors(env::Executor& executor, const Targets& targets, Work work) {
   struct Progress {
     env::FiberId fiber;
     uint32_t outstanding;
   };
-  Progress progress{executor.Self(), count};
+  Progress progress{executor.Self(), static_cast<uint32_t>(targets.size())};
   const size_t home = executor.Current();
-  for (uint32_t i = 0; i < count; ++i) {
+  for (const uint32_t i : targets) {
     PostCall(executor, i, [&executor, &progress, &work, home, i] {
       work(i);
       PostCall(executor, home, [&executor, &progress] {
@@ -28,6 +31,14 @@ void OnEveryExecutor(env::Executor& executor, uint32_t count, Work work) {
     });
   }
   while (progress.outstanding > 0) executor.Park(Instant::Never());
+}
+
+// The same for the first `count` executors.
+template <typename Work>
+void OnEveryExecutor(env::Executor& executor, uint32_t count, Work work) {
+  std::vector<uint32_t> all(count);
+  std::iota(all.begin(), all.end(), 0U);
+  OnExecutors(executor, all, std::move(work));
 }
 
 // The same for one executor.

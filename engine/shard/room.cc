@@ -185,6 +185,10 @@ Room EvictFor(ExecutorState& state, Runner& runner, std::span<const uint32_t> he
         steps += kStepsBetweenLooks / 4;
         continue;
       }
+      if (!MayHaveVictims(state)) {  // the search for one would visit every shard
+        const bool fits = shards.missed_some() || FitsOnceIndexesCatchUp(state);
+        return {fits ? Room::kFits : Room::kFull, units};
+      }
       if (FitsOnceIndexesCatchUp(state)) return {Room::kFits, units};
       const Eviction eviction = EvictOne(shards, state.eviction_pool, PolicyOf(state), samples,
                                          state.eviction_random, runner.wall().unix_ms());

@@ -1,11 +1,11 @@
 #include "engine/shard/routing.h"
 
 #include <algorithm>
+#include <bit>
 #include <numeric>
 
 #include "engine/command/table.h"
 #include "engine/families/keys/scan_commands.h"
-#include "engine/pubsub/channel_kind.h"
 
 namespace norn {
 namespace {
@@ -28,32 +28,27 @@ std::vector<uint32_t> EveryShard(uint32_t count) {
   return all;
 }
 
-namespace {
+void ShardSet::AddAll() {
+  for (uint32_t shard = 0; !full(); ++shard) Add(shard);
+}
 
-// Shards, each once. A command of a million keys soon has them all.
-class ShardSet {
- public:
-  explicit ShardSet(uint32_t count) : has_(count) {}
+void ShardSet::AddChannel(ChannelKind kind, std::string_view name, const KeyspaceView& view) {
+  if (StandsInEveryShard(kind, name)) return AddAll();
+  Add(ShardOfWord(name, view));
+}
 
-  bool full() const { return size_ == has_.size(); }
-  void Add(uint32_t shard) {
-    if (has_[shard]) return;
-    has_[shard] = true;
-    ++size_;
-  }
-  std::vector<uint32_t> Ascending() const {
-    std::vector<uint32_t> shards;
-    shards.reserve(size_);
-    for (uint32_t shard = 0; shard < has_.size(); ++shard) {
-      if (has_[shard]) shards.push_back(shard);
+std::vector<uint32_t> ShardSet::Ascending() const {
+  std::vector<uint32_t> shards(size_);
+  auto next = shards.begin();
+  for (uint32_t word = 0; next != shards.end(); ++word) {
+    for (uint64_t bits = words_[word]; bits != 0; bits &= bits - 1) {
+      *next++ = word * 64 + static_cast<uint32_t>(std::countr_zero(bits));
     }
-    return shards;
   }
+  return shards;
+}
 
- private:
-  std::vector<bool> has_;
-  size_t size_ = 0;
-};
+namespace {
 
 // Requires keys at simple positions.
 std::vector<uint32_t> ShardsOfSimpleKeys(const CommandRef& command, const KeyspaceView& view) {
@@ -68,14 +63,11 @@ std::vector<uint32_t> ShardsOfSimpleKeys(const CommandRef& command, const Keyspa
 }
 
 std::vector<uint32_t> ShardsOfChannels(const CommandRef& command, const KeyspaceView& view) {
-  std::vector<uint32_t> shards;
+  ShardSet shards(view.shard_count());
   for (const std::string_view channel : command.Words().subspan(1)) {
-    if (StandsInEveryShard(ChannelKind::kChannel, channel)) return EveryShard(view.shard_count());
-    shards.push_back(ShardOfWord(channel, view));
+    shards.AddChannel(ChannelKind::kChannel, channel, view);
   }
-  std::sort(shards.begin(), shards.end());
-  shards.erase(std::unique(shards.begin(), shards.end()), shards.end());
-  return shards;
+  return shards.Ascending();
 }
 
 }  // namespace

@@ -19,6 +19,7 @@
 #include "engine/shard/gates.h"
 #include "engine/shard/redirect.h"
 #include "engine/shard/room.h"
+#include "engine/shard/routing.h"
 #include "engine/shard/script_home.h"
 #include "engine/shard/subscriptions.h"
 
@@ -72,6 +73,8 @@ constexpr Duration kTurn = Duration::Millis(1);
   }
   // EXEC has asked for all that it runs.
   if (!session.executing && !HasMemory(command, reply)) return;
+  touched_.reset();
+  if (__builtin_expect(session.executing, 0)) FindTouched(command);
   const bool tells_time = stopped_ && command.spec->placement == Placement::kHome;
   const WallTime wall = tells_time ? told_ : this->wall();
   const bool listened = state_.effect_sink != nullptr &&
@@ -124,7 +127,7 @@ constexpr Duration kTurn = Duration::Millis(1);
   }
   Account(command, session, took, reply_bytes, reply);
   if (__builtin_expect(state_.options().maxmemory != 0, 0) && command.spec->Has(kWrite)) {
-    for (const uint32_t shard : HeldBy(command)) ReturnRoom(state_, shard);
+    for (const uint32_t shard : TouchedBy(command)) ReturnRoom(state_, shard);
   }
   if (!session.executing) ServeReady(HeldBy(command));
   if (__builtin_expect(session.executing, 0)) PauseTransaction(took);
@@ -240,7 +243,7 @@ void Runner::ServeReady(std::span<const uint32_t> shards) {
 
 void Runner::TellOthers(const CommandRef& command, const Session& session, DbIndex db) {
   if (__builtin_expect(state_.options().notify_keyspace_events != 0, 0)) {
-    TellEvents(HeldBy(command));
+    TellEvents(TouchedBy(command));
   }
   if (__builtin_expect(state_.monitored, 0)) TellMonitors(command, session, db);
   if (__builtin_expect(session.tracking != nullptr, 0)) RememberReads(command, session);
@@ -304,7 +307,8 @@ Moment Runner::MomentOf(const CommandRef& command, const Session& session) const
 uint64_t Runner::Changes(const CommandRef& command) const {
   if (held_.empty()) return state_.keyspaces[command.shard]->stats().changes;
   uint64_t changes = 0;
-  for (const uint32_t shard : held_) changes += state_.keyspaces[shard]->stats().changes;
+  for (const uint32_t shard : TouchedBy(command))
+    changes += state_.keyspaces[shard]->stats().changes;
   return changes;
 }
 
@@ -352,10 +356,36 @@ std::span<const uint32_t> Runner::HeldBy(const CommandRef& command) const {
   return {&command.shard, 1};
 }
 
+std::span<const uint32_t> Runner::TouchedBy(const CommandRef& command) const {
+  return touched_ ? *touched_ : HeldBy(command);
+}
+
+// A command touches no more shards in a group than it would hold by itself. Requires RouteToOneShard.
+[[gnu::noinline]] void Runner::FindTouched(const CommandRef& command) {
+  if (held_.empty() || state_.single()) return;
+  const CommandSpec& spec = *command.spec;
+  const bool keeps_to_keys =
+      spec.placement == Placement::kKeys && !MayFollowLinks(spec, state_.key_map);
+  const bool has_one_key =
+      keeps_to_keys && spec.simple_keys && spec.first_key == spec.last_key && spec.place == nullptr;
+  if (spec.placement == Placement::kHome) {
+    touched_.emplace();
+  } else if (has_one_key || spec.placement == Placement::kChannel) {
+    touched_.emplace(&command.shard, 1);
+  } else if (keeps_to_keys) {
+    touched_shards_ = OwnShardsOf(command, state_.view());
+    const bool is_fewer = !touched_shards_.empty() && touched_shards_.size() < held_.size();
+    if (is_fewer) touched_ = touched_shards_;
+  }
+  // Messages may show the group to others before it has changed any key. From here on DBSIZE waits for its end.
+  const std::span<const uint32_t> touched = TouchedBy(command);
+  if (!touched.empty()) state_.keyspaces[touched[0]]->BeforeKeyCountChange();
+}
+
 // What the command found expired or evicted comes first: it was gone before the command did anything.
 [[gnu::noinline]] void Runner::Record(const CommandRef& command, DbIndex db, const Effect& effect,
                                       uint64_t changes_before) {
-  RecordDeletions(HeldBy(command));
+  RecordDeletions(TouchedBy(command));
   EffectLog& effects = *effects_;
   if (!state_.effect_scratch.empty()) {
     const bool own_group = !effects.group_open();
@@ -412,6 +442,8 @@ bool Runner::HasMemory(const CommandRef& command, ReplyWriter& reply) {
 
 bool Runner::FitsMemory(const CommandSpec& spec, std::span<const uint32_t> shards) {
   const bool grows = spec.Has(kDenyOom);
+  // Any one shard shows whether the node is over its limit.
+  if (!grows && shards.size() > 1) shards = shards.first(1);
   return spec.placement == Placement::kHome || HasRoom(shards, grows) || !grows;
 }
 

@@ -4,6 +4,7 @@
 
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "engine/command/command.h"
 #include "engine/shard/command_ref.h"
@@ -214,6 +215,9 @@ class Runner final : private ReplyPace {
   void OnStep() override;
   // The shards whose tokens it runs under.
   std::span<const uint32_t> HeldBy(const CommandRef& command) const;
+  // Those of them that the running command can touch: in a transaction or script, its own.
+  std::span<const uint32_t> TouchedBy(const CommandRef& command) const;
+  void FindTouched(const CommandRef& command);
   // What happened to keys of `shards`, to subscribers.
   void TellEvents(std::span<const uint32_t> shards);
   // Of its keys; null: it has none. Requires state_.slot_counters.
@@ -232,6 +236,9 @@ class Runner final : private ReplyPace {
   ExecutorState& state_;
   EffectLog* effects_;
   std::span<const uint32_t> held_;
+  std::optional<std::span<const uint32_t>>
+      touched_;                           // by FindTouched, during Run; else all that are held
+  std::vector<uint32_t> touched_shards_;  // backs it for a command with several keys
   uint64_t errors_ = 0;
   TimeBase time_;
   Pace pace_ = Pace::kNone;

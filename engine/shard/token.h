@@ -16,6 +16,7 @@
 #include "engine/base/time.h"
 #include "engine/env/clock.h"
 #include "engine/env/executor.h"
+#include "engine/shard/summary/use_watch.h"
 
 namespace norn {
 
@@ -44,6 +45,7 @@ class Token {
 
   // The holder is done; the next claim has it. Never parks.
   void Release(env::Executor& executor) {
+    uses_.OnRelease();
     if (first_ == nullptr && executor.CompareAndSwap(&word_, kHeld, 0) == kHeld) return;
     PassOn(executor);
   }
@@ -67,6 +69,7 @@ class Token {
 
   // Requires: held by the caller.
   const TokenWaits& waits() const { return waits_; }
+  UseWatch& uses() { return uses_; }
   void set_clock(env::Clock* clock) { clock_ = clock; }
 
  private:
@@ -92,6 +95,7 @@ class Token {
   // ---- the holder's ----
   Claim* first_ = nullptr;  // the longest waiting
   Claim* last_ = nullptr;
+  UseWatch uses_;
   BusyWith busy_ = BusyWith::kNothing;
   TokenWaits waits_;
   env::Clock* clock_ = nullptr;  // null: waits are not timed

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
+#include <memory>
 #include <span>
 #include <utility>
 
@@ -15,6 +15,7 @@
 #include "engine/shard/gates.h"
 #include "engine/shard/held_writes.h"
 #include "engine/shard/redirect.h"
+#include "engine/shard/routing.h"
 #include "engine/shard/script_run.h"
 #include "engine/shard/token_set.h"
 
@@ -25,12 +26,6 @@ Key KeyOf(const WatchedKey& watched) { return Key{watched.key, watched.hash, wat
 
 uint32_t ShardOf(const WatchedKey& watched, const ExecutorState& state) {
   return state.key_map.ShardOf(KeyOf(watched));
-}
-
-void AddShards(std::vector<uint32_t>* to, const std::vector<uint32_t>& more) {
-  std::vector<uint32_t> merged;
-  std::set_union(to->begin(), to->end(), more.begin(), more.end(), std::back_inserter(merged));
-  *to = std::move(merged);
 }
 
 std::vector<uint32_t> ShardsOfWatches(const Session& session, const ExecutorState& state) {
@@ -49,6 +44,30 @@ Db& DbOf(const WatchedKey& watched, ExecutorState& state) {
 void Unwatch(Session& session, ExecutorState& state) {
   for (const WatchedKey& watched : session.watched) DbOf(watched, state).Unwatch(KeyOf(watched));
   session.watched.clear();
+  session.watched_bytes = 0;
+  session.watched_by_hash.reset();
+}
+
+bool IsWatched(const Session& session, const Key& key) {
+  const auto is_it = [&](const WatchedKey& one) {
+    return one.db == session.db && one.key == key.bytes;
+  };
+  if (session.watched_by_hash == nullptr) return std::ranges::any_of(session.watched, is_it);
+  const auto [first, end] = session.watched_by_hash->equal_range(key.hash);
+  return std::any_of(first, end,
+                     [&](const auto& row) { return is_it(session.watched[row.second]); });
+}
+
+void AddWatched(Session& session, const Key& key, uint64_t version) {
+  constexpr size_t kUnindexedMax = 16;
+  session.watched.push_back({session.db, std::string(key.bytes), key.hash, key.slot, version});
+  session.watched_bytes += sizeof(WatchedKey) + key.bytes.size();
+  if (session.watched.size() <= kUnindexedMax) return;
+  auto& index = session.watched_by_hash;
+  if (index == nullptr) index = std::make_shared<std::multimap<uint64_t, size_t>>();
+  for (size_t at = index->size(); at < session.watched.size(); ++at) {
+    index->emplace(session.watched[at].hash, at);
+  }
 }
 
 // Tells whether writes of the key go to another node, so that this one would not see them.
@@ -111,9 +130,13 @@ void RunQueue(std::vector<QueuedWords>& queue, CommandGroup& group, Session& ses
 // All or nothing: a transaction that ran out of memory half way would not be one.
 bool FitsMemory(const std::vector<QueuedWords>& queue, std::span<const uint32_t> shards,
                 Runner& runner) {
-  return std::all_of(queue.begin(), queue.end(), [&](const QueuedWords& queued) {
-    return runner.FitsMemory(*queued.Ref().spec, shards);
-  });
+  const CommandSpec* neediest = nullptr;
+  for (const QueuedWords& queued : queue) {
+    const CommandSpec* const spec = queued.Ref().spec;
+    if (spec->placement == Placement::kHome) continue;
+    if (neediest == nullptr || spec->Has(kDenyOom)) neediest = spec;
+  }
+  return neediest == nullptr || runner.FitsMemory(*neediest, shards);
 }
 
 // False: the error is written, or the client has left. What others changed while it waited for the tokens is asked again by the caller.
@@ -155,19 +178,21 @@ bool CollectForQueue(const CommandRef& command, const std::vector<QueuedWords>& 
     const CommandSpec& spec = *queued.Ref().spec;
     return spec.placement == Placement::kScript || spec.name.starts_with("restore");
   };
-  *shards = ShardsOfWatches(session, state);
+  ShardSet wanted(state.shard_count);
+  wanted.Add(ShardsOfWatches(session, state));
   bool renames = false;
   for (const QueuedWords& queued : queue) {
     const CommandRef ref = queued.Ref();
     if (ref.spec->placement == Placement::kScript) {
-      AddShards(shards, ShardsOfQueuedScript(ref, state));
+      wanted.Add(ShardsOfQueuedScript(ref, state));
     } else if (MayFollowLinks(*ref.spec, state.key_map) && ref.spec->name.starts_with("rename")) {
-      AddShards(shards, OwnShardsOf(ref, state.view()));
+      wanted.Add(OwnShardsOf(ref, state.view()));
       renames = true;
     } else {
-      AddShards(shards, ShardsOf(ref, state.view()));
+      wanted.Add(ShardsOf(ref, state.view()));
     }
   }
+  *shards = wanted.Ascending();
   if (!CollectForExec(command, *shards, tokens, session, state, runner, reply)) return false;
   if (!renames || shards->size() == state.shard_count) return true;
   const auto has_links = [&](uint32_t shard) { return MayHaveLinkedKeys(*state.keyspaces[shard]); };
@@ -249,12 +274,8 @@ bool Watch(const CommandRef& command, Session& session, ExecutorState& state, Ru
   }
   for (const std::string_view word : command.Words().subspan(1)) {
     const Key key = state.view().MakeKey(word);
-    const bool known =
-        std::any_of(session.watched.begin(), session.watched.end(),
-                    [&](const WatchedKey& w) { return w.db == session.db && w.key == word; });
-    if (known) continue;
-    const uint64_t version = state.view().DbFor(key, session.db).Watch(key, moment);
-    session.watched.push_back({session.db, std::string(word), key.hash, key.slot, version});
+    if (IsWatched(session, key)) continue;
+    AddWatched(session, key, state.view().DbFor(key, session.db).Watch(key, moment));
   }
   runner.RecordDeletions(shards);
   runner.Settle();

@@ -24,14 +24,22 @@ constexpr size_t kExpiredBytesAtOnce = 4 << 20;  // fewer lines where values are
 constexpr size_t kFieldLinesAtOnce = 256;
 // Of a database and round, while few fields are due.
 constexpr size_t kQuietFieldLinesMax = 4096;
-// What expiry may cost in a round while it finds little.
-constexpr Duration kQuietExpiryMax = Duration::Millis(1);
+// What expiry may cost in a round while it finds little: for the whole node, and at least for one executor.
+constexpr Duration kQuietExpiryOfNode = Duration::Millis(1);
+constexpr Duration kQuietExpiryMin = Duration::Micros(50);
+// A search that costs no more than this for each deletion does not count as finding little.
+constexpr Duration kSearchPerDeletion = Duration::Micros(3);
 
 constexpr Duration kHeldShardWait = Duration::Millis(1);
 
 constexpr uint64_t kUnitsPerDeletion = 4;
 
 Duration UpkeepSlice() { return Duration::Micros(static_cast<int64_t>(kUpkeepSliceUs.value())); }
+
+Duration QuietExpiryMax(const ExecutorState& state) {
+  const auto executors = static_cast<int64_t>(state.env.executor().Count());
+  return std::max(kQuietExpiryOfNode / executors, kQuietExpiryMin);
+}
 
 Duration RoundPeriod(const config::Options& options) {
   return Duration::Micros(1000000 / options.hz);
@@ -80,15 +88,19 @@ Upkeep::Upkeep(ExecutorState& state, bool expires, uint64_t round)
       round_(round),
       until_(state.env.clock().Now() + RoundPeriod(state.options())) {}
 
-void Upkeep::Begin(uint32_t shard, Runner& runner) {
+void Upkeep::Begin(uint32_t shard, Runner& runner, bool expires) {
   // Rounds begin at different databases, so that a busy one cannot starve the others.
   const uint32_t dbs = state_.keyspaces[shard]->databases_used();
   Job job{.shard = shard,
           .db = dbs == 0 ? 0 : static_cast<uint32_t>(round_ % dbs),
-          .dbs_left = expires_ ? dbs : 0};
+          .dbs_left = expires_ && expires ? dbs : 0};
   Slice(job, runner);
   if (!job.done()) jobs_.push_back(job);
 }
+
+bool Upkeep::LooksForExpired() const { return expires_ && MayExpire(state_); }
+
+bool Upkeep::HasSearchedEnough() const { return fruitless_ >= QuietExpiryMax(state_); }
 
 void Upkeep::GiveWayIfDue() {
   if (unyielded_ < UpkeepSlice()) return;
@@ -126,7 +138,16 @@ void Upkeep::CatchUp() {
 
 // The node's role may have changed since the last slice, so each part asks again whether it may run.
 void Upkeep::Slice(Job& job, Runner& runner) {
-  if (job.dbs_left > 0) Expire(job, runner);
+  if (job.dbs_left > 0) {
+    const KeyspaceStats& stats = state_.keyspaces[job.shard]->stats();
+    const uint64_t expired_before = stats.expired_keys + stats.expired_fields;
+    const Duration spent_before = spent_;
+    Expire(job, runner);
+    const auto deleted =
+        static_cast<int64_t>(stats.expired_keys + stats.expired_fields - expired_before);
+    const Duration beyond = spent_ - spent_before - kSearchPerDeletion * deleted;
+    fruitless_ = fruitless_ + std::max(beyond, Duration());
+  }
   if (job.evicts) Evict(job, runner);
   Free(job);
 }
@@ -178,12 +199,16 @@ uint64_t Upkeep::ExpireFields(Job& job, Db& db, int64_t now_ms) {
   // Sixteen hashes of one field each are much, too.
   const bool much = erased >= kFieldLinesAtOnce / 64;
   job.fields_done =
-      !much && (expiring_ >= kQuietExpiryMax || job.field_lines >= kQuietFieldLinesMax);
+      !much && (expiring_ >= QuietExpiryMax(state_) || job.field_lines >= kQuietFieldLinesMax);
   return kFieldLinesAtOnce + erased * kUnitsPerDeletion;
 }
 
 // Goes round the database about twice at most, unless it keeps finding much.
 uint64_t Upkeep::ExpireKeys(Job& job, Db& db, int64_t now_ms) {
+  if (db.NextExpiryMs() > now_ms) {
+    NextDb(job);
+    return 0;
+  }
   const size_t line_bytes = 1 + 5 * db.UsedBytes() / db.Size();
   const size_t lines =
       std::min({kKeyLinesAtOnce, kExpirePassLines.value(), 1 + kExpiredBytesAtOnce / line_bytes});
@@ -196,7 +221,7 @@ uint64_t Upkeep::ExpireKeys(Job& job, Db& db, int64_t now_ms) {
   if (been_round || job.pass_lines >= kExpirePassLines.value()) {
     const bool much = job.pass_deleted > job.pass_lines / 4;
     job.pass_lines = job.pass_deleted = 0;
-    if (!much && (been_round || expiring_ >= kQuietExpiryMax)) NextDb(job);
+    if (!much && (been_round || expiring_ >= QuietExpiryMax(state_))) NextDb(job);
   }
   return met + deleted * kUnitsPerDeletion;
 }

@@ -23,7 +23,12 @@ class Upkeep {
   Upkeep(ExecutorState& state, bool expires, uint64_t round);
 
   // Does the first slice of `shard`, and keeps the rest for CatchUp. Requires its token. Never parks.
-  void Begin(uint32_t shard, Runner& runner);
+  // `expires`: false leaves its expired keys to a later round.
+  void Begin(uint32_t shard, Runner& runner, bool expires = true);
+  // The node's role and state let it look for expired keys.
+  bool LooksForExpired() const;
+  // The search for expired keys has found so little for its cost that further shards should wait for the next round.
+  bool HasSearchedEnough() const;
   // Yields if a slice's worth was done since the last time. Requires no token.
   void GiveWayIfDue();
   // Expiry and freeing have used up the time of this round.
@@ -69,6 +74,7 @@ class Upkeep {
   std::vector<Job> jobs_;
   Duration spent_;      // on expiry and freeing
   Duration expiring_;   // of that, on expiry
+  Duration fruitless_;  // of that, beyond what its deletions are worth
   Duration unyielded_;  // on everything, since the last yield
   Duration longest_expiry_;
   bool nothing_to_evict_ = false;

@@ -22,7 +22,9 @@ namespace {
 // Lines for the clients that pass, ascending by id.
 std::string ClientLines(CommandContext& c, const ClientFilter& filter) {
   std::string lines;
-  for (norn::ClientInfo& client : c.node.clients().List()) {
+  ClientControl& clients = c.node.clients();
+  const auto& ids = filter.required.ids;
+  for (norn::ClientInfo& client : ids ? clients.ListAmong(*ids) : clients.List()) {
     if (!filter.Matches(client, c.session.id)) continue;
     if (client.session.id == c.session.id) {
       for (std::string_view word : c.words) client.argument_bytes += word.size();
@@ -38,13 +40,14 @@ std::string ClientLines(CommandContext& c, const ClientFilter& filter) {
 size_t Kill(CommandContext& c, const ClientFilter& filter) {
   const norn::ClientId self = c.session.id;
   bool kills_self = false;  // written on the home executor only: a client is judged on its own
-  const size_t killed = c.node.clients().Kill(
-      [&](const norn::ClientInfo& client) {
-        if (!filter.Matches(client, self)) return false;
-        if (client.session.id == self) kills_self = true;
-        return true;
-      },
-      self);
+  const auto wanted = [&](const norn::ClientInfo& client) {
+    if (!filter.Matches(client, self)) return false;
+    if (client.session.id == self) kills_self = true;
+    return true;
+  };
+  ClientControl& clients = c.node.clients();
+  const auto& ids = filter.required.ids;
+  const size_t killed = ids ? clients.KillAmong(*ids, wanted, self) : clients.Kill(wanted, self);
   if (kills_self) c.session.close_after_reply = true;
   return killed;
 }

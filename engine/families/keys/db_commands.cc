@@ -1,4 +1,5 @@
-// The commands about whole databases, which hold every shard: DBSIZE, FLUSHDB, FLUSHALL, SWAPDB, RANDOMKEY; and MEMORY USAGE.
+// The commands about whole databases: DBSIZE, FLUSHDB, FLUSHALL, SWAPDB, RANDOMKEY; and MEMORY USAGE. They hold every shard, unless
+// the dispatcher has counted the keys for them (NextStep::key_count).
 
 #include "engine/base/knob.h"
 #include "engine/base/plant.h"
@@ -79,6 +80,28 @@ size_t KeysIn(CommandContext& c, uint32_t shard) {
   return c.keys.shard(shard).CountShown(c.session.db);
 }
 
+size_t KeysInAllShards(CommandContext& c) {
+  size_t keys = 0;
+  for (uint32_t shard = 0; shard < c.keys.shard_count(); ++shard) keys += KeysIn(c, shard);
+  return keys;
+}
+
+// Replies a live key of the shard that the dispatcher drew, or asks to run again with every shard.
+void DrawInOneShard(CommandContext& c) {
+  constexpr int kDrawsInOneShard = 16;
+  Keyspace& keyspace = c.keys.shard(c.next->shard);
+  Db& db = keyspace.db(c.session.db);
+  for (int draw = 0; draw < kDrawsInOneShard; ++draw) {
+    const EntryRef found = db.Sample(keyspace.prng(), /*volatile_only=*/false);
+    if (!found) break;
+    if (keyspace.Hides(found->key())) continue;
+    if (!found->ExpiredAt(c.moment.expired_up_to_ms())) return c.reply.Bulk(found->key());
+    const std::string key(found->key());
+    db.FindForWrite(c.keys.MakeKey(key), WithoutTouch(c));
+  }
+  c.next->asked = true;
+}
+
 // A shard of this database, the more keys it has the likelier.
 uint32_t RandomShard(CommandContext& c, size_t keys) {
   uint64_t at = c.keys.shard(0).prng().Below(keys);
@@ -90,8 +113,7 @@ uint32_t RandomShard(CommandContext& c, size_t keys) {
 }  // namespace
 
 void DbSize(CommandContext& c) {
-  size_t keys = 0;
-  for (uint32_t shard = 0; shard < c.keys.shard_count(); ++shard) keys += KeysIn(c, shard);
+  size_t keys = c.next != nullptr ? c.next->key_count : KeysInAllShards(c);
   if (NORN_PLANTED("one-shard-size")) keys = KeysIn(c, 0);
   c.reply.Integer(static_cast<int64_t>(keys));
 }
@@ -136,9 +158,9 @@ void SwapDb(CommandContext& c) {
 }
 
 void RandomKey(CommandContext& c) {
-  size_t keys = 0;
-  for (uint32_t shard = 0; shard < c.keys.shard_count(); ++shard) keys += KeysIn(c, shard);
+  const size_t keys = c.next != nullptr ? c.next->key_count : KeysInAllShards(c);
   if (keys == 0) return c.reply.Null();
+  if (c.next != nullptr) return DrawInOneShard(c);
   const std::optional<std::string> key = DrawShownKey(c, RandomShard(c, keys));
   if (c.by_key != nullptr) c.by_key->HoldAll();
   key ? c.reply.Bulk(*key) : c.reply.Null();

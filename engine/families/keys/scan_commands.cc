@@ -68,8 +68,6 @@ std::optional<uint32_t> ShardOfCursor(uint64_t cursor, const KeyMap& map) {
   return static_cast<uint32_t>(place);
 }
 
-uint64_t FirstCursorOf(uint32_t shard) { return uint64_t{shard} << Db::kScanCursorBits; }
-
 // Visited by one step: enough to make the way to it worth while, few enough for others not to notice.
 constexpr Knob kVisitedAtOnce("scan-keys", 2048);
 
@@ -92,8 +90,8 @@ uint64_t ScanOneShard(CommandContext& c, uint32_t shard, uint64_t cursor, const 
   });
   // Looking at a key deletes it when its time is over, and SCAN has looked.
   for (const std::string& key : expired) db.Find(c.keys.MakeKey(key), WithoutTouch(c));
-  if (next == 0) return shard + 1 < c.keys.shard_count() ? FirstCursorOf(shard + 1) : 0;
-  return c.keys.map().slots ? next : next | FirstCursorOf(shard);
+  if (next == 0) return shard + 1 < c.keys.shard_count() ? FirstScanCursorOf(shard + 1) : 0;
+  return c.keys.map().slots ? next : next | FirstScanCursorOf(shard);
 }
 
 void ReplyScan(CommandContext& c, uint64_t cursor, const NextStep& found) {
@@ -106,6 +104,8 @@ void ReplyScan(CommandContext& c, uint64_t cursor, const NextStep& found) {
 }
 
 }  // namespace
+
+uint64_t FirstScanCursorOf(uint32_t shard) { return uint64_t{shard} << Db::kScanCursorBits; }
 
 uint32_t ScanShard(std::string_view cursor_word, const KeyMap& map) {
   return ShardOfCursor(FromClient(ParseUint64(cursor_word).value_or(0), map), map).value_or(0);
@@ -131,6 +131,7 @@ void Scan(CommandContext& c) {
     const size_t wanted = std::min(options->count - found.done, kVisitedAtOnce.value());
     cursor = ScanOneShard(c, *shard, cursor, options->filter, wanted, &found);
     if (cursor == 0 || found.done >= options->count) return ReplyScan(c, cursor, found);
+    found.met_empty_shard = c.keys.shard(*shard).db(c.session.db).Size() == 0;
     shard = ShardOfCursor(cursor, c.keys.map());
     if (c.next != nullptr) break;
   }

@@ -21,4 +21,7 @@ namespace norn {
 // The shard where a SCAN with this cursor word begins. Any word has one: SCAN itself refuses what is no cursor.
 uint32_t ScanShard(std::string_view cursor_word, const KeyMap& map);
 
+// The NextStep::position of a SCAN that begins with `shard`.
+uint64_t FirstScanCursorOf(uint32_t shard);
+
 }  // namespace norn

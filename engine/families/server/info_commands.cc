@@ -39,9 +39,14 @@ void Info(CommandContext& c) {
   const auto is_usage = [](std::string_view word) { return WordIs(word, "usage"); };
   if (c.node.usage() != nullptr && std::ranges::any_of(c.words, is_usage)) c.node.usage()->Share();
   const std::string search = SearchInfo(c);
-  UseInfo(c.node, c.node.GatherStats(), c.now, c.instant, [&](const InfoFacts& facts) {
-    const auto words = c.words.subspan(1);
-    std::string text = InfoText(facts, SectionsByName(words));
+  constexpr InfoSections kDetails =
+      Bit(InfoSection::kCommandStats) | Bit(InfoSection::kLatencyStats) | Bit(InfoSection::kUsage);
+  const auto words = c.words.subspan(1);
+  const InfoSections sections = SectionsByName(words);
+  const NodeStats stats = c.node.GatherSomeStats(
+      {.details = (sections & kDetails) != 0, .from_summary = c.next != nullptr});
+  UseInfo(c.node, stats, c.now, c.instant, [&](const InfoFacts& facts) {
+    std::string text = InfoText(facts, sections);
     for (const std::string& more : {ModuleFigures(facts.stats.named, words), search}) {
       if (!text.empty() && !more.empty()) text += "\r\n";
       text += more;

@@ -1,0 +1,30 @@
+#pragma once
+// What INFO counts of one client, and of many.
+
+#include <cstdint>
+
+namespace norn {
+
+struct ClientCounts {
+  uint64_t memory_bytes = 0;
+  uint64_t replica_memory_bytes = 0;  // the replicas' part of that
+  uint32_t connected = 0;
+  uint32_t of_endpoint = 0;
+  uint32_t endpoint_links = 0;
+  uint32_t endpoint_streams = 0;
+  uint32_t paused = 0;
+  uint32_t blocked = 0;
+  uint32_t watching = 0;
+  uint32_t subscribed = 0;
+  uint32_t polled = 0;  // ClientHandle::NeedsPolling
+};
+
+// A client's part of its registry's totals, as it was last counted.
+struct ClientTally {
+  ClientCounts counts;
+  bool outdated = false;
+  uint64_t input_bytes = 0;
+  uint64_t output_bytes = 0;
+};
+
+}  // namespace norn
