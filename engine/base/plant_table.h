@@ -244,6 +244,8 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"release-first", "a wave gives its tokens back before it hands its writes to the journal"},
     {"release-first-multi",
      "a command over several shards gives their tokens back before the journal has it"},
+    {"script-unlocked", "a script takes tokens in any order without keeping the script lock"},
+    {"script-lets-go", "a script gives its tokens back before it takes a further one"},
     {"answer-first", "a token is passed to the next claim before that is taken off the queue"},
     {"walk-past-move", "a look at all clients does not wait for one that is between two threads"},
     {"redirect-moves", "the client that gets another's invalidations may move to another thread"},

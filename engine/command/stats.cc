@@ -68,6 +68,7 @@ void ExecutorStats::Add(const ExecutorStats& other) {
   writes_processed += other.writes_processed;
   connections_moved += other.connections_moved;
   multi_shard_commands += other.multi_shard_commands;
+  serialized_scripts += other.serialized_scripts;
 }
 
 }  // namespace norn

@@ -80,6 +80,7 @@ struct ExecutorStats {
   uint64_t args_read_in_place = 0;
   uint64_t writes_processed = 0;
   uint64_t multi_shard_commands = 0;  // that collected several tokens
+  uint64_t serialized_scripts = 0;    // runs under the script lock (shard/script_lock.h)
   DefragStats defrag;
 
   void Add(const ExecutorStats& other);

@@ -66,6 +66,7 @@ class Keyspace {
   Key MakeKey(std::string_view bytes) const { return key_map_.MakeKey(bytes); }
   uint64_t hash_seed() const { return key_map_.hash_seed; }
   bool slots() const { return key_map_.slots; }
+  uint32_t shard_count() const { return key_map_.shard_count; }  // of its node
   // Absent without slots.
   const std::optional<SlotShare>& slot_share() const { return slot_share_; }
 

@@ -74,6 +74,7 @@ constexpr Row kRows[] = {
     {"evicted_clients", "norn_evicted_clients", kCounter, "Clients closed by maxmemory-clients."},
     {"expired_keys", "norn_expired_keys", kCounter, "Keys deleted at their deadline."},
     {"evicted_keys", "norn_evicted_keys", kCounter, "Keys deleted to make room (maxmemory-policy)."},
+    {"serialized_scripts", "norn_serialized_scripts", kCounter, "Runs of scripts that may use undeclared keys. Only one of them runs at a time."},
     {"keyspace_hits", "norn_keyspace_hits", kCounter, "Reads of keys that were there."},
     {"keyspace_misses", "norn_keyspace_misses", kCounter, "Reads of keys that were not there."},
     {"sync_full", "norn_full_syncs", kCounter, "Full copies sent to replicas."},

@@ -22,10 +22,16 @@ bool EventBarrier::Await(uint64_t mark, Instant deadline) {
 }
 
 void EventBarrier::Pass(ExecutorState& state, const std::vector<uint32_t>& shards) {
+  if (shards.size() == state.shard_count) PassScript(state);
   for (const uint32_t shard : shards) {  // V1
     TokenSet token(state.env.executor(), state.shards);
     token.Collect({shard});
   }
+}
+
+void EventBarrier::PassScript(ExecutorState& state) {
+  ScriptLock* const lock = state.shards[0]->script_lock();
+  if (lock != nullptr) lock->AwaitHolder(state.env.executor());
 }
 
 void EventBarrier::Run() {

@@ -30,6 +30,8 @@ class EventBarrier {
   bool Await(uint64_t mark, Instant deadline);
   // Parks until all that runs now on these shards is over. On any executor.
   static void Pass(ExecutorState& state, const std::vector<uint32_t>& shards);
+  // Parks until the script that may still take any shard (script_lock.h) is over. Pass does this only if it is given every shard.
+  static void PassScript(ExecutorState& state);
 
  private:
   void Run();

@@ -146,7 +146,7 @@ absl::Status StagedDataset::DefineIndex(std::string_view record) {
 // Logs of servers up to Redis 6 repeat scripts, and not what they did.
 void StagedDataset::RunScript(const CommandRef& command, ReplyWriter& reply) {
   TokenSet none(state_->env.executor(), nullptr);
-  const std::vector<uint32_t> shards = EveryShard(state_->shard_count);
+  std::vector<uint32_t> shards = EveryShard(state_->shard_count);
   CommandGroup group(*state_, *runner_, none, shards, session_.id);
   group.Begin();
   group.Run(command, session_, reply);

@@ -1,5 +1,8 @@
 #include "engine/shard/command_group.h"
 
+#include <algorithm>
+
+#include "engine/base/plant.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/script_run.h"
 
@@ -12,6 +15,23 @@ void CommandGroup::Begin() {
   effects_.BeginGroup();
 }
 
+BusyWith CommandGroup::Grow(std::span<const uint32_t> wanted, bool refusable,
+                            absl::FunctionRef<void()> while_waiting) {
+  if (NORN_PLANTED("script-lets-go")) Aside([] {});
+  runner_.Settle();
+  BusyWith busy = BusyWith::kNothing;
+  for (const uint32_t shard : wanted) {
+    const auto at = std::ranges::lower_bound(shards_, shard);
+    if (at != shards_.end() && *at == shard) continue;
+    busy = tokens_.Grow(shard, refusable, while_waiting);
+    if (busy != BusyWith::kNothing) break;
+    shards_.insert(at, shard);
+  }
+  runner_.HoldShards(shards_);
+  runner_.RestartClock();
+  return busy;
+}
+
 void CommandGroup::Run(CommandRef command, Session& session, ReplyWriter& reply) {
   if (command.spec->placement == Placement::kScript) return RunScript(command, session, reply);
   RouteToOneShard(command, state_.view());
@@ -22,7 +42,7 @@ void CommandGroup::Run(CommandRef command, Session& session, ReplyWriter& reply)
 void CommandGroup::RunScript(const CommandRef& command, Session& session, ReplyWriter& reply) {
   if (state_.monitored) runner_.TellMonitors(command, session, session.db);
   std::optional<ScriptCall> call = ScriptCall::Resolve(command, session, state_, runner_, reply);
-  if (!call || call->Run(shards_, *this, session, state_, runner_, reply)) return;
+  if (!call || call->Run(*this, session, state_, runner_, reply)) return;
   runner_.Fail(*command.spec, kStrayedText, reply);
 }
 

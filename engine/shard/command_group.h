@@ -5,6 +5,7 @@
 //   collect tokens, Begin, Run ..., End, release them
 
 #include <cstdint>
+#include <span>
 #include <vector>
 
 #include "engine/shard/command_ref.h"
@@ -16,13 +17,20 @@ namespace norn {
 
 class CommandGroup {
  public:
-  // `shards` are those whose tokens `tokens` holds between Begin and End.
+  // `shards` are those whose tokens `tokens` holds between Begin and End, ascending. Grow adds to them.
   // `client`: whose commands they are. All else outlives it.
   CommandGroup(ExecutorState& state, Runner& runner, TokenSet& tokens,
-               const std::vector<uint32_t>& shards, ClientId client)
+               std::vector<uint32_t>& shards, ClientId client)
       : state_(state), runner_(runner), tokens_(tokens), shards_(shards), client_(client) {}
 
   void Begin();
+
+  // Valid until the next Grow.
+  std::span<const uint32_t> shards() const { return shards_; }
+  TokenSet& tokens() { return tokens_; }
+  // Takes the tokens of `wanted` (ascending) that are not held yet, as TokenSet::Grow does. Parks. Requires tokens().may_grow().
+  [[nodiscard]] BusyWith Grow(std::span<const uint32_t> wanted, bool refusable,
+                              absl::FunctionRef<void()> while_waiting);
 
   // Writes exactly one reply. Parks only for a command that takes tokens itself (kTakesTokens): the group's are given back
   // meanwhile, and what it has done so far is propagated.
@@ -57,7 +65,7 @@ class CommandGroup {
   ExecutorState& state_;
   Runner& runner_;
   TokenSet& tokens_;
-  const std::vector<uint32_t>& shards_;
+  std::vector<uint32_t>& shards_;
   const ClientId client_;
   // Ends what SetPropagation began.
   void TakeAside();

@@ -634,12 +634,12 @@ bool Dispatcher::TakeTokens(CommandRef& command, const std::vector<uint32_t>& sh
 }
 
 // Its client reads the lines of the session before the reply, and the end of the connection behind it.
-bool Dispatcher::DebugScript(ScriptCall& call, std::span<const uint32_t> shards,
-                             CommandGroup& group, Session& session, ReplyWriter& reply) {
+bool Dispatcher::DebugScript(ScriptCall& call, CommandGroup& group, Session& session,
+                             ReplyWriter& reply) {
   ByteBuffer result;
   ReplyWriter writer(result, session.resp);
   DebugSession debug(group, session, state_, runner_, reply);
-  const bool done = call.Run(shards, group, session, state_, runner_, writer, &debug);
+  const bool done = call.Run(group, session, state_, runner_, writer, &debug);
   reply.Raw(result.view());
   reply_begin_ = 0;
   session.script_debug = ScriptDebug::kNo;
@@ -657,10 +657,11 @@ void Dispatcher::RunScript(CommandRef command, Session& session, ReplyWriter& re
   }
   std::optional<ScriptCall> call = ScriptCall::Resolve(command, session, state_, runner_, reply);
   if (!call) return;
-  std::vector<uint32_t> shards = debugs ? EveryShard(state_.shard_count) : call->Shards(state_);
   bool wrote = false;
-  for (bool done = false; !done; shards = EveryShard(state_.shard_count)) {
+  for (bool done = false; !done;) {
+    std::vector<uint32_t> shards = debugs ? EveryShard(state_.shard_count) : call->Shards(state_);
     TokenSet tokens(state_.env.executor(), state_.shards);
+    if (call->NeedsLock(state_)) tokens.AllowGrowth(runner_.wall());
     if (!TakeTokens(command, shards, tokens, session, reply)) return;
     if (shards.size() > 1) ++state_.stats.multi_shard_commands;
     runner_.RestartClock();
@@ -673,8 +674,8 @@ void Dispatcher::RunScript(CommandRef command, Session& session, ReplyWriter& re
     }
     CommandGroup group(state_, runner_, tokens, shards, TrackedId(session));
     group.Begin();
-    done = debugs ? DebugScript(*call, shards, group, session, reply)
-                  : call->Run(shards, group, session, state_, runner_, reply);
+    done = debugs ? DebugScript(*call, group, session, reply)
+                  : call->Run(group, session, state_, runner_, reply);
     group.End();
     wrote = group.wrote();
     call->AwaitCopy(tokens, state_);

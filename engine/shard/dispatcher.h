@@ -107,8 +107,7 @@ class Dispatcher final : public CommandService {
   // Runs a command for the last time, with all shards that it may need. MONITOR has shown it already, and it may not wait.
   void RunAgain(CommandRef command, Session& session, ReplyWriter& reply);
   void RunScript(CommandRef command, Session& session, ReplyWriter& reply);
-  bool DebugScript(ScriptCall& call, std::span<const uint32_t> shards, CommandGroup& group,
-                   Session& session, ReplyWriter& reply);
+  bool DebugScript(ScriptCall& call, CommandGroup& group, Session& session, ReplyWriter& reply);
   // Parks until they are held and nothing else holds the command back. False: it is refused, and the error is written.
   bool TakeTokens(CommandRef& command, const std::vector<uint32_t>& shards, TokenSet& tokens,
                   Session& session, ReplyWriter& reply);

@@ -163,9 +163,13 @@ void ScriptHome::PublishLibraries(const LibrarySet& libraries) {
 
 // ---- runs ----
 
+// A run that waits for a token is left out: SCRIPT KILL has to reach the script that keeps it waiting.
 ScriptProgress* ScriptHome::LongestRun() const {
-  const auto longest = std::ranges::min_element(runs_, {}, &ScriptProgress::began);
-  return longest == runs_.end() ? nullptr : *longest;
+  ScriptProgress* longest = nullptr;
+  for (ScriptProgress* run : runs_) {
+    if (!run->waits && (longest == nullptr || run->began < longest->began)) longest = run;
+  }
+  return longest;
 }
 
 std::optional<ScriptHome::Seen> ScriptHome::FindLongest() {

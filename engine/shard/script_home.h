@@ -31,6 +31,7 @@ struct ScriptProgress {
   bool from_primary = false;
   bool wrote = false;
   bool killed = false;
+  bool waits = false;  // for a token
   std::string_view name;
   std::span<const std::string_view> words;
   Instant began;
@@ -47,8 +48,8 @@ class ScriptHome final : public ScriptControl {
   struct Known {
     ScriptPtr script;
     bool declared_keys_only = false;  // as its text proves (script_keys.h)
-    // Learnt here: it needed every shard (script_run.h).
-    bool needs_every_shard = false;
+    // Learnt here: it had to begin again under the script lock (script_run.h).
+    bool needs_lock = false;
     // Of a script that came with EVAL: such ones are forgotten when they are many. The place in by_use_.
     std::optional<std::list<ScriptSha>::iterator> evictable;
   };

@@ -8,7 +8,9 @@
 #include "engine/base/key_slot.h"
 #include "engine/base/number.h"
 #include "engine/base/status.h"
+#include "engine/command/access.h"
 #include "engine/command/errors.h"
+#include "engine/families/linked_keys.h"
 #include "engine/families/reach.h"
 #include "engine/families/scripting/script_errors.h"
 #include "engine/fiber/spawn.h"
@@ -17,6 +19,7 @@
 #include "engine/shard/gates.h"
 #include "engine/shard/redirect.h"
 #include "engine/shard/request_memory.h"
+#include "engine/shard/room.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/script_keys.h"
 
@@ -25,8 +28,13 @@ namespace {
 
 constexpr size_t kFirstKey = 3;
 
-// The run has to begin again, under every token.
-struct NeedsEveryShard {};
+// R2
+struct NeedsScriptLock {};
+
+// A script that has changed nothing needs a token of a busy one. Its client gets the error that a command would get.
+struct MetBusyScript {
+  BusyWith with;
+};
 
 // R6
 struct ChangesCopiedValue {
@@ -48,8 +56,12 @@ uint64_t RowFlags(uint64_t flags, const ScriptFlags& declared) {
   return flags;
 }
 
-bool Includes(std::span<const uint32_t> held, std::span<const uint32_t> wanted) {
-  return std::ranges::includes(held, wanted);
+// Makes the next check of maxmemory look at the whole node. A script that may grow any shard is checked only once, and the memory
+// that was granted in advance to the shards that it holds then says nothing about the others.
+void DropMemoryGrant(const CommandGroup& group, ExecutorState& state) {
+  const std::span<const uint32_t> held = group.shards();
+  if (state.options().maxmemory == 0 || held.empty() || held.size() == state.shard_count) return;
+  TakeBackRoom(state, held.front());
 }
 
 // Gives the session back as it was: a script may choose a database and a protocol for itself.
@@ -177,16 +189,20 @@ std::optional<ScriptCall> ScriptCall::Resolve(const CommandRef& command, Session
 
 std::vector<uint32_t> ScriptCall::Shards(const ExecutorState& state) const {
   if (state.single()) return {0};
-  if (function_.function != nullptr) {
-    if (!state.scripts->KeepsToKeys(*function_.library)) return EveryShard(state.shard_count);
-  } else {
-    const ScriptHome::Known* known = state.scripts->Find(script_->sha);
-    if (known != nullptr && known->needs_every_shard) return EveryShard(state.shard_count);
-  }
   std::vector<uint32_t> shards = ShardsOf(command_, state.view());
-  // Without keys it takes all tokens to see whether memory is full.
-  const bool asks_memory = NeedsRoom() && state.options().maxmemory != 0;
-  return shards.empty() && asks_memory ? EveryShard(state.shard_count) : shards;
+  // It takes a token to see whether memory is full, and any will do.
+  if (shards.empty() && NeedsRoom() && state.options().maxmemory != 0) {
+    shards.push_back(state.index % state.shard_count);
+  }
+  return shards;
+}
+
+bool ScriptCall::NeedsLock(const ExecutorState& state) const {
+  if (state.single()) return false;
+  if (needs_lock_) return true;
+  if (function_.function != nullptr) return !state.scripts->KeepsToKeys(*function_.library);
+  const ScriptHome::Known* known = state.scripts->Find(script_->sha);
+  return known != nullptr && known->needs_lock;
 }
 
 static void PrefetchScriptKeys(std::span<const std::string_view> keys, ScriptCall::Part part,
@@ -212,16 +228,16 @@ void ScriptCall::PrefetchNext(std::span<const std::string_view> words, const Ses
   PrefetchScriptKeys(words.subspan(kFirstKey, *count), Part::kPlaces, session, state);
 }
 
-std::vector<uint32_t> ShardsOfQueuedScript(const CommandRef& command, const ExecutorState& state) {
-  if (!command.spec->Has(kCallsFunction) && !state.single()) {
-    const bool by_sha = NamesScriptBySha(*command.spec);
-    const std::optional<ScriptSha> sha = by_sha ? ShaFrom(command.words[1]) : std::nullopt;
-    const ScriptHome::Known* known = sha      ? state.scripts->Find(*sha)
-                                     : by_sha ? nullptr
-                                              : state.scripts->FindByText(command.words[1]);
-    if (known != nullptr && known->declared_keys_only) return ShardsOf(command, state.view());
-  }
-  return EveryShard(state.shard_count);
+bool QueuedScriptKeepsToKeys(const CommandRef& command, const ExecutorState& state) {
+  if (state.single()) return true;
+  // Its library may be replaced before EXEC has its tokens.
+  if (command.spec->Has(kCallsFunction)) return false;
+  const bool by_sha = NamesScriptBySha(*command.spec);
+  const std::optional<ScriptSha> sha = by_sha ? ShaFrom(command.words[1]) : std::nullopt;
+  const ScriptHome::Known* known = sha      ? state.scripts->Find(*sha)
+                                   : by_sha ? nullptr
+                                            : state.scripts->FindByText(command.words[1]);
+  return known != nullptr && known->declared_keys_only;
 }
 
 uint64_t FlagsOfScript(const CommandRef& command, const ExecutorState& state) {
@@ -268,18 +284,19 @@ bool QueuesWritingScript(const Session& session, const ExecutorState& state) {
 
 class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyPace {
  public:
-  ScriptRun(const ScriptCall& call, std::span<const uint32_t> held, CommandGroup& group,
-            Session& session, ExecutorState& state, Runner& runner, DebugSession* debug,
-            bool may_begin_again)
+  // `alone`: it is neither part of a transaction nor debugged.
+  ScriptRun(const ScriptCall& call, CommandGroup& group, Session& session, ExecutorState& state,
+            Runner& runner, DebugSession* debug, bool alone)
       : call_(call),
-        held_(held),
         group_(group),
         session_(session),
         state_(state),
         runner_(runner),
         debug_(debug),
-        may_write_(held.size() == state.shard_count),
-        may_begin_again_(may_begin_again),
+        may_write_(HoldsAll() || group.tokens().may_grow()),
+        may_begin_again_(alone && call.script_ != nullptr),
+        refusable_(alone && !session.from_primary),
+        began_with_paused_slots_(state.slot_rules && !state.routes.held.empty()),
         memory_(state) {
     if (!session.from_primary) {
       reply_limit_.bytes_max = RequestBytesMax(state.options());
@@ -303,6 +320,7 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
       const ScriptHome::Known* known = state.scripts->Find(call.script_->sha);
       may_write_ = known != nullptr && known->declared_keys_only;
     }
+    if (group.tokens().may_grow()) ++state.stats.serialized_scripts;
     state.scripts->Enter(*this);
   }
   ~ScriptRun() { state_.scripts->Leave(*this); }
@@ -339,13 +357,21 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
   const CommandSpec* FindSpec(std::span<const std::string_view> args);
   // Why the script may not run this command now; empty: it may.
   std::string Refusal(const CommandRef& command);
-  std::string RefusalOfWrite(const CommandSpec& spec);
-  // Whether all that the command touches is held; else throws NeedsEveryShard, or refuses where that would come too late.
+  // Takes the command's tokens, and makes the checks that need them. Without them it throws NeedsScriptLock, or refuses where that
+  // would come too late. Parks.
   std::string RefusalByTokens(CommandRef& command);
-  void DeclareBusy(Duration took);
+  std::string RefusalByMemory(const CommandSpec& spec);
+  std::string RefusalByPausedSlot(const CommandRef& command) const;
+  // Both return whether the tokens are held, after taking those that the run may take. They park, and may throw MetBusyScript.
+  bool AcquireFor(CommandRef& command);
+  bool Acquire(std::span<const uint32_t> shards);
+  bool HoldsAll() const { return group_.shards().size() == state_.shard_count; }
+  // Declares the run busy once it has passed busy-reply-threshold.
+  void CheckBusy();
+  void TellBusyIfAllHeld();
+  BusyWith Kind() const { return is_function ? BusyWith::kFunction : BusyWith::kScript; }
 
   const ScriptCall& call_;
-  const std::span<const uint32_t> held_;
   CommandGroup& group_;
   Session& session_;
   ExecutorState& state_;
@@ -353,6 +379,8 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
   DebugSession* const debug_;  // null: nobody debugs it
   bool may_write_;             // R1
   bool may_begin_again_;       // R6
+  bool refusable_;             // it may still end with BUSY
+  const bool began_with_paused_slots_;
   bool busy_ = false;
   Instant paused_at_;
   ScriptSlots slots_;
@@ -421,9 +449,10 @@ std::string_view ScriptRun::Call(std::span<const std::string_view> args, Resp re
   }
   const bool changes = (command.spec->flags & (kWrite | kMayReplicate)) != 0;
   if (changes && std::exchange(may_begin_again_, false) && !busy_) {
-    AwaitedValue awaited = FindHeldValue(command, session_.db, held_, state_);
+    AwaitedValue awaited = FindHeldValue(command, session_.db, group_.shards(), state_);
     if (awaited) throw ChangesCopiedValue{std::move(awaited)};
   }
+  if (changes) refusable_ = false;
   wrote |= command.spec->Has(kWrite);
   if (wrote) memory_.Insist();
   session_.resp = resp;
@@ -453,39 +482,82 @@ std::string ScriptRun::Refusal(const CommandRef& command) {
     return "ERR Write commands are not allowed from read-only scripts.";
   }
   if (wrote || !spec.Has(kWrite)) return {};  // what has begun is done to its end
-  return RefusalOfWrite(spec);
+  const NodeCondition& condition = runner_.began_in();
+  return condition.usual() ? std::string() : ConditionText(spec, session_, condition);
 }
 
-std::string ScriptRun::RefusalOfWrite(const CommandSpec& spec) {
-  if (!runner_.began_in().usual()) {
-    std::string refusal = ConditionText(spec, session_, runner_.began_in());
-    if (!refusal.empty()) return refusal;
-  }
+std::string ScriptRun::RefusalByMemory(const CommandSpec& spec) {
   const bool allows_oom = call_.declares_flags_ && call_.flags_.allow_oom;
-  if (allows_oom || session_.from_primary || runner_.FitsMemory(spec, held_)) return {};
-  return std::string(kOutOfMemory);
+  if (wrote || !spec.Has(kWrite) || allows_oom || session_.from_primary) return {};
+  if (group_.tokens().may_grow()) DropMemoryGrant(group_, state_);
+  return runner_.FitsMemory(spec, group_.shards()) ? std::string() : std::string(kOutOfMemory);
+}
+
+// The source of a slot migration waits only for scripts that began before it paused the slot. A later one must keep out of it.
+std::string ScriptRun::RefusalByPausedSlot(const CommandRef& command) const {
+  if (!began_with_paused_slots_) return {};
+  for (const KeyPosition& key : FindKeysForAccess(*command.spec, command.Words())) {
+    const SlotId slot = KeySlot(command.words[key.word]);
+    const bool declared = !slots_.declared.empty() && KeySlot(slots_.declared[0]) == slot;
+    if (!declared && state_.routes.held.Contains(slot)) {
+      return "ERR Script attempted to access an undeclared key in a slot that is being moved";
+    }
+  }
+  return {};
+}
+
+bool ScriptRun::Acquire(std::span<const uint32_t> shards) {
+  const auto is_held = [this](uint32_t at) {
+    return std::ranges::binary_search(group_.shards(), at);
+  };
+  if (std::ranges::all_of(shards, is_held)) return true;
+  if (!group_.tokens().may_grow()) return false;
+  waits = true;
+  const BusyWith busy = group_.Grow(shards, refusable_, [this] {
+    CheckBusy();
+    group_.tokens().ServeVisits();
+  });
+  waits = false;
+  if (busy != BusyWith::kNothing) throw MetBusyScript{busy};
+  if (busy_) TellBusyIfAllHeld();
+  return true;
+}
+
+bool ScriptRun::AcquireFor(CommandRef& command) {
+  const CommandSpec& spec = *command.spec;
+  // SCAN goes on into the shards behind that of its cursor.
+  const bool one_shard =
+      RouteToOneShard(command, state_.view()) && spec.placement != Placement::kScan;
+  if (HoldsAll() || spec.placement == Placement::kHome) return true;
+  const bool follows_links = MayFollowLinks(spec, state_.key_map);
+  if (one_shard && !follows_links) return Acquire({&command.shard, 1});
+  const std::vector<uint32_t> own = OwnShardsOf(command, state_.view());
+  if (!Acquire(own)) return false;
+  const auto has_links = [&](uint32_t at) { return MayHaveLinkedKeys(*state_.keyspaces[at]); };
+  if (!follows_links || std::ranges::none_of(own, has_links)) return true;
+  return Acquire(EveryShard(state_.shard_count));
 }
 
 std::string ScriptRun::RefusalByTokens(CommandRef& command) {
-  const bool one_shard =
-      RouteToOneShard(command, state_.view()) && !MayFollowLinks(*command.spec, state_.key_map);
-  const bool held = state_.single() || command.spec->placement == Placement::kHome ||
-                    (one_shard ? std::ranges::binary_search(held_, command.shard)
-                               : Includes(held_, ShardsOf(command, state_.view())));
+  const bool held = AcquireFor(command);
+  const bool changes = (command.spec->flags & (kWrite | kMayReplicate)) != 0;
+  const bool may_run = held && (!changes || may_write_);
+  std::string refusal = may_run ? RefusalByMemory(*command.spec) : std::string();
+  if (!refusal.empty()) return refusal;
   // The check of an open slot looks at the keys, which needs their token.
   const bool has_open_slots = !state_.routes.migrating.empty() || !state_.routes.importing.empty();
   if (state_.cluster_mode && !session_.from_primary && (held || !has_open_slots)) {
+    refusal = RefusalByPausedSlot(command);
+    if (!refusal.empty()) return refusal;
     slots_.wrote = wrote;
-    std::string refusal = RedirectInScript(
-        command, session_, state_, runner_.MomentOf(command, session_), runner_.instant(), &slots_);
+    refusal = RedirectInScript(command, session_, state_, runner_.MomentOf(command, session_),
+                               runner_.instant(), &slots_);
     if (slots_.fenced && debug_ == nullptr) throw Fenced{std::move(refusal)};
     if (!refusal.empty()) return refusal;
   }
-  if (state_.single()) return {};
-  const bool changes = (command.spec->flags & (kWrite | kMayReplicate)) != 0;
-  if (held && (!changes || may_write_)) return {};
+  if (may_run) return {};
   if (wrote) return std::string(kStrayedText);
-  throw NeedsEveryShard();
+  throw NeedsScriptLock();
 }
 
 std::optional<bool> ScriptRun::MayCall(std::span<const std::string_view> args) {
@@ -512,10 +584,8 @@ void ScriptRun::Log(ScriptLogLevel level, std::string_view text) {
 
 ScriptHost::Verdict ScriptRun::Interrupt() {
   if (killed) return Verdict::kKill;
-  const Duration took = state_.env.clock().Now() - began;
-  const int64_t threshold_ms = state_.options().busy_reply_threshold;
-  if (!busy_ && threshold_ms > 0 && took.millis() >= threshold_ms) DeclareBusy(took);
-  runner_.ServeVisits(held_);
+  CheckBusy();
+  runner_.ServeVisits(group_.shards());
   state_.env.executor().Yield();
   state_.PassEventStop();
   // Valkey: TIME stands still in a script until it is busy.
@@ -524,7 +594,10 @@ ScriptHost::Verdict ScriptRun::Interrupt() {
   return killed ? Verdict::kKill : Verdict::kContinue;
 }
 
-void ScriptRun::DeclareBusy(Duration took) {
+void ScriptRun::CheckBusy() {
+  const Duration took = state_.env.clock().Now() - began;
+  const int64_t threshold_ms = state_.options().busy_reply_threshold;
+  if (busy_ || threshold_ms <= 0 || took.millis() < threshold_ms) return;
   busy_ = true;
   state_.log.Warning(
       "Slow {} detected: {} has been running for {} ms. {} KILL terminates it unless it has "
@@ -532,34 +605,37 @@ void ScriptRun::DeclareBusy(Duration took) {
       is_function ? "function" : "script", name, took.millis(),
       is_function ? "FUNCTION" : "SCRIPT");
   if (state_.shards == nullptr) return;  // a dataset that is being read keeps no client waiting
-  const BusyWith with = is_function ? BusyWith::kFunction : BusyWith::kScript;
-  for (const uint32_t at : held_) {
-    state_.shards[at]->token().MarkBusy(state_.env.executor(), with);
-  }
-  if (held_.size() == state_.shard_count) state_.scripts->TellBusy(BusyText(with));
+  group_.tokens().MarkBusy(Kind());
+  TellBusyIfAllHeld();
 }
 
-bool ScriptCall::Run(std::span<const uint32_t> held, CommandGroup& group, Session& session,
-                     ExecutorState& state, Runner& runner, ReplyWriter& reply,
-                     DebugSession* debug) {
+void ScriptRun::TellBusyIfAllHeld() {
+  if (HoldsAll()) state_.scripts->TellBusy(BusyText(Kind()));
+}
+
+bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state, Runner& runner,
+                     ReplyWriter& reply, DebugSession* debug) {
   const CommandSpec& spec = *command_.spec;
-  if (NeedsRoom() && !session.from_primary && !runner.HasRoom(held)) {
-    runner.Refuse(&spec, kOutOfMemory, reply);
-    return true;
+  if (NeedsRoom() && !session.from_primary) {
+    if (key_count_ == 0 || group.tokens().may_grow()) DropMemoryGrant(group, state);
+    if (!runner.HasRoom(group.shards())) {
+      runner.Refuse(&spec, kOutOfMemory, reply);
+      return true;
+    }
   }
   const std::span<const std::string_view> words = command_.Words().subspan(kFirstKey);
   const ScriptInput input{.keys = words.first(key_count_), .args = words.subspan(key_count_)};
   const Instant began = runner.instant();
   const size_t reply_before = reply.out().size();
   reply.ResetErrors();
-  const bool may_begin_again = script_ != nullptr && !session.executing && debug == nullptr;
+  const bool alone = !session.executing && debug == nullptr;
   ScriptOutcome outcome;
   try {
     const Runner::StoppedClock stopped(runner);  // R4
     const BorrowedSession borrowed(session);
     const InScript in_script(runner);
     Prefetch(Part::kEntries, session, state);
-    ScriptRun run(*this, held, group, session, state, runner, debug, may_begin_again);
+    ScriptRun run(*this, group, session, state, runner, debug, alone);
     Interpreter& lua = state.scripts->interpreter();
     outcome = script_ != nullptr ? lua.Run(script_, input, run, reply)
                                  : lua.Call(function_, input, run, reply);
@@ -572,16 +648,20 @@ bool ScriptCall::Run(std::span<const uint32_t> held, CommandGroup& group, Sessio
     group.SetPropagation(true, true);
     awaited_ = change.awaited;
     return false;
-  } catch (const NeedsEveryShard&) {  // R2
+  } catch (const MetBusyScript& busy) {
+    reply.out().Truncate(reply_before);
+    group.SetPropagation(true, true);
+    runner.Refuse(&spec, BusyText(busy.with), reply);
+    return true;
+  } catch (const NeedsScriptLock&) {  // R2
     reply.out().Truncate(reply_before);
     group.SetPropagation(true, true);
     ScriptHome::Known* known = script_ != nullptr ? state.scripts->Find(script_->sha) : nullptr;
-    if (known != nullptr) {
-      known->needs_every_shard = true;
-    }
+    if (known != nullptr) known->needs_lock = true;
+    needs_lock_ = true;
     return false;
   }
-  if (!state.scripts->busy_text().empty() && held.size() == state.shard_count) {
+  if (!state.scripts->busy_text().empty() && group.shards().size() == state.shard_count) {
     state.scripts->TellBusy({});
   }
   group.SetPropagation(true, true);

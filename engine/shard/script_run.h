@@ -1,23 +1,22 @@
 #pragma once
 // EVAL, EVALSHA, FCALL and their read-only forms: Lua over the shards.
 //
-// A script runs under the tokens of the shards of its declared keys, so that scripts on other shards run at the same time, each on
-// the executor that read it. Many scripts touch keys that they did not declare, and Valkey lets them. Such a script is atomic all
-// the same, because it never needs a token that it does not hold once it has written:
+// A script starts under the tokens of the shards of its declared keys, so that scripts on other shards run at the same time, each on
+// the executor that read it. Many scripts touch keys that they did not declare, and Valkey lets them. Such a script holds the script
+// lock (script_lock.h), takes further tokens as its commands need them, and keeps all until it ends. So it is atomic, and commands on
+// other shards go on. A command on the whole keyspace takes every token.
 //
-//   R1  A script writes only while it holds every token, or if its text proves that it names no key but declared ones
-//       (script_keys.h).
-//   R2  Where a command breaks R1, or needs a shard that is not held, nothing has been written: the run is dropped, nobody saw any
-//       of it, and it begins again under every token. The executor remembers that of the script.
+//   R1  A script writes only if it can get any token that it may need: it holds the script lock or every token, or its text proves
+//       that it names no key but declared ones (script_keys.h).
+//   R2  Where a command breaks R1, or needs a shard that it cannot get, nothing has been written: the run is dropped, nobody saw any
+//       of it, and it begins again under the script lock. The executor remembers that of the script.
 //
-// To collect further tokens while some are held would not do: two scripts could each hold what the other one needs, and both have
-// written. A function has state that outlives the run (the local variables of its library), so it must not begin twice:
-// without that proof it has every token from the start.
-//
-// In cluster mode a slot lies in one shard, so what a script may touch there is mostly held already.
+// A function has state that outlives the run (the local variables of its library), and a transaction has run other commands, so
+// neither may begin twice: without that proof they take the lock at the start.
 //
 //   R3  What a run writes is propagated as one transaction of its effects, never as the script.
 //   R4  Time stands still for a run: no key expires between two of its commands. What TIME says goes on once it is busy.
+//       In a shard that the run has not taken yet, another client may find a key expired and delete it. That client comes first.
 //   R5  A run that has written is done to its end, whatever happens to its node meanwhile: a disk that fails, a lease that ends, slots
 //       that go. Where the node may have been replaced before that end, its client is not answered (AwaitLeaveToWrite).
 //   R6  Likewise an EVAL outside a transaction begins again if its first write would change a large value that is being copied
@@ -52,6 +51,8 @@ class ScriptCall {
 
   // The shards whose tokens it is to begin under.
   std::vector<uint32_t> Shards(const ExecutorState& state) const;
+  // Whether it is to begin under the script lock.
+  bool NeedsLock(const ExecutorState& state) const;
 
   // Asks the memory for its declared keys, which the script will want in a microsecond: first for where they are, a little later for
   // what is there. Requires the tokens of their shards.
@@ -61,10 +62,10 @@ class ScriptCall {
   static void PrefetchNext(std::span<const std::string_view> words, const Session& session,
                            const ExecutorState& state);
 
-  // Runs it under the tokens of `held`, and counts it. False: it wrote neither keys nor a reply, and needs every shard. Parks.
-  // `group` has begun.
-  bool Run(std::span<const uint32_t> held, CommandGroup& group, Session& session,
-           ExecutorState& state, Runner& runner, ReplyWriter& reply, DebugSession* debug = nullptr);
+  // Runs it under the tokens of `group`, which has begun, and counts it. False: it wrote neither keys nor a reply, and has to begin
+  // again (R2, R6). Parks.
+  bool Run(CommandGroup& group, Session& session, ExecutorState& state, Runner& runner,
+           ReplyWriter& reply, DebugSession* debug = nullptr);
   // After Run and the end of its group: waits as R6 says, and then has given `tokens` back. Else does nothing.
   void AwaitCopy(TokenSet& tokens, ExecutorState& state);
   // After Run: its reply is the fence's error, which depends on no data.
@@ -81,6 +82,7 @@ class ScriptCall {
   LibrarySet::Found function_;
   ScriptFlags flags_;
   AwaitedValue awaited_;
+  bool needs_lock_ = false;  // R2
   bool fenced_ = false;
   bool declares_flags_ = false;
   bool read_only_ = false;
@@ -91,8 +93,8 @@ class ScriptCall {
 inline constexpr std::string_view kStrayedText =
     "ERR Script attempted to access keys that it did not declare";
 
-// The shards that a queued command of Placement::kScript may need: in EXEC nothing can begin again.
-std::vector<uint32_t> ShardsOfQueuedScript(const CommandRef& command, const ExecutorState& state);
+// Whether a queued command of Placement::kScript is sure to need only the shards of its declared keys.
+bool QueuedScriptKeepsToKeys(const CommandRef& command, const ExecutorState& state);
 
 // The flags that decide what holds the command back: those of the script where it declares any, else those of its row.
 uint64_t FlagsOfScript(const CommandRef& command, const ExecutorState& state);

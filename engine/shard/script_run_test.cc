@@ -155,6 +155,39 @@ TEST_F(Scripts, WriteToKeysThatTheyDidNotDeclareOnce) {
   }
 }
 
+TEST_F(Scripts, TakeOnlyTheShardsThatTheyTouch) {
+  Run({"FUNCTION", "LOAD",
+       "#!lua name=lib\n"
+       "redis.register_function('add', function(_, args) return redis.call('incr', args[1]) end)"});
+  ASSERT_TRUE(second_.token().TryTake(env_.executor()));
+  const std::vector<std::string> eval = {"EVAL", "return redis.call('incr', ARGV[1])", "0", here_};
+  EXPECT_EQ(Run(eval), ":1");
+  EXPECT_EQ(Run({"FCALL", "add", "0", here_}), ":2");
+  Run({"MULTI"});
+  Run(eval);
+  EXPECT_EQ(Run({"EXEC"}), "[:3]");
+  EXPECT_EQ(Run({"EVAL", "return redis.call('rename', ARGV[1], ARGV[1])", "0", here_}), "+OK");
+  EXPECT_EQ(state_.stats.serialized_scripts, 4u);
+  EXPECT_FALSE(first_.token().IsHeld(env_.executor()));
+  second_.token().Release(env_.executor());
+}
+
+TEST_F(Scripts, SeeTheWholeKeyspaceAfterTheyHaveWritten) {
+  Run({"SET", there_, "1"});
+  EXPECT_EQ(Eval("redis.call('set', KEYS[1], 1) return #redis.call('scan', 0)[2]", here_, ""),
+            ":2");
+  EXPECT_EQ(Eval("redis.call('set', KEYS[1], 1) return #redis.call('keys', '*')", here_, ""), ":2");
+}
+
+TEST_F(Scripts, GetBusyForAShardOfABusyScriptIfTheyHaveNotWritten) {
+  ASSERT_TRUE(second_.token().TryTake(env_.executor()));
+  second_.token().MarkBusy(env_.executor(), BusyWith::kScript);
+  EXPECT_THAT(Eval("redis.pcall('get', ARGV[1]) redis.call('set', KEYS[1], 1)", here_, there_),
+              StartsWith("-BUSY"));
+  EXPECT_EQ(Run({"EXISTS", here_}), ":0");
+  second_.token().Release(env_.executor());
+}
+
 TEST_F(Scripts, RunInsideOfTransactions) {
   EXPECT_EQ(Run({"MULTI"}), "+OK");
   EXPECT_EQ(Eval("redis.call('set', KEYS[1], 5) return redis.call('incr', ARGV[1])", here_, there_),

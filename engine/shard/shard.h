@@ -7,6 +7,7 @@
 #include "engine/base/ids.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/shard/memory_account.h"
+#include "engine/shard/script_lock.h"
 #include "engine/shard/shard_lender.h"
 #include "engine/shard/token.h"
 
@@ -16,10 +17,15 @@ class Shard {
  public:
   Shard(ShardId id, std::unique_ptr<Keyspace> keyspace) : id_(id), keyspace_(std::move(keyspace)) {
     keyspace_->MoveStatsTo(stats_);
+    if (id == ShardId{0} && keyspace_->shard_count() > 1) {
+      script_lock_ = std::make_unique<ScriptLock>(keyspace_->shard_count());
+    }
   }
 
   ShardId id() const { return id_; }
   Token& token() { return token_; }
+  // The first of a node's several shards owns the node's script lock. Null for any other shard.
+  ScriptLock* script_lock() const { return script_lock_.get(); }
   // ---- under the token ----
   Keyspace& keyspace() { return *keyspace_; }
   MemoryShare& memory() { return memory_; }
@@ -41,6 +47,7 @@ class Shard {
   Token token_;
   std::unique_ptr<ShardLender> lender_;  // outlives what it lends
   const std::unique_ptr<Keyspace> keyspace_;
+  std::unique_ptr<ScriptLock> script_lock_;
 };
 
 }  // namespace norn

@@ -1,5 +1,7 @@
 #include "engine/shard/token.h"
 
+#include <utility>
+
 #include "engine/base/check.h"
 #include "engine/base/plant.h"
 
@@ -11,7 +13,7 @@ constexpr int kLooks = 8;
 
 }  // namespace
 
-struct Token::Claim : env::Task {
+struct alignas(16) Token::Claim : env::Task {  // its address leaves room for kFlags
   explicit Claim(env::Executor& executor)
       : executor(&executor), home(executor.Current()), fiber(executor.Self()) {}
 
@@ -20,6 +22,8 @@ struct Token::Claim : env::Task {
   env::FiberId fiber;
   Claim* other = nullptr;  // in the word: the one before; in the holder's list: the next
   bool refusable = false;
+  bool holds_others = false;  // and can give them back
+  bool displaced = false;     // answered without the token, because the holder waits
   const absl::FunctionRef<void()>* look = nullptr;  // a visit, until it took place
   bool answered = false;
   BusyWith refused_by = BusyWith::kNothing;
@@ -37,27 +41,56 @@ struct Token::Claim : env::Task {
   }
 };
 
-BusyWith Token::Take(env::Executor& executor, bool refusable, Duration patience,
-                     OnLongWait on_long_wait) {
-  uint64_t found = 0;
-  for (int look = 0; look < kLooks; ++look) {
+uint64_t Token::Spin(env::Executor& executor) {
+  uint64_t found = kHeld;
+  // Any other value means that others wait, or that it will take long.
+  for (int look = 0; look < kLooks && found == kHeld; ++look) {
     found = executor.CompareAndSwap(&word_, 0, kHeld);
-    if (found == 0) return BusyWith::kNothing;
-    if (found != kHeld) break;  // others wait, or it will take long
   }
+  return found;
+}
+
+BusyWith Token::Take(env::Executor& executor, bool refusable, Duration patience,
+                     GiveBack give_back) {
+  const uint64_t found = Spin(executor);
+  if (found == 0) return BusyWith::kNothing;
   Claim claim(executor);
   claim.refusable = refusable;
+  claim.holds_others = give_back != nullptr;
+  const BusyWith busy =
+      Await(executor, claim, found, give_back != nullptr ? patience : Duration(), [&] {
+        (*std::exchange(give_back, nullptr))(GiveBackReason::kLongWait);
+        return false;
+      });
+  if (!claim.displaced) return busy;
+  if (give_back != nullptr) (*give_back)(GiveBackReason::kHolderWaits);
+  return Take(executor, refusable);
+}
+
+BusyWith Token::TakeOutOfOrder(env::Executor& executor, bool refusable, Duration interval,
+                               absl::FunctionRef<void()> tick) {
+  const uint64_t found = Spin(executor);
+  if (found == 0) return BusyWith::kNothing;
+  Claim claim(executor);
+  claim.refusable = refusable;
+  return Await(executor, claim, found, interval, [&] {
+    tick();
+    return true;
+  });
+}
+
+BusyWith Token::Await(env::Executor& executor, Claim& claim, uint64_t found, Duration interval,
+                      absl::FunctionRef<bool()> on_timeout) {
   const Instant began = clock_ != nullptr ? clock_->Now() : Instant();
   if (!Enqueue(executor, &claim, found)) return claim.refused_by;
-  const bool timed = on_long_wait != nullptr && clock_ != nullptr;
-  Instant deadline = timed ? began + patience : Instant::Never();
+  const bool timed = interval > Duration() && clock_ != nullptr;
+  Instant deadline = timed ? began + interval : Instant::Never();
   while (!claim.answered) {
     const bool overdue = executor.Park(deadline) == env::ParkResult::kDeadline;
     if (!overdue || claim.answered) continue;
-    deadline = Instant::Never();
-    (*on_long_wait)();
+    deadline = on_timeout() ? clock_->Now() + interval : Instant::Never();
   }
-  if (claim.refused_by != BusyWith::kNothing) return claim.refused_by;
+  if (claim.refused_by != BusyWith::kNothing || claim.displaced) return claim.refused_by;
   ++waits_.count;
   if (clock_ != nullptr) waits_.nanos += static_cast<uint64_t>((clock_->Now() - began).ns);
   return BusyWith::kNothing;
@@ -82,6 +115,8 @@ bool Token::Enqueue(env::Executor& executor, Claim* claim, uint64_t found) {
     if (found != 0) {
       claim->refused_by = claim->refusable ? BusyIn(found) : BusyWith::kNothing;
       if (claim->refused_by != BusyWith::kNothing) return false;
+      claim->displaced = claim->holds_others && (found & kWaiting) != 0;
+      if (claim->displaced) return false;
       claim->other = reinterpret_cast<Claim*>(found & ~kFlags);
       wanted = reinterpret_cast<uint64_t>(claim) | (found & kFlags);
     }
@@ -92,7 +127,8 @@ bool Token::Enqueue(env::Executor& executor, Claim* claim, uint64_t found) {
 }
 
 void Token::TakeArrivals(env::Executor& executor) {
-  const uint64_t bits = kHeld | static_cast<uint64_t>(busy_) << kBusyShift;
+  const uint64_t bits =
+      kHeld | static_cast<uint64_t>(busy_) << kBusyShift | (waiting_ ? kWaiting : 0);
   uint64_t found = bits;
   for (uint64_t before = 0; (before = executor.CompareAndSwap(&word_, found, bits)) != found;) {
     CHECK(before != 0);  // I1
@@ -113,6 +149,7 @@ void Token::TakeArrivals(env::Executor& executor) {
 
 void Token::PassOn(env::Executor& executor) {
   busy_ = BusyWith::kNothing;  // nor is the next holder
+  waiting_ = false;
   TakeArrivals(executor);
   Claim* const next = first_;
   if (next != nullptr) {
@@ -149,6 +186,15 @@ void Token::MarkBusy(env::Executor& executor, BusyWith with) {
   busy_ = with;
   TakeArrivals(executor);
   AnswerSome(with, [](const Claim& claim) { return claim.refusable; });
+}
+
+void Token::MarkWaiting(env::Executor& executor) {
+  waiting_ = true;
+  TakeArrivals(executor);
+  AnswerSome(BusyWith::kNothing, [](Claim& claim) {
+    claim.displaced = claim.holds_others;
+    return claim.displaced;
+  });
 }
 
 void Token::ServeVisits(env::Executor& executor) {

@@ -7,8 +7,8 @@
 //
 // Who only wants to look need not wait for a long holder to end: a visit takes place when the holder pauses, on its executor.
 //
-// One word tells all that executors share: 0 where the token is free; else kHeld, what the holder is busy with, and the newest of
-// the claims that came since the holder last looked, each of which knows the one before. The rest is the holder's.
+// One word tells all that executors share: 0 where the token is free; else kHeld, what the holder is busy with, whether it waits, and
+// the newest of the claims that came since the holder last looked, each of which knows the one before. The rest is the holder's.
 
 #include <cstdint>
 
@@ -37,10 +37,14 @@ class Token {
   BusyWith Take(env::Executor& executor, bool refusable) {
     return Take(executor, refusable, Duration(), nullptr);
   }
-  // The same; calls `on_long_wait` once if it still waits after `patience`, and goes on waiting. Must not park.
-  using OnLongWait = const absl::FunctionRef<void()>*;
-  BusyWith Take(env::Executor& executor, bool refusable, Duration patience,
-                OnLongWait on_long_wait);
+  // The same for a caller that holds other tokens. Calls `give_back`, which releases these and must not park, at most once: after
+  // `patience`, or as soon as the holder is marked as waiting. Then it goes on waiting.
+  enum class GiveBackReason : uint8_t { kLongWait, kHolderWaits };
+  using GiveBack = const absl::FunctionRef<void(GiveBackReason)>*;
+  BusyWith Take(env::Executor& executor, bool refusable, Duration patience, GiveBack give_back);
+  // The same for the holder of the script lock, which keeps its other tokens. Calls `tick` after each `interval` of waiting.
+  BusyWith TakeOutOfOrder(env::Executor& executor, bool refusable, Duration interval,
+                          absl::FunctionRef<void()> tick);
 
   // The holder is done; the next claim has it. Never parks.
   void Release(env::Executor& executor) {
@@ -50,6 +54,8 @@ class Token {
 
   // Until it is released: claims that may be refused are, those that wait already too. Requires: held by the caller.
   void MarkBusy(env::Executor& executor, BusyWith with);
+  // Until it is released: callers that wait for it give their other tokens back (L2 of script_lock.h). Requires: held by the caller.
+  void MarkWaiting(env::Executor& executor);
 
   // Runs `look`, which must not park or change anything, while nobody changes what the token guards: here if it is free, else where
   // its holder is, when that pauses. Parks until it is done.
@@ -75,11 +81,17 @@ class Token {
 
   static constexpr uint64_t kHeld = 1;
   static constexpr int kBusyShift = 1;
-  static constexpr uint64_t kFlags = 7;
+  static constexpr uint64_t kWaiting = 8;
+  static constexpr uint64_t kFlags = 15;
 
   static BusyWith BusyIn(uint64_t bits) {
-    return static_cast<BusyWith>((bits & kFlags) >> kBusyShift);
+    return static_cast<BusyWith>((bits & kFlags & ~kWaiting) >> kBusyShift);
   }
+  // Tries a few times to take it. Returns 0 if it did, else the word.
+  uint64_t Spin(env::Executor& executor);
+  // Queues `claim`, and parks until it is answered. `on_timeout` runs after each `interval`, until it returns false.
+  BusyWith Await(env::Executor& executor, Claim& claim, uint64_t found, Duration interval,
+                 absl::FunctionRef<bool()> on_timeout);
   bool Enqueue(env::Executor& executor, Claim* claim, uint64_t found);
   // Puts the claims that came since behind those that the holder knows.
   void TakeArrivals(env::Executor& executor);
@@ -93,6 +105,7 @@ class Token {
   Claim* first_ = nullptr;  // the longest waiting
   Claim* last_ = nullptr;
   BusyWith busy_ = BusyWith::kNothing;
+  bool waiting_ = false;
   TokenWaits waits_;
   env::Clock* clock_ = nullptr;  // null: waits are not timed
 };

@@ -9,14 +9,20 @@
 // than its patience gives the others back and goes on waiting for that one alone. Once it has it, it takes the others if they are
 // free; else it begins again, with twice the patience: where one long command follows another, it comes to its turn all the same.
 //
-//   T1  A fiber waits for a token longer than its patience only while it holds no other.
+// A set that holds the script lock may grow afterwards (script_lock.h). A collector gives its tokens back at once to a script that
+// waits. If that keeps happening, it queues for the script lock, so that a stream of scripts cannot starve it.
+//
+//   T1  A collector waits for a token longer than its patience only while it holds no other.
 
 #include <cstddef>
 #include <cstdint>
 #include <exception>
+#include <optional>
+#include <span>
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
+#include "absl/functional/function_ref.h"
 #include "engine/env/executor.h"
 #include "engine/shard/shard.h"
 
@@ -45,17 +51,36 @@ class TokenSet {
   // Takes this one as well if it is free. Never parks.
   [[nodiscard]] bool TryTake(uint32_t wanted);
 
+  // Makes later collections take the script lock too. `now` is no later than the time at which the script will run.
+  void AllowGrowth(WallTime now) { script_time_ = now; }
+  bool may_grow() const { return lock_ != nullptr && script_time_.has_value(); }
+  // Adds the token of `shard`, which is not held. Parks, and calls `while_waiting` periodically. If `refusable`, returns what a busy
+  // holder is busy with instead, and keeps the other tokens. Requires may_grow().
+  [[nodiscard]] BusyWith Grow(uint32_t shard, bool refusable,
+                              absl::FunctionRef<void()> while_waiting);
+
+  // As those of Token, for all that is held. Tokens that Grow adds later are marked too.
+  void MarkBusy(BusyWith with);
+  void ServeVisits();
+
   // Gives all back. Never parks. Idempotent.
   void Release();
 
  private:
   BusyWith Take(const std::vector<uint32_t>& wanted, bool refusable);
-  // Those before `count`, without waiting. False: one of them is not free.
-  bool TryTakeFirst(const std::vector<uint32_t>& wanted, size_t count);
+  // Returns the script lock if this collection has to hold it, else null.
+  ScriptLock* LockFor(const std::vector<uint32_t>& wanted) const;
+  // Takes `lock`, unless it is null, and the tokens of `wanted`, without waiting. False: one of them is not free.
+  bool TryTakeAll(ScriptLock* lock, std::span<const uint32_t> wanted);
+  void ReleaseLock();
 
   env::Executor& executor_;
   Shard* const* shards_;
-  absl::InlinedVector<uint32_t, 4> held_;
+  absl::InlinedVector<uint32_t, 12> held_;
+  ScriptLock* lock_ = nullptr;  // while it is held
+  std::optional<WallTime> script_time_;
+  uint32_t marked_ = 0;  // so many of held_ are marked as waiting
+  BusyWith busy_ = BusyWith::kNothing;
   const int unwinding_ = std::uncaught_exceptions();
 };
 

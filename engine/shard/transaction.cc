@@ -160,7 +160,8 @@ bool CollectForQueue(const CommandRef& command, const std::vector<QueuedWords>& 
   for (const QueuedWords& queued : queue) {
     const CommandRef ref = queued.Ref();
     if (ref.spec->placement == Placement::kScript) {
-      AddShards(shards, ShardsOfQueuedScript(ref, state));
+      AddShards(shards, ShardsOf(ref, state.view()));
+      if (!QueuedScriptKeepsToKeys(ref, state)) tokens.AllowGrowth(runner.wall());
     } else if (MayFollowLinks(*ref.spec, state.key_map) && ref.spec->name.starts_with("rename")) {
       AddShards(shards, OwnShardsOf(ref, state.view()));
       renames = true;

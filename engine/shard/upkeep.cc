@@ -1,6 +1,7 @@
 #include "engine/shard/upkeep.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "engine/base/knob.h"
 #include "engine/base/plant.h"
@@ -59,6 +60,12 @@ bool MayExpire(const ExecutorState& state) {
   // A deletion that cannot be committed would fail every reply that waits for all writes.
   if (state.fence.StopsCommits()) return false;
   return !state.condition.replica && !state.options().import_mode && !IsPaused(state);
+}
+
+// L4 of script_lock.h
+int64_t ExpiryTime(const ExecutorState& state, int64_t now_ms) {
+  ScriptLock* const lock = state.shards[0]->script_lock();
+  return lock == nullptr ? now_ms : lock->ExpiryTime(state.env.executor(), now_ms);
 }
 
 bool MayEvict(const ExecutorState& state) {
@@ -147,7 +154,7 @@ void Upkeep::Expire(Job& job, Runner& runner) {
   }
   // The source of what is on its way here says when a key of it is gone.
   if (keyspace.hides_some()) job.dbs_left = 0;
-  const int64_t now_ms = runner.wall().unix_ms();
+  std::optional<int64_t> now_ms;  // read only if there is work, since all executors share it
   Duration slice;
   while (job.dbs_left > 0 && slice < UpkeepSlice()) {
     Db* const db = keyspace.FindDb(DbIndex{job.db});
@@ -156,9 +163,10 @@ void Upkeep::Expire(Job& job, Runner& runner) {
       NextDb(job);
       continue;
     }
+    if (!now_ms) now_ms = ExpiryTime(state_, runner.wall().unix_ms());
     const Instant began = state_.env.clock().Now();
     const uint64_t units =
-        has_fields ? ExpireFields(job, *db, now_ms) : ExpireKeys(job, *db, now_ms);
+        has_fields ? ExpireFields(job, *db, *now_ms) : ExpireKeys(job, *db, *now_ms);
     NoteWork(units);
     const Duration cost = Charge(began, units);
     slice = slice + cost;

@@ -309,13 +309,14 @@ void SlotExports::Pause(Export& job) {
   job.machine.OnPaused();
 }
 
-// Every executor has the routes that were sent to it, and what it let pass before has run and is in the journal. Scripts on shards of
-// other slots are none of its business.
+// Every executor has the routes that were sent to it, and what it let pass before has run and is in the journal. Scripts that keep to
+// shards of other slots are none of its business.
 void SlotExports::AwaitStragglers(const Export& job) {
   OnEveryExecutor(ground_.node.env().executor(), ground_.node.executor_count(), [](uint32_t) {});
   ExecutorState& state = ground_.node.state(0);
   std::set<uint32_t> shards;
   for (const SlotId slot : job.machine.row().slots) shards.insert(state.key_map.ShardOfSlot(slot));
+  EventBarrier::PassScript(state);
   EventBarrier::Pass(state, {shards.begin(), shards.end()});
   ground_.node.journal().Settle();
 }

@@ -7,7 +7,7 @@
 namespace norn::scenarios {
 namespace {
 
-// It begins with a command that needs every shard, because no script may ask for more of them once it has written.
+// It begins with a command that needs every shard, so that it holds all of them before it writes.
 constexpr std::string_view kScript =
     "redis.call('DEBUG', 'SLEEP', '0') "
     "local first = redis.call(ARGV[1], KEYS[1], ARGV[2]) "

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "engine/base/number.h"
 #include "scenarios/drills/copies.h"
 #include "scenarios/drills/drills.h"
 
@@ -128,7 +129,104 @@ class ContentionDrill {
   uint64_t texts_ = 0;
 };
 
+// Moves one unit from the account ARGV[1] to each of the other arguments, and records the order of its runs in a list.
+constexpr const char* kPay =
+    "for i = 2, #ARGV do redis.call('DECR', ARGV[1]) redis.call('INCR', ARGV[i]) end "
+    "return redis.call('RPUSH', 'log:' .. ARGV[1], ARGV[2])";
+constexpr const char* kSumBackwards =
+    "local sum = 0 for i = ARGV[1] - 1, 0, -1 do sum = sum + redis.call('GET', 'account:' .. i) "
+    "end return sum";
+constexpr const char* kSumByPattern =
+    "local sum = 0 for _, key in ipairs(redis.call('KEYS', 'account:*')) do "
+    "sum = sum + redis.call('GET', key) end return sum";
+
+// Scripts that find their keys while they run, in any order, beside commands that collect theirs in advance. Every write keeps the sum
+// of the accounts at 0, so a reader that sees another sum has seen half of one. A deadlock fails `connection`.
+class UndeclaredKeysDrill {
+ public:
+  explicit UndeclaredKeysDrill(Site& site) : site_(site), links_(LinksToEveryThread(site, 0)) {
+    for (size_t i = 0; i < kAccounts; ++i) {
+      read_all_.push_back(fmt::format("account:{}", i));
+      links_[0].Call(Words{"SET", read_all_.back(), "0"});
+    }
+    links_[0].Call(Words{"FUNCTION", "LOAD",
+                         fmt::format("#!lua name=bank\nredis.register_function('pay', "
+                                     "function(keys, ARGV) {} end)",
+                                     kPay)});
+  }
+
+  // Rewrites the log meanwhile, so that a restart shows whether the snapshot has cut a script in two.
+  void Round() {
+    constexpr int kRequests = 16;
+    AwaitFiles(links_[0], site_);
+    const auto rewrite_at = static_cast<int>(site_.prng().Below(kRequests));
+    site_.Together(links_.size(), [&](size_t client) {
+      for (int i = 0; i < kRequests; ++i) {
+        if (client == 0 && i == rewrite_at) links_[0].Call("BGREWRITEAOF");
+        site_.prng().OneIn(3) ? Read(links_[client]) : Write(links_[client]);
+      }
+    });
+    CompareReplicas(site_);
+  }
+
+ private:
+  static constexpr size_t kAccounts = 10;
+
+  std::string DrawAccount() { return read_all_[1 + site_.prng().Below(kAccounts)]; }
+
+  // Appends the number of keys, up to one declared key, and the accounts.
+  Words Payment(Words command) {
+    const bool declares = site_.prng().OneIn(2);
+    command.emplace_back(declares ? "1" : "0");
+    for (int64_t left = site_.prng().Between(2, 4) + (declares ? 1 : 0); left > 0; --left) {
+      command.push_back(DrawAccount());
+    }
+    return command;
+  }
+
+  void Write(Link& link) {
+    const std::string from = DrawAccount();
+    const std::string to = DrawAccount();
+    const Words script = Payment({"EVAL", kPay});
+    const Words function = Payment({"FCALL", "pay"});
+    const Words declared = {"EVAL", "redis.call('DECR', KEYS[1]) redis.call('INCR', KEYS[2])", "2",
+                            from, to};
+    link.Pipeline(site_.Pick<Commands>({
+        Commands{script},
+        Commands{script, function},
+        Commands{declared},
+        Commands{Words{"MULTI"}, Words{"DECR", from}, Words{"INCR", to}, Words{"EXEC"}},
+        Commands{Words{"MULTI"}, Words{"DECR", from}, script, Words{"INCR", to}, Words{"EXEC"}},
+        Commands{Words{"BLPOP", "log:" + from, "log:" + to, "0.001"}},
+    }));
+  }
+
+  void Read(Link& link) {
+    const Words command = site_.Pick<Words>({
+        read_all_,
+        Words{"EVAL_RO", kSumBackwards, "0", std::to_string(kAccounts)},
+        Words{"EVAL", kSumByPattern, "0"},
+    });
+    const Reply reply = link.Call(command);
+    int64_t sum = reply.elements.empty() ? ParseInt64(reply.text).value_or(1) : 0;
+    for (const Reply& element : reply.elements) sum += ParseInt64(element.text).value_or(0);
+    site_.Judge(CheckId::kRepliesTrue,
+                sum == 0 ? "" : fmt::format("{} saw half of a payment: {}", command[0], sum));
+  }
+
+  Site& site_;
+  std::vector<Link> links_;
+  Words read_all_ = {"MGET"};
+};
+
 }  // namespace
+
+void UndeclaredKeys(Site& site) {
+  AwaitReplica(site, 0, 1);
+  UndeclaredKeysDrill drill(site);
+  for (int64_t round = 0; round < site.settings().rounds; ++round) drill.Round();
+  CompareAfterRestart(site);
+}
 
 void Contention(Site& site) {
   constexpr int kPowerLosses = 3;

@@ -11,6 +11,7 @@ void BigSlots(Site& site);
 void FirstAndLastSlots(Site& site);
 void Propagation(Site& site);
 void Contention(Site& site);
+void UndeclaredKeys(Site& site);
 void Memory(Site& site);
 void Housekeeping(Site& site);
 void Caches(Site& site);

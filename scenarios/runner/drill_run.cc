@@ -36,6 +36,7 @@ constexpr auto kDrills = std::to_array<NamedDrill>({
     {"first_and_last_slots", drills::FirstAndLastSlots},
     {"propagation", drills::Propagation},
     {"contention", drills::Contention},
+    {"undeclared_keys", drills::UndeclaredKeys},
     {"memory", drills::Memory},
     {"housekeeping", drills::Housekeeping},
     {"caches", drills::Caches},

@@ -27,6 +27,7 @@ inline constexpr auto kDrillRows = std::to_array<DrillRow>({
     {"first_and_last_slots", 1, 3, true, "replies_true options_hold copies_equal"},
     {"propagation", 1, 0, false, "copies_equal"},
     {"contention", 1, 0, false, "replies_true copies_equal"},
+    {"undeclared_keys", 1, 0, false, "replies_true copies_equal"},
     {"memory", 1, 0, false, "options_hold copies_equal"},
     {"housekeeping", 0, 0, false, "replies_true options_hold"},
     {"caches", 1, 0, false, "replies_true copies_equal"},

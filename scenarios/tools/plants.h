@@ -204,6 +204,8 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"producer-record", "scenarios/production/propagation.toml", "copies_equal"},
     {"release-first", "scenarios/production/contention.toml", "copies_equal"},
     {"release-first-multi", "scenarios/production/contention.toml", "copies_equal"},
+    {"script-unlocked", "scenarios/production/undeclared_keys.toml", "connection or hang"},
+    {"script-lets-go", "scenarios/production/undeclared_keys.toml", "replies_true"},
     {"answer-first", "scenarios/production/contention.toml", "crash or connection or hang"},
     {"walk-past-move", "scenarios/production/moving_clients.toml", "replies_true", 30},
     {"redirect-moves", "scenarios/production/moving_clients.toml", "replies_true or connection"},

@@ -128,6 +128,7 @@ std::string InfoStats(const InfoFacts& facts) {
       .Add("args_read_in_place", totals.args_read_in_place)
       .Add("connections_moved", totals.connections_moved)
       .Add("multi_shard_commands", totals.multi_shard_commands)
+      .Add("serialized_scripts", totals.serialized_scripts)
       .Add("shard_waits", facts.stats.shard_waits)
       .Add("shard_wait_us", facts.stats.shard_wait_us)
       .Add("client_query_buffer_limit_disconnections", totals.query_buffer_limit_disconnections)

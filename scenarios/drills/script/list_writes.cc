@@ -22,6 +22,11 @@ ListWrite DrawListWrite(Stage& stage, size_t tag) {
   const size_t first = stage.book.Begin(tag, now);
   const Words push = {"RPUSH", list, std::to_string(first)};
   const uint64_t form = stage.site.prng().Below(6);
+  if (form == 0 && first % 2 == 0) {
+    // Its text does not prove that it keeps to its keys, so it runs under the script lock.
+    return {{{"EVAL", "return redis.call('RPUSH', ARGV[2], ARGV[1])", "1", list, push[2], list}},
+            {first}};
+  }
   if (form == 0) return {{{"EVAL", std::string(kAppendScript), "1", list, push[2]}}, {first}};
   if (form != 1) return {{push}, {first}};
   const size_t second = stage.book.Begin(tag, now, first);
