@@ -13,13 +13,16 @@ namespace {
 
 constexpr Knob kParcelBytesMax("journal-parcel-bytes", 8 * 1024);
 
-// Returns the only run of `effects`, if it is short, for all listeners, and no transaction.
+constexpr std::string_view kMulti = "*1\r\n$5\r\nMULTI\r\n";
+constexpr std::string_view kExec = "*1\r\n$4\r\nEXEC\r\n";
+
+// Returns the only run of `effects`, if it is short and for all listeners.
 std::optional<EffectLog::Run> PlainRunOf(const EffectLog& effects) {
   std::optional<EffectLog::Run> plain;
   if (effects.bytes() > kParcelBytesMax.value()) return plain;
   effects.ForEachRun([&](const EffectLog::Run& run) {
     const bool is_all = run.bytes.size() == effects.bytes();
-    if (is_all && run.audience == EffectLog::Audience::kAll && !run.begins_group) plain = run;
+    if (is_all && run.audience == EffectLog::Audience::kAll) plain = run;
   });
   return plain;
 }
@@ -32,12 +35,17 @@ struct Journal::Parcel : env::Task {
   Journal* journal;
   DbIndex db;
   uint32_t size_bytes;
+  bool is_transaction;
 
   char* bytes() { return reinterpret_cast<char*>(this + 1); }
 
   static Parcel* Of(Journal& journal, const EffectLog::Run& run) {
-    auto* const parcel = new (::operator new(sizeof(Parcel) + run.bytes.size())) Parcel{
-        {.run = Arrive, .drop = Drop}, &journal, run.db, static_cast<uint32_t>(run.bytes.size())};
+    auto* const parcel = new (::operator new(sizeof(Parcel) + run.bytes.size()))
+        Parcel{{.run = Arrive, .drop = Drop},
+               &journal,
+               run.db,
+               static_cast<uint32_t>(run.bytes.size()),
+               run.begins_group};
     run.bytes.copy(parcel->bytes(), run.bytes.size());
     return parcel;
   }
@@ -45,7 +53,9 @@ struct Journal::Parcel : env::Task {
     auto* const parcel = static_cast<Parcel*>(task);
     const NoPark one_after_another;
     for (JournalListener* listener : parcel->journal->listeners_) {
+      if (parcel->is_transaction) listener->OnEffects(parcel->db, kMulti);
       listener->OnEffects(parcel->db, {parcel->bytes(), parcel->size_bytes});
+      if (parcel->is_transaction) listener->OnEffects(parcel->db, kExec);
     }
     Drop(task);
   }
@@ -125,13 +135,13 @@ void Journal::Tell(JournalListener& listener, const EffectLog& effects) {
     const auto others = messages ? EffectLog::Audience::kLog : EffectLog::Audience::kReplicas;
     if (run.audience != others) {
       if (in_group && !std::exchange(told_multi, true)) {
-        listener.OnEffects(run.db, "*1\r\n$5\r\nMULTI\r\n");
+        listener.OnEffects(run.db, kMulti);
       }
       listener.OnEffects(run.db, run.bytes);
     }
     if (!run.ends_group) return;
     in_group = false;
-    if (std::exchange(told_multi, false)) listener.OnEffects(run.db, "*1\r\n$4\r\nEXEC\r\n");
+    if (std::exchange(told_multi, false)) listener.OnEffects(run.db, kExec);
   });
 }
 

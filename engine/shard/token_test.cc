@@ -11,6 +11,7 @@
 
 #include "engine/fiber/fiber_set.h"
 #include "engine/fiber/spawn.h"
+#include "engine/shard/hot_shards.h"
 #include "engine/shard/token_set.h"
 #include "engine/shard/turn_queue.h"
 
@@ -198,8 +199,8 @@ TEST_F(TokenTest, VisitsTakePlaceWhenTheHolderPausesAndDoNotGetInBetween) {
 struct TokenSetTest : ::testing::Test, private env::Clock {
   TokenSetTest() {
     for (uint32_t i = 0; i < 3; ++i) {
-      shards.push_back(std::make_unique<Shard>(
-          ShardId{i}, std::make_unique<Keyspace>(KeyspaceOptions{.hash_seed = 1})));
+      const KeyspaceOptions options{.hash_seed = 1, .shard_index = i, .shard_count = 3};
+      shards.push_back(std::make_unique<Shard>(ShardId{i}, std::make_unique<Keyspace>(options)));
       shards.back()->token().set_clock(this);
       pointers.push_back(shards.back().get());
     }
@@ -261,6 +262,154 @@ TEST_F(TokenSetTest, OneLongCommandAfterAnotherKeepsACollectorOnlyUntilItsPatien
   shards[2]->token().Release(executors);
   executors.RunAll();
   EXPECT_EQ(collected, 1);
+}
+
+// No time passes in these tests unless they say so: nothing depends on a collector's patience.
+struct ScriptLockTest : TokenSetTest {
+  // A script that takes further shards when the test tells it to.
+  struct Script {
+    std::vector<uint32_t> next;
+    env::FiberId fiber;
+    size_t executor = 0;
+    bool began = false;
+    bool ends = false;
+    int ticks = 0;
+  };
+
+  void Start(Script& script, size_t executor, std::vector<uint32_t> declared) {
+    script.executor = executor;
+    executors.Go(executor, [this, &script, declared] {
+      script.fiber = executors.Self();
+      TokenSet tokens(executors, pointers.data());
+      tokens.AllowGrowth(WallTime{5000});
+      tokens.Collect(declared);
+      script.began = true;
+      for (; !script.ends; executors.Park(Instant::Never())) {
+        for (const uint32_t shard : script.next) {
+          EXPECT_EQ(tokens.Grow(shard, false, [&] { ++script.ticks; }), BusyWith::kNothing);
+        }
+        script.next.clear();
+      }
+    });
+  }
+  void Grow(Script& script, uint32_t shard) {
+    script.next = {shard};
+    executors.Go(script.executor, [&] { executors.Wake(script.fiber); });
+  }
+  void End(Script& script) {
+    script.ends = true;
+    executors.Go(script.executor, [&] { executors.Wake(script.fiber); });
+  }
+  void RunCommand(std::vector<uint32_t> wanted) {
+    executors.Go(1, [this, wanted] {
+      TokenSet tokens(executors, pointers.data());
+      tokens.Collect(wanted);
+      ++collected;
+    });
+  }
+};
+
+TEST_F(ScriptLockTest, ScriptsRunOneAtATimeAndCommandsOnOtherShardsGoOn) {
+  Script first;
+  Script second;
+  Start(first, 0, {2});
+  Start(second, 1, {1});
+  EXPECT_FALSE(second.began);
+  RunCommand({0, 1});
+  EXPECT_EQ(collected, 1);
+  Grow(first, 1);
+  EXPECT_THAT(Held(), ElementsAre(0, 1, 1));
+  End(first);
+  EXPECT_TRUE(second.began);
+  End(second);
+  EXPECT_THAT(Held(), ElementsAre(0, 0, 0));
+}
+
+TEST_F(ScriptLockTest, ACollectorGivesWayToAScriptThatWaitsForIt) {
+  Script script;
+  Start(script, 0, {2});
+  RunCommand({0, 2});
+  EXPECT_THAT(Held(), ElementsAre(1, 0, 1));
+  Grow(script, 0);
+  EXPECT_THAT(script.next, IsEmpty());
+  RunCommand({1, 2});
+  EXPECT_THAT(Held(), ElementsAre(1, 0, 1)) << "so does one that comes later";
+  EXPECT_EQ(collected, 0);
+  End(script);
+  EXPECT_EQ(collected, 2);
+}
+
+TEST_F(ScriptLockTest, EveryTokenExcludesAScriptThatHoldsNoneYet) {
+  Script script;
+  Start(script, 0, {});
+  RunCommand({0, 1, 2});
+  EXPECT_EQ(collected, 0);
+  EXPECT_THAT(Held(), ElementsAre(0, 0, 0));
+  End(script);
+  EXPECT_EQ(collected, 1);
+}
+
+TEST_F(ScriptLockTest, AStreamOfScriptsDoesNotStarveACollector) {
+  // Each script holds the shard that the collector waits for, and then takes the one that it has.
+  std::deque<Script> scripts(1);
+  Start(scripts.back(), 0, {2});
+  RunCommand({0, 2});
+  while (collected == 0 && scripts.size() < 10) {
+    Script& running = scripts.back();
+    Grow(running, 0);
+    Script& next = scripts.emplace_back();
+    Start(next, 0, {2});
+    // A command holds shard 0 when the collector gets shard 2, so it has to begin again.
+    bool command_ends = false;
+    env::FiberId command;
+    executors.Go(0, [&] {
+      command = executors.Self();
+      TokenSet tokens(executors, pointers.data());
+      tokens.Collect({0});
+      while (!command_ends) executors.Park(Instant::Never());
+    });
+    End(running);
+    command_ends = true;
+    executors.Go(0, [&] { executors.Wake(command); });
+    if (scripts.size() == 4) {  // displaced three times: it waits for the lock, and holds nothing
+      EXPECT_THAT(Held(), ElementsAre(0, 0, 1));
+    }
+  }
+  EXPECT_EQ(collected, 1);
+  End(scripts.back());
+}
+
+TEST_F(ScriptLockTest, AScriptThatWaitsKeepsItsTokensAndIsCalledBack) {
+  ASSERT_TRUE(shards[0]->token().TryTake(executors));
+  Script script;
+  Start(script, 0, {2});
+  Grow(script, 0);
+  executors.Pass(Duration::Seconds(1));
+  executors.Pass(Duration::Seconds(1));
+  EXPECT_EQ(script.ticks, 2);
+  EXPECT_THAT(Held(), ElementsAre(1, 0, 1));
+  shards[0]->token().Release(executors);
+  executors.RunAll();
+  EXPECT_THAT(script.next, IsEmpty());
+  End(script);
+}
+
+TEST_F(ScriptLockTest, ActiveExpiryStopsAtTheTimeOfTheScript) {
+  ScriptLock& lock = *shards[0]->script_lock();
+  Script script;
+  Start(script, 0, {});
+  EXPECT_EQ(lock.ExpiryTime(executors, 100), 5);
+  End(script);
+  EXPECT_EQ(lock.ExpiryTime(executors, 100), 100);
+}
+
+TEST(HotShardsTest, FindsAFrequentShardAndForgetsIt) {
+  HotShards hot(16, 1024);
+  for (uint32_t i = 0; i < 5000; ++i) hot.Count(i % 20 == 0 ? 7 : i * 37 % 1024);
+  EXPECT_TRUE(hot.Contains(7));
+  EXPECT_FALSE(hot.Contains(8));
+  for (uint32_t i = 0; i < 5000; ++i) hot.Count(i * 37 % 1024);
+  EXPECT_FALSE(hot.Contains(7));
 }
 
 struct TurnQueueTest : ::testing::Test, env::Clock {
