@@ -321,6 +321,9 @@ foreach(PROGRAM norn-server:server norn-sim:scenarios)
     target_link_libraries(${EXE} PRIVATE jemalloc)
   endif()
 endforeach()
+if(TARGET scaling_bench AND NOT NORN_SANITIZE AND NOT NORN_FUZZ)
+  target_link_libraries(scaling_bench PRIVATE jemalloc)  # as norn-server
+endif()
 
 if(PROJECT_IS_TOP_LEVEL)
   include(server/package/package.cmake)
