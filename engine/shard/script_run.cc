@@ -531,7 +531,9 @@ bool ScriptRun::AcquireFor(CommandRef& command) {
   if (HoldsAll() || spec.placement == Placement::kHome) return true;
   const bool follows_links = MayFollowLinks(spec, state_.key_map);
   if (one_shard && !follows_links) return Acquire({&command.shard, 1});
-  const std::vector<uint32_t> own = OwnShardsOf(command, state_.view());
+  std::vector<uint32_t> own = OwnShardsOf(command, state_.view());
+  // Its key count is 0. The runner looks at this shard all the same.
+  if (own.empty() && group_.tokens().may_grow()) own.push_back(command.shard);
   if (!Acquire(own)) return false;
   const auto has_links = [&](uint32_t at) { return MayHaveLinkedKeys(*state_.keyspaces[at]); };
   if (!follows_links || std::ranges::none_of(own, has_links)) return true;
