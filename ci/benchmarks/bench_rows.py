@@ -19,6 +19,7 @@ import bench_data
 import bench_endpoint
 import bench_hits
 import bench_json
+import bench_scaling
 import bench_search
 import bench_series
 import bench_sync
@@ -48,7 +49,7 @@ MEMORY_ROWS = {"memory": (False, 56), "memory-ttl": (True, 66)}
 MEMORY_SIZES = (1_000_000, 3_000_000, 5_000_000, 10_000_000)
 IDLE_CONNECTIONS, IDLE_TARGET = 10_000, 4 * 1024
 ROWS = [*CPU_ROWS, *TLS_ROWS, *bench_threads.ROWS, *MEMORY_ROWS, "idle", "connect", *bench_data.ROWS, *bench_types.ROWS, *bench_access.ROWS, *bench_bloom.ROWS,
-        *bench_json.ROWS, *bench_sync.ROWS, *bench_search.ROWS, *bench_text.ROWS, *bench_series.ROWS, *bench_wide.ROWS, *bench_writes.ROWS,
+        *bench_json.ROWS, *bench_sync.ROWS, *bench_search.ROWS, *bench_text.ROWS, *bench_series.ROWS, *bench_wide.ROWS, *bench_writes.ROWS, *bench_scaling.ROWS,
         *bench_endpoint.ROWS]
 
 
@@ -212,7 +213,7 @@ def main():
     contestants = {"norn": os.path.abspath(arguments.norn), "redis": arguments.redis}
     if arguments.peer:
         contestants["valkey"] = arguments.peer
-    wide = [*bench_wide.ROWS, *bench_threads.WIDE_ROWS, *bench_writes.ROWS]
+    wide = [*bench_wide.ROWS, *bench_threads.WIDE_ROWS, *bench_writes.ROWS, *bench_scaling.ROWS]
     usual = TLS_ROWS if arguments.tls else [*wide, "connect"] if arguments.wide else set(ROWS) - {*TLS_ROWS, *wide}
     bench, wanted, started = Bench(contestants, arguments.quick), set(arguments.row or usual), time.monotonic()
     for part in (bench.cpu, bench.tls, bench.memory, bench.idle, bench.connect):
@@ -220,6 +221,7 @@ def main():
     for part in (bench_data.snapshot, bench_data.replica):
         part(bench, wanted, SERVER_CORES, LOAD_CORES, arguments.keys)
     bench_threads.run(bench, wanted, BOTH_CORES)
+    bench_scaling.run(bench, wanted, BOTH_CORES)
     bench_types.memory(bench, wanted, SERVER_CORES)
     bench_types.cpu(bench, wanted, SERVER_CORES, LOAD_CORES)
     bench_wide.run(bench, wanted, SERVER_CORES, LOAD_CORES, arguments.keys)

@@ -172,6 +172,17 @@ constexpr const char* kTryAgainText = "-TRYAGAIN Multiple keys request during re
 constexpr const char* kUnboundText = "-CLUSTERDOWN Hash slot not served";
 constexpr const char* kDownText = "-CLUSTERDOWN The cluster is down";
 
+TEST_F(Redirect, AScriptKeepsOutOfAnUndeclaredSlotThatIsBeingHandedOver) {
+  routes_.owners[SlotOf("{n}").value] = kSelf;
+  routes_.held.Set(SlotOf("{n}"));
+  Adopt();
+  const std::string_view script = R"x(EVAL "return redis.call('incr', ARGV[1])" 1 {m} {n})x";
+  EXPECT_THAT(Run(script), ::testing::HasSubstr("a slot that is being moved"));
+  routes_.held.ClearAll();
+  Adopt();
+  EXPECT_EQ(Run(script), ":1");
+}
+
 TEST_F(Redirect, ServesItsOwnSlotsAndSendsOthersToTheirOwner) {
   EXPECT_EQ(Run("SET {m}a 1"), "+OK");
   EXPECT_EQ(Run("GET {m}a"), "$1");
