@@ -1,7 +1,6 @@
 #include "engine/shard/upkeep.h"
 
 #include <algorithm>
-#include <optional>
 
 #include "engine/base/knob.h"
 #include "engine/base/plant.h"
@@ -154,7 +153,7 @@ void Upkeep::Expire(Job& job, Runner& runner) {
   }
   // The source of what is on its way here says when a key of it is gone.
   if (keyspace.hides_some()) job.dbs_left = 0;
-  std::optional<int64_t> now_ms;  // read only if there is work, since all executors share it
+  const int64_t now_ms = runner.wall().unix_ms();
   Duration slice;
   while (job.dbs_left > 0 && slice < UpkeepSlice()) {
     Db* const db = keyspace.FindDb(DbIndex{job.db});
@@ -163,10 +162,10 @@ void Upkeep::Expire(Job& job, Runner& runner) {
       NextDb(job);
       continue;
     }
-    if (!now_ms) now_ms = ExpiryTime(state_, runner.wall().unix_ms());
+    const int64_t until_ms = ExpiryTime(state_, now_ms);
     const Instant began = state_.env.clock().Now();
     const uint64_t units =
-        has_fields ? ExpireFields(job, *db, *now_ms) : ExpireKeys(job, *db, *now_ms);
+        has_fields ? ExpireFields(job, *db, until_ms) : ExpireKeys(job, *db, until_ms);
     NoteWork(units);
     const Duration cost = Charge(began, units);
     slice = slice + cost;
