@@ -69,6 +69,12 @@ bool MayExpire(const ExecutorState& state) {
   return !state.condition.replica && !state.options().import_mode && !IsPaused(state);
 }
 
+// L4 of script_lock.h
+int64_t ExpiryTime(const ExecutorState& state, int64_t now_ms) {
+  ScriptLock* const lock = state.shards[0]->script_lock();
+  return lock == nullptr ? now_ms : lock->ExpiryTime(state.env.executor(), now_ms);
+}
+
 bool MayEvict(const ExecutorState& state) {
   const config::Options& options = state.options();
   if (options.maxmemory == 0 || options.maxmemory_policy == config::MaxmemoryPolicy::kNoEviction) {
@@ -177,9 +183,10 @@ void Upkeep::Expire(Job& job, Runner& runner) {
       NextDb(job);
       continue;
     }
+    const int64_t until_ms = ExpiryTime(state_, now_ms);
     const Instant began = state_.env.clock().Now();
     const uint64_t units =
-        has_fields ? ExpireFields(job, *db, now_ms) : ExpireKeys(job, *db, now_ms);
+        has_fields ? ExpireFields(job, *db, until_ms) : ExpireKeys(job, *db, until_ms);
     NoteWork(units);
     const Duration cost = Charge(began, units);
     slice = slice + cost;
