@@ -125,6 +125,7 @@ set(NORN_PARTS_engine_cluster engine/cluster/names engine/cluster/view engine/cl
     engine/cluster/bus engine/cluster/file engine/cluster/member engine/cluster/flight engine/cluster/commands)
 set(NORN_PARTS_engine_env engine/env/abi)
 set(NORN_PARTS_engine_persist engine/persist/load)
+set(NORN_PARTS_engine_shard engine/shard/budget)
 set(NORN_PARTS_engine_search engine/search/text engine/search/dialect engine/search/graphs engine/search/hybrid engine/search/spelling)
 set(NORN_PARTS_net net/backup net/cluster net/compare net/elastic net/elastic/kubernetes net/endpoint net/endpoint/push net/endpoint/whole net/http
     net/meter net/peer net/replication net/sentinel net/spread net/wire)

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/cover.h"
 #include "engine/base/knob.h"
 #include "engine/base/plant.h"
 #include "engine/base/words.h"
 #include "engine/families/connection/authentication.h"
 #include "engine/families/connection/client_filter.h"
 #include "engine/session/peer_link.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/runner.h"
 #include "engine/shard/subscriptions.h"
 #include "engine/shard/transaction.h"
@@ -42,6 +44,9 @@ constexpr Knob kPushedBytesMax("push-bytes", 64 * 1024);
 constexpr Duration kFarewell = Duration::Seconds(30);
 // Whoever has been silent for so long may stay so.
 constexpr Duration kSilentUntilRest = Duration::Seconds(1);
+
+// A client that holds less is never closed or delayed for the memory budget, unless it is the largest holder.
+constexpr uint64_t kSmallClientBytes = uint64_t{32} * 1024;
 
 // A shorter connection would not earn what its move costs.
 constexpr uint64_t kCommandsBeforeMove = 8;
@@ -115,6 +120,9 @@ Connection::~Connection() {
 
 void Connection::Unregister() {
   node_.client_memory().Count(-std::exchange(counted_bytes_, 0));
+  if (budgeted_bytes_ != 0) {
+    CountClientBuffers(*state_, -static_cast<int64_t>(std::exchange(budgeted_bytes_, 0)));
+  }
   node_.pubsub().registry(state_->index).Forget(*this);
   node_.clients().registry(state_->index).Remove(*this);
 }
@@ -361,8 +369,11 @@ bool Connection::ReadOnce(WorkArea& area, bool* more) {
   }
   CountInput(result.bytes);
   // A long request, not a moment's work.
-  if (area.input.size() > kReadBytes || HasPlacedArgs()) CountMemory();
-  return WithinQueryLimit(area);
+  if (area.input.size() > kReadBytes || HasPlacedArgs() || session_.transaction.open) {
+    CountMemory();
+    YieldToBudget();
+  }
+  return !closing_ && WithinQueryLimit(area);
 }
 
 bool Connection::Process(WorkArea& area, bool more) {
@@ -438,7 +449,8 @@ void Connection::OnHttp() {
 
 void Connection::LimitReplies(WorkArea& area) {
   const auto client_class = static_cast<config::ClientClass>(session_.client_class);
-  const size_t allowed = OutputLimiter::BytesMax(state_->options(), client_class);
+  const size_t allowed = std::min<size_t>(OutputLimiter::BytesMax(state_->options(), client_class),
+                                          state_->budget.reply_bytes_max);
   area.reply_limit = {.bytes_max = allowed - std::min(allowed, UnsentBytes())};
 }
 
@@ -458,6 +470,10 @@ bool Connection::WithinQueryLimit(const WorkArea& area) {
   const size_t placed = placed_ == nullptr ? 0 : placed_->arrived_bytes();
   const size_t held = area.input.size() + placed + session_.transaction.queued_bytes;
   const auto limit = static_cast<size_t>(state_->options().client_query_buffer_limit);
+  if (held > kSmallClientBytes && held <= limit && held > RequestInputBytesMax(*state_)) {
+    CloseForBudget();
+    return false;
+  }
   if (held <= limit && (session_.authenticated || held <= kUnauthenticatedBytesMax)) return true;
   ++state_->stats.query_buffer_limit_disconnections;
   state_->log.Warning(
@@ -502,6 +518,7 @@ bool Connection::Drain() {
     session_.wrote = false;
     session_.wrote_before = true;
     node_.AwaitAnswerableInBatch();
+    PaceWrites(*state_);
   }
   if (held_ != nullptr) AwaitCommit();
   TakePushes(area_->replies);
@@ -510,8 +527,9 @@ bool Connection::Drain() {
     return false;
   }
   const bool sent = SendNow(area_->replies);
+  if (output_.pending_bytes() > 0) YieldToBudget();
   LimitReplies(*area_);
-  return sent;
+  return sent && !closing_;
 }
 
 bool Connection::SendNow(ByteBuffer& bytes) {
@@ -547,6 +565,12 @@ std::vector<std::string> Connection::Converse() {
 
 bool Connection::Push(std::string_view bytes) {
   if (closing_ || session_.close_after_reply) return false;  // nobody will read it
+  // A closed client's memory is freed only after the message has gone to all others, so it must not get the message first.
+  if (state_->budget.is_critical() && UnsentBytes() + bytes.size() > kSmallClientBytes) {
+    RefreshBudget(*state_);
+    if (state_->budget.is_critical()) CloseForBudget();
+    if (closing_) return false;
+  }
   const bool first = pushes_.empty();
   pushes_.Append(bytes);
   if (pushes_.size() >= kPushedBytesMax.value()) FlushPushes();
@@ -557,7 +581,7 @@ void Connection::FlushPushes() {
   if (closing_ || pushes_.empty()) return;
   if (area_ == nullptr) {
     SendNow(pushes_);
-    pushes_.Release(rests_ ? 0 : kPushedBytesMax.value());
+    pushes_.Release(rests_ || state_->budget.tight ? 0 : kPushedBytesMax.value());
   } else {
     Tick();  // its commands may wait for long, and messages come all the same
   }
@@ -569,8 +593,56 @@ void Connection::TakePushes(ByteBuffer& replies) {
   pushes_.Clear();
 }
 
+// Room in a buffer that was never written is not resident.
+uint64_t Connection::BudgetedBytes() {
+  const size_t output_peak = output_.peak_bytes();
+  uint64_t bytes = std::min(output_.capacity_bytes(), output_peak + output_peak / 4) +
+                   pushes_.size() + input_.size() + session_.transaction.queued_bytes +
+                   session_.name.size() + NameBytes();
+  if (area_ != nullptr) bytes += area_->input.size() + area_->replies.size();
+  if (placed_ != nullptr) bytes += placed_->capacity_bytes();
+  if (extension_ != nullptr) bytes += extension_->memory_bytes();
+  return bytes + sizeof(Connection);
+}
+
+void Connection::CountInBudget() {
+  const BudgetView& budget = state_->budget;
+  if (!budget.on() && budgeted_bytes_ == 0) return;
+  const uint64_t bytes = budget.on() ? BudgetedBytes() : 0;
+  const uint64_t before = std::exchange(budgeted_bytes_, bytes);
+  CountClientBuffers(*state_, static_cast<int64_t>(bytes - before));
+  if (bytes <= before || bytes <= kSmallClientBytes || !budget.is_critical()) return;
+  // A client that runs commands can wait instead, unless it is in the middle of a reply.
+  if (area_ != nullptr && pushes_.empty() && area_->replies.size() < ReplyPace::kStepBytes) return;
+  RefreshBudget(*state_);
+  if (budget.is_critical()) CloseForBudget();
+}
+
+void Connection::YieldToBudget() {
+  if (!state_->budget.is_short() || budgeted_bytes_ <= kSmallClientBytes || closing_) return;
+  AwaitAllowance(*state_);
+  if (state_->budget.is_critical()) CloseForBudget();
+}
+
+void Connection::OnReplyGrowth() {
+  CountInBudget();
+  if (closing_ && area_ != nullptr) area_->reply_limit.exceeded = true;
+}
+
+void Connection::CloseForBudget() {
+  if (closing_) return;
+  NORN_COVER("budget_drops_client");
+  ++state_->stats.memory_budget_disconnections;
+  state_->log.Warning(
+      "The memory budget is short: disconnecting a client that holds {} of the {} bytes allowed: "
+      "{}",
+      BudgetedBytes(), state_->budget.allowance_bytes, Describe());
+  Kill(false);
+}
+
 // Costs a look at the option where there is no limit.
 void Connection::CountMemory() {
+  CountInBudget();
   if (state_->options().maxmemory_clients == 0 && counted_bytes_ == 0) return;
   RefreshSizes();
   const bool counts =
@@ -608,6 +680,11 @@ bool Connection::IsOverLimit() {
 
 void Connection::CloseOverLimit() {
   if (closing_) return;
+  const auto client_class = static_cast<config::ClientClass>(session_.client_class);
+  if (area_ != nullptr && area_->replies.exceeded() &&
+      state_->budget.reply_bytes_max < OutputLimiter::BytesMax(state_->options(), client_class)) {
+    return CloseForBudget();
+  }
   ++state_->stats.output_buffer_limit_disconnections;
   state_->log.Warning(
       "Client {} scheduled to be closed ASAP for overcoming of output buffer limits.", Describe());

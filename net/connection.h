@@ -3,7 +3,7 @@
 // in a read of no bytes while the client is silent; after a while of that, none (attendance.h).
 //
 // Runs on one executor at a time, and moves to another between requests (engine/node/balancer.h). Any bytes end in replies, an error and a closed connection, or a closed
-// connection; memory stays under client-query-buffer-limit and the output limits.
+// connection; memory stays under client-query-buffer-limit, the output limits and the memory budget.
 
 #include <list>
 #include <memory>
@@ -83,6 +83,9 @@ class Connection : public LoginHandle, private ReplySink {
   // Once a second: closes a client that is over its limits though it sends nothing, and lets one that is silent rest.
   void Tick() override;
   bool AsksForCommits() const override { return durability_ == Durability::kSync; }
+  uint64_t ReleasableBytes() override { return closing_ ? 0 : BudgetedBytes(); }
+  void CloseForBudget() override;
+  void OnReplyGrowth() override;
   bool Push(std::string_view bytes) override;
   void FlushPushes() override;
   void TakePushes(ByteBuffer& replies) override;
@@ -146,6 +149,12 @@ class Connection : public LoginHandle, private ReplySink {
   bool Feed();
   void Finish();
   void CountMemory();
+  // Returns what the memory budget counts for this client.
+  uint64_t BudgetedBytes();
+  // Counts that, and closes a client that grows while the budget is far exceeded. Never parks.
+  void CountInBudget();
+  // Parks for a moment while the budget is short, if this client holds much: it must not grow until the largest holder is known.
+  void YieldToBudget();
   size_t NameBytes();
   std::string Describe();
 
@@ -171,6 +180,7 @@ class Connection : public LoginHandle, private ReplySink {
   size_t running_bytes_ = 0;   // of them, in the input
   ByteBuffer pushes_;          // messages that have not joined the replies or the output yet
   int64_t counted_bytes_ = 0;  // of maxmemory-clients
+  uint64_t budgeted_bytes_ = 0;
   size_t names_counted_ = 0;
   size_t name_bytes_ = 0;
   ConnectionKeeper* keeper_ = nullptr;

@@ -13,6 +13,7 @@
 #include "engine/families/timeseries/series_defaults.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/gather.h"
+#include "net/budget_enforcer.h"
 #include "net/cluster/routed_links.h"
 #include "net/cluster/stop_carrier.h"
 #include "net/connection.h"
@@ -197,6 +198,8 @@ absl::Status NodeHost::Start() {
   if (cluster_ != nullptr) {
     if (absl::Status sync = cluster_->PrepareSync(); !sync.ok()) return sync;
   }
+  budget_ = std::make_unique<BudgetEnforcer>(node_, replication_->stream());
+  budget_->Start();
   replication_->Start();
   if (cluster_ != nullptr) {
     if (absl::Status started = cluster_->Start(); !started.ok()) return started;

@@ -25,6 +25,8 @@
 
 namespace norn::net {
 
+class BudgetEnforcer;
+
 namespace elastic {
 class Elastic;
 }  // namespace elastic
@@ -160,6 +162,7 @@ class NodeHost {
   Node node_;
   TlsEndpoint tls_;
   std::unique_ptr<Replication> replication_;
+  std::unique_ptr<BudgetEnforcer> budget_;
   std::unique_ptr<Cluster> cluster_;
   std::unique_ptr<backup::SnapshotOffer> snapshot_offer_;
   std::unique_ptr<PeerPool> peer_pool_;

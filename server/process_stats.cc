@@ -32,13 +32,20 @@ void ReadJemalloc(env::ProcessStats& stats) {
   stats.mapped_bytes = JemallocFigure("stats.mapped");
 }
 
-uint64_t ResidentBytes(uint64_t page_bytes) {
+struct Resident {
+  uint64_t bytes = 0;
+  uint64_t file_bytes = 0;  // of those
+};
+
+Resident ReadResident() {
   std::FILE* file = std::fopen("/proc/self/statm", "re");
-  if (file == nullptr) return 0;
+  if (file == nullptr) return {};
   unsigned long long pages = 0;
-  const int fields = std::fscanf(file, "%*u %llu", &pages);
+  unsigned long long file_pages = 0;
+  const int fields = std::fscanf(file, "%*u %llu %llu", &pages, &file_pages);
   std::fclose(file);
-  return fields == 1 ? pages * page_bytes : 0;
+  const auto page_bytes = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+  return fields == 2 ? Resident{pages * page_bytes, file_pages * page_bytes} : Resident();
 }
 
 int64_t MicrosOf(const timeval& time) {
@@ -49,8 +56,7 @@ int64_t MicrosOf(const timeval& time) {
 
 env::ProcessStats ReadProcessStats() {
   env::ProcessStats stats;
-  const uint64_t page_bytes = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
-  stats.resident_bytes = ResidentBytes(page_bytes);
+  stats.resident_bytes = ReadResident().bytes;
   ReadJemalloc(stats);
   stats.total_memory_bytes = UsableMemoryBytes();
   rusage usage{};
@@ -59,6 +65,11 @@ env::ProcessStats ReadProcessStats() {
   stats.cpu_system_us = MicrosOf(usage.ru_stime);
   stats.pid = getpid();
   return stats;
+}
+
+uint64_t ReadAnonymousBytes() {
+  const Resident resident = ReadResident();
+  return resident.bytes - resident.file_bytes;
 }
 
 uint64_t ReadAllocatorWaste() {

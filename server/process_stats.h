@@ -9,5 +9,7 @@ namespace norn::server {
 env::ProcessStats ReadProcessStats();
 // Returns the unused bytes in pages that hold a live allocation; 0 without jemalloc. Any thread.
 uint64_t ReadAllocatorWaste();
+// Returns the resident bytes that no file backs, which the kernel cannot reclaim; 0 without /proc. Any thread.
+uint64_t ReadAnonymousBytes();
 
 }  // namespace norn::server

@@ -71,6 +71,13 @@ bool RealAllocator::ShouldMove(const void* block) {
   return use.free_regions * kSparsePart > use.regions && offset >= use.slab_bytes;
 }
 
+uint64_t RealAllocator::ResidentBytes() { return ReadAnonymousBytes(); }
+
+void RealAllocator::ReleaseFreedPages() {
+  static const JemallocControl control("arena.4096.purge");  // MALLCTL_ARENAS_ALL
+  control.Call(nullptr, 0, nullptr, 0);
+}
+
 void RealAllocator::Discard(void* begin, size_t bytes) {
   static const auto page_bytes = static_cast<size_t>(sysconf(_SC_PAGESIZE));
   const size_t before = (page_bytes - reinterpret_cast<uintptr_t>(begin) % page_bytes) % page_bytes;

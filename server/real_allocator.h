@@ -17,6 +17,8 @@ class RealAllocator : public env::Allocator {
   bool ShouldMove(const void* block) override;
   bool ShouldMoveCell(bool pool_says) override { return pool_says; }
   void Discard(void* begin, size_t bytes) override;
+  uint64_t ResidentBytes() override;
+  void ReleaseFreedPages() override;
 
  protected:
   ~RealAllocator() = default;

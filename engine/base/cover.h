@@ -20,7 +20,7 @@ struct CoverRow {
 };
 
 // clang-format off
-inline constexpr std::array<CoverRow, 54> kCovers = {{
+inline constexpr std::array<CoverRow, 57> kCovers = {{
     {"vote_not_ready", "a voter denies because it started a moment ago"},
     {"vote_old_ballot", "a voter denies a ballot that it promised to somebody, or a smaller one"},
     {"vote_stale_config", "a voter denies and tells of the shard's later primary (B11)"},
@@ -65,6 +65,9 @@ inline constexpr std::array<CoverRow, 54> kCovers = {{
     {"resume_too_old", "a replica of this history cannot resume: the backlog has moved on"},
     {"resume_in_transaction", "a replica resumes a stream that broke off inside a transaction"},
     {"copy_not_loaded", "a full copy breaks off while it is loaded, and the old data stays"},
+    {"copy_drops_old_data", "a replica drops its data from memory before it loads a full sync"},
+    {"budget_drops_client", "a client is disconnected because the memory budget is short"},
+    {"budget_drops_peer", "a replica, backup or slot migration is ended because the memory budget is short"},
     {"copy_stream_held_back", "the stream beside a copy reaches its limit"},
     {"shard_rejoined", "slots that a replaced primary alone still had follow the others of its shard"},
     {"past_deadline", "a key gets a deadline that has passed (EXPIREAT, SET EXAT, GETEX PXAT), and goes at once"},

@@ -14,4 +14,18 @@ uint64_t CommandBudget::Reserve(uint64_t needed, std::string* error) {
   return 0;
 }
 
+bool RefusesGrowth(CommandContext& c, uint64_t bytes) {
+  if (bytes <= kSmallRequestBytes.value() || c.session.from_primary) return false;
+  if (c.node.AllowsGrowth(bytes)) return false;
+  c.reply.Error(kNoRoomInProcess);
+  return true;
+}
+
+bool RefusesStringLength(CommandContext& c, const Key& key, uint64_t length_bytes) {
+  if (length_bytes <= kSmallRequestBytes.value()) return false;
+  const EntryRef found = c.DbFor(key).FindAny(key);
+  const uint64_t has_bytes = found && found->IsString() ? found->StringLength() : 0;
+  return length_bytes > has_bytes && RefusesGrowth(c, length_bytes - has_bytes);
+}
+
 }  // namespace norn

@@ -9,11 +9,15 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "engine/base/request_budget.h"
 #include "engine/command/command.h"
 
 namespace norn {
+
+inline constexpr std::string_view kNoRoomInProcess =
+    "OOM the command needs more memory than the process's limit leaves";
 
 class CommandBudget final : public RequestBudget {
  public:
@@ -31,5 +35,11 @@ class CommandBudget final : public RequestBudget {
   const uint64_t free_bytes_;
   std::unique_ptr<RequestBudget> of_node_;
 };
+
+// For a command that is about to allocate so many bytes in one step. Replies an error and returns true if the process cannot afford
+// them. What a primary or a log sends is never refused.
+bool RefusesGrowth(CommandContext& c, uint64_t bytes);
+// The same for a command that extends the string at `key` to that length.
+bool RefusesStringLength(CommandContext& c, const Key& key, uint64_t length_bytes);
 
 }  // namespace norn

@@ -107,6 +107,10 @@ struct NodeStats {
   std::array<uint64_t, acl::kDenialCount> denials = {};  // by acl::Denial
   uint64_t migrate_cached_sockets = 0;
   uint64_t client_memory_bytes = 0;
+  uint64_t script_cache_bytes = 0;          // cached scripts and functions, on all executors
+  uint64_t budget_used_bytes = 0;           // of the memory budget
+  uint64_t snapshot_buffer_bytes = 0;       // old values kept for a snapshot
+  bool data_dropped = false;                // for a full sync that is not loaded yet
   uint64_t request_memory_bytes = 0;        // that running requests have reserved
   uint64_t largest_input_buffer_bytes = 0;  // of any client now
   uint64_t largest_output_buffer_bytes = 0;
@@ -169,6 +173,8 @@ class NodeControl {
   virtual void WarnOnce(const InexactSet&) {}
   // Returns a budget on the node's memory, for the current executor. Handlers use it through command_budget.h. Never parks.
   virtual std::unique_ptr<RequestBudget> NewBudget() { return std::make_unique<RequestBudget>(); }
+  // Tells whether the process can afford that the data grows by so much in one step. Never parks.
+  virtual bool AllowsGrowth(uint64_t /*bytes*/) { return true; }
 
   // All or nothing, on every executor and shard when it returns. The error names the parameter and reason as CONFIG SET
   // replies it; Unavailable: not while the data is being loaded. `by_local_client`: asked from this machine. Requires: the caller

@@ -57,6 +57,7 @@ void ExecutorStats::Add(const ExecutorStats& other) {
   query_buffer_limit_disconnections += other.query_buffer_limit_disconnections;
   output_buffer_limit_disconnections += other.output_buffer_limit_disconnections;
   evicted_clients += other.evicted_clients;
+  memory_budget_disconnections += other.memory_budget_disconnections;
   requests_rejected_memory += other.requests_rejected_memory;
   defrag.hits += other.defrag.hits;
   defrag.misses += other.defrag.misses;

@@ -2,6 +2,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/glob.h"
+#include "engine/config/budget_plan.h"
 #include "engine/config/words.h"
 
 #include <fmt/format.h>
@@ -19,7 +20,10 @@ constexpr int64_t kHzMax = 500;
 struct Initializer {
   Options& options;
   void operator()(const BoolKind& kind) const { options.*kind.field = kind.initial; }
-  void operator()(const IntKind& kind) const { options.*kind.field = kind.initial; }
+  void operator()(const IntKind& kind) const {
+    options.*kind.field = kind.initial;
+    if (kind.derived != nullptr) options.*kind.derived = kind.initial;
+  }
   void operator()(const UintKind& kind) const { options.*kind.field = kind.initial; }
   void operator()(const TextKind& kind) const { options.*kind.field = kind.initial; }
   void operator()(const EnumKind& kind) const { kind.store(options, kind.initial); }
@@ -108,11 +112,16 @@ void Settle(Options& options) {
   if (options.maxmemory_percent != 0) {
     options.maxmemory = PercentOfMemory(options, options.maxmemory_percent);
   }
+  if (options.repl_backlog_size == options.repl_backlog_size_derived) {
+    const auto usual_bytes = static_cast<uint64_t>(Defaults().repl_backlog_size);
+    options.repl_backlog_size = static_cast<int64_t>(BacklogForBudget(options, usual_bytes));
+    options.repl_backlog_size_derived = options.repl_backlog_size;
+  }
 }
 
 uint64_t PercentOfMemory(const Options& options, int64_t percent) {
   CHECK(percent >= 0 && percent <= 100);
-  const uint64_t bytes = options.usable_memory_bytes;
+  const uint64_t bytes = MemoryLimit(options);
   const auto share = static_cast<uint64_t>(percent);
   return bytes / 100 * share + bytes % 100 * share / 100;
 }
@@ -158,6 +167,10 @@ absl::StatusOr<Change> Set(const Config& config, std::span<const std::string_vie
     if (row.Has(kVolatile) || Format(row, options) != before) NoteEffect(change.effects, request);
   }
   Settle(options);
+  // It may have followed from the others.
+  if (options.repl_backlog_size != config.options.repl_backlog_size) {
+    NoteEffect(change.effects, {FindOption("repl-backlog-size"), "repl-backlog-size", ""});
+  }
   return change;
 }
 

@@ -50,10 +50,10 @@ std::string Format(const Row& row, const Options& options);
 Reason Assign(const Row& row, Words words, Options& options, bool append = false);
 
 // Brings values that are hints, or depend on others, into their ranges (hz; databases in a
-// cluster; maxmemory as a percentage). Load and Set do so by themselves.
+// cluster; maxmemory as a percentage; an unset repl-backlog-size). Load and Set do so by themselves.
 void Settle(Options& options);
 
-// Returns that share of usable_memory_bytes.
+// Returns that share of the memory limit.
 uint64_t PercentOfMemory(const Options& options, int64_t percent);
 
 // CONFIG GET: (name, value) of every option that matches any of the patterns, in the order of the

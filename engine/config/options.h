@@ -149,8 +149,9 @@ struct Options {
 
   // Memory
   uint64_t maxmemory = 0;            // bytes; 0: no limit
-  int64_t maxmemory_percent = 0;     // of usable_memory_bytes; 0: maxmemory was given as a size
+  int64_t maxmemory_percent = 0;     // of the memory limit; 0: maxmemory was given as a size
   uint64_t usable_memory_bytes = 0;  // of the cgroup or machine; no option, the node sets it
+  uint64_t memory_limit = 0;         // bytes; 0: usable_memory_bytes
   int64_t maxmemory_request = 0;     // bytes
   MaxmemoryPolicy maxmemory_policy{};
   int64_t maxmemory_samples = 0;
@@ -250,9 +251,10 @@ struct Options {
   int64_t replica_announce_port = 0;
   bool replica_ignore_disk_write_errors = false;
   int64_t repl_backlog_size = 0;
-  int64_t repl_backlog_ttl = 0;          // seconds
-  int64_t repl_timeout = 0;              // seconds
-  int64_t repl_ping_replica_period = 0;  // seconds
+  int64_t repl_backlog_size_derived = 0;  // no option; equal to it unless the operator has set it
+  int64_t repl_backlog_ttl = 0;           // seconds
+  int64_t repl_timeout = 0;               // seconds
+  int64_t repl_ping_replica_period = 0;   // seconds
   bool repl_disable_tcp_nodelay = false;
   bool repl_mptcp = false;
   bool repl_diskless_sync = false;

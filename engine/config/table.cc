@@ -29,6 +29,10 @@ constexpr Kind Bytes(int64_t Options::*field, int64_t initial, int64_t min, int6
   return IntKind{field, initial, min, max, Unit::kBytes};
 }
 
+constexpr Kind DerivedBytes(int64_t Options::*field, int64_t Options::*derived, int64_t initial) {
+  return IntKind{field, initial, 1, kLongMax, Unit::kBytes, derived};
+}
+
 constexpr Kind Uint(uint64_t Options::*field, uint64_t initial, Unit unit) {
   return UintKind{field, initial, 0, UINT64_MAX, unit};
 }
@@ -310,6 +314,7 @@ constexpr Row kTable[] = {
     {"min-string-size-avoid-copy-reply-threaded", "", kHidden | kUnused, Int(&O::min_string_size_avoid_copy_reply_threaded, 65536, 0, kIntMax), E::kNone, G::kThreads, "Bytes from which a value is sent without a copy, with many I/O threads."},
 
     {"maxmemory", "", kShared, BytesOrShare(&O::maxmemory, &O::maxmemory_percent), E::kMemory, G::kMemory, "Memory above which keys are evicted, or writes refused, as maxmemory-policy says: a size (512mb, 512Mi), or a percentage of the cgroup's or machine's memory (75%); 0: no limit."},
+    {"memory-limit", "", kMutable, Uint(&O::memory_limit, 0, Unit::kBytes), E::kNone, G::kMemory, "Memory that the process may use; the room above maxmemory is the budget of all buffers. 0: the limit of the cgroup, or the machine's memory (norn's own)."},
     {"maxmemory-request", "", kShared, Bytes(&O::maxmemory_request, 512 * kMb, kMb, kLongMax), E::kNone, G::kMemory, "Memory that one query, script or Prometheus request may build while it runs; above it the request ends with an error."},
     {"maxmemory-policy", "", kShared, Enum<&O::maxmemory_policy>(kPolicies, MaxmemoryPolicy::kNoEviction), E::kNone, G::kMemory, "Which keys are evicted: volatile-lru, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, noeviction, or norn's own volatile-adaptive and allkeys-adaptive, which weigh recency against frequency by themselves."},
     {"maxmemory-samples", "", kShared, Int(&O::maxmemory_samples, 5, 1, 64), E::kNone, G::kMemory, "Keys looked at to find one to evict; more is closer to true LRU or LFU, and slower. The adaptive policies look at twice as many."},
@@ -426,7 +431,7 @@ constexpr Row kTable[] = {
     {"replica-announce-ip", "slave-announce-ip", kMutable, Unset(&O::replica_announce_ip), E::kNone, G::kReplication, "Address to report to the primary, where it cannot see the real one."},
     {"replica-announce-port", "slave-announce-port", kMutable, Int(&O::replica_announce_port, 0, 0, kPort), E::kNone, G::kReplication, "Port to report to the primary; 0: the real one."},
     {"replica-ignore-disk-write-errors", "", kMutable, Bool(&O::replica_ignore_disk_write_errors, true), E::kNone, G::kReplication, "A replica that cannot write to its disk keeps following its primary, with a warning every 10 s; no: it exits."},
-    {"repl-backlog-size", "", kMutable, Bytes(&O::repl_backlog_size, 10 * kMb, 1, kLongMax), E::kReplBacklog, G::kReplication, "Bytes of recent writes kept so that a replica can resume."},
+    {"repl-backlog-size", "", kMutable, DerivedBytes(&O::repl_backlog_size, &O::repl_backlog_size_derived, 10 * kMb), E::kReplBacklog, G::kReplication, "Bytes of recent writes kept so that a replica can resume. Unless it is set, it grows to an eighth of maxmemory, and takes at most half of the memory budget."},
     {"repl-backlog-ttl", "", kMutable, Int(&O::repl_backlog_ttl, 3600, 0, kLongMax), E::kNone, G::kReplication, "Seconds without replicas after which the backlog is freed; 0: never."},
     {"repl-timeout", "", kMutable, Int(&O::repl_timeout, 60, 1, kIntMax), E::kNone, G::kReplication, "Seconds of silence after which a replication link is closed."},
     {"repl-ping-replica-period", "repl-ping-slave-period", kMutable, Int(&O::repl_ping_replica_period, 10, 1, kIntMax), E::kCluster, G::kReplication, "Seconds between a primary's pings to its replicas."},
@@ -435,7 +440,7 @@ constexpr Row kTable[] = {
     {"repl-diskless-sync", "", kMutable, Bool(&O::repl_diskless_sync, true), E::kNone, G::kReplication, "Send full copies without a file in between."},
     {"repl-diskless-sync-delay", "", kMutable, Int(&O::repl_diskless_sync_delay, 5, 0, kIntMax), E::kNone, G::kReplication, "Seconds to wait for more replicas before a full copy starts."},
     {"repl-diskless-sync-max-replicas", "", kMutable, Int(&O::repl_diskless_sync_max_replicas, 0, 0, kIntMax), E::kNone, G::kReplication, "Start at once when this many replicas wait; 0: wait for the delay."},
-    {"repl-diskless-load", "", kDenyLoading | kUnused, Enum<&O::repl_diskless_load>(kDisklessLoads, DisklessLoad::kDisabled), E::kNone, G::kReplication, "How a replica loads without a file: disabled, on-empty-db, swapdb or flush-before-load."},
+    {"repl-diskless-load", "", kDenyLoading, Enum<&O::repl_diskless_load>(kDisklessLoads, DisklessLoad::kDisabled), E::kNone, G::kReplication, "flush-before-load: a replica drops its data from memory before it loads a full sync. With disabled, on-empty-db or swapdb it does so only if both do not fit."},
     {"dual-channel-replication-enabled", "", kMutable, Bool(&O::dual_channel_replication_enabled, false), E::kNone, G::kReplication, "Send a full copy and concurrent writes over separate connections."},
     {"min-replicas-to-write", "min-slaves-to-write", kShared, Int(&O::min_replicas_to_write, 0, 0, kIntMax), E::kReplicas, G::kReplication, "Refuse writes with fewer good replicas than this; 0: never."},
     {"min-replicas-max-lag", "min-slaves-max-lag", kShared, Int(&O::min_replicas_max_lag, 10, 0, kIntMax), E::kReplicas, G::kReplication, "Seconds since its last acknowledgement up to which a replica is good."},

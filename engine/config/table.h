@@ -96,13 +96,15 @@ struct IntKind {
   int64_t Options::*field;
   int64_t initial, min, max;
   Unit unit;
+  // Not null: until the option is set, Settle derives its value from others, and keeps a copy here. Requires min > 0.
+  int64_t Options::*derived = nullptr;
 };
 
 struct UintKind {
   uint64_t Options::*field;
   uint64_t initial, min, max;
   Unit unit;
-  // Not null: it also takes a percentage of usable_memory_bytes. That is kept here, and `field` has the bytes.
+  // Not null: it also takes a percentage of the memory limit. That is kept here, and `field` has the bytes.
   int64_t Options::*percent = nullptr;
 };
 

@@ -233,7 +233,9 @@ Reason Assign(const Row& row, Words words, Options& options, bool append) {
       return ParseBool(words[0], options.*kind.field);
     }
     Reason operator()(const IntKind& kind) const {
-      return ParseInt(kind, words[0], options.*kind.field);
+      Reason reason = ParseInt(kind, words[0], options.*kind.field);
+      if (reason.empty() && kind.derived != nullptr) options.*kind.derived = 0;
+      return reason;
     }
     Reason operator()(const UintKind& kind) const { return AssignUint(kind, words[0], options); }
     Reason operator()(const TextKind& kind) const { return AssignText(kind, words[0], options); }
@@ -252,6 +254,11 @@ std::vector<RewriteLine> RewriteLines(const Row& row, const Options& options) {
   const auto* size = std::get_if<UintKind>(&row.kind);
   if (size != nullptr && size->percent != nullptr && options.*size->percent != 0) {
     return {{fmt::format("{} {}%", row.FileName(), options.*size->percent), true}};
+  }
+  const auto* number = std::get_if<IntKind>(&row.kind);
+  if (number != nullptr && number->derived != nullptr) {
+    return {{fmt::format("{} {}", row.FileName(), FileForm(row, options)),
+             options.*number->field != options.*number->derived}};
   }
   const std::string value = Format(row, options);
   const auto* text = std::get_if<TextKind>(&row.kind);

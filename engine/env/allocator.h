@@ -32,6 +32,11 @@ class Allocator {
   // The pages that lie wholly within these bytes of a live block are not resident until they are written. Their contents are lost.
   virtual void Discard(void* begin, size_t bytes) = 0;
 
+  // Returns the resident memory of the process that no file backs; 0 where that is not known. Cheap enough for every few milliseconds.
+  virtual uint64_t ResidentBytes() { return 0; }
+  // Gives the pages that hold no live block back to the system at once.
+  virtual void ReleaseFreedPages() {}
+
  protected:
   ~Allocator() = default;
 };

@@ -472,6 +472,7 @@ size_t Db::ExpireSome(size_t buckets, int64_t now_ms) {
     const size_t work = contents_.tables.VisitMarked(
         &expire_walk_, std::min(buckets, kLinesAtOnce),
         [&](Entry& entry, EntryTables::Position at) {
+          if (keyspace_->Hides(entry.key())) return;
           ++met;
           if (entry.ExpiredAt(now_ms)) {
             due[due_count++] = EntryRef(&entry, at);

@@ -8,6 +8,7 @@
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/defragmenter.h"
 #include "engine/node/node.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/room.h"
 #include "engine/shard/runner.h"
 #include "engine/shard/token_set.h"
@@ -37,6 +38,7 @@ void TickBlocked(const ClientRegistry& clients) {
 
 void Node::RunCron() {
   PerExecutor& here = Here();
+  RefreshBudget(here.state);
   Instant next_sample = env_.clock().Now();
   Instant next_persistence = next_sample;
   Instant next_tick = next_sample + kTickPeriod;
@@ -123,7 +125,9 @@ void Node::KeepShard(PerExecutor& here, uint32_t shard, Upkeep& upkeep, size_t* 
 // Valkey: what replicas have not taken yet does not count, or evicting, which tells them of more, would go on for ever.
 void Node::CountClientMemory(PerExecutor& here) {
   if (here.state.options().maxmemory == 0) return;
-  const uint64_t bytes = ClientMemoryBytes(here.clients, ReplicaBuffers::kLeaveOut);
+  RefreshBudget(here.state);
+  uint64_t bytes = ScriptCacheBytes(here.state);
+  if (!here.state.budget.tight) bytes += ClientMemoryBytes(here.clients, ReplicaBuffers::kLeaveOut);
   if (NORN_PLANTED("gone-clients") && bytes < here.clients_memory.counted) return;
   memory_.Count(env_.executor(), here.clients_memory, bytes);
 }

@@ -11,6 +11,7 @@
 #include "engine/command/inexact_arguments.h"
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/deletion_word.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/index_service.h"
 #include "engine/shard/request_memory.h"
@@ -199,6 +200,8 @@ std::unique_ptr<RequestBudget> Node::NewBudget() {
   return std::make_unique<RequestMemory>(Here().state);
 }
 
+bool Node::AllowsGrowth(uint64_t bytes) { return BudgetAllowsGrowth(Here().state, bytes); }
+
 void Node::WarnOnce(const InexactSet& used) {
   if (used.empty()) return;
   env::Executor& executor = env_.executor();
@@ -224,6 +227,8 @@ void Node::AdoptConfig(const config::Config& config) {
   });
   OnEveryShard([&](uint32_t, Keyspace& keyspace) { ApplyToKeyspace(keyspace, config.options); });
   CountAnew(*states_[0]);
+  OnEveryExecutor(env_.executor(), executor_count(),
+                  [this](uint32_t i) { RefreshBudget(*states_[i]); });
   persistence_->OnConfig();
   client_memory_.Check();
   PublishCondition();
@@ -321,7 +326,9 @@ NodeCondition Node::ConditionNow() {
   const ReplicationGates& gates = node_replication_->gates();
   condition.replica = gates.following;
   condition.replica_read_only = options.replica_read_only;
-  condition.stale = gates.following && !gates.link_up && !options.replica_serve_stale_data;
+  condition.data_dropped = persistence_->data_dropped();
+  condition.stale = condition.data_dropped ||
+                    (gates.following && !gates.link_up && !options.replica_serve_stale_data);
   auto replicas_min = static_cast<size_t>(options.min_replicas_to_write);
   if (NORN_PLANTED("one-replica-more") && replicas_min > 0) ++replicas_min;
   condition.few_replicas =

@@ -168,6 +168,7 @@ class Node : public NodeControl {
   Monitors& monitors() override { return *monitors_; }
   ReplicationControl& replication() override { return *replication_; }
   std::unique_ptr<RequestBudget> NewBudget() override;
+  bool AllowsGrowth(uint64_t bytes) override;
   void WarnOnce(const InexactSet& used) override;
   MigrationControl& migration() override { return *migration_[env_.executor().Current()]; }
   ClusterControl* cluster() override { return cluster_; }

@@ -1,17 +1,23 @@
 #include "engine/node/node_replication.h"
 
+#include <absl/cleanup/cleanup.h>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/cover.h"
 #include "engine/base/words.h"
 #include "engine/command/table.h"
+#include "engine/config/budget_plan.h"
+#include "engine/env/allocator.h"
 #include "engine/persist/rdb_format.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/script_home.h"
 #include "engine/shard/token_set.h"
+#include "engine/shard/upkeep.h"
 
 namespace norn {
 namespace {
@@ -20,6 +26,7 @@ namespace {
 constexpr uint64_t kMarkBytes = 256;
 constexpr size_t kMarksMax = 100000;
 constexpr size_t kToldBytes = 256;
+constexpr Duration kSnapshotEndMax = Duration::Seconds(5);
 
 // The source has an end of its own (a length, a mark), which must be reached: the stream begins behind it.
 absl::Status ReadToEnd(persist::ByteSource& source, std::string_view unread) {
@@ -160,6 +167,7 @@ absl::Status NodeReplication::WriteSnapshot(
             journal_.Settle();
             const SnapshotPlace place = at_cut();
             SnapshotFields fields = SnapshotAux(states_[0]->env, false);
+            fields.emplace_back("norn-data-bytes", std::to_string(DataBytesOf(*states_[0])));
             fields.emplace_back("repl-stream-db", std::to_string(place.stream_db));
             fields.emplace_back("repl-id", place.id);
             fields.emplace_back("repl-offset", std::to_string(place.offset));
@@ -175,25 +183,159 @@ absl::Status NodeReplication::WriteSnapshot(
   return snapshots_.Write(request, sink);
 }
 
-// Valkey: with repl-diskless-load disabled the old data goes before the new is there. Here it is always kept until the new is
-// verified, so a copy that breaks off costs nothing but time.
+// Finds room for one full sync, and passes its bytes on. The primary's figure decides before the first key. That may be wrong for
+// another server's data, so resident memory is watched too.
+class NodeReplication::FullSyncRoom final : public persist::ByteSource {
+ public:
+  FullSyncRoom(NodeReplication& host, persist::ByteSource& source, const StagedDataset& dataset)
+      : host_(host), state_(*host.states_[0]), source_(source) {
+    host_.staged_ = &dataset;
+  }
+  ~FullSyncRoom() override { host_.staged_ = nullptr; }
+  FullSyncRoom(const FullSyncRoom&) = delete;
+  FullSyncRoom& operator=(const FullSyncRoom&) = delete;
+
+  absl::Status BeforeKeys(const persist::RdbInfo& info) {
+    info_ = info;
+    const config::Options& options = state_.options();
+    if (state_.budget.on() && info.data_bytes.value_or(0) > config::ResidentBytesMax(options)) {
+      return TooLarge();
+    }
+    const uint64_t old_bytes = MeasureOldData();
+    const uint64_t used_bytes = info.used_memory_bytes.value_or(0);
+    const uint64_t new_bytes =
+        std::min(info.data_bytes.value_or(used_bytes != 0 ? used_bytes : old_bytes),
+                 config::MemoryLimit(options));
+    const bool both_fit = old_bytes + new_bytes <= config::CapacityForTwoDatasets(options);
+    absl::Status status;
+    if (options.repl_diskless_load == config::DisklessLoad::kFlushBeforeLoad) {
+      status = DropOldData("repl-diskless-load is flush-before-load");
+    } else if (!both_fit) {
+      status = DropOldData(
+          fmt::format("its {} bytes and the primary's {} do not both fit", old_bytes, new_bytes));
+    }
+    SetBuffer(state_, BufferKind::kFullSync, new_bytes);
+    return status;
+  }
+
+  absl::StatusOr<size_t> Read(std::span<char> buf) override {
+    const absl::StatusOr<size_t> read = source_.Read(buf);
+    unchecked_bytes_ += read.value_or(0);
+    if (!info_ || unchecked_bytes_ < kCheckedBytes) return read;
+    unchecked_bytes_ = 0;
+    if (!IsNearLimit()) return read;
+    if (!has_old_keys_ && !state_.budget.on()) return read;
+    const absl::Status status =
+        has_old_keys_ ? DropOldData("resident memory is close to the limit") : TooLarge();
+    if (!status.ok()) return status;
+    return read;
+  }
+
+  // Runs CopyHooks::before_swap, which must see the old data, once.
+  absl::Status BeforeOldDataGoes(const persist::RdbInfo& info) {
+    if (std::exchange(told_hooks_, true) || !host_.copy_hooks_.before_swap) return absl::OkStatus();
+    return host_.copy_hooks_.before_swap(info);
+  }
+
+ private:
+  static constexpr uint64_t kCheckedBytes = uint64_t{256} * 1024;
+
+  uint64_t MeasureOldData() {
+    TokenSet tokens(state_.env.executor(), state_.shards);
+    tokens.Collect(EveryShard(state_.shard_count));
+    for (uint32_t i = 0; i < state_.shard_count; ++i) {
+      has_old_keys_ |= state_.keyspaces[i]->KeyCount() != 0;
+    }
+    return DataBytesOf(state_);
+  }
+
+  bool IsNearLimit() {
+    env::Allocator* const allocator = env::Allocator::Of(state_.env);
+    const uint64_t bytes_max = config::ResidentBytesMax(state_.options());
+    if (allocator == nullptr || allocator->ResidentBytes() <= bytes_max) return false;
+    FreeAllDeleted(state_);
+    allocator->ReleaseFreedPages();
+    return allocator->ResidentBytes() > bytes_max;
+  }
+
+  absl::Status DropOldData(std::string_view why) {
+    if (!std::exchange(has_old_keys_, false)) {
+      FreeAllDeleted(state_);
+      return absl::OkStatus();
+    }
+    if (absl::Status kept = BeforeOldDataGoes(*info_); !kept.ok()) return kept;
+    state_.log.Warning(
+        "Dropping this replica's data from memory before the full sync: {}. Its files stay. It "
+        "serves no keys and cannot be promoted until the full sync is loaded.",
+        why);
+    host_.DropData();
+    return absl::OkStatus();
+  }
+
+  absl::Status TooLarge() const {
+    return absl::ResourceExhaustedError(
+        fmt::format("the primary's data does not fit this node's memory limit of {} bytes",
+                    config::MemoryLimit(state_.options())));
+  }
+
+  NodeReplication& host_;
+  ExecutorState& state_;
+  persist::ByteSource& source_;
+  std::optional<persist::RdbInfo> info_;  // from BeforeKeys on
+  uint64_t unchecked_bytes_ = 0;
+  bool has_old_keys_ = false;
+  bool told_hooks_ = false;
+};
+
+void NodeReplication::DropData() {
+  NORN_COVER("copy_drops_old_data");
+  ExecutorState& state = *states_[0];
+  persistence_.BeforeDrop();
+  // Only once the log has stopped: it must end in the history that it belongs to.
+  if (on_drop_) on_drop_();
+  hooks_.publish_condition(false);
+  StagedDataset(states_).Adopt([this] { marks_.clear(); });
+  // A snapshot for this node's own replicas, which are gone, keeps the data until it has noticed.
+  const Instant deadline = state.env.clock().Now() + kSnapshotEndMax;
+  while (snapshots_.progress().running && state.env.clock().Now() < deadline) {
+    state.env.executor().Park(state.env.clock().Now() + Duration::Millis(1));
+  }
+  FreeAllDeleted(state);
+  // Other threads will allocate the new data, and cannot use the pages that these have freed.
+  if (env::Allocator* const allocator = env::Allocator::Of(state.env)) {
+    allocator->ReleaseFreedPages();
+  }
+}
+
+void NodeReplication::AbandonDroppedData() {
+  if (!data_dropped()) return;
+  states_[0]->log.Warning("This node goes on without the data that it dropped for a full sync");
+  StagedDataset(states_).Adopt([this] { persistence_.AtSwap(); });
+  persistence_.AfterSwap();
+  hooks_.publish_condition(false);
+}
+
+// Valkey: with repl-diskless-load disabled the old data goes before the new is there. Here it is kept until the new is verified
+// if both fit, so a copy that breaks off costs nothing but time.
 absl::StatusOr<LoadedSnapshot> NodeReplication::LoadSnapshot(
     persist::ByteSource& source, const std::function<void(const LoadedSnapshot&)>& at_swap) {
   StagedDataset dataset(states_);
+  FullSyncRoom room(*this, source, dataset);
+  const absl::Cleanup uncount = [this] { SetBuffer(*states_[0], BufferKind::kFullSync, 0); };
   auto read = dataset.ReadSnapshot(
-      source, ReadOptionsOf(states_[0]->options(), "copy from the primary"),
+      room, ReadOptionsOf(states_[0]->options(), "copy from the primary"),
       {.now_ms = states_[0]->env.clock().Wall().unix_ms(),
        .drop_expired = false,
        .keep_unfinished_imports = true,
+       .before_keys = [&room](const persist::RdbInfo& info) { return room.BeforeKeys(info); },
        .warn = [this](std::string_view text) { states_[0]->log.Warning("{}", text); }});
   if (!read.ok()) return read.status();
   if (absl::Status end = ReadToEnd(source, read->unread); !end.ok()) return end;
   const LoadedSnapshot loaded{.open_slots = read->info.open_slots,
                               .stream_db = read->info.replication_db.value_or(-1),
                               .keys = read->keys};
-  if (copy_hooks_.before_swap) {
-    if (absl::Status kept = copy_hooks_.before_swap(read->info); !kept.ok()) return kept;
-  }
+  if (absl::Status kept = room.BeforeOldDataGoes(read->info); !kept.ok()) return kept;
+  const bool was_dropped = data_dropped();
   persistence_.BeforeSwap();
   dataset.Adopt([&] {
     at_swap(loaded);
@@ -201,6 +343,7 @@ absl::StatusOr<LoadedSnapshot> NodeReplication::LoadSnapshot(
     persistence_.AtSwap();
   });
   persistence_.AfterSwap();
+  if (was_dropped) hooks_.publish_condition(false);
   return loaded;
 }
 

@@ -68,6 +68,14 @@ class NodeReplication : public ReplicationHost,
     std::function<absl::Status(const persist::RdbInfo&)> before_swap;
   };
   void SetCopyHooks(CopyHooks hooks) { copy_hooks_ = std::move(hooks); }
+  // `listener` is called when the log has stopped and the data is about to be dropped from memory, to make room for a full sync.
+  // From then on the node must not claim to have data. It never parks.
+  void SetDropListener(std::function<void()> listener) { on_drop_ = std::move(listener); }
+  bool data_dropped() const { return persistence_.data_dropped(); }
+  // Makes the empty dataset the node's own, if its data was dropped: it will be a primary all the same. Parks.
+  void AbandonDroppedData();
+  // The full sync that is being loaded, or null.
+  const StagedDataset* staged() const { return staged_; }
   absl::StatusOr<std::string> SaveAside() { return persistence_.SaveAside(); }
   // The node started from files, be there no key in them.
   bool found_data() const { return persistence_.found_data(); }
@@ -121,6 +129,10 @@ class NodeReplication : public ReplicationHost,
     StreamOffset stream;
   };
 
+  class FullSyncRoom;
+
+  // Empties the node, and leaves its files as they are. Parks.
+  void DropData();
   void OnEffects(DbIndex db, std::string_view resp) override;
   bool repeats_messages() const override { return true; }
   bool Drain() override;
@@ -149,6 +161,8 @@ class NodeReplication : public ReplicationHost,
   std::function<DataOrigin()> data_origin_;  // null: no cluster
   std::optional<DataOrigin> loaded_origin_;
   CopyHooks copy_hooks_;  // null: no cluster
+  std::function<void()> on_drop_;
+  const StagedDataset* staged_ = nullptr;
 
   std::deque<Mark> marks_;
   StreamOffset synced_stream_ = 0;

@@ -8,6 +8,7 @@
 #include "engine/command/usage_control.h"
 #include "engine/node/client_memory.h"
 #include "engine/session/peer_link.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/index_service.h"
 #include "engine/shard/script_home.h"
@@ -36,6 +37,7 @@ void AddExecutor(const NodeStats& part, NodeStats* sum) {
   sum->tracked_prefixes += part.tracked_prefixes;
   sum->client_memory_bytes += part.client_memory_bytes;
   sum->used_memory_peak_bytes += part.used_memory_peak_bytes;
+  sum->script_cache_bytes += part.script_cache_bytes;
   sum->migrate_cached_sockets += part.migrate_cached_sockets;
   sum->largest_input_buffer_bytes =
       std::max(sum->largest_input_buffer_bytes, part.largest_input_buffer_bytes);
@@ -131,6 +133,7 @@ void NodeStatistics::DescribeExecutor(uint32_t executor, NodeStats* part) {
   part->totals = state.stats;
   state.meter.AddTo(&part->usage);
   part->scripts = state.scripts->stats();
+  part->script_cache_bytes = ScriptCacheBytes(state);
   part->active_threads = balancer_.is_active(executor) ? 1 : 0;
   for (const auto& [id, client] : clients) {
     const Session& session = client->session();
@@ -194,6 +197,11 @@ NodeStats NodeStatistics::Gather(Looks looks) {
   for (const NodeStats& part : of_shards) AddShard(part, &sum);
   OnExecutor(env_.executor(), 0, [&] {
     sum.tls = tls_facts_;
+    BufferAccount& buffers = states_[0]->memory->buffers();
+    sum.budget_used_bytes = states_[0]->budget.on() ? BufferBytes(*states_[0]) : 0;
+    sum.snapshot_buffer_bytes = buffers.sum(BufferKind::kSentSnapshot).Load(env_.executor()) +
+                                buffers.sum(BufferKind::kSavedSnapshot).Load(env_.executor());
+    sum.data_dropped = persistence_.data_dropped();
     sum.write_holds = states_[0]->write_holds;
     sum.persistence = persistence_.Stats(sum.keyspace.changes);
     sum.denials = access_.log().totals();
@@ -210,6 +218,7 @@ NodeStats NodeStatistics::Gather(Looks looks) {
     sum.cluster_link_bytes = links.buffer_bytes;
   }
   sum.process = env_.Stats();
+  sum.used_memory_bytes += sum.script_cache_bytes + sum.snapshot_buffer_bytes;
   sum.startup_memory_bytes = startup_memory_bytes_;
   sum.used_memory_bytes +=
       sum.client_memory_bytes + sum.request_memory_bytes + startup_memory_bytes_;
@@ -228,6 +237,7 @@ void NodeStatistics::DescribeShard(uint32_t shard, NodeStats* out) {
   out->pubsub_shard_channels = node_.pubsub().CountAt(shard, ChannelKind::kShardChannel);
   out->keyspace = keyspace.stats();
   out->used_memory_bytes = keyspace.UsedBytes() + (shard == 0 ? state.indexes->UsedBytes() : 0);
+  out->used_memory_bytes += shards_[shard]->local_keys().UsedBytes();
   out->watched_keys = keyspace.watch().size();
   out->tracked_keys = keyspace.tracking().keys();
   out->unfreed_objects = keyspace.reclaimer().PendingCount();

@@ -200,6 +200,7 @@ absl::Status Persistence::CopySnapshotAside() {
 
 absl::Status Persistence::Save() {
   CancelRequestedSave();
+  if (data_dropped_) return DataDroppedError();
   if (saving_) return absl::FailedPreconditionError("Background save already in progress");
   saving_ = true;
   cancel_save_ = false;
@@ -259,6 +260,7 @@ void Persistence::BeginBackgroundSave() {
 
 absl::StatusOr<std::string> Persistence::SaveInBackground(PersistenceControl::BackgroundSave how) {
   if (how.awaits_cut) CancelRequestedSave();
+  if (data_dropped_) return DataDroppedError();
   if (saving_on_request_) {
     save_scheduled_ = true;
     return "Background saving scheduled";
@@ -281,7 +283,7 @@ absl::StatusOr<std::string> Persistence::SaveInBackground(PersistenceControl::Ba
 }
 
 void Persistence::OnFlushed() {
-  if (loading_ || options().save.empty()) return;
+  if (loading_ || data_dropped_ || options().save.empty()) return;
   CancelRunningSave();  // it holds what is gone
   save_scheduled_ = true;
   if (!snapshots_.progress().running && !saving_ && !rewriting_) BeginBackgroundSave();
@@ -448,6 +450,7 @@ void Persistence::Tick() {
     const bool healed = std::exchange(told_log_broken_, log_broken()) && !log_broken();
     if (!(healed && NORN_PLANTED("log-misconf-stays"))) hooks_.on_condition();
   }
+  if (data_dropped_) return;
   if (!saving_ && !rewriting_ && !swapping_ && !snapshots_.progress().running) {
     if (save_scheduled_ || SavePointReached()) BeginBackgroundSave();
   }
@@ -481,6 +484,7 @@ absl::Status Persistence::FlushLog(const ShutdownRequest& request) {
 
 absl::Status Persistence::BeforeExit(const ShutdownRequest& request) {
   if (log_ == nullptr || loading_) return absl::OkStatus();  // what is on disk is what there is
+  if (data_dropped_) return absl::OkStatus();
   // The next start would read a log of other data, or none.
   if (first_log_pending() && !request.force) {
     return absl::FailedPreconditionError("Writing initial AOF, can't exit.");

@@ -117,6 +117,9 @@ class Persistence : private JournalListener {
   void BeforeSwap();
   void AtSwap();
   void AfterSwap();
+  // The data is about to be dropped from memory, to make room for such a copy. Until AtSwap the files stay as they are. Parks.
+  void BeforeDrop();
+  bool data_dropped() const { return data_dropped_; }
   // Whether the log holds this data, if it is what the next start loads.
   bool log_is_current() const;
   // Whether the next start would load this data or an earlier state of it, and not what a copy replaced.
@@ -124,7 +127,9 @@ class Persistence : private JournalListener {
     return log_is_current() && (options().appendonly || !snapshot_is_of_replaced_data_);
   }
   // Likewise, at any time: it will hold the data once its first rewrite is done.
-  bool first_log_pending() const { return log_ != nullptr && !loading_ && !log_is_current(); }
+  bool first_log_pending() const {
+    return log_ != nullptr && !loading_ && !data_dropped_ && !log_is_current();
+  }
 
   bool loading() const { return loading_; }
   bool disk_broken() const { return !last_bgsave_ok_; }
@@ -134,6 +139,7 @@ class Persistence : private JournalListener {
 
  private:
   absl::Status FlushLog(const ShutdownRequest& request);
+  static absl::Status DataDroppedError();
   class LogTarget;
   struct DurableRequest {
     uint64_t save = 0;  // the number of the first save that has the data
@@ -209,6 +215,7 @@ class Persistence : private JournalListener {
   bool cancel_save_ = false;
   bool snapshot_is_of_replaced_data_ = false;  // the file; by a primary's copy
   bool swapping_ = false;  // from BeforeSwap to AfterSwap: no save begins by itself
+  bool data_dropped_ = false;
   bool rewriting_ = false;
   bool switching_ = false;  // the log, on or off
   bool cancel_rewrite_ = false;

@@ -225,6 +225,7 @@ absl::Status Persistence::Load() {
 }
 
 absl::Status Persistence::Reload(bool save) {
+  if (absl::Status fits = CheckRoomForSecondDataset(states_); !fits.ok()) return fits;
   if (save) {
     if (absl::Status saved = Save(); !saved.ok()) return saved;
   }
@@ -246,6 +247,7 @@ absl::Status Persistence::Reload(bool save) {
 }
 
 absl::Status Persistence::ReloadLog() {
+  if (absl::Status fits = CheckRoomForSecondDataset(states_); !fits.ok()) return fits;
   if (log_->state() == persist::AofLog::State::kWaitRewrite) {
     return absl::FailedPreconditionError("the append-only log waits for its first rewrite");
   }

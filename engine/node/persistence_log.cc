@@ -6,6 +6,7 @@
 
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/config/budget_plan.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/log_lock.h"
 #include "engine/node/persistence.h"
@@ -19,6 +20,7 @@ persist::AofNames Persistence::LogNames(const config::Options& o) const {
 }
 
 absl::Status Persistence::MakeLogFolder(const config::Options& after) {
+  if (data_dropped_ && after.appendonly != options().appendonly) return DataDroppedError();
   reserved_log_lock_.clear();
   if (!after.appendonly) return absl::OkStatus();
   const persist::AofNames names = LogNames(after);
@@ -83,6 +85,10 @@ persist::AofOptions Persistence::LogOptions() const {
     log.sync = config::AppendSync::kNo;
   }
   log.no_sync_on_rewrite = o.no_appendfsync_on_rewrite;
+  // Well below the share from which writes wait for the disk.
+  if (const uint64_t budget = config::BufferBudget(o); budget != 0) {
+    log.unsynced_bytes_max = budget / 16;
+  }
   log.timestamps = o.aof_timestamp_enabled;
   log.keep_history = o.aof_disable_auto_gc;
   log.growth.percentage = o.auto_aof_rewrite_percentage;
@@ -123,7 +129,7 @@ void Persistence::OnConfig() {
   const auto differs = [this] {
     return (log_->state() != persist::AofLog::State::kOff) != options().appendonly;
   };
-  if (loading_ || switching_ || !differs()) return;
+  if (loading_ || switching_ || data_dropped_ || !differs()) return;
   // One fiber, until the log is what the option says: it may change again while the last bytes are written. From now on, since who
   // has switched the log on asks whether its rewrite still runs.
   switching_ = true;
@@ -196,7 +202,19 @@ void Persistence::BeforeSwap() {
   if (log_->state() != persist::AofLog::State::kOff) log_->TurnOff();
 }
 
+void Persistence::BeforeDrop() {
+  while (switching_) env().executor().Park(env().clock().Now() + Duration::Millis(1));
+  data_dropped_ = true;
+  BeforeSwap();
+}
+
+absl::Status Persistence::DataDroppedError() {
+  return absl::FailedPreconditionError(
+      "this replica has dropped its data from memory, and has not loaded a full sync yet");
+}
+
 void Persistence::AtSwap() {
+  data_dropped_ = false;
   snapshot_is_of_replaced_data_ = true;
   full_sync_save_ = urgent_save_ = requested_save_ = saves_cut_ + 1;
   if (!options().appendonly) return;
@@ -219,6 +237,7 @@ absl::StatusOr<std::string> Persistence::RewriteInBackground() {
     if (absl::Status locked = AcquireLogLock(log_->names(), Duration{}); !locked.ok())
       return locked;
   }
+  if (data_dropped_) return DataDroppedError();
   if (rewriting_) {
     return absl::FailedPreconditionError(
         "Background append only file rewriting already in progress");

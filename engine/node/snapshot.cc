@@ -14,6 +14,7 @@
 #include "engine/node/index_records.h"
 #include "engine/persist/paced_commands.h"
 #include "engine/persist/rdb_stream.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/script_home.h"
 #include "engine/shard/token_set.h"
@@ -25,6 +26,7 @@ namespace {
 constexpr Knob kHandedBytes("snapshot-piece-bytes", 64 * 1024);
 constexpr Knob kUnwrittenBytesMax("snapshot-queue-bytes", 1024 * 1024);
 constexpr size_t kLinesAtOnce = 4;
+constexpr uint64_t kCountedAtOnceBytes = uint64_t{8} * 1024;
 // Of a buffer that writes have filled while the walker waited.
 constexpr size_t kWrittenAtOnceBytes = 1024 * 1024;
 // While a client encodes the value that the walker is at.
@@ -50,7 +52,10 @@ struct SnapshotWriter::Part {
 
   void Add(DbIndex db, const Entry& entry, HeldValues& values) {
     if (!has_keys) return;
-    if (HeldValues::IsLarge(entry)) return held.push_back(values.Hold(entry, EncoderOf(db)));
+    if (HeldValues::IsLarge(entry)) {
+      held_bytes.push_back(0);
+      return held.push_back(values.Hold(entry, EncoderOf(db)));
+    }
     const bool is_object = entry.encoding() == Encoding::kObject;
     NoteWork(1 + (is_object ? entry.object()->FreeEffort() : entry.OutsideBytes() / 100));
     const bool select = !selected || selected_db != db;
@@ -64,6 +69,20 @@ struct SnapshotWriter::Part {
     }
     if (select) encoder.SelectDb(db, buffer);
     encoder.AddEntry(entry, buffer);
+  }
+
+  // S5: for an entry that a command shows. Returns the bytes to count now. A held value may come to cost about half its size.
+  uint64_t AddForCommand(DbIndex db, const Entry& entry, HeldValues& values) {
+    const size_t bytes_before = buffer.size();
+    const size_t held_before = held.size();
+    Add(db, entry, values);
+    if (held.size() > held_before) {
+      return held_bytes.back() = entry.OutsideBytes() / (entry.IsString() ? 1 : 2);
+    }
+    uncounted_bytes += buffer.size() - bytes_before;
+    if (uncounted_bytes < kCountedAtOnceBytes) return 0;
+    counted_bytes += uncounted_bytes;
+    return std::exchange(uncounted_bytes, 0);
   }
 
   // Its pieces may stand anywhere, as a buffer may. It may outlive the part.
@@ -99,6 +118,10 @@ struct SnapshotWriter::Part {
   persist::RdbEncoder encoder;
   ByteBuffer buffer;
   std::deque<std::shared_ptr<HeldValue>> held;  // shown, and not handed on yet
+  std::deque<uint64_t> held_bytes;              // S5: of each of those
+  uint64_t counted_bytes = 0;                   // S5: of the buffer
+  uint64_t uncounted_bytes = 0;
+  bool walking = false;  // the walker shows entries, not a command
   DbIndex selected_db;
   bool selected = false;
   uint64_t keys = 0;   // since the last handing-over
@@ -124,14 +147,17 @@ struct SnapshotWriter::Run {
 
   std::vector<std::unique_ptr<Part>> parts;  // by shard
   std::vector<Walker> walkers;               // by executor
+  BufferKind kind = BufferKind::kSavedSnapshot;
   // ---- executor 0 only ----
   struct Handed {
     uint32_t executor;
     ByteBuffer bytes;
     uint64_t keys;
     bool last;
-    bool continues = false;  // S4: its executor's next one has more of the same value
+    bool continues = false;      // S4: its executor's next one has more of the same value
+    uint64_t counted_bytes = 0;  // S5
   };
+  persist::RemoteSink* remote_sink = nullptr;
   // Requires the walker's executor.
   static void Post(const std::shared_ptr<Run>& run, ExecutorState& state, Handed handed) {
     run->walkers[state.index].unwritten_bytes += handed.bytes.size();
@@ -158,12 +184,31 @@ struct SnapshotWriter::Run {
 };
 
 SnapshotWriter::SnapshotWriter(ExecutorState* const* states)
-    : states_(states), shards_(states[0]->shard_count), turn_(states[0]->env.executor()) {}
+    : states_(states), shards_(states[0]->shard_count), turn_(states[0]->env.executor()) {
+  states[0]->memory->buffers().holders.emplace_back(
+      [this](std::vector<HeldBuffer>* held) { ListHeld(held); });
+}
 
 SnapshotWriter::~SnapshotWriter() = default;
 
 SnapshotProgress SnapshotWriter::progress() const {
   return run_ == nullptr ? SnapshotProgress() : run_->progress;
+}
+
+uint64_t SnapshotWriter::BufferedBytesAtRest() const {
+  if (run_ == nullptr) return 0;
+  uint64_t bytes = 0;
+  for (const std::unique_ptr<Part>& part : run_->parts) bytes += part->buffer.size();
+  for (const Run::Handed& handed : run_->queue) bytes += handed.bytes.size();
+  return bytes;
+}
+
+void SnapshotWriter::ListHeld(std::vector<HeldBuffer>* held) {
+  if (run_ == nullptr || run_->remote_sink == nullptr) return;
+  ExecutorState& state = *states_[0];
+  held->push_back({.kind = run_->kind,
+                   .bytes = state.memory->buffers().sum(run_->kind).Load(state.env.executor()),
+                   .release = [sink = run_->remote_sink] { return sink->DropSlowestReader(); }});
 }
 
 void SnapshotWriter::AskCancelled() {
@@ -180,8 +225,11 @@ absl::Status SnapshotWriter::Write(const SnapshotRequest& request, persist::Byte
   }
   run_ = std::make_shared<Run>(states_[0]->env.executor());
   run_->progress.running = true;
+  run_->remote_sink = dynamic_cast<persist::RemoteSink*>(&sink);
+  if (run_->remote_sink != nullptr) run_->kind = BufferKind::kSentSnapshot;
   absl::Status status = request.at_turn != nullptr ? request.at_turn() : absl::OkStatus();
   if (status.ok()) status = WriteParts(*run_, request, sink);
+  SetBuffer(*states_[0], run_->kind, 0);
   run_ = nullptr;
   turn_.WakeOne();
   return status;
@@ -223,8 +271,12 @@ absl::Status SnapshotWriter::BeginParts(const std::shared_ptr<Run>& run,
   for (uint32_t i = 0; i < shards_; ++i) {
     Keyspace* const keyspace = states_[0]->keyspaces[i];
     keyspace->BeginSnapshot(
-        [run, keyspace, part = run->parts[i].get()](DbIndex db, const Entry& entry) {
-          part->Add(db, entry, keyspace->held());
+        [this, run, keyspace, part = run->parts[i].get()](DbIndex db, const Entry& entry) {
+          if (part->walking) return part->Add(db, entry, keyspace->held());
+          const uint64_t bytes = part->AddForCommand(db, entry, keyspace->held());
+          if (bytes == 0) return;
+          ExecutorState& here = *states_[states_[0]->env.executor().Current()];
+          CountBuffer(here, run->kind, static_cast<int64_t>(bytes));
         });
   }
   return absl::OkStatus();
@@ -323,6 +375,7 @@ absl::Status SnapshotWriter::WriteParts(Run& run, const SnapshotRequest& request
       if (at > 0) states_[0]->env.executor().Yield();
       status = write(handed->bytes.view().substr(at, part_bytes));
     }
+    CountBuffer(*states_[0], run.kind, -static_cast<int64_t>(handed->counted_bytes));
     run.progress.keys_done += handed->keys;
     walking -= handed->last ? 1 : 0;
     Credit(handed->executor, handed->bytes.size());
@@ -367,6 +420,8 @@ void SnapshotWriter::Hand(const std::shared_ptr<Run>& run, uint32_t shard, Execu
                           bool last) {
   Part& part = *run->parts[shard];
   Run::Handed handed{state.index, std::move(part.buffer), part.keys, last};
+  handed.counted_bytes = std::exchange(part.counted_bytes, 0);
+  part.uncounted_bytes = 0;
   part.buffer = ByteBuffer();
   part.keys = 0;
   part.selected = false;  // a buffer may stand anywhere: each names its database
@@ -412,9 +467,13 @@ void SnapshotWriter::Walk(const std::shared_ptr<Run>& run, ExecutorState& state)
   walker.fiber = {};
 }
 
-void SnapshotWriter::AwaitCredit(Walker& walker, env::Executor& executor) {
-  while (walker.unwritten_bytes > kUnwrittenBytesMax.value() && !walker.stop) {
-    executor.Park(Instant::Never());
+void SnapshotWriter::AwaitCredit(Walker& walker, ExecutorState& state) {
+  constexpr uint64_t kStepsUnwritten = 8;  // all walkers together: an eighth of the memory budget
+  const BudgetView& budget = state.budget;
+  const uint64_t bytes_max = std::min<uint64_t>(
+      kUnwrittenBytesMax.value(), budget.on() ? budget.step_bytes * kStepsUnwritten : UINT64_MAX);
+  while (walker.unwritten_bytes > bytes_max && !walker.stop) {
+    state.env.executor().Park(Instant::Never());
   }
 }
 
@@ -441,7 +500,7 @@ void SnapshotWriter::WalkHeld(const std::shared_ptr<Run>& run, ExecutorState& st
     token.Release();
     if (has_piece) GiveWay(run, state, begin, 0);
     if (!has_piece) executor.Park(state.env.clock().Now() + kHeldPoll);
-    AwaitCredit(walker, executor);
+    AwaitCredit(walker, state);
     token.Collect({shard});
     begin = state.env.clock().Now();
     if (walker.stop) value->Abandon();
@@ -449,9 +508,13 @@ void SnapshotWriter::WalkHeld(const std::shared_ptr<Run>& run, ExecutorState& st
   if (!value->writer_reads()) value->Read(hand_piece_and_pause);
   while (!walker.stop && (!value->ended() || value->piece_count() > 1)) hand_piece_and_pause();
   value->Abandon();
-  Run::Post(run, state, {state.index, walker.stop ? ByteBuffer() : value->TakePiece(), 1, false});
+  Part& part = *run->parts[shard];
+  Run::Post(run, state,
+            {state.index, walker.stop ? ByteBuffer() : value->TakePiece(), 1, false, false,
+             part.held_bytes.front()});
   walker.in_value = false;
-  run->parts[shard]->held.pop_front();
+  part.held.pop_front();
+  part.held_bytes.pop_front();
 }
 
 // True: the shard that it is at is done.
@@ -460,7 +523,7 @@ bool SnapshotWriter::WalkSome(const std::shared_ptr<Run>& run, ExecutorState& st
   env::Clock& clock = state.env.clock();
   const uint32_t shard = walker.left.back();
   Part& part = *run->parts[shard];
-  AwaitCredit(walker, state.env.executor());
+  AwaitCredit(walker, state);
   TokenSet token(state.env.executor(), state.shards);
   token.Collect({shard});
   const Instant begin = clock.Now();
@@ -473,7 +536,9 @@ bool SnapshotWriter::WalkSome(const std::shared_ptr<Run>& run, ExecutorState& st
   // Writes fall on all shards alike; those that were walked through show no more.
   const uint64_t by_writes = (part.shown - walker.shown_seen) * walker.left.size();
   Keyspace& keyspace = *state.keyspaces[shard];
+  part.walking = true;
   const bool done = walker.stop || (WalkSlice(part, keyspace, clock) && part.held.empty());
+  part.walking = false;
   walker.shown_seen = part.shown;
   if (done) {
     keyspace.EndSnapshot();

@@ -16,6 +16,8 @@
 //       the commands show themselves: the walker waits for that. While they do not, it takes what is free.
 //   S4  A large value is held when it is shown (keyspace/held_values.h), and the walker encodes it in pieces. Executor 0 writes
 //       nothing else between them.
+//   S5  What commands show counts in the memory budget until it is written: a persist::RemoteSink may be dropped for it, and
+//       writes wait for any other sink.
 
 #include <cstdint>
 #include <functional>
@@ -97,6 +99,8 @@ class SnapshotWriter {
   void AskCancelled();
 
   SnapshotProgress progress() const;
+  // Returns the encoded bytes that wait for the sink. For a look from outside, while no executor runs.
+  uint64_t BufferedBytesAtRest() const;
 
  private:
   struct Part;
@@ -104,6 +108,7 @@ class SnapshotWriter {
   struct Run;
 
   absl::Status WriteParts(Run& run, const SnapshotRequest& request, persist::ByteSink& sink);
+  void ListHeld(std::vector<HeldBuffer>* held);
   void BeginWalkers();
   void StopWalkers();
   void Credit(uint32_t executor, uint64_t bytes);
@@ -115,7 +120,7 @@ class SnapshotWriter {
   static void Walk(const std::shared_ptr<Run>& run, ExecutorState& state);
   static bool WalkSome(const std::shared_ptr<Run>& run, ExecutorState& state);
   static void WalkHeld(const std::shared_ptr<Run>& run, ExecutorState& state, TokenSet& token);
-  static void AwaitCredit(Walker& walker, env::Executor& executor);
+  static void AwaitCredit(Walker& walker, ExecutorState& state);
   static void GiveWay(const std::shared_ptr<Run>& run, ExecutorState& state, Instant begin,
                       uint64_t by_writes);
   static bool WalkSlice(const Part& part, Keyspace& keyspace, env::Clock& clock);

@@ -7,6 +7,7 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/command/table.h"
+#include "engine/config/budget_plan.h"
 #include "engine/node/index_records.h"
 #include "engine/persist/foreign_types.h"
 #include "engine/shard/command_group.h"
@@ -246,11 +247,32 @@ uint64_t ChangesOf(const ExecutorState& state) {
   return changes;
 }
 
+uint64_t DataBytesOf(const ExecutorState& state) {
+  uint64_t bytes = state.indexes->UsedBytes();
+  for (uint32_t i = 0; i < state.shard_count; ++i) bytes += state.keyspaces[i]->UsedBytes();
+  return bytes;
+}
+
+absl::Status CheckRoomForSecondDataset(ExecutorState* const* states) {
+  ExecutorState& state = *states[0];
+  if (!state.budget.on()) return absl::OkStatus();
+  const uint64_t bytes = state.memory->NodeBytes(state.env.executor());
+  if (bytes <= config::CapacityForTwoDatasets(state.options()) / 2) return absl::OkStatus();
+  return absl::ResourceExhaustedError("a second copy of the data does not fit the memory limit");
+}
+
 void StagedDataset::Swap() {
+  for (size_t i = 0; i < pointers_.size(); ++i) states_[0]->shards[i]->local_keys().Clear();
   for (size_t i = 0; i < pointers_.size(); ++i) states_[0]->keyspaces[i]->Adopt(*pointers_[i]);
   states_[0]->scripts->PublishLibraries(state_->scripts->libraries());
   states_[0]->indexes->Adopt(*indexes_);
   CountAnew(*states_[0]);
+}
+
+uint64_t StagedDataset::UsedBytes() const {
+  uint64_t bytes = 0;
+  for (const Keyspace* keyspace : pointers_) bytes += keyspace->UsedBytes();
+  return bytes;
 }
 
 uint64_t StagedDataset::KeyCount() const {

@@ -58,6 +58,8 @@ class StagedDataset {
   void AdoptUnlessChanged(uint64_t changes);
 
   uint64_t KeyCount() const;
+  // Requires that no other executor is adding keys.
+  uint64_t UsedBytes() const;
 
  private:
   void Swap();  // requires every token
@@ -82,5 +84,9 @@ class StagedDataset {
 
 // Summed over the shards. Requires every token.
 uint64_t ChangesOf(const ExecutorState& state);
+// Returns the memory of the keys and search indexes. Requires every token.
+uint64_t DataBytesOf(const ExecutorState& state);
+// ResourceExhausted: under a memory budget, a copy of the node's data would not fit beside it. Needs no token.
+absl::Status CheckRoomForSecondDataset(ExecutorState* const* states);
 
 }  // namespace norn

@@ -68,6 +68,7 @@ struct AofOptions {
   bool timestamps = false;                                     // aof-timestamp-enabled
   bool keep_history = false;                                   // aof-disable-auto-gc
   AofGrowthLimits growth = {};
+  uint64_t unsynced_bytes_max = UINT64_MAX;  // under everysec, so many begin a sync early
 };
 
 struct AofHooks {
@@ -134,6 +135,8 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   // ---- progress ----
 
   uint64_t appended() const { return buffer_.end(); }
+  // What memory holds (L2).
+  uint64_t held_bytes() const { return buffer_.end() - buffer_.begin(); }
   uint64_t written() const { return written_max_; }
   uint64_t synced() const { return state_ == State::kOn ? synced_ : synced_when_off_; }
 

@@ -151,6 +151,7 @@ Instant AofLog::SyncDueAt() const {
       return round_running_ ? Instant::Never() : Instant::Past();
     case config::AppendSync::kEverySecond:
       if (written_ - synced_ >= kUnsyncedBytesMax.value()) return Instant::Past();
+      if (written_ - synced_ >= options_.unsynced_bytes_max) return Instant::Past();
       return last_sync_began_ + kSyncEvery;
     case config::AppendSync::kNo:
       return Instant::Never();

@@ -48,6 +48,8 @@ absl::Status RdbLoader::OnAux(std::string_view key, std::string_view value) {
     info_.created_unix_s = ParseInt64(value);
   } else if (key == "used-mem") {
     info_.used_memory_bytes = ParseUint64(value);
+  } else if (key == "norn-data-bytes") {
+    info_.data_bytes = ParseUint64(value);
   } else if (key == "repl-id") {
     info_.replication_id = value;
   } else if (key == "repl-offset") {
@@ -86,7 +88,13 @@ absl::Status RdbLoader::OnDb(DbIndex db) {
   return CheckSnapshotDatabase(db, shards_[0]->database_count());
 }
 
+absl::Status RdbLoader::BeginKeys() {
+  if (options_.before_keys == nullptr) return absl::OkStatus();
+  return std::exchange(options_.before_keys, nullptr)(info_);
+}
+
 absl::Status RdbLoader::OnSizes(uint64_t keys, uint64_t) {
+  if (absl::Status begun = BeginKeys(); !begun.ok()) return begun;
   const uint64_t of_shard = std::min(keys, options_.keys_max) / shards_.size();
   for (Keyspace* shard : shards_) {
     if (of_shard > 0) shard->db(db_).Reserve(of_shard);
@@ -95,6 +103,7 @@ absl::Status RdbLoader::OnSizes(uint64_t keys, uint64_t) {
 }
 
 absl::Status RdbLoader::OnEntry(const RdbEntry& entry, DetachedValue value) {
+  if (absl::Status begun = BeginKeys(); !begun.ok()) return begun;
   const bool expired = entry.deadline_ms != kNoDeadline && entry.deadline_ms < options_.now_ms;
   const bool in_a_stream = !info_.replication_id.empty();
   if (expired && options_.drop_expired && !in_a_stream) {

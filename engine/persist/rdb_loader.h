@@ -18,6 +18,8 @@
 
 namespace norn::persist {
 
+struct RdbInfo;
+
 struct RdbLoadOptions {
   int64_t now_ms = 0;  // unix; also what idle times are relative to
   // A primary leaves out keys whose time has passed. A replica, and the preamble of an append log, keep them: the delete
@@ -33,6 +35,8 @@ struct RdbLoadOptions {
   std::function<absl::Status(std::string_view code)> on_function = [](std::string_view) {
     return absl::OkStatus();
   };
+  // Is called once, with the aux fields so far, before the first key takes memory. May park. An error ends the load.
+  std::function<absl::Status(const RdbInfo&)> before_keys = nullptr;
   // Its other executors help, if there are any.
   env::Executor* executor = nullptr;
   // What the file may have at most, since it may lie about it.
@@ -46,6 +50,8 @@ struct RdbInfo {
   std::string server_version;  // valkey-ver or redis-ver
   std::optional<int64_t> created_unix_s;
   std::optional<uint64_t> used_memory_bytes;
+  std::optional<uint64_t>
+      data_bytes;  // of a full sync from norn: its keys and search indexes in memory
   // Where the data stands in its primary's stream. Present together, or not.
   std::string replication_id;
   std::optional<int64_t> replication_offset;
@@ -82,6 +88,8 @@ class RdbLoader : public RdbVisitor {
   uint64_t keys_expired() const { return keys_expired_; }
 
  private:
+  absl::Status BeginKeys();
+
   std::vector<Keyspace*> shards_;
   KeyMap key_map_;
   RdbLoadOptions options_;

@@ -74,7 +74,8 @@ class ReplicationHost {
       persist::ByteSink& sink) = 0;
 
   // Reads a snapshot beside the old data, which stays and is served until the last byte is verified; then replaces it at once.
-  // `at_swap` is called on executor 0 at that moment, while no command runs. An error leaves the old data as it was. Parks.
+  // `at_swap` is called on executor 0 at that moment, while no command runs. An error leaves the old data as it was, unless it had to be
+  // dropped from memory first because both do not fit. Parks.
   virtual absl::StatusOr<LoadedSnapshot> LoadSnapshot(
       persist::ByteSource& source, const std::function<void(const LoadedSnapshot&)>& at_swap) = 0;
 

@@ -29,6 +29,14 @@ class ClientHandle {
   // Tells whether the client has said CLIENT DURABILITY SYNC.
   virtual bool AsksForCommits() const { return false; }
 
+  // ---- the memory budget; nothing here parks ----
+  // Returns what closing the client would free: 0 once it is closed.
+  virtual uint64_t ReleasableBytes() { return 0; }
+  // Closes the client, and logs and counts that.
+  virtual void CloseForBudget() { Kill(/*after_reply=*/false); }
+  // The running command's reply has grown by ReplyPace::kStepBytes. May mark it as exceeded.
+  virtual void OnReplyGrowth() {}
+
   // Between these two a command waits, and the end of the connection is noticed as it arrives (watched_wait.h). Both return false if
   // the client has left. BeginWait never parks; EndWait may.
   virtual bool BeginWait() { return true; }

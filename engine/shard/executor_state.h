@@ -58,6 +58,7 @@ struct NodeCondition {
   bool replica_read_only = true;
   bool loading = false;       // the dataset is being read and not there yet
   bool stale = false;         // a replica without its primary that must not serve old data
+  bool data_dropped = false;  // stale, since a full sync has displaced its data
   bool disk_broken = false;   // saving fails, and stop-writes-on-bgsave-error says no writes
   bool log_broken = false;    // the append-only log cannot be written
   bool few_replicas = false;  // fewer good replicas than min-replicas-to-write
@@ -173,6 +174,7 @@ struct ExecutorState {
   EvictionPool eviction_pool;
   // While the node is far above maxmemory: the bytes that commands keep it to (room.h). Else 0.
   uint64_t eviction_ceiling = 0;
+  BudgetView budget;
   MemoryAccount own_memory;
   MemoryAccount* memory = &own_memory;  // the node's, where this state is one of a node
   IndexService* indexes = nullptr;      // the node's search indexes

@@ -132,6 +132,7 @@ std::string ConditionText(const CommandSpec& spec, const Session& session,
     if (!text.empty()) return text;
   }
   if (condition.stale && (!spec.Has(kStale) || !AllQueuedHave(kStale, spec, session))) {
+    if (condition.data_dropped) return std::string(kStillLoading);
     return "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
   }
   if (condition.loading && !spec.Has(kLoading)) {

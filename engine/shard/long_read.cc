@@ -1,5 +1,6 @@
 #include "engine/shard/long_read.h"
 #include "engine/base/plant.h"
+#include "engine/session/client_registry.h"
 
 #include <algorithm>
 
@@ -39,7 +40,11 @@ LongRead::~LongRead() {
 
 KeyByKey* LongRead::by_key() { return many_keys_ && !keeps_tokens_ ? this : nullptr; }
 
-void LongRead::OnStep() { many_keys_ || keeps_tokens_ ? runner_.GiveWay() : Pause(); }
+void LongRead::OnStep() {
+  if (session_.handle != nullptr) session_.handle->OnReplyGrowth();
+  if (reply_.out().exceeded() && reply_.out().limit()->throws) throw TooManyBytes();
+  many_keys_ || keeps_tokens_ ? runner_.GiveWay() : Pause();
+}
 
 void LongRead::NextKey() {
   if (reply_.out().size() - paused_at_bytes_ >= ReplyPace::kStepBytes) Pause();

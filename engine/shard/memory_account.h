@@ -7,6 +7,7 @@
 #include <cstdint>
 
 #include "engine/env/executor.h"
+#include "engine/shard/budget/buffer_account.h"
 #include "engine/shard/shared_sum.h"
 
 namespace norn {
@@ -53,6 +54,9 @@ class MemoryAccount {
   SharedSum& requests() { return requests_; }
   SharedSum& allowance_used() { return allowance_used_; }
 
+  // What the node holds beside its data (budget/memory_budget.h).
+  BufferAccount& buffers() { return buffers_; }
+
  private:
   // Lua's allocator and destructors add to the first three.
   SharedSum sum_{SharedSum::NeverZero()};
@@ -60,6 +64,7 @@ class MemoryAccount {
   SharedSum allowance_used_{SharedSum::NeverZero()};
   SharedSum shards_with_garbage_;
   SharedSum shards_with_victims_;
+  BufferAccount buffers_;
 };
 
 }  // namespace norn

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/config/budget_plan.h"
+
 namespace norn {
 
 uint64_t RequestAllowance(uint64_t maxmemory) {
@@ -45,14 +47,18 @@ bool RequestMemory::GrowTo(uint64_t bytes) {
   MemoryAccount& account = *state_.memory;
   const uint64_t more = bytes - reserved_bytes_;
   if (const uint64_t maxmemory = state_.options().maxmemory; maxmemory != 0) {
-    const uint64_t allowance = RequestAllowance(maxmemory);
+    const uint64_t budget = config::BufferBudget(state_.options());
+    const uint64_t allowance =
+        std::min(RequestAllowance(maxmemory), budget == 0 ? UINT64_MAX : budget / 2);
     const uint64_t drawn = account.allowance_used().Add(executor, static_cast<int64_t>(more));
     uint64_t excess = std::min(more, drawn - std::min(drawn, allowance));
     // What is left keeps the shards, which draw ahead, from finding the node full.
     const uint64_t sum_max = maxmemory - maxmemory / 50;
     // Looks before it adds: a write on another executor would take a sum that is too high at its word.
     if (excess != 0 && account.Count(executor, share_, share_.counted) + excess > sum_max) {  // Q1
-      if (!insists_ || bytes > std::max(maxmemory, allowance)) {
+      const bool exceeds_limit =
+          budget != 0 && account.NodeBytes(executor) + drawn > maxmemory + budget;
+      if (!insists_ || exceeds_limit || bytes > std::max(maxmemory, allowance)) {
         account.allowance_used().Add(executor, -static_cast<int64_t>(more));
         return false;
       }

@@ -31,7 +31,7 @@ class RequestMemory final : public RequestBudget {
   ~RequestMemory() override;
 
   // For a request that must not fail half way because of others: from now on it overdraws the allowance where there is no room, and is
-  // refused only above maxmemory-request, or if it alone needs more than maxmemory and the allowance.
+  // refused only above maxmemory-request, if it alone needs more than maxmemory and the allowance, or beyond the memory budget.
   void Insist() { insists_ = true; }
 
  private:

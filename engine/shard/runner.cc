@@ -104,6 +104,9 @@ constexpr Duration kTurn = Duration::Millis(1);
   };
   const size_t reply_before = reply.out().whole_bytes();
   reply.ResetErrors();
+  if (__builtin_expect(state_.condition.replica, 0) && command.spec->Has(kWrite)) {
+    NoteReplicaWrite(state_, *command.spec, command.Words(), session, HeldBy(command));
+  }
   Handle(context, command);
   if (listened) {
     const size_t effects_before = effects_->bytes();
@@ -418,6 +421,7 @@ bool Runner::FitsMemory(const CommandSpec& spec, std::span<const uint32_t> shard
 [[gnu::noinline]] bool Runner::HasRoom(std::span<const uint32_t> shards, bool grows) {
   const config::Options& options = state_.options();
   if (options.maxmemory == 0) return true;
+  if (grows && state_.budget.exhausted) return false;
   // A replica has what its primary has, however much that is.
   if (state_.condition.replica && options.replica_ignore_maxmemory) return true;
   // Nothing is evicted during a pause. A write that it holds back asks again afterwards.

@@ -8,11 +8,13 @@
 #include "engine/base/key_slot.h"
 #include "engine/base/number.h"
 #include "engine/base/status.h"
+#include "engine/command/command_budget.h"
 #include "engine/command/errors.h"
 #include "engine/families/reach.h"
 #include "engine/families/scripting/script_errors.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/access_gate.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/debug_session.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/redirect.h"
@@ -150,6 +152,11 @@ std::optional<ScriptCall> ScriptCall::Resolve(const CommandRef& command, Session
   if (!key_count) return std::nullopt;
   call.key_count_ = *key_count;
   if (!spec.Has(kCallsFunction)) {
+    if (!NamesScriptBySha(spec) && !session.from_primary &&
+        !MayCacheScript(state, command.words[1])) {
+      runner.Refuse(&spec, kNoRoomInProcess, reply);
+      return std::nullopt;
+    }
     absl::StatusOr<ScriptPtr> script = NamesScriptBySha(spec) ? home.FindScript(command.words[1])
                                                               : home.FindOrKeep(command.words[1]);
     if (!script.ok() || *script == nullptr) {
@@ -451,6 +458,9 @@ std::string ScriptRun::Refusal(const CommandRef& command) {
   }
   if (call_.read_only_ && (spec.flags & (kWrite | kMayReplicate)) != 0) {
     return "ERR Write commands are not allowed from read-only scripts.";
+  }
+  if (spec.Has(kDenyOom) && !session_.from_primary && !ScriptMayGrow(state_)) {
+    return std::string(kNoRoomInProcess);
   }
   if (wrote || !spec.Has(kWrite)) return {};  // what has begun is done to its end
   return RefusalOfWrite(spec);

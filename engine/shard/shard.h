@@ -6,6 +6,7 @@
 
 #include "engine/base/ids.h"
 #include "engine/keyspace/keyspace.h"
+#include "engine/shard/budget/local_keys.h"
 #include "engine/shard/memory_account.h"
 #include "engine/shard/shard_lender.h"
 #include "engine/shard/token.h"
@@ -23,6 +24,7 @@ class Shard {
   // ---- under the token ----
   Keyspace& keyspace() { return *keyspace_; }
   MemoryShare& memory() { return memory_; }
+  LocalKeys& local_keys() { return local_keys_; }
   // From now on long strings are lent to replies. `executor` outlives the shard.
   void LendThrough(env::Executor& executor) {
     lender_ = std::make_unique<ShardLender>(executor, token_);
@@ -41,6 +43,7 @@ class Shard {
   Token token_;
   std::unique_ptr<ShardLender> lender_;  // outlives what it lends
   const std::unique_ptr<Keyspace> keyspace_;
+  LocalKeys local_keys_;
 };
 
 }  // namespace norn

@@ -141,17 +141,19 @@ Duration Upkeep::Charge(Instant began, uint64_t units) {
 
 void Upkeep::Expire(Job& job, Runner& runner) {
   Keyspace& keyspace = *state_.keyspaces[job.shard];
+  if (state_.condition.replica) return ExpireLocalKeys(job, runner);
+  if (LocalKeys& local = state_.shards[job.shard]->local_keys(); !local.empty()) local.Clear();
   if (!MayExpire(state_)) {
     job.dbs_left = 0;
     return;
   }
-  // The source of what is on its way here says when a key of it is gone.
-  if (keyspace.hides_some()) job.dbs_left = 0;
   const int64_t now_ms = runner.wall().unix_ms();
   Duration slice;
   while (job.dbs_left > 0 && slice < UpkeepSlice()) {
     Db* const db = keyspace.FindDb(DbIndex{job.db});
-    const bool has_fields = db != nullptr && !job.fields_done && db->TimedObjectCount() > 0;
+    // The source of what is on its way here says when a key or field of it is gone.
+    const bool has_fields =
+        db != nullptr && !job.fields_done && !keyspace.hides_some() && db->TimedObjectCount() > 0;
     if (!has_fields && (db == nullptr || db->DeadlineCount() == 0)) {
       NextDb(job);
       continue;
@@ -166,6 +168,25 @@ void Upkeep::Expire(Job& job, Runner& runner) {
     longest_expiry_ = std::max(longest_expiry_, state_.env.clock().Now() - runner.instant());
   }
   spent_ = spent_ + slice;
+  runner.RecordDeletions({&job.shard, 1});
+  runner.ServeReady({&job.shard, 1});
+  runner.Settle();
+}
+
+void Upkeep::ExpireLocalKeys(Job& job, Runner& runner) {
+  constexpr size_t kLocalKeysAtOnce = 500;
+  LocalKeys& local = state_.shards[job.shard]->local_keys();
+  if (local.empty() || IsPaused(state_)) {
+    job.dbs_left = 0;
+    return;
+  }
+  const Instant began = state_.env.clock().Now();
+  const LocalKeys::Sweep sweep =
+      local.ExpireSome(*state_.keyspaces[job.shard], runner.wall().unix_ms(), kLocalKeysAtOnce);
+  const uint64_t units = sweep.visited + sweep.removed * kUnitsPerDeletion;
+  NoteWork(units);
+  spent_ = spent_ + Charge(began, units);
+  if (sweep.removed * 10 < kLocalKeysAtOnce) job.dbs_left = 0;
   runner.RecordDeletions({&job.shard, 1});
   runner.ServeReady({&job.shard, 1});
   runner.Settle();

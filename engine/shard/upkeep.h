@@ -53,6 +53,8 @@ class Upkeep {
 
   void Slice(Job& job, Runner& runner);
   void Expire(Job& job, Runner& runner);
+  // Of a replica: expires the keys that its own clients have created.
+  void ExpireLocalKeys(Job& job, Runner& runner);
   // Each returns its units of work.
   uint64_t ExpireFields(Job& job, Db& db, int64_t now_ms);
   uint64_t ExpireKeys(Job& job, Db& db, int64_t now_ms);

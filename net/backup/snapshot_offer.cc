@@ -46,7 +46,7 @@ struct SnapshotOffer::Answer {
 };
 
 // One snapshot, written by a fiber of its own into a buffer that READ empties. Executor 0.
-class SnapshotOffer::Offer final : public persist::ByteSink {
+class SnapshotOffer::Offer final : public persist::RemoteSink {
  public:
   Offer(Node& node, Replication& replication, ClientId client)
       : node_(node), replication_(replication), client_(client), changed_(node.env().executor()) {
@@ -131,6 +131,12 @@ class SnapshotOffer::Offer final : public persist::ByteSink {
       if (chunk_.size() >= kChunkBytes) changed_.WakeAll();
     }
     return error_.empty() ? absl::OkStatus() : absl::CancelledError("cancelled");
+  }
+
+  std::string DropSlowestReader() override {
+    if (!error_.empty()) return "";
+    Fail("TRYAGAIN the backup is too far behind the writes for the node's memory budget");
+    return fmt::format("the backup of client id={}", client_.value);
   }
 
   // O2. Runs beside Produce, which may wait for tokens or for its walkers.

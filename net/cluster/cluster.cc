@@ -13,6 +13,7 @@
 #include "engine/command/spread_control.h"
 #include "engine/command/table.h"
 #include "engine/fiber/spawn.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/index_service.h"
 #include "engine/shard/routing.h"
@@ -486,37 +487,37 @@ void Cluster::RunActions() {
 }
 
 bool Cluster::DoNow(const cluster::MemberAction& next) {
-  const auto now = Overloaded{
-      [this](const action::Send& send) {
-        bus_.Send(send.link, send.bytes, static_cast<size_t>(options().cluster_link_sendbuf_limit));
-        return true;
-      },
-      [this](const action::Close& close) {
-        bus_.Close(close.link);
-        return true;
-      },
-      [this](const action::Connect& connect) {
-        const Duration patience =
-            Duration::Millis(std::max<int64_t>(options().cluster_node_timeout, 1));
-        const bool is_member = member_->view().Find(connect.node) != nullptr;
-        bus_.Connect(connect.node, is_member, connect.ip, connect.bus_port, patience);
-        return true;
-      },
-      [this](const action::Log& log) {
-        Write(log);
-        return true;
-      },
-      [this](const action::Save& save) {
-        saver_.Save(save);
-        return !save.durable || saver_.saved_version() >= save.version;
-      },
-      [this](const action::Deliver& deliver) {
-        node_.pubsub().DeliverFromBus(deliver.sharded, deliver.channel, deliver.message);
-        return true;
-      },
-      []<OneOf<action::Follow, action::BecomePrimary, action::PauseWrites, action::ResumeWrites,
-               action::DropSlots, action::DropAllKeys>
-             Parking>(const Parking&) { return false; }};
+  const auto now =
+      Overloaded{[this](const action::Send& send) {
+                   bus_.Send(send.link, send.bytes, BusSendBytesMax(state()));
+                   return true;
+                 },
+                 [this](const action::Close& close) {
+                   bus_.Close(close.link);
+                   return true;
+                 },
+                 [this](const action::Connect& connect) {
+                   const Duration patience =
+                       Duration::Millis(std::max<int64_t>(options().cluster_node_timeout, 1));
+                   const bool is_member = member_->view().Find(connect.node) != nullptr;
+                   bus_.Connect(connect.node, is_member, connect.ip, connect.bus_port, patience);
+                   return true;
+                 },
+                 [this](const action::Log& log) {
+                   Write(log);
+                   return true;
+                 },
+                 [this](const action::Save& save) {
+                   saver_.Save(save);
+                   return !save.durable || saver_.saved_version() >= save.version;
+                 },
+                 [this](const action::Deliver& deliver) {
+                   node_.pubsub().DeliverFromBus(deliver.sharded, deliver.channel, deliver.message);
+                   return true;
+                 },
+                 []<OneOf<action::Follow, action::BecomePrimary, action::PauseWrites,
+                          action::ResumeWrites, action::DropSlots, action::DropAllKeys>
+                        Parking>(const Parking&) { return false; }};
   return std::visit(now, next);
 }
 
@@ -561,6 +562,7 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
     const uint64_t routes_before = member_->routes_version();
     // Whether a replica may take over, and who of two that do, is told by its data: not by what it had at its last step.
     if (order == ClusterOrder::kFailover) {
+      if (node_.replication_host().data_dropped()) return writer.Error(kDataDropped);
       member_.Do(input::Step{.data = Data(), .now = Now(), .wall = Wall()});
     }
     TakeVoteFirst(order, words);

@@ -46,6 +46,26 @@ uint64_t GrantedAt(uint64_t epoch_max) {
 
 }  // namespace
 
+SlotExports::SlotExports(MigrationGround& ground, TlsEndpoint& tls) : ground_(ground), tls_(tls) {
+  ground.node.state(0).memory->buffers().holders.emplace_back(
+      [this](std::vector<HeldBuffer>* held) { ListHeld(held); });
+}
+
+// A held value costs no memory while it waits. From the grant on, nothing is queued and nothing can be aborted.
+void SlotExports::ListHeld(std::vector<HeldBuffer>* held) {
+  for (const std::unique_ptr<Export>& job : exports_) {
+    if (job->pieces.empty() || job->machine.granted()) continue;
+    uint64_t bytes = 0;
+    for (const Piece& piece : job->pieces) bytes += piece.bytes.size();
+    const auto release = [&machine = job->machine]() -> std::string {
+      if (machine.row().ended() || machine.next() == SlotExport::Step::kWithdraw) return "";
+      machine.Abort("the target is too far behind the writes for the memory budget", false);
+      return "slot migration " + machine.row().name;
+    };
+    held->push_back({.bytes = bytes, .release = release});
+  }
+}
+
 SlotExports::Export& SlotExports::Begin(SlotExport machine) {
   machine.row().created_unix_s = machine.row().updated_unix_s = ground_.UnixSeconds();
   exports_.push_front(std::make_unique<Export>(std::move(machine), ground_.node.env().executor()));
@@ -514,6 +534,7 @@ void SlotExports::OnEffect(DbIndex db, Words words, std::span<const size_t> keys
 
 // A piece is no longer than a message, but for its last command.
 void SlotExports::Queue(Export& job, DbIndex db, std::string_view command) {
+  if (job.machine.next() == SlotExport::Step::kWithdraw) return;  // it will not be sent
   const bool next = job.pieces.empty() || job.pieces.back().db != db ||
                     job.pieces.back().value != nullptr ||
                     job.pieces.back().bytes.size() >= kPieceBytes.value();

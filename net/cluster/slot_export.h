@@ -87,7 +87,7 @@ class SlotExports {
     LibrarySet libraries = {};  // of this node, when they were last copied
   };
 
-  SlotExports(MigrationGround& ground, TlsEndpoint& tls) : ground_(ground), tls_(tls) {}
+  SlotExports(MigrationGround& ground, TlsEndpoint& tls);
 
   // Its fiber begins.
   Export& Begin(cluster::SlotExport machine);
@@ -134,6 +134,8 @@ class SlotExports {
   std::optional<Reply> RequestOutcome(Export& job, const cluster::ClusterNode* node);
   void Queue(Export& job, DbIndex db, std::string_view command);
   void Report(Export& job);
+  // For the memory budget.
+  void ListHeld(std::vector<HeldBuffer>* held);
 
   // ---- slot_copy.cc ----
   void CopySome(Export& job);

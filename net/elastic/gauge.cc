@@ -4,6 +4,7 @@
 #include <numeric>
 #include <utility>
 
+#include "engine/config/budget_plan.h"
 #include "engine/env/metered_executor.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/index_service.h"
@@ -87,7 +88,7 @@ void Gauge::Fill(planning::Report& report) {
   const Holdings holdings = Look();
   NoteSlots(holdings);
   const config::Options& options = ground_.options();
-  const uint64_t limit = options.maxmemory != 0 ? options.maxmemory : options.usable_memory_bytes;
+  const uint64_t limit = options.maxmemory != 0 ? options.maxmemory : config::MemoryLimit(options);
   // maxmemory also counts what the node began with.
   report.limit = {.bytes = static_cast<double>(limit - std::min(*startup_bytes_, limit / 2)),
                   .load = static_cast<double>(ground_.node.executor_count())};

@@ -7,6 +7,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "engine/env/quiet_stream.h"
 #include "engine/session/peer_link.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "net/endpoint/frame_pump.h"
 #include "net/endpoint/likely_keys.h"
 #include "net/endpoint/outbox.h"
@@ -182,6 +183,12 @@ class OwnerLink {
 
   void Deliver(LinkedStream& stream, std::string_view bytes) {
     const auto limit = static_cast<size_t>(hub_.state().options().client_query_buffer_limit);
+    if (stream.unread_bytes() >
+        std::max(RequestInputBytesMax(hub_.state()), kFramePayloadBytesMax)) {
+      ClientHandle* const client =
+          hub_.node().clients().registry(hub_.state().index).Find(stream.client());
+      return client != nullptr ? client->CloseForBudget() : stream.Close();
+    }
     if (stream.unread_bytes() <= limit) return stream.Deliver(bytes);
     ++hub_.state().stats.query_buffer_limit_disconnections;
     stream.Close();

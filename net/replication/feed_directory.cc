@@ -4,6 +4,9 @@
 
 #include <algorithm>
 #include <cstring>
+#include <optional>
+#include <tuple>
+#include <utility>
 
 #include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
@@ -18,7 +21,10 @@ constexpr Duration kFarewell = Duration::Seconds(1);
 }  // namespace
 
 FeedDirectory::FeedDirectory(Node& node, ReplicationHost& host, PrimaryStream& stream)
-    : node_(node), host_(host), stream_(stream), marks_(node.env().entropy().Next()) {}
+    : node_(node), host_(host), stream_(stream), marks_(node.env().entropy().Next()) {
+  state().memory->buffers().holders.emplace_back(
+      [this](std::vector<HeldBuffer>* held) { ListHeld(held); });
+}
 
 Instant FeedDirectory::Now() { return node_.env().clock().Now(); }
 
@@ -276,6 +282,37 @@ void FeedDirectory::CheckLimits(ClientId id, Entry& entry, Instant now) {
       "Replica {} scheduled to be closed ASAP for overcoming of output buffer limits.",
       Describe(id));
   Drop(id, entry);
+}
+
+void FeedDirectory::ListHeld(std::vector<HeldBuffer>* held) {
+  const size_t backlog_bytes = stream_.backlog().limit_bytes();
+  size_t most = backlog_bytes;
+  ClientId slowest;
+  for (const auto& [id, entry] : entries_) {
+    const size_t unread = stream_.Unread(ClientId{id});
+    if (unread > most) std::tie(most, slowest) = std::pair(unread, ClientId{id});
+  }
+  if (most == backlog_bytes) return;
+  held->push_back({.bytes = most - backlog_bytes, .release = [this, slowest] {
+                     Entry& entry = entries_.at(slowest.value);
+                     std::string name = entry.gone ? "" : "replica " + Describe(slowest);
+                     Drop(slowest, entry);
+                     return name;
+                   }});
+}
+
+std::string FeedDirectory::DropSlowestReader(const SnapshotPayload& payload) {
+  std::optional<ClientId> slowest;
+  uint64_t least = UINT64_MAX;
+  for (const auto& [id, entry] : entries_) {
+    if (entry.payload.get() != &payload || payload.read_bytes(entry.reader) >= least) continue;
+    least = payload.read_bytes(entry.reader);
+    slowest = ClientId{id};
+  }
+  if (!slowest) return "";
+  std::string name = "replica " + Describe(*slowest);
+  Drop(*slowest, entries_.at(slowest->value));
+  return name;
 }
 
 void FeedDirectory::SendKeepAlives() {

@@ -124,6 +124,10 @@ class FeedDirectory {
   absl::Status CopyThroughDisk(std::vector<ClientId> ids, int rdb_version, CopyContent content);
   absl::Status SendFile(const std::vector<ClientId>& ids, const std::string& path);
   bool IsSilent(ClientId id, const Entry& entry, Instant now) const;
+  // For the memory budget: the replica that is furthest behind, since the others hold nothing beyond it.
+  void ListHeld(std::vector<HeldBuffer>* held);
+  // Returns the description of the replica that it disconnects, or "" if none takes that copy.
+  std::string DropSlowestReader(const SnapshotPayload& payload);
   void CheckLimits(ClientId id, Entry& entry, Instant now);
   void Count(const SyncRequest& request, SyncAnswer::Kind answer);
   ExecutorState& state() { return node_.state(0); }

@@ -196,6 +196,7 @@ absl::Status FeedDirectory::CopyThroughMemory(std::vector<ClientId> ids, int rdb
       if (entry.payload.get() == raw) Wake(entry);
     }
   });
+  payload->SetDrop([this, raw = payload.get()] { return DropSlowestReader(*raw); });
   const auto at_cut = [&] {
     const SnapshotPlace place = Cut(ids);
     for (const ClientId id : ids) Attach(id, payload, fmt::format("$EOF:{}\r\n", mark));

@@ -39,7 +39,8 @@ void HeldEvents::Hold(const ChannelMessage& message, uint64_t number) {
 void HeldEvents::Post(Batch batch) {
   PostCall(node_.env().executor(), 0, [this, batch = std::move(batch)]() mutable {
     if (batch.message) {
-      if (message_bytes_ >= kMessageBytesMax) return;
+      const uint64_t budget_share = node_.state(0).budget.allowance_bytes / 4;
+      if (message_bytes_ >= std::min<uint64_t>(kMessageBytesMax, budget_share)) return;
       message_bytes_ += batch.message->bytes();
     }
     batches_.push_back(std::move(batch));

@@ -13,6 +13,7 @@
 #include "engine/base/words.h"
 #include "engine/fiber/spawn.h"
 #include "engine/persist/foreign_types.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/index_service.h"
 #include "net/wire/address_text.h"
 
@@ -307,6 +308,7 @@ void ReplicaLink::ApplyStream(Link& link, Course* course) {
     if (batch.commands.empty() && consumed > 0) return LeaveDamagedStream("empty commands");
     input.Consume(consumed);
     if (outcome == RespParser::Outcome::kError) return LeaveDamagedStream(parser.error());
+    AwaitDisk();
     if (outcome == RespParser::Outcome::kFull) continue;
     link.reader.SetSilenceMax(Duration::Seconds(options().repl_timeout));
     const size_t before = input.size();
@@ -315,6 +317,14 @@ void ReplicaLink::ApplyStream(Link& link, Course* course) {
     status_.read_offset += static_cast<StreamOffset>(input.size() - before);
   }
   log().Warning("Connection with primary lost: {}", link.reader.error());
+}
+
+void ReplicaLink::AwaitDisk() {
+  ExecutorState& state = node_.state(0);
+  while (state.budget.disk_is_behind && !Stopped(link_generation_)) {
+    pause_.Wait(Now() + Duration::Millis(2));
+    RefreshBudget(state);
+  }
 }
 
 void ReplicaLink::LeaveDamagedStream(std::string_view why) {

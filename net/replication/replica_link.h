@@ -127,6 +127,8 @@ class ReplicaLink {
   bool AskForStream(Link& link, std::string_view copy_client, const std::string& id,
                     StreamOffset offset);
   void ApplyStream(Link& link, Course* course);
+  // Parks while the disk is too far behind for the memory budget. The primary holds the stream meanwhile.
+  void AwaitDisk();
   // The stream is not what a primary sends: what came before may be wrong, too.
   void LeaveDamagedStream(std::string_view why);
   // The data here is no longer a state of the primary's, and only a full copy makes it one again.

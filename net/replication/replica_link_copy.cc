@@ -97,7 +97,8 @@ bool ReplicaLink::LoadFrom(Link& link, const std::string& primary_id, StreamOffs
   const auto loaded = host_.LoadSnapshot(watched, at_swap);
   if (!loaded.ok()) {
     NORN_COVER("copy_not_loaded");
-    log().Warning("Failed trying to load the PRIMARY synchronization DB, the old data stays: {}",
+    log().Warning("Failed trying to load the PRIMARY synchronization DB, the old data stays{}: {}",
+                  node_.replication_host().data_dropped() ? " on disk only" : "",
                   MessageOf(loaded.status()));
     // A type that this node lacks, or too many databases: the next copy would cost the primary as much, and fail alike.
     if (absl::IsUnimplemented(loaded.status()) || persist::IsLackOfDatabases(loaded.status())) {
@@ -164,7 +165,10 @@ bool ReplicaLink::LoadDualChannel(Link& link) {
 void ReplicaLink::GatherStream(Link& link, const bool& gathering) {
   bool full = false;
   while (gathering) {
-    const size_t limit = options().client_output_buffer_limit[config::kReplicaClient].hard_bytes;
+    size_t limit = options().client_output_buffer_limit[config::kReplicaClient].hard_bytes;
+    if (const BudgetView& budget = node_.state(0).budget; budget.on()) {
+      limit = std::min<size_t>(limit == 0 ? SIZE_MAX : limit, budget.allowance_bytes / 2);
+    }
     const size_t held = link.reader.input().size();
     status_.stream_buffer_bytes = held;
     status_.stream_buffer_peak_bytes = std::max(status_.stream_buffer_peak_bytes, held);

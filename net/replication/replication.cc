@@ -68,6 +68,11 @@ Replication::Replication(Node& node, ReplicationHost& host, TlsEndpoint& tls)
       role_turn_(node.env().executor()),
       acked_(node.env().executor()) {
   stream_.SetWake([this] { WakeFeedsSoon(); });
+  node.replication_host().SetDropListener([this] {
+    OnHistoryChanged();
+    stream_.LeaveHistory();
+    OnDataMissed();
+  });
 }
 
 void Replication::Start() {

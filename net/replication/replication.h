@@ -23,6 +23,11 @@
 
 namespace norn::net {
 
+// The error for an order to promote a replica whose memory is empty.
+inline constexpr std::string_view kDataDropped =
+    "ERR This replica has dropped its data for a full sync that is not loaded yet. Restart it to "
+    "load its own files.";
+
 // Decides about orders to change the role where the cluster may follow an outside server.
 class RoleKeeper {
  public:

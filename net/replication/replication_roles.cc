@@ -24,6 +24,10 @@ bool AllRebuild(const ReplicaTable& replicas) {
 std::string Replication::ReplicaOf(const std::string& host, int64_t port, std::string_view who) {
   std::string reply;
   OnFiberAtZero(node_.env().executor(), [&] {
+    if (host.empty() && node_.replication_host().data_dropped()) {
+      reply = fmt::format("-{}", kDataDropped);
+      return;
+    }
     if (keeper_ != nullptr) {
       reply = keeper_->Order(host, port, who);
       return;
@@ -115,6 +119,7 @@ void Replication::BecomePrimary() {
                         link_.status().error);
   }
   link_.Stop();
+  node_.replication_host().AbandonDroppedData();
   primary_host_.clear();
   primary_port_ = 0;
   link_up_ = false;

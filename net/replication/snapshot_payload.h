@@ -16,7 +16,7 @@
 
 namespace norn::net {
 
-class SnapshotPayload : public persist::ByteSink {
+class SnapshotPayload : public persist::RemoteSink {
  public:
   // `mark` 40 characters behind the last byte; empty where the length was announced.
   SnapshotPayload(env::Executor& executor, std::string mark)
@@ -25,7 +25,11 @@ class SnapshotPayload : public persist::ByteSink {
   // Called when there is more to read, or the end.
   void SetWake(std::function<void()> wake) { wake_ = std::move(wake); }
 
+  // Carries out DropSlowestReader.
+  void SetDrop(std::function<std::string()> drop) { drop_ = std::move(drop); }
+
   // ---- the writer ----
+  std::string DropSlowestReader() override { return drop_ ? drop_() : ""; }
   // Cancelled: no reader is left. Parks.
   absl::Status Write(std::string_view bytes) override;
   // All is written (the mark is added here), or the snapshot failed.
@@ -40,6 +44,9 @@ class SnapshotPayload : public persist::ByteSink {
   bool Finished(ReaderId reader) const {
     return complete_ && spool_.PositionOf(reader) == spool_.end();
   }
+  uint64_t read_bytes(ReaderId reader) const {
+    return static_cast<uint64_t>(spool_.PositionOf(reader));
+  }
   bool failed() const { return failed_; }
   uint64_t written_bytes() const { return static_cast<uint64_t>(spool_.end()); }
 
@@ -48,6 +55,7 @@ class SnapshotPayload : public persist::ByteSink {
   Backlog spool_{0};
   WaitQueue room_;
   std::function<void()> wake_;
+  std::function<std::string()> drop_;
   bool complete_ = false;
   bool failed_ = false;
 };

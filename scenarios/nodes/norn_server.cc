@@ -21,6 +21,7 @@
 #include "net/module/simulated_options.h"
 #include "net/node_host.h"
 #include "scenarios/nodes/index_audit.h"
+#include "scenarios/nodes/memory_limit.h"
 #include "scenarios/nodes/tls_room.h"
 
 namespace norn::scenarios {
@@ -83,6 +84,7 @@ class NornServer : public Server {
     from_snapshot_ = !config.options.appendonly;
     host_ = std::make_unique<net::NodeHost>(env_, std::move(config));
     const absl::Status status = host_->Start();
+    if (status.ok()) EnforceMemoryLimit(env_, *host_);
     if (status.ok() && host_->cluster() != nullptr) view_.emplace(*host_->cluster()->member());
     return status;
   }

@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "engine/base/number.h"
 #include "engine/command/arguments.h"
+#include "engine/command/command_budget.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/bitmaps/bit_ops.h"
 #include "engine/families/bitmaps/bit_words.h"
@@ -24,6 +25,10 @@ std::optional<uint64_t> BitOffsetAt(CommandContext& c, size_t at, uint32_t field
   const bool valid =
       number && !__builtin_mul_overflow(*number, counts_fields ? field_bits : 1, &offset) &&
       offset >= 0 && (c.session.from_primary || offset / 8 < c.options.proto_max_bulk_len);
+  if (valid && c.spec->Has(kWrite) &&
+      RefusesStringLength(c, c.KeyAt(1), static_cast<uint64_t>(offset) / 8)) {
+    return std::nullopt;
+  }
   if (valid) return static_cast<uint64_t>(offset);
   c.reply.Error("ERR bit offset is not an integer or out of range");
   return std::nullopt;

@@ -6,6 +6,7 @@
 
 #include "engine/base/cover.h"
 #include "engine/command/arguments.h"
+#include "engine/command/command_budget.h"
 #include "engine/command/node_control.h"
 #include "engine/families/keys/key_handlers.h"
 #include "engine/families/keys/restored_value.h"
@@ -282,6 +283,7 @@ void Dump(CommandContext& c) {
   const Key key = c.KeyAt(1);
   const EntryRef found = c.DbFor(key).Find(key, c.moment);
   if (!found) return c.reply.Null();
+  if (RefusesGrowth(c, found->OutsideBytes())) return;
   ByteBuffer payload;
   persist::AppendDumpPayload(*found, persist::RdbEncodeOptionsOf(c.options, c.moment.now_ms),
                              payload);

@@ -1,3 +1,4 @@
+#include "engine/command/command_budget.h"
 #include "engine/command/replies.h"
 #include "engine/command/script_control.h"
 #include "engine/families/scripting/script_errors.h"
@@ -56,6 +57,7 @@ void ScriptHelp(CommandContext& c) {
 void ScriptKillRunning(CommandContext& c) { ReplyKill(c, c.scripts->KillRunning(false), false); }
 
 void ScriptLoad(CommandContext& c) {
+  if (!c.node.AllowsGrowth(c.word(2).size())) return c.reply.Error(kNoRoomInProcess);
   const absl::StatusOr<ScriptPtr> script = c.scripts->LoadScript(c.word(2));
   if (!script.ok()) return ReplyFailure(c, "ERR ", script.status());
   c.reply.Bulk(View((*script)->sha));

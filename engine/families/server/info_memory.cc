@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "engine/config/budget_plan.h"
 #include "engine/config/config.h"
 #include "engine/config/table.h"
 #include "engine/families/server/info.h"
@@ -60,7 +61,9 @@ std::string InfoMemory(const InfoFacts& facts) {
       .Add("mem_fragmentation_bytes",
            MemoryReport::Excess(memory.resident_bytes, memory.used_bytes))
       .Add("mem_not_counted_for_evict",
-           memory.aof_buffer_bytes + memory.replicas_bytes + memory.backlog_bytes)
+           memory.aof_buffer_bytes + memory.replicas_bytes + memory.backlog_bytes +
+               facts.stats.snapshot_buffer_bytes +
+               (config::HasTightBudget(facts.options) ? memory.clients_bytes : 0))
       .Add("active_defrag_running", facts.stats.totals.defrag.percent)
       .Add("lazyfree_pending_objects", facts.stats.unfreed_objects)
       .Add("lazyfreed_objects", facts.stats.lazily_freed_objects)
@@ -69,6 +72,11 @@ std::string InfoMemory(const InfoFacts& facts) {
       .Add("mem_clients_slaves", memory.replicas_bytes)
       .Add("mem_clients_normal", memory.clients_bytes)
       .Add("mem_requests", facts.stats.request_memory_bytes)
+      .Add("mem_snapshot_buffers", facts.stats.snapshot_buffer_bytes)
+      .Add("memory_limit", config::MemoryLimit(facts.options))
+      .Add("memory_budget", config::BufferBudget(facts.options))
+      .Add("memory_budget_used", facts.stats.budget_used_bytes)
+      .Add("dataset_dropped", facts.stats.data_dropped ? 1 : 0)
       .Add("mem_cluster_links", facts.stats.cluster_link_bytes)
       .Add("mem_aof_buffer", memory.aof_buffer_bytes)
       .Add("mem_allocator", memory.mapped_bytes > 0 ? "jemalloc" : "libc");

@@ -132,6 +132,7 @@ std::string InfoStats(const InfoFacts& facts) {
       .Add("shard_wait_us", facts.stats.shard_wait_us)
       .Add("client_query_buffer_limit_disconnections", totals.query_buffer_limit_disconnections)
       .Add("client_output_buffer_limit_disconnections", totals.output_buffer_limit_disconnections)
+      .Add("memory_budget_disconnections", totals.memory_budget_disconnections)
       .Add("acl_access_denied_auth", DenialsOf(facts, acl::Denial::kAuth))
       .Add("acl_access_denied_cmd", DenialsOf(facts, acl::Denial::kCommand))
       .Add("acl_access_denied_key", DenialsOf(facts, acl::Denial::kKey))

@@ -2,6 +2,7 @@
 
 #include "engine/base/plant.h"
 #include "engine/command/arguments.h"
+#include "engine/command/command_budget.h"
 #include "engine/families/strings/string_handlers.h"
 #include "engine/families/strings/string_ops.h"
 
@@ -65,6 +66,8 @@ void SetRange(CommandContext& c) {
   if (!offset) return;
   if (*offset < 0) return c.reply.Error(kOffsetOutOfRange);
   const Key key = c.KeyAt(1);
+  const bool is_allowed = *offset < StringBytesMax(c) && !c.word(3).empty();
+  if (is_allowed && RefusesStringLength(c, key, static_cast<uint64_t>(*offset))) return;
   const auto length =
       string_ops::SetRange(c.DbFor(key), key, *offset, c.word(3), StringBytesMax(c), c.moment);
   const bool changed = length.error.empty() && !c.word(3).empty();

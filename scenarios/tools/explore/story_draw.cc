@@ -133,6 +133,7 @@ class StoryDrawer {
     story_.clients.count = One(prng_.OneIn(10) ? prng_.Between(13, 60) : prng_.Between(3, 12));
     story_.duration_ns = Duration::Millis(prng_.Between(3000, 6000)).ns;
     if (fleet_) DrawFleet();
+    DrawMemoryLimit();
     DrawSteps();
     return std::move(story_);
   }
@@ -259,6 +260,13 @@ class StoryDrawer {
     promised_ = true;
     SetOption("target-sync-replicas", prng_.OneIn(3) ? "-1" : "1");
     if (prng_.OneIn(4)) SetOption("min-sync-replicas", "1");
+  }
+
+  // By the seed alone, so that the other draws stay as they are.
+  void DrawMemoryLimit() {
+    if (!own_engine_ || mixed_ || story_.seed % 5 != 3) return;
+    SetOption("memory-limit", fleet_ ? "22mb" : "8mb");
+    if (!fleet_) SetOption("maxmemory", "75%");
   }
 
   void DrawKnobs() {

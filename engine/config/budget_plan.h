@@ -1,0 +1,36 @@
+#pragma once
+// How the memory of a process is divided, as a function of its options.
+//
+//   |<------------------------------ limit ------------------------------>|
+//   |<---------------- maxmemory ---------------->|<- buffers ->| reserve |
+//
+// The room above maxmemory is split in half. One half is the budget of all buffers. The other is left to what nobody counts: the
+// program, stacks, the allocator's unused bytes, the kernel's socket buffers, and growth between two checks.
+
+#include <cstdint>
+
+#include "engine/config/options.h"
+
+namespace norn::config {
+
+// Returns memory-limit, or the limit of the cgroup or machine if that is not set.
+inline uint64_t MemoryLimit(const Options& options) {
+  return options.memory_limit != 0 ? options.memory_limit : options.usable_memory_bytes;
+}
+
+// Returns 0 if there is no budget: without maxmemory, or with less than a sixteenth of the limit above it.
+uint64_t BufferBudget(const Options& options);
+
+// Tells whether there is a budget that is smaller than maxmemory. Client buffers then count against the budget alone, and evict no keys.
+bool HasTightBudget(const Options& options);
+
+// Returns the size of a replication backlog for which the operator has set none. `usual_bytes`: its size without a budget.
+uint64_t BacklogForBudget(const Options& options, uint64_t usual_bytes);
+
+// Returns how many bytes of data may be in memory while one dataset is loaded beside another. UINT64_MAX: the limit is not known.
+uint64_t CapacityForTwoDatasets(const Options& options);
+
+// Returns the resident memory from which the process is close to being killed. UINT64_MAX: the limit is not known.
+uint64_t ResidentBytesMax(const Options& options);
+
+}  // namespace norn::config

@@ -1,0 +1,64 @@
+#include "engine/config/budget_plan.h"
+
+#include <gtest/gtest.h>
+
+#include <string_view>
+#include <vector>
+
+#include "engine/config/config.h"
+#include "engine/config/rewrite.h"
+
+namespace norn::config {
+namespace {
+
+constexpr int64_t kMebibyte = 1 << 20;
+
+Change SetInContainer(const Config& config, std::vector<std::string_view> pairs) {
+  Config limited = config;
+  limited.options.usable_memory_bytes = 1024 * kMebibyte;
+  return Set(limited, pairs, {}).value();
+}
+
+bool RewriteAddsBacklog(const Config& config) {
+  return RewriteLines(*FindOption("repl-backlog-size"), config.options).at(0).force;
+}
+
+TEST(BudgetPlan, TheBudgetIsHalfOfTheRoomAboveMaxmemory) {
+  const Options options = SetInContainer({}, {"maxmemory", "75%"}).after.options;
+  EXPECT_EQ(BufferBudget(options), 128 * kMebibyte);
+  EXPECT_TRUE(HasTightBudget(options));
+  EXPECT_FALSE(HasTightBudget(SetInContainer({}, {"maxmemory", "100mb"}).after.options));
+}
+
+TEST(BudgetPlan, ThereIsNoneWithoutMaxmemoryOrRoom) {
+  for (const std::string_view maxmemory : {"0", "95%", "100%", "2gb"}) {
+    const Options options = SetInContainer({}, {"maxmemory", maxmemory}).after.options;
+    EXPECT_EQ(BufferBudget(options), 0) << maxmemory;
+    EXPECT_EQ(options.repl_backlog_size, 10 * kMebibyte) << maxmemory;
+  }
+}
+
+TEST(BudgetPlan, TheOptionTakesThePlaceOfTheContainersLimit) {
+  const Options options =
+      SetInContainer({}, {"maxmemory", "75%", "memory-limit", "256mb"}).after.options;
+  EXPECT_EQ(options.maxmemory, 192 * kMebibyte);
+  EXPECT_EQ(BufferBudget(options), 32 * kMebibyte);
+}
+
+TEST(BudgetPlan, AnUnsetBacklogFollowsMaxmemoryAndIsNotRewritten) {
+  const Change change = SetInContainer({}, {"maxmemory", "75%"});
+  EXPECT_EQ(change.after.options.repl_backlog_size, 64 * kMebibyte);
+  EXPECT_EQ(change.effects.back().effect, Effect::kReplBacklog);
+  EXPECT_FALSE(RewriteAddsBacklog(change.after));
+  EXPECT_EQ(SetInContainer(change.after, {"maxmemory", "0"}).after.options.repl_backlog_size,
+            10 * kMebibyte);
+}
+
+TEST(BudgetPlan, ABacklogThatIsSetToItsDefaultStays) {
+  const Config config = SetInContainer({}, {"repl-backlog-size", "10mb", "maxmemory", "75%"}).after;
+  EXPECT_EQ(config.options.repl_backlog_size, 10 * kMebibyte);
+  EXPECT_TRUE(RewriteAddsBacklog(config));
+}
+
+}  // namespace
+}  // namespace norn::config
