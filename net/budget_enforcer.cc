@@ -19,6 +19,7 @@ namespace {
 constexpr uint64_t kGrowthBytesPerMs = 1 << 20;
 constexpr uint64_t kResidentPeriodMinMs = 5;
 constexpr uint64_t kResidentPeriodMaxMs = 1000;
+constexpr Duration kReliefPause = Duration::Millis(1);
 constexpr Duration kExhaustedLinePeriod = Duration::Seconds(10);
 
 struct BufferOwner {
@@ -35,6 +36,7 @@ std::vector<BufferOwner> ClientsOf(Node& node, uint32_t executor) {
     if (bytes != 0)
       owners.push_back({.bytes = bytes, .client = ClientId{id}, .executor = executor});
   }
+  RefreshBudget(node.state(executor));
   return owners;
 }
 
@@ -121,14 +123,16 @@ void BudgetEnforcer::LogPlan() {
 void BudgetEnforcer::OnShortage() {
   if (std::exchange(relieving_, true)) return;
   SpawnFiber(node_.env().executor(), [this] {
-    Relieve();
+    // What was released takes a moment to be freed.
+    for (RefreshBudget(state()); state().budget.is_short(); RefreshBudget(state())) {
+      Relieve();
+      node_.env().executor().Park(node_.env().clock().Now() + kReliefPause);
+    }
     relieving_ = false;
   });
 }
 
 void BudgetEnforcer::Relieve() {
-  RefreshBudget(state());
-  if (!state().budget.is_short()) return;
   env::Executor& executor = node_.env().executor();
   std::vector<std::vector<BufferOwner>> clients(node_.executor_count());
   const NodeClients::InPlace in_place(node_.clients());

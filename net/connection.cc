@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/base/cover.h"
 #include "engine/base/knob.h"
 #include "engine/base/plant.h"
 #include "engine/base/words.h"
@@ -44,9 +43,6 @@ constexpr Knob kPushedBytesMax("push-bytes", 64 * 1024);
 constexpr Duration kFarewell = Duration::Seconds(30);
 // Whoever has been silent for so long may stay so.
 constexpr Duration kSilentUntilRest = Duration::Seconds(1);
-
-// A client that holds less is never closed or delayed for the memory budget, unless it is the largest holder.
-constexpr uint64_t kSmallClientBytes = uint64_t{32} * 1024;
 
 // A shorter connection would not earn what its move costs.
 constexpr uint64_t kCommandsBeforeMove = 8;
@@ -470,10 +466,7 @@ bool Connection::WithinQueryLimit(const WorkArea& area) {
   const size_t placed = placed_ == nullptr ? 0 : placed_->arrived_bytes();
   const size_t held = area.input.size() + placed + session_.transaction.queued_bytes;
   const auto limit = static_cast<size_t>(state_->options().client_query_buffer_limit);
-  if (held > kSmallClientBytes && held <= limit && held > RequestInputBytesMax(*state_)) {
-    CloseForBudget();
-    return false;
-  }
+  if (held <= limit && !InputFitsBudget(held)) return false;
   if (held <= limit && (session_.authenticated || held <= kUnauthenticatedBytesMax)) return true;
   ++state_->stats.query_buffer_limit_disconnections;
   state_->log.Warning(
@@ -527,7 +520,7 @@ bool Connection::Drain() {
     return false;
   }
   const bool sent = SendNow(area_->replies);
-  if (output_.pending_bytes() > 0) YieldToBudget();
+  if (output_.pending_bytes() > 0) ThrottleReplies();
   LimitReplies(*area_);
   return sent && !closing_;
 }
@@ -565,12 +558,7 @@ std::vector<std::string> Connection::Converse() {
 
 bool Connection::Push(std::string_view bytes) {
   if (closing_ || session_.close_after_reply) return false;  // nobody will read it
-  // A closed client's memory is freed only after the message has gone to all others, so it must not get the message first.
-  if (state_->budget.is_critical() && UnsentBytes() + bytes.size() > kSmallClientBytes) {
-    RefreshBudget(*state_);
-    if (state_->budget.is_critical()) CloseForBudget();
-    if (closing_) return false;
-  }
+  if (state_->budget.is_critical() && !PushFitsBudget(bytes.size())) return false;
   const bool first = pushes_.empty();
   pushes_.Append(bytes);
   if (pushes_.size() >= kPushedBytesMax.value()) FlushPushes();
@@ -591,53 +579,6 @@ void Connection::TakePushes(ByteBuffer& replies) {
   if (pushes_.empty()) return;
   replies.Append(pushes_.view());
   pushes_.Clear();
-}
-
-// Room in a buffer that was never written is not resident.
-uint64_t Connection::BudgetedBytes() {
-  const size_t output_peak = output_.peak_bytes();
-  uint64_t bytes = std::min(output_.capacity_bytes(), output_peak + output_peak / 4) +
-                   pushes_.size() + input_.size() + session_.transaction.queued_bytes +
-                   session_.name.size() + NameBytes();
-  if (area_ != nullptr) bytes += area_->input.size() + area_->replies.size();
-  if (placed_ != nullptr) bytes += placed_->capacity_bytes();
-  if (extension_ != nullptr) bytes += extension_->memory_bytes();
-  return bytes + sizeof(Connection);
-}
-
-void Connection::CountInBudget() {
-  const BudgetView& budget = state_->budget;
-  if (!budget.on() && budgeted_bytes_ == 0) return;
-  const uint64_t bytes = budget.on() ? BudgetedBytes() : 0;
-  const uint64_t before = std::exchange(budgeted_bytes_, bytes);
-  CountClientBuffers(*state_, static_cast<int64_t>(bytes - before));
-  if (bytes <= before || bytes <= kSmallClientBytes || !budget.is_critical()) return;
-  // A client that runs commands can wait instead, unless it is in the middle of a reply.
-  if (area_ != nullptr && pushes_.empty() && area_->replies.size() < ReplyPace::kStepBytes) return;
-  RefreshBudget(*state_);
-  if (budget.is_critical()) CloseForBudget();
-}
-
-void Connection::YieldToBudget() {
-  if (!state_->budget.is_short() || budgeted_bytes_ <= kSmallClientBytes || closing_) return;
-  AwaitAllowance(*state_);
-  if (state_->budget.is_critical()) CloseForBudget();
-}
-
-void Connection::OnReplyGrowth() {
-  CountInBudget();
-  if (closing_ && area_ != nullptr) area_->reply_limit.exceeded = true;
-}
-
-void Connection::CloseForBudget() {
-  if (closing_) return;
-  NORN_COVER("budget_drops_client");
-  ++state_->stats.memory_budget_disconnections;
-  state_->log.Warning(
-      "The memory budget is short: disconnecting a client that holds {} of the {} bytes allowed: "
-      "{}",
-      BudgetedBytes(), state_->budget.allowance_bytes, Describe());
-  Kill(false);
 }
 
 // Costs a look at the option where there is no limit.

@@ -83,7 +83,7 @@ class Connection : public LoginHandle, private ReplySink {
   // Once a second: closes a client that is over its limits though it sends nothing, and lets one that is silent rest.
   void Tick() override;
   bool AsksForCommits() const override { return durability_ == Durability::kSync; }
-  uint64_t ReleasableBytes() override { return closing_ ? 0 : BudgetedBytes(); }
+  uint64_t ReleasableBytes() override;
   void CloseForBudget() override;
   void OnReplyGrowth() override;
   bool Push(std::string_view bytes) override;
@@ -149,14 +149,22 @@ class Connection : public LoginHandle, private ReplySink {
   bool Feed();
   void Finish();
   void CountMemory();
-  // Returns what the memory budget counts for this client.
-  uint64_t BudgetedBytes();
-  // Counts that, and closes a client that grows while the budget is far exceeded. Never parks.
-  void CountInBudget();
-  // Parks for a moment while the budget is short, if this client holds much: it must not grow until the largest holder is known.
-  void YieldToBudget();
   size_t NameBytes();
   std::string Describe();
+
+  // ---- the memory budget (connection_budget.cc) ----
+  uint64_t BudgetedBytes();
+  // Returns whether that has grown. Never parks.
+  bool RecountInBudget();
+  // Counts, and closes a client that grows while the budget is far exceeded and that cannot wait. Never parks.
+  void CountInBudget();
+  // Both close the client and return false if it may not hold so much.
+  bool InputFitsBudget(size_t held_bytes);
+  bool PushFitsBudget(size_t push_bytes);
+  // Parks while buffers are scarce and the client is reading its replies, so that it gets no more than it can take.
+  void ThrottleReplies();
+  // Parks for a moment while the budget is short: a large client must not grow until the largest holder is known.
+  void YieldToBudget();
 
   Node& node_;
   Replication& replication_;
@@ -181,6 +189,7 @@ class Connection : public LoginHandle, private ReplySink {
   ByteBuffer pushes_;          // messages that have not joined the replies or the output yet
   int64_t counted_bytes_ = 0;  // of maxmemory-clients
   uint64_t budgeted_bytes_ = 0;
+  uint64_t stalled_at_ = UINT64_MAX;  // of the bytes sent, when the client was found not to read
   size_t names_counted_ = 0;
   size_t name_bytes_ = 0;
   ConnectionKeeper* keeper_ = nullptr;

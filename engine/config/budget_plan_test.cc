@@ -25,7 +25,7 @@ bool RewriteAddsBacklog(const Config& config) {
 
 TEST(BudgetPlan, TheBudgetIsHalfOfTheRoomAboveMaxmemory) {
   const Options options = SetInContainer({}, {"maxmemory", "75%"}).after.options;
-  EXPECT_EQ(BufferBudget(options), 128 * kMebibyte);
+  EXPECT_EQ(BufferBudget(options), uint64_t{128} << 20);
   EXPECT_TRUE(HasTightBudget(options));
   EXPECT_FALSE(HasTightBudget(SetInContainer({}, {"maxmemory", "100mb"}).after.options));
 }
@@ -33,7 +33,7 @@ TEST(BudgetPlan, TheBudgetIsHalfOfTheRoomAboveMaxmemory) {
 TEST(BudgetPlan, ThereIsNoneWithoutMaxmemoryOrRoom) {
   for (const std::string_view maxmemory : {"0", "95%", "100%", "2gb"}) {
     const Options options = SetInContainer({}, {"maxmemory", maxmemory}).after.options;
-    EXPECT_EQ(BufferBudget(options), 0) << maxmemory;
+    EXPECT_EQ(BufferBudget(options), 0U) << maxmemory;
     EXPECT_EQ(options.repl_backlog_size, 10 * kMebibyte) << maxmemory;
   }
 }
@@ -41,8 +41,8 @@ TEST(BudgetPlan, ThereIsNoneWithoutMaxmemoryOrRoom) {
 TEST(BudgetPlan, TheOptionTakesThePlaceOfTheContainersLimit) {
   const Options options =
       SetInContainer({}, {"maxmemory", "75%", "memory-limit", "256mb"}).after.options;
-  EXPECT_EQ(options.maxmemory, 192 * kMebibyte);
-  EXPECT_EQ(BufferBudget(options), 32 * kMebibyte);
+  EXPECT_EQ(options.maxmemory, uint64_t{192} << 20);
+  EXPECT_EQ(BufferBudget(options), uint64_t{32} << 20);
 }
 
 TEST(BudgetPlan, AnUnsetBacklogFollowsMaxmemoryAndIsNotRewritten) {

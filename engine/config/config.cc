@@ -22,7 +22,7 @@ struct Initializer {
   void operator()(const BoolKind& kind) const { options.*kind.field = kind.initial; }
   void operator()(const IntKind& kind) const {
     options.*kind.field = kind.initial;
-    if (kind.derived != nullptr) options.*kind.derived = kind.initial;
+    if (kind.derived != nullptr) options.*kind.derived = {kind.initial};
   }
   void operator()(const UintKind& kind) const { options.*kind.field = kind.initial; }
   void operator()(const TextKind& kind) const { options.*kind.field = kind.initial; }
@@ -112,10 +112,10 @@ void Settle(Options& options) {
   if (options.maxmemory_percent != 0) {
     options.maxmemory = PercentOfMemory(options, options.maxmemory_percent);
   }
-  if (options.repl_backlog_size == options.repl_backlog_size_derived) {
+  if (options.repl_backlog_size == options.repl_backlog_size_derived.value) {
     const auto usual_bytes = static_cast<uint64_t>(Defaults().repl_backlog_size);
     options.repl_backlog_size = static_cast<int64_t>(BacklogForBudget(options, usual_bytes));
-    options.repl_backlog_size_derived = options.repl_backlog_size;
+    options.repl_backlog_size_derived = {options.repl_backlog_size};
   }
 }
 

@@ -15,6 +15,13 @@
 
 namespace norn::config {
 
+// What an option was last given because the operator has not set it. It is unset while it still has this value.
+struct DerivedValue {
+  int64_t value = 0;
+  // Options with equal values are equal, however they got them.
+  bool operator==(const DerivedValue& /*other*/) const { return true; }
+};
+
 struct Options {
   // All at the defaults of table.cc.
   Options();
@@ -251,10 +258,10 @@ struct Options {
   int64_t replica_announce_port = 0;
   bool replica_ignore_disk_write_errors = false;
   int64_t repl_backlog_size = 0;
-  int64_t repl_backlog_size_derived = 0;  // no option; equal to it unless the operator has set it
-  int64_t repl_backlog_ttl = 0;           // seconds
-  int64_t repl_timeout = 0;               // seconds
-  int64_t repl_ping_replica_period = 0;   // seconds
+  DerivedValue repl_backlog_size_derived;
+  int64_t repl_backlog_ttl = 0;          // seconds
+  int64_t repl_timeout = 0;              // seconds
+  int64_t repl_ping_replica_period = 0;  // seconds
   bool repl_disable_tcp_nodelay = false;
   bool repl_mptcp = false;
   bool repl_diskless_sync = false;

@@ -29,7 +29,8 @@ constexpr Kind Bytes(int64_t Options::*field, int64_t initial, int64_t min, int6
   return IntKind{field, initial, min, max, Unit::kBytes};
 }
 
-constexpr Kind DerivedBytes(int64_t Options::*field, int64_t Options::*derived, int64_t initial) {
+constexpr Kind DerivedBytes(int64_t Options::*field, DerivedValue Options::*derived,
+                            int64_t initial) {
   return IntKind{field, initial, 1, kLongMax, Unit::kBytes, derived};
 }
 

@@ -234,7 +234,7 @@ Reason Assign(const Row& row, Words words, Options& options, bool append) {
     }
     Reason operator()(const IntKind& kind) const {
       Reason reason = ParseInt(kind, words[0], options.*kind.field);
-      if (reason.empty() && kind.derived != nullptr) options.*kind.derived = 0;
+      if (reason.empty() && kind.derived != nullptr) options.*kind.derived = {};
       return reason;
     }
     Reason operator()(const UintKind& kind) const { return AssignUint(kind, words[0], options); }
@@ -258,7 +258,7 @@ std::vector<RewriteLine> RewriteLines(const Row& row, const Options& options) {
   const auto* number = std::get_if<IntKind>(&row.kind);
   if (number != nullptr && number->derived != nullptr) {
     return {{fmt::format("{} {}", row.FileName(), FileForm(row, options)),
-             options.*number->field != options.*number->derived}};
+             options.*number->field != (options.*number->derived).value}};
   }
   const std::string value = Format(row, options);
   const auto* text = std::get_if<TextKind>(&row.kind);

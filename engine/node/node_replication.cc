@@ -264,6 +264,10 @@ class NodeReplication::FullSyncRoom final : public persist::ByteSource {
       return absl::OkStatus();
     }
     if (absl::Status kept = BeforeOldDataGoes(*info_); !kept.ok()) return kept;
+    host_.asks_to_drop_ = true;
+    const bool may_drop = host_.drop_hooks_.may_drop();
+    host_.asks_to_drop_ = false;  // nothing parks until the persistence says so
+    if (!may_drop) return absl::AbortedError("this node is changing its role, and keeps its data");
     state_.log.Warning(
         "Dropping this replica's data from memory before the full sync: {}. Its files stay. It "
         "serves no keys and cannot be promoted until the full sync is loaded.",
@@ -292,7 +296,7 @@ void NodeReplication::DropData() {
   ExecutorState& state = *states_[0];
   persistence_.BeforeDrop();
   // Only once the log has stopped: it must end in the history that it belongs to.
-  if (on_drop_) on_drop_();
+  drop_hooks_.on_drop();
   hooks_.publish_condition(false);
   StagedDataset(states_).Adopt([this] { marks_.clear(); });
   // A snapshot for this node's own replicas, which are gone, keeps the data until it has noticed.

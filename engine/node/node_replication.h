@@ -68,10 +68,16 @@ class NodeReplication : public ReplicationHost,
     std::function<absl::Status(const persist::RdbInfo&)> before_swap;
   };
   void SetCopyHooks(CopyHooks hooks) { copy_hooks_ = std::move(hooks); }
-  // `listener` is called when the log has stopped and the data is about to be dropped from memory, to make room for a full sync.
-  // From then on the node must not claim to have data. It never parks.
-  void SetDropListener(std::function<void()> listener) { on_drop_ = std::move(listener); }
-  bool data_dropped() const { return persistence_.data_dropped(); }
+  // For dropping the data from memory, to make room for a full sync. Neither parks.
+  struct DropHooks {
+    // Is asked once data_dropped() is true. False: the node is being promoted, and the data stays.
+    std::function<bool()> may_drop;
+    // The log has stopped, and the data is about to go.
+    std::function<void()> on_drop;
+  };
+  void SetDropHooks(DropHooks hooks) { drop_hooks_ = std::move(hooks); }
+  // While true, the node must not claim to have data.
+  bool data_dropped() const { return asks_to_drop_ || persistence_.data_dropped(); }
   // Makes the empty dataset the node's own, if its data was dropped: it will be a primary all the same. Parks.
   void AbandonDroppedData();
   // The full sync that is being loaded, or null.
@@ -161,7 +167,8 @@ class NodeReplication : public ReplicationHost,
   std::function<DataOrigin()> data_origin_;  // null: no cluster
   std::optional<DataOrigin> loaded_origin_;
   CopyHooks copy_hooks_;  // null: no cluster
-  std::function<void()> on_drop_;
+  DropHooks drop_hooks_;
+  bool asks_to_drop_ = false;
   const StagedDataset* staged_ = nullptr;
 
   std::deque<Mark> marks_;

@@ -203,8 +203,8 @@ void Persistence::BeforeSwap() {
 }
 
 void Persistence::BeforeDrop() {
-  while (switching_) env().executor().Park(env().clock().Now() + Duration::Millis(1));
   data_dropped_ = true;
+  while (switching_) env().executor().Park(env().clock().Now() + Duration::Millis(1));
   BeforeSwap();
 }
 

@@ -30,7 +30,7 @@ class ClientHandle {
   virtual bool AsksForCommits() const { return false; }
 
   // ---- the memory budget; nothing here parks ----
-  // Returns what closing the client would free: 0 once it is closed.
+  // Counts the client again, and returns what closing it would free: 0 once it is closed.
   virtual uint64_t ReleasableBytes() { return 0; }
   // Closes the client, and logs and counts that.
   virtual void CloseForBudget() { Kill(/*after_reply=*/false); }

@@ -421,7 +421,7 @@ bool Runner::FitsMemory(const CommandSpec& spec, std::span<const uint32_t> shard
 [[gnu::noinline]] bool Runner::HasRoom(std::span<const uint32_t> shards, bool grows) {
   const config::Options& options = state_.options();
   if (options.maxmemory == 0) return true;
-  if (grows && state_.budget.exhausted) return false;
+  if (grows && state_.budget.exhausted && !state_.condition.replica) return false;
   // A replica has what its primary has, however much that is.
   if (state_.condition.replica && options.replica_ignore_maxmemory) return true;
   // Nothing is evicted during a pause. A write that it holds back asks again afterwards.

@@ -195,6 +195,7 @@ absl::Status Cluster::Start() {
   replication_.SetAdmission([this] { return member_ != nullptr && Leads(); });
   replication_.SetKinship([this](const ReplicaFacts& replica) { return NornLevelOf(replica) > 0; });
   replication_.SetCopyPermission([this] { return member_ != nullptr && MayGiveCopy(); });
+  replication_.SetDropPermission([this] { return MayDropData(); });
   if (options().cluster_witness) state().log.Notice("This node is a witness: it only votes.");
   if (absl::Status empty = CheckEndpointOnly(); !empty.ok()) return empty;
   GiveWay();

@@ -163,6 +163,8 @@ class Cluster : public ClusterControl,
   void GiveWay();
   // Before FORGET or RESET: parks for a moment while the voters agree to go on without that node.
   void TakeVoteFirst(ClusterOrder order, std::span<const std::string_view> words);
+  // Tells whether this node can no longer be elected with the data that it is about to drop. Never parks.
+  bool MayDropData();
   void PublishRoutes();
   // Any executor's next command goes by what the member says now, whatever is being saved. Parks.
   void RouteByNow();

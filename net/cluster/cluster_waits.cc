@@ -55,6 +55,15 @@ void Cluster::GiveWay() {
   while (!ended_ && Now() < until) saver_.AwaitProgress(until);
 }
 
+bool Cluster::MayDropData() {
+  if (member_ == nullptr) return true;
+  // This step finds no data, and so ends a candidacy.
+  member_.Do(cluster::input::Step{.data = Data(), .now = Now(), .wall = Wall()});
+  Pump();
+  if (member_->view().self().is_primary()) return state().follows_outside;
+  return !member_->election().manual_running();
+}
+
 void Cluster::TakeVoteFirst(ClusterOrder order, std::span<const std::string_view> words) {
   const cluster::Topology& view = member_->view();
   const cluster::ClusterNode& self = view.self();

@@ -68,11 +68,14 @@ Replication::Replication(Node& node, ReplicationHost& host, TlsEndpoint& tls)
       role_turn_(node.env().executor()),
       acked_(node.env().executor()) {
   stream_.SetWake([this] { WakeFeedsSoon(); });
-  node.replication_host().SetDropListener([this] {
-    OnHistoryChanged();
-    stream_.LeaveHistory();
-    OnDataMissed();
-  });
+  node.replication_host().SetDropHooks(
+      {.may_drop = [this] { return !changing_role_ && (may_drop_ == nullptr || may_drop_()); },
+       .on_drop =
+           [this] {
+             OnHistoryChanged();
+             stream_.LeaveHistory();
+             OnDataMissed();
+           }});
 }
 
 void Replication::Start() {
@@ -90,7 +93,7 @@ void Replication::OnLogSynced() { waits_.Check(host_.LogSyncedOffset()); }
 
 Replication::DataPosition Replication::Position() {
   const LinkStatus& status = link_.status();
-  DataPosition position{.has_data = has_copy_,
+  DataPosition position{.has_data = has_copy_ && !node_.replication_host().data_dropped(),
                         .synced = synced_,
                         .link_up = link_up_,
                         .offset = stream_.offset(),

@@ -101,6 +101,8 @@ class Replication : public ReplicationControl, private LinkOwner {
   void SetAdmission(std::function<bool()> leads) { leads_ = std::move(leads); }
   // Asked for each replica that needs a full copy: whether that may replace its data.
   void SetCopyPermission(std::function<bool()> may_copy) { may_copy_ = std::move(may_copy); }
+  // NodeReplication::DropHooks::may_drop.
+  void SetDropPermission(std::function<bool()> may_drop) { may_drop_ = std::move(may_drop); }
   // FeedDirectory::SetKinship.
   void SetKinship(std::function<bool(const ReplicaFacts&)> is_norn) {
     feeds_.SetKinship(std::move(is_norn));
@@ -183,6 +185,7 @@ class Replication : public ReplicationControl, private LinkOwner {
   RoleKeeper* keeper_ = nullptr;
   std::function<bool()> leads_;     // null: it does
   std::function<bool()> may_copy_;  // null: it may
+  std::function<bool()> may_drop_;  // null: it may
   WaitQueue role_turn_;
   WaitQueue acked_;
   StreamOffset acks_requested_at_ = -1;

@@ -272,6 +272,7 @@ void Copy(CommandContext& c) {
   if (replaces && !options->replace) return c.reply.Integer(0);
   const Moment moment = WithoutTouch(c);
   const EntryRef found = source.FindForWrite(from, moment);
+  if (RefusesGrowth(c, found->OutsideBytes())) return;
   const int64_t deadline_ms = found->deadline_ms();
   destination.Put(to, source.Copy(found), deadline_ms, moment);
   if (replaces) c.NotifyIn(options->db, config::kNotifyNew, "new", to.bytes);
