@@ -104,9 +104,6 @@ constexpr Duration kTurn = Duration::Millis(1);
   };
   const size_t reply_before = reply.out().whole_bytes();
   reply.ResetErrors();
-  if (__builtin_expect(state_.condition.replica, 0) && command.spec->Has(kWrite)) {
-    NoteReplicaWrite(state_, *command.spec, command.Words(), session, HeldBy(command));
-  }
   Handle(context, command);
   if (listened) {
     const size_t effects_before = effects_->bytes();
@@ -152,6 +149,9 @@ constexpr Duration kTurn = Duration::Millis(1);
 
 void Runner::Handle(CommandContext& context, const CommandRef& command) {
   const CommandSpec& spec = *context.spec;
+  if (__builtin_expect(state_.condition.replica, 0) && spec.Has(kWrite)) {
+    NoteReplicaWrite(state_, spec, context.words, context.session, HeldBy(command));
+  }
   ByteLimit* const limit = context.reply.out().limit();
   // What changes something is done to its end, and so is what may hold tokens of its own.
   const bool reads = spec.Has(kReadonly) && spec.placement != Placement::kHome;

@@ -12,6 +12,7 @@ void FirstAndLastSlots(Site& site);
 void Propagation(Site& site);
 void Contention(Site& site);
 void Memory(Site& site);
+void MemoryBudget(Site& site);
 void Housekeeping(Site& site);
 void Caches(Site& site);
 void Subscribers(Site& site);

@@ -37,6 +37,7 @@ constexpr auto kDrills = std::to_array<NamedDrill>({
     {"propagation", drills::Propagation},
     {"contention", drills::Contention},
     {"memory", drills::Memory},
+    {"memory_budget", drills::MemoryBudget},
     {"housekeeping", drills::Housekeeping},
     {"caches", drills::Caches},
     {"subscribers", drills::Subscribers},

@@ -28,6 +28,7 @@ inline constexpr auto kDrillRows = std::to_array<DrillRow>({
     {"propagation", 1, 0, false, "copies_equal"},
     {"contention", 1, 0, false, "replies_true copies_equal"},
     {"memory", 1, 0, false, "options_hold copies_equal"},
+    {"memory_budget", 1, 0, false, "options_hold copies_equal"},
     {"housekeeping", 0, 0, false, "replies_true options_hold"},
     {"caches", 1, 0, false, "replies_true copies_equal"},
     {"subscribers", 1, 0, false, "replies_true copies_equal"},

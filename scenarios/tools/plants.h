@@ -221,6 +221,8 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"epoch-unread", "scenarios/cluster/heal_quorum.toml", "epochs_never_fall", 8},
     {"keys-stay", "scenarios/cluster/slot_migration.toml", "one_holder"},
     {"first-route", "scenarios/cluster/calm.toml", "redirects_reach"},
+    {"budget-skips-replicas", "scenarios/production/memory_budget.toml", "exit"},
+    {"budget-two-datasets", "scenarios/production/memory_budget.toml", "exit"},
     {"expired-shown", "scenarios/replication/links.toml", "expired_never_seen"},
     {"one-shard-size", "scenarios/smoke.toml", "model_equality"},
     {"getdel-keeps", "scenarios/sequential_model.toml", "exact_model"},
