@@ -1,5 +1,7 @@
 #include "engine/command/command_budget.h"
 
+#include <algorithm>
+
 #include "engine/command/node_control.h"
 
 namespace norn {
@@ -26,6 +28,16 @@ bool RefusesStringLength(CommandContext& c, const Key& key, uint64_t length_byte
   const EntryRef found = c.DbFor(key).FindAny(key);
   const uint64_t has_bytes = found && found->IsString() ? found->StringLength() : 0;
   return length_bytes > has_bytes && RefusesGrowth(c, length_bytes - has_bytes);
+}
+
+bool RefusesCopyOf(CommandContext& c, size_t first, size_t end) {
+  uint64_t bytes = 0;
+  for (size_t at = first; at < end; ++at) {
+    const Key key = c.KeyAt(at);
+    const EntryRef found = c.DbFor(key).FindAny(key);
+    if (found) bytes = std::max<uint64_t>(bytes, found->OutsideBytes());
+  }
+  return RefusesGrowth(c, bytes);
 }
 
 }  // namespace norn

@@ -6,6 +6,7 @@
 //
 // It allocates nothing while the command is small. What a primary or a log sends is never refused.
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -41,5 +42,7 @@ class CommandBudget final : public RequestBudget {
 bool RefusesGrowth(CommandContext& c, uint64_t bytes);
 // The same for a command that extends the string at `key` to that length.
 bool RefusesStringLength(CommandContext& c, const Key& key, uint64_t length_bytes);
+// The same for a command whose result is as large as the largest of the keys from arg `first` to before `end`.
+bool RefusesCopyOf(CommandContext& c, size_t first, size_t end);
 
 }  // namespace norn

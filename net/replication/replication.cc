@@ -379,9 +379,10 @@ ReplicationView Replication::ViewHere() {
   view.info = fmt::format("role:{}\r\n", view.following ? "slave" : "master");
   if (view.following) {
     view.info += link_.status().InfoLines(stream_.offset(), now);
+    const bool is_whole = link_.status().error.empty() && !node_.replication_host().data_dropped();
     view.info += fmt::format("slave_priority:{}\r\nslave_read_only:{}\r\nreplica_announced:{}\r\n",
                              // Who chooses the next primary by INFO must pass over this node.
-                             link_.status().error.empty() ? options.replica_priority : 0,
+                             is_whole ? options.replica_priority : 0,
                              options.replica_read_only ? 1 : 0, options.replica_announced ? 1 : 0);
   }
   view.info += fmt::format("connected_slaves:{}\r\n", stream_.replicas().size());

@@ -206,6 +206,7 @@ void BitOp(CommandContext& c) {
     if (!found) return;
     sources.push_back(*found ? (*found)->String(scratches[i]) : std::string_view());
   }
+  if (RefusesCopyOf(c, 3, c.count())) return;
   const std::string result = bit_ops::Combine(*operation, sources);
   const bool changes = StoreBytes(c, c.KeyAt(2), result);
   if (is_of_redis && changes) {  // other servers lack the operation

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "engine/base/number.h"
+#include "engine/command/command_budget.h"
 #include "engine/command/module_replies.h"
 #include "engine/command/replies.h"
 
@@ -197,6 +198,7 @@ void CreateBloomFilter(CommandContext& c, const Key& key, const BloomSettings& s
                        BloomItems items) {
   std::unique_ptr<BloomValue> filter = MakeFilter(settings, BloomBytesMax(c));
   if (filter == nullptr) return c.reply.Error(kBloomTooLarge);
+  if (RefusesGrowth(c, filter->UsedBytes())) return;
   std::string header;  // of the empty filter
   if (settings.for_redis) header = static_cast<const RedisBloomFilter&>(*filter).Header();
   const Added added = AddItems(*filter, HashesOf(c, *filter, items.first), BloomBytesMax(c));

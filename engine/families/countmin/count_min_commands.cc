@@ -8,6 +8,7 @@
 #include "engine/base/number.h"
 #include "engine/base/words.h"
 #include "engine/command/arguments.h"
+#include "engine/command/command_budget.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/countmin/count_min_handlers.h"
 #include "engine/families/countmin/count_min_sketch.h"
@@ -28,6 +29,7 @@ void Create(CommandContext& c, const Key& key, CountMinSketch::Shape shape) {
   if (shape.width > INT64_MAX / shape.depth) return c.reply.Error("CMS: invalid init arguments");
   std::unique_ptr<CountMinSketch> sketch = CountMinSketch::Make(shape);
   if (sketch == nullptr) return c.reply.Error("CMS: Insufficient memory to create the key");
+  if (RefusesGrowth(c, sketch->UsedBytes())) return;
   kSketches.Store(c, key, {}, std::move(sketch));
   c.reply.Ok();
 }

@@ -9,6 +9,7 @@
 #include "engine/base/number.h"
 #include "engine/base/words.h"
 #include "engine/command/arguments.h"
+#include "engine/command/command_budget.h"
 #include "engine/families/cuckoo/cuckoo_handlers.h"
 #include "engine/families/cuckoo/cuckoo_words.h"
 
@@ -69,6 +70,7 @@ void AddItems(CommandContext& c, const Addition& how) {
   if (!found && how.may_create) {
     std::unique_ptr<CuckooFilter> filter = CuckooFilter::Make(how.capacity, {});
     if (filter == nullptr) return c.reply.Error("ERR Insufficient memory to create filter");
+    if (RefusesGrowth(c, filter->UsedBytes())) return;
     AddEach(c, how, *filter);
     return kCuckooFilters.Store(c, key, {}, std::move(filter));
   }
@@ -143,6 +145,7 @@ void CfReserve(CommandContext& c) {
   std::unique_ptr<CuckooFilter> filter = CuckooFilter::Make(
       *capacity, {.bucket_size = *bucket_size, .moves_max = *moves, .expansion = *expansion});
   if (filter == nullptr) return c.reply.Error("ERR Insufficient memory to create filter");
+  if (RefusesGrowth(c, filter->UsedBytes())) return;
   kCuckooFilters.Store(c, key, {}, std::move(filter));
   c.reply.Ok();
 }

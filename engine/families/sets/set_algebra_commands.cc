@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "engine/command/arguments.h"
+#include "engine/command/command_budget.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/sets/set_handlers.h"
 #include "engine/families/sets/set_value.h"
@@ -121,6 +122,7 @@ void ReplyResult(CommandContext& c, Operation operation) {
 void StoreOf(CommandContext& c, Operation operation) {
   const std::optional<Sets> sets = ReadSets(c, 2, c.count());
   if (!sets) return;
+  if (operation == Operation::kUnion && RefusesCopyOf(c, 2, c.count())) return;
   LoosePlace result;
   SetWriter writer(result, c.rules());
   Apply(operation, *sets, writer);

@@ -6,6 +6,7 @@
 #include "engine/base/number.h"
 #include "engine/base/words.h"
 #include "engine/command/arguments.h"
+#include "engine/command/command_budget.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/topk/top_k.h"
 #include "engine/families/topk/top_k_handlers.h"
@@ -68,6 +69,7 @@ void TopKReserve(CommandContext& c) {
   if (top == nullptr) {
     return c.reply.Error("ERR Insufficient memory to create topk data structure");
   }
+  if (RefusesGrowth(c, top->UsedBytes())) return;
   kTopKs.Store(c, key, {}, std::move(top));
   c.reply.Ok();
 }

@@ -10,6 +10,7 @@
 
 #include "engine/base/number.h"
 #include "engine/command/arguments.h"
+#include "engine/command/command_budget.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/sets/set_value.h"
 #include "engine/families/zsets/zset_handlers.h"
@@ -243,6 +244,7 @@ void PropagateStored(CommandContext& c, const Key& key) {
 void StoreOf(CommandContext& c, Operation operation) {
   std::optional<Query> query = ReadQuery(c, 2, {.weights = operation != Operation::kDiff});
   if (!query) return;
+  if (operation == Operation::kUnion && RefusesCopyOf(c, 3, 3 + query->sources.size())) return;
   LoosePlace result;
   ZsetWriter writer(result, c.rules());
   Apply(operation, *query, result, writer);
