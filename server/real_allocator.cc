@@ -71,7 +71,10 @@ bool RealAllocator::ShouldMove(const void* block) {
   return use.free_regions * kSparsePart > use.regions && offset >= use.slab_bytes;
 }
 
-uint64_t RealAllocator::ResidentBytes() { return ReadAnonymousBytes(); }
+// Without jemalloc this is a sanitizer's build, most of whose memory is the sanitizer's.
+uint64_t RealAllocator::ResidentBytes() {
+  return mallctlbymib == nullptr ? 0 : ReadAnonymousBytes();
+}
 
 void RealAllocator::ReleaseFreedPages() {
   static const JemallocControl control("arena.4096.purge");  // MALLCTL_ARENAS_ALL

@@ -1,0 +1,198 @@
+"""The room between maxmemory and the memory limit bounds all buffers. The option memory-limit stands in for a cgroup here."""
+
+import random
+import signal
+import threading
+import unittest
+
+from cluster import ClusterCase, me, slot_of
+from harness import HOST, wait_for
+from replication import ReplicationCase, linked
+from slot_migration_test import migrations
+from wire import ErrorReply, WireError, encode
+
+MB = 1 << 20
+VALUE = random.Random(1).randbytes(8000)
+# The budget is 32 MiB. The reserve is as large, so that resident memory plays no part.
+LIMITED = {"memory-limit": "104mb", "maxmemory": "40mb"}
+
+
+def number(server, section, field):
+    return int(server.info(section)[field])
+
+
+def disconnections(server):
+    return number(server, "stats", "memory_budget_disconnections")
+
+
+def write(server, count, prefix="key:"):
+    with server.wire() as wire:
+        for first in range(0, count, 100):
+            wire.send(b"".join(encode(["SET", f"{prefix}{i}", VALUE]) for i in range(first, first + 100)))
+            replies = {wire.read_raw() for _ in range(100)}
+            assert replies == {b"+OK\r\n"}, replies
+
+
+def send_until_closed(wire, piece, most_bytes):
+    try:
+        for _ in range(most_bytes // len(piece)):
+            wire.send(piece)
+    except OSError:
+        pass
+
+
+class Clients(ReplicationCase):
+    def test_the_limits_follow_the_budget(self):
+        server = self.serve({"memory-limit": "1gb", "maxmemory": "75%"})
+        memory = server.info("memory")
+        self.assertEqual([int(memory[name]) // MB for name in ("memory_limit", "maxmemory", "memory_budget")], [1024, 768, 128])
+        self.assertEqual(number(server, "replication", "repl_backlog_size"), 64 * MB)
+        server.ask("CONFIG", "SET", "maxmemory", "0")
+        self.assertEqual((number(server, "memory", "memory_budget"), number(server, "replication", "repl_backlog_size")), (0, 10 * MB))
+        server.ask("CONFIG", "SET", "repl-backlog-size", "10mb", "maxmemory", "75%")
+        self.assertEqual(number(server, "replication", "repl_backlog_size"), 10 * MB)
+
+    def test_a_slow_reader_is_disconnected_and_costs_no_key(self):
+        server = self.serve({**LIMITED, "maxmemory-policy": "allkeys-lru"})
+        write(server, 4000)
+        with server.wire() as slow, server.wire() as other:
+            slow.run("CLIENT", "NO-EVICT", "ON")
+            slow.send(encode(["MGET", *["key:0"] * 10]) * 1500)
+            wait_for(lambda: other.run("SET", "other", 1) == "OK" and disconnections(server) == 1, "the reader is disconnected")
+            self.assertEqual(other.run("DBSIZE"), 4001)
+        self.assertIn("The memory budget is short", server.log())
+
+    def test_a_client_that_reads_gets_all_of_a_long_pipeline(self):
+        server = self.serve(LIMITED)
+        write(server, 4000)
+        with server.wire() as wire:
+            count = 150 * MB // len(VALUE)
+            sender = threading.Thread(target=wire.send, args=(encode(["GET", "key:0"]) * count,))
+            sender.start()
+            left = count * (len(VALUE) + len(b"$8000\r\n\r\n"))
+            while left > 0:
+                piece = wire.socket.recv(MB)
+                self.assertTrue(piece, server.log())
+                left -= len(piece)
+            sender.join()
+
+    def test_requests_and_transactions_are_bounded(self):
+        server = self.serve(LIMITED)
+        for count, (head, piece) in enumerate([(encode(["MULTI"]), encode(["SET", "key", VALUE])),
+                                               (b"*3\r\n$3\r\nSET\r\n$3\r\nkey\r\n$%d\r\n" % (100 * MB), VALUE)], 1):
+            with server.wire() as wire:
+                wire.send(head)
+                send_until_closed(wire, piece, 90 * MB)
+                wait_for(lambda count=count: disconnections(server) == count, "the client is disconnected")
+        self.assertEqual(server.ask("SET", "key", "x" * (10 * MB)), "OK", "an empty node lends what maxmemory leaves")
+
+    def test_one_command_cannot_exceed_the_limit(self):
+        server = self.serve(LIMITED)
+        self.assertEqual(server.ask("SETRANGE", "large", 30 * MB - 1, "x"), 30 * MB)
+        for line in (f"SETRANGE key {100 * MB} x", f"SETBIT key {800 * MB} 1", "COPY large key", "BITOP NOT key large",
+                     "CMS.INITBYDIM key 10000000 5", "CF.RESERVE key 100000000", "BF.RESERVE key 0.01 80000000"):
+            self.assertRegex(str(server.ask(*line.split())), "^OOM ", line)
+        self.assertEqual(server.ask("SETRANGE", "large", 29 * MB, "y"), 30 * MB)
+        script = "for i = 1, 100000 do redis.call('set', i, ARGV[1]) end"
+        self.assertIn("OOM ", str(server.ask("EVAL", script, 0, VALUE)))
+        self.assertLess(number(server, "memory", "used_memory"), 60 * MB)
+
+    def test_cached_scripts_count_and_are_bounded(self):
+        server = self.serve(LIMITED)
+        empty = number(server, "memory", "used_memory")
+        with server.wire() as wire:
+            def load(i):
+                return wire.run("SCRIPT", "LOAD", f"return {i} --" + "x" * 100_000)
+            for i in range(50):
+                load(i)
+            self.assertGreater(number(server, "memory", "used_memory") - empty, 50 * 100_000)
+            for i in range(50, 500):
+                load(i)
+            wait_for(lambda: isinstance(load(0), ErrorReply), "SCRIPT LOAD is refused")
+            wire.run("SCRIPT", "FLUSH")
+            wait_for(lambda: isinstance(load(0), bytes), "SCRIPT LOAD works again")
+
+
+class Replicas(ReplicationCase):
+    def test_a_stalled_replica_is_disconnected(self):
+        primary, replica = self.serve(LIMITED), self.serve()
+        self.attach(replica, primary.port)
+        replica.process.send_signal(signal.SIGSTOP)
+        try:
+            for _ in range(3):
+                write(primary, 4000)
+        finally:
+            replica.process.send_signal(signal.SIGCONT)
+        self.assertEqual((disconnections(primary), number(primary, "replication", "connected_slaves")), (1, 0))
+        self.assertIn("disconnecting replica", primary.log())
+
+    def full_sync_over_old_data(self, flags, count):
+        """Returns the replica's log."""
+        primary, replica = self.serve(), self.serve(flags)
+        write(primary, count)
+        write(replica, count, "old:")
+        self.attach(replica, primary.port)
+        self.assertEqual((replica.ask("DBSIZE"), replica.ask("GET", "key:0"), replica.info("memory")["dataset_dropped"]), (count, VALUE, "0"))
+        return replica.log()
+
+    def test_old_data_is_dropped_only_if_both_do_not_fit(self):
+        self.assertNotIn("Dropping", self.full_sync_over_old_data(LIMITED, 1000))
+        self.assertIn("do not both fit", self.full_sync_over_old_data(LIMITED, 4000))
+
+    def test_flush_before_load_always_drops(self):
+        self.assertIn("is flush-before-load", self.full_sync_over_old_data({"repl-diskless-load": "flush-before-load"}, 100))
+
+    def test_data_that_cannot_fit_is_not_loaded(self):
+        primary, replica = self.serve(), self.serve({"memory-limit": "64mb", "maxmemory": "8mb"})
+        primary.ask("SETRANGE", "large", 70 * MB, "x")
+        replica.ask("SET", "old", "kept")
+        replica.ask("REPLICAOF", HOST, primary.port)
+        wait_for(lambda: "does not fit this node's memory limit" in replica.log(), "the refusal")
+        self.assertEqual(replica.ask("GET", "old"), b"kept")
+
+    def test_a_writable_replica_expires_its_own_keys_only(self):
+        primary, replica = self.pair({"replica-read-only": "no"})
+        primary.ask("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+        replica.ask("SET", "taken over", 1)
+        with primary.wire() as wire:
+            for key in ("of the primary", "taken over"):
+                wire.run("SET", key, 1, "PX", 1)
+            self.assertEqual(wire.run("WAIT", 1, 20_000), 1)
+        with replica.wire() as wire:
+            for i in range(300):
+                wire.run("SET", f"own:{i}", 1)
+                wire.run("PEXPIRE", f"own:{i}", 100)
+        wait_for(lambda: number(replica, "stats", "expired_keys") >= 300, "the replica's own keys expire")
+        self.assertEqual(replica.info("keyspace")["db0"].split(",")[0], "keys=2")
+        self.assertTrue(linked(replica))
+
+
+class Migrations(ClusterCase):
+    def pair(self, flags):
+        source, target = (self.node(flags={"cluster-node-timeout": "60000", **flags}) for _ in range(2))
+        source.ask("CLUSTER", "ADDSLOTSRANGE", 0, 10000)
+        target.ask("CLUSTER", "ADDSLOTSRANGE", 10001, 16383)
+        source.ask("CLUSTER", "MEET", HOST, target.port)
+        self.await_ok([source, target])
+        return source, target
+
+    def test_a_migration_to_a_stalled_target_is_ended(self):
+        source, target = self.pair({**LIMITED, "slot-migration-max-failover-repl-bytes": "0"})
+        write(source, 4000, "{b}")
+        target_id, slot = me(target).id, slot_of("b")
+        target.ask("CLIENT", "PAUSE", 60_000, "WRITE")
+        try:
+            self.assertEqual(source.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", target_id), "OK")
+            wait_for(lambda: number(source, "memory", "memory_budget_used") > MB, "the copy has begun")
+            for _ in range(2):
+                write(source, 4000, "{b}")
+        except WireError:
+            self.fail(source.log())
+        finally:
+            target.ask("CLIENT", "UNPAUSE")
+        wait_for(lambda: migrations(source)[0]["state"] == "failed", "the migration fails")
+        self.assertIn("memory budget", migrations(source)[0]["message"])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,190 @@
+"""With maxmemory 75% under a real cgroup limit, the kernel kills no node, whatever clients, replicas and operators do."""
+
+import os
+import random
+import re
+import shutil
+import signal
+import subprocess
+import tempfile
+import unittest
+
+import cgroups
+from cluster import ClusterCase, me, slot_of
+from harness import EVENT_LOOP, HOST, LONG, NORN, Server, wait_for
+from replication import linked, offset
+from slot_migration_test import migrations
+from wire import WireError, encode
+
+MB = 1 << 20
+LIMIT = (512 if LONG else 128) * MB
+VALUE = random.Random(1).randbytes(8000)
+KEYS = LIMIT * 3 // 4 // len(VALUE)  # more than fit
+FLAGS = {"maxmemory": "75%", "maxmemory-policy": "allkeys-lru", "appendonly": "yes", "cluster-node-timeout": "60000",
+         **({"event-loop": EVENT_LOOP} if EVENT_LOOP else {})}
+PATIENCE_S = 120
+
+
+def key(number):
+    return "{%s}%d" % ("ab"[number % 2], number % KEYS)
+
+
+def disconnections(server):
+    return int(server.info("stats")["memory_budget_disconnections"])
+
+
+class FullNodesInCgroups(ClusterCase):
+    def setUp(self):
+        super().setUp()
+        with Server() as probe:
+            if probe.info("memory")["mem_allocator"] != "jemalloc":
+                self.skipTest("a sanitizer takes memory of its own")
+        self.folder = tempfile.mkdtemp(prefix="norn-process-", dir="/var/tmp")  # files in memory would count against the limit
+        self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
+        self.groups, self.peaks, self.written = {}, {}, 0
+        self.primary, self.replica, self.target = (self.limited(name) for name in ("primary", "replica", "target"))
+        self.primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        for other in (self.replica, self.target):
+            other.ask("CLUSTER", "MEET", HOST, self.primary.port)
+        wait_for(lambda: self.replica.ask("CLUSTER", "REPLICATE", me(self.primary).id) == "OK", "the replica knows its primary")
+        self.await_ok([self.primary, self.replica, self.target])
+        self.await_replica()
+
+    def limited(self, name):
+        try:
+            self.groups[name] = cgroups.MemoryGroup(name, LIMIT)
+        except cgroups.Unavailable as why:
+            self.skipTest(str(why))
+        self.addCleanup(self.groups[name].remove)
+        os.makedirs(self.path(name))
+        server = self.node(path=self.groups[name].launcher(NORN, self.path(name)), flags=FLAGS, folder=self.path(name))
+        self.assertEqual(int(server.info("memory")["memory_limit"]), LIMIT)
+        return server
+
+    def note_peak(self, server):
+        with open(f"/proc/{server.pid}/status", encoding="ascii") as status:
+            peak = int(re.search(r"VmHWM:\s+(\d+) kB", status.read()).group(1)) * 1024
+        name = os.path.basename(server.folder)
+        self.peaks[name] = max(self.peaks.get(name, 0), peak)
+
+    def await_replica(self):
+        def in_step():
+            return linked(self.replica) and offset(self.replica) == offset(self.primary)
+        wait_for(in_step, "the replica is in step", PATIENCE_S)
+
+    def write(self, count):
+        """Overwrites so many keys as fast as the primary takes them. While a slot moves, some are redirected."""
+        with self.primary.wire(PATIENCE_S) as wire:
+            for first in range(self.written, self.written + count, 100):
+                wire.send(b"".join(encode(["SET", key(number), VALUE]) for number in range(first, first + 100)))
+                for _ in range(100):
+                    self.assertRegex(wire.read_raw(), rb"^(\+OK|-MOVED|-OOM)")
+        self.written += count
+
+    def fill(self):
+        self.write(KEYS)
+        self.assertGreater(int(self.primary.info("stats")["evicted_keys"]), 0)
+        self.await_replica()
+
+    def stall_replica(self):
+        before = disconnections(self.primary)
+        self.replica.process.send_signal(signal.SIGSTOP)
+        try:
+            self.write(KEYS * 2 // 3)
+        finally:
+            self.replica.process.send_signal(signal.SIGCONT)
+        self.assertGreater(disconnections(self.primary), before)
+        self.await_replica()
+
+    def restart_replica(self):
+        self.note_peak(self.replica)
+        self.replica.kill()
+        self.write(KEYS // 4)
+        self.replica = self.again(self.replica, FLAGS)
+        self.await_replica()
+
+    def read_slowly(self):
+        before = disconnections(self.primary)
+        self.primary.ask("SET", "{a}read", VALUE)
+        readers = [self.primary.wire() for _ in range(6)]
+        for reader in readers[:3]:
+            self.addCleanup(reader.close)
+            reader.send(encode(["GET", "{a}read"]) * 2000)
+            reader.send(encode(["MGET", *["{a}read"] * 100]) * (KEYS // 100))
+        for subscriber in readers[3:]:
+            self.addCleanup(subscriber.close)
+            subscriber.run("SUBSCRIBE", "news")
+        with self.primary.wire(PATIENCE_S) as wire:
+            while wire.run("PUBLISH", "news", VALUE * 20) > 0:
+                pass
+        wait_for(lambda: disconnections(self.primary) >= before + 3, "the slow readers are disconnected", PATIENCE_S)
+
+    def send_large_pipelines(self):
+        for head, command in (([b"MULTI"], ["SET", "{a}queued", VALUE]), ([b"PING"], ["GET", "{a}read"])):
+            with self.primary.wire(PATIENCE_S) as wire:
+                try:
+                    wire.send(encode(head))
+                    for _ in range(LIMIT // len(VALUE) // 100):
+                        wire.send(encode(command) * 100)
+                    wire.send(encode(["QUIT"]))
+                    wire.read_until_closed()
+                except (OSError, WireError):
+                    pass  # it was disconnected
+        self.assertIn("OOM", str(self.primary.ask("SETRANGE", "{a}long", LIMIT - 1, "x")))
+
+    def save(self):
+        self.primary.ask("BGSAVE", "SCHEDULE")
+        self.write(KEYS * 2 // 3)
+        wait_for(lambda: int(self.primary.info("persistence")["rdb_saves"]) > 0 and
+                 self.primary.info("persistence")["rdb_bgsave_in_progress"] == "0", "the snapshot is saved", PATIENCE_S)
+        self.assertEqual(self.primary.info("persistence")["rdb_last_bgsave_status"], "ok")
+
+    def back_up(self):
+        """Under writes the node may give the backup up. Without them it must succeed."""
+        argv = [NORN, "--backup", f"{HOST}:{self.primary.port}"]
+        with subprocess.Popen([*argv, self.path("backup-1")], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as tool:
+            self.write(KEYS * 2 // 3)
+        if tool.returncode != 0:
+            self.await_replica()
+            wait_for(lambda: self.primary.info("persistence")["aof_rewrite_in_progress"] == "0", "the rewrite ends", PATIENCE_S)
+            subprocess.run([*argv, self.path("backup-2")], stdout=subprocess.DEVNULL, timeout=PATIENCE_S, check=True)
+
+    def move_slot(self):
+        """Likewise."""
+        def move(writes):
+            slot = slot_of("b")
+            self.assertEqual(self.primary.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", me(self.target).id), "OK")
+            self.write(writes)
+            wait_for(lambda: migrations(self.primary)[0]["state"] in ("success", "failed"), "the migration ends", PATIENCE_S)
+            return migrations(self.primary)[0]
+        if move(KEYS // 2)["state"] == "failed":
+            self.await_replica()
+            self.assertEqual(move(0)["state"], "success", migrations(self.primary))
+
+    def restart_primary(self):
+        self.await_replica()
+        self.note_peak(self.primary)
+        self.assertEqual(self.primary.stop(), 0)
+        self.primary = self.again(self.primary, FLAGS)
+        wait_for(lambda: linked(self.primary) or linked(self.replica), "one follows the other", PATIENCE_S)
+        if linked(self.primary):
+            self.primary, self.replica = self.replica, self.primary
+        self.await_replica()
+
+    def test_no_node_is_killed(self):
+        steps = [self.stall_replica, self.restart_replica, self.read_slowly, self.send_large_pipelines, self.save, self.back_up]
+        try:
+            for step in [self.fill, *steps * (2 if LONG else 1), self.move_slot, self.restart_primary]:
+                shutil.rmtree(self.path("backup-1"), ignore_errors=True)
+                shutil.rmtree(self.path("backup-2"), ignore_errors=True)
+                step()
+        finally:
+            self.assertEqual({name: group.kills() for name, group in self.groups.items()}, dict.fromkeys(self.groups, 0))
+        self.assertEqual(self.replica.ask("DBSIZE"), self.primary.ask("DBSIZE"))
+        for server in (self.primary, self.replica, self.target):
+            self.note_peak(server)
+        print(f"\npeak resident memory, of {LIMIT // MB} MiB: " + ", ".join(f"{name} {peak // MB}" for name, peak in self.peaks.items()))
+
+
+if __name__ == "__main__":
+    unittest.main()
