@@ -9,6 +9,7 @@
 #include "engine/families/connection/authentication.h"
 #include "engine/families/connection/client_filter.h"
 #include "engine/session/peer_link.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/runner.h"
 #include "engine/shard/subscriptions.h"
 #include "engine/shard/transaction.h"
@@ -100,6 +101,9 @@ Connection::~Connection() {
 
 void Connection::Unregister() {
   node_.client_memory().Count(-std::exchange(counted_bytes_, 0));
+  if (budgeted_bytes_ != 0) {
+    CountClientBuffers(*state_, -static_cast<int64_t>(std::exchange(budgeted_bytes_, 0)));
+  }
   node_.pubsub().registry(state_->index).Forget(*this);
   node_.clients().registry(state_->index).Remove(*this);
 }
@@ -351,8 +355,11 @@ bool Connection::ReadOnce(WorkArea& area, bool* more) {
   }
   CountInput(result.bytes);
   // A long request, not a moment's work.
-  if (area.input.size() > kReadBytes || HasPlacedArgs()) CountMemory();
-  return WithinQueryLimit(area);
+  if (area.input.size() > kReadBytes || HasPlacedArgs() || session_.transaction.open) {
+    CountMemory();
+    YieldToBudget();
+  }
+  return !closing_ && WithinQueryLimit(area);
 }
 
 bool Connection::Process(WorkArea& area, bool more) {
@@ -428,7 +435,8 @@ void Connection::OnHttp() {
 
 void Connection::LimitReplies(WorkArea& area) {
   const auto client_class = static_cast<config::ClientClass>(session_.client_class);
-  const size_t allowed = OutputLimiter::BytesMax(state_->options(), client_class);
+  const size_t allowed = std::min<size_t>(OutputLimiter::BytesMax(state_->options(), client_class),
+                                          state_->budget.reply_bytes_max);
   area.reply_limit = {.bytes_max = allowed - std::min(allowed, UnsentBytes())};
 }
 
@@ -448,6 +456,7 @@ bool Connection::WithinQueryLimit(const WorkArea& area) {
   const size_t placed = placed_ == nullptr ? 0 : placed_->arrived_bytes();
   const size_t held = area.input.size() + placed + session_.transaction.queued_bytes;
   const auto limit = static_cast<size_t>(state_->options().client_query_buffer_limit);
+  if (held <= limit && !InputFitsBudget(held)) return false;
   if (held <= limit && (session_.authenticated || held <= kUnauthenticatedBytesMax)) return true;
   ++state_->stats.query_buffer_limit_disconnections;
   state_->log.Warning(
@@ -492,6 +501,7 @@ bool Connection::Drain() {
     session_.wrote = false;
     session_.wrote_before = true;
     node_.AwaitAnswerableInBatch();
+    PaceWrites(*state_);
   }
   if (held_ != nullptr) AwaitCommit();
   TakePushes(area_->replies);
@@ -500,8 +510,9 @@ bool Connection::Drain() {
     return false;
   }
   const bool sent = SendNow(area_->replies);
+  if (output_.pending_bytes() > 0) ThrottleReplies();
   LimitReplies(*area_);
-  return sent;
+  return sent && !closing_;
 }
 
 bool Connection::SendNow(ByteBuffer& bytes) {
@@ -537,6 +548,7 @@ std::vector<std::string> Connection::Converse() {
 
 bool Connection::Push(std::string_view bytes) {
   if (closing_ || session_.close_after_reply) return false;  // nobody will read it
+  if (state_->budget.is_critical() && !PushFitsBudget(bytes.size())) return false;
   const bool first = pushes_.empty();
   pushes_.Append(bytes);
   NoteChange();
@@ -548,7 +560,7 @@ void Connection::FlushPushes() {
   if (closing_ || pushes_.empty()) return;
   if (area_ == nullptr) {
     SendNow(pushes_);
-    pushes_.Release(rests_ ? 0 : kPushedBytesMax.value());
+    pushes_.Release(rests_ || state_->budget.tight ? 0 : kPushedBytesMax.value());
   } else {
     Tick();  // its commands may wait for long, and messages come all the same
   }
@@ -562,6 +574,7 @@ void Connection::TakePushes(ByteBuffer& replies) {
 
 // Costs a look at the option where there is no limit.
 void Connection::CountMemory() {
+  CountInBudget();
   if (state_->options().maxmemory_clients == 0 && counted_bytes_ == 0) return;
   RefreshSizes();
   const bool counts =
@@ -602,6 +615,11 @@ bool Connection::IsOverLimit() {
 
 void Connection::CloseOverLimit() {
   if (closing_) return;
+  const auto client_class = static_cast<config::ClientClass>(session_.client_class);
+  if (area_ != nullptr && area_->replies.exceeded() &&
+      state_->budget.reply_bytes_max < OutputLimiter::BytesMax(state_->options(), client_class)) {
+    return CloseForBudget();
+  }
   ++state_->stats.output_buffer_limit_disconnections;
   state_->log.Warning(
       "Client {} scheduled to be closed ASAP for overcoming of output buffer limits.", Describe());

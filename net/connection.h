@@ -3,7 +3,7 @@
 // in a read of no bytes while the client is silent; after a while of that, none (attendance.h).
 //
 // Runs on one executor at a time, and moves to another between requests (engine/node/balancer.h). Any bytes end in replies, an error and a closed connection, or a closed
-// connection; memory stays under client-query-buffer-limit and the output limits.
+// connection; memory stays under client-query-buffer-limit, the output limits and the memory budget.
 
 #include <list>
 #include <memory>
@@ -85,6 +85,9 @@ class Connection : public LoginHandle, private ReplySink {
   // Once a second: closes a client that is over its limits though it sends nothing, and lets one that is silent rest.
   void Tick() override;
   bool AsksForCommits() const override { return durability_ == Durability::kSync; }
+  uint64_t ReleasableBytes() override;
+  void CloseForBudget() override;
+  void OnReplyGrowth() override;
   bool Push(std::string_view bytes) override;
   void FlushPushes() override;
   void TakePushes(ByteBuffer& replies) override;
@@ -153,6 +156,20 @@ class Connection : public LoginHandle, private ReplySink {
   size_t NameBytes();
   std::string Describe();
 
+  // ---- the memory budget (connection_budget.cc) ----
+  uint64_t BudgetedBytes();
+  // Returns whether that has grown. Never parks.
+  bool RecountInBudget();
+  // Counts, and closes a client that grows while the budget is far exceeded and that cannot wait. Never parks.
+  void CountInBudget();
+  // Both close the client and return false if it may not hold so much.
+  bool InputFitsBudget(size_t held_bytes);
+  bool PushFitsBudget(size_t push_bytes);
+  // Parks while buffers are scarce and the client is reading its replies, so that it gets no more than it can take.
+  void ThrottleReplies();
+  // Parks for a moment while the budget is short: a large client must not grow until the largest holder is known.
+  void YieldToBudget();
+
   Node& node_;
   Replication& replication_;
   ExecutorState* state_;
@@ -175,6 +192,8 @@ class Connection : public LoginHandle, private ReplySink {
   size_t running_bytes_ = 0;   // of them, in the input
   ByteBuffer pushes_;          // messages that have not joined the replies or the output yet
   int64_t counted_bytes_ = 0;  // of maxmemory-clients
+  uint64_t budgeted_bytes_ = 0;
+  uint64_t stalled_at_ = UINT64_MAX;  // of the bytes sent, when the client was found not to read
   size_t names_counted_ = 0;
   size_t name_bytes_ = 0;
   ConnectionKeeper* keeper_ = nullptr;

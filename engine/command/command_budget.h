@@ -6,14 +6,19 @@
 //
 // It allocates nothing while the command is small. What a primary or a log sends is never refused.
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "engine/base/request_budget.h"
 #include "engine/command/command.h"
 
 namespace norn {
+
+inline constexpr std::string_view kNoRoomInProcess =
+    "OOM the command needs more memory than the process's limit leaves";
 
 class CommandBudget final : public RequestBudget {
  public:
@@ -31,5 +36,13 @@ class CommandBudget final : public RequestBudget {
   const uint64_t free_bytes_;
   std::unique_ptr<RequestBudget> of_node_;
 };
+
+// For a command that is about to allocate so many bytes in one step. Replies an error and returns true if the process cannot afford
+// them. What a primary or a log sends is never refused.
+bool RefusesGrowth(CommandContext& c, uint64_t bytes);
+// The same for a command that extends the string at `key` to that length.
+bool RefusesStringLength(CommandContext& c, const Key& key, uint64_t length_bytes);
+// The same for a command whose result is as large as the largest of the keys from arg `first` to before `end`.
+bool RefusesCopyOf(CommandContext& c, size_t first, size_t end);
 
 }  // namespace norn

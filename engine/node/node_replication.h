@@ -68,6 +68,20 @@ class NodeReplication : public ReplicationHost,
     std::function<absl::Status(const persist::RdbInfo&)> before_swap;
   };
   void SetCopyHooks(CopyHooks hooks) { copy_hooks_ = std::move(hooks); }
+  // For dropping the data from memory, to make room for a full sync. Neither parks.
+  struct DropHooks {
+    // Is asked once data_dropped() is true. False: the node is being promoted, and the data stays.
+    std::function<bool()> may_drop;
+    // The log has stopped, and the data is about to go.
+    std::function<void()> on_drop;
+  };
+  void SetDropHooks(DropHooks hooks) { drop_hooks_ = std::move(hooks); }
+  // While true, the node must not claim to have data.
+  bool data_dropped() const { return asks_to_drop_ || persistence_.data_dropped(); }
+  // Makes the empty dataset the node's own, if its data was dropped: it will be a primary all the same. Parks.
+  void AbandonDroppedData();
+  // The full sync that is being loaded, or null.
+  const StagedDataset* staged() const { return staged_; }
   absl::StatusOr<std::string> SaveAside() { return persistence_.SaveAside(); }
   // The node started from files, be there no key in them.
   bool found_data() const { return persistence_.found_data(); }
@@ -121,6 +135,10 @@ class NodeReplication : public ReplicationHost,
     StreamOffset stream;
   };
 
+  class FullSyncRoom;
+
+  // Empties the node, and leaves its files as they are. Parks.
+  void DropData();
   void OnEffects(DbIndex db, std::string_view resp) override;
   bool repeats_messages() const override { return true; }
   bool Drain() override;
@@ -149,6 +167,9 @@ class NodeReplication : public ReplicationHost,
   std::function<DataOrigin()> data_origin_;  // null: no cluster
   std::optional<DataOrigin> loaded_origin_;
   CopyHooks copy_hooks_;  // null: no cluster
+  DropHooks drop_hooks_;
+  bool asks_to_drop_ = false;
+  const StagedDataset* staged_ = nullptr;
 
   std::deque<Mark> marks_;
   StreamOffset synced_stream_ = 0;

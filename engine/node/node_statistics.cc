@@ -8,6 +8,7 @@
 #include "engine/base/check.h"
 #include "engine/command/usage_control.h"
 #include "engine/node/client_memory.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/index_service.h"
 #include "engine/shard/script_home.h"
@@ -36,6 +37,7 @@ void AddExecutor(const NodeStats& part, NodeStats* sum) {
   sum->tracked_prefixes += part.tracked_prefixes;
   sum->client_memory_bytes += part.client_memory_bytes;
   sum->used_memory_peak_bytes += part.used_memory_peak_bytes;
+  sum->script_cache_bytes += part.script_cache_bytes;
   sum->migrate_cached_sockets += part.migrate_cached_sockets;
   sum->largest_input_buffer_bytes =
       std::max(sum->largest_input_buffer_bytes, part.largest_input_buffer_bytes);
@@ -153,6 +155,7 @@ void NodeStatistics::DescribeExecutor(uint32_t executor, NodeStats* part) {
   const absl::Cleanup put_back = [&] { state.stats.commands = std::move(commands); };
   part->totals = state.stats;
   part->scripts = state.scripts->stats();
+  part->script_cache_bytes = ScriptCacheBytes(state);
   part->active_threads = balancer_.is_active(executor) ? 1 : 0;
   const ClientCounts& counts = clients.Count();
   part->endpoint_clients = counts.of_endpoint;
@@ -275,6 +278,11 @@ NodeStats NodeStatistics::Gather(Looks looks, bool details) {
   AddShards(looks, &sum);
   OnExecutor(env_.executor(), 0, [&] {
     sum.tls = tls_facts_;
+    BufferAccount& buffers = states_[0]->memory->buffers();
+    sum.budget_used_bytes = states_[0]->budget.on() ? BufferBytes(*states_[0]) : 0;
+    sum.snapshot_buffer_bytes = buffers.sum(BufferKind::kSentSnapshot).Load(env_.executor()) +
+                                buffers.sum(BufferKind::kSavedSnapshot).Load(env_.executor());
+    sum.data_dropped = persistence_.data_dropped();
     sum.write_holds = states_[0]->write_holds;
     sum.persistence = persistence_.Stats(sum.keyspace.changes);
     sum.denials = access_.log().totals();
@@ -292,6 +300,7 @@ NodeStats NodeStatistics::Gather(Looks looks, bool details) {
     sum.cluster_link_bytes = links.buffer_bytes;
   }
   sum.process = env_.Stats();
+  sum.used_memory_bytes += sum.script_cache_bytes + sum.snapshot_buffer_bytes;
   sum.startup_memory_bytes = startup_memory_bytes_;
   sum.used_memory_bytes +=
       sum.client_memory_bytes + sum.request_memory_bytes + startup_memory_bytes_;

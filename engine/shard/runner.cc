@@ -152,6 +152,9 @@ constexpr Duration kTurn = Duration::Millis(1);
 
 void Runner::Handle(CommandContext& context, const CommandRef& command) {
   const CommandSpec& spec = *context.spec;
+  if (__builtin_expect(state_.condition.replica, 0) && spec.Has(kWrite)) {
+    NoteReplicaWrite(state_, spec, context.words, context.session, HeldBy(command));
+  }
   ByteLimit* const limit = context.reply.out().limit();
   // What changes something is done to its end, and so is what may hold tokens of its own.
   const bool reads = spec.Has(kReadonly) && spec.placement != Placement::kHome;
@@ -450,6 +453,7 @@ bool Runner::FitsMemory(const CommandSpec& spec, std::span<const uint32_t> shard
 [[gnu::noinline]] bool Runner::HasRoom(std::span<const uint32_t> shards, bool grows) {
   const config::Options& options = state_.options();
   if (options.maxmemory == 0) return true;
+  if (grows && state_.budget.exhausted && !state_.condition.replica) return false;
   // A replica has what its primary has, however much that is.
   if (state_.condition.replica && options.replica_ignore_maxmemory) return true;
   // Nothing is evicted during a pause. A write that it holds back asks again afterwards.

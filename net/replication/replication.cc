@@ -68,6 +68,14 @@ Replication::Replication(Node& node, ReplicationHost& host, TlsEndpoint& tls)
       role_turn_(node.env().executor()),
       acked_(node.env().executor()) {
   stream_.SetWake([this] { WakeFeedsSoon(); });
+  node.replication_host().SetDropHooks(
+      {.may_drop = [this] { return !changing_role_ && (may_drop_ == nullptr || may_drop_()); },
+       .on_drop =
+           [this] {
+             OnHistoryChanged();
+             stream_.LeaveHistory();
+             OnDataMissed();
+           }});
 }
 
 void Replication::Start() {
@@ -85,7 +93,7 @@ void Replication::OnLogSynced() { waits_.Check(host_.LogSyncedOffset()); }
 
 Replication::DataPosition Replication::Position() {
   const LinkStatus& status = link_.status();
-  DataPosition position{.has_data = has_copy_,
+  DataPosition position{.has_data = has_copy_ && !node_.replication_host().data_dropped(),
                         .synced = synced_,
                         .link_up = link_up_,
                         .offset = stream_.offset(),
@@ -371,9 +379,10 @@ ReplicationView Replication::ViewHere() {
   view.info = fmt::format("role:{}\r\n", view.following ? "slave" : "master");
   if (view.following) {
     view.info += link_.status().InfoLines(stream_.offset(), now);
+    const bool is_whole = link_.status().error.empty() && !node_.replication_host().data_dropped();
     view.info += fmt::format("slave_priority:{}\r\nslave_read_only:{}\r\nreplica_announced:{}\r\n",
                              // Who chooses the next primary by INFO must pass over this node.
-                             link_.status().error.empty() ? options.replica_priority : 0,
+                             is_whole ? options.replica_priority : 0,
                              options.replica_read_only ? 1 : 0, options.replica_announced ? 1 : 0);
   }
   view.info += fmt::format("connected_slaves:{}\r\n", stream_.replicas().size());

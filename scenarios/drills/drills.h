@@ -13,6 +13,7 @@ void Propagation(Site& site);
 void Contention(Site& site);
 void UndeclaredKeys(Site& site);
 void Memory(Site& site);
+void MemoryBudget(Site& site);
 void Housekeeping(Site& site);
 void Caches(Site& site);
 void Subscribers(Site& site);

@@ -38,6 +38,7 @@ constexpr auto kDrills = std::to_array<NamedDrill>({
     {"contention", drills::Contention},
     {"undeclared_keys", drills::UndeclaredKeys},
     {"memory", drills::Memory},
+    {"memory_budget", drills::MemoryBudget},
     {"housekeeping", drills::Housekeeping},
     {"caches", drills::Caches},
     {"subscribers", drills::Subscribers},

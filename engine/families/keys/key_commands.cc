@@ -6,6 +6,7 @@
 
 #include "engine/base/cover.h"
 #include "engine/command/arguments.h"
+#include "engine/command/command_budget.h"
 #include "engine/command/node_control.h"
 #include "engine/families/keys/key_handlers.h"
 #include "engine/families/keys/restored_value.h"
@@ -271,6 +272,7 @@ void Copy(CommandContext& c) {
   if (replaces && !options->replace) return c.reply.Integer(0);
   const Moment moment = WithoutTouch(c);
   const EntryRef found = source.FindForWrite(from, moment);
+  if (RefusesGrowth(c, found->OutsideBytes())) return;
   const int64_t deadline_ms = found->deadline_ms();
   destination.Put(to, source.Copy(found), deadline_ms, moment);
   if (replaces) c.NotifyIn(options->db, config::kNotifyNew, "new", to.bytes);
@@ -282,6 +284,7 @@ void Dump(CommandContext& c) {
   const Key key = c.KeyAt(1);
   const EntryRef found = c.DbFor(key).Find(key, c.moment);
   if (!found) return c.reply.Null();
+  if (RefusesGrowth(c, found->OutsideBytes())) return;
   ByteBuffer payload;
   persist::AppendDumpPayload(*found, persist::RdbEncodeOptionsOf(c.options, c.moment.now_ms),
                              payload);

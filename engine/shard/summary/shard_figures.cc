@@ -9,6 +9,7 @@ namespace {
 struct FigureSource {
   Keyspace& keyspace;
   const Token& token;
+  const LocalKeys& local_keys;
   const PubSub& pubsub;
   uint32_t shard;
 };
@@ -20,7 +21,7 @@ struct ShardCounter {
 
 // clang-format off
 constexpr ShardCounter kShardCounters[] = {
-    {&NodeStats::used_memory_bytes, [](const FigureSource& of) -> uint64_t { return of.keyspace.UsedBytes(); }},
+    {&NodeStats::used_memory_bytes, [](const FigureSource& of) -> uint64_t { return of.keyspace.UsedBytes() + of.local_keys.UsedBytes(); }},
     {&NodeStats::watched_keys, [](const FigureSource& of) -> uint64_t { return of.keyspace.watch().size(); }},
     {&NodeStats::tracked_keys, [](const FigureSource& of) -> uint64_t { return of.keyspace.tracking().keys(); }},
     {&NodeStats::tracked_items, [](const FigureSource& of) -> uint64_t { return of.keyspace.tracking().readers(); }},
@@ -48,7 +49,7 @@ constexpr uint64_t DbStats::*kDbCounters[] = {&DbStats::keys, &DbStats::expires,
 
 void ShardFigures::Read(const ExecutorState& state, uint32_t shard) {
   const FigureSource source{*state.keyspaces[shard], state.shards[shard]->token(),
-                            state.node.pubsub(), shard};
+                            state.shards[shard]->local_keys(), state.node.pubsub(), shard};
   counters.clear();
   for (const ShardCounter& counter : kShardCounters) counters.push_back(counter.read(source));
   keyspace = source.keyspace.stats();
