@@ -403,6 +403,7 @@ void NodeHost::ReopenClientPorts() {
 void NodeHost::StopListening() {
   if (process_.on_end) process_.on_end();
   PostCall(env_.executor(), 0, [this] { metrics_.Stop(); });
+  replication_->FinishLog();
   if (cluster_ != nullptr) {
     replication_->sync().Seal();
     cluster_->SettleFile();

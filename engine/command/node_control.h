@@ -167,6 +167,9 @@ class NodeControl {
   virtual const HostFacts& host() = 0;
   // Logs each of them that this node has not logged yet (inexact_arguments.h). Never parks.
   virtual void WarnOnce(const InexactSet&) {}
+  // The data or the log changes in a way that the replication stream does not carry (PrimaryStream::diverged). Requires: the change's
+  // effects are not handed to the journal yet. Never parks.
+  virtual void NoteUnreplicatedChange() {}
   // Returns a budget on the node's memory, for the current executor. Handlers use it through command_budget.h. Never parks.
   virtual std::unique_ptr<RequestBudget> NewBudget() { return std::make_unique<RequestBudget>(); }
 

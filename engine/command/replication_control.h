@@ -26,6 +26,7 @@ struct ReplicationView {
   std::vector<ReplicaAddress> replicas;  // online
   std::string info;                      // INFO's lines, without the title
   std::string upstream = {};  // "host port" of the outside server that this node's shard copies
+  std::string origin = {};    // of the shard's data (net/cluster/shard_origin.h)
 };
 
 // Counters and memory of INFO.

@@ -73,6 +73,7 @@ Node::Node(env::Env& env, config::Config config, HostFacts host)
           .on_condition = [this] { PublishCondition(); },
           .history_aux = [this] { return node_replication_->HistoryFields(); },
           .on_loaded = [this](const persist::RdbInfo& info) { node_replication_->OnLoaded(info); },
+          .before_serving = [this] { node_replication_->RestoreHistory(); },
           .on_log_synced = [this] { node_replication_->OnLogSynced(); },
           .on_long_load =
               [this] {

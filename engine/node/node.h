@@ -169,6 +169,7 @@ class Node : public NodeControl {
   ReplicationControl& replication() override { return *replication_; }
   std::unique_ptr<RequestBudget> NewBudget() override;
   void WarnOnce(const InexactSet& used) override;
+  void NoteUnreplicatedChange() override { node_replication_->NoteUnreplicatedChange(); }
   MigrationControl& migration() override { return *migration_[env_.executor().Current()]; }
   ClusterControl* cluster() override { return cluster_; }
   PeerLinks* peers() override { return peers_; }

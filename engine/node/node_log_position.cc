@@ -1,19 +1,56 @@
-// Tells the append-only log where it stands in the replication stream (engine/persist/aof_position.h).
+// Takes the replication position from the files at the start, and tells the append-only log where it stands in the replication stream
+// (engine/persist/aof_position.h).
 //
 // A primary's journal feeds the log and the stream in one step, so the log asks once for each write round. A replica runs a batch of
 // commands first and moves its stream afterwards, so it notes the position at the end of each batch.
 
+#include <algorithm>
 #include <utility>
 
+#include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/node_replication.h"
 
 namespace norn {
 
+absl::StatusOr<ResumePoint> NodeReplication::LoadedResumePoint() {
+  const int64_t databases = states_[0]->options().databases;
+  if (loaded_snapshot_) return ResumePointOfSnapshot(*loaded_snapshot_, databases);
+  if (log().loaded_end()) return ResumePointOfLog(*log().loaded_end(), databases);
+  return absl::FailedPreconditionError("the server has run without it since");
+}
+
+void NodeReplication::RestoreHistory() {
+  if (stream_ == nullptr) return;
+  // A replica expires no key and takes no write, also before its link is set up.
+  gates_.following = starts_as_replica_ || !states_[0]->options().replicaof.host.empty();
+  if (!found_data()) return;
+  const std::string_view source = loaded_snapshot_ ? "snapshot" : "append-only log";
+  const absl::StatusOr<ResumePoint> point = LoadedResumePoint();
+  if (!point.ok()) {
+    if (loaded_snapshot_) {
+      stream_->StartAt(std::max<StreamOffset>(loaded_snapshot_->replication_offset.value_or(0), 0));
+    }
+    return states_[0]->log.Notice(
+        "Replication cannot resume from the {}: {}. {}", source, MessageOf(point.status()),
+        gates_.following ? "This replica needs a full sync." : "Any replica needs a full sync.");
+  }
+  if (gates_.following) {
+    stream_->RestoreAsReplica(*point);
+  } else {
+    stream_->RestoreAsPrimary(*point);
+  }
+  states_[0]->log.Notice("Replication can resume from the {}, at offset {} of replication ID {}.",
+                         source, point->offset, point->id);
+  SetJournaling(true);  // the first key that expires belongs to the stream
+}
+
 void NodeReplication::StartLogPositions() {
   if (stream_ == nullptr) return;
   log().SetPositionSource([this] {
-    if (LogMatchesStream()) NoteLogPosition(StreamPosition());
+    if (!LogMatchesStream()) return true;
+    NoteLogPosition(StreamPosition());
+    return false;
   });
   const std::optional<persist::AofEnd>& end = log().loaded_end();
   if (!states_[0]->options().cluster_enabled || !end) return;
@@ -23,22 +60,24 @@ void NodeReplication::StartLogPositions() {
   const persist::AofPosition& at = *end->position;
   states_[0]->log.Notice("The append-only log ends {} offset {} of replication ID {}, in term {}.",
                          end->exact ? "at" : "after", at.offset, at.replication_id, *at.term);
-  stream_->StartAt(at.offset);
+  if (!stream_->active()) stream_->StartAt(at.offset);
 }
 
 void NodeReplication::SetDataOrigin(std::function<DataOrigin()> origin) {
   data_origin_ = std::move(origin);
-  // Until either moves, the log keeps the position that it was loaded with, or stays without one.
-  noted_term_ = data_origin_().reign;
-  noted_offset_ = stream_ == nullptr ? 0 : stream_->offset();
+  // Until the position changes, the log keeps the one that it was loaded with, or stays without one. A link may have moved it already.
+  if (stream_ != nullptr && !gates_.link_up) noted_position_ = StreamPosition();
 }
 
 std::optional<persist::AofPosition> NodeReplication::StreamPosition() const {
   const bool in_cluster = states_[0]->options().cluster_enabled;
   if (stream_ == nullptr || (in_cluster ? !data_origin_ : !stream_->active())) return std::nullopt;
-  return persist::AofPosition{.replication_id = stream_->lineage().id(),
-                              .offset = stream_->offset(),
-                              .db = stream_->stream_db().value_or(DbIndex{0}).value,
+  ResumePoint point = stream_->resume_point();
+  if (stream_->diverged()) point.id = persist::AofPosition::kDiverged;
+  if (!stream_->active()) point.id = persist::AofPosition::kNoHistory;
+  return persist::AofPosition{.replication_id = std::move(point.id),
+                              .offset = point.offset,
+                              .db = point.db.value,
                               .term = in_cluster ? data_origin_().reign : std::nullopt};
 }
 
@@ -46,8 +85,7 @@ bool NodeReplication::LogMatchesStream() const { return !applying_ && positions_
 
 void NodeReplication::NoteLogPosition(std::optional<persist::AofPosition> position) {
   if (!position) return;
-  noted_offset_ = position->offset;
-  noted_term_ = position->term;
+  noted_position_ = position;
   log().NotePosition(*std::move(position));
 }
 
@@ -66,24 +104,25 @@ void NodeReplication::OnStreamApplied() {
   });
 }
 
-// `offset_alone`: also if only bytes that are not logged, such as PING, have moved the stream.
-void NodeReplication::RecordLogPosition(bool offset_alone) {
+void NodeReplication::RecordLogPosition() {
   if (persistence_.loading() || !persistence_.logs_writes()) return;
   std::optional<persist::AofPosition> position = StreamPosition();
-  if (position && LogMatchesStream()) {
-    const bool moved = offset_alone && position->offset != noted_offset_;
-    if (moved || position->term != noted_term_ || log().needs_position()) {
-      NoteLogPosition(std::move(position));
-    }
+  if (position && LogMatchesStream() && (position != noted_position_ || log().needs_position())) {
+    // WAITAOF need not wait for the sync of this line.
+    if (marks_.size() < kMarksMax) marks_.push_back({log().appended(), position->offset});
+    NoteLogPosition(std::move(position));
   }
   log().AppendPosition();
 }
 
-// In a cluster a replica that has one PING more than a complete log would seem to have later writes.
-void NodeReplication::TickLogPosition() {
-  RecordLogPosition(data_origin_ != nullptr && !gates_.following);
+void NodeReplication::SyncLogPosition(Instant deadline) {
+  if (persistence_.loading() || !persistence_.logs_writes() || !log().ok()) return;
+  env::Env& env = states_[0]->env;
+  while (!LogMatchesStream() && env.clock().Now() < deadline) {
+    env.executor().Park(env.clock().Now() + Duration::Millis(1));
+  }
+  RecordLogPosition();
+  SyncLog(deadline);
 }
-
-void NodeReplication::RecordFinalLogPosition() { RecordLogPosition(!gates_.following); }
 
 }  // namespace norn

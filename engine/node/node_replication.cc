@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/plant.h"
 #include "engine/base/words.h"
 #include "engine/command/table.h"
+#include "engine/fiber/spawn.h"
 #include "engine/persist/rdb_format.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/routing.h"
@@ -18,7 +20,6 @@ namespace {
 
 // Where WAITAOF may find the log synced: no more often than this, in bytes of the log.
 constexpr uint64_t kMarkBytes = 256;
-constexpr size_t kMarksMax = 100000;
 constexpr size_t kToldBytes = 256;
 
 // The source has an end of its own (a length, a mark), which must be reached: the stream begins behind it.
@@ -102,11 +103,14 @@ StreamOffset NodeReplication::WriteOffsetOf(Session& session) {
 SnapshotFields NodeReplication::HistoryFields() const {
   SnapshotFields fields;
   if (stream_ != nullptr && stream_->active()) {
-    const int64_t db =
-        stream_->stream_db() ? static_cast<int64_t>(stream_->stream_db()->value) : -1;
-    fields = {{"repl-stream-db", std::to_string(db)},
-              {"repl-id", std::string(stream_->lineage().id())},
-              {"repl-offset", std::to_string(stream_->offset())}};
+    const ResumePoint point = stream_->resume_point();
+    const bool selected = stream_->stream_db() || point.db != DbIndex{0};
+    fields = {{"repl-stream-db", selected ? std::to_string(point.db.value) : "-1"},
+              {"repl-id", point.id},
+              {"repl-offset", std::to_string(point.offset)}};
+    if (stream_->diverged()) {
+      fields.emplace_back(persist::kDivergedField, persist::kDivergedByWrites);
+    }
   }
   // Whose the data is does not depend on who listens.
   if (data_origin_) {
@@ -123,13 +127,25 @@ void NodeReplication::OnLoaded(const persist::RdbInfo& info) {
     // What the log has behind it may be of later reigns.
     if (info.aof_base) loaded_origin_->reign.reset();
   }
-  if (stream_ == nullptr || info.replication_id.empty() || !info.replication_offset) return;
-  if (states_[0]->options().replicaof.host.empty() && !starts_as_replica_) {
-    stream_->RestoreAsPrimary(info.replication_id, *info.replication_offset);
-  } else {
-    const auto db = static_cast<uint32_t>(std::max<int64_t>(info.replication_db.value_or(0), 0));
-    stream_->RestoreAsReplica(info.replication_id, *info.replication_offset, DbIndex{db});
-  }
+  loaded_snapshot_ = info;
+}
+
+void NodeReplication::NoteUnreplicatedChange() {
+  if (NORN_PLANTED("resume-local-writes")) return;
+  if (stream_ == nullptr) return;
+  env::Executor& executor = states_[0]->env.executor();
+  const auto mark = [this] {
+    stream_->MarkDiverged();
+    if (persistence_.logs_writes()) log().MarkDiverged();
+  };
+  if (executor.Current() == 0) return mark();
+  PostCall(executor, 0, mark);  // it arrives before the effects (J1)
+}
+
+std::string NodeReplication::ShardOriginText() const {
+  if (!copy_hooks_.origin) return "";
+  const uint64_t origin = copy_hooks_.origin();
+  return fmt::format("{} {}", origin, copy_hooks_.origin_start());
 }
 
 // ---- what clients may do ----
@@ -163,6 +179,10 @@ absl::Status NodeReplication::WriteSnapshot(
             fields.emplace_back("repl-stream-db", std::to_string(place.stream_db));
             fields.emplace_back("repl-id", place.id);
             fields.emplace_back("repl-offset", std::to_string(place.offset));
+            // A tool may store it where a node starts from it.
+            if (content != CopyContent::kAll || (stream_->following() && stream_->diverged())) {
+              fields.emplace_back(persist::kDivergedField, persist::kDivergedByWrites);
+            }
             const uint64_t origin = copy_hooks_.origin ? copy_hooks_.origin() : 0;
             if (origin != 0) fields.emplace_back("norn-origin", std::to_string(origin));
             if (origin != 0) fields.emplace_back("norn-origin-start", copy_hooks_.origin_start());

@@ -68,14 +68,22 @@ class NodeReplication : public ReplicationHost,
     std::function<absl::Status(const persist::RdbInfo&)> before_swap;
   };
   void SetCopyHooks(CopyHooks hooks) { copy_hooks_ = std::move(hooks); }
+  // "<origin> <origin start>" of those hooks; empty without them.
+  std::string ShardOriginText() const;
   absl::StatusOr<std::string> SaveAside() { return persistence_.SaveAside(); }
   // The node started from files, be there no key in them.
   bool found_data() const { return persistence_.found_data(); }
   bool found_ended_log() const { return persistence_.found_ended_log(); }
   // False: the file that the next start would load is still that of other data (Persistence::BeforeSwap).
   bool DataIsKept() const { return persistence_.data_is_kept(); }
-  // The data comes from a file that says where in which history it stood.
+  // The start has read a snapshot with these aux fields.
   void OnLoaded(const persist::RdbInfo& info);
+  // nullopt: it has read none.
+  const std::optional<persist::RdbInfo>& loaded_snapshot() const { return loaded_snapshot_; }
+  // NodeControl::NoteUnreplicatedChange. Any executor.
+  void NoteUnreplicatedChange();
+  // Commands of the primary run, so the data is ahead of the stream's offset.
+  bool applying() const { return applying_; }
   // A start would load the append-only log, which holds this data.
   bool LogIsOn() { return persistence_.log().state() == persist::AofLog::State::kOn; }
   // Parks until all that ran so far is synced to the log, whatever appendfsync says, and returns the log's position behind it.
@@ -86,15 +94,18 @@ class NodeReplication : public ReplicationHost,
   // The log may have been synced further. Never parks.
   void OnLogSynced();
 
-  // ---- the log's replication position (node_log_position.cc); nothing here parks ----
+  // ---- the log's replication position (node_log_position.cc); what parks says so ----
+  // Persistence::Hooks::before_serving: continues the history of the loaded files if that is safe (engine/replication/resume.h), and
+  // logs the decision. Parks.
+  void RestoreHistory();
   // After the data is loaded. In a cluster the stream's offset goes on from the log's, so that members can compare their copies.
   void StartLogPositions();
   // This replica's stream has moved behind the commands that Apply ran.
   void OnStreamApplied();
-  // Ten times a second: appends what no write round has recorded, such as a new term.
-  void TickLogPosition();
-  // Before the log's last sync: appends the final position.
-  void RecordFinalLogPosition();
+  // Appends what no write round has recorded: a new id or term, or bytes of the stream that are not logged, such as PING.
+  void RecordLogPosition();
+  // The same after the batch that a replica is applying, and syncs the log. Parks until the deadline at most.
+  void SyncLogPosition(Instant deadline);
 
   // ---- ReplicationHost ----
   void SetJournaling(bool on) override { hooks_.set_journaling(on); }
@@ -135,7 +146,7 @@ class NodeReplication : public ReplicationHost,
   // The log holds exactly the stream up to its offset.
   bool LogMatchesStream() const;
   void NoteLogPosition(std::optional<persist::AofPosition> position);
-  void RecordLogPosition(bool offset_alone);
+  absl::StatusOr<ResumePoint> LoadedResumePoint();
 
   ExecutorState* const* states_;
   SnapshotWriter& snapshots_;
@@ -148,13 +159,14 @@ class NodeReplication : public ReplicationHost,
   bool starts_as_replica_ = false;
   std::function<DataOrigin()> data_origin_;  // null: no cluster
   std::optional<DataOrigin> loaded_origin_;
+  std::optional<persist::RdbInfo> loaded_snapshot_;
   CopyHooks copy_hooks_;  // null: no cluster
 
+  static constexpr size_t kMarksMax = 100000;
   std::deque<Mark> marks_;
   StreamOffset synced_stream_ = 0;
-  StreamOffset noted_offset_ = 0;  // of the last position that the log was given
-  std::optional<uint64_t> noted_term_;
-  size_t positions_in_flight_ = 0;  // posted by OnStreamApplied
+  std::optional<persist::AofPosition> noted_position_;  // the last that the log was given
+  size_t positions_in_flight_ = 0;                      // posted by OnStreamApplied
 
   // ---- the primary's commands ----
   Session session_;

@@ -35,6 +35,8 @@ class Persistence : private JournalListener {
     std::function<SnapshotFields()> history_aux;
     // The data came from a file that says where in which history it stood.
     std::function<void(const persist::RdbInfo&)> on_loaded;
+    // The start has loaded the data and opened the log, and no command has run yet. May park.
+    std::function<void()> before_serving;
     // The log was synced further. Never parks.
     std::function<void()> on_log_synced;
     // So much was loaded at the start that clients are not to wait for the rest. Never parks.

@@ -218,6 +218,7 @@ absl::Status Persistence::Load() {
     }
     hooks_.set_journaling(true);
   }
+  hooks_.before_serving();
   loading_ = false;
   hooks_.on_condition();
   if (options().appendonly && no_log && keys > 0) BeginBackgroundRewrite();
@@ -239,7 +240,7 @@ absl::Status Persistence::Reload(bool save) {
     dataset.AdoptUnlessChanged(changes);
     return absl::OkStatus();
   }
-  dataset.Adopt([] {});
+  dataset.Adopt([this] { states_[0]->node.NoteUnreplicatedChange(); });
   // What was loaded need not be what the log says.
   if (log_->state() != persist::AofLog::State::kOff && !rewriting_) BeginBackgroundRewrite();
   return absl::OkStatus();

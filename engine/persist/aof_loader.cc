@@ -16,6 +16,7 @@
 #include "engine/persist/aof_cut.h"
 #include "engine/persist/command_reader.h"
 #include "engine/persist/file_source.h"
+#include "engine/persist/load/base_fingerprint.h"
 #include "engine/persist/load/position_finder.h"
 #include "engine/persist/rdb_repair.h"
 
@@ -271,7 +272,11 @@ absl::Status Loader::LoadFile(const LogFile& log_file) {
     if (stopped_) return absl::OkStatus();
   }
   commands_from_ = offset;
-  return LoadCommands(**file, log_file, offset);
+  const absl::Status status = LoadCommands(**file, log_file, offset);
+  if (!status.ok() || !log_file.is_base || surveys()) return status;
+  const absl::StatusOr<uint64_t> fingerprint = FingerprintOfBase(**file);
+  if (fingerprint.ok()) positions_.OnBaseEnd(*fingerprint);
+  return fingerprint.status();
 }
 
 // T2
@@ -393,7 +398,12 @@ absl::Status Loader::LoadCommands(env::File& file, const LogFile& log_file, uint
   while ((outcome = reader.Next()) == CommandReader::Outcome::kCommand) {
     const absl::Status taken = Take(reader, log_file, &transaction);
     if (!taken.ok()) return taken;
-    if (!log_file.is_base) positions_.OnCommand(reader.end());
+    positions_.OnCommand({.words = reader.words(),
+                          .begin = reader.begin(),
+                          .end = reader.end(),
+                          .in_base = log_file.is_base,
+                          .leaves_transaction_open = transaction.open()},
+                         reader.block());
     ReportProgress(reader.end());
   }
   if (surveys()) {
@@ -515,6 +525,7 @@ absl::StatusOr<AofLoadResult> Loader::Run() {
   if (!status.ok()) return status;
   target_.Progress(result_.total_bytes, result_.total_bytes);
   result_.end = positions_.end();
+  result_.content = positions_.ContentAtEnd();
   return std::move(result_);
 }
 

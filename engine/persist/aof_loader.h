@@ -90,6 +90,7 @@ struct AofLoadResult {
   uint64_t commands = 0;
   uint64_t transactions = 0;
   AofEnd end;
+  AofContent content;
 
   // What was cut off.
   uint64_t cut_bytes = 0;

@@ -83,9 +83,11 @@ uint64_t AofLog::Append(DbIndex db, std::string_view commands) {
     std::string select = "*2\r\n$6\r\nSELECT\r\n";
     AppendWord(std::to_string(db.value), &select);
     buffer_.Append(select);
+    content_.command_bytes += select.size();
     selected_db_ = db;
   }
   buffer_.Append(commands);
+  content_.command_bytes += commands.size();
   needs_position_ = true;
   NoteAppended();
   WakeIdleWriter();
@@ -101,20 +103,28 @@ void AofLog::WakeIdleWriter() {
 void AofLog::NotePosition(AofPosition position) {
   noted_position_ = std::move(position);
   needs_position_ = false;
+  if (std::exchange(position_due_, Instant::Never()) == Instant::Never()) return;
+  AppendPosition();
+  buffer_.Seal();
+  awaited_position_end_ = appended();
+  writer_work_.WakeAll();
 }
 
 void AofLog::AppendPosition() {
   std::optional<AofPosition> position = std::exchange(noted_position_, std::nullopt);
   if (!position || !TakesAppends()) return;
+  if (diverged_) position->replication_id = AofPosition::kDiverged;
+  if (position->NeedsLongForm(appended_position_)) position->check = content_.Check();
   buffer_.Append(position->Format(appended_position_));
   appended_position_ = std::move(position);
   NoteAppended();
   WakeIdleWriter();
 }
 
-void AofLog::AppendCurrentPosition() {
-  if (needs_position_ && position_source_) position_source_();
+bool AofLog::AppendCurrentPosition() {
+  const bool follows = needs_position_ && position_source_ && position_source_();
   AppendPosition();
+  return follows;
 }
 
 // ---- waiting ----

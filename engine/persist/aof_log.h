@@ -120,14 +120,19 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
 
   // ---- the replication position (aof_position.h); nothing here parks ----
 
-  // What is appended so far is the stream up to `position`. Causes no write: the line goes with the next commands or write round.
+  // What is appended so far is the stream up to `position`. Causes no write: the line goes with the next commands or write round,
+  // or with the round that waits for it.
   void NotePosition(AofPosition position);
   // Appends the position that was noted, unless it is appended already.
   void AppendPosition();
+  // The data has changed, or is about to, in a way that the log and the stream need not both have. Replication does not resume from
+  // later positions, until a rewrite that begins afterwards has ended.
+  void MarkDiverged() { diverged_ = diverged_since_cut_ = true; }
   // Commands were appended since the last position was noted, or a new file has begun.
   bool needs_position() const { return needs_position_; }
-  // `source` is called before a write round and at the cut of a rewrite while needs_position(), and may call NotePosition.
-  void SetPositionSource(std::function<void()> source) { position_source_ = std::move(source); }
+  // `source` is called before a write round and at the cut of a rewrite while needs_position(), and may call NotePosition. It
+  // returns true if a position is about to follow. The round then waits briefly, so that a killed process leaves an exact one.
+  void SetPositionSource(std::function<bool()> source) { position_source_ = std::move(source); }
   // Of the log that Open went on with. nullopt: there was none, or the node had gone on without it (AofManifest::ended).
   const std::optional<AofEnd>& loaded_end() const { return loaded_end_; }
 
@@ -208,7 +213,8 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   bool SyncsSuspended() const { return options_.no_sync_on_rewrite && disk_users_ > 0; }
   void NoteAppended();
   void WakeIdleWriter();
-  void AppendCurrentPosition();
+  // Returns true if none is known, and one is about to follow.
+  bool AppendCurrentPosition();
   void ForgetBatches(uint64_t position);
   Duration OldestUnsynced() const;
   absl::Status Await(uint64_t position, bool safe, Instant deadline);
@@ -219,6 +225,7 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   void RunWriter();
   void RunSyncer();
   uint64_t WriteTarget() const;
+  uint64_t PrepareRound();
   Instant MayWriteAt(Instant now);
   void WriteRound(uint64_t target);
   void WriteFailed(const absl::Status& status);
@@ -249,7 +256,11 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   absl::Status SwitchToIncr(Handles* handles);
   absl::Status SwitchToTemp(Handles* handles);
   absl::Status LoadedManifest();
-  absl::StatusOr<uint64_t> SyncBase(const std::string& path);
+  struct SyncedBase {
+    uint64_t bytes = 0;
+    uint64_t fingerprint = 0;
+  };
+  absl::StatusOr<SyncedBase> SyncBase(const std::string& path);
   absl::Status AwaitTurnedOn();
   absl::Status InstallBase(const std::string& temp_path, AofBaseKind kind);
   void RewriteEnded(bool ok, bool counts);
@@ -282,10 +293,16 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   uint64_t timed_chunk_ = 0;    // the begin of the last chunk whose time is in them
 
   // ---- the replication position ----
-  std::function<void()> position_source_;
+  std::function<bool()> position_source_;
   std::optional<AofPosition> noted_position_;     // not appended yet
   std::optional<AofPosition> appended_position_;  // the last in the file that takes appends
   bool needs_position_ = false;
+  Instant position_due_ = Instant::Never();  // until when a round waits for the next position
+  uint64_t awaited_position_end_ = 0;        // behind the last one that a round waited for
+  AofContent content_;                       // up to appended()
+  uint64_t command_bytes_at_cut_ = 0;        // of content_, when the last rewrite began
+  bool diverged_ = false;
+  bool diverged_since_cut_ = false;
   std::optional<AofEnd> loaded_end_;
 
   // ---- the file ----

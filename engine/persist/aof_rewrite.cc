@@ -8,6 +8,7 @@
 #include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
 #include "engine/persist/aof_log.h"
+#include "engine/persist/load/base_fingerprint.h"
 
 namespace norn::persist {
 namespace {
@@ -115,6 +116,9 @@ absl::Status AofLog::Open(const AofLoadResult& loaded) {
   CHECK(loaded.total_bytes >= size);
   settled_bytes_ = loaded.total_bytes - size;
   size_after_rewrite_ = loaded.base_bytes;
+  diverged_ = false;
+  content_ = loaded.content;
+  if (loaded.manifest.incrs.empty()) content_.inherited = 0;
   if (!loaded.manifest.empty() && !loaded.manifest.ended) loaded_end_ = loaded.end;
   state_ = State::kOn;
   // What a log that was being switched on had gathered; no manifest ever named it.
@@ -217,6 +221,8 @@ absl::Status AofLog::CutForRewrite() {
   rewrite_scheduled_ = false;
   rewrite_began_ = Now();
   ++rewrites_;
+  command_bytes_at_cut_ = content_.command_bytes;
+  diverged_since_cut_ = false;
   if (state_ == State::kOff) {
     rewrite_ = Rewrite::kRunning;
     return absl::OkStatus();
@@ -352,12 +358,16 @@ absl::Status AofLog::LoadedManifest() {
   return absl::OkStatus();
 }
 
-absl::StatusOr<uint64_t> AofLog::SyncBase(const std::string& path) {
+absl::StatusOr<AofLog::SyncedBase> AofLog::SyncBase(const std::string& path) {
   auto file = env_.disk().Open(path, env::OpenMode::kReadWrite);
   if (!file.ok()) return file.status();
   const absl::Status status = (*file)->Sync();
   if (!status.ok()) return status;
-  return (*file)->Size();
+  const absl::StatusOr<uint64_t> bytes = (*file)->Size();
+  if (!bytes.ok()) return bytes.status();
+  const absl::StatusOr<uint64_t> fingerprint = FingerprintOfBase(**file);
+  if (!fingerprint.ok()) return fingerprint.status();
+  return SyncedBase{.bytes = *bytes, .fingerprint = *fingerprint};
 }
 
 // L7
@@ -374,8 +384,8 @@ absl::Status AofLog::InstallBase(const std::string& temp_path, AofBaseKind kind)
   absl::Status status = LoadedManifest();
   if (status.ok() && state_ == State::kWaitRewrite) status = AwaitTurnedOn();
   if (!status.ok()) return status;
-  const absl::StatusOr<uint64_t> base_bytes = SyncBase(temp_path);
-  if (!base_bytes.ok()) return base_bytes.status();
+  const absl::StatusOr<SyncedBase> base = SyncBase(temp_path);
+  if (!base.ok()) return base.status();
 
   AofManifest next = manifest_;
   if (state_ == State::kOff) status = RetireUnlistedIncrs(env_.disk(), names_, &next);
@@ -411,8 +421,15 @@ absl::Status AofLog::InstallBase(const std::string& temp_path, AofBaseKind kind)
   if (dead_) return last_error_;
 
   manifest_ = std::move(next);
-  settled_bytes_ = *base_bytes;
+  settled_bytes_ = base->bytes;
   if (state_ == State::kWaitRewrite) state_ = State::kOn;  // L7
+  diverged_ = diverged_since_cut_;
+  // The positions so far are tied to the old base.
+  content_ = {.base = base->fingerprint,
+              .command_bytes = content_.command_bytes - command_bytes_at_cut_};
+  appended_position_.reset();
+  needs_position_ = true;
+  AppendCurrentPosition();
   size_after_rewrite_ = Info().aof_current_size;
   WakeAll();
   return absl::OkStatus();

@@ -18,6 +18,8 @@ constexpr Knob kUnsyncedBytesMax("log-unsynced-bytes", 32ull * 1024 * 1024);
 constexpr Duration kSyncIsLate = Duration::Seconds(2);
 constexpr Duration kRetryWriteAfter = Duration::Millis(100);
 constexpr Duration kRetrySyncAfter = Duration::Seconds(1);
+// A replica's batch of commands takes less, unless it waits for a script or a large value.
+constexpr Duration kPositionWaitMax = Duration::Millis(10);
 
 }  // namespace
 
@@ -38,9 +40,11 @@ void AofLog::RunWriter() {
     if (target > written_) {
       at = MayWriteAt(Now());
       if (at <= Now()) {
-        AppendCurrentPosition();
-        WriteRound(WriteTarget());
-        continue;
+        if (const uint64_t end = PrepareRound(); end > written_) {
+          WriteRound(end);
+          continue;
+        }
+        at = position_due_;
       }
     }
     writer_idle_ = target <= written_;
@@ -55,6 +59,18 @@ uint64_t AofLog::WriteTarget() const {
   if (!switch_wanted_) return appended();
   // While the log is being switched on, what the old file misses will be in the new base.
   return state_ == State::kOn ? switch_at_ : 0;
+}
+
+// Returns where the next round ends, if possible behind a replication position. written_: it waits for one, until position_due_.
+uint64_t AofLog::PrepareRound() {
+  if (!switch_wanted_ && awaited_position_end_ > written_ && needs_position_) {
+    return awaited_position_end_;
+  }
+  const Instant due = std::exchange(position_due_, Instant::Never());
+  const bool position_follows = AppendCurrentPosition();
+  if (!position_follows || switch_wanted_ || Now() >= due) return WriteTarget();
+  position_due_ = std::min(due, Now() + kPositionWaitMax);
+  return written_;
 }
 
 // A write during a sync of the same file makes both slow. Under `always` replies need the next sync anyway, so rounds wait for this

@@ -54,6 +54,8 @@ absl::Status RdbLoader::OnAux(std::string_view key, std::string_view value) {
     info_.replication_offset = ParseInt64(value);
   } else if (key == "repl-stream-db") {
     info_.replication_db = ParseInt64(value);
+  } else if (key == kDivergedField) {
+    info_.diverged = value;
   } else if (key == "norn-shard") {
     info_.cluster_shard = value;
   } else if (key == "norn-reign") {
@@ -122,6 +124,7 @@ absl::Status RdbLoader::OnSlotImport(SlotId first, SlotId last) {
       "the snapshot was written while slots {} to {} were being imported: their keys are left out, "
       "the node that they came from has them",
       first.value, last.value));
+  info_.diverged = kDivergedByImport;
   unfinished_slots_.resize(kSlotCount);
   for (uint32_t slot = first.value; slot <= last.value; ++slot) unfinished_slots_[slot] = true;
   return absl::OkStatus();

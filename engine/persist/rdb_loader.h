@@ -41,6 +41,12 @@ struct RdbLoadOptions {
   std::function<void(std::string_view)> warn = [](std::string_view) {};
 };
 
+// An aux field of a snapshot from which replication must not resume, and its values.
+inline constexpr std::string_view kDivergedField = "norn-diverged";
+inline constexpr std::string_view kDivergedByWrites = "writes";  // PrimaryStream::diverged
+inline constexpr std::string_view kDivergedByRepair = "repair";
+inline constexpr std::string_view kDivergedByImport = "import";  // the load left keys out
+
 // What the aux fields of the file said, as far as norn uses it.
 struct RdbInfo {
   std::string server_version;  // valkey-ver or redis-ver
@@ -50,6 +56,8 @@ struct RdbInfo {
   std::string replication_id;
   std::optional<int64_t> replication_offset;
   std::optional<int64_t> replication_db;
+  // Why the data is not that of the stream at that offset, as a value of kDivergedField; empty: it is.
+  std::string diverged;
   // Which shard's data it is ("": no shard's any more); Valkey and earlier versions do not say.
   std::optional<std::string> cluster_shard;
   std::optional<uint64_t> cluster_reign;  // of the data (History::reign of engine/cluster)

@@ -13,6 +13,7 @@
 #include "engine/persist/atomic_file.h"
 #include "engine/persist/crc64.h"
 #include "engine/persist/file_source.h"
+#include "engine/persist/rdb_encoder.h"
 #include "engine/persist/rdb_loader.h"
 #include "engine/persist/rdb_stream.h"
 
@@ -29,7 +30,10 @@ class Surveyor : public RdbVisitor {
   Surveyor(const RdbReader& reader, uint32_t databases, uint64_t end_max, RdbSurvey& survey)
       : reader_(reader), databases_(databases), end_max_(end_max), survey_(survey) {}
 
-  absl::Status OnAux(std::string_view, std::string_view) override { return Good(); }
+  absl::Status OnAux(std::string_view key, std::string_view) override {
+    survey_.has_replication_id |= key == "repl-id";
+    return Good();
+  }
   absl::Status OnDb(DbIndex db) override {
     return db.value < databases_ ? Good() : CheckSnapshotDatabase(db, databases_);
   }
@@ -166,6 +170,11 @@ absl::StatusOr<std::string> RepairRdb(env::Disk& disk, const std::string& path,
     if (*read == 0) status = absl::DataLossError(path + ": became shorter while it was read");
     if (status.ok()) status = stream.Write({piece.data(), *read});
     at += read.value_or(0);
+  }
+  if (status.ok() && survey.has_replication_id) {
+    ByteBuffer field;
+    RdbEncoder(RdbEncodeOptions()).Aux(kDivergedField, kDivergedByRepair, field);
+    status = stream.Write(field.view());
   }
   if (status.ok()) status = stream.Finish();
   if (status.ok()) status = (*out)->Commit();

@@ -19,6 +19,7 @@ struct RdbSurvey {
   uint64_t keys = 0;           // in these bytes
   uint64_t keys_stated = 0;    // that the snapshot says it has, up to there; 0: it does not say
   bool only_checksum = false;  // all can be read, and some byte has changed
+  bool has_replication_id = false;
 };
 
 // Returns whether `status`, with which reading the snapshot in `file` failed, means damage. Every failure does if the file's checksum is
@@ -31,7 +32,7 @@ absl::StatusOr<RdbSurvey> SurveyRdb(env::Disk& disk, const std::string& path,
                                     const RdbReadOptions& options, uint32_t databases);
 
 // Makes the file at `path` a snapshot of its first survey.good_bytes bytes. The rest is kept in a file beside it, whose path is returned.
-// Parks.
+// Replication does not resume from the result. Parks.
 absl::StatusOr<std::string> RepairRdb(env::Disk& disk, const std::string& path,
                                       const RdbSurvey& survey);
 

@@ -31,6 +31,11 @@ std::string PrimaryStream::NewId() { return IdFrom(ids_); }
 
 // ---- the stream ----
 
+ResumePoint PrimaryStream::resume_point() const {
+  if (IsAtRestoredPoint()) return *restored_;
+  return {.id = lineage_.id(), .offset = offset(), .db = stream_db_.value_or(DbIndex{0})};
+}
+
 void PrimaryStream::Append(DbIndex db, std::string_view resp) {
   if (following_) return;
   if (active_ && stream_db_ != db) {
@@ -70,6 +75,7 @@ void PrimaryStream::Activate() {
   lineage_.Renew(NewId());
   backlog_.Start(offset());
   active_ = true;
+  diverged_ = false;
   stream_db_.reset();
 }
 
@@ -78,24 +84,23 @@ void PrimaryStream::Deactivate() {
   lineage_.Renew(NewId());
   backlog_.Start(offset());
   active_ = false;
+  restored_.reset();
   stream_db_.reset();
 }
 
-void PrimaryStream::RestoreAsPrimary(std::string id, StreamOffset at) {
-  CHECK(!active_);
-  lineage_.Adopt(std::move(id));
-  backlog_.Start(at);
-  active_ = true;
-  following_ = true;
+void PrimaryStream::RestoreAsPrimary(const ResumePoint& point) {
+  RestoreAsReplica(point);
   Promote();
+  restored_ = point;
 }
 
-void PrimaryStream::RestoreAsReplica(std::string id, StreamOffset at, DbIndex db) {
+void PrimaryStream::RestoreAsReplica(const ResumePoint& point) {
   CHECK(!active_);
-  lineage_.Adopt(std::move(id));
-  backlog_.Start(at);
+  lineage_.Adopt(point.id);
+  backlog_.Start(point.offset);
   active_ = following_ = true;
-  stream_db_ = db;
+  diverged_ = false;
+  stream_db_ = point.db;
 }
 
 void PrimaryStream::StartAt(StreamOffset at) {
@@ -113,6 +118,12 @@ void PrimaryStream::Promote() {
 
 void PrimaryStream::Demote() {
   if (!active_) Activate();
+  // No other node knows the new id, and the next primary may know the loaded one.
+  if (IsAtRestoredPoint()) {
+    lineage_.Adopt(restored_->id);
+    stream_db_ = restored_->db;
+  }
+  restored_.reset();
   following_ = true;
 }
 
@@ -122,6 +133,7 @@ void PrimaryStream::AdoptFullCopy(std::string primary_id, StreamOffset at, DbInd
   lineage_.Adopt(primary_id.empty() ? NewId() : std::move(primary_id));
   backlog_.Start(at);
   active_ = true;
+  diverged_ = false;
   stream_db_ = db;
 }
 
@@ -156,14 +168,30 @@ SyncAnswer PrimaryStream::Answer(const SyncRequest& request, const ReplicaFacts&
   return {SyncAnswer::Kind::kFull, ""};
 }
 
+std::string PrimaryStream::WhyNoResume(const SyncRequest& request) const {
+  const bool is_current = request.id == lineage_.id();
+  if (!active_ || (!is_current && request.id != lineage_.id2())) {
+    return "its replication ID is unknown here";
+  }
+  const StreamOffset shared = is_current ? offset() : lineage_.second_end();
+  if (request.at > shared) {
+    return fmt::format("it is at offset {}, and this node has that history only up to {}",
+                       request.at, shared);
+  }
+  return fmt::format("it is at offset {}, and the backlog (repl-backlog-size) begins at {}",
+                     request.at, backlog_.begin());
+}
+
 std::string PrimaryStream::FullSyncLine() {
   CHECK(active_);
+  restored_.reset();
   if (!following_) stream_db_.reset();  // P3
   return fmt::format("+FULLRESYNC {} {}\r\n", lineage_.id(), offset());
 }
 
 std::string PrimaryStream::EndOffsetLine(ClientId client) {
   CHECK(active_);
+  restored_.reset();
   const uint32_t db = stream_db_ && following_ ? stream_db_->value : 0;
   if (!following_) stream_db_.reset();  // P3
   return fmt::format("$ENDOFF:{} {} {} {}\r\n", offset(), lineage_.id(), db, client.value);
@@ -171,6 +199,7 @@ std::string PrimaryStream::EndOffsetLine(ClientId client) {
 
 void PrimaryStream::StartFeed(ClientId id, StreamOffset at) {
   CHECK(active_);
+  restored_.reset();
   const bool added = feeds_.emplace(id.value, backlog_.Hold(at)).second;
   CHECK(added);
 }

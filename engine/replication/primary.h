@@ -25,6 +25,7 @@
 #include "engine/replication/lineage.h"
 #include "engine/replication/offset.h"
 #include "engine/replication/replica_table.h"
+#include "engine/replication/resume.h"
 
 namespace norn {
 
@@ -50,6 +51,11 @@ class PrimaryStream {
   const ReplicaTable& replicas() const { return replicas_; }
   // The database that the stream stands in; none: the next effect selects.
   std::optional<DbIndex> stream_db() const { return stream_db_; }
+  // Where the data stands, for this node's files. It is the loaded point until the id that RestoreAsPrimary drew is in use.
+  ResumePoint resume_point() const;
+  // The data has a change that the stream lacks, so a restart must not resume. It ends with a full sync or a history without a past.
+  bool diverged() const { return diverged_; }
+  void MarkDiverged() { diverged_ = true; }
 
   // Whole commands of one database, none of them SELECT, in the one total order of the node. A replica's own writes are not part
   // of the stream that it repeats: while this node follows another, nothing happens.
@@ -70,13 +76,13 @@ class PrimaryStream {
   void Deactivate();
   // A snapshot or log was loaded at the start that says where in which history it stands. As a primary this node goes on under
   // a new id. Requires: not active.
-  void RestoreAsPrimary(std::string id, StreamOffset at);
-  void RestoreAsReplica(std::string id, StreamOffset at, DbIndex db);
+  void RestoreAsPrimary(const ResumePoint& point);
+  void RestoreAsReplica(const ResumePoint& point);
   // The data was loaded as of that offset, of a history that is not resumed: offsets go on from there. Requires: not active.
   void StartAt(StreamOffset at);
   // This node was a replica and goes on as a primary, under a new id. Requires: following. Replicas must be disconnected to learn the new id.
   void Promote();
-  // This node was a primary and will follow another: it keeps its place, so that it may resume there.
+  // This node was a primary and will follow another: it keeps its place, so that it may resume there: at resume_point().
   void Demote();
   // An empty id: a primary without ids (SYNC), whose stream nobody can resume.
   // This node, as a replica, holds a full copy of its primary at `at`, where `db` is selected. Replicas must be disconnected before.
@@ -90,6 +96,8 @@ class PrimaryStream {
   // ---- replicas ----
   // Requires: active for kContinue, which it checks itself. Never changes anything.
   SyncAnswer Answer(const SyncRequest& request, const ReplicaFacts& facts) const;
+  // For the log. Requires: Answer is not kContinue.
+  std::string WhyNoResume(const SyncRequest& request) const;
   // "+FULLRESYNC <id> <offset>\r\n" for a copy whose cut is here and now. Forces SELECT when this node is a primary (P3).
   std::string FullSyncLine();
   // "$ENDOFF:<offset> <id> <db> <client>\r\n" for the copy's own connection (dual channel).
@@ -117,10 +125,13 @@ class PrimaryStream {
  private:
   void AppendRaw(std::string_view bytes);
   std::string NewId();
+  bool IsAtRestoredPoint() const { return restored_ && restored_->offset == offset(); }
 
   Prng ids_;
   bool active_ = false;
   bool following_ = false;
+  bool diverged_ = false;
+  std::optional<ResumePoint> restored_;  // by RestoreAsPrimary, while no replica knows the new id
   Backlog backlog_;
   Lineage lineage_;
   ReplicaTable replicas_;

@@ -36,6 +36,8 @@ void CommandGroup::SetPropagation(bool to_log, bool to_replicas) {
 
 void CommandGroup::TakeAside() {
   if (aside_.empty()) return;
+  // The log and the replicas agree on what neither gets, but a snapshot has it.
+  state_.node.NoteUnreplicatedChange();
   if (to_log_ || to_replicas_) {
     effects_.TakeFrom(aside_, to_log_ ? EffectLog::Audience::kLog : EffectLog::Audience::kReplicas);
   }

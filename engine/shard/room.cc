@@ -186,6 +186,9 @@ Room EvictFor(ExecutorState& state, Runner& runner, std::span<const uint32_t> he
         continue;
       }
       if (FitsOnceIndexesCatchUp(state)) return {Room::kFits, units};
+      if (state.condition.replica && PolicyOf(state) != EvictionPolicy::kNoEviction) {
+        state.node.NoteUnreplicatedChange();
+      }
       const Eviction eviction = EvictOne(shards, state.eviction_pool, PolicyOf(state), samples,
                                          state.eviction_random, runner.wall().unix_ms());
       NoteWork(kUnitsPerEviction + eviction.sampled);

@@ -69,6 +69,9 @@ constexpr Duration kTurn = Duration::Millis(1);
   if (__builtin_expect(asked_again, 0)) {
     const Refusal refusal = LateRefusal(command, session);
     if (!refusal.empty()) return Refuse(command.spec, refusal, reply);
+    if (ConditionFor(session).replica && !session.from_primary && command.spec->Has(kWrite)) {
+      state_.node.NoteUnreplicatedChange();
+    }
   }
   // EXEC has asked for all that it runs.
   if (!session.executing && !HasMemory(command, reply)) return;

@@ -69,6 +69,11 @@ Cluster::Cluster(Node& node, Replication& replication, TlsEndpoint& tls)
     told_slots_.OnCopy(copy.open_slots, Now());
     if (member_ != nullptr) Pump();
   });
+  replication.SetResumeListener([this](std::string_view origin, bool new_id) {
+    origin_.OnResume(origin);
+    if (new_id) told_slots_.OnNewHistory(Now());
+    if (member_ != nullptr) Pump();
+  });
 }
 
 Cluster::~Cluster() = default;
@@ -194,6 +199,9 @@ absl::Status Cluster::Start() {
   replication_.SetAdmission([this] { return member_ != nullptr && Leads(); });
   replication_.SetKinship([this](const ReplicaFacts& replica) { return NornLevelOf(replica) > 0; });
   replication_.SetCopyPermission([this] { return member_ != nullptr && MayGiveCopy(); });
+  // PINGs would make a primary that may yet give way seem further along, and its replica too.
+  replication_.SetResumePermission(
+      [this] { return member_ != nullptr && !member_->election().holds_back(); });
   if (options().cluster_witness) state().log.Notice("This node is a witness: it only votes.");
   if (absl::Status empty = CheckEndpointOnly(); !empty.ok()) return empty;
   GiveWay();

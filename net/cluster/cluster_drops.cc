@@ -81,6 +81,7 @@ void Cluster::DropSlots(const cluster::SlotSet& slots, Spare spare) {
       Keyspace& keyspace = keys_.KeyspaceOf(slot);
       const bool may = MayDrop(slot) && !imports.Contains(slot);
       const size_t cleared = may ? ClearSomeOf(keyspace, slot, left) : 0;
+      if (cleared > 0 && state().condition.replica) node_.NoteUnreplicatedChange();
       if (!keyspace.deletions().empty()) state().effects.TakeFrom(keyspace.deletions());
       dropped += cleared;
       left -= cleared;

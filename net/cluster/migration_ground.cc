@@ -37,6 +37,7 @@ size_t MigrationGround::DropKeys(SlotId slot, DbIndex index,
     ++dropped;
   }
   if (dropped == 0) return 0;
+  if (state.condition.replica) node.NoteUnreplicatedChange();
   if (!keyspace.deletions().empty()) state.effects.TakeFrom(keyspace.deletions());
   if (!state.effects.empty() && state.effect_sink != nullptr)
     state.effect_sink->Accept(state.effects);

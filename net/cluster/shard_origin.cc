@@ -80,6 +80,15 @@ void ShardOrigin::Tick() {
   Set(node_.env().entropy().Next() | 1);
 }
 
+void ShardOrigin::OnResume(std::string_view origin) {
+  const size_t blank = origin.find(' ');
+  if (blank == std::string_view::npos) return;
+  const uint64_t mark = ParseUint64(origin.substr(0, blank)).value_or(0);
+  if (mark == 0 || mark == mark_) return;
+  start_ = origin.substr(blank + 1);
+  Set(mark);
+}
+
 void ShardOrigin::Set(uint64_t mark) {
   mark_ = mark;
   if (mark_ == saved_ || std::exchange(saving_, true)) return;

@@ -3,7 +3,8 @@
 //
 // A node that begins to lead without data that another member may have draws a random mark: the origin of all data of the shard
 // from then on. Every full copy carries the mark, and each node keeps it in the file `<cluster-config-file>.origin`. A member that
-// has keys of the shard and gets a copy with another mark first saves them to a snapshot of their own.
+// has keys of the shard and gets a copy with another mark first saves them to a snapshot of their own. A member that resumes loses
+// nothing, and learns the mark from REPLCONF ORIGIN.
 //
 // A primary that leads with its files while a member is silent draws a mark too. Its copies also carry the mark before, and the term
 // and offset of those files: a member that was no further along has lost nothing, and saves nothing.
@@ -37,6 +38,8 @@ class ShardOrigin {
   std::optional<uint64_t> TermOfLog(const std::optional<cluster::NodesFile>& file);
   // Draws and saves a mark if one is due. Requires: the member has started. Never parks.
   void Tick();
+  // This replica resumes from a primary with that NodeReplication::ShardOriginText. Never parks.
+  void OnResume(std::string_view origin);
 
  private:
   std::string Path() const;

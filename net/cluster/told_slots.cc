@@ -123,11 +123,18 @@ void ToldSlots::OnCopy(std::string_view slot_states, Instant now) {
   TakeUpCopy(now);
 }
 
+void ToldSlots::OnNewHistory(Instant now) {
+  new_history_ = true;
+  TakeUpCopy(now);
+}
+
 void ToldSlots::TakeUpCopy(Instant now) {
-  if (!copied_ || member_ == nullptr) return;
-  const std::string slot_states = *std::exchange(copied_, std::nullopt);
+  if ((!copied_ && !new_history_) || member_ == nullptr) return;
+  new_history_ = false;
+  const std::optional<std::string> copied = std::exchange(copied_, std::nullopt);
+  const std::string slot_states = copied.value_or("");
   const cluster::ClusterNode* const primary = Primary();
-  if (primary != nullptr && primary->told.norn_level == 0) CloseAllBut({});
+  if (primary != nullptr && primary->told.norn_level == 0 && copied) CloseAllBut({});
   if (primary != nullptr && primary->told.norn_level > 0) UnbindUnclaimed(*primary, now);
   for (const cluster::OpenSlot& open : ParseSlotStates(slot_states)) {
     const cluster::NodeId other = member_->view().LeaderOfShardOf(open.other);
@@ -139,7 +146,7 @@ void ToldSlots::TakeUpCopy(Instant now) {
   }
 }
 
-// The primary may have ended between its CLAIM order and its own claim. Its copy then lacks the keys of those slots, so this node
+// The primary may have ended between its CLAIM order and its own claim. It then drops the keys of those slots, so this node
 // must not be elected with them.
 void ToldSlots::UnbindUnclaimed(const cluster::ClusterNode& primary, Instant now) {
   cluster::SlotSet unclaimed;

@@ -46,6 +46,8 @@ class ToldSlots {
   bool RunOrderForSet(std::span<const std::string_view> args, Instant now);
   // A full copy has replaced the data. If the member has not begun, the next call takes it up.
   void OnCopy(std::string_view slot_states, Instant now);
+  // The stream resumes under a new replication id, so the primary may have restarted. Taken up likewise.
+  void OnNewHistory(Instant now);
   // The primary's CLUSTER SETSLOT is about to run.
   void OnOrder(std::span<const std::string_view> args, Instant now);
   void Tick(Instant now);
@@ -65,6 +67,7 @@ class ToldSlots {
   cluster::RecordedMember& member_;
   Replication& replication_;
   std::optional<std::string> copied_;   // slot states that wait for the member
+  bool new_history_ = false;            // waits for the member too
   uint64_t stream_ = 0;                 // Replication::streams_followed
   Instant told_by_ = Instant::Never();  // by then the primary has put all into this stream
   cluster::SlotSet told_;

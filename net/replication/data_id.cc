@@ -81,15 +81,16 @@ uint64_t DataId::IdVouchedBy(const std::string& text) {
   if (NORN_PLANTED("sync-kept-id")) return id;
   NodeReplication& host = node_.replication_host();
   if (!host.found_data()) return 0;
-  // Only a snapshot makes the stream active at the start.
+  const std::optional<persist::RdbInfo>& snapshot = host.loaded_snapshot();
   if (words[0] == "log") {
-    if (!host.LogIsOn() || stream_.active()) return 0;
+    if (!host.LogIsOn() || snapshot) return 0;
     return words.size() == 2 || ReadMarks(id, std::span(words).subspan(2)) ? id : 0;
   }
-  if (words[0] != "snapshot" || words.size() != 4 || !stream_.active()) return 0;
+  if (words[0] != "snapshot" || words.size() != 4 || !snapshot) return 0;
   if (NORN_PLANTED("sync-nosave-id")) return id;
   const std::optional<int64_t> end = ParseInt64(words[3]);
-  return end && *end <= stream_.offset() && stream_.lineage().IsPrefix(words[2], *end) ? id : 0;
+  const bool reaches = end && *end >= 0 && *end <= snapshot->replication_offset.value_or(-1);
+  return reaches && snapshot->replication_id == words[2] ? id : 0;
 }
 
 // Returns whether the log that was loaded reaches one of them.
@@ -258,7 +259,7 @@ void DataId::Seal(StreamOffset end) {
   const Turn turn(*this);
   const absl::Status status =
       logs ? Vouch(id_, TakeMarks())
-           : Write(fmt::format("snapshot {} {} {}\n", id_, stream_.lineage().id(), end));
+           : Write(fmt::format("snapshot {} {} {}\n", id_, stream_.resume_point().id, end));
   if (!status.ok()) node_.state(0).log.Warning("Could not write {}: {}", Path(), MessageOf(status));
 }
 

@@ -38,6 +38,11 @@ Admission FeedDirectory::Admit(ClientId id, const ReplicaFacts& facts, const Syn
   const SyncAnswer answer = stream_.Answer(readable, facts);
   Count(request, answer.kind);
   env::Logger& log = state().log;
+  if (answer.kind != SyncAnswer::Kind::kContinue && request.psync && request.at > 0) {
+    log.Notice("Replica {}:{} cannot resume: {}", facts.ip(), facts.listening_port,
+               readable.id == request.id ? stream_.WhyNoResume(request)
+                                         : "it cannot read the field TTLs in the backlog");
+  }
   if (answer.kind == SyncAnswer::Kind::kDualChannel) return {false, answer.line};
   const Instant now = Now();
   Entry& entry = entries_[id.value];

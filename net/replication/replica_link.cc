@@ -143,12 +143,7 @@ void ReplicaLink::Serve(Link& link, Course* course) {
   if (failover_ && !JudgeFailover(action, course)) return;
   switch (action.verdict) {
     case Verdict::kContinue:
-      log().Notice("Successful partial resynchronization with primary.");
-      if (progress_.in_transaction()) NORN_COVER("resume_in_transaction");
-      if (stream_.AdoptContinue(action.text)) {
-        log().Notice("Primary replication ID changed to {}", action.text);
-        owner_.OnHistoryChanged();
-      }
+      Resume(action.text);
       break;
     case Verdict::kFull:
       course->copied = true;
@@ -174,6 +169,17 @@ void ReplicaLink::Serve(Link& link, Course* course) {
   }
   course->stream_since = Now();
   ApplyStream(link, course);
+}
+
+void ReplicaLink::Resume(const std::string& primary_id) {
+  log().Notice("Successful partial resynchronization with primary.");
+  if (progress_.in_transaction()) NORN_COVER("resume_in_transaction");
+  const bool new_id = stream_.AdoptContinue(primary_id);
+  if (new_id) {
+    log().Notice("Primary replication ID changed to {}", primary_id);
+    owner_.OnHistoryChanged();
+  }
+  if (on_resume_ && expected_) on_resume_(origin_, new_id);
 }
 
 bool ReplicaLink::JudgeFailover(const Handshake::Action& action, Course* course) {
@@ -220,6 +226,7 @@ Handshake::Action ReplicaLink::Talk(Link& link, Handshake handshake) {
       if (!LearnUpstream(link)) {
         return {Handshake::Verdict::kFailed, "could not learn which server the shard copies", -1};
       }
+      if (!LearnOrigin(link)) return {Handshake::Verdict::kFailed, "the connection was lost", -1};
     }
     if (action.verdict == Handshake::Verdict::kSend && !Send(link, action.text)) {
       return {Handshake::Verdict::kFailed, "the connection was lost", -1};
@@ -273,7 +280,22 @@ bool ReplicaLink::LearnUpstream(Link& link) {
   return line && line->starts_with('+') && on_upstream_(std::string_view(*line).substr(1));
 }
 
+// A full sync carries the shard's origin (net/cluster/shard_origin.h), and the stream does not.
+bool ReplicaLink::LearnOrigin(Link& link) {
+  if (!on_resume_ || !expected_ || &link != link_) return true;
+  if (!Send(link, RespCommand({"REPLCONF", "ORIGIN", "?"}))) return false;
+  const std::optional<std::string> line = link.reader.ReadLine();
+  if (!line) return false;
+  origin_ = line->starts_with('+') ? line->substr(1) : "";  // other releases and servers refuse it
+  return true;
+}
+
 // ---- the stream ----
+
+void ReplicaLink::SetPaused(bool paused) {
+  paused_ = paused;
+  pause_.WakeAll();
+}
 
 void ReplicaLink::ApplyStream(Link& link, Course* course) {
   const DbIndex db = stream_.stream_db().value_or(DbIndex{0});
@@ -297,6 +319,7 @@ void ReplicaLink::ApplyStream(Link& link, Course* course) {
   constexpr Knob kCommandsAtOnce("link-batch-commands", 512);
   const ParseLimits limits{.bulk_bytes_max = int64_t{1} << 40, .arrays_only = true};
   for (;;) {
+    while (paused_ && !Stopped(link_generation_)) pause_.Wait(Instant::Never());
     batch.Clear();
     size_t consumed = 0;
     const auto outcome =

@@ -62,6 +62,12 @@ class ReplicaLink {
   void SetCopyListener(std::function<void(const LoadedSnapshot&)> listener) {
     on_copy_ = std::move(listener);
   }
+  // `listener` is called when a member accepts a partial resync, and must not park. `origin`: its answer to REPLCONF ORIGIN, or empty.
+  // `new_id`: it has restarted or was promoted since this node's last byte.
+  using ResumeListener = std::function<void(std::string_view origin, bool new_id)>;
+  void SetResumeListener(ResumeListener listener) { on_resume_ = std::move(listener); }
+  // While paused, the link stays up and begins no batch of commands. Never parks.
+  void SetPaused(bool paused);
   // Counts how often a link began to apply the stream.
   uint64_t streams() const { return streams_; }
   // Ends, with the last command of the stream applied and counted. Parks. Idempotent.
@@ -119,6 +125,8 @@ class ReplicaLink {
   // Returns why no data may be taken from the server.
   std::optional<std::string> LogInAs(Link& link, Credentials credentials);
   bool LearnUpstream(Link& link);
+  bool LearnOrigin(Link& link);
+  void Resume(const std::string& primary_id);
   bool LoadCopy(Link& link, std::string primary_id, StreamOffset offset);
   bool LoadDualChannel(Link& link);
   void GatherStream(Link& link, const bool& gathering);
@@ -157,6 +165,9 @@ class ReplicaLink {
   std::optional<ExpectedNode> expected_;
   std::function<void(const LoadedSnapshot&)> on_copy_;
   std::function<bool(std::string_view)> on_upstream_;
+  ResumeListener on_resume_;
+  std::string origin_;  // of the last handshake
+  bool paused_ = false;
   uint64_t generation_ = 0;
   uint64_t link_generation_ = 0;  // in which the main link was made
   uint64_t received_bytes_ = 0;

@@ -73,7 +73,6 @@ Replication::Replication(Node& node, ReplicationHost& host, TlsEndpoint& tls)
 void Replication::Start() {
   current_at_ = Now();
   const config::ReplicaOf& configured = state().options().replicaof;
-  if (stream_.active()) host_.SetJournaling(true);
   const config::ReplicaOf& first = configured.host.empty() ? first_primary_ : configured;
   if (!first.host.empty()) BecomeReplica(first.host, first.port, false);
   has_copy_ = node_.replication_host().found_data();  // no primary that becomes a replica
@@ -120,9 +119,9 @@ Admission Replication::Admit(ClientId id, const ReplicaFacts& facts, const SyncR
   if (primary_host_.empty() && leads_ && !leads_()) {
     return {false, "-NOMASTERLINK Can't SYNC while leading no shard\r\n"};
   }
-  const bool allowed = may_copy_ == nullptr || may_copy_() ||
-                       stream_.Answer(request, facts).kind == SyncAnswer::Kind::kContinue;
-  if (!allowed) {
+  const bool resumes = stream_.Answer(request, facts).kind == SyncAnswer::Kind::kContinue;
+  const std::function<bool()>& permission = resumes ? may_resume_ : may_copy_;
+  if (permission != nullptr && !permission()) {
     return {false, "-NOMASTERLINK Can't SYNC while this node may lack acknowledged writes\r\n"};
   }
   return feeds_.Admit(id, facts, request, port);
@@ -186,7 +185,11 @@ void Replication::RunCron() {
 void Replication::Tick(Instant now) {
   feeds_.Tick(now);
   sync_.Tick(now);
-  node_.replication_host().TickLogPosition();
+  if (finishing_ && !node_.IsShuttingDown()) {
+    finishing_ = false;
+    link_.SetPaused(false);
+  }
+  node_.replication_host().RecordLogPosition();
   if (!state().options().appendonly) waits_.EndThoseForLog();
   link_.ReportRebuilt();
   StepFailover(now);
@@ -201,7 +204,8 @@ void Replication::EverySecond(Instant now) {
   link_.Tick();
   feeds_.SendKeepAlives();
   const bool pinging = primary_host_.empty() && stream_.active() && !IsHeld(state()) &&
-                       failover_ == FailoverState::kNone && !stream_.replicas().empty();
+                       !finishing_ && failover_ == FailoverState::kNone &&
+                       !stream_.replicas().empty();
   if (pinging && seconds_ % options.repl_ping_replica_period == 0) stream_.AppendPing();
   RefreshGates();
   const Duration ttl = Duration::Seconds(options.repl_backlog_ttl);
@@ -250,6 +254,11 @@ void Replication::RefreshGates() {
 }
 
 // ---- orders for replicas ----
+
+void Replication::RunAsOrder(std::span<const StreamCommand> commands) {
+  if (!primary_host_.empty()) node_.NoteUnreplicatedChange();
+  host_.Apply(commands);
+}
 
 void Replication::AppendOrder(std::span<const std::string_view> words) {
   ByteBuffer order;
@@ -361,6 +370,7 @@ ReplicationView Replication::ViewHere() {
   view.primary_host = primary_host_;
   view.primary_port = primary_port_;
   if (keeper_ != nullptr) view.upstream = keeper_->UpstreamText();
+  view.origin = node_.replication_host().ShardOriginText();
   view.link_state = link_.status().RoleName();
   view.offset = view.following && !link_up_ ? -1 : stream_.offset();
   for (const auto& [id, replica] : stream_.replicas().all()) {
@@ -419,7 +429,7 @@ AckCounts Replication::AwaitAcks(Session& session, const AckWait& wait) {
   };
   AtZero(executor, [&] {
     waits = waits_.Register(&waiter, host_.LogSyncedOffset());
-    if (waits && !IsHeld(state())) RequestAcks();
+    if (waits && !IsHeld(state()) && !finishing_) RequestAcks();
     count();
   });
   if (!waits) return counts;
@@ -446,6 +456,9 @@ AckCounts Replication::AwaitAcks(Session& session, const AckWait& wait) {
 }
 
 void Replication::FinishFeeds() {
+  finishing_ = true;
+  // Without replicas of its own, a replica acknowledges writes for as long as it can.
+  if (!stream_.replicas().empty()) link_.SetPaused(true);
   if (sync_.on() && primary_host_.empty()) {
     sync_.AwaitCommitted(Now() + kFarewell);
     node_.env().executor().Park(Now() + Duration::Millis(2));  // the held replies leave
@@ -458,7 +471,13 @@ void Replication::FinishFeeds() {
     node_.env().executor().Park(Now() + Duration::Millis(1));
   }
   feeds_.DropCopies();
-  node_.replication_host().RecordFinalLogPosition();
+  node_.replication_host().RecordLogPosition();
+}
+
+void Replication::FinishLog() {
+  if (primary_host_.empty()) return;
+  link_.SetPaused(true);
+  node_.replication_host().SyncLogPosition(Now() + kFarewell);
 }
 
 }  // namespace norn::net

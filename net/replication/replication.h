@@ -52,6 +52,9 @@ class Replication : public ReplicationControl, private LinkOwner {
   // Option repl-backlog-size changed.
   void OnBacklogSize(size_t bytes);
 
+  // As the process ends: leaves a replica's log at an exact position, and takes no more from the primary. Parks, a second at most.
+  void FinishLog();
+
   // ---- for feeds, on executor 0 ----
   Admission Admit(ClientId id, const ReplicaFacts& facts, const SyncRequest& request,
                   FeedPort* port);
@@ -79,6 +82,9 @@ class Replication : public ReplicationControl, private LinkOwner {
   void SetCopyListener(std::function<void(const LoadedSnapshot&)> listener) {
     link_.SetCopyListener(std::move(listener));
   }
+  void SetResumeListener(ReplicaLink::ResumeListener listener) {
+    link_.SetResumeListener(std::move(listener));
+  }
   uint64_t streams_followed() const { return link_.streams(); }
   void BecomePrimaryOfShard() { ChangeRole("", 0, kCluster); }
   // Once, before Start. `keeper` outlives this.
@@ -96,6 +102,8 @@ class Replication : public ReplicationControl, private LinkOwner {
   void SetAdmission(std::function<bool()> leads) { leads_ = std::move(leads); }
   // Asked for each replica that needs a full copy: whether that may replace its data.
   void SetCopyPermission(std::function<bool()> may_copy) { may_copy_ = std::move(may_copy); }
+  // Asked for each replica that could resume: whether it may.
+  void SetResumePermission(std::function<bool()> may) { may_resume_ = std::move(may); }
   // FeedDirectory::SetKinship.
   void SetKinship(std::function<bool(const ReplicaFacts&)> is_norn) {
     feeds_.SetKinship(std::move(is_norn));
@@ -113,7 +121,7 @@ class Replication : public ReplicationControl, private LinkOwner {
   // Replicas that get the stream, by client.
   std::set<uint64_t> OnlineReplicas() const;
   // Runs commands that no client sent, as a primary's stream would. Parks.
-  void RunAsOrder(std::span<const StreamCommand> commands) { host_.Apply(commands); }
+  void RunAsOrder(std::span<const StreamCommand> commands);
 
   // ---- ReplicationControl: from every executor ----
   bool following() override;
@@ -176,8 +184,11 @@ class Replication : public ReplicationControl, private LinkOwner {
   bool changing_role_ = false;
   bool link_suspended_ = false;
   RoleKeeper* keeper_ = nullptr;
-  std::function<bool()> leads_;     // null: it does
-  std::function<bool()> may_copy_;  // null: it may
+  std::function<bool()> leads_;       // null: it does
+  std::function<bool()> may_copy_;    // null: it may
+  std::function<bool()> may_resume_;  // likewise
+  // A shutdown has begun to write the final files. Replicas can resume only at their offset, so the stream stands still.
+  bool finishing_ = false;
   WaitQueue role_turn_;
   WaitQueue acked_;
   StreamOffset acks_requested_at_ = -1;

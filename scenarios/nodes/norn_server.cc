@@ -21,6 +21,7 @@
 #include "net/module/simulated_options.h"
 #include "net/node_host.h"
 #include "scenarios/nodes/index_audit.h"
+#include "scenarios/nodes/stream_probe.h"
 #include "scenarios/nodes/tls_room.h"
 
 namespace norn::scenarios {
@@ -146,6 +147,19 @@ class NornServer : public Server {
 
   std::optional<std::string> AuditIndexes() override {
     return index_audit_.Look(host_->node().state(0));
+  }
+
+  std::optional<StreamState> stream_state() override {
+    if (host_ == nullptr) return std::nullopt;
+    return StreamStateOf(*host_);
+  }
+
+  std::string StreamBytes(int64_t begin, int64_t end) override {
+    return BacklogBytesOf(*host_, begin, end);
+  }
+
+  std::optional<uint64_t> DataDigest(uint64_t bytes_max) override {
+    return DataDigestOf(*host_, bytes_max);
   }
 
  private:

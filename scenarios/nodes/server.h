@@ -58,6 +58,15 @@ struct KeyState {
   bool operator==(const KeyState&) const = default;
 };
 
+// Where a node stands in its replication stream, for resume_checker.h.
+struct StreamState {
+  std::string id;  // PrimaryStream::resume_point
+  int64_t offset = 0;
+  std::string previous_id;
+  bool settled = false;   // its data is that of the offset: no command is under way
+  bool diverged = false;  // PrimaryStream::diverged
+};
+
 // One life of the node's process. Made and started in the first fiber of an incarnation; destroyed from outside of all
 // fibers, after the node is down.
 class Server {
@@ -87,6 +96,12 @@ class Server {
   virtual std::optional<InnerState> inner() { return std::nullopt; }
   // Likewise: what IndexAudit::Look finds.
   virtual std::optional<std::string> AuditIndexes() { return std::nullopt; }
+  // The following may be called at any time, also before Start has returned. Nullopt: it has no stream, or is a loaded engine.
+  virtual std::optional<StreamState> stream_state() { return std::nullopt; }
+  // What its backlog has of that range. Empty unless that reaches `end`.
+  virtual std::string StreamBytes(int64_t /*begin*/, int64_t /*end*/) { return {}; }
+  // Of all keys with their values and TTLs. Nullopt: they take more than `bytes_max`.
+  virtual std::optional<uint64_t> DataDigest(uint64_t /*bytes_max*/) { return std::nullopt; }
 };
 
 // Options as (name, value); their count of executors is the env's.
@@ -103,10 +118,13 @@ class Onlooker {
   virtual void Ended(const sim::Node& machine) = 0;
 };
 
+class ResumeChecker;
+
 struct ServerFactory
     : std::function<std::unique_ptr<Server>(env::Env& env, const ServerOptions& options)> {
   using function::function;
-  Onlooker* onlooker = nullptr;  // null: none
+  Onlooker* onlooker = nullptr;      // null: none
+  ResumeChecker* resumes = nullptr;  // likewise
 };
 
 }  // namespace norn::scenarios

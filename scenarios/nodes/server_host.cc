@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "scenarios/nodes/resume_checker.h"
+
 namespace norn::scenarios {
 namespace {
 
@@ -15,6 +17,7 @@ ServerHost::ServerHost(sim::World& world, sim::Node* node, const ServerFactory& 
                        ServerOptions options)
     : world_(world), node_(node), factory_(factory), options_(std::move(options)) {
   if (factory_.onlooker != nullptr) factory_.onlooker->Sees(world_, *node_);
+  if (factory_.resumes != nullptr) factory_.resumes->Add(world_, *this);
 }
 
 void ServerHost::SetOption(const std::string& name, const std::string& value) {
@@ -92,6 +95,7 @@ void ServerHost::NoteDeath(sim::UnsyncedFate fate, const sim::DiskCounters& befo
   machine_died_ = machine;
   died_at_ = world_.now();
   if (factory_.onlooker != nullptr) factory_.onlooker->Ended(*node_);
+  if (factory_.resumes != nullptr) factory_.resumes->OnEnd(*this);
 }
 
 bool ServerHost::serving() const { return started_ && node_->state() != sim::NodeState::kDown; }
@@ -129,6 +133,7 @@ std::string ServerHost::LastWords() const {
 
 void ServerHost::Hear(env::LogLevel level, std::string_view line) {
   if (factory_.onlooker != nullptr) factory_.onlooker->Hears(*node_, line);
+  if (factory_.resumes != nullptr) factory_.resumes->OnLogLine(*this, line);
   ++lines_logged_;
   last_line_ = line;
   if (line.starts_with("Elastic: ")) ++controller_lines_;

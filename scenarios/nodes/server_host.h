@@ -22,6 +22,8 @@ class ServerHost {
              ServerOptions options);
 
   sim::Node* node() const { return node_; }
+  // Null while the node is down. It may still be starting.
+  Server* server() const { return server_.get(); }
   sim::SimDisk& disk() const { return node_->sim_disk(); }
 
   // An option of the next life; it replaces an earlier one of that name. Value "": no such option.

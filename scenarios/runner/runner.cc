@@ -18,6 +18,7 @@
 #include "scenarios/runner/director.h"
 #include "scenarios/runner/drill_run.h"
 #include "scenarios/runner/fault_targets.h"
+#include "scenarios/runner/resume_checks.h"
 #include "scenarios/runner/world_run.h"
 #include "scenarios/trace/run_onlooker.h"
 
@@ -456,10 +457,13 @@ RunResult RunScenario(const Scenario& scenario, const ServerFactory& server,
   RunOnlooker onlooker;
   ServerFactory watched = server;
   watched.onlooker = &onlooker;
+  const std::unique_ptr<ResumeChecker> resumes = MakeResumeChecker(scenario);
+  watched.resumes = resumes.get();
   RunResult result = scenario.drill.enabled()     ? RunDrill(scenario, watched, options)
                      : scenario.cluster.enabled() ? RunCluster(scenario, watched, options)
                                                   : Run(scenario, watched, options).Play();
   for (size_t i = 0; i < kCovers.size(); ++i) result.covers[i] = CoverHits()[i] - before[i];
+  if (resumes != nullptr) ReportResumes(*resumes, result);
   result.interruptions = onlooker.interruptions();
   const auto named = [&onlooker](std::string& text) { text = onlooker.names().In(text); };
   named(result.message);

@@ -96,7 +96,8 @@ inline constexpr std::array<CheckRow, kCheckCount> kChecks = {{
     {CheckId::kSameHistorySameData, "same_history_same_data",
      "nodes at one offset of one replication history have the same DEBUG DIGEST"},
     {CheckId::kContinueAlongHistory, "continue_along_history",
-     "replicas that resumed reach their primary's history, offset and data"},
+     "a node that resumes has the data of its offset at that moment, and reaches its primary's "
+     "history, offset and data"},
     {CheckId::kBoundedFullSyncs, "bounded_full_syncs",
      "after healing, nodes agree with few full synchronizations; during faults these become ever "
      "rarer"},

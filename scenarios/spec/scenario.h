@@ -74,6 +74,12 @@ struct ReplicationSection {
   int64_t full_syncs_max = 0;  // for each replica in the whole run; 0: not judged
 };
 
+// scenarios/nodes/resume_checker.h
+struct ResumeSection {
+  bool samples = false;
+  bool forbids_full_syncs = false;
+};
+
 struct NetworkSection {
   Range latency_ns{20'000, 100'000};
   Range jitter_ns{0, 100'000};
@@ -205,6 +211,7 @@ struct Scenario {
   ClientSection clients;
   NetworkSection network;
   ReplicationSection replication;
+  ResumeSection resume;
   ClusterSection cluster;
   UpgradeSection upgrade;
   EndingSection ending;

@@ -218,6 +218,17 @@ void AddReplicationRows(std::vector<Row>& rows) {
                            [](S s) -> int64_t& { return s.replication.full_syncs_max; }));
 }
 
+void AddResumeRows(std::vector<Row>& rows) {
+  using S = Scenario&;
+  rows.push_back(PlainRow("resume", "samples", Form::kFlag,
+                          "the replicas' data is recorded at nearly every offset, to compare a "
+                          "restarted node with; slow",
+                          &Value::flag, [](S s) -> bool& { return s.resume.samples; }));
+  rows.push_back(PlainRow("resume", "forbids_full_syncs", Form::kFlag,
+                          "once a node has ended, replicas resume and no full sync starts",
+                          &Value::flag, [](S s) -> bool& { return s.resume.forbids_full_syncs; }));
+}
+
 // Of the cluster that a story begins with.
 void AddBeginningRows(std::vector<Row>& rows) {
   using S = Scenario&;
@@ -457,6 +468,7 @@ std::vector<Row> Vocabulary() {
   AddClientRows(rows);
   AddNetworkRows(rows);
   AddReplicationRows(rows);
+  AddResumeRows(rows);
   AddClusterRows(rows);
   AddUpgradeRows(rows);
   AddEndingRows(rows);

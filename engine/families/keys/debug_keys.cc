@@ -208,6 +208,7 @@ void DebugPopulate(CommandContext& c) {
   const std::string_view prefix = c.count() == 3 ? "key" : c.word(3);
   const std::optional<int64_t> size_bytes = c.count() == 5 ? CountAt(c, 4) : 0;
   if (!size_bytes) return;
+  c.node.NoteUnreplicatedChange();  // neither the log nor the stream gets these keys
   for (int64_t i = 0; i < *keys; ++i) {
     const std::string name = fmt::format("{}:{}", prefix, i);
     const Key key = c.keys.MakeKey(name);

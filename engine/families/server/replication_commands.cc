@@ -305,6 +305,9 @@ void ReplConf(CommandContext& c) {
     facts.asked_upstream = true;
     return c.reply.Simple(c.node.replication().View().upstream);
   }
+  if (c.count() == 3 && WordIs(c.word(1), "origin")) {  // net/cluster/shard_origin.h
+    return c.reply.Simple(c.node.replication().View().origin);
+  }
   for (size_t at = 1; at < c.count(); at += 2) {
     if (!SetReplicaOption(c, at, facts)) return;
   }

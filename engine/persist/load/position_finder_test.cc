@@ -32,13 +32,14 @@ class PositionFinderTest : public ::testing::Test, private AofLoadTarget {
     file_ += AofBlockLine::For(payload, at, at).Format(at) + payload;
     return at;
   }
-  AofEnd Load() {
+  AofEnd Load() { return LoadAll().end; }
+  AofLoadResult LoadAll() {
     MemoryDisk disk;
     const AofNames names;
     disk.dirs.insert("./appendonlydir");
     disk.Put(names.ManifestPath(), "file i1 seq 1 type i\n");
     disk.Put(names.Path("i1"), file_);
-    return LoadAof(disk, names, {}, *this).value().end;
+    return LoadAof(disk, names, {}, *this).value();
   }
 
   std::string file_;
@@ -93,6 +94,34 @@ TEST_F(PositionFinderTest, NoPositionOfItsProcessCountsBehindARepairedBlock) {
   Block(kWrite + LongLine(200));
   file_[begin + 1] = 'b';
   EXPECT_EQ(Load().position, std::nullopt);
+}
+
+TEST_F(PositionFinderTest, HalfATransactionIsCutOffAndLeavesThePositionExact) {
+  Block("*1\r\n$5\r\nMULTI\r\n" + kWrite);
+  EXPECT_EQ(Load().position, At(100));
+  EXPECT_TRUE(Load().exact);
+}
+
+TEST_F(PositionFinderTest, APositionIsIntactOnlyBehindWhatItsProcessLoaded) {
+  EXPECT_FALSE(Load().intact);
+  AofPosition position = At(150);
+  position.check = LoadAll().content.Check();
+  const size_t first_process = file_.size();
+  Block("");
+  Block(position.Format(std::nullopt) + kWrite + ShortLine(200));
+  EXPECT_TRUE(Load().intact);
+
+  // Another value of the same length, with a checksum that fits.
+  const std::string second_process = file_.substr(first_process);
+  std::string other_write = kWrite;
+  other_write[other_write.rfind('1')] = '2';
+  file_.clear();
+  Block("");
+  Block(other_write + LongLine(100));
+  file_ += second_process;
+  EXPECT_EQ(Load().position, At(200));
+  EXPECT_TRUE(Load().exact);
+  EXPECT_FALSE(Load().intact);
 }
 
 }  // namespace

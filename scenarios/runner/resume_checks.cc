@@ -1,0 +1,33 @@
+#include "scenarios/runner/resume_checks.h"
+
+#include <string>
+
+namespace norn::scenarios {
+namespace {
+
+void ReportFailure(CheckId check, const std::string& message, RunResult& result) {
+  if (message.empty()) return;
+  At(result.checks, check).Fail(message);
+  if (!result.failed_check.empty()) return;
+  result.failed_check = kChecks[static_cast<size_t>(check)].name;
+  result.message = message;
+}
+
+}  // namespace
+
+std::unique_ptr<ResumeChecker> MakeResumeChecker(const Scenario& scenario) {
+  const ResumeSection& section = scenario.resume;
+  const bool wanted = section.samples || section.forbids_full_syncs ||
+                      scenario.drill.kind == "script" || scenario.Checks("same_history_same_data");
+  if (!wanted) return nullptr;
+  return std::make_unique<ResumeChecker>(ResumeChecker::Options{
+      .samples = section.samples, .forbids_full_syncs = section.forbids_full_syncs});
+}
+
+void ReportResumes(const ResumeChecker& checker, RunResult& result) {
+  At(result.checks, CheckId::kContinueAlongHistory).examined += checker.compared();
+  ReportFailure(CheckId::kContinueAlongHistory, checker.wrong_resume(), result);
+  ReportFailure(CheckId::kBoundedFullSyncs, checker.NeedlessFullSync(), result);
+}
+
+}  // namespace norn::scenarios
