@@ -42,7 +42,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"resume-db", "scenarios/replication/resume_logs.toml", "continue_along_history"},
     {"resume-same-id", "scenarios/replication/resume_logs.toml", "continue_along_history"},
     {"resume-past-fork", "scenarios/replication/roles.toml", "continue_along_history"},
-    {"resume-local-writes", "scenarios/replication/resume_local_writes.toml", "continue_along_history"},
+    {"resume-local-writes", "scenarios/cluster/resume_local_writes.toml", "continue_along_history"},
     {"resume-expired", "scenarios/replication/resume_snapshots.toml", "continue_along_history"},
     {"B42-missed", "scenarios/replication/missed_writes.toml", "same_history_same_data"},
     {"B45", "scenarios/replication/links.toml", "same_history_same_data or continue_along_history"},
