@@ -177,6 +177,7 @@ class Node : public NodeControl {
   std::unique_ptr<RequestBudget> NewBudget() override;
   bool AllowsGrowth(uint64_t bytes) override;
   void WarnOnce(const InexactSet& used) override;
+  void NoteUnreplicatedChange() override { node_replication_->NoteUnreplicatedChange(); }
   MigrationControl& migration() override { return *migration_[env_.executor().Current()]; }
   ClusterControl* cluster() override { return cluster_; }
   PeerLinks* peers() override { return peers_; }
