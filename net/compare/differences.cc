@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_split.h"
 #include "engine/base/check.h"
+#include "engine/base/number.h"
 #include "engine/base/words.h"
 #include "engine/config/config.h"
 #include "engine/persist/foreign_types.h"
@@ -76,6 +77,30 @@ bool ListensEverywhere(const std::string& bind) {
          });
 }
 
+// Returns 0 if INFO has no such number.
+uint64_t InfoNumber(const ServerFacts& facts, std::string_view name) {
+  return ParseUint64(facts.Info(name)).value_or(0);
+}
+
+// Returns the bytes that the server sets against maxmemory.
+uint64_t CountedMemory(const ServerFacts& facts) {
+  const uint64_t used = InfoNumber(facts, "used_memory");
+  return used - std::min(used, InfoNumber(facts, "mem_not_counted_for_evict"));
+}
+
+// Returns the bytes of its keys and their tables.
+uint64_t DataMemory(const ServerFacts& facts) {
+  uint64_t bytes = CountedMemory(facts);
+  for (const std::string_view other : {"used_memory_startup", "mem_clients_normal"}) {
+    bytes -= std::min(bytes, InfoNumber(facts, other));
+  }
+  return bytes;
+}
+
+std::string ShownMegabytes(uint64_t bytes) {
+  return fmt::format("{:.1f} MB", static_cast<double>(bytes) / (1 << 20));
+}
+
 // A line of ACL LIST, without what servers print differently.
 struct UserRules {
   explicit UserRules(const std::string& line) {
@@ -105,6 +130,7 @@ class Comparison {
   Findings Run() {
     CompareLink();
     CompareData();
+    CompareMemory();
     CompareCommands();
     if (old_.users && coming_.users) CompareUsers();
     if (old_.settings && coming_.settings) CompareSettings();
@@ -142,6 +168,28 @@ class Comparison {
       Differ("index {}: it is not copied; create it on the new server with FT.CREATE",
              ShownKey(index));
     }
+  }
+
+  // A replica ignores maxmemory, so data that does not fit goes unnoticed until the take-over.
+  void CompareMemory() {
+    const bool has_copy = HasCopy(old_, coming_);
+    if (const uint64_t evicted = InfoNumber(coming_, "evicted_keys"); has_copy && evicted > 0) {
+      Differ("memory: the new server has evicted keys, so its copy may lack some. Keys: {}",
+             evicted);
+    }
+    const uint64_t maxmemory = InfoNumber(coming_, "maxmemory");
+    const uint64_t limit = maxmemory != 0 ? maxmemory : InfoNumber(coming_, "total_system_memory");
+    const uint64_t needed = has_copy ? CountedMemory(coming_) : DataMemory(old_);
+    if (limit == 0 || needed <= limit - limit / 10) return;
+    const std::string sizes = fmt::format(
+        "the data takes {} on the {} server, and the new one's {} is {}", ShownMegabytes(needed),
+        has_copy ? "new" : "old", maxmemory != 0 ? "maxmemory" : "memory", ShownMegabytes(limit));
+    if (needed <= limit) return findings_.notes.push_back("memory is nearly full: " + sizes);
+    std::string_view outcome = "it would evict keys";
+    if (coming_.Info("maxmemory_policy") == "noeviction") outcome = "it would refuse writes";
+    if (maxmemory == 0) outcome = "it would run out of memory";
+    Differ("memory: {}: {}{}", sizes, outcome,
+           has_copy ? " as the primary" : ", unless its copy turns out smaller");
   }
 
   void CompareCommands() {

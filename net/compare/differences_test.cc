@@ -40,6 +40,33 @@ TEST_F(TakeoverDifferences, TheSameInOtherWordsIsNone) {
   EXPECT_THAT(Found(), IsEmpty());
 }
 
+TEST_F(TakeoverDifferences, ACopyAboveMaxmemoryIsNamedWithWhatWouldHappen) {
+  coming_.info.insert({{"maxmemory", "10485760"},
+                       {"maxmemory_policy", "allkeys-lru"},
+                       {"used_memory", "20971520"},
+                       {"mem_not_counted_for_evict", "1048576"}});
+  EXPECT_THAT(Found(),
+              ElementsAre("memory: the data takes 19.0 MB on the new server, and the new "
+                          "one's maxmemory is 10.0 MB: it would evict keys as the primary"));
+  coming_.info["maxmemory_policy"] = "noeviction";
+  EXPECT_THAT(Found(), ElementsAre(HasSubstr("it would refuse writes")));
+  coming_.info["mem_not_counted_for_evict"] = "10485760";
+  EXPECT_THAT(Found(), IsEmpty());
+  EXPECT_THAT(FindDifferences(old_, coming_).notes, ElementsAre(HasSubstr("nearly full")));
+  coming_.info["evicted_keys"] = "7";
+  EXPECT_THAT(Found(), ElementsAre(HasSubstr("has evicted keys")));
+}
+
+TEST_F(TakeoverDifferences, WithoutACopyTheOldServersDataIsTheEstimate) {
+  old_.info.insert({{"used_memory", "3000"}, {"used_memory_startup", "1000"}});
+  coming_.info = {{"maxmemory", "2500"}, {"used_memory", "10"}};
+  EXPECT_THAT(Found(), IsEmpty());
+  coming_.info["maxmemory"] = "1500";
+  EXPECT_THAT(Found(), ElementsAre(HasSubstr("unless its copy turns out smaller")));
+  coming_.info = {{"maxmemory", "0"}, {"total_system_memory", "1500"}};
+  EXPECT_THAT(Found(), ElementsAre(HasSubstr("run out of memory")));
+}
+
 TEST_F(TakeoverDifferences, SettingsThatPromiseSomethingAreNamed) {
   Set("maxmemory", "1000000", "0");
   Set("save", "", "3600 1");
