@@ -11,7 +11,7 @@ void Attendance::Serve(std::unique_ptr<Connection> connection) {
   connection->set_keeper(this);
   switch (connection->Run()) {
     case Connection::Outcome::kRests:
-      Keep(std::move(connection));
+      StartTimer(Keep(std::move(connection)));
       return;
     case Connection::Outcome::kMoves: {
       const uint32_t to = connection->session().executor;
@@ -38,6 +38,14 @@ Connection& Attendance::Keep(std::unique_ptr<Connection> connection) {
   return *resting_->front();
 }
 
+void Attendance::StartTimer(Connection& connection) {
+  if (connection.wake_at() == Instant::Never()) return;
+  timers_.emplace(TimerOf(connection), &connection);
+  if (timer_fiber_ && connection.wake_at() < timer_fiber_wakes_at_) {
+    state_.env.executor().Wake(*timer_fiber_);
+  }
+}
+
 bool Attendance::Attend(Connection& connection) {
   try {
     SpawnFiber(state_.env.executor(), [this, at = connection.place()] {
@@ -45,6 +53,7 @@ bool Attendance::Attend(Connection& connection) {
       resting_->erase(at);
       Serve(std::move(own));
     });
+    timers_.erase(TimerOf(connection));
     return true;
   } catch (const std::bad_alloc&) {
     return false;
@@ -56,7 +65,15 @@ void Attendance::KeepUntilTheEnd() {
     const std::shared_ptr<Connections> resting;
     ~AtEnd() { resting->clear(); }
   } at_end{resting_};
-  for (;;) state_.env.executor().Park(Instant::Never());
+  env::Executor& executor = state_.env.executor();
+  timer_fiber_ = executor.Self();
+  for (;;) {
+    while (!timers_.empty() && timers_.begin()->first.first <= state_.env.clock().Now()) {
+      timers_.extract(timers_.begin()).mapped()->WakeSuspended();
+    }
+    timer_fiber_wakes_at_ = timers_.empty() ? Instant::Never() : timers_.begin()->first.first;
+    executor.Park(timer_fiber_wakes_at_);
+  }
 }
 
 }  // namespace norn::net

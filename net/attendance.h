@@ -4,13 +4,17 @@
 //
 //   Run -> silent for a while -> Rest -> bytes, or its end -> Attend -> Run
 //
-// A connection that moves to another executor arrives there as one that rests and has something to read.
+// A connection that moves to another executor arrives there as one that rests and has something to read. One with a blocked
+// command rests too, and also gets a fiber when that command is due.
 //
 // Belongs to its executor.
 
 #include <functional>
 #include <list>
+#include <map>
 #include <memory>
+#include <optional>
+#include <utility>
 #include <vector>
 
 #include "engine/node/node.h"
@@ -39,7 +43,7 @@ class Attendance final : private ConnectionKeeper {
   void Serve(std::unique_ptr<Connection> connection);
 
   // To be run on a fiber that is older than those of all clients: parks until the node ends, and ends those that rest with it, while
-  // what they belong to is still there.
+  // what they belong to is still there. Meanwhile it wakes the connections whose blocked commands time out.
   void KeepUntilTheEnd();
 
  private:
@@ -48,6 +52,11 @@ class Attendance final : private ConnectionKeeper {
     endpoint_.serve_frames(stream, link, first);
   }
   Connection& Keep(std::unique_ptr<Connection> connection);
+  using TimerKey = std::pair<Instant, uint64_t>;  // with the client's id
+  static TimerKey TimerOf(Connection& connection) {
+    return {connection.wake_at(), connection.session().id.value};
+  }
+  void StartTimer(Connection& connection);
 
   Node& node_;
   ExecutorState& state_;
@@ -56,6 +65,9 @@ class Attendance final : private ConnectionKeeper {
   EndpointParts endpoint_;
   using Connections = std::list<std::unique_ptr<Connection>>;
   const std::shared_ptr<Connections> resting_ = std::make_shared<Connections>();
+  std::map<TimerKey, Connection*> timers_;  // of resting connections
+  std::optional<env::FiberId> timer_fiber_;
+  Instant timer_fiber_wakes_at_ = Instant::Never();
 };
 
 }  // namespace norn::net

@@ -121,8 +121,14 @@ void Connection::Unregister() {
 
 Connection::Outcome Connection::Run() {
   rests_ = false;
-  while (!closing_ && !session_.close_after_reply) {
-    if (!AwaitInput() || !ServeInput()) break;
+  while (suspended_ != nullptr || (!closing_ && !session_.close_after_reply)) {
+    if (suspended_ != nullptr ? RestSuspended() : !AwaitInput()) break;
+    const bool alive = ServeInput();
+    if (suspended_ != nullptr) {
+      if (!alive) Kill(false);
+      continue;
+    }
+    if (!alive) break;
     if (WantsFeed() && !Feed()) break;
     if (Departs()) return Outcome::kMoves;
   }
@@ -251,6 +257,7 @@ void Connection::ReadAhead() {
 
 bool Connection::ProcessAhead(WorkArea& area) {
   while (!input_.empty()) {
+    if (suspended_ != nullptr && !ResumeSuspended(area)) return false;
     if (placed_ != nullptr) {
       placed_->Append(input_.view(), area.input);
     } else {
@@ -302,9 +309,10 @@ bool Connection::ServeInput() {
   std::unique_ptr<WorkArea> area = pool_->Take();
   area_ = area.get();
   if (!NORN_PLANTED("inherited-limit")) area->reply_limit = {};  // it was the last client's
-  MoveInput(input_, area->input);
-  bool alive = true;
-  for (bool more = true; alive && more && !WantsFeed();) {
+  const bool resumes = suspended_ != nullptr;
+  if (!resumes) MoveInput(input_, area->input);
+  bool alive = !resumes || (ResumeSuspended(*area) && ProcessAhead(*area));
+  for (bool more = !resumes; alive && more && !WantsFeed() && suspended_ == nullptr;) {
     const bool has_read = ReadOnce(*area, &more);
     if (!has_read && !closing_ && !area->replies.empty()) Drain();  // they were deferred
     alive = has_read && Process(*area, more) && ProcessAhead(*area);
@@ -592,7 +600,7 @@ void Connection::Tick() {
   }
   if (IsOverLimit()) return CloseOverLimit();
   if (unattended_) OnArrival();
-  if (rests_) CloseIfIdle();
+  if (rests_ && suspended_ == nullptr) CloseIfIdle();
   MayRest();
 }
 

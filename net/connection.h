@@ -1,6 +1,7 @@
 #pragma once
 // One client's connection: reads bytes, cuts them into commands, has them run, sends the replies. One fiber each, parked
-// in a read of no bytes while the client is silent; after a while of that, none (attendance.h).
+// in a read of no bytes while the client is silent; after a while of that, none (attendance.h). Nor does it need one while its last
+// command is blocked (connection_suspended.cc).
 //
 // Runs on one executor at a time, and moves to another between requests (engine/node/balancer.h). Any bytes end in replies, an error and a closed connection, or a closed
 // connection; memory stays under client-query-buffer-limit and the output limits.
@@ -56,6 +57,9 @@ class Connection : public LoginHandle, private ReplySink {
 
   // Before Run; it outlives the connection. Null: the connection never rests.
   void set_keeper(ConnectionKeeper* keeper) { keeper_ = keeper; }
+  // While it rests with a suspended command: when the keeper is to call WakeSuspended. Else Never.
+  Instant wake_at() const { return wake_at_; }
+  void WakeSuspended() override;
   // Before Run: it is a client of the endpoint.
   void Extend(std::unique_ptr<ClientExtension> extension) {
     extension_ = std::move(extension);
@@ -128,6 +132,12 @@ class Connection : public LoginHandle, private ReplySink {
   void ReadAhead();
   // Runs what ReadAhead has read.
   bool ProcessAhead(WorkArea& area);
+  bool MaySuspend(const std::string_view* args) const override;
+  void Suspend(std::unique_ptr<SuspendedCommand> command) override;
+  // Lets the connection rest while its suspended command waits. Returns false if it needs its fiber.
+  bool RestSuspended();
+  // Ends the suspended command, and sends its reply. Returns false if the connection is over. Parks.
+  bool ResumeSuspended(WorkArea& area);
   void CountInput(size_t bytes);
   void OnHttp() override;
   void OnRedirect(const cluster::Redirect& redirect) override;
@@ -173,6 +183,8 @@ class Connection : public LoginHandle, private ReplySink {
   int64_t counted_bytes_ = 0;  // of maxmemory-clients
   size_t names_counted_ = 0;
   size_t name_bytes_ = 0;
+  std::unique_ptr<SuspendedCommand> suspended_;
+  Instant wake_at_ = Instant::Never();
   ConnectionKeeper* keeper_ = nullptr;
   Place place_;
   Arrival arrival_;

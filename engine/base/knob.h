@@ -53,6 +53,7 @@ inline constexpr auto kKnobs = std::to_array<KnobRow>({
     {"client-batch-commands", 1, "commands of a connection that run as one batch"},
     {"client-placed-bytes", 4, "length from which an arg is read into a block of its own"},
     {"client-unanswered-bytes", 64, "input with long args after which the replies so far leave"},
+    {"blocked-fibers", 1, "blocked commands of an executor from which on a further one gives up its fiber"},
     {"endpoint-wave-commands", 1, "commands of a pipeline that an endpoint has under way at once"},
     {"endpoint-frame-bytes", 16, "data of one stream in one frame of an endpoint's link"},
     {"push-bytes", 1, "waiting messages at which a subscriber is written to at once"},

@@ -132,7 +132,7 @@ bool BlockedCommand::Serve(ExecutorState& here) {
 void BlockedCommand::ServedAtHome(env::Task* task) {
   BlockedCommand& served = *static_cast<BlockedCommand*>(task);
   served.served_here_ = true;
-  served.state_.env.executor().Wake(served.fiber_);
+  served.Wake();
 }
 
 void BlockedCommand::WakeFor(ExecutorState& here, DbIndex db, const DbKey& key) {
@@ -145,7 +145,7 @@ void BlockedCommand::WakeFor(ExecutorState& here, DbIndex db, const DbKey& key) 
     PostCall(here.env.executor(), state_.index, [this] {
       ++wakes_arrived_;
       woken_ = true;
-      state_.env.executor().Wake(fiber_);
+      Wake();
     });
   }
 }
@@ -190,8 +190,29 @@ BlockedCommand::~BlockedCommand() {
   session_.blocked_call = nullptr;
 }
 
+void BlockedCommand::CopyArgs() {
+  for (const std::string_view arg : words_) copied_args_ += arg;
+  size_t at = 0;
+  for (std::string_view& arg : words_) {
+    arg = std::string_view(copied_args_).substr(at, arg.size());
+    at += arg.size();
+  }
+  reread_ = std::vector<std::string>();
+}
+
+Instant BlockedCommand::DueAt() const {
+  return served_here_ || ended_ || woken_ ? Instant::Past() : std::min(deadline_, retry_at_);
+}
+
+void BlockedCommand::Wake() {
+  if (suspended_in_ != nullptr) return suspended_in_->WakeSuspended();
+  state_.env.executor().Wake(fiber_);
+}
+
 void BlockedCommand::Await() {
   env::Executor& executor = state_.env.executor();
+  suspended_in_ = nullptr;
+  fiber_ = executor.Self();
   while (!served_here_ && !ended_) {
     if (std::exchange(woken_, false)) {
       TryUnderAllTokens();
@@ -282,7 +303,7 @@ void BlockedCommand::Unblock(End end) {
   ended_ = true;
   end_ = end;
   if (end == End::kError) error_.text = kUnblockedByClient;
-  state_.env.executor().Wake(fiber_);
+  Wake();
 }
 
 void BlockedCommand::AskForRedirect() {
@@ -297,7 +318,7 @@ void BlockedCommand::AskForRedirect() {
   if (refusal.empty()) {
     if (const Instant retry_at = NextRetry(0); retry_at < retry_at_) {
       retry_at_ = retry_at;
-      state_.env.executor().Wake(fiber_);
+      Wake();
     }
     return;
   }

@@ -30,12 +30,14 @@
 //   B6  A command that time alone can serve (XREADGROUP CLAIM) tries again by itself, whatever its place in the queue is.
 //   B7  In a slot that migrates, a key that is absent here is written at the target. So a waiter runs again, and is redirected like a new
 //       command, when such a key is touched, and once a second.
+//   B8  Between Suspend and Await the command has no fiber. Whatever would wake the fiber tells the sink, which provides one.
 
 #include <list>
 #include <span>
 #include <string>
 #include <vector>
 
+#include "engine/shard/command_service.h"
 #include "engine/shard/executor_state.h"
 #include "engine/shard/refusal.h"
 #include "engine/shard/runner.h"
@@ -46,14 +48,19 @@ namespace norn {
 // Runs what waits for keys of `held` (the shards whose tokens are held) that became ready. Never parks.
 void ServeWaiters(ExecutorState& state, std::span<const uint32_t> held);
 
-// One waiting command. On its fiber's stack.
-class BlockedCommand final : public BlockedCall, private KeyWaiter, private env::Task {
+// One waiting command.
+class BlockedCommand final : public SuspendedCommand, private KeyWaiter, private env::Task {
  public:
   // Enters the queues. Requires the tokens of `shards`, all that its keys lie in. `state` is the current executor's.
   BlockedCommand(ExecutorState& state, const CommandRef& command, Session& session, KeyWait wait,
                  std::vector<uint32_t> shards);
   ~BlockedCommand() override;
 
+  // Copies the args, so that the command outlives its client's input. Requires the tokens.
+  void CopyArgs();
+  // B8. Requires CopyArgs.
+  void Suspend(ReplySink& sink) { suspended_in_ = &sink; }
+  Instant DueAt() const override;
   // Parks until the wait has ended. Requires no token.
   void Await();
 
@@ -85,6 +92,7 @@ class BlockedCommand final : public BlockedCall, private KeyWaiter, private env:
   static BlockedCommand& Of(KeyWaiter& waiter) { return static_cast<BlockedCommand&>(waiter); }
   static void ServedAtHome(env::Task* task);
 
+  void Wake();
   // True: served, and in no queue any more. Requires all its tokens.
   bool Serve(ExecutorState& here);
   // Tells its fiber to try for itself.
@@ -105,6 +113,7 @@ class BlockedCommand final : public BlockedCall, private KeyWaiter, private env:
   CommandRef command_;
   std::vector<std::string> reread_;
   std::vector<std::string_view> words_;
+  std::string copied_args_;
   Session& session_;
   const DbIndex db_;
   const std::vector<uint32_t> shards_;
@@ -112,7 +121,8 @@ class BlockedCommand final : public BlockedCall, private KeyWaiter, private env:
   const Instant deadline_;
   Instant retry_at_;      // at home
   int64_t retry_ms_ = 0;  // as its last run asked; under the tokens
-  const env::FiberId fiber_;
+  env::FiberId fiber_;
+  ReplySink* suspended_in_ = nullptr;  // B8
   ByteBuffer reply_;
   bool served_ = false;       // under the tokens
   bool served_here_ = false;  // and the reply has come back

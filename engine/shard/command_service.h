@@ -3,9 +3,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string_view>
 
+#include "engine/base/check.h"
+#include "engine/base/time.h"
 #include "engine/session/reply.h"
 #include "engine/session/session.h"
 
@@ -18,6 +21,13 @@ class HeldReplies;
 
 // CLIENT DURABILITY: whether the replies of a connection wait for the in-sync set.
 enum class Durability : uint8_t { kDefault, kSync, kAsync };
+
+// A blocked command whose service has returned. It needs no fiber until it is due.
+class SuspendedCommand : public BlockedCall {
+ public:
+  // Returns when CommandService::Resume must be called at the latest. The sink is told when that changes.
+  virtual Instant DueAt() const = 0;
+};
 
 // What a service asks of the connection while it runs.
 class ReplySink {
@@ -40,6 +50,13 @@ class ReplySink {
   virtual bool TakesBack(std::string_view /*error*/, std::span<const std::string_view> /*again*/) {
     return false;
   }
+
+  // Returns true if the command with these args may be suspended: it is the last that the client has sent.
+  virtual bool MaySuspend(const std::string_view* /*args*/) const { return false; }
+  // Takes that command, which has not replied. The sink must pass it to Resume before the client's next command or its end.
+  virtual void Suspend(std::unique_ptr<SuspendedCommand> /*command*/) { CHECK(false); }
+  // Its DueAt has changed. Never parks.
+  virtual void WakeSuspended() {}
 };
 
 // A command as parsed.
@@ -58,6 +75,11 @@ class CommandService {
   // Runs `commands` in order, and replies in that order. Stops early when the session is to be closed or the sink says so. Parks.
   virtual void Run(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
                    ReplySink& sink) = 0;
+  // Waits for the end of a command that a service of this kind has suspended, and replies. Parks.
+  virtual void Resume(SuspendedCommand& /*command*/, Session& /*session*/, ReplyWriter& /*reply*/,
+                      ReplySink& /*sink*/) {
+    CHECK(false);
+  }
 };
 
 }  // namespace norn

@@ -36,6 +36,8 @@ class Dispatcher final : public CommandService {
 
   void Run(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
            ReplySink& sink) override;
+  void Resume(SuspendedCommand& command, Session& session, ReplyWriter& reply,
+              ReplySink& sink) override;
 
   enum class Until : uint8_t {
     kTakenBack,  // ReplySink::TakesBack
@@ -114,9 +116,10 @@ class Dispatcher final : public CommandService {
                   Session& session, ReplyWriter& reply);
   // A read that may go on in further steps, each under the token of one shard.
   void RunInSteps(CommandRef command, Session& session, ReplyWriter& reply);
-  // Parks until the wait that it asked for has ended, and replies. Requires the tokens, and gives them back.
+  // Parks until the wait that it asked for has ended, and replies; or suspends the command. Requires the tokens, and gives them back.
   void AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& tokens, Session& session,
                  ReplyWriter& reply);
+  void AwaitBlocked(BlockedCommand& blocked, Session& session, ReplyWriter& reply);
   // Returns true if the sink takes the command back in place of the way in which its wait has ended.
   bool GivesBackBlocked(const BlockedCommand& blocked);
   // Waits while CLIENT PAUSE, a failover or the node's end holds the command back. Returns false

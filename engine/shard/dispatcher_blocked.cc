@@ -1,8 +1,11 @@
 // How the dispatcher waits with a blocked command, and what it replies when the wait has ended.
 
+#include <memory>
 #include <string>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
+#include "engine/base/knob.h"
 #include "engine/command/errors.h"
 #include "engine/session/watched_wait.h"
 #include "engine/shard/billing.h"
@@ -12,14 +15,52 @@
 #include "engine/shard/routing.h"
 
 namespace norn {
+namespace {
+
+// A few keep their fibers, so that the workers of a busy queue do not pay for a new one with each element.
+constexpr Knob kBlockedFibers("blocked-fibers", 8);
+
+// RunSingle resets these when it returns, but they must hold until the command ends.
+bool HasFlagsForOneCommand(const Session& session) {
+  return session.reply_mode != ReplyMode::kOn || session.asking ||
+         (session.tracking != nullptr && session.tracking->caching);
+}
+
+}  // namespace
 
 void Dispatcher::AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& tokens,
                            Session& session, ReplyWriter& reply) {
-  BlockedCommand blocked(state_, command, session, std::move(wait),
-                         ShardsOf(command, state_.view()));
+  auto blocked = std::make_unique<BlockedCommand>(state_, command, session, std::move(wait),
+                                                  ShardsOf(command, state_.view()));
+  const bool suspends = state_.blocked_commands.size() >= kBlockedFibers.value() &&
+                        !HasFlagsForOneCommand(session) && sink_->MaySuspend(command.words);
+  if (suspends) blocked->CopyArgs();
   tokens.Release();
   // What stands before it in the pipeline is answered.
-  if (!sink_->Drain()) blocked.Unblock(BlockedCall::End::kClosed);
+  if (!sink_->Drain()) blocked->Unblock(BlockedCall::End::kClosed);
+  if (!suspends) return AwaitBlocked(*blocked, session, reply);
+  reply_begin_ = reply.out().size();
+  blocked->Suspend(*sink_);
+  sink_->Suspend(std::move(blocked));
+}
+
+void Dispatcher::Resume(SuspendedCommand& command, Session& session, ReplyWriter& reply,
+                        ReplySink& sink) {
+  auto& blocked = static_cast<BlockedCommand&>(command);
+  sink_ = &sink;
+  runner_.set_sink(&sink);
+  held_ = sink.held_replies();
+  script_fenced_ = false;
+  runner_.set_pace(Runner::Pace::kParks);
+  reply.out().set_pace(runner_.pace());
+  const absl::Cleanup unpaced = [&] { reply.out().set_pace(nullptr); };
+  AwaitBlocked(blocked, session, reply);
+  if (HoldsReplies()) NoteSingle({.ref = blocked.command(), .refusal = {}}, session, reply);
+  runner_.AwaitIndexes();
+}
+
+void Dispatcher::AwaitBlocked(BlockedCommand& blocked, Session& session, ReplyWriter& reply) {
+  const CommandRef& command = blocked.command();
   reply_begin_ = reply.out().size();
   // Await also leaves the queues of the keys, so it runs for a client that has left, too.
   if (session.handle != nullptr) session.handle->BeginWait();
