@@ -11,8 +11,21 @@
 #include "engine/base/plant.h"
 #include "engine/keyspace/deleted_string.h"
 #include "engine/keyspace/keyspace.h"
+#include "engine/structs/timed_listpack.h"
 
 namespace norn {
+namespace {
+
+static_assert(TimedListpack::kNoExpiry == kNoDeadline);
+
+// Returns the time under which the entry belongs in the index of field TTLs, or kNoDeadline.
+int64_t FieldExpiryOf(const Entry& entry) {
+  if (entry.type() != ValueType::kHash) return kNoDeadline;
+  return entry.IsPacked() ? TimedListpack(entry.packed()).earliest_ms()
+                          : entry.object()->FieldExpiryMs();
+}
+
+}  // namespace
 
 Db::Db(Keyspace& keyspace, DbIndex index)
     : keyspace_(&keyspace), index_(index), contents_(keyspace.hash_seed(), keyspace.slot_share()) {}
@@ -107,8 +120,15 @@ void Db::Remove(EntryRef ref, Table table) {
   } else {
     contents_.tables.EraseKeepingSize(*entry, ref.at_);
   }
+  Reindex(entry->key(), FieldExpiryOf(*entry), kNoDeadline);
   DropOutside(entry);
   EntryBuilder::FreeShell(contents_.pool, entry);
+}
+
+void Db::ReindexChanged(std::string_view key, int64_t before_ms, int64_t after_ms) {
+  const Key hashed = keyspace_->MakeKey(key);
+  if (before_ms != kNoDeadline) contents_.field_expiry.Remove({before_ms, hashed});
+  if (after_ms != kNoDeadline) contents_.field_expiry.Add({after_ms, hashed});
 }
 
 void Db::DropOutside(Entry* entry) {
@@ -190,11 +210,13 @@ void Db::Store(const Key& key, EntryRef found, const ValueView& value, int64_t d
     Entry* entry = EntryBuilder::New(contents_.pool, key.bytes, deadline_ms, access, value);
     contents_.AddOutside(*entry);
     contents_.tables.Insert(entry, key, entry->has_deadline());
+    Reindex(key.bytes, kNoDeadline, FieldExpiryOf(*entry));
     keyspace_->events().Add(config::kNotifyNew, "new", index_, key.bytes);
     return;
   }
   BeforeWrite(*found, found.at_);
   Entry* entry = found.entry_;
+  const int64_t field_expiry_ms = FieldExpiryOf(*entry);
   DropOutside(entry);
   if (entry->has_deadline() != (deadline_ms != kNoDeadline) ||
       !EntryBuilder::Overwrite(entry, value)) {
@@ -203,6 +225,7 @@ void Db::Store(const Key& key, EntryRef found, const ValueView& value, int64_t d
     EntryBuilder::OverwriteDeadline(entry, deadline_ms);
   }
   contents_.AddOutside(*entry);
+  Reindex(entry->key(), field_expiry_ms, FieldExpiryOf(*entry));
 }
 
 // ---- objects ----
@@ -220,16 +243,14 @@ EntryRef Db::SetObject(const Key& key, EntryRef found, ValueType type,
 void Db::ChangeObject(EntryRef found, absl::FunctionRef<void(Object&)> change) {
   BeforeObjectWrite(found);
   Object& object = *found->object();
-  const bool was_timed = object.HasDeadlines();
+  const int64_t field_expiry_ms = FieldExpiryOf(*found);
   const bool is_named = found->type() == ValueType::kNamed;
   if (is_named) contents_.named_sums.Remove(object.Sums());
   contents_.outside_bytes -= object.UsedBytes();
   change(object);
   contents_.outside_bytes += object.UsedBytes();
   if (is_named) contents_.named_sums.Add(object.Sums());
-  const bool is_timed = object.HasDeadlines();
-  if (is_timed && !was_timed) contents_.NoteTimed(found->key());
-  if (was_timed && !is_timed) contents_.ForgetTimed(found->key());
+  Reindex(found->key(), field_expiry_ms, FieldExpiryOf(*found));
 }
 
 void Db::ChangeLabels(EntryRef found, absl::FunctionRef<void(Object&)> change) {
@@ -246,9 +267,11 @@ EntryRef Db::Unpack(EntryRef found, std::unique_ptr<Object> object) {
   value.encoding = Encoding::kObject;
   value.word = reinterpret_cast<uint64_t>(object.release());
   BeforeWrite(*entry, found.at_);
+  const int64_t field_expiry_ms = FieldExpiryOf(*entry);
   DropOutside(entry);
   if (!EntryBuilder::Overwrite(entry, value)) entry = Rebuild(found, value, entry->deadline_ms());
   contents_.AddOutside(*entry);
+  Reindex(entry->key(), field_expiry_ms, FieldExpiryOf(*entry));
   return EntryRef(entry, found.at_);
 }
 
@@ -297,6 +320,7 @@ DetachedValue Db::Take(const Key& key, EntryRef found) {
   value.embedded_ = view.embedded;
   value.word_ = view.word;
   keyspace_->NoteKeyChange(index_, key.bytes);
+  Reindex(key.bytes, FieldExpiryOf(*found), kNoDeadline);
   contents_.RemoveOutside(*found);
   if (view.encoding == Encoding::kOutside && view.block()->IsLent()) {
     // It stays with this shard, which gets the loans back.
@@ -436,7 +460,8 @@ bool Db::ReclaimSome(size_t effort) {
   if (slots == nullptr) return true;
   // A segment has some 300 entries at most.
   return slots->ClearDetachedSome(std::max<size_t>(effort / 256, 1), [this](Entry& entry) {
-    contents_.RemoveDetached(entry);
+    Reindex(entry.key(), FieldExpiryOf(entry), kNoDeadline);
+    contents_.RemoveOutside(entry);
     FreeOutside(&entry);
     EntryBuilder::FreeShell(contents_.pool, &entry);
   });
@@ -497,9 +522,14 @@ size_t Db::ExpireSome(size_t buckets, int64_t now_ms) {
   return deleted;
 }
 
-const std::string* Db::TimedObjectFrom(std::string_view from) const {
-  const auto at = contents_.timed_objects.lower_bound(from);
-  return at == contents_.timed_objects.end() ? nullptr : &*at;
+EntryRef Db::FindTimed(const FieldExpiryIndex::Item& item) const {
+  const Key key{.bytes = {}, .hash = item.key_hash(), .slot = item.slot()};
+  const EntryTables::Found found =
+      contents_.tables.FindByHash(key.slot, key.hash, [&](const Entry& entry) {
+        const int64_t time_ms = FieldExpiryOf(entry);
+        return time_ms != kNoDeadline && FieldExpiryIndex::Item(time_ms, key) == item;
+      });
+  return EntryRef(found.item, found.at);
 }
 
 void Db::CompactSome(size_t segments) { contents_.tables.CompactSome(segments); }
@@ -512,18 +542,21 @@ size_t Db::UsedBytesOf(const Entry& entry) const {
 void Db::CheckInvariants() const {
   contents_.tables.CheckInvariants();
   contents_.pool.CheckInvariants();
-  uint64_t entry_bytes = 0, outside_bytes = 0, outside_count = 0, deadlines = 0;
+  uint64_t entry_bytes = 0, outside_bytes = 0, outside_count = 0, deadlines = 0, timed = 0;
   SumsByType named_sums;
   const auto add = [&](const Entry& entry) {
     entry_bytes += entry.SizeBytes();
     outside_bytes += entry.OutsideBytes();
     outside_count += entry.encoding() >= Encoding::kOutside ? 1 : 0;
     if (entry.type() == ValueType::kNamed) named_sums.Add(entry.object()->Sums());
+    const int64_t field_expiry_ms = FieldExpiryOf(entry);
+    if (field_expiry_ms == kNoDeadline) return;
+    CHECK(contents_.field_expiry.Contains({field_expiry_ms, keyspace_->MakeKey(entry.key())}));
+    ++timed;
   };
   ForEach([&](const Entry& entry) {
     add(entry);
     deadlines += entry.has_deadline() ? 1 : 0;
-    CHECK(!DbContents::IsTimed(entry) || contents_.timed_objects.contains(entry.key()));
   });
   if (contents_.tables.slots() != nullptr) contents_.tables.slots()->ForEachDetached(add);
   CHECK(entry_bytes == contents_.pool.UsedBytes());
@@ -531,6 +564,8 @@ void Db::CheckInvariants() const {
   CHECK(outside_count == contents_.outside_count);
   CHECK(named_sums == contents_.named_sums);
   CHECK(deadlines == DeadlineCount());
+  CHECK(timed == TimedObjectCount());
+  contents_.field_expiry.CheckInvariants();
 }
 
 }  // namespace norn

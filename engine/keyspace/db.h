@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -141,7 +142,7 @@ class Db {
   EntryRef SetPacked(const Key& key, EntryRef found, ValueType type, std::string_view bytes,
                      const Moment& moment);
   // Puts `inserted` bytes, not set, in the place of the `removed` bytes at `at`; returns all bytes for writing until the next
-  // call, and the entry's new ref in *found. Requires (*found)->IsPacked().
+  // call, and the entry's new ref in *found. Requires (*found)->IsPacked(). A hash's earliest field expiry must not change.
   std::span<char> SplicePacked(EntryRef* found, size_t at, size_t removed, size_t inserted);
 
   // ---- objects: every other value ----
@@ -157,7 +158,7 @@ class Db {
   // The same value as an object; deadline and access bits stay. Requires found->IsPacked().
   EntryRef Unpack(EntryRef found, std::unique_ptr<Object> object);
 
-  // The same value as packed bytes, which do not lie in it. Requires found->encoding() == kObject.
+  // Replaces an object or a packed value by packed bytes, which do not lie in it; deadline and access bits stay.
   EntryRef Pack(const Key& key, EntryRef found, std::string_view bytes);
 
   // The value of `key` has changed, `changes` times.
@@ -232,13 +233,13 @@ class Db {
   size_t ExpireSome(size_t buckets, int64_t now_ms);
   // Mean remaining life in ms of what ExpireSome met lately; INFO's avg_ttl.
   int64_t AverageTtlMs() const { return static_cast<int64_t>(average_ttl_ms_); }
-  // Objects with deadlines of their own (a hash with fields that expire): how many, and the key of the first whose bytes are
-  // not less than `from`, or null. A key that went with its slot may still be there: who does not find it forgets it.
-  size_t TimedObjectCount() const { return contents_.timed_objects.size(); }
-  const std::string* TimedObjectFrom(std::string_view from) const;
-  void ForgetTimedObject(std::string_view key) { contents_.ForgetTimed(key); }
-  // Where whoever goes round them goes on.
-  std::string& timed_walk() { return timed_walk_; }
+  // Hashes with field TTLs. Those of a cleared slot count until they are freed.
+  size_t TimedObjectCount() const { return contents_.field_expiry.size(); }
+  const FieldExpiryIndex& field_expiry() const { return contents_.field_expiry; }
+  // Returns the hash of an item of that index, expired or not; empty if its slot was cleared.
+  EntryRef FindTimed(const FieldExpiryIndex::Item& item) const;
+  // The item that active expiry handled last.
+  std::optional<FieldExpiryIndex::Item>& field_expiry_cursor() { return field_expiry_cursor_; }
   // About so many keys will be loaded.
   void Reserve(size_t keys) { contents_.tables.Reserve(keys); }
   // Shrinks what stands too empty, bounded work; cron calls it.
@@ -287,6 +288,11 @@ class Db {
   enum class Table { kMayShrink, kKeepSize };
   void Remove(EntryRef ref, Table table);
   void DeleteExpired(EntryRef ref, Table table);
+  // Updates the index of field TTLs for a value whose earliest expiry changes. kNoDeadline: none.
+  void Reindex(std::string_view key, int64_t before_ms, int64_t after_ms) {
+    if (before_ms != after_ms) ReindexChanged(key, before_ms, after_ms);
+  }
+  void ReindexChanged(std::string_view key, int64_t before_ms, int64_t after_ms);
 
   // Put `value` under `key` in place of `found` or as new, taking what it points to.
   void Store(const Key& key, EntryRef found, const ValueView& value, int64_t deadline_ms,
@@ -306,7 +312,7 @@ class Db {
   DbIndex index_;
   DbContents contents_;
   MarkedWalk expire_walk_;
-  std::string timed_walk_;
+  std::optional<FieldExpiryIndex::Item> field_expiry_cursor_;
   double average_ttl_ms_ = 0;
 };
 

@@ -8,9 +8,6 @@ namespace norn {
 
 namespace {
 
-// A node of a set with a string that has its text elsewhere, as our own accounting takes it.
-constexpr uint64_t kTimedOverheadBytes = 80;
-
 // A slice has hundreds of entries, so even an object that DEL would free at once is too much for it.
 constexpr size_t kEffortWithEntry = 8;
 
@@ -27,17 +24,6 @@ void FreeValueOf(const Entry& entry, std::vector<std::unique_ptr<Object>>* later
 }
 
 }  // namespace
-
-void DbContents::NoteTimed(std::string_view key) {
-  if (timed_objects.emplace(key).second) timed_bytes += key.size() + kTimedOverheadBytes;
-}
-
-void DbContents::ForgetTimed(std::string_view key) {
-  const auto at = timed_objects.find(key);
-  if (at == timed_objects.end()) return;
-  timed_objects.erase(at);
-  timed_bytes -= key.size() + kTimedOverheadBytes;
-}
 
 bool DbContents::FreeSome(size_t effort, std::vector<std::unique_ptr<Object>>* later) {
   if (tables.snapshot_running()) tables.EndSnapshot();

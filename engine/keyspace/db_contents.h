@@ -3,10 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <optional>
-#include <set>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -14,6 +11,7 @@
 #include "engine/keyspace/entry_builder.h"
 #include "engine/keyspace/entry_pool.h"
 #include "engine/keyspace/entry_tables.h"
+#include "engine/keyspace/field_expiry_index.h"
 #include "engine/keyspace/held_values.h"
 #include "engine/keyspace/label_index.h"
 #include "engine/keyspace/object_sums.h"
@@ -29,8 +27,7 @@ struct DbContents {
         tables(std::move(other.tables)),
         outside_bytes(std::exchange(other.outside_bytes, 0)),
         outside_count(std::exchange(other.outside_count, 0)),
-        timed_objects(std::exchange(other.timed_objects, {})),
-        timed_bytes(std::exchange(other.timed_bytes, 0)),
+        field_expiry(std::move(other.field_expiry)),
         named_sums(std::exchange(other.named_sums, {})),
         labels(std::move(other.labels)),
         held(other.held) {}
@@ -38,7 +35,8 @@ struct DbContents {
   ~DbContents() { FreeSome(SIZE_MAX); }
 
   uint64_t UsedBytes() const {
-    return pool.UsedBytes() + outside_bytes + timed_bytes + labels.UsedBytes() + tables.UsedBytes();
+    return pool.UsedBytes() + outside_bytes + field_expiry.UsedBytes() + labels.UsedBytes() +
+           tables.UsedBytes();
   }
 
   // Account for a value that enters or leaves.
@@ -46,18 +44,11 @@ struct DbContents {
     if (entry.encoding() < Encoding::kOutside) return;
     outside_bytes += entry.OutsideBytes();
     ++outside_count;
-    if (IsTimed(entry)) NoteTimed(entry.key());
     if (entry.type() != ValueType::kNamed) return;
     named_sums.Add(entry.object()->Sums());
     labels.Add(entry);
   }
   void RemoveOutside(const Entry& entry) {
-    if (entry.encoding() < Encoding::kOutside) return;
-    RemoveDetached(entry);
-    if (IsTimed(entry)) ForgetTimed(entry.key());
-  }
-  // The same of an entry that is not under its key any more, where another may be.
-  void RemoveDetached(const Entry& entry) {
     if (entry.encoding() < Encoding::kOutside) return;
     outside_bytes -= entry.OutsideBytes();
     --outside_count;
@@ -65,11 +56,6 @@ struct DbContents {
     named_sums.Remove(entry.object()->Sums());
     labels.Remove(entry);
   }
-  static bool IsTimed(const Entry& entry) {
-    return entry.encoding() == Encoding::kObject && entry.object()->HasDeadlines();
-  }
-  void NoteTimed(std::string_view key);
-  void ForgetTimed(std::string_view key);
 
   // Frees in steps of about `effort` allocations; true when nothing is left. Nothing else may be done with it then. A
   // snapshot of the table ends. With `later`, objects of many allocations go there instead of being freed.
@@ -79,10 +65,8 @@ struct DbContents {
   EntryTables tables;
   uint64_t outside_bytes = 0;
   uint64_t outside_count = 0;
-  // The keys of objects with deadlines of their own, and what that costs. A key that went with its slot is here until somebody
-  // comes for it and does not find it.
-  std::set<std::string, std::less<>> timed_objects;
-  uint64_t timed_bytes = 0;
+  // One item for each hash with field TTLs, also for those of a cleared slot until they are freed.
+  FieldExpiryIndex field_expiry;
   SumsByType named_sums;  // of values of kNamed
   LabelIndex labels;
   HeldValues* held = nullptr;  // of discarded contents: it may keep objects instead of FreeSome

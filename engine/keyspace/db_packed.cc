@@ -11,7 +11,7 @@ namespace norn {
 namespace {
 
 // A value that shrinks goes back into its entry only when it is well below what made it leave.
-constexpr size_t kReembedBytesMax = kEmbeddedBytesMax * 2 / 3;
+constexpr size_t kReembedBytesMax = kEmbeddedBytesMax / 2;
 
 ValueView PackedView(ValueType type, std::string_view bytes) {
   ValueView view;
@@ -54,7 +54,7 @@ EntryRef Db::SetPacked(const Key& key, EntryRef found, ValueType type, std::stri
 }
 
 EntryRef Db::Pack(const Key& key, EntryRef found, std::string_view bytes) {
-  CHECK(found->encoding() == Encoding::kObject);
+  CHECK(!found->IsString());
   Store(key, found, PackedView(found->type(), bytes), found->deadline_ms(), 0);
   return FindAny(key);
 }
@@ -98,7 +98,7 @@ std::span<char> Db::SpliceBlock(EntryRef* found, size_t at, size_t removed, size
   const size_t behind = block->size_bytes - at - removed;
   const size_t size_bytes = at + inserted + behind;
   const size_t wanted_bytes = AllocationBytes(sizeof(StringBlock) + size_bytes);
-  if (wanted_bytes < block->UsedBytes() / 2 || size_bytes > block->capacity_bytes) {
+  if (wanted_bytes < block->UsedBytes() / 2 || size_bytes > block->capacity_bytes()) {
     StringBlock* resized = StringBlock::New(size_bytes);
     CopyAround(block->view(), at, removed, inserted, resized->bytes());
     StringBlock::Free(block);

@@ -29,8 +29,8 @@ class DbPackedTest : public testing::Test {
 
 TEST_F(DbPackedTest, LivesInTheEntryAndBesideIt) {
   std::string plain = "abc";
-  db_.SetPacked(key_, {}, ValueType::kHash, plain, moment_);
-  EXPECT_EQ(db_.FindAny(key_)->type(), ValueType::kHash);
+  db_.SetPacked(key_, {}, ValueType::kList, plain, moment_);
+  EXPECT_EQ(db_.FindAny(key_)->type(), ValueType::kList);
   EXPECT_TRUE(db_.FindAny(key_)->IsPacked());
   EXPECT_EQ(db_.FindAny(key_)->OutsideBytes(), 0u);
   Splice(plain, 3, 0, std::string(500, 'x'));
@@ -40,6 +40,13 @@ TEST_F(DbPackedTest, LivesInTheEntryAndBesideIt) {
             0u);  // 153 bytes would fit, but not for long perhaps
   Splice(plain, 0, 50, "new");
   EXPECT_EQ(db_.FindAny(key_)->OutsideBytes(), 0u);
+  db_.CheckInvariants();
+}
+
+TEST_F(DbPackedTest, AStringOfTheSameSizeReplacesItsType) {
+  db_.SetPacked(key_, {}, ValueType::kList, std::string(500, 'x'), moment_);
+  db_.SetString(key_, std::string(500, 'y'), {}, moment_);
+  EXPECT_EQ(db_.FindAny(key_)->type(), ValueType::kString);
   db_.CheckInvariants();
 }
 

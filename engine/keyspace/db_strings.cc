@@ -52,16 +52,6 @@ StringBlock* CopyOfLent(StringBlock* lent, size_t size_bytes) {
   return copy;
 }
 
-// Pages that the allocator has just mapped are zero already, and are not touched.
-StringBlock* NewZeroedBlock(size_t size_bytes) {
-  const size_t allocation = AllocationBytes(sizeof(StringBlock) + size_bytes);
-  auto* const block = static_cast<StringBlock*>(std::calloc(allocation, 1));
-  CHECK(block != nullptr);
-  block->size_bytes = size_bytes;
-  block->capacity_bytes = allocation - sizeof(StringBlock);
-  return block;
-}
-
 void ZeroFrom(std::span<char> bytes, size_t from) {
   if (bytes.size() > from) std::memset(bytes.data() + from, 0, bytes.size() - from);
 }
@@ -132,7 +122,7 @@ void Db::SetBlock(const Key& key, EntryRef found, StringBlock* block,
 // A long string over one in a block of the very size that it would get anyway: no allocation.
 bool Db::OverwriteBlock(EntryRef found, std::string_view value, int64_t deadline_ms) {
   Entry* entry = found.entry_;
-  if (entry->encoding() != Encoding::kOutside) return false;
+  if (!entry->IsString() || entry->encoding() != Encoding::kOutside) return false;
   if (entry->has_deadline() != (deadline_ms != kNoDeadline)) return false;
   StringBlock* block = entry->value().block();
   if (AllocationBytes(sizeof(StringBlock) + value.size()) != block->UsedBytes()) return false;
@@ -190,7 +180,7 @@ std::span<char> Db::ResizeEmbedded(EntryRef found, size_t size_bytes) {
   const std::string_view old = entry->String(scratch);
   const size_t kept_bytes = std::min(old.size(), size_bytes);
   if (size_bytes > kEmbeddedBytesMax) {
-    StringBlock* block = NewZeroedBlock(size_bytes);
+    StringBlock* block = StringBlock::NewZeroed(size_bytes);
     std::memcpy(block->bytes(), old.data(), kept_bytes);
     entry = Rebuild(found, BlockView(block), entry->deadline_ms());
     EntryBuilder::SetModified(entry);

@@ -137,7 +137,8 @@ TEST_P(DbTest, KeepsTheDeadlineWhenAsked) {
 
 TEST_P(DbTest, ResizeKeepsOldBytesAndZeroesNewOnes) {
   for (const std::string& value :
-       {std::string("12"), std::string("ab"), std::string(190, 'x'), std::string(1000, 'y')}) {
+       {std::string("12"), std::string("ab"), std::string(kEmbeddedBytesMax - 2, 'x'),
+        std::string(1000, 'y')}) {
     for (size_t size :
          {value.size(), value.size() + 1, size_t{150}, size_t{193}, size_t{250}, size_t{4000}}) {
       Set("key", value, now_.now_ms + 5);
@@ -275,7 +276,8 @@ TEST_P(DbTest, LfuCountsUsesLogarithmicallyAndDecays) {
 TEST_P(DbTest, AValueThatIsLoadedIsStoredAsIfItWereSet) {
   for (const std::string& value :
        {std::string("7"), std::string(), std::string("007"), std::string(44, 'e'),
-        std::string(192, 'e'), std::string(193, 'o'), std::string(9000, 'o')}) {
+        std::string(kEmbeddedBytesMax, 'e'), std::string(kEmbeddedBytesMax + 1, 'o'),
+        std::string(9000, 'o')}) {
     Set("set", value);
     db_.Erase(K("loaded"), now_);
     ASSERT_TRUE(

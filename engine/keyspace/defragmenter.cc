@@ -31,7 +31,10 @@ bool Defragmenter::Step() {
     mover_.NoteCopy(0);
     db->contents_.tables.MoveSome(&walk_, mover_,
                                   [&](Entry& entry) { return MoveEntry(*db, entry); });
-    if (walk_.AtStart()) phase_ = Phase::kPages;
+    if (walk_.AtStart()) phase_ = Phase::kFieldExpiry;
+    return false;
+  } else if (phase_ == Phase::kFieldExpiry) {
+    if (db->contents_.field_expiry.MoveSome(&index_block_, mover_)) phase_ = Phase::kPages;
     return false;
   } else if (!db->contents_.pool.DiscardSome(&chunk_, mover_.allocator())) {
     return false;
@@ -40,6 +43,7 @@ bool Defragmenter::Step() {
   phase_ = Phase::kEntries;
   walk_ = {};
   chunk_ = 0;
+  index_block_ = 0;
   return false;
 }
 

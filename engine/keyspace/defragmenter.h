@@ -1,8 +1,8 @@
 #pragma once
 // One pass over a shard's keys that moves their blocks out of sparse pages, in steps between which anything may happen.
 //
-// For each database: the table's segments with their entries and strings, then each object that a segment had, then the pages that
-// the entry pool no longer needs.
+// For each database: the table's segments with their entries and strings, then each object that a segment had, then the index of
+// field TTLs, then the pages that the entry pool no longer needs.
 //
 //   D1  No value changes, nor the order of any walk: snapshots, cursors, WATCH and replicas are not told.
 //   D2  What is read while the token is given back stays in place: lent strings, held values, and all while a read is open.
@@ -37,7 +37,7 @@ class Defragmenter {
   uint64_t key_misses() const { return key_misses_; }
 
  private:
-  enum class Phase : uint8_t { kEntries, kPages };
+  enum class Phase : uint8_t { kEntries, kFieldExpiry, kPages };
 
   Entry* MoveEntry(Db& db, Entry& entry);
   // Returns true when it is done with the key.
@@ -52,7 +52,8 @@ class Defragmenter {
   std::vector<std::string> objects_;  // keys of the last segment; it is at the last one
   MoveCursor cursor_;                 // within that one
   bool object_moved_ = false;
-  size_t chunk_ = 0;  // of the pool
+  size_t chunk_ = 0;        // of the pool
+  size_t index_block_ = 0;  // of the index of field TTLs
   uint64_t key_hits_ = 0;
   uint64_t key_misses_ = 0;
 };

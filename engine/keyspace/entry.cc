@@ -1,5 +1,6 @@
 #include "engine/keyspace/entry.h"
 
+#include <bit>
 #include <cstdlib>
 
 #include "engine/base/check.h"
@@ -17,19 +18,32 @@ void CopyBytes(char* to, std::string_view from) {
   if (!from.empty()) std::memmove(to, from.data(), from.size());
 }
 
+// Writes the header of a block that is not lent. `allocation` is a result of AllocationBytes.
+StringBlock* InitBlock(void* memory, size_t allocation, size_t size_bytes) {
+  CHECK(memory != nullptr);
+  auto* const block = static_cast<StringBlock*>(memory);
+  const auto shift = static_cast<size_t>(std::bit_width(allocation)) - 3;
+  block->size_class = (shift << 2) | ((allocation >> shift) & 3);
+  block->size_bytes = size_bytes;
+  block->loans = 0;
+  block->dropped = 0;
+  CHECK(block->UsedBytes() == allocation);
+  CHECK(block->size_bytes == size_bytes);
+  return block;
+}
+
 }  // namespace
 
 // ---- StringBlock ----
 
 StringBlock* StringBlock::New(size_t size_bytes) {
   const size_t allocation = AllocationBytes(sizeof(StringBlock) + size_bytes);
-  StringBlock* block = static_cast<StringBlock*>(std::malloc(allocation));
-  CHECK(block != nullptr);
-  block->size_bytes = size_bytes;
-  block->capacity_bytes = allocation - sizeof(StringBlock);
-  block->loans = 0;
-  block->dropped = 0;
-  return block;
+  return InitBlock(std::malloc(allocation), allocation, size_bytes);
+}
+
+StringBlock* StringBlock::NewZeroed(size_t size_bytes) {
+  const size_t allocation = AllocationBytes(sizeof(StringBlock) + size_bytes);
+  return InitBlock(std::calloc(allocation, 1), allocation, size_bytes);
 }
 
 StringBlock* StringBlock::New(std::string_view value) {
@@ -40,15 +54,12 @@ StringBlock* StringBlock::New(std::string_view value) {
 
 StringBlock* StringBlock::Resize(StringBlock* block, size_t size_bytes) {
   CHECK(!block->IsLent());  // L1
-  if (size_bytes > block->capacity_bytes) {
+  if (const size_t capacity = block->capacity_bytes(); size_bytes > capacity) {
     // A long one less, in proportion: what it has ahead counts towards maxmemory.
-    const size_t part = block->capacity_bytes < kLongBytes ? 4 : 16;
-    const size_t wanted =
-        std::max(size_bytes, block->capacity_bytes + block->capacity_bytes / part);
+    const size_t part = capacity < kLongBytes ? 4 : 16;
+    const size_t wanted = std::max(size_bytes, capacity + capacity / part);
     const size_t allocation = AllocationBytes(sizeof(StringBlock) + wanted);
-    block = static_cast<StringBlock*>(std::realloc(block, allocation));
-    CHECK(block != nullptr);
-    block->capacity_bytes = allocation - sizeof(StringBlock);
+    return InitBlock(std::realloc(block, allocation), allocation, size_bytes);
   }
   block->size_bytes = size_bytes;
   return block;

@@ -59,29 +59,34 @@ struct StringScratch {
 // Longer strings live outside. Embedding saves the pointer, the block's header, the allocator's rounding (40 bytes at this
 // length) and a cache miss; a string of another length class then moves its whole entry, which at this length still
 // costs less than a miss.
-inline constexpr size_t kEmbeddedBytesMax = 192;
+inline constexpr size_t kEmbeddedBytesMax = 255;
 
 // A string outside its entry, with room to grow in place (APPEND, SETRANGE, SETBIT).
 //
 //   L1  While it is lent (string_lender.h) its bytes neither change nor move. Who wants to change them makes a new block, and
 //       who frees it leaves that to the last who gives it back.
 struct StringBlock {
-  static constexpr uint32_t kLoansMax = (1u << 19) - 1;
+  static constexpr uint32_t kLoansMax = (1u << 15) - 1;
 
-  uint64_t size_bytes;
-  uint64_t capacity_bytes : 44;
-  uint64_t loans : 19;   // replies that read it
-  uint64_t dropped : 1;  // lent, and of no key any more
+  // Each byte of this header costs some lengths of values a size class of the allocator, which is up to a quarter more.
+  uint64_t size_bytes : 40;
+  uint64_t size_class : 8;  // of the allocation: (4 + the low 2 bits) << the high 6 bits
+  uint8_t : 0;              // a borrower reads the size while the shard counts loans
+  uint16_t loans : 15;      // replies that read it
+  uint16_t dropped : 1;     // lent, and of no key any more
 
   char* bytes() { return reinterpret_cast<char*>(this + 1); }
   const char* bytes() const { return reinterpret_cast<const char*>(this + 1); }
   std::string_view view() const { return {bytes(), size_bytes}; }
-  size_t UsedBytes() const { return sizeof(StringBlock) + capacity_bytes; }
+  size_t UsedBytes() const { return (size_t{4} + size_class % 4) << (size_class >> 2); }
+  size_t capacity_bytes() const { return UsedBytes() - sizeof(StringBlock); }
   bool IsLent() const { return loans > 0; }
 
   // The capacity is what the allocator rounds up to anyway. Bytes are not set.
   static StringBlock* New(size_t size_bytes);
   static StringBlock* New(std::string_view value);
+  // All bytes are zero. Pages that the allocator has just mapped are not touched.
+  static StringBlock* NewZeroed(size_t size_bytes);
   // Makes room for `size_bytes` and sets the size; keeps what was there, does not set what is new. Grows by a quarter at
   // least, so that a string built by appending is copied a constant number of times a byte.
   static StringBlock* Resize(StringBlock* block, size_t size_bytes);
@@ -89,6 +94,7 @@ struct StringBlock {
   // One of its loans is over.
   static void TakeBack(StringBlock* block);
 };
+static_assert(sizeof(StringBlock) == 8);
 
 // A value apart from its entry, not owned.
 struct ValueView {

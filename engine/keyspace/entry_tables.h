@@ -41,6 +41,10 @@ class EntryTables {
 
   // ---- one entry ----
   Found Find(const Key& key) const { return TableOf(key.slot).Find(key.bytes, key.hash); }
+  template <typename Matches>
+  Found FindByHash(SlotId slot, uint64_t hash, Matches&& matches) const {
+    return TableOf(slot).FindByHash(hash, matches);
+  }
   void PrefetchTable(const Key& key) const {
     if (!one()) slots_->PrefetchTable(key.slot);
   }

@@ -87,15 +87,24 @@ TEST(AllocationBytes, HasFourClassesADoubling) {
   EXPECT_EQ(AllocationBytes(5000), 5120u);
 }
 
+TEST(StringBlock, TakesTheSizeClassOfItsBytesAndItsHeader) {
+  for (size_t size = 0; size < (size_t{1} << 24); size += 1 + size / 9) {
+    StringBlock* block = StringBlock::New(size);
+    EXPECT_EQ(block->UsedBytes(), AllocationBytes(size + 8));
+    EXPECT_EQ(block->view().size(), size);
+    StringBlock::Free(block);
+  }
+}
+
 TEST(StringBlock, GrowsInPlaceUntilItsCapacity) {
   StringBlock* block = StringBlock::New("hello");
-  const size_t capacity = block->capacity_bytes;
-  EXPECT_EQ(block->UsedBytes(), 32u);
+  const size_t capacity = block->capacity_bytes();
+  EXPECT_EQ(block->UsedBytes(), 16u);
   block = StringBlock::Resize(block, capacity);
-  EXPECT_EQ(block->capacity_bytes, capacity);
+  EXPECT_EQ(block->capacity_bytes(), capacity);
   EXPECT_EQ(block->view().substr(0, 5), "hello");
   block = StringBlock::Resize(block, capacity + 1);
-  EXPECT_GE(block->capacity_bytes, capacity + capacity / 4);
+  EXPECT_GE(block->capacity_bytes(), capacity + capacity / 4);
   EXPECT_EQ(block->view().substr(0, 5), "hello");
   StringBlock::Free(block);
 }

@@ -6,6 +6,9 @@ namespace norn {
 
 std::unique_ptr<Object> Object::Moved(BlockMover& mover) {
   if (!IsCopiedToMove()) return nullptr;
+  // The copy is made in any case, since only the outermost block can be asked about. The answer counts as a hit or a miss, by
+  // which a pass tells whether another one is worthwhile.
+  mover.Wants(dynamic_cast<const void*>(this), sizeof(Object));
   mover.NoteCopy(UsedBytes());
   return Copy();
 }

@@ -2,6 +2,7 @@
 // A value that is not a string: what the keyspace must know about a list, set, hash ... to own it.
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 
 #include "engine/keyspace/object_sums.h"
@@ -24,8 +25,8 @@ class Object {
   // Frees about `effort` allocations; true when what is left is cheap to destroy. The object is good for nothing else
   // afterwards.
   virtual bool FreeSome(size_t effort) = 0;
-  // Whether parts of it have deadlines of their own, so that somebody must come back for them. At constant cost.
-  virtual bool HasDeadlines() const { return false; }
+  // For a hash: a time (unix ms) before which none of its fields expires; -1 if none has a TTL. At constant cost.
+  virtual int64_t FieldExpiryMs() const { return -1; }
   // Its part of what INFO sums up by type. Asked only of values of kNamed, before and after each change.
   virtual ObjectSums Sums() const { return {}; }
 

@@ -61,7 +61,7 @@ class MovingServer : public CommandTest {
       Run(fmt::format("XADD stream {}-1 field {}", i, HashBytes(std::to_string(i), 0)));
       Run(fmt::format("APPEND string part:{}", i));
       Run(fmt::format("JSON.ARRAPPEND json $.a '\"{}\"'",
-                      std::string(i % 500 == 0 ? 9000 : 200, 'x')));
+                      std::string(i % 500 == 0 ? 9000 : 300, 'x')));
       Run(fmt::format("TS.ADD series {} {}", i, i));
     }
   }

@@ -187,10 +187,10 @@ absl::Status SnapshotWriter::Write(const SnapshotRequest& request, persist::Byte
   return status;
 }
 
-const std::string* SnapshotWriter::FindTimedHashAnywhere() const {
+const Entry* SnapshotWriter::FindTimedHashAnywhere() const {
   for (uint32_t i = 0; i < shards_; ++i) {
-    const std::string* key = FindTimedHash(*states_[0]->keyspaces[i]);
-    if (key != nullptr) return key;
+    const Entry* hash = FindTimedHash(*states_[0]->keyspaces[i]);
+    if (hash != nullptr) return hash;
   }
   return nullptr;
 }
@@ -203,9 +203,10 @@ absl::Status SnapshotWriter::BeginParts(const std::shared_ptr<Run>& run,
   TokenSet tokens(states_[0]->env.executor(), states_[0]->shards);
   tokens.Collect(EveryShard(shards_));
   const persist::RdbEncoder& encoder = run->parts[0]->encoder;
-  const std::string* const timed_hash = FindTimedHashAnywhere();
+  const Entry* const timed_hash = FindTimedHashAnywhere();
   if (timed_hash != nullptr && request.at_timed_hash != nullptr) {
-    if (absl::Status status = request.at_timed_hash(*timed_hash); !status.ok()) return status;
+    const std::string key(timed_hash->key());
+    if (absl::Status status = request.at_timed_hash(key); !status.ok()) return status;
   }
   encoder.Header(*head, timed_hash != nullptr);
   for (const auto& [key, value] : request.at_cut()) encoder.Aux(key, value, *head);

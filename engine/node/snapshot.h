@@ -109,7 +109,7 @@ class SnapshotWriter {
   void Credit(uint32_t executor, uint64_t bytes);
   absl::Status BeginParts(const std::shared_ptr<Run>& run, const SnapshotRequest& request,
                           ByteBuffer* head);
-  const std::string* FindTimedHashAnywhere() const;
+  const Entry* FindTimedHashAnywhere() const;
   void AddLibraries(const Run& run, SnapshotFormat format, ByteBuffer* head);
   void Describe(Run& run, ByteBuffer* head);
   static void Walk(const std::shared_ptr<Run>& run, ExecutorState& state);

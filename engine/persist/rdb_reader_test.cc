@@ -286,11 +286,12 @@ TEST_F(RdbReading, ReadsFieldsWithDeadlinesUnderEitherMagic) {
   for (const std::string_view magic : {"REDIS0011", "VALKEY080"}) {
     for (Keyspace* shard : pointers_) shard->Flush(Db::Free::kNow);
     ASSERT_TRUE(Load(File("fe00 16 0168 01 0166 0176 0000010000020000", magic)).ok()) << magic;
-    const std::string* timed = nullptr;
-    for (Keyspace* shard : pointers_)
-      timed = timed != nullptr ? timed : shard->db(DbIndex{0}).TimedObjectFrom("");
-    ASSERT_NE(timed, nullptr);
-    EXPECT_EQ(*timed, "h");
+    std::vector<std::string_view> timed;
+    for (Keyspace* shard : pointers_) {
+      const Db& db = shard->db(DbIndex{0});
+      if (const auto item = db.field_expiry().Next({})) timed.push_back(db.FindTimed(*item)->key());
+    }
+    EXPECT_EQ(timed, std::vector<std::string_view>{"h"});
   }
 }
 

@@ -151,7 +151,7 @@ void Upkeep::Expire(Job& job, Runner& runner) {
   Duration slice;
   while (job.dbs_left > 0 && slice < UpkeepSlice()) {
     Db* const db = keyspace.FindDb(DbIndex{job.db});
-    const bool has_fields = db != nullptr && !job.fields_done && db->TimedObjectCount() > 0;
+    const bool has_fields = db != nullptr && !job.fields_done && db->field_expiry().HasDue(now_ms);
     if (!has_fields && (db == nullptr || db->DeadlineCount() == 0)) {
       NextDb(job);
       continue;

@@ -18,6 +18,9 @@ char* CopyText(std::string_view text, char* out) {
   return out + text.size();
 }
 
+// The allocator's smallest class holds a member of up to six bytes.
+size_t FieldAllocationBytes(size_t bytes) { return bytes <= 8 ? 8 : AllocationBytes(bytes); }
+
 }  // namespace
 
 // ---- Field ----
@@ -28,7 +31,7 @@ Field* Field::New(const Parts& parts) {
   const size_t bytes = 1 + VarintBytes(parts.name.size()) +
                        (has_value ? VarintBytes(parts.value.size()) : 0) + (has_deadline ? 8 : 0) +
                        parts.name.size() + parts.value.size();
-  void* memory = std::malloc(AllocationBytes(bytes));
+  void* memory = std::malloc(FieldAllocationBytes(bytes));
   CHECK(memory != nullptr);
   Field* field = new (memory) Field;
   field->head_ =
@@ -64,7 +67,7 @@ Field::Parts Field::Read() const {
 size_t Field::AllocatedBytes() const {
   const Parts parts = Read();
   const char* end = parts.value.data() + parts.value.size();
-  return AllocationBytes(static_cast<size_t>(end - reinterpret_cast<const char*>(this)));
+  return FieldAllocationBytes(static_cast<size_t>(end - reinterpret_cast<const char*>(this)));
 }
 
 // A value of the same length goes over the old one.
@@ -89,13 +92,16 @@ FieldTable::~FieldTable() { FreeSome(SIZE_MAX); }
 void FieldTable::Insert(const Field::Parts& parts, uint64_t hash) {
   Field* field = Field::New(parts);
   field_bytes_ += field->AllocatedBytes();
+  LowerBound(parts.deadline_ms);
   table_.Insert(field, hash, field->has_deadline());
+  NoteMoves();
 }
 
 void FieldTable::Replace(Table::Found found, const Field::Parts& parts) {
   Field* field = Field::New(parts);
   field_bytes_ += field->AllocatedBytes();
   field_bytes_ -= found.item->AllocatedBytes();
+  LowerBound(parts.deadline_ms);
   table_.Replace(found.at, field, field->has_deadline());
   Field::Free(found.item);
 }
@@ -103,7 +109,18 @@ void FieldTable::Replace(Table::Found found, const Field::Parts& parts) {
 void FieldTable::EraseAt(Table::Found found) {
   field_bytes_ -= found.item->AllocatedBytes();
   table_.Erase(found.at);
+  NoteMoves();
   Field::Free(found.item);
+}
+
+void FieldTable::LowerBound(int64_t deadline_ms) {
+  if (deadline_ms == Field::kNoDeadline) return;
+  bound_ms_ = DeadlineCount() == 0 ? deadline_ms : std::min(bound_ms_, deadline_ms);
+  round_bound_ms_ = std::min(round_bound_ms_, deadline_ms);
+}
+
+void FieldTable::NoteMoves() {
+  if (due_point_ != 0 && table_.moved_by_last_call() > 0) round_bound_ms_ = INT64_MIN;
 }
 
 const Field* FieldTable::Find(std::string_view name) const {
@@ -146,6 +163,37 @@ bool FieldTable::Erase(std::string_view name) {
   return true;
 }
 
+bool FieldTable::EraseDue(int64_t now_ms, size_t lines,
+                          absl::FunctionRef<void(const Field&)> visit) {
+  constexpr size_t kLinesAtOnce = 8;
+  while (lines > 0 && DeadlineCount() > 0) {
+    if (due_point_ == 0) round_bound_ms_ = INT64_MAX;
+    Table::Found due[7 * (kLinesAtOnce + 1)];
+    size_t due_count = 0;
+    const size_t work = table_.VisitMarked(
+        &due_point_, std::min(lines, kLinesAtOnce), [&](Field& field, Table::Position at) {
+          if (field.deadline_ms() <= now_ms) {
+            due[due_count++] = {&field, at};
+          } else {
+            round_bound_ms_ = std::min(round_bound_ms_, field.deadline_ms());
+          }
+        });
+    for (size_t i = 0; i < due_count; ++i) {
+      visit(*due[i].item);
+      field_bytes_ -= due[i].item->AllocatedBytes();
+      table_.EraseKeepingSize(due[i].at);
+      Field::Free(due[i].item);
+    }
+    table_.CompactSome(due_count / 8 + 1);
+    NoteMoves();
+    lines -= std::min(lines, work);
+    if (due_point_ != 0) continue;
+    if (round_bound_ms_ != INT64_MIN) bound_ms_ = round_bound_ms_;
+    return true;
+  }
+  return DeadlineCount() == 0;
+}
+
 const Field* FieldTable::Random(Prng& prng) const { return table_.Random(prng).item; }
 
 bool FieldTable::MoveSome(MoveCursor& cursor, BlockMover& mover) {
@@ -167,6 +215,7 @@ void FieldTable::CheckInvariants() const {
   ForEach([&](const Field& field) {
     bytes += field.AllocatedBytes();
     deadlines += field.has_deadline() ? 1 : 0;
+    CHECK(!field.has_deadline() || field.deadline_ms() >= bound_ms_);
   });
   CHECK(bytes == field_bytes_);
   CHECK(deadlines == DeadlineCount());

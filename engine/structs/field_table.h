@@ -13,12 +13,12 @@
 //
 // Runs anywhere, never parks. Deadlines are unix ms; what they mean is the owner's business.
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
 #include "engine/base/prng.h"
 #include "engine/structs/by_name.h"
 #include "engine/structs/hash_table.h"
@@ -73,6 +73,9 @@ class FieldTable {
 
   size_t size() const { return table_.size(); }
   size_t DeadlineCount() const { return table_.marked_size(); }
+  // Returns a time before which no field expires, or kNoDeadline if none has a TTL. It may be too early: a round of EraseDue
+  // during which no field moves makes it exact.
+  int64_t ExpiryBoundMs() const { return DeadlineCount() == 0 ? Field::kNoDeadline : bound_ms_; }
   size_t UsedBytes() const { return sizeof(*this) + table_.UsedBytes() + field_bytes_; }
 
   // The field, until the next change; null when there is none.
@@ -103,8 +106,7 @@ class FieldTable {
   }
   // Erases fields whose deadline is at or before `now_ms`, calling visit(field) for each first, going round the table: for
   // about `lines` lines of it. True at the end of a round, which may miss some: the table shrinks meanwhile, and moves fields.
-  template <typename Visit>
-  bool EraseDue(int64_t now_ms, size_t lines, Visit&& visit);
+  bool EraseDue(int64_t now_ms, size_t lines, absl::FunctionRef<void(const Field&)> visit);
 
   bool MoveSome(MoveCursor& cursor, BlockMover& mover);  // block_mover.h
 
@@ -119,34 +121,17 @@ class FieldTable {
   void Replace(Table::Found found, const Field::Parts& parts);
   void Insert(const Field::Parts& parts, uint64_t hash);
   void EraseAt(Table::Found found);
+  // Call before a field gets this deadline.
+  void LowerBound(int64_t deadline_ms);
+  // Call after the table may have moved fields.
+  void NoteMoves();
 
   Table table_;
   size_t field_bytes_ = 0;
   uint64_t due_point_ = 0;  // where EraseDue goes on
+  int64_t bound_ms_ = INT64_MAX;
+  // The same for the fields that this round of EraseDue has kept; INT64_MIN if it may have missed some.
+  int64_t round_bound_ms_ = INT64_MAX;
 };
-
-template <typename Visit>
-bool FieldTable::EraseDue(int64_t now_ms, size_t lines, Visit&& visit) {
-  constexpr size_t kLinesAtOnce = 8;
-  while (lines > 0 && DeadlineCount() > 0) {
-    Table::Found due[7 * (kLinesAtOnce + 1)];
-    size_t due_count = 0;
-    const size_t work = table_.VisitMarked(&due_point_, std::min(lines, kLinesAtOnce),
-                                           [&](Field& field, Table::Position at) {
-                                             if (field.deadline_ms() <= now_ms)
-                                               due[due_count++] = {&field, at};
-                                           });
-    for (size_t i = 0; i < due_count; ++i) {
-      visit(static_cast<const Field&>(*due[i].item));
-      field_bytes_ -= due[i].item->AllocatedBytes();
-      table_.EraseKeepingSize(due[i].at);
-      Field::Free(due[i].item);
-    }
-    table_.CompactSome(due_count / 8 + 1);
-    lines -= std::min(lines, work);
-    if (due_point_ == 0) return true;
-  }
-  return DeadlineCount() == 0;
-}
 
 }  // namespace norn

@@ -90,5 +90,32 @@ RC_GTEST_PROP(FieldTableProperty, DoesWhatAMapDoes, (uint64_t seed)) {
   Compare(table, plain);
 }
 
+RC_GTEST_PROP(FieldTableProperty, NoFieldExpiresBeforeTheBound, (uint64_t seed)) {
+  Prng prng(seed);
+  FieldTable table(seed);
+  const auto ignore = [](const Field&) {};
+  const uint64_t names = 1 + prng.Below(1500);
+  int64_t now_ms = 0;
+  for (; now_ms < 300; ++now_ms) {
+    for (uint64_t changes = prng.Below(20); changes > 0; --changes) {
+      const std::string name = std::to_string(prng.Below(names));
+      if (prng.OneIn(5) == (now_ms < 150)) {
+        table.Erase(name);
+      } else {
+        table.Set(name, "v", now_ms + static_cast<int64_t>(prng.Below(200)));
+      }
+    }
+    if (table.EraseDue(now_ms, 1 + prng.Below(16), ignore)) table.CheckInvariants();
+  }
+  // Without writes the bound becomes exact.
+  int64_t earliest_ms = Field::kNoDeadline;
+  table.ForEach([&](const Field& field) {
+    const bool is_earlier = earliest_ms == Field::kNoDeadline || field.deadline_ms() < earliest_ms;
+    if (field.deadline_ms() > now_ms && is_earlier) earliest_ms = field.deadline_ms();
+  });
+  for (int round = 0; round < 10; ++round) table.EraseDue(now_ms, SIZE_MAX, ignore);
+  RC_ASSERT(table.ExpiryBoundMs() == earliest_ms);
+}
+
 }  // namespace
 }  // namespace norn

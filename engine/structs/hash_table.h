@@ -101,6 +101,16 @@ class HashTable : private HashTableCore {
     }));
     return found;
   }
+  // Finds an item with this hash for which matches(item) is true.
+  template <typename Matches>
+  Found FindByHash(uint64_t hash, Matches&& matches) const {
+    Found found;
+    found.item = static_cast<Item*>(FindIf(hash, &found.at, [&](const void* item) {
+      const Item& candidate = *static_cast<const Item*>(item);
+      return traits_.Hash(candidate) == hash && matches(candidate);
+    }));
+    return found;
+  }
   // Two steps of what Find will read: the line, then (once that has arrived) the item.
   using HashTableCore::PrefetchItem;
   using HashTableCore::PrefetchLine;

@@ -28,7 +28,7 @@ class TableObject final : public Object {
     if (!mover.Wants(this, sizeof(*this))) return nullptr;
     return std::make_unique<TableObject>(std::move(table));
   }
-  bool HasDeadlines() const override { return table.DeadlineCount() > 0; }
+  int64_t FieldExpiryMs() const override { return table.ExpiryBoundMs(); }
 
   static TableObject& Of(Object& object) { return static_cast<TableObject&>(object); }
   static const TableObject& Of(const Object& object) {

@@ -62,7 +62,7 @@ void LoosePlace::Unpack(std::unique_ptr<Object> object) {
 }
 
 void LoosePlace::Pack(std::string_view bytes) {
-  CHECK(object_ != nullptr);
+  CHECK(exists_);
   packed_.Assign(bytes);
   object_.reset();
 }

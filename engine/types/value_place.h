@@ -26,7 +26,7 @@ class ValuePlace : public PackedBytes {
   virtual void Create(std::string_view bytes) = 0;
   // The value becomes an object: the same, as far as anybody else can tell, or the first there is.
   virtual void Unpack(std::unique_ptr<Object> object) = 0;
-  // The object becomes packed bytes: the same value.
+  // The value, an object or packed, is replaced by these bytes, which do not lie in it.
   virtual void Pack(std::string_view bytes) = 0;
   // Requires an object.
   virtual void Change(absl::FunctionRef<void(Object&)> change) = 0;

@@ -37,7 +37,7 @@ void PlacedArgs::Place(RespParser& parser, ByteBuffer& input) {
 std::span<char> PlacedArgs::Room() {
   CHECK(is_filling());
   StringBlock& block = *args_.back().block;
-  const size_t spare = block.capacity_bytes - block.size_bytes;
+  const size_t spare = block.capacity_bytes() - block.size_bytes;
   return {block.bytes() + block.size_bytes - missing_bytes_,
           missing_bytes_ + std::min(spare, kBytesBehindArgMax)};
 }

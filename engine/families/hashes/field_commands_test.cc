@@ -225,7 +225,7 @@ TEST_F(FieldCommands, DueFieldsAreErased) {
   TakeEffects();
   EXPECT_EQ(ExpireFieldsSome(keyspace(), db, options(), now_ms(), 1000), 2u);
   Session({{"EXISTS h copy", ":0"}});
-  EXPECT_EQ(TakeEffects(), "HDEL copy k; HDEL h k");
+  EXPECT_THAT(TakeEffects(), ::testing::AnyOf("HDEL copy k; HDEL h k", "HDEL h k; HDEL copy k"));
   db.CheckInvariants();
 }
 
@@ -246,6 +246,38 @@ TEST_F(FieldCommands, ManyHashesTakeTurns) {
   db.CheckInvariants();
 }
 
+TEST_F(FieldCommands, DueHashesDoNotWaitForThoseWithLaterTtls) {
+  for (int i = 0; i < 1000; ++i) Run("HSETEX a" + std::to_string(i) + " EX 99 FIELDS 1 f v");
+  Run("HSETEX small PX 5 FIELDS 1 f v");
+  Run("HSETEX table PX 5 FIELDS 1 f " + std::string(5000, 'v'));
+  Advance(Duration::Millis(5));
+  Db& db = keyspace().db(DbIndex{0});
+  EXPECT_EQ(ExpireFieldsSome(keyspace(), db, options(), now_ms(), 32), 2u);
+  EXPECT_FALSE(db.field_expiry().HasDue(now_ms()));
+}
+
+TEST_F(FieldCommands, ATableWhoseTtlWasExtendedIsNotDueAfterOneVisit) {
+  Run("HSETEX h PX 5 FIELDS 1 f " + std::string(5000, 'v'));
+  Run("HPEXPIRE h 50 FIELDS 1 f");
+  Advance(Duration::Millis(5));
+  Db& db = keyspace().db(DbIndex{0});
+  EXPECT_EQ(ExpireFieldsSome(keyspace(), db, options(), now_ms(), 1000), 0u);
+  EXPECT_FALSE(db.field_expiry().HasDue(now_ms() + 44));
+  EXPECT_TRUE(db.field_expiry().HasDue(now_ms() + 45));
+}
+
+TEST_F(FieldCommands, ATtlAddsLittleToASmallHash) {
+  constexpr uint64_t kHashes = 1000;
+  const Db& db = keyspace().db(DbIndex{0});
+  for (uint64_t i = 0; i < kHashes; ++i) Run("HSET h" + std::to_string(i) + " f 1 g 2 k 3");
+  const uint64_t before = db.UsedBytes();
+  for (uint64_t i = 0; i < kHashes; ++i) Run("HEXPIRE h" + std::to_string(i) + " 99 FIELDS 1 k");
+  EXPECT_LE(db.UsedBytes() - before, 40 * kHashes);
+  Session({{"OBJECT ENCODING h0", "$hashtable"},
+           {"HPERSIST h0 FIELDS 1 k", "[:1]"},
+           {"OBJECT ENCODING h0", "$hashtable"}});
+}
+
 TEST_F(FieldCommands, DumpAndRestoreKeepDeadlines) {
   Run("HSETEX h PXAT " + At(5000) + " FIELDS 1 f v");
   Run("HSET h g w");
@@ -260,10 +292,10 @@ TEST_F(FieldCommands, TheIndexFollowsTheValue) {
   Db& db = keyspace().db(DbIndex{0});
   Run("HSETEX h EX 5 FIELDS 1 f v");
   Run("RENAME h i");
-  EXPECT_EQ(*db.TimedObjectFrom(""), "i");
+  EXPECT_EQ(FindTimedHash(keyspace())->key(), "i");
   Run("HSETEX j EX 5 FIELDS 1 f v");
   Run("SET i v");
-  EXPECT_EQ(*db.TimedObjectFrom(""), "j");
+  EXPECT_EQ(FindTimedHash(keyspace())->key(), "j");
   Run("MOVE j 1");
   EXPECT_EQ(db.TimedObjectCount(), 0u);
   EXPECT_EQ(keyspace().db(DbIndex{1}).TimedObjectCount(), 1u);

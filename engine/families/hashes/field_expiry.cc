@@ -1,7 +1,9 @@
 #include "engine/families/hashes/field_expiry.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/families/hashes/hash_value.h"
@@ -22,65 +24,56 @@ void TellOf(Keyspace& keyspace, DbIndex db, const std::string& key,
   if (key_is_gone) keyspace.events().Add(config::kNotifyGeneric, "del", db, key);
 }
 
-// True when nothing more of this key is due in this round.
-bool ExpireFieldsOf(Keyspace& keyspace, Db& db, const std::string& name, const TypeRules& rules,
-                    int64_t now_ms, size_t* erased) {
+// Returns false if the hash cannot be changed at present.
+bool ExpireFieldsOf(Keyspace& keyspace, Db& db, const FieldExpiryIndex::Item& item,
+                    const TypeRules& rules, int64_t now_ms, size_t* erased) {
+  const EntryRef found = db.FindTimed(item);
+  if (!found || found->ExpiredAt(now_ms)) return false;
+  const std::string name(found->key());
   const Key key = keyspace.MakeKey(name);
-  const EntryRef found = db.FindAny(key);
-  if (!found || found->type() != ValueType::kHash || found->IsPacked()) {
-    db.ForgetTimedObject(name);
-    return true;
-  }
-  if (found->ExpiredAt(now_ms)) return true;
+  // A change would have to encode all of it at once for whatever copies it. Its fields are hidden meanwhile.
+  if (db.HoldBeforeWrite(key) != nullptr) return false;
   KeyPlace place(db, key, found, ValueType::kHash, {.now_ms = now_ms});
   std::vector<std::string> fields;
-  const bool round_ends =
-      HashWriter(place, rules).EraseDue(now_ms, kLinesAtOnce, [&](std::string_view field) {
-        fields.emplace_back(field);
-      });
+  HashWriter(place, rules).EraseDue(now_ms, kLinesAtOnce, [&](std::string_view field) {
+    fields.emplace_back(field);
+  });
   if (!fields.empty()) TellOf(keyspace, db.index(), name, fields, !place.exists());
   *erased += fields.size();
-  return round_ends;
+  return true;
 }
 
 }  // namespace
 
+// The due hashes take turns, so a large one does not delay the others.
 size_t ExpireFieldsSome(Keyspace& keyspace, Db& db, const config::Options& options, int64_t now_ms,
                         size_t lines) {
   const TypeRules rules{options, keyspace.hash_seed()};
   size_t erased = 0;
-  size_t keys_left = db.TimedObjectCount();
-  std::string& at = db.timed_walk();
-  while (lines > 0 && keys_left > 0) {
-    const std::string* next = db.TimedObjectFrom(at);
-    if (next == nullptr) {
-      if (at.empty()) break;
-      at.clear();
+  std::optional<FieldExpiryIndex::Item>& cursor = db.field_expiry_cursor();
+  bool lap_is_idle = !cursor;
+  while (lines > 0) {
+    cursor = db.field_expiry().Next(cursor);
+    if (!cursor || cursor->time_ms() > now_ms) {
+      cursor.reset();
+      if (std::exchange(lap_is_idle, true)) break;
       continue;
     }
-    at = *next;
-    const std::string name = at;
-    // A change would have to encode all of it at once for whatever copies it. Its fields are hidden meanwhile.
-    const bool held = db.HoldBeforeWrite(keyspace.MakeKey(name)) != nullptr;
-    if (held || ExpireFieldsOf(keyspace, db, name, rules, now_ms, &erased)) {
-      at += '\0';  // the first that comes behind this name
-      --keys_left;
-    }
-    lines -= std::min(lines, kLinesAtOnce);
+    const size_t erased_before = erased;
+    if (ExpireFieldsOf(keyspace, db, *cursor, rules, now_ms, &erased)) lap_is_idle = false;
+    // A packed hash is handled whole, however many of its fields are due.
+    lines -= std::min(lines, std::max(kLinesAtOnce, (erased - erased_before) / 4));
   }
   return erased;
 }
 
-const std::string* FindTimedHash(const Keyspace& keyspace) {
+const Entry* FindTimedHash(const Keyspace& keyspace) {
   for (uint32_t at = 0; at < keyspace.database_count(); ++at) {
     const Db* db = keyspace.FindDb(DbIndex{at});
     if (db == nullptr) continue;
-    std::string from;
-    while (const std::string* key = db->TimedObjectFrom(from)) {
-      const EntryRef found = db->FindAny(keyspace.MakeKey(*key));
-      const bool is_hash = found && found->type() == ValueType::kHash;
-      if (is_hash && HashReader(*found, INT64_MIN).has_deadlines()) return key;
-      from = *key + '\0';
+    const FieldExpiryIndex& index = db->field_expiry();
+    for (auto item = index.Next(std::nullopt); item; item = index.Next(item)) {
+      if (const EntryRef found = db->FindTimed(*item)) return &*found;
     }
   }
   return nullptr;

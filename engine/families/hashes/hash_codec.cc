@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "engine/families/core_kinds.h"
 #include "engine/families/hashes/hash_value.h"
@@ -29,8 +31,8 @@ uint8_t TypeOf(const Entry& entry, int rdb_version) {
   if (reader.has_deadlines()) {
     return rdb_version == kRdbVersionRedisMax ? kRdbTypeHashRedis : kRdbTypeHash2;
   }
-  return !reader.is_table() && rdb_version >= kRdbVersionListpacks ? kRdbTypeHashListpack
-                                                                   : kRdbTypeHash;
+  return reader.is_listpack() && rdb_version >= kRdbVersionListpacks ? kRdbTypeHashListpack
+                                                                     : kRdbTypeHash;
 }
 
 int64_t EarliestDeadline(const HashReader& reader, RdbOutput& out) {
@@ -76,11 +78,30 @@ int64_t DeadlineAfter(int64_t earliest_ms, RdbInput& in) {
   return earliest_ms + static_cast<int64_t>(distance) - 1;
 }
 
+// Adds fields to a new hash. While that is packed their TTLs are collected, since each change of one copies the whole hash.
+class FieldLoader {
+ public:
+  explicit FieldLoader(HashWriter& writer) : writer_(writer) {}
+
+  // Returns false if the field is there already.
+  bool Add(std::string_view name, std::string_view value, int64_t deadline_ms) {
+    if (writer_.is_table()) return writer_.Set(name, value, deadline_ms);
+    if (deadline_ms != Field::kNoDeadline) deadlines_.emplace_back(name, deadline_ms);
+    return writer_.Set(name, value);
+  }
+  void Finish() { writer_.SetDeadlines(deadlines_); }
+
+ private:
+  HashWriter& writer_;
+  std::vector<std::pair<std::string, int64_t>> deadlines_;
+};
+
 void DecodeFields(uint8_t rdb_type, RdbInput& in, HashWriter& writer) {
   const bool redis = rdb_type == kRdbTypeHashRedis;
   const int64_t earliest_ms = redis ? static_cast<int64_t>(in.LittleEndian(8)) : 0;
   const uint64_t fields = in.Length();
   std::string name;
+  FieldLoader loader(writer);
   for (uint64_t i = 0; i < fields && in.ok(); ++i) {
     int64_t deadline_ms = redis ? DeadlineAfter(earliest_ms, in) : Field::kNoDeadline;
     name = in.String();
@@ -88,8 +109,9 @@ void DecodeFields(uint8_t rdb_type, RdbInput& in, HashWriter& writer) {
     if (rdb_type == kRdbTypeHash2) deadline_ms = static_cast<int64_t>(in.LittleEndian(8));
     if (!in.ok()) return;
     if (deadline_ms < Field::kNoDeadline) return in.Fail("a field's deadline is no time");
-    if (!writer.Set(name, value, deadline_ms)) in.Fail("a hash has a field twice");
+    if (!loader.Add(name, value, deadline_ms)) in.Fail("a hash has a field twice");
   }
+  loader.Finish();
 }
 
 // Pairs, and no name twice.
@@ -126,6 +148,7 @@ void DecodeTimedPacked(RdbInput& in, HashWriter& writer) {
   if (!in.ok()) return;
   if (!ListpackIsValid(bytes)) return in.Fail("a damaged packed hash");
   const ListpackView view(bytes);
+  FieldLoader loader(writer);
   for (auto at = view.first(); at != view.end();) {
     const auto value_at = view.Next(at);
     const auto deadline_at = view.Skip(at, 2);
@@ -138,11 +161,12 @@ void DecodeTimedPacked(RdbInput& in, HashWriter& writer) {
     }
     PackedScratch name, value;
     const int64_t deadline_ms = deadline.integer() == 0 ? Field::kNoDeadline : deadline.integer();
-    if (!writer.Set(view.At(at).View(name), view.At(value_at).View(value), deadline_ms)) {
+    if (!loader.Add(view.At(at).View(name), view.At(value_at).View(value), deadline_ms)) {
       return in.Fail("a hash has a field twice");
     }
     at = view.Next(deadline_at);
   }
+  loader.Finish();
 }
 
 std::optional<DetachedValue> Decode(uint8_t rdb_type, RdbInput& in, const TypeRules& rules) {

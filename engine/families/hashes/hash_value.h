@@ -1,22 +1,26 @@
 #pragma once
 // Hashes: fields with values, in no order; a field may have a deadline of its own (Valkey 9).
 //
-//   listpack   up to hash-max-listpack-entries fields, names and values of up to hash-max-listpack-value bytes, no deadlines
+//   listpack   up to hash-max-listpack-entries fields, names and values of up to hash-max-listpack-value bytes
+//   compact    the same once a field has had a TTL, or a small hash once it has had a longer text (engine/types/compact_form.h)
 //   hashtable  the rest: a FieldTable
 //
-// A form only ever changes to the right. A field past its deadline is not there for a reader that is told the time; it counts in
+// A form only ever changes downwards. A field past its deadline is not there for a reader that is told the time; it counts in
 // size() until somebody erases it, as in Valkey.
 
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/functional/function_ref.h"
 #include "engine/base/prng.h"
 #include "engine/keyspace/db.h"
 #include "engine/structs/listpack.h"
+#include "engine/structs/timed_listpack.h"
 #include "engine/types/table_object.h"
 #include "engine/types/type_rules.h"
 #include "engine/types/value_place.h"
@@ -38,9 +42,13 @@ class HashReader {
   HashReader(const ValuePlace& place, int64_t expired_up_to_ms);
 
   bool is_table() const { return table_ != nullptr; }
-  std::string_view EncodingName() const { return is_table() ? "hashtable" : "listpack"; }
+  bool is_listpack() const { return !is_table() && packed_.is_plain(); }
+  std::string_view EncodingName() const { return is_listpack() ? "listpack" : "hashtable"; }
   size_t size() const;
-  bool has_deadlines() const { return is_table() && table_->DeadlineCount() > 0; }
+  bool has_deadlines() const {
+    return is_table() ? table_->DeadlineCount() > 0 : packed_.earliest_ms() != Field::kNoDeadline;
+  }
+  bool HasFieldWithoutTtl() const;
 
   std::optional<HashField> Find(std::string_view name) const;
   void ForEach(absl::FunctionRef<void(const HashField& field)> visit) const;
@@ -50,15 +58,18 @@ class HashReader {
   uint64_t Scan(uint64_t cursor, size_t count,
                 absl::FunctionRef<void(const HashField& field)> visit) const;
 
-  // For codecs. Require the form.
-  std::string_view packed() const { return packed_; }
-  const FieldTable& table() const { return *table_; }
+  // The names and values. Requires !is_table().
+  std::string_view packed() const { return packed_.listpack(); }
 
  private:
   HashReader(const Object* object, std::string_view packed, int64_t expired_up_to_ms);
+  bool Hides(int64_t deadline_ms) const {
+    return deadline_ms != Field::kNoDeadline && deadline_ms <= expired_up_to_ms_;
+  }
   bool Hides(const Field& field) const;
+  std::optional<HashField> RandomPacked(Prng& prng) const;
 
-  std::string_view packed_;
+  TimedListpack packed_;
   const FieldTable* table_ = nullptr;
   int64_t expired_up_to_ms_;
 };
@@ -70,14 +81,17 @@ class HashWriter {
 
   // All of the place, expired fields included.
   size_t size() const;
+  bool is_table() const { return place_->object() != nullptr; }
 
-  // These names and values, in turn, are to be set: a form that would not hold them is left, or not begun with.
+  // These names and values, in turn, are to be set: a form that would not hold so many is left, or not begun with.
   void Expect(std::span<const std::string_view> names_and_values);
   // Sets a value. The field's deadline becomes `deadline_ms`, kNoDeadline: none. True when there was no such field. Neither text
   // may lie in this hash.
   bool Set(std::string_view name, std::string_view value, int64_t deadline_ms = Field::kNoDeadline);
   // False when there is no such field.
   bool SetDeadline(std::string_view name, int64_t deadline_ms);
+  // Does the same for many fields as one change, which is faster for a packed hash. Requires that they exist.
+  void SetDeadlines(std::span<const std::pair<std::string, int64_t>> names_and_deadlines);
   // False when there is no such field. The place is empty after the last.
   bool Erase(std::string_view name);
   // Erases fields with deadlines up to `now_ms`, calling visit(name) for each first, for about `lines` lines of the table; true
@@ -88,9 +102,9 @@ class HashWriter {
   void TakePacked(std::string_view bytes);
 
  private:
-  bool is_table() const { return place_->object() != nullptr; }
   FieldTable& table(Object& object) const { return TableObject::Of(object).table; }
-  bool SetPacked(std::string_view name, std::string_view value);
+  bool SetPacked(std::string_view name, std::string_view value, int64_t deadline_ms);
+  void EraseDuePacked(int64_t now_ms, absl::FunctionRef<void(std::string_view)> visit);
   bool Fits(size_t fields, size_t longest_bytes) const;
   void BecomeTable();
   void NoteErased();

@@ -70,9 +70,8 @@ bool AddJsonVector(const Field& field, json::Value value, FieldValues* values) {
   return values->bytes.size() <= Document::kVectorBytesMax;
 }
 
-// Requires a table.
 bool HasLiveField(const HashReader& hash) {
-  bool has_field = hash.table().DeadlineCount() < hash.table().size();
+  bool has_field = hash.HasFieldWithoutTtl();
   for (uint64_t cursor = 0; !has_field;) {
     cursor = hash.Scan(cursor, 1, [&](const HashField&) { has_field = true; });
     if (cursor == 0) break;
@@ -174,7 +173,7 @@ int64_t KeyReader::NextReviewMs() const {
   for (const std::string& name : definition_.filter_properties) add(name);
   add(definition_.score_field);
   add(definition_.language_field);
-  if (has_field || hash_->table().DeadlineCount() < hash_->table().size()) return review_ms;
+  if (has_field || hash_->HasFieldWithoutTtl()) return review_ms;
   // The key ends with its last field.
   int64_t last_ms = INT64_MIN;
   hash_->ForEach([&](const HashField& field) { last_ms = std::max(last_ms, deadline_of(field)); });

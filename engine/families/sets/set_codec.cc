@@ -25,6 +25,7 @@ uint8_t TypeOf(const Entry& entry, int rdb_version) {
       return kRdbTypeSetIntset;
     case SetForm::kListpack:
       return rdb_version >= kRdbVersionSetListpack ? kRdbTypeSetListpack : kRdbTypeSet;
+    case SetForm::kCompact:
     case SetForm::kTable:
       break;
   }

@@ -5,6 +5,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/number.h"
+#include "engine/types/compact_form.h"
 
 namespace norn {
 namespace {
@@ -40,8 +41,12 @@ SetReader::SetReader(const Object* object, std::string_view packed) : packed_(pa
   if (object != nullptr) {
     form_ = SetForm::kTable;
     table_ = &TableObject::Of(*object).table;
+  } else if (IsIntset(packed)) {
+    form_ = SetForm::kIntset;
   } else {
-    form_ = IsIntset(packed) ? SetForm::kIntset : SetForm::kListpack;
+    const TimedListpack parts(packed);
+    form_ = parts.is_plain() ? SetForm::kListpack : SetForm::kCompact;
+    packed_ = parts.listpack();
   }
 }
 
@@ -61,12 +66,12 @@ std::string_view SetReader::EncodingName() const {
 
 size_t SetReader::size() const {
   if (form_ == SetForm::kIntset) return IntsetView(packed_).Count();
-  return form_ == SetForm::kListpack ? ListpackView(packed_).Count() : table_->size();
+  return form_ == SetForm::kTable ? table_->size() : ListpackView(packed_).Count();
 }
 
 bool SetReader::Contains(std::string_view member) const {
   if (form_ == SetForm::kTable) return table_->Find(member) != nullptr;
-  if (form_ == SetForm::kListpack) {
+  if (form_ != SetForm::kIntset) {
     const ListpackView view(packed_);
     return view.Find(member, view.first(), 0) != view.end();
   }
@@ -77,7 +82,7 @@ bool SetReader::Contains(std::string_view member) const {
 void SetReader::ForEach(absl::FunctionRef<void(const PackedValue& member)> visit) const {
   if (form_ == SetForm::kTable) {
     table_->ForEach([&](const Field& field) { visit(PackedValue::Text(field.name())); });
-  } else if (form_ == SetForm::kListpack) {
+  } else if (form_ != SetForm::kIntset) {
     const ListpackView view(packed_);
     for (auto at = view.first(); at != view.end(); at = view.Next(at)) visit(view.At(at));
   } else {
@@ -134,6 +139,7 @@ bool SetWriter::Add(std::string_view member) {
       added = AddToIntset(member);
       break;
     case SetForm::kListpack:
+    case SetForm::kCompact:
       added = AddToListpack(member);
       break;
     case SetForm::kTable:
@@ -152,10 +158,9 @@ bool SetWriter::AddToIntset(std::string_view member) {
     if (IntsetView(place_->bytes()).Count() > IntsetMax(rules_)) BecomeTable();
     return true;
   }
-  if (FitsListpack(rules_, before.Count() + 1, std::max(member.size(), LongestDigits(before)))) {
+  if (FitsListpack(rules_, before.Count() + 1, LongestDigits(before))) {
     BecomeListpack();
-    Listpack(*place_).Append({value});
-    return true;
+    return AddToListpack(member);
   }
   BecomeTable();
   return AddToTable(member);
@@ -163,14 +168,25 @@ bool SetWriter::AddToIntset(std::string_view member) {
 
 bool SetWriter::AddToListpack(std::string_view member) {
   const PackedValue value(member);
-  const ListpackView before(place_->bytes());
+  const TimedListpack parts(place_->bytes());
+  const ListpackView before(parts.listpack());
   if (before.Find(value, before.first(), 0) != before.end()) return false;
-  if (FitsListpack(rules_, before.Count() + 1, member.size())) {
-    Listpack(*place_).Append({value});
-    return true;
+  if (!parts.is_plain() || !FitsListpack(rules_, before.Count() + 1, member.size())) {
+    if (!FitsCompact(before.Count() + 1, member.size())) {
+      BecomeTable();
+      return AddToTable(member);
+    }
+    MakeCompact(*place_);
   }
-  BecomeTable();
-  return AddToTable(member);
+  ListpackInPlace bytes(*place_);
+  Listpack(bytes).Append({value});
+  return true;
+}
+
+bool SetWriter::FitsCompact(size_t members, size_t added_bytes) const {
+  return FitsListpack(rules_, members, 0) &&
+         place_->bytes().size() + added_bytes <=
+             CompactBytesMax(rules_.options.set_max_listpack_value);
 }
 
 bool SetWriter::AddToTable(std::string_view member) {
@@ -206,11 +222,13 @@ bool SetWriter::Remove(std::string_view member) {
       removed = value.is_integer() && Intset(*place_).Erase(value.integer());
       break;
     }
-    case SetForm::kListpack: {
+    case SetForm::kListpack:
+    case SetForm::kCompact: {
       const ListpackView view(reader.packed());
       const ListpackView::Position at = view.Find(member, view.first(), 0);
       removed = at != view.end();
-      if (removed) Listpack(*place_).Erase(at, 1);
+      ListpackInPlace bytes(*place_);
+      if (removed) Listpack(bytes).Erase(at, 1);
       break;
     }
     case SetForm::kTable:

@@ -3,6 +3,7 @@
 //
 //   intset     integers only, up to set-max-intset-entries
 //   listpack   up to set-max-listpack-entries members of up to set-max-listpack-value bytes
+//   compact    a small set that has had a longer member (engine/types/compact_form.h)
 //   hashtable  the rest: a FieldTable of names
 //
 // A form only ever changes to the right. Which of the packed forms the bytes are they say themselves: an intset begins with its
@@ -23,7 +24,7 @@
 
 namespace norn {
 
-enum class SetForm : uint8_t { kIntset, kListpack, kTable };
+enum class SetForm : uint8_t { kIntset, kListpack, kCompact, kTable };
 
 // Looks at a set; dies with its next change.
 class SetReader {
@@ -76,6 +77,8 @@ class SetWriter {
  private:
   bool AddToIntset(std::string_view member);
   bool AddToListpack(std::string_view member);
+  // Whether the packed set may be compact with so many members, one of them new and of this length.
+  bool FitsCompact(size_t members, size_t added_bytes) const;
   bool AddToTable(std::string_view member);
   void BecomeListpack();
   void BecomeTable();

@@ -99,6 +99,20 @@ TEST_F(SetValueTest, ADeadlineOutlivesEveryForm) {
   EXPECT_EQ(Encoding(), "hashtable");
 }
 
+TEST(SetValue, ASetWithALongMemberIsCompactWhileItIsSmall) {
+  const config::Options options = config::Defaults();
+  LoosePlace place;
+  SetWriter writer(place, TypeRules{options, 1});
+  writer.Add("1");
+  writer.Add(std::string(3000, 'a'));
+  EXPECT_EQ(SetReader(place).form(), SetForm::kCompact);
+  writer.Remove(std::string(3000, 'a'));
+  EXPECT_EQ(SetReader(place).EncodingName(), "hashtable");
+  writer.Add(std::string(5000, 'a'));
+  EXPECT_EQ(SetReader(place).form(), SetForm::kTable);
+  EXPECT_EQ(writer.size(), 2u);
+}
+
 TEST_F(SetValueTest, ExpectingManyBeginsWithATable) {
   KeyPlace place = Place();
   SetWriter writer(place, rules_);
@@ -131,7 +145,7 @@ void DoesWhatAStdSetDoes(uint64_t seed) {
   Prng prng(seed);
   const config::Options options =
       Limits(static_cast<int64_t>(prng.Below(20)), static_cast<int64_t>(prng.Below(20)),
-             static_cast<int64_t>(1 + prng.Below(8)));
+             prng.OneIn(2) ? 64 : static_cast<int64_t>(1 + prng.Below(8)));
   const TypeRules rules{options, seed};
   Keyspace keyspace{KeyspaceOptions{}};
   Db& db = keyspace.db(DbIndex{0});
@@ -140,6 +154,7 @@ void DoesWhatAStdSetDoes(uint64_t seed) {
   for (int change = 0; change < 200; ++change) {
     std::string member = std::to_string(prng.Below(60));
     if (prng.OneIn(30)) member += "text";
+    if (member.size() == 1) member.append(seed % 3 * 400, 'l');
     KeyPlace place(db, key, db.FindAny(key), ValueType::kSet, Moment());
     if (prng.OneIn(3)) {
       RC_ASSERT(SetWriter(place, rules).Remove(member) == (plain.erase(member) == 1));

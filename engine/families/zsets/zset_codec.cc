@@ -28,8 +28,9 @@ bool Reads(uint8_t rdb_type) {
 }
 
 uint8_t TypeOf(const Entry& entry, int rdb_version) {
-  return ZsetReader(entry).is_packed() && rdb_version >= kRdbVersionListpacks ? kRdbTypeZsetListpack
-                                                                              : kRdbTypeZset2;
+  return ZsetReader(entry).is_listpack() && rdb_version >= kRdbVersionListpacks
+             ? kRdbTypeZsetListpack
+             : kRdbTypeZset2;
 }
 
 void Encode(const Entry& entry, uint8_t rdb_type, RdbOutput& out) {

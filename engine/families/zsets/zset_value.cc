@@ -7,6 +7,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/number.h"
+#include "engine/types/compact_form.h"
 
 namespace norn {
 namespace {
@@ -84,8 +85,12 @@ bool IsSortedListpack(std::string_view bytes) {
 // ---- ZsetReader ----
 
 ZsetReader::ZsetReader(const Object* object, std::string_view packed)
-    : packed_(packed),
-      members_(object == nullptr ? nullptr : &static_cast<const SortedObject*>(object)->members) {}
+    : members_(object == nullptr ? nullptr : &static_cast<const SortedObject*>(object)->members) {
+  if (!is_packed()) return;
+  const TimedListpack parts(packed);
+  packed_ = parts.listpack();
+  is_compact_ = !parts.is_plain();
+}
 
 ZsetReader::ZsetReader(const Entry& entry)
     : ZsetReader(entry.IsPacked() ? nullptr : entry.object(),
@@ -241,10 +246,16 @@ bool ZsetWriter::Fits(size_t members, size_t longest_bytes) const {
          longest_bytes <= static_cast<size_t>(rules_.options.zset_max_listpack_value);
 }
 
+bool ZsetWriter::FitsCompact(size_t members, size_t bytes) const {
+  return Fits(members, 0) && bytes <= CompactBytesMax(rules_.options.zset_max_listpack_value);
+}
+
 void ZsetWriter::Expect(size_t members, size_t longest_bytes) {
   if (place_->exists()) return;
   if (Fits(members, longest_bytes)) {
     place_->Create(Listpack::Empty());
+  } else if (FitsCompact(members, longest_bytes)) {
+    place_->Create(TimedListpack::Encode(Listpack::Empty(), {}));
   } else {
     place_->Unpack(std::make_unique<SortedObject>(rules_.hash_seed));
   }
@@ -266,14 +277,20 @@ bool ZsetWriter::Set(std::string_view name, double score) {
 }
 
 bool ZsetWriter::SetPacked(std::string_view name, double score) {
-  Listpack listpack(*place_);
-  const auto old = listpack.view().Find(name, listpack.view().first(), 1);
-  const bool added = old == listpack.view().end();
-  if (added && !Fits(size() + 1, name.size())) {
-    Unpack();
-    place_->Change([&](Object& object) { MembersOf(object).Set(name, score); });
-    return true;
+  const ZsetReader before(*place_);
+  const ListpackView members(before.packed());
+  const auto old = members.Find(name, members.first(), 1);
+  const bool added = old == members.end();
+  if (added && (!before.is_listpack() || !Fits(before.size() + 1, name.size()))) {
+    if (!FitsCompact(before.size() + 1, before.packed().size() + name.size())) {
+      Unpack();
+      place_->Change([&](Object& object) { MembersOf(object).Set(name, score); });
+      return true;
+    }
+    MakeCompact(*place_);
   }
+  ListpackInPlace bytes(*place_);
+  Listpack listpack(bytes);
   if (!added) listpack.Erase(old, 2);
   const ListpackView view = listpack.view();
   auto at = view.first();
@@ -295,10 +312,11 @@ bool ZsetWriter::Erase(std::string_view name) {
     if (erased) NoteErased(1);
     return erased;
   }
-  const ListpackView view(place_->bytes());
+  ListpackInPlace bytes(*place_);
+  const ListpackView view(bytes.bytes());
   const auto at = view.Find(name, view.first(), 1);
   if (at == view.end()) return false;
-  Listpack(*place_).Erase(at, 2);
+  Listpack(bytes).Erase(at, 2);
   NoteErased(1);
   return true;
 }
@@ -308,7 +326,8 @@ void ZsetWriter::EraseRanks(const RankRange& range) {
   if (place_->object() != nullptr) {
     place_->Change([&](Object& object) { MembersOf(object).EraseRanks(range.first, range.count); });
   } else {
-    Listpack listpack(*place_);
+    ListpackInPlace bytes(*place_);
+    Listpack listpack(bytes);
     listpack.Erase(listpack.view().Seek(static_cast<int64_t>(2 * range.first)), 2 * range.count);
   }
   NoteErased(range.count);

@@ -2,6 +2,7 @@
 // Sorted sets: members, each with a score, in order of score and, within one score, of bytes.
 //
 //   listpack   up to zset-max-listpack-entries members of up to zset-max-listpack-value bytes: member, score, member, score ...
+//   compact    a small one that has had a longer member (engine/types/compact_form.h)
 //   skiplist   the rest: SortedMembers (a table and a tree; the name is what OBJECT ENCODING says)
 //
 // A form only ever changes to the right. Every range, by score, by bytes or by rank, is a range of ranks here: finding one takes
@@ -86,7 +87,8 @@ class ZsetReader {
   explicit ZsetReader(const ValuePlace& place);
 
   bool is_packed() const { return members_ == nullptr; }
-  std::string_view EncodingName() const { return is_packed() ? "listpack" : "skiplist"; }
+  bool is_listpack() const { return is_packed() && !is_compact_; }
+  std::string_view EncodingName() const { return is_listpack() ? "listpack" : "skiplist"; }
   size_t size() const;
 
   std::optional<double> Score(std::string_view name) const;
@@ -125,6 +127,7 @@ class ZsetReader {
 
   std::string_view packed_;
   const SortedMembers* members_ = nullptr;
+  bool is_compact_ = false;
 };
 
 // Changes a sorted set, or makes it with the first member. Each call that changes anything is one change.
@@ -149,6 +152,7 @@ class ZsetWriter {
  private:
   bool SetPacked(std::string_view name, double score);
   bool Fits(size_t members, size_t longest_bytes) const;
+  bool FitsCompact(size_t members, size_t bytes) const;
   void Unpack();
   void NoteErased(size_t members);
 

@@ -138,13 +138,26 @@ TEST(ZsetListpack, BytesOutOfOrderAreRefused) {
   EXPECT_FALSE(sorted({"a", "1", "b"}));
 }
 
+TEST(ZsetValue, ASortedSetWithALongMemberIsCompactWhileItIsSmall) {
+  TypeRoom room(ValueType::kZset);
+  KeyPlace place = room.Place();
+  ZsetWriter writer(place, room.rules());
+  writer.Set(std::string(3000, 'a'), 1);
+  EXPECT_TRUE(ZsetReader(place).is_packed());
+  EXPECT_EQ(ZsetReader(place).EncodingName(), "skiplist");
+  writer.Set(std::string(3000, 'b'), 0);
+  EXPECT_FALSE(ZsetReader(place).is_packed());
+  EXPECT_EQ(ZsetReader(place).Rank(std::string(3000, 'a')), 1u);
+}
+
 RC_GTEST_PROP(ZsetValueProperty, DoesWhatAMapOfScoresDoes, (uint64_t seed)) {
   Prng prng(seed);
   TypeRoom room(ValueType::kZset);
   room.options().zset_max_listpack_entries = static_cast<int64_t>(prng.Below(30));
   std::map<std::string, double> plain;
   for (int change = 0; change < 150; ++change) {
-    const std::string name = std::to_string(prng.Below(40));
+    std::string name = std::to_string(prng.Below(40));
+    if (name.size() == 1) name.append(seed % 3 * 400, 'l');
     const double score = static_cast<double>(prng.Below(20)) / 4 - 2;
     KeyPlace place = room.Place();
     ZsetWriter writer(place, room.rules());
