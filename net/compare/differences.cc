@@ -178,7 +178,8 @@ class Comparison {
              evicted);
     }
     const uint64_t maxmemory = InfoNumber(coming_, "maxmemory");
-    const uint64_t limit = maxmemory != 0 ? maxmemory : InfoNumber(coming_, "total_system_memory");
+    uint64_t limit = maxmemory != 0 ? maxmemory : InfoNumber(coming_, "memory_limit");
+    if (limit == 0) limit = InfoNumber(coming_, "total_system_memory");
     const uint64_t needed = has_copy ? CountedMemory(coming_) : DataMemory(old_);
     if (limit == 0 || needed <= limit - limit / 10) return;
     const std::string sizes = fmt::format(
