@@ -179,8 +179,8 @@ void Upkeep::Expire(Job& job, Runner& runner) {
   while (job.dbs_left > 0 && slice < UpkeepSlice()) {
     Db* const db = keyspace.FindDb(DbIndex{job.db});
     // The source of what is on its way here says when a key or field of it is gone.
-    const bool has_fields =
-        db != nullptr && !job.fields_done && !keyspace.hides_some() && db->TimedObjectCount() > 0;
+    const bool has_fields = db != nullptr && !job.fields_done && !keyspace.hides_some() &&
+                            db->field_expiry().HasDue(now_ms);
     if (!has_fields && (db == nullptr || db->DeadlineCount() == 0)) {
       NextDb(job);
       continue;
