@@ -490,7 +490,11 @@ void Connection::AwaitCommit() {
                                       .whole_keyspace = held.whole_keyspace(),
                                       .generation = held_->generation,
                                       .client = &session_};
-    if (gate.Await(request) != CommitGate::Outcome::kCommitted) held.Refuse(area_->replies);
+    if (gate.Await(request) != CommitGate::Outcome::kCommitted) {
+      held.Refuse(area_->replies);
+      // The endpoint of a single shard fails as one server does.
+      if (session_.endpoint != nullptr && state_->single_server) Kill(/*after_reply=*/false);
+    }
   }
   held.Clear();
   held_->generation = gate.generation();

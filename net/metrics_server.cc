@@ -16,6 +16,9 @@
 #include "engine/metrics/node_metrics.h"
 #include "engine/shard/index_service.h"
 #include "net/cluster/cluster.h"
+#include "net/elastic/ground.h"
+#include "net/endpoint/hub.h"
+#include "net/http/child_figures.h"
 #include "net/wire/local_streams.h"
 #include "net/wire/write_all.h"
 
@@ -211,7 +214,7 @@ std::optional<HttpResponse> MetricsServer::Answer(std::string_view head,
   }
   if (path == "/health") return HttpResponse{.body = "ok\n"};
   if (path == "/ready") return Probe(WhyNotReady);
-  if (path == "/in-step") return Probe(WhyNotInStep);
+  if (path == "/in-step") return ProbeInStep();
   if (path == "/metrics") return Scrape(*request);
   return HttpResponse{.status = 404, .body = "/metrics, /health, /ready and /in-step are here\n"};
 }
@@ -231,12 +234,45 @@ HttpResponse MetricsServer::Probe(std::string (*why_not)(const Readiness&)) {
                .shutting_down = node_.IsShuttingDown(),
                .replication = node_.replication().View().info,
                .cluster = ClusterInfo(),
+               .cut_off_owner = CutOffOwner(),
                .joins_set_below = options.sync_eligible ? target : 0,
                .awaits_role = cluster_ != nullptr && options.elastic_shards.on() &&
                               cluster::AwaitsRole(cluster_->member()->view(),
-                                                  static_cast<size_t>(options.elastic_replicas))});
+                                                  static_cast<size_t>(options.elastic_replicas)),
+               .indispensable_next = IndispensableNext()});
   if (reasons.empty()) return {.body = "ready\n"};
   return {.status = 503, .body = reasons};
+}
+
+HttpResponse MetricsServer::ProbeInStep() {
+  HttpResponse response = Probe(WhyNotInStep);
+  was_in_step_ |= response.status == HttpResponse().status;
+  return response;
+}
+
+std::string MetricsServer::CutOffOwner() const {
+  if (hub_ == nullptr || !node_.state(0).options().endpoint_only) return "";
+  const cluster::NodeId owner = hub_->CutOffOwner();
+  return owner.empty() ? "" : owner.short_name();
+}
+
+// A StatefulSet stops the pod below this one as soon as this one is ready, whatever the state of the pods further down. That is asked
+// only until this node has been in step once: afterwards, failing the probe would only take it out of service.
+std::string MetricsServer::IndispensableNext() const {
+  const config::Options& options = node_.state(0).options();
+  if (was_in_step_ || cluster_ == nullptr || !options.elastic_shards.on() ||
+      options.elastic_replicas == 0) {
+    return "";
+  }
+  const cluster::Topology& view = cluster_->member()->view();
+  const std::string own_name = elastic::StableNameOf(view.self());
+  const std::optional<elastic::NumberedName> own = elastic::ParseNumberedName(own_name);
+  if (!own || own->number == 0) return "";
+  const std::string next = fmt::format("{}-{}", own->set, own->number - 1);
+  const bool needed = std::ranges::any_of(view.in_order(), [&](const cluster::ClusterNode* node) {
+    return elastic::StableNameOf(*node) == next && cluster::IsIndispensable(view, *node);
+  });
+  return needed ? next : "";
 }
 
 HttpResponse MetricsServer::Scrape(const HttpRequest& request) {
@@ -252,11 +288,17 @@ HttpResponse MetricsServer::Scrape(const HttpRequest& request) {
   const bool open =
       config::Lower(request.headers).find("application/openmetrics-text") != std::string::npos;
   HttpResponse response{.type = open ? kOpenMetricsType : kPrometheusType};
+  const config::Options& options = node_.state(0).options();
+  std::vector<ChildFigures> children;
+  if (peers_ != nullptr && options.endpoint_only &&
+      options.elastic_provider == config::ElasticProvider::kLocal) {
+    children = AskChildFigures(node_.env(), *peers_, cluster_->member()->view());
+  }
   const NodeStats stats = node_.GatherStatsInPassing();
   env::Clock& clock = node_.env().clock();
   UseInfo(node_, stats, clock.Wall(), clock.Now(), [&](const InfoFacts& facts) {
-    response.body = NodeMetrics(facts, more_info,
-                                open ? MetricFormat::kOpenMetrics : MetricFormat::kPrometheus);
+    response.body = NodeMetrics(
+        facts, more_info, open ? MetricFormat::kOpenMetrics : MetricFormat::kPrometheus, children);
   });
   return response;
 }

@@ -27,6 +27,10 @@
 namespace norn::net {
 
 class Cluster;
+class PeerPool;
+namespace endpoint {
+class Hub;
+}
 
 class MetricsServer {
  public:
@@ -42,6 +46,11 @@ class MetricsServer {
   void OnStarted(Cluster* cluster) {
     started_ = true;
     cluster_ = cluster;
+  }
+  // In a cluster, before that. `hub` is executor 0's. Both outlive it.
+  void SetClusterLinks(PeerPool& peers, const endpoint::Hub& hub) {
+    peers_ = &peers;
+    hub_ = &hub;
   }
   void Stop();
   PrometheusStorage& storage() { return storage_; }
@@ -63,6 +72,9 @@ class MetricsServer {
   std::optional<HttpResponse> Answer(std::string_view head, HttpConnection& connection);
   HttpResponse Probe(std::string (*why_not)(const Readiness&));
   HttpResponse Scrape(const HttpRequest& request);
+  HttpResponse ProbeInStep();
+  std::string CutOffOwner() const;
+  std::string IndispensableNext() const;
   std::string ClusterInfo();
   std::string SearchInfo();
 
@@ -76,7 +88,10 @@ class MetricsServer {
   uint64_t idle_count_ = 0;  // ever
   size_t scrapes_ = 0;
   bool started_ = false;
+  bool was_in_step_ = false;
   Cluster* cluster_ = nullptr;
+  PeerPool* peers_ = nullptr;
+  const endpoint::Hub* hub_ = nullptr;
 };
 
 }  // namespace norn::net

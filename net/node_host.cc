@@ -207,6 +207,7 @@ absl::Status NodeHost::Start() {
   }
   bookkeeper_->Start();
   if (spread_ != nullptr) spread_->Start();
+  if (cluster_ != nullptr) metrics_.SetClusterLinks(*peer_pool_, endpoint_->hub(0));
   metrics_.OnStarted(cluster_.get());
   OpenDoors();
   return absl::OkStatus();

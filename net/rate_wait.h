@@ -10,7 +10,7 @@
 
 namespace norn::net {
 
-// As CommandService::Run, in slices of about 10 ms of the rate. Replies so far leave before a wait. Parks.
+// As CommandService::Run, in slices that are expected to cost about 10 ms of the rate. Replies so far leave before a wait. Parks.
 void RunAtRate(ExecutorState& state, CommandService& service, std::span<const RawCommand> commands,
                Session& session, ReplyWriter& reply, ReplySink& sink);
 

@@ -83,8 +83,9 @@ RuleError User::SetRate(std::string_view number) {
   if (!rate || *rate > kRateMax) return RuleError::kBadRate;
   if (*rate == rate_) return RuleError::kNone;
   rate_ = *rate;
-  due_time_ =
-      rate_ == 0 ? nullptr : std::make_shared<env::SharedWord>(env::SharedWord{kNothingDue});
+  for (std::shared_ptr<env::SharedWord>* word : {&due_time_, &reserved_time_}) {
+    *word = rate_ == 0 ? nullptr : std::make_shared<env::SharedWord>(env::SharedWord{kNothingDue});
+  }
   return RuleError::kNone;
 }
 

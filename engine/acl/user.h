@@ -36,6 +36,8 @@ class User {
   // With a rate: the instant, in nanoseconds, at which all that the user has run on this node is paid for. It outlasts changes of
   // other rules, and is never 0 (Executor::CompareAndSwap).
   env::SharedWord* due_time() const { return due_time_.get(); }
+  // Likewise, the instant until which the reservations for its commands in progress last (engine/meter/meter.h).
+  env::SharedWord* reserved_time() const { return reserved_time_.get(); }
   static constexpr uint64_t kNothingDue = uint64_t{1} << 63;
 
   bool Accepts(std::string_view password) const;
@@ -75,6 +77,7 @@ class User {
   std::vector<std::string> passwords_;
   uint64_t rate_ = 0;
   std::shared_ptr<env::SharedWord> due_time_;
+  std::shared_ptr<env::SharedWord> reserved_time_;
   std::vector<Selector> selectors_;  // never empty
 };
 

@@ -29,6 +29,13 @@ std::optional<std::vector<std::string>> JoinSelectors(std::span<const std::strin
   return rules;
 }
 
+void AddPasswords(User& user, std::string_view requirepass, std::string_view previous,
+                  const Rulebook& book) {
+  if (requirepass.empty()) return;
+  user.Apply(">" + std::string(requirepass), book);
+  if (!previous.empty()) user.Apply(">" + std::string(previous), book);
+}
+
 // Reads the lines of an aclfile and gathers what is wrong with them.
 class FileReader {
  public:
@@ -50,7 +57,7 @@ class FileReader {
     }
   }
 
-  absl::StatusOr<Users> Take(std::string_view requirepass) {
+  absl::StatusOr<Users> Take(std::string_view requirepass, std::string_view previous) {
     if (!errors_.empty()) {
       return absl::InvalidArgumentError(
           errors_ +
@@ -60,7 +67,7 @@ class FileReader {
     // Valkey: without a line of its own the default user needs no password, whatever requirepass says.
     if (!users_.contains(kDefaultUser)) {
       users_.emplace(kDefaultUser,
-                     std::make_shared<const User>(OpenDefaultUser(book_, requirepass)));
+                     std::make_shared<const User>(OpenDefaultUser(book_, requirepass, previous)));
     }
     return std::move(users_);
   }
@@ -106,18 +113,20 @@ bool IsUserName(std::string_view name) {
   return name.find_first_of(std::string_view(" \t\n\v\f\r\0", 7)) == std::string_view::npos;
 }
 
-User OpenDefaultUser(const Rulebook& book, std::string_view requirepass) {
+User OpenDefaultUser(const Rulebook& book, std::string_view requirepass,
+                     std::string_view previous) {
   User user(std::string(kDefaultUser), book);
   for (const std::string_view rule : {"+@all", "~*", "&*", "on", "nopass"}) user.Apply(rule, book);
-  if (!requirepass.empty()) user.Apply(">" + std::string(requirepass), book);
+  AddPasswords(user, requirepass, previous, book);
   return user;
 }
 
-void SetDefaultPassword(Users* users, std::string_view requirepass, const Rulebook& book) {
+void SetDefaultPassword(Users* users, std::string_view requirepass, const Rulebook& book,
+                        std::string_view previous) {
   UserRef& entry = users->find(kDefaultUser)->second;
   User user = *entry;
   user.Apply(requirepass.empty() ? "nopass" : "resetpass", book);
-  if (!requirepass.empty()) user.Apply(">" + std::string(requirepass), book);
+  AddPasswords(user, requirepass, previous, book);
   entry = std::make_shared<const User>(std::move(user));
 }
 
@@ -142,7 +151,8 @@ absl::Status ChangeUser(Users* users, std::string_view name, std::span<const std
 }
 
 absl::StatusOr<Users> ParseUsers(std::string_view text, std::string_view path,
-                                 std::string_view requirepass, const Rulebook& book) {
+                                 std::string_view requirepass, const Rulebook& book,
+                                 std::string_view previous) {
   FileReader reader(path, book);
   int number = 0;
   while (!text.empty()) {
@@ -150,7 +160,7 @@ absl::StatusOr<Users> ParseUsers(std::string_view text, std::string_view path,
     reader.Line(text.substr(0, end), ++number);
     text = end == std::string_view::npos ? std::string_view() : text.substr(end + 1);
   }
-  return reader.Take(requirepass);
+  return reader.Take(requirepass, previous);
 }
 
 std::string UsersText(const Users& users) {

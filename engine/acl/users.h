@@ -25,11 +25,13 @@ UserRef Find(const Users& users, std::string_view name);
 bool IsUserName(std::string_view name);
 
 // What the default user is before any rule speaks of it: allowed everything, with the password `requirepass` or, where that is
-// empty, without one.
-User OpenDefaultUser(const Rulebook& book, std::string_view requirepass);
+// empty, without one. `previous` is a second password, and counts only beside a first.
+User OpenDefaultUser(const Rulebook& book, std::string_view requirepass,
+                     std::string_view previous = {});
 
-// requirepass was set: the default user's only password; empty: it needs none.
-void SetDefaultPassword(Users* users, std::string_view requirepass, const Rulebook& book);
+// requirepass was set: these are the default user's only passwords; empty: it needs none.
+void SetDefaultPassword(Users* users, std::string_view requirepass, const Rulebook& book,
+                        std::string_view previous = {});
 
 // Applies rules to a user, who is made where it is missing. A set of rules in parentheses may be spread over several words. All or
 // nothing: InvalidArgument, with the message that ACL SETUSER replies behind "ERR ".
@@ -39,7 +41,8 @@ absl::Status ChangeUser(Users* users, std::string_view name, std::span<const std
 // The users of an aclfile, whose name is used in messages. `text` is plain (engine/base/plain_text.h). InvalidArgument: all that is
 // wrong with it, in one line.
 absl::StatusOr<Users> ParseUsers(std::string_view text, std::string_view path,
-                                 std::string_view requirepass, const Rulebook& book);
+                                 std::string_view requirepass, const Rulebook& book,
+                                 std::string_view previous = {});
 
 // Its lines, as ParseUsers reads them.
 std::string UsersText(const Users& users);

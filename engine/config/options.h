@@ -113,6 +113,7 @@ struct Options {
   std::string ignore_warnings;
   std::string locale_collate;
   std::string availability_zone;
+  std::string availability_host;
 
   // Log
   Verbosity loglevel{};
@@ -126,6 +127,8 @@ struct Options {
 
   // Security
   std::string requirepass;
+  std::string requirepass_previous;
+  bool requirepass_overrides_shared = false;
   std::string aclfile;
   AclPubsubDefault acl_pubsub_default{};
   int64_t acllog_max_len = 0;
@@ -286,6 +289,7 @@ struct Options {
   std::string cluster_name;
   std::vector<std::string> cluster_seeds;
   int64_t cluster_founders = 0;
+  bool cluster_replace_by_name = false;
   ShardRange elastic_shards;
   int64_t elastic_replicas = 0;
   ElasticProvider elastic_provider{};
@@ -311,6 +315,7 @@ struct Options {
   int64_t sentinel_tls_port = 0;
   std::string sentinel_name;
   std::string sentinel_password;
+  std::string sentinel_password_previous;
   uint64_t cluster_link_sendbuf_limit = 0;
   uint64_t cluster_blacklist_ttl = 0;
   bool cluster_slot_stats_enabled = false;

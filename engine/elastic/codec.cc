@@ -125,6 +125,27 @@ Report ReadReport(VarintDecoder& in) {
   return report;
 }
 
+// Earlier releases refuse a longer report, but ignore the text of its response. So later fields travel in that text, behind this byte.
+constexpr char kLaterFieldsTag = '\0';
+
+std::string TextWithLaterFields(const std::string& text, const Report& report) {
+  if (report.host.empty() && report.write_refusal.empty() && !text.starts_with(kLaterFieldsTag)) {
+    return text;
+  }
+  VarintEncoder out;
+  for (const std::string* field : {&text, &report.host, &report.write_refusal}) out.Text(*field);
+  return kLaterFieldsTag + out.Take();
+}
+
+// Ignores what follows the fields that it knows. Returns false if they are malformed.
+bool TakeLaterFields(std::string* text, Report* report) {
+  if (!text->starts_with(kLaterFieldsTag)) return true;
+  const std::string bytes = text->substr(1);
+  VarintDecoder in(bytes);
+  for (std::string* field : {text, &report->host, &report->write_refusal}) *field = in.Text();
+  return in.ok();
+}
+
 void WriteStep(const Step& step, VarintEncoder& out) {
   out.Uint(static_cast<uint64_t>(step.kind));
   out.Text(step.node);
@@ -172,7 +193,7 @@ std::string Encode(const Response& response) {
   VarintEncoder out;
   out.Uint(kPeerFormat);
   out.Uint(static_cast<uint64_t>(response.verdict));
-  out.Text(response.text);
+  out.Text(response.report ? TextWithLaterFields(response.text, *response.report) : response.text);
   out.Uint(response.report.has_value());
   if (response.report) WriteReport(*response.report, out);
   return out.Take();
@@ -201,6 +222,7 @@ std::optional<Response> DecodeResponse(std::string_view bytes) {
   response.text = in.Text();
   if (ReadFlag(in)) response.report = ReadReport(in);
   if (!in.ok() || !in.done()) return std::nullopt;
+  if (response.report && !TakeLaterFields(&response.text, &*response.report)) return std::nullopt;
   return response;
 }
 

@@ -31,6 +31,7 @@ class Model {
     bool silent = false;
     bool restarted = false;
     bool lacks_data = false;
+    std::string write_refusal = {};
     std::optional<SlotId> open_slot = {};
     double rise_bytes_per_s = 0;
     std::optional<int64_t> down_since = {};
@@ -58,6 +59,9 @@ class Model {
   }
   std::string ZoneOf(const Node& node) const {
     return zones == 0 ? "" : std::string(1, static_cast<char>('a' + node.number % zones));
+  }
+  std::string HostOf(const Node& node) const {
+    return hosts.empty() ? "" : hosts.substr(node.number % hosts.size(), 1);
   }
   Node& Numbered(uint32_t number) {
     return std::ranges::find_if(nodes, [&](const auto& one) { return one.second.number == number; })
@@ -152,6 +156,7 @@ class Model {
 
   Goals goals;
   uint32_t zones = 3;
+  std::string hosts;  // one letter for each number, repeated; empty: not known
   bool has_provider = true;
   int64_t arrival = 3;
   uint32_t size = 1;
@@ -263,6 +268,7 @@ class Model {
                       .name = fmt::format("n-{}", node.number),
                       .number = node.number,
                       .zone = ZoneOf(node),
+                      .host = HostOf(node),
                       .primary = node.primary,
                       .slot_count = node.slots.count(),
                       .votes = Votes(node),
@@ -272,6 +278,7 @@ class Model {
         facts.away = Duration::Seconds(now - *node.down_since);
       } else if (!node.outdated && !node.silent) {
         facts.report = ReportOf(node);
+        facts.report->write_refusal = node.write_refusal;
       }
       survey.nodes.push_back(std::move(facts));
     }

@@ -51,6 +51,18 @@ void DescribeVoters(Round& round) {
   }
 }
 
+// Primaries first: their clients get the errors.
+void DescribeRefusals(Round& round) {
+  for (const bool primaries : {true, false}) {
+    for (const Shard& shard : round.shards) {
+      for (const NodeFacts* node : primaries ? Nodes{shard.primary} : shard.replicas) {
+        if (!node->report || node->report->write_refusal.empty()) continue;
+        round.Say(State::kWaiting, fmt::format("{} {}", node->name, node->report->write_refusal));
+      }
+    }
+  }
+}
+
 void DescribeMoves(Round& round, const Demand& demand) {
   const Figures& figures = round.plan.figures;
   if (std::ranges::none_of(round.shards, &Shard::moving)) return;
@@ -93,9 +105,13 @@ Plan MakePlan(const Survey& survey, Timers& timers) {
   roles.SpreadPrimaries();
   DescribeNodes(round);
   DescribeVoters(round);
+  DescribeRefusals(round);
   if (round.plan.resize) round.Say(State::kWaiting, round.plan.resize->text);
   if (!round.may_tidy) {
     round.Say(State::kWaiting, "an operator has changed roles or slots: only healing and growing");
+  }
+  if (const uint32_t missing = round.plan.figures.replicas_missing; missing > 0) {
+    round.Say(State::kWaiting, fmt::format("the shards lack {}", Counted(missing, "replica")));
   }
   round.Say(State::kSteady, "every shard has its replicas and room to spare");
 

@@ -31,6 +31,41 @@ TEST_F(Planner, OneShardGetsAReplicaAndAWitnessInOtherZones) {
   EXPECT_EQ(plan.state, State::kSteady);
 }
 
+TEST_F(Planner, KeepsCopiesOnDifferentHostsWithOneZoneOrNone) {
+  hosts = "xxyyzz";
+  for (const uint32_t count : {1u, 0u}) {
+    zones = count;
+    for (const uint32_t shards : {1u, 3u}) {
+      RestWith(shards, shards);
+      for (const Node* primary : Primaries()) {
+        ASSERT_EQ(ReplicasOf(*primary).size(), 1u);
+        EXPECT_NE(HostOf(*ReplicasOf(*primary)[0]), HostOf(*primary));
+      }
+    }
+  }
+}
+
+TEST_F(Planner, SwapsAReplicaWithAWitnessOnAnotherHost) {
+  zones = 0;
+  RestWith(1, 1);
+  has_provider = false;
+  hosts = "yyy";
+  hosts[Primaries()[0]->number] = hosts[ReplicasOf(*Primaries()[0])[0]->number] = 'x';
+  ASSERT_TRUE(Rest());
+  ASSERT_EQ(ReplicasOf(*Primaries()[0]).size(), 1u);
+  EXPECT_EQ(HostOf(*ReplicasOf(*Primaries()[0])[0]), "y");
+  EXPECT_EQ(Count(Duty::kWitness), 1u);
+  EXPECT_EQ(plan.state, State::kSteady);
+}
+
+TEST_F(Planner, IsNotSteadyWhileAPrimaryRefusesWrites) {
+  RestWith(1, 1);
+  Primaries()[0]->write_refusal = "refuses writes";
+  Rest();
+  EXPECT_EQ(plan.state, State::kWaiting);
+  EXPECT_THAT(plan.reason, HasSubstr("refuses writes"));
+}
+
 TEST_F(Planner, NeedsNoWitnessWithTwoReplicasOrNone) {
   for (const uint32_t replicas : {2u, 0u}) {
     goals.replicas = replicas;

@@ -16,25 +16,10 @@ constexpr Duration kIdlePatience = Duration::Seconds(10);
 // A node that has just returned should prove itself before it leads.
 constexpr Duration kSpreadPatience = Duration::Seconds(5);
 
-std::set<std::string> ZonesOf(const Nodes& nodes) {
-  std::set<std::string> zones;
-  for (const NodeFacts* node : nodes) {
-    if (!node->zone.empty() && !node->away) zones.insert(node->zone);
-  }
-  return zones;
-}
-
-// A node whose zone is not known counts as one of its own.
-uint32_t CountZones(const Round& round, const Nodes& nodes) {
-  const auto unknown =
-      std::ranges::count_if(nodes, [](const NodeFacts* node) { return node->zone.empty(); });
-  return std::min(static_cast<uint32_t>(std::ssize(ZonesOf(nodes)) + unknown), round.shard_size());
-}
-
-// Tells whether these members and the spare nodes can make a whole shard in so many zones.
-bool CanReach(const Round& round, Nodes members, const Nodes& spare, uint32_t zones) {
+// Tells whether these members and the spare nodes can make a whole shard with that SpreadOf.
+bool CanReach(const Round& round, Nodes members, const Nodes& spare, uint32_t spread) {
   members.insert(members.end(), spare.begin(), spare.end());
-  return members.size() >= round.shard_size() && CountZones(round, members) >= zones;
+  return members.size() >= round.shard_size() && SpreadOf(round, members) >= spread;
 }
 
 Nodes Without(Nodes nodes, const NodeFacts* one) {
@@ -49,15 +34,27 @@ bool IsComplete(const Round& round, const Shard& shard) {
          std::ranges::all_of(shard.replicas, IsInStep);
 }
 
-bool LacksZone(const Round& round, const Shard& shard) {
+bool LacksDomain(const Round& round, const Shard& shard) {
   const bool all_up = std::ranges::none_of(
       shard.members(), [](const NodeFacts* node) { return node->away.has_value(); });
   return all_up && shard.replicas.size() >= round.goals().replicas &&
-         CountZones(round, shard.members()) < std::min(round.shard_size(), round.zone_count);
+         (LackZone(round, shard.members()) || LackHost(round, shard.members()));
 }
 
 bool IsAppointed(const NodeFacts* node) {
   return node->report && node->report->duty == Duty::kWitness;
+}
+
+// Returns the witness if the shard would be on more hosts with it. It keeps its vote as a replica, and the replica that then leaves
+// becomes the witness (A4 of net/elastic/agent.h). So no further node is needed, which a cluster without a provider could not get.
+const NodeFacts* WitnessOnOtherHost(const Round& round, const Shard& shard) {
+  if (shard.slot_count == 0 || !LackHost(round, shard.members())) return nullptr;
+  const Domains taken(round, shard.members());
+  const auto found = std::ranges::find_if(round.idle, [&](const NodeFacts* node) {
+    return IsAppointed(node) && node->votes && !round.IsLeaving(*node) && !node->host.empty() &&
+           !taken.HasHostOf(*node);
+  });
+  return found == round.idle.end() ? nullptr : *found;
 }
 
 bool NeedsWitness(const Round& round, uint32_t shards) {
@@ -89,8 +86,9 @@ ExtraNodes CountExtraNodes(const Round& round, const Demand& demand) {
   // A shard votes from its first slot on, so a witness stays until then.
   const bool keeps_witness = NeedsWitness(round, round.plan.figures.shards) &&
                              std::ranges::any_of(round.idle, IsAppointed);
-  uint32_t others =
-      std::ranges::any_of(round.shards, [&](const Shard& one) { return LacksZone(round, one); });
+  uint32_t others = std::ranges::any_of(round.shards, [&](const Shard& one) {
+    return LacksDomain(round, one) && WitnessOnOtherHost(round, one) == nullptr;
+  });
   for (const Shard& shard : round.shards) {
     const auto count = static_cast<uint32_t>(shard.replicas.size());
     if (!round.may_tidy) others += count - std::min(count, round.goals().replicas);
@@ -114,29 +112,32 @@ Roles::Roles(Round& round, const Demand& demand) : round_(round), demand_(demand
 
 // ---- spare nodes ----
 
-bool Roles::HasSpareOutside(const Zones& zones) const {
-  return std::ranges::any_of(pool_,
-                             [&](const NodeFacts* one) { return !zones.contains(one->zone); });
+bool Roles::HasSpareOutside(const Domains& taken) const {
+  return std::ranges::any_of(pool_, [&](const NodeFacts* one) { return !taken.Contain(*one); });
 }
 
-// Of the nodes that will all be used, those of the most plentiful zone go first, so that the last ones still differ.
-const NodeFacts* Roles::TakeSpare(const Zones& zones) {
+// Of the nodes that will all be used, those of the most plentiful zone and host go first, so that the last ones still differ.
+const NodeFacts* Roles::TakeSpare(const Domains& taken) {
   if (pool_.empty()) return nullptr;
-  std::map<std::string, int> plenty;
+  std::map<std::string, int> in_zone;
+  std::map<std::string, int> on_host;
   const size_t used = std::min<size_t>(pool_.size(), demand_.new_shards * round_.shard_size());
-  for (size_t i = 0; i < used; ++i) ++plenty[pool_[i]->zone];
+  for (size_t i = 0; i < used; ++i) {
+    ++in_zone[pool_[i]->zone];
+    ++on_host[pool_[i]->host];
+  }
   const auto best = std::ranges::min_element(pool_, {}, [&](const NodeFacts* node) {
-    return std::tuple(zones.contains(node->zone), -plenty[node->zone]);
+    return std::tuple(taken.HasHostOf(*node), taken.HasZoneOf(*node), -in_zone[node->zone],
+                      -on_host[node->host]);
   });
   const NodeFacts* const node = *best;
   pool_.erase(best);
   return node;
 }
 
-bool Roles::AwaitsOtherZone(const Zones& zones, const std::string& purpose) {
-  if (pool_.empty() || HasSpareOutside(zones) || !round_.expects_nodes) return false;
-  return zones.size() < round_.zone_count &&
-         round_.timers.Held("no other zone for " + purpose) < kZonePatience;
+bool Roles::AwaitsOtherDomain(const Domains& taken, const std::string& purpose) {
+  if (pool_.empty() || HasSpareOutside(taken) || !round_.expects_nodes) return false;
+  return taken.leave_others() && round_.timers.Held("no other zone for " + purpose) < kZonePatience;
 }
 
 // Only for a shard with slots, where it keeps its vote as a replica (P4).
@@ -187,8 +188,9 @@ void Roles::HealShard(const Shard& shard) {
   if (shard.moving) return;
   const std::string why = drains ? "a node of the shard is drained" : "the shard lacks a replica";
   while (members.size() < round_.shard_size()) {
-    const Zones zones = ZonesOf(members);
-    const NodeFacts* node = AwaitsOtherZone(zones, shard.primary->id) ? nullptr : TakeSpare(zones);
+    const Domains taken(round_, members);
+    const NodeFacts* node =
+        AwaitsOtherDomain(taken, shard.primary->id) ? nullptr : TakeSpare(taken);
     if (node == nullptr && shard.slot_count > 0) node = TakeWitness();
     if (node == nullptr) {
       return SayShortage(State::kHealing,
@@ -217,10 +219,10 @@ void Roles::AppointWitness() {
       if (demand_.new_shards > 0 || round_.shards.size() > 1 || kept_vote) return;
       return SayShortage(State::kHealing, "the shard needs a witness to fail over");
     }
-    const Zones zones = ZonesOf(round_.shards.front().members());
+    const Domains taken(round_, round_.shards.front().members());
     best = *std::ranges::min_element(candidates, {}, [&](const NodeFacts* node) {
-      return std::tuple(round_.IsDrained(*node), zones.contains(node->zone), round_.IsExcess(*node),
-                        !IsAppointed(node));
+      return std::tuple(round_.IsDrained(*node), taken.HasHostOf(*node), taken.HasZoneOf(*node),
+                        round_.IsExcess(*node), !IsAppointed(node));
     });
     if (!IsAppointed(best)) {
       std::erase(pool_, best);
@@ -280,7 +282,7 @@ Nodes Roles::FormShards() {
   }
   if (heals) return ready;
   for (; missing > 0 && round_.goals().replicas == 0 && !pool_.empty(); --missing) {
-    const NodeFacts* const node = TakeSpare({});
+    const NodeFacts* const node = TakeSpare(Domains(round_, {}));
     if (node->report->setback.empty()) ready.push_back(node);
     round_.Say(State::kGrowing, fmt::format("the new shard of {} is being prepared", node->name));
   }
@@ -301,11 +303,11 @@ bool Roles::FormShard() {
   const Nodes before = pool_;
   Nodes members;
   while (members.size() < round_.shard_size()) {
-    if (AwaitsOtherZone(ZonesOf(members), "a new shard")) {
+    if (AwaitsOtherDomain(Domains(round_, members), "a new shard")) {
       pool_ = before;
       return false;
     }
-    members.push_back(TakeSpare(ZonesOf(members)));
+    members.push_back(TakeSpare(Domains(round_, members)));
   }
   const NodeFacts* const primary = *std::ranges::min_element(
       members, {}, [&](const NodeFacts* node) { return primaries_[node->zone]; });
@@ -318,7 +320,7 @@ bool Roles::FormShard() {
 
 void Roles::TopUp(const Shard& empty) {
   for (Nodes members = empty.members(); members.size() < round_.shard_size();) {
-    const NodeFacts* const node = TakeSpare(ZonesOf(members));
+    const NodeFacts* const node = TakeSpare(Domains(round_, members));
     if (node == nullptr) return SayShortage(State::kGrowing, "a new shard needs another replica");
     Follow(*node, *empty.primary, State::kGrowing, "they form a new shard");
     members.push_back(node);
@@ -358,7 +360,7 @@ bool Roles::SeeksNode(const Shard& shard) const {
       std::ranges::any_of(members, heals)) {
     return false;
   }
-  return Staying(shard).size() < round_.shard_size() || LacksZone(round_, shard);
+  return Staying(shard).size() < round_.shard_size() || LacksDomain(round_, shard);
 }
 
 void Roles::Tidy() {
@@ -396,7 +398,7 @@ bool Roles::HandOver(const Shard& shard) {
   const bool drained = round_.IsDrained(*shard.primary);
   const Nodes staying = Staying(shard);
   const bool replaced = staying.size() >= round_.shard_size() &&
-                        CountZones(round_, staying) >= CountZones(round_, shard.members());  // R2
+                        SpreadOf(round_, staying) >= SpreadOf(round_, shard.members());  // R2
   if (!drained && !replaced) return false;
   const auto fit = [](const NodeFacts* node) { return IsInStep(node) && node->report->may_lead; };
   const auto heir = std::ranges::find_if(staying, fit);
@@ -426,7 +428,8 @@ void Roles::RemoveSurplus(const Shard& shard) {
   if (copies.size() == round_.goals().replicas || !round_.may_tidy || !shard.IsCalm()) return;
   const auto is_sought = [&](const NodeFacts* node) {
     return std::ranges::any_of(round_.shards, [&](const Shard& other) {
-      return &other != &shard && SeeksNode(other) && !ZonesOf(Staying(other)).contains(node->zone);
+      return &other != &shard && SeeksNode(other) &&
+             !Domains(round_, Staying(other)).Contain(*node);
     });
   };
   Nodes members = copies;
@@ -434,15 +437,15 @@ void Roles::RemoveSurplus(const Shard& shard) {
   // While the successors are incomplete, those that are there must stay, and others may still be needed for their zones.
   const Nodes staying = Staying(shard);
   if (staying.size() < round_.shard_size() &&
-      CanReach(round_, staying, pool_, CountZones(round_, members))) {
+      CanReach(round_, staying, pool_, SpreadOf(round_, members))) {
     std::erase_if(copies, [&](const NodeFacts* node) {
       return !round_.IsExcess(*node) ||
-             CountZones(round_, Without(members, node)) < CountZones(round_, members);
+             SpreadOf(round_, Without(members, node)) < SpreadOf(round_, members);
     });
     if (copies.empty()) return;
   }
   const NodeFacts* const worst = *std::ranges::max_element(copies, {}, [&](const NodeFacts* node) {
-    return std::tuple(CountZones(round_, Without(members, node)), round_.IsExcess(*node),
+    return std::tuple(SpreadOf(round_, Without(members, node)), round_.IsExcess(*node),
                       is_sought(node), RankOf(*node));
   });
   if (round_.IsExcess(*worst)) return leave(*worst, State::kShrinking, "it is to be released");
@@ -451,30 +454,34 @@ void Roles::RemoveSurplus(const Shard& shard) {
 
 void Roles::Rehouse(const Shard& shard) {
   const Nodes staying = Staying(shard);
-  const Zones zones = ZonesOf(staying);
+  const Domains taken(round_, staying);
   const bool releases = staying.size() < round_.shard_size();
-  if (!CanReach(round_, staying, pool_, CountZones(round_, shard.members()) + !releases)) {  // R2
-    if (staying.size() + 1 >= round_.shard_size()) TradeZones(zones);
+  const std::string lack = LackZone(round_, shard.members()) ? "the shard lacks a zone"
+                                                             : "two of its copies share a host";
+  if (!CanReach(round_, staying, pool_, SpreadOf(round_, shard.members()) + !releases)) {  // R2
+    const NodeFacts* const witness = releases ? nullptr : WitnessOnOtherHost(round_, shard);
+    if (witness != nullptr) return Follow(*witness, *shard.primary, State::kBalancing, lack);
+    if (staying.size() + 1 >= round_.shard_size()) TradeDomains(taken);
     return;
   }
   if (pool_.empty()) return;
-  Follow(*TakeSpare(zones), *shard.primary, releases ? State::kShrinking : State::kBalancing,
-         releases ? "a node of the shard is to be released" : "the shard lacks a zone");
+  Follow(*TakeSpare(taken), *shard.primary, releases ? State::kShrinking : State::kBalancing,
+         releases ? "a node of the shard is to be released" : lack);
 }
 
-// All spare nodes are in `unwanted` zones. One of them joins a shard that then has a replica of another zone to spare.
-void Roles::TradeZones(const Zones& unwanted) {
+// All spare nodes are in `unwanted` domains. One of them joins a shard that then has a replica of another domain to spare.
+void Roles::TradeDomains(const Domains& unwanted) {
   const auto in_flux = [&](const Shard& shard) {
     return !shard.IsCalm() || Staying(shard).size() > round_.shard_size();
   };
   if (!round_.plan.steps.empty() || std::ranges::any_of(round_.shards, in_flux)) return;
   for (const Shard& shard : round_.shards) {
     if (!IsComplete(round_, shard) || Staying(shard).size() < round_.shard_size()) continue;
-    const Zones zones = ZonesOf(shard.members());
-    const auto helps = [&](const NodeFacts* node) { return !unwanted.contains(node->zone); };
-    if (!HasSpareOutside(zones) || std::ranges::none_of(shard.replicas, helps)) continue;
-    return Follow(*TakeSpare(zones), *shard.primary, State::kBalancing,
-                  "this frees a node of a zone that another shard lacks");
+    const Domains taken(round_, shard.members());
+    const auto helps = [&](const NodeFacts* node) { return !unwanted.Contain(*node); };
+    if (!HasSpareOutside(taken) || std::ranges::none_of(shard.replicas, helps)) continue;
+    return Follow(*TakeSpare(taken), *shard.primary, State::kBalancing,
+                  "this frees a node of a zone or host that another shard lacks");
   }
 }
 

@@ -3,23 +3,23 @@
 //
 //   R1  A role passes in this order: the new node copies the shard, takes over if the old one is the primary, and then the old one
 //       leaves. So a shard never has fewer copies for it.
-//   R2  Only a drain or a failure may leave a shard in fewer zones than before.
+//   R2  Only a drain or a failure may leave a shard in fewer zones, or on fewer hosts, than before.
 //   R3  A new shard has its replicas before it gets a slot.
 //   R4  A failover that spreads primaries lowers the sum of the squares of the zones' votes, so there is a last one.
 
 #include <cstdint>
 #include <map>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "engine/elastic/demand.h"
+#include "engine/elastic/failure_domains.h"
 #include "engine/elastic/fleet.h"
 #include "engine/elastic/round.h"
 
 namespace norn::elastic {
 
-// Counts witnesses, replicas that an operator has added, and a node with which zones can be put right.
+// Counts witnesses, replicas that an operator has added, and a node with which zones and hosts can be put right.
 ExtraNodes CountExtraNodes(const Round& round, const Demand& demand);
 
 // Its methods hand out the spare nodes, so the order of the calls is their priority.
@@ -33,18 +33,16 @@ class Roles {
   // Prepares the new shards that the demand asks for, and returns the primaries of those that may get slots now.
   Nodes FormShards();
   void AppointWitness();
-  // Hands on the roles of nodes that leave, puts zones right, and removes replicas that are too many.
+  // Hands on the roles of nodes that leave, puts zones and hosts right, and removes replicas that are too many.
   void Tidy();
   void SpreadPrimaries();
 
  private:
-  using Zones = std::set<std::string>;
-
-  // Removes a spare node from the pool and returns it, one outside `zones` if there is one. Null: there is none.
-  const NodeFacts* TakeSpare(const Zones& zones);
-  bool HasSpareOutside(const Zones& zones) const;
-  // Tells whether to wait a moment for a node in another zone, instead of taking a spare one.
-  bool AwaitsOtherZone(const Zones& zones, const std::string& purpose);
+  // Removes a spare node from the pool and returns it, one outside `taken` if there is one. Null: there is none.
+  const NodeFacts* TakeSpare(const Domains& taken);
+  bool HasSpareOutside(const Domains& taken) const;
+  // Tells whether to wait a moment for a node in another zone or on another host, instead of taking a spare one.
+  bool AwaitsOtherDomain(const Domains& taken, const std::string& purpose);
   const NodeFacts* TakeWitness();
   void Follow(const NodeFacts& node, const NodeFacts& primary, State state, const std::string& why);
   void SayShortage(State state, const std::string& what);
@@ -61,7 +59,7 @@ class Roles {
   bool HandOver(const Shard& shard);
   void RemoveSurplus(const Shard& shard);
   void Rehouse(const Shard& shard);
-  void TradeZones(const Zones& unwanted);
+  void TradeDomains(const Domains& unwanted);
   void Promote(const NodeFacts& node, const Shard& shard, State state, const std::string& why);
 
   Round& round_;

@@ -41,13 +41,16 @@ bool Shard::IsCalm() const {
 Round::Round(const Survey& survey, Timers& timers) : survey(survey), timers(timers) {
   timers.BeginRound(survey.now);
   std::set<std::string> zones;
+  std::set<std::string> hosts;
   for (const NodeFacts& node : survey.nodes) {
     if (!node.report) continue;
     may_tidy &= !node.report->manual;
     const bool holds_data = node.report->duty != Duty::kFixed && !IsDrained(node);
     if (holds_data && !node.zone.empty()) zones.insert(node.zone);
+    if (holds_data && !node.host.empty()) hosts.insert(node.host);
   }
   zone_count = static_cast<uint32_t>(zones.size());
+  host_count = static_cast<uint32_t>(hosts.size());
   Arrange();
 }
 

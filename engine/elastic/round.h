@@ -74,6 +74,7 @@ class Round {
   Nodes loose;                // replicas of a node that is unknown or no primary
   Nodes idle;                 // all others, also those that have failed; by number
   uint32_t zone_count = 0;
+  uint32_t host_count = 0;
   // Every shard has a primary that has not failed, and that has its data as far as is known.
   bool led = true;
   // Moreover every slot has one owner, and all members of shards that have not failed have reported.

@@ -54,6 +54,7 @@ struct Report {
   uint64_t ticket = 0;       // a step must name that of the node's latest report
   bool enabled = true;       // it has elastic-shards
   std::string zone = {};     // empty: not known
+  std::string host = {};     // likewise
   std::string primary = {};  // empty: it is one
   std::vector<SlotRange> slots = {};
   Duty duty = Duty::kNone;
@@ -76,6 +77,9 @@ struct Report {
   std::string setback =
       {};  // why it pauses after a move or failover that failed; empty: it does not
 
+  // Why it refuses writes, or would as a primary, as the rest of a sentence about it; empty: it does not.
+  std::string write_refusal = {};
+
   Use used = {};
   Use limit = {};           // no bytes: it has no limit
   bool load_known = false;  // else the load is from before its slots changed
@@ -94,6 +98,7 @@ struct NodeFacts {
   std::string name = {};                // for people; never empty
   std::optional<uint32_t> number = {};  // in the provider's set
   std::string zone = {};                // empty: not known
+  std::string host = {};                // likewise
 
   // In the controller's view.
   std::string primary = {};

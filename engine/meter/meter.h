@@ -4,11 +4,16 @@
 // A command's cost is known only after it has run, so it is paid afterwards. Paying moves the user's due time, which all executors of
 // a node share, by cost / rate. Commands run while that time is at most kRateBurst ahead (the generic cell rate algorithm).
 //
+// That alone would admit any number of expensive commands before the first one is paid. So a command of unknown cost reserves an
+// estimate of it while it runs, and a node's reservations for one user add up to about kRateBurst at most. They expire as the rate
+// would pay them, so a command that waits long holds no other back for long.
+//
 // Belongs to one executor. Nothing here parks.
 
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "engine/acl/users.h"
@@ -21,8 +26,14 @@ namespace norn::meter {
 
 inline constexpr Duration kRateBurst = Duration::Seconds(1);
 
+struct Reservation {
+  Duration length;
+  Instant end;
+  uint64_t parts_before = 0;  // of the account's usage
+};
+
 struct Account {
-  explicit Account(env::Executor& executor) : line(executor) {}
+  explicit Account(env::Executor& executor) : line(executor), released(executor) {}
 
   acl::UserRef user;  // as it was last seen; keeps its address from being used again
   Usage usage;
@@ -32,6 +43,9 @@ struct Account {
   uint32_t waiters = 0;
   bool has_first = false;
   WaitQueue line;
+  WaitQueue released;  // a reservation of this executor has ended
+  // The highest recent cost of commands with a reservation, as time of the rate. A new user is assumed to be expensive.
+  Duration recent_cost = kRateBurst;
 };
 
 class Meter {
@@ -52,6 +66,11 @@ class Meter {
   }
   // Pays for what the user has run here. Returns from when on it may run more. Requires a user with a rate.
   Instant Pay(const acl::UserRef& user, Instant now);
+  // Returns the time of the user's rate to reserve for one command of unknown cost. `parts`: the least that it is assumed to cost.
+  Duration Estimate(const acl::UserRef& user, uint64_t parts);
+  // Returns nullopt while the user has too many reservations. These three require a user with a rate, and Release the same one.
+  std::optional<Reservation> Reserve(const acl::UserRef& user, Duration length, Instant now);
+  void Release(const acl::UserRef& user, const Reservation& reservation, Instant now);
   void SetShares(RateShares shares);
 
  private:

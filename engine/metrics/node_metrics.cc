@@ -7,6 +7,7 @@
 #include <charconv>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "engine/base/version.h"
@@ -72,6 +73,11 @@ constexpr Row kRows[] = {
     {"total_net_repl_output_bytes", "norn_replication_sent_bytes", kCounter, "Bytes written to replicas."},
     {"client_output_buffer_limit_disconnections", "norn_output_limit_disconnections", kCounter, "Clients closed because they did not read their replies."},
     {"evicted_clients", "norn_evicted_clients", kCounter, "Clients closed by maxmemory-clients."},
+    {"acl_access_denied_auth", "norn_acl_denied_logins", kCounter, "Logins that failed."},
+    {"acl_access_denied_cmd", "norn_acl_denied_commands", kCounter, "Commands that their user may not run."},
+    {"acl_access_denied_key", "norn_acl_denied_keys", kCounter, "Commands that were refused for a key."},
+    {"acl_access_denied_channel", "norn_acl_denied_channels", kCounter, "Commands that were refused for a channel."},
+    {"pubsub_channels", "norn_pubsub_channels", kGauge, "Channels that have a subscriber on this node."},
     {"expired_keys", "norn_expired_keys", kCounter, "Keys deleted at their deadline."},
     {"evicted_keys", "norn_evicted_keys", kCounter, "Keys deleted to make room (maxmemory-policy)."},
     {"keyspace_hits", "norn_keyspace_hits", kCounter, "Reads of keys that were there."},
@@ -206,6 +212,9 @@ std::string ReasonsAround(const Readiness& node, std::string_view own) {
   if (Says(FieldsOf(node.cluster), "cluster_routes_known", "0")) {  // endpoint-only
     reasons += "the routes are not known\n";
   }
+  if (!node.cut_off_owner.empty()) {
+    reasons += fmt::format("cannot reach node {}, which owns slots\n", node.cut_off_owner);
+  }
   reasons += own;
   if (node.behind) reasons += "catching up with the cluster's users and settings\n";
   if (node.shutting_down) reasons += "shutting down\n";
@@ -221,14 +230,23 @@ std::optional<double> ValueOf(std::string_view text) {
   return value;
 }
 
-void AddFields(const Fields& fields, Exposition& out) {
+struct NodeFields {
+  std::string_view node;  // empty: this one
+  Fields fields;
+};
+
+void AddFields(std::span<const NodeFields> nodes, Exposition& out) {
   for (const Row& row : kRows) {
-    const auto found = fields.find(row.field);
-    if (found == fields.end()) continue;
-    const std::optional<double> value = ValueOf(found->second);
-    if (!value) continue;
-    out.Family(row.name, row.type, row.help);
-    out.Sample(*value * row.unit);
+    bool begun = false;
+    for (const auto& [node, fields] : nodes) {
+      const auto found = fields.find(row.field);
+      if (found == fields.end()) continue;
+      const std::optional<double> value = ValueOf(found->second);
+      if (!value) continue;
+      if (!std::exchange(begun, true)) out.Family(row.name, row.type, row.help);
+      const double sample = *value * row.unit;
+      node.empty() ? out.Sample(sample) : out.Sample(sample, {{"node", node}});
+    }
   }
 }
 
@@ -327,17 +345,18 @@ Fields PartsOf(std::string_view line) {
   return parts;
 }
 
-void AddReplicas(const Fields& fields, Exposition& out) {
+struct ReplicaLag {
+  std::string_view node;
+  std::string name;
+  double lag_s;
+  double behind_bytes;
+};
+
+void FindReplicas(std::string_view node, const Fields& fields, std::vector<ReplicaLag>& replicas) {
   const double offset =
       ValueOf(fields.contains("master_repl_offset") ? fields.at("master_repl_offset")
                                                     : std::string_view("0"))
           .value_or(0);
-  struct Replica {
-    std::string name;
-    double lag_s;
-    double behind_bytes;
-  };
-  std::vector<Replica> replicas;
   for (const auto& [name, line] : fields) {
     if (!name.starts_with("slave") || !line.starts_with("ip=")) continue;
     const Fields parts = PartsOf(line);
@@ -345,16 +364,26 @@ void AddReplicas(const Fields& fields, Exposition& out) {
       const auto found = parts.find(key);
       return found == parts.end() ? std::string_view() : found->second;
     };
-    replicas.push_back({fmt::format("{}:{}", part("ip"), part("port")),
+    replicas.push_back({node, fmt::format("{}:{}", part("ip"), part("port")),
                         ValueOf(part("lag")).value_or(0),
                         std::max(0.0, offset - ValueOf(part("offset")).value_or(0))});
   }
+}
+
+void AddReplicas(std::span<const NodeFields> nodes, Exposition& out) {
+  std::vector<ReplicaLag> replicas;
+  for (const auto& [node, fields] : nodes) FindReplicas(node, fields, replicas);
   if (replicas.empty()) return;
+  const auto add = [&](double ReplicaLag::*value) {
+    for (const ReplicaLag& one : replicas) {
+      one.node.empty() ? out.Sample(one.*value, {{"replica", one.name}})
+                       : out.Sample(one.*value, {{"node", one.node}, {"replica", one.name}});
+    }
+  };
   out.Family("norn_replica_lag_seconds", kGauge, "Time since a replica last acknowledged.");
-  for (const Replica& replica : replicas) out.Sample(replica.lag_s, {{"replica", replica.name}});
+  add(&ReplicaLag::lag_s);
   out.Family("norn_replica_behind_bytes", kGauge, "What a replica has not acknowledged yet.");
-  for (const Replica& replica : replicas)
-    out.Sample(replica.behind_bytes, {{"replica", replica.name}});
+  add(&ReplicaLag::behind_bytes);
 }
 
 std::string AllFields(const InfoFacts& facts) {
@@ -367,15 +396,19 @@ std::string AllFields(const InfoFacts& facts) {
 
 }  // namespace
 
-std::string NodeMetrics(const InfoFacts& facts, std::string_view more_info, MetricFormat format) {
+std::string NodeMetrics(const InfoFacts& facts, std::string_view more_info, MetricFormat format,
+                        std::span<const ChildFigures> children) {
   const std::string info = AllFields(facts);
   Fields fields = FieldsOf(more_info);
   fields.merge(FieldsOf(info));
   Exposition out(format);
   AddIdentity(facts, fields, out);
-  AddFields(fields, out);
+  std::vector<NodeFields> nodes;
+  nodes.push_back({"", std::move(fields)});
+  for (const ChildFigures& child : children) nodes.push_back({child.name, FieldsOf(child.info)});
+  AddFields(nodes, out);
   AddDatabases(facts, out);
-  AddReplicas(fields, out);
+  AddReplicas(nodes, out);
   AddErrors(facts, out);
   AddUsage(facts.stats, out);
   AddCommands(facts, out);
@@ -396,6 +429,11 @@ std::string WhyNotInStep(const Readiness& node) {
     reasons += "not yet in a cluster\n";
   } else if (node.awaits_role) {
     reasons += "waiting for a role in a shard that lacks a node\n";
+  }
+  if (!node.indispensable_next.empty()) {
+    reasons +=
+        fmt::format("{} is stopped next, and is the last copy of its shard or a needed voter\n",
+                    node.indispensable_next);
   }
   if (Says(replication, "sync_state", "may-lack-writes")) reasons += "its data may lack writes\n";
   if (Says(replication, "sync_state", "replica") && Says(replication, "sync_member", "0")) {

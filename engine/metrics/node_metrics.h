@@ -1,6 +1,7 @@
 #pragma once
 // The metrics of a node, from what INFO tells.
 
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -9,19 +10,29 @@
 
 namespace norn {
 
-// `more_info`: the lines of CLUSTER INFO and of INFO search, which `facts` lack.
-std::string NodeMetrics(const InfoFacts& facts, std::string_view more_info, MetricFormat format);
+// A node of a local cluster, which has no metrics-port of its own.
+struct ChildFigures {
+  std::string name;
+  std::string info;  // the lines of its INFO and CLUSTER INFO
+};
+
+// `more_info`: the lines of CLUSTER INFO and of INFO search, which `facts` lack. The samples of `children` have the label `node`.
+std::string NodeMetrics(const InfoFacts& facts, std::string_view more_info, MetricFormat format,
+                        std::span<const ChildFigures> children = {});
 
 struct Readiness {
   bool loading = false;
   bool rebuilding = false;  // a search index does not answer yet
   bool behind = false;      // an endpoint lacks users and settings of its cluster
   bool shutting_down = false;
-  std::string replication = {};  // the lines of INFO replication
-  std::string cluster = {};      // of CLUSTER INFO; empty: the node is in no cluster
+  std::string replication = {};    // the lines of INFO replication
+  std::string cluster = {};        // of CLUSTER INFO; empty: the node is in no cluster
+  std::string cut_off_owner = {};  // the name of an owner that this proxy alone does not reach
   // Only for WhyNotInStep:
   int64_t joins_set_below = 0;  // a replica joins an in-sync set that has fewer replicas than this
   bool awaits_role = false;     // it has none, and a shard may need it
+  // The name of the node that a rolling update stops next, if the cluster cannot spare it.
+  std::string indispensable_next = {};
 };
 
 // Why clients should not be sent to this node now, one reason a line; empty: it is ready. A node is ready once its data is loaded, its

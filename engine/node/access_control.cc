@@ -142,7 +142,8 @@ size_t NodeAccess::DeleteUsers(std::span<const std::string> names, ClientId self
 void NodeAccess::OnRequirePass() {
   acl::Users changed = users();
   const config::Options& options = node_.config().options;
-  acl::SetDefaultPassword(&changed, options.requirepass, RulebookOf(options));
+  acl::SetDefaultPassword(&changed, options.requirepass, RulebookOf(options),
+                          options.requirepass_previous);
   Publish(std::move(changed), {});
 }
 
@@ -242,7 +243,8 @@ absl::StatusOr<acl::Users> NodeAccess::ReadFile() {
     return absl::InvalidArgumentError(fmt::format("{}: {}", path, MessageOf(text.status())));
   }
   const config::Options& options = node_.config().options;
-  return acl::ParseUsers(*text, path, options.requirepass, RulebookOf(options));
+  return acl::ParseUsers(*text, path, options.requirepass, RulebookOf(options),
+                         options.requirepass_previous);
 }
 
 absl::Status NodeAccess::LoadFile(ClientId self) {

@@ -50,7 +50,12 @@ absl::Status NodeConfig::SetAtZero(const std::vector<std::string_view>& pairs,
     TellUnused(before.options, change->after.options);
     hooks_.adopt(change->after);
     TellMaxmemory(before.options, change->after.options);
-    if (change->after.options.requirepass != before.options.requirepass) access_.OnRequirePass();
+    const config::Options& after = change->after.options;
+    if (after.requirepass != before.options.requirepass ||
+        (!after.requirepass.empty() &&
+         after.requirepass_previous != before.options.requirepass_previous)) {
+      access_.OnRequirePass();
+    }
   }
   changing_ = false;
   change_turn_.WakeOne();

@@ -183,7 +183,8 @@ class Cluster : public ClusterControl,
   BusLinks bus_;
   NodeSlotKeys keys_{node_};
   ClusterPeers peers_{node_, member_, logins_};
-  Discovery discovery_{node_, *this, member_, logins_, bus_.door(), [this] { Pump(); }};
+  Discovery discovery_{
+      node_, *this, member_, logins_, bus_.door(), [this] { Pump(); }, [this] { DropAllKeys(); }};
   ToldSlots told_slots_{member_, replication_};
   FlightRecorder flight_;
   ShardOrigin origin_;

@@ -60,17 +60,22 @@ absl::Status CheckSeeds(const config::Options& options) {
   if (static_cast<size_t>(options.cluster_founders) > options.cluster_seeds.size()) {
     return absl::InvalidArgumentError("cluster-founders is more than the number of cluster-seeds");
   }
+  if (options.cluster_replace_by_name && options.cluster_seeds.empty()) {
+    return absl::InvalidArgumentError("cluster-replace-by-name needs cluster-seeds");
+  }
   return absl::OkStatus();
 }
 
 Discovery::Discovery(Node& node, ClusterControl& cluster, cluster::RecordedMember& member,
-                     ClusterLogins& logins, BusDoor& door, std::function<void()> pump)
+                     ClusterLogins& logins, BusDoor& door, std::function<void()> pump,
+                     std::function<void()> drop_keys)
     : node_(node),
       cluster_(cluster),
       member_(member),
       logins_(logins),
       door_(door),
-      pump_(std::move(pump)) {}
+      pump_(std::move(pump)),
+      drop_keys_(std::move(drop_keys)) {}
 
 void Discovery::Start(uint16_t own_bus_port) {
   own_bus_port_ = own_bus_port;
@@ -82,6 +87,7 @@ void Discovery::Run() {
     if (!options().cluster_seeds.empty()) {
       if (Now() >= seeds_due_) AskSeeds();
       ForgetReplaced();
+      if (options().cluster_replace_by_name) Recover();
     }
     AskLostMembers();
     node_.env().executor().Park(Now() + kDiscoveryRound);
@@ -132,6 +138,11 @@ void Discovery::AskSeeds() {
   seeds_answering_ = answering;
   foreign_ = std::move(foreign);
   if (!ended_ && !answers.empty()) FoundIfDue(answers);
+  if (!ended_ && options().cluster_replace_by_name && options().cluster_founders > 0 &&
+      std::ssize(answers) >= options().cluster_founders) {
+    FoundAgainIfDue(answers);
+    JoinFoundersIfDue(answers);
+  }
   if (!member_->view().state().ok) return;
   const auto nodes = static_cast<int64_t>(member_->view().nodes().size());
   seeds_due_ = Now() + std::max(kSeedsPeriodMin, kSeedsPeriodPerNode * nodes);

@@ -208,6 +208,21 @@ std::string Agent::Setback() {
   return failed ? "pauses after a failover that did not complete" : "";
 }
 
+std::string Agent::WriteRefusal() const {
+  const NodeCondition& condition = ground_.node.state(0).condition;
+  const bool leads = ground_.view().self().owns_slots();
+  const std::string subject = leads ? "refuses writes: " : "would refuse writes as a primary: ";
+  if (condition.disk_broken) return subject + "its last snapshot failed";
+  if (condition.log_broken) return subject + "it cannot write its append-only log";
+  if (!leads) return "";
+  if (condition.few_replicas) return subject + "it has fewer replicas than min-replicas-to-write";
+  if (gauge_.RefusesForMemory()) return subject + "it is at maxmemory";
+  if (!ground_.view().state().ok) return subject + "its cluster_state is fail";
+  const std::string info = ground_.node.replication().View().info;
+  if (info.find("sync_writes_refused:1") == std::string::npos) return "";
+  return subject + "see sync_state in its INFO replication";
+}
+
 planning::Report Agent::MakeReport(bool weigh) {
   planning::Report report;
   gauge_.Fill(report);  // parks, so all else is of one moment
@@ -220,6 +235,7 @@ planning::Report Agent::MakeReport(bool weigh) {
   had_keys_ = report.has_keys;
   report.enabled = ground_.on();
   report.zone = options.availability_zone;
+  report.host = options.availability_host;
   report.primary = self.primary.str();
   report.slots = self.slots;
   report.duty = options.cluster_witness || options.endpoint_only ? Duty::kFixed : duty_;
@@ -235,6 +251,7 @@ planning::Report Agent::MakeReport(bool weigh) {
   report.lacks_data = ground_.view().HoldsKeys(self) &&
                       (member->election().holds_back() || member->election().LacksData());
   report.setback = Setback();
+  report.write_refusal = WriteRefusal();
   DescribeMoves(report);
   if (weigh && self.owns_slots()) scale_.Fill(report);
   return report;

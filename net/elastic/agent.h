@@ -50,6 +50,7 @@ class Agent {
   std::optional<SlotId> OpenSlot() const;
   void DescribeMoves(planning::Report& report);
   std::string Setback();
+  std::string WriteRefusal() const;
   void Rejoin();
 
   // These return why not.

@@ -199,6 +199,7 @@ planning::NodeFacts Controller::FactsOf(const cluster::ClusterNode& node, Answer
   } else {
     facts.report = std::move(answer->second->report);
     facts.zone = facts.report->zone;
+    facts.host = facts.report->host;
   }
   const bool only_forwards =
       facts.endpoint_only && facts.report && facts.report->duty == planning::Duty::kFixed;
@@ -210,6 +211,9 @@ planning::NodeFacts Controller::FactsOf(const cluster::ClusterNode& node, Answer
   facts.number = parts->number;
   if (fleet_ && facts.zone.empty() && fleet_->zones.contains(parts->number)) {
     facts.zone = fleet_->zones.at(parts->number);
+  }
+  if (fleet_ && facts.host.empty() && fleet_->hosts.contains(parts->number)) {
+    facts.host = fleet_->hosts.at(parts->number);
   }
   return facts;
 }

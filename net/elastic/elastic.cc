@@ -158,6 +158,9 @@ std::string Elastic::Drain(std::string_view name, bool drains) {
   size_t matches = 0;
   for (const auto& [id, node] : ground_.view().nodes()) {
     if (name != id.view() && name != ShownNameOf(node)) continue;
+    if (drains && &node == &ground_.view().self() && ground_.options().endpoint_only) {
+      return "ERR This node is only an endpoint, and has no role to hand on";
+    }
     const std::string stable = StableNameOf(node);
     const bool plain = std::ranges::all_of(stable, [](char c) { return c > ' ' && c < 0x7f; });
     // By its name it stays drained when it returns with a new id.

@@ -17,6 +17,7 @@ constexpr size_t kRiseSeconds = 2;
 constexpr int kSnapshotSecondsMax = 30;
 // Likewise one whose clients never stop deleting.
 constexpr Duration kFreeingMax = Duration::Seconds(10);
+constexpr Duration kMemoryRefusalLasts = Duration::Seconds(3);
 
 void KeepLatest(std::deque<double>& values, double value, size_t count) {
   values.push_back(value);
@@ -49,6 +50,18 @@ Duration Gauge::BusyTime() {
   return std::accumulate(times.begin(), times.end(), Duration{});
 }
 
+void Gauge::CountMemoryRefusals() {
+  std::vector<uint64_t> counts(ground_.node.executor_count());
+  OnEveryExecutor(ground_.executor(), ground_.node.executor_count(), [&](uint32_t i) {
+    const auto& errors = ground_.node.state(i).stats.errors;
+    if (const auto found = errors.find("OOM"); found != errors.end()) counts[i] = found->second;
+  });
+  const uint64_t count = std::accumulate(counts.begin(), counts.end(), uint64_t{0});
+  if (count > std::exchange(memory_refusals_, count)) {
+    out_of_memory_until_ = ground_.Now() + kMemoryRefusalLasts;
+  }
+}
+
 void Gauge::NoteSlots(const Holdings& holdings) {
   if (slots_ != ground_.view().self().slots) {
     slots_ = ground_.view().self().slots;
@@ -63,6 +76,7 @@ void Gauge::NoteSlots(const Holdings& holdings) {
 }
 
 void Gauge::Tick(bool moving) {
+  CountMemoryRefusals();
   const Holdings holdings = Look();
   const Duration busy = BusyTime();
   NoteSlots(holdings);

@@ -22,6 +22,8 @@ class Gauge {
   void Tick(bool moving);
   // Fills in what the node uses, its limits and `has_keys`; sets `moving` while it frees the keys of slots that have left. Parks.
   void Fill(planning::Report& report);
+  // Tells whether a command got -OOM in the last few seconds.
+  bool RefusesForMemory() const { return ground_.Now() < out_of_memory_until_; }
 
  private:
   struct Holdings {
@@ -38,7 +40,8 @@ class Gauge {
     bool snapshots = false;
   };
 
-  // Both park.
+  // All three park.
+  void CountMemoryRefusals();
   Holdings Look();
   Duration BusyTime();
   // Forgets what was measured with other slots.
@@ -51,6 +54,8 @@ class Gauge {
   std::optional<Sample> last_;
   std::deque<double> loads_;
   std::deque<double> rises_;  // bytes a second
+  uint64_t memory_refusals_ = 0;
+  Instant out_of_memory_until_ = Instant::Past();
   double load_ = 0;
   int snapshot_seconds_ = 0;  // in a row
 };

@@ -23,6 +23,8 @@ struct Fleet {
   std::string name;  // of the set; empty: every node whose name ends with -NUMBER belongs to it
   // By a node's number, as far as known. A node's own availability-zone counts first.
   std::map<uint32_t, std::string> zones;
+  // Likewise, after availability-host.
+  std::map<uint32_t, std::string> hosts = {};
 };
 
 // Runs on executor 0, one call at a time. Calls park, at most until `deadline`. The operator reads an error's message in the status.

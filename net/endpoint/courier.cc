@@ -55,6 +55,12 @@ bool ScansCollection(const CommandSpec& spec) {
   return spec.name == "hscan" || spec.name == "sscan" || spec.name == "zscan";
 }
 
+// Tells whether the refusal is about the node or its shard, and not about the command's keys or user.
+bool IsOutageError(std::string_view error) {
+  return error.starts_with("CLUSTERDOWN") || error.starts_with("LOADING") ||
+         error.starts_with("MASTERDOWN");
+}
+
 // While it lives, the session is as the job needs it here.
 class LocalGuise {
  public:
@@ -296,9 +302,9 @@ bool Courier::AfterLoss(Job& job, Tries& tries) {
     Place(job);
     return true;
   }
-  ++hub_.state().stats.endpoint.unknown_outcomes;
   job.exchange.reply = kLostWithLink;
   job.outcome = Call::Outcome::kUnknown;
+  CountError(job);
   return false;
 }
 
@@ -344,15 +350,25 @@ bool Courier::Waits(Job& job, const Returned& returned, Tries& tries) {
   if (job.to.kind == Target::Kind::kNode && returned.why != Why::kRefused) return false;
   if (job.to.kind == Target::Kind::kNode && job.node.empty()) return false;
   const Instant now = Now();
-  if (!troubled_since_) troubled_since_ = now;
   const bool is_short = returned.why == Why::kRefused || hub_.stopping();
   const Duration patience = is_short ? std::min(kShortPatience, hub_.timeout()) : hub_.timeout();
-  const Instant until = std::min(*troubled_since_ + patience, deadline_);
+  const Instant until = std::min({troubled_since_.value_or(now) + patience, deadline_,
+                                  EndOfOutageWait(job, returned, patience)});
   if (now >= until) return false;
+  if (!troubled_since_) troubled_since_ = now;
   client_->Pause(std::min(now + tries.pause, until));
   tries.pause = std::min(tries.pause + tries.pause, kPauseMax);
   tries.hops = 0;
   return !client_->gone();
+}
+
+Instant Courier::EndOfOutageWait(const Job& job, const Returned& returned, Duration patience) {
+  Outages& outages = hub_.outages();
+  if (returned.why == Why::kUnreachable) {
+    return outages.WaitUntil(hub_.map(), job.node, hub_.timeout());
+  }
+  if (!IsOutageError(returned.error)) return Instant::Never();
+  return outages.OnRefused(job.node, MayWrite(job), Now(), hub_.timeout()) + patience;
 }
 
 void Courier::ShortenTimeout(Job& job, Tries& tries) {
@@ -375,6 +391,10 @@ void Courier::NoteAnswer(Job& job) {
   job.exchange.state = State::kAnswered;
   job.outcome = Call::Outcome::kAnswered;
   if (MayWrite(job)) client_->NoteWrite(job.node, job.exchange.life);
+  // A node that refuses clients' keys still answers the endpoint's own calls.
+  if (hub_.outages().has_refusals() && job.to.kind != Target::Kind::kNode) {
+    hub_.outages().OnServed(job.node, MayWrite(job));
+  }
 }
 
 void Courier::GiveUp(Job& job, const Returned& returned) {
@@ -383,8 +403,21 @@ void Courier::GiveUp(Job& job, const Returned& returned) {
   ReplyWriter(error, Resp::k2).Error(tells ? returned.error : kNotServed);  // K3
   job.exchange.reply = error.view();
   job.outcome = Call::Outcome::kNotRun;
-  if (job.to.kind != Target::Kind::kNode && !client_->gone())
-    ++hub_.state().stats.endpoint.timeouts;
+  CountError(job);
+}
+
+// A call to one node is the endpoint's own: the client's command may succeed without it.
+void Courier::CountError(const Job& job) {
+  const bool unknown = job.outcome == Call::Outcome::kUnknown;
+  if (client_->gone() || (job.to.kind == Target::Kind::kNode && (!unknown || job.repeatable))) {
+    return;
+  }
+  ExecutorStats& stats = hub_.state().stats;
+  ++(unknown ? stats.endpoint.unknown_outcomes : stats.endpoint.timeouts);
+  if (job.apart || (job.once && !unknown)) return;  // the client gets another reply
+  const std::string_view error = std::string_view(job.exchange.reply).substr(1);
+  ++stats.total_errors;
+  ++stats.errors[std::string(error.substr(0, error.find_first_of(" \r")))];
 }
 
 void Courier::RunRound(Instant deadline) {

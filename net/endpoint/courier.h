@@ -108,9 +108,11 @@ class Courier {
   bool AfterReturn(Job& job, Tries& tries);
   bool FollowsRedirect(Job& job, const Returned& returned);
   bool Waits(Job& job, const Returned& returned, Tries& tries);
+  Instant EndOfOutageWait(const Job& job, const Returned& returned, Duration patience);
   void ShortenTimeout(Job& job, Tries& tries);
   void NoteAnswer(Job& job);
   void GiveUp(Job& job, const Returned& returned);
+  void CountError(const Job& job);
   Instant Now() const { return hub_.state().env.clock().Now(); }
 
   Hub& hub_;

@@ -28,6 +28,10 @@ bool IsPlainData(const CommandSpec& spec) {
          !spec.Has(kAsksCluster) && !spec.Has(kPubSub);
 }
 
+bool TellsOfOutage(std::string_view reply) {
+  return reply.starts_with("-UNCOMMITTED") || reply.starts_with("-CLUSTERDOWN");
+}
+
 void TellOutcomes(std::span<Job> jobs, std::span<Call> calls) {
   for (size_t i = 0; i < calls.size(); ++i) {
     calls[i].outcome = *jobs[i].outcome;
@@ -289,7 +293,7 @@ void EndpointService::AnswerWave() {
       if (session_->close_after_reply) continue;
       courier_.Finish(jobs[0]);
       if (jobs[0].place != Job::Place::kHere) CountCommand();
-      Emit(jobs[0].exchange.reply);
+      EmitReplyOf(jobs[0]);
     }
     jobs = jobs.subspan(item.jobs);
   }
@@ -385,16 +389,7 @@ void EndpointService::Forward(const Target& to) {
   const auto repeat_args = errand.blocks ? ArgsForRepeat(to) : std::vector<std::string>();
   if (repeat_args) errand.repeat_args = *repeat_args;
   errand.repeatable &= repeat_args.has_value();
-  const Job& job = RunErrand(errand);
-  // Workers of job queues connect again after a crash or stop of their server, but exit on an error reply.
-  const bool server_is_gone =
-      job.outcome == Call::Outcome::kUnknown ||
-      (job.outcome == Call::Outcome::kNotRun && job.exchange.reply.starts_with("-CLUSTERDOWN"));
-  if (errand.blocks && state_.single_server && server_is_gone) {
-    session_->close_after_reply = true;
-  } else {
-    Emit(job.exchange.reply);
-  }
+  EmitReplyOf(RunErrand(errand));
   courier_.EndRound();
 }
 
@@ -500,9 +495,26 @@ void EndpointService::Emit(std::string_view bytes) {
   if (reply_mode_ == ReplyMode::kOn && !bytes.empty()) local_.Append(bytes);
 }
 
+// An answer with such a code is a script's own, unless it has the text of an owner whose commit has failed.
+void EndpointService::EmitReplyOf(const Job& job) {
+  const std::string_view reply = job.exchange.reply;
+  if (state_.single_server &&
+      (job.outcome == Call::Outcome::kAnswered ? reply == kUncommitted : TellsOfOutage(reply))) {
+    session_->close_after_reply = true;
+    return;
+  }
+  Emit(reply);
+}
+
+// An operator's command keeps its error, which names the node or the change that has failed.
 void EndpointService::EmitOwnReply() {
   if (own_bytes_.empty()) return;
-  Emit(own_bytes_.view());
+  if (state_.single_server && TellsOfOutage(own_bytes_.view()) &&
+      (spec_ == nullptr || !spec_->Has(kAdmin))) {
+    session_->close_after_reply = true;
+  } else {
+    Emit(own_bytes_.view());
+  }
   own_bytes_.Release(kKeptOwnBytes);
 }
 

@@ -107,6 +107,9 @@ class EndpointService final : public CommandService, private Request {
   SlotId AnySlot() const;
   // Adds to the client's replies, unless it wants none.
   void Emit(std::string_view bytes);
+  // The same for the reply of a job. With cluster-single-shard, both close the connection in place of an error that means that the
+  // server is gone: workers of job queues connect again after a crash, but exit on an error reply.
+  void EmitReplyOf(const Job& job);
   void EmitOwnReply();
   void CountCommand();
   // For a command that this endpoint answers from calls of its own (B2 of engine/shard/billing.h).

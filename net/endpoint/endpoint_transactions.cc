@@ -64,7 +64,7 @@ void EndpointService::Watch(SlotId slot) {
   const Job& job = RunErrand(errand);
   const bool here = job.place == Job::Place::kHere;
   const bool watches = here ? !session_->watched.empty() : job.exchange.reply.starts_with('+');
-  Emit(job.exchange.reply);
+  EmitReplyOf(job);
   NoteWatch(job, slot, watches);
   if (!watch || !state_.slot_rules) return;
   for (const std::string_view key : args().subspan(1)) watch->keys.emplace(key);
@@ -168,7 +168,7 @@ void EndpointService::ExecAt(const Target& to, bool repeatable) {
     EndTransaction();
     return own_reply_.NullArray();
   }
-  Emit(job.exchange.reply);
+  EmitReplyOf(job);
   const std::string_view reply = job.exchange.reply;
   const bool ran_there =
       job.place == Job::Place::kThere && reply.starts_with('*') && !reply.starts_with("*-");

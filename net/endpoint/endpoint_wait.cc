@@ -71,12 +71,12 @@ void EndpointService::Wait() {
     client_->loss() = Client::Loss::kTold;
     acks = {0, 0};
   }
-  if (!acks.error.empty()) return Emit(acks.error);
+  if (!acks.error.empty()) return own_reply_.Raw(acks.error);
   if (acks.replicas == INT64_MAX) {  // it has written nothing
     Errand errand = ErrandTo(Target::PrimaryOf(AnySlot()));
     errand.blocks = errand.repeatable = true;
     errand.options.billing = Billing::kNone;
-    Emit(RunErrand(errand).exchange.reply);
+    EmitReplyOf(RunErrand(errand));
     return courier_.EndRound();
   }
   if (spec_->name == "waitaof") {

@@ -13,6 +13,7 @@ namespace {
 constexpr Duration kDialPause = Duration::Millis(50);
 // Then an older node is asked again: it may have been upgraded.
 constexpr Duration kOlderFor = Duration::Seconds(10);
+constexpr int64_t kCutOffMillisMin = 2000;
 
 }  // namespace
 
@@ -20,6 +21,7 @@ Hub::Hub(const Surroundings& around, uint32_t executor)
     : around_(around),
       state_(around.node.state(executor)),
       map_(std::make_shared<ClusterMap>()),
+      is_first_(executor == 0),
       map_changed_(state_.env.executor()),
       stop_called_off_(state_.env.executor()) {}
 
@@ -56,8 +58,10 @@ void Hub::FinishIncomingLinks(bool all_answered) {
 }
 
 void Hub::Adopt(std::shared_ptr<const ClusterMap> map, const OwnerStatus& own) {
+  outages_.OnMap(*map_, *map);
   map_ = std::move(map);
   own_ = own;
+  WatchOwners();
   map_changed_.WakeAll();
   LinkToReplicas();
 }
@@ -93,7 +97,61 @@ void Hub::Tick() {
     if (link != nullptr) link->Tick(map_->Find(link->node()));
     return link == nullptr;
   });
+  WatchOwners();
   LinkToReplicas();
+}
+
+// Commands that fail at once open no link, so only these links can show that an outage is over.
+void Hub::WatchOwners() {
+  const Instant now = state_.env.clock().Now();
+  const bool probes_all = is_first_ && state_.options().endpoint_only;
+  for (const MapNode* owner : map_->shards()) {
+    if (owner->id == map_->self()) continue;
+    const Link* const link = UpLink(owner->id);
+    if (link != nullptr && link->answers()) {
+      outages_.OnReached(owner->id);
+      continue;
+    }
+    if (owner->health != cluster::Health::kUp) {
+      outages_.OnUnreachable(*owner, now);
+    } else if (link != nullptr) {
+      outages_.OnSilent(owner->id, now);
+    }
+    const bool probes =
+        owner->health == cluster::Health::kFailed
+            ? IsGivenUp(owner->id)
+            : outages_.SilentSince(owner->id) || (probes_all && !IsOlder(owner->id));
+    if (probes) Connect(owner->id, peers_[owner->id]);
+  }
+}
+
+bool Hub::IsGivenUp(const NodeId& node) const {
+  const Instant until = outages_.WaitUntil(*map_, node, timeout());
+  return until != Instant::Never() && state_.env.clock().Now() >= until;
+}
+
+bool Hub::IsDown(const MapNode& node) const {
+  return (node.health == cluster::Health::kFailed || IsGivenUp(node.id)) &&
+         UpLink(node.id) == nullptr;
+}
+
+void Hub::NoteUnreachable(const NodeId& node) {
+  const MapNode* const owner = map_->Find(node);
+  if (owner == nullptr || owner->slots.empty()) return;
+  outages_.OnUnreachable(*owner, state_.env.clock().Now());
+}
+
+// The cluster declares a node failed within two node timeouts, if the other nodes miss it too.
+NodeId Hub::CutOffOwner() const {
+  const int64_t node_timeout_ms =
+      std::min<int64_t>(state_.options().cluster_node_timeout, INT32_MAX);
+  const Duration wait = Duration::Millis(std::max(2 * node_timeout_ms, kCutOffMillisMin));
+  for (const MapNode* owner : map_->shards()) {
+    const std::optional<Instant> since = outages_.SilentSince(owner->id);
+    if (!since || owner->health == cluster::Health::kFailed) continue;
+    if (state_.env.clock().Now() - *since >= wait) return owner->id;
+  }
+  return {};
 }
 
 // Only its link tells a replica's zone, and whether it has data.
@@ -130,6 +188,7 @@ std::shared_ptr<Link> Hub::LinkTo(const NodeId& node, const Context& plain) {
 
 void Hub::NoteOlder(const NodeId& node) {
   peers_[node].older_until = state_.env.clock().Now() + kOlderFor;
+  outages_.OnReached(node);
 }
 
 void Hub::DropLinks() {

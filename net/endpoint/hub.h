@@ -14,6 +14,7 @@
 #include "net/endpoint/cluster_map.h"
 #include "net/endpoint/frames.h"
 #include "net/endpoint/hook.h"
+#include "net/endpoint/outages.h"
 #include "net/peer/directory.h"
 #include "net/replication/replication.h"
 #include "net/wire/tls_endpoint.h"
@@ -90,10 +91,14 @@ class Hub {
   [[noreturn]] void Run();
   // Returns the node's link, which may still be connecting. For an older node it is a new one, with the state `plain`.
   std::shared_ptr<Link> LinkTo(const NodeId& node, const Context& plain);
-  // Tells whether the cluster has declared the node failed, and no link shows otherwise.
-  bool IsDown(const MapNode& node) const {
-    return node.health == cluster::Health::kFailed && UpLink(node.id) == nullptr;
-  }
+  // Tells whether the cluster has declared the node failed or its outage is no longer waited for, and no link shows otherwise.
+  bool IsDown(const MapNode& node) const;
+  Outages& outages() { return outages_; }
+  // A link to the node has not come up.
+  void NoteUnreachable(const NodeId& node);
+  // Returns an owner that this node has long failed to reach, though the cluster has not declared it failed; empty: there is none.
+  // Covers all owners only on executor 0 of an endpoint-only node.
+  NodeId CutOffOwner() const;
   // Returns the replica of `primary` to read from, or else `primary`. `spread` differs between clients.
   const MapNode& ReaderOf(const MapNode& primary, uint64_t spread) const;
   // The node knows no frames.
@@ -109,7 +114,9 @@ class Hub {
   };
 
   void Tick();
+  void WatchOwners();
   void LinkToReplicas();
+  bool IsGivenUp(const NodeId& node) const;
   void Connect(const NodeId& node, Peer& peer);
   const Link* UpLink(const NodeId& node) const;
   // Returns how well the node suits for reads; 0: not at all.
@@ -120,6 +127,8 @@ class Hub {
   std::shared_ptr<const ClusterMap> map_;
   OwnerStatus own_;
   std::map<NodeId, Peer> peers_;
+  Outages outages_;
+  const bool is_first_;  // of executor 0
   std::vector<std::weak_ptr<Link>> plain_links_;
   WaitQueue map_changed_;
   StopPhase stop_phase_ = StopPhase::kNone;

@@ -62,6 +62,8 @@ void Link::Close() {
   if (connection_ != nullptr) connection_->Close();
 }
 
+bool Link::answers() const { return up() && silent_ticks_ < kSilentTicksOfFailed; }
+
 void Link::Tick(const MapNode* node) {
   if (node == nullptr) return Close();
   if (connection_ == nullptr) return;
@@ -124,7 +126,10 @@ void Link::Run(Instant not_before) {
   const std::unique_ptr<env::Stream> connection = *std::move(dialed);
   connection_ = connection.get();
   const absl::Cleanup forget = [this] { connection_ = nullptr; };
-  if (plain_) status_ = OwnerStatus{.life = env.entropy().Next()};
+  if (plain_) {
+    status_ = OwnerStatus{.life = env.entropy().Next()};
+    hub_.outages().OnReached(node_);
+  }
   const auto never = [] { return Instant::Never(); };
   const auto take = [this](std::string_view* input) { return Take(input); };
   Pump(env.executor(), *connection, outbox_, {.deadline = never, .take = take});
@@ -132,6 +137,7 @@ void Link::Run(Instant not_before) {
     ++hub_.state().stats.endpoint.lost_links;
     hub_.state().log.Verbose("The endpoint has lost its link to node {}", node_.view());
   }
+  if ((status_flags_ & kHasStopped) != 0) hub_.outages().OnPlannedStop(node_, env.clock().Now());
   End(Returned::Why::kUnreachable, {});
 }
 
@@ -168,7 +174,11 @@ void Link::FailToConnect(const absl::Status& why) {
     return End(Returned::Why::kBehind, {});
   }
   const bool refused = absl::IsUnauthenticated(why) || absl::IsInvalidArgument(why);
-  if (!refused || Returned::WhyOf(MessageOf(why))) return End(Returned::Why::kUnreachable, {});
+  if (!refused || Returned::WhyOf(MessageOf(why))) {
+    if (!closed_) hub_.NoteUnreachable(node_);
+    return End(Returned::Why::kUnreachable, {});
+  }
+  if (!plain_) hub_.outages().OnSilent(node_, hub_.state().env.clock().Now());
   End(Returned::Why::kRefused, fmt::format("ERR Node {} refuses the link of this endpoint: {}",
                                            node_.short_name(), MessageOf(why)));
   if (!absl::IsUnauthenticated(why)) return;
@@ -189,6 +199,7 @@ bool Link::OnFrame(const Frame& frame) {
   if (frame.type == FrameType::kStatus) {
     std::optional<OwnerStatus> status = OwnerStatus::Decode(frame.payload);
     if (!status) return false;
+    if (!status_) hub_.outages().OnReached(node_);
     status_ = std::move(status);
     status_flags_ = frame.stream;
     return (status_flags_ & kHasStopped) == 0;

@@ -49,6 +49,8 @@ class Link : public std::enable_shared_from_this<Link> {
   bool plain() const { return plain_.has_value(); }
   // The node has answered.
   bool up() const { return status_.has_value() && !ended_; }
+  // It is up, and no answer to a ping is overdue.
+  bool answers() const;
   bool ended() const { return ended_; }
   bool checks_rights_of_parts() const { return (status_flags_ & kChecksRightsOfParts) != 0; }
   // Requires that it has been up.

@@ -126,6 +126,21 @@ void SentinelPort::AcceptLoop(env::Listener& listener, bool tls) {
 
 // ---- clients ----
 
+acl::UserRef SentinelPort::FindUser(std::string_view name) {
+  return acl::Find(*node_.state(0).users, name);
+}
+
+bool SentinelPort::MayLackUsers() { return node_.spread()->MayLackUsers(); }
+
+std::string SentinelPort::ClientLines() {
+  std::string lines;
+  for (const auto& [id, client] : clients_) {
+    std::string line = client->session.Line();
+    lines += line.insert(line.find(' '), fmt::format(" addr={}", client->stream.PeerAddress()));
+  }
+  return lines;
+}
+
 // As on the data port, unless this port has a password.
 bool SentinelPort::IsProtectedFrom(std::string_view peer) {
   if (!options().protected_mode || !Password().empty()) return false;

@@ -50,6 +50,10 @@ class SentinelPort final : private SentinelHost {
   // ---- SentinelHost ----
   SentinelView View(const SentinelAudience& audience) override;
   std::string_view Password() override { return options().sentinel_password; }
+  std::string_view PreviousPassword() override { return options().sentinel_password_previous; }
+  acl::UserRef FindUser(std::string_view name) override;
+  bool MayLackUsers() override;
+  std::string ClientLines() override;
   std::string Failover() override;
 
   absl::Status Listen(int64_t port, bool tls);

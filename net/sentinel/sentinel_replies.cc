@@ -4,6 +4,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -93,6 +95,13 @@ void ReplySentinelEntries(const SentinelView& view, ReplyWriter& reply) {
 
 void ReplyQuorum(const SentinelView& view, ReplyWriter& reply) {
   if (view.hears_majority && view.usable_votes >= view.quorum) {
+    const auto may_take_over = [](const SentinelEntry& replica) {
+      return replica.has_data && replica.may_lead && !replica.down;
+    };
+    if (!view.follows_outside && std::ranges::none_of(view.replicas, may_take_over)) {
+      return reply.Error(fmt::format(
+          "NOGOODSLAVE {} usable Sentinels, but no replica can take over", view.usable_votes));
+    }
     return reply.Simple(
         fmt::format("OK {} usable Sentinels. Quorum and failover authorization can be reached",
                     view.usable_votes));

@@ -4,7 +4,9 @@
 #include "engine/base/glob.h"
 #include "engine/base/version.h"
 #include "engine/base/words.h"
+#include "engine/command/access.h"
 #include "engine/command/errors.h"
+#include "engine/command/table.h"
 #include "engine/families/connection/authentication.h"
 #include "engine/shard/gates.h"
 #include "net/sentinel/sentinel_replies.h"
@@ -31,6 +33,10 @@ bool IsSentinelPassword(std::string_view given, std::string_view secret) {
     differs |= static_cast<uint8_t>(given[i] ^ secret[i % secret.size()]);
   }
   return differs == 0;
+}
+
+std::string NoPermission(std::string_view user, std::string_view command) {
+  return fmt::format("NOPERM User {} has no permissions to run the '{}' command", user, command);
 }
 
 void ReplyArity(std::string_view command, ReplyWriter& reply) {
@@ -126,6 +132,7 @@ const SentinelSession::Command* SentinelSession::Find(std::string_view name) {
   static constexpr Command kCommands[] = {
       {"auth", &SentinelSession::Auth, 2, 3, true},
       {"client", &SentinelSession::Client, 2},
+      {"command", &SentinelSession::Commands},
       {"hello", &SentinelSession::Hello, 1, SIZE_MAX, true},
       {"info", &SentinelSession::Info},
       {"ping", &SentinelSession::Ping, 1, 2, false, true},
@@ -154,7 +161,9 @@ void SentinelSession::Run(Args args, ByteBuffer& out) {
   CHECK(!args.empty());
   ReplyWriter reply(out, resp_);
   const Command* const command = Find(args[0]);
-  if (IsHttp(args[0])) {
+  // As on the data port, a user that is deleted loses its connections.
+  const bool deleted = user_ != acl::kDefaultUser && host_.FindUser(user_) == nullptr;
+  if (deleted || IsHttp(args[0])) {
     ended_ = true;
     return;
   }
@@ -177,11 +186,38 @@ void SentinelSession::Run(Args args, ByteBuffer& out) {
 // ---- the connection ----
 
 bool SentinelSession::LogIn(std::string_view user, std::string_view password, ReplyWriter& reply) {
-  const std::string_view secret = host_.Password();
-  const bool right = user == "default" && (secret.empty() || IsSentinelPassword(password, secret));
-  if (!right) reply.Error(kWrongPassword);
-  authenticated_ |= right;
-  return right;
+  bool right = false;
+  if (user == acl::kDefaultUser) {
+    const std::string_view secret = host_.Password();
+    const std::string_view previous = host_.PreviousPassword();
+    right = secret.empty() || IsSentinelPassword(password, secret) ||
+            (!previous.empty() && IsSentinelPassword(password, previous));
+  } else if (host_.MayLackUsers()) {
+    // At this code, clients ask the next Sentinel.
+    reply.Error("LOADING This node has not caught up with the users of its cluster");
+    return false;
+  } else if (const acl::UserRef known = host_.FindUser(user)) {
+    right = known->on() && known->Accepts(password);
+  }
+  if (!right) {
+    reply.Error(kWrongPassword);
+    return false;
+  }
+  authenticated_ = true;
+  user_ = user;
+  return true;
+}
+
+std::string SentinelSession::Line() const {
+  return fmt::format("id={} name={} flags={} sub={} psub={} user={} resp={}\n", id_, name_,
+                     subscribed() ? 'P' : 'N', channels_.size(), patterns_.size(), user_,
+                     static_cast<int>(resp_));
+}
+
+// Clients ask for the table when they connect, and do without it.
+void SentinelSession::Commands(Args args, ReplyWriter& reply) {
+  if (args.size() == 2 && WordIs(args[1], "count")) return reply.Integer(0);
+  args.size() > 1 && WordIs(args[1], "docs") ? reply.Map(0) : reply.Array(0);
 }
 
 void SentinelSession::Auth(Args args, ReplyWriter& reply) {
@@ -250,6 +286,11 @@ void SentinelSession::Client(Args args, ReplyWriter& reply) {
     name_.empty() ? reply.Null() : reply.Bulk(name_);
   } else if (WordIs(args[1], "id") && args.size() == 2) {
     reply.Integer(static_cast<int64_t>(id_));
+  } else if (WordIs(args[1], "info") && args.size() == 2) {
+    reply.Verbatim("txt", Line());
+  } else if (WordIs(args[1], "list") && args.size() == 2) {
+    if (!MayRun("client|list", args)) return reply.Error(NoPermission(user_, "client|list"));
+    reply.Verbatim("txt", host_.ClientLines());
   } else {
     reply.Error(UnknownCommandText(args, true));
   }
@@ -384,7 +425,17 @@ void SentinelSession::Sentinel(Args args, ReplyWriter& reply) {
   reply.BulkInteger(view.primary->port);
 }
 
+bool SentinelSession::MayRun(std::string_view full_name, Args args) {
+  if (user_ == acl::kDefaultUser) return true;
+  const acl::UserRef user = host_.FindUser(user_);
+  return user != nullptr && CheckAccess(*user, {*FindByFullName(full_name), args}).allowed();
+}
+
 void SentinelSession::Failover(Args args, const SentinelView& view, ReplyWriter& reply) {
+  constexpr std::string_view kOnDataPort[] = {"cluster", "failover"};
+  if (!MayRun("cluster|failover", kOnDataPort)) {
+    return reply.Error(NoPermission(user_, "cluster|failover"));
+  }
   if (args.size() == 4 && !WordIs(args[3], "coordinated")) return reply.Error(kSyntaxError);
   if (view.follows_outside) {
     return reply.Error("ERR The primary is a server outside this cluster: send FAILOVER TO to it");

@@ -1,7 +1,8 @@
 #pragma once
 // One client of `sentinel-port`: its login, its subscriptions, and the replies to its commands, in the shapes of Valkey's Sentinel.
-// It shares no command, user or channel with the data port.
+// It shares no command or channel with the data port. Its default user has a password of its own; the others are those of the data port.
 
+#include "engine/acl/users.h"
 #include "engine/base/byte_buffer.h"
 #include "engine/session/reply.h"
 #include "net/sentinel/sentinel_view.h"
@@ -25,6 +26,14 @@ class SentinelHost {
   virtual SentinelView View(const SentinelAudience& audience) = 0;
   // Empty: there is none.
   virtual std::string_view Password() = 0;
+  // A second one, beside a first.
+  virtual std::string_view PreviousPassword() = 0;
+  // Returns a user of the data port; null if there is none.
+  virtual acl::UserRef FindUser(std::string_view name) = 0;
+  // Tells whether this node may have missed a change of those users.
+  virtual bool MayLackUsers() = 0;
+  // Returns the text of CLIENT LIST.
+  virtual std::string ClientLines() = 0;
   // Starts a planned failover. Returns the error, or nothing. Parks.
   virtual std::string Failover() = 0;
 };
@@ -40,6 +49,9 @@ class SentinelSession {
   // Appends the message once for each subscription that it matches.
   void Deliver(const SentinelMessage& message, ByteBuffer& out) const;
 
+  // Returns its line of CLIENT LIST.
+  std::string Line() const;
+
   const SentinelAudience& audience() const { return audience_; }
   bool authenticated() const { return authenticated_; }
   bool subscribed() const { return !channels_.empty() || !patterns_.empty(); }
@@ -53,6 +65,7 @@ class SentinelSession {
 
   void Auth(Args args, ReplyWriter& reply);
   void Client(Args args, ReplyWriter& reply);
+  void Commands(Args args, ReplyWriter& reply);
   void Hello(Args args, ReplyWriter& reply);
   void Info(Args args, ReplyWriter& reply);
   void Ping(Args args, ReplyWriter& reply);
@@ -66,6 +79,8 @@ class SentinelSession {
   // Both reply only an error, and return false then.
   bool LogIn(std::string_view user, std::string_view password, ReplyWriter& reply);
   bool SetName(std::string_view name, ReplyWriter& reply);
+  // Tells whether the user could run that command on the data port.
+  bool MayRun(std::string_view full_name, Args args);
   void Failover(Args args, const SentinelView& view, ReplyWriter& reply);
   int64_t SubscriptionCount() const { return std::ssize(channels_) + std::ssize(patterns_); }
 
@@ -75,6 +90,7 @@ class SentinelSession {
   Resp resp_ = Resp::k2;
   bool authenticated_;
   bool ended_ = false;
+  std::string user_{acl::kDefaultUser};
   std::string name_;
   Names channels_;
   Names patterns_;

@@ -21,6 +21,10 @@ class FuzzedHost final : public norn::net::SentinelHost {
     return view;
   }
   std::string_view Password() override { return {}; }
+  std::string_view PreviousPassword() override { return {}; }
+  norn::acl::UserRef FindUser(std::string_view) override { return nullptr; }
+  bool MayLackUsers() override { return false; }
+  std::string ClientLines() override { return {}; }
   std::string Failover() override { return {}; }
 };
 

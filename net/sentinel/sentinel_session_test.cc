@@ -1,6 +1,7 @@
 #include "net/sentinel/sentinel_session.h"
 
 #include "engine/base/words.h"
+#include "engine/command/access.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -31,6 +32,10 @@ class SentinelCommands : public ::testing::Test, protected SentinelHost {
  protected:
   SentinelView View(const SentinelAudience&) override { return view_; }
   std::string_view Password() override { return password_; }
+  std::string_view PreviousPassword() override { return previous_password_; }
+  acl::UserRef FindUser(std::string_view name) override { return acl::Find(users_, name); }
+  bool MayLackUsers() override { return may_lack_users_; }
+  std::string ClientLines() override { return session_->Line(); }
   std::string Failover() override {
     ++failovers_;
     return {};
@@ -48,6 +53,9 @@ class SentinelCommands : public ::testing::Test, protected SentinelHost {
 
   SentinelView view_ = ViewOfTwoServers();
   std::string password_;
+  std::string previous_password_;
+  acl::Users users_;
+  bool may_lack_users_ = false;
   int failovers_ = 0;
   std::optional<SentinelSession> session_;
 };
@@ -61,6 +69,30 @@ TEST_F(SentinelCommands, NameThePrimaryInBothProtocols) {
   EXPECT_THAT(Say("SENTINEL PRIMARIES"), StartsWith("*1\r\n%20\r\n"));
   EXPECT_THAT(Say("SENTINEL REPLICAS jobs"), StartsWith("*1\r\n%21\r\n"));
   EXPECT_THAT(Say("SENTINEL SENTINELS jobs"), StartsWith("*1\r\n%14\r\n"));
+}
+
+TEST_F(SentinelCommands, AdmitUsersOfTheDataPortWithTheirRights) {
+  password_ = "new";
+  previous_password_ = "old";
+  const std::vector<std::string> rules = {"on", ">pw", "+@read"};
+  ASSERT_TRUE(acl::ChangeUser(&users_, "app", rules, {AclCatalog()}).ok());
+  EXPECT_EQ(Say("AUTH old"), "+OK\r\n");
+  EXPECT_THAT(Say("AUTH app new"), StartsWith("-WRONGPASS"));
+  may_lack_users_ = true;
+  EXPECT_THAT(Say("AUTH app pw"), StartsWith("-LOADING"));
+  may_lack_users_ = false;
+  EXPECT_EQ(Say("AUTH app pw"), "+OK\r\n");
+  EXPECT_THAT(Say("SENTINEL GET-MASTER-ADDR-BY-NAME jobs"), HasSubstr("10.0.0.1"));
+  EXPECT_THAT(Say("SENTINEL FAILOVER jobs"), StartsWith("-NOPERM"));
+  users_.clear();
+  EXPECT_EQ(Say("PING"), "");
+  EXPECT_TRUE(session_->ended());
+}
+
+TEST_F(SentinelCommands, CheckQuorumNeedsAReplicaThatCanTakeOver) {
+  EXPECT_THAT(Say("SENTINEL CKQUORUM jobs"), StartsWith("-NOGOODSLAVE"));
+  view_.replicas[0].has_data = view_.replicas[0].may_lead = true;
+  EXPECT_THAT(Say("SENTINEL CKQUORUM jobs"), StartsWith("+OK"));
 }
 
 TEST_F(SentinelCommands, NameNoPrimaryWithoutAMajority) {

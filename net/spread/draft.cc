@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "engine/command/access.h"
 #include "engine/command/errors.h"
 #include "engine/shard/script_home.h"
+#include "engine/spread/default_password.h"
 #include "engine/spread/user_record.h"
 
 namespace norn::net {
@@ -38,7 +40,11 @@ absl::StatusOr<acl::UserRef> UserToChange(std::string_view name, const ExecutorS
     return acl::Find(*here.users, name);
   }
   if (!record->value) return acl::UserRef();
-  return spread::UserOfRules(name, *record->value, RulebookOf(here.options()));
+  const acl::Rulebook book = RulebookOf(here.options());
+  const absl::StatusOr<acl::UserRef> stored = spread::UserOfRules(name, *record->value, book);
+  if (!stored.ok()) return stored.status();
+  return std::make_shared<const acl::User>(
+      spread::WithValidPasswords(**stored, here.options(), book));
 }
 
 Draft DraftRules(std::string_view name, std::span<const std::string> rules,
@@ -53,7 +59,8 @@ Draft DraftRules(std::string_view name, std::span<const std::string> rules,
   const acl::Rulebook book = RulebookOf(here.options());
   const absl::Status changed = acl::ChangeUser(&users, name, rules, book);
   if (!changed.ok()) return FailedDraft(changed);
-  const absl::StatusOr<std::string> after = spread::RulesOfUser(*acl::Find(users, name), book);
+  const absl::StatusOr<std::string> after = spread::RulesOfUser(
+      spread::WithPasswordStamp(*acl::Find(users, name), here.options(), book), book);
   if (!after.ok()) return FailedDraft(after.status());
   Draft draft = EmptyDraft(spread::Kind::kUser);
   draft.change.values[std::string(name)] = *after;
@@ -86,6 +93,9 @@ Draft DraftConfigSet(std::span<const std::string_view> pairs, const ExecutorStat
       return FailedDraft("ERR " + config::SetFailed(row.name, why));
     };
     const std::string value(pairs[i + 1]);
+    if (row.name == "requirepass-previous") {
+      return refuse("at an endpoint, add a second password by ACL SETUSER default >PASSWORD");
+    }
     if (row.effect == config::Effect::kRequirePass) {
       if (pairs.size() > 2) return refuse("an endpoint sets it only by itself");
       const std::vector<std::string> rules = {"resetpass", value.empty() ? "nopass" : ">" + value};

@@ -10,6 +10,7 @@
 #include "engine/shard/routing.h"
 #include "engine/shard/script_home.h"
 #include "engine/shard/token_set.h"
+#include "engine/spread/default_password.h"
 #include "engine/spread/user_record.h"
 #include "net/peer/login.h"
 #include "net/replication/sync_replication.h"
@@ -155,13 +156,20 @@ void InForce::ApplyUsers(const Due& due, ClientId self) {
   for (const auto& [name, record] : due) {
     absl::StatusOr<acl::UserRef> user = acl::UserRef();
     if (record.value) user = spread::UserOfRules(name, *record.value, book);
+    if (user.ok() && *user != nullptr) {
+      user = std::make_shared<const acl::User>(
+          spread::WithValidPasswords(**user, here().options(), book));
+    }
     changed[name] = user.ok() ? *user : std::make_shared<const acl::User>(name, book);  // F3
     const bool first = !applied_.at(static_cast<size_t>(spread::Kind::kUser)).contains(name);
     if (first && record.value && acl::Find(*here().users, name) != nullptr) {
       here().log.Notice(
           "User '{}' has the passwords and rules that were set at an endpoint of the cluster; "
-          "they win over this node's files and flags",
-          name);
+          "they win over this node's files and flags{}",
+          name,
+          name == acl::kDefaultUser && here().options().requirepass_overrides_shared
+              ? ", unless requirepass has changed since"
+              : "");
     }
     NoteApplied(spread::Kind::kUser, name, record, user.status());
   }

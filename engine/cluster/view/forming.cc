@@ -74,6 +74,39 @@ std::vector<NodeId> ReplacedNodes(const Topology& view, uint16_t own_bus_port) {
   return replaced;
 }
 
+std::set<NodeId> GoneByName(const Topology& view, uint16_t own_bus_port) {
+  std::map<std::string, size_t> running;  // by name
+  for (const auto& [id, node] : view.nodes()) {
+    if (node.health == Health::kUp) ++running[StableName(node.told, node.endpoint.bus_port)];
+  }
+  running.erase(StableName(view.self().told, own_bus_port));
+  running.erase("");
+  std::set<NodeId> gone;
+  for (const auto& [id, node] : view.nodes()) {
+    if (node.health == Health::kUp) continue;
+    if (running[StableName(node.told, node.endpoint.bus_port)] == 1) gone.insert(id);
+  }
+  return gone;
+}
+
+bool IsIndispensable(const Topology& view, const ClusterNode& node) {
+  if (node.health != Health::kUp) return false;
+  const auto has_copy = [&](const ClusterNode* member) {
+    return member->health == Health::kUp && (member->owns_slots() || member->history.has_data);
+  };
+  if (view.HasSlots(node.shard) && has_copy(&node) &&
+      std::ranges::count_if(view.MembersOf(node.shard), has_copy) == 1) {
+    return true;
+  }
+  uint32_t up = 0;
+  for (const auto& [id, other] : view.nodes()) {
+    if (other.health == Health::kUp) up += view.VotesOf(other);
+  }
+  const Electorate& electorate = view.electorate();
+  return up < electorate.size && up >= electorate.quorum() &&
+         up - view.VotesOf(node) < electorate.quorum();
+}
+
 bool AwaitsRole(const Topology& view, size_t replicas) {
   const ClusterNode& self = view.self();
   if (!self.is_primary() || self.owns_slots() || self.told.witness || self.told.endpoint_only) {

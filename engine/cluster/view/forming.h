@@ -10,6 +10,7 @@
 // Pure.
 
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -36,6 +37,12 @@ std::string WhyNotFound(std::span<const std::optional<SeedAnswer>> answers, size
 
 // F4. A node's name is its human name, or else its host name with its bus port. This node's primary is left out.
 std::vector<NodeId> ReplacedNodes(const Topology& view, uint16_t own_bus_port);
+
+// N1 of replacement.h.
+std::set<NodeId> GoneByName(const Topology& view, uint16_t own_bus_port);
+
+// Tells whether a stop of `node` would take the last copy of its shard away, or a majority that some voter's absence has made narrow.
+bool IsIndispensable(const Topology& view, const ClusterNode& node);
 
 // Returns whether this node has no role while a slot lacks an owner that is up, or a shard has fewer than `replicas` that are.
 bool AwaitsRole(const Topology& view, size_t replicas);

@@ -41,8 +41,9 @@ absl::StatusOr<acl::Users> ConfiguredUsers(const config::Config& config) {
     if (!changed.ok()) return Fail(line, MessageOf(changed));
   }
   if (!users.contains(acl::kDefaultUser)) {
-    users.emplace(acl::kDefaultUser, std::make_shared<const acl::User>(
-                                         acl::OpenDefaultUser(book, config.options.requirepass)));
+    users.emplace(acl::kDefaultUser,
+                  std::make_shared<const acl::User>(acl::OpenDefaultUser(
+                      book, config.options.requirepass, config.options.requirepass_previous)));
   }
   return users;
 }
@@ -64,7 +65,9 @@ absl::StatusOr<std::optional<std::vector<std::string>>> UserLinesToWrite(
                     name, file, config.file));
   }
   const std::string open =
-      acl::OpenDefaultUser(RulebookOf(config.options), config.options.requirepass).Line();
+      acl::OpenDefaultUser(RulebookOf(config.options), config.options.requirepass,
+                           config.options.requirepass_previous)
+          .Line();
   std::vector<std::string> lines;
   for (const auto& [name, user] : users) {
     std::string line = user->Line();

@@ -52,6 +52,21 @@ class ApiObject {
   std::unique_ptr<json::Document> document_;  // null: the text is no JSON
 };
 
+std::optional<std::map<uint32_t, std::string>> FieldOfPods(const ApiObject& list,
+                                                           std::string_view set,
+                                                           std::string_view field) {
+  if (!list.Is("EndpointSliceList")) return std::nullopt;
+  std::map<uint32_t, std::string> values;
+  for (const json::Value slice : list.List(list.root(), {"items"})) {
+    for (const json::Value endpoint : list.List(slice, {"endpoints"})) {
+      const auto ordinal = OrdinalInSet(list.Text(endpoint, {"targetRef", "name"}), set);
+      const std::string_view value = list.Text(endpoint, {field});
+      if (ordinal) values[*ordinal] = IsApiWord(value) ? value : "";
+    }
+  }
+  return values;
+}
+
 }  // namespace
 
 bool IsApiWord(std::string_view text) {
@@ -83,17 +98,12 @@ std::optional<Scale> ParseScale(std::string_view text) {
 
 std::optional<std::map<uint32_t, std::string>> ParseZones(std::string_view text,
                                                           std::string_view set) {
-  const ApiObject list(text);
-  if (!list.Is("EndpointSliceList")) return std::nullopt;
-  std::map<uint32_t, std::string> zones;
-  for (const json::Value slice : list.List(list.root(), {"items"})) {
-    for (const json::Value endpoint : list.List(slice, {"endpoints"})) {
-      const auto ordinal = OrdinalInSet(list.Text(endpoint, {"targetRef", "name"}), set);
-      const std::string_view zone = list.Text(endpoint, {"zone"});
-      if (ordinal) zones[*ordinal] = IsApiWord(zone) ? zone : "";
-    }
-  }
-  return zones;
+  return FieldOfPods(ApiObject(text), set, "zone");
+}
+
+std::optional<std::map<uint32_t, std::string>> ParseHosts(std::string_view text,
+                                                          std::string_view set) {
+  return FieldOfPods(ApiObject(text), set, "nodeName");
 }
 
 std::string ApiMessage(std::string_view body) {

@@ -29,6 +29,10 @@ std::optional<Scale> ParseScale(std::string_view text);
 std::optional<std::map<uint32_t, std::string>> ParseZones(std::string_view text,
                                                           std::string_view set);
 
+// The same for the name of each pod's host.
+std::optional<std::map<uint32_t, std::string>> ParseHosts(std::string_view text,
+                                                          std::string_view set);
+
 // Returns the message of a Status, or else the beginning of `body`, as one short line of printable ASCII.
 std::string ApiMessage(std::string_view body);
 

@@ -52,7 +52,8 @@ class KubernetesProvider : public Provider {
     Fleet fleet{.size = scale->replicas,
                 .version = std::move(scale->version),
                 .name = set_,
-                .zones = zones_};
+                .zones = zones_,
+                .hosts = hosts_};
     std::erase_if(fleet.zones, [](const auto& pod) { return pod.second.empty(); });
     return fleet;
   }
@@ -92,6 +93,7 @@ class KubernetesProvider : public Provider {
     zones_denied_ = absl::IsPermissionDenied(body.status());
     if (!body.ok()) return;
     if (auto zones = ParseZones(*body, set_)) zones_ = *std::move(zones);
+    if (auto hosts = ParseHosts(*body, set_)) hosts_ = *std::move(hosts);
   }
 
   env::Env& env_;
@@ -99,6 +101,7 @@ class KubernetesProvider : public Provider {
   const std::string service_;
   ApiClient api_;
   std::map<uint32_t, std::string> zones_;  // "": the pod's host has none
+  std::map<uint32_t, std::string> hosts_;
   std::optional<Instant> zones_asked_at_;
   bool zones_denied_ = false;
 };

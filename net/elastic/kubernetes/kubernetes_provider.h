@@ -1,6 +1,6 @@
 #pragma once
 // The provider `kubernetes`: the nodes are the pods of this node's own StatefulSet. It needs `get` and `patch` on that set's scale.
-// If it may also list EndpointSlices, it reads the pods' zones from those of the set's headless Service, which needs no right outside
+// If it may also list EndpointSlices, it reads the pods' zones and hosts from those of the set's headless Service, which needs no right outside
 // the namespace.
 
 #include <memory>

@@ -1,4 +1,5 @@
-// INFO through an endpoint. The sections about data are sums over the primaries; the others are this node's, and show one primary.
+// INFO through an endpoint. The sections about data are sums over the primaries, and counts of what clients do include the other
+// nodes. The remaining sections are this node's, and show one primary.
 //
 // Clients send INFO when they connect, so it must not wait for a failover. While a shard is away, the sums are left out and a field
 // says why. A client that has asked for nothing else gets the error.
@@ -6,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -23,6 +25,8 @@ namespace norn::net::endpoint {
 namespace {
 
 constexpr Duration kInfoPatience = Duration::Seconds(2);
+// For nodes without slots, whose silence must not delay every new client.
+constexpr Duration kOtherNodesPatience = Duration::Millis(500);
 
 absl::StatusOr<std::vector<InfoPage>> InfoOfShards(Request& request, Instant deadline) {
   const ClusterMap& map = request.hub().map();
@@ -43,6 +47,36 @@ absl::StatusOr<std::vector<InfoPage>> InfoOfShards(Request& request, Instant dea
     pages.push_back(InfoPage::Parse(*text));
   }
   return pages;
+}
+
+// Appends what the nodes without slots have counted; `own` is this node's page. Returns how many of them did not answer.
+size_t AddClientFigures(Request& request, const InfoPage& own, const ClusterMap& map,
+                        std::vector<InfoPage>* pages) {
+  const InfoPage wanted = ClientFigures(own, /*is_replica=*/false);
+  if (wanted.sections.empty()) return 0;
+  std::vector<std::string_view> args = {"INFO"};
+  for (const InfoPage::Section& section : wanted.sections) args.push_back(section.title);
+  std::vector<Call> calls;
+  for (const MapNode& node : map.nodes()) {
+    if (!node.slots.empty() || node.norn_level == 0) continue;
+    if (node.id == map.self()) {
+      pages->push_back(ClientFigures(own, !node.primary.empty()));
+    } else if (node.health == cluster::Health::kUp && !request.hub().IsOlder(node.id)) {
+      calls.push_back({.to = Target::Node(node.id), .args = args, .repeatable = true});
+    }
+  }
+  if (calls.empty()) return 0;
+  request.Ask(calls, request.hub().state().env.clock().Now() + kOtherNodesPatience);
+  size_t missing = 0;
+  for (const Call& call : calls) {
+    if (const std::optional<std::string_view> text = StringOfReply(call.reply)) {
+      const bool is_replica = !map.Find(call.to.node)->primary.empty();
+      pages->push_back(ClientFigures(InfoPage::Parse(*text), is_replica));
+    } else {
+      ++missing;
+    }
+  }
+  return missing;
 }
 
 // Replaces the sums of keys by a count in which a moving key counts once. They stay if the count fails, as with an older primary.
@@ -72,16 +106,21 @@ void CountKeysOnce(Request& request, Instant deadline, InfoPage::Section* keyspa
 absl::Status TakeTotals(Request& request, InfoPage* page) {
   Hub& hub = request.hub();
   const Instant deadline = hub.state().env.clock().Now() + kInfoPatience;
-  const absl::StatusOr<std::vector<InfoPage>> shards = InfoOfShards(request, deadline);
-  if (!shards.ok()) return shards.status();
-  for (InfoPage::Section& total : TotalOfShards(*shards).sections) {
+  const std::shared_ptr<const ClusterMap> map = hub.shared_map();
+  absl::StatusOr<std::vector<InfoPage>> pages = InfoOfShards(request, deadline);
+  if (!pages.ok()) return pages.status();
+  const size_t missing = AddClientFigures(request, *page, *map, &*pages);
+  if (missing > 0) {
+    page->sections.push_back({"Totals", {{"totals_silent_nodes", std::to_string(missing)}}});
+  }
+  for (InfoPage::Section& total : TotalOfShards(*pages).sections) {
     if (InfoPage::Section* const own = page->Find(total.title)) *own = std::move(total);
   }
   if (InfoPage::Section* const keyspace = page->Find("Keyspace")) {
     std::ranges::sort(keyspace->fields, {}, [](const InfoPage::Field& field) {
       return std::pair(field.name.size(), field.name);
     });
-    if (shards->size() > 1) CountKeysOnce(request, deadline, keyspace);
+    if (map->shards().size() > 1) CountKeysOnce(request, deadline, keyspace);
   }
   return absl::OkStatus();
 }

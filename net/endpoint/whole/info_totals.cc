@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "engine/base/number.h"
+#include "engine/command/table.h"
 #include "engine/families/server/info.h"
 
 namespace norn::net::endpoint {
@@ -113,6 +114,30 @@ InfoPage::Section TotalOfSection(const std::string& title, const std::vector<Inf
   return total;
 }
 
+bool IsClientStatistic(std::string_view name, bool is_replica) {
+  constexpr std::string_view kPrefixes[] = {"endpoint_",
+                                            "acl_access_denied_",
+                                            "pubsub",
+                                            "remote_",
+                                            "http_",
+                                            "client_",
+                                            "keyspace_",
+                                            "rejected_",
+                                            "evicted_clients",
+                                            "total_connections_received",
+                                            "total_error_replies"};
+  if (name == "total_commands_processed" || name == "instantaneous_ops_per_sec") return !is_replica;
+  return std::ranges::any_of(kPrefixes,
+                             [&](std::string_view prefix) { return name.starts_with(prefix); });
+}
+
+bool MayComeFromPrimary(std::string_view field) {
+  TakeUpTo(&field, '_');  // "cmdstat"
+  const CommandSpec* const spec = FindByFullName(field);
+  return spec == nullptr || field == "ping" || field == "replconf" ||
+         (spec->flags & (kWrite | kOpensMulti | kRunsMulti | kSelectsDb)) != 0;
+}
+
 }  // namespace
 
 std::string* InfoPage::Section::Find(std::string_view name) {
@@ -154,6 +179,25 @@ bool IsSectionOfShards(std::string_view title) {
   constexpr std::string_view kTitles[] = {"Memory",       "Persistence", "Stats",
                                           "Commandstats", "Errorstats",  "Keyspace"};
   return std::ranges::count(kTitles, title) > 0;
+}
+
+InfoPage ClientFigures(const InfoPage& node, bool is_replica) {
+  InfoPage figures;
+  for (InfoPage::Section section : node.sections) {
+    if (section.title == "Stats") {
+      std::erase_if(section.fields, [&](const InfoPage::Field& field) {
+        return !IsClientStatistic(field.name, is_replica);
+      });
+    } else if (section.title == "Commandstats") {
+      std::erase_if(section.fields, [&](const InfoPage::Field& field) {
+        return is_replica && MayComeFromPrimary(field.name);
+      });
+    } else if (section.title != "Errorstats") {
+      continue;
+    }
+    figures.sections.push_back(std::move(section));
+  }
+  return figures;
 }
 
 InfoPage TotalOfShards(const std::vector<InfoPage>& shards) {

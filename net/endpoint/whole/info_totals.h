@@ -31,6 +31,10 @@ struct InfoPage {
 // Tells whether an endpoint replies the section for all shards.
 bool IsSectionOfShards(std::string_view title);
 
+// Returns the fields of those sections that count what a node's own clients do. For a node that owns no slots: of a replica, all that
+// its primary's stream causes is left out.
+InfoPage ClientFigures(const InfoPage& node, bool is_replica);
+
 // Returns those sections, with each field combined over `shards`. Counts and sizes are added, and ratios averaged. Of the state of
 // persistence the worst is taken, and of any other text that of the first shard.
 InfoPage TotalOfShards(const std::vector<InfoPage>& shards);

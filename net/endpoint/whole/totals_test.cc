@@ -36,6 +36,15 @@ TEST(InfoTotals, WeighAverages) {
             "c:calls=4,usec=10,usec_per_call=2.50\r\n");
 }
 
+TEST(InfoTotals, TakeOnlyWhatClientsCauseFromAReplica) {
+  const InfoPage page = InfoPage::Parse(
+      "# Memory\r\nused_memory:5\r\n# Stats\r\nendpoint_clients:2\r\nexpired_keys:3\r\n"
+      "total_commands_processed:9\r\n# Commandstats\r\ncmdstat_get:calls=1\r\n"
+      "cmdstat_set:calls=8\r\n");
+  EXPECT_EQ(ClientFigures(page, /*is_replica=*/true).Text(),
+            "# Stats\r\nendpoint_clients:2\r\n\r\n# Commandstats\r\ncmdstat_get:calls=1\r\n");
+}
+
 class KeyTallyTest : public ::testing::Test {
  protected:
   static constexpr SlotId kSlot{7};

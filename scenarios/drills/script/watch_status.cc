@@ -80,6 +80,7 @@ class StatusWatch {
     const HttpAnswer answer = HttpGet(site_, node_, "/ready", kStatusTimeout);
     if (answer.status == 0 || answer.body.ends_with("shutting down\n")) return std::nullopt;
     if (answer.body.find("rebuilding search indexes") != std::string::npos) return std::nullopt;
+    if (answer.body.starts_with("cannot reach node")) return std::nullopt;  // INFO does not tell
     return answer.status == 200;
   }
 
