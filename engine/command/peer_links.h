@@ -46,7 +46,8 @@ class PeerLinks : public OwnerLinks {
     SlotSet importing;
     std::map<uint16_t, std::string> migrating;  // of `owned`, with their targets
   };
-  // Returns the slots that this node may serve now. It is empty at a replica, without a lease, and while the cluster is down.
+  // Returns the slots that this node may serve now. It is empty at a replica, while the cluster is down, and without a lease,
+  // except for reads during a manual failover.
   virtual Holding Held(Use use) = 0;
   // Returns whether the slot is this node's, and none of its keys can have moved away.
   virtual bool Keeps(SlotId slot) = 0;

@@ -64,7 +64,7 @@ class Disk {
   virtual absl::StatusOr<std::vector<std::string>> List(std::string_view path) = 0;
 
   // From now to the end of this process no other one gets this lock; the file is made if it is missing, and stays. Ok when this
-  // process has it already. FailedPrecondition: another process has it.
+  // process has it already. FailedPrecondition: another process has it. Removing the file releases the lock.
   virtual absl::Status Lock(std::string_view path) = 0;
 
   // Puts `data` in the place of the file at `path`, which is made if it is missing. Atomic, and durable once it returns Ok: after
