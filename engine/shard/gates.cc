@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "engine/command/errors.h"
+#include "engine/command/replies.h"
 #include "engine/families/scripting/script_errors.h"
 
 namespace norn {
@@ -19,8 +20,6 @@ std::string WithoutLineBreaks(std::string text) {
 }
 
 // Valkey prints words as C strings.
-std::string_view UpToNul(std::string_view word) { return word.substr(0, word.find('\0')); }
-
 bool Allowed(config::ProtectedAction action, const Session& session) {
   return action == config::ProtectedAction::kYes ||
          (action == config::ProtectedAction::kLocal && session.is_local());
