@@ -75,7 +75,7 @@ struct Watched {
   std::string address;
 };
 
-std::vector<std::string> Words(std::string_view text) {
+std::vector<std::string> SplitDetails(std::string_view text) {
   return absl::StrSplit(std::string(text), ' ', absl::SkipEmpty());
 }
 
@@ -148,7 +148,7 @@ class Watching {
   std::string Clock(int64_t at_ns) const { return ClockText(incident_, at_ns); }
 
   void Take(const Event& event) {
-    const std::vector<std::string> words = Words(event.details);
+    const std::vector<std::string> words = SplitDetails(event.details);
     if (words[0] == "+switch-master" && words.size() >= 6) return Switched(event, words);
     if (words[0] == "+tilt" || words[0] == "Failed") return trouble_.push_back(&event);
     if (words[0] == "Next") {
@@ -545,7 +545,7 @@ bool IsSentinelEvent(std::string_view message) {
   // "ID voted for ID EPOCH"
   const size_t space = message.find(' ');
   if (space != std::string_view::npos && message.substr(space).starts_with(" voted for ") &&
-      Words(message).size() == 5) {
+      SplitDetails(message).size() == 5) {
     return true;
   }
   return std::ranges::any_of(
