@@ -20,6 +20,13 @@ absl::StatusOr<std::unique_ptr<env::Listener>> RealNetwork::Listen(
   return SharedListener::Listen(listeners_, *EventLoop::Current(), *parsed, options);
 }
 
+std::vector<std::string> RealNetwork::ListeningAddresses() {
+  const std::lock_guard lock(listeners_.mutex);
+  std::vector<std::string> addresses;
+  for (const auto& [address, listener] : listeners_.by_address) addresses.push_back(address);
+  return addresses;
+}
+
 // All addresses that the system's resolver has for a name, in its order. Parks only for names.
 absl::StatusOr<std::vector<SocketAddress>> RealNetwork::Resolve(std::string_view address) {
   absl::StatusOr<SocketAddress> parsed = ParseSocketAddress(address);

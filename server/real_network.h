@@ -24,6 +24,8 @@ class RealNetwork : public env::Network {
 
   // The local address of connections from here on, without a port; "": the kernel's choice. Any thread. InvalidArgument: it is none.
   absl::Status SetSource(std::string_view address);
+  // Returns the addresses of all open listening sockets. Any thread.
+  std::vector<std::string> ListeningAddresses();
 
  private:
   absl::StatusOr<std::vector<SocketAddress>> Resolve(std::string_view address);

@@ -10,6 +10,7 @@
 #include <chrono>
 #include <csignal>
 #include <cstdio>
+#include <filesystem>
 #include <fstream>
 #include <iostream>
 #include <iterator>
@@ -133,6 +134,8 @@ void LogStart(env::Logger& log, const config::Config& config, size_t threads,
              config.options.cluster_enabled ? "cluster" : "standalone",
              config.options.port != 0 ? config.options.port : config.options.tls_port, threads,
              ::getpid());
+  std::error_code unknown;
+  log.Notice("Data directory: {}", std::filesystem::current_path(unknown).string());
   log.Notice("Event loop: {}", ring.ok() ? "io_uring" : fmt::format("epoll ({})", MessageOf(ring)));
   for (const std::string_view name : config::UnusedButSet(config.options)) {
     log.Notice("{}", config::UnusedLine(name));
@@ -142,7 +145,32 @@ void LogStart(env::Logger& log, const config::Config& config, size_t threads,
   for (const std::string& warning : StartWarnings(config.options)) log.Warning("{}", warning);
 }
 
-void LogReady(env::Logger& log, const config::Options& options) {
+// Returns the option that has opened the address, or "" if none names its port.
+std::string_view OptionOfAddress(std::string_view address, const config::Options& options) {
+  if (address.starts_with("unix:")) return "unixsocket";
+  constexpr int64_t kBusPortOffset = 10000;
+  const std::pair<int64_t, std::string_view> ports[] = {
+      {options.port, "port"},
+      {options.tls_port, "tls-port"},
+      {options.endpoint_port, "endpoint-port"},
+      {options.endpoint_read_port, "endpoint-read-port"},
+      {options.metrics_port, "metrics-port"},
+      {options.sentinel_port, "sentinel-port"},
+      {options.sentinel_tls_port, "sentinel-tls-port"},
+      {options.cluster_port, "cluster-port"},
+      {options.port + kBusPortOffset, "cluster-port"},
+      {options.tls_port + kBusPortOffset, "cluster-port"}};
+  for (const auto& [port, name] : ports) {
+    if (address.ends_with(fmt::format(":{}", port))) return name;
+  }
+  return {};
+}
+
+void LogReady(env::Logger& log, const config::Options& options, RealNetwork& network) {
+  for (const std::string& address : network.ListeningAddresses()) {
+    const std::string_view option = OptionOfAddress(address, options);
+    log.Notice("Listening on {}{}", address, option.empty() ? "" : fmt::format(" ({})", option));
+  }
   log.Notice("Server initialized");
   if (options.port != 0) log.Notice("Ready to accept connections tcp");
   if (!options.unixsocket.empty()) log.Notice("Ready to accept connections unix");
@@ -304,7 +332,7 @@ int Serve(const char* program, config::Config config, local::LocalCluster* nodes
       std::fprintf(stderr, "norn-server: %s\n", std::string(MessageOf(status)).c_str());
       return env.Exit(1);
     }
-    LogReady(log, options);
+    LogReady(log, options, env.real_network());
     NotifySystemd(supervisor, fmt::format("READY=1\n{}", kReadyStatus));
   });
 }

@@ -2,6 +2,7 @@
 
 #include "engine/base/plain_text.h"
 #include "engine/base/status.h"
+#include "engine/base/suggestion.h"
 #include "engine/base/version.h"
 #include "engine/config/foreign.h"
 #include "engine/config/path.h"
@@ -22,6 +23,19 @@ constexpr char kStdin[] = "standard input";
 
 std::string FatalHeader() {
   return fmt::format("\n*** FATAL CONFIG FILE ERROR (norn {}) ***\n", kVersion);
+}
+
+std::string_view ClosestDirective(std::string_view word, bool is_flag) {
+  std::vector<std::string_view> names = {"include", "loadmodule", "rename-command", "user"};
+  if (is_flag) {
+    names.insert(names.end(), {"backup", "check", "check-system", "compare", "help", "partial",
+                               "print-config", "repair", "restore", "version"});
+  }
+  for (const Row& row : OptionTable()) {
+    names.push_back(row.name);
+    if (!row.alias.empty()) names.push_back(row.alias);
+  }
+  return ClosestName(word, names);
 }
 
 bool HasWildcard(std::string_view path) {
@@ -187,11 +201,15 @@ class Loader {
     const std::string& name = where.words[0];
     Reason reason = fmt::format("Bad directive or wrong number of arguments: '{}'", name);
     const size_t equals = name.find('=');
-    if (equals == std::string::npos) return reason;
+    const std::string_view dashes = where.file == kCommandLine ? "--" : "";
+    if (equals == std::string::npos) {
+      const std::string_view meant = ClosestDirective(name, where.file == kCommandLine);
+      return meant.empty() ? reason
+                           : fmt::format("{} (did you mean '{}{}'?)", reason, dashes, meant);
+    }
     const std::string_view flag = std::string_view(name).substr(0, equals);
     const std::string_view value = std::string_view(name).substr(equals + 1);
     if (FindOption(flag) == nullptr) return reason;
-    const std::string_view dashes = where.file == kCommandLine ? "--" : "";
     return fmt::format("{} (write '{}{} {}', without '=')", reason, dashes, flag, value);
   }
 

@@ -250,6 +250,7 @@ TEST_F(ConfigFile, RefusesBadLines) {
   const BadLine bad[] = {
       {"nosuch 1", "Bad directive or wrong number of arguments: 'nosuch'"},
       {"\"\" 1", "Bad directive or wrong number of arguments: ''"},
+      {"apendonly yes", "'apendonly' (did you mean 'appendonly'?)"},
       {"port=1", "(write 'port 1', without '=')"},
       {"port", "wrong number of arguments"},
       {"port 1 2", "wrong number of arguments"},
@@ -370,6 +371,8 @@ TEST_F(ConfigFile, BadFlagsShowTheFlag) {
        "'port=6380'\nBad directive or wrong number of arguments: 'port=6380' "
        "(write '--port 6380', without '=')"},
       {{"--invalid"}, "'invalid'\nBad directive or wrong number of arguments: 'invalid'"},
+      {{"--maxmemroy", "1gb"}, "'maxmemroy' (did you mean '--maxmemory'?)"},
+      {{"--verison"}, "'verison' (did you mean '--version'?)"},
       {{"-p", "5"}, "'\"-p\" \"5\"'\nBad directive or wrong number of arguments: '-p'"},
       {{"--hz", "3", "--port", "x"}, "at line 2 of the command line\n>>> 'port \"x\"'"},
   };

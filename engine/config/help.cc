@@ -12,7 +12,6 @@
 namespace norn::config {
 namespace {
 
-constexpr size_t kDocColumn = 42;
 constexpr size_t kWrapWidth = 78;
 
 constexpr std::array<std::string_view, kGroupCount> kGroupNames = {
@@ -88,47 +87,39 @@ std::string ByGroup(std::string_view heading, PrintRow print) {
 }
 
 constexpr std::string_view kUsage =
-    R"(Usage: norn-server [/path/to/norn.conf] [--option value ...] [-]
-       norn-server -                 read the configuration from standard input
-       norn-server --print-config    print a configuration file with every option at its default
-       norn-server --backup HOST:PORT FOLDER     save a cluster or server as of one moment
-       norn-server --restore HOST:PORT FOLDER    load that into an empty one of any size
-                   ... --partial     lets these two, and --check, accept a backup that lacks slots
-       norn-server --compare OLD NEW  say what would differ if norn at NEW replaced the server at OLD
-       norn-server --check PATH      check a snapshot, append-only log or backup: a file or folder
-       norn-server --repair PATH     check it, and cut off the damage that prevents a start
-       norn-server --check-system    report settings of this machine that limit or slow a server
-       norn-server -v, --version
-       norn-server -h, --help
+    R"(Usage: norn-server [FILE] [--option value ...] [-]
+       norn-server --backup HOST:PORT DIR    save a cluster or server
+       norn-server --restore HOST:PORT DIR   load a backup into an empty one
+       norn-server --check PATH              check a snapshot, log or backup
+           ... --partial                     these three accept missing slots
+       norn-server --repair PATH             cut damage that prevents a start
+       norn-server --compare OLD NEW         what differs if NEW replaces OLD
+       norn-server --check-system            check this machine's settings
+       norn-server --print-config | --version | --help
 
 Examples:
-       norn-server
-       norn-server /etc/norn/6379.conf
+       norn-server /etc/norn/6379.conf --loglevel verbose
        norn-server --port 7777 --maxmemory 1gb
-       norn-server /etc/norn.conf --loglevel verbose
        echo 'maxmemory 128mb' | norn-server -
 
-Write an option as "name value" in a file, or as "--name value" on the command line. The last value wins,
-and the command line is read after the file. CONFIG SET changes most options at run time.
-A variable such as NORN_MAXMEMORY_POLICY sets an option that neither names, and NORN_REQUIREPASS_FILE
-reads one from a file.
-Options marked (no effect) are accepted so that a valkey.conf loads.
-CONFIG SET at an endpoint-port changes those marked (shared) on all nodes of a cluster.
+Write an option as "name value" in FILE, or as "--name value"; "-" reads a file
+from standard input. The last value wins. A variable such as NORN_MAXMEMORY sets
+an option that neither names, and NORN_REQUIREPASS_FILE reads one from a file.
+
+--print-config lists every option with its default and its description.
+The manual is in server/manual, or in /usr/share/doc/norn/manual.
 )";
 
 }  // namespace
 
-std::string HelpText() {
-  return std::string(kUsage) + ByGroup("\n{}:\n", [](const Row& row) {
-           return fmt::format("  {:<{}} {}", row.name, kDocColumn - 3,
-                              Wrap(Doc(row), std::string(kDocColumn, ' ')));
-         });
-}
+std::string HelpText() { return std::string(kUsage); }
 
 std::string DefaultFile() {
   const std::string head = fmt::format(
       "# norn {}: every option at its default. Sizes take a unit: 1k is 1000 bytes, 1kb is 1024,\n"
-      "# and so with m and g. A line starting with '#' is a comment.\n",
+      "# and so with m and g. A line starting with '#' is a comment.\n"
+      "# Options marked (no effect) are accepted so that a valkey.conf loads. CONFIG SET at an\n"
+      "# endpoint-port changes those marked (shared) on all nodes of a cluster.\n",
       kVersion);
   return head + ByGroup("\n################ {} ################\n", ConfigEntry);
 }

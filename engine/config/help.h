@@ -5,7 +5,7 @@
 
 namespace norn::config {
 
-// --help: usage, then every option with one line of doc, by group.
+// --help: the usage, on one screen.
 std::string HelpText();
 
 // --print-config: a config file with every option at its default and its doc as a comment.

@@ -5,18 +5,22 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 namespace norn::config {
 namespace {
 
 using testing::HasSubstr;
 
-TEST(HelpText, ListsEveryOption) {
+TEST(HelpText, FitsOneScreenAndSaysWhereTheOptionsAre) {
   const std::string help = HelpText();
-  for (const Row& row : OptionTable()) {
-    EXPECT_THAT(help, HasSubstr("\n  " + std::string(row.name) + " "));
+  EXPECT_LT(std::ranges::count(help, '\n'), 24);
+  for (size_t from = 0; from < help.size(); from = help.find('\n', from) + 1) {
+    EXPECT_LE(help.find('\n', from) - from, 80u) << help.substr(from);
   }
   EXPECT_THAT(help, HasSubstr("Usage: norn-server"));
-  EXPECT_THAT(help, HasSubstr("RDMA port; 0: none. (no effect)\n"));
+  EXPECT_THAT(help, HasSubstr("--print-config lists every option"));
+  EXPECT_THAT(DefaultFile(), HasSubstr("RDMA port; 0: none. (no effect)\n"));
 }
 
 TEST(DefaultFile, LoadsToTheDefaults) {

@@ -53,6 +53,7 @@
 #include "scenarios/tools/replay/replay_command.h"
 #include "scenarios/tools/serve/serve_command.h"
 #include "scenarios/tools/story_files.h"
+#include "scenarios/tools/usage_hints.h"
 #include "scenarios/tools/whatif/whatif_command.h"
 #include "sim/trace_diff.h"
 
@@ -746,7 +747,9 @@ int Main(int argc, char** argv) {
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? kPassed : kUsage;
+    if (app.exit(error) == 0) return kPassed;
+    SuggestCorrections(app, {argv + 1, argv + argc});
+    return kUsage;
   }
   CountCover();  // the engine runs in this thread only
   if (asked->parsed()) return AskWhatIf(what_if, arguments);
