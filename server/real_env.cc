@@ -85,7 +85,21 @@ void RealEnv::Exit(int code) {
   for (const auto& loop : loops_) loop->Stop();
 }
 
-env::ProcessStats RealEnv::Stats() { return ReadProcessStats(); }
+// Reading them merges the statistics of all of jemalloc's arenas, which takes longer than the rest of INFO. A thread that asks very
+// often gets figures that are up to kWindow old.
+env::ProcessStats RealEnv::Stats() {
+  constexpr Duration kWindow = Duration::Millis(10);
+  constexpr int kReadsPerWindow = 3;
+  thread_local env::ProcessStats last;
+  thread_local Instant window_end = Instant::Past();
+  thread_local int reads = 0;
+  if (const Instant now = clock_.Now(); now >= window_end) {
+    window_end = now + kWindow;
+    reads = 0;
+  }
+  if (reads++ < kReadsPerWindow) last = ReadProcessStats();
+  return last;
+}
 
 // ---- env::Executor ----
 

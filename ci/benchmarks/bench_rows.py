@@ -25,6 +25,7 @@ import bench_series
 import bench_sizes
 import bench_sync
 import bench_text
+import bench_thread_cost
 import bench_threads
 import bench_types
 import bench_wide
@@ -51,7 +52,7 @@ MEMORY_SIZES = (1_000_000, 3_000_000, 5_000_000, 10_000_000)
 IDLE_CONNECTIONS, IDLE_TARGET = 10_000, 4 * 1024
 ROWS = [*CPU_ROWS, *TLS_ROWS, *bench_threads.ROWS, *MEMORY_ROWS, "idle", "connect", *bench_data.ROWS, *bench_types.ROWS, *bench_access.ROWS, *bench_bloom.ROWS,
         *bench_json.ROWS, *bench_sync.ROWS, *bench_search.ROWS, *bench_text.ROWS, *bench_series.ROWS, *bench_wide.ROWS, *bench_writes.ROWS, *bench_scaling.ROWS,
-        *bench_endpoint.ROWS, *bench_sizes.ROWS]
+        *bench_endpoint.ROWS, *bench_sizes.ROWS, *bench_thread_cost.ROWS]
 
 
 def say(text):
@@ -214,7 +215,7 @@ def main():
     contestants = {"norn": os.path.abspath(arguments.norn), "redis": arguments.redis}
     if arguments.peer:
         contestants["valkey"] = arguments.peer
-    wide = [*bench_wide.ROWS, *bench_threads.WIDE_ROWS, *bench_writes.ROWS, *bench_scaling.ROWS]
+    wide = [*bench_wide.ROWS, *bench_threads.WIDE_ROWS, *bench_writes.ROWS, *bench_scaling.ROWS, *bench_thread_cost.ROWS]
     usual = TLS_ROWS if arguments.tls else [*wide, "connect"] if arguments.wide else set(ROWS) - {*TLS_ROWS, *wide, "sizes"}
     bench, wanted, started = Bench(contestants, arguments.quick), set(arguments.row or usual), time.monotonic()
     for part in (bench.cpu, bench.tls, bench.memory, bench.idle, bench.connect):
@@ -222,6 +223,7 @@ def main():
     for part in (bench_data.snapshot, bench_data.replica):
         part(bench, wanted, SERVER_CORES, LOAD_CORES, arguments.keys)
     bench_threads.run(bench, wanted, BOTH_CORES)
+    bench_thread_cost.run(bench, wanted, BOTH_CORES)
     bench_scaling.run(bench, wanted, BOTH_CORES)
     bench_types.memory(bench, wanted, SERVER_CORES)
     bench_sizes.run(bench, wanted, SERVER_CORES)  # `sizes` only when named: it needs servers with field TTLs

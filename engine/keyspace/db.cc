@@ -509,9 +509,11 @@ void Db::EndExpiryPass(int64_t now_ms) {
 }
 
 int64_t Db::NextExpiryMs() const {
-  if (TimedObjectCount() > 0) return 0;
-  if (DeadlineCount() == 0) return INT64_MAX;
-  return expiry_pass_.complete && IsUnchangedSince(expiry_pass_) ? expiry_pass_.earliest_ms : 0;
+  const std::optional<FieldExpiryIndex::Item> field = contents_.field_expiry.Next(std::nullopt);
+  const int64_t of_fields_ms = field ? field->time_ms() : INT64_MAX;
+  if (DeadlineCount() == 0) return of_fields_ms;
+  if (!expiry_pass_.complete || !IsUnchangedSince(expiry_pass_)) return 0;
+  return std::min(of_fields_ms, expiry_pass_.earliest_ms);
 }
 
 size_t Db::ExpireSome(size_t buckets, int64_t now_ms) {

@@ -93,6 +93,9 @@ void Keyspace::set_hidden_slots(std::vector<bool> by_slot) {
   if (by_slot != hidden_slots_) open_reads_.BeforeAll();
   BeforeKeyCountChange();
   hidden_slots_ = std::move(by_slot);
+  for (const auto& db : UsedDbs()) {
+    if (db != nullptr) db->expiry_pass_ = {};  // it has not met the keys that were hidden
+  }
 }
 
 uint32_t Keyspace::RecallUses(DbIndex db, const Key& key, uint32_t access) {

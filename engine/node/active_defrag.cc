@@ -91,6 +91,7 @@ void ActiveDefrag::Decide() {
     all.used_bytes += usage.used_bytes;
     all.wasted_bytes += usage.wasted_bytes;
   }
+  if (all.used_bytes == 0 && all.wasted_bytes == 0) return;  // there is no data to move
   const uint64_t wasted_bytes = allocator_->WastedBytes(all.wasted_bytes);
   const int64_t percent = DefragPercent(states_[0]->options(), wasted_bytes, all.used_bytes);
   wasted_at_begin_bytes_ = std::min(wasted_at_begin_bytes_, wasted_bytes);
@@ -124,8 +125,18 @@ void ActiveDefrag::End(const Outcome& part) {
 void ActiveDefrag::RunPass(ExecutorState& state, int64_t percent) {
   BlockMover mover(*allocator_);
   Outcome outcome;
+  Duration
+      unrested;  // the last slices of shards: with many small ones, a rest after each would cost more than the work
   for (const uint32_t shard : state.KeptShards()) {
-    outcome.worked = outcome.worked + WalkShard(state, shard, percent, mover);
+    const Duration worked = WalkShard(state, shard, percent, mover);
+    const Duration slice = Duration::Micros(state.options().active_defrag_cycle_us);
+    outcome.worked = outcome.worked + worked;
+    unrested = unrested + std::min(worked, slice);
+    env_.executor().Yield();
+    if (unrested < slice) continue;
+    const Instant until =
+        env_.clock().Now() + std::exchange(unrested, {}) * (100 - percent) / percent;
+    while (env_.clock().Now() < until) env_.executor().Park(until);
   }
   if (state.index == 0) outcome.worked = outcome.worked + WalkIndexes(state, percent, mover);
   state.stats.defrag.percent = 0;
@@ -144,6 +155,7 @@ Duration ActiveDefrag::WalkShard(ExecutorState& state, uint32_t shard, int64_t p
     state.stats.defrag.percent = static_cast<uint64_t>(percent);
     TokenSet token(env_.executor(), state.shards);
     token.Collect({shard});
+    if (state.keyspaces[shard]->databases_used() == 0) break;
     const Instant began = env_.clock().Now();
     Duration rest = kOpenReadWait;
     if (walk.MayStep()) {
@@ -157,6 +169,7 @@ Duration ActiveDefrag::WalkShard(ExecutorState& state, uint32_t shard, int64_t p
       done = ++waits == kOpenReadWaitsMax;  // the next pass comes back
     }
     token.Release();
+    if (done) break;
     const Instant until = env_.clock().Now() + rest;
     while (env_.clock().Now() < until) env_.executor().Park(until);
   }

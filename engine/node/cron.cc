@@ -60,13 +60,16 @@ void Node::RunCron() {
   Instant next_sample = env_.clock().Now();
   Instant next_persistence = next_sample;
   Instant next_tick = next_sample + kTickPeriod;
+  bool has_sampled =
+      true;  // in the last round; else its rates may be outdated, and it may not rest
   for (;;) {
     const Duration period = Duration::Micros(1000000 / here.state.options().hz);
-    AwaitRound(here, period, next_tick);
+    AwaitRound(here, period, has_sampled ? next_tick : Instant::Past());
     const Instant now = env_.clock().Now();
     if (here.state.index == 0) WakeUsedCrons();
     KeepHouse(here);
-    if (now >= next_sample) {
+    has_sampled = now >= next_sample;
+    if (has_sampled) {
       next_sample = now + kSamplePeriod;
       statistics_->Sample(here.state, now);
       balancer_.Sample(here.state, env_.clock().Now(), std::max(period, kSamplePeriod));
@@ -175,7 +178,8 @@ bool Node::VisitShard(PerExecutor& here, KeptShard& kept, Upkeep& upkeep, size_t
   if (!token.TryTake(kept.shard)) return true;  // the next round will find it
   Shard& shard = *here.state.shards[kept.shard];
   Keyspace& keyspace = shard.keyspace();
-  const bool is_due = keyspace.NextExpiryMs() <= env_.clock().Wall().unix_ms();
+  const bool has_local_keys = !shard.local_keys().empty();
+  const bool is_due = has_local_keys || keyspace.NextExpiryMs() <= env_.clock().Wall().unix_ms();
   const bool expires = is_due && !upkeep.HasSearchedEnough();
   const uint64_t bytes_before = keyspace.UsedBytes();
   const bool had_work = HasWorkLeft(keyspace);
@@ -185,7 +189,7 @@ bool Node::VisitShard(PerExecutor& here, KeptShard& kept, Upkeep& upkeep, size_t
   kept.used_bytes = keyspace.UsedBytes();
   kept.wasted_bytes = Defragmenter::WastedBytes(keyspace);
   kept.next_expiry_ms = keyspace.NextExpiryMs();
-  kept.wants_visit = kept.used_bytes != bytes_before || HasWorkLeft(keyspace);
+  kept.wants_visit = kept.used_bytes != bytes_before || has_local_keys || HasWorkLeft(keyspace);
   here.tracked_keys -= std::exchange(kept.tracked_keys, keyspace.tracking().keys());
   here.tracked_keys += kept.tracked_keys;
   UseWatch& uses = shard.token().uses();

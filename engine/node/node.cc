@@ -33,7 +33,7 @@ constexpr uint64_t kStartupBytesMax = 1 << 20;
 
 // More shards let threads meet less often. But each takes some lines of the processor's cache, and time in commands that visit all.
 uint32_t ShardCountFor(uint32_t executors, const config::Options& options) {
-  constexpr uint32_t kDefaultShardsMax = 1024;
+  constexpr uint32_t kDefaultShardsMax = 512;
   constexpr uint32_t kPerThreadMax = 64;
   if (executors == 1) return 1;
   if (options.shards_per_thread != 0)
@@ -67,12 +67,10 @@ Node::Node(env::Env& env, config::Config config, HostFacts host)
   const KeyMap key_map = MakeShards(config.options);
   MakeChannels(key_map);
   MakeExecutors(config, key_map);
-  WatchShards();
   indexes_ = std::make_unique<IndexService>(*states_[0]);
   for (ExecutorState* state : states_) state->indexes = indexes_.get();
   for (Keyspace* keyspace : keyspace_pointers_) ApplyToKeyspace(*keyspace, config.options);
   access_ = std::make_unique<NodeAccess>(*this);
-  JoinScriptHomes();
   std::vector<ClientRegistry*> registries;
   for (const auto& executor : executors_) registries.push_back(&executor->clients);
   clients_ = std::make_unique<NodeClients>(states_, std::move(registries), *monitors_);
@@ -140,6 +138,8 @@ void Node::MakeExecutors(const config::Config& config, const KeyMap& key_map) {
     ApplyToEngine(*executors_.back());
     executors_.back()->state.condition.loading = true;  // until Start has looked what there is
   }
+  WatchShards();
+  JoinScriptHomes();
 }
 
 void Node::WatchShards() {

@@ -1,6 +1,7 @@
 #include "engine/pubsub/feeds.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "engine/base/check.h"
@@ -22,6 +23,54 @@ std::string EncodeFeedMessage(std::string_view word, std::string_view channel,
   writer.Bulk(channel);
   writer.Bulk(message);
   return std::string(out.view());
+}
+
+using WantedNames = std::map<std::string, uint64_t, std::less<>>;
+
+// Returns the longest prefix of `text` with which any of `names` begins. It is at one of the two neighbours of `text`.
+std::string_view LongestSharedPrefix(const WantedNames& names, std::string_view text) {
+  const auto shared = [text](std::string_view name) {
+    return static_cast<size_t>(std::ranges::mismatch(text, name).in1 - text.begin());
+  };
+  const auto after = names.lower_bound(text);
+  const size_t with_after = after == names.end() ? 0 : shared(after->first);
+  const size_t with_before = after == names.begin() ? 0 : shared(std::prev(after)->first);
+  return text.substr(0, std::max(with_after, with_before));
+}
+
+// Both of these search by each prefix of the text where that is less work than to try every name.
+bool AnyIsPrefixOf(const WantedNames& prefixes, std::string_view key) {
+  const std::string_view shared = LongestSharedPrefix(prefixes, key);
+  if (prefixes.size() <= shared.size()) {
+    return std::ranges::any_of(prefixes,
+                               [key](const auto& row) { return key.starts_with(row.first); });
+  }
+  for (size_t length = 0; length <= shared.size(); ++length) {
+    if (prefixes.contains(shared.substr(0, length))) return true;
+  }
+  return false;
+}
+
+bool AnyPatternMatches(const WantedNames& patterns, std::string_view channel) {
+  constexpr std::string_view kSpecial = "*?[\\";
+  constexpr size_t kMatchesPerSearch = 8;
+  const auto matches = [channel](const auto& row) { return GlobMatch(row.first, channel); };
+  const std::string_view shared = LongestSharedPrefix(patterns, channel);
+  if (patterns.size() <= shared.size() * kSpecial.size() * kMatchesPerSearch) {
+    return std::ranges::any_of(patterns, matches);
+  }
+  if (const auto same = patterns.find(channel); same != patterns.end() && matches(*same))
+    return true;
+  for (size_t length = 0; length <= shared.size(); ++length) {
+    for (const char special : kSpecial) {
+      const std::string start = std::string(shared.substr(0, length)) + special;
+      for (auto at = patterns.lower_bound(start);
+           at != patterns.end() && at->first.starts_with(start); ++at) {
+        if (matches(*at)) return true;
+      }
+    }
+  }
+  return false;
 }
 
 }  // namespace
@@ -78,10 +127,9 @@ uint64_t Feeds::TellShardMessage(std::string_view channel, std::string_view mess
 }
 
 void Feeds::TellEvent(std::string_view channel, std::string_view message) {
-  const auto matches = [channel](const auto& row) { return GlobMatch(row.first, channel); };
   for (const auto& [id, feed] : feeds_) {
     const bool wanted = feed.Of(WantKind::kEventChannel).contains(channel) ||
-                        std::ranges::any_of(feed.Of(WantKind::kEventPattern), matches);
+                        AnyPatternMatches(feed.Of(WantKind::kEventPattern), channel);
     if (wanted) Send(id, feed, EncodeFeedMessage(feed_word::kEvent, channel, message));
   }
 }
@@ -109,11 +157,7 @@ std::string Feeds::EncodeChanges(const Feed& feed, const KeyChanges& batch) {
       const std::string tag = std::to_string(TagOfId(reader.client.value));
       if (feed.Of(WantKind::kReaders).contains(tag)) readers.push_back(reader.client);
     }
-    const auto begins_key = [&change](const auto& row) {
-      return change.key.starts_with(row.first);
-    };
-    if (!change.everything && readers.empty() && std::ranges::none_of(prefixes, begins_key))
-      continue;
+    if (!change.everything && readers.empty() && !AnyIsPrefixOf(prefixes, change.key)) continue;
     ++count;
     writer.Array(change.everything ? 0 : 2 + readers.size());
     if (change.everything) continue;

@@ -299,6 +299,22 @@ TEST_F(FeedTest, AnEchoIsForTheNormalPortAlone) {
   EXPECT_EQ(c_.sent, std::vector<std::string>{">3 $5 event $18 __keyevent@0__:set $1 k "});
 }
 
+TEST_F(FeedTest, OnePatternAmongManyIsFound) {
+  const auto want = [this](std::string pattern, uint64_t count) {
+    pubsub_.feeds().Set(c_.session().id, {WantKind::kEventPattern, std::move(pattern)}, count);
+  };
+  for (int i = 0; i < 1000; ++i) want("__keyevent@0__:se" + std::to_string(i) + "*", 1);
+  Tell(/*is_echo=*/false);
+  EXPECT_TRUE(c_.sent.empty());
+  for (const char* pattern :
+       {"*", "__key*", "__keyevent@0__:s?t", "__keyevent@0__:set", "__keyevent@0__:set*"}) {
+    want(pattern, 1);
+    Tell(/*is_echo=*/false);
+    EXPECT_EQ(std::exchange(c_.sent, {}).size(), 1u) << pattern;
+    want(pattern, 0);
+  }
+}
+
 TEST_F(FeedTest, OnlyWhatTheBusDoesNotBringIsWanted) {
   for (const std::string_view pattern : {"news.*", "__keys?ace@0*", "*", "__other*"}) {
     Subscribe(a_, 1, ChannelKind::kPattern, pattern);

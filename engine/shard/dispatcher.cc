@@ -21,9 +21,11 @@
 #include "engine/shard/long_payload.h"
 #include "engine/shard/long_read.h"
 #include "engine/shard/redirect.h"
+#include "engine/shard/room.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/script_home.h"
 #include "engine/shard/script_run.h"
+#include "engine/shard/shard_prefetch.h"
 #include "engine/shard/transaction.h"
 #include "engine/shard/upkeep.h"
 
@@ -376,6 +378,8 @@ void Dispatcher::RunLongRead(CommandRef command, Session& session, ReplyWriter& 
 size_t Dispatcher::TakeTokensFrom(size_t begin) {
   size_t end = begin;
   while (end < wave_.size() && wave_tokens_.Take(wave_[end].shard)) ++end;
+  const size_t ahead = state_.single() ? end : std::min(end + WaveTokens::kMax, wave_.size());
+  for (size_t i = end; i < ahead; ++i) PrefetchShard(wave_[i].shard, state_);
   return end - begin;
 }
 
@@ -500,7 +504,7 @@ void Dispatcher::RefuseSingle(Prepared& prepared, Session& session, ReplyWriter&
 
 bool Dispatcher::MayQueue(const CommandRef& command, Session& session, ReplyWriter& reply) {
   const bool asks_slot = HasOpenSlot(command, state_);
-  const bool asks_memory = state_.options().maxmemory != 0 && command.spec->Has(kDenyOom);
+  const bool asks_memory = command.spec->Has(kDenyOom) && !HasRoomToSpare(state_);
   if (!asks_slot && !asks_memory) return true;
   const std::vector<uint32_t> shards = ShardsOf(command, state_.view());
   TokenSet tokens(state_.env.executor(), state_.shards);
@@ -604,6 +608,7 @@ void Dispatcher::RunInSteps(CommandRef command, Session& session, ReplyWriter& r
 
 bool Dispatcher::TakeTokens(CommandRef& command, const std::vector<uint32_t>& shards,
                             TokenSet& tokens, Session& session, ReplyWriter& reply) {
+  PrefetchShards(shards, state_);
   while (true) {
     if (session.from_primary) {
       tokens.Collect(shards);
@@ -614,6 +619,7 @@ bool Dispatcher::TakeTokens(CommandRef& command, const std::vector<uint32_t>& sh
       runner_.Refuse(command.spec, BusyText(busy), reply);
       return false;
     }
+    PrefetchTables(shards, state_, session.db);
     if (AwaitHeldValue(command, session, shards, tokens, state_)) continue;
     // A pause that began while the tokens were collected waits for those who hold them, not for us. Likewise its slot.
     const PauseMode pause = state_.PauseInForce().mode;

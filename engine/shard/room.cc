@@ -233,6 +233,11 @@ Room MakeRoom(ExecutorState& state, Runner& runner, std::span<const uint32_t> he
   return room;
 }
 
+bool HasRoomToSpare(ExecutorState& state) {
+  const uint64_t maxmemory = state.options().maxmemory;
+  return maxmemory == 0 || (!state.budget.exhausted && NodeBytes(state) < maxmemory);
+}
+
 void ReturnRoom(ExecutorState& state, uint32_t shard) {
   MemoryShare& share = state.shards[shard]->memory();
   Keyspace& keyspace = *state.keyspaces[shard];

@@ -37,6 +37,10 @@ struct Room {
 Room MakeRoom(ExecutorState& state, Runner& runner, std::span<const uint32_t> held, Duration limit,
               RoomFor purpose);
 
+// Tells whether the node is below its limits, so that nothing has to be evicted before a command that does not grow. Requires no
+// token, and reads no shard.
+bool HasRoomToSpare(ExecutorState& state);
+
 // Gives back what `shard` no longer needs, and counts what it took without asking. Requires its token.
 void ReturnRoom(ExecutorState& state, uint32_t shard);
 

@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "absl/cleanup/cleanup.h"
 #include "engine/base/plant.h"
 #include "engine/base/words.h"
 #include "engine/base/work.h"
@@ -111,14 +112,7 @@ constexpr Duration kTurn = Duration::Millis(1);
   const size_t reply_before = reply.out().whole_bytes();
   reply.ResetErrors();
   Handle(context, command);
-  if (listened) {
-    const size_t effects_before = effects_->bytes();
-    Record(command, db, effect, changes_before);
-    if (__builtin_expect(state_.slot_counters != nullptr, 0)) {
-      const size_t told = effects_->bytes() - effects_before;
-      if (SlotCost* cost = CostOf(command)) cost->output_bytes += told * state_.condition.replicas;
-    }
-  }
+  if (listened) Record(command, db, effect, changes_before);
   TellOthers(command, session, db);
   Duration took = time_.Lap() + std::exchange(worked_, Duration());
   if (__builtin_expect(wait != nullptr, 0) && wait->asked) return;  // counted when it ends
@@ -270,6 +264,8 @@ void Runner::TellOthers(const CommandRef& command, const Session& session, DbInd
         .tracking()
         .Remember(key, {TrackedId(session), executor}, keys_max);
   }
+  if (state_.options().maxmemory == 0) return;
+  for (const uint32_t shard : TouchedBy(command)) ReturnRoom(state_, shard);
 }
 
 [[gnu::noinline]] void Runner::TellMonitors(const CommandRef& command, const Session& session,
@@ -391,6 +387,11 @@ std::span<const uint32_t> Runner::TouchedBy(const CommandRef& command) const {
 // What the command found expired or evicted comes first: it was gone before the command did anything.
 [[gnu::noinline]] void Runner::Record(const CommandRef& command, DbIndex db, const Effect& effect,
                                       uint64_t changes_before) {
+  const absl::Cleanup count_output = [&, before = effects_->bytes()] {
+    if (__builtin_expect(state_.slot_counters == nullptr, 1)) return;
+    const size_t told = effects_->bytes() - before;
+    if (SlotCost* cost = CostOf(command)) cost->output_bytes += told * state_.condition.replicas;
+  };
   RecordDeletions(TouchedBy(command));
   EffectLog& effects = *effects_;
   if (!state_.effect_scratch.empty()) {
@@ -448,6 +449,7 @@ bool Runner::HasMemory(const CommandRef& command, ReplyWriter& reply) {
 
 bool Runner::FitsMemory(const CommandSpec& spec, std::span<const uint32_t> shards) {
   const bool grows = spec.Has(kDenyOom);
+  if (!grows && !spec.Has(kWrite) && HasRoomToSpare(state_)) return true;
   // Any one shard shows whether the node is over its limit.
   if (!grows && shards.size() > 1) shards = shards.first(1);
   return spec.placement == Placement::kHome || HasRoom(shards, grows) || !grows;

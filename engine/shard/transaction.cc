@@ -14,9 +14,11 @@
 #include "engine/shard/command_group.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/held_writes.h"
+#include "engine/shard/key_prefetch.h"
 #include "engine/shard/redirect.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/script_run.h"
+#include "engine/shard/shard_prefetch.h"
 #include "engine/shard/token_set.h"
 
 namespace norn {
@@ -194,6 +196,7 @@ bool CollectForQueue(const CommandRef& command, const std::vector<QueuedWords>& 
     }
   }
   *shards = wanted.Ascending();
+  PrefetchShards(*shards, state);
   if (!CollectForExec(command, *shards, tokens, session, state, runner, reply)) return false;
   if (!renames || shards->size() == state.shard_count) return true;
   const auto has_links = [&](uint32_t shard) { return MayHaveLinkedKeys(*state.keyspaces[shard]); };
@@ -205,17 +208,36 @@ bool CollectForQueue(const CommandRef& command, const std::vector<QueuedWords>& 
   return CollectForExec(command, *shards, tokens, session, state, runner, reply);
 }
 
+// Requires the tokens of `shards`, which are those of the queue.
+void PrefetchQueue(const std::vector<QueuedWords>& queue, std::span<const uint32_t> shards,
+                   DbIndex db, ExecutorState& state) {
+  constexpr size_t kPrefetchedCommandsMax = 32;
+  if (shards.size() < 2) return;
+  PrefetchTables(shards, state, db);
+  std::vector<CommandRef> first;
+  first.reserve(std::min(queue.size(), kPrefetchedCommandsMax));
+  for (size_t i = 0; i < queue.size() && i < kPrefetchedCommandsMax; ++i) {
+    CommandRef command = queue[i].Ref();
+    if (command.spec->placement != Placement::kKeys || !command.spec->simple_keys) continue;
+    RouteToOneShard(command, state.view());
+    first.push_back(command);
+  }
+  PrefetchKeys(first.data(), first.size(), state, db);
+}
+
 void Exec(const CommandRef& command, Session& session, ExecutorState& state, Runner& runner,
           ReplyWriter& reply) {
   Transaction& transaction = session.transaction;
   if (!transaction.open) return runner.Fail(*command.spec, "ERR EXEC without MULTI", reply);
   const size_t reply_begin = reply.out().size();
   std::vector<QueuedWords> queue;
+  queue.reserve(transaction.queue.size());
   for (const QueuedCommand& queued : transaction.queue) queue.emplace_back(queued);
   std::vector<uint32_t> shards;
   TokenSet tokens(state.env.executor(), state.shards);
   if (!CollectForQueue(command, queue, &shards, tokens, session, state, runner, reply)) return;
   if (shards.size() > 1) ++state.stats.multi_shard_commands;
+  PrefetchQueue(queue, shards, session.db, state);
   runner.RestartClock();
   const Runner::StoppedClock stopped(runner);  // no key expires between two of its commands
   Refusal redirect = RedirectUnderTokens(command, session, state, runner.MomentOf(command, session),
@@ -291,6 +313,7 @@ void QueueCommand(const CommandRef& command, Session& session, ReplyWriter& repl
     QueuedCommand queued;
     queued.spec = command.spec;
     queued.bytes = command.request_bytes;
+    queued.words.reserve(command.word_count);
     for (const std::string_view word : command.Words()) queued.words.emplace_back(word);
     transaction.queued_bytes += queued.bytes;
     transaction.queue.push_back(std::move(queued));

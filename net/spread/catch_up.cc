@@ -166,7 +166,9 @@ bool CatchUp::HasCaughtUp() const {
 void CatchUp::Tell(bool current) {
   const Instant until = current ? Now() + Lease() : Instant::Past();
   const bool was_current = told_until_ != Instant::Past();
-  if (current == was_current && (!current || until < told_until_ + kCatchUpTick)) return;
+  // Each renewal wakes every thread.
+  const Duration renewal = std::max(kCatchUpTick, Lease() / 8);
+  if (current == was_current && (!current || until < told_until_ + renewal)) return;
   told_until_ = until;
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     PostCall(node_.env().executor(), i, [this, i, until, without_voters = told_without_voters_] {
