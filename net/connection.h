@@ -204,8 +204,6 @@ class Connection : public LoginHandle, private ReplySink {
   int64_t counted_bytes_ = 0;  // of maxmemory-clients
   uint64_t budgeted_bytes_ = 0;
   uint64_t stalled_at_ = UINT64_MAX;  // of the bytes sent, when the client was found not to read
-  size_t names_counted_ = 0;
-  size_t name_bytes_ = 0;
   std::unique_ptr<SuspendedCommand> suspended_;
   Instant wake_at_ = Instant::Never();
   ConnectionKeeper* keeper_ = nullptr;

@@ -10,10 +10,11 @@ import subprocess
 import tempfile
 import unittest
 
-from harness import NORN, Server, is_norn
+from harness import NORN, READY, Server, is_norn, wait_for
 from wire import encode
 
 RUNS, ROUNDS = 10, 5
+PATIENCE_S = 300
 JOB = "local id = redis.call('INCR', KEYS[1]) for i = 1, 5 do redis.call('HSET', ARGV[1] .. i, 'data', id) end"
 # name: the commands of one run
 ROWS = {
@@ -31,7 +32,7 @@ ROWS = {
     "SUBSCRIBE and UNSUBSCRIBE": [("SUBSCRIBE", "news"), ("UNSUBSCRIBE", "news")],
     "INFO": [("INFO", "keyspace")],
 }
-# 64 threads have 4 times the partitions of 4 threads, and 16 times the threads. What remains is a flag for each of either.
+# What remains is a flag for each partition, and for INFO a cached report of each thread.
 GROWTH_MAX = 1.5
 GROWTH_MAX_OF = {"INFO": 3.0}
 
@@ -62,8 +63,10 @@ class InstructionsTest(unittest.TestCase):
             script.write(f'#!/bin/sh\nexec {shlex.join(callgrind)} "$@"\n')
         os.chmod(path, 0o755)
         server = Server({"maxmemory": "1gb", "appendonly": "yes", "notify-keyspace-events": "KEA", "save": "", "hz": "1",
-                         "event-loop": "epoll", "io-threads-always-active": "yes"}, path=path, threads=threads)
+                         "event-loop": "epoll", "io-threads-always-active": "yes"}, path=path, threads=threads, wait=False)
         self.addCleanup(server.kill)
+        wait_for(lambda: READY in server.log() or not server.alive(), "the server starts under valgrind", PATIENCE_S)
+        self.assertTrue(server.alive(), server.log())
         return server
 
     def play(self, wire, commands):
@@ -83,7 +86,7 @@ class InstructionsTest(unittest.TestCase):
     def measure(self, threads):
         """Returns the instructions for one run of each row: the least of some rounds, since housekeeping falls into a few."""
         server = self.start(threads)
-        with server.wire(deadline_s=120) as wire:
+        with server.wire(deadline_s=PATIENCE_S) as wire:
             self.count(server, wire, [("SET", f"k{i}", "v") for i in range(20)])
             counts = {name: min(self.count(server, wire, commands * RUNS) for _ in range(ROUNDS)) // RUNS for name, commands in ROWS.items()}
         server.kill()

@@ -307,7 +307,7 @@ constexpr Row kTable[] = {
     {"enable-module-command", "", kFixed | kUnused, Enum<&O::enable_module_command>(kProtections, ProtectedAction::kNo), E::kNone, G::kSecurity, "Who may use MODULE: no, yes, or local (clients of this machine)."},
 
     {"threads", "io-threads", kFixed | kOldName, Int(&O::threads, 0, 0, 256), E::kNone, G::kThreads, "Threads that serve clients; 0: one for each CPU that the affinity and the cgroup's quota allow. io-threads is an alias."},
-    {"shards-per-thread", "", kFixed | kHidden, Int(&O::shards_per_thread, 0, 0, 64), E::kNone, G::kThreads, "Partitions of the keyspace for each thread, if there are several threads. 0: 64, but no more than 1,024 for all threads together. More reduce contention; fewer speed up commands that visit all (norn's own)."},
+    {"shards-per-thread", "", kFixed | kHidden, Int(&O::shards_per_thread, 0, 0, 64), E::kNone, G::kThreads, "Partitions of the keyspace for each thread, if there are several threads. 0: 64, but no more than 512 for all threads together. More reduce contention; fewer speed up commands that visit all (norn's own)."},
     {"event-loop", "", kFixed, Enum<&O::event_loop>(kEventLoops, EventLoopKind::kAuto), E::kNone, G::kThreads, "How threads wait for sockets: io_uring, epoll, or auto: io_uring where the kernel and the sandbox allow it (norn's own)."},
     {"fiber-stack-size", "", kFixed, Bytes(&O::fiber_stack_size, 64 * kKb, 32 * kKb, kGb), E::kNone, G::kThreads, "Stack of one connection's fiber (norn's own)."},
     {"prefetch-batch-max-size", "", kUnused, Int(&O::prefetch_batch_max_size, 16, 0, 128), E::kNone, G::kThreads, "Commands whose keys are prefetched together."},

@@ -74,7 +74,7 @@ class ThreadCostTest : public SeededWorldTest {
   // Returns the work for one run of each row.
   std::vector<uint64_t> Measure(size_t threads, const std::vector<std::vector<Words>>& rows) {
     const size_t server = StartServer(
-        threads, {{"shards-per-thread", "0"}, {"maxmemory", "1gb"}, {"appendonly", "yes"}});
+        threads, {{"shards-per-thread", "16"}, {"maxmemory", "1gb"}, {"appendonly", "yes"}});
     std::vector<uint64_t> work;
     Play(server, {[&](CostClient& client) {
            client.One({"MSET", "a", "1", "b", "2", "c", "3"});
@@ -114,15 +114,16 @@ TEST_P(ThreadCostTest, CommandsDoNotVisitEveryShardOrThread) {
   };
   const std::vector<uint64_t> few = Measure(4, rows);
   const std::vector<uint64_t> many = Measure(64, rows);
-  // Flags take a look for each 32 shards, and INFO takes two for each thread. To visit the 768 further shards takes 1,536.
-  constexpr uint64_t kMoreMax = 600;
+  // Flags take a look for each 32 shards, and INFO takes two for each thread. To visit the 960 further shards takes 1,920.
+  constexpr uint64_t kMoreMax = 1000;
   for (size_t i = 0; i < rows.size(); ++i) {
     EXPECT_LE(many[i], few[i] + kMoreMax) << ::testing::PrintToString(rows[i]);
   }
 }
 
 TEST_P(ThreadCostTest, AnIdleServerVisitsFewShards) {
-  const size_t server = StartServer(16, {{"shards-per-thread", "0"}, {"maxmemory", "1gb"}});
+  const size_t server =
+      StartServer(16, {{"shards-per-thread", "64"}, {"maxmemory", "1gb"}, {"activedefrag", "no"}});
   Play(server, {[&](CostClient& client) {
          std::vector<Words> writes;
          writes.reserve(2000);
@@ -132,7 +133,8 @@ TEST_P(ThreadCostTest, AnIdleServerVisitsFewShards) {
          client.Sleep(Duration::Seconds(4));
          const uint64_t before = WorkOf(server);
          client.Sleep(Duration::Seconds(2));
-         EXPECT_LT(WorkOf(server) - before, 2 * 2 * 1024);  // one visit of each shard a second
+         EXPECT_LT(WorkOf(server) - before,
+                   10 * 1024);  // to visit each shard in each round takes 40 * 1024
        }});
 }
 
