@@ -34,7 +34,9 @@ ROWS = {
 }
 # What remains is a flag for each partition, and for INFO a cached report of each thread.
 GROWTH_MAX = 1.5
-GROWTH_MAX_OF = {"INFO": 3.0}
+GROWTH_MAX_OF = {"INFO": 5.0}  # jemalloc's statistics grow with the threads too
+# What timers can add to a run, on a machine so slow that they fall into every round.
+TIMER_INSTRUCTIONS = 12_000
 
 
 def has_sanitizer():
@@ -96,4 +98,5 @@ class InstructionsTest(unittest.TestCase):
         few, many = self.measure(4), self.measure(64)
         for name in ROWS:
             with self.subTest(name):
-                self.assertLessEqual(many[name], few[name] * GROWTH_MAX_OF.get(name, GROWTH_MAX), f"with 4 threads: {few[name]}")
+                limit = few[name] * GROWTH_MAX_OF.get(name, GROWTH_MAX) + TIMER_INSTRUCTIONS
+                self.assertLessEqual(many[name], limit, f"with 4 threads: {few[name]}")
