@@ -44,10 +44,12 @@ def has_sanitizer():
     return "__asan_init" in symbols or "__tsan_init" in symbols
 
 
+# reason: it counts with valgrind, in norn's own symbols; owner: ci
 @unittest.skipUnless(is_norn() and shutil.which("valgrind"), "needs norn-server and valgrind")
 class InstructionsTest(unittest.TestCase):
     def setUp(self):
         if has_sanitizer():
+            # reason: both replace the allocator; owner: ci
             self.skipTest("a sanitizer does not run under valgrind")
         self.folder = tempfile.mkdtemp(prefix="norn-process-")
         self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)

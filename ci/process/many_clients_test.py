@@ -3,11 +3,10 @@
 import contextlib
 import unittest
 
-from harness import Server, info_fields, is_norn, wait_for
+from harness import Server, info_fields, wait_for
 from wire import ErrorReply, encode
 
 
-@unittest.skipUnless(is_norn(), "threads are norn's")
 class ManyClientsTest(unittest.TestCase):
     def setUp(self):
         self.stack = contextlib.ExitStack()
