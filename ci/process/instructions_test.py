@@ -10,10 +10,11 @@ import subprocess
 import tempfile
 import unittest
 
-from harness import NORN, Server, is_norn
+from harness import NORN, READY, Server, is_norn, wait_for
 from wire import encode
 
 RUNS, ROUNDS = 10, 5
+PATIENCE_S = 300
 JOB = "local id = redis.call('INCR', KEYS[1]) for i = 1, 5 do redis.call('HSET', ARGV[1] .. i, 'data', id) end"
 # name: the commands of one run
 ROWS = {
@@ -31,9 +32,11 @@ ROWS = {
     "SUBSCRIBE and UNSUBSCRIBE": [("SUBSCRIBE", "news"), ("UNSUBSCRIBE", "news")],
     "INFO": [("INFO", "keyspace")],
 }
-# 64 threads have 4 times the partitions of 4 threads, and 16 times the threads. What remains is a flag for each of either.
+# What remains is a flag for each partition, and for INFO a cached report of each thread.
 GROWTH_MAX = 1.5
-GROWTH_MAX_OF = {"INFO": 3.0}
+GROWTH_MAX_OF = {"INFO": 5.0}  # jemalloc's statistics grow with the threads too
+# What timers can add to a run, on a machine so slow that they fall into every round.
+TIMER_INSTRUCTIONS = 12_000
 
 
 def has_sanitizer():
@@ -41,10 +44,12 @@ def has_sanitizer():
     return "__asan_init" in symbols or "__tsan_init" in symbols
 
 
+# reason: it counts with valgrind, in norn's own symbols; owner: ci
 @unittest.skipUnless(is_norn() and shutil.which("valgrind"), "needs norn-server and valgrind")
 class InstructionsTest(unittest.TestCase):
     def setUp(self):
         if has_sanitizer():
+            # reason: both replace the allocator; owner: ci
             self.skipTest("a sanitizer does not run under valgrind")
         self.folder = tempfile.mkdtemp(prefix="norn-process-")
         self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
@@ -62,8 +67,10 @@ class InstructionsTest(unittest.TestCase):
             script.write(f'#!/bin/sh\nexec {shlex.join(callgrind)} "$@"\n')
         os.chmod(path, 0o755)
         server = Server({"maxmemory": "1gb", "appendonly": "yes", "notify-keyspace-events": "KEA", "save": "", "hz": "1",
-                         "event-loop": "epoll", "io-threads-always-active": "yes"}, path=path, threads=threads)
+                         "event-loop": "epoll", "io-threads-always-active": "yes"}, path=path, threads=threads, wait=False)
         self.addCleanup(server.kill)
+        wait_for(lambda: READY in server.log() or not server.alive(), "the server starts under valgrind", PATIENCE_S)
+        self.assertTrue(server.alive(), server.log())
         return server
 
     def play(self, wire, commands):
@@ -83,7 +90,7 @@ class InstructionsTest(unittest.TestCase):
     def measure(self, threads):
         """Returns the instructions for one run of each row: the least of some rounds, since housekeeping falls into a few."""
         server = self.start(threads)
-        with server.wire(deadline_s=120) as wire:
+        with server.wire(deadline_s=PATIENCE_S) as wire:
             self.count(server, wire, [("SET", f"k{i}", "v") for i in range(20)])
             counts = {name: min(self.count(server, wire, commands * RUNS) for _ in range(ROUNDS)) // RUNS for name, commands in ROWS.items()}
         server.kill()
@@ -93,4 +100,5 @@ class InstructionsTest(unittest.TestCase):
         few, many = self.measure(4), self.measure(64)
         for name in ROWS:
             with self.subTest(name):
-                self.assertLessEqual(many[name], few[name] * GROWTH_MAX_OF.get(name, GROWTH_MAX), f"with 4 threads: {few[name]}")
+                limit = few[name] * GROWTH_MAX_OF.get(name, GROWTH_MAX) + TIMER_INSTRUCTIONS
+                self.assertLessEqual(many[name], limit, f"with 4 threads: {few[name]}")
