@@ -54,7 +54,8 @@ class FullNodesInCgroups(ClusterCase):
         try:
             self.groups[name] = cgroups.MemoryGroup(name, LIMIT)
         except cgroups.Unavailable as why:
-            self.skipTest(str(why))
+            print(f"\nSKIPPED: full nodes under a cgroup limit: {why}")  # ci/test counts this line
+            self.skipTest("no memory cgroup can be made here")
         self.addCleanup(self.groups[name].remove)
         os.makedirs(self.path(name))
         server = self.node(path=self.groups[name].launcher(NORN, self.path(name)), flags=FLAGS, folder=self.path(name))

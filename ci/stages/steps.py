@@ -136,6 +136,8 @@ class Run:
         passed, failed = parse(code, output)
         for warning in re.findall(r"^WARNING: (.+)", output, re.M):
             self.warn(warning)
+        for skipped, why in re.findall(r"^SKIPPED: (.+?): (.+)", output, re.M):
+            self.skip(skipped, why)
         if quiet and failed == 0:
             return True
         self._count(title, passed, failed, time.monotonic() - started, output, log)
