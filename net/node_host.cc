@@ -210,6 +210,7 @@ absl::Status NodeHost::Start() {
   }
   bookkeeper_->Start();
   if (spread_ != nullptr) spread_->Start();
+  if (cluster_ != nullptr) metrics_.SetClusterLinks(*peer_pool_, endpoint_->hub(0));
   metrics_.OnStarted(cluster_.get());
   OpenDoors();
   return absl::OkStatus();
@@ -406,6 +407,7 @@ void NodeHost::ReopenClientPorts() {
 void NodeHost::StopListening() {
   if (process_.on_end) process_.on_end();
   PostCall(env_.executor(), 0, [this] { metrics_.Stop(); });
+  replication_->FinishLog();
   if (cluster_ != nullptr) {
     replication_->sync().Seal();
     cluster_->SettleFile();

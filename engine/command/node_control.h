@@ -158,6 +158,13 @@ struct ChannelMessage {
   std::string_view text;
 };
 
+// What a caller of NodeControl::GatherSomeStats needs, and holds.
+struct StatsRequest {
+  bool details = true;  // the counters of each command, and the usage of each user
+  // The caller holds the guard of the node's summary alone, and has refreshed that (engine/shard/summary). Else it holds every token.
+  bool from_summary = false;
+};
+
 class NodeControl {
  public:
   virtual ~NodeControl() = default;
@@ -171,6 +178,9 @@ class NodeControl {
   virtual const HostFacts& host() = 0;
   // Logs each of them that this node has not logged yet (inexact_arguments.h). Never parks.
   virtual void WarnOnce(const InexactSet&) {}
+  // The data or the log changes in a way that the replication stream does not carry (PrimaryStream::diverged). Requires: the change's
+  // effects are not handed to the journal yet. Never parks.
+  virtual void NoteUnreplicatedChange() {}
   // Returns a budget on the node's memory, for the current executor. Handlers use it through command_budget.h. Never parks.
   virtual std::unique_ptr<RequestBudget> NewBudget() { return std::make_unique<RequestBudget>(); }
   // Tells whether the process can afford that the data grows by so much in one step. Never parks.
@@ -184,8 +194,9 @@ class NodeControl {
   // Writes the file that the node was started with. Parks.
   virtual absl::Status RewriteConfig() = 0;
 
-  // Both look at every shard. Require: the caller holds every token (Placement::kAllShards). Park.
+  // These look at every shard. Require: the caller holds every token (Placement::kAllShards). Park.
   virtual NodeStats GatherStats() = 0;
+  virtual NodeStats GatherSomeStats(const StatsRequest&) { return GatherStats(); }
   virtual void ResetStats() = 0;                                            // CONFIG RESETSTAT
   virtual void ResetLatency(const std::vector<uint32_t>& command_ids) = 0;  // parks; empty: all
 

@@ -39,6 +39,8 @@ void AddEndpointStats(EndpointStats& to, const EndpointStats& from) {
 
 }  // namespace
 
+void CommandStats::Add(const CommandStats& other) { AddCommand(*this, other); }
+
 void ExecutorStats::Add(const ExecutorStats& other) {
   if (commands.size() < other.commands.size()) commands.resize(other.commands.size());
   for (size_t i = 0; i < other.commands.size(); ++i) AddCommand(commands[i], other.commands[i]);
@@ -69,6 +71,7 @@ void ExecutorStats::Add(const ExecutorStats& other) {
   writes_processed += other.writes_processed;
   connections_moved += other.connections_moved;
   multi_shard_commands += other.multi_shard_commands;
+  serialized_scripts += other.serialized_scripts;
 }
 
 }  // namespace norn

@@ -18,6 +18,8 @@ struct CommandStats {
   uint64_t rejected = 0;  // refused before the handler (arity, auth, memory ...)
   uint64_t failed = 0;    // the handler answered with an error
   std::array<uint32_t, kLatencyBuckets> latency = {};
+
+  void Add(const CommandStats& other);
 };
 
 // Of `metrics-port`. "Writes" and "reads" are the requests of Prometheus.
@@ -81,6 +83,7 @@ struct ExecutorStats {
   uint64_t args_read_in_place = 0;
   uint64_t writes_processed = 0;
   uint64_t multi_shard_commands = 0;  // that collected several tokens
+  uint64_t serialized_scripts = 0;    // runs under the script lock (shard/script_lock.h)
   DefragStats defrag;
 
   void Add(const ExecutorStats& other);

@@ -284,6 +284,7 @@ constexpr Row kTable[] = {
     {"ignore-warnings", "", kUnused, Text(&O::ignore_warnings, ""), E::kNone, G::kProcess, "Names of start-up warnings to leave out."},
     {"locale-collate", "", kUnused, Text(&O::locale_collate, ""), E::kNone, G::kProcess, "Locale that SORT ... ALPHA compares by."},
     {"availability-zone", "", kMutable, Text(&O::availability_zone, ""), E::kCluster, G::kProcess, "Where this server runs, as INFO and HELLO report it; CLUSTER SHARDS and SLOTS too, if it has at most 255 ASCII letters, digits and - _ . : /."},
+    {"availability-host", "", kMutable, Text(&O::availability_host, ""), E::kNone, G::kProcess, "The machine that this server runs on; the controller keeps the copies of a shard on different ones."},
 
     {"loglevel", "", kShared, Enum<&O::loglevel>(kVerbosities, Verbosity::kNotice), E::kLog, G::kLog, "What is logged: debug, verbose, notice, warning or nothing."},
     {"logfile", "", kFixed, Text(&O::logfile, ""), E::kNone, G::kLog, "File to log to; empty: standard output."},
@@ -295,6 +296,8 @@ constexpr Row kTable[] = {
     {"syslog-facility", "", kFixed, Enum<&O::syslog_facility>(kFacilities, SyslogFacility::kLocal0), E::kNone, G::kLog, "Syslog facility: user, or local0 to local7."},
 
     {"requirepass", "", kSensitive, Unset(&O::requirepass), E::kRequirePass, G::kSecurity, "Password of the default user."},
+    {"requirepass-previous", "", kSensitive, Unset(&O::requirepass_previous), E::kRequirePass, G::kSecurity, "A second password that is as good as requirepass, while that is being changed."},
+    {"requirepass-overrides-shared", "", kFixed, Bool(&O::requirepass_overrides_shared, false), E::kNone, G::kSecurity, "A new requirepass in this node's configuration replaces the default user's passwords that were set at an endpoint before."},
     {"aclfile", "", kFixed, Text(&O::aclfile, ""), E::kNone, G::kSecurity, "File of user definitions; cannot be combined with user directives."},
     {"acl-pubsub-default", "", kShared, Enum<&O::acl_pubsub_default>(kPubsubDefaults, AclPubsubDefault::kResetChannels), E::kNone, G::kSecurity, "Channels of a new user: allchannels or resetchannels."},
     {"acllog-max-len", "", kShared, Int(&O::acllog_max_len, 128, 0, kLongMax), E::kNone, G::kSecurity, "Entries of ACL LOG."},
@@ -304,7 +307,7 @@ constexpr Row kTable[] = {
     {"enable-module-command", "", kFixed | kUnused, Enum<&O::enable_module_command>(kProtections, ProtectedAction::kNo), E::kNone, G::kSecurity, "Who may use MODULE: no, yes, or local (clients of this machine)."},
 
     {"threads", "io-threads", kFixed | kOldName, Int(&O::threads, 0, 0, 256), E::kNone, G::kThreads, "Threads that serve clients; 0: one for each CPU that the affinity and the cgroup's quota allow. io-threads is an alias."},
-    {"shards-per-thread", "", kFixed | kHidden, Int(&O::shards_per_thread, 64, 1, 64), E::kNone, G::kThreads, "Partitions of the keyspace for each thread, if there are several threads. More reduce contention; fewer speed up commands that visit all (norn's own)."},
+    {"shards-per-thread", "", kFixed | kHidden, Int(&O::shards_per_thread, 0, 0, 64), E::kNone, G::kThreads, "Partitions of the keyspace for each thread, if there are several threads. 0: 64, but no more than 1,024 for all threads together. More reduce contention; fewer speed up commands that visit all (norn's own)."},
     {"event-loop", "", kFixed, Enum<&O::event_loop>(kEventLoops, EventLoopKind::kAuto), E::kNone, G::kThreads, "How threads wait for sockets: io_uring, epoll, or auto: io_uring where the kernel and the sandbox allow it (norn's own)."},
     {"fiber-stack-size", "", kFixed, Bytes(&O::fiber_stack_size, 64 * kKb, 32 * kKb, kGb), E::kNone, G::kThreads, "Stack of one connection's fiber (norn's own)."},
     {"prefetch-batch-max-size", "", kUnused, Int(&O::prefetch_batch_max_size, 16, 0, 128), E::kNone, G::kThreads, "Commands whose keys are prefetched together."},
@@ -468,6 +471,7 @@ constexpr Row kTable[] = {
     {"cluster-name", "", kFixed, Unset(&O::cluster_name, CheckNodename), E::kNone, G::kCluster, "Name of the cluster, which every login between nodes proves; needs cluster-secret."},
     {"cluster-seeds", "", kMulti, Special(kAddressListForm<&O::cluster_seeds>, ""), E::kClusterSecret, G::kCluster, "Up to 16 names or addresses, as host or host:bus-port, at which this node looks for its cluster; needs cluster-secret."},
     {"cluster-founders", "", kFixed, Int(&O::cluster_founders, 0, 0, 16), E::kNone, G::kCluster, "Found the cluster when this many of the first cluster-seeds answer, all of them empty; 0: never."},
+    {"cluster-replace-by-name", "", kFixed, Bool(&O::cluster_replace_by_name, false), E::kNone, G::kCluster, "For caches without disks: a new node under a silent node's name proves that it is gone, and the cluster goes on without its votes and keys; needs cluster-seeds."},
     {"elastic-shards", "", kShared, Special(kShardRangeForm, ""), E::kCluster, G::kCluster, "Least and most shards, as 1..8, between which the controller heals, grows and shrinks the cluster; empty: no controller."},
     {"elastic-replicas", "", kShared, Int(&O::elastic_replicas, 1, 0, 5), E::kNone, G::kCluster, "Replicas that the controller gives each shard."},
     {"elastic-provider", "", kFixed, Enum<&O::elastic_provider>(kElasticProviders, ElasticProvider::kNone), E::kNone, G::kCluster, "Where the controller gets nodes: none (it uses those that join), local (processes on this machine) or kubernetes."},
@@ -492,7 +496,8 @@ constexpr Row kTable[] = {
     {"sentinel-port", "", kFixed, Int(&O::sentinel_port, 0, 0, kPort), E::kNone, G::kCluster, "TCP port on which a node with cluster-single-shard answers as a Sentinel; 0: none."},
     {"sentinel-tls-port", "", kFixed, Int(&O::sentinel_tls_port, 0, 0, kPort), E::kNone, G::kCluster, "The same with TLS."},
     {"sentinel-name", "", kFixed, Text(&O::sentinel_name, "mymaster"), E::kNone, G::kCluster, "Name by which clients ask sentinel-port for the primary."},
-    {"sentinel-password", "", kSensitive, Unset(&O::sentinel_password), E::kNone, G::kCluster, "Password of sentinel-port, which has no other users; empty: none."},
+    {"sentinel-password", "", kSensitive, Unset(&O::sentinel_password), E::kNone, G::kCluster, "Password of the default user on sentinel-port; empty: none. Other users log in as on the data port."},
+    {"sentinel-password-previous", "", kSensitive, Unset(&O::sentinel_password_previous), E::kNone, G::kCluster, "A second password that is as good as sentinel-password, while that is being changed."},
     {"cluster-link-sendbuf-limit", "", kMutable, Uint(&O::cluster_link_sendbuf_limit, 0, Unit::kBytes), E::kNone, G::kCluster, "Unsent bytes at which a bus link is dropped; 0: no limit."},
     {"cluster-blacklist-ttl", "", kMutable, Uint(&O::cluster_blacklist_ttl, 60, Unit::kNone), E::kCluster, G::kCluster, "Seconds for which gossip cannot re-add a forgotten node."},
     {"cluster-slot-stats-enabled", "", kMutable, Bool(&O::cluster_slot_stats_enabled, false), E::kNone, G::kCluster, "Count CPU and network use by slot."},
