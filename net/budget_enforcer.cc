@@ -180,7 +180,7 @@ Duration BudgetEnforcer::CheckResidentMemory(env::Allocator& allocator) {
   const uint64_t bytes_max = config::ResidentBytesMax(options);
   const uint64_t high_bytes = bytes_max - budget / 4;
   uint64_t resident = budget == 0 ? 0 : allocator.ResidentBytes();
-  if (resident > high_bytes) {
+  if (resident > options.maxmemory + budget) {  // the allocator keeps freed pages for a second
     allocator.ReleaseFreedPages();
     resident = allocator.ResidentBytes();
   }

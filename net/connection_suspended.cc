@@ -13,6 +13,9 @@ bool Connection::MaySuspend(const std::string_view* args) const {
   if (keeper_ == nullptr || quiet_ == nullptr || extension_ != nullptr || session_.forwarded) {
     return false;
   }
+  // The copy of its arguments counts for no limit.
+  constexpr size_t kSuspendedBytesMax = 4096;
+  if (area_->commands.back().request_bytes > kSuspendedBytesMax) return false;
   return area_->commands.back().words == args && area_->input.size() == running_bytes_ &&
          input_.empty() && !HasPlacedArgs();
 }

@@ -5,11 +5,12 @@ import signal
 import threading
 import unittest
 
-from cluster import ClusterCase, me, slot_of
+from cluster import ClusterCase, free_node_port, me, slot_of
 from harness import HOST, wait_for
+from link import Link
 from replication import ReplicationCase, linked
 from slot_migration_test import migrations
-from wire import ErrorReply, WireError, encode
+from wire import ErrorReply, encode
 
 MB = 1 << 20
 VALUE = random.Random(1).randbytes(8000)
@@ -167,31 +168,39 @@ class Replicas(ReplicationCase):
         self.assertTrue(linked(replica))
 
 
+class SlowLink(Link):
+    """Delays each piece of every connection."""
+
+    class Late(dict):
+        def __contains__(self, speaker):
+            return True
+
+        def __missing__(self, speaker):
+            return 0.1
+
+    def __init__(self, port):
+        super().__init__(port)
+        self.late = self.Late()
+
+
 class Migrations(ClusterCase):
-    def pair(self, flags):
-        source, target = (self.node(flags={"cluster-node-timeout": "60000", **flags}) for _ in range(2))
+    def test_a_migration_to_a_slow_target_is_ended(self):
+        port = free_node_port()
+        link = SlowLink(port)
+        self.addCleanup(link.close)
+        source = self.node(flags={"cluster-node-timeout": "60000", **LIMITED})
+        target = self.node(flags={"cluster-node-timeout": "60000", "cluster-announce-port": str(link.port),
+                                  "cluster-announce-bus-port": str(port + 10000)}, port=port)
         source.ask("CLUSTER", "ADDSLOTSRANGE", 0, 10000)
         target.ask("CLUSTER", "ADDSLOTSRANGE", 10001, 16383)
-        source.ask("CLUSTER", "MEET", HOST, target.port)
+        target.ask("CLUSTER", "MEET", HOST, source.port)
         self.await_ok([source, target])
-        return source, target
-
-    def test_a_migration_to_a_stalled_target_is_ended(self):
-        source, target = self.pair({**LIMITED, "slot-migration-max-failover-repl-bytes": "0"})
         write(source, 4000, "{b}")
-        target_id, slot = me(target).id, slot_of("b")
-        target.ask("CLIENT", "PAUSE", 60_000, "WRITE")
-        try:
-            self.assertEqual(source.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", target_id), "OK")
-            wait_for(lambda: number(source, "memory", "memory_budget_used") > MB, "the copy has begun")
-            for _ in range(2):
-                write(source, 4000, "{b}")
-        except WireError:
-            self.fail(source.log())
-        finally:
-            target.ask("CLIENT", "UNPAUSE")
+        self.assertEqual(source.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot_of("b"), slot_of("b"), "NODE", me(target).id), "OK")
+        wait_for(lambda: write(source, 1000, "{b}") or disconnections(source) > 0, "the budget runs short", 60)
         wait_for(lambda: migrations(source)[0]["state"] == "failed", "the migration fails")
         self.assertIn("memory budget", migrations(source)[0]["message"])
+        self.assertEqual(source.ask("DBSIZE"), 4000)
 
 
 if __name__ == "__main__":

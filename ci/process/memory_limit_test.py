@@ -17,16 +17,18 @@ from slot_migration_test import migrations
 from wire import WireError, encode
 
 MB = 1 << 20
-LIMIT = (512 if LONG else 128) * MB
+LIMIT = (512 if LONG else 96) * MB
 VALUE = random.Random(1).randbytes(8000)
-KEYS = LIMIT * 3 // 4 // len(VALUE)  # more than fit
+BATCH = 100
+KEYS = (LIMIT * 3 // 4 // len(VALUE) // BATCH + 1) * BATCH  # more than fit
 FLAGS = {"maxmemory": "75%", "maxmemory-policy": "allkeys-lru", "appendonly": "yes", "cluster-node-timeout": "60000",
+         "rdbcompression": "no", "auto-aof-rewrite-percentage": "100" if LONG else "400",
          **({"event-loop": EVENT_LOOP} if EVENT_LOOP else {})}
 PATIENCE_S = 120
 
 
-def key(number):
-    return "{%s}%d" % ("ab"[number % 2], number % KEYS)
+def batch(first):
+    return b"".join(encode(["SET", f"{{{'ab'[number % 2]}}}{number}", VALUE]) for number in range(first, first + BATCH))
 
 
 def disconnections(server):
@@ -43,6 +45,7 @@ class FullNodesInCgroups(ClusterCase):
         self.folder = tempfile.mkdtemp(prefix="norn-process-", dir="/var/tmp")  # files in memory would count against the limit
         self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
         self.groups, self.peaks, self.written = {}, {}, 0
+        self.batches = [batch(first) for first in range(0, KEYS, BATCH)]
         self.primary, self.replica, self.target = (self.limited(name) for name in ("primary", "replica", "target"))
         self.primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
         for other in (self.replica, self.target):
@@ -66,7 +69,8 @@ class FullNodesInCgroups(ClusterCase):
 
     def note_peak(self, server):
         with open(f"/proc/{server.pid}/status", encoding="ascii") as status:
-            peak = int(re.search(r"VmHWM:\s+(\d+) kB", status.read()).group(1)) * 1024
+            sizes = dict(re.findall(r"(\w+):\s+(\d+) kB", status.read()))
+        peak = (int(sizes["VmHWM"]) - int(sizes["RssFile"])) * 1024  # the program's pages are shared, and can be reclaimed
         name = os.path.basename(server.folder)
         self.peaks[name] = max(self.peaks.get(name, 0), peak)
 
@@ -78,11 +82,15 @@ class FullNodesInCgroups(ClusterCase):
     def write(self, count):
         """Overwrites so many keys as fast as the primary takes them. While a slot moves, some are redirected."""
         with self.primary.wire(PATIENCE_S) as wire:
-            for first in range(self.written, self.written + count, 100):
-                wire.send(b"".join(encode(["SET", key(number), VALUE]) for number in range(first, first + 100)))
-                for _ in range(100):
-                    self.assertRegex(wire.read_raw(), rb"^(\+OK|-MOVED|-OOM)")
-        self.written += count
+            for _ in range(count // BATCH):
+                self.written = (self.written + 1) % len(self.batches)
+                wire.send(self.batches[self.written])
+                replies = b""
+                while replies.count(b"\n") < BATCH:
+                    piece = wire.socket.recv(MB)
+                    self.assertTrue(piece, self.primary.log()[-3000:])
+                    replies += piece
+                self.assertRegex(replies, rb"\A((\+OK|-MOVED|-OOM).*\n)+\Z")
 
     def fill(self):
         self.write(KEYS)

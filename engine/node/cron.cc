@@ -186,6 +186,8 @@ bool Node::VisitShard(PerExecutor& here, KeptShard& kept, Upkeep& upkeep, size_t
   kept.wasted_bytes = Defragmenter::WastedBytes(keyspace);
   kept.next_expiry_ms = keyspace.NextExpiryMs();
   kept.wants_visit = kept.used_bytes != bytes_before || HasWorkLeft(keyspace);
+  // A replica does not wake for expiry, but must expire the keys of its own clients.
+  kept.wants_visit |= !shard.local_keys().empty() && kept.next_expiry_ms != INT64_MAX;
   here.tracked_keys -= std::exchange(kept.tracked_keys, keyspace.tracking().keys());
   here.tracked_keys += kept.tracked_keys;
   UseWatch& uses = shard.token().uses();

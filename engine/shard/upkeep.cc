@@ -97,6 +97,9 @@ Upkeep::Upkeep(ExecutorState& state, bool expires, uint64_t round)
 void Upkeep::Begin(uint32_t shard, Runner& runner, bool expires) {
   // Rounds begin at different databases, so that a busy one cannot starve the others.
   const uint32_t dbs = state_.keyspaces[shard]->databases_used();
+  LocalKeys& local = state_.shards[shard]->local_keys();
+  if (!local.empty() && !state_.condition.replica) local.Clear();
+  expires = expires || !local.empty();
   Job job{.shard = shard,
           .db = dbs == 0 ? 0 : static_cast<uint32_t>(round_ % dbs),
           .dbs_left = expires_ && expires ? dbs : 0};
@@ -169,7 +172,6 @@ Duration Upkeep::Charge(Instant began, uint64_t units) {
 void Upkeep::Expire(Job& job, Runner& runner) {
   Keyspace& keyspace = *state_.keyspaces[job.shard];
   if (state_.condition.replica) return ExpireLocalKeys(job, runner);
-  if (LocalKeys& local = state_.shards[job.shard]->local_keys(); !local.empty()) local.Clear();
   if (!MayExpire(state_)) {
     job.dbs_left = 0;
     return;
