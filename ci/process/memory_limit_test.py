@@ -17,12 +17,13 @@ from slot_migration_test import migrations
 from wire import WireError, encode
 
 MB = 1 << 20
-LIMIT = (512 if LONG else 96) * MB
+LIMIT = (512 if LONG else 192) * MB
+THREADS = "2" if LONG else "1"
 VALUE = random.Random(1).randbytes(8000)
 BATCH = 100
 KEYS = (LIMIT * 3 // 4 // len(VALUE) // BATCH + 1) * BATCH  # more than fit
 FLAGS = {"maxmemory": "75%", "maxmemory-policy": "allkeys-lru", "appendonly": "yes", "cluster-node-timeout": "60000",
-         "rdbcompression": "no", "auto-aof-rewrite-percentage": "100" if LONG else "400",
+         "threads": THREADS, "rdbcompression": "no", "auto-aof-rewrite-percentage": "100" if LONG else "400",
          **({"event-loop": EVENT_LOOP} if EVENT_LOOP else {})}
 PATIENCE_S = 120
 
@@ -79,8 +80,8 @@ class FullNodesInCgroups(ClusterCase):
             return linked(self.replica) and offset(self.replica) == offset(self.primary)
         wait_for(in_step, "the replica is in step", PATIENCE_S)
 
-    def write(self, count):
-        """Overwrites so many keys as fast as the primary takes them. While a slot moves, some are redirected."""
+    def write(self, count, waits=not LONG):
+        """Overwrites so many keys; while a slot moves, some are redirected. `waits`: for the replica, which saves it full syncs."""
         with self.primary.wire(PATIENCE_S) as wire:
             for _ in range(count // BATCH):
                 self.written = (self.written + 1) % len(self.batches)
@@ -91,26 +92,31 @@ class FullNodesInCgroups(ClusterCase):
                     self.assertTrue(piece, self.primary.log()[-3000:])
                     replies += piece
                 self.assertRegex(replies, rb"\A((\+OK|-MOVED|-OOM).*\n)+\Z")
+                if waits and self.written % 4 == 0:
+                    wire.run("WAIT", 1, 500)
 
     def fill(self):
         self.write(KEYS)
         self.assertGreater(int(self.primary.info("stats")["evicted_keys"]), 0)
         self.await_replica()
 
-    def stall_replica(self):
+    def leave_replica_behind(self):
         before = disconnections(self.primary)
         self.replica.process.send_signal(signal.SIGSTOP)
-        try:
-            self.write(KEYS * 2 // 3)
-        finally:
-            self.replica.process.send_signal(signal.SIGCONT)
+        self.addCleanup(self.replica.process.send_signal, signal.SIGCONT)
+        self.write(KEYS // 2, waits=False)
         self.assertGreater(disconnections(self.primary), before)
+
+    def stall_replica(self):
+        self.leave_replica_behind()
+        self.replica.process.send_signal(signal.SIGCONT)
         self.await_replica()
 
     def restart_replica(self):
+        """It loads its log, and then a full sync."""
+        self.leave_replica_behind()
         self.note_peak(self.replica)
         self.replica.kill()
-        self.write(KEYS // 4)
         self.replica = self.again(self.replica, FLAGS)
         self.await_replica()
 
@@ -135,7 +141,7 @@ class FullNodesInCgroups(ClusterCase):
             with self.primary.wire(PATIENCE_S) as wire:
                 try:
                     wire.send(encode(head))
-                    for _ in range(LIMIT // len(VALUE) // 100):
+                    for _ in range(KEYS // 200):
                         wire.send(encode(command) * 100)
                     wire.send(encode(["QUIT"]))
                     wire.read_until_closed()
@@ -145,7 +151,7 @@ class FullNodesInCgroups(ClusterCase):
 
     def save(self):
         self.primary.ask("BGSAVE", "SCHEDULE")
-        self.write(KEYS * 2 // 3)
+        self.write(KEYS if LONG else KEYS // 3)
         wait_for(lambda: int(self.primary.info("persistence")["rdb_saves"]) > 0 and
                  self.primary.info("persistence")["rdb_bgsave_in_progress"] == "0", "the snapshot is saved", PATIENCE_S)
         self.assertEqual(self.primary.info("persistence")["rdb_last_bgsave_status"], "ok")
@@ -154,7 +160,7 @@ class FullNodesInCgroups(ClusterCase):
         """Under writes the node may give the backup up. Without them it must succeed."""
         argv = [NORN, "--backup", f"{HOST}:{self.primary.port}"]
         with subprocess.Popen([*argv, self.path("backup-1")], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as tool:
-            self.write(KEYS * 2 // 3)
+            self.write(KEYS if LONG else KEYS // 3)
         if tool.returncode != 0:
             self.await_replica()
             wait_for(lambda: self.primary.info("persistence")["aof_rewrite_in_progress"] == "0", "the rewrite ends", PATIENCE_S)
@@ -168,7 +174,7 @@ class FullNodesInCgroups(ClusterCase):
             self.write(writes)
             wait_for(lambda: migrations(self.primary)[0]["state"] in ("success", "failed"), "the migration ends", PATIENCE_S)
             return migrations(self.primary)[0]
-        if move(KEYS // 2)["state"] == "failed":
+        if move(KEYS if LONG else KEYS // 4)["state"] == "failed":
             self.await_replica()
             self.assertEqual(move(0)["state"], "success", migrations(self.primary))
 
@@ -183,9 +189,9 @@ class FullNodesInCgroups(ClusterCase):
         self.await_replica()
 
     def test_no_node_is_killed(self):
-        steps = [self.stall_replica, self.restart_replica, self.read_slowly, self.send_large_pipelines, self.save, self.back_up]
+        steps = [self.restart_replica, self.read_slowly, self.send_large_pipelines, self.save, self.back_up]
         try:
-            for step in [self.fill, *steps * (2 if LONG else 1), self.move_slot, self.restart_primary]:
+            for step in [self.fill, *steps, *([self.stall_replica, *steps] if LONG else []), self.move_slot, self.restart_primary]:
                 shutil.rmtree(self.path("backup-1"), ignore_errors=True)
                 shutil.rmtree(self.path("backup-2"), ignore_errors=True)
                 step()
