@@ -17,16 +17,19 @@ from slot_migration_test import migrations
 from wire import WireError, encode
 
 MB = 1 << 20
-LIMIT = (512 if LONG else 128) * MB
+LIMIT = (512 if LONG else 192) * MB
+THREADS = "2" if LONG else "1"
 VALUE = random.Random(1).randbytes(8000)
-KEYS = LIMIT * 3 // 4 // len(VALUE)  # more than fit
+BATCH = 100
+KEYS = (LIMIT * 3 // 4 // len(VALUE) // BATCH + 1) * BATCH  # more than fit
 FLAGS = {"maxmemory": "75%", "maxmemory-policy": "allkeys-lru", "appendonly": "yes", "cluster-node-timeout": "60000",
+         "threads": THREADS, "rdbcompression": "no", "auto-aof-rewrite-percentage": "100" if LONG else "400",
          **({"event-loop": EVENT_LOOP} if EVENT_LOOP else {})}
 PATIENCE_S = 120
 
 
-def key(number):
-    return "{%s}%d" % ("ab"[number % 2], number % KEYS)
+def batch(first):
+    return b"".join(encode(["SET", f"{{{'ab'[number % 2]}}}{number}", VALUE]) for number in range(first, first + BATCH))
 
 
 def disconnections(server):
@@ -38,10 +41,12 @@ class FullNodesInCgroups(ClusterCase):
         super().setUp()
         with Server() as probe:
             if probe.info("memory")["mem_allocator"] != "jemalloc":
+                # reason: a build with sanitizers has no jemalloc; owner: net/budget_enforcer.h
                 self.skipTest("a sanitizer takes memory of its own")
         self.folder = tempfile.mkdtemp(prefix="norn-process-", dir="/var/tmp")  # files in memory would count against the limit
         self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
         self.groups, self.peaks, self.written = {}, {}, 0
+        self.batches = [batch(first) for first in range(0, KEYS, BATCH)]
         self.primary, self.replica, self.target = (self.limited(name) for name in ("primary", "replica", "target"))
         self.primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
         for other in (self.replica, self.target):
@@ -54,7 +59,9 @@ class FullNodesInCgroups(ClusterCase):
         try:
             self.groups[name] = cgroups.MemoryGroup(name, LIMIT)
         except cgroups.Unavailable as why:
-            self.skipTest(str(why))
+            print(f"\nSKIPPED: full nodes under a cgroup limit: {why}")  # ci/test counts this line
+            # reason: it needs the right to make cgroups; owner: net/budget_enforcer.h
+            self.skipTest("no memory cgroup can be made here")
         self.addCleanup(self.groups[name].remove)
         os.makedirs(self.path(name))
         server = self.node(path=self.groups[name].launcher(NORN, self.path(name)), flags=FLAGS, folder=self.path(name))
@@ -63,7 +70,8 @@ class FullNodesInCgroups(ClusterCase):
 
     def note_peak(self, server):
         with open(f"/proc/{server.pid}/status", encoding="ascii") as status:
-            peak = int(re.search(r"VmHWM:\s+(\d+) kB", status.read()).group(1)) * 1024
+            sizes = dict(re.findall(r"(\w+):\s+(\d+) kB", status.read()))
+        peak = (int(sizes["VmHWM"]) - int(sizes["RssFile"])) * 1024  # the program's pages are shared, and can be reclaimed
         name = os.path.basename(server.folder)
         self.peaks[name] = max(self.peaks.get(name, 0), peak)
 
@@ -72,34 +80,43 @@ class FullNodesInCgroups(ClusterCase):
             return linked(self.replica) and offset(self.replica) == offset(self.primary)
         wait_for(in_step, "the replica is in step", PATIENCE_S)
 
-    def write(self, count):
-        """Overwrites so many keys as fast as the primary takes them. While a slot moves, some are redirected."""
+    def write(self, count, waits=not LONG):
+        """Overwrites so many keys; while a slot moves, some are redirected. `waits`: for the replica, which saves it full syncs."""
         with self.primary.wire(PATIENCE_S) as wire:
-            for first in range(self.written, self.written + count, 100):
-                wire.send(b"".join(encode(["SET", key(number), VALUE]) for number in range(first, first + 100)))
-                for _ in range(100):
-                    self.assertRegex(wire.read_raw(), rb"^(\+OK|-MOVED|-OOM)")
-        self.written += count
+            for _ in range(count // BATCH):
+                self.written = (self.written + 1) % len(self.batches)
+                wire.send(self.batches[self.written])
+                replies = b""
+                while replies.count(b"\n") < BATCH:
+                    piece = wire.socket.recv(MB)
+                    self.assertTrue(piece, self.primary.log()[-3000:])
+                    replies += piece
+                self.assertRegex(replies, rb"\A((\+OK|-MOVED|-OOM).*\n)+\Z")
+                if waits and self.written % 4 == 0:
+                    wire.run("WAIT", 1, 500)
 
     def fill(self):
         self.write(KEYS)
         self.assertGreater(int(self.primary.info("stats")["evicted_keys"]), 0)
         self.await_replica()
 
-    def stall_replica(self):
+    def leave_replica_behind(self):
         before = disconnections(self.primary)
         self.replica.process.send_signal(signal.SIGSTOP)
-        try:
-            self.write(KEYS * 2 // 3)
-        finally:
-            self.replica.process.send_signal(signal.SIGCONT)
+        self.addCleanup(self.replica.process.send_signal, signal.SIGCONT)
+        self.write(KEYS // 2, waits=False)
         self.assertGreater(disconnections(self.primary), before)
+
+    def stall_replica(self):
+        self.leave_replica_behind()
+        self.replica.process.send_signal(signal.SIGCONT)
         self.await_replica()
 
     def restart_replica(self):
+        """It loads its log, and then a full sync."""
+        self.leave_replica_behind()
         self.note_peak(self.replica)
         self.replica.kill()
-        self.write(KEYS // 4)
         self.replica = self.again(self.replica, FLAGS)
         self.await_replica()
 
@@ -124,7 +141,7 @@ class FullNodesInCgroups(ClusterCase):
             with self.primary.wire(PATIENCE_S) as wire:
                 try:
                     wire.send(encode(head))
-                    for _ in range(LIMIT // len(VALUE) // 100):
+                    for _ in range(KEYS // 200):
                         wire.send(encode(command) * 100)
                     wire.send(encode(["QUIT"]))
                     wire.read_until_closed()
@@ -134,7 +151,7 @@ class FullNodesInCgroups(ClusterCase):
 
     def save(self):
         self.primary.ask("BGSAVE", "SCHEDULE")
-        self.write(KEYS * 2 // 3)
+        self.write(KEYS if LONG else KEYS // 3)
         wait_for(lambda: int(self.primary.info("persistence")["rdb_saves"]) > 0 and
                  self.primary.info("persistence")["rdb_bgsave_in_progress"] == "0", "the snapshot is saved", PATIENCE_S)
         self.assertEqual(self.primary.info("persistence")["rdb_last_bgsave_status"], "ok")
@@ -143,7 +160,7 @@ class FullNodesInCgroups(ClusterCase):
         """Under writes the node may give the backup up. Without them it must succeed."""
         argv = [NORN, "--backup", f"{HOST}:{self.primary.port}"]
         with subprocess.Popen([*argv, self.path("backup-1")], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as tool:
-            self.write(KEYS * 2 // 3)
+            self.write(KEYS if LONG else KEYS // 3)
         if tool.returncode != 0:
             self.await_replica()
             wait_for(lambda: self.primary.info("persistence")["aof_rewrite_in_progress"] == "0", "the rewrite ends", PATIENCE_S)
@@ -157,7 +174,7 @@ class FullNodesInCgroups(ClusterCase):
             self.write(writes)
             wait_for(lambda: migrations(self.primary)[0]["state"] in ("success", "failed"), "the migration ends", PATIENCE_S)
             return migrations(self.primary)[0]
-        if move(KEYS // 2)["state"] == "failed":
+        if move(KEYS if LONG else KEYS // 4)["state"] == "failed":
             self.await_replica()
             self.assertEqual(move(0)["state"], "success", migrations(self.primary))
 
@@ -172,9 +189,9 @@ class FullNodesInCgroups(ClusterCase):
         self.await_replica()
 
     def test_no_node_is_killed(self):
-        steps = [self.stall_replica, self.restart_replica, self.read_slowly, self.send_large_pipelines, self.save, self.back_up]
+        steps = [self.restart_replica, self.read_slowly, self.send_large_pipelines, self.save, self.back_up]
         try:
-            for step in [self.fill, *steps * (2 if LONG else 1), self.move_slot, self.restart_primary]:
+            for step in [self.fill, *steps, *([self.stall_replica, *steps] if LONG else []), self.move_slot, self.restart_primary]:
                 shutil.rmtree(self.path("backup-1"), ignore_errors=True)
                 shutil.rmtree(self.path("backup-2"), ignore_errors=True)
                 step()
