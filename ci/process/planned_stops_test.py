@@ -1,6 +1,7 @@
 """A node of a cluster that is told to stop leaves no shard worse off, as server/manual/upgrade.md describes it."""
 
 import os
+import pathlib
 import signal
 import time
 import unittest
@@ -140,7 +141,9 @@ class Waiting(StopCase):
             self.terminate(server)
 
     def test_a_replica_that_is_known_to_be_dead_is_not_awaited(self):
-        primary, replica, _ = self.shard({"cluster-node-timeout": "1000"}, witness=True)
+        primary, replica, witness = self.shard({"cluster-node-timeout": "1000"}, witness=True)
+        conf = pathlib.Path(primary.folder, "nodes.conf")
+        wait_for(lambda: f",v{me(witness).id}:1" in conf.read_text(encoding="ascii"), "the witness votes")
         self.pause(replica)
         wait_for(lambda: any(node.fails() for node in nodes_of(primary)), "the replica is declared failed")
         self.assertEqual(primary.ask("SET", "k", "2"), "OK")

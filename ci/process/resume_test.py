@@ -253,6 +253,7 @@ class Standalone(ReplicationCase):
 
 class RollingRestart(ClusterCase):
     def restart_all(self, flags):
+        flags = {"cluster-node-timeout": "15000", "cluster-ping-interval": "200", **flags}  # a busy machine causes no failover
         servers = [self.node(flags=flags) for _ in range(4)]
         for primary, replica, slots in ((servers[0], servers[2], (0, 8191)), (servers[1], servers[3], (8192, 16383))):
             self.join(servers[0], primary, replica, slots)
