@@ -363,6 +363,7 @@ absl::StatusOr<LoadedSnapshot> NodeReplication::LoadSnapshot(
   persistence_.BeforeSwap();
   dataset.Adopt([&] {
     at_swap(loaded);
+    if (stream_ != nullptr && !read->info.diverged.empty()) stream_->MarkDiverged();
     marks_.clear();
     persistence_.AtSwap();
   });
