@@ -120,8 +120,8 @@ class ManyBlockedClients(FolderCase):
             self.assertEqual(wire.read_raw(), b":1\r\n")
 
     def test_they_are_unblocked_and_killed(self):
-        blocked = [line.split()[0][3:] for line in self.server.ask("CLIENT", "LIST").decode().splitlines() if " flags=b " in line]
-        last, before_last = sorted(blocked, key=int)[:-3:-1]
+        ids = {line.split()[1]: line.split()[0][3:] for line in self.server.ask("CLIENT", "LIST").decode().splitlines()}
+        before_last, last = (ids[f"addr={HOST}:{wire.socket.getsockname()[1]}"] for wire in self.idle[-2:])
         self.assertEqual(self.server.ask("CLIENT", "UNBLOCK", last, "ERROR"), 1)
         self.assertTrue(self.idle[-1].read_raw().startswith(b"-UNBLOCKED"))
         self.assertEqual(self.server.ask("CLIENT", "KILL", "ID", before_last), 1)
