@@ -120,8 +120,9 @@ def _measure(bench: Any, commands: Commands, keys: int, cores: set[int]) -> dict
             with server.connect() as conn:
                 conn.command("FLUSHALL", "SYNC")
             _load(server, commands, keys + 1)
-        return {what: {kind: (measure(server) - before[what, kind]) / keys for kind, server in servers.items()}
-                for what, measure in measures.items()}
+        figures = {what: {kind: (measure(server) - before[what, kind]) / keys for kind, server in servers.items()}
+                   for what, measure in measures.items()}
+    return figures
 
 
 def _sizes(bench: Any, cores: set[int]) -> None:
