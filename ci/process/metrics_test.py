@@ -87,7 +87,7 @@ class DashboardAndAlerts(ClusterCase):
         there = {name for port in ports for name, *_ in samples(get(port, "/metrics")[2])}
         for name in ("norn.dashboard.json", "norn.alerts.yaml"):
             with open(os.path.join(ROOT, "server/package", name), encoding="utf-8") as file:
-                asked = set(re.findall(r"\bnorn_[a-z_]+", file.read()))
+                asked = set(re.findall(r"\bnorn_(?!local_)[a-z_]+", file.read()))  # those: local_monitoring_test.py
             self.assertGreater(len(asked), 8)
             self.assertEqual(asked - there, set(), name)
 

@@ -152,7 +152,7 @@ def kubernetes(run: steps.Run, *arguments: str) -> bool:
         run.skip("ci/kubernetes", probe.stdout.strip())
         return True
     return bool(run.step(" ".join(["ci/kubernetes", *arguments]), ["ci/kubernetes", "--server", "build/release/norn-server", *arguments],
-                         parse=steps.last_counts, limit_s=3600))
+                         parse=steps.last_counts, limit_s=3600 if arguments else 7200))
 
 
 def stage_kubernetes(run):

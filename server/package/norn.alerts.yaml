@@ -1,4 +1,5 @@
 # Prometheus alert rules for norn. The names of jobs and the times are starting points.
+# The parent of a local cluster exports the figures of its nodes with the label `node`.
 groups:
   - name: norn
     rules:
@@ -7,11 +8,16 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} does not answer"}
+      - alert: NornLocalNodeDown
+        expr: norn_local_nodes_running < norn_local_nodes or increase(norn_local_node_restarts_total[5m]) > 2
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "A node of the local cluster at {{ $labels.instance }} does not run, or keeps ending"}
       - alert: NornClusterDown
         expr: norn_cluster_ok == 0
         for: 30s
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} serves no slots of its cluster"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} serves no slots of its cluster"}
       - alert: NornSlotsUncovered
         expr: max(norn_cluster_slots_assigned - norn_cluster_slots_ok) > 0
         for: 1m
@@ -21,7 +27,7 @@ groups:
         expr: norn_primary_link_up == 0
         for: 1m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} does not follow its primary"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} does not follow its primary"}
       - alert: NornReplicaLagging
         expr: norn_replica_lag_seconds > 10
         for: 1m
@@ -31,20 +37,20 @@ groups:
         expr: norn_last_save_ok == 0 or norn_aof_last_write_ok == 0 or norn_aof_last_rewrite_ok == 0
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} cannot write its data to disk"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} cannot write its data to disk"}
       - alert: NornMemoryNearLimit
         expr: norn_memory_max_bytes > 0 and norn_memory_used_bytes / norn_memory_max_bytes > 0.9
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} uses more than 90% of maxmemory"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} uses more than 90% of maxmemory"}
       - alert: NornConnectionsRefused
         expr: increase(norn_connections_rejected_total[5m]) > 0
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} refuses clients (maxclients, protected mode, a full metrics-port)"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} refuses clients (maxclients, protected mode, a full metrics-port)"}
       - alert: NornFailovers
         expr: increase(norn_cluster_elections_won_total[15m]) > 2
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} took its shard over {{ $value }} times in 15 minutes"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} took its shard over {{ $value }} times in 15 minutes"}
       - alert: NornElasticNearMost
         expr: norn_elastic_capacity_ratio >= 0.8
         for: 1m
@@ -69,64 +75,64 @@ groups:
         expr: norn_sync_writes_refused == 1
         for: 10s
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} refuses writes: see sync_state in INFO replication"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} refuses writes: see sync_state in INFO replication"}
       - alert: NornSyncSingleCopy
         expr: norn_sync_member == 1 and norn_sync_replicas == 0
         for: 1m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} has the only copy of its acknowledged writes"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} has the only copy of its acknowledged writes"}
       - alert: NornSyncLagging
         expr: norn_sync_lag_seconds > 1
         for: 1m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} has writes that wait {{ $value }} s for their commit"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} has writes that wait {{ $value }} s for their commit"}
       - alert: NornSyncUncommitted
         expr: increase(norn_sync_uncommitted_errors_total[5m]) > 0
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} has answered writes with UNCOMMITTED"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} has answered writes with UNCOMMITTED"}
       - alert: NornMemoryFragmented
         expr: norn_memory_fragmentation_ratio > 1.5 and norn_memory_fragmentation_bytes > 100e6
         for: 15m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} holds memory that it does not use: see activedefrag"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} holds memory that it does not use: see activedefrag"}
       - alert: NornRequestsOutOfMemory
         expr: increase(norn_requests_rejected_memory_total[5m]) > 0
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} ends requests at maxmemory or maxmemory-request"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} ends requests at maxmemory or maxmemory-request"}
       - alert: NornSearchRebuilding
         expr: norn_search_rebuilding_indexes > 0
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} still rebuilds search indexes, and is not ready"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} still rebuilds search indexes, and is not ready"}
       - alert: NornSearchBackfillPaused
         expr: norn_search_paused_backfills > 0
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} lacks the memory to complete a search index"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} lacks the memory to complete a search index"}
       - alert: NornSearchQueriesFailing
         expr: increase(norn_search_query_timeouts_total[5m]) > 0 or increase(norn_search_partial_replies_total[5m]) > 0 or increase(norn_search_shard_failures_total[5m]) > 0
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} answers search queries late or in part"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} answers search queries late or in part"}
       - alert: NornSearchIndexingFailures
         expr: increase(norn_search_indexing_failures_total[15m]) > 0
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} has documents that do not fit their index: see FT.INFO"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} has documents that do not fit their index: see FT.INFO"}
       - alert: NornSeriesGrowing
         expr: norn_timeseries_series > 100000 and norn_timeseries_series > 2 * (norn_timeseries_series offset 1d)
         for: 1h
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} has twice as many time series as a day ago"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} has twice as many time series as a day ago"}
       - alert: NornRemoteWritesDropped
         expr: increase(norn_remote_write_dropped_requests_total[5m]) > 0
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} refuses samples that Prometheus does not send again"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} refuses samples that Prometheus does not send again"}
       - alert: NornRemoteWritesDeferred
         expr: increase(norn_remote_write_deferred_requests_total[5m]) > 0
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} keeps asking Prometheus to repeat its writes"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} keeps asking Prometheus to repeat its writes"}
       - alert: NornRemoteReadsFailing
         expr: increase(norn_remote_read_failed_requests_total[5m]) > 0
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} fails remote reads, so PromQL results lack its series"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} fails remote reads, so PromQL results lack its series"}

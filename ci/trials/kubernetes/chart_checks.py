@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shutil
 from collections.abc import Iterator
 
 import yaml  # type: ignore[import]
@@ -19,15 +20,20 @@ _REFUSED = (("architecture=sharded", "architecture"), ("auth.pasword=x", "paswor
             ("architecture=replication,replica.syncReplicas=3", "must lie between"), ("replica.replicaCount=2", "need architecture"),
             ("cluster.minShards=2", "needs architecture cluster"), ("maxmemory=150%", "maxmemory"),
             ("terminationGracePeriodSeconds=30", "killed during its handover"),
-            ("architecture=cluster,serviceAccount.create=false", "a service account of its own"))
+            ("architecture=cluster,serviceAccount.create=false", "a service account of its own"),
+            ("witness.enabled=true", "needs architecture replication"), ("service.nodePorts.redis=30000", "need service.type"),
+            ("architecture=cluster,persistence.existingClaim=x", "architecture standalone"),
+            ("auth.existingSecret=x,auth.previousPassword=y", "goes with auth.password"))
 _UNUSUAL: Object = {
     "auth": {"existingSecret": "own", "existingSecretPasswordKey": "redis.password"}, "clusterSecret": {"existingSecret": "own"},
     "tls": {"enabled": True, "existingSecret": "own"}, "persistence": {"storageClass": "-"}, "image": {"digest": "sha256:" + "0" * 64},
     "imagePullSecrets": [{"name": "own"}], "commonLabels": {"team": "1"}, "podLabels": {"a": "b"}, "podAnnotations": {"a": "b: c"}, "threads": 2,
     "nodeSelector": {"a": "b"}, "tolerations": [{"operator": "Exists"}], "priorityClassName": "system-cluster-critical", "zoneSpread": "DoNotSchedule",
-    "service": {"type": "LoadBalancer", "annotations": {"a": "b"}, "loadBalancerSourceRanges": ["192.0.2.0/24"]},
+    "service": {"type": "LoadBalancer", "annotations": {"a": "b"}, "loadBalancerSourceRanges": ["192.0.2.0/24"],
+                "nodePorts": {"redis": 30079}, "externalTrafficPolicy": "Local", "headlessAnnotations": {"a": "b"}},
     "extraEnv": [{"name": "A", "value": "b"}], "extraConfig": "hz 20\nloglevel verbose", "metrics": {"dashboard": {"enabled": True}},
-    "extraVolumes": [{"name": "more", "emptyDir": {}}], "extraVolumeMounts": [{"name": "more", "mountPath": "/more"}]}
+    "extraVolumes": [{"name": "more", "emptyDir": {}}], "extraVolumeMounts": [{"name": "more", "mountPath": "/more"}],
+    "networkPolicy": {"enabled": True, "clients": [{"namespaceSelector": {}}], "metrics": [{"podSelector": {}}]}, "commonAnnotations": {"a": "1"}}
 
 
 def _is_admitted(site: Site, manifest: str) -> None:
@@ -55,6 +61,25 @@ def _check_monitoring(site: Site) -> None:
         assert {**rule, "expr": plain} == original, rule
 
 
+def _check_as_dependency(site: Site) -> None:
+    parent = os.path.join(site.folder, "parent")
+    shutil.copytree(CHART, os.path.join(parent, "charts", "norn"))
+    needed = [{"name": "norn", "version": "*", "alias": alias, "condition": f"{alias}.enabled"} for alias in ("cache", "queue", "unused")]
+    with open(os.path.join(parent, "Chart.yaml"), "w", encoding="utf-8") as file:
+        json.dump({"apiVersion": "v2", "name": "shop", "version": "1.0.0", "dependencies": needed}, file)
+    values = {"global": {"imageRegistry": "mirror.example", "imagePullSecrets": ["pull"], "storageClass": "fast", "ofAnotherChart": 1},
+              "cache": {"enabled": True, "architecture": "cluster", "image": {"repository": "registry.example/team/norn", "tag": "1"}},
+              "queue": {"architecture": "replication", "witness": {"enabled": True}}, "unused": {"enabled": False}}
+    manifest = site.plane.output("helm", "template", "shop", parent, "--values=-", "--api-versions=security.openshift.io/v1", stdin=json.dumps(values))
+    _is_admitted(site, manifest)
+    sets = {item["metadata"]["name"]: item["spec"] for item in yaml.safe_load_all(manifest) if item and item["kind"] == "StatefulSet"}
+    assert {name: spec.get("replicas") for name, spec in sets.items()} == {"shop-cache": None, "shop-queue": 2, "shop-queue-witness": 1}, sets
+    pod = sets["shop-cache"]["template"]["spec"]
+    assert (pod["containers"][0]["image"], pod["imagePullSecrets"]) == ("mirror.example/team/norn:1", [{"name": "pull"}]), pod
+    assert sets["shop-cache"]["volumeClaimTemplates"][0]["spec"]["storageClassName"] == "fast"
+    assert not pod["securityContext"].keys() & {"runAsUser", "runAsGroup", "fsGroup"}, "OpenShift would refuse the ids"
+
+
 def chart(site: Site, _install: object) -> Iterator[str]:
     """the chart by itself"""
     yield "helm lint; wrong values are refused"
@@ -67,5 +92,7 @@ def chart(site: Site, _install: object) -> Iterator[str]:
         _is_admitted(site, _render(site, {**_UNUSUAL, "architecture": architecture}, "a" * 53))
     _is_admitted(site, _render(site, {"auth": {"enabled": False}, "persistence": {"enabled": False}}))
     _is_admitted(site, tree.read(os.path.dirname(CHART), "kubernetes.yaml"))
+    yield "as a dependency, with global values, on OpenShift"
+    _check_as_dependency(site)
     yield "the alerts select the release's own pods"
     _check_monitoring(site)

@@ -25,30 +25,40 @@ class Site:
     kubelet: Kubelet
     services: Services
     folder: str
+    old_chart: str = ""  # that of the last release
 
 
-def line_of_manual(release: str) -> list[str]:
+def line_of_manual(release: str, chart: str) -> list[str]:
     """Returns the arguments of `helm install` for that release, without the registry."""
     page = tree.read(tree.ROOT, "server/manual/kubernetes.md").replace("\\\n", " ")
     (line,) = re.findall(rf"^    helm (install {release} .*)", page, re.M)
-    return [CHART if word == "server/package/helm" else word for word in shlex.split(line.replace("$REGISTRY/", ""))]
+    return [chart if word == "server/package/helm" else word for word in shlex.split(line.replace("$REGISTRY/", ""))]
 
 
 class Release:
-    def __init__(self, site: Site, name: str, values: Object, *flags: str, tls: ssl.SSLContext | None = None) -> None:
-        self.site, self.name, self._values, self._flags, self._tls = site, name, values, flags, tls
+    def __init__(self, site: Site, name: str, values: Object, *flags: str, tls: ssl.SSLContext | None = None, chart: str = CHART) -> None:
+        self.site, self.name, self._values, self._flags = site, name, values, flags
+        self.tls = tls  # of new connections, as is the password
         self.plane, self.kubelet = site.plane, site.kubelet
         self.set = f"{name}-norn"
-        self._password = b""
-        self.install()
-        self._password = self.secret()["password"]
+        self.password = b""
+        self.install(chart)
+        self.password = self.secret()["password"]
         self.ledger = Ledger(self.connect)
 
-    def install(self) -> None:
-        self.plane.output("helm", *line_of_manual(self.name), *self._flags, "--values=-", _TIMEOUT, stdin=json.dumps(self._values))
+    def install(self, chart: str = CHART) -> None:
+        self.plane.output("helm", *line_of_manual(self.name, chart), *self._flags, "--values=-", _TIMEOUT, stdin=json.dumps(self._values))
 
-    def upgrade(self, values: Object) -> None:
-        self.plane.output("helm", "upgrade", self.name, CHART, "--reuse-values", "--values=-", "--wait", _TIMEOUT, stdin=json.dumps(values))
+    def upgrade(self, values: Object, *flags: str) -> None:
+        self.plane.output("helm", "upgrade", self.name, CHART, "--reuse-values", "--values=-", "--wait", _TIMEOUT, *flags, stdin=json.dumps(values))
+
+    def expect_refusal(self, values: Object, words: str) -> None:
+        def objects() -> str:
+            return self.plane.output("kubectl", "get", "configmaps,secrets,statefulsets", "--output=jsonpath={.items[*]['data', 'spec']}")
+        before = objects()
+        done = self.plane.run("helm", "upgrade", self.name, CHART, "--reuse-values", "--values=-", stdin=json.dumps(values))
+        assert done.returncode != 0 and words in done.stderr, f"{values}: {done.stderr}"
+        assert objects() == before, "the refused upgrade has changed something"
 
     def helm(self, verb: str, *arguments: str) -> None:
         self.plane.output("helm", verb, self.name, *arguments, _TIMEOUT)
@@ -61,8 +71,8 @@ class Release:
         return {key: base64.b64decode(text) for key, text in self.plane.call("GET", f"{CORE}/secrets/{self.set}")["data"].items()}
 
     def dial(self, address: str, port: int, timeout_s: float) -> Wire:
-        wire = Wire((address, port), timeout_s, self._tls)
-        if isinstance(reply := wire.run("AUTH", self._password), ErrorReply):
+        wire = Wire((address, port), timeout_s, self.tls)
+        if isinstance(reply := wire.run("AUTH", self.password), ErrorReply):
             wire.close()
             raise WireError(str(reply))
         return wire
@@ -116,6 +126,9 @@ class Release:
 
     def shares_a_zone(self) -> bool:
         return any(len({HOSTS[pod.host] for pod in shard}) < len(shard) for shard in self.shards())
+
+    def shares_a_host(self) -> bool:
+        return any(len({pod.host for pod in shard}) < len(shard) for shard in self.shards())
 
     def await_pods(self, old: frozenset[str] = frozenset()) -> None:
         """Returns when the set has all its pods, all ready and of its latest revision, and none with one of the uids `old`."""

@@ -1,4 +1,4 @@
-"""The stand-in for the kubelets of six hosts in three zones, and for a provisioner of volumes."""
+"""The stand-in for the kubelets of six hosts, and for a provisioner of volumes."""
 
 import contextlib
 import http.client
@@ -10,13 +10,16 @@ import time
 from collections.abc import Iterable
 
 from control_plane import CORE, ApiError, ControlPlane, Object, in_background
+from memory_limits import MemoryGroup
 from pod_network import Addresses, Interface
 from pod_runtime import Container, Image
 
 ZONE = "topology.kubernetes.io/zone"
 HOSTS = {f"host-{zone}{number}": f"zone-{zone}" for zone in "abc" for number in (1, 2)}
 NEXT_TAG = "next"  # another name of the same image, for upgrades
+MESH_LABEL = "sidecar.istio.io/inject"
 _TICK_S = 0.1
+_HOST_GRACE_S = 40  # for so long Kubernetes takes a silent host, and its pods, for ready
 
 
 def _now() -> str:
@@ -61,12 +64,15 @@ class Pod:
         self._kubelet, self._pod = kubelet, pod
         self.name, self.uid, self.host = pod["metadata"]["name"], pod["metadata"]["uid"], pod["spec"]["nodeName"]
         self._folder = os.path.join(kubelet.folder, self.uid)
+        self._empty_dirs = os.path.join(kubelet.volumes, self.uid)
         self.container: Container | None = None
+        self.sidecars: list[Container] = []
         self.address = ""
         self.starts = 0
         self.cut_off = False  # as if its host were lost
         self.is_down = False  # and that has taken effect
         self._told: object = None
+        self._heard_at = time.monotonic()
 
     def run(self) -> None:
         phase = "Running"
@@ -76,9 +82,11 @@ class Pod:
                 code = self._run_container()
                 if code is not None and self._pod["spec"]["restartPolicy"] == "Never":
                     phase = "Failed" if code else "Succeeded"
-            self._tell(phase if self.starts else "Pending", False)
+            if not self.cut_off or time.monotonic() > self._heard_at + _HOST_GRACE_S:
+                self._tell(phase if self.starts else "Pending", False)
             time.sleep(0 if self._is_deleted() and not self.cut_off else 5 * _TICK_S)
-        shutil.rmtree(self._folder, ignore_errors=True)
+        for folder in (self._folder, self._empty_dirs):
+            shutil.rmtree(folder, ignore_errors=True)
         while self._latest() is not None:
             with contextlib.suppress(ApiError):
                 self._kubelet.plane.call("DELETE", f"{CORE}/pods/{self.name}", {"gracePeriodSeconds": 0, "preconditions": {"uid": self.uid}})
@@ -96,29 +104,54 @@ class Pod:
         with open(self._kubelet.log_of(self.name), "a", encoding="utf-8") as log:
             log.write(f"== {time.strftime('%T')} {text}\n")
 
+    def _create(self, spec: Object) -> Container:
+        kubelet, claims = self._kubelet, self._kubelet.claim_folders()
+        volumes = {volume["name"]: os.path.join(self._empty_dirs, volume["name"]) if "emptyDir" in volume
+                   else claims[volume["persistentVolumeClaim"]["claimName"]]
+                   for volume in self._pod["spec"].get("volumes", []) if volume.keys() & {"emptyDir", "persistentVolumeClaim"}}
+        container = Container(kubelet.plane, kubelet.images[spec["image"]], self._pod, spec, self._folder, volumes)
+        if kubelet.cgroup and (limit := spec["resources"].get("limits", {}).get("memory")):
+            container.memory = MemoryGroup(kubelet.cgroup, f"{self.name}-{spec['name']}-{time.monotonic_ns()}", limit)
+        return container
+
+    def _initialize(self, containers: list[Container], interface: Interface) -> None:
+        for container in containers:
+            container.start(interface, self._kubelet.log_of(self.name))
+            while container.exit_code() is None:
+                time.sleep(_TICK_S)
+            if container.exit_code() != 0:
+                self._kubelet.complaints.append(f"{container.spec['name']} of {self.name} has failed")
+
     def _run_container(self) -> int | None:
-        """Returns its exit code; None: it cannot start yet."""
+        """Returns the exit code of the first container, with which the others start and end; None: it cannot start yet."""
         kubelet = self._kubelet
         try:
-            if self._pod["spec"]["containers"][0]["image"] not in (f"norn:{kubelet.image.tag}", f"norn:{NEXT_TAG}"):
-                raise KeyError("there is no such image")
-            container = Container(kubelet.plane, kubelet.image, self._pod, self._folder, kubelet.claim_folders())
+            container, *sidecars = (self._create(spec) for spec in self._pod["spec"]["containers"])
+            initial = [self._create(spec) for spec in self._pod["spec"].get("initContainers", [])]
         except (ApiError, KeyError) as why:
             self._note(f"cannot start: {why}")
             return None
         interface = Interface(kubelet.addresses, self.name)
         self._note(f"starts on {self.host} at {interface.address}")
-        container.start(interface, kubelet.log_of(self.name))
-        self.container, self.address = container, interface.address
+        if self._pod["metadata"].get("labels", {}).get(MESH_LABEL) == "true":
+            interface.hide_sources()
+        self._initialize(initial, interface)
+        for one in (container, *sidecars):
+            one.start(interface, kubelet.log_of(self.name))
+        self.container, self.sidecars, self.address = container, sidecars, interface.address
         self.starts += 1
         self._watch(container)
+        self._heard_at = time.monotonic()
         if self.cut_off:
             interface.cut()
         elif container.exit_code() is None:
             self._stop(container)
-        while container.exit_code() is None:
-            container.signal(signal.SIGKILL)
-            time.sleep(_TICK_S)
+        for one in (container, *sidecars):
+            while one.exit_code() is None:
+                one.signal(signal.SIGKILL)
+                time.sleep(_TICK_S)
+            if one.memory is not None and one.memory.has_killed():
+                kubelet.complaints.append(f"{self.name} was killed at its memory limit")
         self._note(f"{'is cut off, and ' if self.cut_off else ''}has ended with {container.exit_code()}")
         interface.remove()
         return container.exit_code()
@@ -150,14 +183,13 @@ class Pod:
     def _tell(self, phase: str, ready: bool) -> None:
         if self._told == (phase, ready, self.address):
             return
-        (spec,) = self._pod["spec"]["containers"]
         ended = phase in ("Succeeded", "Failed")
         state: Object = {"terminated": {"exitCode": int(phase == "Failed")}} if ended else {"running": {"startedAt": _now()}}
         truths = {"PodScheduled": True, "Initialized": True, "ContainersReady": ready, "Ready": ready}
         status = {"phase": phase, "podIP": self.address or None, "podIPs": [{"ip": self.address}] if self.address else None,
                   "conditions": [{"type": kind, "status": str(truth), "lastTransitionTime": _now()} for kind, truth in truths.items()],
                   "containerStatuses": [{"name": spec["name"], "image": spec["image"], "imageID": "", "ready": ready, "state": state,
-                                         "restartCount": max(self.starts - 1, 0)}]}
+                                         "restartCount": max(self.starts - 1, 0)} for spec in self._pod["spec"]["containers"]]}
         with contextlib.suppress(ApiError):
             self._kubelet.plane.call("PATCH", f"{CORE}/pods/{self.name}/status", {"metadata": {"uid": self.uid}, "status": status})
             self._told = (phase, ready, self.address)
@@ -165,11 +197,16 @@ class Pod:
 
 class Kubelet:
     def __init__(self, plane: ControlPlane, image: Image, folder: str, logs: str) -> None:
-        self.plane, self.image, self.folder, self._logs = plane, image, folder, logs
+        self.plane, self.folder, self._logs = plane, folder, logs
+        self.images = {f"norn:{tag}": image for tag in (image.tag, NEXT_TAG)}
+        # These two may be set before the first pod.
+        self.volumes = folder  # where claims and emptyDirs are
+        self.cgroup = ""  # below which containers get their memory limits; empty: they have none
         self.addresses = Addresses()
         self.complaints: list[str] = []  # what no pod of the chart may give cause for
         self.pods: dict[str, Pod] = {}  # the latest of each name
         self._lost_hosts: set[str] = set()
+        self._notice_loss_at: float | None = None
         for host, zone in HOSTS.items():
             plane.call("POST", "/api/v1/nodes", {"metadata": {"name": host, "labels": {"kubernetes.io/hostname": host, ZONE: zone}}})
         self._tell_hosts(HOSTS, True)
@@ -184,18 +221,27 @@ class Kubelet:
         return os.path.join(self._logs, f"{pod}.log")
 
     def claim_folders(self) -> dict[str, str]:
-        return {name: os.path.join(self.folder, claim["metadata"]["uid"]) for name, claim in self._claims().items()}
+        return {name: os.path.join(self.volumes, claim["metadata"]["uid"]) for name, claim in self._claims().items()}
 
-    def lose_zone(self, zone: str) -> None:
-        """Its pods fall silent, and stay bound to their hosts."""
-        self._lost_hosts = {host for host in HOSTS if HOSTS[host] == zone}
+    def label_zones(self, count: int) -> None:
+        """Puts the hosts into 0, 1 or 3 zones. Requires that no pod runs."""
+        for host in HOSTS:
+            HOSTS[host] = {0: "", 1: "zone-a", 3: f"zone-{host[-2]}"}[count]
+            self.plane.call("PATCH", f"/api/v1/nodes/{host}", {"metadata": {"labels": {ZONE: HOSTS[host] or None}}})
+
+    def lose_hosts(self, hosts: Iterable[str]) -> None:
+        """Their pods fall silent, and stay bound to them. Kubernetes notices that only later."""
+        self._lost_hosts = set(hosts)
         for pod in list(self.pods.values()):
             pod.cut_off = pod.host in self._lost_hosts
-        self._tell_hosts(self._lost_hosts, False)
+        self._notice_loss_at = time.monotonic() + _HOST_GRACE_S
+
+    def has_noticed_loss(self) -> bool:
+        return self._notice_loss_at is None
 
     def restore(self) -> None:
         """Starts all that was lost or cut off, on its old volumes and at new addresses."""
-        hosts, self._lost_hosts = self._lost_hosts, set()
+        hosts, self._lost_hosts, self._notice_loss_at = self._lost_hosts, set(), None
         for pod in list(self.pods.values()):
             pod.cut_off = False
         self._tell_hosts(hosts, True)
@@ -212,6 +258,9 @@ class Kubelet:
         provided: set[str] = set()
         threads: dict[str, threading.Thread] = {}
         while True:
+            if (due := self._notice_loss_at) is not None and time.monotonic() > due:
+                self._tell_hosts(self._lost_hosts, False)
+                self._notice_loss_at = None
             for name, pod in self.objects().items():
                 is_new = name not in self.pods or self.pods[name].uid != pod["metadata"]["uid"]
                 # A volume is not attached before its last user has let go of it.
@@ -223,18 +272,20 @@ class Kubelet:
                     threads[name].start()
             for claim in self._claims().values():
                 host = claim["metadata"].get("annotations", {}).get("volume.kubernetes.io/selected-node")
-                if host and claim["metadata"]["uid"] not in provided and self._provide(claim, HOSTS[host]):
+                if host and claim["metadata"]["uid"] not in provided and self._provide(claim, host):
                     provided.add(claim["metadata"]["uid"])
             time.sleep(_TICK_S)
 
-    def _provide(self, claim: Object, zone: str) -> bool:
+    def _provide(self, claim: Object, host: str) -> bool:
+        """A volume is bound to its zone, and without zones to its host."""
+        key, place = (ZONE, HOSTS[host]) if HOSTS[host] else ("kubernetes.io/hostname", host)
         name, spec = "volume-" + claim["metadata"]["uid"], claim["spec"]
         try:
             self.plane.call("POST", "/api/v1/persistentvolumes", {"metadata": {"name": name}, "spec": {
                 "capacity": spec["resources"]["requests"], "accessModes": spec["accessModes"], "storageClassName": spec["storageClassName"],
                 "csi": {"driver": "stand-in", "volumeHandle": name},
-                "claimRef": {key: claim["metadata"][key] for key in ("name", "namespace", "uid")},
-                "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [{"key": ZONE, "operator": "In", "values": [zone]}]}]}}}})
+                "claimRef": {field: claim["metadata"][field] for field in ("name", "namespace", "uid")},
+                "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [{"key": key, "operator": "In", "values": [place]}]}]}}}})
         except ApiError as error:
             return error.status == 409
         return True

@@ -20,8 +20,11 @@ CI = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path += [CI, os.path.join(CI, "process"), os.path.join(CI, "stages")]
 import chart_checks
 import conda_forge
+import memory_limits
+import release_engines
 import stories
 import tree
+import upgrade_stories
 from control_plane import NAMESPACE, PACKAGES, ControlPlane
 from helm_release import Release, Site
 from kubelet import Kubelet
@@ -31,7 +34,9 @@ from pod_runtime import Image
 CANNOT_RUN = 77
 Story = Callable[[Site, Any], Iterator[str]]
 STORIES: dict[str, Story] = {story.__name__: story for story in
-                             (chart_checks.chart, stories.quick, stories.server, stories.shard, stories.cluster, stories.endpoints)}
+                             (chart_checks.chart, stories.quick, stories.server, stories.shard, stories.cluster, stories.endpoints,
+                              stories.cache, stories.hosts, stories.extras, stories.limits,
+                              upgrade_stories.server_upgrades, upgrade_stories.shard_upgrades, upgrade_stories.cluster_upgrades)}
 _UNSHARE = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
 
 
@@ -88,7 +93,20 @@ def end_at_once(failure: threading.ExceptHookArgs) -> None:
     os._exit(1)
 
 
-def play(names: list[str], programs: str, out: str) -> int:
+def last_release() -> tuple[str, str]:
+    """Its version and commit."""
+    return list(release_engines.releases(tree.ROOT).items())[-1]
+
+
+def add_last_release(site: Site, image: Image, server: str) -> None:
+    version, commit = last_release()
+    archive = subprocess.run(["git", "-C", tree.ROOT, "archive", commit, "server/package"], capture_output=True, check=True).stdout
+    subprocess.run(["tar", "-x", "-C", site.folder], input=archive, check=True)
+    site.old_chart = os.path.join(site.folder, "server", "package", "helm")
+    site.kubelet.images[f"norn:{version}"] = image.with_server(server, version)
+
+
+def play(names: list[str], arguments: argparse.Namespace, out: str) -> int:
     """As process 1 of the new namespaces."""
     assert os.getpid() == 1
     threading.excepthook = end_at_once
@@ -99,9 +117,15 @@ def play(names: list[str], programs: str, out: str) -> int:
     os.mkdir(folder)
     for place in (folder, "/run"):  # `ip netns` writes to /run
         subprocess.run(["mount", "-t", "tmpfs", "tmpfs", place], check=True)
-    plane = ControlPlane(programs, folder, out)
+    plane = ControlPlane(arguments.inside, folder, out)
     plane.output("kubectl", "label", "namespace", NAMESPACE, *(f"pod-security.kubernetes.io/{mode}=restricted" for mode in ("enforce", "warn")))
-    site = Site(plane, Kubelet(plane, Image(os.path.join(out, "image", "oci"), os.path.join(folder, "image")), folder, out), Services(plane), folder)
+    image = Image(os.path.join(out, "image", "oci"), os.path.join(folder, "image"))
+    site = Site(plane, Kubelet(plane, image, folder, out), Services(plane), folder)
+    site.kubelet.cgroup = arguments.cgroup
+    if not arguments.quick:  # it runs beside builds, whose writes would delay each sync
+        site.kubelet.volumes = os.path.join(out, "volumes")
+    if arguments.old_server:
+        add_last_release(site, image, arguments.old_server)
     print(f"the control plane is up after {time.monotonic() - began:.0f} s; logs are in {out}", flush=True)
     passed, failed = 0, 0
     for name in names:
@@ -131,16 +155,19 @@ def programs_here() -> str:
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="ci/kubernetes", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
-                                     epilog="stories:\n" + "\n".join(f"  {name:10} {story.__doc__}" for name, story in STORIES.items()))
+                                     epilog="stories:\n" + "\n".join(f"  {name:16} {story.__doc__}" for name, story in STORIES.items()))
     parser.add_argument("--quick", action="store_true", help="the stories chart and quick (default: all but quick)")
     parser.add_argument("--only", action="append", choices=STORIES, metavar="STORY", help="this story (repeatable)")
     parser.add_argument("--server", metavar="PATH", help="this norn-server in the image (default: builds the release)")
+    parser.add_argument("--old-server", metavar="PATH", help="the last release's norn-server, for the upgrades (default: builds it)")
     parser.add_argument("--can-run", action="store_true", help="only get the control plane, or say why it cannot run here")
     parser.add_argument("--inside", metavar="PROGRAMS", help=argparse.SUPPRESS)
+    parser.add_argument("--cgroup", help=argparse.SUPPRESS)
     arguments = parser.parse_args()
+    names = arguments.only or (["chart", "quick"] if arguments.quick else [name for name in STORIES if name != "quick"])
     out = os.path.join(tree.ROOT, "build", "kubernetes")
     if arguments.inside:
-        return play(arguments.only or (["chart", "quick"] if arguments.quick else [name for name in STORIES if name != "quick"]), arguments.inside, out)
+        return play(names, arguments, out)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # so that subprocess.run kills its child
     try:
         programs = programs_here()
@@ -152,7 +179,18 @@ def main() -> int:
     shutil.rmtree(out, ignore_errors=True)
     built = subprocess.run([os.path.join(CI, "image"), "--out", os.path.join(out, "image"), *(["--server", arguments.server] if arguments.server else [])],
                            check=False)
-    return built.returncode or subprocess.run([*_UNSHARE, sys.executable, __file__, *sys.argv[1:], "--inside", programs], check=False).returncode
+    if built.returncode != 0:
+        return built.returncode
+    inside = [*_UNSHARE, sys.executable, __file__, *sys.argv[1:], "--inside", programs]
+    if not arguments.old_server and any(name.endswith("_upgrades") for name in names):
+        inside += ["--old-server", release_engines.build(tree.ROOT, *last_release(), os.cpu_count() or 1, release_engines.SERVER)]
+    with memory_limits.parent_group() as cgroup:
+        if not cgroup:
+            print("this machine grants no memory cgroup: the pods have no limits", flush=True)
+        try:
+            return subprocess.run([*inside, "--cgroup", cgroup], check=False).returncode
+        finally:
+            shutil.rmtree(os.path.join(out, "volumes"), ignore_errors=True)
 
 
 if __name__ == "__main__":

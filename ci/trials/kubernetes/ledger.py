@@ -116,6 +116,15 @@ class Ledger:
             lost += [key for key, value in zip(batch, self._bulk.insist("MGET", *batch), strict=True) if value != _value(key, sizes[key])]
         return lost
 
+    def accept_losses(self) -> int:
+        """Takes the lost keys off the record, and returns how many there were."""
+        lost = set(self.lost())
+        with self._lock:
+            for key in lost:
+                del self._sizes[key]
+        self._ballast = [key for key in self._ballast if key not in lost]
+        return len(lost)
+
     def notices_a_loss(self) -> bool:
         """Deletes an acknowledged key behind the record's back, and looks for it."""
         key = "writer0:0"

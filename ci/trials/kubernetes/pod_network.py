@@ -71,6 +71,11 @@ class Interface:
         _ip("link set lo up", f"address add {self.address}/24 dev eth0", "link set eth0 up", f"route add default via {GATEWAY}",
             *_neighbours("eth0"), space=self._name)
 
+    def hide_sources(self) -> None:
+        """As Istio's sidecar, which hands each incoming connection on from 127.0.0.6."""
+        subprocess.run(["nsenter", f"--net={self.path}", "sh", "-ec", "echo 1 > /proc/sys/net/ipv4/conf/all/route_localnet;"
+                        "iptables -t nat -A INPUT -i eth0 -p tcp ! --dport 9121 -j SNAT --to 127.0.0.6"], check=True)
+
     def cut(self) -> None:
         _ip(f"link set {self._name} down")
 

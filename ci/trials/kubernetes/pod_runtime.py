@@ -2,6 +2,7 @@
 
 import base64
 import contextlib
+import copy
 import glob
 import json
 import math
@@ -14,7 +15,10 @@ import subprocess
 from typing import Any
 
 from control_plane import API_HOST, CORE, ControlPlane, Object
+from memory_limits import MemoryGroup
 from pod_network import RESOLV_CONF, Interface
+
+_POD_IP = "<podIP>"  # in a variable, until the start
 
 
 class Image:
@@ -30,10 +34,22 @@ class Image:
         subprocess.run(["umoci", "unpack", "--image", f"{layout}:{self.tag}", folder], capture_output=True, check=True)
         self.root = os.path.join(folder, "rootfs")
 
+    def with_server(self, program: str, tag: str) -> "Image":
+        """Returns a copy that has another norn-server."""
+        other = copy.copy(self)
+        other.tag, other.root = tag, f"{self.root}-{tag}"
+        shutil.copytree(self.root, other.root, symlinks=True, copy_function=os.link)
+        (path,) = glob.glob(f"{other.root}/**/bin/norn-server", recursive=True)
+        os.unlink(path)
+        subprocess.run(["strip", "-o", path, program], check=True)
+        return other
+
 
 def _field(pod: Object, path: str) -> str:
     if label := re.fullmatch(r"metadata\.labels\['(.*)'\]", path):
         return str(pod["metadata"].get("labels", {}).get(label.group(1), ""))
+    if path == "status.podIP":
+        return _POD_IP
     part, name = path.split(".")
     return str(pod[part][name])
 
@@ -48,35 +64,41 @@ def _tool(name: str) -> str:
 
 
 class Container:
-    def __init__(self, plane: ControlPlane, image: Image, pod: Object, folder: str, claims: dict[str, str]) -> None:
-        """`folder` lasts as long as the pod; `claims` has the folder of each. Raises ApiError while a Secret or the like is missing."""
-        self._plane, self._image, self._pod = plane, image, pod
-        (self.spec,) = pod["spec"]["containers"]
+    def __init__(self, plane: ControlPlane, image: Image, pod: Object, spec: Object, folder: str, volumes: dict[str, str]) -> None:
+        """`folder` lasts as long as the pod; `volumes` has the folder of each writable one. Raises ApiError while a Secret or the like is missing."""
+        self._plane, self._image, self._pod, self.spec = plane, image, pod, spec
+        self.memory: MemoryGroup | None = None  # may be set before the start
         security = {**pod["spec"].get("securityContext", {}), **self.spec.get("securityContext", {})}
         uid, gid = image.config["User"].split(":")
         self._as_user = ["--setuid", str(security.get("runAsUser", uid)), "--setgid", str(security.get("runAsGroup", gid))]
         self._group = security.get("fsGroup", 0)
         self._read_only = security.get("readOnlyRootFilesystem", False)
         self._variables = self._environment()
-        self._root = os.path.join(folder, "root")
+        self._root = os.path.join(folder, f"root-{spec['name']}")
         shutil.rmtree(self._root, ignore_errors=True)
         shutil.copytree(image.root, self._root, symlinks=True, copy_function=os.link)
         os.mkdir(f"{self._root}/proc")
         self._write({"etc/resolv.conf": RESOLV_CONF.encode(), "etc/hosts": b"127.0.0.1 localhost\n", "dev/null": b"", "dev/urandom": b""}, "", 0o644)
         self._binds = {path: path for path in ("/dev/null", "/dev/urandom")}
-        volumes = {volume["name"]: volume for volume in pod["spec"].get("volumes", [])}
+        declared = {volume["name"]: volume for volume in pod["spec"].get("volumes", [])}
         for mount in self.spec.get("volumeMounts", []):
-            self._mount(volumes[mount["name"]], mount["mountPath"], folder, claims)
+            self._mount(declared[mount["name"]], mount["mountPath"], volumes)
         self._process: subprocess.Popen[bytes] | None = None
 
     def start(self, interface: Interface, log: str) -> None:
         config, root = self._image.config, shlex.quote(self._root)
+        self._variables = {name: value.replace(_POD_IP, interface.address) for name, value in self._variables.items()}
+        confine = []
+        if self.memory is not None:
+            source, target = self.memory.show_at(self._root)
+            self._binds[target] = source
+            confine = [f"echo 0 > {shlex.quote(self.memory.processes)}"]
         argv = self.spec["command"] + self.spec.get("args", []) if "command" in self.spec else config["Entrypoint"] + self.spec.get("args", config["Cmd"])
-        inner = ["env", "-i", *(f"{name}={value}" for name, value in self._variables.items()), _tool("setpriv"), "--no-new-privs", _tool("unshare"),
+        inner = ["env", "-i", *(f"{name}={value}" for name, value in self._variables.items()), _tool("setpriv"), "--no-new-privs", _tool("unshare"), "--cgroup",
                  "--root", self._root, "--wd", config["WorkingDir"], *self._as_user, "--", *(_expanded(word, self._variables) for word in argv)]
         script = [f"hostname {self._pod['metadata']['name']}", f"mount --bind {root} {root}", f"mount -t proc proc {root}/proc",
                   *(shlex.join(["mount", "--bind", source, self._root + path]) for path, source in self._binds.items()),
-                  *([f"mount -o remount,bind,ro {root}"] if self._read_only else []), 'exec "$@"']
+                  *([f"mount -o remount,bind,ro {root}"] if self._read_only else []), *confine, 'exec "$@"']
         with open(log, "ab") as out:
             self._process = subprocess.Popen(["nsenter", f"--net={interface.path}", "unshare", "--mount", "--uts", "--ipc", "--pid", "--fork",
                                               "sh", "-ec", "\n".join(script), "sh", *inner], stdin=subprocess.DEVNULL, stdout=out, stderr=out)
@@ -149,10 +171,10 @@ class Container:
         data = self._data(kind, source[kind].get("name") or source[kind]["secretName"])
         return {item["path"]: data[item["key"]] for item in source[kind]["items"]} if "items" in source[kind] else data
 
-    def _mount(self, volume: Object, path: str, folder: str, claims: dict[str, str]) -> None:
+    def _mount(self, volume: Object, path: str, volumes: dict[str, str]) -> None:
         os.makedirs(self._root + path, exist_ok=True)
         if "persistentVolumeClaim" in volume or "emptyDir" in volume:
-            source = os.path.join(folder, volume["name"]) if "emptyDir" in volume else claims[volume["persistentVolumeClaim"]["claimName"]]
+            source = volumes[volume["name"]]
             os.makedirs(source, exist_ok=True)
             os.chown(source, 0, self._group)
             os.chmod(source, 0o2777 if "emptyDir" in volume else 0o2775)

@@ -1,147 +1,17 @@
 """What is done to each shape of the chart. A story yields the title of each step before it takes it."""
 
 import json
-import os
 import signal
 import time
-from collections.abc import Callable, Iterator
 
-from certificates import Certificates
-from control_plane import CORE, NAMESPACE, Object, until
+import release_steps as steps
+from control_plane import CORE, NAMESPACE, until
 from helm_release import CHART, Release, Site
-from kubelet import HOSTS, NEXT_TAG, Pod, http_get
+from kubelet import MESH_LABEL, Pod, http_get
 from ledger import Client
 from pod_network import DOMAIN
-from wire import Wire
-
-Steps = Iterator[str]
-Install = Callable[..., Release]  # takes the arguments of Release after the site
-
-_MAXMEMORY = 32 << 20
-# The stand-in has no cgroups, and the machine's load must not make a cluster grow.
-_SMALL: Object = {"maxmemory": str(_MAXMEMORY), "preStopSeconds": 1}
-_ELASTIC: Object = {**_SMALL, "cluster": {"growBusy": 100, "shrinkAfter": 5}}
-
-
-def _execute(pod: Pod, *argv: str) -> str:
-    assert pod.container is not None
-    done = pod.container.execute(*argv)
-    assert done.returncode == 0, f"{argv} in {pod.name}: {done.stdout}{done.stderr}"
-    return done.stdout.strip()
-
-
-def _test(release: Release) -> Steps:
-    yield "helm test"
-    release.ledger.await_writes()  # the Service has found its pods
-    # On a busy machine it may meet a failover.
-    until(lambda: release.plane.run("helm", "test", release.name).returncode == 0, "helm test passes", 2)
-
-
-def _grow(release: Release, shards: int) -> Steps:
-    yield f"grow to {shards} shards"
-    release.ledger.add_ballast(_MAXMEMORY * 7 // 10)
-    release.await_rest(range(shards, 500))
-    assert release.size() >= 2 * shards
-
-
-def _shrink(release: Release) -> Steps:
-    yield "shrink to 1 shard"
-    release.ledger.drop_ballast()
-    until(lambda: release.size() == 3, "three pods are left", 0.5)
-    release.await_rest(range(1, 2))
-
-
-def _roll(release: Release, title: str, change: Callable[[], None]) -> Steps:
-    yield title
-    secret, old = release.secret(), release.uids()
-    change()
-    # The controller would soon raise a number that Helm has set back, so the number itself proves nothing.
-    metadata = release.stateful_set()["metadata"]
-    setters = {entry["manager"] for entry in metadata["managedFields"] if "f:replicas" in entry["fieldsV1"].get("f:spec", {})}
-    assert ("helm" in setters) == (metadata["annotations"]["norn/architecture"] != "cluster"), f"{setters} set the number of pods"
-    release.await_pods(old)
-    assert release.secret() == secret, "it has changed the secrets"
-
-
-def _upgrade(release: Release) -> Steps:
-    yield from _roll(release, "helm upgrade", lambda: release.upgrade({"image": {"tag": NEXT_TAG}}))
-
-
-def _roll_back(release: Release) -> Steps:
-    yield from _roll(release, "helm rollback", lambda: release.helm("rollback", "1", "--wait"))
-
-
-def _drain(release: Release) -> Steps:
-    yield "kubectl drain of a primary's host"
-    host = release.shards()[0][0].host
-    old = frozenset(pod.uid for pod in release.pods() if pod.host == host)
-    release.plane.output("kubectl", "drain", host, "--delete-emptydir-data", "--timeout=300s")
-    release.await_pods(old)
-    release.plane.output("kubectl", "uncordon", host)
-    release.await_rest()
-
-
-def _lose_zone(release: Release, replaced: bool = False) -> Steps:
-    yield "a primary's zone is lost" + (" until its pods are replaced" if replaced else "")
-    shards = release.shards()
-    release.kubelet.lose_zone(HOSTS[shards[0][0].host])
-    until(lambda: shards[0][0].is_down, "the primary is down")
-    release.ledger.await_writes(20)
-    if replaced:
-        until(lambda: len(release.shards()) >= len(shards) and release.status().get("replicas_missing") == "0", "every shard has a replica", 1)
-    yield "the zone returns"
-    release.kubelet.restore()
-    release.await_rest()
-
-
-def _lose_shard(release: Release) -> Steps:
-    yield "a whole shard is away, and the other pods stay ready"
-    lost, *others = release.shards()
-    for pod in lost:
-        pod.cut_off = True
-    until(lambda: release.ask_pod(others[0][0], "CLUSTER", "INFO").get("cluster_slots_fail", "0") != "0", "the shard counts as failed")
-    until(lambda: all(release.is_in_step(pod) for shard in others for pod in shard), "the other shards' pods are ready")
-    release.kubelet.restore()
-    release.await_rest()
-
-
-def _lose_volume(release: Release, pod: Pod, role: str) -> Steps:
-    yield f"{role} is killed, and returns without its volume"
-    release.plane.call("DELETE", f"{CORE}/persistentvolumeclaims/data-{pod.name}")
-    release.plane.output("kubectl", "delete", "pod", pod.name, "--force", "--grace-period=0")
-    release.await_pods(frozenset([pod.uid]))
-    release.await_rest()
-
-
-def _delete_all(release: Release, *how: str) -> Steps:
-    yield "all pods are " + ("killed" if how else "deleted") + " at once"
-    old = release.uids()
-    release.plane.output("kubectl", "delete", "pods", f"--selector=app.kubernetes.io/instance={release.name}", "--wait=false", *how)
-    release.await_pods(old)
-
-
-def _lose_api_server(release: Release) -> Steps:
-    yield "the API server is down, and a primary fails"
-    primary = release.shards()[0][0]
-    release.plane.kill_api_server()
-    until(lambda: "API server" in release.status().get("provider_error", ""), "the status says so")
-    primary.cut_off = True
-    until(lambda: primary.is_down, "the primary is down")
-    release.ledger.await_writes(20)
-    yield "the API server returns"
-    release.plane.start_api_server()
-    release.kubelet.restore()
-    release.await_rest()
-
-
-def _scale_to_zero(release: Release) -> Steps:
-    yield "kubectl scale --replicas=0, and then 1"
-    old = release.uids()
-    release.plane.output("kubectl", "scale", "statefulset", release.set, "--replicas=0")
-    until(lambda: not old & release.uids() or release.size() > 0, "the pods are gone, or the controller has raised the number in time")
-    if release.size() == 0:
-        release.plane.output("kubectl", "scale", "statefulset", release.set, "--replicas=1")
-    release.await_rest()
+from release_steps import ELASTIC, MAXMEMORY, SMALL, Install, Steps
+from wire import ErrorReply, Wire
 
 
 def _check_rights(release: Release) -> None:
@@ -156,52 +26,155 @@ def _check_rights(release: Release) -> None:
 def quick(_site: Site, install: Install) -> Steps:
     """an elastic cluster: install, grow, upgrade, shrink"""
     yield "helm install --wait"
-    release = install("shop", _ELASTIC, "--set=cluster.maxShards=2")
-    yield from _test(release)
-    yield from _grow(release, 2)
-    yield from _upgrade(release)
-    yield from _shrink(release)
+    release = install("shop", ELASTIC, "--set=cluster.maxShards=2")
+    yield from steps.helm_test(release)
+    yield from steps.grow(release, 2)
+    yield from steps.upgrade(release)
+    yield from steps.shrink(release)
 
 
 def cluster(_site: Site, install: Install) -> Steps:
     """an elastic cluster, under everything"""
     yield "helm install --wait"
-    release = install("shop", _ELASTIC)
+    release = install("shop", ELASTIC)
     assert release.shards(), "it has returned before the shard had its replica"
     _check_rights(release)
-    yield from _test(release)
-    yield from _grow(release, 2)
-    yield from _grow(release, 3)
+    yield from steps.helm_test(release)
+    yield from steps.grow(release, 2)
+    yield from steps.grow(release, 3)
     assert not release.shares_a_zone(), "a shard has two nodes in one zone"
-    yield from _upgrade(release)
-    yield from _roll_back(release)
-    yield from _drain(release)
-    yield from _lose_zone(release)
-    yield from _lose_shard(release)
-    yield from _lose_volume(release, release.shards()[0][0], "a primary")
-    yield from _lose_volume(release, release.pods()[0], "the first seed")
-    yield from _delete_all(release)
-    yield from _delete_all(release, "--force", "--grace-period=0")
-    yield from _lose_api_server(release)
+    yield from steps.upgrade(release)
+    yield from steps.roll_back(release)
+    yield from steps.drain(release)
+    yield from steps.lose_zone(release)
+    yield from steps.lose_shard(release)
+    yield from steps.lose_volume(release, release.shards()[0][0], "a primary")
+    yield from steps.lose_volume(release, release.pods()[0], "the first seed")
+    yield from steps.delete_all(release)
+    yield from steps.delete_all(release, "--force", "--grace-period=0")
+    yield from steps.lose_api_server(release)
     yield "helm uninstall, and install on the old volumes"
     release.uninstall()
     release.install()
     release.await_rest()
-    yield from _scale_to_zero(release)
-    yield from _shrink(release)
-    yield from _grow(release, 2)  # the new pod finds the volume of a released one
+    yield from steps.scale_to_zero(release)
+    yield from steps.shrink(release)
+    yield from steps.grow(release, 2)  # the new pod finds the volume of a released one
 
 
 def endpoints(_site: Site, install: Install) -> Steps:
     """an elastic cluster without volumes, behind endpoint pods"""
     yield "helm install --wait"
-    release = install("cache", {**_ELASTIC, "replica": {"replaceAfter": 10}})
+    release = install("cache", {**ELASTIC, "replica": {"replaceAfter": 10}})
     assert len(release.pods("endpoint")) == 2
-    yield from _test(release)
-    yield from _grow(release, 2)
-    yield from _upgrade(release)  # each pod comes back empty
-    yield from _lose_zone(release, replaced=True)
-    yield from _shrink(release)
+    yield from steps.helm_test(release)
+    yield from steps.grow(release, 2)
+    yield from steps.upgrade(release)  # each pod comes back empty
+    yield from steps.lose_zone(release, replaced=True)
+    yield from steps.shrink(release)
+
+
+def _replace(release: Release, title: str, pods: list[Pod], loses_keys: bool) -> Steps:
+    yield f"replaced together: {title}"
+    release.plane.output("kubectl", "delete", "pods", *(pod.name for pod in pods), "--force", "--grace-period=0")
+    release.await_pods(frozenset(pod.uid for pod in pods))
+    release.await_rest()
+    if loses_keys:
+        assert release.ledger.accept_losses() > 0, "the keys were not on these pods"
+
+
+def cache(_site: Site, install: Install) -> Steps:
+    """a cache without volumes heals, whichever pods are killed together"""
+    yield "helm install --wait"
+    release = install("cache", ELASTIC)
+    for title, keeps in (("primary and witness", 1), ("replica and witness", 0)):
+        release.await_rest()
+        survivor = release.shards()[0][keeps]
+        yield from _replace(release, title, [pod for pod in release.pods() if pod is not survivor], loses_keys=False)
+    yield from _replace(release, "primary and replica", release.shards()[0], loses_keys=True)
+    yield from _replace(release, "all pods with data", release.pods(), loses_keys=True)
+    yield "helm upgrade to 3 shards"
+    release.upgrade({"cluster": {"minShards": 3}})
+    release.await_rest(range(3, 4))
+    yield from _replace(release, "one of three shards", release.shards()[0], loses_keys=True)
+    yield from _replace(release, "all primaries", [shard[0] for shard in release.shards()], loses_keys=False)
+    yield from _replace(release, "the founders and one more", release.pods()[:4], loses_keys=False)
+
+
+def hosts(site: Site, install: Install) -> Steps:
+    """an elastic cluster on three hosts without zones, and then in one zone"""
+    yield "helm install --wait"
+    site.kubelet.label_zones(0)
+    unused = [f"host-{zone}2" for zone in "abc"]
+    site.plane.output("kubectl", "cordon", *unused)
+    release = install("shop", {**ELASTIC, "cluster": {"growBusy": 100, "minShards": 2}})
+    assert len({pod.host for pod in release.pods()}) == 3, "the pods are not spread"
+    release.await_rest(range(2, 3))
+    assert not release.shares_a_host(), "a shard has two nodes on one host"
+    yield from steps.lose_zone(release)
+    yield "in one zone, with 3 shards"
+    site.kubelet.label_zones(1)
+    release.upgrade({"cluster": {"minShards": 3}})
+    release.await_rest(range(3, 4))
+    assert not release.shares_a_host(), "a shard has two nodes on one host"
+    site.plane.output("kubectl", "uncordon", *unused)
+    site.kubelet.label_zones(3)
+
+
+def _fill(release: Release, size: int) -> None:
+    """With keys that the record does not have, and that may be evicted."""
+    client = Client(release.connect)
+    for number in range(size >> 20):
+        client.attempt("EVAL", "for i = 1, 100 do redis.call('SETEX', KEYS[1] .. i, 3600, string.rep('x', 10000)) end", 1, f"{{filler{number}}}")
+    client.close()
+
+
+def limits(site: Site, install: Install) -> Steps:
+    """one shard that is full, under its memory limit"""
+    yield "helm install --wait"
+    assert site.kubelet.cgroup, "this machine grants no memory cgroup"
+    release = install("jobs", {"preStopSeconds": 1, "maxmemoryPolicy": "volatile-lru",
+                               "resources": {"requests": {"memory": "256Mi"}, "limits": {"memory": "256Mi"}}})
+    assert release.ask_pod(release.pods()[0], "INFO", "memory")["maxmemory"] == str(192 << 20), "the server does not see its limit"
+    yield "twice its memory is written"
+    _fill(release, 512 << 20)
+    assert release.ask_pod(release.shards()[0][0], "INFO", "stats")["evicted_keys"] != "0"
+    yield from steps.upgrade(release)
+    yield "a pod above its limit is killed"
+    spec = release.stateful_set()["spec"]["template"]["spec"]
+    site.plane.call("POST", f"{CORE}/pods", {"metadata": {"name": "greedy"}, "spec": {
+        "securityContext": spec["securityContext"], "restartPolicy": "Never", "containers": [
+            {**{key: spec["containers"][0][key] for key in ("name", "image", "securityContext")}, "resources": {"limits": {"memory": "64Mi"}}}]}})
+    greedy = until(lambda: site.kubelet.pods.get("greedy"), "the pod is bound")
+    client = Client(lambda timeout_s: Wire((until(lambda: greedy.address, "it has an address"), 6379), timeout_s))
+    client.insist("PING")
+    client.attempt("SETRANGE", "wide", 128 << 20, "x")
+    assert until(lambda: site.kubelet.complaints, "it is killed").pop() == "greedy was killed at its memory limit"
+    site.plane.output("kubectl", "delete", "pod", "greedy")
+
+
+def extras(site: Site, install: Install) -> Steps:
+    """one shard with a small witness, users from a Secret and further containers, behind a service mesh"""
+    yield "helm install --wait"
+    site.plane.output("kubectl", "create", "secret", "generic", "jobs-users", "--from-literal=users.acl=user app on >pw ~app:* +@read +@write")
+    other = {"image": '{{ include "norn.image" . }}', "volumeMounts": [{"name": "data", "mountPath": "/data"}],
+             "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}}
+    release = install("jobs", {**SMALL, "witness": {"enabled": True}, "auth": {"usersSecret": "jobs-users"}, "podLabels": {MESH_LABEL: "true"},
+                               "initContainers": [{**other, "name": "first", "command": ["norn-server", "--version"]}],
+                               "sidecars": [{**other, "name": "beside", "command": ["norn-server", "--port", "7000", "--save", ""]}]})
+    assert (len(release.pods()), len(release.pods("witness"))) == (2, 1)
+    assert all(sidecar.exit_code() is None for pod in release.pods() for sidecar in pod.sidecars) and release.pods()[0].sidecars
+    for port, command in ((6379, ("SET", "app:1", "v")), (26379, ("SENTINEL", "MYID"))):
+        with release.connect(5, port) as wire:
+            assert wire.run("AUTH", "app", "pw") == "OK"
+            assert not isinstance(wire.run(*command), ErrorReply)
+    yield from steps.upgrade(release)
+    yield "the witness is restarted"
+    (witness,) = release.pods("witness")
+    site.plane.output("kubectl", "delete", "pod", witness.name)
+    until(lambda: any(pod.uid != witness.uid and release.is_in_step(pod) for pod in release.pods("witness")), "it is back")
+    release.await_rest()
+    yield from steps.lose_volume(release, release.shards()[0][0], "the primary")
 
 
 def _sentinel_names_primary(release: Release) -> None:
@@ -216,25 +189,25 @@ def _sentinel_names_primary(release: Release) -> None:
 def shard(site: Site, install: Install) -> Steps:
     """one highly available shard, with TLS and Sentinel's port"""
     yield "helm install --wait"
-    certificates = Certificates(os.path.join(site.folder, "certificates"))
-    certificates.make("tls")
-    site.plane.output("kubectl", "create", "secret", "generic", "jobs-tls",
-                      *(f"--from-file={certificates.path(name)}" for name in ("ca.crt", "tls.crt", "tls.key")))
-    release = install("jobs", {**_SMALL, "tls": {"enabled": True, "existingSecret": "jobs-tls", "authClients": True}}, tls=certificates.client("tls"))
+    tls = steps.make_tls_secret(site, "jobs-tls")
+    release = install("jobs", {**SMALL, "tls": {"enabled": True, "existingSecret": "jobs-tls", "authClients": True}}, tls=tls)
     _sentinel_names_primary(release)
-    yield from _test(release)
-    yield from _upgrade(release)
-    yield from _drain(release)
-    yield from _lose_zone(release)
-    yield from _lose_volume(release, release.shards()[0][0], "the primary")
-    yield from _delete_all(release)
+    yield from steps.helm_test(release)
+    yield from steps.upgrade(release)
+    yield "a certificate of another authority is refused"
+    steps.make_tls_secret(site, "other-tls")
+    release.expect_refusal({"tls": {"existingSecret": "other-tls"}}, "have nothing in common")
+    yield from steps.drain(release)
+    yield from steps.lose_zone(release)
+    yield from steps.lose_volume(release, release.shards()[0][0], "the primary")
+    yield from steps.delete_all(release)
     _sentinel_names_primary(release)
 
 
 def _load_slowly(release: Release) -> Steps:
     yield "a load takes longer than any probe waits"
     client = Client(release.connect)
-    client.insist("SETBIT", "wide", 8 * (_MAXMEMORY // 4), 1)
+    client.insist("SETBIT", "wide", 8 * (MAXMEMORY // 4), 1)
     for _ in range(400):  # few bytes in the log, and seconds to replay
         client.insist("BITOP", "NOT", "inverted", "wide")
     client.insist("DEL", "wide", "inverted")
@@ -259,11 +232,11 @@ def _load_slowly(release: Release) -> Steps:
 def server(site: Site, install: Install) -> Steps:
     """one server; the image by itself"""
     yield "helm install --wait"
-    release = install("small", {**_SMALL, "auth": {"password": "a \"quoted\" $(POD_NAME) # secret"}})
-    assert _execute(release.pods()[0], "valkey-cli", "PING") == "PONG"
-    yield from _test(release)
+    release = install("small", {**SMALL, "auth": {"password": "a \"quoted\" $(POD_NAME) # secret"}})
+    assert steps.execute(release.pods()[0], "valkey-cli", "PING") == "PONG"
+    yield from steps.helm_test(release)
     assert release.ledger.notices_a_loss(), "the check for lost writes cannot fail"
-    yield from _delete_all(release, "--force", "--grace-period=0")
+    yield from steps.delete_all(release, "--force", "--grace-period=0")
     yield from _load_slowly(release)
     yield "an upgrade to another architecture is refused"
     refused = site.plane.run("helm", "upgrade", "small", CHART, "--reuse-values", "--set=architecture=cluster")

@@ -2,11 +2,24 @@
 # An upgrade cannot change it.
 architecture: standalone
 
+enabled: true  # for the `condition` of a chart that depends on this one
+
+# Shared with a parent chart and its other dependencies.
+global:
+  imageRegistry: ""        # wins over image.registry
+  imagePullSecrets: []     # beside imagePullSecrets
+  storageClass: ""         # wins over persistence.storageClass. A StatefulSet that exists keeps its class
+  defaultStorageClass: ""  # where persistence.storageClass is empty
+  compatibility:
+    openshift:
+      adaptSecurityContext: auto  # leaves user and group ids to OpenShift. auto: if it is found; force; disabled
+
 nameOverride: ""
 fullnameOverride: ""
 clusterDomain: cluster.local
 
 image:
+  registry: ""      # replaces the registry in the repository
   repository: norn  # where you have pushed the image of ci/image
   tag: ""           # the chart's appVersion
   digest: ""        # wins over the tag
@@ -18,6 +31,12 @@ auth:
   password: ""  # generated at the first install, and kept
   existingSecret: ""
   existingSecretPasswordKey: password
+  # A second password that is valid while clients change to the new one: beside `password`, or as a key of existingSecret.
+  previousPassword: ""
+  existingSecretPreviousPasswordKey: ""
+  # A Secret with an ACL file, of lines such as "user shop on >PASSWORD ~shop:* +@all". Leave the default user out.
+  usersSecret: ""
+  usersSecretKey: users.acl
 
 # What the links between nodes prove: generated at the first install, and kept.
 clusterSecret:
@@ -40,6 +59,17 @@ replica:
   minSyncReplicas: 0 # with fewer of them, writes are refused
   nodeTimeout: 2000 # milliseconds after which a silent node is suspected
   replaceAfter: 120 # seconds after which a node that stays away is replaced
+  # For replication. A lower replicaCount only drains the surplus pods; a later upgrade with this value removes them.
+  removeDrainedPods: false
+
+# For replication: a small pod that only votes, in place of a third pod of full size. It cannot replace a lost replica, and an upgrade
+# does not restart it.
+witness:
+  enabled: false
+  size: 1Gi
+  resources:
+    requests: {cpu: 50m, memory: 64Mi}
+    limits: {memory: 128Mi}
 
 # For replication: every pod answers as a Sentinel, with the password of auth.
 sentinel:
@@ -52,6 +82,11 @@ cluster:
   growMemory: 65    # percentage of maxmemory above which a shard gives slots away
   growBusy: 60      # the same for its threads' time; 100: never
   shrinkAfter: 300  # seconds of little use
+  # Set this for `helm upgrade --force` of a release that Helm 3 has installed. Do not roll that release back afterwards.
+  namePodCount: false
+
+upgrade:
+  forceRevision: 0  # the revision of an upgrade that is to run although the chart refuses it; the refusal names the number
 
 # For cluster: pods without data. If there are any, the Service leads only to them, and clients keep their connections when other pods stop.
 endpoints:
@@ -74,6 +109,7 @@ persistence:
   size: 8Gi
   storageClass: ""  # the default one; "-": none
   accessModes: [ReadWriteOnce]
+  existingClaim: "" # for standalone
   # With another value, a shard whose pods all crash at once waits for an operator.
   appendfsync: always
 
@@ -81,8 +117,21 @@ service:
   type: ClusterIP
   port: 6379
   readPort: 6381  # reads go to replicas; not for standalone
-  annotations: {}
+  nodePorts: {redis: 0, read: 0, sentinel: 0}  # 0: Kubernetes chooses
+  announceHost: ""  # the name that clients in cluster mode are told, with the node ports of type NodePort; empty: the Service's
+  externalTrafficPolicy: ""
+  loadBalancerClass: ""
   loadBalancerSourceRanges: []
+  labels: {}
+  annotations: {}
+  headlessAnnotations: {}
+
+# Admits the release's own pods, and to the clients' ports the pods with the label NAME-client=true. Outgoing traffic is not limited.
+networkPolicy:
+  enabled: false
+  clients: []       # further peers, as in the `from` of a NetworkPolicy
+  metrics: []       # the peers that may reach port 9121; empty: all
+  extraIngress: []  # further rules
 
 serviceAccount:
   create: true
@@ -114,6 +163,7 @@ metrics:
   dashboard: {enabled: false, labels: {grafana_dashboard: "1"}}
 
 # Pods are spread over zones and hosts. DoNotSchedule makes that a rule for zones. topologySpreadConstraints replaces both.
+# A preferred anti-affinity keeps pods apart on hosts without a zone; affinity.podAntiAffinity replaces it.
 zoneSpread: ScheduleAnyway
 topologySpreadConstraints: []
 nodeSelector: {}
@@ -134,8 +184,13 @@ securityContext:
   capabilities: {drop: [ALL]}
 
 commonLabels: {}
+commonAnnotations: {}
+statefulSetAnnotations: {}
 podLabels: {}
 podAnnotations: {}
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
+# Further containers of every pod, which may mount the volume `data`. Both are templates.
+sidecars: []
+initContainers: []

@@ -2,10 +2,6 @@
 {{- define "norn.checks" -}}
 {{- $v := .Values }}
 {{- $cluster := eq $v.architecture "cluster" }}
-{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "norn.fullname" .) | dig "metadata" "annotations" "norn/architecture" $v.architecture }}
-{{- if ne $running $v.architecture }}
-{{- fail (printf "architecture is %s and cannot become %s: install another release, and move the data by --backup and --restore" $running $v.architecture) }}
-{{- end }}
 {{- if gt (int $v.cluster.minShards) (int $v.cluster.maxShards) }}
 {{- fail "cluster.minShards is above cluster.maxShards" }}
 {{- end }}
@@ -39,6 +35,24 @@
 {{- end }}
 {{- if and $v.auth.password $v.auth.existingSecret }}
 {{- fail "give auth.password or auth.existingSecret, not both" }}
+{{- end }}
+{{- if and (not $v.auth.enabled) (or $v.auth.previousPassword $v.auth.existingSecretPreviousPasswordKey $v.auth.usersSecret) }}
+{{- fail "auth.previousPassword, auth.existingSecretPreviousPasswordKey and auth.usersSecret need auth.enabled" }}
+{{- end }}
+{{- if or (and $v.auth.previousPassword $v.auth.existingSecret) (and $v.auth.existingSecretPreviousPasswordKey (not $v.auth.existingSecret)) }}
+{{- fail "auth.previousPassword goes with auth.password, and auth.existingSecretPreviousPasswordKey with auth.existingSecret" }}
+{{- end }}
+{{- if and ($v.witness).enabled (ne $v.architecture "replication") }}
+{{- fail "witness.enabled needs architecture replication" }}
+{{- end }}
+{{- if and $v.persistence.existingClaim (not (and $v.persistence.enabled (eq $v.architecture "standalone"))) }}
+{{- fail "persistence.existingClaim needs persistence.enabled and architecture standalone: other pods take the claims called data-NAME-0, data-NAME-1 and so on, if those exist" }}
+{{- end }}
+{{- if and (eq $v.service.type "ClusterIP") (or ($v.service.nodePorts | default dict | values | compact) $v.service.externalTrafficPolicy) }}
+{{- fail "service.nodePorts and service.externalTrafficPolicy need service.type NodePort or LoadBalancer" }}
+{{- end }}
+{{- if and ($v.witness).enabled (hasSuffix "%" $v.maxmemory) (not (dig "limits" "memory" "" (include "norn.resources" (list . "witness") | fromJson))) }}
+{{- fail "maxmemory as a percentage needs witness.resources.limits.memory" }}
 {{- end }}
 {{- if and (hasSuffix "%" $v.maxmemory) (not (dig "limits" "memory" "" ($v.resources | default dict))) }}
 {{- fail "maxmemory as a percentage needs resources.limits.memory: it would be a share of the host's memory" }}

@@ -29,7 +29,7 @@ port {{ $port }}
 cluster-enabled yes
 cluster-name {{ include "norn.fullname" . }}
 cluster-secret-file /etc/norn-secrets/cluster-secret
-cluster-seeds {{- range until 3 }} {{ include "norn.fullname" $ }}-{{ . }}.{{ include "norn.headlessHost" $ }}{{ end }}
+cluster-seeds {{- range list "0" "1" (empty ($v.witness).enabled | ternary "2" "witness-0") }} {{ include "norn.fullname" $ }}-{{ . }}.{{ include "norn.headlessHost" $ }}{{ end }}
 cluster-founders 3
 cluster-node-timeout {{ int $v.replica.nodeTimeout }}
 # A released pod that is needed again cannot join before this has passed.
@@ -41,9 +41,10 @@ elastic-replicas {{ int $v.replica.replicaCount }}
 elastic-replace-after {{ int $v.replica.replaceAfter }}
 endpoint-port 6379
 endpoint-read-port 6381
-endpoint-announce-host {{ include "norn.host" . }}
-endpoint-announce-port {{ int $v.service.port }}
-endpoint-announce-read-port {{ int $v.service.readPort }}
+{{- $outside := and $v.service.announceHost (eq $v.service.type "NodePort") | empty | ternary dict ($v.service.nodePorts | default dict) }}
+endpoint-announce-host {{ $v.service.announceHost | default (include "norn.host" .) }}
+endpoint-announce-port {{ $outside.redis | default $v.service.port | int }}
+endpoint-announce-read-port {{ $outside.read | default $v.service.readPort | int }}
 {{- if $v.tls.enabled }}
 endpoint-tls yes
 tls-cluster yes

@@ -1,5 +1,5 @@
 {{- define "norn.name" -}}
-{{ .Values.nameOverride | default .Chart.Name }}
+{{ .Values.nameOverride | default (lower .Chart.Name) }}
 {{- end }}
 
 {{/* A StatefulSet's name has at most 52 characters, and "-endpoint" is added. */}}
@@ -36,18 +36,28 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end }}
 {{- end }}
 
-{{/* Takes the root, a suffix of the name, and perhaps more labels. */}}
+{{/* Takes the root, a suffix of the name, and perhaps more labels and then annotations. */}}
 {{- define "norn.metadata" -}}
 {{- $root := index . 0 -}}
 name: {{ print (include "norn.fullname" $root) (index . 1) | quote }}
 namespace: {{ $root.Release.Namespace | quote }}
 labels:
-  {{- merge (dict) (gt (len .) 2 | ternary (last .) dict) (include "norn.labels" $root | fromYaml) | toYaml | nindent 2 }}
+  {{- $more := concat (slice . 2) (list dict dict) }}
+  {{- merge (dict) (index $more 0 | default dict) (include "norn.labels" $root | fromYaml) | toYaml | nindent 2 }}
+{{- with merge (dict) (index $more 1 | default dict) ($root.Values.commonAnnotations | default dict) }}
+annotations: {{ toJson . }}
+{{- end }}
 {{- end }}
 
+{{/* A registry replaces the one that the repository begins with. */}}
 {{- define "norn.image" -}}
 {{- with .Values.image }}
-{{- .repository }}{{ if .digest }}@{{ .digest }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}
+{{- $registry := ($.Values.global).imageRegistry | default .registry }}
+{{- if $registry }}
+{{- trimSuffix "/" $registry }}/{{ regexReplaceAll "^([^/]*[.:][^/]*|localhost)/" .repository "" }}
+{{- else }}
+{{- .repository }}
+{{- end }}{{ if .digest }}@{{ .digest }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}
 {{- end }}
 {{- end }}
 
@@ -61,6 +71,11 @@ labels:
 
 {{- define "norn.passwordKey" -}}
 {{ empty .Values.auth.existingSecret | ternary "password" .Values.auth.existingSecretPasswordKey }}
+{{- end }}
+
+{{/* Empty if there is no previous password. */}}
+{{- define "norn.previousPasswordKey" -}}
+{{ empty .Values.auth.previousPassword | ternary (.Values.auth.existingSecretPreviousPasswordKey | default "") "previous-password" }}
 {{- end }}
 
 {{/* redis-cli's flags for TLS, with blanks between them. */}}

@@ -18,27 +18,182 @@
       - {key: {{ .Values.tls.caKey | quote }}, path: ca.crt}
 {{- end }}
 
+{{/* Takes the root and a security context. OpenShift gives each namespace its own ids; pods that run with others keep them. */}}
+{{- define "norn.securityContext" -}}
+{{- $root := first . }}
+{{- $mode := ((($root.Values.global).compatibility).openshift).adaptSecurityContext | default "auto" }}
+{{- $has := dig "spec" "template" "spec" "securityContext" "runAsUser" "" $root.Values.state.set }}
+{{- $adapts := or (eq $mode "force") (and (eq $mode "auto") ($root.Capabilities.APIVersions.Has "security.openshift.io/v1") (not $has)) }}
+{{- $context := last . | default dict }}
+{{- $adapts | ternary (omit $context "runAsUser" "runAsGroup" "fsGroup") $context | toJson }}
+{{- end }}
+
 {{/* What the spec of every pod has, also that of the test. */}}
 {{- define "norn.podBasics" -}}
 enableServiceLinks: false
-securityContext: {{ toJson .Values.podSecurityContext }}
-{{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
+securityContext: {{ include "norn.securityContext" (list . .Values.podSecurityContext) }}
+{{- $pullSecrets := list }}
+{{- range concat ((.Values.global).imagePullSecrets | default list) (.Values.imagePullSecrets | default list) }}
+{{- $pullSecrets = append $pullSecrets (kindIs "string" . | ternary (dict "name" .) .) }}
+{{- end }}
+{{- with uniq $pullSecrets }}
+imagePullSecrets: {{ toJson . }}
+{{- end }}
+{{- range $key := list "nodeSelector" "tolerations" "priorityClassName" }}
 {{- with get $.Values $key }}
 {{ $key }}: {{ toJson . }}
 {{- end }}
 {{- end }}
 {{- end }}
 
-{{/* The selector and the template of a StatefulSet. Takes the root, and "server" or "endpoint". */}}
+{{/* Takes the root and a component. */}}
+{{- define "norn.resources" -}}
+{{- $v := (first .).Values }}
+{{- $small := dict "requests" (dict "cpu" "50m" "memory" "64Mi") "limits" (dict "memory" "128Mi") }}
+{{- get (dict "server" $v.resources "endpoint" $v.endpoints.resources "witness" (($v.witness).resources | default $small)) (last .) | default dict | toJson }}
+{{- end }}
+
+{{/* Takes the root and a size. A StatefulSet that exists keeps its class against a global one, since that cannot change. */}}
+{{- define "norn.claimTemplate" -}}
+{{- $v := (first .).Values }}
+{{- with $v.persistence }}
+{{- if and .enabled (not .existingClaim) }}
+{{- $class := ($v.global).storageClass | default .storageClass | default ($v.global).defaultStorageClass }}
+{{- $global := or ($v.global).storageClass (and (not .storageClass) ($v.global).defaultStorageClass) }}
+{{- range $global | empty | ternary list (dig "spec" "volumeClaimTemplates" list $v.state.set) }}
+{{- $class = hasKey .spec "storageClassName" | ternary (.spec.storageClassName | default "-") "" }}
+{{- end -}}
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: data}
+spec:
+  accessModes: {{ toJson .accessModes }}
+  {{- with $class }}
+  storageClassName: {{ eq . "-" | ternary "" . | quote }}
+  {{- end }}
+  resources: {requests: {storage: {{ last $ | quote }}}}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Selects the pods that fail apart from those of a component. Takes the root and the component. */}}
+{{- define "norn.peerSelector" -}}
+{{- $labels := include "norn.selectorLabels" (first .) | fromYaml }}
+{{- if and ((first .).Values.witness).enabled (ne (last .) "endpoint") }}
+{{- dict "matchLabels" $labels "matchExpressions" (list (dict "key" "app.kubernetes.io/component" "operator" "In" "values" (list "server" "witness"))) | toJson }}
+{{- else }}
+{{- dict "matchLabels" (set $labels "app.kubernetes.io/component" (last .)) | toJson }}
+{{- end }}
+{{- end }}
+
+{{/*
+Takes the root and a component. The scheduler ignores all soft spreading rules of a pod on a host that lacks the label of one, such as the
+zone. The anti-affinity holds there too.
+*/}}
+{{- define "norn.placement" -}}
+{{- $v := (first .).Values }}
+{{- $alone := eq $v.architecture "standalone" }}
+{{- $peers := include "norn.peerSelector" . }}
+{{- $affinity := deepCopy ($v.affinity | default dict) }}
+{{- if not (or $alone (hasKey $affinity "podAntiAffinity")) }}
+{{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (fromJson $peers) }}
+{{- $_ := set $affinity "podAntiAffinity" (dict "preferredDuringSchedulingIgnoredDuringExecution" (list (dict "weight" 100 "podAffinityTerm" $term))) }}
+{{- end }}
+{{- with $affinity }}
+affinity: {{ toJson . }}
+{{- end }}
+{{- if $v.topologySpreadConstraints }}
+topologySpreadConstraints: {{ toJson $v.topologySpreadConstraints }}
+{{- else if not $alone }}
+topologySpreadConstraints:
+  - {topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: {{ $v.zoneSpread }}, labelSelector: {{ $peers }}}
+  - {topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway, labelSelector: {{ $peers }}}
+{{- end }}
+{{- end }}
+
+{{/*
+The server's variables. Takes the root and a component. Options that an older image lacks are set here, where it ignores them: in the
+ConfigMap they would keep its pods from restarting.
+*/}}
+{{- define "norn.env" -}}
+{{- $root := first . }}
+{{- $v := $root.Values }}
+{{- $alone := eq $v.architecture "standalone" -}}
+- {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+# Empty, unless Kubernetes copies the host's label to the pod.
+- {name: NORN_AVAILABILITY_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
+{{- if not $alone }}
+- {name: NORN_AVAILABILITY_HOST, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+- {name: NORN_CLUSTER_ANNOUNCE_HUMAN_NODENAME, value: $(POD_NAME)}
+- {name: NORN_CLUSTER_ANNOUNCE_HOSTNAME, value: $(POD_NAME).{{ include "norn.headlessHost" $root }}}
+# Behind the sidecar of a service mesh, all connections come from a loopback address.
+- {name: NORN_CLUSTER_ANNOUNCE_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+- {name: NORN_REPLICA_ANNOUNCE_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+{{- if not $v.persistence.enabled }}
+- {name: NORN_CLUSTER_REPLACE_BY_NAME, value: "yes"}
+{{- end }}
+{{- with $v.state.surplus }}
+- {name: NORN_ELASTIC_DRAIN, value: {{ quote . }}}
+{{- end }}
+{{- end }}
+{{- if eq (last .) "witness" }}
+- {name: NORN_THREADS, value: "1"}
+{{- else if $v.threads }}
+- {name: NORN_THREADS, value: {{ int $v.threads | quote }}}
+{{- else if not (dig "limits" "cpu" "" (include "norn.resources" . | fromJson)) }}
+- {name: NORN_THREADS, valueFrom: {resourceFieldRef: {resource: requests.cpu, divisor: "1"}}}
+{{- end }}
+{{- if $v.auth.enabled }}
+{{- range $v.sentinel.enabled | ternary (list "REQUIREPASS" "SENTINEL_PASSWORD") (list "REQUIREPASS") }}
+- {name: NORN_{{ . }}_FILE, value: /etc/norn-secrets/password}
+{{- if include "norn.previousPasswordKey" $root }}
+- {name: NORN_{{ . }}_PREVIOUS_FILE, value: /etc/norn-secrets/previous-password}
+{{- end }}
+{{- end }}
+{{- if not $alone }}
+- {name: NORN_REQUIREPASS_OVERRIDES_SHARED, value: "yes"}
+{{- end }}
+{{- if $v.auth.usersSecret }}
+- {name: NORN_ACLFILE, value: /etc/norn-secrets/users.acl}
+{{- end }}
+{{ include "norn.clientEnv" $root }}
+{{- end }}
+{{- end }}
+
+{{/* Changes with all that a pod reads only at its start, so that an upgrade rolls the pods. */}}
+{{- define "norn.checksum" -}}
+{{- $auth := .Values.auth }}
+{{- $parts := list (include "norn.config" .) $auth.password $auth.previousPassword }}
+{{- if $auth.existingSecret }}
+{{- range list $auth.existingSecretPasswordKey $auth.existingSecretPreviousPasswordKey | compact }}
+{{- $parts = append $parts (include "norn.secretValue" (list $ $auth.existingSecret .)) }}
+{{- end }}
+{{- end }}
+{{- with $auth.usersSecret }}
+{{- $parts = append $parts (include "norn.secretValue" (list $ . ($auth.usersSecretKey | default "users.acl"))) }}
+{{- end }}
+{{- compact $parts | join "\n" | sha256sum }}
+{{- end }}
+
+{{/* The selector and the template of a StatefulSet. Takes the root, and "server", "endpoint" or "witness". */}}
 {{- define "norn.pods" -}}
 {{- $root := first . }}
 {{- $v := $root.Values }}
 {{- $component := last . }}
-{{- $endpoint := eq $component "endpoint" }}
 {{- $alone := eq $v.architecture "standalone" }}
-{{- $resources := ($endpoint | ternary $v.endpoints.resources $v.resources) | default dict }}
 {{- $selector := set (include "norn.selectorLabels" $root | fromYaml) "app.kubernetes.io/component" $component }}
-{{- $secrets := or $v.auth.enabled (not $alone) -}}
+{{- $secrets := or $v.auth.enabled (not $alone) }}
+{{- $annotations := dict "checksum/config" (include "norn.checksum" $root) "norn/architecture" $v.architecture "kubectl.kubernetes.io/default-container" "norn" }}
+{{- with $v.state.clusterSecret }}
+{{- $_ := set $annotations "norn/cluster-secret" (include "norn.fingerprints" (list $root .)) }}
+{{- end }}
+{{- with $v.state.surplus }}
+{{- $_ := set $annotations "norn/drains" . }}
+{{- end }}
+{{- $overridden := list }}
+{{- range $v.extraEnv }}
+{{- $overridden = append $overridden .name }}
+{{- end -}}
 serviceName: {{ include "norn.fullname" $root }}-headless
 # No pod is ready before the first three have found each other.
 podManagementPolicy: Parallel
@@ -47,53 +202,32 @@ selector:
 template:
   metadata:
     labels: {{ merge (dict) $selector $v.podLabels $v.commonLabels | toJson }}
-    annotations:
-      checksum/config: {{ printf "%s\n%s" (include "norn.config" $root) $v.auth.password | sha256sum }}
-      {{- with $v.podAnnotations }}
-      {{- toYaml . | nindent 6 }}
-      {{- end }}
+    annotations: {{ merge (dict) $v.podAnnotations $annotations ($v.commonAnnotations | default dict) | toJson }}
   spec:
     {{- include "norn.podBasics" $root | nindent 4 }}
     serviceAccountName: {{ include "norn.serviceAccount" $root | quote }}
-    automountServiceAccountToken: {{ and (eq $v.architecture "cluster") (not $endpoint) }}
+    automountServiceAccountToken: {{ and (eq $v.architecture "cluster") (eq $component "server") }}
     terminationGracePeriodSeconds: {{ int $v.terminationGracePeriodSeconds }}
-    {{- with $v.affinity }}
-    affinity: {{ toJson . }}
-    {{- end }}
-    {{- if $v.topologySpreadConstraints }}
-    topologySpreadConstraints: {{ toJson $v.topologySpreadConstraints }}
-    {{- else if not $alone }}
-    topologySpreadConstraints:
-      - {topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: {{ $v.zoneSpread }}, labelSelector: {matchLabels: {{ toJson $selector }}}}
-      - {topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {{ toJson $selector }}}}
+    {{- include "norn.placement" . | trim | nindent 4 }}
+    {{- with $v.initContainers }}
+    initContainers:
+      {{- tpl (toYaml .) $root | nindent 6 }}
     {{- end }}
     containers:
       - name: norn
         image: {{ include "norn.image" $root | quote }}
         imagePullPolicy: {{ $v.image.pullPolicy }}
         command: [norn-server, /etc/norn/norn.conf]
-        {{- if $endpoint }}
+        {{- if eq $component "endpoint" }}
         args: [--endpoint-only, "yes", --elastic-provider, none, --appendonly, "no"]
+        {{- else if eq $component "witness" }}
+        args: [--cluster-witness, "yes", --appendonly, "no"]
         {{- end }}
         env:
-          - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-          # Empty, unless Kubernetes copies the host's label to the pod.
-          - {name: NORN_AVAILABILITY_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
-          {{- if not $alone }}
-          - {name: NORN_CLUSTER_ANNOUNCE_HUMAN_NODENAME, value: $(POD_NAME)}
-          - {name: NORN_CLUSTER_ANNOUNCE_HOSTNAME, value: $(POD_NAME).{{ include "norn.headlessHost" $root }}}
+          {{- range include "norn.env" . | fromYamlArray }}
+          {{- if not (has .name $overridden) }}
+          - {{ toJson . }}
           {{- end }}
-          {{- if $v.threads }}
-          - {name: NORN_THREADS, value: {{ int $v.threads | quote }}}
-          {{- else if not (dig "limits" "cpu" "" $resources) }}
-          - {name: NORN_THREADS, valueFrom: {resourceFieldRef: {resource: requests.cpu, divisor: "1"}}}
-          {{- end }}
-          {{- if $v.auth.enabled }}
-          - {name: NORN_REQUIREPASS_FILE, value: /etc/norn-secrets/password}
-          {{- if $v.sentinel.enabled }}
-          - {name: NORN_SENTINEL_PASSWORD_FILE, value: /etc/norn-secrets/password}
-          {{- end }}
-          {{- include "norn.clientEnv" $root | nindent 10 }}
           {{- end }}
           {{- with $v.extraEnv }}
           {{- toYaml . | nindent 10 }}
@@ -116,8 +250,8 @@ template:
         {{- if and $v.preStopSeconds (not $alone) }}
         lifecycle: {preStop: {sleep: {seconds: {{ int $v.preStopSeconds }}}}}
         {{- end }}
-        resources: {{ toJson $resources }}
-        securityContext: {{ toJson $v.securityContext }}
+        resources: {{ include "norn.resources" . }}
+        securityContext: {{ include "norn.securityContext" (list $root $v.securityContext) }}
         volumeMounts:
           - {name: data, mountPath: /data}
           - {name: config, mountPath: /etc/norn, readOnly: true}
@@ -130,10 +264,15 @@ template:
           {{- with $v.extraVolumeMounts }}
           {{- toYaml . | nindent 10 }}
           {{- end }}
+      {{- with $v.sidecars }}
+      {{- tpl (toYaml .) $root | nindent 6 }}
+      {{- end }}
     volumes:
       - {name: config, configMap: {name: {{ include "norn.fullname" $root | quote }}}}
-      {{- if or $endpoint (not $v.persistence.enabled) }}
+      {{- if or (eq $component "endpoint") (not $v.persistence.enabled) }}
       - {name: data, emptyDir: {}}
+      {{- else if $v.persistence.existingClaim }}
+      - {name: data, persistentVolumeClaim: {claimName: {{ tpl $v.persistence.existingClaim $root | quote }}}}
       {{- end }}
       {{- if $secrets }}
       - name: secrets
@@ -143,7 +282,16 @@ template:
             {{- if $v.auth.enabled }}
             - secret:
                 name: {{ include "norn.passwordSecret" $root | quote }}
-                items: [{key: {{ include "norn.passwordKey" $root | quote }}, path: password}]
+                items:
+                  - {key: {{ include "norn.passwordKey" $root | quote }}, path: password}
+                  {{- with include "norn.previousPasswordKey" $root }}
+                  - {key: {{ quote . }}, path: previous-password}
+                  {{- end }}
+            {{- with $v.auth.usersSecret }}
+            - secret:
+                name: {{ quote . }}
+                items: [{key: {{ $v.auth.usersSecretKey | default "users.acl" | quote }}, path: users.acl}]
+            {{- end }}
             {{- end }}
             {{- if not $alone }}
             {{- with $v.clusterSecret }}

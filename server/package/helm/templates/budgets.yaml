@@ -9,9 +9,6 @@ spec:
   maxUnavailable: {{ toJson $.Values.podDisruptionBudget.maxUnavailable }}
   # A pod that is not ready does not block a drain.
   unhealthyPodEvictionPolicy: AlwaysAllow
-  selector:
-    matchLabels:
-      {{- include "norn.selectorLabels" $ | nindent 6 }}
-      app.kubernetes.io/component: {{ $component }}
+  selector: {{ include "norn.peerSelector" (list $ $component) }}
 {{- end }}
 {{- end }}

@@ -1,4 +1,6 @@
-{{- include "norn.checks" . -}}
+{{- include "norn.loadState" . }}
+{{- include "norn.checks" . }}
+{{- include "norn.upgradeChecks" . -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -6,7 +6,7 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "norn.labels" . | nindent 4 }}
-  {{- with .Values.serviceAccount.annotations }}
+  {{- with merge (dict) .Values.serviceAccount.annotations (.Values.commonAnnotations | default dict) }}
   annotations: {{ toJson . }}
   {{- end }}
 automountServiceAccountToken: false

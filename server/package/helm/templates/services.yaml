@@ -1,32 +1,39 @@
-{{- $alone := eq .Values.architecture "standalone" -}}
+{{- include "norn.loadState" . }}
+{{- $v := .Values }}
+{{- $alone := eq $v.architecture "standalone" }}
+{{- $ports := dict "redis" $v.service.port "read" $v.service.readPort "sentinel" 26379 -}}
 apiVersion: v1
 kind: Service
 metadata:
-  {{- include "norn.metadata" (list . "") | nindent 2 }}
-  {{- with .Values.service.annotations }}
-  annotations: {{ toJson . }}
-  {{- end }}
+  {{- include "norn.metadata" (list . "" $v.service.labels $v.service.annotations) | nindent 2 }}
 spec:
-  type: {{ .Values.service.type }}
-  {{- with .Values.service.loadBalancerSourceRanges }}
-  loadBalancerSourceRanges: {{ toJson . }}
+  type: {{ $v.service.type }}
+  {{- range $key := list "loadBalancerSourceRanges" "loadBalancerClass" "externalTrafficPolicy" }}
+  {{- with get $v.service $key }}
+  {{ $key }}: {{ toJson . }}
+  {{- end }}
   {{- end }}
   selector:
     {{- include "norn.selectorLabels" . | nindent 4 }}
-    app.kubernetes.io/component: {{ empty .Values.endpoints.replicaCount | ternary "server" "endpoint" }}
-  ports:
-    - {name: redis, port: {{ int .Values.service.port }}, targetPort: redis}
-    {{- if not $alone }}
-    - {name: read, port: {{ int .Values.service.readPort }}, targetPort: read}
+    {{- if not (include "norn.awaitsEndpoints" .) }}
+    app.kubernetes.io/component: {{ empty $v.endpoints.replicaCount | ternary "server" "endpoint" }}
     {{- end }}
-    {{- if .Values.sentinel.enabled }}
-    - {name: sentinel, port: 26379, targetPort: sentinel}
+  # With appProtocol, a service mesh neither guesses the protocol nor proxies single commands.
+  ports:
+    {{- range list "redis" ($alone | ternary "" "read") ($v.sentinel.enabled | ternary "sentinel" "") | compact }}
+    - name: {{ . }}
+      port: {{ get $ports . | int }}
+      targetPort: {{ . }}
+      appProtocol: tcp
+      {{- with get ($v.service.nodePorts | default dict) . }}
+      nodePort: {{ int . }}
+      {{- end }}
     {{- end }}
 ---
 apiVersion: v1
 kind: Service
 metadata:
-  {{- include "norn.metadata" (list . "-headless" (dict "app.kubernetes.io/component" "headless")) | nindent 2 }}
+  {{- include "norn.metadata" (list . "-headless" (dict "app.kubernetes.io/component" "headless") $v.service.headlessAnnotations) | nindent 2 }}
 spec:
   clusterIP: None
   # Nodes find each other before they are ready.
@@ -36,9 +43,9 @@ spec:
   ports:
     - {name: metrics, port: 9121, targetPort: metrics}
     {{- if not $alone }}
-    - {name: node, port: 6380, targetPort: node}
-    - {name: bus, port: 16380, targetPort: bus}
+    - {name: node, port: 6380, targetPort: node, appProtocol: tcp}
+    - {name: bus, port: 16380, targetPort: bus, appProtocol: tcp}
     {{- end }}
-    {{- if .Values.sentinel.enabled }}
-    - {name: sentinel, port: 26379, targetPort: sentinel}
+    {{- if $v.sentinel.enabled }}
+    - {name: sentinel, port: 26379, targetPort: sentinel, appProtocol: tcp}
     {{- end }}

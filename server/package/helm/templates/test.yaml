@@ -1,11 +1,10 @@
+{{- include "norn.loadState" . }}
+{{- $hook := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" -}}
 apiVersion: v1
 kind: Pod
 metadata:
   {{- /* With another name in its labels, no Service selects it. */}}
-  {{- include "norn.metadata" (list . "-test" (dict "app.kubernetes.io/name" (printf "%s-test" (include "norn.name" .)))) | nindent 2 }}
-  annotations:
-    helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+  {{- include "norn.metadata" (list . "-test" (dict "app.kubernetes.io/name" (printf "%s-test" (include "norn.name" .))) $hook) | nindent 2 }}
 spec:
   {{- include "norn.podBasics" . | nindent 2 }}
   restartPolicy: Never
@@ -27,7 +26,7 @@ spec:
         {{- include "norn.clientEnv" . | nindent 8 }}
       {{- end }}
       resources: {requests: {cpu: 10m, memory: 32Mi}, limits: {cpu: 500m, memory: 32Mi}}
-      securityContext: {{ toJson .Values.securityContext }}
+      securityContext: {{ include "norn.securityContext" (list . .Values.securityContext) }}
       {{- if .Values.tls.enabled }}
       volumeMounts: [{name: tls, mountPath: /etc/norn-tls, readOnly: true}]
   volumes:

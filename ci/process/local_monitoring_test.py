@@ -1,0 +1,38 @@
+"""The parent of a local cluster shows the trouble of its nodes, in its status and to the shipped alerts."""
+
+import os
+import re
+import unittest
+
+from harness import ROOT, free_port, wait_for
+from local_cluster import LocalCase
+from metrics_test import get, samples
+
+
+class LocalMonitoring(LocalCase):
+    def test_every_alert_has_its_metrics_and_a_failed_save_is_not_steady(self):
+        port = free_port()
+        parent = self.start({"elastic-shards": "1..1", "target-sync-replicas": "1", "metrics-port": str(port), "save": "3600 1"})
+        parent.await_rest(1)
+        with open(os.path.join(ROOT, "server/package/norn.alerts.yaml"), encoding="utf-8") as file:
+            asked = set(re.findall(r"\bnorn_[a-z_]+", file.read()))
+
+        def missing():
+            found = samples(get(port, "/metrics")[2])
+            return asked - {name for name, *labels in found if "node" in dict(labels) or name.startswith("norn_local_")}
+        wait_for(lambda: not missing(), f"the nodes' metrics have {missing()}")
+
+        for name in parent.node_folders():
+            os.makedirs(os.path.join(parent.data, name, "dump.rdb", "in-the-way"))
+        wait_for(lambda: "started" in str(parent.ask("BGSAVE")), "the primary saves")
+        wait_for(lambda: "refuses writes: its last snapshot failed" in parent.status()["reason"], "the status says so")
+        self.assertNotEqual(parent.status()["state"], "steady")
+        wait_for(lambda: 0 in [value for (name, *_), value in samples(get(port, "/metrics")[2]).items() if name == "norn_last_save_ok"],
+                 "a node's metric says so")
+        parent.ask("CONFIG", "SET", "save", "")
+        for name in parent.node_folders():
+            os.removedirs(os.path.join(parent.data, name, "dump.rdb", "in-the-way"))
+
+
+if __name__ == "__main__":
+    unittest.main()

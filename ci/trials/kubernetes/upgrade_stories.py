@@ -1,0 +1,165 @@
+"""Each kind of `helm upgrade`, on releases that the last release's chart and image have installed. It works without downtime, or is refused."""
+
+import release_steps as steps
+from control_plane import Object, until
+from helm_release import Release, Site
+from kubelet import Pod, http_get
+from ledger import Client
+from release_steps import ELASTIC, SMALL, Install, Steps
+from wire import Wire
+
+
+def _change(release: Release, values: Object) -> None:
+    old = release.uids()
+    release.upgrade(values)
+    release.await_pods(old)
+
+
+def _from_last_release(release: Release) -> Steps:
+    yield from steps.roll(release, "helm upgrade to this chart and image", lambda: release.upgrade({}))
+
+
+def _fewer_replicas(release: Release) -> Steps:
+    yield "five replicas"
+    _change(release, {"replica": {"replicaCount": 5}})
+    release.await_rest()
+    yield "one replica: the surplus pods are drained"
+    _change(release, {"replica": {"replicaCount": 1, "removeDrainedPods": True}})
+    assert release.size() == 6, "pods were removed before they were drained"
+    release.await_rest()
+    assert all(pod in release.pods()[:3] for pod in release.shards()[0])
+    yield "the next upgrade removes them"
+    _change(release, {})
+    assert release.size() == 3
+
+
+def _logins(release: Release, password: str) -> set[bool]:
+    """Whether it is valid, for each pod's endpoint and Sentinel port."""
+    def is_valid(pod: Pod, port: int) -> bool:
+        with Wire((pod.address, port), 20) as wire:
+            return bool(wire.run("AUTH", password) == "OK")
+    return {is_valid(pod, port) for pod in release.pods() for port in (6379, 26379)}
+
+
+def _new_password(release: Release) -> Steps:
+    yield "a new password beside the old one, after CONFIG SET requirepass"
+    old = release.password.decode()
+    Client(release.connect).insist("CONFIG", "SET", "requirepass", old)
+    _change(release, {"auth": {"password": "the-new-password", "previousPassword": old}})
+    assert _logins(release, old) == _logins(release, "the-new-password") == {True}
+    yield "the old password is removed"
+    release.password = b"the-new-password"
+    _change(release, {"auth": {"previousPassword": ""}})
+    assert _logins(release, old) == {False}
+
+
+def _new_secret(release: Release) -> Steps:
+    def set_secret(*lines: str) -> None:
+        release.plane.run("kubectl", "delete", "secret", "own-secret")
+        release.plane.output("kubectl", "create", "secret", "generic", "own-secret", "--from-literal=cluster-secret=" + "\n".join(lines))
+    yield "a new cluster secret is refused, and taken beside the old one"
+    values, new = {"clusterSecret": {"existingSecret": "own-secret"}}, "a-new-secret-of-the-cluster"
+    set_secret(new)
+    release.expect_refusal(values, "the old one as its second")
+    set_secret(new, release.secret()["cluster-secret"].decode())
+    _change(release, values)
+    yield "the old secret is removed"
+    set_secret(new)
+    _change(release, {})
+    set_secret("a-third-secret-of-the-cluster")
+    release.expect_refusal({}, "the old one as its second")
+    set_secret(new)
+
+
+def _roll_without_a_copy(release: Release) -> Steps:
+    yield "with pod 0 down, an upgrade is refused and a restart halts"
+    release.await_rest()
+    first, second, third = release.pods()
+    if third in release.shards()[0]:  # the copies are to be on the lower pods
+        Client(release.connect).insist("CLUSTER", "ELASTIC", "DRAIN", third.name)
+        until(lambda: set(release.shards()[0]) == {first, second}, "the third pod has handed its copy on")
+        Client(release.connect).insist("CLUSTER", "ELASTIC", "UNDRAIN", third.name)
+        release.await_rest()
+    first.cut_off = True
+    until(lambda: release.stateful_set()["status"]["readyReplicas"] == 2, "Kubernetes notices it")
+    release.expect_refusal({"threads": 2}, f"{first.name} is not ready")
+    release.plane.output("kubectl", "rollout", "restart", "statefulset", release.set)
+
+    def is_held(pod: Pod) -> bool:
+        return pod.uid != third.uid and pod.address != "" and http_get(pod.address, 9121, "/in-step", 5)[1].startswith(f"{second.name} is stopped next")
+    until(lambda: is_held(release.pods()[-1]), "the new third pod holds the update")
+    release.ledger.await_writes(100)
+    assert second in release.pods() and "deletionTimestamp" not in release.kubelet.objects()[second.name]["metadata"], "the last copy was stopped"
+    yield "pod 0 returns, and the restart goes on"
+    release.kubelet.restore()
+    release.await_pods(frozenset([first.uid, second.uid]))
+
+
+def _switch_tls_on(release: Release) -> Steps:
+    yield "TLS is refused, and switched on by the steps of the refusal"
+    tls, values = steps.make_tls_secret(release.site, "late-tls"), {"tls": {"enabled": True, "existingSecret": "late-tls"}}
+    release.expect_refusal(values, "cannot change in a rolling update")
+    release.plane.output("kubectl", "delete", "statefulset", release.set)
+    until(lambda: not release.pods(), "the pods are gone")
+    release.tls = tls
+    release.upgrade(values)
+    release.await_rest()
+
+
+def shard_upgrades(site: Site, install: Install) -> Steps:
+    """one shard: replicas, password, secret, a pod that is down, TLS"""
+    yield "helm install of the last release"
+    release = install("jobs", SMALL, chart=site.old_chart)
+    yield from _from_last_release(release)
+    yield from _fewer_replicas(release)
+    yield from _new_password(release)
+    yield from _new_secret(release)
+    yield from _roll_without_a_copy(release)
+    yield from _switch_tls_on(release)
+
+
+def _keep_pods(release: Release, values: Object, *flags: str) -> None:
+    before = release.uids()
+    release.upgrade(values, *flags)
+    release.await_rest()
+    assert release.uids() == before, "it has ended pods"
+
+
+def cluster_upgrades(site: Site, install: Install) -> Steps:
+    """an elastic cluster: replaced objects, larger volumes, endpoint pods"""
+    yield "helm install of the last release"
+    release = install("shop", ELASTIC, "--set=global.storageClass=ignored-so-far", chart=site.old_chart)
+    yield from steps.grow(release, 2)
+    yield from _from_last_release(release)
+    yield from steps.grow(release, 3)
+    yield "a rollback to another number of pods ends none"
+    before = release.uids()
+    site.plane.run("helm", "rollback", release.name, "2")  # Helm refuses it, or leaves the number
+    release.await_rest(range(3, 500))
+    assert release.uids() == before, "it has ended pods"
+    yield "helm upgrade --force-replace"
+    _keep_pods(release, {}, "--server-side=false", "--force-replace")
+    yield "larger volumes are refused, and taken by a new StatefulSet"
+    larger = {"persistence": {"size": "9Gi"}, "global": {"storageClass": ""}}
+    release.expect_refusal(larger, "--cascade=orphan")
+    site.plane.output("kubectl", "delete", "statefulset", release.set, "--cascade=orphan")
+    _keep_pods(release, larger)
+    yield "endpoint pods are added"
+    _keep_pods(release, {"endpoints": {"replicaCount": 2}})
+    _keep_pods(release, {})
+    selector = site.plane.output("kubectl", "get", "service", release.set, "--output=jsonpath={.spec.selector}")
+    assert "endpoint" in selector, selector
+    yield from steps.shrink(release)
+
+
+def server_upgrades(site: Site, install: Install) -> Steps:
+    """one server: its claim as an existing one; its volume under another architecture"""
+    yield "helm install of the last release"
+    release = install("small", SMALL, chart=site.old_chart)
+    yield from _from_last_release(release)
+    yield "its volume is refused for a shard, and taken as an existing claim"
+    site.plane.output("kubectl", "delete", "statefulset", release.set)
+    until(lambda: not release.pods(), "the pod is gone")
+    release.expect_refusal({"architecture": "replication"}, "another architecture")
+    release.upgrade({"persistence": {"existingClaim": f"data-{release.set}-0"}})
+    assert "volumeClaimTemplates" not in release.stateful_set()["spec"]
