@@ -31,6 +31,10 @@ class Link:
             for end in pair:
                 _reset(end)
 
+    def retarget(self, target_port):
+        """For the connections that come from now on."""
+        self._target = target_port
+
     def mend(self):
         self.broken = False
 
