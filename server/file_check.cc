@@ -2,8 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <filesystem>
+
 #include "engine/base/status.h"
 #include "engine/node/file_check.h"
+#include "net/backup/manifest.h"
 #include "net/backup/shard_file.h"
 #include "server/tool_node.h"
 
@@ -39,6 +42,11 @@ std::optional<FileCheckRequest> TakeFileCheck(std::vector<std::string>* args) {
   const bool partial = args->size() > 2 && std::erase(*args, "--partial") > 0;
   if (args->size() < 2) return std::nullopt;
   FileCheckRequest request{.path = (*args)[1], .repair = repair, .partial = partial};
+  // A manifest stands for its backup.
+  if (const std::filesystem::path path = request.path;
+      path.filename() == net::backup::kManifestName) {
+    request.path = path.has_parent_path() ? path.parent_path().string() : ".";
+  }
   args->erase(args->begin(), args->begin() + 2);
   return request;
 }

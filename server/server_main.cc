@@ -32,6 +32,7 @@
 #include "server/file_check.h"
 #include "server/leftovers.h"
 #include "server/local/local_cluster.h"
+#include "server/local/node_configs.h"
 #include "server/log_file.h"
 #include "server/oom_score.h"
 #include "server/process.h"
@@ -327,6 +328,16 @@ absl::Status EnterDir(const config::Options& options) {
   if (::chdir(options.dir.c_str()) != 0) {
     return absl::NotFoundError(fmt::format("cannot enter directory '{}' (option dir): {}",
                                            options.dir, std::strerror(errno)));
+  }
+  const auto exists = [](std::string_view name) {
+    return ::access(std::string(name).c_str(), F_OK) == 0;
+  };
+  if (options.elastic_provider != config::ElasticProvider::kLocal && exists(local::kSecretFile) &&
+      exists(local::NodeName(0)) && options.cluster_secret_file.empty()) {
+    return absl::FailedPreconditionError(fmt::format(
+        "'{}' (option dir) holds a local cluster: start it with elastic-provider local and "
+        "elastic-shards, or choose another directory",
+        options.dir));
   }
   if (!options.appendonly) return absl::OkStatus();
   const persist::AofNames names{options.dir, options.appenddirname, options.appendfilename};

@@ -165,6 +165,16 @@ class Backup(EndpointCase):
         os.remove(Path(folder, "backup.manifest"))
         self.fails("not finished", "--check", folder)
 
+    def test_a_backup_follows_an_abandoned_one_into_a_new_path(self):
+        server, folder = self.server("source"), self.path("new", "parents", "backup")
+        server.ask("SETRANGE", "large", 8 << 20, "x")
+        with server.wire() as wire:
+            for verb in ("PREPARE", "HOLD", "CUT"):
+                self.assertNotIsInstance(wire.run("SNAPSHOT", verb), ErrorReply)
+        wait_for(lambda: "given up: ERR the client has left" in server.log(), "the snapshot ends with its client")
+        self.succeeds("--backup", address(server), folder)
+        self.assertIn("a whole backup", self.succeeds("--check", os.path.join(folder, "backup.manifest")))
+
     def test_a_restore_that_is_evicted_fails(self):
         full = self.server("full")
         for number in range(100):

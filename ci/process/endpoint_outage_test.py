@@ -91,6 +91,14 @@ class Outages(EndpointCase):
         wait_for(lambda: wanted.items() <= info_fields(asker.run("INFO", "everything")).items(), f"INFO has {wanted}")
         self.assertRegex(info_fields(asker.run("INFO", "commandstats"))["cmdstat_set"], "^calls=2,")
 
+    def test_a_script_exists_only_if_the_owners_have_it(self):
+        owner, proxy = self.member(), self.member({"endpoint-only": "yes"})
+        self.form([owner], others=[proxy])
+        sha, wire = proxy.ask("SCRIPT", "LOAD", "return 1"), self.connect(proxy)
+        wait_for(lambda: wire.run("SCRIPT", "EXISTS", sha) == [0], "the owner lacks it")
+        owner.ask("SCRIPT", "LOAD", "return 1")
+        self.assertEqual(wire.run("SCRIPT", "EXISTS", sha, "0" * 40), [1, 0])
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -4,7 +4,7 @@ import os
 import re
 import unittest
 
-from harness import ROOT, free_port, wait_for
+from harness import ROOT, Server, free_port, wait_for
 from local_cluster import LocalCase
 from metrics_test import get, samples
 
@@ -32,6 +32,11 @@ class LocalMonitoring(LocalCase):
         parent.ask("CONFIG", "SET", "save", "")
         for name in parent.node_folders():
             os.removedirs(os.path.join(parent.data, name, "dump.rdb", "in-the-way"))
+        self.assertRegex(str(parent.ask("CLUSTER", "ELASTIC", "DRAIN", "endpoint")), "only an endpoint")
+        parent.stop()
+        with Server({"dir": parent.data}, wait=False) as plain:
+            self.assertEqual(plain.wait_exit(), 1)
+            self.assertIn("holds a local cluster", plain.log())
 
 
 if __name__ == "__main__":

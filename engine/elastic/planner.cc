@@ -70,7 +70,13 @@ void DescribeMoves(Round& round, const Demand& demand) {
   const auto is_new = [](const Shard& shard) {
     return shard.slot_count == 0 || (shard.primary->report && !shard.report().load_known);
   };
-  const State state = demand.shrink_to < round.shards.size()      ? State::kShrinking
+  const auto empties = [](const Shard& shard) {
+    return shard.primary->report && shard.slot_count > 0 &&
+           shard.report().slots_leaving == shard.slot_count;
+  };
+  const bool shrinks =
+      demand.shrink_to < round.shards.size() || std::ranges::any_of(round.shards, empties);
+  const State state = shrinks                                     ? State::kShrinking
                       : std::ranges::any_of(round.shards, is_new) ? State::kGrowing
                                                                   : State::kBalancing;
   if (figures.slots_moving == 0) return round.Say(state, "slots are changing hands");

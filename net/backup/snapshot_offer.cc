@@ -24,6 +24,8 @@ constexpr size_t kChunkBytes = size_t{1024} * 1024;
 constexpr Duration kStepWait = Duration::Seconds(1);
 constexpr Duration kSilenceBeforeCut = Duration::Seconds(5);
 constexpr Duration kSilenceAfterCut = Duration::Seconds(30);
+// From then on the offer asks whether its client is still connected.
+constexpr Duration kSilenceBeforeCheck = Duration::Seconds(1);
 constexpr Duration kOfferLook = Duration::Millis(100);
 
 SlotSet SlotsOfRoute(const cluster::SlotRoutes& routes, cluster::RouteIndex index) {
@@ -119,6 +121,12 @@ class SnapshotOffer::Offer final : public persist::ByteSink {
     while (phase_ != Phase::kOver) changed_.Wait(Instant::Never());
   }
 
+  // Parks.
+  void FailIfClientLeft() {
+    if (!error_.empty() || Now() - heard_at_ < kSilenceBeforeCheck) return;
+    if (!node_.clients().Pin(client_)) Fail("ERR the client has left");
+  }
+
   void Touch() { heard_at_ = Now(); }
 
   absl::Status Write(std::string_view bytes) override {
@@ -143,6 +151,7 @@ class SnapshotOffer::Offer final : public persist::ByteSink {
         continue;
       }
       changed_.Wait(std::min(held_until_, Now() + kOfferLook));
+      if (phase_ == Phase::kCut && held_until_ == Instant::Never()) FailIfClientLeft();
     }
   }
 
@@ -296,6 +305,7 @@ SnapshotOffer::Answer SnapshotOffer::Persist(ClientId client) {
 }
 
 SnapshotOffer::Answer SnapshotOffer::Prepare(ClientId client) {
+  if (const std::shared_ptr<Offer> last = offer_; last && last->InUse()) last->FailIfClientLeft();
   if (offer_ && offer_->InUse()) return {Answer::Kind::kError, "BUSY another backup is under way"};
   const auto offer = offer_ = std::make_shared<Offer>(node_, replication_, client);
   SpawnFiber(node_.env().executor(), [offer] { offer->Produce(); });

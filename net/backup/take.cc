@@ -39,6 +39,10 @@ class BackupTaker {
 
  private:
   absl::Status MakeFolder() {
+    const std::string_view folder = backup_.folder;
+    for (size_t end = folder.find('/', 1); end != folder.npos; end = folder.find('/', end + 1)) {
+      env_.disk().MakeDir(folder.substr(0, end)).IgnoreError();  // the last one says what is wrong
+    }
     if (absl::Status made = env_.disk().MakeDir(backup_.folder); !made.ok()) return made;
     const auto names = env_.disk().List(backup_.folder);
     if (!names.ok() || names->empty()) return names.status();

@@ -1,10 +1,14 @@
 #include "net/endpoint/whole/whole_hook.h"
 
+#include <algorithm>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "engine/base/check.h"
 #include "engine/families/reach.h"
 #include "net/endpoint/hub.h"
+#include "net/endpoint/whole/raw_replies.h"
 #include "net/endpoint/whole/split.h"
 #include "net/endpoint/whole/whole_commands.h"
 
@@ -45,11 +49,37 @@ void AnswerFromSlots(Request& request) {
   AnswerFlush(request);
 }
 
+bool IsScriptExists(const CommandSpec& spec) { return spec.full_name == "script|exists"; }
+
+// EVALSHA may run at any primary, so a script exists if all have it. One that does not answer is left out.
+void AnswerScriptExists(Request& request) {
+  constexpr Duration kPrimariesPatience = Duration::Seconds(1);
+  const ClusterMap& map = request.hub().map();
+  const std::vector<std::string_view> args(request.args().begin(), request.args().end());
+  std::vector<Call> calls = {{.to = Target::Node(map.self()), .args = args}};
+  for (const MapNode* shard : map.shards()) {
+    if (shard->id == map.self() || shard->health != cluster::Health::kUp) continue;
+    calls.push_back({.to = Target::Node(shard->id), .args = args, .repeatable = true});
+  }
+  request.Ask(calls, request.hub().state().env.clock().Now() + kPrimariesPatience);
+  std::optional<std::vector<std::string_view>> flags = ElementsOfReply(calls.front().reply);
+  if (!flags) return request.reply().Raw(calls.front().reply);
+  for (const Call& call : calls) {
+    const auto others = ElementsOfReply(call.reply);
+    for (size_t i = 0; others && i < std::min(flags->size(), others->size()); ++i) {
+      if (IntegerOfReply((*others)[i]) == 0) (*flags)[i] = (*others)[i];
+    }
+  }
+  request.reply().Array(flags->size());
+  for (const std::string_view flag : *flags) request.reply().Raw(flag);
+}
+
 }  // namespace
 
 Claim WholeHook::Claims(Request& request) {
   if (!RefusalOfRequest(request).empty()) return Claim::kAlone;
   if (request.session().transaction.open) return Claim::kNone;
+  if (IsScriptExists(request.spec())) return Claim::kAlone;
   const config::Options& options = request.hub().state().options();
   switch (ReachOf(request.spec())) {
     case Reach::kSplit:
@@ -78,6 +108,7 @@ void WholeHook::Run(Request& request) {
   if (const std::string refusal = RefusalOfRequest(request); !refusal.empty()) {
     return request.Refuse(refusal);
   }
+  if (IsScriptExists(request.spec())) return AnswerScriptExists(request);
   switch (ReachOf(request.spec())) {
     case Reach::kSplit:
       return request.Refuse("ERR wrong number of arguments for '" + Lower(request.spec().name) +
