@@ -13,6 +13,7 @@
 #include "engine/families/timeseries/series_defaults.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/gather.h"
+#include "net/budget_enforcer.h"
 #include "net/cluster/routed_links.h"
 #include "net/cluster/stop_carrier.h"
 #include "net/connection.h"
@@ -197,6 +198,8 @@ absl::Status NodeHost::Start() {
   if (cluster_ != nullptr) {
     if (absl::Status sync = cluster_->PrepareSync(); !sync.ok()) return sync;
   }
+  budget_ = std::make_unique<BudgetEnforcer>(node_, replication_->stream());
+  budget_->Start();
   replication_->Start();
   if (cluster_ != nullptr) {
     if (absl::Status started = cluster_->Start(); !started.ok()) return started;
@@ -404,6 +407,7 @@ void NodeHost::ReopenClientPorts() {
 void NodeHost::StopListening() {
   if (process_.on_end) process_.on_end();
   PostCall(env_.executor(), 0, [this] { metrics_.Stop(); });
+  replication_->FinishLog();
   if (cluster_ != nullptr) {
     replication_->sync().Seal();
     cluster_->SettleFile();

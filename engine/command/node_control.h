@@ -107,6 +107,10 @@ struct NodeStats {
   std::array<uint64_t, acl::kDenialCount> denials = {};  // by acl::Denial
   uint64_t migrate_cached_sockets = 0;
   uint64_t client_memory_bytes = 0;
+  uint64_t script_cache_bytes = 0;          // cached scripts and functions, on all executors
+  uint64_t budget_used_bytes = 0;           // of the memory budget
+  uint64_t snapshot_buffer_bytes = 0;       // old values kept for a snapshot
+  bool data_dropped = false;                // for a full sync that is not loaded yet
   uint64_t request_memory_bytes = 0;        // that running requests have reserved
   uint64_t largest_input_buffer_bytes = 0;  // of any client now
   uint64_t largest_output_buffer_bytes = 0;
@@ -154,6 +158,13 @@ struct ChannelMessage {
   std::string_view text;
 };
 
+// What a caller of NodeControl::GatherSomeStats needs, and holds.
+struct StatsRequest {
+  bool details = true;  // the counters of each command, and the usage of each user
+  // The caller holds the guard of the node's summary alone, and has refreshed that (engine/shard/summary). Else it holds every token.
+  bool from_summary = false;
+};
+
 class NodeControl {
  public:
   virtual ~NodeControl() = default;
@@ -167,8 +178,13 @@ class NodeControl {
   virtual const HostFacts& host() = 0;
   // Logs each of them that this node has not logged yet (inexact_arguments.h). Never parks.
   virtual void WarnOnce(const InexactSet&) {}
+  // The data or the log changes in a way that the replication stream does not carry (PrimaryStream::diverged). Requires: the change's
+  // effects are not handed to the journal yet. Never parks.
+  virtual void NoteUnreplicatedChange() {}
   // Returns a budget on the node's memory, for the current executor. Handlers use it through command_budget.h. Never parks.
   virtual std::unique_ptr<RequestBudget> NewBudget() { return std::make_unique<RequestBudget>(); }
+  // Tells whether the process can afford that the data grows by so much in one step. Never parks.
+  virtual bool AllowsGrowth(uint64_t /*bytes*/) { return true; }
 
   // All or nothing, on every executor and shard when it returns. The error names the parameter and reason as CONFIG SET
   // replies it; Unavailable: not while the data is being loaded. `by_local_client`: asked from this machine. Requires: the caller
@@ -178,8 +194,9 @@ class NodeControl {
   // Writes the file that the node was started with. Parks.
   virtual absl::Status RewriteConfig() = 0;
 
-  // Both look at every shard. Require: the caller holds every token (Placement::kAllShards). Park.
+  // These look at every shard. Require: the caller holds every token (Placement::kAllShards). Park.
   virtual NodeStats GatherStats() = 0;
+  virtual NodeStats GatherSomeStats(const StatsRequest&) { return GatherStats(); }
   virtual void ResetStats() = 0;                                            // CONFIG RESETSTAT
   virtual void ResetLatency(const std::vector<uint32_t>& command_ids) = 0;  // parks; empty: all
 

@@ -48,12 +48,16 @@ absl::Status RdbLoader::OnAux(std::string_view key, std::string_view value) {
     info_.created_unix_s = ParseInt64(value);
   } else if (key == "used-mem") {
     info_.used_memory_bytes = ParseUint64(value);
+  } else if (key == "norn-data-bytes") {
+    info_.data_bytes = ParseUint64(value);
   } else if (key == "repl-id") {
     info_.replication_id = value;
   } else if (key == "repl-offset") {
     info_.replication_offset = ParseInt64(value);
   } else if (key == "repl-stream-db") {
     info_.replication_db = ParseInt64(value);
+  } else if (key == kDivergedField) {
+    info_.diverged = value;
   } else if (key == "norn-shard") {
     info_.cluster_shard = value;
   } else if (key == "norn-reign") {
@@ -86,7 +90,13 @@ absl::Status RdbLoader::OnDb(DbIndex db) {
   return CheckSnapshotDatabase(db, shards_[0]->database_count());
 }
 
+absl::Status RdbLoader::BeginKeys() {
+  if (options_.before_keys == nullptr) return absl::OkStatus();
+  return std::exchange(options_.before_keys, nullptr)(info_);
+}
+
 absl::Status RdbLoader::OnSizes(uint64_t keys, uint64_t) {
+  if (absl::Status begun = BeginKeys(); !begun.ok()) return begun;
   const uint64_t of_shard = std::min(keys, options_.keys_max) / shards_.size();
   for (Keyspace* shard : shards_) {
     if (of_shard > 0) shard->db(db_).Reserve(of_shard);
@@ -95,6 +105,7 @@ absl::Status RdbLoader::OnSizes(uint64_t keys, uint64_t) {
 }
 
 absl::Status RdbLoader::OnEntry(const RdbEntry& entry, DetachedValue value) {
+  if (absl::Status begun = BeginKeys(); !begun.ok()) return begun;
   const bool expired = entry.deadline_ms != kNoDeadline && entry.deadline_ms < options_.now_ms;
   const bool in_a_stream = !info_.replication_id.empty();
   if (expired && options_.drop_expired && !in_a_stream) {
@@ -122,6 +133,7 @@ absl::Status RdbLoader::OnSlotImport(SlotId first, SlotId last) {
       "the snapshot was written while slots {} to {} were being imported: their keys are left out, "
       "the node that they came from has them",
       first.value, last.value));
+  info_.diverged = kDivergedByImport;
   unfinished_slots_.resize(kSlotCount);
   for (uint32_t slot = first.value; slot <= last.value; ++slot) unfinished_slots_[slot] = true;
   return absl::OkStatus();

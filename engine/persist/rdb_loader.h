@@ -18,6 +18,8 @@
 
 namespace norn::persist {
 
+struct RdbInfo;
+
 struct RdbLoadOptions {
   int64_t now_ms = 0;  // unix; also what idle times are relative to
   // A primary leaves out keys whose time has passed. A replica, and the preamble of an append log, keep them: the delete
@@ -33,6 +35,8 @@ struct RdbLoadOptions {
   std::function<absl::Status(std::string_view code)> on_function = [](std::string_view) {
     return absl::OkStatus();
   };
+  // Is called once, with the aux fields so far, before the first key takes memory. May park. An error ends the load.
+  std::function<absl::Status(const RdbInfo&)> before_keys = nullptr;
   // Its other executors help, if there are any.
   env::Executor* executor = nullptr;
   // What the file may have at most, since it may lie about it.
@@ -41,15 +45,25 @@ struct RdbLoadOptions {
   std::function<void(std::string_view)> warn = [](std::string_view) {};
 };
 
+// An aux field of a snapshot from which replication must not resume, and its values.
+inline constexpr std::string_view kDivergedField = "norn-diverged";
+inline constexpr std::string_view kDivergedByWrites = "writes";  // PrimaryStream::diverged
+inline constexpr std::string_view kDivergedByRepair = "repair";
+inline constexpr std::string_view kDivergedByImport = "import";  // the load left keys out
+
 // What the aux fields of the file said, as far as norn uses it.
 struct RdbInfo {
   std::string server_version;  // valkey-ver or redis-ver
   std::optional<int64_t> created_unix_s;
   std::optional<uint64_t> used_memory_bytes;
+  std::optional<uint64_t>
+      data_bytes;  // of a full sync from norn: its keys and search indexes in memory
   // Where the data stands in its primary's stream. Present together, or not.
   std::string replication_id;
   std::optional<int64_t> replication_offset;
   std::optional<int64_t> replication_db;
+  // Why the data is not that of the stream at that offset, as a value of kDivergedField; empty: it is.
+  std::string diverged;
   // Which shard's data it is ("": no shard's any more); Valkey and earlier versions do not say.
   std::optional<std::string> cluster_shard;
   std::optional<uint64_t> cluster_reign;  // of the data (History::reign of engine/cluster)
@@ -82,6 +96,8 @@ class RdbLoader : public RdbVisitor {
   uint64_t keys_expired() const { return keys_expired_; }
 
  private:
+  absl::Status BeginKeys();
+
   std::vector<Keyspace*> shards_;
   KeyMap key_map_;
   RdbLoadOptions options_;
