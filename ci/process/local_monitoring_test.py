@@ -1,7 +1,9 @@
 """The parent of a local cluster shows the trouble of its nodes, in its status and to the shipped alerts."""
 
+import contextlib
 import os
 import re
+import shutil
 import unittest
 
 from harness import ROOT, Server, free_port, wait_for
@@ -22,16 +24,17 @@ class LocalMonitoring(LocalCase):
             return asked - {name for name, *labels in found if "node" in dict(labels) or name.startswith("norn_local_")}
         wait_for(lambda: not missing(), f"the nodes' metrics have {missing()}")
 
-        for name in parent.node_folders():
-            os.makedirs(os.path.join(parent.data, name, "dump.rdb", "in-the-way"))
+        snapshot = os.path.join(parent.data, "node-0", "dump.rdb")  # of the founder, which is the primary
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(snapshot)
+        os.makedirs(os.path.join(snapshot, "in-the-way"))
+        self.addCleanup(shutil.rmtree, snapshot, ignore_errors=True)
         wait_for(lambda: "started" in str(parent.ask("BGSAVE")), "the primary saves")
         wait_for(lambda: "refuses writes: its last snapshot failed" in parent.status()["reason"], "the status says so")
         self.assertNotEqual(parent.status()["state"], "steady")
         wait_for(lambda: 0 in [value for (name, *_), value in samples(get(port, "/metrics")[2]).items() if name == "norn_last_save_ok"],
                  "a node's metric says so")
-        parent.ask("CONFIG", "SET", "save", "")
-        for name in parent.node_folders():
-            os.removedirs(os.path.join(parent.data, name, "dump.rdb", "in-the-way"))
+        shutil.rmtree(snapshot)
         self.assertRegex(str(parent.ask("CLUSTER", "ELASTIC", "DRAIN", "endpoint")), "only an endpoint")
         parent.stop()
         with Server({"dir": parent.data}, wait=False) as plain:

@@ -54,7 +54,8 @@ class Release:
 
     def expect_refusal(self, values: Object, words: str) -> None:
         def objects() -> str:
-            return self.plane.output("kubectl", "get", "configmaps,secrets,statefulsets", "--output=jsonpath={.items[*]['data', 'spec']}")
+            return self.plane.output("kubectl", "get", "configmaps,secrets,statefulsets", f"--selector=app.kubernetes.io/instance={self.name}",
+                                     "--output=jsonpath={.items[*]['data', 'spec']}")
         before = objects()
         done = self.plane.run("helm", "upgrade", self.name, CHART, "--reuse-values", "--values=-", stdin=json.dumps(values))
         assert done.returncode != 0 and words in done.stderr, f"{values}: {done.stderr}"

@@ -160,12 +160,13 @@ def main() -> int:
     parser.add_argument("--only", action="append", choices=STORIES, metavar="STORY", help="this story (repeatable)")
     parser.add_argument("--server", metavar="PATH", help="this norn-server in the image (default: builds the release)")
     parser.add_argument("--old-server", metavar="PATH", help="the last release's norn-server, for the upgrades (default: builds it)")
+    parser.add_argument("--name", help="keep the logs in build/kubernetes-NAME, so that several runs can go on at once")
     parser.add_argument("--can-run", action="store_true", help="only get the control plane, or say why it cannot run here")
     parser.add_argument("--inside", metavar="PROGRAMS", help=argparse.SUPPRESS)
     parser.add_argument("--cgroup", help=argparse.SUPPRESS)
     arguments = parser.parse_args()
     names = arguments.only or (["chart", "quick"] if arguments.quick else [name for name in STORIES if name != "quick"])
-    out = os.path.join(tree.ROOT, "build", "kubernetes")
+    out = os.path.join(tree.ROOT, "build", "kubernetes" + (f"-{arguments.name}" if arguments.name else ""))
     if arguments.inside:
         return play(names, arguments, out)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # so that subprocess.run kills its child
