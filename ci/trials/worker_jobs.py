@@ -6,7 +6,7 @@ import sys
 import time
 
 from celery import Celery
-from redis import Redis
+from redis import Redis  # type: ignore[import]
 from rq import Queue
 
 URL = f"redis://127.0.0.1:{os.environ['PORT']}"

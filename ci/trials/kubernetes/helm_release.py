@@ -50,7 +50,13 @@ class Release:
         self.plane.output("helm", *line_of_manual(self.name, chart), *self._flags, "--values=-", _TIMEOUT, stdin=json.dumps(self._values))
 
     def upgrade(self, values: Object, *flags: str) -> None:
-        self.plane.output("helm", "upgrade", self.name, CHART, "--reuse-values", "--values=-", "--wait", _TIMEOUT, *flags, stdin=json.dumps(values))
+        def is_taken() -> bool:
+            done = self.plane.run("helm", "upgrade", self.name, CHART, "--reuse-values", "--values=-", "--wait", _TIMEOUT, *flags, stdin=json.dumps(values))
+            # On a busy machine a pod may be unready for a moment, or the controller may change the number of pods just then.
+            passing = "is not ready, and a rolling update" in done.stderr or 'conflict with "norn"' in done.stderr
+            assert done.returncode == 0 or passing, f"helm upgrade with {values}: {done.stderr[-2000:]}"
+            return done.returncode == 0
+        until(is_taken, "the chart takes the upgrade", 1)
 
     def expect_refusal(self, values: Object, words: str) -> None:
         def objects() -> str:
