@@ -14,6 +14,14 @@ namespace norn::cluster {
 using election_action::Persist;
 using election_action::Tell;
 
+namespace {
+
+uint32_t ListedVotes(const Electorate& electorate, const VoterChange& change) {
+  return electorate.size - std::min(electorate.size, change.UnlistedVotes());
+}
+
+}  // namespace
+
 ElectionActions Election::Dismiss(const NodeId& id, Instant now) {
   if (!view_.self().hears_quorum) return {};
   return DeliverOwn(change_.Dismiss(id, now), now);
@@ -25,7 +33,7 @@ ElectionActions Election::OnForgotten(const NodeId& id, const ClusterShardId& sh
   change_.OnForgotten(id);
   if (shard == view_.self().shard) lease_.OnMemberForgotten(now);
   const Electorate& electorate = view_.electorate();
-  const uint32_t listed = electorate.size - std::min(electorate.size, change_.UnlistedVotes());
+  const uint32_t listed = ListedVotes(electorate, change_);
   if (electorate.table != 0 && listed < electorate.quorum() && Leads() && !lease_.overruled()) {
     actions.push_back(Tell{
         .warning = true,
@@ -41,7 +49,10 @@ ElectionActions Election::OnForgotten(const NodeId& id, const ClusterShardId& sh
 bool Election::LacksQuorum(Instant now) const {
   const ClusterNode& self = view_.self();
   if (!NeedsLease() || manual_.paused()) return false;
-  if (!view_.electorate().norn_rules) return false;
+  const Electorate& electorate = view_.electorate();
+  if (!electorate.norn_rules) return false;
+  // Half of the votes grant a lease, but can never agree on a table without the forgotten half.
+  if (electorate.table != 0 && ListedVotes(electorate, change_) < electorate.quorum()) return true;
   return lease_.VotedUntil() <= now || (!self.hears_quorum && !view_.IsDecisive());
 }
 
@@ -55,9 +66,10 @@ ElectionActions Election::TakeOver(Instant now) {
 }
 
 void Election::StepOrders(bool hears_quorum, ElectionActions& actions, Instant now) {
-  if (lease_.overruled() && now < lease_.VotedUntil()) lease_.SetOverruled(false);
+  const bool overruled = lease_.overruled();
+  if (now < lease_.VotedUntil()) lease_.SetOverruled(false);
   if (change_.DropTableIfAlone(now)) actions.push_back(Persist{});
-  if (!lease_.overruled() || hears_quorum || view_.electorate().table == 0) return;
+  if (!overruled || hears_quorum || view_.electorate().table == 0) return;
   if (change_.UnlistedVotes() == 0) return;
   change_.StrikeUnlisted(now);
   actions.push_back(Persist{});
