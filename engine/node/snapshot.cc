@@ -73,6 +73,11 @@ struct SnapshotWriter::Part {
 
   // S5: for an entry that a command shows. Returns the bytes to count now. A held value may come to cost about half its size.
   uint64_t AddForCommand(DbIndex db, const Entry& entry, HeldValues& values) {
+    // One buffer that kept doubling would take up to three times its contents.
+    if (buffer.size() >= 3 * kHandedBytes.value()) {
+      full.emplace_back(std::exchange(buffer, ByteBuffer()), std::exchange(counted_bytes, 0));
+      selected = false;
+    }
     const size_t bytes_before = buffer.size();
     const size_t held_before = held.size();
     Add(db, entry, values);
@@ -84,6 +89,8 @@ struct SnapshotWriter::Part {
     counted_bytes += uncounted_bytes;
     return std::exchange(uncounted_bytes, 0);
   }
+
+  bool HasPiece() const { return !full.empty() || buffer.size() >= kHandedBytes.value(); }
 
   // Its pieces may stand anywhere, as a buffer may. It may outlive the part.
   HeldValue::Encode EncoderOf(DbIndex db) const {
@@ -116,6 +123,7 @@ struct SnapshotWriter::Part {
   const bool has_keys;
 
   persist::RdbEncoder encoder;
+  std::deque<std::pair<ByteBuffer, uint64_t>> full;  // earlier buffers, with their counted bytes
   ByteBuffer buffer;
   std::deque<std::shared_ptr<HeldValue>> held;  // shown, and not handed on yet
   std::deque<uint64_t> held_bytes;              // S5: of each of those
@@ -198,7 +206,10 @@ SnapshotProgress SnapshotWriter::progress() const {
 uint64_t SnapshotWriter::BufferedBytesAtRest() const {
   if (run_ == nullptr) return 0;
   uint64_t bytes = 0;
-  for (const std::unique_ptr<Part>& part : run_->parts) bytes += part->buffer.size();
+  for (const std::unique_ptr<Part>& part : run_->parts) {
+    bytes += part->buffer.size();
+    for (const auto& [buffer, counted_bytes] : part->full) bytes += buffer.size();
+  }
   for (const Run::Handed& handed : run_->queue) bytes += handed.bytes.size();
   return bytes;
 }
@@ -420,6 +431,9 @@ Instant SnapshotWriter::RestAfter(Walker& walker, const ExecutorState& state, Du
 void SnapshotWriter::Hand(const std::shared_ptr<Run>& run, uint32_t shard, ExecutorState& state,
                           bool last) {
   Part& part = *run->parts[shard];
+  for (auto& [bytes, counted_bytes] : std::exchange(part.full, {})) {
+    Run::Post(run, state, {state.index, std::move(bytes), 0, false, false, counted_bytes});
+  }
   Run::Handed handed{state.index, std::move(part.buffer), part.keys, last};
   handed.counted_bytes = std::exchange(part.counted_bytes, 0);
   part.uncounted_bytes = 0;
@@ -447,7 +461,7 @@ void SnapshotWriter::Rest(const std::shared_ptr<Run>& run, ExecutorState& state,
     for (const uint32_t shard : walker.left) {
       TokenSet token(executor, state.shards);
       if (!token.TryTake(shard)) continue;  // the next turn finds it
-      if (run->parts[shard]->buffer.size() >= kHandedBytes.value()) Hand(run, shard, state, false);
+      if (run->parts[shard]->HasPiece()) Hand(run, shard, state, false);
     }
   }
   walker.rest_until = std::min(walker.rest_until, state.env.clock().Now());
@@ -545,7 +559,7 @@ bool SnapshotWriter::WalkSome(const std::shared_ptr<Run>& run, ExecutorState& st
     keyspace.EndSnapshot();
     for (const std::shared_ptr<HeldValue>& value : part.held) value->Abandon();
   }
-  if (done || part.buffer.size() >= kHandedBytes.value()) Hand(run, shard, state, done);
+  if (done || part.HasPiece()) Hand(run, shard, state, done);
   if (done) return true;
   token.Release();
   GiveWay(run, state, begin, by_writes);

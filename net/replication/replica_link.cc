@@ -331,6 +331,9 @@ void ReplicaLink::ApplyStream(Link& link, Course* course) {
     if (batch.commands.empty() && consumed > 0) return LeaveDamagedStream("empty commands");
     input.Consume(consumed);
     if (outcome == RespParser::Outcome::kError) return LeaveDamagedStream(parser.error());
+    // While it catches up, the journal and the memory budget need their turns on this executor.
+    constexpr size_t kLongBatchBytes = size_t{16} * 1024;
+    if (consumed >= kLongBatchBytes && node_.state(0).budget.tight) node_.env().executor().Yield();
     AwaitDisk();
     if (outcome == RespParser::Outcome::kFull) continue;
     link.reader.SetSilenceMax(Duration::Seconds(options().repl_timeout));

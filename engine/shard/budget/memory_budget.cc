@@ -79,8 +79,8 @@ void RefreshBudget(ExecutorState& state) {
   view.step_bytes = std::max<uint64_t>(budget / kStepsInBudget / executor.Count(), 1);
   view.allowance_bytes = std::max(left, budget / 4);  // B2
   view.held_bytes = RevocableBytes(state);
-  // A buffer that grows exists twice for a moment. The reserve covers that for the budget, but not for what maxmemory lends.
-  view.reply_bytes_max = std::max(left - lent / 2, budget / 4);
+  // A buffer that grows exists twice for a moment. The reserve covers part of that for the budget, but none for what maxmemory lends.
+  view.reply_bytes_max = std::max(left / 4 * 3 - lent / 4, budget / 4);
   view.tight = config::HasTightBudget(options);
   view.disk_is_behind = disk > budget / 8 && left < budget / 4;
   view.exhausted = account.exhausted.Load(executor) != 0;
