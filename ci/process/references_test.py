@@ -8,7 +8,9 @@ import unittest
 import references
 from harness import ROOT
 
-PAGES = [os.path.join(ROOT, "README.md"), *sorted(glob.glob(os.path.join(references.MANUAL, "*.md")))]
+SEARCH_PATH = os.path.join(ROOT, "engine", "search", "search-path.md")
+COSTS = os.path.join(ROOT, "scenarios", "tools", "explore", "costs.md")
+PAGES = [os.path.join(ROOT, "README.md"), SEARCH_PATH, COSTS, *sorted(glob.glob(os.path.join(references.MANUAL, "*.md")))]
 
 
 def read(path):
@@ -37,7 +39,7 @@ class References(unittest.TestCase):
                     self.assertIn(anchor, anchors(target))
 
     def test_the_path_of_a_query_names_files_and_functions_that_exist(self):
-        text = read(os.path.join(references.MANUAL, "search-path.md"))
+        text = read(SEARCH_PATH)
         paths = [os.path.join(ROOT, path) for path in re.findall(r"`(\w+/[\w/.]+)`", text)]
         self.assertEqual([path for path in paths if not os.path.exists(path)], [])
         code = "".join(read(path) for path in paths if os.path.isfile(path))
