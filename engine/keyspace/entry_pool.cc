@@ -4,6 +4,7 @@
 #include <bit>
 #include <cstdlib>
 #include <cstring>
+#include <memory>
 #include <new>
 #include <utility>
 
@@ -437,7 +438,21 @@ void* EntryPool::Move(void* cell, size_t bytes, BlockMover& mover) {
 bool EntryPool::DiscardSome(size_t* chunk, env::Allocator& allocator) {
   if (mixed_.slabs != nullptr && mixed_.slabs->live == 0) RetireMixed(mixed_.slabs);
   if (spare_ != nullptr) ReleaseSlab(std::exchange(spare_, nullptr));
-  if (*chunk < chunks_.size()) DiscardUnused(chunks_[(*chunk)++], allocator);
+  if (*chunk >= chunks_.size()) return true;
+  Chunk*& current = chunks_[(*chunk)++];
+  // The record of a chunk was allocated among the values of its time, and would keep their pages resident.
+  if (allocator.ShouldMove(current)) {
+    const std::unique_ptr<Chunk> old(std::exchange(current, new Chunk(*current)));
+    if (current->linked) {
+      (current->previous == nullptr ? with_free_ : current->previous->next) = current;
+      if (current->next != nullptr) current->next->previous = current;
+    }
+    for (size_t index = 0; index < current->slab_count; ++index) {
+      if ((current->free >> index & 1) != 0) continue;
+      reinterpret_cast<Slab*>(current->slabs + index * kSlabBytes)->chunk = current;
+    }
+  }
+  DiscardUnused(current, allocator);
   return *chunk >= chunks_.size();
 }
 
