@@ -45,8 +45,6 @@
 // seconds a node that has just loaded its data holds a tenth more than it uses.
 extern "C" const char* const malloc_conf =
     "background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,"
-    // Otherwise each block of 16 KB or more takes a page extra, to begin at a random cache line.
-    "cache_oblivious:false,"
     // A slab's 128 bytes of metadata are never freed: with slabs of one page, that is 3% of the peak.
     "slab_sizes:16-16:2|32-32:4|64-64:8|128-128:8|256-256:8|512-512:8|1024-1024:8|2048-2048:8|"
     "4096-4096:8|48-48:6|96-96:9|192-192:9|384-384:9|768-768:9|1536-1536:9|3072-3072:9";

@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "engine/base/check.h"
+#include "engine/base/value_block.h"
 #include "engine/base/work.h"
 #include "engine/keyspace/entry_builder.h"
 #include "engine/keyspace/reclaimer.h"
@@ -38,7 +39,7 @@ StringBlock* InitBlock(void* memory, size_t allocation, size_t size_bytes) {
 
 StringBlock* StringBlock::New(size_t size_bytes) {
   const size_t allocation = AllocationBytes(sizeof(StringBlock) + size_bytes);
-  return InitBlock(std::malloc(allocation), allocation, size_bytes);
+  return InitBlock(AllocateValueBlock(allocation), allocation, size_bytes);
 }
 
 StringBlock* StringBlock::NewZeroed(size_t size_bytes) {

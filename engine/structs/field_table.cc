@@ -7,6 +7,7 @@
 
 #include "engine/base/allocation.h"
 #include "engine/base/check.h"
+#include "engine/base/value_block.h"
 #include "engine/base/varint.h"
 #include "engine/structs/block_mover.h"
 
@@ -31,8 +32,7 @@ Field* Field::New(const Parts& parts) {
   const size_t bytes = 1 + VarintBytes(parts.name.size()) +
                        (has_value ? VarintBytes(parts.value.size()) : 0) + (has_deadline ? 8 : 0) +
                        parts.name.size() + parts.value.size();
-  void* memory = std::malloc(FieldAllocationBytes(bytes));
-  CHECK(memory != nullptr);
+  void* memory = AllocateValueBlock(FieldAllocationBytes(bytes));
   Field* field = new (memory) Field;
   field->head_ =
       static_cast<uint8_t>((has_value ? kHasValue : 0) | (has_deadline ? kHasDeadline : 0));

@@ -8,6 +8,7 @@
 #include "engine/base/allocation.h"
 #include "engine/base/check.h"
 #include "engine/base/lzf.h"
+#include "engine/base/value_block.h"
 #include "engine/structs/block_mover.h"
 #include "engine/structs/listpack.h"
 #include "engine/structs/listpack_fold.h"
@@ -16,9 +17,7 @@ namespace norn {
 namespace {
 
 char* NewRoom(size_t bytes) {
-  char* const data = static_cast<char*>(std::malloc(AllocationBytes(bytes)));
-  CHECK(data != nullptr);
-  return data;
+  return static_cast<char*>(AllocateValueBlock(AllocationBytes(bytes)));
 }
 
 char* NewBytes(std::string_view bytes) {

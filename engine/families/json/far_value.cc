@@ -6,12 +6,12 @@
 #include <new>
 
 #include "engine/base/allocation.h"
+#include "engine/base/value_block.h"
 
 namespace norn::json {
 
 void* Heap::New(size_t bytes) {
-  void* block = std::malloc(AllocationBytes(bytes));
-  CHECK(block != nullptr);
+  void* block = AllocateValueBlock(AllocationBytes(bytes));
   used_bytes_ += AllocationBytes(bytes);
   ++blocks_;
   return block;
