@@ -353,6 +353,7 @@ class Benchmark {
     for (; node_.env().clock().Now() < until; operations += kPipeline) {
       if (at + places.size() > keys.keys.size()) at = 0;
       for (char* place : places) std::memcpy(place, keys.keys[at++].data(), sizeof(Digits));
+      if (counts_pipelines_) ++pipelines_;
       client->Run(requests);
       executor_.Yield();
     }
@@ -398,14 +399,16 @@ class Benchmark {
   }
 
   // Only the last executor has clients. Executor 0 would sleep and be woken for every few writes, which a saturated one never is. So it
-  // takes naps outside its event loop, where posts do not wake it, and their CPU time is not counted.
+  // naps outside its event loop until each client has sent a pipeline, and the CPU time of the naps is not counted.
   Shares MeasureShares(const Row& row, const Distribution& keys) {
-    constexpr useconds_t kNapUs = 1000;
+    constexpr useconds_t kNapUs = 250;
+    constexpr int kNapsMax = 20;
     const uint32_t worker = settings_.threads - 1;
     double nap_seconds = 0;
     const auto nap = [&] {
       nap_seconds -= Seconds(CLOCK_THREAD_CPUTIME_ID);
-      usleep(kNapUs);
+      const size_t enough = pipelines_ + kClientsPerThread;
+      for (int i = 0; i < kNapsMax && pipelines_ < enough; ++i) usleep(kNapUs);
       nap_seconds += Seconds(CLOCK_THREAD_CPUTIME_ID);
       for (int i = 0; i < 3; ++i) executor_.Yield();  // posts, the log's fiber, the answers
     };
@@ -413,7 +416,9 @@ class Benchmark {
     OnExecutor(executor_, worker,
                [&] { sampler = std::make_unique<TokenSampler>(MostWantedToken(row)); });
     const std::vector<double> before = ExecutorSeconds();
+    counts_pipelines_ = true;
     const Turn turn = RunTurn(row, keys, {worker}, settings_.turn * 4, nap);
+    counts_pipelines_ = false;
     const std::vector<double> after = ExecutorSeconds();
     sampler.reset();
     const double total = turn.cpu_seconds - nap_seconds;
@@ -435,6 +440,9 @@ class Benchmark {
   std::vector<std::vector<std::unique_ptr<Client>>> idle_clients_{settings_.threads};
   std::unique_ptr<DiscardingReplica> replica_;
   Prng prng_{2};
+  // Pipelines begun, for executor 0's naps. Two busy threads would contend for the counter.
+  bool counts_pipelines_ = false;
+  std::atomic<size_t> pipelines_ = 0;
 };
 
 config::Config ConfigFor(const Settings& settings, const std::string& dir, bool logs) {
