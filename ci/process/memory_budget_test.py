@@ -116,15 +116,15 @@ class Clients(ReplicationCase):
 
 class Replicas(ReplicationCase):
     def test_a_stalled_replica_is_disconnected(self):
-        primary, replica = self.serve(LIMITED), self.serve()
+        primary, replica = self.serve({**LIMITED, "repl-timeout": "600"}), self.serve()
         self.attach(replica, primary.port)
         replica.process.send_signal(signal.SIGSTOP)
         try:
             for _ in range(3):
                 write(primary, 4000)
+            self.assertEqual((disconnections(primary), number(primary, "replication", "connected_slaves")), (1, 0))
         finally:
             replica.process.send_signal(signal.SIGCONT)
-        self.assertEqual((disconnections(primary), number(primary, "replication", "connected_slaves")), (1, 0))
         self.assertIn("disconnecting replica", primary.log())
 
     def full_sync_over_old_data(self, flags, count):

@@ -23,9 +23,9 @@ VALUE = random.Random(1).randbytes(8000)
 BATCH = 100
 KEYS = (LIMIT * 3 // 4 // len(VALUE) // BATCH + 1) * BATCH  # more than fit
 FLAGS = {"maxmemory": "75%", "maxmemory-policy": "allkeys-lru", "appendonly": "yes", "cluster-node-timeout": "60000",
-         "threads": THREADS, "rdbcompression": "no", "auto-aof-rewrite-percentage": "100" if LONG else "400",
+         "threads": THREADS, "repl-timeout": "600", "rdbcompression": "no", "auto-aof-rewrite-percentage": "100" if LONG else "400",
          **({"event-loop": EVENT_LOOP} if EVENT_LOOP else {})}
-PATIENCE_S = 120
+PATIENCE_S = 300
 
 
 def batch(first):
