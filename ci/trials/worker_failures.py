@@ -26,7 +26,7 @@ from harness import HOST, Server, free_port, info_fields, wait_for  # noqa: E402
 from link import Link  # noqa: E402
 from node_client_test import NODE, install_client  # noqa: E402
 
-JOBS = 120
+JOBS = 30
 IDLE_S = 40  # without a finished job, after which the others count as lost
 JOBS_PY, JOBS_JS = os.path.join(HERE, "worker_jobs.py"), os.path.join(HERE, "worker_jobs.js")
 ENQUEUE = {"celery": [sys.executable, JOBS_PY, "celery"], "rq": [sys.executable, JOBS_PY, "rq"], "bullmq": ["node", JOBS_JS]}
@@ -109,7 +109,7 @@ def work(library: str, port: int, folder: str, fault: Fault) -> tuple[int, int, 
                 if news := lines.read().split():
                     done.update(news)
                     until = time.monotonic() + IDLE_S
-                if due and len(done) >= JOBS // 6:
+                if due and len(done) >= JOBS // 10:
                     due.pop()()
                 if worker.poll() is not None:
                     worker, exits = start(), exits + 1

@@ -11,7 +11,7 @@ if (process.argv[2]) {
   queue.addBulk(jobs).then(() => queue.close());
 } else {
   const worker = new Worker("jobs", async (job) => {
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    await new Promise((resolve) => setTimeout(resolve, 100));
     fs.appendFileSync(process.env.DONE, `${job.data.number}\n`);
   }, { connection, lockDuration: 5000, stalledInterval: 2000 });
   worker.on("error", (error) => console.error(error.message));

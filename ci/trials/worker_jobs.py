@@ -15,7 +15,7 @@ app.conf.update(task_acks_late=True, worker_prefetch_multiplier=1, broker_transp
 
 
 def note(number: int) -> None:
-    time.sleep(0.02)
+    time.sleep(0.1)
     with open(os.environ["DONE"], "a", encoding="ascii") as done:
         done.write(f"{number}\n")
 
