@@ -62,7 +62,7 @@ class InstructionsTest(unittest.TestCase):
         path = os.path.join(self.folder, str(threads), "norn-server")
         os.mkdir(os.path.dirname(path))
         callgrind = ["valgrind", "-q", "--tool=callgrind", "--separate-threads=yes", "--dump-line=no", "--dump-before=*handlers::Echo(*",
-                     f"--callgrind-out-file={path}.counts", self.program]
+                     f"--callgrind-out-file={path}.counts", "--vgdb=no", self.program]  # a kill would leave vgdb's pipes in /tmp
         with open(path, "w", encoding="utf-8") as script:
             script.write(f'#!/bin/sh\nexec {shlex.join(callgrind)} "$@"\n')
         os.chmod(path, 0o755)

@@ -1,5 +1,6 @@
 """The room between maxmemory and the memory limit bounds all buffers. The option memory-limit stands in for a cgroup here."""
 
+import contextlib
 import random
 import signal
 import threading
@@ -58,7 +59,8 @@ class Clients(ReplicationCase):
         write(server, 4000)
         with server.wire() as slow, server.wire() as other:
             slow.run("CLIENT", "NO-EVICT", "ON")
-            slow.send(encode(["MGET", *["key:0"] * 10]) * 1500)
+            with contextlib.suppress(ConnectionError):  # it may be disconnected before it has sent all
+                slow.send(encode(["MGET", *["key:0"] * 10]) * 1500)
             wait_for(lambda: other.run("SET", "other", 1) == "OK" and disconnections(server) == 1, "the reader is disconnected")
             self.assertEqual(other.run("DBSIZE"), 4001)
         self.assertIn("The memory budget is short", server.log())

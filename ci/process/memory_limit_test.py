@@ -1,5 +1,6 @@
 """With maxmemory 75% under a real cgroup limit, the kernel kills no node, whatever clients, replicas and operators do."""
 
+import contextlib
 import os
 import random
 import re
@@ -126,8 +127,9 @@ class FullNodesInCgroups(ClusterCase):
         readers = [self.primary.wire() for _ in range(6)]
         for reader in readers[:3]:
             self.addCleanup(reader.close)
-            reader.send(encode(["GET", "{a}read"]) * 2000)
-            reader.send(encode(["MGET", *["{a}read"] * 100]) * (KEYS // 100))
+            with contextlib.suppress(ConnectionError):  # it may be disconnected before it has sent all
+                reader.send(encode(["GET", "{a}read"]) * 2000)
+                reader.send(encode(["MGET", *["{a}read"] * 100]) * (KEYS // 100))
         for subscriber in readers[3:]:
             self.addCleanup(subscriber.close)
             subscriber.run("SUBSCRIBE", "news")

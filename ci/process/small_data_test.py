@@ -2,6 +2,7 @@
 """What small hashes, small streams, values of 15 to 20 KB and blocked clients cost, and that they behave as their larger forms do."""
 
 import contextlib
+import os
 import subprocess
 import unittest
 
@@ -130,8 +131,8 @@ class ManyBlockedClients(FolderCase):
 
     def test_the_idle_timeout_spares_them(self):
         with self.server.wire() as wire:
-            self.assertEqual(wire.raw("CONFIG", "SET", "timeout", "1"), b"+OK\r\n")
-            self.assertEqual(wire.raw("BLPOP", "none", "2.2"), b"*-1\r\n")
+            wire.send(encode(["CONFIG", "SET", "timeout", "1"]) + encode(["BLPOP", "none", "2.2"]) + encode(["CONFIG", "SET", "timeout", "0"]))
+            self.assertEqual([wire.read_raw() for _ in range(3)], [b"+OK\r\n", b"*-1\r\n", b"+OK\r\n"])
         await_blocked(self.server, WAITERS)
 
     def test_the_server_stops_while_they_wait(self):
@@ -143,7 +144,8 @@ class Takeover(FolderCase):
         flags = {"save": "", "maxmemory-policy": "allkeys-lru", "repl-diskless-sync-delay": "0"}
         old = self.start(flags)
         old.ask("SETRANGE", "large", "20000000", "x")
-        new = self.start({**flags, "maxmemory": "10mb", "dbfilename": "new.rdb", "replicaof": f"{HOST} {old.port}"})
+        os.mkdir(self.path("new"))  # in one folder, each would write over the other's log
+        new = self.start({**flags, "maxmemory": "10mb", "replicaof": f"{HOST} {old.port}"}, folder=self.path("new"))
         wait_for(lambda: linked(new), "the full sync")
         done = subprocess.run([NORN, "--compare", f"{HOST}:{old.port}", f"{HOST}:{new.port}"], text=True, check=False, timeout=60,
                               capture_output=True)
