@@ -4,14 +4,26 @@ import contextlib
 import glob
 import os
 import re
+import time
 from collections.abc import Iterator
 
 _UNITS = {"": 1, "k": 10**3, "M": 10**6, "G": 10**9, "Ki": 1 << 10, "Mi": 1 << 20, "Gi": 1 << 30}
+_EXIT_S = 10  # for killed processes to leave their groups
 
 
 def _write(path: str, text: str) -> None:
-    with open(path, "w", encoding="ascii") as file:
+    # Without O_CREAT: a directory that is no cgroup must not pass for one.
+    with open(os.open(path, os.O_WRONLY), "w", encoding="ascii") as file:
         file.write(text)
+
+
+def _remove(parent: str) -> None:
+    end = time.monotonic() + _EXIT_S
+    while os.path.isdir(parent) and time.monotonic() < end:
+        for group in [*glob.glob(f"{parent}/*/"), parent]:
+            with contextlib.suppress(OSError):
+                os.rmdir(group)
+        time.sleep(0.05)
 
 
 class MemoryGroup:
@@ -56,6 +68,4 @@ def parent_group() -> Iterator[str]:
     try:
         yield path if usable else ""
     finally:
-        for group in [*glob.glob(f"{path}/*/"), path]:
-            with contextlib.suppress(OSError):
-                os.rmdir(group)
+        _remove(path)

@@ -98,7 +98,8 @@ def cache(_site: Site, install: Install) -> Steps:
     release.await_rest(range(3, 4))
     yield from _replace(release, "one of three shards", release.shards()[0], loses_keys=True)
     yield from _replace(release, "all primaries", [shard[0] for shard in release.shards()], loses_keys=False)
-    yield from _replace(release, "the founders and one more", release.pods()[:4], loses_keys=False)
+    four = release.pods()[:4]
+    yield from _replace(release, "the founders and one more", four, loses_keys=any(set(shard) <= set(four) for shard in release.shards()))
 
 
 def hosts(site: Site, install: Install) -> Steps:
