@@ -23,6 +23,8 @@ _REFUSED = (("architecture=sharded", "architecture"), ("auth.pasword=x", "paswor
             ("architecture=cluster,serviceAccount.create=false", "a service account of its own"),
             ("witness.enabled=true", "needs architecture replication"), ("service.nodePorts.redis=30000", "need service.type"),
             ("architecture=cluster,persistence.existingClaim=x", "architecture standalone"),
+            ("service.announceHost=x", "need architecture replication"),
+            ("service.type=NodePort,service.nodePorts.sentinel=30000", "needs sentinel.enabled"),
             ("auth.existingSecret=x,auth.previousPassword=y", "goes with auth.password"))
 _UNUSUAL: Object = {
     "auth": {"existingSecret": "own", "existingSecretPasswordKey": "redis.password"}, "clusterSecret": {"existingSecret": "own"},

@@ -51,6 +51,12 @@
 {{- if and (eq $v.service.type "ClusterIP") (or ($v.service.nodePorts | default dict | values | compact) $v.service.externalTrafficPolicy) }}
 {{- fail "service.nodePorts and service.externalTrafficPolicy need service.type NodePort or LoadBalancer" }}
 {{- end }}
+{{- if and (eq $v.architecture "standalone") (or ($v.service.nodePorts).read $v.service.announceHost) }}
+{{- fail "service.nodePorts.read and service.announceHost need architecture replication or cluster" }}
+{{- end }}
+{{- if and ($v.service.nodePorts).sentinel (not $v.sentinel.enabled) }}
+{{- fail "service.nodePorts.sentinel needs sentinel.enabled" }}
+{{- end }}
 {{- if and ($v.witness).enabled (hasSuffix "%" $v.maxmemory) (not (dig "limits" "memory" "" (include "norn.resources" (list . "witness") | fromJson))) }}
 {{- fail "maxmemory as a percentage needs witness.resources.limits.memory" }}
 {{- end }}
