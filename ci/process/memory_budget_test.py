@@ -100,6 +100,19 @@ class Clients(ReplicationCase):
         self.assertIn("OOM ", str(server.ask("EVAL", script, 0, VALUE)))
         self.assertLess(number(server, "memory", "used_memory"), 60 * MB)
 
+    def test_a_small_script_that_has_written_runs_to_its_end(self):
+        server = self.serve({"memory-limit": "104mb"})
+        self.assertEqual(server.ask("SETRANGE", "large", 55 * MB, "x"), 55 * MB + 1)
+        self.assertEqual(server.ask("RPUSH", "waiting", *range(50)), 50)
+        self.assertEqual(server.ask("CONFIG", "SET", "maxmemory", "40mb"), "OK")
+        move = "return redis.call('lpush', KEYS[2], redis.call('rpop', KEYS[1]))"
+        self.assertEqual([server.ask("EVAL", move, 2, "waiting", "active") for _ in range(50)], list(range(1, 51)))
+
+    def test_the_effects_of_a_script_are_bounded(self):
+        server = self.serve({**LIMITED, "appendonly": "yes"})
+        script = "for i = 1, 30000 do redis.call('set', KEYS[1], ARGV[1]) end"
+        self.assertIn("OOM ", str(server.ask("EVAL", script, 1, "key", VALUE)))
+
     def test_cached_scripts_count_and_are_bounded(self):
         server = self.serve(LIMITED)
         empty = number(server, "memory", "used_memory")

@@ -97,6 +97,8 @@ std::vector<uint32_t> OwnShardsOf(const CommandRef& command, const KeyspaceView&
   if (spec.simple_keys) return ShardsOfSimpleKeys(command, view);
   const auto keys = FindKeys(spec, command.Words());
   if (!keys) return EveryShard(view.shard_count());
+  // A malformed command fails, but the runner still visits the shard that it takes for the command's.
+  if (keys->empty() && spec.placement == Placement::kKeys) return {command.shard};
   ShardSet found(view.shard_count());
   for (const KeyPosition& key : *keys) found.Add(ShardOfWord(command.words[key.word], view));
   return found.Ascending();

@@ -55,6 +55,10 @@ class Routing : public ::testing::Test {
   std::vector<std::string_view> words_;
 };
 
+TEST_F(Routing, AMalformedCommandWithoutKeysStillHasAShard) {
+  EXPECT_THAT(ShardsOf(Parse("XREAD COUNT 1 x"), View()), SizeIs(1));
+}
+
 TEST_F(Routing, KeysNameTheirShards) {
   EXPECT_THAT(ShardsOf(Parse("GET a"), View()), ElementsAre(HomeOf("a")));
   EXPECT_EQ(ShardsOf(Parse("MSET a 1 b 2 c 3 d 4"), View()), HomesOf({"a", "b", "c", "d"}));

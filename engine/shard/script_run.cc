@@ -367,6 +367,7 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
   // Takes the command's tokens, and makes the checks that need them. Without them it throws NeedsScriptLock, or refuses where that
   // would come too late. Parks.
   std::string RefusalByTokens(CommandRef& command);
+  bool FitsBudget();
   std::string RefusalByMemory(const CommandSpec& spec);
   std::string RefusalByPausedSlot(const CommandRef& command) const;
   // Both return whether the tokens are held, after taking those that the run may take. They park, and may throw MetBusyScript.
@@ -389,6 +390,8 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
   bool refusable_;             // it may still end with BUSY
   const bool began_with_paused_slots_;
   bool busy_ = false;
+  uint64_t writes_ = 0;
+  uint64_t written_bytes_ = 0;
   Instant paused_at_;
   ScriptSlots slots_;
   RequestMemory memory_;
@@ -461,6 +464,10 @@ std::string_view ScriptRun::Call(std::span<const std::string_view> args, Resp re
   }
   if (changes) refusable_ = false;
   wrote |= command.spec->Has(kWrite);
+  if (command.spec->Has(kWrite)) {
+    ++writes_;
+    written_bytes_ += command.request_bytes;
+  }
   if (wrote) memory_.Insist();
   session_.resp = resp;
   runner_.Run(command, session_, reply);
@@ -488,12 +495,22 @@ std::string ScriptRun::Refusal(const CommandRef& command) {
   if (call_.read_only_ && (spec.flags & (kWrite | kMayReplicate)) != 0) {
     return "ERR Write commands are not allowed from read-only scripts.";
   }
-  if (spec.Has(kDenyOom) && !session_.from_primary && !ScriptMayGrow(state_)) {
+  if (spec.Has(kDenyOom) && !session_.from_primary && !FitsBudget()) {
     return std::string(kNoRoomInProcess);
   }
   if (wrote || !spec.Has(kWrite)) return {};  // what has begun is done to its end
   const NodeCondition& condition = runner_.began_in();
   return condition.usual() ? std::string() : ConditionText(spec, session_, condition);
+}
+
+// A script that has written is stopped half way only if it is itself large enough to endanger the process.
+bool ScriptRun::FitsBudget() {
+  constexpr uint64_t kSmallScriptWrites = 1000;
+  constexpr uint64_t kSmallScriptBytes = uint64_t{1} << 20;
+  if (wrote && writes_ <= kSmallScriptWrites && written_bytes_ <= kSmallScriptBytes) return true;
+  if (!ScriptMayGrow(state_)) return false;
+  // Its effects are kept until it ends, and then copied to the log and the backlog.
+  return !wrote || state_.effect_sink == nullptr || BudgetAllowsGrowth(state_, 3 * written_bytes_);
 }
 
 std::string ScriptRun::RefusalByMemory(const CommandSpec& spec) {

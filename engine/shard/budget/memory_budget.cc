@@ -151,8 +151,7 @@ bool MayCacheScript(ExecutorState& state, std::string_view body) {
 bool ScriptMayGrow(ExecutorState& state) {
   constexpr uint64_t kWritesPerCheck = 16;  // B4
   if (!state.budget.on() || ++state.budget.script_writes % kWritesPerCheck != 0) return true;
-  // Its effects are kept until it ends, and then copied to the log and the backlog.
-  if (BudgetAllowsGrowth(state, 1 + 3 * state.effects.bytes())) return true;
+  if (BudgetAllowsGrowth(state, 1)) return true;
   --state.budget.script_writes;  // the next write is checked too
   return false;
 }
