@@ -13,6 +13,8 @@ from xml.etree import ElementTree
 from harness import ROOT
 from serve_test import NORN_SIM, PLUGIN, PYTHON
 
+# A node timeout of 5 s counts from the last message of the lost node, which came a moment before the fault.
+NODE_TIMEOUT_OUTAGE = r"(4\.[5-9]|5\.\d)\d*"
 PAGE = os.path.join(ROOT, "server", "manual", "testbed.md")
 LIMIT_S = 600
 # The page's lines with one seed and two faults; ci/package asks about the upgrade.
@@ -52,11 +54,11 @@ class Testbed(unittest.TestCase):
         lines = "\n".join(re.findall(r"^    (.*)$", text, re.M)).replace("-p 7000 ", "-p $NORN_PORT ")
         self.write("page.sh", SHELL + lines + "\n")
         said = self.sim("serve", "--port", "0", "--stepped", "--run", "bash page.sh").stdout
-        self.assertRegex(said, r"lost zone +5\.\d+ s \(1\)")
+        self.assertRegex(said, rf"lost zone +{NODE_TIMEOUT_OUTAGE} s \(1\)")
         self.assertEqual(json.loads(self.read("last.json"))["nodes"], 6)
         self.assertEqual(len(ElementTree.fromstring(self.read("out.xml")).findall(".//testcase")), 2)
         self.assertIsNotNone(ElementTree.fromstring(self.read("run.xml")).find(".//property[@name='worst_outage_s']"))
-        self.assertRegex(said, r"seed=3 .* outage_s=5\.\d+ lost=\d+ result=pass")
+        self.assertRegex(said, rf"seed=3 .* outage_s={NODE_TIMEOUT_OUTAGE} lost=\d+ result=pass")
         self.assertIn("1 passed", said)
         self.assertIn('"acknowledged":1,"unknown":0', said)
         self.assertIn("took over", said)
