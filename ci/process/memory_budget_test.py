@@ -1,5 +1,6 @@
 """The room between maxmemory and the memory limit bounds all buffers. The option memory-limit stands in for a cgroup here."""
 
+import contextlib
 import random
 import signal
 import threading
@@ -58,7 +59,8 @@ class Clients(ReplicationCase):
         write(server, 4000)
         with server.wire() as slow, server.wire() as other:
             slow.run("CLIENT", "NO-EVICT", "ON")
-            slow.send(encode(["MGET", *["key:0"] * 10]) * 1500)
+            with contextlib.suppress(ConnectionError):  # it may be disconnected before it has sent all
+                slow.send(encode(["MGET", *["key:0"] * 10]) * 1500)
             wait_for(lambda: other.run("SET", "other", 1) == "OK" and disconnections(server) == 1, "the reader is disconnected")
             self.assertEqual(other.run("DBSIZE"), 4001)
         self.assertIn("The memory budget is short", server.log())
@@ -97,6 +99,19 @@ class Clients(ReplicationCase):
         script = "for i = 1, 100000 do redis.call('set', i, ARGV[1]) end"
         self.assertIn("OOM ", str(server.ask("EVAL", script, 0, VALUE)))
         self.assertLess(number(server, "memory", "used_memory"), 60 * MB)
+
+    def test_a_small_script_that_has_written_runs_to_its_end(self):
+        server = self.serve({"memory-limit": "104mb"})
+        self.assertEqual(server.ask("SETRANGE", "large", 55 * MB, "x"), 55 * MB + 1)
+        self.assertEqual(server.ask("RPUSH", "waiting", *range(50)), 50)
+        self.assertEqual(server.ask("CONFIG", "SET", "maxmemory", "40mb"), "OK")
+        move = "return redis.call('lpush', KEYS[2], redis.call('rpop', KEYS[1]))"
+        self.assertEqual([server.ask("EVAL", move, 2, "waiting", "active") for _ in range(50)], list(range(1, 51)))
+
+    def test_the_effects_of_a_script_are_bounded(self):
+        server = self.serve({**LIMITED, "appendonly": "yes"})
+        script = "for i = 1, 30000 do redis.call('set', KEYS[1], ARGV[1]) end"
+        self.assertIn("OOM ", str(server.ask("EVAL", script, 1, "key", VALUE)))
 
     def test_cached_scripts_count_and_are_bounded(self):
         server = self.serve(LIMITED)
