@@ -120,6 +120,28 @@ uint64_t CopyFrom(Keyspace& keyspace, const Db& db, DbIndex index, SlotId slot, 
   return next - begin;
 }
 
+// Returns how many of the first `keys` may be copied at once. A copy exists three times until it is queued, so under a memory budget
+// its bytes are limited too. May park, and `keys` may grow meanwhile.
+size_t KeysInPortion(ExecutorState& state, uint32_t shard, const std::set<std::string>& keys) {
+  if (!state.budget.on()) return std::min<size_t>(keys.size(), kCopyKeys.value());
+  TokenSet token(state.env.executor(), state.shards);
+  token.Collect({shard});
+  const Keyspace& keyspace = *state.keyspaces[shard];
+  size_t count = 0;
+  uint64_t bytes = 0;
+  for (const std::string& key : keys) {
+    if (count == kCopyKeys.value() || bytes > state.budget.budget_bytes / 16) break;
+    ++count;
+    for (uint32_t i = 0; i < keyspace.databases_used(); ++i) {
+      const Db* const db = keyspace.FindDb(DbIndex{i});
+      const EntryRef found = db == nullptr ? EntryRef() : db->FindAny(keyspace.MakeKey(key));
+      // A larger value is held, not copied.
+      if (found) bytes += std::min<uint64_t>(found->OutsideBytes(), kHeldBytesMin.value());
+    }
+  }
+  return count;
+}
+
 }  // namespace
 
 // A few slots of one shard, or of a slot of many keys a few.
@@ -157,9 +179,10 @@ void SlotExports::CopyPortion(Export& job) {
   // What was changed meanwhile is sent in portions too, until it is little.
   std::set<std::string> again;
   if (scanned) {
-    if (part.again.size() <= kCopyKeys.value()) return FinishPart(job);
+    const size_t count = KeysInPortion(ground_.node.state(0), shard, part.again);
+    if (count == part.again.size()) return FinishPart(job);
     auto end = part.again.begin();
-    std::advance(end, kCopyKeys.value());
+    std::advance(end, count);
     again.insert(part.again.begin(), end);
     part.again.erase(part.again.begin(), end);
   }
