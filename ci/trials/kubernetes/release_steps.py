@@ -60,11 +60,12 @@ def roll(release: Release, title: str, change: Callable[[], None]) -> Steps:
     yield title
     secret, old = release.secret(), release.uids()
     change()
-    # The controller would soon raise a number that Helm has set back, so the number itself proves nothing. It loses the field if
-    # another manager changes it.
+    # The controller would soon raise a number that Helm has set back, so the number itself proves nothing.
     metadata = release.stateful_set()["metadata"]
     setters = {entry["manager"] for entry in metadata["managedFields"] if "f:replicas" in entry["fieldsV1"].get("f:spec", {})}
-    assert ("norn" in setters) == (metadata["annotations"]["norn/architecture"] == "cluster"), f"{setters} set the number of pods"
+    notes = metadata["annotations"]
+    if "norn/names-pod-count" not in notes:
+        assert ("helm" in setters) == (notes["norn/architecture"] != "cluster"), f"{setters} set the number of pods"
     release.await_pods(old)
     assert release.secret() == secret, "it has changed the secrets"
 

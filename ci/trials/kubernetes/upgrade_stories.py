@@ -138,7 +138,7 @@ def cluster_upgrades(site: Site, install: Install) -> Steps:
     release.await_rest(range(3, 500))
     assert release.uids() == before, "it has ended pods"
     yield "helm upgrade --force-replace"
-    _keep_pods(release, {}, "--server-side=false", "--force-replace")
+    _keep_pods(release, {"cluster": {"namePodCount": True}}, "--server-side=false", "--force-replace")
     yield "larger volumes are refused, and taken by a new StatefulSet"
     larger = {"persistence": {"size": "9Gi"}, "global": {"storageClass": ""}}
     release.expect_refusal(larger, "--cascade=orphan")

@@ -82,7 +82,7 @@ cluster:
   growMemory: 65    # percentage of maxmemory above which a shard gives slots away
   growBusy: 60      # the same for its threads' time; 100: never
   shrinkAfter: 300  # seconds of little use
-  # Set this for `helm upgrade --force` of a release that Helm 3 has installed. Do not roll that release back afterwards.
+  # Set this for `helm upgrade --force-replace` (Helm 3: `--force`). Do not roll that release back afterwards.
   namePodCount: false
 
 upgrade:

@@ -69,15 +69,12 @@ With one replica, the third pod is a witness.
 
 {{/*
 norn sets the number of pods. A StatefulSet that is replaced or made again has one pod, unless its manifest names the present number.
-But a rollback would bring a named number back. Server-side apply refuses that as a conflict, and a client-side patch does not. So the
-number is named only where a rollback is safe, or where it must be.
+But a rollback would bring a named number back, or remove it, which means one pod. So the number is named only on request, or where it
+must be.
 */}}
 {{- define "norn.countClusterPods" -}}
 {{- $s := .Values.state }}
 {{- $names := or .Values.cluster.namePodCount (not $s.set) (dig "metadata" "annotations" "norn/names-pod-count" "" $s.set) }}
-{{- range dig "metadata" "managedFields" list $s.set }}
-{{- $names = or $names (eq .operation "Apply") }}
-{{- end }}
 {{- if and $names (or $s.set $s.serverCount) }}
 {{- $_ := set $s "replicas" $s.serverCount }}
 {{- end }}
