@@ -201,7 +201,6 @@ absl::Status Cluster::Start() {
   replication_.SetKinship([this](const ReplicaFacts& replica) { return NornLevelOf(replica) > 0; });
   replication_.SetCopyPermission([this] { return member_ != nullptr && MayGiveCopy(); });
   replication_.SetDropPermission([this] { return MayDropData(); });
-  // PINGs would make a primary that may yet give way seem further along, and its replica too.
   replication_.SetResumePermission(
       [this] { return member_ != nullptr && !member_->election().holds_back(); });
   if (options().cluster_witness) state().log.Notice("This node is a witness: it only votes.");

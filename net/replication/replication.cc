@@ -128,6 +128,7 @@ Admission Replication::Admit(ClientId id, const ReplicaFacts& facts, const SyncR
     return {false, "-NOMASTERLINK Can't SYNC while leading no shard\r\n"};
   }
   const bool resumes = stream_.Answer(request, facts).kind == SyncAnswer::Kind::kContinue;
+  // A primary that may yet give way lets no replica resume: its PINGs would make both seem further along.
   const std::function<bool()>& permission = resumes ? may_resume_ : may_copy_;
   if (permission != nullptr && !permission()) {
     return {false, "-NOMASTERLINK Can't SYNC while this node may lack acknowledged writes\r\n"};

@@ -699,6 +699,13 @@ int AskWhatIf(const WhatIfCommand& command, const Arguments& arguments) {
   return seeds ? command.Run(seeds->first, seeds->last) : Usage("--seeds takes FIRST..LAST");
 }
 
+int ReportUsage(const CLI::App& app, const CLI::ParseError& error,
+                const std::vector<std::string_view>& args) {
+  if (app.exit(error) == 0) return kPassed;
+  SuggestCorrections(app, args);
+  return kUsage;
+}
+
 int Main(int argc, char** argv) {
   CLI::App app("Simulates norn clusters under faults, and explains failovers of real ones.",
                "norn-sim");
@@ -747,9 +754,7 @@ int Main(int argc, char** argv) {
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
-    if (app.exit(error) == 0) return kPassed;
-    SuggestCorrections(app, {argv + 1, argv + argc});
-    return kUsage;
+    return ReportUsage(app, error, {argv + 1, argv + argc});
   }
   CountCover();  // the engine runs in this thread only
   if (asked->parsed()) return AskWhatIf(what_if, arguments);
