@@ -42,7 +42,7 @@ TEST(ConfigGet, HiddenOptionsNeedTheirExactName) {
 
 TEST(ConfigGet, StarListsEverythingInTheOrderOfTheTable) {
   const auto all = Get({}, Pairs{"*"});
-  EXPECT_EQ(all.size(), 319u);
+  EXPECT_EQ(all.size(), 325u);
   EXPECT_THAT(all.front(), Pair("bind", "* -::*"));
 }
 

@@ -187,6 +187,8 @@ bool CollectForQueue(const CommandRef& command, const std::vector<QueuedWords>& 
     const CommandRef ref = queued.Ref();
     if (ref.spec->placement == Placement::kScript) {
       wanted.Add(ShardsOf(ref, state.view()));
+      if (state.single())
+        wanted.AddAll();  // there is no script lock, and it may have declared no key
       if (!QueuedScriptKeepsToKeys(ref, state)) tokens.AllowGrowth(runner.wall());
     } else if (MayFollowLinks(*ref.spec, state.key_map) && ref.spec->name.starts_with("rename")) {
       wanted.Add(OwnShardsOf(ref, state.view()));
