@@ -115,7 +115,7 @@ TEST_F(Lending, NoChangeOfAKeyChangesWhatIsLent) {
       const EntryRef found = db().FindAny(key);
       changes[found ? prng.Below(changes.size()) : 0](key, found);
       const std::string read = name();
-      if (Get(read).size() >= 200) held.push_back({Lend(read), Get(read)});
+      if (Get(read).size() > kEmbeddedBytesMax) held.push_back({Lend(read), Get(read)});
       for (const Held& one : held) ASSERT_EQ(one.loan->bytes, one.expected) << seed;
       while (held.size() > prng.Below(8)) {
         std::swap(held[prng.Below(held.size())], held.back());
