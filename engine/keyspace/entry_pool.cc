@@ -4,6 +4,7 @@
 #include <bit>
 #include <cstdlib>
 #include <cstring>
+#include <functional>
 #include <memory>
 #include <new>
 #include <utility>
@@ -93,6 +94,15 @@ void Unlink(Node*& head, Node* node) {
   (node->previous == nullptr ? head : node->previous->next) = node->next;
   if (node->next != nullptr) node->next->previous = node->previous;
   node->linked = false;
+}
+
+// Whether an empty pool has waste or chunks decides what defragmentation does. A simulated run is
+// the same in every build only if the quarantine of the address sanitizer does not change that.
+template <typename Return>
+void EmptyQuarantine(std::vector<std::pair<void*, size_t>>& quarantine, Return return_cell) {
+  for (auto& [cell, bytes] : quarantine) {
+    if (cell != nullptr) return_cell(std::exchange(cell, nullptr), bytes);
+  }
 }
 }  // namespace
 
@@ -204,6 +214,8 @@ void EntryPool::Free(void* cell, size_t bytes) {
     std::swap(cell, quarantine_[quarantine_next_].first);
     std::swap(bytes, quarantine_[quarantine_next_].second);
     quarantine_next_ = (quarantine_next_ + 1) % kQuarantine;
+    if (live_ == large_)
+      EmptyQuarantine(quarantine_, std::bind_front(&EntryPool::ReturnCell, this));
     if (cell == nullptr) return;
   }
   ReturnCell(cell, bytes);
@@ -436,6 +448,7 @@ void* EntryPool::Move(void* cell, size_t bytes, BlockMover& mover) {
 }
 
 bool EntryPool::DiscardSome(size_t* chunk, env::Allocator& allocator) {
+  if (kAsan) EmptyQuarantine(quarantine_, std::bind_front(&EntryPool::ReturnCell, this));
   if (mixed_.slabs != nullptr && mixed_.slabs->live == 0) RetireMixed(mixed_.slabs);
   if (spare_ != nullptr) ReleaseSlab(std::exchange(spare_, nullptr));
   if (*chunk >= chunks_.size()) return true;
