@@ -374,10 +374,21 @@ def fuzz(run, target, seconds, seed=0):
     for sample in glob.glob(FUZZ_SEEDS.get(target, ""), recursive=True):
         shutil.copy(sample, corpus)
     binary = glob.glob(f"{preset_dir('debug')}/**/{target}", recursive=True)[0]
-    run.step(f"{target} for {seconds} s", [binary, corpus, f"-max_total_time={seconds}", "-timeout=10", "-rss_limit_mb=2048",
-                                           "-max_len=4096", "-print_final_stats=1", f"-seed={seed}",
-                                           f"-artifact_prefix=build/ci/{target}-"],
-             parse=steps.fuzz_counts, env=SANITIZER_ENV, limit_s=seconds + 120)
+    argv = [binary, corpus, "-timeout=10", "-rss_limit_mb=2048", "-max_len=4096", "-print_final_stats=1", f"-seed={seed}",
+            f"-artifact_prefix=build/ci/{target}-"]
+    inputs = 0
+
+    def count_inputs(code: int, output: str) -> tuple[int, int]:
+        nonlocal inputs
+        inputs = steps.fuzz_inputs(output)
+        return steps.one(code, output)
+
+    passed = run.step(f"{target} for {seconds} s", [*argv, f"-max_total_time={seconds}"], parse=count_inputs, env=SANITIZER_ENV,
+                      limit_s=seconds + 120)
+    # How many inputs fit into the time depends on the machine, so a target that had too few runs again, by count.
+    if passed and inputs < steps.FUZZ_INPUTS_MIN:
+        run.step(f"{target} for {steps.FUZZ_INPUTS_MIN} inputs", [*argv, f"-runs={steps.FUZZ_INPUTS_MIN}"], parse=steps.fuzz_counts,
+                 env=SANITIZER_ENV)
 
 
 STAGES = {name[len("stage_"):]: function for name, function in list(globals().items()) if name.startswith("stage_")}

@@ -58,10 +58,18 @@ def plant_counts(code, output):
     return found, max(total - found, 0 if code == 0 and found else 1)
 
 
-def fuzz_counts(code, output):
-    """A fuzzer that executed nothing has not passed."""
+FUZZ_INPUTS_MIN = 101
+
+
+def fuzz_inputs(output: str) -> int:
+    """How many inputs a fuzzer says it executed."""
     executed = re.search(r"stat::number_of_executed_units: (\d+)", output)
-    return (1, 0) if code == 0 and executed and int(executed.group(1)) > 100 else (0, 1)
+    return int(executed.group(1)) if executed else 0
+
+
+def fuzz_counts(code, output):
+    """A fuzzer that executed next to nothing has not passed."""
+    return (1, 0) if code == 0 and fuzz_inputs(output) >= FUZZ_INPUTS_MIN else (0, 1)
 
 
 def cpu_s():
