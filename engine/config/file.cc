@@ -215,8 +215,10 @@ class Loader {
 
   // Never shows a value: it may be a password.
   void Remark(const Directive& where, std::string_view what) {
-    config_.remarks.push_back(
-        fmt::format("'{}' at line {} of {} {}", where.words[0], where.line, where.file, what));
+    const std::string place = where.file == kCommandLine
+                                  ? fmt::format("on {}", kCommandLine)
+                                  : fmt::format("at line {} of {}", where.line, where.file);
+    config_.remarks.push_back(fmt::format("'{}' {} {}", where.words[0], place, what));
   }
 
   static absl::Status Fail(const Directive& where, std::string_view reason) {
@@ -235,13 +237,15 @@ class Loader {
 }  // namespace
 
 std::string FatalFileError(const Directive& where, std::string_view reason) {
-  const std::string place = where.file.empty() ? "" : " of " + where.file;
+  const std::string place = where.file == kCommandLine
+                                ? kCommandLine
+                                : fmt::format("the configuration file, at line {}{}", where.line,
+                                              where.file.empty() ? "" : " of " + where.file);
   const std::string name(where.text.substr(0, where.text.find_first_of(" \t\"'")));
   const Row* const row = FindOption(name);
   const bool hides = row != nullptr && row->Has(kWriteOnly);
-  return fmt::format("{}Reading the configuration file, at line {}{}\n>>> '{}'\n{}", FatalHeader(),
-                     where.line, place, hides ? name + " (redacted)" : std::string(where.text),
-                     reason);
+  return fmt::format("{}Reading {}\n>>> '{}'\n{}", FatalHeader(), place,
+                     hides ? name + " (redacted)" : std::string(where.text), reason);
 }
 
 absl::StatusOr<Config> Load(const CommandLine& command_line, std::string_view stdin_text,

@@ -374,7 +374,7 @@ TEST_F(ConfigFile, BadFlagsShowTheFlag) {
       {{"--maxmemroy", "1gb"}, "'maxmemroy' (did you mean '--maxmemory'?)"},
       {{"--verison"}, "'verison' (did you mean '--version'?)"},
       {{"-p", "5"}, "'\"-p\" \"5\"'\nBad directive or wrong number of arguments: '-p'"},
-      {{"--hz", "3", "--port", "x"}, "at line 2 of the command line\n>>> 'port \"x\"'"},
+      {{"--hz", "3", "--port", "x"}, "Reading the command line\n>>> 'port \"x\"'"},
   };
   for (const auto& [args, expected] : bad) EXPECT_THAT(ArgsError(args), HasSubstr(expected));
 }

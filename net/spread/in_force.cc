@@ -61,8 +61,9 @@ absl::Status InForce::CheckUser(const std::string& name, const spread::Record& r
     return absl::OkStatus();
   if (AdmitsNodes(user->get(), credentials)) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      "nodes log in to each other as this user, and could no longer: set cluster-secret, or "
-      "primaryuser and primaryauth, on every node first");
+      "nodes log in to each other as this user, and the change would lock them out: first set "
+      "cluster-secret on every node, or a primaryuser and primaryauth that are valid both before "
+      "and after the change");
 }
 
 absl::Status InForce::CheckOptions(const spread::Table& options) {

@@ -26,6 +26,8 @@ install(DIRECTORY ${PROJECT_BINARY_DIR}/pytest_norn-1.0.dist-info DESTINATION li
 install(FILES ${SERVE}/pytest/pytest_norn.py ${SERVE}/pytest/setup.py DESTINATION ${CMAKE_INSTALL_DATADIR}/norn/pytest)
 install(FILES ${SERVE}/examples/test_checkout.py ${SERVE}/examples/test_payment.py DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/server/manual DESTINATION ${CMAKE_INSTALL_DOCDIR})
+install(CODE "set(MANUAL \"${CMAKE_INSTALL_DOCDIR}/manual\")")
+install(SCRIPT ${PACKAGE}/manual_links.cmake)
 # Debian wants manual pages and the changelog packed.
 foreach(TEXT norn-server.1 norn-sim.1 changelog)
   add_custom_command(OUTPUT ${TEXT}.gz COMMAND sh -c "gzip -9nc '${PACKAGE}/${TEXT}' >${TEXT}.gz"
