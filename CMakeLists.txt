@@ -149,9 +149,9 @@ set(NORN_PARTS_engine_env engine/env/abi)
 set(NORN_PARTS_engine_persist engine/persist/load)
 set(NORN_PARTS_engine_shard engine/shard/budget)
 set(NORN_PARTS_engine_search engine/search/text engine/search/dialect engine/search/graphs engine/search/hybrid engine/search/spelling)
-set(NORN_PARTS_net net/backup net/cluster net/compare net/elastic net/elastic/kubernetes net/endpoint net/endpoint/push net/endpoint/whole net/http
-    net/meter net/peer net/replication net/sentinel net/spread net/wire)
-set(NORN_PARTS_server server/local)
+file(GLOB_RECURSE NORN_PARTS_net CONFIGURE_DEPENDS LIST_DIRECTORIES true RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/net/*.md)
+list(FILTER NORN_PARTS_net EXCLUDE REGEX "\\.md$|/module$|/testdata$")
+set(NORN_PARTS_server server/local server/main)
 set(NORN_PARTS_scenarios scenarios/spec scenarios/history scenarios/recordings scenarios/clients scenarios/nodes
     scenarios/trace scenarios/checks scenarios/drills scenarios/drills/cluster scenarios/drills/large scenarios/drills/script scenarios/drills/sync
     scenarios/drills/endpoint scenarios/drills/fleet scenarios/drills/transcripts scenarios/runner scenarios/page scenarios/tests

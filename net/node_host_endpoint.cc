@@ -5,18 +5,18 @@
 
 #include "engine/fiber/spawn.h"
 #include "engine/session/endpoint_ids.h"
-#include "net/connection.h"
+#include "net/client/connection.h"
 #include "net/endpoint/client.h"
 #include "net/endpoint/endpoint.h"
+#include "net/endpoint/endpoint_drain.h"
 #include "net/endpoint/endpoint_service.h"
 #include "net/endpoint/owner_link.h"
 #include "net/endpoint/push/feed_hub.h"
 #include "net/endpoint/push/push_hook.h"
 #include "net/endpoint/stand_in_service.h"
 #include "net/endpoint/whole/whole_hook.h"
-#include "net/endpoint_drain.h"
 #include "net/node_host.h"
-#include "net/spread/spread_hook.h"
+#include "net/services/spread/spread_hook.h"
 
 namespace norn::net {
 namespace {

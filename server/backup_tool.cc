@@ -6,8 +6,8 @@
 #include <cstdio>
 
 #include "engine/base/status.h"
-#include "net/backup/restore.h"
-#include "net/backup/take.h"
+#include "net/tools/backup/restore.h"
+#include "net/tools/backup/take.h"
 #include "server/signals.h"
 #include "server/tool_node.h"
 

@@ -1,5 +1,5 @@
 #pragma once
-// norn-server --compare OLD NEW [CONFIG] [options] (net/compare). The options give passwords and TLS, as they do to a replica.
+// norn-server --compare OLD NEW [CONFIG] [options] (net/tools/compare). The options give passwords and TLS, as they do to a replica.
 
 #include <fmt/format.h>
 
@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "engine/base/status.h"
-#include "net/compare/compare.h"
+#include "net/tools/compare/compare.h"
 #include "server/signals.h"
 #include "server/tool_node.h"
 

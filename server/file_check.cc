@@ -6,8 +6,8 @@
 
 #include "engine/base/status.h"
 #include "engine/node/file_check.h"
-#include "net/backup/manifest.h"
-#include "net/backup/shard_file.h"
+#include "net/tools/backup/manifest.h"
+#include "net/tools/backup/shard_file.h"
 #include "server/tool_node.h"
 
 namespace norn::server {

@@ -42,7 +42,7 @@ ORDER = {
 }
 # Headers that include nothing else of their area, and which all of its folders may use.
 BELOW_ORDER = {"engine/search/doc_id.h", "engine/search/mover.h", "engine/search/pace.h", "engine/search/sparse_array.h",
-               "engine/search/stretch.h", "net/elastic/provider.h"}
+               "engine/search/stretch.h", "net/services/elastic/provider/provider.h"}
 # Includes that the tables above allow, but which would undo a seam: pattern of the includer -> beginning of the header.
 NEVER = [
     (re.compile(r"^net/(wire|peer)/|^engine/families/timeseries/"), ("engine/search/", "engine/families/search_control.h")),

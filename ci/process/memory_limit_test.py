@@ -42,7 +42,7 @@ class FullNodesInCgroups(ClusterCase):
         super().setUp()
         with Server() as probe:
             if probe.info("memory")["mem_allocator"] != "jemalloc":
-                # reason: a build with sanitizers has no jemalloc; owner: net/budget_enforcer.h
+                # reason: a build with sanitizers has no jemalloc; owner: net/client/budget_enforcer.h
                 self.skipTest("a sanitizer takes memory of its own")
         self.folder = tempfile.mkdtemp(prefix="norn-process-", dir="/var/tmp")  # files in memory would count against the limit
         self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
@@ -61,7 +61,7 @@ class FullNodesInCgroups(ClusterCase):
             self.groups[name] = cgroups.MemoryGroup(name, LIMIT)
         except cgroups.Unavailable as why:
             print(f"\nSKIPPED: full nodes under a cgroup limit: {why}")  # ci/test counts this line
-            # reason: it needs the right to make cgroups; owner: net/budget_enforcer.h
+            # reason: it needs the right to make cgroups; owner: net/client/budget_enforcer.h
             self.skipTest("no memory cgroup can be made here")
         self.addCleanup(self.groups[name].remove)
         os.makedirs(self.path(name))

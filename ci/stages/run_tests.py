@@ -48,7 +48,7 @@ MINIMISED = (("B41", "scenarios/durability/aof_always.toml", "durable_prefix"),
 # What a fuzz target starts from: its corpus begins with these files.
 FUZZ_SEEDS = {"scenario_file_fuzz": "scenarios/**/*.toml", "log_incident_fuzz": "scenarios/tools/explain/testdata/**/*.log",
               "site_fuzz": "scenarios/tools/whatif/testdata/*.txt",
-              "api_reply_fuzz": "net/elastic/kubernetes/testdata/*.http", "config_file_fuzz": "ci/process/conf/*.conf"}
+              "api_reply_fuzz": "net/services/elastic/kubernetes/testdata/*.http", "config_file_fuzz": "ci/process/conf/*.conf"}
 
 
 def preset_dir(preset):

@@ -1,6 +1,6 @@
 #pragma once
 // What CLUSTER can be told, by the rows of the command table. Who carries it out is engine/cluster/commands/cluster_commands.h, and for
-// migrations of slots net/cluster/slot_migration.h.
+// migrations of slots net/migration/slot_migration.h.
 
 #include <cstdint>
 

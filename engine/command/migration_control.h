@@ -50,7 +50,7 @@ class MigrationControl {
   // How many connections it keeps now. Called from its own executor.
   virtual size_t cached_connections() const = 0;
 
-  // ---- in a cluster (net/cluster/key_moves.h); these require the slot's token, and never park ----
+  // ---- in a cluster (net/migration/key_moves.h); these require the slot's token, and never park ----
   // At the source of an open slot: tells whether the target may have a copy of this key that must not answer.
   virtual bool IsInDoubt(SlotId slot, std::string_view key) = 0;
   // At the target: tells whether this client may still bring a key of the slot, and notes that it does.

@@ -1,6 +1,6 @@
 #pragma once
 // What an endpoint asks about the users, scripts, libraries and options that are equal on all nodes of its cluster. Implemented by
-// net/spread. Calls come from a fiber of any executor that holds no token.
+// net/services/spread. Calls come from a fiber of any executor that holds no token.
 
 #include <span>
 #include <string>

@@ -1,5 +1,5 @@
 #pragma once
-// What users have consumed, summed over the cluster. Implemented by net/meter.
+// What users have consumed, summed over the cluster. Implemented by net/services/meter.
 
 #include <optional>
 #include <string>

@@ -183,7 +183,7 @@ class Model {
     return static_cast<size_t>(std::ranges::count_if(
         nodes, [&](const auto& one) { return IsToVote(one.second) && !one.second.down_since; }));
   }
-  // A4 of net/elastic/agent.h, for a node that has just lost its role.
+  // A4 of net/services/elastic/agent.h, for a node that has just lost its role.
   void KeepVoteIfNeeded(Node& node) {
     if (goals.replicas > 0 && CountVotersToBe() < kVotersMin) node.duty = Duty::kWitness;
   }

@@ -21,7 +21,7 @@ struct Gift {
   bool operator==(const Gift&) const = default;
 };
 
-// An order to one node, which checks it against what it knows itself (net/elastic/agent.h).
+// An order to one node, which checks it against what it knows itself (net/services/elastic/agent.h).
 struct Step {
   enum class Kind : uint8_t {
     kFollow,   // an empty node becomes a replica of `primary`

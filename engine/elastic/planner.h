@@ -13,7 +13,7 @@
 //   P3  While a node of an older release is a member, or the operator has paused it, the plan has no steps.
 //   P4  No step leaves a slot with fewer copies, or a cluster with replicas with fewer than kVotersMin voters, unless it had no more
 //       before or the goals ask for it. If that takes a node which is not there, the plan waits. A node that loses its vote with its
-//       role keeps it as a witness where it is needed (A4 of net/elastic/agent.h).
+//       role keeps it as a witness where it is needed (A4 of net/services/elastic/agent.h).
 //
 // Pure.
 

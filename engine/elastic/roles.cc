@@ -46,7 +46,7 @@ bool IsAppointed(const NodeFacts* node) {
 }
 
 // Returns the witness if the shard would be on more hosts with it. It keeps its vote as a replica, and the replica that then leaves
-// becomes the witness (A4 of net/elastic/agent.h). So no further node is needed, which a cluster without a provider could not get.
+// becomes the witness (A4 of net/services/elastic/agent.h). So no further node is needed, which a cluster without a provider could not get.
 const NodeFacts* WitnessOnOtherHost(const Round& round, const Shard& shard) {
   if (shard.slot_count == 0 || !LackHost(round, shard.members())) return nullptr;
   const Domains taken(round, shard.members());

@@ -1,6 +1,6 @@
 #pragma once
 // What a shutdown (shutdown.h) asks of the endpoint of its node, and of the sessions that other endpoints have there: a command that
-// has taken effect gets its reply to the client. Implemented in net/endpoint_drain.h.
+// has taken effect gets its reply to the client. Implemented in net/endpoint/endpoint_drain.h.
 //
 //   StopAccepting --> Poll ... --> PollLast ... --> Close --> exit
 //         +------------+---------------+--> CallOff: the node serves on

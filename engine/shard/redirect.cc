@@ -466,7 +466,7 @@ bool MeetsDoubt(const Surveyed& surveyed, SlotAnswer answer, ExecutorState& stat
   });
 }
 
-// F4 of net/cluster/key_discards.h. Requires that the command is served.
+// F4 of net/migration/key_discards.h. Requires that the command is served.
 void NoteImportedWrites(const Surveyed& surveyed, ExecutorState& state) {
   const SlotQuery& query = surveyed.query;
   if (!query.asking || !query.write || surveyed.queued || surveyed.brings_key) return;

@@ -66,7 +66,7 @@ enum class SlotAnswer : uint8_t {
   kMoved,
   kAsk,
   kTryAgain,
-  kInDoubt,  // M1 of net/cluster/key_moves.h
+  kInDoubt,  // M1 of net/migration/key_moves.h
   kCrossSlot,
   kUnbound,
   kDown,

@@ -26,10 +26,10 @@
 #include "net/cluster/nodes_file_saver.h"
 #include "net/cluster/plain_clients.h"
 #include "net/cluster/shard_origin.h"
-#include "net/cluster/slot_migration.h"
 #include "net/cluster/steward.h"
-#include "net/cluster/told_slots.h"
 #include "net/cluster/upstream.h"
+#include "net/migration/slot_migration.h"
+#include "net/migration/told_slots.h"
 #include "net/replication/replication.h"
 
 namespace norn::net {

@@ -1,5 +1,5 @@
 #pragma once
-// What a cluster tells the part of its node that gives orders in an operator's place (net/elastic), and how such orders are given.
+// What a cluster tells the part of its node that gives orders in an operator's place (net/services/elastic), and how such orders are given.
 //
 // Executor 0.
 

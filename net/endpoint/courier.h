@@ -17,8 +17,8 @@
 #include <string>
 #include <vector>
 
+#include "net/client/command_keys.h"
 #include "net/endpoint/client.h"
-#include "net/endpoint/command_keys.h"
 #include "net/endpoint/hook.h"
 #include "net/endpoint/local_runner.h"
 

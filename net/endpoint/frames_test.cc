@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "engine/command/errors.h"
+#include "net/client/command_keys.h"
 #include "net/endpoint/cluster_map.h"
-#include "net/endpoint/command_keys.h"
 #include "net/endpoint/likely_keys.h"
 #include "net/endpoint/reply_scanner.h"
 

@@ -24,7 +24,7 @@ namespace norn::net::endpoint {
 class Link;
 class Outbox;
 
-// How far a planned stop of this node has come (net/endpoint_drain.h).
+// How far a planned stop of this node has come (net/endpoint/endpoint_drain.h).
 enum class StopPhase : uint8_t {
   kNone,
   kDraining,  // no request of a client begins, and the writes and blocking commands of other endpoints are returned

@@ -11,7 +11,7 @@
 #include "engine/shard/gates.h"
 #include "engine/shard/script_run.h"
 #include "engine/shard/transaction.h"
-#include "net/endpoint/command_keys.h"
+#include "net/client/command_keys.h"
 
 namespace norn::net::endpoint {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "engine/base/number.h"
 #include "engine/search/codec.h"
-#include "net/wire/prometheus_messages.h"
+#include "net/services/prometheus/prometheus_messages.h"
 #include "net/wire/write_all.h"
 
 namespace norn::scenarios::drills {

@@ -1,6 +1,6 @@
 // The provider `kubernetes` on one simulated machine, against a scripted API server on another, over TLS.
 
-#include "net/elastic/kubernetes/kubernetes_provider.h"
+#include "net/services/elastic/kubernetes/kubernetes_provider.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -18,7 +18,7 @@
 #include "engine/tls/issuer.h"
 #include "engine/tls/stream.h"
 #include "engine/tls/testing.h"
-#include "net/elastic/kubernetes/founders.h"
+#include "net/services/elastic/kubernetes/founders.h"
 #include "net/wire/http.h"
 #include "net/wire/write_all.h"
 #include "sim/world.h"

@@ -12,7 +12,7 @@
 #include "engine/node/node.h"
 #include "engine/shard/dispatcher.h"
 #include "engine/shard/gather.h"
-#include "net/attendance.h"
+#include "net/client/attendance.h"
 #include "net/module/simulated_options.h"
 #include "net/replication/replication.h"
 #include "net/wire/tls_endpoint.h"

@@ -19,7 +19,7 @@
 #include "engine/config/cluster_secrets.h"
 #include "engine/config/table.h"
 #include "engine/spread/codec.h"
-#include "net/elastic/provider.h"
+#include "net/services/elastic/provider/provider.h"
 #include "server/errno_status.h"
 #include "server/local/node_configs.h"
 

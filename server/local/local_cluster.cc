@@ -10,8 +10,8 @@
 #include "engine/config/path.h"
 #include "engine/config/words.h"
 #include "engine/fiber/spawn.h"
-#include "net/elastic/elastic.h"
-#include "net/elastic/fleet_server.h"
+#include "net/services/elastic/elastic.h"
+#include "net/services/elastic/provider/fleet_server.h"
 #include "server/container.h"
 
 namespace norn::server::local {

@@ -17,7 +17,7 @@ enum class Feature : uint8_t {
   kPatientTables,  // who failed lately keeps its votes (W7 of voter_change.h)
   kSyncSets,       // voters store in-sync sets (sync_keeper.h); witnesses vote
   kLaterClaims,    // replicas are told which slots left their shard (T9 of topology.h)
-  kOrdersForSets,  // a replica takes one SETSLOT for a set of slots (net/cluster/told_slots.h)
+  kOrdersForSets,  // a replica takes one SETSLOT for a set of slots (net/migration/told_slots.h)
 };
 
 struct FeatureRow {

@@ -1,6 +1,6 @@
 #pragma once
 // Slots that move in one piece, with their keys, from a primary to another (CLUSTER MIGRATESLOTS): the two sides of it as state
-// machines without I/O. net/cluster/slot_migration.h carries them out.
+// machines without I/O. net/migration/slot_migration.h carries them out.
 //
 // The problem. For a moment two nodes hold the same keys. Neither may serve them beside the other; what either acknowledged must
 // be with whoever serves next; and each of them, and the network, may die at every step. A source that resumes because it waited

@@ -5,7 +5,7 @@
 //
 // Clients, replicas, slot migrations and sent snapshots share the allowance. So an empty node lends them the unused part of maxmemory.
 //
-//   B1  While they hold more than the allowance, the largest holder is disconnected (net/budget_enforcer.h).
+//   B1  While they hold more than the allowance, the largest holder is disconnected (net/client/budget_enforcer.h).
 //   B2  The allowance is at least a quarter of the budget, so that a large backlog or too much data does not shut out every client.
 //   B3  Writes wait for the disk, never for a client or a replica.
 //   B4  A command touches no shared word for the budget until its executor has read, or its clients have grown by, step_bytes.

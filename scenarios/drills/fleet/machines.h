@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "net/elastic/fleet_server.h"
+#include "net/services/elastic/provider/fleet_server.h"
 #include "scenarios/drills/script/stage.h"
 
 namespace norn::scenarios::drills {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "engine/base/status.h"
-#include "net/backup/take.h"
+#include "net/tools/backup/take.h"
 #include "scenarios/drills/script/watchers.h"
 
 namespace norn::scenarios::drills {

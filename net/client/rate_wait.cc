@@ -1,0 +1,193 @@
+#include "net/client/rate_wait.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <optional>
+#include <utility>
+
+#include "absl/cleanup/cleanup.h"
+#include "engine/base/words.h"
+#include "engine/command/usage_control.h"
+#include "engine/session/watched_wait.h"
+#include "engine/shard/billing.h"
+#include "net/client/command_keys.h"
+#include "net/endpoint/client.h"
+
+namespace norn::net {
+namespace {
+
+constexpr uint64_t kSlicesPerSecond = 100;
+// A client that waits notices a new rate after so long.
+constexpr Duration kRateLookPeriod = Duration::Millis(100);
+// A command of unknown cost is assumed to take at least so long on its thread.
+constexpr Duration kAssumedWork = Duration::Millis(10);
+// Another executor's reservation ends without a wake, so its end is polled, less and less often.
+constexpr Duration kReservationPollMin = Duration::Millis(1);
+constexpr Duration kReservationPollMax = Duration::Millis(32);
+
+// The commands that run between two payments.
+struct Slice {
+  size_t count = 0;
+  Duration estimate;  // to reserve for those of unknown cost
+  std::optional<meter::Reservation> reservation = {};
+};
+
+// Returns null unless the session's commands count against a rate. A copy: the session may lose its user while the fiber parks.
+acl::UserRef RatedUserOf(const Session& session) {
+  const acl::UserRef* const payer = PayerOf(session);
+  return payer != nullptr && *payer != nullptr && (*payer)->rate() != 0 ? *payer : nullptr;
+}
+
+// The empty name is that of an endpoint's directives.
+bool MayChangeUser(const RawCommand& command) {
+  const std::string_view name = command.words[0];
+  return name.empty() || WordIs(name, "auth") || WordIs(name, "hello") || WordIs(name, "reset");
+}
+
+enum class Cost : uint8_t {
+  kByBytes,  // or it is billed on another node, which admits it
+  kUnknown,
+  // It may wait for another node. With a reservation, two nodes could wait for each other's.
+  kUnknownAndRemote,
+};
+
+Cost CostAtEndpoint(const ExecutorState& state, const endpoint::Client& client,
+                    const CommandSpec& spec, std::span<const std::string_view> args) {
+  const cluster::SlotRoutes& routes = state.routes;
+  if (state.options().endpoint_only || routes.owners.empty()) return Cost::kByBytes;
+  if (!routes.is_primary) {
+    return client.reads_at_replicas() ? Cost::kUnknownAndRemote : Cost::kByBytes;
+  }
+  endpoint::KeySlots slots;
+  slots.Add(spec, args, state.slot_rules);
+  if (!slots.first && state.slot_rules) return Cost::kUnknownAndRemote;
+  const bool here = !slots.several && routes.OwnerOf(slots.first.value_or(SlotId{})) == routes.self;
+  return here ? Cost::kUnknown : Cost::kByBytes;
+}
+
+// As Runner::TimeToBill. A command that may block would keep its reservation while it is idle.
+Cost CostOf(ExecutorState& state, const Session& session, const RawCommand& command) {
+  const std::span<const std::string_view> args(command.words, command.word_count);
+  const CommandSpec* const spec = args[0].empty() ? nullptr : state.names.Resolve(args).spec;
+  if (spec == nullptr || std::cmp_less(args.size(), std::abs(spec->arity))) return Cost::kByBytes;
+  const bool constant = spec->complexity == "O(1)" && spec->placement == Placement::kKeys;
+  const bool works = endpoint::NeedsData(*spec) || spec->Has(kRunsMulti);
+  if (constant || !works || endpoint::FindTimeout(*spec, args)) return Cost::kByBytes;
+  const endpoint::Client* const client = endpoint::Client::Of(session);
+  return client == nullptr ? Cost::kUnknown : CostAtEndpoint(state, *client, *spec, args);
+}
+
+// Its last command may be of any cost.
+Slice NextSlice(ExecutorState& state, const acl::UserRef& user, const Session& session,
+                std::span<const RawCommand> commands) {
+  constexpr Duration kSliceTime = Duration::Millis(1000 / kSlicesPerSecond);
+  const uint64_t assumed_parts = static_cast<uint64_t>(kAssumedWork.ns) * meter::kPartsPerUnit /
+                                 static_cast<uint64_t>(state.options().meter_get_nanoseconds);
+  const uint64_t parts_max = user->rate() / kSlicesPerSecond * meter::kPartsPerUnit;
+  Slice slice;
+  uint64_t parts = 0;
+  for (const RawCommand& command : commands) {
+    ++slice.count;
+    parts += std::max<uint64_t>(command.request_bytes, meter::kPartsPerUnit);
+    const Cost cost = CostOf(state, session, command);
+    if (cost == Cost::kUnknownAndRemote) break;
+    if (cost == Cost::kUnknown) {
+      slice.estimate = slice.estimate + state.meter.Estimate(user, assumed_parts);
+    }
+    if (parts >= parts_max || slice.estimate >= kSliceTime || MayChangeUser(command)) break;
+  }
+  return slice;
+}
+
+bool Reserves(ExecutorState& state, const acl::UserRef& user, Slice& slice) {
+  if (slice.estimate == Duration()) return true;
+  slice.reservation = state.meter.Reserve(user, slice.estimate, state.env.clock().Now());
+  return slice.reservation.has_value();
+}
+
+// Its time is set when it becomes the first of its executor, so that executors take turns.
+void WaitAsFirst(ExecutorState& state, meter::Account& account, Session& session) {
+  env::Clock& clock = state.env.clock();
+  const acl::UserRef user = RatedUserOf(session);
+  if (user == nullptr) return;
+  const Instant until = state.meter.Pay(user, clock.Now());
+  for (Instant now = clock.Now(); now < until && !session.close_after_reply;) {
+    state.env.executor().Park(std::min(until, now + kRateLookPeriod));
+    const Instant before = std::exchange(now, clock.Now());
+    account.usage.delayed_us += static_cast<uint64_t>((now - before).micros());
+    const acl::UserRef still = RatedUserOf(session);
+    if (still == nullptr || still->due_time() != user->due_time()) return;
+  }
+}
+
+// The commands that it waits for are paid when they end, so the rate is awaited again after each pause.
+void AwaitReservation(ExecutorState& state, const acl::UserRef& user, Session& session,
+                      Slice& slice) {
+  env::Clock& clock = state.env.clock();
+  meter::Account& account = state.meter.AccountOf(user);
+  Duration pause = kReservationPollMin;
+  for (;; pause = std::min(pause * 2, kReservationPollMax)) {
+    WaitAsFirst(state, account, session);
+    const acl::UserRef still = RatedUserOf(session);
+    if (session.close_after_reply || still == nullptr || still->due_time() != user->due_time())
+      return;
+    if (Reserves(state, still, slice)) return;
+    const Instant before = clock.Now();
+    account.released.WaitUnless(session.close_after_reply, before + pause);
+    account.usage.delayed_us += static_cast<uint64_t>((clock.Now() - before).micros());
+  }
+}
+
+// Returns false if the client has left.
+bool AwaitRate(ExecutorState& state, const acl::UserRef& user, Session& session, ReplySink& sink,
+               Slice& slice) {
+  meter::Account& account = state.meter.AccountOf(user);
+  const Instant now = state.env.clock().Now();
+  if (account.waiters == 0 && state.meter.Pay(user, now) <= now && Reserves(state, user, slice)) {
+    return true;
+  }
+  if (!sink.Drain()) return false;
+  return WaitWatched(session, [&] {
+    bool is_first = false;
+    const absl::Cleanup leave = [&] {
+      --account.waiters;
+      if (is_first) account.has_first = false;
+      if (!account.has_first) account.line.WakeOne();
+    };
+    // Also behind one that is woken and has not run yet, or a long pipeline would keep its turn.
+    for (bool behind = ++account.waiters > 1; behind; behind = account.has_first) {
+      account.line.WaitUnless(session.close_after_reply, Instant::Never());
+      if (session.close_after_reply) return;
+    }
+    is_first = account.has_first = true;
+    AwaitReservation(state, user, session, slice);
+  });
+}
+
+}  // namespace
+
+void RunAtRate(ExecutorState& state, CommandService& service, std::span<const RawCommand> commands,
+               Session& session, ReplyWriter& reply, ReplySink& sink) {
+  if (UsageControl* const usage = state.node.usage()) usage->Share();
+  while (!commands.empty() && !session.close_after_reply && !sink.Gone()) {
+    const acl::UserRef user = RatedUserOf(session);
+    if (user == nullptr) {
+      const auto change = std::find_if(commands.begin(), commands.end() - 1, MayChangeUser);
+      const size_t count = static_cast<size_t>(change - commands.begin()) + 1;
+      service.Run(commands.first(count), session, reply, sink);
+      commands = commands.subspan(count);
+    } else {
+      Slice slice = NextSlice(state, user, session, commands);
+      const bool admitted = AwaitRate(state, user, session, sink, slice);
+      if (admitted) service.Run(commands.first(slice.count), session, reply, sink);
+      commands = commands.subspan(slice.count);
+      const Instant now = state.env.clock().Now();
+      state.meter.Pay(user, now);
+      if (slice.reservation) state.meter.Release(user, *slice.reservation, now);
+      if (!admitted) return;
+    }
+    if (reply.out().exceeded()) return;
+  }
+}
+
+}  // namespace norn::net

@@ -1,0 +1,231 @@
+#include "net/migration/key_discards.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/number.h"
+#include "engine/base/plant.h"
+#include "engine/base/status.h"
+#include "engine/command/errors.h"
+#include "engine/fiber/spawn.h"
+#include "engine/shard/token_set.h"
+
+namespace norn::net {
+namespace {
+
+constexpr Duration kDiscardCommitMax = Duration::Seconds(1);
+// CLUSTER SYNCSLOTS verb source slot [db key ...]
+constexpr size_t kFenceArgs = 5;
+constexpr Duration kCountKeysMax = Duration::Seconds(2);
+
+// Unimplemented: the node does not know the command. Unauthenticated: it does not allow it.
+absl::StatusOr<uint64_t> AskCount(RespClient& client, std::span<const std::string_view> args,
+                                  Instant deadline) {
+  const std::optional<Reply> reply = AskPeer(client, args, deadline);
+  if (!reply) return absl::UnavailableError("it does not answer");
+  if (const std::optional<uint64_t> count = ParseUint64(reply->text)) return *count;
+  if (reply->text.starts_with("NOPERM") || reply->text.starts_with("NOAUTH")) {
+    return absl::UnauthenticatedError(reply->text);
+  }
+  if (reply->text.starts_with("ERR syntax") || reply->text.starts_with("ERR unknown")) {
+    return absl::UnimplementedError(reply->text);
+  }
+  return absl::UnavailableError(reply->text);
+}
+
+}  // namespace
+
+bool KeyDiscards::Run(const cluster::ClusterCall& call) {
+  const bool fences = WordIs(call.words[2], "fence") && call.words.size() == kFenceArgs;
+  const bool discards = (WordIs(call.words[2], "discard") || WordIs(call.words[2], "reconcile")) &&
+                        call.words.size() > kFenceArgs + 1;
+  if (!fences && !discards) return false;
+  const std::optional<uint64_t> number = ParseUint64(call.words[4]);
+  std::string_view error = "ERR Invalid or out of range slot";
+  std::vector<std::string_view> kept;
+  if (number && *number < kSlotCount) {
+    error = RunUnderToken(call, SlotId{static_cast<uint16_t>(*number)}, &kept);
+  }
+  // Also if nothing was deleted: an earlier attempt may have done that.
+  if (error.empty() && discards) {
+    ground_.node.AwaitAnswerable();
+    ground_.node.journal().Settle();
+    const bool committed =
+        ground_.replication.sync().AwaitCommitted(ground_.Now() + kDiscardCommitMax);
+    if (!committed || !ground_.MayWrite()) error = "ERR replicas do not answer";
+  }
+  if (!error.empty()) {
+    call.reply.Error(error);
+  } else if (kept.empty()) {
+    call.reply.Ok();
+  } else {
+    call.reply.Array(kept.size());
+    for (const std::string_view key : kept) call.reply.Bulk(key);
+  }
+  return true;
+}
+
+bool KeyDiscards::AdmitKey(SlotId slot, ClientId client) {
+  std::map<SlotId, SlotFence>& fences = FencesBeside(slot);
+  const auto fence = fences.find(slot);
+  if (fence == fences.end()) return true;
+  if (client < fence->second.client) return false;  // F1
+  fence->second.may_discard = false;                // F2
+  return true;
+}
+
+void KeyDiscards::NoteWritten(SlotId slot, DbIndex db, std::string_view key) {
+  if (NORN_PLANTED("source-always-counts")) return;
+  auto& written = FencesBeside(slot)[slot].written[db.value];
+  if (!written.contains(key)) written.emplace(key);
+}
+
+void KeyDiscards::OnRoutes(const cluster::SlotRoutes& routes) {
+  const std::set<SlotId> before = std::exchange(imported_, {});
+  const bool inherits = !std::exchange(has_routes_, true) || !routes.is_primary;
+  std::erase_if(may_lack_keys_, [&](SlotId slot) { return !routes.importing.contains(slot); });
+  for (const auto& [slot, source] : routes.importing) {
+    if (routes.is_primary) imported_.insert(slot);
+    if (inherits) may_lack_keys_.insert(slot);
+  }
+  for (const SlotId slot : before) {
+    if (imported_.contains(slot)) continue;
+    SpawnFiber(ground_.node.env().executor(), [this, slot] {
+      ExecutorState& state = ground_.node.state(0);
+      TokenSet tokens(state.env.executor(), state.shards);
+      tokens.Collect({state.key_map.ShardOfSlot(slot)});
+      const auto fence = FencesBeside(slot).find(slot);
+      if (fence != FencesBeside(slot).end()) fence->second.written.clear();
+    });
+  }
+}
+
+std::map<SlotId, KeyDiscards::SlotFence>& KeyDiscards::FencesBeside(SlotId slot) {
+  const auto executor = static_cast<uint32_t>(ground_.node.env().executor().Current());
+  return fences_[ground_.node.state(executor).key_map.ShardOfSlot(slot)];
+}
+
+std::string_view KeyDiscards::RunUnderToken(const cluster::ClusterCall& call, SlotId slot,
+                                            std::vector<std::string_view>* kept) {
+  ExecutorState& state = ground_.node.state(0);
+  TokenSet tokens(state.env.executor(), state.shards);
+  tokens.Collect({state.key_map.ShardOfSlot(slot)});
+  if (!ground_.MayWrite() || state.write_holds != 0) return "ERR this node cannot write now";
+  const cluster::ClusterNode* const owner = ground_.view().OwnerOf(slot);
+  if (owner == nullptr || owner == &ground_.view().self() || owner->id.view() != call.words[3]) {
+    return "ERR the slot has another owner";  // F3
+  }
+  if (ground_.list.Busy(cluster::SlotSet::OfRange({slot, slot}))) {
+    return "ERR the slot is being moved by CLUSTER MIGRATESLOTS";
+  }
+  if (assigning_.contains(slot)) return "ERR the slot is being assigned to this node";  // F5
+  SlotFence& fence = FencesBeside(slot)[slot];
+  if (call.words.size() > kFenceArgs) {
+    const bool current = fence.client == call.session.id && fence.may_discard;
+    return current ? Discard(call, slot, kept) : kMoveOvertaken;
+  }
+  if (call.session.id < fence.client) return kMoveOvertaken;
+  fence.client = call.session.id;
+  fence.may_discard = true;
+  return {};
+}
+
+std::string_view KeyDiscards::Discard(const cluster::ClusterCall& call, SlotId slot,
+                                      std::vector<std::string_view>* kept) {
+  const std::optional<uint64_t> number = ParseUint64(call.words[kFenceArgs]);
+  const auto names = call.words.subspan(kFenceArgs + 1);
+  const auto is_of_slot = [slot](std::string_view name) { return KeySlot(name) == slot; };
+  if (!number || *number > UINT32_MAX || !std::ranges::all_of(names, is_of_slot))
+    return kSyntaxError;
+  const DbIndex db{static_cast<uint32_t>(*number)};
+  const auto& written = FencesBeside(slot)[slot].written;
+  const auto newer = WordIs(call.words[2], "reconcile") ? written.find(db.value) : written.end();
+  std::vector<std::string_view> stale;
+  for (const std::string_view name : names) {
+    (newer != written.end() && newer->second.contains(name) ? *kept : stale).push_back(name);
+  }
+  if (!stale.empty()) may_lack_keys_.insert(slot);
+  if (const size_t dropped = ground_.DropKeys(slot, db, stale); dropped > 0) {
+    ground_.log().Notice("Deleted {} keys of slot {} whose move broke off: node {} still has them.",
+                         dropped, slot.value, call.words[3]);
+  }
+  return {};
+}
+
+// ---- F5 ----
+
+KeyDiscards::Assignment::Assignment(KeyDiscards& discards, const cluster::ClusterCall& call)
+    : discards_(discards), slot_(discards.AssignedSlot(call)) {
+  if (!slot_) return;
+  discards_.assigning_.insert(*slot_);
+  const std::string error = discards_.CheckOwnerIsEmpty(*slot_);
+  refused_ = !error.empty();
+  if (refused_) call.reply.Error(error);
+}
+
+KeyDiscards::Assignment::~Assignment() {
+  if (slot_) discards_.assigning_.erase(discards_.assigning_.find(*slot_));
+}
+
+std::optional<SlotId> KeyDiscards::AssignedSlot(const cluster::ClusterCall& call) {
+  if (call.order != ClusterOrder::kSetSlot || call.session.from_primary) return std::nullopt;
+  const bool to_self = call.words.size() > 4 && WordIs(call.words[3], "node") &&
+                       call.words[4] == ground_.view().self().id.view();
+  const std::optional<uint64_t> number = ParseUint64(call.words[2]);
+  if (!to_self || !number || *number >= kSlotCount) return std::nullopt;
+  const SlotId slot{static_cast<uint16_t>(*number)};
+  return imported_.contains(slot) ? std::optional(slot) : std::nullopt;
+}
+
+std::string KeyDiscards::CheckOwnerIsEmpty(SlotId slot) {
+  if (!may_lack_keys_.contains(slot) || ground_.view().OwnShardHas(slot)) return {};
+  const cluster::ClusterNode* const node = ground_.view().OwnerOf(slot);
+  const std::optional<PeerNode> owner =
+      node == nullptr ? std::nullopt : ground_.peers.Find(node->id.view());
+  if (!owner || !owner->norn) return {};  // other servers have no keys dropped
+  const absl::StatusOr<uint64_t> count = CountKeysAt(*owner, slot);
+  if (count.ok() && *count == 0) return {};
+  if (absl::IsUnauthenticated(count.status()) || absl::IsUnimplemented(count.status())) {
+    ground_.peers.Warn(
+        fmt::format("Taking slot {} without checking that node {} has no keys of it left: {}",
+                    slot.value, owner->id, MessageOf(count.status())));
+    return {};
+  }
+  const std::string reason =
+      count.ok() ? fmt::format("node {} still has {} of its keys. Move them with MIGRATE first.",
+                               owner->id, *count)
+                 : fmt::format(
+                       "node {} may still have keys of it ({}). Try again, or give them up by "
+                       "running CLUSTER SETSLOT {} STABLE first.",
+                       owner->id, MessageOf(count.status()), slot.value);
+  ground_.peers.Warn(fmt::format("Refused to take slot {}: {}", slot.value, reason));
+  return fmt::format("ERR Can't assign hashslot {} to this node: {}", slot.value, reason);
+}
+
+absl::StatusOr<uint64_t> KeyDiscards::CountKeysAt(const PeerNode& owner, SlotId slot) {
+  const Instant deadline = ground_.Now() + kCountKeysMax;
+  absl::StatusOr<RespClient> client = DialPeer(
+      tls_, ground_.peers, owner,
+      {.credentials = NodeCredentials(ground_.options()), .kind = LinkKind::kKeys}, deadline);
+  if (!client.ok()) return client.status();
+  const std::string self = ground_.view().self().id.str();
+  const std::string number = std::to_string(slot.value);
+  const std::string_view remaining[] = {"CLUSTER", "SYNCSLOTS", "REMAINING", self, number};
+  absl::StatusOr<uint64_t> count = AskCount(*client, remaining, deadline);
+  if (!absl::IsUnimplemented(count.status())) return count;
+  // Up to norn 0.4.0: one database at a time, until one has keys.
+  const std::string_view count_keys[] = {"CLUSTER", "COUNTKEYSINSLOT", number};
+  for (uint32_t db = 1;; ++db) {
+    count = AskCount(*client, count_keys, deadline);
+    if (!count.ok() || *count > 0) return count;
+    const std::string index = std::to_string(db);
+    const std::string_view select[] = {"SELECT", index};
+    const std::optional<Reply> selected = AskPeer(*client, select, deadline);
+    if (!selected) return absl::UnavailableError("it does not answer");
+    if (selected->IsError()) return count;
+  }
+}
+
+}  // namespace norn::net

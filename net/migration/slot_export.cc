@@ -1,0 +1,557 @@
+// The source's side of slot migrations: a fiber for each.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "engine/base/key_slot.h"
+#include "engine/base/knob.h"
+#include "engine/base/number.h"
+#include "engine/base/plant.h"
+#include "engine/base/status.h"
+#include "engine/fiber/spawn.h"
+#include "engine/node/event_barrier.h"
+#include "engine/shard/gather.h"
+#include "net/migration/slot_export.h"
+#include "net/peer/login.h"
+
+namespace norn::net {
+
+using cluster::ClusterNode;
+using cluster::MigrationRow;
+using cluster::MigrationState;
+using cluster::NodeId;
+using cluster::SlotExport;
+using cluster::SlotSet;
+
+namespace {
+
+constexpr size_t kMessageBytes = 64 * 1024;
+constexpr Knob kPieceBytes("move-piece-bytes", 64 * 1024);
+constexpr Knob kPartBytes("move-part-bytes", 256 * 1024);
+constexpr Duration kAskEvery = Duration::Millis(100);
+constexpr Duration kTakeMax = Duration::Seconds(5);
+constexpr Duration kAskMax = Duration::Seconds(1);
+constexpr Duration kLoginMax = Duration::Seconds(2);
+constexpr Duration kTellMax = Duration::Seconds(2);
+constexpr Duration kReportAfter = Duration::Seconds(1);
+constexpr Duration kReportEvery = Duration::Seconds(5);
+
+// The greatest epoch that was known when the slots were given up, from what TAKE tells; 0: it is not known.
+uint64_t GrantedAt(uint64_t epoch_max) {
+  return epoch_max == 0 ? 0 : epoch_max - cluster::kTakeEpochRoom;
+}
+
+}  // namespace
+
+SlotExports::SlotExports(MigrationGround& ground, TlsEndpoint& tls) : ground_(ground), tls_(tls) {
+  ground.node.state(0).memory->buffers().holders.emplace_back(
+      [this](std::vector<HeldBuffer>* held) { ListHeld(held); });
+}
+
+// A held value costs no memory while it waits. From the grant on, nothing is queued and nothing can be aborted.
+void SlotExports::ListHeld(std::vector<HeldBuffer>* held) {
+  for (const std::unique_ptr<Export>& job : exports_) {
+    if (job->pieces.empty() || job->machine.granted()) continue;
+    uint64_t bytes = 0;
+    for (const Piece& piece : job->pieces) bytes += piece.bytes.size();
+    const auto release = [&machine = job->machine]() -> std::string {
+      if (machine.row().ended() || machine.next() == SlotExport::Step::kWithdraw) return "";
+      machine.Abort("the target is too far behind the writes for the memory budget", false);
+      return "slot migration " + machine.row().name;
+    };
+    held->push_back({.bytes = bytes, .release = release});
+  }
+}
+
+SlotExports::Export& SlotExports::Begin(SlotExport machine) {
+  machine.row().created_unix_s = machine.row().updated_unix_s = ground_.UnixSeconds();
+  exports_.push_front(std::make_unique<Export>(std::move(machine), ground_.node.env().executor()));
+  Export* const job = exports_.front().get();
+  // What was given up before this life began has no copy to be made.
+  if (!job->machine.granted()) job->uncopied = job->machine.row().slots;
+  job->report_at = ground_.Now() + kReportAfter;
+  SpawnFiber(ground_.node.env().executor(), [this, job] { RunExport(*job); });
+  return *job;
+}
+
+void SlotExports::BeginAsking(const SlotSet& slots, const NodeId& target, uint64_t epoch) {
+  MigrationRow row{
+      .name = NodeId::Random(ground_.node.env().entropy()).str(), .exports = true, .slots = slots};
+  row.source = ground_.view().self().id;
+  row.target = target;
+  row.message = "given up before; asking for the outcome";
+  Export& job = Begin(SlotExport::OfGivenUp(std::move(row)));
+  if (epoch != 0) job.epoch_max = epoch + cluster::kTakeEpochRoom;
+}
+
+void SlotExports::RunExport(Export& job) {
+  const MigrationRow& row = job.machine.row();
+  ground_.log().Notice("Slot migration {}: exporting slots {} to {}", row.name,
+                       cluster::RangesText(row.slots), row.target.view());
+  ground_.list.WatchJournal();
+  while (job.machine.next() != SlotExport::Step::kNone && !ground_.ended) {
+    CopyLibraries(job);
+    Advance(job);
+    Report(job);
+  }
+  // Also where it ends without an outcome: this node may lead again, and get these slots back.
+  if (job.holds && !ground_.ended) Release(job);
+  if (ground_.ended) return;
+  ground_.CountEnded(row);
+  job.client.Close();
+  const std::deque<Piece> unsent = std::exchange(job.pieces, {});
+  job.queued_bytes = 0;
+  ground_.log().Notice("Slot migration {}: {}; {} bytes sent{}{}", row.name,
+                       cluster::MigrationStateName(row.state), job.sent_bytes,
+                       row.message.empty() ? "" : ": ", row.message);
+  ground_.list.WatchJournal();
+  ground_.list.TrimLog();
+  Abandon(unsent);  // parks, and the job may be gone
+}
+
+void SlotExports::Advance(Export& job) {
+  using Step = SlotExport::Step;
+  const std::string lost = WhyLost(job);
+  if (!lost.empty()) job.machine.Abort(lost, false);
+  job.machine.row().updated_unix_s = ground_.UnixSeconds();
+  switch (job.machine.next()) {
+    case Step::kEstablish:
+      return Establish(job);
+    case Step::kCopy:
+      return CopySome(job);
+    case Step::kSend:
+      return SendSome(job);
+    case Step::kPause:
+      return Pause(job);
+    case Step::kGrant:
+      return Grant(job);
+    case Step::kTake:
+      return Take(job);
+    case Step::kAsk:
+      return Ask(job);
+    case Step::kTakeBack:
+      return TakeBack(job);
+    case Step::kDelete:
+      return Delete(job);
+    case Step::kWithdraw:
+      return Withdraw(job);
+    case Step::kNone:
+      return;
+  }
+}
+
+// Before the grant: why it cannot go on.
+std::string SlotExports::WhyLost(Export& job) {
+  if (job.machine.granted()) return {};
+  const MigrationRow& row = job.machine.row();
+  const cluster::Topology& view = ground_.member()->view();
+  if (!ground_.Leads()) return "this node is no longer a primary";
+  const ClusterNode* target = view.Find(row.target);
+  if (target == nullptr || !target->is_primary()) return "the target is no longer a primary";
+  SlotSet strange = row.slots;
+  strange -= cluster::ToSet(view.self().slots);
+  if (!strange.empty()) return "slots have another owner now";
+  for (const auto& [slot, to] : ground_.member()->slots().migrating()) {
+    if (row.slots.Contains(slot)) return "a slot was opened by CLUSTER SETSLOT";
+  }
+  if (ground_.Now() > job.pause_until) return "the target did not catch up while clients waited";
+  return {};
+}
+
+// ---- talking ----
+
+bool SlotExports::Connect(Export& job, const ClusterNode& node) {
+  if (job.client.connected() && job.connected_to == node.id) return true;
+  job.client.Close();
+  const NodeId id = node.id;
+  const std::optional<PeerNode> peer = ground_.peers.Find(id.view());
+  if (!peer) return false;
+  Login login{.credentials = NodeCredentials(ground_.options()),
+              .kind = LinkKind::kSlots,
+              .durable = ground_.options().target_sync_replicas != 0};
+  if (NORN_PLANTED("migration-user")) login.credentials.user.clear();
+  auto client = DialPeer(tls_, ground_.peers, *peer, std::move(login), ground_.Now() + kLoginMax);
+  if (client.ok()) {
+    job.client = *std::move(client);
+    job.connected_to = id;
+    return true;
+  }
+  if (absl::IsUnavailable(client.status())) return false;
+  job.login_error = MessageOf(client.status());
+  if (absl::IsUnauthenticated(client.status())) {
+    job.login_error =
+        fmt::format("the target refuses AUTH: {} (primaryuser, primaryauth)", job.login_error);
+  }
+  ground_.peers.Warn(fmt::format("Slot migration {}: {}", job.machine.row().name, job.login_error));
+  return false;
+}
+
+// nullopt: nobody knows whether it was heard.
+std::optional<Reply> SlotExports::Request(Export& job, const ClusterNode* node, Words words,
+                                          Duration timeout) {
+  if (node == nullptr || !Connect(job, *node)) return std::nullopt;
+  return AskPeer(job.client, words, ground_.Now() + timeout);
+}
+
+void SlotExports::Establish(Export& job) {
+  const MigrationRow& row = job.machine.row();
+  std::vector<std::string> room;
+  std::vector<std::string_view> words = SlotOrder("ESTABLISH", row.slots, row.name, room);
+  words.insert(words.begin() + 4, row.source.view());
+  const auto reply = Request(job, ground_.member()->view().Find(row.target), words, kTakeMax);
+  if (!reply && !job.login_error.empty()) return job.machine.Abort(job.login_error, false);
+  if (!reply) return job.machine.Abort("the target cannot be reached", false);
+  if (reply->IsError()) {
+    return job.machine.Abort(fmt::format("the target refuses: {}", reply->text), false);
+  }
+  job.established = true;
+  job.machine.OnEstablished();
+}
+
+// ---- the copy and the stream ----
+
+// Whole commands; each message selects its databases itself.
+std::string SlotExports::ComposeMessage(Export& job) {
+  ByteBuffer out;
+  std::optional<DbIndex> selected;
+  while (!job.pieces.empty() && job.pieces.front().value == nullptr && out.size() < kMessageBytes) {
+    const Piece& piece = job.pieces.front();
+    if (selected != piece.db) {
+      const Int64Text number(piece.db.value);
+      const std::string_view select[] = {"SELECT", number.view()};
+      AppendCommand(&out, select);
+      selected = piece.db;
+    }
+    out.Append(piece.bytes);
+    job.queued_bytes -= piece.bytes.size();
+    job.pieces.pop_front();
+  }
+  return std::string(out.view());
+}
+
+// False: it was ended by that.
+bool SlotExports::SendMessage(Export& job) {
+  if (!job.pieces.empty() && job.pieces.front().value != nullptr) return SendHeld(job);
+  return SendData(job, ComposeMessage(job));
+}
+
+// Returns true, and aborts the job, unless the target has taken what was sent.
+bool SlotExports::EndsBy(Export& job, const std::optional<Reply>& reply) {
+  if (reply && !reply->IsError()) return false;
+  job.machine.Abort(reply ? fmt::format("the target stopped: {}", reply->text)
+                          : "the connection to the target broke",
+                    false);
+  return true;
+}
+
+// Sends `message` and `more` as one message, which neither side then copies at once. Targets before 0.4.0 take it whole only.
+bool SlotExports::SendInParts(Export& job, ByteBuffer& message, std::string_view more) {
+  const MigrationRow& row = job.machine.row();
+  const std::string total = fmt::format("{}", message.size() + more.size());
+  size_t sent_bytes = 0;
+  while (job.takes_parts && more.size() > kPartBytes.value()) {
+    message.Append(more.substr(0, kPartBytes.value()));
+    more.remove_prefix(kPartBytes.value());
+    const std::string position = fmt::format("{}", sent_bytes);
+    const std::string_view words[] = {"CLUSTER", "SYNCSLOTS", "PART",        row.name,
+                                      position,  total,       message.view()};
+    const auto reply = Request(job, ground_.member()->view().Find(row.target), words, kTakeMax);
+    if (reply && reply->IsError() && sent_bytes == 0) {
+      job.takes_parts = false;
+      break;
+    }
+    if (EndsBy(job, reply)) return false;
+    sent_bytes += message.size();
+    message.Clear();
+  }
+  message.Append(more);
+  return SendData(job, message.view(), sent_bytes);
+}
+
+// `in_parts_bytes` of the message have gone before.
+bool SlotExports::SendData(Export& job, std::string_view message, size_t in_parts_bytes) {
+  if (message.empty()) return true;
+  const MigrationRow& row = job.machine.row();
+  const std::string offset = fmt::format("{}", job.sent_bytes);
+  const std::string_view words[] = {"CLUSTER", "SYNCSLOTS", "DATA", row.name, offset, message};
+  const auto reply = Request(job, ground_.member()->view().Find(row.target), words, kTakeMax);
+  if (EndsBy(job, reply)) return false;
+  job.sent_bytes += in_parts_bytes + message.size();
+  ground_.totals.sent_bytes += in_parts_bytes + message.size();
+  job.machine.row().acked_unix_s = ground_.UnixSeconds();
+  return true;
+}
+
+void SlotExports::SendSome(Export& job) {
+  if (!SendMessage(job)) return;
+  const int64_t most = ground_.options().slot_migration_max_failover_repl_bytes;
+  const uint64_t ready =
+      most < 0 ? UINT64_MAX : std::max<uint64_t>(static_cast<uint64_t>(most), kMessageBytes);
+  job.machine.OnSent(job.uncopied.empty(), job.queued_bytes, ready);
+}
+
+// ---- the hand-over ----
+
+void SlotExports::HoldAll() {
+  SlotSet held;
+  for (const auto& job : exports_) {
+    if (job->holds) held |= job->machine.row().slots;
+  }
+  ground_.member().Do(cluster::input::Hold{.slots = held});
+}
+
+void SlotExports::Release(Export& job) {
+  job.holds = false;
+  HoldAll();
+  ground_.host.CarryOut();
+}
+
+void SlotExports::Pause(Export& job) {
+  if (!AwaitTargetSaved(job)) return;
+  // What the target's replicas and disk lag behind is caught up with before anybody waits.
+  const MigrationRow& row = job.machine.row();
+  const std::string_view words[] = {"CLUSTER", "SYNCSLOTS", "READY", row.name};
+  const auto ready = Request(job, ground_.member()->view().Find(row.target), words, kTakeMax);
+  if (!ready || ready->IsError()) {
+    return job.machine.Abort("the target's replicas or disk do not keep up", false);
+  }
+  if (!WhyLost(job).empty()) return;
+  job.holds = true;
+  job.held_since = ground_.Now();
+  job.pause_until =
+      ground_.Now() + Duration::Millis(ground_.options().cluster_manual_failover_timeout);
+  HoldAll();
+  ground_.host.CarryOut();
+  AwaitStragglers(job);
+  job.machine.OnPaused();
+}
+
+// Every executor has the routes that were sent to it, and what it let pass before has run and is in the journal. Scripts that keep to
+// shards of other slots are none of its business.
+void SlotExports::AwaitStragglers(const Export& job) {
+  OnEveryExecutor(ground_.node.env().executor(), ground_.node.executor_count(), [](uint32_t) {});
+  ExecutorState& state = ground_.node.state(0);
+  std::set<uint32_t> shards;
+  for (const SlotId slot : job.machine.row().slots) shards.insert(state.key_map.ShardOfSlot(slot));
+  EventBarrier::PassScript(state);
+  EventBarrier::Pass(state, {shards.begin(), shards.end()});
+  ground_.node.journal().Settle();
+}
+
+// Slots are given away by who may write them, and where whoever could lead this shard next hears of it. A primary that was cut off
+// may have been replaced: then they are written elsewhere, and what it has of them is old.
+std::string SlotExports::WhyNotGrant(const NodeId& target) {
+  const ClusterNode* to = ground_.member()->view().Find(target);
+  if (to != nullptr && to->shard == ground_.member()->view().self().shard)
+    return {};  // slot_migration.h, G6
+  if (!ground_.MayWrite()) return "this node may have been replaced";
+  return ground_.LacksReplica() ? "a replica of this node is not linked" : "";
+}
+
+// On this disk and at the replicas, side by side; nothing is asked of the target before both are done. A command that came past
+// the gates before the pause, and had to wait for its tokens until now, is the last that may still have run: behind the routes
+// that say so nothing runs any more, and what did is sent.
+void SlotExports::Grant(Export& job) {
+  const std::string why_not = WhyNotGrant(job.machine.row().target);
+  if (!why_not.empty()) return job.machine.Abort(why_not, false);
+  const MigrationRow& row = job.machine.row();
+  job.pause_until = Instant::Never();
+  job.epoch_max = ground_.member()->view().GreatestEpoch() + cluster::kTakeEpochRoom;
+  job.machine.OnGranted();
+  for (const SlotId slot : row.slots) ground_.granted_at[slot] = GrantedAt(job.epoch_max);
+  ground_.member().Do(
+      cluster::input::GiveUp{.slots = row.slots, .to = row.target, .now = ground_.Now()});
+  ground_.host.Pump();
+  std::vector<std::string> room;
+  std::vector<std::string_view> words = SlotOrder("GRANT", row.slots, row.target.view(), room);
+  const std::string epoch = fmt::format("{}", GrantedAt(job.epoch_max));
+  words.insert(words.begin() + 4, epoch);
+  const auto told = ground_.replication.TellReplicas(words, kTellMax);
+  ground_.host.CarryOut();
+  AwaitStragglers(job);
+  bool sent = true;
+  while (sent && job.queued_bytes > 0) sent = SendMessage(job);
+  // One that could lead this shard next would serve them, or the target lacks something: it will be told that nothing comes of it.
+  if (Replication::Missed(told) || !sent) job.machine.OnAnswer(SlotExport::Answer::kNone);
+}
+
+void SlotExports::Take(Export& job) {
+  const MigrationRow& row = job.machine.row();
+  const std::string end = fmt::format("{}", job.sent_bytes);
+  const std::string epoch_max = fmt::format("{}", job.epoch_max);
+  const std::string_view words[] = {"CLUSTER", "SYNCSLOTS", "TAKE", row.name, end, epoch_max};
+  const auto reply = Request(job, ground_.member()->view().Find(row.target), words, kTakeMax);
+  const bool taken = reply && reply->text == "TAKEN";
+  // The answer may have been on its way while the target was replaced: then its successor is asked.
+  const ClusterNode* const leader = LeaderFor(row.target);
+  const bool leads = leader != nullptr && leader->id == row.target;
+  const bool dropped = (reply && reply->text.starts_with("DROPPED") && leads) ||
+                       (NORN_PLANTED("B58") && !reply.has_value());
+  job.machine.OnAnswer(taken     ? SlotExport::Answer::kTaken
+                       : dropped ? SlotExport::Answer::kDropped
+                                 : SlotExport::Answer::kNone);
+}
+
+// Who would have the slots now, had the target taken them.
+const ClusterNode* SlotExports::LeaderFor(const NodeId& target) {
+  const cluster::Topology& view = ground_.member()->view();
+  const ClusterNode* node = view.Find(target);
+  if (node == nullptr) return nullptr;
+  const ClusterNode* leader = view.PrimaryOfShard(node->shard);
+  if (leader == nullptr) leader = node->is_primary() ? node : view.Find(node->primary);
+  // The successor of a new shard's primary has no slots.
+  for (const ClusterNode* member : view.MembersOf(node->shard)) {
+    if (!member->is_primary()) continue;
+    if (leader == nullptr || member->history.reign > leader->history.reign) leader = member;
+  }
+  return leader;
+}
+
+// Empty: none.
+std::string SlotExports::AskLeader(Export& job, const ClusterNode* leader) {
+  const MigrationRow& row = job.machine.row();
+  // The target has become a replica of this node.
+  if (leader == &ground_.view().self()) {
+    return std::string(ground_.OutcomeOf(row.slots, leader, GrantedAt(job.epoch_max)));
+  }
+  const auto reply = RequestOutcome(job, leader);
+  return reply ? reply->text : std::string();
+}
+
+std::optional<Reply> SlotExports::RequestOutcome(Export& job, const ClusterNode* node) {
+  const MigrationRow& row = job.machine.row();
+  std::vector<std::string> room;
+  std::vector<std::string_view> words = SlotOrder("DROP", row.slots, row.name, room);
+  const std::string epoch = fmt::format("{}", GrantedAt(job.epoch_max));
+  words.insert(words.begin() + 4, {row.source.view(), epoch});
+  return Request(job, node, words, kAskMax);
+}
+
+void SlotExports::Ask(Export& job) {
+  const MigrationRow& row = job.machine.row();
+  // A replica of this shard asks again when it leads it.
+  if (!ground_.Leads()) {
+    job.machine.row().message = "this node is no longer the primary of its shard";
+    return job.machine.OnTakenBack();
+  }
+  // If its shard has another member, that one is asked next (TakeUpGivenUp).
+  if (ground_.view().Find(row.target) == nullptr) {
+    job.machine.row().message = "the target was forgotten";
+    return job.machine.OnTakenBack();
+  }
+  // Replaced without knowing it, this node has nothing to take back: its claim would only confuse others.
+  if (!ground_.MayWrite()) {
+    ground_.node.env().executor().Park(ground_.Now() + kAskEvery);
+    return;
+  }
+  const std::string answer = AskLeader(job, LeaderFor(row.target));
+  if (answer == kSlotsTaken) return job.machine.OnAnswer(SlotExport::Answer::kTaken);
+  if (answer == kSlotsDropped) return job.machine.OnAnswer(SlotExport::Answer::kDropped);
+  if (answer.starts_with(kSlotsMixed) && row.slots.count() > 1) return AskInHalves(job);
+  job.client.Close();
+  ground_.node.env().executor().Park(ground_.Now() + kAskEvery);
+}
+
+// The slots are those of several migrations, of which some were taken.
+void SlotExports::AskInHalves(Export& job) {
+  MigrationRow& row = job.machine.row();
+  SlotSet lower;
+  for (const SlotId slot : row.slots) {
+    if (lower.count() < row.slots.count() / 2) lower.Set(slot);
+  }
+  row.message = "parts of it have gone; asking for each half";
+  job.machine.OnTakenBack();
+  BeginAsking(lower, row.target, GrantedAt(job.epoch_max));
+  BeginAsking(row.slots - lower, row.target, GrantedAt(job.epoch_max));
+}
+
+void SlotExports::TakeBack(Export& job) {
+  const MigrationRow& row = job.machine.row();
+  // The answer may have been on its way while this node was cut off and replaced. Its claim is one of all its slots: those that its
+  // successor gave to others since would be taken from them.
+  if (ground_.Leads() && !ground_.MayWrite()) {
+    ground_.node.env().executor().Park(ground_.Now() + kAskEvery);
+    return;
+  }
+  if (ground_.Leads()) {
+    const uint64_t above = ground_.member()->view().GreatestEpoch() + cluster::kTakeEpochRoom;
+    ground_.member().Do(cluster::input::TakeBack{
+        .slots = row.slots, .above_epoch = std::max(job.epoch_max, above), .now = ground_.Now()});
+    std::vector<std::string> room;
+    ground_.replication.AppendOrder(SlotOrder("KEEP", row.slots, row.source.view(), room));
+  }
+  Release(job);
+  job.machine.OnTakenBack();
+}
+
+void SlotExports::Delete(Export& job) {
+  const MigrationRow& row = job.machine.row();
+  if (job.held_since != Instant::Never()) {
+    ground_.totals.last_wait_ms = (ground_.Now() - job.held_since).millis();
+    job.machine.row().message = fmt::format("clients waited {} ms", ground_.totals.last_wait_ms);
+  }
+  ground_.member().Do(cluster::input::LetGo{.slots = row.slots});
+  Release(job);
+  if (ground_.Leads()) {
+    std::vector<std::string> room;
+    ground_.replication.AppendOrder(SlotOrder("GONE", row.slots, row.target.view(), room));
+    ground_.host.DropSlots(row.slots);
+  }
+  const ClusterNode* leader = LeaderFor(row.target);
+  // Slots that were given up to another target may yet come back.
+  const bool empty = ground_.Leads() && !ground_.view().self().owns_slots() &&
+                     ground_.member()->slots().GivenUp().empty();
+  if (empty && leader != nullptr && leader->is_primary() &&
+      ground_.member()->options().allow_replica_migration) {
+    ground_.member().Do(cluster::input::Replicate{.primary = leader->id, .now = ground_.Now()});
+    ground_.host.CarryOut();
+  }
+  job.machine.OnDeleted();
+}
+
+void SlotExports::Withdraw(Export& job) {
+  const MigrationRow& row = job.machine.row();
+  Release(job);
+  if (job.established) RequestOutcome(job, ground_.member()->view().Find(row.target));
+  job.machine.OnWithdrawn();
+}
+
+void SlotExports::OnEffect(DbIndex db, Words words, std::span<const size_t> keys, bool leaves_db,
+                           std::string_view raw) {
+  const SlotId slot = KeySlot(words[keys.front()]);
+  for (const auto& job : exports_) {
+    if (job->machine.row().ended() || !job->live.Contains(slot)) continue;
+    Queue(*job, db, raw);
+    if (!job->part || job->part->slot != slot) continue;
+    // MOVE names one key, and means it in two databases.
+    const bool two_places = keys.size() > 1 || (leaves_db && !NORN_PLANTED("slot-other-db"));
+    if (!two_places || NORN_PLANTED("slot-again")) continue;
+    for (const size_t key : keys) job->part->again.emplace(words[key]);
+  }
+}
+
+// A piece is no longer than a message, but for its last command.
+void SlotExports::Queue(Export& job, DbIndex db, std::string_view command) {
+  if (job.machine.next() == SlotExport::Step::kWithdraw) return;  // it will not be sent
+  const bool next = job.pieces.empty() || job.pieces.back().db != db ||
+                    job.pieces.back().value != nullptr ||
+                    job.pieces.back().bytes.size() >= kPieceBytes.value();
+  if (next) job.pieces.push_back({db, {}});
+  job.pieces.back().bytes += command;
+  job.queued_bytes += command.size();
+}
+
+void SlotExports::Report(Export& job) {
+  if (ground_.Now() < job.report_at) return;
+  job.report_at = ground_.Now() + kReportEvery;
+  const MigrationRow& row = job.machine.row();
+  ground_.log().Notice("Slot migration {}: {}, {} of {} slots copied, {} bytes sent, {} waiting",
+                       row.name, cluster::MigrationStateName(row.state),
+                       row.slots.count() - job.uncopied.count(), row.slots.count(), job.sent_bytes,
+                       job.queued_bytes);
+}
+
+}  // namespace norn::net

@@ -1,0 +1,95 @@
+#pragma once
+// The target's side of slot migrations: it runs the commands that the source sends, hides the keys until they are its own, and takes
+// the slots over. Likewise what replicas of both sides are told.
+//
+// Executor 0.
+
+#include <cstdint>
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "engine/cluster/commands/cluster_commands.h"
+#include "engine/shard/dispatcher.h"
+#include "net/migration/migration_ground.h"
+#include "net/migration/move_durability.h"
+
+namespace norn::net {
+
+class SlotImports : private ReplySink {
+ public:
+  struct Import {
+    explicit Import(cluster::SlotImport machine) : machine(std::move(machine)) {}
+    cluster::SlotImport machine;
+    Instant heard;
+    Instant report_at;
+    Session session;
+    std::string parts;   // the beginning of the next DATA
+    bool hidden = true;  // its slots are, with the keys that came
+    bool cleaning = false;
+    std::optional<uint64_t> saved_bytes;  // of the stream, when a save was last asked for
+  };
+
+  SlotImports(MigrationGround& ground, TlsEndpoint& tls)
+      : ground_(ground), durability_(ground, tls), dispatcher_(ground.node.state(0)) {}
+
+  // SYNCSLOTS: exactly one reply. Parks.
+  void OnSync(const cluster::ClusterCall& call);
+  // Ends those whose source went silent, or all where this node is no primary any more. Never parks.
+  void Tick(Duration silence);
+  // Slots with keys here before they are this node's.
+  cluster::SlotSet importing() const;
+  // The node's view of who owns what has changed, or what followed from that is done. Never parks.
+  void OnRoutes();
+  // What that means for the keys that are here: they are shown, or not. Requires: no token is held. Parks.
+  void HideKeys();
+
+  MoveDurability& durability() { return durability_; }
+
+  // The latest first.
+  std::list<std::shared_ptr<Import>>& all() { return imports_; }
+  const std::list<std::shared_ptr<Import>>& all() const { return imports_; }
+
+ private:
+  void OnEstablish(const cluster::ClusterCall& call);
+  std::shared_ptr<Import> FindActive(const cluster::ClusterCall& call);
+  void OnPart(const cluster::ClusterCall& call);
+  void OnData(const cluster::ClusterCall& call);
+  void OnPersist(const cluster::ClusterCall& call);
+  absl::Status SaveForOlderSource(Import& job, ClientId client);
+  void OnReady(const cluster::ClusterCall& call);
+  void OnTake(const cluster::ClusterCall& call);
+  void OnDrop(const cluster::ClusterCall& call);
+  void OnOrder(const cluster::ClusterCall& call);
+  std::string RunCommands(Import& job, std::string_view bytes);
+  void JudgeReplies();
+  std::string_view TakeOver(Import& job, uint64_t end, uint64_t epoch_max);
+  void CleanUp(Import& job);
+  void CleanUpAll();
+  void OutbidGrant();
+  cluster::SlotSet HiddenSlots();
+  std::shared_ptr<Import> FindImport(std::string_view name);
+  void Report(Import& job);
+  bool Drain() override {
+    JudgeReplies();
+    return true;
+  }
+  bool Gone() const override { return !ground_.Leads(); }
+
+  MigrationGround& ground_;
+  MoveDurability durability_;
+  std::list<std::shared_ptr<Import>> imports_;
+  cluster::SlotSet hidden_;     // as the shards were told
+  bool hides_foreign_ = false;  // what a replica must not show
+  bool hide_due_ = false;       // a fiber will tell the shards
+  Dispatcher dispatcher_;
+  ByteBuffer replies_;
+  std::string refusal_;  // the first error that ends a migration
+  bool running_ = false;
+  uint64_t claimed_after_ =
+      0;  // the greatest epoch of a grant whose CLAIM ran here; 0: none is left
+};
+
+}  // namespace norn::net

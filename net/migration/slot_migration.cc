@@ -1,0 +1,282 @@
+// The commands about slot migrations, and what both sides share: the journal, the list of what was.
+
+#include "net/migration/slot_migration.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/cover.h"
+#include "engine/base/key_slot.h"
+#include "engine/base/number.h"
+#include "engine/command/replies.h"
+#include "engine/command/table.h"
+#include "engine/fiber/spawn.h"
+#include "net/wire/resp_parser.h"
+
+namespace norn::net {
+
+using cluster::ClusterCall;
+using cluster::MigrationRow;
+using cluster::NodeId;
+using cluster::SlotSet;
+
+SlotMigrations::SlotMigrations(Node& node, Replication& replication, TlsEndpoint& tls,
+                               PeerDirectory& peers, SlotMigrationHost& host)
+    : ground_(node, replication, peers, host, *this),
+      exports_(ground_, tls),
+      imports_(ground_, tls),
+      key_moves_(ground_, tls),
+      key_discards_(ground_, tls) {
+  node.ListenToJournal(this);
+}
+
+SlotMigrations::~SlotMigrations() = default;
+
+bool SlotMigrations::Run(const ClusterCall& call) {
+  switch (call.order) {
+    case ClusterOrder::kMigrateSlots:
+      Migrate(call);
+      return true;
+    case ClusterOrder::kGetSlotMigrations:
+      Show(call);
+      return true;
+    case ClusterOrder::kCancelSlotMigrations:
+      Cancel(call);
+      return true;
+    case ClusterOrder::kSyncSlots:
+      if (WordIs(call.words[2], "ready")) AwaitFirstLease();
+      if (!key_discards_.Run(call)) imports_.OnSync(call);
+      return true;
+    default:
+      return false;
+  }
+}
+
+// TAKE needs a lease, which the primary of a new shard lacks for a moment after its start and after its first replica has come.
+void SlotMigrations::AwaitFirstLease() {
+  constexpr Duration kWaitMax = Duration::Seconds(2);
+  constexpr Duration kPoll = Duration::Millis(5);
+  const Instant until = ground_.Now() + kWaitMax;
+  while (ground_.Leads() && !ground_.view().self().owns_slots() && !ground_.MayWrite() &&
+         ground_.Now() < until) {
+    ground_.node.env().executor().Park(ground_.Now() + kPoll);
+  }
+}
+
+// ---- MIGRATESLOTS ----
+
+std::string SlotMigrations::NewName() {
+  return cluster::NodeId::Random(ground_.node.env().entropy()).str();
+}
+
+// SLOTSRANGE start end [start end ...] NODE id, and again. False: the error is written.
+bool SlotMigrations::ParseRequests(const ClusterCall& call, std::vector<MigrationRow>& rows) {
+  const auto& words = call.words;
+  const auto wrong = [&](std::string_view text) {
+    call.reply.Error(fmt::format("ERR {}", text));
+    return false;
+  };
+  SlotSet all;
+  size_t at = 2;
+  while (at < words.size()) {
+    // valkey-cli 9.1 sends this word with a zero byte behind it.
+    if (!WordIs(UpToNul(words[at++]), "slotsrange")) return wrong("syntax error");
+    MigrationRow row{.exports = true};
+    for (; at + 1 < words.size() && !WordIs(words[at], "node"); at += 2) {
+      const std::string range = fmt::format("{}-{}", words[at], words[at + 1]);
+      if (!cluster::AddRange(range, row.slots)) return wrong("Invalid or out of range slot");
+    }
+    if (at + 1 >= words.size() || row.slots.empty()) return wrong("syntax error");
+    const std::optional<NodeId> id = NodeId::Parse(words[at + 1]);
+    if (!id || ground_.member()->view().Find(*id) == nullptr) {
+      return wrong(fmt::format("Unknown node {}", words[at + 1]));
+    }
+    if (all.Intersects(row.slots)) return wrong("Slot ranges in migrations overlap");
+    all |= row.slots;
+    row.target = *id;
+    rows.push_back(std::move(row));
+    at += 2;
+  }
+  return true;
+}
+
+// Empty: it may begin.
+std::string SlotMigrations::WhyNot(const MigrationRow& row) {
+  const cluster::Topology& view = ground_.member()->view();
+  if (!view.self().is_primary()) return "Slot migrations can only be used on primary nodes.";
+  const cluster::ClusterNode* target = view.Find(row.target);
+  if (target == &view.self()) return "Target node can not be this node itself";
+  if (!target->is_primary()) return "Target node is not a primary";
+  if (target->told.witness) return "Target node is a witness (cluster-witness): it holds no data";
+  if (target->told.endpoint_only) return "Target node has endpoint-only: it holds no data";
+  SlotSet strange = row.slots;
+  strange -= cluster::ToSet(view.self().slots);
+  if (!strange.empty()) return "Slots are not served by this node.";
+  if (Busy(row.slots)) return "I am already migrating one of these slots.";
+  for (const auto& [slot, to] : ground_.member()->slots().migrating()) {
+    if (row.slots.Contains(slot)) return "One of these slots is open (CLUSTER SETSLOT).";
+  }
+  return {};
+}
+
+bool SlotMigrations::Busy(const SlotSet& slots) const {
+  const auto exports = [&](const auto& job) {
+    return !job->machine.row().ended() && job->machine.row().slots.Intersects(slots);
+  };
+  const auto imports = [&](const auto& job) {
+    return job->hidden && job->machine.row().slots.Intersects(slots);
+  };
+  return std::ranges::any_of(exports_.all(), exports) ||
+         std::ranges::any_of(imports_.all(), imports);
+}
+
+void SlotMigrations::Migrate(const ClusterCall& call) {
+  std::vector<MigrationRow> rows;
+  if (!ParseRequests(call, rows)) return;
+  for (const MigrationRow& row : rows) {
+    const std::string why = WhyNot(row);
+    if (!why.empty()) return call.reply.Error("ERR " + why);
+  }
+  for (MigrationRow& row : rows) {
+    row.name = NewName();
+    row.source = ground_.member()->view().self().id;
+    exports_.Begin(cluster::SlotExport(std::move(row)));
+  }
+  call.reply.Ok();
+}
+
+void SlotMigrations::Cancel(const ClusterCall& call) {
+  // With ALL, as releases up to 0.2.0 required, it is no error that there are none.
+  const bool all = call.words.size() == 3 && WordIs(call.words[2], "all");
+  if (!all && call.words.size() != 2) return call.reply.Error("ERR syntax error");
+  const auto ended = [](const auto& job) { return job->machine.row().ended(); };
+  if (!all && std::ranges::all_of(exports_.all(), ended)) {
+    return call.reply.Error("ERR No migrations ongoing");
+  }
+  for (const auto& job : exports_.all())
+    job->machine.Abort("cancelled by CANCELSLOTMIGRATIONS", true);
+  call.reply.Ok();
+}
+
+void SlotMigrations::TrimLog() {
+  const auto most = static_cast<size_t>(ground_.options().cluster_slot_migration_log_max_len);
+  size_t ended = 0;
+  std::erase_if(exports_.all(),
+                [&](const auto& job) { return job->machine.row().ended() && ++ended > most; });
+  std::erase_if(imports_.all(), [&](const auto& job) { return !job->hidden && ++ended > most; });
+}
+
+// ---- the journal ----
+
+// Whether anybody needs it. Parks while that is changed.
+void SlotMigrations::WatchJournal() {
+  while (watching_) ground_.turn.Wait(Instant::Never());
+  const bool wanted =
+      std::ranges::any_of(exports_.all(),
+                          [](const auto& job) { return !job->machine.row().ended(); }) ||
+      std::ranges::any_of(imports_.all(), [](const auto& job) { return job->machine.active(); });
+  if (wanted == journaling_) return;
+  watching_ = true;
+  journaling_ = wanted;
+  ground_.node.SetMigrationJournal(wanted);
+  watching_ = false;
+  ground_.turn.WakeAll();
+}
+
+void SlotMigrations::OnEffects(DbIndex db, std::string_view resp) {
+  if (!journaling_) return;
+  RespParser parser;
+  CommandBatch batch;
+  size_t consumed = 0;
+  parser.Parse(resp, ParseLimits{}, SIZE_MAX, batch, &consumed);
+  size_t at = 0;
+  for (const ParsedCommand& command : batch.commands) {
+    OnCommand(db, {&batch.words[command.first_word], command.word_count},
+              resp.substr(at, command.request_bytes));
+    at += command.request_bytes;
+  }
+}
+
+void SlotMigrations::OnCommand(DbIndex db, Words words, std::string_view raw) {
+  const CommandSpec* spec = ResolveCommand(words).spec;  // the subcommand has the key of XGROUP
+  if (spec == nullptr) return;
+  if (spec->Has(kWholeDbs)) {
+    const std::string why = fmt::format("{} was called", spec->name);
+    for (const auto& job : exports_.all()) job->machine.Abort(why, false);
+    for (const auto& job : imports_.all()) job->machine.Drop(why);
+    return;
+  }
+  const auto keys = FindKeys(*spec, words);
+  if (!keys || keys->empty()) return;
+  std::vector<size_t> positions;
+  for (const KeyPosition& key : *keys) positions.push_back(key.word);
+  exports_.OnEffect(db, words, positions, spec->Has(kLeavesDb), raw);
+}
+
+void SlotMigrations::Tick() {
+  if (ground_.ended) return;
+  const bool primary = ground_.member()->view().self().is_primary();
+  const Duration silence =
+      Duration::Millis(ground_.options().cluster_node_timeout) * 2 + Duration::Seconds(1);
+  imports_.Tick(silence);
+  if (primary) TakeUpGivenUp();
+  if (primary && ground_.Now() >= rejoin_from_) RejoinShard();
+}
+
+// This node was replaced while it had slots that its successor had not heard of: they came a moment before. Nobody else can
+// claim them, so a shard would have two primaries for ever. They follow the others, with their keys, and then this node does.
+void SlotMigrations::RejoinShard() {
+  const cluster::Topology& view = ground_.member()->view();
+  const cluster::ClusterNode& self = view.self();
+  if (!self.owns_slots()) return;
+  for (const cluster::ClusterNode* other : view.MembersOf(self.shard)) {
+    const bool leads = other != &self && other->is_primary() &&
+                       (other->owns_slots() || !ground_.MayWrite()) &&
+                       other->history.reign > self.history.reign;
+    if (!leads || other->health != cluster::Health::kUp || other->told.norn_level == 0) continue;
+    rejoin_from_ = ground_.Now() + Duration::Millis(ground_.options().cluster_node_timeout) * 2;
+    MigrationRow row{.name = NewName(), .exports = true, .slots = cluster::ToSet(self.slots)};
+    row.source = self.id;
+    row.target = other->id;
+    if (!WhyNot(row).empty()) return;
+    NORN_COVER("shard_rejoined");
+    ground_.log().Warning(
+        "{} is now the primary of this shard; reassigning the {} remaining slots to it",
+        other->id.view(), row.slots.count());
+    exports_.Begin(cluster::SlotExport(std::move(row)));
+    return;
+  }
+}
+
+SlotMigrations::Grants SlotMigrations::OpenGrants() {
+  Grants grants;
+  for (const auto& [to, slots] : ground_.member()->slots().GivenUp()) {
+    for (const SlotId slot : slots) {
+      const auto granted = ground_.granted_at.find(slot);
+      grants[{to, granted == ground_.granted_at.end() ? 0 : granted->second}].Set(slot);
+    }
+  }
+  return grants;
+}
+
+// What was given up before this process began, or before this node led its shard.
+void SlotMigrations::TakeUpGivenUp() {
+  for (const auto& [grant, slots] : OpenGrants()) {
+    const bool known = ground_.view().Find(grant.first) != nullptr;
+    if (known && !Busy(slots)) exports_.BeginAsking(slots, grant.first, grant.second);
+  }
+}
+
+void SlotMigrations::RepeatGrants() {
+  for (const auto& [grant, slots] : OpenGrants()) {
+    std::vector<std::string> room;
+    std::vector<std::string_view> args = SlotOrder("GRANT", slots, grant.first.view(), room);
+    const std::string epoch = fmt::format("{}", grant.second);
+    args.insert(args.begin() + 4, epoch);
+    ground_.replication.AppendOrder(args);
+  }
+}
+
+}  // namespace norn::net

@@ -1,0 +1,61 @@
+#pragma once
+// Elastic: a node's part in a cluster that heals, grows and shrinks by itself (README.md), and CLUSTER ELASTIC.
+//
+// What the operator orders is an option that net/services/spread stores on all nodes, so it outlives any controller.
+//
+// Executor 0.
+
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "net/cluster/steward.h"
+#include "net/services/elastic/agent.h"
+#include "net/services/elastic/controller.h"
+#include "net/services/elastic/ground.h"
+
+namespace norn::net::elastic {
+
+// InvalidArgument: these options contradict each other.
+absl::Status CheckElasticOptions(const config::Options& options);
+
+class Elastic final : public Steward {
+ public:
+  // All outlive it.
+  Elastic(Node& node, Cluster& cluster, PeerPool& pool);
+
+  // After Cluster::Remember. An error says why the server must not start. Parks.
+  absl::Status Load();
+  // After the cluster has started.
+  void Start();
+  void Stop() { ground_.ended = true; }
+  // Returns the text of CLUSTER ELASTIC STATUS, from the controller. Parks.
+  std::string Status();
+
+  // ---- Steward ----
+  void Run(std::span<const std::string_view> args, Session& session, ReplyWriter& reply) override;
+  std::string Info() override;
+  void OnOptions(const config::Options& options) override;
+  void OnOperatorsOrder(ClusterOrder order) override;
+
+ private:
+  void StartFibers();
+  void AnswerPeer(std::string_view bytes, const Session& session, ReplyWriter& reply);
+  planning::Response Respond(const std::string& from, const planning::Request& request);
+  // These return the error reply; empty: there was none. They park.
+  std::string SetShards(std::string_view range);
+  std::string Drain(std::string_view name, bool drains);
+  std::string ChangeDrained(const std::string& name, bool drains);
+  std::string Share(std::string_view option, std::string_view value);
+
+  Ground ground_;
+  Agent agent_{ground_};
+  Controller controller_{ground_};
+  bool started_ = false;
+  bool running_ = false;  // the fibers
+  bool changing_drained_ = false;
+  WaitQueue drain_turn_;
+};
+
+}  // namespace norn::net::elastic

@@ -1,0 +1,54 @@
+#pragma once
+// Requests to the API server of Kubernetes, as a pod's service account.
+//
+//   A1  The token goes only to a server whose certificate is of the account's CA and names the address's host.
+//   A2  The token is read for each request and the CA for each connection: the kubelet replaces these files.
+//   A3  No request is sent before the time that a Retry-After has named.
+//
+// One call at a time, from fibers of one executor.
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "engine/env/env.h"
+#include "engine/tls/handshake_turns.h"
+#include "net/services/elastic/kubernetes/http_reply.h"
+
+namespace norn::net::elastic {
+
+class ApiClient {
+ public:
+  // `address`: host:port. `account`: the folder with the files token, ca.crt and namespace.
+  ApiClient(env::Env& env, std::string address, std::string account);
+
+  // Both return the body of a reply with status 200, and park until `deadline` at most. Aborted: 409. PermissionDenied: 403.
+  // Unauthenticated: 401. NotFound: 404. ResourceExhausted: 429, or A3. FailedPrecondition: the account's files, or A1.
+  // Unavailable: all else. A request may reach the server twice, so a patch must name the version that it changes.
+  absl::StatusOr<std::string> Get(std::string_view target, Instant deadline);
+  absl::StatusOr<std::string> MergePatch(std::string_view target, std::string_view patch,
+                                         Instant deadline);
+
+  // Returns the account's namespace, an IsApiWord. Parks.
+  absl::StatusOr<std::string> Namespace();
+
+ private:
+  absl::StatusOr<std::string> Call(std::string_view method, std::string_view target,
+                                   std::string_view patch, Instant deadline);
+  absl::StatusOr<HttpReply> Exchange(std::string_view request, Instant deadline);
+  absl::Status Connect(Instant deadline);
+  absl::StatusOr<HttpReply> ReadReply(Instant deadline);
+  absl::StatusOr<std::string> AccountFile(std::string_view name);
+  absl::Status Failure(absl::StatusCode code, std::string_view what) const;
+
+  env::Env& env_;
+  const std::string address_;
+  const std::string account_;
+  std::string namespace_;
+  tls::HandshakeTurns turns_;
+  std::unique_ptr<env::Stream> stream_;  // kept between requests
+  Instant not_before_ = Instant::Past();
+};
+
+}  // namespace norn::net::elastic

@@ -1,0 +1,73 @@
+#include "net/services/elastic/kubernetes/founders.h"
+
+#include <algorithm>
+
+#include "engine/base/line_pace.h"
+#include "engine/base/status.h"
+#include "engine/fiber/spawn.h"
+#include "net/services/elastic/kubernetes/api_objects.h"
+#include "net/services/elastic/kubernetes/kubernetes_provider.h"
+
+namespace norn::net::elastic {
+namespace {
+
+constexpr Duration kRaiseTryMax = Duration::Seconds(10);
+constexpr Duration kRaisePause = Duration::Seconds(1);
+
+absl::Status RaiseOnce(env::Logger& log, Provider& provider, uint32_t founders, uint32_t members,
+                       Instant deadline) {
+  const absl::StatusOr<Fleet> fleet = provider.Read(deadline);
+  // A size of 0 is an operator's wish, and this pod is about to end.
+  if (!fleet.ok() || fleet->size == 0 || fleet->size >= founders) return fleet.status();
+  const uint32_t size = std::max(founders, members);
+  absl::Status raised = provider.Resize(*fleet, size, deadline);
+  if (raised.ok())
+    log.Notice("Raised the StatefulSet {} from {} to {} pods.", fleet->name, fleet->size, size);
+  return raised;
+}
+
+}  // namespace
+
+uint32_t SizeOfMembers(const cluster::Topology& view, std::string_view set) {
+  uint32_t size = 0;
+  for (const cluster::ClusterNode* node : view.in_order()) {
+    const std::string_view host = node->told.hostname;
+    for (const std::string_view name :
+         {host.substr(0, host.find('.')), std::string_view(node->told.human_name)}) {
+      if (const auto ordinal = OrdinalInSet(name, set)) size = std::max(size, *ordinal + 1);
+    }
+  }
+  return std::min(size, kFleetSizeMax);
+}
+
+void RaiseToFounders(env::Env& env, env::Logger& log, Provider& provider, uint32_t founders,
+                     uint32_t members) {
+  LinePace pace(Duration::Seconds(60));
+  for (;;) {
+    const absl::Status status =
+        RaiseOnce(log, provider, founders, members, env.clock().Now() + kRaiseTryMax);
+    if (status.ok()) return;
+    if (!absl::IsAborted(status) && pace.Due(MessageOf(status), env.clock().Now())) {
+      log.Warning("Cannot make sure that the StatefulSet has its first {} pods: {}", founders,
+                  MessageOf(status));
+    }
+    env.executor().Park(env.clock().Now() + kRaisePause);
+  }
+}
+
+absl::Status StartRaisingToFounders(Node& node, const cluster::Topology& view) {
+  const config::Options& options = node.config().options;
+  if (options.elastic_provider != config::ElasticProvider::kKubernetes || options.endpoint_only) {
+    return absl::OkStatus();
+  }
+  const absl::StatusOr<KubernetesSetup> setup = KubernetesSetup::From(options);
+  if (!setup.ok()) return setup.status();
+  SpawnFiber(node.env().executor(), [&node, provider = MakeKubernetesProvider(node.env(), *setup),
+                                     founders = static_cast<uint32_t>(options.cluster_founders),
+                                     members = SizeOfMembers(view, setup->set)] {
+    RaiseToFounders(node.env(), node.state(0).log, *provider, founders, members);
+  });
+  return absl::OkStatus();
+}
+
+}  // namespace norn::net::elastic

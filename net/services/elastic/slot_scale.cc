@@ -1,0 +1,192 @@
+#include "net/services/elastic/slot_scale.h"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+#include "engine/cluster/view/topology.h"
+#include "engine/fiber/spawn.h"
+#include "engine/keyspace/access.h"
+#include "engine/shard/gather.h"
+
+namespace norn::net::elastic {
+namespace {
+
+constexpr Duration kWeighEvery = Duration::Seconds(3);
+constexpr Duration kWeightsLast = Duration::Seconds(15);
+constexpr Duration kCostWindow = Duration::Seconds(1);
+// Below this share of one thread's mark, load decides nothing and is not waited for.
+constexpr double kLoadWorthTiming = 0.25;
+// What a command costs outside its handler: reading, parsing, and the reply.
+constexpr uint64_t kCommandCostNanos = 1000;
+constexpr uint64_t kByteCostNanos = 1;
+
+constexpr size_t kSampleKeysMin = 8;
+constexpr size_t kSampleKeysMax = 4096;
+constexpr size_t kSampleGrowth = 8;
+constexpr double kEstimateTolerance = 0.15;
+// A shard's token is held for about so many keys at a time.
+constexpr size_t kKeysAtOnce = 1024;
+constexpr size_t kTopKeys = 5;
+constexpr size_t kTopKeyBytesMax = 128;
+
+template <typename Visit>
+void ForEachUsedDb(const Keyspace& keyspace, Visit visit) {
+  for (uint32_t i = 0; i < keyspace.databases_used(); ++i) {
+    if (const Db* const db = keyspace.FindDb(DbIndex{i})) visit(*db);
+  }
+}
+
+// Adds the keys that it has looked at to `seen`.
+uint64_t EstimateSlot(const Keyspace& keyspace, SlotId slot, size_t sample, size_t& seen) {
+  uint64_t estimate = 0;
+  ForEachUsedDb(keyspace, [&](const Db& db) {
+    const size_t count = db.CountInSlot(slot);
+    if (count == 0) return;
+    uint64_t bytes = 0;
+    size_t looked = 0;
+    db.VisitSlot(slot, sample, [&](const Entry& entry) {
+      bytes += db.UsedBytesOf(entry);
+      ++looked;
+    });
+    estimate += bytes / std::max<size_t>(looked, 1) * count;
+    seen += looked;
+  });
+  return estimate;
+}
+
+}  // namespace
+
+void SlotScale::Fill(planning::Report& report) {
+  // Without slot rules keys are not kept by slot.
+  if (!ground_.node.state(0).slot_rules) {
+    report.weights.emplace();
+    return;
+  }
+  const double thread_mark = static_cast<double>(ground_.options().elastic_grow_busy) / 100;
+  const bool timed = report.load_known && report.used.load > kLoadWorthTiming * thread_mark;
+  const bool fits = last_ && last_->slots == report.slots && (last_->timed || !timed);
+  const Duration age = fits ? ground_.Now() - last_->at : kWeightsLast;
+  if (age < kWeightsLast) {
+    report.weights = last_->weights;
+    report.largest_keys = last_->largest_keys;
+    report.busiest_keys = last_->busiest_keys;
+  }
+  if (age < kWeighEvery || report.moving || std::exchange(weighing_, true)) return;
+  SpawnFiber(ground_.executor(), [this, slots = report.slots, timed] {
+    last_ = Weigh(slots, timed);
+    weighing_ = false;
+  });
+}
+
+SlotScale::Weighing SlotScale::Weigh(std::vector<SlotRange> ranges, bool timed) {
+  std::vector<SlotId> slots;
+  for (const SlotId slot : cluster::ToSet(ranges)) slots.push_back(slot);
+  const Instant until = ground_.Now() + kCostWindow;
+  std::vector<uint64_t> before(slots.size());
+  std::vector<uint64_t> after(slots.size());
+  if (timed) before = ReadCosts(slots);
+  const std::vector<uint64_t> bytes = EstimateBytes(slots);
+  while (timed && ground_.Now() < until) ground_.executor().Park(until);
+  if (timed) after = ReadCosts(slots);
+
+  Weighing weighing{.slots = std::move(ranges), .timed = timed};
+  for (size_t i = 0; i < slots.size(); ++i) {
+    // A slot's counters begin again when it changes hands.
+    const uint64_t cost = after[i] - std::min(before[i], after[i]);
+    if (bytes[i] > 0 || cost > 0) weighing.weights.push_back({slots[i], bytes[i], cost});
+  }
+  if (!weighing.weights.empty()) {
+    const auto top = [&](uint64_t planning::SlotWeight::*by) {
+      return std::ranges::max_element(weighing.weights, {}, by)->slot;
+    };
+    weighing.largest_keys = TopKeys(top(&planning::SlotWeight::bytes), Rank::kBySize);
+    if (timed) weighing.busiest_keys = TopKeys(top(&planning::SlotWeight::cost), Rank::kByUse);
+  }
+  weighing.at = ground_.Now();
+  return weighing;
+}
+
+std::vector<uint64_t> SlotScale::ReadCosts(const std::vector<SlotId>& slots) {
+  std::vector<uint64_t> costs(slots.size());
+  for (uint32_t executor = 0; executor < ground_.node.executor_count(); ++executor) {
+    OnExecutor(ground_.executor(), executor, [&] {
+      const SlotCounters* const counters = ground_.node.state(executor).slot_counters.get();
+      for (size_t i = 0; counters != nullptr && i < slots.size(); ++i) {
+        const SlotCost& cost = counters->slots[slots[i].value];
+        costs[i] += cost.cpu_nanos + cost.commands * kCommandCostNanos +
+                    (cost.input_bytes + cost.output_bytes) * kByteCostNanos;
+      }
+    });
+  }
+  return costs;
+}
+
+std::vector<uint64_t> SlotScale::EstimateBytes(const std::vector<SlotId>& slots) {
+  const ExecutorState& state = ground_.node.state(0);
+  std::vector<std::vector<SlotId>> by_shard(state.shard_count);
+  for (const SlotId slot : slots) by_shard[state.key_map.ShardOfSlot(slot)].push_back(slot);
+  std::vector<uint64_t> by_slot(kSlotCount);
+  for (uint32_t shard = 0; shard < state.shard_count && !ground_.ended; ++shard) {
+    EstimateShard(shard, by_shard[shard], by_slot);
+  }
+  std::vector<uint64_t> bytes;
+  bytes.reserve(slots.size());
+  for (const SlotId slot : slots) bytes.push_back(by_slot[slot.value]);
+  return bytes;
+}
+
+// A small sample misses a large value among small ones, or takes it for typical: either shows in the sum.
+void SlotScale::EstimateShard(uint32_t shard, const std::vector<SlotId>& slots,
+                              std::vector<uint64_t>& bytes) {
+  Shard& own = *ground_.node.state(0).shards[shard];
+  for (size_t sample = kSampleKeysMin; sample <= kSampleKeysMax; sample *= kSampleGrowth) {
+    double estimate = 0;
+    double truth = 0;
+    size_t seen = 0;
+    size_t keys = 0;
+    for (size_t next = 0; next < slots.size(); ground_.executor().Yield()) {
+      own.token().Visit(ground_.executor(), [&] {
+        for (const size_t end = seen + kKeysAtOnce; next < slots.size() && seen < end; ++next) {
+          bytes[slots[next].value] = EstimateSlot(own.keyspace(), slots[next], sample, seen);
+          estimate += static_cast<double>(bytes[slots[next].value]);
+        }
+        truth = 0;
+        ForEachUsedDb(own.keyspace(),
+                      [&](const Db& db) { truth += static_cast<double>(db.UsedBytes()); });
+        keys = own.keyspace().KeyCount();
+      });
+    }
+    if (seen >= keys || std::abs(estimate - truth) <= kEstimateTolerance * truth) return;
+  }
+}
+
+std::vector<std::string> SlotScale::TopKeys(SlotId slot, Rank rank) {
+  const ExecutorState& state = ground_.node.state(0);
+  Shard& own = *state.shards[state.key_map.ShardOfSlot(slot)];
+  const int64_t now_ms = ground_.node.env().clock().Wall().unix_ms();
+  std::vector<std::pair<int64_t, std::string>> top;  // the greatest first
+  own.token().Visit(ground_.executor(), [&] {
+    const AccessPolicy& policy = own.keyspace().access_policy();
+    ForEachUsedDb(own.keyspace(), [&](const Db& db) {
+      db.VisitSlot(slot, kSampleKeysMax, [&](const Entry& entry) {
+        // Another thread may have read the clock a little later.
+        const auto idle_ms = static_cast<int64_t>(LruIdleMs(entry.access(), now_ms + 1000));
+        const int64_t score = rank == Rank::kBySize ? static_cast<int64_t>(db.UsedBytesOf(entry))
+                              : policy.lfu          ? LfuCount(entry.access(), now_ms, policy)
+                                                    : -idle_ms;
+        if (top.size() == kTopKeys && score <= top.back().first) return;
+        const auto place =
+            std::ranges::find_if(top, [&](const auto& one) { return one.first < score; });
+        top.emplace(place, score, entry.key().substr(0, kTopKeyBytesMax));
+        top.resize(std::min(top.size(), kTopKeys));
+      });
+    });
+  });
+  std::vector<std::string> keys;
+  keys.reserve(top.size());
+  for (auto& [score, key] : top) keys.push_back(std::move(key));
+  return keys;
+}
+
+}  // namespace norn::net::elastic

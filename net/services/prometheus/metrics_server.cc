@@ -1,0 +1,318 @@
+#include "net/services/prometheus/metrics_server.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <new>
+#include <utility>
+
+#include "absl/cleanup/cleanup.h"
+#include "engine/base/byte_buffer.h"
+#include "engine/base/status.h"
+#include "engine/cluster/view/forming.h"
+#include "engine/command/spread_control.h"
+#include "engine/config/words.h"
+#include "engine/fiber/spawn.h"
+#include "engine/metrics/node_metrics.h"
+#include "engine/shard/index_service.h"
+#include "net/cluster/cluster.h"
+#include "net/endpoint/hub.h"
+#include "net/services/elastic/ground.h"
+#include "net/services/prometheus/child_figures.h"
+#include "net/wire/local_streams.h"
+#include "net/wire/write_all.h"
+
+namespace norn::net {
+namespace {
+
+constexpr size_t kIdleConnectionsMax = 512;
+constexpr size_t kScrapesMax = 32;
+constexpr size_t kRequestBytesMax = 8192;
+constexpr Duration kRequestTime = Duration::Seconds(5);
+constexpr Duration kReplyTime = Duration::Seconds(10);
+constexpr Duration kHttpAcceptPause = Duration::Millis(100);
+
+constexpr std::string_view kPrometheusType = "text/plain; version=0.0.4; charset=utf-8";
+constexpr std::string_view kOpenMetricsType =
+    "application/openmetrics-text; version=1.0.0; charset=utf-8";
+
+// Reads the bytes up to the empty line, or kRequestBytesMax and more. Returns false if they did not come. Puts back what it has read of
+// the body.
+bool ReadHead(std::unique_ptr<env::Stream>& stream, Instant until, std::string& head) {
+  char bytes[1024];
+  while (head.size() < kRequestBytesMax) {
+    const env::IoResult read = stream->Read(bytes, until);
+    if (!read.ok()) return false;
+    head.append(bytes, read.bytes);
+    const size_t end = head.find("\r\n\r\n");
+    if (end == std::string::npos) continue;
+    stream = Unread(head.substr(end + 4), std::move(stream));
+    head.resize(end);
+    break;
+  }
+  return true;
+}
+
+}  // namespace
+
+// While it lives, the connection may be closed to make room.
+class MetricsServer::Idle {
+ public:
+  Idle(MetricsServer& server, const std::shared_ptr<env::Stream>& transport)
+      : server_(server), number_(++server.idle_count_) {
+    if (server.idle_.size() == kIdleConnectionsMax) server.CloseOldestIdle();
+    server.idle_[number_] = transport;
+  }
+  Idle(const Idle&) = delete;
+  Idle& operator=(const Idle&) = delete;
+  ~Idle() { server_.idle_.erase(number_); }
+
+ private:
+  MetricsServer& server_;
+  const uint64_t number_;
+};
+
+absl::Status MetricsServer::CheckPort(const config::Options& options) {
+  const int64_t port = options.metrics_port;
+  if (port == 0 || (port != options.port && port != options.tls_port)) return absl::OkStatus();
+  return absl::InvalidArgumentError("metrics-port is the port of clients");
+}
+
+absl::Status MetricsServer::Listen(const config::Options& options) {
+  if (absl::Status apart = CheckPort(options); !apart.ok()) return apart;
+  std::vector<BindAddress> places;
+  if (options.metrics_port != 0) {
+    for (const std::string& word : options.metrics_bind) {
+      places.push_back(ParseBind(word, options.metrics_port));
+    }
+    if (places.empty()) return absl::InvalidArgumentError("metrics-port needs metrics-bind");
+  }
+  const std::vector<BindAddress> before = std::exchange(places_, places);
+  // First, as an address of before may be in the way: 127.0.0.1 and * overlap.
+  Stop();
+  absl::Status status = Open(places);
+  if (status.ok()) return status;
+  Stop();
+  places_ = before;
+  Open(before).IgnoreError();
+  return status;
+}
+
+void MetricsServer::Stop() {
+  for (const auto& listener : listeners_) listener->Close();
+  listeners_.clear();
+}
+
+absl::Status MetricsServer::Open(const std::vector<BindAddress>& places) {
+  absl::Status missing;
+  for (const BindAddress& place : places) {
+    auto opened = node_.env().network().Listen(place.address, {});
+    if (!opened.ok()) {
+      missing = absl::UnavailableError(fmt::format("Failed listening on {} (metrics-port): {}",
+                                                   place.address, MessageOf(opened.status())));
+      if (place.optional) continue;
+      return missing;
+    }
+    listeners_.emplace_back(*std::move(opened));
+    SpawnFiber(node_.env().executor(),
+               [this, listener = listeners_.back()] { AcceptLoop(listener); });
+  }
+  return listeners_.empty() ? missing : absl::OkStatus();
+}
+
+void MetricsServer::AcceptLoop(std::shared_ptr<env::Listener> listener) {
+  env::Env& env = node_.env();
+  for (;;) {
+    auto accepted = listener->Accept();
+    if (!accepted.ok()) {
+      if (!absl::IsResourceExhausted(accepted.status())) return;
+      CloseOldestIdle();
+      env.executor().Park(env.clock().Now() + kHttpAcceptPause);
+      continue;
+    }
+    try {
+      SpawnFiber(env.executor(), [this, transport = std::shared_ptr<env::Stream>(
+                                            *std::move(accepted))] { Serve(transport); });
+    } catch (const std::bad_alloc&) {
+      CountRejected();
+    }
+    env.executor().Yield();  // a request that is there does not count as idle
+  }
+}
+
+void MetricsServer::CloseOldestIdle() {
+  if (idle_.empty()) return;
+  idle_.extract(idle_.begin()).mapped()->Close();
+  CountRejected();
+}
+
+void MetricsServer::CountRejected() {
+  ExecutorStats& stats = node_.state(0).stats;
+  ++stats.http.rejected_connections;
+  ++stats.connections_rejected;
+}
+
+HttpConnection MetricsServer::Greet(const std::shared_ptr<env::Stream>& transport,
+                                    Instant deadline) {
+  constexpr char kTlsHandshake = 0x16;
+  char first = 0;
+  if (!transport->Read({&first, 1}, deadline).ok()) return {};
+  HttpConnection connection{Unread({first}, transport)};
+  connection.tls = first == kTlsHandshake && node_.state(0).options().tls_port != 0;
+  if (connection.tls) {
+    connection.stream = storage_.entrance().secure(std::move(connection.stream), &connection.names);
+  }
+  return connection;
+}
+
+void MetricsServer::Serve(const std::shared_ptr<env::Stream>& transport) {
+  env::Env& env = node_.env();
+  std::optional<Idle> idle(std::in_place, *this, transport);
+  const Instant began = env.clock().Now();
+  HttpConnection connection = Greet(transport, began + kRequestTime);
+  if (connection.stream == nullptr) return;
+  // A handshake has its own limit.
+  const Instant greeted = connection.tls ? env.clock().Now() : began;
+  std::string head;
+  // No status then, for which Prometheus could drop its samples.
+  if (!ReadHead(connection.stream, greeted + kRequestTime, head)) return;
+  idle.reset();
+  const std::optional<HttpResponse> response = Answer(head, connection);
+  idle.emplace(*this, transport);
+  env::Stream& stream = *connection.stream;
+  if (response) {
+    std::string text = response->Head();
+    if (!head.starts_with("HEAD ")) text += response->body;
+    if (!WriteAll(stream, text, env.clock().Now() + kReplyTime)) return;
+  }
+  stream.ShutdownWrite();
+  // Until the peer has read it: what it sent and nobody read would reset the connection.
+  const Instant until = env.clock().Now() + kRequestTime;
+  char rest[8192];
+  while (stream.Read(rest, until).ok() && env.clock().Now() < until) env.executor().Yield();
+}
+
+std::optional<HttpResponse> MetricsServer::Answer(std::string_view head,
+                                                  HttpConnection& connection) {
+  if (head.size() >= kRequestBytesMax) {
+    return HttpResponse{.status = 431, .body = "the head of the request is too long\n"};
+  }
+  const std::optional<HttpRequest> request = HttpRequest::Parse(head);
+  if (!request) return HttpResponse{.status = 400, .body = "not an HTTP request\n"};
+  const std::string_view path = request->path;
+  // Uptime checkers look like browsers, and a probe tells next to nothing.
+  const bool probes = path == "/health" || path == "/ready" || path == "/in-step";
+  if (request->IsFromPage() || (!probes && request->IsFromBrowserByName())) {
+    ++node_.state(0).stats.http.browser_requests;
+    return HttpResponse{
+        .status = 403,
+        .body = "web pages may not use this port; in a browser, open it by its IP address\n"};
+  }
+  if (PrometheusStorage::Serves(*request)) return storage_.Answer(*request, connection);
+  if (request->method != "GET" && request->method != "HEAD") {
+    return HttpResponse{.status = 405, .body = "GET only\n"};
+  }
+  if (path == "/health") return HttpResponse{.body = "ok\n"};
+  if (path == "/ready") return Probe(WhyNotReady);
+  if (path == "/in-step") return ProbeInStep();
+  if (path == "/metrics") return Scrape(*request);
+  return HttpResponse{.status = 404, .body = "/metrics, /health, /ready and /in-step are here\n"};
+}
+
+HttpResponse MetricsServer::Probe(std::string (*why_not)(const Readiness&)) {
+  SpreadControl* const spread = node_.spread();
+  const config::Options& options = node_.state(0).options();
+  const int64_t target =
+      options.target_sync_replicas < 0 ? INT64_MAX : options.target_sync_replicas;
+  // Before its join a proxy has no cluster to catch up with, and reports the routes that it lacks.
+  const bool unjoined = cluster_ != nullptr && options.endpoint_only &&
+                        cluster_->member()->view().nodes().size() == 1;
+  const std::string reasons =
+      why_not({.loading = !started_ || node_.IsLoading(),
+               .rebuilding = node_.state(0).indexes->Rebuilding(),
+               .behind = spread != nullptr && spread->IsBehind() && !unjoined,
+               .shutting_down = node_.IsShuttingDown(),
+               .replication = node_.replication().View().info,
+               .cluster = ClusterInfo(),
+               .cut_off_owner = CutOffOwner(),
+               .joins_set_below = options.sync_eligible ? target : 0,
+               .awaits_role = cluster_ != nullptr && options.elastic_shards.on() &&
+                              cluster::AwaitsRole(cluster_->member()->view(),
+                                                  static_cast<size_t>(options.elastic_replicas)),
+               .indispensable_next = IndispensableNext()});
+  if (reasons.empty()) return {.body = "ready\n"};
+  return {.status = 503, .body = reasons};
+}
+
+HttpResponse MetricsServer::ProbeInStep() {
+  HttpResponse response = Probe(WhyNotInStep);
+  was_in_step_ |= response.status == HttpResponse().status;
+  return response;
+}
+
+std::string MetricsServer::CutOffOwner() const {
+  if (hub_ == nullptr || !node_.state(0).options().endpoint_only) return "";
+  const cluster::NodeId owner = hub_->CutOffOwner();
+  return owner.empty() ? "" : owner.short_name();
+}
+
+// A StatefulSet stops the pod below this one as soon as this one is ready, whatever the state of the pods further down. That is asked
+// only until this node has been in step once: afterwards, failing the probe would only take it out of service.
+std::string MetricsServer::IndispensableNext() const {
+  const config::Options& options = node_.state(0).options();
+  if (was_in_step_ || cluster_ == nullptr || !options.elastic_shards.on() ||
+      options.elastic_replicas == 0) {
+    return "";
+  }
+  const cluster::Topology& view = cluster_->member()->view();
+  const std::string own_name = elastic::StableNameOf(view.self());
+  const std::optional<elastic::NumberedName> own = elastic::ParseNumberedName(own_name);
+  if (!own || own->number == 0) return "";
+  const std::string next = fmt::format("{}-{}", own->set, own->number - 1);
+  const bool needed = std::ranges::any_of(view.in_order(), [&](const cluster::ClusterNode* node) {
+    return elastic::StableNameOf(*node) == next && cluster::IsIndispensable(view, *node);
+  });
+  return needed ? next : "";
+}
+
+HttpResponse MetricsServer::Scrape(const HttpRequest& request) {
+  if (scrapes_ == kScrapesMax) {
+    CountRejected();
+    return {.status = 503, .body = "too many requests at once\n"};
+  }
+  ++scrapes_;
+  const absl::Cleanup leave = [this] { --scrapes_; };
+  std::string more_info = ClusterInfo();
+  more_info += SearchInfo();
+  if (more_figures_) more_info += more_figures_();
+  const bool open =
+      config::Lower(request.headers).find("application/openmetrics-text") != std::string::npos;
+  HttpResponse response{.type = open ? kOpenMetricsType : kPrometheusType};
+  const config::Options& options = node_.state(0).options();
+  std::vector<ChildFigures> children;
+  if (peers_ != nullptr && options.endpoint_only &&
+      options.elastic_provider == config::ElasticProvider::kLocal) {
+    children = AskChildFigures(node_.env(), *peers_, cluster_->member()->view());
+  }
+  const NodeStats stats = node_.GatherStatsInPassing();
+  env::Clock& clock = node_.env().clock();
+  UseInfo(node_, stats, clock.Wall(), clock.Now(), [&](const InfoFacts& facts) {
+    response.body = NodeMetrics(
+        facts, more_info, open ? MetricFormat::kOpenMetrics : MetricFormat::kPrometheus, children);
+  });
+  return response;
+}
+
+std::string MetricsServer::ClusterInfo() {
+  if (node_.cluster() == nullptr || !started_) return {};
+  return node_.cluster()->State();
+}
+
+std::string MetricsServer::SearchInfo() {
+  ExecutorState& state = node_.state(0);
+  SearchControl::Totals totals;
+  state.shards[0]->token().Visit(state.env.executor(), [&] { totals = state.indexes->Sum(); });
+  return SearchFigures(totals);
+}
+
+}  // namespace norn::net

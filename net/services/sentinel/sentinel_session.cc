@@ -1,0 +1,447 @@
+#include "net/services/sentinel/sentinel_session.h"
+
+#include "engine/base/check.h"
+#include "engine/base/glob.h"
+#include "engine/base/version.h"
+#include "engine/base/words.h"
+#include "engine/command/access.h"
+#include "engine/command/errors.h"
+#include "engine/command/table.h"
+#include "engine/families/connection/authentication.h"
+#include "engine/shard/gates.h"
+#include "net/services/sentinel/sentinel_replies.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <initializer_list>
+#include <utility>
+#include <vector>
+
+namespace norn::net {
+namespace {
+
+bool IsAnyOf(std::string_view arg, std::initializer_list<std::string_view> names) {
+  return std::ranges::any_of(names, [arg](std::string_view name) { return WordIs(arg, name); });
+}
+
+// The time depends only on the length of `given`. Requires a secret.
+bool IsSentinelPassword(std::string_view given, std::string_view secret) {
+  CHECK(!secret.empty());
+  size_t differs = given.size() ^ secret.size();
+  for (size_t i = 0; i < given.size(); ++i) {
+    differs |= static_cast<uint8_t>(given[i] ^ secret[i % secret.size()]);
+  }
+  return differs == 0;
+}
+
+std::string NoPermission(std::string_view user, std::string_view command) {
+  return fmt::format("NOPERM User {} has no permissions to run the '{}' command", user, command);
+}
+
+void ReplyArity(std::string_view command, ReplyWriter& reply) {
+  reply.Error(fmt::format("ERR wrong number of arguments for '{}' command", command));
+}
+
+enum class SentinelOrder : uint8_t {
+  kAddress,
+  kFailover,
+  kHelp,
+  kId,
+  kPrimaries,
+  kPrimary,
+  kQuorum,
+  kReplicas,
+  kSentinels,
+  kRefused,
+};
+
+struct SentinelOrderRow {
+  std::string_view name;
+  SentinelOrder order;
+  size_t args_min = 3;
+  size_t args_max = 3;
+};
+
+constexpr SentinelOrderRow kSentinelOrders[] = {
+    {"get-master-addr-by-name", SentinelOrder::kAddress},
+    {"get-primary-addr-by-name", SentinelOrder::kAddress},
+    {"failover", SentinelOrder::kFailover, 3, 4},
+    {"help", SentinelOrder::kHelp, 2, 2},
+    {"myid", SentinelOrder::kId, 2, 2},
+    {"masters", SentinelOrder::kPrimaries, 2, 2},
+    {"primaries", SentinelOrder::kPrimaries, 2, 2},
+    {"master", SentinelOrder::kPrimary},
+    {"primary", SentinelOrder::kPrimary},
+    {"ckquorum", SentinelOrder::kQuorum},
+    {"replicas", SentinelOrder::kReplicas},
+    {"slaves", SentinelOrder::kReplicas},
+    {"sentinels", SentinelOrder::kSentinels},
+    {"config", SentinelOrder::kRefused, 2, SIZE_MAX},
+    {"flushconfig", SentinelOrder::kRefused, 2, SIZE_MAX},
+    {"monitor", SentinelOrder::kRefused, 2, SIZE_MAX},
+    {"remove", SentinelOrder::kRefused, 2, SIZE_MAX},
+    {"reset", SentinelOrder::kRefused, 2, SIZE_MAX},
+    {"set", SentinelOrder::kRefused, 2, SIZE_MAX},
+};
+
+constexpr std::string_view kSentinelHelp[] = {
+    "SENTINEL <subcommand> [<arg> ...]. Subcommands are:",
+    "GET-MASTER-ADDR-BY-NAME <name>: the host and port of the primary.",
+    "MASTER <name>, MASTERS: the primary.",
+    "REPLICAS <name>: its replicas.",
+    "SENTINELS <name>: the other nodes that answer as Sentinels.",
+    "CKQUORUM <name>: whether enough voters answer for a failover.",
+    "FAILOVER <name> [COORDINATED]: let the best replica take over, without losing a write.",
+    "MYID: this node's id.",
+};
+
+// Returns false if the order names a primary.
+bool ReplyWithoutName(SentinelOrder order, const SentinelView& view, ReplyWriter& reply) {
+  if (order == SentinelOrder::kHelp) {
+    reply.Array(std::size(kSentinelHelp));
+    for (const std::string_view line : kSentinelHelp) reply.Simple(line);
+  } else if (order == SentinelOrder::kId) {
+    reply.Bulk(view.own_id);
+  } else if (order == SentinelOrder::kPrimaries) {
+    // After an error redis-py would not ask the next Sentinel.
+    reply.Array(view.reliable() ? 1 : 0);
+    if (view.reliable()) ReplyPrimaryEntry(view, reply);
+  } else if (order == SentinelOrder::kRefused) {
+    reply.Error(
+        "ERR This node reports only its own shard: change that with CLUSTER and CONFIG on the data "
+        "port");
+  } else {
+    return false;
+  }
+  return true;
+}
+
+}  // namespace
+
+struct SentinelSession::Command {
+  std::string_view name;
+  void (SentinelSession::*run)(Args, ReplyWriter&);
+  size_t args_min = 1;
+  size_t args_max = SIZE_MAX;
+  bool before_login = false;
+  bool while_subscribed = false;  // in RESP2
+};
+
+const SentinelSession::Command* SentinelSession::Find(std::string_view name) {
+  static constexpr Command kCommands[] = {
+      {"auth", &SentinelSession::Auth, 2, 3, true},
+      {"client", &SentinelSession::Client, 2},
+      {"command", &SentinelSession::Commands},
+      {"hello", &SentinelSession::Hello, 1, SIZE_MAX, true},
+      {"info", &SentinelSession::Info},
+      {"ping", &SentinelSession::Ping, 1, 2, false, true},
+      {"psubscribe", &SentinelSession::Subscribe, 2, SIZE_MAX, false, true},
+      {"publish", &SentinelSession::Publish, 3, 3},
+      {"punsubscribe", &SentinelSession::Unsubscribe, 1, SIZE_MAX, false, true},
+      {"quit", &SentinelSession::Quit, 1, SIZE_MAX, true, true},
+      {"role", &SentinelSession::Role, 1, 1},
+      {"sentinel", &SentinelSession::Sentinel, 2},
+      {"subscribe", &SentinelSession::Subscribe, 2, SIZE_MAX, false, true},
+      {"unsubscribe", &SentinelSession::Unsubscribe, 1, SIZE_MAX, false, true},
+  };
+  for (const Command& command : kCommands) {
+    if (WordIs(name, command.name)) return &command;
+  }
+  return nullptr;
+}
+
+SentinelSession::SentinelSession(SentinelHost& host, SentinelAudience audience, uint64_t id)
+    : host_(host),
+      audience_(std::move(audience)),
+      id_(id),
+      authenticated_(host.Password().empty()) {}
+
+void SentinelSession::Run(Args args, ByteBuffer& out) {
+  CHECK(!args.empty());
+  ReplyWriter reply(out, resp_);
+  const Command* const command = Find(args[0]);
+  // As on the data port, a user that is deleted loses its connections.
+  const bool deleted = user_ != acl::kDefaultUser && host_.FindUser(user_) == nullptr;
+  if (deleted || IsHttp(args[0])) {
+    ended_ = true;
+    return;
+  }
+  if (command == nullptr) return reply.Error(UnknownCommandText(args, false));
+  if (args.size() < command->args_min || args.size() > command->args_max) {
+    return ReplyArity(command->name, reply);
+  }
+  if (!authenticated_ && !command->before_login) {
+    return reply.Error("NOAUTH Authentication required.");
+  }
+  if (subscribed() && resp_ == Resp::k2 && !command->while_subscribed) {
+    return reply.Error(
+        fmt::format("ERR Can't execute '{}': only (P)SUBSCRIBE / (P)UNSUBSCRIBE / PING / QUIT are "
+                    "allowed in this context",
+                    command->name));
+  }
+  (this->*command->run)(args, reply);
+}
+
+// ---- the connection ----
+
+bool SentinelSession::LogIn(std::string_view user, std::string_view password, ReplyWriter& reply) {
+  bool right = false;
+  if (user == acl::kDefaultUser) {
+    const std::string_view secret = host_.Password();
+    const std::string_view previous = host_.PreviousPassword();
+    right = secret.empty() || IsSentinelPassword(password, secret) ||
+            (!previous.empty() && IsSentinelPassword(password, previous));
+  } else if (host_.MayLackUsers()) {
+    // At this code, clients ask the next Sentinel.
+    reply.Error("LOADING This node has not caught up with the users of its cluster");
+    return false;
+  } else if (const acl::UserRef known = host_.FindUser(user)) {
+    right = known->on() && known->Accepts(password);
+  }
+  if (!right) {
+    reply.Error(kWrongPassword);
+    return false;
+  }
+  authenticated_ = true;
+  user_ = user;
+  return true;
+}
+
+std::string SentinelSession::Line() const {
+  return fmt::format("id={} name={} flags={} sub={} psub={} user={} resp={}\n", id_, name_,
+                     subscribed() ? 'P' : 'N', channels_.size(), patterns_.size(), user_,
+                     static_cast<int>(resp_));
+}
+
+// Clients ask for the table when they connect, and do without it.
+void SentinelSession::Commands(Args args, ReplyWriter& reply) {
+  if (args.size() == 2 && WordIs(args[1], "count")) return reply.Integer(0);
+  args.size() > 1 && WordIs(args[1], "docs") ? reply.Map(0) : reply.Array(0);
+}
+
+void SentinelSession::Auth(Args args, ReplyWriter& reply) {
+  if (args.size() == 2 && host_.Password().empty()) {
+    // Clients match this text, and go on.
+    return reply.Error(
+        "ERR AUTH <password> called without any password configured for the default user. Are you "
+        "sure your configuration is correct?");
+  }
+  if (LogIn(args.size() == 3 ? args[1] : "default", args.back(), reply)) reply.Ok();
+}
+
+bool SentinelSession::SetName(std::string_view name, ReplyWriter& reply) {
+  const auto printable = [](char c) { return c > ' ' && c <= '~'; };
+  if (name.size() > kSentinelNameBytesMax || !std::ranges::all_of(name, printable)) {
+    reply.Error(fmt::format("ERR A client name is at most {} printable characters without spaces",
+                            kSentinelNameBytesMax));
+    return false;
+  }
+  name_ = name;
+  return true;
+}
+
+void SentinelSession::Hello(Args args, ReplyWriter& reply) {
+  if (args.size() > 1 && args[1] != "2" && args[1] != "3") {
+    return reply.Error("NOPROTO unsupported protocol version");
+  }
+  std::optional<std::string_view> name;
+  for (size_t at = 2; at < args.size(); at += 2) {
+    if (WordIs(args[at], "auth") && at + 2 < args.size()) {
+      if (!LogIn(args[at + 1], args[at + 2], reply)) return;
+      ++at;
+    } else if (WordIs(args[at], "setname") && at + 1 < args.size()) {
+      name = args[at + 1];
+    } else {
+      return reply.Error(kSyntaxError);
+    }
+  }
+  if (!authenticated_) {
+    return reply.Error("NOAUTH HELLO must be called with the client already authenticated");
+  }
+  if (name && !SetName(*name, reply)) return;
+  if (args.size() > 1) resp_ = args[1] == "3" ? Resp::k3 : Resp::k2;
+  reply.set_resp(resp_);
+  reply.Map(6);
+  reply.Bulk("server");
+  reply.Bulk(kServerName);
+  reply.Bulk("version");
+  reply.Bulk(kValkeyVersion);
+  reply.Bulk("proto");
+  reply.Integer(static_cast<int64_t>(resp_));
+  reply.Bulk("id");
+  reply.Integer(static_cast<int64_t>(id_));
+  reply.Bulk("mode");
+  reply.Bulk("sentinel");
+  reply.Bulk("modules");
+  reply.Array(0);
+}
+
+void SentinelSession::Client(Args args, ReplyWriter& reply) {
+  if (WordIs(args[1], "setname") && args.size() == 3) {
+    if (SetName(args[2], reply)) reply.Ok();
+  } else if (WordIs(args[1], "setinfo") && args.size() == 4) {
+    reply.Ok();
+  } else if (WordIs(args[1], "getname") && args.size() == 2) {
+    name_.empty() ? reply.Null() : reply.Bulk(name_);
+  } else if (WordIs(args[1], "id") && args.size() == 2) {
+    reply.Integer(static_cast<int64_t>(id_));
+  } else if (WordIs(args[1], "info") && args.size() == 2) {
+    reply.Verbatim("txt", Line());
+  } else if (WordIs(args[1], "list") && args.size() == 2) {
+    if (!MayRun("client|list", args)) return reply.Error(NoPermission(user_, "client|list"));
+    reply.Verbatim("txt", host_.ClientLines());
+  } else {
+    reply.Error(UnknownCommandText(args, true));
+  }
+}
+
+void SentinelSession::Ping(Args args, ReplyWriter& reply) {
+  if (subscribed() && resp_ == Resp::k2) {
+    reply.Array(2);
+    reply.Bulk("pong");
+    return reply.Bulk(args.size() == 2 ? args[1] : "");
+  }
+  args.size() == 2 ? reply.Bulk(args[1]) : reply.Simple("PONG");
+}
+
+void SentinelSession::Quit(Args, ReplyWriter& reply) {
+  ended_ = true;
+  reply.Ok();
+}
+
+// ---- messages ----
+
+void SentinelSession::Publish(Args, ReplyWriter& reply) {
+  reply.Error("ERR Clients cannot publish on sentinel-port");
+}
+
+void SentinelSession::Subscribe(Args args, ReplyWriter& reply) {
+  const bool patterns = WordIs(args[0], "psubscribe");
+  Names& names = patterns ? patterns_ : channels_;
+  const Args wanted = args.subspan(1);
+  const auto too_long = [](std::string_view name) { return name.size() > kSentinelNameBytesMax; };
+  const auto is_new = [&](std::string_view name) { return !names.contains(name); };
+  const int64_t count = SubscriptionCount() + std::ranges::count_if(wanted, is_new);
+  if (std::cmp_greater(count, kSentinelSubscriptionsMax) || std::ranges::any_of(wanted, too_long)) {
+    return reply.Error(fmt::format("ERR A client may have {} subscriptions of {} bytes each",
+                                   kSentinelSubscriptionsMax, kSentinelNameBytesMax));
+  }
+  for (const std::string_view name : wanted) {
+    names.emplace(name);
+    reply.Push(3);
+    reply.Bulk(patterns ? "psubscribe" : "subscribe");
+    reply.Bulk(name);
+    reply.Integer(SubscriptionCount());
+  }
+}
+
+void SentinelSession::Unsubscribe(Args args, ReplyWriter& reply) {
+  const bool patterns = WordIs(args[0], "punsubscribe");
+  Names& names = patterns ? patterns_ : channels_;
+  const auto confirm = [&](const std::string* name) {
+    reply.Push(3);
+    reply.Bulk(patterns ? "punsubscribe" : "unsubscribe");
+    name == nullptr ? reply.Null() : reply.Bulk(*name);
+    reply.Integer(SubscriptionCount());
+  };
+  std::vector<std::string> ended(args.begin() + 1, args.end());
+  if (ended.empty()) ended.assign(names.begin(), names.end());
+  if (ended.empty()) return confirm(nullptr);
+  for (const std::string& name : ended) {
+    names.erase(name);
+    confirm(&name);
+  }
+}
+
+void SentinelSession::Deliver(const SentinelMessage& message, ByteBuffer& out) const {
+  ReplyWriter reply(out, resp_);
+  if (channels_.contains(message.channel)) {
+    reply.Push(3);
+    reply.Bulk("message");
+    reply.Bulk(message.channel);
+    reply.Bulk(message.text);
+  }
+  for (const std::string& pattern : patterns_) {
+    if (!GlobMatch(pattern, message.channel)) continue;
+    reply.Push(4);
+    reply.Bulk("pmessage");
+    reply.Bulk(pattern);
+    reply.Bulk(message.channel);
+    reply.Bulk(message.text);
+  }
+}
+
+// ---- the shard ----
+
+void SentinelSession::Role(Args, ReplyWriter& reply) {
+  reply.Array(2);
+  reply.Bulk("sentinel");
+  reply.Array(1);
+  reply.Bulk(host_.View(audience_).name);
+}
+
+void SentinelSession::Info(Args args, ReplyWriter& reply) {
+  const auto wants = [&](std::string_view section) {
+    return args.size() == 1 || std::ranges::any_of(args.subspan(1), [&](std::string_view arg) {
+             return IsAnyOf(arg, {section, "all", "default", "everything"});
+           });
+  };
+  const SentinelView view = host_.View(audience_);
+  std::vector<std::string> sections;
+  if (wants("server")) {
+    sections.push_back(fmt::format(
+        "# Server\r\nredis_version:{}\r\nserver_name:{}\r\nvalkey_version:{}\r\nnorn_version:{}\r\n"
+        "redis_mode:sentinel\r\nserver_mode:sentinel\r\nrun_id:{}\r\n",
+        kRedisVersion, kServerName, kValkeyVersion, kVersion, view.own_id));
+  }
+  if (wants("sentinel")) sections.push_back(SentinelSection(view));
+  reply.Verbatim("txt", fmt::format("{}", fmt::join(sections, "\r\n")));
+}
+
+void SentinelSession::Sentinel(Args args, ReplyWriter& reply) {
+  const auto named = [&](const SentinelOrderRow& row) { return WordIs(args[1], row.name); };
+  const SentinelOrderRow* const row = std::ranges::find_if(kSentinelOrders, named);
+  if (row == std::end(kSentinelOrders)) return reply.Error(UnknownCommandText(args, true));
+  if (args.size() < row->args_min || args.size() > row->args_max) {
+    return ReplyArity(fmt::format("sentinel|{}", row->name), reply);
+  }
+  const SentinelView view = host_.View(audience_);
+  if (ReplyWithoutName(row->order, view, reply)) return;
+  if (args[2] != view.name || !view.primary) {
+    if (row->order == SentinelOrder::kAddress) return reply.NullArray();
+    return reply.Error("ERR No such master with that name");
+  }
+  if (row->order == SentinelOrder::kQuorum) return ReplyQuorum(view, reply);
+  if (!view.hears_majority) {
+    return reply.Error("NOQUORUM This node hears no majority: ask another Sentinel");
+  }
+  if (row->order == SentinelOrder::kPrimary) return ReplyPrimaryEntry(view, reply);
+  if (row->order == SentinelOrder::kReplicas) return ReplyReplicaEntries(view, reply);
+  if (row->order == SentinelOrder::kSentinels) return ReplySentinelEntries(view, reply);
+  if (row->order == SentinelOrder::kFailover) return Failover(args, view, reply);
+  reply.Array(2);
+  reply.Bulk(view.primary->host);
+  reply.BulkInteger(view.primary->port);
+}
+
+bool SentinelSession::MayRun(std::string_view full_name, Args args) {
+  if (user_ == acl::kDefaultUser) return true;
+  const acl::UserRef user = host_.FindUser(user_);
+  return user != nullptr && CheckAccess(*user, {*FindByFullName(full_name), args}).allowed();
+}
+
+void SentinelSession::Failover(Args args, const SentinelView& view, ReplyWriter& reply) {
+  constexpr std::string_view kOnDataPort[] = {"cluster", "failover"};
+  if (!MayRun("cluster|failover", kOnDataPort)) {
+    return reply.Error(NoPermission(user_, "cluster|failover"));
+  }
+  if (args.size() == 4 && !WordIs(args[3], "coordinated")) return reply.Error(kSyntaxError);
+  if (view.follows_outside) {
+    return reply.Error("ERR The primary is a server outside this cluster: send FAILOVER TO to it");
+  }
+  const std::string error = host_.Failover();
+  error.empty() ? reply.Ok() : reply.Error(error);
+}
+
+}  // namespace norn::net

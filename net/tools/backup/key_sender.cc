@@ -1,0 +1,113 @@
+#include "net/tools/backup/key_sender.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "engine/base/number.h"
+#include "engine/keyspace/effect_log.h"
+#include "net/wire/address_text.h"
+
+namespace norn::net::backup {
+namespace {
+
+constexpr size_t kPendingKeysMax = 4096;
+constexpr size_t kPendingBytesMax = size_t{4} * 1024 * 1024;
+
+using CommandWords = std::vector<std::string_view>;
+
+// Of "ASK slot host:port"; empty for any other reply. `from` is the address of who said it.
+std::string AskedAddress(std::string_view error, std::string_view from) {
+  if (!error.starts_with("ASK ")) return {};
+  const std::string_view place = error.substr(error.rfind(' ') + 1);
+  const size_t colon = place.rfind(':');
+  if (colon == std::string_view::npos) return {};
+  const int64_t port = ParseInt64(place.substr(colon + 1)).value_or(0);
+  if (colon == 0) return fmt::format("{}:{}", from.substr(0, from.rfind(':')), port);
+  return AddressText(place.substr(0, colon), port);
+}
+
+// A final error outranks one that may pass.
+void KeepWorse(absl::Status* status, const absl::Status& other) {
+  if (!other.ok() && (status->ok() || absl::IsUnavailable(*status))) *status = other;
+}
+
+}  // namespace
+
+absl::Status KeySender::Add(const persist::RdbEntry& entry, std::string_view payload) {
+  const Int64Text deadline(entry.deadline_ms == kNoDeadline ? 0 : entry.deadline_ms);
+  ByteBuffer command;
+  AppendCommand(&command,
+                CommandWords{"RESTORE", entry.key, deadline.view(), payload, "REPLACE", "ABSTTL"});
+  items_.push_back({entry.db.value, KeySlot(entry.key), std::string(command.view())});
+  bytes_ += command.size();
+  const bool full = items_.size() >= kPendingKeysMax || bytes_ >= kPendingBytesMax;
+  return full ? Flush() : absl::OkStatus();
+}
+
+absl::Status KeySender::Flush() {
+  bytes_ = 0;
+  Patience patience(env_, primaries_, tell_);
+  absl::Status status = SendOnce();
+  while (!status.ok() && patience.TriesAgain(status)) {
+    status = primaries_.Refresh();
+    if (status.ok()) status = SendOnce();
+  }
+  return status;
+}
+
+// Leaves in `items_` those that were not confirmed.
+absl::Status KeySender::SendOnce() {
+  std::map<std::string, Batch> batches;
+  std::vector<Item> left;
+  absl::Status status;
+  for (Item& item : items_) {
+    const auto owns = [&item](const Primary& primary) { return primary.slots.Contains(item.slot); };
+    const auto owner = std::ranges::find_if(primaries_.list(), owns);
+    if (owner == primaries_.list().end()) {
+      status = absl::UnavailableError(fmt::format("slot {} has no owner", item.slot.value));
+      left.push_back(std::move(item));
+      continue;
+    }
+    const std::string asked_at = std::exchange(item.asked_at, {});
+    Batch& batch = batches[asked_at.empty() ? owner->address : asked_at];
+    if (std::exchange(batch.db, item.db) != item.db) {
+      AppendCommand(&batch.bytes, CommandWords{"SELECT", Int64Text(item.db).view()});
+      batch.replies.push_back(nullptr);
+    }
+    if (!asked_at.empty()) {
+      AppendCommand(&batch.bytes, CommandWords{"ASKING"});
+      batch.replies.push_back(nullptr);
+    }
+    batch.bytes.Append(item.command);
+    batch.replies.push_back(&item);
+  }
+  for (const auto& [address, batch] : batches) {
+    KeepWorse(&status, primaries_.Send(address, batch.bytes.view()));
+  }
+  for (const auto& [address, batch] : batches) KeepWorse(&status, Collect(address, batch, &left));
+  items_ = std::move(left);
+  return status;
+}
+
+absl::Status KeySender::Collect(const std::string& address, const Batch& batch,
+                                std::vector<Item>* left) {
+  absl::Status status;
+  for (Item* const item : batch.replies) {
+    const absl::StatusOr<Reply> reply = primaries_.Receive(address);
+    if (reply.ok() && !reply->IsError()) continue;
+    if (reply.ok() && item == nullptr) {
+      // Keys may be in the wrong database now.
+      return absl::FailedPreconditionError(fmt::format("{}: {}", address, reply->text));
+    }
+    KeepWorse(&status, reply.ok() ? ErrorOfReply(address, reply->text) : reply.status());
+    if (item == nullptr) continue;
+    if (reply.ok()) item->asked_at = AskedAddress(reply->text, address);
+    left->push_back(std::move(*item));
+  }
+  return status;
+}
+
+}  // namespace norn::net::backup

@@ -1,0 +1,51 @@
+#pragma once
+// Sends keys to the owners of their slots, in pipelines. RESTORE ... REPLACE may run twice, so a key is sent again after any trouble:
+// a slot that moves, a failover, a node at its memory limit while the cluster grows.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "engine/persist/rdb_reader.h"
+#include "net/tools/backup/primaries.h"
+
+namespace norn::net::backup {
+
+class KeySender {
+ public:
+  // All outlive this. Requires that `primaries` has been refreshed.
+  KeySender(env::Env& env, Primaries& primaries, const Tell& tell)
+      : env_(env), primaries_(primaries), tell_(tell) {}
+
+  // Both may park. Of two copies of a key, the later counts only if Flush came between.
+  absl::Status Add(const persist::RdbEntry& entry, std::string_view payload);
+  absl::Status Flush();
+
+ private:
+  struct Item {
+    uint32_t db = 0;
+    SlotId slot = {};
+    std::string command = {};
+    std::string asked_at = {};  // the address of the last -ASK
+  };
+  // The items for one node, and which of its replies is theirs.
+  struct Batch {
+    ByteBuffer bytes;
+    std::vector<Item*> replies;  // null: of SELECT or ASKING
+    std::optional<uint32_t> db;
+  };
+
+  absl::Status SendOnce();
+  absl::Status Collect(const std::string& address, const Batch& batch, std::vector<Item>* left);
+
+  env::Env& env_;
+  Primaries& primaries_;
+  const Tell& tell_;
+  std::vector<Item> items_;
+  size_t bytes_ = 0;
+};
+
+}  // namespace norn::net::backup

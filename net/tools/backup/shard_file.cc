@@ -1,0 +1,210 @@
+#include "net/tools/backup/shard_file.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/check.h"
+#include "engine/base/sha256.h"
+#include "engine/base/status.h"
+#include "engine/node/index_records.h"
+#include "engine/persist/aof_directory.h"
+#include "engine/persist/dump_payload.h"
+#include "engine/persist/file_source.h"
+#include "engine/persist/value_codec.h"
+
+namespace norn::net::backup {
+namespace {
+
+// Hashes what passes, and keeps it until it is forgotten.
+class KeepingSource final : public persist::ByteSource {
+ public:
+  explicit KeepingSource(env::File& file) : file_(file) {}
+
+  absl::StatusOr<size_t> Read(std::span<char> buf) override {
+    absl::StatusOr<size_t> count = file_.Read(buf);
+    if (!count.ok()) return count;
+    const std::string_view bytes(buf.data(), *count);
+    kept_.Append(bytes);
+    hash_.Add(bytes);
+    return count;
+  }
+
+  // Offsets are the file's.
+  std::string_view Between(uint64_t begin, uint64_t end) const {
+    CHECK(begin >= first_ && begin <= end && end - first_ <= kept_.size());
+    return kept_.view().substr(begin - first_, end - begin);
+  }
+  void ForgetBefore(uint64_t offset) { kept_.Consume(offset - std::exchange(first_, offset)); }
+  std::string Digest() { return hash_.FinishHex(); }
+
+ private:
+  persist::FileSource file_;
+  Sha256 hash_;
+  ByteBuffer kept_;
+  uint64_t first_ = 0;
+};
+
+class ShardReader final : public persist::RdbVisitor {
+ public:
+  ShardReader(env::File& file, const std::string& path, const SlotSet& slots, const KeyVisit& visit,
+              Definitions& found)
+      : source_(file),
+        reader_(source_, {.name = path, .rules = {}}),
+        slots_(slots),
+        visit_(visit),
+        found_(found) {}
+
+  absl::StatusOr<ShardEntry> Read() {
+    if (absl::Status status = reader_.Read(*this); !status.ok()) return status;
+    return ShardEntry{.bytes = reader_.consumed_bytes(), .sha256 = source_.Digest(), .keys = keys_};
+  }
+
+  absl::Status OnAux(std::string_view key, std::string_view value) override {
+    source_.ForgetBefore(reader_.consumed_bytes());
+    if (key == persist::kValueNoteName) note_ = value;
+    if (key != kIndexRecordName) return absl::OkStatus();
+    absl::StatusOr<IndexService::Command> command = ParseIndexRecord(value);
+    if (!command.ok()) return absl::DataLossError(command.status().message());
+    const bool known = std::ranges::any_of(found_.indexes, [&](const IndexService::Command& other) {
+      return other.db == command->db && other.args[0] == command->args[0] &&
+             other.args[1] == command->args[1];
+    });
+    if (!known && command->args[0] != "FT._DEFINE") found_.indexes.push_back(*std::move(command));
+    return absl::OkStatus();
+  }
+
+  absl::Status OnFunction(std::string_view library) override {
+    found_.libraries.emplace(library);
+    return absl::OkStatus();
+  }
+
+  absl::Status OnEntry(const persist::RdbEntry& entry, DetachedValue /*value*/) override {
+    const uint64_t end = reader_.consumed_bytes();
+    absl::Status status;
+    if (slots_.Contains(KeySlot(entry.key))) {
+      ++keys_;
+      found_.last_db = std::max(found_.last_db, entry.db.value);
+      const uint64_t bytes = end - entry.offset + note_.size() + persist::kDumpFooterBytes;
+      found_.largest_payload_bytes = std::max(found_.largest_payload_bytes, bytes);
+      if (visit_) status = visit_(entry, PayloadOf(source_.Between(entry.offset, end)));
+    }
+    note_.clear();
+    source_.ForgetBefore(end);
+    return status;
+  }
+
+ private:
+  // `entry`: type, key and value.
+  std::string_view PayloadOf(std::string_view entry) {
+    persist::RdbInput in(entry, "entry");
+    in.Byte();
+    in.String();
+    payload_.Clear();
+    payload_.Append(entry[0]);
+    payload_.Append(entry.substr(in.offset()));
+    persist::RdbOutput out(payload_, nullptr);
+    if (!note_.empty()) persist::AppendValueNote(note_, out);
+    persist::AppendDumpFooter(0, reader_.version(), payload_);
+    return payload_.view();
+  }
+
+  KeepingSource source_;
+  persist::RdbReader reader_;
+  const SlotSet& slots_;
+  const KeyVisit& visit_;
+  Definitions& found_;
+  ByteBuffer payload_;
+  std::string note_;  // of the next entry
+  uint64_t keys_ = 0;
+};
+
+absl::Status VerifyShard(env::Disk& disk, const ShardEntry& shard, Backup* backup) {
+  const std::string path = backup->PathOf(shard.name);
+  const absl::StatusOr<uint64_t> bytes = persist::FileSize(disk, path);
+  if (absl::IsNotFound(bytes.status())) return absl::DataLossError(path + ": the file is missing");
+  if (!bytes.ok()) return bytes.status();
+  if (*bytes != shard.bytes) {
+    return absl::DataLossError(
+        fmt::format("{}: it has {} bytes, and the manifest says {}", path, *bytes, shard.bytes));
+  }
+  const absl::StatusOr<ShardEntry> read =
+      ReadShardFile(disk, path, shard.slots | shard.importing, {}, &backup->definitions);
+  if (!read.ok()) return read.status();
+  if (read->sha256 == shard.sha256 && read->keys == shard.keys) return absl::OkStatus();
+  return absl::DataLossError(path + ": it is not the file that the manifest describes");
+}
+
+}  // namespace
+
+absl::StatusOr<ShardEntry> ReadShardFile(env::Disk& disk, const std::string& path,
+                                         const SlotSet& slots, const KeyVisit& visit,
+                                         Definitions* found) {
+  const auto file = disk.Open(path, env::OpenMode::kRead);
+  if (!file.ok()) return file.status();
+  return ShardReader(**file, path, slots, visit, *found).Read();
+}
+
+std::string Definitions::Describe() const {
+  const auto creates = [](const IndexService::Command& one) { return one.args[0] == "FT.CREATE"; };
+  return fmt::format("{} function libraries and {} search indexes", libraries.size(),
+                     std::ranges::count_if(indexes, creates));
+}
+
+uint64_t Backup::keys() const {
+  uint64_t sum = 0;
+  for (const ShardEntry& shard : manifest.shards) sum += shard.keys;
+  return sum;
+}
+
+std::string ShardFileName(size_t index) { return fmt::format("shard-{}.rdb", index); }
+
+bool LooksLikeBackup(env::Disk& disk, const std::string& folder) {
+  const std::vector<std::string> names = disk.List(folder).value_or(std::vector<std::string>());
+  return std::ranges::any_of(names, [](const std::string& name) {
+    return name == kManifestName || name == ShardFileName(0);
+  });
+}
+
+absl::StatusOr<Manifest> ReadManifest(env::Disk& disk, const std::string& folder) {
+  if (const auto names = disk.List(folder); !names.ok()) return names.status();
+  const std::string path = Backup{.folder = folder}.PathOf(kManifestName);
+  const absl::StatusOr<std::string> text = persist::ReadWhole(disk, path, kManifestBytesMax);
+  if (absl::IsNotFound(text.status())) {
+    return absl::DataLossError(fmt::format(
+        "{}: no backup, or one that was not finished: it has no {}", folder, kManifestName));
+  }
+  if (!text.ok()) return text.status();
+  absl::StatusOr<Manifest> manifest = Manifest::Parse(*text);
+  if (!manifest.ok()) {
+    return absl::Status(manifest.status().code(),
+                        fmt::format("{}: {}", path, MessageOf(manifest.status())));
+  }
+  return manifest;
+}
+
+absl::Status CheckAllSlots(const Manifest& manifest, const std::string& folder) {
+  SlotSet slots;
+  for (const ShardEntry& shard : manifest.shards) slots |= shard.slots;
+  const std::optional<SlotId> first = slots.NextGapFrom(0);
+  if (!first) return absl::OkStatus();
+  return absl::DataLossError(
+      fmt::format("{}: a partial backup: it lacks {} slots, the first is {}. To accept that, give "
+                  "--partial.",
+                  folder, kSlotCount - slots.count(), first->value));
+}
+
+absl::StatusOr<Backup> VerifyBackup(env::Disk& disk, const std::string& folder, const Tell& tell) {
+  absl::StatusOr<Manifest> manifest = ReadManifest(disk, folder);
+  if (!manifest.ok()) return manifest.status();
+  Backup backup{.folder = folder, .manifest = *std::move(manifest)};
+  for (const ShardEntry& shard : backup.manifest.shards) {
+    if (absl::Status status = VerifyShard(disk, shard, &backup); !status.ok()) return status;
+    tell(fmt::format("{}: whole: {} bytes, {} keys of {} slots", backup.PathOf(shard.name),
+                     shard.bytes, shard.keys, shard.slots.count()));
+  }
+  return backup;
+}
+
+}  // namespace norn::net::backup

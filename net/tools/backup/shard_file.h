@@ -1,0 +1,67 @@
+#pragma once
+// The files of a backup, read: each key as the payload of a RESTORE, and all of them against the manifest.
+//
+// Memory is that of the largest value. Every call parks.
+
+#include <cstdint>
+#include <functional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "engine/env/disk.h"
+#include "engine/persist/rdb_reader.h"
+#include "engine/shard/index_service.h"
+#include "net/tools/backup/manifest.h"
+
+namespace norn::net::backup {
+
+// Takes what the operator should know, line by line.
+using Tell = std::function<void(const std::string& line)>;
+
+// What a backup has besides its keys.
+struct Definitions {
+  std::set<std::string> libraries = {};             // their code
+  std::vector<IndexService::Command> indexes = {};  // FT.CREATE and FT.ALIASADD, once for each name
+  uint32_t last_db = 0;
+  uint64_t largest_payload_bytes = 0;
+
+  // Returns "2 function libraries and 1 search indexes".
+  std::string Describe() const;
+};
+
+// `payload` dies with the call.
+using KeyVisit =
+    std::function<absl::Status(const persist::RdbEntry& entry, std::string_view payload)>;
+
+// Reads the whole file, and shows `visit`, which may be empty, the keys of `slots`. Adds to `found`. Returns the entry's `bytes`,
+// `sha256` and `keys` as they are. DataLoss: the file is damaged.
+absl::StatusOr<ShardEntry> ReadShardFile(env::Disk& disk, const std::string& path,
+                                         const SlotSet& slots, const KeyVisit& visit,
+                                         Definitions* found);
+
+struct Backup {
+  std::string folder;
+  Manifest manifest = {};
+  Definitions definitions = {};
+
+  std::string PathOf(std::string_view name) const { return folder + "/" + std::string(name); }
+  uint64_t keys() const;
+};
+
+// Tells whether the folder has a manifest, or the first file of a backup.
+bool LooksLikeBackup(env::Disk& disk, const std::string& folder);
+
+// Errors are those of VerifyBackup.
+absl::StatusOr<Manifest> ReadManifest(env::Disk& disk, const std::string& folder);
+// DataLoss: no file of the backup in `folder` has some slots.
+absl::Status CheckAllSlots(const Manifest& manifest, const std::string& folder);
+
+// Reads every byte. DataLoss: it is no backup, or a damaged one. Other errors: it could not be read.
+absl::StatusOr<Backup> VerifyBackup(env::Disk& disk, const std::string& folder, const Tell& tell);
+
+std::string ShardFileName(size_t index);
+
+}  // namespace norn::net::backup

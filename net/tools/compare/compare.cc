@@ -1,0 +1,199 @@
+#include "net/tools/compare/compare.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_split.h"
+#include "engine/base/number.h"
+#include "engine/base/slot_set.h"
+#include "engine/base/words.h"
+#include "engine/cluster/slots/slot_migration.h"
+#include "net/tools/compare/differences.h"
+#include "net/wire/address_text.h"
+
+namespace norn::net::compare {
+namespace {
+
+// A line of CLUSTER NODES.
+struct ListedNode {
+  std::string id;
+  std::string address;
+  std::string primary_id;
+  bool has_slots = false;
+  bool is_away = false;
+  SlotSet slots = {};
+};
+
+// `asked`: the address of the node that replied, which stands for its own.
+std::vector<ListedNode> ParseListedNodes(const std::string& text, const std::string& asked) {
+  constexpr size_t kFieldsBeforeSlots = 8;
+  std::vector<ListedNode> nodes;
+  const std::vector<std::string> lines = absl::StrSplit(text, '\n');
+  for (const std::string& line : lines) {
+    const std::vector<std::string> fields = absl::StrSplit(line, ' ', absl::SkipEmpty());
+    if (fields.size() < kFieldsBeforeSlots) continue;
+    const std::set<std::string> flags = absl::StrSplit(fields[2], ',');
+    const std::string place = fields[1].substr(0, fields[1].find('@'));
+    const size_t colon = place.rfind(':');
+    const int64_t port = ParseInt64(place.substr(colon + 1)).value_or(0);
+    nodes.push_back(
+        {.id = fields[0],
+         .address = flags.contains("myself") ? asked : AddressText(place.substr(0, colon), port),
+         .primary_id = fields[3],
+         .has_slots = fields.size() > kFieldsBeforeSlots,
+         .is_away = flags.contains("fail") || flags.contains("noaddr")});
+    for (size_t i = kFieldsBeforeSlots; i < fields.size(); ++i) {
+      if (!fields[i].starts_with('[')) cluster::AddRange(fields[i], nodes.back().slots);
+    }
+  }
+  return nodes;
+}
+
+SlotSet SlotsWithoutOwner(const std::vector<ListedNode>& nodes) {
+  SlotSet slots = SlotSet::All();
+  for (const ListedNode& node : nodes) slots -= node.slots;
+  return slots;
+}
+
+std::string ServerTitle(const ServerFacts& facts, const std::string& address) {
+  for (const auto& [name, field] :
+       {std::pair("norn", "norn_version"), std::pair("Valkey", "valkey_version"),
+        std::pair("Redis", "redis_version")}) {
+    if (facts.info.contains(field))
+      return fmt::format("{} {} at {}", name, facts.Info(field), address);
+  }
+  return "the server at " + address;
+}
+
+class Comparer {
+ public:
+  Comparer(env::Env& env, const Dialer& dialer, const Tell& tell)
+      : env_(env), dialer_(dialer), tell_(tell) {}
+
+  size_t differences() const { return differences_; }
+
+  absl::Status Run(const Request& request) {
+    absl::StatusOr<ServerLink> old = ServerLink::Open(env_, dialer_, request.old_address);
+    if (!old.ok()) return old.status();
+    const absl::StatusOr<bool> new_is_norn = IsNorn(request.new_address);
+    if (!new_is_norn.ok()) return new_is_norn.status();
+    if (!*new_is_norn) {
+      return absl::InvalidArgumentError(
+          fmt::format("{} does not say that it is norn: name the old server first, and allow INFO",
+                      request.new_address));
+    }
+    const Fields cluster = ReadInfo(*old, "cluster");
+    if (!cluster.contains("cluster_enabled") || cluster.at("cluster_enabled") != "1")
+      return ComparePair(request);
+    const Reply nodes = old->Ask({"CLUSTER", "NODES"});
+    if (nodes.IsError()) {
+      return absl::FailedPreconditionError(
+          fmt::format("{} refuses CLUSTER NODES: {}", request.old_address, QuoteWord(nodes.text)));
+    }
+    std::vector<ListedNode> listed = ParseListedNodes(nodes.text, request.old_address);
+    if (absl::Status status = JoinViews(listed); !status.ok()) return status;
+    if (absl::Status status = CompareShards(listed, request); !status.ok()) return status;
+    const uint32_t unowned = SlotsWithoutOwner(listed).count();
+    const bool is_unused = listed.size() == 1 && unowned == kSlotCount;
+    if (unowned == 0 || is_unused) return absl::OkStatus();
+    tell_(fmt::format("{} slots have no known owner: their shards were not compared", unowned));
+    ++differences_;
+    return absl::OkStatus();
+  }
+
+ private:
+  // While slots have no owner in `nodes`, adds the nodes that the primaries know besides.
+  absl::Status JoinViews(std::vector<ListedNode>& nodes) {
+    for (size_t i = 0; i < nodes.size() && !SlotsWithoutOwner(nodes).empty(); ++i) {
+      if (!nodes[i].has_slots) continue;
+      absl::StatusOr<ServerLink> link = ServerLink::Open(env_, dialer_, nodes[i].address);
+      if (!link.ok()) return link.status();
+      const Reply view = link->Ask({"CLUSTER", "NODES"});
+      if (view.IsError()) continue;
+      for (ListedNode& node : ParseListedNodes(view.text, link->address())) {
+        const auto known = std::ranges::find(nodes, node.id, &ListedNode::id);
+        if (known == nodes.end()) nodes.push_back(std::move(node));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<bool> IsNorn(const std::string& address) {
+    absl::StatusOr<ServerLink> link = ServerLink::Open(env_, dialer_, address);
+    if (!link.ok()) return link.status();
+    const bool is_norn = ReadInfo(*link, "server").contains("norn_version");
+    if (!link->status().ok()) return link->status();
+    return is_norn;
+  }
+
+  absl::Status CompareShards(const std::vector<ListedNode>& nodes, const Request& request) {
+    bool compared = false;
+    for (const ListedNode& primary : nodes) {
+      if (!primary.has_slots) continue;
+      const absl::StatusOr<bool> is_replaced = IsNorn(primary.address);
+      if (!is_replaced.ok()) return is_replaced.status();
+      if (*is_replaced) continue;
+      compared = true;
+      if (absl::Status status = CompareShard(nodes, primary, request); !status.ok()) return status;
+    }
+    return compared ? absl::OkStatus() : ComparePair(request);
+  }
+
+  absl::Status CompareShard(const std::vector<ListedNode>& nodes, const ListedNode& primary,
+                            const Request& request) {
+    bool has_successor = false;
+    for (const ListedNode& replica : nodes) {
+      if (replica.primary_id != primary.id || replica.is_away) continue;
+      const absl::StatusOr<bool> is_norn = IsNorn(replica.address);
+      if (!is_norn.ok()) return is_norn.status();
+      if (!*is_norn) continue;
+      has_successor = true;
+      if (absl::Status status = ComparePair({primary.address, replica.address}); !status.ok())
+        return status;
+    }
+    return has_successor ? absl::OkStatus() : ComparePair({primary.address, request.new_address});
+  }
+
+  absl::Status ComparePair(const Request& pair) {
+    absl::StatusOr<ServerLink> old_link = ServerLink::Open(env_, dialer_, pair.old_address);
+    if (!old_link.ok()) return old_link.status();
+    absl::StatusOr<ServerLink> new_link = ServerLink::Open(env_, dialer_, pair.new_address);
+    if (!new_link.ok()) return new_link.status();
+    ServerFacts old = ReadFacts(*old_link), coming = ReadFacts(*new_link);
+    const std::vector<std::string> names = CommandsToLookUp(old);
+    FindLackedCommands(*old_link, names, &old);
+    FindLackedCommands(*new_link, names, &coming);
+    tell_(fmt::format("{} -> {}", ServerTitle(old, pair.old_address),
+                      ServerTitle(coming, pair.new_address)));
+    if (!HasCopy(old, coming)) FindLackedTypes(*old_link, tell_, &old);
+    if (!old_link->status().ok()) return old_link->status();
+    if (!new_link->status().ok()) return new_link->status();
+    const Findings findings = FindDifferences(old, coming);
+    for (const std::string& line : findings.differences) tell_("  " + line);
+    for (const std::string& line : findings.notes) tell_("  note: " + line);
+    differences_ += findings.differences.size();
+    return absl::OkStatus();
+  }
+
+  env::Env& env_;
+  const Dialer& dialer_;
+  const Tell& tell_;
+  size_t differences_ = 0;
+};
+
+}  // namespace
+
+absl::StatusOr<size_t> CompareServers(env::Env& env, const Dialer& dialer, const Request& request,
+                                      const Tell& tell) {
+  Comparer comparer(env, dialer, tell);
+  if (absl::Status status = comparer.Run(request); !status.ok()) return status;
+  const size_t count = comparer.differences();
+  tell(count == 0 ? "No differences found."
+                  : fmt::format("{} difference{} found.", count, count == 1 ? "" : "s"));
+  return count;
+}
+
+}  // namespace norn::net::compare
