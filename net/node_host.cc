@@ -23,9 +23,9 @@
 #include "net/peer/peer_pool.h"
 #include "net/services/elastic/elastic.h"
 #include "net/services/elastic/kubernetes/founders.h"
-#include "net/services/meter/bookkeeper.h"
+#include "net/services/meter/usage_aggregator.h"
 #include "net/services/sentinel/sentinel_port.h"
-#include "net/services/spread/spread.h"
+#include "net/services/shared_config/shared_config.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {
@@ -34,7 +34,7 @@ namespace {
 constexpr std::string_view kTooManyClients = "ERR max number of clients reached";
 constexpr Duration kOutOfDescriptorsPause = Duration::Millis(100);
 // How long the first clients wait for a start that takes its time, before they are told that it does.
-constexpr Duration kDoorsPatience = Duration::Seconds(2);
+constexpr Duration kAcceptDelayMax = Duration::Seconds(2);
 
 void SendLastWords(env::Stream& stream, std::string_view error) {
   const std::string line = fmt::format("-{}\r\n", error);
@@ -127,8 +127,8 @@ NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
     node_.SetClusterExit(*stop_carrier_);
     peer_pool_ = std::make_unique<PeerPool>(node_, tls_, cluster_->peers());
     routed_links_ = std::make_unique<RoutedLinks>(node_, *cluster_, *peer_pool_);
-    spread_ = std::make_unique<Spread>(node_, *cluster_, *peer_pool_, *routed_links_);
-    node_.SetSpread(*spread_);
+    shared_config_ = std::make_unique<SharedConfig>(node_, *cluster_, *peer_pool_, *routed_links_);
+    node_.SetSharedConfig(*shared_config_);
     sentinel_ = std::make_unique<SentinelPort>(node_, *cluster_, *peer_pool_, tls_);
     elastic_ = std::make_unique<elastic::Elastic>(node_, *cluster_, *peer_pool_);
     cluster_->SetSteward(*elastic_);
@@ -141,12 +141,12 @@ NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
   snapshot_offer_ = std::make_unique<backup::SnapshotOffer>(
       node_, *replication_, cluster_ ? &cluster_->peers() : nullptr);
   node_.SetBackup(*snapshot_offer_);
-  bookkeeper_ = std::make_unique<Bookkeeper>(node_, cluster_.get(), peer_pool_.get());
-  node_.SetUsage(*bookkeeper_);
+  usage_ = std::make_unique<UsageAggregator>(node_, cluster_.get(), peer_pool_.get());
+  node_.SetUsage(*usage_);
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     executors_.push_back(
-        std::make_unique<PerExecutor>(node_, node_.state(i), tls_, of_slots, attendances_));
-    attendances_.push_back(&executors_.back()->attendance);
+        std::make_unique<PerExecutor>(node_, node_.state(i), tls_, of_slots, connection_sets_));
+    connection_sets_.push_back(&executors_.back()->connections);
   }
   std::vector<MigrationControl*> migration;
   for (const auto& executor : executors_) migration.push_back(&executor->migrator);
@@ -165,12 +165,12 @@ absl::Status NodeHost::Start() {
   }
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     OnExecutor(env_.executor(), i, [this, i] {
-      SpawnFiber(env_.executor(), [this, i] { executors_[i]->attendance.KeepUntilTheEnd(); });
+      SpawnFiber(env_.executor(), [this, i] { executors_[i]->connections.KeepUntilTheEnd(); });
     });
   }
   if (absl::Status users = node_.LoadUsers(); !users.ok()) return users;
-  if (spread_ != nullptr) {
-    if (absl::Status shared = spread_->Load(); !shared.ok()) return shared;
+  if (shared_config_ != nullptr) {
+    if (absl::Status shared = shared_config_->Load(); !shared.ok()) return shared;
   }
   if (absl::Status s = elastic::CheckElasticOptions(node_.config().options); !s.ok()) return s;
   WarnIfOpenToAll();
@@ -182,16 +182,16 @@ absl::Status NodeHost::Start() {
       .apply_effect = [this](config::Effect effect,
                              const config::Config& after) { return ApplyEffect(effect, after); },
       .stop_listening = [this] { StopListening(); },
-      .on_long_load = [this] { OpenDoors(); },
+      .on_long_load = [this] { StartAccepting(); },
       .on_role = process_.on_role,
   });
   // A client that connects as soon as it can is served, not told that the server loads: there may be nothing to load.
   SpawnFiber(env_.executor(), [this] {
-    env_.executor().Park(env_.clock().Now() + kDoorsPatience);
-    OpenDoors();
+    env_.executor().Park(env_.clock().Now() + kAcceptDelayMax);
+    StartAccepting();
   });
   if (cluster_ != nullptr) {
-    if (absl::Status remembered = cluster_->Remember(); !remembered.ok()) return remembered;
+    if (absl::Status remembered = cluster_->LoadFiles(); !remembered.ok()) return remembered;
     if (absl::Status loaded = elastic_->Load(); !loaded.ok()) return loaded;
   }
   if (absl::Status started = node_.Start(); !started.ok()) return started;
@@ -208,11 +208,11 @@ absl::Status NodeHost::Start() {
     const cluster::Topology& view = cluster_->member()->view();
     if (absl::Status s = elastic::StartRaisingToFounders(node_, view); !s.ok()) return s;
   }
-  bookkeeper_->Start();
-  if (spread_ != nullptr) spread_->Start();
+  usage_->Start();
+  if (shared_config_ != nullptr) shared_config_->Start();
   if (cluster_ != nullptr) metrics_.SetClusterLinks(*peer_pool_, endpoint_->hub(0));
   metrics_.OnStarted(cluster_.get());
-  OpenDoors();
+  StartAccepting();
   return absl::OkStatus();
 }
 
@@ -240,7 +240,7 @@ void NodeHost::WarnIfOpenToAll() {
       "that only trusted machines reach.");
 }
 
-void NodeHost::OpenDoors() {
+void NodeHost::StartAccepting() {
   if (executors_[0]->open) return;
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     PostCall(env_.executor(), i, [this, i] {
@@ -359,10 +359,10 @@ void NodeHost::CloseAddresses(const std::vector<std::string>& addresses) {
 absl::Status NodeHost::ListenOnEvery(const std::string& address,
                                      const env::ListenOptions& options) {
   std::vector<absl::Status> results(node_.executor_count());
-  Door door{.tls = address.starts_with(kTlsPrefix)};
-  const std::string_view kind = std::string_view(address).substr(door.tls ? kTlsPrefix.size() : 0);
-  if (kind.starts_with(kEndpointPrefix)) door.kind = Door::Kind::kEndpoint;
-  if (kind.starts_with(kReadsPrefix)) door.kind = Door::Kind::kEndpointReads;
+  PortKind port{.tls = address.starts_with(kTlsPrefix)};
+  const std::string_view kind = std::string_view(address).substr(port.tls ? kTlsPrefix.size() : 0);
+  if (kind.starts_with(kEndpointPrefix)) port.kind = PortKind::Kind::kEndpoint;
+  if (kind.starts_with(kReadsPrefix)) port.kind = PortKind::Kind::kEndpointReads;
   const std::string_view place = WithoutPrefixes(address);
   const auto listen = [&](uint32_t i) {
     auto listener = env_.network().Listen(place, options);
@@ -370,7 +370,7 @@ absl::Status NodeHost::ListenOnEvery(const std::string& address,
     if (!listener.ok()) return;
     env::Listener* raw = listener->get();
     executors_[i]->listeners.push_back({address, *std::move(listener)});
-    SpawnFiber(env_.executor(), [this, i, raw, door] { AcceptLoop(i, raw, door); });
+    SpawnFiber(env_.executor(), [this, i, raw, port] { AcceptLoop(i, raw, port); });
   };
   // The first one finds out whether the address can be had at all.
   listen(0);
@@ -411,7 +411,7 @@ void NodeHost::StopListening() {
   if (cluster_ != nullptr) {
     replication_->sync().Seal();
     cluster_->SettleFile();
-    bookkeeper_->Stop();
+    usage_->Stop();
     PostCall(env_.executor(), 0, [this] { cluster_->Stop(); });
     PostCall(env_.executor(), 0, [this] { sentinel_->Stop(); });
     PostCall(env_.executor(), 0, [this] { elastic_->Stop(); });
@@ -475,18 +475,18 @@ absl::Status NodeHost::ApplyTls(const config::Options& after) {
   return absl::OkStatus();
 }
 
-void NodeHost::AcceptLoop(uint32_t executor, env::Listener* listener, Door door) {
+void NodeHost::AcceptLoop(uint32_t executor, env::Listener* listener, PortKind port) {
   PerExecutor& here = *executors_[executor];
   while (!here.open) here.opening.Wait(Instant::Never());
-  if (door.kind != Door::Kind::kNode) endpoint_->AwaitHub();
-  if (door.kind != Door::Kind::kNode && process_.await_endpoint) process_.await_endpoint();
+  if (port.kind != PortKind::Kind::kNode) endpoint_->AwaitHub();
+  if (port.kind != PortKind::Kind::kNode && process_.await_endpoint) process_.await_endpoint();
   const config::Options& options = node_.state(executor).options();
   LinePace pace;
   for (int64_t accepted = 1;; ++accepted) {
     auto stream = listener->Accept();
     if (stream.ok()) {
-      Admit(executor, *std::move(stream), door);
-      const int64_t at_once = door.tls ? options.max_new_tls_connections_per_cycle
+      Admit(executor, *std::move(stream), port);
+      const int64_t at_once = port.tls ? options.max_new_tls_connections_per_cycle
                                        : options.max_new_connections_per_cycle;
       if (accepted % at_once == 0) env_.executor().Yield();
       continue;
@@ -502,31 +502,31 @@ void NodeHost::AcceptLoop(uint32_t executor, env::Listener* listener, Door door)
                 [listener](const auto& own) { return own.listener.get() == listener; });
 }
 
-void NodeHost::Admit(uint32_t executor, std::unique_ptr<env::Stream> stream, Door door) {
+void NodeHost::Admit(uint32_t executor, std::unique_ptr<env::Stream> stream, PortKind port) {
   // Shared, so that the client can be told when there is no memory for its fiber.
   const auto held = std::make_shared<std::unique_ptr<env::Stream>>(std::move(stream));
   ExecutorState& state = node_.state(executor);
   try {
     // A fiber, because asking executor 0 parks and the next connection must not wait for it.
     SpawnFiber(env_.executor(),
-               [this, executor, held, door] { Welcome(executor, std::move(*held), door); });
+               [this, executor, held, port] { Welcome(executor, std::move(*held), port); });
   } catch (const std::bad_alloc&) {
     ++state.stats.connections_rejected;
-    if (!door.tls) SendLastWords(**held, kTooManyClients);
+    if (!port.tls) SendLastWords(**held, kTooManyClients);
     state.log.Warning("Client refused: no memory for its stack (fiber-stack-size)");
   }
 }
 
-void NodeHost::Welcome(uint32_t executor, std::unique_ptr<env::Stream> stream, Door door) {
-  const bool tls = door.tls;
+void NodeHost::Welcome(uint32_t executor, std::unique_ptr<env::Stream> stream, PortKind port) {
+  const bool tls = port.tls;
   ExecutorState& state = node_.state(executor);
-  if (!tls && !DefersLogin(door) && RefusedByProtectedMode(state, *stream)) return;
+  if (!tls && !DefersLogin(port) && RefusedByProtectedMode(state, *stream)) return;
   const std::optional<ClientId> id = TakeClientId(state, *stream, tls);
   if (!id) return;
   std::vector<std::string> names;
-  if (tls) stream = Secure(executor, std::move(stream), door, &names);
+  if (tls) stream = Secure(executor, std::move(stream), port, &names);
   if (stream == nullptr) return node_.clients().Release();
-  Attend(executor, std::move(stream), *id, door, names);
+  Attend(executor, std::move(stream), *id, port, names);
 }
 
 std::optional<ClientId> NodeHost::TakeClientId(ExecutorState& state, env::Stream& stream,
@@ -556,11 +556,11 @@ ClientEntrance NodeHost::MakeEntrance() {
 }
 
 void NodeHost::Attend(uint32_t executor, std::unique_ptr<env::Stream> stream, ClientId id,
-                      Door door, const std::vector<std::string>& names) {
+                      PortKind port, const std::vector<std::string>& names) {
   ExecutorState& state = node_.state(executor);
-  std::unique_ptr<Connection> connection = Connect(executor, std::move(stream), id, door);
+  std::unique_ptr<Connection> connection = Connect(executor, std::move(stream), id, port);
   connection->login().certificate_names = names;
-  if (Session& session = connection->session(); DefersLogin(door)) {
+  if (Session& session = connection->session(); DefersLogin(port)) {
     connection->login().kind = ClientLogin::Kind::kPending;
     // Until it is decided, the login only sets the limits of the client's input.
     if (IsProtected(state) && !session.is_local()) session.LogOut(session.user);
@@ -570,36 +570,36 @@ void NodeHost::Attend(uint32_t executor, std::unique_ptr<env::Stream> stream, Cl
     return node_.clients().Release();
   }
   state.log.Verbose("Accepted {}", connection->session().peer_address);
-  executors_[executor]->attendance.Serve(std::move(connection));
+  executors_[executor]->connections.Serve(std::move(connection));
 }
 
 std::unique_ptr<env::Stream> NodeHost::Secure(uint32_t executor,
-                                              std::unique_ptr<env::Stream> stream, Door door,
+                                              std::unique_ptr<env::Stream> stream, PortKind port,
                                               std::vector<std::string>* names) {
   ExecutorState& state = node_.state(executor);
   std::unique_ptr<tls::Stream> secured =
       tls_.Accept(std::move(stream), TlsEndpoint::CheckOfClients(state.options()));
   if (secured == nullptr) return nullptr;
-  if (!DefersLogin(door) && RefusedByProtectedMode(state, *secured)) return nullptr;
+  if (!DefersLogin(port) && RefusedByProtectedMode(state, *secured)) return nullptr;
   *names = secured->PeerNames(state.options().tls_auth_clients_user);
   return secured;
 }
 
 std::unique_ptr<Connection> NodeHost::Connect(uint32_t executor,
                                               std::unique_ptr<env::Stream> stream, ClientId id,
-                                              Door door) {
+                                              PortKind port) {
   ExecutorState& state = node_.state(executor);
   ++state.stats.connections_received;
-  if (door.kind != Door::Kind::kNode)
-    return ConnectToEndpoint(executor, std::move(stream), id, door);
+  if (port.kind != PortKind::Kind::kNode)
+    return ConnectToEndpoint(executor, std::move(stream), id, port);
   auto connection = std::make_unique<Connection>(node_, *replication_, state,
                                                  executors_[executor]->pool, std::move(stream), id);
-  connection->session().tls = door.tls;
+  connection->session().tls = port.tls;
   return connection;
 }
 
-bool NodeHost::DefersLogin(Door door) {
-  return door.kind != Door::Kind::kNode && !spread_->IsCurrent();
+bool NodeHost::DefersLogin(PortKind port) {
+  return port.kind != PortKind::Kind::kNode && !shared_config_->IsCurrent();
 }
 
 // A name that no user has leaves the client what it is without one; that of a user who is off must not, as the default user may do

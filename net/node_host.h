@@ -13,7 +13,7 @@
 #include "engine/fiber/wait_queue.h"
 #include "engine/node/node.h"
 #include "engine/shard/dispatcher.h"
-#include "net/client/attendance.h"
+#include "net/client/connection_set.h"
 #include "net/cluster/cluster.h"
 #include "net/cluster/migrator.h"
 #include "net/replication/replication.h"
@@ -35,12 +35,12 @@ class Endpoint;
 class FeedHub;
 class Hub;
 }  // namespace endpoint
-class Bookkeeper;
+class UsageAggregator;
 class EndpointDrain;
 class PeerPool;
 class RoutedLinks;
 class SentinelPort;
-class Spread;
+class SharedConfig;
 class StopCarrier;
 
 // What only the process around a node can do. Empty functions: there is nothing to do in this world.
@@ -85,7 +85,7 @@ class NodeHost {
 
  private:
   // By which port a client comes.
-  struct Door {
+  struct PortKind {
     enum class Kind : uint8_t { kNode, kEndpoint, kEndpointReads };
     Kind kind = Kind::kNode;
     bool tls = false;
@@ -96,18 +96,18 @@ class NodeHost {
   };
   struct PerExecutor {
     PerExecutor(Node& node, ExecutorState& state, TlsEndpoint& tls, Cluster* cluster,
-                const std::vector<Attendance*>& all)
+                const std::vector<ConnectionSet*>& all)
         : pool([&state] { return std::make_unique<Dispatcher>(state); }),
-          attendance(node, state, pool, all),
+          connections(node, state, pool, all),
           migrator(state, tls, cluster),
           opening(state.env.executor()) {}
     WorkAreaPool pool;
-    std::unique_ptr<WorkAreaPool> endpoint_pool;  // in a cluster
-    std::unique_ptr<WorkAreaPool> stand_in_pool;  // likewise
-    Attendance attendance;
+    std::unique_ptr<WorkAreaPool> endpoint_pool;   // in a cluster
+    std::unique_ptr<WorkAreaPool> forwarded_pool;  // likewise
+    ConnectionSet connections;
     Migrator migrator;
     std::vector<OpenAddress> listeners;
-    bool open = false;  // connections are served (OpenDoors)
+    bool open = false;  // connections are served (StartAccepting)
     WaitQueue opening;
   };
 
@@ -123,15 +123,15 @@ class NodeHost {
   void CloseClientPorts(bool only_endpoint);
   void ReopenClientPorts();
   // Connections that came before are served from now on, and all that follow. Executor 0; never parks.
-  void OpenDoors();
+  void StartAccepting();
   absl::Status ApplyEffect(config::Effect effect, const config::Config& after);
   absl::Status ApplyTls(const config::Options& after);
   void WarnIfOpenToAll();
-  void AcceptLoop(uint32_t executor, env::Listener* listener, Door door);
-  void Admit(uint32_t executor, std::unique_ptr<env::Stream> stream, Door door);
-  void Welcome(uint32_t executor, std::unique_ptr<env::Stream> stream, Door door);
+  void AcceptLoop(uint32_t executor, env::Listener* listener, PortKind port);
+  void Admit(uint32_t executor, std::unique_ptr<env::Stream> stream, PortKind port);
+  void Welcome(uint32_t executor, std::unique_ptr<env::Stream> stream, PortKind port);
   // Serves a client that has its id, until it rests or leaves.
-  void Attend(uint32_t executor, std::unique_ptr<env::Stream> stream, ClientId id, Door door,
+  void Attend(uint32_t executor, std::unique_ptr<env::Stream> stream, ClientId id, PortKind port,
               const std::vector<std::string>& names);
   // Returns nullopt if there are too many clients; one without TLS is told so.
   std::optional<ClientId> TakeClientId(ExecutorState& state, env::Stream& stream, bool tls);
@@ -139,11 +139,11 @@ class NodeHost {
   ClientEntrance MakeEntrance();
   // Null: there is no connection. `names`: of the certificate that the client showed.
   std::unique_ptr<env::Stream> Secure(uint32_t executor, std::unique_ptr<env::Stream> stream,
-                                      Door door, std::vector<std::string>* names);
+                                      PortKind port, std::vector<std::string>* names);
   std::unique_ptr<Connection> Connect(uint32_t executor, std::unique_ptr<env::Stream> stream,
-                                      ClientId id, Door door);
+                                      ClientId id, PortKind port);
   // Tells whether the login of a client of that port has to wait until this node has caught up.
-  bool DefersLogin(Door door);
+  bool DefersLogin(PortKind port);
   // Logs a new client in by its certificate, or as the default user. Returns the error if it is to be closed, else nothing.
   std::string_view DecideLogin(Session& session);
   bool RefusedByProtectedMode(ExecutorState& state, env::Stream& stream);
@@ -154,9 +154,9 @@ class NodeHost {
   static absl::Status CheckEndpointPorts(const config::Options& options);
   std::unique_ptr<Connection> ConnectToEndpoint(uint32_t executor,
                                                 std::unique_ptr<env::Stream> stream, ClientId id,
-                                                Door door);
+                                                PortKind port);
   // Serves a stream of another node's endpoint on a fiber of its own. Never parks.
-  void AdmitStandIn(uint32_t executor, std::unique_ptr<env::Stream> stream, ClientId id);
+  void AdmitForwarded(uint32_t executor, std::unique_ptr<env::Stream> stream, ClientId id);
 
   env::Env& env_;
   Node node_;
@@ -167,8 +167,8 @@ class NodeHost {
   std::unique_ptr<backup::SnapshotOffer> snapshot_offer_;
   std::unique_ptr<PeerPool> peer_pool_;
   std::unique_ptr<RoutedLinks> routed_links_;
-  std::unique_ptr<Spread> spread_;
-  std::unique_ptr<Bookkeeper> bookkeeper_;
+  std::unique_ptr<SharedConfig> shared_config_;
+  std::unique_ptr<UsageAggregator> usage_;
   std::unique_ptr<StopCarrier> stop_carrier_;
   std::unique_ptr<endpoint::Endpoint> endpoint_;
   std::unique_ptr<endpoint::FeedHub> feed_hub_;
@@ -176,7 +176,7 @@ class NodeHost {
   std::unique_ptr<SentinelPort> sentinel_;
   std::unique_ptr<elastic::Elastic> elastic_;
   MetricsServer metrics_{node_, tls_, MakeEntrance()};
-  std::vector<Attendance*> attendances_;  // of executors_
+  std::vector<ConnectionSet*> connection_sets_;  // of executors_
   std::vector<std::unique_ptr<PerExecutor>> executors_;
   std::vector<std::string> addresses_;  // that every executor listens on
   ProcessHooks process_;

@@ -10,13 +10,13 @@
 #include "net/endpoint/endpoint.h"
 #include "net/endpoint/endpoint_drain.h"
 #include "net/endpoint/endpoint_service.h"
+#include "net/endpoint/forwarded_service.h"
 #include "net/endpoint/owner_link.h"
 #include "net/endpoint/push/feed_hub.h"
 #include "net/endpoint/push/push_hook.h"
-#include "net/endpoint/stand_in_service.h"
 #include "net/endpoint/whole/whole_hook.h"
 #include "net/node_host.h"
-#include "net/services/spread/spread_hook.h"
+#include "net/services/shared_config/shared_config_hook.h"
 
 namespace norn::net {
 namespace {
@@ -42,21 +42,21 @@ void NodeHost::MakeEndpoint() {
     PerExecutor& here = *executors_[i];
     here.endpoint_pool = std::make_unique<WorkAreaPool>(
         [&hub] { return std::make_unique<endpoint::EndpointService>(hub); }, kKeptEndpointAreas);
-    here.stand_in_pool = std::make_unique<WorkAreaPool>(
-        [this, i] { return std::make_unique<endpoint::StandInService>(endpoint_->hub(i)); });
+    here.forwarded_pool = std::make_unique<WorkAreaPool>(
+        [this, i] { return std::make_unique<endpoint::ForwardedService>(endpoint_->hub(i)); });
     const auto serve = [this, i](env::Stream& stream, const Session& link, std::string_view first) {
       endpoint::ServeOwnerLink(endpoint_->AwaitHub(), stream, link, first,
                                [this, i](std::unique_ptr<env::Stream> linked, ClientId id) {
-                                 AdmitStandIn(i, std::move(linked), id);
+                                 AdmitForwarded(i, std::move(linked), id);
                                });
     };
-    here.attendance.SetEndpoint({here.endpoint_pool.get(), serve});
+    here.connections.SetEndpoint({here.endpoint_pool.get(), serve});
   }
 }
 
 // The first hook that claims a command has it.
 void NodeHost::AddEndpointHooks(endpoint::Hub& hub) {
-  hub.AddHook(std::make_unique<SpreadHook>());
+  hub.AddHook(std::make_unique<SharedConfigHook>());
   hub.AddHook(std::make_unique<endpoint::PushHook>(*feed_hub_));
   hub.AddHook(std::make_unique<endpoint::WholeHook>());
 }
@@ -81,30 +81,30 @@ absl::Status NodeHost::CheckEndpointPorts(const config::Options& options) {
 
 std::unique_ptr<Connection> NodeHost::ConnectToEndpoint(uint32_t executor,
                                                         std::unique_ptr<env::Stream> stream,
-                                                        ClientId id, Door door) {
+                                                        ClientId id, PortKind port) {
   const cluster::NodeId& self = endpoint_->hub(executor).map().self();
   auto connection = std::make_unique<Connection>(
       node_, *replication_, node_.state(executor), *executors_[executor]->endpoint_pool,
       std::move(stream), EndpointClientId(self.view(), id));
   Session& session = connection->session();
-  session.tls = door.tls;
+  session.tls = port.tls;
   session.routed = true;
-  connection->Extend(std::make_unique<endpoint::Client>(endpoint_->hubs(), session,
-                                                        door.kind == Door::Kind::kEndpointReads));
+  connection->Extend(std::make_unique<endpoint::Client>(
+      endpoint_->hubs(), session, port.kind == PortKind::Kind::kEndpointReads));
   return connection;
 }
 
-void NodeHost::AdmitStandIn(uint32_t executor, std::unique_ptr<env::Stream> stream, ClientId id) {
+void NodeHost::AdmitForwarded(uint32_t executor, std::unique_ptr<env::Stream> stream, ClientId id) {
   PerExecutor& here = *executors_[executor];
   ExecutorState& state = node_.state(executor);
-  auto connection = std::make_unique<Connection>(node_, *replication_, state, *here.stand_in_pool,
+  auto connection = std::make_unique<Connection>(node_, *replication_, state, *here.forwarded_pool,
                                                  std::move(stream), id);
   Session& session = connection->session();
   session.forwarded = session.routed = session.pinned = true;
   session.LogOut(session.user);  // until the endpoint names the user
   try {
     SpawnFiber(env_.executor(), [&here, own = std::move(connection)]() mutable {
-      here.attendance.Serve(std::move(own));
+      here.connections.Serve(std::move(own));
     });
   } catch (const std::bad_alloc&) {
     state.log.Warning("Forwarded client refused: no memory for its stack (fiber-stack-size)");

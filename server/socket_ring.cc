@@ -108,7 +108,7 @@ absl::StatusOr<std::unique_ptr<SocketRing>> SocketRing::Open(int epoll_fd, Owner
 SocketRing::SocketRing(std::unique_ptr<Kernel> kernel, int epoll_fd, Owner& owner)
     : kernel_(std::move(kernel)), epoll_fd_(epoll_fd), owner_(owner) {
   send_bytes_.reserve(kQueuedBytesMax);
-  QueueChore(Chore::kPollEpoll, 0);
+  QueueRequest(RingRequest::kPollEpoll, 0);
 }
 
 SocketRing::~SocketRing() {
@@ -166,20 +166,20 @@ io_uring_sqe* SocketRing::NextEntry(unsigned together) {
   return io_uring_get_sqe(&kernel_->ring);
 }
 
-void SocketRing::QueueChore(Chore chore, uint32_t slot) {
+void SocketRing::QueueRequest(RingRequest request, uint32_t slot) {
   io_uring_sqe* const entry = NextEntry();
-  switch (chore) {
-    case Chore::kReceive:
+  switch (request) {
+    case RingRequest::kReceive:
       io_uring_prep_recv_multishot(entry, receivers_[slot].watch->fd, nullptr, 0, 0);
       entry->flags |= IOSQE_BUFFER_SELECT;
       entry->buf_group = 0;
       entry->user_data = RequestTag(Request::kReceive, slot);
       break;
-    case Chore::kCancel:
+    case RingRequest::kCancel:
       io_uring_prep_cancel64(entry, RequestTag(Request::kReceive, slot), 0);
       entry->user_data = RequestTag(Request::kIgnored);
       break;
-    case Chore::kPollEpoll:
+    case RingRequest::kPollEpoll:
       io_uring_prep_poll_multishot(entry, epoll_fd_, POLLIN);
       entry->user_data = RequestTag(Request::kEpoll);
   }
@@ -194,13 +194,14 @@ void SocketRing::Enter(FdWatch& watch) {
   watch.ring_slot = free_slots_.back();
   free_slots_.pop_back();
   receivers_[watch.ring_slot] = {.watch = &watch};
-  QueueChore(Chore::kReceive, watch.ring_slot);
-  if (!chores_.empty()) Harvest();
+  QueueRequest(RingRequest::kReceive, watch.ring_slot);
+  if (!requests_.empty()) Harvest();
 }
 
 // The receive may end by itself meanwhile. A cancellation that finds none does no harm: it is submitted before the slot's next receive.
 void SocketRing::Cancel(uint32_t slot) {
-  if (!std::exchange(receivers_[slot].cancelled, true)) chores_.emplace_back(Chore::kCancel, slot);
+  if (!std::exchange(receivers_[slot].cancelled, true))
+    requests_.emplace_back(RingRequest::kCancel, slot);
 }
 
 void SocketRing::Leave(FdWatch& watch) {
@@ -261,10 +262,10 @@ void SocketRing::SubmitAndWait(Duration wait) { kernel_->Enter(wait); }
 
 void SocketRing::Harvest() {
   TakeCompletions();
-  for (size_t i = 0; i < chores_.size(); ++i) {  // NOLINT(modernize-loop-convert): it may grow
-    QueueChore(chores_[i].first, chores_[i].second);
+  for (size_t i = 0; i < requests_.size(); ++i) {  // NOLINT(modernize-loop-convert): it may grow
+    QueueRequest(requests_[i].first, requests_[i].second);
   }
-  chores_.clear();
+  requests_.clear();
 }
 
 void SocketRing::TakeCompletions() {
@@ -294,7 +295,7 @@ void SocketRing::OnCompletion(const io_uring_cqe& done) {
       return;
     case Request::kEpoll:
       epoll_ready_ = true;
-      if ((done.flags & IORING_CQE_F_MORE) == 0) chores_.emplace_back(Chore::kPollEpoll, 0);
+      if ((done.flags & IORING_CQE_F_MORE) == 0) requests_.emplace_back(RingRequest::kPollEpoll, 0);
       return;
     case Request::kReceive:
       return OnReceived(index, done);
@@ -320,7 +321,7 @@ void SocketRing::OnReceived(uint32_t slot, const io_uring_cqe& done) {
   if ((done.flags & IORING_CQE_F_MORE) != 0) {
     if (has_much) Cancel(slot);
   } else if (was_interrupted && !receiver.cancelled && !has_much) {
-    chores_.emplace_back(Chore::kReceive, slot);
+    requests_.emplace_back(RingRequest::kReceive, slot);
   } else {
     receiver.watch = nullptr;
     free_slots_.push_back(slot);

@@ -92,12 +92,12 @@ class SocketRing {
     size_t bytes;
   };
   // Work that a completion asks for, and that needs room in the submission queue.
-  enum class Chore : uint8_t { kReceive, kCancel, kPollEpoll };
+  enum class RingRequest : uint8_t { kReceive, kCancel, kPollEpoll };
 
   SocketRing(std::unique_ptr<Kernel> kernel, int epoll_fd, Owner& owner);
 
   io_uring_sqe* NextEntry(unsigned together = 1);
-  void QueueChore(Chore chore, uint32_t slot);
+  void QueueRequest(RingRequest request, uint32_t slot);
   void Cancel(uint32_t slot);
   void Linger(FdWatch& watch);
   void TakeCompletions();
@@ -111,7 +111,7 @@ class SocketRing {
   bool epoll_ready_ = true;
   std::vector<Receiver> receivers_;
   std::vector<uint32_t> free_slots_;
-  std::vector<std::pair<Chore, uint32_t>> chores_;
+  std::vector<std::pair<RingRequest, uint32_t>> requests_;
   std::vector<Send> sends_;  // queued
   io_uring_sqe* last_send_ = nullptr;
   std::vector<char> send_bytes_;

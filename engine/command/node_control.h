@@ -40,7 +40,7 @@ namespace norn {
 
 class AccessControl;
 class BackupControl;
-class SpreadControl;
+class SharedConfigControl;
 class PeerLinks;
 class UsageControl;
 struct InexactSet;
@@ -208,7 +208,9 @@ class NodeControl {
   virtual absl::Status Shutdown(const ShutdownRequest& request) = 0;
   virtual void SetActiveExpire(bool on) = 0;  // DEBUG SET-ACTIVE-EXPIRE; parks
 
-  virtual SpreadControl* spread() { return nullptr; }  // spread_control.h; null outside a cluster
+  virtual SharedConfigControl* shared_config() {
+    return nullptr;
+  }  // spread_control.h; null outside a cluster
 
   virtual ClientControl& clients() = 0;           // client_control.h
   virtual PersistenceControl& persistence() = 0;  // persistence_control.h

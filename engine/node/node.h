@@ -101,7 +101,7 @@ class Node : public NodeControl {
   // AwaitWrites tells whether those that had begun when the last hold began are over by the deadline. Executor 0; both park.
   void HoldWrites(WriteHold hold, bool on);
   bool AwaitWrites(Instant deadline);
-  void SetSpread(SpreadControl& spread) { spread_ = &spread; }
+  void SetSharedConfig(SharedConfigControl& shared_config) { shared_config_ = &shared_config; }
   void SetHooks(NodeHooks hooks) { hooks_ = std::move(hooks); }
   void SetListeningPort(std::string port) { port_ = std::move(port); }
   // Executor 0.
@@ -165,7 +165,7 @@ class Node : public NodeControl {
     answers_->Await();
   }
   NodeAccess& access() override { return *access_; }
-  SpreadControl* spread() override { return spread_; }
+  SharedConfigControl* shared_config() override { return shared_config_; }
   NodeClients& clients() override { return *clients_; }
   NodeFiles& persistence() override { return *files_; }
   NodePerformanceLog& performance_log() override { return *performance_log_; }
@@ -252,7 +252,7 @@ class Node : public NodeControl {
   NodeHooks hooks_;
   BackupControl* backup_ = nullptr;
   UsageControl* usage_ = nullptr;
-  SpreadControl* spread_ = nullptr;
+  SharedConfigControl* shared_config_ = nullptr;
   ReplicationControl* replication_ = nullptr;
   std::vector<MigrationControl*> migration_;
   ClusterControl* cluster_ = nullptr;

@@ -8,7 +8,7 @@
 #include "engine/base/check.h"
 #include "engine/base/plant.h"
 #include "engine/fiber/spawn.h"
-#include "engine/pubsub/hearsay.h"
+#include "engine/pubsub/remote_answers.h"
 #include "engine/session/endpoint_ids.h"
 
 namespace norn {
@@ -36,7 +36,7 @@ bool HearsOfAny(const Session& session, const KeyChanges& batch, Hearers hearers
 
 // Tells whether its CLIENT TRACKING ON is still under way. The links to other nodes may come up during it.
 bool HasNothingCached(const Session& session) {
-  return session.hearsay != nullptr && session.hearsay->begins_tracking;
+  return session.remote_answers != nullptr && session.remote_answers->begins_tracking;
 }
 
 // As a push; in RESP2, which has none, as a message of a channel, for clients that listen to it in the place of others.

@@ -18,7 +18,7 @@ class LiveIndex;  // the node's handle of an index
 namespace norn::search {
 
 struct Definition;
-class Ledger;
+class DefinitionTable;
 
 struct CatalogEntry {
   DbIndex db;
@@ -30,8 +30,9 @@ struct CatalogEntry {
 };
 
 struct Catalog {
-  std::vector<CatalogEntry> entries = {};     // oldest first
-  std::shared_ptr<const Ledger> ledger = {};  // in a cluster: what the entries were made from
+  std::vector<CatalogEntry> entries = {};  // oldest first
+  std::shared_ptr<const DefinitionTable> definitions =
+      {};  // in a cluster: what the entries were made from
 
   // Finds an index by its name or by an alias.
   const CatalogEntry* Find(DbIndex db, std::string_view name) const {

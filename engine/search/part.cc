@@ -95,7 +95,7 @@ std::optional<PartRequest> PartRequest::Decode(std::string_view bytes) {
 
 std::string PartAnswer::Encode() const {
   Encoder out;
-  out.Text(ledger);
+  out.Text(definitions);
   out.Text(error);
   out.Text(finished.ToBytes());
   out.Texts(counted);
@@ -112,7 +112,7 @@ std::string PartAnswer::Encode() const {
 std::optional<PartAnswer> PartAnswer::Decode(std::string_view bytes) {
   Decoder in(bytes);
   PartAnswer answer;
-  answer.ledger = in.Text();
+  answer.definitions = in.Text();
   answer.error = in.Text();
   answer.finished = TakeSlots(in);
   answer.counted = in.Texts();

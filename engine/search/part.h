@@ -33,7 +33,7 @@ struct PartRequest {
   Kind kind = Kind::kDefinitions;
   uint32_t db = 0;
   std::string index = {};  // as the client named it
-  uint64_t stamp = 0;      // StampOf the index; of kDefinitions: the digest of the ledger
+  uint64_t stamp = 0;      // StampOf the index; of kDefinitions: the digest of the definition table
   int64_t timeout_ms = 0;  // 0: none
   SlotSet slots = {};
   SlotSet invited = {};  // of those: their owner sends keys to this node, as with ASKING
@@ -48,8 +48,8 @@ struct PartAnswer {
   std::string Encode() const;
 
   // Each of these two stands alone.
-  std::string ledger = {};  // the node has another stamp
-  std::string error = {};   // the command fails
+  std::string definitions = {};  // the node has another stamp
+  std::string error = {};        // the command fails
 
   SlotSet finished = {};  // the payload has all documents of these
   // Of other slots it has a part: the documents with these keys. If a slot is open, the rest is at its target.

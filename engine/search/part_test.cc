@@ -1,10 +1,10 @@
-// What the nodes of a cluster exchange: ledgers of definitions, and the parts of queries.
+// What the nodes of a cluster exchange: definition tables, and the parts of queries.
 
 #include "engine/search/part.h"
 
 #include <gtest/gtest.h>
 
-#include "engine/search/ledger.h"
+#include "engine/search/definition_table.h"
 #include "engine/search/testing.h"
 
 namespace norn::search {
@@ -18,40 +18,40 @@ Catalog With(Catalog catalog, const std::string& name) {
   return catalog;
 }
 
-TEST(Ledger, MergesInAnyOrderAndKeepsADrop) {
-  const Ledger created = Ledger::Changes({}, With({}, "a"), 1);
+TEST(DefinitionTable, MergesInAnyOrderAndKeepsADrop) {
+  const DefinitionTable created = DefinitionTable::Changes({}, With({}, "a"), 1);
   const Catalog first = *created.ToCatalog({});
   Catalog aliased = first;
   aliased.entries[0].aliases = {"alias"};
-  const Ledger changes[] = {created, Ledger::Changes(first, {}, 2),
-                            Ledger::Changes(first, aliased, 3),
-                            Ledger::Changes({}, With({}, "a"), 4)};
-  Ledger forward, backward;
+  const DefinitionTable changes[] = {created, DefinitionTable::Changes(first, {}, 2),
+                                     DefinitionTable::Changes(first, aliased, 3),
+                                     DefinitionTable::Changes({}, With({}, "a"), 4)};
+  DefinitionTable forward, backward;
   for (size_t i = 0; i < 4; ++i) {
     forward.Merge(changes[i]);
     backward.Merge(changes[3 - i]);
     EXPECT_EQ(forward.ToCatalog({})->entries.size(), i == 0 || i == 3 ? 1u : 0u);
   }
-  EXPECT_TRUE(*Ledger::Decode(forward.Encode()) == backward);
+  EXPECT_TRUE(*DefinitionTable::Decode(forward.Encode()) == backward);
   EXPECT_TRUE(forward.Overrides(created));
   const CatalogEntry again = forward.ToCatalog(first)->entries[0];
   EXPECT_TRUE(again.aliases.empty());
   EXPECT_NE(StampOf(again), StampOf(first.entries[0]));
 }
 
-TEST(Ledger, ForgetsTheOldestDrops) {
+TEST(DefinitionTable, ForgetsTheOldestDrops) {
   Catalog many;
-  for (size_t i = 0; i < Ledger::kDroppedMax; ++i)
+  for (size_t i = 0; i < DefinitionTable::kDroppedMax; ++i)
     many = With(std::move(many), "i" + std::to_string(i));
-  const Ledger newer = Ledger::Changes(many, {}, 2);
-  Ledger ledger = Ledger::Changes(With({}, "old"), {}, 1);
-  ledger.Merge(newer);
-  EXPECT_TRUE(ledger == newer);
+  const DefinitionTable newer = DefinitionTable::Changes(many, {}, 2);
+  DefinitionTable definitions = DefinitionTable::Changes(With({}, "old"), {}, 1);
+  definitions.Merge(newer);
+  EXPECT_TRUE(definitions == newer);
 }
 
 // Snapshots hold these bytes.
-TEST(Ledger, HasAFixedFormat) {
-  EXPECT_EQ(Ledger::Changes({}, With({}, "x"), 7).Encode(),
+TEST(DefinitionTable, HasAFixedFormat) {
+  EXPECT_EQ(DefinitionTable::Changes({}, With({}, "x"), 7).Encode(),
             std::string("\1\0\1x\7\0\7\0\4\1x\6SCHEMA\1n\7NUMERIC", 28));
 }
 

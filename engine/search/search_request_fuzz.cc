@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/search/definition_table.h"
 #include "engine/search/hybrid/hybrid.h"
-#include "engine/search/ledger.h"
 #include "engine/search/part.h"
 #include "engine/search/spelling/spelling.h"
 #include "engine/search/testing.h"
@@ -165,7 +165,8 @@ void Decode(std::string_view bytes) {
   if (const auto request = PartRequest::Decode(bytes))
     CHECK(PartRequest::Decode(request->Encode()));
   if (const auto answer = PartAnswer::Decode(bytes)) CHECK(PartAnswer::Decode(answer->Encode()));
-  if (const auto ledger = Ledger::Decode(bytes); ledger.ok()) ledger->ToCatalog({}).IgnoreError();
+  if (const auto definitions = DefinitionTable::Decode(bytes); definitions.ok())
+    definitions->ToCatalog({}).IgnoreError();
   for (const char* text :
        {"* SORTBY 1 @n", "* GROUPBY 1 @t REDUCE RANDOM_SAMPLE 2 @n 2 REDUCE FIRST_VALUE 1 @n",
         "* GROUPBY 0 REDUCE COLLECT 7 FIELDS 1 @t DISTINCT SORTBY 1 @n"}) {

@@ -28,7 +28,7 @@ class ClientExtension;
 class ClientHandle;
 class RestoredValue;
 struct CommandSpec;
-struct Hearsay;
+struct RemoteAnswers;
 struct PeerLink;
 
 // A command waiting for EXEC; owns its words.
@@ -177,8 +177,8 @@ struct Session {
   ClientHandle* handle = nullptr;     // its connection; null: a client that no message can reach
   std::shared_ptr<Subscriptions> subscriptions;  // since its first subscription
   std::shared_ptr<ClientTracking> tracking;      // null: it does not track
-  // Of an endpoint's client (engine/pubsub/hearsay.h, wants.h).
-  std::shared_ptr<Hearsay> hearsay;
+  // Of an endpoint's client (engine/pubsub/remote_answers.h, wants.h).
+  std::shared_ptr<RemoteAnswers> remote_answers;
   bool wants_changed = false;  // and other nodes may not know it yet
 
   // Of synchronous replication.

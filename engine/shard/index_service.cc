@@ -261,7 +261,8 @@ void IndexService::Install(search::Catalog catalog, bool rebuilds) {
     catalog_ = std::make_shared<const search::Catalog>(std::move(catalog));
     return;
   }
-  if (!active_ && catalog.entries.empty() && catalog.ledger == catalog_->ledger) return;  // X4
+  if (!active_ && catalog.entries.empty() && catalog.definitions == catalog_->definitions)
+    return;  // X4
   if (!rebuilds) Publish(EveryShard(first_.shard_count));
   std::vector<std::shared_ptr<LiveIndex>> dropped;
   for (const search::CatalogEntry& before : catalog_->entries) dropped.push_back(before.live);
@@ -348,8 +349,8 @@ std::vector<IndexService::Command> IndexService::DefiningCommands() const {
       commands.push_back({entry.db, {"FT.ALIASADD", alias, entry.name}});
     }
   }
-  if (catalog_->ledger != nullptr) {
-    commands.push_back({DbIndex{0}, {"FT._DEFINE", catalog_->ledger->Encode()}});
+  if (catalog_->definitions != nullptr) {
+    commands.push_back({DbIndex{0}, {"FT._DEFINE", catalog_->definitions->Encode()}});
   }
   return commands;
 }

@@ -1,6 +1,6 @@
 #pragma once
 // One client's connection: reads bytes, cuts them into commands, has them run, sends the replies. One fiber each, parked
-// in a read of no bytes while the client is silent; after a while of that, none (attendance.h). Nor does it need one while its last
+// in a read of no bytes while the client is silent; after a while of that, none (connections.h). Nor does it need one while its last
 // command is blocked (connection_suspended.cc).
 //
 // Runs on one executor at a time, and moves to another between requests (engine/node/balancer.h). Any bytes end in replies, an error and a closed connection, or a closed

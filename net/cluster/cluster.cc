@@ -10,7 +10,7 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/command/errors.h"
-#include "engine/command/spread_control.h"
+#include "engine/command/shared_config_control.h"
 #include "engine/command/table.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/budget/memory_budget.h"
@@ -164,7 +164,7 @@ absl::Status Cluster::ApplySecrets(const config::Options& options) {
   return absl::OkStatus();
 }
 
-absl::Status Cluster::Remember() {
+absl::Status Cluster::LoadFiles() {
   if (absl::Status applied = ApplySecrets(options()); !applied.ok()) return applied;
   if (absl::Status locked = LockFile(); !locked.ok()) return locked;
   if (absl::Status loaded = origin_.Load(); !loaded.ok()) return loaded;
@@ -205,7 +205,7 @@ absl::Status Cluster::Start() {
       [this] { return member_ != nullptr && !member_->election().holds_back(); });
   if (options().cluster_witness) state().log.Notice("This node is a witness: it only votes.");
   if (absl::Status empty = CheckEndpointOnly(); !empty.ok()) return empty;
-  GiveWay();
+  AwaitFailover();
   DropOldAddress();
   if (absl::Status listening = Listen(); !listening.ok()) return listening;
   env::Entropy& entropy = node_.env().entropy();
@@ -589,7 +589,7 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
     if (member_->routes_version() != routes_before) RouteByNow();
     if (session.user != nullptr && writer.errors() == 0) steward_->OnOperatorsOrder(order);
     if (order == ClusterOrder::kReset) JoinSync();  // it may have another name
-    if (order == ClusterOrder::kReset && writer.errors() == 0) node_.spread()->Forget();
+    if (order == ClusterOrder::kReset && writer.errors() == 0) node_.shared_config()->Forget();
     const bool leaves_shard = order == ClusterOrder::kReplicate && words.size() > 3;
     // A replica's keys are gone when it answers.
     if (order == ClusterOrder::kReset || leaves_shard) CarryOut();
@@ -702,7 +702,7 @@ std::string Cluster::Info() {
     info = migrations_.Info() + flight_.Info() + logins_.Info(bus_.CountLinksToRenew());
     info += discovery_.Info() + EndpointOnlyInfo() + steward_->Info();
     info += fmt::format("cluster_elections_won:{}\r\n", member_->election().won());
-    info += node_.spread()->Info();
+    info += node_.shared_config()->Info();
     if (options().cluster_single_shard) {
       info += fmt::format("cluster_single_shard:1\r\ncluster_follows_outside:{:d}\r\n",
                           upstream_.is_set());

@@ -45,7 +45,7 @@ class Cluster : public ClusterControl,
 
   // Reads the file of an earlier life, if there was one. Errors: it is damaged, or another server's. Before the data is loaded: a replica says so to
   // replication. Requires: a fiber. Parks.
-  absl::Status Remember();
+  absl::Status LoadFiles();
   // Enables synchronous replication if this node needs it. Requires: a fiber; the data is loaded, and replication has not started.
   // Parks.
   absl::Status PrepareSync();
@@ -69,7 +69,7 @@ class Cluster : public ClusterControl,
   SlotMigrations& migrations() { return migrations_; }
   // `source` adds lines to Info. It runs on executor 0, and must not park.
   void SetInfoSource(std::function<std::string()> source) { more_info_ = std::move(source); }
-  // Before Remember; it outlives this.
+  // Before LoadFiles; it outlives this.
   void SetSteward(Steward& steward) { steward_ = &steward; }
   // Requires, for any duty: this node has no slots, no primary and no replica.
   void SetDuty(NodeDuty duty);
@@ -160,7 +160,7 @@ class Cluster : public ClusterControl,
   // A node that lost its disk comes back at its old address as a stranger, and its replicas must not copy its emptiness.
   bool Leads() const;
   // Parks while the cluster may replace a primary that lost its data with its process.
-  void GiveWay();
+  void AwaitFailover();
   // Before FORGET or RESET: parks for a moment while the voters agree to go on without that node.
   void TakeVoteFirst(ClusterOrder order, std::span<const std::string_view> words);
   // Tells whether this node can no longer be elected with the data that it is about to drop. Never parks.

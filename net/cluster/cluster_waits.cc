@@ -24,7 +24,7 @@ constexpr Duration kDismissalLook = Duration::Millis(1);
 // B50: a primary that comes back before anybody missed it, and without its data, would have its replicas copy that. Its process is
 // missed at once where all are norn nodes (their connections are refused), and after the timeout elsewhere. Staying away is the
 // quickest way to be replaced, and the only one among Valkey nodes; what is safe after that: engine/cluster/member/empty_start.h.
-void Cluster::GiveWay() {
+void Cluster::AwaitFailover() {
   if (!file_ || NORN_PLANTED("B50-cluster")) return;
   const cluster::NodeLine& mine = file_->Myself();
   if (!mine.replica_of.empty() || (mine.slots.empty() && mine.open_slots.empty())) return;

@@ -17,7 +17,7 @@
 #include "engine/config/options.h"
 #include "engine/fiber/wait_queue.h"
 #include "engine/node/node.h"
-#include "net/migration/migration_ground.h"
+#include "net/migration/migration_context.h"
 #include "net/replication/replication.h"
 
 #include <functional>

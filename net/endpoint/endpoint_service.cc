@@ -4,7 +4,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/knob.h"
-#include "engine/command/spread_control.h"
+#include "engine/command/shared_config_control.h"
 #include "engine/session/client_login.h"
 #include "engine/shard/access_gate.h"
 #include "engine/shard/billing.h"
@@ -46,7 +46,7 @@ EndpointService::EndpointService(Hub& hub)
     : hub_(hub),
       state_(hub.state()),
       local_(state_, hub.around().replication),
-      courier_(hub, local_),
+      forwarder_(hub, local_),
       own_reply_(own_bytes_, Resp::k2) {}
 
 void EndpointService::Run(std::span<const RawCommand> commands, Session& session,
@@ -56,7 +56,7 @@ void EndpointService::Run(std::span<const RawCommand> commands, Session& session
   client_ = Client::Of(session);
   sink_ = &sink;
   local_.Begin(session, reply, sink);
-  courier_.Begin(*client_);
+  forwarder_.Begin(*client_);
   client_->set_running(true);
   RunCommands(reply);
   client_->set_running(false);
@@ -78,7 +78,7 @@ void EndpointService::RunCommands(ReplyWriter& reply) {
     own_reply_.set_resp(session.resp);
     Plan plan = MakePlan();
     if (BringsNewScript(plan)) {
-      hub_.node().spread()->CacheScript(args()[1]);
+      hub_.node().shared_config()->CacheScript(args()[1]);
       if (session.close_after_reply) return;
       plan = MakePlan();  // its rights may have changed meanwhile
     }
@@ -101,7 +101,7 @@ bool EndpointService::AwaitAdmission() {
     if (hub_.stopping() && (at_ == 0 || hub_.stop_phase() != StopPhase::kDraining)) {
       if (!sink_->Drain()) return false;
       client_->AwaitStop();
-    } else if (hub_.node().spread()->IsCurrent()) {
+    } else if (hub_.node().shared_config()->IsCurrent()) {
       return !client_->TakeIsNew() || DecideLogin();
     } else if (!AwaitSharedUsers()) {
       return false;
@@ -125,7 +125,7 @@ bool EndpointService::AwaitSharedUsers() {
   Session& session = *session_;
   client_->set_running(false);  // a stop does not wait for it
   const bool current =
-      hub_.node().spread()->AwaitCurrent(state_.env.clock().Now() + hub_.timeout());
+      hub_.node().shared_config()->AwaitCurrent(state_.env.clock().Now() + hub_.timeout());
   client_->set_running(true);
   if (current) return !session.close_after_reply;
   bool in_transaction = session.transaction.open;
@@ -144,7 +144,7 @@ bool EndpointService::AwaitSharedUsers() {
 bool EndpointService::BringsNewScript(const Plan& plan) const {
   if (plan.way == Way::kRefused || plan.spec->placement != Placement::kScript) return false;
   if (plan.spec->Has(kNamesScript) || plan.spec->Has(kCallsFunction)) return false;
-  return hub_.node().spread()->IsNewScript(args()[1]);
+  return hub_.node().shared_config()->IsNewScript(args()[1]);
 }
 
 const CommandSpec* EndpointService::Resolve(std::span<const std::string_view> args) {
@@ -152,7 +152,7 @@ const CommandSpec* EndpointService::Resolve(std::span<const std::string_view> ar
   const Resolved resolved = state_.names.Resolve(args);
   if (resolved.spec == nullptr || resolved.unknown_subcommand) return nullptr;
   if (resolved.spec->parent == nullptr && resolved.spec->subcommands.empty()) {
-    names_.Remember(args[0], resolved.spec);
+    names_.LoadFiles(args[0], resolved.spec);
   }
   return resolved.spec;
 }
@@ -235,11 +235,11 @@ void EndpointService::RunWave(Plan plan) {
     plan = MakePlan();
     if ((plan.way != Way::kBySlot && plan.way != Way::kSplit) || BringsNewScript(plan)) break;
   }
-  courier_.Send(Instant::Never());
-  courier_.Await();
+  forwarder_.Send(Instant::Never());
+  forwarder_.Await();
   at_ = begin;
   AnswerWave();
-  courier_.EndRound();
+  forwarder_.EndRound();
   items_.clear();
   calls_.clear();
 }
@@ -258,13 +258,13 @@ bool EndpointService::JoinWave(const Plan& plan) {
     const size_t before = calls_.size();
     plan.hook->Split(*this, &calls_);
     CHECK(calls_.size() > before);
-    for (size_t i = before; i < calls_.size(); ++i) courier_.Add(ErrandOf(calls_[i]));
+    for (size_t i = before; i < calls_.size(); ++i) forwarder_.Add(ForwardRequestOf(calls_[i]));
     items_.push_back({plan.spec, plan.hook, calls_.size() - before});
     return true;
   }
-  const Job& job = courier_.Add(ErrandTo(Target::Slot(*plan.slot)));
-  if (follows && strict && job.node != courier_.jobs()[0].node) {
-    courier_.DropLast();
+  const Job& job = forwarder_.Add(ForwardRequestTo(Target::Slot(*plan.slot)));
+  if (follows && strict && job.node != forwarder_.jobs()[0].node) {
+    forwarder_.DropLast();
     return false;
   }
   items_.push_back({plan.spec});
@@ -272,7 +272,7 @@ bool EndpointService::JoinWave(const Plan& plan) {
 }
 
 void EndpointService::AnswerWave() {
-  std::span<Job> jobs = courier_.jobs();
+  std::span<Job> jobs = forwarder_.jobs();
   std::span<Call> calls = calls_;
   const size_t begin = at_;
   for (; at_ < begin + items_.size(); ++at_) {
@@ -289,9 +289,9 @@ void EndpointService::AnswerWave() {
              jobs[here].options.at_replica == jobs[0].options.at_replica) {
         ++here;
       }
-      if (here > 0) courier_.RunHere(jobs.first(here), commands_.subspan(at_, here));
+      if (here > 0) forwarder_.RunHere(jobs.first(here), commands_.subspan(at_, here));
       if (session_->close_after_reply) continue;
-      courier_.Finish(jobs[0]);
+      forwarder_.Finish(jobs[0]);
       if (jobs[0].place != Job::Place::kHere) CountCommand();
       EmitReplyOf(jobs[0]);
     }
@@ -300,8 +300,8 @@ void EndpointService::AnswerWave() {
 }
 
 void EndpointService::AnswerSplit(const Item& item, std::span<Job> jobs, std::span<Call> calls) {
-  courier_.RunApart(jobs);
-  for (Job& job : jobs) courier_.Finish(job);
+  forwarder_.RunApart(jobs);
+  for (Job& job : jobs) forwarder_.Finish(job);
   TellOutcomes(jobs, calls);
   item.hook->Merge(*this, calls);
   CountCommand();
@@ -342,11 +342,11 @@ void EndpointService::Follow(const Plan& plan) {
     case Way::kBySlot:
     case Way::kSplit:
       JoinWave(plan);
-      courier_.Send(Instant::Never());
-      courier_.Await();
+      forwarder_.Send(Instant::Never());
+      forwarder_.Await();
       AnswerWave();
       --at_;
-      courier_.EndRound();
+      forwarder_.EndRound();
       items_.clear();
       return calls_.clear();
     case Way::kHook:
@@ -384,13 +384,13 @@ void EndpointService::RunHere() {
 
 void EndpointService::Forward(const Target& to) {
   owes_bill_ = false;
-  Errand errand = ErrandTo(to);
-  errand.blocks = FindTimeout(*spec_, args()).has_value();
-  const auto repeat_args = errand.blocks ? ArgsForRepeat(to) : std::vector<std::string>();
-  if (repeat_args) errand.repeat_args = *repeat_args;
-  errand.repeatable &= repeat_args.has_value();
-  EmitReplyOf(RunErrand(errand));
-  courier_.EndRound();
+  ForwardRequest request = ForwardRequestTo(to);
+  request.blocks = FindTimeout(*spec_, args()).has_value();
+  const auto repeat_args = request.blocks ? ArgsForRepeat(to) : std::vector<std::string>();
+  if (repeat_args) request.repeat_args = *repeat_args;
+  request.repeatable &= repeat_args.has_value();
+  EmitReplyOf(RunRequest(request));
+  forwarder_.EndRound();
 }
 
 std::optional<std::vector<std::string>> EndpointService::ArgsForRepeat(const Target& to) {
@@ -400,38 +400,38 @@ std::optional<std::vector<std::string>> EndpointService::ArgsForRepeat(const Tar
   lookups.reserve(positions.size());
   for (const RelativePosition& position : positions) {
     lookups.push_back({.to = to, .args = position.lookup, .as_node = true});
-    Errand errand = ErrandOf(lookups.back());
-    errand.options.billing = Billing::kNone;
-    courier_.Add(errand);
+    ForwardRequest request = ForwardRequestOf(lookups.back());
+    request.options.billing = Billing::kNone;
+    forwarder_.Add(request);
   }
-  courier_.RunRound(Instant::Never());
+  forwarder_.RunRound(Instant::Never());
   std::optional<std::vector<std::string>> fixed(std::in_place, args().begin(), args().end());
   for (size_t i = 0; i < positions.size() && fixed; ++i) {
     std::string& arg = (*fixed)[positions[i].at];
-    if (auto absolute = AbsolutePosition(*spec_, arg, courier_.jobs()[i].exchange.reply)) {
+    if (auto absolute = AbsolutePosition(*spec_, arg, forwarder_.jobs()[i].exchange.reply)) {
       arg = *std::move(absolute);
     } else {
       fixed.reset();
     }
   }
-  courier_.EndRound();
+  forwarder_.EndRound();
   client_->ReleaseReplies();
   return fixed;
 }
 
-Job& EndpointService::RunErrand(Errand errand) {
+Job& EndpointService::RunRequest(ForwardRequest request) {
   EmitOwnReply();
-  if (errand.blocks) sink_->Drain();  // what stands before it in the pipeline is answered
-  Job& job = courier_.Add(errand);
-  courier_.RunRound(Instant::Never());
+  if (request.blocks) sink_->Drain();  // what stands before it in the pipeline is answered
+  Job& job = forwarder_.Add(request);
+  forwarder_.RunRound(Instant::Never());
   return job;
 }
 
 void EndpointService::Ask(std::span<Call> calls, Instant deadline) {
-  for (const Call& call : calls) courier_.Add(ErrandOf(call));
-  courier_.RunRound(deadline);
-  TellOutcomes(courier_.jobs(), calls);
-  courier_.EndRound();
+  for (const Call& call : calls) forwarder_.Add(ForwardRequestOf(call));
+  forwarder_.RunRound(deadline);
+  TellOutcomes(forwarder_.jobs(), calls);
+  forwarder_.EndRound();
   client_->ReleaseReplies();
 }
 
@@ -452,7 +452,7 @@ void EndpointService::Refuse(std::string_view error) {
   Runner(state_).Refuse(spec_, error, own_reply_);
 }
 
-Errand EndpointService::ErrandTo(const Target& to) const {
+ForwardRequest EndpointService::ForwardRequestTo(const Target& to) const {
   return {.command = commands_[at_],
           .spec = spec_,
           .to = to,
@@ -462,7 +462,7 @@ Errand EndpointService::ErrandTo(const Target& to) const {
           .apart = reply_mode_ != ReplyMode::kOn};
 }
 
-Errand EndpointService::ErrandOf(const Call& call) {
+ForwardRequest EndpointService::ForwardRequestOf(const Call& call) {
   CHECK(!call.args.empty());
   const CommandSpec* const spec = Resolve(call.args);
   size_t bytes = 0;

@@ -17,7 +17,7 @@
 
 #include "engine/shard/command_service.h"
 #include "engine/shard/name_cache.h"
-#include "net/endpoint/courier.h"
+#include "net/endpoint/forwarder.h"
 #include "net/endpoint/hook.h"
 #include "net/endpoint/local_runner.h"
 
@@ -99,10 +99,10 @@ class EndpointService final : public CommandService, private Request {
   void Follow(const Plan& plan);
   // Returns the args with `$` and `+` replaced (read_position.h); none if there are no such, nullopt if a lookup has failed. Parks.
   std::optional<std::vector<std::string>> ArgsForRepeat(const Target& to);
-  Errand ErrandTo(const Target& to) const;
-  Errand ErrandOf(const Call& call);
-  // Runs one errand to its end; the reply is still to be emitted. The job lives until EndRound.
-  Job& RunErrand(Errand errand);
+  ForwardRequest ForwardRequestTo(const Target& to) const;
+  ForwardRequest ForwardRequestOf(const Call& call);
+  // Runs one request to its end; the reply is still to be emitted. The job lives until EndRound.
+  Job& RunRequest(ForwardRequest request);
   // Returns a slot of the primary that serves what has no keys.
   SlotId AnySlot() const;
   // Adds to the client's replies, unless it wants none.
@@ -140,7 +140,7 @@ class EndpointService final : public CommandService, private Request {
   Hub& hub_;
   ExecutorState& state_;
   LocalRunner local_;
-  Courier courier_;
+  Forwarder forwarder_;
   NameCache names_;
   // ---- of the batch that runs ----
   std::span<const RawCommand> commands_;

@@ -59,9 +59,9 @@ void EndpointService::Queue() {
 void EndpointService::Watch(SlotId slot) {
   std::optional<Client::Watch>& watch = client_->watch();
   if (watch && watch->slot != slot) return Refuse(kCrossSlot);
-  Errand errand = ErrandTo(Target::PrimaryOf(slot));
-  errand.repeatable = true;
-  const Job& job = RunErrand(errand);
+  ForwardRequest request = ForwardRequestTo(Target::PrimaryOf(slot));
+  request.repeatable = true;
+  const Job& job = RunRequest(request);
   const bool here = job.place == Job::Place::kHere;
   const bool watches = here ? !session_->watched.empty() : job.exchange.reply.starts_with('+');
   EmitReplyOf(job);
@@ -75,7 +75,7 @@ void EndpointService::NoteWatch(const Job& job, SlotId slot, bool watches) {
   std::optional<Client::Watch>& watch = client_->watch();
   const bool here = job.place == Job::Place::kHere;
   Client::Watch now{.slot = slot, .node = job.node, .asking = job.options.asking};
-  courier_.EndRound();
+  forwarder_.EndRound();
   // After an error a node may or may not watch these keys.
   if (!watches && !watch) return;
   now.broken = !watches || (watch && (watch->broken || watch->node != now.node));
@@ -101,12 +101,12 @@ void EndpointService::WatchQueue(const std::vector<QueuedCommand>& queue,
   call.args.insert(call.args.end(), more.begin(), more.end());
   // This node may run it, and would refuse it inside MULTI.
   Transaction transaction = std::exchange(session_->transaction, {});
-  const Job& job = RunErrand(ErrandOf(call));
+  const Job& job = RunRequest(ForwardRequestOf(call));
   NoteWatch(job, slot, job.exchange.reply.starts_with('+'));
   session_->transaction = std::move(transaction);
 }
 
-// A node returns WATCH while it has only some of the keys, and the courier repeats it.
+// A node returns WATCH while it has only some of the keys, and the forwarder repeats it.
 void EndpointService::AwaitKeysOnOneNode(const std::vector<QueuedCommand>& queue) {
   if (!state_.slot_rules) return;
   client_->Pause(state_.env.clock().Now() + kNullReplyDelay);
@@ -154,16 +154,16 @@ void EndpointService::Exec() {
 void EndpointService::ExecAt(const Target& to, bool repeatable) {
   const std::vector<QueuedCommand> queue = std::move(session_->transaction.queue);
   session_->transaction.queue.clear();
-  Errand errand = ErrandTo(to);
-  errand.repeatable = repeatable;
-  errand.options.queue = &queue;
-  errand.options.at_primary = true;
-  errand.options.asking = client_->watch() && client_->watch()->asking;
-  errand.once = client_->watch().has_value();
-  const Job& job = RunErrand(errand);
-  if (errand.once && job.outcome == Call::Outcome::kNotRun) {
+  ForwardRequest request = ForwardRequestTo(to);
+  request.repeatable = repeatable;
+  request.options.queue = &queue;
+  request.options.at_primary = true;
+  request.options.asking = client_->watch() && client_->watch()->asking;
+  request.once = client_->watch().has_value();
+  const Job& job = RunRequest(request);
+  if (request.once && job.outcome == Call::Outcome::kNotRun) {
     const bool waits = MayHaveMetOpenSlot(job);
-    courier_.EndRound();
+    forwarder_.EndRound();
     if (waits) AwaitKeysOnOneNode(queue);
     EndTransaction();
     return own_reply_.NullArray();
@@ -181,7 +181,7 @@ void EndpointService::ExecAt(const Target& to, bool repeatable) {
     }
   }
   if (job.outcome == Call::Outcome::kAnswered) client_->watch().reset();
-  courier_.EndRound();
+  forwarder_.EndRound();
   EndTransaction();
 }
 

@@ -73,11 +73,11 @@ void EndpointService::Wait() {
   }
   if (!acks.error.empty()) return own_reply_.Raw(acks.error);
   if (acks.replicas == INT64_MAX) {  // it has written nothing
-    Errand errand = ErrandTo(Target::PrimaryOf(AnySlot()));
-    errand.blocks = errand.repeatable = true;
-    errand.options.billing = Billing::kNone;
-    EmitReplyOf(RunErrand(errand));
-    return courier_.EndRound();
+    ForwardRequest request = ForwardRequestTo(Target::PrimaryOf(AnySlot()));
+    request.blocks = request.repeatable = true;
+    request.options.billing = Billing::kNone;
+    EmitReplyOf(RunRequest(request));
+    return forwarder_.EndRound();
   }
   if (spec_->name == "waitaof") {
     own_reply_.Array(2);
@@ -116,7 +116,7 @@ bool EndpointService::FollowHandovers() {
   return settled;
 }
 
-// K4 of courier.h. A successor is left the time to hear from its replicas.
+// K4 of forwarder.h. A successor is left the time to hear from its replicas.
 std::vector<std::string_view> EndpointService::ArgsOfWait(Instant began) {
   const Duration waited = state_.env.clock().Now() - began - kHandoverPatience;
   std::vector<std::string_view> rest(args().begin(), args().end());
@@ -128,19 +128,19 @@ bool EndpointService::CountAcks(Acks* acks, Instant began) {
   std::vector<Client::Written>& written = client_->written();
   const std::vector<std::string_view> rest = ArgsOfWait(began);
   for (const Client::Written& one : written) {
-    Errand errand = ErrandTo(Target::Node(one.node));
-    errand.command.words = rest.data();
-    errand.options.at_primary = errand.options.after_writes = true;
-    errand.blocks = errand.apart = true;
-    errand.options.billing = Billing::kNone;
-    courier_.Add(errand);
+    ForwardRequest request = ForwardRequestTo(Target::Node(one.node));
+    request.command.words = rest.data();
+    request.options.at_primary = request.options.after_writes = true;
+    request.blocks = request.apart = true;
+    request.options.billing = Billing::kNone;
+    forwarder_.Add(request);
   }
-  courier_.RunRound(Instant::Never());
+  forwarder_.RunRound(Instant::Never());
   const Acks wanted = Acks::WantedBy(args());
   bool settled = true;
   for (size_t i = 0; i < written.size(); ++i) {
     Client::Written& one = written[i];
-    const Job& job = courier_.jobs()[i];
+    const Job& job = forwarder_.jobs()[i];
     if (!AnswersAsPrimary(job)) {
       settled &= one.confirmed;
       continue;
@@ -158,7 +158,7 @@ bool EndpointService::CountAcks(Acks* acks, Instant began) {
     one.confirmed |= (wanted.local > 0 || wanted.replicas > 0) && counted->local >= wanted.local &&
                      counted->replicas >= wanted.replicas;
   }
-  courier_.EndRound();
+  forwarder_.EndRound();
   return settled;
 }
 

@@ -50,11 +50,11 @@ bool KeyDiscards::Run(const cluster::ClusterCall& call) {
   }
   // Also if nothing was deleted: an earlier attempt may have done that.
   if (error.empty() && discards) {
-    ground_.node.AwaitAnswerable();
-    ground_.node.journal().Settle();
+    context_.node.AwaitAnswerable();
+    context_.node.journal().Settle();
     const bool committed =
-        ground_.replication.sync().AwaitCommitted(ground_.Now() + kDiscardCommitMax);
-    if (!committed || !ground_.MayWrite()) error = "ERR replicas do not answer";
+        context_.replication.sync().AwaitCommitted(context_.Now() + kDiscardCommitMax);
+    if (!committed || !context_.MayWrite()) error = "ERR replicas do not answer";
   }
   if (!error.empty()) {
     call.reply.Error(error);
@@ -92,8 +92,8 @@ void KeyDiscards::OnRoutes(const cluster::SlotRoutes& routes) {
   }
   for (const SlotId slot : before) {
     if (imported_.contains(slot)) continue;
-    SpawnFiber(ground_.node.env().executor(), [this, slot] {
-      ExecutorState& state = ground_.node.state(0);
+    SpawnFiber(context_.node.env().executor(), [this, slot] {
+      ExecutorState& state = context_.node.state(0);
       TokenSet tokens(state.env.executor(), state.shards);
       tokens.Collect({state.key_map.ShardOfSlot(slot)});
       const auto fence = FencesBeside(slot).find(slot);
@@ -103,21 +103,21 @@ void KeyDiscards::OnRoutes(const cluster::SlotRoutes& routes) {
 }
 
 std::map<SlotId, KeyDiscards::SlotFence>& KeyDiscards::FencesBeside(SlotId slot) {
-  const auto executor = static_cast<uint32_t>(ground_.node.env().executor().Current());
-  return fences_[ground_.node.state(executor).key_map.ShardOfSlot(slot)];
+  const auto executor = static_cast<uint32_t>(context_.node.env().executor().Current());
+  return fences_[context_.node.state(executor).key_map.ShardOfSlot(slot)];
 }
 
 std::string_view KeyDiscards::RunUnderToken(const cluster::ClusterCall& call, SlotId slot,
                                             std::vector<std::string_view>* kept) {
-  ExecutorState& state = ground_.node.state(0);
+  ExecutorState& state = context_.node.state(0);
   TokenSet tokens(state.env.executor(), state.shards);
   tokens.Collect({state.key_map.ShardOfSlot(slot)});
-  if (!ground_.MayWrite() || state.write_holds != 0) return "ERR this node cannot write now";
-  const cluster::ClusterNode* const owner = ground_.view().OwnerOf(slot);
-  if (owner == nullptr || owner == &ground_.view().self() || owner->id.view() != call.words[3]) {
+  if (!context_.MayWrite() || state.write_holds != 0) return "ERR this node cannot write now";
+  const cluster::ClusterNode* const owner = context_.view().OwnerOf(slot);
+  if (owner == nullptr || owner == &context_.view().self() || owner->id.view() != call.words[3]) {
     return "ERR the slot has another owner";  // F3
   }
-  if (ground_.list.Busy(cluster::SlotSet::OfRange({slot, slot}))) {
+  if (context_.list.Busy(cluster::SlotSet::OfRange({slot, slot}))) {
     return "ERR the slot is being moved by CLUSTER MIGRATESLOTS";
   }
   if (assigning_.contains(slot)) return "ERR the slot is being assigned to this node";  // F5
@@ -147,9 +147,10 @@ std::string_view KeyDiscards::Discard(const cluster::ClusterCall& call, SlotId s
     (newer != written.end() && newer->second.contains(name) ? *kept : stale).push_back(name);
   }
   if (!stale.empty()) may_lack_keys_.insert(slot);
-  if (const size_t dropped = ground_.DropKeys(slot, db, stale); dropped > 0) {
-    ground_.log().Notice("Deleted {} keys of slot {} whose move broke off: node {} still has them.",
-                         dropped, slot.value, call.words[3]);
+  if (const size_t dropped = context_.DropKeys(slot, db, stale); dropped > 0) {
+    context_.log().Notice(
+        "Deleted {} keys of slot {} whose move broke off: node {} still has them.", dropped,
+        slot.value, call.words[3]);
   }
   return {};
 }
@@ -172,7 +173,7 @@ KeyDiscards::Assignment::~Assignment() {
 std::optional<SlotId> KeyDiscards::AssignedSlot(const cluster::ClusterCall& call) {
   if (call.order != ClusterOrder::kSetSlot || call.session.from_primary) return std::nullopt;
   const bool to_self = call.words.size() > 4 && WordIs(call.words[3], "node") &&
-                       call.words[4] == ground_.view().self().id.view();
+                       call.words[4] == context_.view().self().id.view();
   const std::optional<uint64_t> number = ParseUint64(call.words[2]);
   if (!to_self || !number || *number >= kSlotCount) return std::nullopt;
   const SlotId slot{static_cast<uint16_t>(*number)};
@@ -180,15 +181,15 @@ std::optional<SlotId> KeyDiscards::AssignedSlot(const cluster::ClusterCall& call
 }
 
 std::string KeyDiscards::CheckOwnerIsEmpty(SlotId slot) {
-  if (!may_lack_keys_.contains(slot) || ground_.view().OwnShardHas(slot)) return {};
-  const cluster::ClusterNode* const node = ground_.view().OwnerOf(slot);
+  if (!may_lack_keys_.contains(slot) || context_.view().OwnShardHas(slot)) return {};
+  const cluster::ClusterNode* const node = context_.view().OwnerOf(slot);
   const std::optional<PeerNode> owner =
-      node == nullptr ? std::nullopt : ground_.peers.Find(node->id.view());
+      node == nullptr ? std::nullopt : context_.peers.Find(node->id.view());
   if (!owner || !owner->norn) return {};  // other servers have no keys dropped
   const absl::StatusOr<uint64_t> count = CountKeysAt(*owner, slot);
   if (count.ok() && *count == 0) return {};
   if (absl::IsUnauthenticated(count.status()) || absl::IsUnimplemented(count.status())) {
-    ground_.peers.Warn(
+    context_.peers.Warn(
         fmt::format("Taking slot {} without checking that node {} has no keys of it left: {}",
                     slot.value, owner->id, MessageOf(count.status())));
     return {};
@@ -200,17 +201,17 @@ std::string KeyDiscards::CheckOwnerIsEmpty(SlotId slot) {
                        "node {} may still have keys of it ({}). Try again, or give them up by "
                        "running CLUSTER SETSLOT {} STABLE first.",
                        owner->id, MessageOf(count.status()), slot.value);
-  ground_.peers.Warn(fmt::format("Refused to take slot {}: {}", slot.value, reason));
+  context_.peers.Warn(fmt::format("Refused to take slot {}: {}", slot.value, reason));
   return fmt::format("ERR Can't assign hashslot {} to this node: {}", slot.value, reason);
 }
 
 absl::StatusOr<uint64_t> KeyDiscards::CountKeysAt(const PeerNode& owner, SlotId slot) {
-  const Instant deadline = ground_.Now() + kCountKeysMax;
+  const Instant deadline = context_.Now() + kCountKeysMax;
   absl::StatusOr<RespClient> client = DialPeer(
-      tls_, ground_.peers, owner,
-      {.credentials = NodeCredentials(ground_.options()), .kind = LinkKind::kKeys}, deadline);
+      tls_, context_.peers, owner,
+      {.credentials = NodeCredentials(context_.options()), .kind = LinkKind::kKeys}, deadline);
   if (!client.ok()) return client.status();
-  const std::string self = ground_.view().self().id.str();
+  const std::string self = context_.view().self().id.str();
   const std::string number = std::to_string(slot.value);
   const std::string_view remaining[] = {"CLUSTER", "SYNCSLOTS", "REMAINING", self, number};
   absl::StatusOr<uint64_t> count = AskCount(*client, remaining, deadline);

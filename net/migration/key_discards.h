@@ -25,7 +25,7 @@
 
 #include "engine/cluster/commands/cluster_commands.h"
 #include "engine/cluster/view/slot_routes.h"
-#include "net/migration/migration_ground.h"
+#include "net/migration/migration_context.h"
 #include "net/peer/login.h"
 
 namespace norn::net {
@@ -50,8 +50,8 @@ class KeyDiscards {
     bool refused_ = false;
   };
 
-  KeyDiscards(MigrationGround& ground, TlsEndpoint& tls)
-      : ground_(ground), tls_(tls), fences_(ground.node.state(0).shard_count) {}
+  KeyDiscards(MigrationContext& context, TlsEndpoint& tls)
+      : context_(context), tls_(tls), fences_(context.node.state(0).shard_count) {}
 
   // Runs SYNCSLOTS FENCE, DISCARD or RECONCILE, with exactly one reply. False: it is another verb. Requires: a fiber of executor 0 that holds no
   // token. Parks.
@@ -83,7 +83,7 @@ class KeyDiscards {
   std::string CheckOwnerIsEmpty(SlotId slot);
   absl::StatusOr<uint64_t> CountKeysAt(const PeerNode& owner, SlotId slot);
 
-  MigrationGround& ground_;
+  MigrationContext& context_;
   TlsEndpoint& tls_;
   std::vector<std::map<SlotId, SlotFence>> fences_;  // by shard
   std::set<SlotId> imported_;                        // executor 0

@@ -62,11 +62,11 @@ struct KeyMoves::Attempt {
   RespClient client = {};
 };
 
-KeyMoves::KeyMoves(MigrationGround& ground, TlsEndpoint& tls)
-    : ground_(ground),
+KeyMoves::KeyMoves(MigrationContext& context, TlsEndpoint& tls)
+    : context_(context),
       tls_(tls),
-      doubts_(ground.node.state(0).shard_count),
-      settler_(ground.node.env().executor()) {}
+      doubts_(context.node.state(0).shard_count),
+      settler_(context.node.env().executor()) {}
 
 // ---- what is in doubt ----
 
@@ -74,7 +74,7 @@ void KeyMoves::OnRoutes(cluster::SlotRoutes& routes) {
   if (Here().slot_rules) InvalidateLeavingSlots(routes);
   std::erase_if(inherited_, [&](const auto& old) { return !routes.migrating.contains(old.first); });
   const bool starts = !std::exchange(has_routes_, true);
-  if (starts || !routes.is_primary || ground_.replication.following()) {
+  if (starts || !routes.is_primary || context_.replication.following()) {
     ++inheritances_;
     for (const auto& [slot, target] : routes.migrating) inherited_[slot] = inheritances_;
   }
@@ -86,7 +86,7 @@ void KeyMoves::OnRoutes(cluster::SlotRoutes& routes) {
 }
 
 ExecutorState& KeyMoves::Here() {
-  return ground_.node.state(static_cast<uint32_t>(ground_.node.env().executor().Current()));
+  return context_.node.state(static_cast<uint32_t>(context_.node.env().executor().Current()));
 }
 
 KeyMoves::Doubts& KeyMoves::DoubtsOf(SlotId slot) {
@@ -101,13 +101,13 @@ std::string KeyMoves::TargetOf(SlotId slot) {
   return routes.nodes[target->second].id.str();
 }
 
-bool KeyMoves::Leads() { return Here().Leads(ground_.Now()); }
+bool KeyMoves::Leads() { return Here().Leads(context_.Now()); }
 
 bool KeyMoves::MayBeReplaced() {
   if (Leads()) return false;
   bool alone = false;
-  AtZero(ground_.node.env().executor(), [&] {
-    alone = ground_.Leads() && ground_.view().ReplicasOf(ground_.view().self().id).empty();
+  AtZero(context_.node.env().executor(), [&] {
+    alone = context_.Leads() && context_.view().ReplicasOf(context_.view().self().id).empty();
   });
   return !alone;
 }
@@ -129,7 +129,7 @@ void KeyMoves::Doubt(SlotId slot, const std::vector<std::string_view>& keys,
   for (const std::string_view key : keys) doubts.keys.emplace(key);
   doubts.credentials = std::move(credentials);
   ++doubts.version;
-  PostCall(ground_.node.env().executor(), 0, [this, slot] { Watch(slot); });
+  PostCall(context_.node.env().executor(), 0, [this, slot] { Watch(slot); });
 }
 
 // ---- settling ----
@@ -146,7 +146,7 @@ absl::Status KeyMoves::SettleNow(SlotId slot, const Credentials& credentials, Du
 }
 
 void KeyMoves::UnderToken(const Attempt& attempt, absl::FunctionRef<void()> work) {
-  TokenSet tokens(ground_.node.env().executor(), Here().shards);
+  TokenSet tokens(context_.node.env().executor(), Here().shards);
   if (!attempt.holds_token) tokens.Collect({Here().key_map.ShardOfSlot(attempt.slot)});
   work();
 }
@@ -166,7 +166,7 @@ absl::Status KeyMoves::Settle(Attempt& attempt) {
     status = DiscardDatabase(attempt, DbIndex{db});
   }
   if (CannotTakePart(status)) {
-    ground_.peers.Warn(fmt::format(
+    context_.peers.Warn(fmt::format(
         "Node {} cannot be told to drop its copies of keys whose move broke off ({}). Complete the "
         "move of slot {} with MIGRATE ... REPLACE: a key that is deleted before that may return.",
         attempt.target.id, MessageOf(status), slot.value));
@@ -184,17 +184,17 @@ absl::Status KeyMoves::Settle(Attempt& attempt) {
 }
 
 absl::Status KeyMoves::Begin(Attempt& attempt) {
-  const std::optional<PeerNode> target = ground_.peers.Find(attempt.target.id);
+  const std::optional<PeerNode> target = context_.peers.Find(attempt.target.id);
   if (!target) return absl::UnavailableError("it is not known");
   if (!target->norn) return absl::UnimplementedError("it is not a norn node");
   attempt.target = *target;
   // M2: another member may have the deletion of a key that this node still has, until it has followed this node.
   bool committed = true;
-  OnFiberAtZero(ground_.node.env().executor(), [&] {
-    attempt.source = ground_.view().self().id.str();
+  OnFiberAtZero(context_.node.env().executor(), [&] {
+    attempt.source = context_.view().self().id.str();
     if (attempt.inheritance == 0) return;
-    committed = ground_.Leads() &&
-                ground_.replication.sync().AwaitCommitted(ground_.Now() + attempt.patience);
+    committed = context_.Leads() &&
+                context_.replication.sync().AwaitCommitted(context_.Now() + attempt.patience);
   });
   if (!committed || !Leads()) return absl::UnavailableError("this node cannot write");
   attempt.credentials.push_back(attempt.doubts.credentials);
@@ -209,9 +209,9 @@ absl::Status KeyMoves::Begin(Attempt& attempt) {
 }
 
 absl::Status KeyMoves::Fence(Attempt& attempt, const Credentials& credentials) {
-  auto client = DialPeer(tls_, ground_.peers, attempt.target,
+  auto client = DialPeer(tls_, context_.peers, attempt.target,
                          {.credentials = credentials, .kind = LinkKind::kKeys},
-                         ground_.Now() + attempt.patience);
+                         context_.Now() + attempt.patience);
   if (!client.ok()) return client.status();
   attempt.client = *std::move(client);
   return Order(attempt, "FENCE", {}).status();
@@ -244,11 +244,11 @@ absl::Status KeyMoves::DropOlder(const Attempt& attempt, DbIndex db, const Reply
   std::optional<size_t> dropped;
   UnderToken(attempt, [&] {
     const bool current = OpenInheritance(attempt.slot) == attempt.inheritance;
-    if (!current || !ground_.MayWrite() || Here().write_holds != 0) return;
-    dropped = ground_.DropKeys(attempt.slot, db, names);
+    if (!current || !context_.MayWrite() || Here().write_holds != 0) return;
+    dropped = context_.DropKeys(attempt.slot, db, names);
   });
   if (!dropped) return absl::UnavailableError("this node cannot write");
-  ground_.log().Notice(
+  context_.log().Notice(
       "Deleted {} keys of slot {} that had moved: clients have written them at node {}.", *dropped,
       attempt.slot.value, attempt.target.id);
   return absl::OkStatus();
@@ -283,7 +283,7 @@ absl::StatusOr<Reply> KeyMoves::Order(Attempt& attempt, std::string_view verb,
   const std::string slot = std::to_string(attempt.slot.value);
   std::vector<std::string_view> args = {"CLUSTER", "SYNCSLOTS", verb, attempt.source, slot};
   args.insert(args.end(), rest.begin(), rest.end());
-  std::optional<Reply> reply = AskPeer(attempt.client, args, ground_.Now() + attempt.patience);
+  std::optional<Reply> reply = AskPeer(attempt.client, args, context_.Now() + attempt.patience);
   if (!reply) return absl::UnavailableError("it does not answer");
   if (!reply->IsError()) return *std::move(reply);
   if (reply->text == kMoveOvertaken) return absl::AbortedError("a later attempt has overtaken it");
@@ -319,14 +319,14 @@ bool KeyMoves::Run(const cluster::ClusterCall& call) {
 bool KeyMoves::WouldEndMove(const cluster::ClusterCall& call, SlotId slot) {
   if (call.order != ClusterOrder::kSetSlot) return call.keys.KeysInSlot(slot, call.session.db) == 0;
   return !call.session.from_primary && call.words.size() > 4 && WordIs(call.words[3], "node") &&
-         call.words[4] != ground_.view().self().id.view();
+         call.words[4] != context_.view().self().id.view();
 }
 
 // Replies how many keys of the slot this shard has, in all databases.
 void KeyMoves::ReplyRemaining(const cluster::ClusterCall& call, SlotId slot) {
-  TokenSet tokens(ground_.node.env().executor(), Here().shards);
+  TokenSet tokens(context_.node.env().executor(), Here().shards);
   tokens.Collect(EveryShard(Here().shard_count));
-  const cluster::Topology& view = ground_.view();
+  const cluster::Topology& view = context_.view();
   const cluster::ClusterNode* const owner = view.OwnerOf(slot);
   if (owner == &view.self()) {
     if (MayBeReplaced()) return call.reply.Error(kMayBeReplaced);
@@ -349,8 +349,8 @@ void KeyMoves::InvalidateLeavingSlots(cluster::SlotRoutes& routes) {
         opening->Set(slot);
       }
     }
-    SpawnFiber(ground_.node.env().executor(), [this, leaving, opening] {
-      OnEveryExecutor(ground_.node.env().executor(), ground_.node.executor_count(),
+    SpawnFiber(context_.node.env().executor(), [this, leaving, opening] {
+      OnEveryExecutor(context_.node.env().executor(), context_.node.executor_count(),
                       [](uint32_t) {});
       InvalidateSlots(Here(), leaving);
       const bool held = !opening->empty();
@@ -370,13 +370,13 @@ SlotSet KeyMoves::HeldSlots() const {
 
 // As the cluster publishes routes, so that the two keep their order.
 void KeyMoves::PublishHeldSlots() {
-  for (uint32_t i = 0; i < ground_.node.executor_count(); ++i) {
-    const auto adopt = [&state = ground_.node.state(i), held = HeldSlots()] {
+  for (uint32_t i = 0; i < context_.node.executor_count(); ++i) {
+    const auto adopt = [&state = context_.node.state(i), held = HeldSlots()] {
       cluster::SlotRoutes routes = state.routes;
       routes.held = held;
       state.AdoptRoutes(std::move(routes));
     };
-    i == 0 ? adopt() : PostCall(ground_.node.env().executor(), i, adopt);
+    i == 0 ? adopt() : PostCall(context_.node.env().executor(), i, adopt);
   }
 }
 
@@ -386,26 +386,26 @@ void KeyMoves::Watch(SlotId slot) {
   watched_.insert(slot);
   settler_.WakeAll();
   if (std::exchange(settling_, true)) return;
-  SpawnFiber(ground_.node.env().executor(), [this] { RunSettler(); });
+  SpawnFiber(context_.node.env().executor(), [this] { RunSettler(); });
 }
 
 void KeyMoves::RunSettler() {
-  const Instant warn_at = ground_.Now() + kSettleWarnAfter;
-  for (Duration pause = kSettlePauseMin; !watched_.empty() && !ground_.ended;
+  const Instant warn_at = context_.Now() + kSettleWarnAfter;
+  for (Duration pause = kSettlePauseMin; !watched_.empty() && !context_.ended;
        pause = std::min(pause + pause, kSettlePauseMax)) {
     for (const SlotId slot : std::exchange(watched_, {})) {
       Attempt attempt{.slot = slot, .patience = kSettlePatience};
       const absl::Status status = Settle(attempt);
       if (status.ok()) continue;
       watched_.insert(slot);
-      if (ground_.Now() < warn_at) continue;
-      ground_.peers.Warn(
+      if (context_.Now() < warn_at) continue;
+      context_.peers.Warn(
           fmt::format("Keys of slot {} whose move broke off are refused with TRYAGAIN until node "
                       "{} has dropped "
                       "its copies: {}",
                       slot.value, attempt.target.id, MessageOf(status)));
     }
-    if (!watched_.empty()) settler_.Wait(ground_.Now() + pause);
+    if (!watched_.empty()) settler_.Wait(context_.Now() + pause);
   }
   settling_ = false;
 }

@@ -38,7 +38,7 @@
 #include "engine/cluster/commands/cluster_commands.h"
 #include "engine/cluster/view/slot_routes.h"
 #include "engine/fiber/wait_queue.h"
-#include "net/migration/migration_ground.h"
+#include "net/migration/migration_context.h"
 #include "net/peer/login.h"
 
 namespace norn::net {
@@ -48,7 +48,7 @@ inline constexpr std::string_view kMayBeReplaced =
 
 class KeyMoves {
  public:
-  KeyMoves(MigrationGround& ground, TlsEndpoint& tls);
+  KeyMoves(MigrationContext& context, TlsEndpoint& tls);
 
   // Fills in `routes.inherited`, and begins to settle those slots. Adds to `routes.held` (M7). Executor 0; never parks.
   void OnRoutes(cluster::SlotRoutes& routes);
@@ -101,7 +101,7 @@ class KeyMoves {
   SlotSet HeldSlots() const;
   void PublishHeldSlots();
 
-  MigrationGround& ground_;
+  MigrationContext& context_;
   TlsEndpoint& tls_;
   std::vector<std::map<SlotId, Doubts>> doubts_;  // by shard
   std::map<SlotId, uint64_t> inherited_;

@@ -40,11 +40,15 @@ constexpr Duration kLeaveRequestLasts = Duration::Seconds(5);
 
 // ---- the asking side ----
 
-PersistRequest::PersistRequest(MigrationGround& ground, TlsEndpoint& tls,
+PersistRequest::PersistRequest(MigrationContext& context, TlsEndpoint& tls,
                                const cluster::NodeId& primary, std::string scope, Instant since)
-    : ground_(ground), tls_(tls), scope_(std::move(scope)), since_(since), primary_{.id = primary} {
-  for (const cluster::ClusterNode* node : ground.view().ReplicasOf(primary)) {
-    if (node != &ground.view().self()) replicas_.push_back({.id = node->id});
+    : context_(context),
+      tls_(tls),
+      scope_(std::move(scope)),
+      since_(since),
+      primary_{.id = primary} {
+  for (const cluster::ClusterNode* node : context.view().ReplicasOf(primary)) {
+    if (node != &context.view().self()) replicas_.push_back({.id = node->id});
   }
 }
 
@@ -63,12 +67,12 @@ absl::StatusOr<bool> PersistRequest::Poll(Duration timeout) {
 }
 
 absl::Status PersistRequest::Connect(Peer& peer, Instant deadline) {
-  const std::optional<PeerNode> node = ground_.peers.Find(peer.id.view());
+  const std::optional<PeerNode> node = context_.peers.Find(peer.id.view());
   if (node && !node->norn) return absl::UnimplementedError("it is not a norn node");
   if (!node || (!node->up && &peer != &primary_)) return absl::UnavailableError("it has failed");
   if (peer.client.connected()) return absl::OkStatus();
-  const Login login{.credentials = NodeCredentials(ground_.options()), .kind = LinkKind::kSlots};
-  auto client = DialPeer(tls_, ground_.peers, *node, login, deadline);
+  const Login login{.credentials = NodeCredentials(context_.options()), .kind = LinkKind::kSlots};
+  auto client = DialPeer(tls_, context_.peers, *node, login, deadline);
   if (absl::IsUnauthenticated(client.status())) {
     return absl::UnimplementedError(client.status().message());
   }
@@ -78,10 +82,10 @@ absl::Status PersistRequest::Connect(Peer& peer, Instant deadline) {
 }
 
 absl::Status PersistRequest::Ask(Peer& peer, Duration timeout) {
-  const Instant deadline = ground_.Now() + timeout;
+  const Instant deadline = context_.Now() + timeout;
   if (absl::Status connected = Connect(peer, deadline); !connected.ok()) return connected;
   const Int64Text offset(offset_.value_or(0));
-  const Int64Text age_ms(since_ == Instant::Never() ? 0 : (ground_.Now() - since_).millis());
+  const Int64Text age_ms(since_ == Instant::Never() ? 0 : (context_.Now() - since_).millis());
   const std::string_view args[] = {"CLUSTER", "SYNCSLOTS",   "PERSIST",
                                    scope_,    offset.view(), age_ms.view()};
   const std::optional<Reply> reply = AskPeer(peer.client, args, deadline);
@@ -105,8 +109,8 @@ absl::Status PersistRequest::Ask(Peer& peer, Duration timeout) {
 
 // ---- the answering side ----
 
-MoveDurability::MoveDurability(MigrationGround& ground, TlsEndpoint& tls)
-    : ground_(ground), tls_(tls) {
+MoveDurability::MoveDurability(MigrationContext& context, TlsEndpoint& tls)
+    : context_(context), tls_(tls) {
   persistence().SetSnapshotGuard(
       [this](const std::function<bool()>& cancelled) { return GuardSnapshot(cancelled); });
 }
@@ -116,40 +120,40 @@ void MoveDurability::OnPersist(const cluster::ClusterCall& call, bool importing)
   const std::optional<int64_t> offset = ParseInt64(call.words[4]);
   const std::optional<int64_t> age_ms = ParseInt64(call.words[5]);
   if (!offset || !age_ms) return call.reply.Error(kSyntaxError);
-  const bool primary = ground_.view().self().is_primary();
-  const Instant catch_up_by = ground_.Now() + kReplicaCatchUpMax;
+  const bool primary = context_.view().self().is_primary();
+  const Instant catch_up_by = context_.Now() + kReplicaCatchUpMax;
   while (!primary && persistence().keeps_files()) {
-    const Replication::DataPosition position = ground_.replication.Position();
+    const Replication::DataPosition position = context_.replication.Position();
     if (!position.link_up) return call.reply.Error("ERR this replica has no link to its primary");
     if (position.offset >= *offset) break;
-    if (ground_.Now() >= catch_up_by) return call.reply.Error("ERR this replica lags behind");
-    ground_.node.env().executor().Park(ground_.Now() + Duration::Millis(1));
+    if (context_.Now() >= catch_up_by) return call.reply.Error("ERR this replica lags behind");
+    context_.node.env().executor().Park(context_.Now() + Duration::Millis(1));
   }
-  const Duration uptime = ground_.Now() - ground_.node.start_instant();
+  const Duration uptime = context_.Now() - context_.node.start_instant();
   if (primary && persistence().restarts_from_snapshot() && uptime.millis() < *age_ms) {
     return call.reply.Error(fmt::format("{}has restarted since keys moved there", kPersistFailed));
   }
-  const bool open = importing || !ground_.member()->slots().importing().empty();
+  const bool open = importing || !context_.member()->slots().importing().empty();
   const auto scope = WordIs(call.words[3], "imports") && !open
                          ? Persistence::DurableScope::kRequested
                          : Persistence::DurableScope::kAll;
   const absl::StatusOr<bool> durable =
-      persistence().PollDurable(call.session.id, scope, ground_.Now() + kPersistReplyWait);
+      persistence().PollDurable(call.session.id, scope, context_.Now() + kPersistReplyWait);
   if (!durable.ok()) {
     return call.reply.Error(
         fmt::format("{}cannot save: {}", kPersistFailed, MessageOf(durable.status())));
   }
-  if (!*durable) awaited_until_ = ground_.Now() + kPersistShortTimeout;
+  if (!*durable) awaited_until_ = context_.Now() + kPersistShortTimeout;
   const std::string_view state = *durable    ? kPersistDurable
                                  : guarding_ ? kPersistBlocked
                                              : kPersistSaving;
-  call.reply.Simple(fmt::format("{} {}", state, ground_.replication.stream().offset()));
+  call.reply.Simple(fmt::format("{} {}", state, context_.replication.stream().offset()));
 }
 
 // V3. The source's own timeout bounds the wait.
 void MoveDurability::OnSyncLog(const cluster::ClusterCall& call) {
   persistence().RequestSave();
-  ground_.node.replication_host().SyncLog(Instant::Never());
+  context_.node.replication_host().SyncLog(Instant::Never());
   call.reply.Ok();
 }
 
@@ -158,11 +162,11 @@ bool MoveDurability::SaveBeforeSetSlot(const cluster::ClusterCall& call) {
   constexpr Duration kSetSlotWaitMax = Duration::Seconds(2);
   const SlotId slot{static_cast<uint16_t>(ParseUint64(call.words[2]).value_or(0))};
   const bool takes = WordIs(call.words[3], "node") &&
-                     call.words[4] == ground_.view().self().id.view() &&
-                     ground_.member()->slots().importing().contains(slot);
+                     call.words[4] == context_.view().self().id.view() &&
+                     context_.member()->slots().importing().contains(slot);
   if (!takes || !persistence().keeps_files() || !persistence().can_persist_now()) return true;
   const absl::StatusOr<bool> durable = persistence().PollDurable(
-      call.session.id, Persistence::DurableScope::kAll, ground_.Now() + kSetSlotWaitMax);
+      call.session.id, Persistence::DurableScope::kAll, context_.Now() + kSetSlotWaitMax);
   if (durable.ok()) return true;
   call.reply.Error(
       fmt::format("ERR Can't save the keys of this slot: {}", MessageOf(durable.status())));
@@ -171,11 +175,11 @@ bool MoveDurability::SaveBeforeSetSlot(const cluster::ClusterCall& call) {
 
 void MoveDurability::OnRoutes() {
   NoteReceivers();
-  const size_t importing = ground_.member()->slots().importing().size();
+  const size_t importing = context_.member()->slots().importing().size();
   if (importing < std::exchange(importing_slots_, importing)) {
     persistence().RequestSave();  // V2
   }
-  const cluster::Topology& view = ground_.view();
+  const cluster::Topology& view = context_.view();
   const bool same_shard = std::exchange(shard_, view.self().shard) == view.self().shard;
   // A replica's role may be known before its shard, and older nodes never tell their shard.
   const size_t members =
@@ -188,9 +192,9 @@ void MoveDurability::OnRoutes() {
 
 void MoveDurability::Tick() {
   OnRoutes();  // not every change of membership changes the routes
-  if (receivers_.empty() || confirming_ || ground_.Now() < confirm_at_) return;
+  if (receivers_.empty() || confirming_ || context_.Now() < confirm_at_) return;
   confirming_ = true;
-  SpawnFiber(ground_.node.env().executor(), [this] {
+  SpawnFiber(context_.node.env().executor(), [this] {
     ConfirmFinishedMoves();
     confirming_ = false;
   });
@@ -200,8 +204,8 @@ void MoveDurability::Tick() {
 
 void MoveDurability::NoteReceivers() {
   if (!persistence().restarts_from_snapshot()) return receivers_.clear();
-  const Instant now = ground_.Now();
-  for (const auto& [slot, to] : ground_.member()->slots().migrating()) {
+  const Instant now = context_.Now();
+  for (const auto& [slot, to] : context_.member()->slots().migrating()) {
     receivers_.try_emplace(to, Receiver{.since = now, .last_open = now}).first->second.last_open =
         now;
   }
@@ -210,9 +214,9 @@ void MoveDurability::NoteReceivers() {
 // So that the next save, which may be the last before an exit, has no node to ask.
 void MoveDurability::ConfirmFinishedMoves() {
   for (const auto& [id, receiver] : std::map(receivers_)) {
-    if (ground_.Now() - receiver.last_open < kMoveQuiet) continue;
-    if (!Confirm(id, [this] { return ground_.ended; }).ok()) {
-      confirm_at_ = ground_.Now() + kConfirmRetry;
+    if (context_.Now() - receiver.last_open < kMoveQuiet) continue;
+    if (!Confirm(id, [this] { return context_.ended; }).ok()) {
+      confirm_at_ = context_.Now() + kConfirmRetry;
     }
   }
 }
@@ -222,7 +226,7 @@ bool MoveDurability::GuardSnapshot(const std::function<bool()>& cancelled) {
   guarding_ = true;
   bool confirmed = true;
   for (const auto& [id, receiver] : std::map(receivers_)) {
-    const Instant began = ground_.Now();
+    const Instant began = context_.Now();
     const absl::Status status = Confirm(id, cancelled);
     if (cancelled()) break;
     const auto current = receivers_.find(id);
@@ -230,8 +234,8 @@ bool MoveDurability::GuardSnapshot(const std::function<bool()>& cancelled) {
     // One file for each outage: later snapshots have none of those keys.
     if (!std::exchange(current->second.kept_aside, true)) {
       confirmed = false;
-      ground_.log().Warning("Keys that moved to node {} may not be on its disk: {}", id.view(),
-                            MessageOf(status));
+      context_.log().Warning("Keys that moved to node {} may not be on its disk: {}", id.view(),
+                             MessageOf(status));
     }
     NoteReceivers();
     if (const auto left = receivers_.find(id); left != receivers_.end()) {
@@ -247,13 +251,13 @@ absl::Status MoveDurability::Confirm(const cluster::NodeId& receiver,
                                      const std::function<bool()>& cancelled) {
   const auto known = receivers_.find(receiver);
   if (known == receivers_.end()) return absl::OkStatus();
-  const Instant began = ground_.Now();
-  const cluster::Topology& view = ground_.view();
+  const Instant began = context_.Now();
+  const cluster::Topology& view = context_.view();
   const cluster::ClusterNode* leader = view.Find(view.LeaderOfShardOf(receiver));
   if (leader != nullptr && !leader->is_primary()) leader = view.Find(leader->primary);
   if (leader != nullptr && leader != &view.self()) {
     if (leader->health == cluster::Health::kFailed) return absl::UnavailableError("it has failed");
-    PersistRequest request(ground_, tls_, leader->id, std::string(kScopeImports),
+    PersistRequest request(context_, tls_, leader->id, std::string(kScopeImports),
                            known->second.since);
     if (absl::Status status = AwaitReceiver(request, cancelled); !status.ok()) return status;
   }
@@ -268,23 +272,23 @@ absl::Status MoveDurability::Confirm(const cluster::NodeId& receiver,
 
 absl::Status MoveDurability::AwaitReceiver(PersistRequest& request,
                                            const std::function<bool()>& cancelled) {
-  const Instant began = ground_.Now();
+  const Instant began = context_.Now();
   while (!cancelled()) {
-    const bool exits = ground_.node.IsShuttingDown();
-    if (ground_.Now() - began > (exits ? kPersistTimeout : kReceiverWaitMax)) {
+    const bool exits = context_.node.IsShuttingDown();
+    if (context_.Now() - began > (exits ? kPersistTimeout : kReceiverWaitMax)) {
       return absl::DeadlineExceededError("its save takes too long");
     }
     const absl::StatusOr<bool> durable =
         request.Poll(exits ? kPersistShortTimeout : kPersistTimeout);
     if (absl::IsUnimplemented(durable.status())) {
-      ground_.peers.Warn(fmt::format(
+      context_.peers.Warn(fmt::format(
           "Node {} cannot be asked to save the keys that moved there ({}): send it SAVE",
           request.primary().view(), MessageOf(durable.status())));
       return absl::OkStatus();
     }
     if (!durable.ok() || *durable) return durable.status();
     // Keys have moved in a circle, and each node's finished snapshot waits for the next one's.
-    if (guarding_ && request.blocked() && ground_.Now() < awaited_until_) return absl::OkStatus();
+    if (guarding_ && request.blocked() && context_.Now() < awaited_until_) return absl::OkStatus();
   }
   return absl::CancelledError("cancelled");
 }
@@ -292,25 +296,25 @@ absl::Status MoveDurability::AwaitReceiver(PersistRequest& request,
 // ---- leaving a shard (V4) ----
 
 std::string MoveDurability::WhyNotLeave() {
-  const cluster::NodeId primary = ground_.view().self().primary;
-  const cluster::ClusterNode* const node = ground_.view().Find(primary);
+  const cluster::NodeId primary = context_.view().self().primary;
+  const cluster::ClusterNode* const node = context_.view().Find(primary);
   if (!persistence().keeps_files() || node == nullptr || !node->owns_slots()) return {};
-  if (!leave_ || leave_->primary() != primary || ground_.Now() > leave_expires_) {
-    leave_.emplace(ground_, tls_, primary, std::string(kScopeAll));
+  if (!leave_ || leave_->primary() != primary || context_.Now() > leave_expires_) {
+    leave_.emplace(context_, tls_, primary, std::string(kScopeAll));
   }
   // The controller repeats a step that was refused, and the request goes on.
-  const Instant until = ground_.Now() + kPersistShortTimeout;
+  const Instant until = context_.Now() + kPersistShortTimeout;
   absl::StatusOr<bool> durable = false;
-  while (durable.ok() && !*durable && ground_.Now() < until) {
+  while (durable.ok() && !*durable && context_.Now() < until) {
     durable = leave_->Poll(kPersistShortTimeout);
   }
-  leave_expires_ = ground_.Now() + kLeaveRequestLasts;
+  leave_expires_ = context_.Now() + kLeaveRequestLasts;
   if (durable.ok() && !*durable) return "the other members of its shard are still saving";
   leave_.reset();
   if (!durable.ok() && !absl::IsUnimplemented(durable.status())) {
     return fmt::format("its shard has not saved: {}", MessageOf(durable.status()));
   }
-  return ground_.view().self().primary == primary ? "" : "it follows another primary";
+  return context_.view().self().primary == primary ? "" : "it follows another primary";
 }
 
 }  // namespace norn::net

@@ -27,7 +27,7 @@
 
 #include "absl/status/statusor.h"
 #include "engine/cluster/commands/cluster_commands.h"
-#include "net/migration/migration_ground.h"
+#include "net/migration/migration_context.h"
 #include "net/wire/resp_client.h"
 #include "net/wire/tls_endpoint.h"
 
@@ -37,7 +37,7 @@ namespace norn::net {
 class PersistRequest {
  public:
   // `since`: when the first keys left for that shard (scope IMPORTS).
-  PersistRequest(MigrationGround& ground, TlsEndpoint& tls, const cluster::NodeId& primary,
+  PersistRequest(MigrationContext& context, TlsEndpoint& tls, const cluster::NodeId& primary,
                  std::string scope, Instant since = Instant::Never());
 
   // Asks once, and returns whether all have confirmed. Unimplemented: the primary is a server that cannot be asked. Other errors:
@@ -57,7 +57,7 @@ class PersistRequest {
   absl::Status Connect(Peer& peer, Instant deadline);
   absl::Status Ask(Peer& peer, Duration timeout);
 
-  MigrationGround& ground_;
+  MigrationContext& context_;
   TlsEndpoint& tls_;
   const std::string scope_;
   const Instant since_;
@@ -69,7 +69,7 @@ class PersistRequest {
 
 class MoveDurability {
  public:
-  MoveDurability(MigrationGround& ground, TlsEndpoint& tls);
+  MoveDurability(MigrationContext& context, TlsEndpoint& tls);
 
   // SYNCSLOTS PERSIST and SYNCLOG: exactly one reply. `importing`: a whole-slot move to this node is under way. Both park.
   void OnPersist(const cluster::ClusterCall& call, bool importing);
@@ -96,9 +96,9 @@ class MoveDurability {
   absl::Status Confirm(const cluster::NodeId& receiver, const std::function<bool()>& cancelled);
   absl::Status AwaitReceiver(PersistRequest& request, const std::function<bool()>& cancelled);
   void ConfirmFinishedMoves();
-  Persistence& persistence() { return ground_.persistence(); }
+  Persistence& persistence() { return context_.persistence(); }
 
-  MigrationGround& ground_;
+  MigrationContext& context_;
   TlsEndpoint& tls_;
   std::map<cluster::NodeId, Receiver> receivers_;
   bool guarding_ = false;  // a snapshot is written, and waits for receivers

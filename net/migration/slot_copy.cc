@@ -148,7 +148,7 @@ size_t KeysInPortion(ExecutorState& state, uint32_t shard, const std::set<std::s
 void SlotExports::CopySome(Export& job) {
   if (job.queued_bytes >= kQueuedBytesMax.value() || job.uncopied.empty()) return SendSome(job);
   if (job.part) return CopyPortion(job);
-  const uint32_t shards = ground_.node.shard_count();
+  const uint32_t shards = context_.node.shard_count();
   const uint32_t shard = job.uncopied.NextFrom(0)->value % shards;
   std::vector<SlotId> next;
   for (const SlotId slot : job.uncopied) {
@@ -174,12 +174,12 @@ void SlotExports::CopySome(Export& job) {
 
 void SlotExports::CopyPortion(Export& job) {
   Part& part = *job.part;
-  const uint32_t shard = part.slot.value % ground_.node.shard_count();
-  const bool scanned = part.db >= ground_.node.state(0).keyspaces[shard]->database_count();
+  const uint32_t shard = part.slot.value % context_.node.shard_count();
+  const bool scanned = part.db >= context_.node.state(0).keyspaces[shard]->database_count();
   // What was changed meanwhile is sent in portions too, until it is little.
   std::set<std::string> again;
   if (scanned) {
-    const size_t count = KeysInPortion(ground_.node.state(0), shard, part.again);
+    const size_t count = KeysInPortion(context_.node.state(0), shard, part.again);
     if (count == part.again.size()) return FinishPart(job);
     auto end = part.again.begin();
     std::advance(end, count);
@@ -206,15 +206,15 @@ void SlotExports::CopyPortion(Export& job) {
 // From here on the target has all keys of the slot as they are.
 void SlotExports::FinishPart(Export& job) {
   const Part& part = *job.part;
-  const uint32_t shard = part.slot.value % ground_.node.shard_count();
+  const uint32_t shard = part.slot.value % context_.node.shard_count();
   Copy copy{.shard = shard};
-  TokenSet tokens(ground_.node.env().executor(), ground_.node.state(0).shards);
+  TokenSet tokens(context_.node.env().executor(), context_.node.state(0).shards);
   tokens.Collect({shard});
-  ground_.node.journal().Settle();
+  context_.node.journal().Settle();
   const auto encode =
-      persist::RdbEncodeOptionsOf(ground_.options(), ground_.node.env().clock().Wall().unix_ms());
+      persist::RdbEncodeOptionsOf(context_.options(), context_.node.env().clock().Wall().unix_ms());
   for (const std::string& key : part.again) {
-    CopyName(*ground_.node.state(0).keyspaces[shard], key, encode, copy);
+    CopyName(*context_.node.state(0).keyspaces[shard], key, encode, copy);
   }
   job.uncopied.Clear(part.slot);
   if (NORN_PLANTED("slot-not-live")) job.live.Set(part.slot);
@@ -225,13 +225,13 @@ void SlotExports::FinishPart(Export& job) {
 // Hands on what `copy` makes of the shard, between the effects before it and behind it. The slots that it returns are copied.
 void SlotExports::CopyUnderToken(Export& job, uint32_t shard,
                                  const std::function<SlotSet(ExecutorState&, Copy&)>& copy_some) {
-  env::Executor& executor = ground_.node.env().executor();
+  env::Executor& executor = context_.node.env().executor();
   const env::FiberId self = executor.Self();
   bool arrived = false;
   // By the executor that keeps it: the work of several copies is spread.
   const auto keeper = static_cast<uint32_t>(shard % executor.Count());
   OnExecutorFiber(executor, keeper, [&] {
-    ExecutorState& state = ground_.node.state(keeper);
+    ExecutorState& state = context_.node.state(keeper);
     Copy copy{.shard = shard};
     TokenSet tokens(executor, state.shards);
     tokens.Collect({shard});
@@ -273,12 +273,12 @@ bool SlotExports::SendHeld(Export& job) {
   constexpr Duration kPoll = Duration::Millis(1);
   const Piece first = job.pieces.front();
   HeldValue& value = *first.value;
-  env::Executor& executor = ground_.node.env().executor();
+  env::Executor& executor = context_.node.env().executor();
   const auto step = job.machine.next();
   const Int64Text number(first.db.value);
   const std::string_view select[] = {"SELECT", number.view()};
   bool goes_on = true;
-  TokenSet token(executor, ground_.node.state(0).shards);
+  TokenSet token(executor, context_.node.state(0).shards);
   token.Collect({first.shard});
   const auto send_piece = [&] {
     ByteBuffer message;
@@ -286,10 +286,10 @@ bool SlotExports::SendHeld(Export& job) {
     const ByteBuffer piece = has_piece ? value.TakePiece() : ByteBuffer();
     token.Release();
     // Without a piece, a client that wants to change the value is making them.
-    if (!has_piece) executor.Park(ground_.Now() + kPoll);
+    if (!has_piece) executor.Park(context_.Now() + kPoll);
     if (has_piece && piece.empty()) executor.Yield();
     if (!piece.empty()) AppendCommand(&message, select);
-    goes_on = SendInParts(job, message, piece.view()) && !ground_.ended;
+    goes_on = SendInParts(job, message, piece.view()) && !context_.ended;
     if (const std::string lost = goes_on ? WhyLost(job) : ""; !lost.empty()) {
       job.machine.Abort(lost, false);
     }
@@ -308,12 +308,12 @@ bool SlotExports::SendHeld(Export& job) {
 bool SlotExports::AwaitTargetSaved(Export& job) {
   // A snapshot that this node cuts meanwhile has later writes than the target's. With frequent save points there is always one.
   constexpr int kSaveRoundsMax = 3;
-  const Persistence& persistence = ground_.persistence();
+  const Persistence& persistence = context_.persistence();
   for (int round = 0; round < kSaveRoundsMax; ++round) {
     const uint64_t saves = persistence.saves_cut();
     // The target's save must have all that this node's last snapshot has, so the request may not overtake what is queued. The bound
     // allows for the SELECTs between the pieces, and ends the loop under steady writes.
-    ground_.node.journal().Settle();
+    context_.node.journal().Settle();
     const uint64_t sent_bytes_max = job.sent_bytes + 3 * job.queued_bytes;
     while (!job.pieces.empty() && job.sent_bytes <= sent_bytes_max) {
       if (!SendMessage(job)) return false;
@@ -331,19 +331,19 @@ bool SlotExports::SendWhileTargetSaves(Export& job) {
   constexpr Duration kSendBetweenPolls = Duration::Millis(200);
   const cluster::MigrationRow& row = job.machine.row();
   const auto step = job.machine.next();
-  const int64_t pause_bytes_max = ground_.options().slot_migration_max_failover_repl_bytes;
+  const int64_t pause_bytes_max = context_.options().slot_migration_max_failover_repl_bytes;
   const auto lags = [&] {
     return pause_bytes_max >= 0 &&
            job.queued_bytes > std::max<uint64_t>(pause_bytes_max, kPauseBytesMin);
   };
-  PersistRequest request(ground_, tls_, row.target, row.name);
+  PersistRequest request(context_, tls_, row.target, row.name);
   for (absl::StatusOr<bool> saved = false; !*saved || lags();) {
     if (!*saved) saved = request.Poll(kPollTimeout);
     // An earlier release does not save.
     if (absl::IsUnimplemented(saved.status())) {
-      if (ground_.persistence().restarts_from_snapshot()) {
-        ground_.log().Warning("Slot migration {}: the target cannot be asked to save: send it SAVE",
-                              row.name);
+      if (context_.persistence().restarts_from_snapshot()) {
+        context_.log().Warning(
+            "Slot migration {}: the target cannot be asked to save: send it SAVE", row.name);
       }
       saved = true;
     }
@@ -356,15 +356,15 @@ bool SlotExports::SendWhileTargetSaves(Export& job) {
     if (!*saved && job.queued_bytes == 0) {
       const std::string offset = fmt::format("{}", job.sent_bytes);
       const std::string_view args[] = {"CLUSTER", "SYNCSLOTS", "DATA", row.name, offset, ""};
-      const auto reply = Request(job, ground_.view().Find(row.target), args, kPollTimeout);
+      const auto reply = Request(job, context_.view().Find(row.target), args, kPollTimeout);
       if (EndsBy(job, reply)) return false;
     }
-    const Instant until = ground_.Now() + kSendBetweenPolls;
-    while ((*saved ? lags() : job.queued_bytes > 0) && ground_.Now() < until) {
+    const Instant until = context_.Now() + kSendBetweenPolls;
+    while ((*saved ? lags() : job.queued_bytes > 0) && context_.Now() < until) {
       if (!SendMessage(job)) return false;
     }
     if (const std::string lost = WhyLost(job); !lost.empty()) job.machine.Abort(lost, false);
-    if (ground_.ended || job.machine.next() != step) return false;
+    if (context_.ended || job.machine.next() != step) return false;
     Report(job);
   }
   return true;
@@ -373,7 +373,7 @@ bool SlotExports::SendWhileTargetSaves(Export& job) {
 void SlotExports::Abandon(const std::deque<Piece>& unsent) {
   for (const Piece& piece : unsent) {
     if (piece.value == nullptr) continue;
-    TokenSet token(ground_.node.env().executor(), ground_.node.state(0).shards);
+    TokenSet token(context_.node.env().executor(), context_.node.state(0).shards);
     token.Collect({piece.shard});
     piece.value->Abandon();
   }
@@ -384,12 +384,12 @@ void SlotExports::CopyLibraries(Export& job) {
   constexpr Duration kListMax = Duration::Seconds(5);
   const bool copies = job.established && !job.machine.granted() &&
                       job.machine.next() != cluster::SlotExport::Step::kWithdraw;
-  const LibrarySet& own = ground_.node.state(0).scripts->libraries();
+  const LibrarySet& own = context_.node.state(0).scripts->libraries();
   if (!copies || own.libraries() == job.libraries.libraries()) return;
   const cluster::MigrationRow& row = job.machine.row();
-  const cluster::ClusterNode* const target = ground_.view().Find(row.target);
+  const cluster::ClusterNode* const target = context_.view().Find(row.target);
   // A successor in this shard has later libraries than this node.
-  if (target == nullptr || target->shard == ground_.view().self().shard) return;
+  if (target == nullptr || target->shard == context_.view().self().shard) return;
   const bool has_slots = target->owns_slots();
   const LibrarySet before = std::exchange(job.libraries, own);
   const std::string_view list[] = {"FUNCTION", "LIST", "WITHCODE"};
@@ -400,13 +400,13 @@ void SlotExports::CopyLibraries(Export& job) {
                                               .target_list = *listed,
                                               .target_has_slots = has_slots});
   if (!copy.conflicts.empty()) {
-    ground_.log().Warning(
+    context_.log().Warning(
         "Slot migration {}: the target keeps its own function libraries, which conflict with {}",
         row.name, fmt::join(copy.conflicts, ", "));
   }
   if (!SendData(job, copy.commands.view()) || copy.sent.empty()) return;
-  ground_.log().Notice("Slot migration {}: sent the function libraries {}", row.name,
-                       fmt::join(copy.sent, ", "));
+  context_.log().Notice("Slot migration {}: sent the function libraries {}", row.name,
+                        fmt::join(copy.sent, ", "));
 }
 
 }  // namespace norn::net

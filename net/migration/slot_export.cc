@@ -46,8 +46,9 @@ uint64_t GrantedAt(uint64_t epoch_max) {
 
 }  // namespace
 
-SlotExports::SlotExports(MigrationGround& ground, TlsEndpoint& tls) : ground_(ground), tls_(tls) {
-  ground.node.state(0).memory->buffers().holders.emplace_back(
+SlotExports::SlotExports(MigrationContext& context, TlsEndpoint& tls)
+    : context_(context), tls_(tls) {
+  context.node.state(0).memory->buffers().holders.emplace_back(
       [this](std::vector<HeldBuffer>* held) { ListHeld(held); });
 }
 
@@ -67,20 +68,20 @@ void SlotExports::ListHeld(std::vector<HeldBuffer>* held) {
 }
 
 SlotExports::Export& SlotExports::Begin(SlotExport machine) {
-  machine.row().created_unix_s = machine.row().updated_unix_s = ground_.UnixSeconds();
-  exports_.push_front(std::make_unique<Export>(std::move(machine), ground_.node.env().executor()));
+  machine.row().created_unix_s = machine.row().updated_unix_s = context_.UnixSeconds();
+  exports_.push_front(std::make_unique<Export>(std::move(machine), context_.node.env().executor()));
   Export* const job = exports_.front().get();
   // What was given up before this life began has no copy to be made.
   if (!job->machine.granted()) job->uncopied = job->machine.row().slots;
-  job->report_at = ground_.Now() + kReportAfter;
-  SpawnFiber(ground_.node.env().executor(), [this, job] { RunExport(*job); });
+  job->report_at = context_.Now() + kReportAfter;
+  SpawnFiber(context_.node.env().executor(), [this, job] { RunExport(*job); });
   return *job;
 }
 
 void SlotExports::BeginAsking(const SlotSet& slots, const NodeId& target, uint64_t epoch) {
   MigrationRow row{
-      .name = NodeId::Random(ground_.node.env().entropy()).str(), .exports = true, .slots = slots};
-  row.source = ground_.view().self().id;
+      .name = NodeId::Random(context_.node.env().entropy()).str(), .exports = true, .slots = slots};
+  row.source = context_.view().self().id;
   row.target = target;
   row.message = "given up before; asking for the outcome";
   Export& job = Begin(SlotExport::OfGivenUp(std::move(row)));
@@ -89,26 +90,26 @@ void SlotExports::BeginAsking(const SlotSet& slots, const NodeId& target, uint64
 
 void SlotExports::RunExport(Export& job) {
   const MigrationRow& row = job.machine.row();
-  ground_.log().Notice("Slot migration {}: exporting slots {} to {}", row.name,
-                       cluster::RangesText(row.slots), row.target.view());
-  ground_.list.WatchJournal();
-  while (job.machine.next() != SlotExport::Step::kNone && !ground_.ended) {
+  context_.log().Notice("Slot migration {}: exporting slots {} to {}", row.name,
+                        cluster::RangesText(row.slots), row.target.view());
+  context_.list.WatchJournal();
+  while (job.machine.next() != SlotExport::Step::kNone && !context_.ended) {
     CopyLibraries(job);
     Advance(job);
     Report(job);
   }
   // Also where it ends without an outcome: this node may lead again, and get these slots back.
-  if (job.holds && !ground_.ended) Release(job);
-  if (ground_.ended) return;
-  ground_.CountEnded(row);
+  if (job.holds && !context_.ended) Release(job);
+  if (context_.ended) return;
+  context_.CountEnded(row);
   job.client.Close();
   const std::deque<Piece> unsent = std::exchange(job.pieces, {});
   job.queued_bytes = 0;
-  ground_.log().Notice("Slot migration {}: {}; {} bytes sent{}{}", row.name,
-                       cluster::MigrationStateName(row.state), job.sent_bytes,
-                       row.message.empty() ? "" : ": ", row.message);
-  ground_.list.WatchJournal();
-  ground_.list.TrimLog();
+  context_.log().Notice("Slot migration {}: {}; {} bytes sent{}{}", row.name,
+                        cluster::MigrationStateName(row.state), job.sent_bytes,
+                        row.message.empty() ? "" : ": ", row.message);
+  context_.list.WatchJournal();
+  context_.list.TrimLog();
   Abandon(unsent);  // parks, and the job may be gone
 }
 
@@ -116,7 +117,7 @@ void SlotExports::Advance(Export& job) {
   using Step = SlotExport::Step;
   const std::string lost = WhyLost(job);
   if (!lost.empty()) job.machine.Abort(lost, false);
-  job.machine.row().updated_unix_s = ground_.UnixSeconds();
+  job.machine.row().updated_unix_s = context_.UnixSeconds();
   switch (job.machine.next()) {
     case Step::kEstablish:
       return Establish(job);
@@ -147,17 +148,17 @@ void SlotExports::Advance(Export& job) {
 std::string SlotExports::WhyLost(Export& job) {
   if (job.machine.granted()) return {};
   const MigrationRow& row = job.machine.row();
-  const cluster::Topology& view = ground_.member()->view();
-  if (!ground_.Leads()) return "this node is no longer a primary";
+  const cluster::Topology& view = context_.member()->view();
+  if (!context_.Leads()) return "this node is no longer a primary";
   const ClusterNode* target = view.Find(row.target);
   if (target == nullptr || !target->is_primary()) return "the target is no longer a primary";
   SlotSet strange = row.slots;
   strange -= cluster::ToSet(view.self().slots);
   if (!strange.empty()) return "slots have another owner now";
-  for (const auto& [slot, to] : ground_.member()->slots().migrating()) {
+  for (const auto& [slot, to] : context_.member()->slots().migrating()) {
     if (row.slots.Contains(slot)) return "a slot was opened by CLUSTER SETSLOT";
   }
-  if (ground_.Now() > job.pause_until) return "the target did not catch up while clients waited";
+  if (context_.Now() > job.pause_until) return "the target did not catch up while clients waited";
   return {};
 }
 
@@ -167,13 +168,13 @@ bool SlotExports::Connect(Export& job, const ClusterNode& node) {
   if (job.client.connected() && job.connected_to == node.id) return true;
   job.client.Close();
   const NodeId id = node.id;
-  const std::optional<PeerNode> peer = ground_.peers.Find(id.view());
+  const std::optional<PeerNode> peer = context_.peers.Find(id.view());
   if (!peer) return false;
-  Login login{.credentials = NodeCredentials(ground_.options()),
+  Login login{.credentials = NodeCredentials(context_.options()),
               .kind = LinkKind::kSlots,
-              .durable = ground_.options().target_sync_replicas != 0};
+              .durable = context_.options().target_sync_replicas != 0};
   if (NORN_PLANTED("migration-user")) login.credentials.user.clear();
-  auto client = DialPeer(tls_, ground_.peers, *peer, std::move(login), ground_.Now() + kLoginMax);
+  auto client = DialPeer(tls_, context_.peers, *peer, std::move(login), context_.Now() + kLoginMax);
   if (client.ok()) {
     job.client = *std::move(client);
     job.connected_to = id;
@@ -185,7 +186,8 @@ bool SlotExports::Connect(Export& job, const ClusterNode& node) {
     job.login_error =
         fmt::format("the target refuses AUTH: {} (primaryuser, primaryauth)", job.login_error);
   }
-  ground_.peers.Warn(fmt::format("Slot migration {}: {}", job.machine.row().name, job.login_error));
+  context_.peers.Warn(
+      fmt::format("Slot migration {}: {}", job.machine.row().name, job.login_error));
   return false;
 }
 
@@ -193,7 +195,7 @@ bool SlotExports::Connect(Export& job, const ClusterNode& node) {
 std::optional<Reply> SlotExports::Request(Export& job, const ClusterNode* node, Words words,
                                           Duration timeout) {
   if (node == nullptr || !Connect(job, *node)) return std::nullopt;
-  return AskPeer(job.client, words, ground_.Now() + timeout);
+  return AskPeer(job.client, words, context_.Now() + timeout);
 }
 
 void SlotExports::Establish(Export& job) {
@@ -201,7 +203,7 @@ void SlotExports::Establish(Export& job) {
   std::vector<std::string> room;
   std::vector<std::string_view> words = SlotOrder("ESTABLISH", row.slots, row.name, room);
   words.insert(words.begin() + 4, row.source.view());
-  const auto reply = Request(job, ground_.member()->view().Find(row.target), words, kTakeMax);
+  const auto reply = Request(job, context_.member()->view().Find(row.target), words, kTakeMax);
   if (!reply && !job.login_error.empty()) return job.machine.Abort(job.login_error, false);
   if (!reply) return job.machine.Abort("the target cannot be reached", false);
   if (reply->IsError()) {
@@ -258,7 +260,7 @@ bool SlotExports::SendInParts(Export& job, ByteBuffer& message, std::string_view
     const std::string position = fmt::format("{}", sent_bytes);
     const std::string_view words[] = {"CLUSTER", "SYNCSLOTS", "PART",        row.name,
                                       position,  total,       message.view()};
-    const auto reply = Request(job, ground_.member()->view().Find(row.target), words, kTakeMax);
+    const auto reply = Request(job, context_.member()->view().Find(row.target), words, kTakeMax);
     if (reply && reply->IsError() && sent_bytes == 0) {
       job.takes_parts = false;
       break;
@@ -277,17 +279,17 @@ bool SlotExports::SendData(Export& job, std::string_view message, size_t in_part
   const MigrationRow& row = job.machine.row();
   const std::string offset = fmt::format("{}", job.sent_bytes);
   const std::string_view words[] = {"CLUSTER", "SYNCSLOTS", "DATA", row.name, offset, message};
-  const auto reply = Request(job, ground_.member()->view().Find(row.target), words, kTakeMax);
+  const auto reply = Request(job, context_.member()->view().Find(row.target), words, kTakeMax);
   if (EndsBy(job, reply)) return false;
   job.sent_bytes += in_parts_bytes + message.size();
-  ground_.totals.sent_bytes += in_parts_bytes + message.size();
-  job.machine.row().acked_unix_s = ground_.UnixSeconds();
+  context_.totals.sent_bytes += in_parts_bytes + message.size();
+  job.machine.row().acked_unix_s = context_.UnixSeconds();
   return true;
 }
 
 void SlotExports::SendSome(Export& job) {
   if (!SendMessage(job)) return;
-  const int64_t most = ground_.options().slot_migration_max_failover_repl_bytes;
+  const int64_t most = context_.options().slot_migration_max_failover_repl_bytes;
   const uint64_t ready =
       most < 0 ? UINT64_MAX : std::max<uint64_t>(static_cast<uint64_t>(most), kMessageBytes);
   job.machine.OnSent(job.uncopied.empty(), job.queued_bytes, ready);
@@ -300,13 +302,13 @@ void SlotExports::HoldAll() {
   for (const auto& job : exports_) {
     if (job->holds) held |= job->machine.row().slots;
   }
-  ground_.member().Do(cluster::input::Hold{.slots = held});
+  context_.member().Do(cluster::input::Hold{.slots = held});
 }
 
 void SlotExports::Release(Export& job) {
   job.holds = false;
   HoldAll();
-  ground_.host.CarryOut();
+  context_.host.CarryOut();
 }
 
 void SlotExports::Pause(Export& job) {
@@ -314,17 +316,17 @@ void SlotExports::Pause(Export& job) {
   // What the target's replicas and disk lag behind is caught up with before anybody waits.
   const MigrationRow& row = job.machine.row();
   const std::string_view words[] = {"CLUSTER", "SYNCSLOTS", "READY", row.name};
-  const auto ready = Request(job, ground_.member()->view().Find(row.target), words, kTakeMax);
+  const auto ready = Request(job, context_.member()->view().Find(row.target), words, kTakeMax);
   if (!ready || ready->IsError()) {
     return job.machine.Abort("the target's replicas or disk do not keep up", false);
   }
   if (!WhyLost(job).empty()) return;
   job.holds = true;
-  job.held_since = ground_.Now();
+  job.held_since = context_.Now();
   job.pause_until =
-      ground_.Now() + Duration::Millis(ground_.options().cluster_manual_failover_timeout);
+      context_.Now() + Duration::Millis(context_.options().cluster_manual_failover_timeout);
   HoldAll();
-  ground_.host.CarryOut();
+  context_.host.CarryOut();
   AwaitStragglers(job);
   job.machine.OnPaused();
 }
@@ -332,23 +334,23 @@ void SlotExports::Pause(Export& job) {
 // Every executor has the routes that were sent to it, and what it let pass before has run and is in the journal. Scripts that keep to
 // shards of other slots are none of its business.
 void SlotExports::AwaitStragglers(const Export& job) {
-  OnEveryExecutor(ground_.node.env().executor(), ground_.node.executor_count(), [](uint32_t) {});
-  ExecutorState& state = ground_.node.state(0);
+  OnEveryExecutor(context_.node.env().executor(), context_.node.executor_count(), [](uint32_t) {});
+  ExecutorState& state = context_.node.state(0);
   std::set<uint32_t> shards;
   for (const SlotId slot : job.machine.row().slots) shards.insert(state.key_map.ShardOfSlot(slot));
   EventBarrier::PassScript(state);
   EventBarrier::Pass(state, {shards.begin(), shards.end()});
-  ground_.node.journal().Settle();
+  context_.node.journal().Settle();
 }
 
 // Slots are given away by who may write them, and where whoever could lead this shard next hears of it. A primary that was cut off
 // may have been replaced: then they are written elsewhere, and what it has of them is old.
 std::string SlotExports::WhyNotGrant(const NodeId& target) {
-  const ClusterNode* to = ground_.member()->view().Find(target);
-  if (to != nullptr && to->shard == ground_.member()->view().self().shard)
+  const ClusterNode* to = context_.member()->view().Find(target);
+  if (to != nullptr && to->shard == context_.member()->view().self().shard)
     return {};  // slot_migration.h, G6
-  if (!ground_.MayWrite()) return "this node may have been replaced";
-  return ground_.LacksReplica() ? "a replica of this node is not linked" : "";
+  if (!context_.MayWrite()) return "this node may have been replaced";
+  return context_.LacksReplica() ? "a replica of this node is not linked" : "";
 }
 
 // On this disk and at the replicas, side by side; nothing is asked of the target before both are done. A command that came past
@@ -359,18 +361,18 @@ void SlotExports::Grant(Export& job) {
   if (!why_not.empty()) return job.machine.Abort(why_not, false);
   const MigrationRow& row = job.machine.row();
   job.pause_until = Instant::Never();
-  job.epoch_max = ground_.member()->view().GreatestEpoch() + cluster::kTakeEpochRoom;
+  job.epoch_max = context_.member()->view().GreatestEpoch() + cluster::kTakeEpochRoom;
   job.machine.OnGranted();
-  for (const SlotId slot : row.slots) ground_.granted_at[slot] = GrantedAt(job.epoch_max);
-  ground_.member().Do(
-      cluster::input::GiveUp{.slots = row.slots, .to = row.target, .now = ground_.Now()});
-  ground_.host.Pump();
+  for (const SlotId slot : row.slots) context_.granted_at[slot] = GrantedAt(job.epoch_max);
+  context_.member().Do(
+      cluster::input::GiveUp{.slots = row.slots, .to = row.target, .now = context_.Now()});
+  context_.host.Pump();
   std::vector<std::string> room;
   std::vector<std::string_view> words = SlotOrder("GRANT", row.slots, row.target.view(), room);
   const std::string epoch = fmt::format("{}", GrantedAt(job.epoch_max));
   words.insert(words.begin() + 4, epoch);
-  const auto told = ground_.replication.TellReplicas(words, kTellMax);
-  ground_.host.CarryOut();
+  const auto told = context_.replication.TellReplicas(words, kTellMax);
+  context_.host.CarryOut();
   AwaitStragglers(job);
   bool sent = true;
   while (sent && job.queued_bytes > 0) sent = SendMessage(job);
@@ -383,7 +385,7 @@ void SlotExports::Take(Export& job) {
   const std::string end = fmt::format("{}", job.sent_bytes);
   const std::string epoch_max = fmt::format("{}", job.epoch_max);
   const std::string_view words[] = {"CLUSTER", "SYNCSLOTS", "TAKE", row.name, end, epoch_max};
-  const auto reply = Request(job, ground_.member()->view().Find(row.target), words, kTakeMax);
+  const auto reply = Request(job, context_.member()->view().Find(row.target), words, kTakeMax);
   const bool taken = reply && reply->text == "TAKEN";
   // The answer may have been on its way while the target was replaced: then its successor is asked.
   const ClusterNode* const leader = LeaderFor(row.target);
@@ -397,7 +399,7 @@ void SlotExports::Take(Export& job) {
 
 // Who would have the slots now, had the target taken them.
 const ClusterNode* SlotExports::LeaderFor(const NodeId& target) {
-  const cluster::Topology& view = ground_.member()->view();
+  const cluster::Topology& view = context_.member()->view();
   const ClusterNode* node = view.Find(target);
   if (node == nullptr) return nullptr;
   const ClusterNode* leader = view.PrimaryOfShard(node->shard);
@@ -414,8 +416,8 @@ const ClusterNode* SlotExports::LeaderFor(const NodeId& target) {
 std::string SlotExports::AskLeader(Export& job, const ClusterNode* leader) {
   const MigrationRow& row = job.machine.row();
   // The target has become a replica of this node.
-  if (leader == &ground_.view().self()) {
-    return std::string(ground_.OutcomeOf(row.slots, leader, GrantedAt(job.epoch_max)));
+  if (leader == &context_.view().self()) {
+    return std::string(context_.OutcomeOf(row.slots, leader, GrantedAt(job.epoch_max)));
   }
   const auto reply = RequestOutcome(job, leader);
   return reply ? reply->text : std::string();
@@ -433,18 +435,18 @@ std::optional<Reply> SlotExports::RequestOutcome(Export& job, const ClusterNode*
 void SlotExports::Ask(Export& job) {
   const MigrationRow& row = job.machine.row();
   // A replica of this shard asks again when it leads it.
-  if (!ground_.Leads()) {
+  if (!context_.Leads()) {
     job.machine.row().message = "this node is no longer the primary of its shard";
     return job.machine.OnTakenBack();
   }
   // If its shard has another member, that one is asked next (TakeUpGivenUp).
-  if (ground_.view().Find(row.target) == nullptr) {
+  if (context_.view().Find(row.target) == nullptr) {
     job.machine.row().message = "the target was forgotten";
     return job.machine.OnTakenBack();
   }
   // Replaced without knowing it, this node has nothing to take back: its claim would only confuse others.
-  if (!ground_.MayWrite()) {
-    ground_.node.env().executor().Park(ground_.Now() + kAskEvery);
+  if (!context_.MayWrite()) {
+    context_.node.env().executor().Park(context_.Now() + kAskEvery);
     return;
   }
   const std::string answer = AskLeader(job, LeaderFor(row.target));
@@ -452,7 +454,7 @@ void SlotExports::Ask(Export& job) {
   if (answer == kSlotsDropped) return job.machine.OnAnswer(SlotExport::Answer::kDropped);
   if (answer.starts_with(kSlotsMixed) && row.slots.count() > 1) return AskInHalves(job);
   job.client.Close();
-  ground_.node.env().executor().Park(ground_.Now() + kAskEvery);
+  context_.node.env().executor().Park(context_.Now() + kAskEvery);
 }
 
 // The slots are those of several migrations, of which some were taken.
@@ -472,16 +474,16 @@ void SlotExports::TakeBack(Export& job) {
   const MigrationRow& row = job.machine.row();
   // The answer may have been on its way while this node was cut off and replaced. Its claim is one of all its slots: those that its
   // successor gave to others since would be taken from them.
-  if (ground_.Leads() && !ground_.MayWrite()) {
-    ground_.node.env().executor().Park(ground_.Now() + kAskEvery);
+  if (context_.Leads() && !context_.MayWrite()) {
+    context_.node.env().executor().Park(context_.Now() + kAskEvery);
     return;
   }
-  if (ground_.Leads()) {
-    const uint64_t above = ground_.member()->view().GreatestEpoch() + cluster::kTakeEpochRoom;
-    ground_.member().Do(cluster::input::TakeBack{
-        .slots = row.slots, .above_epoch = std::max(job.epoch_max, above), .now = ground_.Now()});
+  if (context_.Leads()) {
+    const uint64_t above = context_.member()->view().GreatestEpoch() + cluster::kTakeEpochRoom;
+    context_.member().Do(cluster::input::TakeBack{
+        .slots = row.slots, .above_epoch = std::max(job.epoch_max, above), .now = context_.Now()});
     std::vector<std::string> room;
-    ground_.replication.AppendOrder(SlotOrder("KEEP", row.slots, row.source.view(), room));
+    context_.replication.AppendOrder(SlotOrder("KEEP", row.slots, row.source.view(), room));
   }
   Release(job);
   job.machine.OnTakenBack();
@@ -490,24 +492,24 @@ void SlotExports::TakeBack(Export& job) {
 void SlotExports::Delete(Export& job) {
   const MigrationRow& row = job.machine.row();
   if (job.held_since != Instant::Never()) {
-    ground_.totals.last_wait_ms = (ground_.Now() - job.held_since).millis();
-    job.machine.row().message = fmt::format("clients waited {} ms", ground_.totals.last_wait_ms);
+    context_.totals.last_wait_ms = (context_.Now() - job.held_since).millis();
+    job.machine.row().message = fmt::format("clients waited {} ms", context_.totals.last_wait_ms);
   }
-  ground_.member().Do(cluster::input::LetGo{.slots = row.slots});
+  context_.member().Do(cluster::input::LetGo{.slots = row.slots});
   Release(job);
-  if (ground_.Leads()) {
+  if (context_.Leads()) {
     std::vector<std::string> room;
-    ground_.replication.AppendOrder(SlotOrder("GONE", row.slots, row.target.view(), room));
-    ground_.host.DropSlots(row.slots);
+    context_.replication.AppendOrder(SlotOrder("GONE", row.slots, row.target.view(), room));
+    context_.host.DropSlots(row.slots);
   }
   const ClusterNode* leader = LeaderFor(row.target);
   // Slots that were given up to another target may yet come back.
-  const bool empty = ground_.Leads() && !ground_.view().self().owns_slots() &&
-                     ground_.member()->slots().GivenUp().empty();
+  const bool empty = context_.Leads() && !context_.view().self().owns_slots() &&
+                     context_.member()->slots().GivenUp().empty();
   if (empty && leader != nullptr && leader->is_primary() &&
-      ground_.member()->options().allow_replica_migration) {
-    ground_.member().Do(cluster::input::Replicate{.primary = leader->id, .now = ground_.Now()});
-    ground_.host.CarryOut();
+      context_.member()->options().allow_replica_migration) {
+    context_.member().Do(cluster::input::Replicate{.primary = leader->id, .now = context_.Now()});
+    context_.host.CarryOut();
   }
   job.machine.OnDeleted();
 }
@@ -515,7 +517,7 @@ void SlotExports::Delete(Export& job) {
 void SlotExports::Withdraw(Export& job) {
   const MigrationRow& row = job.machine.row();
   Release(job);
-  if (job.established) RequestOutcome(job, ground_.member()->view().Find(row.target));
+  if (job.established) RequestOutcome(job, context_.member()->view().Find(row.target));
   job.machine.OnWithdrawn();
 }
 
@@ -545,13 +547,13 @@ void SlotExports::Queue(Export& job, DbIndex db, std::string_view command) {
 }
 
 void SlotExports::Report(Export& job) {
-  if (ground_.Now() < job.report_at) return;
-  job.report_at = ground_.Now() + kReportEvery;
+  if (context_.Now() < job.report_at) return;
+  job.report_at = context_.Now() + kReportEvery;
   const MigrationRow& row = job.machine.row();
-  ground_.log().Notice("Slot migration {}: {}, {} of {} slots copied, {} bytes sent, {} waiting",
-                       row.name, cluster::MigrationStateName(row.state),
-                       row.slots.count() - job.uncopied.count(), row.slots.count(), job.sent_bytes,
-                       job.queued_bytes);
+  context_.log().Notice("Slot migration {}: {}, {} of {} slots copied, {} bytes sent, {} waiting",
+                        row.name, cluster::MigrationStateName(row.state),
+                        row.slots.count() - job.uncopied.count(), row.slots.count(), job.sent_bytes,
+                        job.queued_bytes);
 }
 
 }  // namespace norn::net

@@ -33,7 +33,7 @@
 #include "engine/keyspace/effect_log.h"
 #include "engine/keyspace/held_values.h"
 #include "engine/script/library.h"
-#include "net/migration/migration_ground.h"
+#include "net/migration/migration_context.h"
 #include "net/wire/resp_client.h"
 #include "net/wire/tls_endpoint.h"
 
@@ -87,7 +87,7 @@ class SlotExports {
     LibrarySet libraries = {};  // of this node, when they were last copied
   };
 
-  SlotExports(MigrationGround& ground, TlsEndpoint& tls);
+  SlotExports(MigrationContext& context, TlsEndpoint& tls);
 
   // Its fiber begins.
   Export& Begin(cluster::SlotExport machine);
@@ -150,7 +150,7 @@ class SlotExports {
   void Abandon(const std::deque<Piece>& unsent);
   void CopyLibraries(Export& job);
 
-  MigrationGround& ground_;
+  MigrationContext& context_;
   TlsEndpoint& tls_;
   std::list<std::unique_ptr<Export>> exports_;
 };

@@ -64,25 +64,25 @@ std::shared_ptr<SlotImports::Import> SlotImports::FindImport(std::string_view na
 }
 
 void SlotImports::Tick(Duration silence) {
-  const bool primary = ground_.view().self().is_primary();
+  const bool primary = context_.view().self().is_primary();
   bool due = false;
   for (const auto& job : imports_) {
     if (!primary) job->machine.Lose();
-    if (ground_.Now() - job->heard > silence) job->machine.Drop("the source went silent");
+    if (context_.Now() - job->heard > silence) job->machine.Drop("the source went silent");
     due |= job->hidden && !job->machine.active() && !job->cleaning;
   }
-  if (due) SpawnFiber(ground_.node.env().executor(), [this] { CleanUpAll(); });
+  if (due) SpawnFiber(context_.node.env().executor(), [this] { CleanUpAll(); });
   OutbidGrant();
   durability_.Tick();
 }
 
 // The ballot that elected a replica which ran CLAIM may be older than the grant (slot_migration.h, G4).
 void SlotImports::OutbidGrant() {
-  if (claimed_after_ == 0 || !ground_.MayWrite()) return;
+  if (claimed_after_ == 0 || !context_.MayWrite()) return;
   const uint64_t granted_at = std::exchange(claimed_after_, 0);
-  if (ground_.view().self().config_epoch > granted_at) return;
-  ground_.member().Do(cluster::input::ClaimAbove{.epoch = granted_at});
-  ground_.member().Do(cluster::input::TellAll{.now = ground_.Now()});
+  if (context_.view().self().config_epoch > granted_at) return;
+  context_.member().Do(cluster::input::ClaimAbove{.epoch = granted_at});
+  context_.member().Do(cluster::input::TellAll{.now = context_.Now()});
 }
 
 SlotSet SlotImports::importing() const {
@@ -103,7 +103,7 @@ void SlotImports::OnSync(const ClusterCall& call) {
   // A primary of Redis 8 tells how far its slot moves are. The keys come as ordinary writes.
   if (WordIs(verb, "conf") && call.session.from_primary) return call.reply.Ok();
   if (WordIs(verb, "persist") && count == 6) return OnPersist(call);
-  if (!ground_.Leads()) return call.reply.Error("ERR this node is not a primary");
+  if (!context_.Leads()) return call.reply.Error("ERR this node is not a primary");
   if (WordIs(verb, "synclog") && count == 3) return durability_.OnSyncLog(call);
   if (WordIs(verb, "establish") && count >= 6) return OnEstablish(call);
   if (WordIs(verb, "part") && count == 7) return OnPart(call);
@@ -123,18 +123,18 @@ void SlotImports::OnOrder(const ClusterCall& call) {
   const std::optional<uint64_t> epoch = grant ? ParseUint64(call.words[4]) : 0;
   if (!slots || !other || !epoch) return call.reply.Error("ERR syntax error");
   if (grant) {
-    for (const SlotId slot : *slots) ground_.granted_at[slot] = *epoch;
-    ground_.member().Do(cluster::input::GiveUp{.slots = *slots, .to = *other, .now = call.now});
+    for (const SlotId slot : *slots) context_.granted_at[slot] = *epoch;
+    context_.member().Do(cluster::input::GiveUp{.slots = *slots, .to = *other, .now = call.now});
   } else if (WordIs(call.words[2], "gone")) {
     // Elected a moment ago, this node has spared the keys, and the deletions may never arrive: it asks for the outcome itself.
-    const bool elected = ground_.view().self().is_primary();
-    if (!elected) ground_.member().Do(cluster::input::LetGo{.slots = *slots});
+    const bool elected = context_.view().self().is_primary();
+    if (!elected) context_.member().Do(cluster::input::LetGo{.slots = *slots});
   } else {
-    ground_.member().Do(
+    context_.member().Do(
         cluster::input::TakeBack{.slots = *slots, .above_epoch = 0, .now = call.now});
     if (WordIs(call.words[2], "claim")) {
       claimed_after_ = std::max(claimed_after_, EpochOfId(call.words[3]));
-      ground_.persistence().RequestSave();
+      context_.persistence().RequestSave();
     }
   }
   call.reply.Ok();
@@ -146,24 +146,24 @@ namespace {
 
 // The source is the primary that this node replaced. It had completed imports by key that are still open here. A member of the
 // in-sync set has all their keys, and perhaps later writes, so it claims the slots; any other takes the source's copy.
-void CloseImportsOfPredecessor(MigrationGround& ground, const NodeId& source,
+void CloseImportsOfPredecessor(MigrationContext& context, const NodeId& source,
                                const SlotSet& slots) {
-  const cluster::Topology& view = ground.member()->view();
+  const cluster::Topology& view = context.member()->view();
   SlotSet open;
-  for (const auto& [slot, from] : ground.member()->slots().importing()) {
+  for (const auto& [slot, from] : context.member()->slots().importing()) {
     const ClusterNode* const owner = view.OwnerOf(slot);
     if (owner == nullptr || owner->id != source || owner->shard != view.self().shard) continue;
     if (slots.Contains(slot)) open.Set(slot);
   }
   if (open.empty() || !view.self().is_primary()) return;
-  if (!ground.member()->election().known_set().live()) {
-    for (const SlotId slot : open) ground.member().Do(cluster::input::SetStable{.slot = slot});
+  if (!context.member()->election().known_set().live()) {
+    for (const SlotId slot : open) context.member().Do(cluster::input::SetStable{.slot = slot});
     return;
   }
-  const Instant now = ground.Now();
-  ground.member().Do(cluster::input::SetOwner{.slots = open, .owner = view.self().id, .now = now});
-  ground.member().Do(cluster::input::ClaimAbove{.epoch = 0});
-  ground.member().Do(cluster::input::TellAll{.now = now});
+  const Instant now = context.Now();
+  context.member().Do(cluster::input::SetOwner{.slots = open, .owner = view.self().id, .now = now});
+  context.member().Do(cluster::input::ClaimAbove{.epoch = 0});
+  context.member().Do(cluster::input::TellAll{.now = now});
 }
 
 }  // namespace
@@ -174,42 +174,42 @@ void SlotImports::OnEstablish(const ClusterCall& call) {
   const std::optional<NodeId> source = NodeId::Parse(call.words[4]);
   const std::optional<SlotSet> slots = SlotsFrom(call, 5);
   if (!NodeId::Parse(name) || !source || !slots) return call.reply.Error("ERR syntax error");
-  const cluster::Topology& view = ground_.member()->view();
+  const cluster::Topology& view = context_.member()->view();
   const std::string_view refusal = cluster::RefusalOfData(view.self());
   if (!refusal.empty()) return call.reply.Error(refusal);
-  CloseImportsOfPredecessor(ground_, *source, *slots);
+  CloseImportsOfPredecessor(context_, *source, *slots);
   for (const SlotId slot : *slots) {
     const ClusterNode* owner = view.OwnerOf(slot);
     if (owner == nullptr || owner->id != *source) {
       return call.reply.Error(
           fmt::format("ERR slot {} is not owned by the source node", slot.value));
     }
-    if (ground_.member()->slots().importing().contains(slot) ||
-        ground_.member()->slots().migrating().contains(slot)) {
+    if (context_.member()->slots().importing().contains(slot) ||
+        context_.member()->slots().migrating().contains(slot)) {
       return call.reply.Error(fmt::format("ERR slot {} is open (CLUSTER SETSLOT)", slot.value));
     }
   }
-  if (ground_.list.Busy(*slots))
+  if (context_.list.Busy(*slots))
     return call.reply.Error("ERR one of these slots is being migrated");
   MigrationRow row{.name = std::string(name), .slots = *slots};
   row.source = *source;
   row.target = view.self().id;
-  row.created_unix_s = row.updated_unix_s = ground_.UnixSeconds();
+  row.created_unix_s = row.updated_unix_s = context_.UnixSeconds();
   imports_.push_front(std::make_shared<Import>(SlotImport(std::move(row))));
   const std::shared_ptr<Import> held = imports_.front();
   Import& job = *held;
-  job.heard = ground_.Now();
-  job.report_at = ground_.Now() + kReportAfter;
+  job.heard = context_.Now();
+  job.report_at = context_.Now() + kReportAfter;
   job.session.LogIn(nullptr);
   job.session.from_primary = true;
-  ground_.log().Notice("Slot migration {}: importing slots {} from {}", name,
-                       cluster::RangesText(*slots), source->view());
-  ground_.list.WatchJournal();
+  context_.log().Notice("Slot migration {}: importing slots {} from {}", name,
+                        cluster::RangesText(*slots), source->view());
+  context_.list.WatchJournal();
   HideKeys();
-  if (ground_.replication.sync().enabled())
-    ground_.host.Pump();           // from now on writes need a commit
-  ground_.host.DropSlots(*slots);  // what an attempt before left
-  job.heard = ground_.Now();
+  if (context_.replication.sync().enabled())
+    context_.host.Pump();           // from now on writes need a commit
+  context_.host.DropSlots(*slots);  // what an attempt before left
+  job.heard = context_.Now();
   call.reply.Ok();
 }
 
@@ -232,12 +232,12 @@ void SlotImports::OnPart(const ClusterCall& call) {
     return call.reply.Error(fmt::format("ERR expected position {}", job->parts.size()));
   }
   if (total <= job->parts.size() + bytes.size()) return call.reply.Error("ERR syntax error");
-  if (total > static_cast<uint64_t>(ground_.options().proto_max_bulk_len)) {
+  if (total > static_cast<uint64_t>(context_.options().proto_max_bulk_len)) {
     return call.reply.Error("ERR a command is longer than proto-max-bulk-len");
   }
   job->parts.reserve(total);
   job->parts.append(bytes);
-  job->heard = ground_.Now();
+  job->heard = context_.Now();
   call.reply.Ok();
 }
 
@@ -249,20 +249,20 @@ void SlotImports::OnData(const ClusterCall& call) {
   if (!offset || !job->machine.IsNext(*offset)) {
     return call.reply.Error(fmt::format("ERR expected offset {}", job->machine.applied()));
   }
-  job->heard = ground_.Now();
+  job->heard = context_.Now();
   std::string parts = std::exchange(job->parts, {});
   const std::string_view commands = parts.empty() ? call.words[5] : parts.append(call.words[5]);
-  while (running_) ground_.turn.Wait(Instant::Never());
+  while (running_) context_.turn.Wait(Instant::Never());
   running_ = true;
   const std::string error = RunCommands(*job, commands);
   running_ = false;
-  ground_.turn.WakeAll();  // others wait there for other things
+  context_.turn.WakeAll();  // others wait there for other things
   if (error.empty() && job->machine.IsNext(*offset)) {
     job->machine.OnApplied(commands.size());
-    ground_.totals.received_bytes += commands.size();
-    job->heard = ground_.Now();
+    context_.totals.received_bytes += commands.size();
+    job->heard = context_.Now();
     Report(*job);
-    job->machine.row().updated_unix_s = job->machine.row().acked_unix_s = ground_.UnixSeconds();
+    job->machine.row().updated_unix_s = job->machine.row().acked_unix_s = context_.UnixSeconds();
     return call.reply.Integer(static_cast<int64_t>(job->machine.applied()));
   }
   job->machine.Drop(error);
@@ -286,7 +286,7 @@ std::string SlotImports::RunCommands(Import& job, std::string_view bytes) {
     for (const ParsedCommand& command : batch.commands) {
       raw.push_back({&batch.words[command.first_word], command.word_count, command.request_bytes});
     }
-    if (!ground_.Leads()) return "this node is no longer a primary";
+    if (!context_.Leads()) return "this node is no longer a primary";
     if (!job.machine.active()) return job.machine.row().message;
     refusal_.clear();
     ReplyWriter reply(replies_, Resp::k2);
@@ -320,22 +320,22 @@ SlotSet SlotImports::HiddenSlots() {
     if (job->hidden) hidden |= job->machine.row().slots;
   }
   if (!hides_foreign_) return hidden;
-  const ClusterNode& self = ground_.member()->view().self();
+  const ClusterNode& self = context_.member()->view().self();
   SlotSet foreign;
-  for (const auto& [id, node] : ground_.member()->view().nodes()) {
+  for (const auto& [id, node] : context_.member()->view().nodes()) {
     // Old nodes do not tell their shard.
     if (id != self.primary && node.shard != self.shard) foreign |= cluster::ToSet(node.slots);
   }
-  for (const auto& [slot, from] : ground_.member()->slots().importing()) foreign.Clear(slot);
-  for (const auto& [slot, to] : ground_.member()->slots().migrating()) foreign.Clear(slot);
+  for (const auto& [slot, from] : context_.member()->slots().importing()) foreign.Clear(slot);
+  for (const auto& [slot, to] : context_.member()->slots().migrating()) foreign.Clear(slot);
   hidden |= foreign;
   return hidden;
 }
 
 // Their keys are not listed, counted, expired or evicted.
 void SlotImports::HideKeys() {
-  TokenSet tokens(ground_.node.env().executor(), ground_.node.state(0).shards);
-  tokens.Collect(EveryShard(ground_.node.state(0).shard_count));
+  TokenSet tokens(context_.node.env().executor(), context_.node.state(0).shards);
+  tokens.Collect(EveryShard(context_.node.state(0).shard_count));
   hide_due_ = false;
   const SlotSet hidden = HiddenSlots();
   if (hidden == hidden_) return;
@@ -345,22 +345,22 @@ void SlotImports::HideKeys() {
     by_slot.resize(kSlotCount);
     for (const SlotId slot : hidden) by_slot[slot.value] = true;
   }
-  ground_.node.OnEveryShard(
+  context_.node.OnEveryShard(
       [&](uint32_t, Keyspace& keyspace) { keyspace.set_hidden_slots(by_slot); });
 }
 
 void SlotImports::OnRoutes() {
   durability_.OnRoutes();
   // Who was promoted deletes what is another shard's; until then it shows none of it, as before.
-  if (!ground_.member()->view().self().is_primary()) {
+  if (!context_.member()->view().self().is_primary()) {
     hides_foreign_ = true;
-  } else if (!ground_.host.acting()) {
+  } else if (!context_.host.acting()) {
     hides_foreign_ = false;
   }
-  if (ground_.ended || hide_due_ || HiddenSlots() == hidden_) return;
+  if (context_.ended || hide_due_ || HiddenSlots() == hidden_) return;
   hide_due_ = true;
-  SpawnFiber(ground_.node.env().executor(), [this] {
-    if (!ground_.ended) HideKeys();
+  SpawnFiber(context_.node.env().executor(), [this] {
+    if (!context_.ended) HideKeys();
   });
 }
 
@@ -369,17 +369,17 @@ void SlotImports::CleanUp(Import& job) {
   if (job.cleaning || !job.hidden || job.machine.active()) return;
   job.cleaning = true;
   std::string().swap(job.parts);
-  ground_.CountEnded(job.machine.row());
-  ground_.log().Notice("Slot migration {}: dropped: {}", job.machine.row().name,
-                       job.machine.row().message);
+  context_.CountEnded(job.machine.row());
+  context_.log().Notice("Slot migration {}: dropped: {}", job.machine.row().name,
+                        job.machine.row().message);
   // Commands that were under way when it failed.
-  while (running_) ground_.turn.Wait(Instant::Never());
-  if (ground_.Leads() && !NORN_PLANTED("import-stays")) {
-    ground_.host.DropSlots(job.machine.row().slots);
+  while (running_) context_.turn.Wait(Instant::Never());
+  if (context_.Leads() && !NORN_PLANTED("import-stays")) {
+    context_.host.DropSlots(job.machine.row().slots);
   }
   job.hidden = false;
   HideKeys();
-  ground_.list.WatchJournal();
+  context_.list.WatchJournal();
 }
 
 // ---- the hand-over ----
@@ -388,7 +388,7 @@ void SlotImports::CleanUp(Import& job) {
 void SlotImports::OnPersist(const ClusterCall& call) {
   const std::shared_ptr<Import> job = FindImport(call.words[3]);
   if (job != nullptr) {
-    job->heard = ground_.Now();
+    job->heard = context_.Now();
     if (!job->saved_bytes) job->saved_bytes = job->machine.applied();
   }
   durability_.OnPersist(call, !importing().empty());
@@ -399,14 +399,14 @@ absl::Status SlotImports::SaveForOlderSource(Import& job, ClientId client) {
   constexpr Duration kSaveWaitMax = Duration::Seconds(2);
   constexpr Duration kSavePoll = Duration::Millis(100);
   job.saved_bytes = job.machine.applied();
-  for (const Instant until = ground_.Now() + kSaveWaitMax; ground_.Now() < until;) {
-    job.heard = ground_.Now();
-    const absl::StatusOr<bool> durable = ground_.persistence().PollDurable(
-        client, Persistence::DurableScope::kAll, ground_.Now() + kSavePoll);
+  for (const Instant until = context_.Now() + kSaveWaitMax; context_.Now() < until;) {
+    job.heard = context_.Now();
+    const absl::StatusOr<bool> durable = context_.persistence().PollDurable(
+        client, Persistence::DurableScope::kAll, context_.Now() + kSavePoll);
     if (!durable.ok() || *durable) return durable.status();
   }
-  ground_.log().Warning("Slot migration {}: its source cannot wait until this node has saved",
-                        job.machine.row().name);
+  context_.log().Warning("Slot migration {}: its source cannot wait until this node has saved",
+                         job.machine.row().name);
   return absl::OkStatus();
 }
 
@@ -421,10 +421,10 @@ void SlotImports::OnReady(const ClusterCall& call) {
     }
   }
   const std::string_view ping[] = {"PING"};
-  const auto told = ground_.replication.TellReplicas(ping, kTellMax);
-  ground_.node.AwaitAnswerable();
-  job->heard = ground_.Now();
-  if (Replication::Missed(told) || ground_.LacksReplica())
+  const auto told = context_.replication.TellReplicas(ping, kTellMax);
+  context_.node.AwaitAnswerable();
+  job->heard = context_.Now();
+  if (Replication::Missed(told) || context_.LacksReplica())
     return call.reply.Error("ERR replicas do not answer");
   call.reply.Ok();
 }
@@ -454,41 +454,42 @@ std::string_view SlotImports::TakeOver(Import& job, uint64_t end, uint64_t epoch
     job.machine.Drop(std::move(why));
     return kGaveUp;
   };
-  if (ground_.member()->view().GreatestEpoch() + kEpochRoom > epoch_max)
+  if (context_.member()->view().GreatestEpoch() + kEpochRoom > epoch_max)
     return drop("epochs went on");
   // Before anybody is told that the slots are this shard's, its replicas have what came.
   const std::string_view ping[] = {"PING"};
-  if (Replication::Missed(ground_.replication.TellReplicas(ping, kTellMax)) ||
-      ground_.LacksReplica()) {
+  if (Replication::Missed(context_.replication.TellReplicas(ping, kTellMax)) ||
+      context_.LacksReplica()) {
     return drop("replicas do not answer");
   }
-  if (!ground_.Leads()) return kUnclear;
-  if (!ground_.MayWrite()) return drop("the target may have been replaced");
+  if (!context_.Leads()) return kUnclear;
+  if (!context_.MayWrite()) return drop("the target may have been replaced");
   if (!job.machine.BeginTaking(end)) return drop("it stands elsewhere in the stream");
-  ground_.node.AwaitAnswerable();
+  context_.node.AwaitAnswerable();
   // V1 of move_durability.h
-  ground_.node.replication_host().SyncLog(Instant::Never());
-  if (job.saved_bytes != end) ground_.persistence().RequestSave();
+  context_.node.replication_host().SyncLog(Instant::Never());
+  if (job.saved_bytes != end) context_.persistence().RequestSave();
   const SlotSet& slots = job.machine.row().slots;
   std::vector<std::string> room;
   const std::string granted_at = EpochAsId(epoch_max - cluster::kTakeEpochRoom);
-  ground_.replication.TellReplicas(SlotOrder("CLAIM", slots, granted_at, room), kTellMax);
-  if (!ground_.Leads()) return kUnclear;
+  context_.replication.TellReplicas(SlotOrder("CLAIM", slots, granted_at, room), kTellMax);
+  if (!context_.Leads()) return kUnclear;
   job.hidden = false;
   HideKeys();
-  if (!ground_.Leads()) return kUnclear;
+  if (!context_.Leads()) return kUnclear;
   job.machine.OnTaken();
-  job.machine.row().updated_unix_s = ground_.UnixSeconds();
+  job.machine.row().updated_unix_s = context_.UnixSeconds();
   // Before this fiber parks: INFO would tell of a migration that is neither under way nor done.
-  ground_.CountEnded(job.machine.row());
+  context_.CountEnded(job.machine.row());
   // Above all that the source knew, too: what it said of them before may come later than this claim (slot_migration.h, G4).
-  ground_.member().Do(cluster::input::TakeBack{
-      .slots = slots, .above_epoch = epoch_max - cluster::kTakeEpochRoom, .now = ground_.Now()});
-  ground_.host.CarryOut();
-  ground_.log().Notice("Slot migration {}: slots {} are now served by this node, {} bytes received",
-                       job.machine.row().name, cluster::RangesText(slots), job.machine.applied());
-  ground_.list.WatchJournal();
-  ground_.list.TrimLog();
+  context_.member().Do(cluster::input::TakeBack{
+      .slots = slots, .above_epoch = epoch_max - cluster::kTakeEpochRoom, .now = context_.Now()});
+  context_.host.CarryOut();
+  context_.log().Notice(
+      "Slot migration {}: slots {} are now served by this node, {} bytes received",
+      job.machine.row().name, cluster::RangesText(slots), job.machine.applied());
+  context_.list.WatchJournal();
+  context_.list.TrimLog();
   return {};
 }
 
@@ -510,7 +511,7 @@ void SlotImports::OnDrop(const ClusterCall& call) {
   }
   // What this node believes of slots says what became of them only while nobody else can lead this shard: it may have been cut off
   // since before the source had them.
-  if (!ground_.MayWrite()) return call.reply.Error("ERR this node may have been replaced");
+  if (!context_.MayWrite()) return call.reply.Error("ERR this node may have been replaced");
   // A source that was promoted, or came back, does not know the name.
   std::vector<std::shared_ptr<Import>> active;
   for (const auto& job : imports_) {
@@ -521,7 +522,8 @@ void SlotImports::OnDrop(const ClusterCall& call) {
     active.push_back(job);
   }
   OutbidGrant();
-  const std::string_view outcome = ground_.OutcomeOf(*slots, ground_.view().Find(*source), *epoch);
+  const std::string_view outcome =
+      context_.OutcomeOf(*slots, context_.view().Find(*source), *epoch);
   if (outcome.empty()) return call.reply.Error("ERR their new owner has yet to claim them");
   if (outcome == kSlotsMixed)
     return call.reply.Error(fmt::format("{} some of them were taken", kSlotsMixed));
@@ -538,11 +540,11 @@ void SlotImports::CleanUpAll() {
 }
 
 void SlotImports::Report(Import& job) {
-  if (ground_.Now() < job.report_at) return;
-  job.report_at = ground_.Now() + kReportEvery;
+  if (context_.Now() < job.report_at) return;
+  job.report_at = context_.Now() + kReportEvery;
   const MigrationRow& row = job.machine.row();
-  ground_.log().Notice("Slot migration {}: {}, {} bytes received", row.name,
-                       cluster::MigrationStateName(row.state), job.machine.applied());
+  context_.log().Notice("Slot migration {}: {}, {} bytes received", row.name,
+                        cluster::MigrationStateName(row.state), job.machine.applied());
 }
 
 }  // namespace norn::net

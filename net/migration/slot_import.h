@@ -13,7 +13,7 @@
 
 #include "engine/cluster/commands/cluster_commands.h"
 #include "engine/shard/dispatcher.h"
-#include "net/migration/migration_ground.h"
+#include "net/migration/migration_context.h"
 #include "net/migration/move_durability.h"
 
 namespace norn::net {
@@ -32,8 +32,8 @@ class SlotImports : private ReplySink {
     std::optional<uint64_t> saved_bytes;  // of the stream, when a save was last asked for
   };
 
-  SlotImports(MigrationGround& ground, TlsEndpoint& tls)
-      : ground_(ground), durability_(ground, tls), dispatcher_(ground.node.state(0)) {}
+  SlotImports(MigrationContext& context, TlsEndpoint& tls)
+      : context_(context), durability_(context, tls), dispatcher_(context.node.state(0)) {}
 
   // SYNCSLOTS: exactly one reply. Parks.
   void OnSync(const cluster::ClusterCall& call);
@@ -76,9 +76,9 @@ class SlotImports : private ReplySink {
     JudgeReplies();
     return true;
   }
-  bool Gone() const override { return !ground_.Leads(); }
+  bool Gone() const override { return !context_.Leads(); }
 
-  MigrationGround& ground_;
+  MigrationContext& context_;
   MoveDurability durability_;
   std::list<std::shared_ptr<Import>> imports_;
   cluster::SlotSet hidden_;     // as the shards were told

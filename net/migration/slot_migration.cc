@@ -24,11 +24,11 @@ using cluster::SlotSet;
 
 SlotMigrations::SlotMigrations(Node& node, Replication& replication, TlsEndpoint& tls,
                                PeerDirectory& peers, SlotMigrationHost& host)
-    : ground_(node, replication, peers, host, *this),
-      exports_(ground_, tls),
-      imports_(ground_, tls),
-      key_moves_(ground_, tls),
-      key_discards_(ground_, tls) {
+    : context_(node, replication, peers, host, *this),
+      exports_(context_, tls),
+      imports_(context_, tls),
+      key_moves_(context_, tls),
+      key_discards_(context_, tls) {
   node.ListenToJournal(this);
 }
 
@@ -58,17 +58,17 @@ bool SlotMigrations::Run(const ClusterCall& call) {
 void SlotMigrations::AwaitFirstLease() {
   constexpr Duration kWaitMax = Duration::Seconds(2);
   constexpr Duration kPoll = Duration::Millis(5);
-  const Instant until = ground_.Now() + kWaitMax;
-  while (ground_.Leads() && !ground_.view().self().owns_slots() && !ground_.MayWrite() &&
-         ground_.Now() < until) {
-    ground_.node.env().executor().Park(ground_.Now() + kPoll);
+  const Instant until = context_.Now() + kWaitMax;
+  while (context_.Leads() && !context_.view().self().owns_slots() && !context_.MayWrite() &&
+         context_.Now() < until) {
+    context_.node.env().executor().Park(context_.Now() + kPoll);
   }
 }
 
 // ---- MIGRATESLOTS ----
 
 std::string SlotMigrations::NewName() {
-  return cluster::NodeId::Random(ground_.node.env().entropy()).str();
+  return cluster::NodeId::Random(context_.node.env().entropy()).str();
 }
 
 // SLOTSRANGE start end [start end ...] NODE id, and again. False: the error is written.
@@ -90,7 +90,7 @@ bool SlotMigrations::ParseRequests(const ClusterCall& call, std::vector<Migratio
     }
     if (at + 1 >= words.size() || row.slots.empty()) return wrong("syntax error");
     const std::optional<NodeId> id = NodeId::Parse(words[at + 1]);
-    if (!id || ground_.member()->view().Find(*id) == nullptr) {
+    if (!id || context_.member()->view().Find(*id) == nullptr) {
       return wrong(fmt::format("Unknown node {}", words[at + 1]));
     }
     if (all.Intersects(row.slots)) return wrong("Slot ranges in migrations overlap");
@@ -104,7 +104,7 @@ bool SlotMigrations::ParseRequests(const ClusterCall& call, std::vector<Migratio
 
 // Empty: it may begin.
 std::string SlotMigrations::WhyNot(const MigrationRow& row) {
-  const cluster::Topology& view = ground_.member()->view();
+  const cluster::Topology& view = context_.member()->view();
   if (!view.self().is_primary()) return "Slot migrations can only be used on primary nodes.";
   const cluster::ClusterNode* target = view.Find(row.target);
   if (target == &view.self()) return "Target node can not be this node itself";
@@ -115,7 +115,7 @@ std::string SlotMigrations::WhyNot(const MigrationRow& row) {
   strange -= cluster::ToSet(view.self().slots);
   if (!strange.empty()) return "Slots are not served by this node.";
   if (Busy(row.slots)) return "I am already migrating one of these slots.";
-  for (const auto& [slot, to] : ground_.member()->slots().migrating()) {
+  for (const auto& [slot, to] : context_.member()->slots().migrating()) {
     if (row.slots.Contains(slot)) return "One of these slots is open (CLUSTER SETSLOT).";
   }
   return {};
@@ -141,7 +141,7 @@ void SlotMigrations::Migrate(const ClusterCall& call) {
   }
   for (MigrationRow& row : rows) {
     row.name = NewName();
-    row.source = ground_.member()->view().self().id;
+    row.source = context_.member()->view().self().id;
     exports_.Begin(cluster::SlotExport(std::move(row)));
   }
   call.reply.Ok();
@@ -161,7 +161,7 @@ void SlotMigrations::Cancel(const ClusterCall& call) {
 }
 
 void SlotMigrations::TrimLog() {
-  const auto most = static_cast<size_t>(ground_.options().cluster_slot_migration_log_max_len);
+  const auto most = static_cast<size_t>(context_.options().cluster_slot_migration_log_max_len);
   size_t ended = 0;
   std::erase_if(exports_.all(),
                 [&](const auto& job) { return job->machine.row().ended() && ++ended > most; });
@@ -172,7 +172,7 @@ void SlotMigrations::TrimLog() {
 
 // Whether anybody needs it. Parks while that is changed.
 void SlotMigrations::WatchJournal() {
-  while (watching_) ground_.turn.Wait(Instant::Never());
+  while (watching_) context_.turn.Wait(Instant::Never());
   const bool wanted =
       std::ranges::any_of(exports_.all(),
                           [](const auto& job) { return !job->machine.row().ended(); }) ||
@@ -180,9 +180,9 @@ void SlotMigrations::WatchJournal() {
   if (wanted == journaling_) return;
   watching_ = true;
   journaling_ = wanted;
-  ground_.node.SetMigrationJournal(wanted);
+  context_.node.SetMigrationJournal(wanted);
   watching_ = false;
-  ground_.turn.WakeAll();
+  context_.turn.WakeAll();
 }
 
 void SlotMigrations::OnEffects(DbIndex db, std::string_view resp) {
@@ -216,33 +216,33 @@ void SlotMigrations::OnCommand(DbIndex db, Words words, std::string_view raw) {
 }
 
 void SlotMigrations::Tick() {
-  if (ground_.ended) return;
-  const bool primary = ground_.member()->view().self().is_primary();
+  if (context_.ended) return;
+  const bool primary = context_.member()->view().self().is_primary();
   const Duration silence =
-      Duration::Millis(ground_.options().cluster_node_timeout) * 2 + Duration::Seconds(1);
+      Duration::Millis(context_.options().cluster_node_timeout) * 2 + Duration::Seconds(1);
   imports_.Tick(silence);
   if (primary) TakeUpGivenUp();
-  if (primary && ground_.Now() >= rejoin_from_) RejoinShard();
+  if (primary && context_.Now() >= rejoin_from_) RejoinShard();
 }
 
 // This node was replaced while it had slots that its successor had not heard of: they came a moment before. Nobody else can
 // claim them, so a shard would have two primaries for ever. They follow the others, with their keys, and then this node does.
 void SlotMigrations::RejoinShard() {
-  const cluster::Topology& view = ground_.member()->view();
+  const cluster::Topology& view = context_.member()->view();
   const cluster::ClusterNode& self = view.self();
   if (!self.owns_slots()) return;
   for (const cluster::ClusterNode* other : view.MembersOf(self.shard)) {
     const bool leads = other != &self && other->is_primary() &&
-                       (other->owns_slots() || !ground_.MayWrite()) &&
+                       (other->owns_slots() || !context_.MayWrite()) &&
                        other->history.reign > self.history.reign;
     if (!leads || other->health != cluster::Health::kUp || other->told.norn_level == 0) continue;
-    rejoin_from_ = ground_.Now() + Duration::Millis(ground_.options().cluster_node_timeout) * 2;
+    rejoin_from_ = context_.Now() + Duration::Millis(context_.options().cluster_node_timeout) * 2;
     MigrationRow row{.name = NewName(), .exports = true, .slots = cluster::ToSet(self.slots)};
     row.source = self.id;
     row.target = other->id;
     if (!WhyNot(row).empty()) return;
     NORN_COVER("shard_rejoined");
-    ground_.log().Warning(
+    context_.log().Warning(
         "{} is now the primary of this shard; reassigning the {} remaining slots to it",
         other->id.view(), row.slots.count());
     exports_.Begin(cluster::SlotExport(std::move(row)));
@@ -252,10 +252,10 @@ void SlotMigrations::RejoinShard() {
 
 SlotMigrations::Grants SlotMigrations::OpenGrants() {
   Grants grants;
-  for (const auto& [to, slots] : ground_.member()->slots().GivenUp()) {
+  for (const auto& [to, slots] : context_.member()->slots().GivenUp()) {
     for (const SlotId slot : slots) {
-      const auto granted = ground_.granted_at.find(slot);
-      grants[{to, granted == ground_.granted_at.end() ? 0 : granted->second}].Set(slot);
+      const auto granted = context_.granted_at.find(slot);
+      grants[{to, granted == context_.granted_at.end() ? 0 : granted->second}].Set(slot);
     }
   }
   return grants;
@@ -264,7 +264,7 @@ SlotMigrations::Grants SlotMigrations::OpenGrants() {
 // What was given up before this process began, or before this node led its shard.
 void SlotMigrations::TakeUpGivenUp() {
   for (const auto& [grant, slots] : OpenGrants()) {
-    const bool known = ground_.view().Find(grant.first) != nullptr;
+    const bool known = context_.view().Find(grant.first) != nullptr;
     if (known && !Busy(slots)) exports_.BeginAsking(slots, grant.first, grant.second);
   }
 }
@@ -275,7 +275,7 @@ void SlotMigrations::RepeatGrants() {
     std::vector<std::string_view> args = SlotOrder("GRANT", slots, grant.first.view(), room);
     const std::string epoch = fmt::format("{}", grant.second);
     args.insert(args.begin() + 4, epoch);
-    ground_.replication.AppendOrder(args);
+    context_.replication.AppendOrder(args);
   }
 }
 

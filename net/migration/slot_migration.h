@@ -35,13 +35,13 @@ class SlotMigrations : private JournalListener, private MigrationList {
   SlotImports& imports() { return imports_; }
   const SlotImports& imports() const { return imports_; }
   const SlotExports& exports() const { return exports_; }
-  const MigrationTotals& totals() const { return ground_.totals; }
+  const MigrationTotals& totals() const { return context_.totals; }
   KeyMoves& key_moves() { return key_moves_; }
   KeyDiscards& key_discards() { return key_discards_; }
   // The lines of INFO about migrations. Never parks.
   std::string Info() const;
   // No more steps.
-  void Stop() { ground_.ended = true; }
+  void Stop() { context_.ended = true; }
 
  private:
   using Words = std::span<const std::string_view>;
@@ -66,7 +66,7 @@ class SlotMigrations : private JournalListener, private MigrationList {
   void TakeUpGivenUp();
   void RejoinShard();
 
-  MigrationGround ground_;
+  MigrationContext context_;
   SlotExports exports_;
   SlotImports imports_;
   KeyMoves key_moves_;

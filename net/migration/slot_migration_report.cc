@@ -74,13 +74,13 @@ std::string SlotMigrations::Info() const {
   add("slot_migrations_out_bytes_unsent", queued_bytes);
   add("slot_migrations_in", imports);
   add("slot_migrations_in_slots", in.count());
-  add("slot_migrations_done", ground_.totals.done);
-  add("slot_migrations_failed", ground_.totals.failed);
-  add("slot_migrations_cancelled", ground_.totals.cancelled);
-  add("slot_migrations_bytes_sent", ground_.totals.sent_bytes);
-  add("slot_migrations_bytes_received", ground_.totals.received_bytes);
-  add("slot_migrations_last_wait_ms", ground_.totals.last_wait_ms);
-  add("slot_migrations_last_error", ground_.totals.last_error);
+  add("slot_migrations_done", context_.totals.done);
+  add("slot_migrations_failed", context_.totals.failed);
+  add("slot_migrations_cancelled", context_.totals.cancelled);
+  add("slot_migrations_bytes_sent", context_.totals.sent_bytes);
+  add("slot_migrations_bytes_received", context_.totals.received_bytes);
+  add("slot_migrations_last_wait_ms", context_.totals.last_wait_ms);
+  add("slot_migrations_last_error", context_.totals.last_error);
   return lines;
 }
 

@@ -26,7 +26,7 @@ CertificateFacts FactsOf(const tls::Certificate& certificate) {
 
 struct TlsEndpoint::PerExecutor {
   explicit PerExecutor(env::Executor& executor) : turns(executor) {}
-  InForce in_force;
+  ConfigApplier in_force;
   tls::HandshakeTurns turns;
   Instant logged_at = Instant::Past();
   uint64_t unlogged = 0;
@@ -76,7 +76,7 @@ absl::Status TlsEndpoint::ApplyNow(const config::Options& options) {
   return absl::OkStatus();
 }
 
-void TlsEndpoint::Publish(const InForce& in_force) {
+void TlsEndpoint::Publish(const ConfigApplier& in_force) {
   in_force_ = in_force;
   OnEveryExecutor(node_.env().executor(), node_.executor_count(), [&](uint32_t i) {
     if (i > 0 && watching_ && NORN_PLANTED("tls-one-thread")) return;
@@ -125,7 +125,7 @@ void TlsEndpoint::WatchFiles() {
 }
 
 bool TlsEndpoint::Secures(Purpose purpose) const {
-  const InForce& here = Here().in_force;
+  const ConfigApplier& here = Here().in_force;
   return purpose == Purpose::kCluster ? here.cluster : here.replication;
 }
 

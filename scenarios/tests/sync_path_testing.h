@@ -12,7 +12,7 @@
 #include "engine/node/node.h"
 #include "engine/shard/dispatcher.h"
 #include "engine/shard/gather.h"
-#include "net/client/attendance.h"
+#include "net/client/connection_set.h"
 #include "net/module/simulated_options.h"
 #include "net/replication/replication.h"
 #include "net/wire/tls_endpoint.h"
@@ -96,11 +96,11 @@ class SyncPathProcess {
 
  private:
   struct Door {
-    Door(Node& node, ExecutorState& state, const std::vector<net::Attendance*>& all)
+    Door(Node& node, ExecutorState& state, const std::vector<net::ConnectionSet*>& all)
         : pool([&state] { return std::make_unique<Dispatcher>(state); }),
           attendance(node, state, pool, all) {}
     net::WorkAreaPool pool;
-    net::Attendance attendance;
+    net::ConnectionSet attendance;
   };
 
   void Resign() {
@@ -138,7 +138,7 @@ class SyncPathProcess {
   Node node_;
   net::TlsEndpoint tls_{node_};
   net::Replication replication_{node_, node_.replication_host(), tls_};
-  std::vector<net::Attendance*> attendances_;  // of doors_
+  std::vector<net::ConnectionSet*> attendances_;  // of doors_
   std::vector<std::unique_ptr<Door>> doors_;
   cluster::NodeId name_;
   cluster::SyncKeeper keeper_;

@@ -18,7 +18,7 @@
 #include "engine/base/status.h"
 #include "engine/config/cluster_secrets.h"
 #include "engine/config/table.h"
-#include "engine/spread/codec.h"
+#include "engine/shared_config/codec.h"
 #include "net/services/elastic/provider/provider.h"
 #include "server/errno_status.h"
 #include "server/local/node_configs.h"
@@ -173,12 +173,13 @@ absl::Status Folder::PrepareNode(uint32_t number) const {
   }
   const std::string name = config::Defaults().cluster_config_file + ".shared";
   const std::string path = fmt::format("{}/{}", folder, name);
-  const absl::StatusOr<spread::Stored> known = spread::DecodeFile(BytesOfFile(PathOf(name)));
-  absl::StatusOr<spread::Stored> own = spread::DecodeFile(BytesOfFile(path));
+  const absl::StatusOr<shared_config::Stored> known =
+      shared_config::DecodeFile(BytesOfFile(PathOf(name)));
+  absl::StatusOr<shared_config::Stored> own = shared_config::DecodeFile(BytesOfFile(path));
   // A node with a damaged file does not start, and says so.
   if (!known.ok() || !own.ok() || !own->state.Merge(known->state)) return absl::OkStatus();
   return WritePrivateFile(
-      path, spread::EncodeFile(own->node, std::max(own->clock, known->clock), own->state));
+      path, shared_config::EncodeFile(own->node, std::max(own->clock, known->clock), own->state));
 }
 
 absl::Status Folder::ReleaseNode(uint32_t number) const {

@@ -119,14 +119,14 @@ absl::Status LocalCluster::Wire(config::Config* config) {
                       .provider_port = provider_port_.number,
                       .founded = folder_->IsFounded(),
                       .cpus = UsableCpus()};
-  nursery_ = std::make_unique<Nursery>(
+  supervisor_ = std::make_unique<Supervisor>(
       *folder_, *config, wiring, *std::move(first),
       [this](env::LogLevel level, std::string_view line) { Log(level, line); });
   *config = ParentConfig(std::move(*config), wiring, own_ports_.numbers());
   return absl::OkStatus();
 }
 
-// The nursery outlives the Env and its log.
+// The supervisor outlives the Env and its log.
 void LocalCluster::Log(env::LogLevel level, std::string_view line) {
   if (level < log_minimum_) return;
   const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
@@ -143,7 +143,7 @@ void LocalCluster::AddHooks(net::NodeHost& host, net::ProcessHooks* hooks) {
 }
 
 std::string LocalCluster::Figures(net::NodeHost& host) const {
-  const Nursery::Figures figures = nursery_->figures();
+  const Supervisor::Figures figures = supervisor_->figures();
   return fmt::format("local_nodes:{}\r\nlocal_nodes_running:{}\r\nlocal_node_restarts:{}\r\n{}",
                      figures.nodes, figures.running, figures.restarts,
                      FiguresOfController(host.elastic()->Status()));
@@ -161,7 +161,7 @@ absl::Status LocalCluster::Start(net::NodeHost& host) {
     if (wanted == 0) return absl::InvalidArgumentError("a cluster needs a node");
     if (wanted < before) host.node().usage()->Gather();  // what they have counted last
     absl::Status safe = CheckRelease(host.cluster()->member()->view(), wanted, before);
-    if (safe.ok()) nursery_->Resize(before = wanted);
+    if (safe.ok()) supervisor_->Resize(before = wanted);
     return safe;
   };
   auto fleet = std::make_unique<net::elastic::FleetServer>(
@@ -172,14 +172,14 @@ absl::Status LocalCluster::Start(net::NodeHost& host) {
                                             .zone_of = {}});
   if (absl::Status s = fleet->Start(options.elastic_provider_address); !s.ok()) return s;
   state.log.Notice("Starting {} nodes in {}", size, folder_->dir());
-  nursery_->Start(size);
+  supervisor_->Start(size);
   const Instant deadline = env.clock().Now() + kFirstServicePatience;
   const auto served = std::make_shared<bool>(false);
   // This fiber keeps the fleet server until the Env ends.
   SpawnFiber(env.executor(), [this, &env, &host, served, kept = std::move(fleet)] {
     while (!host.IsReady()) env.executor().Park(env.clock().Now() + kFirstServicePoll);
     *served = true;
-    nursery_->NoteFounded();
+    supervisor_->NoteFounded();
     for (;;) env.executor().Park(Instant::Never());
   });
   while (!*served && env.clock().Now() < deadline)

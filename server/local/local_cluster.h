@@ -13,7 +13,7 @@
 #include "absl/status/statusor.h"
 #include "engine/config/config.h"
 #include "net/node_host.h"
-#include "server/local/nursery.h"
+#include "server/local/supervisor.h"
 #include "server/log_file.h"
 
 namespace norn::server::local {
@@ -28,7 +28,7 @@ class LocalCluster {
   // Starts the nodes, and parks until the cluster serves, or for half a minute.
   absl::Status Start(net::NodeHost& host);
   // Blocks. Tells whether all nodes ended cleanly.
-  bool Stop() { return nursery_->Stop(); }
+  bool Stop() { return supervisor_->Stop(); }
 
  private:
   explicit LocalCluster(const config::Options& options);
@@ -42,7 +42,7 @@ class LocalCluster {
   std::optional<Folder> folder_;
   KeptPorts own_ports_;
   KeptPort provider_port_;
-  std::unique_ptr<Nursery> nursery_;
+  std::unique_ptr<Supervisor> supervisor_;
   std::atomic<bool> admits_clients_{false};
 };
 

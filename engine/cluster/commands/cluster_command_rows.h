@@ -8,7 +8,7 @@
 
 namespace norn::cluster::cluster_command {
 
-// Common ground: both write the error and return nothing where there is none.
+// Common context: both write the error and return nothing where there is none.
 const ClusterNode* NodeAt(const ClusterCall& call, size_t at);
 std::optional<SlotId> SlotAt(const ClusterCall& call, size_t at);
 // "unknown subcommand or wrong number of arguments".

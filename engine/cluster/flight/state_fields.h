@@ -210,99 +210,100 @@ struct StateFields {
     codec(counts);
   }
   template <typename Codec>
-  static void Of(Codec& codec, MemberGround& ground) {
+  static void Of(Codec& codec, MemberContext& context) {
     auto& [options, boot, random, born, wall, last_step, data, view, detector, election, lineage,
-           file, routes_version, own_ip, writes_held, stranger_refused_at, actions] = ground;
+           file, routes_version, own_ip, writes_held, stranger_refused_at, actions] = context;
     codec(*view, *detector, *election, options, boot, random, born, wall, last_step, data, lineage,
           file, routes_version, own_ip, writes_held, stranger_refused_at);
     if constexpr (Codec::kReads) actions.clear();
   }
   template <typename Codec>
   static void Of(Codec& codec, Handshakes& meetings) {
-    auto& [ground, links, handshakes, meet_again, newcomers] = meetings;
+    auto& [context, links, handshakes, meet_again, newcomers] = meetings;
     codec(handshakes, meet_again, newcomers);
   }
   template <typename Codec>
   static void Of(Codec& codec, Peers& others) {
-    auto& [ground, links, handshakes, peers, unlinked, membership_seen, announced] = others;
+    auto& [context, links, handshakes, peers, unlinked, membership_seen, announced] = others;
     codec(peers, unlinked, membership_seen, announced);
   }
   template <typename Codec>
   static void Of(Codec& codec, Forgetting& forgetting) {
-    auto& [ground, peers, open_slots, to_tell, pardoned] = forgetting;
+    auto& [context, peers, open_slots, to_tell, pardoned] = forgetting;
     codec(to_tell, pardoned);
   }
   template <typename Codec>
   static void Of(Codec& codec, Speaker& speaker) {
-    auto& [ground, peers, handshakes, forgetting, composer, told, claim_version, has_news, sent] =
+    auto& [context, peers, handshakes, forgetting, composer, told, claim_version, has_news, sent] =
         speaker;
     codec(told, claim_version, has_news, sent);
   }
   template <typename Codec>
   static void Of(Codec& codec, SuspicionNews& news) {
-    auto& [ground, peers, speaker, suspected, cleared, retell_at] = news;
+    auto& [context, peers, speaker, suspected, cleared, retell_at] = news;
     codec(suspected, cleared, retell_at);
   }
   template <typename Codec>
   static void Of(Codec& codec, Reactions& reactions) {
-    auto& [ground, peers, speaker, news, open_slots, hurries, tell_when_held] = reactions;
+    auto& [context, peers, speaker, news, open_slots, hurries, tell_when_held] = reactions;
     codec(hurries, tell_when_held);
   }
   template <typename Codec>
   static void Of(Codec& codec, OwnSlots& slots) {
-    auto& [ground, peers, speaker, reactions, open_slots, held, orders] = slots;
+    auto& [context, peers, speaker, reactions, open_slots, held, orders] = slots;
     codec(held, orders);
   }
   template <typename Codec>
   static void Of(Codec& codec, FailoverLog& log) {
-    auto& [ground, obstacle, logged_at, denials, caught_up] = log;
+    auto& [context, obstacle, logged_at, denials, caught_up] = log;
     codec(obstacle, logged_at, denials, caught_up);
   }
   template <typename Codec>
   static void Of(Codec& codec, PlannedStop& stop) {
-    auto& [ground, peers, speaker, reactions, phase, until, round, round_began_at, round_primary,
+    auto& [context, peers, speaker, reactions, phase, until, round, round_began_at, round_primary,
            told_at, successor, answers, leavers, renewed_at] = stop;
     codec(phase, until, round, round_began_at, round_primary, told_at, successor, answers, leavers,
           renewed_at);
   }
   template <typename Codec>
   static void Of(Codec& codec, Hearing& hearing) {
-    auto& [ground, links, handshakes, peers, speaker, news, reactions, slots, log, stop, heartbeats,
-           received] = hearing;
+    auto& [context, links, handshakes, peers, speaker, news, reactions, slots, log, stop,
+           heartbeats, received] = hearing;
     codec(received);
   }
   template <typename Codec>
   static void Of(Codec& codec, SpareReplicas& spare) {
-    auto& [ground, look_at, orphan_since] = spare;
+    auto& [context, look_at, orphan_since] = spare;
     codec(look_at, orphan_since);
   }
   template <typename Codec>
   static void Of(Codec& codec, EmptyStart& start) {
-    auto& [ground, listens_since, told_at, passed_over, has_snapshot, passed_over_with] = start;
+    auto& [context, listens_since, told_at, passed_over, has_snapshot, passed_over_with] = start;
     codec(listens_since, told_at, passed_over, has_snapshot, passed_over_with);
   }
   template <typename Codec>
   static void Of(Codec& codec, Member& member) {
-    auto& [ground, links, open_slots, handshakes, peers, forgetting, speaker, news, reactions,
+    auto& [context, links, open_slots, handshakes, peers, forgetting, speaker, news, reactions,
            slots, failover_log, stop, hearing, spare_replicas, began_as_primary, empty_start] =
         member;
     std::vector<LinkId> with_peer;
     for (const Link* link : links.All()) {
       if (link->peer != nullptr) with_peer.push_back(link->id);
     }
-    codec(ground, links, open_slots, handshakes, peers, forgetting, speaker, news, reactions, slots,
-          hearing, spare_replicas, began_as_primary, with_peer, failover_log, stop, empty_start);
+    codec(context, links, open_slots, handshakes, peers, forgetting, speaker, news, reactions,
+          slots, hearing, spare_replicas, began_as_primary, with_peer, failover_log, stop,
+          empty_start);
     if constexpr (Codec::kReads) {
       if (codec.ok()) Relink(member, with_peer);
     }
   }
   static void Relink(Member& member, const std::vector<LinkId>& with_peer) {
-    const MemberGround& ground = member.ground_;
-    for (const auto& [id, node] : ground.view->nodes()) {
+    const MemberContext& context = member.context_;
+    for (const auto& [id, node] : context.view->nodes()) {
       Peer* const peer = member.peers_.Find(node);
       if (peer == nullptr) continue;
       peer->node = &node;
-      peer->facts = &ground.detector->Of(node, ground.last_step);
+      peer->facts = &context.detector->Of(node, context.last_step);
     }
     for (const LinkId id : with_peer) {
       Link* const link = member.links_.Find(id);

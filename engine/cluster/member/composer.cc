@@ -27,60 +27,60 @@ uint32_t Seconds(int64_t unix_ms) { return static_cast<uint32_t>(unix_ms / 1000)
 
 NodeAddress Composer::AddressOf(const NodeEndpoint& endpoint) const {
   return {.ip = IpOf(endpoint.ip),
-          .port = ground_.options.tls ? endpoint.tls_port : endpoint.port,
-          .secondary_port = ground_.options.tls ? endpoint.port : endpoint.tls_port,
+          .port = context_.options.tls ? endpoint.tls_port : endpoint.port,
+          .secondary_port = context_.options.tls ? endpoint.port : endpoint.tls_port,
           .bus_port = endpoint.bus_port};
 }
 
 BusHeader Composer::Header() const {
-  const Claim claim = ground_.view->OwnClaim();
-  const ClusterNode& self = ground_.self();
+  const Claim claim = context_.view->OwnClaim();
+  const ClusterNode& self = context_.self();
   BusHeader header{.sender = self.id,
                    .replica_of = self.primary,
                    .slots = claim.slots,
                    .current_epoch = claim.current_epoch,
                    .config_epoch = claim.config_epoch,
-                   .replication_offset = ground_.data.offset,
-                   .address = AddressOf(ground_.options.announced),
-                   .health = ground_.view->state().ok ? ClusterHealth::kOk : ClusterHealth::kFail,
+                   .replication_offset = context_.data.offset,
+                   .address = AddressOf(context_.options.announced),
+                   .health = context_.view->state().ok ? ClusterHealth::kOk : ClusterHealth::kFail,
                    .message_flags = message_flag::kExtensions,
                    .norn_level = kNornLevel};
   header.flags = FlagsOf(self) | node_flag::kMyself | kAbilities;
-  if (ground_.options.no_failover) header.flags |= node_flag::kNoFailover;
-  if (ground_.options.old_bus) {
+  if (context_.options.no_failover) header.flags |= node_flag::kNoFailover;
+  if (context_.options.old_bus) {
     header.flags &= ~kAbilities;
     header.message_flags = 0;
     header.norn_level = 0;
   }
-  if (ground_.options.single_shard) header.message_flags |= message_flag::kSingleShard;
-  if (ground_.election->paused() && ground_.writes_held) {
+  if (context_.options.single_shard) header.message_flags |= message_flag::kSingleShard;
+  if (context_.election->paused() && context_.writes_held) {
     header.message_flags |= message_flag::kPaused;
   }
   return header;
 }
 
 PingExtensions Composer::ExtensionsFor(bool to_norn) {
-  PingExtensions extensions{.hostname = ground_.options.hostname,
-                            .human_nodename = ground_.options.human_name,
-                            .client_ipv4 = ground_.options.client_ipv4,
-                            .client_ipv6 = ground_.options.client_ipv6,
-                            .shard_id = ground_.self().shard,
-                            .zone = ground_.options.zone};
-  if (ground_.options.client_port != 0) extensions.client_port = ground_.options.client_port;
-  if (ground_.options.client_tls_port != 0) {
-    extensions.client_tls_port = ground_.options.client_tls_port;
+  PingExtensions extensions{.hostname = context_.options.hostname,
+                            .human_nodename = context_.options.human_name,
+                            .client_ipv4 = context_.options.client_ipv4,
+                            .client_ipv6 = context_.options.client_ipv6,
+                            .shard_id = context_.self().shard,
+                            .zone = context_.options.zone};
+  if (context_.options.client_port != 0) extensions.client_port = context_.options.client_port;
+  if (context_.options.client_tls_port != 0) {
+    extensions.client_tls_port = context_.options.client_tls_port;
   }
-  for (const auto& [id, until] : forgetting_.ToTell(ground_.last_step)) {
+  for (const auto& [id, until] : forgetting_.ToTell(context_.last_step)) {
     extensions.forgotten.push_back(
-        {.id = id, .ttl_s = static_cast<uint64_t>((until - ground_.last_step).ns / 1000000000)});
+        {.id = id, .ttl_s = static_cast<uint64_t>((until - context_.last_step).ns / 1000000000)});
   }
   if (to_norn) {
-    extensions.norn = EncodeHeartbeatFacts({.history = ground_.OwnHistory(),
-                                            .hears_quorum = ground_.self().hears_quorum,
-                                            .released = ground_.election->released(),
-                                            .witness = ground_.options.witness,
-                                            .endpoint_only = ground_.options.endpoint_only,
-                                            .sentinel = ground_.options.sentinel});
+    extensions.norn = EncodeHeartbeatFacts({.history = context_.OwnHistory(),
+                                            .hears_quorum = context_.self().hears_quorum,
+                                            .released = context_.election->released(),
+                                            .witness = context_.options.witness,
+                                            .endpoint_only = context_.options.endpoint_only,
+                                            .sentinel = context_.options.sentinel});
   }
   return extensions;
 }
@@ -89,7 +89,7 @@ GossipEntry Composer::GossipOf(const ClusterNode& node) const {
   GossipEntry entry{.id = node.id, .address = AddressOf(node.endpoint), .flags = FlagsOf(node)};
   if (const Peer* peer = peers_.Find(node)) {
     // Evidence, to those who count it: not of whom this node hears itself, even before it may undo a verdict.
-    if (ground_.detector->Hears(*peer->facts, ground_.last_step)) {
+    if (context_.detector->Hears(*peer->facts, context_.last_step)) {
       entry.flags &= static_cast<NodeFlags>(~(node_flag::kPossiblyFailed | node_flag::kFailed));
     }
     entry.ping_sent_s = Seconds(peer->ping_sent_wall_ms);
@@ -102,28 +102,28 @@ GossipEntry Composer::GossipOf(const ClusterNode& node) const {
 // Whoever is suspected is always in it (B21), and whoever is new; of the others the next few in turn, and all to who is new itself.
 // Each peer has a turn of its own: with one for all of them, a small cluster falls into step, and one peer is never told of one node.
 void Composer::AddGossip(Heartbeat& beat, const NodeId& to, uint32_t& place) {
-  const auto& nodes = ground_.view->nodes();
+  const auto& nodes = context_.view->nodes();
   const auto may_tell = [&](const ClusterNode& node) {
-    return &node != &ground_.self() && node.id != to && !node.endpoint.ip.empty();
+    return &node != &context_.self() && node.id != to && !node.endpoint.ip.empty();
   };
-  const bool to_norn = ground_.IsNorn(to);
+  const bool to_norn = context_.IsNorn(to);
   size_t wanted = std::max(kGossipMin, nodes.size() / kGossipShare);
   if (to_norn) wanted = std::min(wanted, kNornGossipMax);
   if (NORN_PLANTED("B21")) wanted = kGossipMin;
   if (handshakes_.IsNewcomer(to)) wanted = nodes.size();
-  for (const NodeId& id : ground_.view->suspects()) {
-    const ClusterNode& node = *ground_.view->Find(id);
+  for (const NodeId& id : context_.view->suspects()) {
+    const ClusterNode& node = *context_.view->Find(id);
     if (NORN_PLANTED("B21")) break;
     if (to_norn && beat.gossip.size() >= kNornSuspectsMax) break;
     if (may_tell(node)) beat.gossip.push_back(GossipOf(node));
   }
   for (const auto& [id, since] : handshakes_.newcomers()) {
-    const ClusterNode* node = ground_.view->Find(id);
+    const ClusterNode* node = context_.view->Find(id);
     if (node == nullptr || node->health == Health::kSuspected || !may_tell(*node)) continue;
     beat.gossip.push_back(GossipOf(*node));
   }
   std::vector<const ClusterNode*> next;
-  VisitFrom(place, *ground_.view, [&](const ClusterNode& node) {
+  VisitFrom(place, *context_.view, [&](const ClusterNode& node) {
     place = node.place + 1;
     const bool told_already = (node.health == Health::kSuspected && !NORN_PLANTED("B21")) ||
                               handshakes_.IsNewcomer(node.id);
@@ -140,8 +140,8 @@ Heartbeat Composer::Beat(Heartbeat::Kind kind, Peer* peer, const NodeId& to) {
   uint32_t of_stranger = 0;
   AddGossip(beat, to, peer != nullptr ? peer->gossip_place : of_stranger);
   const bool knows = peer != nullptr && ((peer->shown_flags & node_flag::kExtensions) != 0 ||
-                                         ground_.IsNorn(to) || NORN_PLANTED("B68"));
-  if (knows && !ground_.options.old_bus) beat.extensions = ExtensionsFor(ground_.IsNorn(to));
+                                         context_.IsNorn(to) || NORN_PLANTED("B68"));
+  if (knows && !context_.options.old_bus) beat.extensions = ExtensionsFor(context_.IsNorn(to));
   return beat;
 }
 

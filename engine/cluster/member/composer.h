@@ -7,16 +7,17 @@
 
 #include "engine/cluster/bus/bus_message.h"
 #include "engine/cluster/member/forgetting.h"
-#include "engine/cluster/member/ground.h"
 #include "engine/cluster/member/handshakes.h"
+#include "engine/cluster/member/member_context.h"
 #include "engine/cluster/member/peers.h"
 
 namespace norn::cluster {
 
 class Composer {
  public:
-  Composer(MemberGround& ground, Peers& peers, const Handshakes& handshakes, Forgetting& forgetting)
-      : ground_(ground), peers_(peers), handshakes_(handshakes), forgetting_(forgetting) {}
+  Composer(MemberContext& context, Peers& peers, const Handshakes& handshakes,
+           Forgetting& forgetting)
+      : context_(context), peers_(peers), handshakes_(handshakes), forgetting_(forgetting) {}
 
   BusHeader Header() const;
   // Null: to a stranger.
@@ -28,7 +29,7 @@ class Composer {
   GossipEntry GossipOf(const ClusterNode& node) const;
   NodeAddress AddressOf(const NodeEndpoint& endpoint) const;
 
-  MemberGround& ground_;
+  MemberContext& context_;
   Peers& peers_;
   const Handshakes& handshakes_;
   Forgetting& forgetting_;

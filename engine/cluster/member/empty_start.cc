@@ -37,23 +37,23 @@ bool IsOfEarlierLife(const NodesFile& file) {
 bool EmptyStart::MayAsk() const {
   if (NORN_PLANTED("B50-cluster")) return false;
   if (NORN_PLANTED("empty-primary-leads")) return false;
-  return ground_.view->nodes().size() > 1 && !ground_.election->known_set().live();
+  return context_.view->nodes().size() > 1 && !context_.election->known_set().live();
 }
 
 void EmptyStart::Begin() {
-  if (MayAsk()) ground_.election->SetHoldBack(HoldBack::kLacksData);
+  if (MayAsk()) context_.election->SetHoldBack(HoldBack::kLacksData);
 }
 
 void EmptyStart::BeginFromSnapshot() {
-  if (!MayAsk() || ground_.election->holds_back() || Members().empty()) return;
+  if (!MayAsk() || context_.election->holds_back() || Members().empty()) return;
   has_snapshot_ = true;
-  ground_.election->SetHoldBack(HoldBack::kAsks);
+  context_.election->SetHoldBack(HoldBack::kAsks);
 }
 
 std::vector<const ClusterNode*> EmptyStart::Members() const {
-  const ClusterNode& self = ground_.self();
+  const ClusterNode& self = context_.self();
   std::vector<const ClusterNode*> members;
-  for (const auto& [id, node] : ground_.view->nodes()) {
+  for (const auto& [id, node] : context_.view->nodes()) {
     if (&node != &self && (node.shard == self.shard || node.primary == self.id)) {
       members.push_back(&node);
     }
@@ -66,17 +66,17 @@ EmptyStart::Others EmptyStart::Ask(Instant now) const {
   for (const ClusterNode* member : Members()) {
     if (HasSpoken(*member) && !ShowsData(*member)) continue;
     const bool silent =
-        ground_.detector->SilenceOf(member->id, now) > ground_.options.election.old_data_wait();
+        context_.detector->SilenceOf(member->id, now) > context_.options.election.old_data_wait();
     (silent ? others.given_up : others.awaited) = member;
   }
   return others;
 }
 
 bool EmptyStart::Step(Instant now) {
-  Election& election = *ground_.election;
+  Election& election = *context_.election;
   if (!election.holds_back()) return false;
   const bool lacked = election.LacksData();
-  const bool leads = ground_.self().is_primary() && ground_.view->HoldsKeys(ground_.self());
+  const bool leads = context_.self().is_primary() && context_.view->HoldsKeys(context_.self());
   election.SetHoldBack(!leads          ? HoldBack::kNo
                        : has_snapshot_ ? StepFromSnapshot(now)
                                        : StepEmpty(now));
@@ -84,12 +84,12 @@ bool EmptyStart::Step(Instant now) {
 }
 
 HoldBack EmptyStart::StepEmpty(Instant now) {
-  if (!ground_.self().hears_quorum) {
+  if (!context_.self().hears_quorum) {
     listens_since_.reset();
     return HoldBack::kLacksData;
   }
   if (!listens_since_) listens_since_ = now;
-  if (now - *listens_since_ < std::min(kListening, ground_.options.election.node_timeout)) {
+  if (now - *listens_since_ < std::min(kListening, context_.options.election.node_timeout)) {
     return HoldBack::kLacksData;
   }
   const Others others = Ask(now);
@@ -107,11 +107,11 @@ HoldBack EmptyStart::StepEmpty(Instant now) {
 
 HoldBack EmptyStart::StepFromSnapshot(Instant now) {
   const History own{
-      .has_data = true, .reign = ground_.lineage.now().reign, .offset = ground_.data.offset};
-  const bool could_lead = ground_.self().hears_quorum || ground_.view->IsDecisive();
+      .has_data = true, .reign = context_.lineage.now().reign, .offset = context_.data.offset};
+  const bool could_lead = context_.self().hears_quorum || context_.view->IsDecisive();
   if (!listens_since_ || !could_lead) listens_since_ = now;
   const Duration waited = now - *listens_since_;
-  const ElectionOptions& options = ground_.options.election;
+  const ElectionOptions& options = context_.options.election;
   const ClusterNode* silent = nullptr;
   const ClusterNode* ahead = nullptr;
   for (const ClusterNode* member : Members()) {
@@ -119,7 +119,7 @@ HoldBack EmptyStart::StepFromSnapshot(Instant now) {
     if (!HasSpoken(*member) || !ShowsData(*member)) continue;
     const bool is_norn = member->told.norn_level > 0;
     if (is_norn ? member->history <= own : member->offset <= own.offset) continue;
-    const bool may_take_over = ground_.view->electorate().norn_rules && !member->told.no_failover;
+    const bool may_take_over = context_.view->electorate().norn_rules && !member->told.no_failover;
     if (may_take_over && waited <= options.old_data_wait()) {
       TellGiveWay(*member, now);
       return HoldBack::kLacksData;
@@ -141,21 +141,21 @@ HoldBack EmptyStart::StepFromSnapshot(Instant now) {
 
 void EmptyStart::TellGiveWay(const ClusterNode& member, Instant now) {
   if (std::exchange(told_at_, now)) return;
-  ground_.Note(
+  context_.Note(
       Level::kWarning,
       fmt::format("Node {} is further along (term {}, offset {}) than this primary's files (term "
                   "{}, offset {}): waiting for a replica to take over. CLUSTER FAILOVER FORCE here "
                   "keeps the older data.",
                   member.id.view(), member.history.reign, member.history.offset,
-                  ground_.lineage.now().reign, ground_.data.offset));
+                  context_.lineage.now().reign, context_.data.offset));
 }
 
 void EmptyStart::PassOver(const ClusterNode& member, std::string_view why) {
   ++passed_over_;
-  ground_.Note(Level::kWarning,
-               fmt::format("Node {} {}: this primary serves its slots without that node's data. A "
-                           "member with files saves its keys aside before it copies.",
-                           member.id.view(), why));
+  context_.Note(Level::kWarning,
+                fmt::format("Node {} {}: this primary serves its slots without that node's data. A "
+                            "member with files saves its keys aside before it copies.",
+                            member.id.view(), why));
 }
 
 void EmptyStart::TellWait(const ClusterNode& awaited, Instant now) {
@@ -164,15 +164,15 @@ void EmptyStart::TellWait(const ClusterNode& awaited, Instant now) {
   const char* const why =
       HasSpoken(awaited) ? "has it. If that node does not take over, send it CLUSTER FAILOVER FORCE"
                          : "may have it, and is silent. CLUSTER FAILOVER FORCE here ends the wait";
-  ground_.Note(Level::kWarning,
-               fmt::format("This primary started without its data and serves nothing: node {} {}.",
-                           awaited.id.view(), why));
+  context_.Note(Level::kWarning,
+                fmt::format("This primary started without its data and serves nothing: node {} {}.",
+                            awaited.id.view(), why));
 }
 
 void EmptyStart::OnForced() {
   ++passed_over_;
   passed_over_with_.reset();
-  ground_.election->SetHoldBack(HoldBack::kNo);
+  context_.election->SetHoldBack(HoldBack::kNo);
 }
 
 }  // namespace norn::cluster

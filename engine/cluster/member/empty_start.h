@@ -20,7 +20,7 @@
 
 #include "engine/base/time.h"
 #include "engine/cluster/file/nodes_file.h"
-#include "engine/cluster/member/ground.h"
+#include "engine/cluster/member/member_context.h"
 
 namespace norn::cluster {
 
@@ -29,7 +29,7 @@ bool IsOfEarlierLife(const NodesFile& file);
 
 class EmptyStart {
  public:
-  explicit EmptyStart(MemberGround& ground) : ground_(ground) {}
+  explicit EmptyStart(MemberContext& context) : context_(context) {}
 
   // This process started as a primary with slots, and the data here is not its shard's.
   void Begin();
@@ -61,7 +61,7 @@ class EmptyStart {
   void TellGiveWay(const ClusterNode& member, Instant now);
   void TellWait(const ClusterNode& awaited, Instant now);
 
-  MemberGround& ground_;
+  MemberContext& context_;
   std::optional<Instant> listens_since_;  // it has heard a quorum since
   std::optional<Instant> told_at_;
   uint64_t passed_over_ = 0;

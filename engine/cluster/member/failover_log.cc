@@ -62,40 +62,40 @@ std::string_view NameOf(Obstacle obstacle) {
 }  // namespace
 
 void FailoverLog::NotePause(Instant now) {
-  const Duration gap = now - ground_.last_step;
+  const Duration gap = now - context_.last_step;
   // Before its first step a node loads its data.
-  if (gap < kPauseMin || ground_.last_step == ground_.born) return;
-  ground_.Note(Level::kWarning,
-               fmt::format("This node stood still for {} milliseconds: it was paused, blocked or "
-                           "without CPU time.",
-                           gap.millis()));
+  if (gap < kPauseMin || context_.last_step == context_.born) return;
+  context_.Note(Level::kWarning,
+                fmt::format("This node stood still for {} milliseconds: it was paused, blocked or "
+                            "without CPU time.",
+                            gap.millis()));
 }
 
 bool FailoverLog::IsOverdue(Instant now) const {
-  if (ground_.self().is_primary()) return false;
-  const ClusterNode* const primary = ground_.view->Find(ground_.self().primary);
-  return primary != nullptr && ground_.view->HoldsKeys(*primary) &&
+  if (context_.self().is_primary()) return false;
+  const ClusterNode* const primary = context_.view->Find(context_.self().primary);
+  return primary != nullptr && context_.view->HoldsKeys(*primary) &&
          primary->health == Health::kFailed && now - primary->failed_at >= kOverdue;
 }
 
 void FailoverLog::Step(const SelfFacts& facts, Instant now) {
-  const bool caught_up = ground_.election->HasCaughtUp(facts.history);
+  const bool caught_up = context_.election->HasCaughtUp(facts.history);
   if (!std::exchange(caught_up_, caught_up) && caught_up) {
-    ground_.Note(Level::kNotice,
-                 "All primary replication stream processed, manual failover can start.");
+    context_.Note(Level::kNotice,
+                  "All primary replication stream processed, manual failover can start.");
   }
   if (!IsOverdue(now)) {
     logged_at_ = Instant::Past();
     denials_ = 0;
     return;
   }
-  const Obstacle obstacle = ground_.election->ObstacleOf(facts, now);
+  const Obstacle obstacle = context_.election->ObstacleOf(facts, now);
   const Duration quiet = obstacle == obstacle_ ? kRepeat : kRepeatMin;
   if (logged_at_ != Instant::Past() && now - logged_at_ < quiet) return;
   obstacle_ = obstacle;
   logged_at_ = now;
   denials_ = 0;
-  ground_.Note(Level::kWarning, fmt::format("Currently unable to failover: {}", NameOf(obstacle)));
+  context_.Note(Level::kWarning, fmt::format("Currently unable to failover: {}", NameOf(obstacle)));
 }
 
 void FailoverLog::OnDenial(const BallotDenial& denial, Instant now) {
@@ -103,9 +103,9 @@ void FailoverLog::OnDenial(const BallotDenial& denial, Instant now) {
   const uint32_t bit = uint32_t{1} << std::min(static_cast<uint32_t>(denial.reason), 31U);
   const bool is_news = IsOverdue(now) && (denials_ & bit) == 0;
   if (is_news) denials_ |= bit;
-  ground_.Note(is_news ? Level::kNotice : Level::kVerbose,
-               fmt::format("Ballot {} denied by {}: {}; it promised {}", denial.ballot,
-                           denial.voter.view(), NameOf(denial.reason), denial.seen));
+  context_.Note(is_news ? Level::kNotice : Level::kVerbose,
+                fmt::format("Ballot {} denied by {}: {}; it promised {}", denial.ballot,
+                            denial.voter.view(), NameOf(denial.reason), denial.seen));
 }
 
 }  // namespace norn::cluster

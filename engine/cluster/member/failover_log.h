@@ -7,14 +7,14 @@
 #include <cstdint>
 
 #include "engine/base/time.h"
-#include "engine/cluster/member/ground.h"
+#include "engine/cluster/member/member_context.h"
 #include "engine/cluster/vote/election.h"
 
 namespace norn::cluster {
 
 class FailoverLog {
  public:
-  explicit FailoverLog(MemberGround& ground) : ground_(ground) {}
+  explicit FailoverLog(MemberContext& context) : context_(context) {}
 
   // Logs a long gap since the last step. Called before `last_step` is advanced.
   void NotePause(Instant now);
@@ -28,7 +28,7 @@ class FailoverLog {
   // Tells whether this node's primary has been marked failed for longer than a failover takes.
   bool IsOverdue(Instant now) const;
 
-  MemberGround& ground_;
+  MemberContext& context_;
   Obstacle obstacle_ = Obstacle::kNone;  // the last one logged
   Instant logged_at_ = Instant::Past();
   uint32_t denials_ = 0;  // a bit for each DenialReason that was a notice since

@@ -22,19 +22,19 @@ NodeId OtherMemberOfShard(const Topology& view, const ClusterNode& node) {
 }  // namespace
 
 bool Forgetting::Remove(const NodeId& id, Instant now) {
-  const ClusterNode* node = ground_.view->Find(id);
+  const ClusterNode* node = context_.view->Find(id);
   const uint32_t seat = node == nullptr ? 0 : node->seat;
   const ClusterShardId shard = node == nullptr ? ClusterShardId() : node->shard;
-  const NodeId heir = node == nullptr ? id : OtherMemberOfShard(*ground_.view, *node);
-  if (!ground_.view->Forget(id, now)) return false;
-  ground_.Note(member_action::Log::Level::kNotice,
-               fmt::format("Node {} was removed from the cluster.", id.view()));
+  const NodeId heir = node == nullptr ? id : OtherMemberOfShard(*context_.view, *node);
+  if (!context_.view->Forget(id, now)) return false;
+  context_.Note(member_action::Log::Level::kNotice,
+                fmt::format("Node {} was removed from the cluster.", id.view()));
   pardoned_.erase(id);
   peers_.Forget(id, seat, now);
-  ground_.detector->Forget(seat);
-  for (const ElectionAction& action : ground_.election->OnForgotten(id, shard, now)) {
+  context_.detector->Forget(seat);
+  for (const ElectionAction& action : context_.election->OnForgotten(id, shard, now)) {
     const auto* const tell = std::get_if<election_action::Tell>(&action);
-    if (tell != nullptr) ground_.Note(member_action::Log::Level::kWarning, tell->line);
+    if (tell != nullptr) context_.Note(member_action::Log::Level::kWarning, tell->line);
   }
   // Also those that were given up to it: its shard still has to say whether it took them.
   open_slots_.Rename([](SlotId) { return true; },
@@ -42,20 +42,21 @@ bool Forgetting::Remove(const NodeId& id, Instant now) {
   const auto is_with = [&](SlotId, const NodeId& other) { return other == id; };
   open_slots_.EndMigratingIf(is_with);
   open_slots_.EndImportingIf(is_with);
-  ground_.Changed(true);
+  context_.Changed(true);
   return true;
 }
 
 void Forgetting::RemoveByOrder(const NodeId& id, Instant now) {
   CHECK(Remove(id, now));
-  to_tell_[id] = now + ground_.options.topology.forget_ttl;
+  to_tell_[id] = now + context_.options.topology.forget_ttl;
 }
 
 void Forgetting::Pardon(const NodeId& id, Instant now) {
-  const TopologyOptions& options = ground_.options.topology;
+  const TopologyOptions& options = context_.options.topology;
   // A message that was long on its way makes the overruled FORGET look younger.
-  const Duration delay_max = ground_.view->IsForgotten(id, now) ? options.node_timeout : Duration{};
-  ground_.view->Pardon(id);
+  const Duration delay_max =
+      context_.view->IsForgotten(id, now) ? options.node_timeout : Duration{};
+  context_.view->Pardon(id);
   to_tell_.erase(id);
   pardoned_[id] = now + options.forget_ttl + delay_max;
 }

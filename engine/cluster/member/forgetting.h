@@ -7,7 +7,7 @@
 
 #include "engine/base/time.h"
 #include "engine/cluster/bus/ping_extensions.h"
-#include "engine/cluster/member/ground.h"
+#include "engine/cluster/member/member_context.h"
 #include "engine/cluster/member/open_slots.h"
 #include "engine/cluster/member/peers.h"
 
@@ -15,8 +15,8 @@ namespace norn::cluster {
 
 class Forgetting {
  public:
-  Forgetting(MemberGround& ground, Peers& peers, OpenSlots& open_slots)
-      : ground_(ground), peers_(peers), open_slots_(open_slots) {}
+  Forgetting(MemberContext& context, Peers& peers, OpenSlots& open_slots)
+      : context_(context), peers_(peers), open_slots_(open_slots) {}
 
   // Removes it here. False: it is none, or this node.
   bool Remove(const NodeId& id, Instant now);
@@ -34,7 +34,7 @@ class Forgetting {
 
  private:
   friend struct StateFields;
-  MemberGround& ground_;
+  MemberContext& context_;
   Peers& peers_;
   OpenSlots& open_slots_;
   std::map<NodeId, Instant> to_tell_;

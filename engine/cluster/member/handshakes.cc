@@ -22,7 +22,7 @@ constexpr Duration kSlack = Duration::Millis(500);
 }  // namespace
 
 Duration Handshakes::Patience() const {
-  return std::max(kPatienceMin, ground_.options.topology.node_timeout);
+  return std::max(kPatienceMin, context_.options.topology.node_timeout);
 }
 
 bool Handshakes::IsWith(const std::string& ip, uint16_t bus_port, const NodeId& sought) const {
@@ -40,13 +40,13 @@ Handshake* Handshakes::Find(const NodeId& provisional) {
 void Handshakes::Begin(const NodeEndpoint& endpoint, bool owes_meet, Instant now,
                        const NodeId& sought) {
   // A name until the real one is known; no generator of ids is needed to be unlike all others.
-  NodeId provisional = ground_.self().id;
-  while (handshakes_.contains(provisional) || ground_.view->Find(provisional) != nullptr) {
-    provisional = *NodeId::Parse(fmt::format("{:016x}{:016x}{:08x}", ground_.random.Next(),
-                                             ground_.boot, now.ns & 0xffffffff));
+  NodeId provisional = context_.self().id;
+  while (handshakes_.contains(provisional) || context_.view->Find(provisional) != nullptr) {
+    provisional = *NodeId::Parse(fmt::format("{:016x}{:016x}{:08x}", context_.random.Next(),
+                                             context_.boot, now.ns & 0xffffffff));
   }
   handshakes_[provisional] = {.ip = endpoint.ip,
-                              .port = ground_.options.tls ? endpoint.tls_port : endpoint.port,
+                              .port = context_.options.tls ? endpoint.tls_port : endpoint.port,
                               .bus_port = endpoint.bus_port,
                               .owes_meet = owes_meet,
                               .began = now,
@@ -62,7 +62,7 @@ void Handshakes::Step(Instant now) {
     Handshake& handshake = current->second;
     if (now - handshake.began > patience) {
       if (handshake.link) {
-        ground_.Do(member_action::Close{*handshake.link});
+        context_.Do(member_action::Close{*handshake.link});
         links_.Take(*handshake.link);
       }
       handshakes_.erase(current);
@@ -70,7 +70,7 @@ void Handshakes::Step(Instant now) {
     }
     if (handshake.link || handshake.connecting || now < handshake.retry_at) continue;
     handshake.connecting = true;
-    ground_.Do(member_action::Connect{current->first, handshake.ip, handshake.bus_port});
+    context_.Do(member_action::Connect{current->first, handshake.ip, handshake.bus_port});
   }
 }
 
@@ -103,7 +103,7 @@ std::vector<NodeId> Handshakes::Doubtful(Instant now) {
   std::vector<NodeId> doubtful;
   if (NORN_PLANTED("B35")) return doubtful;
   std::erase_if(meet_again_,
-                [&](const auto& one) { return ground_.view->Find(one.first) == nullptr; });
+                [&](const auto& one) { return context_.view->Find(one.first) == nullptr; });
   for (auto& [id, ask_at] : meet_again_) {
     if (now < ask_at) continue;
     ask_at = now + Patience();

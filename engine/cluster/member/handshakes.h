@@ -14,8 +14,8 @@
 
 #include "engine/base/time.h"
 #include "engine/cluster/bus/bus_message.h"
-#include "engine/cluster/member/ground.h"
 #include "engine/cluster/member/link.h"
+#include "engine/cluster/member/member_context.h"
 #include "engine/cluster/member/member_facts.h"
 
 namespace norn::cluster {
@@ -35,7 +35,7 @@ struct Handshake {
 
 class Handshakes {
  public:
-  Handshakes(MemberGround& ground, LinkTable<Link>& links) : ground_(ground), links_(links) {}
+  Handshakes(MemberContext& context, LinkTable<Link>& links) : context_(context), links_(links) {}
 
   // By provisional name.
   const std::map<NodeId, Handshake>& all() const { return handshakes_; }
@@ -67,7 +67,7 @@ class Handshakes {
   friend struct StateFields;
   Duration Patience() const;
 
-  MemberGround& ground_;
+  MemberContext& context_;
   LinkTable<Link>& links_;
   std::map<NodeId, Handshake> handshakes_;
   std::map<NodeId, Instant> meet_again_;  // and when to ask

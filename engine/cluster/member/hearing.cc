@@ -14,23 +14,23 @@ void Hearing::OnMessage(LinkId id, const BusMessage& message, Instant now) {
   if (found == nullptr) return;
   Link& link = *found;
   received_.Add(TypeOf(message.body));
-  if (ground_.options.old_bus && TakenAsOldServer(id, message, now)) return;
+  if (context_.options.old_bus && TakenAsOldServer(id, message, now)) return;
   if (!message.header) return OnLight(link, message.body, now);
   const BusHeader& header = *message.header;
-  const Arrival arrival{id, header, ground_.view->Find(header.sender), now};
-  if (header.sender == ground_.self().id && !link.outgoing) return;  // it talks to itself
-  if (const std::string_view why = WhyNotMet(ground_, arrival, message.body); !why.empty()) {
-    NoteNotMet(ground_, link.facts.peer_ip, why, now);
+  const Arrival arrival{id, header, context_.view->Find(header.sender), now};
+  if (header.sender == context_.self().id && !link.outgoing) return;  // it talks to itself
+  if (const std::string_view why = WhyNotMet(context_, arrival, message.body); !why.empty()) {
+    NoteNotMet(context_, link.facts.peer_ip, why, now);
     return peers_.Drop(id, now);
   }
-  if (arrival.sender != nullptr && arrival.sender != &ground_.self()) {
+  if (arrival.sender != nullptr && arrival.sender != &context_.self()) {
     if (link.node.empty()) link.node = header.sender;  // M1 of member.h
     Peer& peer = peers_.Of(*arrival.sender);
     handshakes_.OnWord(link, message, now);
-    ground_.detector->OnData(*peer.facts, now);
+    context_.detector->OnData(*peer.facts, now);
     if (!peer.own) peers_.ConnectSoon(peer, now);
     peer.Show(header);
-    ground_.view->ObserveEpoch(std::max(header.current_epoch, header.config_epoch));
+    context_.view->ObserveEpoch(std::max(header.current_epoch, header.config_epoch));
   }
   if (const auto* beat = std::get_if<Heartbeat>(&message.body)) {
     return heartbeats_.Read(arrival, *beat);
@@ -58,7 +58,7 @@ void Hearing::OnLight(Link& link, const BusBody& body, Instant now) {
     return;
   }
   handshakes_.OnShortWord(link.node);
-  ground_.detector->OnData(*peer->facts, now);
+  context_.detector->OnData(*peer->facts, now);
   if (const auto* publish = std::get_if<norn::cluster::Publish>(&body)) return Deliver(*publish);
   const auto* norn = std::get_if<NornBody>(&body);
   if (norn == nullptr) return;
@@ -72,31 +72,31 @@ void Hearing::OnLight(Link& link, const BusBody& body, Instant now) {
 }
 
 void Hearing::OnLightBeat(Link& link, Peer& peer, const LightBeat& beat, Instant now) {
-  ground_.view->ObserveEpoch(beat.current_epoch);
-  ground_.view->ApplyNews(*peer.node, beat.history, beat.hears_quorum, now);
+  context_.view->ObserveEpoch(beat.current_epoch);
+  context_.view->ApplyNews(*peer.node, beat.history, beat.hears_quorum, now);
   if (!beat.is_pong) return speaker_.Answer(link, peer);
   if (!link.outgoing) return;
-  peer.pong_wall_ms = ground_.wall.unix_ms();
-  reactions_.Apply(ground_.detector->OnPong(*peer.facts, now), now);
+  peer.pong_wall_ms = context_.wall.unix_ms();
+  reactions_.Apply(context_.detector->OnPong(*peer.facts, now), now);
 }
 
 void Hearing::OnNews(const NodeId& from, const NornNews& news, Instant now) {
   if (const auto* suspicions = std::get_if<Suspicions>(&news)) {
     news_.TellWhatIsKnown(from, suspicions->failing, now);
     return reactions_.Apply(
-        ground_.detector->OnReports(from, suspicions->failing, suspicions->up, now), now);
+        context_.detector->OnReports(from, suspicions->failing, suspicions->up, now), now);
   }
   if (const auto* verdicts = std::get_if<Verdicts>(&news)) {
     DetectorActions all;
     for (const NodeId& failed : verdicts->failed) {
-      const DetectorActions one = ground_.detector->OnFail(from, failed, now);
+      const DetectorActions one = context_.detector->OnFail(from, failed, now);
       all.obeyed.insert(all.obeyed.end(), one.obeyed.begin(), one.obeyed.end());
     }
     reactions_.Apply(all, now);
   }
   if (const auto* given = std::get_if<GivenSlots>(&news)) slots_.OnGivenTo(from, *given, now);
   if (const auto* later = std::get_if<LaterClaim>(&news)) {
-    reactions_.Apply(ground_.view->ApplyLaterClaim(*later), now);
+    reactions_.Apply(context_.view->ApplyLaterClaim(*later), now);
   }
 }
 
@@ -105,30 +105,30 @@ void Hearing::OnMemberMessage(const Arrival& arrival, const BusBody& body) {
   const NodeId& from = arrival.header.sender;
   const Instant now = arrival.now;
   if (const auto* fail = std::get_if<Fail>(&body)) {
-    reactions_.Apply(ground_.detector->OnFail(from, fail->failed, now), now);
+    reactions_.Apply(context_.detector->OnFail(from, fail->failed, now), now);
   } else if (const auto* publish = std::get_if<norn::cluster::Publish>(&body)) {
     Deliver(*publish);
   } else if (std::holds_alternative<VoteRequest>(body)) {
     const bool force = (arrival.header.message_flags & message_flag::kForceVote) != 0;
-    reactions_.Apply(
-        ground_.election->OnMessage(LegacyVoteRequest{.candidate = from,
-                                                      .current_epoch = arrival.header.current_epoch,
-                                                      .config_epoch = arrival.header.config_epoch,
-                                                      .slots = arrival.header.slots.Ranges(),
-                                                      .force = force},
-                                    now),
-        now);
+    reactions_.Apply(context_.election->OnMessage(
+                         LegacyVoteRequest{.candidate = from,
+                                           .current_epoch = arrival.header.current_epoch,
+                                           .config_epoch = arrival.header.config_epoch,
+                                           .slots = arrival.header.slots.Ranges(),
+                                           .force = force},
+                         now),
+                     now);
   } else if (std::holds_alternative<Vote>(body)) {
     reactions_.Apply(
-        ground_.election->OnMessage(
+        context_.election->OnMessage(
             LegacyVote{.voter = from, .current_epoch = arrival.header.current_epoch}, now),
         now);
   } else if (std::holds_alternative<ManualFailoverStart>(body)) {
-    reactions_.Apply(ground_.election->OnMessage(ManualStart{.replica = from}, now), now);
+    reactions_.Apply(context_.election->OnMessage(ManualStart{.replica = from}, now), now);
   } else if (const auto* update = std::get_if<Update>(&body)) {
-    const bool has_lease = now < ground_.election->WritableUntil();
+    const bool has_lease = now < context_.election->WritableUntil();
     reactions_.Apply(
-        ground_.view->ApplyUpdate(update->owner, update->config_epoch, update->slots, has_lease),
+        context_.view->ApplyUpdate(update->owner, update->config_epoch, update->slots, has_lease),
         now);
     reactions_.JudgeState(now);
   } else if (const auto* norn = std::get_if<NornBody>(&body)) {
@@ -141,7 +141,7 @@ void Hearing::OnMemberMessage(const Arrival& arrival, const BusBody& body) {
 }
 
 void Hearing::Deliver(const norn::cluster::Publish& publish) {
-  ground_.Do(member_action::Deliver{
+  context_.Do(member_action::Deliver{
       .sharded = publish.sharded, .channel = publish.channel, .message = publish.message});
 }
 
@@ -167,7 +167,7 @@ void Hearing::OnNorn(const NodeId& from, const NornBody& body, Instant now) {
   };
   if (std::visit(speaker, *message) != from) return;
   if (const auto* denial = std::get_if<BallotDenial>(&*message)) log_.OnDenial(*denial, now);
-  reactions_.Apply(ground_.election->OnMessage(*message, now), now);
+  reactions_.Apply(context_.election->OnMessage(*message, now), now);
 }
 
 }  // namespace norn::cluster

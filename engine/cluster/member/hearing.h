@@ -16,10 +16,10 @@ namespace norn::cluster {
 
 class Hearing {
  public:
-  Hearing(MemberGround& ground, LinkTable<Link>& links, Handshakes& handshakes, Peers& peers,
+  Hearing(MemberContext& context, LinkTable<Link>& links, Handshakes& handshakes, Peers& peers,
           Forgetting& forgetting, Speaker& speaker, SuspicionNews& news, Reactions& reactions,
           OwnSlots& slots, FailoverLog& log, PlannedStop& stop)
-      : ground_(ground),
+      : context_(context),
         links_(links),
         handshakes_(handshakes),
         peers_(peers),
@@ -29,7 +29,7 @@ class Hearing {
         slots_(slots),
         log_(log),
         stop_(stop),
-        heartbeats_(ground, links, handshakes, peers, forgetting, speaker, reactions) {}
+        heartbeats_(context, links, handshakes, peers, forgetting, speaker, reactions) {}
 
   // A whole message. The link may be closed by it.
   void OnMessage(LinkId link, const BusMessage& message, Instant now);
@@ -46,7 +46,7 @@ class Hearing {
   void OnLightBeat(Link& link, Peer& peer, const LightBeat& beat, Instant now);
   void OnNews(const NodeId& from, const NornNews& news, Instant now);
 
-  MemberGround& ground_;
+  MemberContext& context_;
   LinkTable<Link>& links_;
   Handshakes& handshakes_;
   Peers& peers_;

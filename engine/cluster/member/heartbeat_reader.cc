@@ -44,7 +44,7 @@ void HeartbeatReader::Read(const Arrival& arrival, const Heartbeat& beat) {
   if (link->outgoing && beat.kind != Heartbeat::Kind::kMeet) {
     if (!OnAnswerOnOwnLink(arrival, beat)) return;
   }
-  if (ground_.view->Find(arrival.header.sender) == nullptr) return;
+  if (context_.view->Find(arrival.header.sender) == nullptr) return;
   LearnAddress(arrival);
   LearnClaim(arrival, beat);
   if (!beat.gossip_refused) LearnGossip(arrival, beat);
@@ -53,9 +53,9 @@ void HeartbeatReader::Read(const Arrival& arrival, const Heartbeat& beat) {
 
 // Whoever asks is answered, known or not.
 void HeartbeatReader::OnAsked(const Arrival& arrival, bool meets) {
-  if (ground_.own_ip.empty()) ground_.own_ip = links_.Find(arrival.link)->facts.local_ip;
+  if (context_.own_ip.empty()) context_.own_ip = links_.Find(arrival.link)->facts.local_ip;
   if (meets && arrival.sender == nullptr) OnMeetOfStranger(arrival);
-  if (arrival.sender == nullptr || arrival.sender == &ground_.self()) {
+  if (arrival.sender == nullptr || arrival.sender == &context_.self()) {
     return speaker_.SendToStranger(arrival.link, Heartbeat::Kind::kPong, arrival.header.sender);
   }
   // Whoever meets a member that it ought to know has forgotten it: a light beat would be a stranger's.
@@ -65,12 +65,12 @@ void HeartbeatReader::OnAsked(const Arrival& arrival, bool meets) {
 }
 
 void HeartbeatReader::OnMeetOfStranger(const Arrival& arrival) {
-  if (ground_.view->IsForgotten(arrival.header.sender, arrival.now)) {  // B36
+  if (context_.view->IsForgotten(arrival.header.sender, arrival.now)) {  // B36
     NORN_COVER("meet_of_forgotten");
     return;
   }
   const NodeEndpoint endpoint = EndpointFrom(
-      arrival.header.address, links_.Find(arrival.link)->facts.peer_ip, ground_.options.tls);
+      arrival.header.address, links_.Find(arrival.link)->facts.peer_ip, context_.options.tls);
   if (endpoint.ip.empty() || handshakes_.IsWith(endpoint.ip, endpoint.bus_port)) return;
   handshakes_.Begin(endpoint, false, arrival.now);
 }
@@ -82,82 +82,83 @@ bool HeartbeatReader::OnAnswerOnOwnLink(const Arrival& arrival, const Heartbeat&
   if (handshakes_.Find(expected) != nullptr) return EndHandshake(expected, arrival);
   if (sender != expected) {
     NORN_COVER("address_of_another");
-    ground_.Note(Log::Level::kVerbose, fmt::format("The address of node {} is now used by node {}.",
-                                                   expected.view(), sender.view()));
-    ground_.view->LoseAddress(expected, arrival.now);
-    ground_.Changed(false);
+    context_.Note(Log::Level::kVerbose,
+                  fmt::format("The address of node {} is now used by node {}.", expected.view(),
+                              sender.view()));
+    context_.view->LoseAddress(expected, arrival.now);
+    context_.Changed(false);
     peers_.Drop(arrival.link, arrival.now);
     return false;
   }
   if (beat.kind != Heartbeat::Kind::kPong) return true;
   Peer& peer = peers_.Of(sender);
-  peer.pong_wall_ms = ground_.wall.unix_ms();
-  reactions_.Apply(ground_.detector->OnPong(*peer.facts, arrival.now), arrival.now);
+  peer.pong_wall_ms = context_.wall.unix_ms();
+  reactions_.Apply(context_.detector->OnPong(*peer.facts, arrival.now), arrival.now);
   return true;
 }
 
 bool HeartbeatReader::EndHandshake(const NodeId& provisional, const Arrival& arrival) {
   const Handshake handshake = handshakes_.End(provisional);
   const NodeId& id = arrival.header.sender;
-  NodeEndpoint endpoint = EndpointFrom(arrival.header.address, handshake.ip, ground_.options.tls);
+  NodeEndpoint endpoint = EndpointFrom(arrival.header.address, handshake.ip, context_.options.tls);
   endpoint.ip = handshake.ip;
   endpoint.bus_port = handshake.bus_port;
-  const ClusterNode* known = ground_.view->Find(id);
+  const ClusterNode* known = context_.view->Find(id);
   if (!handshake.sought.empty()) {
-    const bool found = id == handshake.sought && known != nullptr && known != &ground_.self();
-    if (found && !ground_.detector->AnswersOnLink(id) && known->endpoint != endpoint) {
-      ground_.Note(Log::Level::kNotice, fmt::format("Found node {} by its name, now at {}:{}",
-                                                    id.view(), endpoint.ip, endpoint.port));
+    const bool found = id == handshake.sought && known != nullptr && known != &context_.self();
+    if (found && !context_.detector->AnswersOnLink(id) && known->endpoint != endpoint) {
+      context_.Note(Log::Level::kNotice, fmt::format("Found node {} by its name, now at {}:{}",
+                                                     id.view(), endpoint.ip, endpoint.port));
       OnMoved(id, endpoint, arrival.now);
     }
     peers_.Drop(arrival.link, arrival.now);
     return false;
   }
-  if (id == ground_.self().id || known != nullptr) {
-    if (known != nullptr && known != &ground_.self() && known->endpoint.ip != endpoint.ip) {
-      ground_.view->SetEndpoint(id, endpoint);
-      ground_.Changed(false);
-      if (ground_.self().primary == id) reactions_.Follow(ground_.lineage.now().of_shard);
+  if (id == context_.self().id || known != nullptr) {
+    if (known != nullptr && known != &context_.self() && known->endpoint.ip != endpoint.ip) {
+      context_.view->SetEndpoint(id, endpoint);
+      context_.Changed(false);
+      if (context_.self().primary == id) reactions_.Follow(context_.lineage.now().of_shard);
     }
     peers_.Drop(arrival.link, arrival.now);
     return false;
   }
   // An order to meet it, given to this node, overrules a FORGET of before; the node's own wish does not (B36).
   if (handshake.owes_meet) forgetting_.Pardon(id, arrival.now);
-  if (!ground_.view->Add({.id = id, .endpoint = endpoint}, arrival.now)) {
+  if (!context_.view->Add({.id = id, .endpoint = endpoint}, arrival.now)) {
     peers_.Drop(arrival.link, arrival.now);
     return false;
   }
-  ground_.Note(Log::Level::kNotice, fmt::format("Handshake with node {} completed.", id.view()));
+  context_.Note(Log::Level::kNotice, fmt::format("Handshake with node {} completed.", id.view()));
   Peer& peer = peers_.Welcome(id, *links_.Find(arrival.link));
   peer.Show(arrival.header);
-  peer.pong_wall_ms = ground_.wall.unix_ms();
+  peer.pong_wall_ms = context_.wall.unix_ms();
   handshakes_.OnMember(id, arrival.now);
   speaker_.TellSoon();
-  ground_.detector->OnLinkUp(id, arrival.now);
-  reactions_.Apply(ground_.detector->OnPong(id, arrival.now), arrival.now);
-  ground_.Changed(false);
+  context_.detector->OnLinkUp(id, arrival.now);
+  reactions_.Apply(context_.detector->OnPong(id, arrival.now), arrival.now);
+  context_.Changed(false);
   return true;
 }
 
 // A member that was moved or restarted elsewhere says so on links that come from there.
 void HeartbeatReader::LearnAddress(const Arrival& arrival) {
-  const ClusterNode& sender = *ground_.view->Find(arrival.header.sender);
+  const ClusterNode& sender = *context_.view->Find(arrival.header.sender);
   const Link& link = *links_.Find(arrival.link);
   if (link.outgoing) return;
   const NodeEndpoint endpoint =
-      EndpointFrom(arrival.header.address, link.facts.peer_ip, ground_.options.tls);
+      EndpointFrom(arrival.header.address, link.facts.peer_ip, context_.options.tls);
   if (endpoint == sender.endpoint || endpoint.ip.empty()) return;
-  ground_.Note(Log::Level::kNotice, fmt::format("Address updated for node {}, now {}:{}",
-                                                sender.id.view(), endpoint.ip, endpoint.port));
+  context_.Note(Log::Level::kNotice, fmt::format("Address updated for node {}, now {}:{}",
+                                                 sender.id.view(), endpoint.ip, endpoint.port));
   OnMoved(sender.id, endpoint, arrival.now);
 }
 
 void HeartbeatReader::OnMoved(const NodeId& id, const NodeEndpoint& endpoint, Instant now) {
-  ground_.view->SetEndpoint(id, endpoint);
+  context_.view->SetEndpoint(id, endpoint);
   peers_.DropOwn(id, now);
-  ground_.Changed(false);
-  if (ground_.self().primary == id) reactions_.Follow(ground_.lineage.now().of_shard);
+  context_.Changed(false);
+  if (context_.self().primary == id) reactions_.Follow(context_.lineage.now().of_shard);
 }
 
 void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) {
@@ -169,17 +170,17 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
               .slots = header.slots,
               .offset = header.replication_offset};
   if (!beat.extensions.shard_id.empty()) claim.shard = beat.extensions.shard_id;
-  const ClusterNode& known = *ground_.view->Find(header.sender);
+  const ClusterNode& known = *context_.view->Find(header.sender);
   claim.description = known.told;
   claim.description.no_failover = (header.flags & node_flag::kNoFailover) != 0;
-  const uint16_t norn_level = ground_.options.old_bus ? uint16_t{0} : header.norn_level;
+  const uint16_t norn_level = context_.options.old_bus ? uint16_t{0} : header.norn_level;
   claim.description.norn_level = norn_level;
   const bool tells = !beat.extensions.shard_id.empty() || !beat.extensions.hostname.empty() ||
                      !beat.extensions.human_nodename.empty();
   if (tells) {
     claim.description.hostname = beat.extensions.hostname;
     claim.description.human_name = beat.extensions.human_nodename;
-    if (peers_.Announce(header.sender, ClientAddressesIn(beat.extensions))) ground_.Changed(false);
+    if (peers_.Announce(header.sender, ClientAddressesIn(beat.extensions))) context_.Changed(false);
   }
   claim.history = known.history;
   claim.hears_quorum = known.hears_quorum;
@@ -187,7 +188,7 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
   const std::optional<HeartbeatFacts> facts = DecodeHeartbeatFacts(beat.extensions.norn);
   // Who leads this node's shard is decided by histories (T6 of topology.h): one that was not told must not be taken for none.
   const bool untold = norn_level > 0 && !facts;
-  if (untold && ground_.self().is_primary() && known.shard == ground_.self().shard) return;
+  if (untold && context_.self().is_primary() && known.shard == context_.self().shard) return;
   if (norn_level > 0 && facts) {
     claim.history = facts->history;
     claim.hears_quorum = facts->hears_quorum;
@@ -197,16 +198,16 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
   } else if (norn_level == 0) {
     claim.history = {.has_data = true, .reign = 0, .offset = header.replication_offset};
   }
-  reactions_.Apply(ground_.view->ApplyClaim(claim, arrival.now), arrival.now);
+  reactions_.Apply(context_.view->ApplyClaim(claim, arrival.now), arrival.now);
   if (norn_level >= LevelOf(Feature::kLaterClaims)) {
-    for (const LaterClaim& later : ground_.view->LaterClaims(claim)) {
+    for (const LaterClaim& later : context_.view->LaterClaims(claim)) {
       speaker_.AnswerNorn(arrival.link, EncodeNornNews(later));
     }
   }
   const bool paused = (header.message_flags & message_flag::kPaused) != 0;
-  if (paused && ground_.self().primary == header.sender && ground_.election->manual_running()) {
-    ground_.election->OnPrimaryPaused(header.replication_offset,
-                                      facts ? facts->released : LeaseStamp{});
+  if (paused && context_.self().primary == header.sender && context_.election->manual_running()) {
+    context_.election->OnPrimaryPaused(header.replication_offset,
+                                       facts ? facts->released : LeaseStamp{});
   }
   reactions_.JudgeState(arrival.now);
 }
@@ -214,46 +215,46 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
 void HeartbeatReader::LearnGossip(const Arrival& arrival, const Heartbeat& beat) {
   std::vector<const ClusterNode*> failing;
   std::vector<const ClusterNode*> up;
-  const ClusterNode& sender = *ground_.view->Find(arrival.header.sender);
-  for (const GossipEntry& entry : beat.gossip) ground_.view->Expect(entry.id);
+  const ClusterNode& sender = *context_.view->Find(arrival.header.sender);
+  for (const GossipEntry& entry : beat.gossip) context_.view->Expect(entry.id);
   for (const GossipEntry& entry : beat.gossip) {
-    if (entry.id == ground_.self().id) continue;
-    const ClusterNode* node = ground_.view->Find(entry.id);
+    if (entry.id == context_.self().id) continue;
+    const ClusterNode* node = context_.view->Find(entry.id);
     if (node == nullptr) {
       AddByGossip(entry, arrival.now);
       continue;
     }
     if (IsFailing(entry.flags)) {
       failing.push_back(node);
-    } else if (ground_.detector->IsReported(*node)) {
+    } else if (context_.detector->IsReported(*node)) {
       up.push_back(node);
     }
-    const bool replica = (entry.flags & node_flag::kReplica) != 0 && ground_.IsNorn(sender);
-    if (replica && ground_.view->BelieveReplica(entry.id)) ground_.Changed(false);
+    const bool replica = (entry.flags & node_flag::kReplica) != 0 && context_.IsNorn(sender);
+    if (replica && context_.view->BelieveReplica(entry.id)) context_.Changed(false);
     const bool ours_fails = node->health != Health::kUp || node->address_lost;
     const bool usable = !IsFailing(entry.flags) && !entry.address.ip.empty() &&
                         (entry.flags & (node_flag::kNoAddress | node_flag::kHandshake)) == 0;
     if (!ours_fails || !usable) continue;
-    const NodeEndpoint endpoint = EndpointFrom(entry.address, {}, ground_.options.tls);
+    const NodeEndpoint endpoint = EndpointFrom(entry.address, {}, context_.options.tls);
     if (endpoint == node->endpoint) continue;
     OnMoved(entry.id, endpoint, arrival.now);  // others reach it there
   }
-  reactions_.Apply(ground_.detector->OnReports(sender, failing, up, arrival.now), arrival.now);
+  reactions_.Apply(context_.detector->OnReports(sender, failing, up, arrival.now), arrival.now);
 }
 
 void HeartbeatReader::AddByGossip(const GossipEntry& entry, Instant now) {
   constexpr NodeFlags kUnusable = node_flag::kNoAddress | node_flag::kHandshake;
   if ((entry.flags & kUnusable) != 0 || entry.address.ip.empty()) return;
   const ClusterNode node{.id = entry.id,
-                         .endpoint = EndpointFrom(entry.address, {}, ground_.options.tls)};
-  if (!ground_.view->Add(node, now)) return;
-  ground_.Note(Log::Level::kVerbose, fmt::format("Discovered node {}.", entry.id.view()));
-  ground_.Changed(false);
+                         .endpoint = EndpointFrom(entry.address, {}, context_.options.tls)};
+  if (!context_.view->Add(node, now)) return;
+  context_.Note(Log::Level::kVerbose, fmt::format("Discovered node {}.", entry.id.view()));
+  context_.Changed(false);
 }
 
 void HeartbeatReader::LearnForgotten(const Heartbeat& beat, Instant now) {
   for (const ForgottenNode& forgotten : beat.extensions.forgotten) {
-    const ClusterNode* node = ground_.view->Find(forgotten.id);
+    const ClusterNode* node = context_.view->Find(forgotten.id);
     // An owner of slots goes only by an order to this node itself: its replica still has to replace it, and whoever spread the word
     // may not have known what it owns. Valkey: goes.
     if (node == nullptr || node->owns_slots()) continue;

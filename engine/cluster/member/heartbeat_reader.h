@@ -14,9 +14,9 @@ namespace norn::cluster {
 
 class HeartbeatReader {
  public:
-  HeartbeatReader(MemberGround& ground, LinkTable<Link>& links, Handshakes& handshakes,
+  HeartbeatReader(MemberContext& context, LinkTable<Link>& links, Handshakes& handshakes,
                   Peers& peers, Forgetting& forgetting, Speaker& speaker, Reactions& reactions)
-      : ground_(ground),
+      : context_(context),
         links_(links),
         handshakes_(handshakes),
         peers_(peers),
@@ -39,7 +39,7 @@ class HeartbeatReader {
   void AddByGossip(const GossipEntry& entry, Instant now);
   void LearnForgotten(const Heartbeat& beat, Instant now);
 
-  MemberGround& ground_;
+  MemberContext& context_;
   LinkTable<Link>& links_;
   Handshakes& handshakes_;
   Peers& peers_;

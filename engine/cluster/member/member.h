@@ -112,32 +112,32 @@ class Member {
   void Reset(bool hard, const NodeId& fresh_id, const ClusterShardId& fresh_shard, Instant now);
   // A shutdown begins, is about to end, or is called off (planned_stop.h).
   void Stop(StopPhase phase, Instant until, Instant now) { stop_.Enter(phase, until, now); }
-  void SaveNow() { ground_.Changed(true); }  // SAVECONFIG
+  void SaveNow() { context_.Changed(true); }  // SAVECONFIG
   // A PONG to every node, so that they need not wait for the next heartbeat (after BumpEpoch, SETSLOT NODE).
   void TellAll(Instant now) { speaker_.TellEveryone(now); }
 
   // ---- what others must know ----
-  const Topology& view() const { return *ground_.view; }
-  FailureDetector& detector() { return *ground_.detector; }
-  bool AnswersOnLink(const NodeId& id) const { return ground_.detector->AnswersOnLink(id); }
-  const Election& election() const { return *ground_.election; }
+  const Topology& view() const { return *context_.view; }
+  FailureDetector& detector() { return *context_.detector; }
+  bool AnswersOnLink(const NodeId& id) const { return context_.detector->AnswersOnLink(id); }
+  const Election& election() const { return *context_.election; }
   const EmptyStart& empty_start() const { return empty_start_; }
   const PlannedStop& stop() const { return stop_; }
-  const DataFacts& data() const { return ground_.data; }
-  const MemberOptions& options() const { return ground_.options; }
-  const FileVersions& file_versions() const { return ground_.file; }
-  bool IsSaving() const { return ground_.IsSaving(); }
-  uint64_t routes_version() const { return ground_.routes_version; }
-  MemberReport report() const { return {ground_, links_, handshakes_, peers_, slots_}; }
+  const DataFacts& data() const { return context_.data; }
+  const MemberOptions& options() const { return context_.options; }
+  const FileVersions& file_versions() const { return context_.file; }
+  bool IsSaving() const { return context_.IsSaving(); }
+  uint64_t routes_version() const { return context_.routes_version; }
+  MemberReport report() const { return {context_, links_, handshakes_, peers_, slots_}; }
   BusCounters counters() const;
   // Until when this node may take writes, and until when they wait for that.
   WriteFence Fence() const { return election().Fence(); }
-  bool about_to_hold_writes() const { return election().paused() && !ground_.writes_held; }
+  bool about_to_hold_writes() const { return election().paused() && !context_.writes_held; }
   // As CLUSTER INFO's cluster_state: the slots are covered, and a primary of some has leave to write.
   bool serves() const;
   // Whose data is here; empty: a shard's that this node left (copied_promotions).
   ClusterShardId DataShard() const;
-  uint64_t DataReign() const { return ground_.lineage.now().reign; }
+  uint64_t DataReign() const { return context_.lineage.now().reign; }
 
  private:
   friend struct StateFields;
@@ -148,23 +148,23 @@ class Member {
   void MigrateReplica(Instant now);
 
   // Each stands on those before it.
-  MemberGround ground_;
+  MemberContext context_;
   LinkTable<Link> links_;
   OpenSlots open_slots_;
-  Handshakes handshakes_{ground_, links_};
-  Peers peers_{ground_, links_, handshakes_};
-  Forgetting forgetting_{ground_, peers_, open_slots_};
-  Speaker speaker_{ground_, peers_, handshakes_, forgetting_};
-  SuspicionNews news_{ground_, peers_, speaker_};
-  Reactions reactions_{ground_, peers_, speaker_, news_, open_slots_};
-  OwnSlots slots_{ground_, peers_, speaker_, reactions_, open_slots_};
-  FailoverLog failover_log_{ground_};
-  PlannedStop stop_{ground_, peers_, speaker_, reactions_};
-  Hearing hearing_{ground_, links_,     handshakes_, peers_,        forgetting_, speaker_,
-                   news_,   reactions_, slots_,      failover_log_, stop_};
-  SpareReplicas spare_replicas_{ground_};
+  Handshakes handshakes_{context_, links_};
+  Peers peers_{context_, links_, handshakes_};
+  Forgetting forgetting_{context_, peers_, open_slots_};
+  Speaker speaker_{context_, peers_, handshakes_, forgetting_};
+  SuspicionNews news_{context_, peers_, speaker_};
+  Reactions reactions_{context_, peers_, speaker_, news_, open_slots_};
+  OwnSlots slots_{context_, peers_, speaker_, reactions_, open_slots_};
+  FailoverLog failover_log_{context_};
+  PlannedStop stop_{context_, peers_, speaker_, reactions_};
+  Hearing hearing_{context_, links_,     handshakes_, peers_,        forgetting_, speaker_,
+                   news_,    reactions_, slots_,      failover_log_, stop_};
+  SpareReplicas spare_replicas_{context_};
   bool began_as_primary_ = false;  // by the file that it started from
-  EmptyStart empty_start_{ground_};
+  EmptyStart empty_start_{context_};
 };
 
 }  // namespace norn::cluster

@@ -31,48 +31,49 @@ bool IsRepeatedAtReplica(const Topology& view, const OpenSlots::Others& open, Sl
 void OwnSlots::SetOwner(const SlotSet& slots, const NodeId& owner, Instant now) {
   for (const SlotId slot : slots) {
     // Given away: what was open in that direction is done. Taken: likewise.
-    if (owner == ground_.self().id) {
+    if (owner == context_.self().id) {
       const auto source = open_slots_.importing().find(slot);
-      if (source != open_slots_.importing().end()) ground_.view->NoteImported(slot, source->second);
+      if (source != open_slots_.importing().end())
+        context_.view->NoteImported(slot, source->second);
       open_slots_.EndImporting(slot);
     } else {
       open_slots_.EndMigrating(slot);
     }
   }
-  const TopologyEffects effects = ground_.view->SetOwner(slots, owner);
-  if (!owner.empty() && owner != ground_.self().id) ground_.view->Promise(slots);
+  const TopologyEffects effects = context_.view->SetOwner(slots, owner);
+  if (!owner.empty() && owner != context_.self().id) context_.view->Promise(slots);
   reactions_.Apply(effects, now);
-  if (owner == ground_.self().id) reactions_.Apply(ground_.election->OnSlotsGiven(now), now);
+  if (owner == context_.self().id) reactions_.Apply(context_.election->OnSlotsGiven(now), now);
   reactions_.JudgeState(now);
 }
 
 void OwnSlots::SetMigrating(SlotId slot, const NodeId& to, AnswerWhen answer) {
-  EndPromiseAtReplica(*ground_.view, slot);
-  if (IsRepeatedAtReplica(*ground_.view, migrating(), slot, to)) return;
+  EndPromiseAtReplica(*context_.view, slot);
+  if (IsRepeatedAtReplica(*context_.view, migrating(), slot, to)) return;
   open_slots_.SetMigrating(slot, to);
   ChangedOpenSlot(slot, answer);
 }
 
 void OwnSlots::SetImporting(SlotId slot, const NodeId& from, AnswerWhen answer) {
-  if (IsRepeatedAtReplica(*ground_.view, importing(), slot, from)) return;
+  if (IsRepeatedAtReplica(*context_.view, importing(), slot, from)) return;
   open_slots_.SetImporting(slot, from);
   // The slot may have gone there from here a moment ago. Until the source hears a claim without it, it would take the one at the end
   // of this move for a stale one, and outbid it (T8 of topology.h).
-  if (ground_.self().is_primary() && ground_.IsNorn(from)) {
+  if (context_.self().is_primary() && context_.IsNorn(from)) {
     speaker_.NoteClaim();
-    speaker_.SendBeat(from, Heartbeat::Kind::kPong, ground_.last_step);
+    speaker_.SendBeat(from, Heartbeat::Kind::kPong, context_.last_step);
   }
   ChangedOpenSlot(slot, answer);
 }
 
 void OwnSlots::SetStable(SlotId slot, AnswerWhen answer) {
-  EndPromiseAtReplica(*ground_.view, slot);
+  EndPromiseAtReplica(*context_.view, slot);
   if (open_slots_.Close(slot)) ChangedOpenSlot(slot, answer);
 }
 
 // No message tells of open slots: the file of the next change may have this one too.
 void OwnSlots::ChangedOpenSlot(SlotId slot, AnswerWhen answer) {
-  ground_.Changed(answer == AnswerWhen::kSaved);
+  context_.Changed(answer == AnswerWhen::kSaved);
   if (answer == AnswerWhen::kSaved) return;
   SlotSet slots;
   slots.Set(slot);
@@ -80,30 +81,30 @@ void OwnSlots::ChangedOpenSlot(SlotId slot, AnswerWhen answer) {
 }
 
 void OwnSlots::HoldUntilSaved(const SlotSet& slots) {
-  orders_.HoldUntilSaved(slots, ground_.file.now);
-  ++ground_.routes_version;
+  orders_.HoldUntilSaved(slots, context_.file.now);
+  ++context_.routes_version;
 }
 
 void OwnSlots::OnSaved(uint64_t version) {
-  if (orders_.OnSaved(version)) ++ground_.routes_version;
+  if (orders_.OnSaved(version)) ++context_.routes_version;
 }
 
 bool OwnSlots::AwaitsClaims(const NodeId& source) const {
-  const ClusterNode* const node = ground_.view->Find(source);
-  return node != nullptr && ground_.IsNorn(*node) &&
+  const ClusterNode* const node = context_.view->Find(source);
+  return node != nullptr && context_.IsNorn(*node) &&
          node->told.norn_level >= LevelOf(Feature::kVoterTables);
 }
 
 void OwnSlots::Step(Instant now) {
-  for (const auto& [owner, slots] : orders_.Due(*ground_.view, now)) {
+  for (const auto& [owner, slots] : orders_.Due(*context_.view, now)) {
     const Peer* const peer =
-        ground_.IsNorn(owner) ? peers_.Find(owner) : nullptr;  // M2 of member.h
+        context_.IsNorn(owner) ? peers_.Find(owner) : nullptr;  // M2 of member.h
     if (peer != nullptr) speaker_.SendNorn(*peer, EncodeNornNews(GivenSlots{slots.Ranges()}));
   }
 }
 
 void OwnSlots::NoteOpenMoves() {
-  Topology& view = *ground_.view;
+  Topology& view = *context_.view;
   const auto untaken = [&view](const auto& open) {
     const SlotId slot = open.first;
     return view.OwnerOf(slot) == nullptr || (!view.ClaimedWith(slot) && !view.OwnShardHas(slot));
@@ -114,22 +115,23 @@ void OwnSlots::NoteOpenMoves() {
 
 // Only where it is sure that nobody else leads this shard: a claim of one that was replaced would take them from its successor.
 void OwnSlots::OnGivenTo(const NodeId& from, const GivenSlots& given, Instant now) {
-  if (ground_.options.endpoint_only) return;  // an older node does not refuse such an order
-  const ClusterNode* const giver = ground_.view->Find(from);
-  if (giver == nullptr || !ground_.self().is_primary() || now >= ground_.election->Fence().until) {
+  if (context_.options.endpoint_only) return;  // an older node does not refuse such an order
+  const ClusterNode* const giver = context_.view->Find(from);
+  if (giver == nullptr || !context_.self().is_primary() ||
+      now >= context_.election->Fence().until) {
     return;
   }
   SlotSet taken;
   for (const SlotId slot : ToSet(given.slots)) {
-    const ClusterNode* const owner = ground_.view->OwnerOf(slot);
+    const ClusterNode* const owner = context_.view->OwnerOf(slot);
     if (owner == nullptr || owner->shard == giver->shard) taken.Set(slot);
   }
-  taken -= ToSet(ground_.self().slots);  // it followed this node since
+  taken -= ToSet(context_.self().slots);  // it followed this node since
   if (taken.empty()) return;
-  ground_.Note(member_action::Log::Level::kNotice,
-               fmt::format("Claimed {} slots that {} had assigned to this node.", taken.count(),
-                           from.view()));
-  SetOwner(taken, ground_.self().id, now);
+  context_.Note(member_action::Log::Level::kNotice,
+                fmt::format("Claimed {} slots that {} had assigned to this node.", taken.count(),
+                            from.view()));
+  SetOwner(taken, context_.self().id, now);
   ClaimAbove(0);
   HoldUntilSaved(taken);
   speaker_.TellEveryone(now);
@@ -138,39 +140,39 @@ void OwnSlots::OnGivenTo(const NodeId& from, const GivenSlots& given, Instant no
 void OwnSlots::Hold(const SlotSet& slots) {
   if (held_ == slots) return;
   held_ = slots;
-  ++ground_.routes_version;
+  ++context_.routes_version;
 }
 
 void OwnSlots::GiveUp(const SlotSet& slots, const NodeId& to, Instant now) {
   // A replica that was cut off may not have heard yet that it is a primary: then they have no owner until that claims them.
-  const ClusterNode* const target = ground_.view->Find(to);
+  const ClusterNode* const target = context_.view->Find(to);
   const bool known = target != nullptr && target->is_primary();
-  ground_.view->SetHandsOver(true);  // SetOwner counts the votes
+  context_.view->SetHandsOver(true);  // SetOwner counts the votes
   SetOwner(slots, known ? to : NodeId(), now);
   // A replica that follows the target by now is no longer of the shard that has to ask for the outcome.
-  if (ground_.self().primary == to) return NoteOpenMoves();
+  if (context_.self().primary == to) return NoteOpenMoves();
   for (const SlotId slot : slots) {
     open_slots_.SetMigrating(slot, to);
     open_slots_.EndImporting(slot);
   }
   NoteOpenMoves();
-  ground_.Changed(true);
+  context_.Changed(true);
 }
 
 std::map<NodeId, SlotSet> OwnSlots::GivenUp() const {
   std::map<NodeId, SlotSet> given;
   for (const auto& [slot, to] : open_slots_.migrating()) {
-    if (!ground_.OwnsSlot(slot)) given[to].Set(slot);
+    if (!context_.OwnsSlot(slot)) given[to].Set(slot);
   }
   return given;
 }
 
 void OwnSlots::TakeBack(const SlotSet& slots, uint64_t above_epoch, Instant now) {
-  const ClusterNode& self = ground_.self();
+  const ClusterNode& self = context_.self();
   for (const SlotId slot : slots) open_slots_.Close(slot);
-  const ClusterNode* const leader = self.is_primary() ? &self : ground_.view->Find(self.primary);
+  const ClusterNode* const leader = self.is_primary() ? &self : context_.view->Find(self.primary);
   // The order of a primary that has been replaced since, as others said already.
-  if (leader == nullptr || !leader->is_primary()) return ground_.Changed(true);
+  if (leader == nullptr || !leader->is_primary()) return context_.Changed(true);
   SetOwner(slots, leader->id, now);
   NoteOpenMoves();
   if (!self.is_primary()) return;
@@ -181,7 +183,7 @@ void OwnSlots::TakeBack(const SlotSet& slots, uint64_t above_epoch, Instant now)
 void OwnSlots::LetGo(const SlotSet& slots) {
   for (const SlotId slot : slots) open_slots_.EndMigrating(slot);
   NoteOpenMoves();
-  ground_.Changed(true);
+  context_.Changed(true);
 }
 
 SlotSet OwnSlots::AllHeld() const {
@@ -198,26 +200,26 @@ void OwnSlots::Clear() {
 }
 
 bool OwnSlots::BumpEpoch() {
-  const bool bumped = ground_.view->BumpEpoch();
-  if (bumped) ground_.Changed(true);
+  const bool bumped = context_.view->BumpEpoch();
+  if (bumped) context_.Changed(true);
   return bumped;
 }
 
 bool OwnSlots::SetConfigEpoch(uint64_t epoch) {
-  const bool set = ground_.view->SetConfigEpoch(epoch);
-  if (set) ground_.Changed(true);
+  const bool set = context_.view->SetConfigEpoch(epoch);
+  if (set) context_.Changed(true);
   return set;
 }
 
 void OwnSlots::ClaimByHand() {
   speaker_.TellSoon();
   // A cluster that is being made gives its epochs out itself (CLUSTER SET-CONFIG-EPOCH).
-  if (ground_.view->nodes().size() > 1 && ground_.view->electorate().norn_rules) BumpEpoch();
+  if (context_.view->nodes().size() > 1 && context_.view->electorate().norn_rules) BumpEpoch();
 }
 
 void OwnSlots::ClaimAbove(uint64_t epoch) {
-  ground_.view->RaiseEpoch(std::max(epoch, ground_.view->GreatestEpoch()) + kBallotsUnderWay);
-  ground_.Changed(true);
+  context_.view->RaiseEpoch(std::max(epoch, context_.view->GreatestEpoch()) + kBallotsUnderWay);
+  context_.Changed(true);
 }
 
 }  // namespace norn::cluster

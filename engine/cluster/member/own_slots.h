@@ -11,7 +11,7 @@
 
 #include "engine/base/time.h"
 #include "engine/cluster/bus/norn_words.h"
-#include "engine/cluster/member/ground.h"
+#include "engine/cluster/member/member_context.h"
 #include "engine/cluster/member/open_slots.h"
 #include "engine/cluster/member/reactions.h"
 #include "engine/cluster/view/slot_orders.h"
@@ -20,9 +20,9 @@ namespace norn::cluster {
 
 class OwnSlots {
  public:
-  OwnSlots(MemberGround& ground, Peers& peers, Speaker& speaker, Reactions& reactions,
+  OwnSlots(MemberContext& context, Peers& peers, Speaker& speaker, Reactions& reactions,
            OpenSlots& open_slots)
-      : ground_(ground),
+      : context_(context),
         peers_(peers),
         speaker_(speaker),
         reactions_(reactions),
@@ -82,7 +82,7 @@ class OwnSlots {
   friend struct StateFields;
   void ChangedOpenSlot(SlotId slot, AnswerWhen answer);
 
-  MemberGround& ground_;
+  MemberContext& context_;
   Peers& peers_;
   Speaker& speaker_;
   Reactions& reactions_;

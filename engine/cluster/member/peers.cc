@@ -17,7 +17,7 @@ constexpr Duration kFailedRetryPerNode = Duration::Millis(2);
 }  // namespace
 
 Peer* Peers::Find(const NodeId& id) const {
-  const ClusterNode* node = ground_.view->Find(id);
+  const ClusterNode* node = context_.view->Find(id);
   return node == nullptr ? nullptr : Find(*node);
 }
 
@@ -26,7 +26,7 @@ Peer* Peers::Find(const ClusterNode& node) const {
 }
 
 Peer& Peers::Of(const NodeId& id) {
-  const ClusterNode* node = ground_.view->Find(id);
+  const ClusterNode* node = context_.view->Find(id);
   CHECK(node != nullptr);
   return Of(*node);
 }
@@ -37,13 +37,13 @@ Peer& Peers::Of(const ClusterNode& node) {
   peers_[node.seat] = std::make_unique<Peer>();
   Peer& peer = *peers_[node.seat];
   peer.node = &node;
-  peer.facts = &ground_.detector->Of(node, ground_.last_step);
+  peer.facts = &context_.detector->Of(node, context_.last_step);
   return peer;
 }
 
 Peer* Peers::At(Link& link) {
   if (link.peer != nullptr || link.node.empty()) return link.peer;
-  if (link.node == ground_.self().id || ground_.view->Find(link.node) == nullptr) return nullptr;
+  if (link.node == context_.self().id || context_.view->Find(link.node) == nullptr) return nullptr;
   link.peer = &Of(link.node);
   return link.peer;
 }
@@ -61,10 +61,10 @@ void Peers::Expect(LinkId id, int stage) const {
 }
 
 void Peers::Step(Instant now) {
-  if (membership_seen_ != ground_.view->membership_version()) {
-    membership_seen_ = ground_.view->membership_version();
-    for (const auto& [id, node] : ground_.view->nodes()) {
-      if (&node != &ground_.self() && !Of(node).own) unlinked_.insert(id);
+  if (membership_seen_ != context_.view->membership_version()) {
+    membership_seen_ = context_.view->membership_version();
+    for (const auto& [id, node] : context_.view->nodes()) {
+      if (&node != &context_.self() && !Of(node).own) unlinked_.insert(id);
     }
   }
   const std::vector<NodeId> unlinked(unlinked_.begin(), unlinked_.end());
@@ -72,7 +72,7 @@ void Peers::Step(Instant now) {
 }
 
 void Peers::ConnectIfDue(const NodeId& id, Instant now) {
-  const ClusterNode* node = ground_.view->Find(id);
+  const ClusterNode* node = context_.view->Find(id);
   if (node == nullptr || Of(*node).own) {
     unlinked_.erase(id);
     return;
@@ -82,7 +82,7 @@ void Peers::ConnectIfDue(const NodeId& id, Instant now) {
   if (peer.connecting || now < peer.retry_at) return;
   peer.connecting = true;
   peer.tried_at = now;
-  ground_.Do(member_action::Connect{id, node->endpoint.ip, node->endpoint.bus_port});
+  context_.Do(member_action::Connect{id, node->endpoint.ip, node->endpoint.bus_port});
 }
 
 void Peers::ConnectSoon(Peer& peer, Instant now) {
@@ -96,7 +96,7 @@ void Peers::OnLinkUp(Peer& peer, LinkId link, Instant now) {
   peer.introduced = false;
   peer.told_claim = 0;
   unlinked_.erase(peer.node->id);
-  ground_.detector->OnLinkUp(peer.node->id, now);
+  context_.detector->OnLinkUp(peer.node->id, now);
 }
 
 void Peers::OnConnectFailed(Peer& peer, Instant now) {
@@ -104,9 +104,9 @@ void Peers::OnConnectFailed(Peer& peer, Instant now) {
   peer.retry_at = now + kConnectRetry;
   // Of the own shard each refusal counts (L4 of lease.h).
   const bool counts =
-      ground_.view->electorate().norn_rules && peer.node->shard == ground_.self().shard;
+      context_.view->electorate().norn_rules && peer.node->shard == context_.self().shard;
   if (peer.node->health != Health::kFailed || counts) return;
-  const auto nodes = static_cast<int64_t>(ground_.view->nodes().size());
+  const auto nodes = static_cast<int64_t>(context_.view->nodes().size());
   peer.retry_at = now + std::max(kFailedRetry, kFailedRetryPerNode * nodes);
 }
 
@@ -119,20 +119,20 @@ void Peers::OnLinkDown(LinkId link, Instant now) {
   if (Handshake* handshake = handshakes_.Find(down.node)) {
     return handshakes_.RetryLater(*handshake, now);
   }
-  if (ground_.view->Find(down.node) == nullptr) return;
+  if (context_.view->Find(down.node) == nullptr) return;
   Peer& peer = Of(down.node);
   if (peer.own != link) return;
   peer.own.reset();
   peer.introduced = false;
   peer.retry_at = now;  // at once: a refusal is evidence
   unlinked_.insert(down.node);
-  ground_.detector->OnLinkDown(down.node, now);
-  ground_.election->OnLinkDown(down.node);
+  context_.detector->OnLinkDown(down.node, now);
+  context_.election->OnLinkDown(down.node);
   ConnectIfDue(down.node, now);
 }
 
 void Peers::Drop(LinkId link, Instant now) {
-  ground_.Do(member_action::Close{link});
+  context_.Do(member_action::Close{link});
   OnLinkDown(link, now);
 }
 
@@ -163,7 +163,7 @@ void Peers::Forget(const NodeId& id, uint32_t seat, Instant now) {
 }
 
 void Peers::Clear() {
-  for (const Link* link : links_.All()) ground_.Do(member_action::Close{link->id});
+  for (const Link* link : links_.All()) context_.Do(member_action::Close{link->id});
   links_.Clear();
   peers_.clear();
   announced_.clear();

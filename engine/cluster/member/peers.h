@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "engine/base/time.h"
-#include "engine/cluster/member/ground.h"
 #include "engine/cluster/member/handshakes.h"
 #include "engine/cluster/member/link.h"
+#include "engine/cluster/member/member_context.h"
 
 namespace norn::cluster {
 
@@ -28,8 +28,8 @@ struct ClientAddresses {
 
 class Peers {
  public:
-  Peers(MemberGround& ground, LinkTable<Link>& links, Handshakes& handshakes)
-      : ground_(ground), links_(links), handshakes_(handshakes) {}
+  Peers(MemberContext& context, LinkTable<Link>& links, Handshakes& handshakes)
+      : context_(context), links_(links), handshakes_(handshakes) {}
 
   // Null: not a member, or nothing is known yet.
   Peer* Find(const NodeId& id) const;
@@ -72,7 +72,7 @@ class Peers {
   friend struct StateFields;
   void ConnectIfDue(const NodeId& id, Instant now);
 
-  MemberGround& ground_;
+  MemberContext& context_;
   LinkTable<Link>& links_;
   Handshakes& handshakes_;
   std::vector<std::unique_ptr<Peer>> peers_;  // by seat; null: this node, or not met yet

@@ -44,7 +44,7 @@ void PlannedStop::Enter(StopPhase phase, Instant until, Instant now) {
 void PlannedStop::Step(Instant now) {
   std::erase_if(leavers_, [now](const auto& entry) { return now - entry.second > kNoticeLasts; });
   if (phase_ == StopPhase::kNone) return;
-  const bool other_role = round_primary_ != ground_.self().primary;
+  const bool other_role = round_primary_ != context_.self().primary;
   if (other_role) NextRound(now);
   if (ChooseSuccessor(now) || other_role || now >= told_at_ + kNoticeRepeat) Tell(now);
 }
@@ -52,13 +52,13 @@ void PlannedStop::Step(Instant now) {
 void PlannedStop::NextRound(Instant now) {
   ++round_;
   round_began_at_ = now;
-  round_primary_ = ground_.self().primary;
+  round_primary_ = context_.self().primary;
   answers_.clear();
 }
 
 void PlannedStop::Tell(Instant now) {
   told_at_ = now;
-  if (ground_.options.old_bus) return;
+  if (context_.options.old_bus) return;
   speaker_.SendNornToAll(
       EncodeStopMessage(StopNotice{.round = phase_ == StopPhase::kNone ? 0 : round_,
                                    .left = until_ > now ? until_ - now : Duration(),
@@ -68,12 +68,12 @@ void PlannedStop::Tell(Instant now) {
 // P1. A member of the in-sync set comes first, then the replica with the most data.
 bool PlannedStop::ChooseSuccessor(Instant now) {
   if (!MayHandOver(now)) return !std::exchange(successor_, NodeId()).empty();
-  const Election& election = *ground_.election;
+  const Election& election = *context_.election;
   const auto rank = [&](const ClusterNode& node) {
     return std::tuple(node.id == successor_, HasNode(election.known_set(), node.id), node.history);
   };
   const ClusterNode* best = nullptr;
-  for (const ClusterNode* replica : ground_.view->ReplicasOf(ground_.self().id)) {
+  for (const ClusterNode* replica : context_.view->ReplicasOf(context_.self().id)) {
     if (AwaitsAnswerOf(*replica, now)) return false;
     if (ReadinessOf(*replica, now) != Readiness::kReady) continue;
     if (best == nullptr || rank(*replica) > rank(*best)) best = replica;
@@ -83,41 +83,42 @@ bool PlannedStop::ChooseSuccessor(Instant now) {
   const NodeId chosen = best != nullptr && leads ? best->id : NodeId();
   if (std::exchange(successor_, chosen) == chosen) return false;
   if (chosen.empty()) return true;
-  ground_.Note(
+  context_.Note(
       member_action::Log::Level::kNotice,
       fmt::format("Handing the shard over to replica {} before shutting down.", chosen.view()));
   return true;
 }
 
 bool PlannedStop::MayHandOver(Instant now) const {
-  return phase_ == StopPhase::kLeaving && now < until_ && ground_.view->HoldsKeys(ground_.self()) &&
-         !ground_.election->unfit() && QuorumIsAlive(now);
+  return phase_ == StopPhase::kLeaving && now < until_ &&
+         context_.view->HoldsKeys(context_.self()) && !context_.election->unfit() &&
+         QuorumIsAlive(now);
 }
 
 Readiness PlannedStop::ReadinessOf(const ClusterNode& replica, Instant now) const {
   const auto answer = answers_.find(replica.id);
   if (answer == answers_.end() || !Stays(replica, now)) return Readiness::kNever;
-  const bool safe = !ground_.election->KeepsSet() || HoldsSafely(replica.id);
+  const bool safe = !context_.election->KeepsSet() || HoldsSafely(replica.id);
   return std::min(answer->second.readiness, safe ? Readiness::kReady : Readiness::kNotYet);
 }
 
 bool PlannedStop::AwaitsAnswerOf(const ClusterNode& node, Instant now) const {
-  if (now - round_began_at_ >= kStopAnswerPatience || &node == &ground_.self()) return false;
-  if (!ground_.IsNorn(node) || answers_.contains(node.id)) return false;
-  return IsAlive(node, now) || IsReturning(*ground_.detector, node.id, now);
+  if (now - round_began_at_ >= kStopAnswerPatience || &node == &context_.self()) return false;
+  if (!context_.IsNorn(node) || answers_.contains(node.id)) return false;
+  return IsAlive(node, now) || IsReturning(*context_.detector, node.id, now);
 }
 
 StopWait PlannedStop::Awaited(Instant now) const {
   if (phase_ != StopPhase::kLeaving || now >= until_) return StopWait::kNothing;
-  const ClusterNode& self = ground_.self();
+  const ClusterNode& self = context_.self();
   // Clients whose writes were held get their redirections first.
   const bool replaced =
-      round_primary_ != self.primary || (!self.is_primary() && ground_.election->holds_writes());
+      round_primary_ != self.primary || (!self.is_primary() && context_.election->holds_writes());
   if (!successor_.empty() || replaced) return StopWait::kHandover;
   bool unanswered = false;
   bool replica_comes = false;
   const bool hands_over = MayHandOver(now);
-  for (const auto& [id, node] : ground_.view->nodes()) {
+  for (const auto& [id, node] : context_.view->nodes()) {
     const auto answer = answers_.find(id);
     if (answer != answers_.end() && answer->second.needed && IsAlive(node, now)) {
       return StopWait::kOthers;
@@ -134,8 +135,8 @@ StopWait PlannedStop::Awaited(Instant now) const {
 // ---- messages ----
 
 void PlannedStop::OnMessage(const NodeId& from, const StopMessage& message, Instant now) {
-  const ClusterNode* const sender = ground_.view->Find(from);
-  if (sender == nullptr || sender == &ground_.self()) return;
+  const ClusterNode* const sender = context_.view->Find(from);
+  if (sender == nullptr || sender == &context_.self()) return;
   if (const auto* answer = std::get_if<StopAnswer>(&message)) {
     if (phase_ != StopPhase::kLeaving || answer->round != round_) return;
     if (!IsAlive(*sender, now)) return;  // it answers again
@@ -143,7 +144,7 @@ void PlannedStop::OnMessage(const NodeId& from, const StopMessage& message, Inst
   } else {
     OnNotice(*sender, std::get<StopNotice>(message), now);
   }
-  const bool of_shard = sender->shard == ground_.self().shard;
+  const bool of_shard = sender->shard == context_.self().shard;
   if (of_shard && ChooseSuccessor(now)) Tell(now);
 }
 
@@ -162,14 +163,14 @@ void PlannedStop::OnNotice(const ClusterNode& from, const StopNotice& notice, In
   const bool news = leavers_.insert_or_assign(from.id, now).second;
   if (news && phase_ == StopPhase::kNone && now >= renewed_at_ + kNoticeRepeat) {  // P6
     renewed_at_ = now;
-    reactions_.Apply(ground_.election->RenewLease(now), now);
+    reactions_.Apply(context_.election->RenewLease(now), now);
   }
   if (notice.left == Duration()) return;
-  const ClusterNode& self = ground_.self();
-  if (news && self.primary == from.id && ground_.data.rebuilds_indexes) {
-    ground_.Note(member_action::Log::Level::kWarning,
-                 "The primary is shutting down. This replica does not take over before its search "
-                 "indexes are rebuilt.");
+  const ClusterNode& self = context_.self();
+  if (news && self.primary == from.id && context_.data.rebuilds_indexes) {
+    context_.Note(member_action::Log::Level::kWarning,
+                  "The primary is shutting down. This replica does not take over before its search "
+                  "indexes are rebuilt.");
   }
   const StopAnswer answer{
       .round = notice.round,
@@ -177,44 +178,45 @@ void PlannedStop::OnNotice(const ClusterNode& from, const StopNotice& notice, In
       .readiness = self.primary == from.id ? OwnReadiness() : Readiness::kNever};
   if (const Peer* peer = peers_.Find(from)) speaker_.SendNorn(*peer, EncodeStopMessage(answer));
   const bool named = notice.successor == self.id && answer.readiness == Readiness::kReady;
-  if (!named || ground_.election->manual_running()) return;
-  ground_.Note(member_action::Log::Level::kNotice,
-               "Manual failover requested by the primary, which is shutting down.");
-  reactions_.Apply(ground_.election->StartManual(ManualMode::kNormal, now), now);
+  if (!named || context_.election->manual_running()) return;
+  context_.Note(member_action::Log::Level::kNotice,
+                "Manual failover requested by the primary, which is shutting down.");
+  reactions_.Apply(context_.election->StartManual(ManualMode::kNormal, now), now);
   reactions_.Hurry();
 }
 
 Readiness PlannedStop::OwnReadiness() const {
-  const bool barred = ground_.election->known_set().live() && !ground_.data.may_join_set;
-  if (phase_ != StopPhase::kNone || ground_.options.no_failover || barred) return Readiness::kNever;
-  const bool in_step = ground_.data.link_up && ground_.OwnHistory().has_data;
-  return in_step && !ground_.data.rebuilds_indexes ? Readiness::kReady : Readiness::kNotYet;
+  const bool barred = context_.election->known_set().live() && !context_.data.may_join_set;
+  if (phase_ != StopPhase::kNone || context_.options.no_failover || barred)
+    return Readiness::kNever;
+  const bool in_step = context_.data.link_up && context_.OwnHistory().has_data;
+  return in_step && !context_.data.rebuilds_indexes ? Readiness::kReady : Readiness::kNotYet;
 }
 
 bool PlannedStop::Needs(const ClusterNode& leaver, Instant until, Instant now) const {
   if (phase_ == StopPhase::kNone) return ShardNeeds(leaver, now) || QuorumNeeds(leaver, until, now);
   if (phase_ == StopPhase::kEnding) return false;
-  if (leaver.primary == ground_.self().id) return true;  // P5
+  if (leaver.primary == context_.self().id) return true;  // P5
   // The successor's election needs the vote. Of two primaries that hand over, neither looks at this answer.
-  return !successor_.empty() && ground_.view->IsVoter(leaver) && !QuorumStays(now);
+  return !successor_.empty() && context_.view->IsVoter(leaver) && !QuorumStays(now);
 }
 
 // P3
 bool PlannedStop::ShardNeeds(const ClusterNode& leaver, Instant now) const {
-  const ClusterNode& self = ground_.self();
-  const Election& election = *ground_.election;
-  if (!ground_.view->HoldsKeys(self) || leaver.shard != self.shard) return false;
+  const ClusterNode& self = context_.self();
+  const Election& election = *context_.election;
+  if (!context_.view->HoldsKeys(self) || leaver.shard != self.shard) return false;
   if (election.unfit() || !QuorumIsAlive(now)) return false;
   if (now >= election.WritableUntil() || election.keeper().asks()) return true;
   if (!HasNode(election.known_set(), leaver.id)) return false;
   int64_t staying = 0;
   int64_t caught_up = 0;
-  for (const ClusterNode* replica : ground_.view->ReplicasOf(self.id)) {
+  for (const ClusterNode* replica : context_.view->ReplicasOf(self.id)) {
     if (!Stays(*replica, now)) continue;
     ++staying;
     caught_up += HoldsSafely(replica->id) ? 1 : 0;
   }
-  const int64_t minimum = ground_.options.election.sync.minimum;
+  const int64_t minimum = context_.options.election.sync.minimum;
   return caught_up < minimum && staying >= minimum;
 }
 
@@ -222,7 +224,7 @@ bool PlannedStop::ShardNeeds(const ClusterNode& leaver, Instant now) const {
 
 // P2
 bool PlannedStop::QuorumNeeds(const ClusterNode& leaver, Instant until, Instant now) const {
-  const Topology& view = *ground_.view;
+  const Topology& view = *context_.view;
   if (!view.electorate().norn_rules || !view.UsesTables() || !view.IsVoter(leaver)) return false;
   if (QuorumStays(now) || !QuorumIsAlive(now)) return false;
   // No table helps a cluster that refuses all commands for the slots that go with this primary.
@@ -241,34 +243,34 @@ bool PlannedStop::QuorumNeeds(const ClusterNode& leaver, Instant until, Instant 
 
 // Not by its health: a primary that is back votes while it is still marked as failed.
 bool PlannedStop::IsAlive(const ClusterNode& node, Instant now) const {
-  return &node == &ground_.self() ||
-         (ground_.detector->AnswersOnLink(node.id) && ground_.detector->Hears(node.id, now));
+  return &node == &context_.self() ||
+         (context_.detector->AnswersOnLink(node.id) && context_.detector->Hears(node.id, now));
 }
 
 // P4
 bool PlannedStop::Stays(const ClusterNode& node, Instant now) const {
-  if (&node == &ground_.self()) return phase_ == StopPhase::kNone;
+  if (&node == &context_.self()) return phase_ == StopPhase::kNone;
   return !leavers_.contains(node.id) && IsAlive(node, now);
 }
 
 bool PlannedStop::QuorumIsAlive(Instant now) const {
   uint32_t votes = 0;
-  for (const auto& [id, node] : ground_.view->nodes()) {
-    votes += IsAlive(node, now) ? ground_.view->VotesOf(node) : 0;
+  for (const auto& [id, node] : context_.view->nodes()) {
+    votes += IsAlive(node, now) ? context_.view->VotesOf(node) : 0;
   }
-  return votes >= ground_.view->electorate().quorum();
+  return votes >= context_.view->electorate().quorum();
 }
 
 bool PlannedStop::QuorumStays(Instant now) const {
   uint32_t votes = 0;
-  for (const auto& [id, node] : ground_.view->nodes()) {
-    votes += Stays(node, now) ? ground_.view->VotesOf(node) : 0;
+  for (const auto& [id, node] : context_.view->nodes()) {
+    votes += Stays(node, now) ? context_.view->VotesOf(node) : 0;
   }
-  return votes >= ground_.view->electorate().quorum();
+  return votes >= context_.view->electorate().quorum();
 }
 
 bool PlannedStop::HoldsSafely(const NodeId& replica) const {
-  const std::optional<SyncFacts>& sync = ground_.data.sync;
+  const std::optional<SyncFacts>& sync = context_.data.sync;
   return sync && std::ranges::any_of(sync->acks, [&](const SyncAck& ack) {
            return ack.member.node == replica && ack.offset >= 0;
          });

@@ -51,8 +51,8 @@ enum class StopWait : uint8_t {
 
 class PlannedStop {
  public:
-  PlannedStop(MemberGround& ground, Peers& peers, Speaker& speaker, Reactions& reactions)
-      : ground_(ground), peers_(peers), speaker_(speaker), reactions_(reactions) {}
+  PlannedStop(MemberContext& context, Peers& peers, Speaker& speaker, Reactions& reactions)
+      : context_(context), peers_(peers), speaker_(speaker), reactions_(reactions) {}
 
   // `until`: of kLeaving, when the node stops waiting. Instant::Past(): it only tells the others.
   void Enter(StopPhase phase, Instant until, Instant now);
@@ -91,7 +91,7 @@ class PlannedStop {
   // The replica acknowledges as a member of the in-sync set must.
   bool HoldsSafely(const NodeId& replica) const;
 
-  MemberGround& ground_;
+  MemberContext& context_;
   Peers& peers_;
   Speaker& speaker_;
   Reactions& reactions_;

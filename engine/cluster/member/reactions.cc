@@ -50,85 +50,86 @@ void JudgeGivenUp(const TopologyEffects& effects, Topology& view, OpenSlots& ope
 }  // namespace
 
 void Reactions::JudgeState(Instant now) {
-  const ClusterState before = ground_.view->state();
-  const ClusterNode& self = ground_.self();
-  const bool leads = self.is_primary() && ground_.view->HoldsSlots(self) &&
-                     ground_.view->electorate().norn_rules && now < ground_.election->Fence().until;
-  const bool holds_back = self.is_primary() && ground_.election->holds_back();
-  const ClusterState after = ground_.view->UpdateState(now, leads, holds_back);
+  const ClusterState before = context_.view->state();
+  const ClusterNode& self = context_.self();
+  const bool leads = self.is_primary() && context_.view->HoldsSlots(self) &&
+                     context_.view->electorate().norn_rules &&
+                     now < context_.election->Fence().until;
+  const bool holds_back = self.is_primary() && context_.election->holds_back();
+  const ClusterState after = context_.view->UpdateState(now, leads, holds_back);
   if (before == after) return;
-  ++ground_.routes_version;
+  ++context_.routes_version;
   if (before.ok == after.ok) return;
-  ground_.Note(Log::Level::kNotice,
-               fmt::format("Cluster state changed: {}", after.ok ? "ok" : "fail"));
+  context_.Note(Log::Level::kNotice,
+                fmt::format("Cluster state changed: {}", after.ok ? "ok" : "fail"));
 }
 
 void Reactions::Apply(const TopologyEffects& effects, Instant now) {
-  if (effects.changed) ground_.Changed(effects.must_sync);
-  if (effects.overtaken_by != 0) ground_.election->OnOvertaken(effects.overtaken_by);
+  if (effects.changed) context_.Changed(effects.must_sync);
+  if (effects.overtaken_by != 0) context_.election->OnOvertaken(effects.overtaken_by);
   if (!effects.lost_slots.empty()) {
     for (const SlotId slot : effects.lost_slots) open_slots_.EndMigrating(slot);
-    ground_.Do(member_action::DropSlots{effects.lost_slots.Ranges()});
+    context_.Do(member_action::DropSlots{effects.lost_slots.Ranges()});
   }
-  if (!effects.gained_slots.empty()) JudgeGivenUp(effects, *ground_.view, open_slots_);
+  if (!effects.gained_slots.empty()) JudgeGivenUp(effects, *context_.view, open_slots_);
   for (const TopologyEffects::Update& update : effects.updates) {
     speaker_.SendUpdate(update.to, update.about);
   }
-  if (effects.became_primary) ground_.Do(member_action::BecomePrimary{.elected = false});
+  if (effects.became_primary) context_.Do(member_action::BecomePrimary{.elected = false});
   if (effects.follow) {
     if (speaker_.told().primary.empty()) speaker_.NameSuccessor(effects.follow->primary);
-    ground_.election->OnFollow();
+    context_.election->OnFollow();
     Follow(effects.follow->same_shard);
   }
   if (effects.changed) NameLeadersOfOpenSlots();
   // With its first replica a primary without slots needs a lease.
-  const ClusterNode& self = ground_.self();
+  const ClusterNode& self = context_.self();
   hurries_ |= effects.changed && self.is_primary() && !self.owns_slots() &&
-              ground_.view->MembersOf(self.shard).size() > 1;
-  if (EndClaimedImports(*ground_.view, open_slots_)) ground_.Changed(false);
+              context_.view->MembersOf(self.shard).size() > 1;
+  if (EndClaimedImports(*context_.view, open_slots_)) context_.Changed(false);
   if (effects.tell_everyone) speaker_.TellEveryone(now);
 }
 
 // A replaced node may be forgotten or join another shard; the keys stay in its old one.
 void Reactions::NameLeadersOfOpenSlots() {
-  const Topology& view = *ground_.view;
+  const Topology& view = *context_.view;
   const auto is_kept = [&](SlotId slot) { return view.OwnShardHas(slot); };
   const auto leader = [&](const NodeId& other) { return view.LeaderOfShardOf(other); };
-  if (open_slots_.Rename(is_kept, leader)) ground_.Changed(false);
+  if (open_slots_.Rename(is_kept, leader)) context_.Changed(false);
 }
 
 // Tells when the outage began, for a node that was cut off or stood still.
 std::string Reactions::SilenceText(const NodeId& id, Instant now) const {
-  const FailureDetector::Facts* const facts = ground_.detector->Find(id, now);
+  const FailureDetector::Facts* const facts = context_.detector->Find(id, now);
   if (facts == nullptr || !facts->heard_at) return "";
   return fmt::format(" Last heard {} milliseconds ago.", (now - *facts->heard_at).millis());
 }
 
 void Reactions::Apply(const DetectorActions& detected, Instant now) {
   for (const NodeId& id : detected.suspected) {
-    ground_.Note(Log::Level::kVerbose, fmt::format("NODE {} possibly failing.", id.view()));
+    context_.Note(Log::Level::kVerbose, fmt::format("NODE {} possibly failing.", id.view()));
     news_.OnSuspected(id);
   }
   for (const NodeId& id : detected.declared) {
-    hurries_ |= id == ground_.self().primary;
-    ground_.Note(Log::Level::kNotice, fmt::format("Marking node {} as failing (quorum reached).{}",
-                                                  id.view(), SilenceText(id, now)));
+    hurries_ |= id == context_.self().primary;
+    context_.Note(Log::Level::kNotice, fmt::format("Marking node {} as failing (quorum reached).{}",
+                                                   id.view(), SilenceText(id, now)));
   }
-  const bool tells = ground_.self().is_primary() || !NORN_PLANTED("B12");
+  const bool tells = context_.self().is_primary() || !NORN_PLANTED("B12");
   if (!detected.declared.empty() && tells) news_.TellVerdicts(detected.declared);
   for (const NodeId& id : detected.obeyed) {
-    hurries_ |= id == ground_.self().primary;
-    ground_.Note(Log::Level::kNotice, fmt::format("FAIL message received about {}", id.view()));
+    hurries_ |= id == context_.self().primary;
+    context_.Note(Log::Level::kNotice, fmt::format("FAIL message received about {}", id.view()));
   }
   for (const NodeId& id : detected.cleared) {
     news_.OnCleared(id);
-    ground_.Note(Log::Level::kNotice,
-                 fmt::format("Clear FAIL state for node {}: is reachable again.", id.view()));
+    context_.Note(Log::Level::kNotice,
+                  fmt::format("Clear FAIL state for node {}: is reachable again.", id.view()));
   }
   for (const NodeId& id : detected.reconnect) peers_.DropOwn(id, now);
   PingAll(detected.ping, now);
   if (!detected.changed()) return;
-  ground_.Changed(false);
+  context_.Changed(false);
   JudgeState(now);
 }
 
@@ -136,7 +137,7 @@ void Reactions::Apply(const ElectionActions& asked, Instant now) {
   bool persists = false;
   for (const ElectionAction& action : asked) {
     if (std::holds_alternative<election_action::Persist>(action)) {
-      ground_.Changed(true);
+      context_.Changed(true);
       persists = true;
     } else if (const auto* send = std::get_if<election_action::Send>(&action)) {
       if (persists) NoteVote(*send);  // else it repeats one
@@ -148,17 +149,17 @@ void Reactions::Apply(const ElectionActions& asked, Instant now) {
     } else if (const auto* promoted = std::get_if<election_action::Promoted>(&action)) {
       OnPromoted(*promoted, now);
     } else if (const auto* pause = std::get_if<election_action::PauseWrites>(&action)) {
-      ground_.writes_held = false;
-      ground_.Do(member_action::PauseWrites{pause->until});
+      context_.writes_held = false;
+      context_.Do(member_action::PauseWrites{pause->until});
     } else if (std::holds_alternative<election_action::ResumeWrites>(action)) {
-      ground_.writes_held = false;
-      ground_.Do(member_action::ResumeWrites{});
+      context_.writes_held = false;
+      context_.Do(member_action::ResumeWrites{});
     } else if (const auto* offset = std::get_if<election_action::TellOffset>(&action)) {
       TellOffset(offset->to, now);
     } else if (const auto* config = std::get_if<election_action::TellConfig>(&action)) {
       speaker_.SendUpdate(config->to, config->about);
     } else if (const auto* tell = std::get_if<election_action::Tell>(&action)) {
-      ground_.Note(tell->warning ? Log::Level::kWarning : Log::Level::kNotice, tell->line);
+      context_.Note(tell->warning ? Log::Level::kWarning : Log::Level::kNotice, tell->line);
     }
   }
 }
@@ -166,24 +167,24 @@ void Reactions::Apply(const ElectionActions& asked, Instant now) {
 void Reactions::Follow(bool same_shard) {
   // What the shard gave up may not have been taken: whoever leads it next has to ask (slot_migration.h, G3), and that may be this node.
   open_slots_.EndMigratingIf([&](SlotId slot, const NodeId& to) {
-    const ClusterNode* const owner = ground_.view->OwnerOf(slot);
+    const ClusterNode* const owner = context_.view->OwnerOf(slot);
     const bool given_up = owner == nullptr || owner->id == to;
-    return !same_shard || !(given_up || ground_.view->OwnShardHas(slot));
+    return !same_shard || !(given_up || context_.view->OwnShardHas(slot));
   });
   // Open slots are the shard's: elected without them, this node would delete imported keys, and deny that moved ones exist.
   if (!same_shard) open_slots_.EndAllImporting();
-  ground_.lineage.OnFollow(same_shard);
-  ground_.data.synced_since = false;  // until replication says so of this primary
+  context_.lineage.OnFollow(same_shard);
+  context_.data.synced_since = false;  // until replication says so of this primary
   ConnectToPrimary(same_shard);
 }
 
 void Reactions::ConnectToPrimary(bool same_shard) {
-  const ClusterNode* primary = ground_.view->Find(ground_.self().primary);
+  const ClusterNode* primary = context_.view->Find(context_.self().primary);
   if (primary == nullptr || primary->endpoint.ip.empty()) return;  // until it is known
-  ground_.Do(member_action::Follow{.ip = primary->endpoint.ip,
-                                   .port = primary->endpoint.port,
-                                   .tls_port = primary->endpoint.tls_port,
-                                   .same_shard = same_shard});
+  context_.Do(member_action::Follow{.ip = primary->endpoint.ip,
+                                    .port = primary->endpoint.port,
+                                    .tls_port = primary->endpoint.tls_port,
+                                    .same_shard = same_shard});
 }
 
 void Reactions::PingAll(const std::vector<const ClusterNode*>& nodes, Instant now) {
@@ -198,8 +199,8 @@ void Reactions::NoteVote(const election_action::Send& send) {
   if (const auto* vote = std::get_if<BallotVote>(&send.message)) epoch = vote->ballot;
   if (const auto* vote = std::get_if<LegacyVote>(&send.message)) epoch = vote->current_epoch;
   if (epoch == 0) return;
-  ground_.Note(Log::Level::kNotice,
-               fmt::format("Failover auth granted to {} for epoch {}", send.to.view(), epoch));
+  context_.Note(Log::Level::kNotice,
+                fmt::format("Failover auth granted to {} for epoch {}", send.to.view(), epoch));
 }
 
 void Reactions::SendElection(const NodeId& to, const ElectionMessage& message) {
@@ -219,57 +220,58 @@ void Reactions::SendElectionToAll(const ElectionMessage& message) {
   if (!std::holds_alternative<LegacyVoteRequest>(message)) {
     return speaker_.SendNornToAll(EncodeElectionMessage(message));  // M2 of member.h
   }
-  for (const auto& [id, node] : ground_.view->nodes()) {
-    if (&node != &ground_.self()) SendElection(id, message);
+  for (const auto& [id, node] : context_.view->nodes()) {
+    if (&node != &context_.self()) SendElection(id, message);
   }
 }
 
 void Reactions::OnPromoted(const election_action::Promoted& promoted, Instant now) {
-  ground_.Note(Log::Level::kNotice,
-               fmt::format("{}, epoch {}",
-                           promoted.led_before ? "Confirmed as primary" : "Failover election won",
-                           promoted.epoch));
+  context_.Note(Log::Level::kNotice,
+                fmt::format("{}, epoch {}",
+                            promoted.led_before ? "Confirmed as primary" : "Failover election won",
+                            promoted.epoch));
   // What the old primary was told about open slots this node was told too.
-  open_slots_.EndImportingIf([this](SlotId slot, const NodeId&) { return ground_.OwnsSlot(slot); });
+  open_slots_.EndImportingIf(
+      [this](SlotId slot, const NodeId&) { return context_.OwnsSlot(slot); });
   // Its own slots do not migrate to its own shard: clients would be sent there for good.
   open_slots_.EndMigratingIf([this](SlotId slot, const NodeId& to) {
-    const ClusterNode* const target = ground_.view->Find(to);
-    return ground_.OwnsSlot(slot) && target != nullptr && target->shard == ground_.self().shard;
+    const ClusterNode* const target = context_.view->Find(to);
+    return context_.OwnsSlot(slot) && target != nullptr && target->shard == context_.self().shard;
   });
-  ground_.DescribeSelf(now);
-  ground_.Do(member_action::BecomePrimary{.elected = true});
+  context_.DescribeSelf(now);
+  context_.Do(member_action::BecomePrimary{.elected = true});
   DropForeignSlots();
-  ground_.Changed(true);
+  context_.Changed(true);
   speaker_.TellEveryone(now);
   JudgeState(now);
 }
 
 void Reactions::DropForeignSlots() {
   SlotSet foreign;
-  for (const auto& [id, node] : ground_.view->nodes()) {
-    if (&node != &ground_.self() && node.owns_slots()) foreign |= ToSet(node.slots);
+  for (const auto& [id, node] : context_.view->nodes()) {
+    if (&node != &context_.self() && node.owns_slots()) foreign |= ToSet(node.slots);
   }
   for (const auto& [slot, from] : open_slots_.importing()) foreign.Clear(slot);
   // Given up, and perhaps not taken.
   for (const auto& [slot, to] : open_slots_.migrating()) foreign.Clear(slot);
-  if (!foreign.empty()) ground_.Do(member_action::DropSlots{foreign.Ranges()});
+  if (!foreign.empty()) context_.Do(member_action::DropSlots{foreign.Ranges()});
 }
 
 void Reactions::OnWritesHeld(Instant now) {
-  ground_.writes_held = true;
-  ground_.DescribeSelf(now);
+  context_.writes_held = true;
+  context_.DescribeSelf(now);
   TellOffset(tell_when_held_, now);
 }
 
 void Reactions::TellOffset(const NodeId& to, Instant now) {
-  if (ground_.election->paused() && !ground_.writes_held) {
+  if (context_.election->paused() && !context_.writes_held) {
     tell_when_held_ = to;
     return;
   }
   speaker_.NoteClaim();
   if (!to.empty()) return speaker_.SendBeat(to, Heartbeat::Kind::kPong, now);
-  for (const ClusterNode* sibling : ground_.view->ReplicasOf(ground_.self().primary)) {
-    if (sibling != &ground_.self()) speaker_.SendBeat(sibling->id, Heartbeat::Kind::kPong, now);
+  for (const ClusterNode* sibling : context_.view->ReplicasOf(context_.self().primary)) {
+    if (sibling != &context_.self()) speaker_.SendBeat(sibling->id, Heartbeat::Kind::kPong, now);
   }
 }
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "engine/base/time.h"
-#include "engine/cluster/member/ground.h"
+#include "engine/cluster/member/member_context.h"
 #include "engine/cluster/member/open_slots.h"
 #include "engine/cluster/member/speaker.h"
 #include "engine/cluster/member/suspicion_news.h"
@@ -16,9 +16,9 @@ namespace norn::cluster {
 
 class Reactions {
  public:
-  Reactions(MemberGround& ground, Peers& peers, Speaker& speaker, SuspicionNews& news,
+  Reactions(MemberContext& context, Peers& peers, Speaker& speaker, SuspicionNews& news,
             OpenSlots& open_slots)
-      : ground_(ground), peers_(peers), speaker_(speaker), news_(news), open_slots_(open_slots) {}
+      : context_(context), peers_(peers), speaker_(speaker), news_(news), open_slots_(open_slots) {}
 
   void Apply(const TopologyEffects& effects, Instant now);
   void Apply(const DetectorActions& detected, Instant now);
@@ -50,7 +50,7 @@ class Reactions {
   void SendElection(const NodeId& to, const ElectionMessage& message);
   void SendElectionToAll(const ElectionMessage& message);
 
-  MemberGround& ground_;
+  MemberContext& context_;
   Peers& peers_;
   Speaker& speaker_;
   SuspicionNews& news_;

@@ -25,7 +25,7 @@ NodeLine MemberReport::LineOf(const ClusterNode& node) const {
                 .replica_of = node.primary,
                 .config_epoch = node.config_epoch};
   if (!node.is_primary()) {
-    const ClusterNode* primary = ground_.view->Find(node.primary);
+    const ClusterNode* primary = context_.view->Find(node.primary);
     line.config_epoch = primary != nullptr ? primary->config_epoch : 0;
   }
   for (const SlotRange range : node.slots) line.slots.SetRange(range);
@@ -35,7 +35,7 @@ NodeLine MemberReport::LineOf(const ClusterNode& node) const {
   line.client_tcp_port = announced.port;
   line.client_tls_port = announced.tls_port;
   line.availability_zone = std::move(announced.zone);
-  if (&node == &ground_.self()) return OwnLine(std::move(line));
+  if (&node == &context_.self()) return OwnLine(std::move(line));
   if (const Peer* peer = peers_.Find(node)) {
     line.connected = peer->own.has_value();
     const bool waits = peer->facts->ping_sent.has_value();
@@ -46,7 +46,7 @@ NodeLine MemberReport::LineOf(const ClusterNode& node) const {
 }
 
 NodeLine MemberReport::OwnLine(NodeLine line) const {
-  const MemberOptions& options = ground_.options;
+  const MemberOptions& options = context_.options;
   line.ip = IpOf(OwnIp());
   line.tcp_port = options.announced.port;
   line.tls_port = options.announced.tls_port;
@@ -58,18 +58,18 @@ NodeLine MemberReport::OwnLine(NodeLine line) const {
 }
 
 const std::string& MemberReport::OwnIp() const {
-  const std::string& announced = ground_.options.announced.ip;
-  return announced.empty() ? ground_.own_ip : announced;
+  const std::string& announced = context_.options.announced.ip;
+  return announced.empty() ? context_.own_ip : announced;
 }
 
 std::vector<NodeLine> MemberReport::Lines() const {
   std::vector<NodeLine> lines;
-  for (const auto& [id, node] : ground_.view->nodes()) lines.push_back(LineOf(node));
+  for (const auto& [id, node] : context_.view->nodes()) lines.push_back(LineOf(node));
   for (const auto& [id, handshake] : handshakes_.all()) {
     lines.push_back({.id = id,
                      .ip = IpOf(handshake.ip),
-                     .tcp_port = ground_.options.tls ? uint16_t{0} : handshake.port,
-                     .tls_port = ground_.options.tls ? handshake.port : uint16_t{0},
+                     .tcp_port = context_.options.tls ? uint16_t{0} : handshake.port,
+                     .tls_port = context_.options.tls ? handshake.port : uint16_t{0},
                      .bus_port = handshake.bus_port,
                      .flags = node_flag::kHandshake,
                      .connected = handshake.link.has_value()});
@@ -78,15 +78,15 @@ std::vector<NodeLine> MemberReport::Lines() const {
 }
 
 NodesFile MemberReport::File() const {
-  NodesFile file{.current_epoch = ground_.view->current_epoch(),
-                 .last_vote_epoch = ground_.election->record().last_vote_epoch};
-  NornMemory memory{.record = ground_.election->record(),
-                    .data_reign = ground_.lineage.kept().reign,
-                    .uncopied = !ground_.lineage.kept().of_shard,
-                    .config_epoch = ground_.self().config_epoch};
+  NodesFile file{.current_epoch = context_.view->current_epoch(),
+                 .last_vote_epoch = context_.election->record().last_vote_epoch};
+  NornMemory memory{.record = context_.election->record(),
+                    .data_reign = context_.lineage.kept().reign,
+                    .uncopied = !context_.lineage.kept().of_shard,
+                    .config_epoch = context_.self().config_epoch};
   memory.record.last_vote_epoch = 0;
   memory.norn_level = kNornLevel;
-  for (const auto& [id, node] : ground_.view->nodes()) {
+  for (const auto& [id, node] : context_.view->nodes()) {
     file.nodes.push_back(LineOf(node));
     if (node.told.norn_level == 0) continue;
     memory.norn_nodes.insert(id);
@@ -99,7 +99,7 @@ NodesFile MemberReport::File() const {
 std::vector<LinkRow> MemberReport::Links() const {
   std::vector<LinkRow> rows;
   for (const Link* link : links_.All()) {
-    if (link->node.empty() || ground_.view->Find(link->node) == nullptr) continue;
+    if (link->node.empty() || context_.view->Find(link->node) == nullptr) continue;
     rows.push_back({.link = link->id,
                     .outgoing = link->outgoing,
                     .node = link->node,
@@ -110,13 +110,13 @@ std::vector<LinkRow> MemberReport::Links() const {
 
 NodeId MemberReport::NodeAt(LinkId id) const {
   const Link* const link = links_.Find(id);
-  const bool known = link != nullptr && ground_.view->Find(link->node) != nullptr;
+  const bool known = link != nullptr && context_.view->Find(link->node) != nullptr;
   return known ? link->node : NodeId();
 }
 
 ClientAddresses MemberReport::AnnouncedBy(const ClusterNode& node) const {
-  if (&node != &ground_.self()) return peers_.AnnouncedBy(node.id);
-  const MemberOptions& own = ground_.options;
+  if (&node != &context_.self()) return peers_.AnnouncedBy(node.id);
+  const MemberOptions& own = context_.options;
   return {own.client_ipv4, own.client_ipv6, own.client_port, own.client_tls_port, own.zone};
 }
 
@@ -124,12 +124,12 @@ uint16_t MemberReport::ClientPort(const ClusterNode& node, bool tls) const {
   const ClientAddresses announced = AnnouncedBy(node);
   if (const uint16_t port = tls ? announced.tls_port : announced.port) return port;
   const NodeEndpoint& endpoint =
-      &node == &ground_.self() ? ground_.options.announced : node.endpoint;
+      &node == &context_.self() ? context_.options.announced : node.endpoint;
   return tls ? endpoint.tls_port : endpoint.port;
 }
 
 std::string MemberReport::ClientIp(const ClusterNode& node, bool ipv6) const {
-  const bool self = &node == &ground_.self();
+  const bool self = &node == &context_.self();
   const ClientAddresses announced = AnnouncedBy(node);
   const std::string& of_family = ipv6 ? announced.ipv6 : announced.ipv4;
   if (!of_family.empty()) return of_family;
@@ -138,7 +138,7 @@ std::string MemberReport::ClientIp(const ClusterNode& node, bool ipv6) const {
 
 std::string MemberReport::EndpointText(const ClusterNode& node, bool ipv6, bool tls) const {
   const uint16_t port = ClientPort(node, tls);
-  switch (ground_.options.preferred_endpoint) {
+  switch (context_.options.preferred_endpoint) {
     case MemberOptions::Endpoint::kIp:
       return fmt::format("{}:{}", ClientIp(node, ipv6), port);
     case MemberOptions::Endpoint::kHostname:
@@ -150,11 +150,11 @@ std::string MemberReport::EndpointText(const ClusterNode& node, bool ipv6, bool 
 }
 
 SlotRoutes MemberReport::Routes() const {
-  SlotRoutes routes{.state = ground_.view->state(), .is_primary = ground_.self().is_primary()};
+  SlotRoutes routes{.state = context_.view->state(), .is_primary = context_.self().is_primary()};
   routes.owners.assign(kSlotCount, kNoRoute);
   std::map<NodeId, RouteIndex> indices;
   const auto index_of = [&](const NodeId& id) {
-    const ClusterNode* node = ground_.view->Find(id);
+    const ClusterNode* node = context_.view->Find(id);
     if (node == nullptr) return kNoRoute;
     const auto [at, added] = indices.try_emplace(id, static_cast<RouteIndex>(routes.nodes.size()));
     if (added) {
@@ -166,7 +166,7 @@ SlotRoutes MemberReport::Routes() const {
     }
     return at->second;
   };
-  for (const auto& [id, node] : ground_.view->nodes()) {
+  for (const auto& [id, node] : context_.view->nodes()) {
     if (!node.owns_slots()) continue;
     const RouteIndex index = index_of(id);
     for (const SlotRange range : node.slots) {
@@ -174,11 +174,11 @@ SlotRoutes MemberReport::Routes() const {
                 routes.owners.begin() + range.last.value + 1, index);
     }
   }
-  const ClusterNode& self = ground_.self();
+  const ClusterNode& self = context_.self();
   if (self.owns_slots()) routes.self = index_of(self.id);
   if (!self.is_primary()) routes.primary = index_of(self.primary);
   for (const auto& [slot, to] : slots_.migrating()) {
-    routes.migrating[slot] = index_of(ground_.view->LeaderOfShardOf(to));
+    routes.migrating[slot] = index_of(context_.view->LeaderOfShardOf(to));
   }
   for (const auto& [slot, from] : slots_.importing()) {
     routes.importing[slot] = index_of(from);

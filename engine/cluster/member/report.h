@@ -16,9 +16,9 @@ namespace norn::cluster {
 
 class MemberReport {
  public:
-  MemberReport(const MemberGround& ground, const LinkTable<Link>& links,
+  MemberReport(const MemberContext& context, const LinkTable<Link>& links,
                const Handshakes& handshakes, const Peers& peers, const OwnSlots& slots)
-      : ground_(ground), links_(links), handshakes_(handshakes), peers_(peers), slots_(slots) {}
+      : context_(context), links_(links), handshakes_(handshakes), peers_(peers), slots_(slots) {}
 
   // Nodes as CLUSTER NODES shows them, this node's own among them, those in handshake too; by id.
   std::vector<NodeLine> Lines() const;
@@ -41,7 +41,7 @@ class MemberReport {
   ClientAddresses AnnouncedBy(const ClusterNode& node) const;
   std::string EndpointText(const ClusterNode& node, bool ipv6, bool tls) const;
 
-  const MemberGround& ground_;
+  const MemberContext& context_;
   const LinkTable<Link>& links_;
   const Handshakes& handshakes_;
   const Peers& peers_;

@@ -22,27 +22,27 @@ bool NamesMember(const Topology& view, const BusHeader& header, const BusBody& b
 
 }  // namespace
 
-std::string_view WhyNotMet(const MemberGround& ground, const Arrival& arrival,
+std::string_view WhyNotMet(const MemberContext& context, const Arrival& arrival,
                            const BusBody& body) {
   if (arrival.sender != nullptr) return {};
   const bool single = (arrival.header.message_flags & message_flag::kSingleShard) != 0;
-  if (single != ground.options.single_shard) {
+  if (single != context.options.single_shard) {
     return single ? "it has cluster-single-shard, and this node has not"
                   : "this node has cluster-single-shard, and it has not";
   }
   if (!single || arrival.header.slots.empty()) return {};
   const auto owns_slots = [](const auto& entry) { return entry.second.owns_slots(); };
-  if (std::ranges::none_of(ground.view->nodes(), owns_slots)) return {};
-  if (NamesMember(*ground.view, arrival.header, body)) return {};
+  if (std::ranges::none_of(context.view->nodes(), owns_slots)) return {};
+  if (NamesMember(*context.view, arrival.header, body)) return {};
   return "its shard owns slots too, and cluster-single-shard allows no second shard";
 }
 
-void NoteNotMet(MemberGround& ground, std::string_view ip, std::string_view why, Instant now) {
-  const Instant last = ground.stranger_refused_at;
+void NoteNotMet(MemberContext& context, std::string_view ip, std::string_view why, Instant now) {
+  const Instant last = context.stranger_refused_at;
   if (last != Instant::Past() && now - last < kNotMetLogPause) return;
-  ground.stranger_refused_at = now;
-  ground.Note(member_action::Log::Level::kWarning,
-              fmt::format("Refusing to meet the node at {}: {}.", ip, why));
+  context.stranger_refused_at = now;
+  context.Note(member_action::Log::Level::kWarning,
+               fmt::format("Refusing to meet the node at {}: {}.", ip, why));
 }
 
 }  // namespace norn::cluster

@@ -5,16 +5,17 @@
 // Members may disagree, which lets an operator change the option with one restart at a time.
 
 #include "engine/cluster/member/arrival.h"
-#include "engine/cluster/member/ground.h"
+#include "engine/cluster/member/member_context.h"
 
 #include <string_view>
 
 namespace norn::cluster {
 
 // Returns why the sender may not become a member; empty: it may, or is one.
-std::string_view WhyNotMet(const MemberGround& ground, const Arrival& arrival, const BusBody& body);
+std::string_view WhyNotMet(const MemberContext& context, const Arrival& arrival,
+                           const BusBody& body);
 
 // Logs that reason, but not for each attempt.
-void NoteNotMet(MemberGround& ground, std::string_view ip, std::string_view why, Instant now);
+void NoteNotMet(MemberContext& context, std::string_view ip, std::string_view why, Instant now);
 
 }  // namespace norn::cluster

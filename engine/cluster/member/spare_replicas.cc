@@ -14,23 +14,23 @@ constexpr Duration kPatience = Duration::Seconds(5);
 NodeId SpareReplicas::Step(Instant now) {
   if (now < look_at_) return {};
   look_at_ = now + kLookEvery;
-  const bool may = ground_.options.allow_replica_migration && !ground_.self().is_primary() &&
-                   ground_.view->state().ok;
+  const bool may = context_.options.allow_replica_migration && !context_.self().is_primary() &&
+                   context_.view->state().ok;
   const NodeId orphan = may ? OrphanToAdopt() : NodeId();
   if (orphan.empty()) {
     orphan_since_ = Instant::Never();
     return {};
   }
   if (orphan_since_ == Instant::Never()) orphan_since_ = now;
-  if (now - orphan_since_ < kPatience || ground_.election->manual_running()) return {};
+  if (now - orphan_since_ < kPatience || context_.election->manual_running()) return {};
   orphan_since_ = Instant::Never();
   return orphan;
 }
 
 NodeId SpareReplicas::OrphanToAdopt() const {
-  const ClusterNode& self = ground_.self();
-  const auto& siblings = ground_.view->MembersOf(self.shard);
-  if (siblings.size() <= ground_.options.migration_barrier + 1) {
+  const ClusterNode& self = context_.self();
+  const auto& siblings = context_.view->MembersOf(self.shard);
+  if (siblings.size() <= context_.options.migration_barrier + 1) {
     return {};  // the usual case, cheaply
   }
   struct Shard {
@@ -38,7 +38,7 @@ NodeId SpareReplicas::OrphanToAdopt() const {
     NodeId first;  // the working replica with the smallest id
   };
   std::map<NodeId, Shard> shards;
-  for (const auto& [id, node] : ground_.view->nodes()) {
+  for (const auto& [id, node] : context_.view->nodes()) {
     if (node.is_primary()) {
       shards.try_emplace(id);
     } else if (node.health == Health::kUp) {
@@ -46,11 +46,11 @@ NodeId SpareReplicas::OrphanToAdopt() const {
       if (shard.working++ == 0) shard.first = id;
     }
   }
-  if (shards[self.primary].working <= ground_.options.migration_barrier) return {};
+  if (shards[self.primary].working <= context_.options.migration_barrier) return {};
   uint32_t most = 0;
   NodeId orphan;
   for (const auto& [id, shard] : shards) {
-    const ClusterNode* primary = ground_.view->Find(id);
+    const ClusterNode* primary = context_.view->Find(id);
     if (primary == nullptr || primary->health == Health::kFailed) continue;
     most = std::max(most, shard.working);
     const bool lonely = shard.working == 0 && primary->owns_slots() && primary->has_spare_claim;

@@ -5,14 +5,14 @@
 // Pure; executor 0.
 
 #include "engine/base/time.h"
-#include "engine/cluster/member/ground.h"
+#include "engine/cluster/member/member_context.h"
 #include "engine/cluster/names/node_id.h"
 
 namespace norn::cluster {
 
 class SpareReplicas {
  public:
-  explicit SpareReplicas(const MemberGround& ground) : ground_(ground) {}
+  explicit SpareReplicas(const MemberContext& context) : context_(context) {}
 
   // The primary that this replica is to follow from now on; empty: none but its own.
   NodeId Step(Instant now);
@@ -22,7 +22,7 @@ class SpareReplicas {
   // Empty: none, or another replica is the one to go.
   NodeId OrphanToAdopt() const;
 
-  const MemberGround& ground_;
+  const MemberContext& context_;
   Instant look_at_ = Instant::Past();
   Instant orphan_since_ = Instant::Never();
 };

@@ -18,7 +18,7 @@ constexpr size_t kSpareVoters = 8;
 
 void Speaker::SendOn(LinkId link, const BusMessage& message, member_action::Send::Turn turn) {
   sent_.Add(TypeOf(message.body));
-  ground_.Do(member_action::Send{link, EncodeBusMessage(message), turn});
+  context_.Do(member_action::Send{link, EncodeBusMessage(message), turn});
 }
 
 void Speaker::SendTo(const NodeId& node, BusBody body, uint8_t message_flags) {
@@ -30,23 +30,23 @@ void Speaker::SendTo(const NodeId& node, BusBody body, uint8_t message_flags) {
 }
 
 void Speaker::SendBeat(const NodeId& to, Heartbeat::Kind kind, Instant now) {
-  const ClusterNode* node = ground_.view->Find(to);
-  if (node != nullptr && node != &ground_.self()) SendBeat(*node, kind, now);
+  const ClusterNode* node = context_.view->Find(to);
+  if (node != nullptr && node != &context_.self()) SendBeat(*node, kind, now);
 }
 
 void Speaker::SendBeat(const ClusterNode& to, Heartbeat::Kind kind, Instant now) {
   Peer& peer = peers_.Of(to);
   if (!peer.own) return;
   if (kind != Heartbeat::Kind::kPong) {
-    if (!peer.facts->ping_sent) peer.ping_sent_wall_ms = ground_.wall.unix_ms();
-    ground_.detector->OnPingSent(*peer.facts, now);
+    if (!peer.facts->ping_sent) peer.ping_sent_wall_ms = context_.wall.unix_ms();
+    context_.detector->OnPingSent(*peer.facts, now);
   }
   SendBeatOn(*peer.own, peer.introduced, peer, kind);
 }
 
 Duration Speaker::FullBeatEvery() const {
-  return std::max(ground_.options.topology.node_timeout / 2,
-                  kFullBeatPerNode * static_cast<int64_t>(ground_.view->nodes().size()));
+  return std::max(context_.options.topology.node_timeout / 2,
+                  kFullBeatPerNode * static_cast<int64_t>(context_.view->nodes().size()));
 }
 
 void Speaker::Answer(Link& link, Peer& peer) {
@@ -64,21 +64,21 @@ void Speaker::SendToStranger(LinkId link, Heartbeat::Kind kind, const NodeId& to
 
 void Speaker::SendBeatOn(LinkId link, bool& introduced, Peer& peer, Heartbeat::Kind kind) {
   using Turn = member_action::Send::Turn;
-  const Instant now = std::max(ground_.last_step, peer.told_at);
+  const Instant now = std::max(context_.last_step, peer.told_at);
   // Paused, its offset is what the replica must reach: told with the flag each time.
   const bool known = peer.told_claim == claim_version_ && now - peer.told_at < FullBeatEvery() &&
-                     introduced && !ground_.election->paused();
-  const bool takes_light = ground_.IsNorn(*peer.node) || NORN_PLANTED("B69");
+                     introduced && !context_.election->paused();
+  const bool takes_light = context_.IsNorn(*peer.node) || NORN_PLANTED("B69");
   if (known && takes_light && kind != Heartbeat::Kind::kMeet) {
     const LightBeat beat{.is_pong = kind == Heartbeat::Kind::kPong,
-                         .hears_quorum = ground_.self().hears_quorum,
-                         .current_epoch = ground_.view->current_epoch(),
-                         .history = ground_.OwnHistory()};
+                         .hears_quorum = context_.self().hears_quorum,
+                         .current_epoch = context_.view->current_epoch(),
+                         .history = context_.OwnHistory()};
     return SendOn(link, {.header = {}, .body = NornBody{EncodeNornNews(beat)}}, Turn::kSignOfLife);
   }
   const Turn turn = std::exchange(introduced, true) ? Turn::kUsual : Turn::kIntroduces;
   peer.told_claim = claim_version_;
-  peer.told_at = ground_.last_step;
+  peer.told_at = context_.last_step;
   SendOn(link, {.header = composer_.Header(), .body = composer_.Beat(kind, &peer, peer.node->id)},
          turn);
 }
@@ -86,8 +86,8 @@ void Speaker::SendBeatOn(LinkId link, bool& introduced, Peer& peer, Heartbeat::K
 void Speaker::TellEveryone(Instant now) {
   NoteClaim();
   if (std::exchange(has_news_, false)) ++claim_version_;  // in full
-  for (const auto& [id, node] : ground_.view->nodes()) {
-    if (&node == &ground_.self()) continue;
+  for (const auto& [id, node] : context_.view->nodes()) {
+    if (&node == &context_.self()) continue;
     // Asked, for it answers with all that it knows.
     const bool is_new = handshakes_.IsNewcomer(id);
     SendBeat(node, is_new ? Heartbeat::Kind::kPing : Heartbeat::Kind::kPong, now);
@@ -95,15 +95,15 @@ void Speaker::TellEveryone(Instant now) {
 }
 
 void Speaker::NoteClaim() {
-  const ClusterNode& self = ground_.self();
-  const ClusterNode* speaks_for = self.is_primary() ? &self : ground_.view->Find(self.primary);
+  const ClusterNode& self = context_.self();
+  const ClusterNode* speaks_for = self.is_primary() ? &self : context_.view->Find(self.primary);
   const ToldClaim told{.primary = self.primary,
                        .config_epoch = speaks_for == nullptr ? 0 : speaks_for->config_epoch,
-                       .slots_version = ground_.view->own_slots_version(),
+                       .slots_version = context_.view->own_slots_version(),
                        .shard = self.shard,
                        .flags = self.has_spare_claim ? node_flag::kMigrateTo : NodeFlags{0},
-                       .ok = ground_.view->state().ok,
-                       .paused = ground_.election->paused() && ground_.writes_held,
+                       .ok = context_.view->state().ok,
+                       .paused = context_.election->paused() && context_.writes_held,
                        .forgets = forgetting_.tells()};
   if (told == told_) return;
   told_ = told;
@@ -126,59 +126,60 @@ bool Speaker::SendNornCopy(const ClusterNode& to, const std::string& payload, st
   }
   if (light.empty()) light = EncodeBusMessage({.header = {}, .body = NornBody{payload}});
   sent_.Add(BusType::kNorn);
-  ground_.Do(member_action::Send{*peer->own, light});
+  context_.Do(member_action::Send{*peer->own, light});
   return true;
 }
 
 void Speaker::SendNornToAll(const std::string& payload) {
   std::string light;
-  for (const auto& [id, node] : ground_.view->nodes()) SendNornCopy(node, payload, light);
+  for (const auto& [id, node] : context_.view->nodes()) SendNornCopy(node, payload, light);
 }
 
 void Speaker::SendNornToQuorum(const std::string& payload) {
-  const uint32_t quorum = ground_.view->electorate().quorum();
+  const uint32_t quorum = context_.view->electorate().quorum();
   uint32_t left = quorum + quorum / kSpareVoters;
   std::string light;
-  VisitFrom(ground_.view->PlaceOf(ground_.self()) + 1, *ground_.view, [&](const ClusterNode& node) {
-    const uint32_t votes = node.health == Health::kUp ? ground_.view->VotesOf(node) : 0;
-    if (votes > 0 && SendNornCopy(node, payload, light)) left -= std::min(left, votes);
-    return left > 0;
-  });
+  VisitFrom(context_.view->PlaceOf(context_.self()) + 1, *context_.view,
+            [&](const ClusterNode& node) {
+              const uint32_t votes = node.health == Health::kUp ? context_.view->VotesOf(node) : 0;
+              if (votes > 0 && SendNornCopy(node, payload, light)) left -= std::min(left, votes);
+              return left > 0;
+            });
 }
 
 void Speaker::SendUpdate(const NodeId& to, const NodeId& about) {
-  const ClusterNode* owner = ground_.view->Find(about);
+  const ClusterNode* owner = context_.view->Find(about);
   if (owner == nullptr) return;
   SendTo(to, Update{.config_epoch = owner->config_epoch,
                     .owner = about,
-                    .slots = ground_.view->SlotsToTell(*owner)});
+                    .slots = context_.view->SlotsToTell(*owner)});
 }
 
 // Servers before Valkey 8 take a primary's slots away once it says that it is a replica, and refuse every command until the new
 // owner speaks for itself, which may be later. So they hear from this node first who has the slots. Its own epoch in that message is
 // that of its last claim: they compare the two.
 void Speaker::NameSuccessor(const NodeId& successor) {
-  const ClusterNode* owner = ground_.view->Find(successor);
+  const ClusterNode* owner = context_.view->Find(successor);
   if (owner == nullptr || !owner->owns_slots()) return;
   BusHeader header = composer_.Header();
   header.config_epoch = told_.config_epoch;
-  for (const auto& [id, node] : ground_.view->nodes()) {
+  for (const auto& [id, node] : context_.view->nodes()) {
     const Peer* peer =
-        &node == &ground_.self() || ground_.IsNorn(node) ? nullptr : peers_.Find(node);
+        &node == &context_.self() || context_.IsNorn(node) ? nullptr : peers_.Find(node);
     if (peer == nullptr || !peer->own || id == successor) continue;
     SendOn(*peer->own, {.header = header,
                         .body = Update{.config_epoch = owner->config_epoch,
                                        .owner = successor,
-                                       .slots = ground_.view->SlotsToTell(*owner)}});
+                                       .slots = context_.view->SlotsToTell(*owner)}});
   }
 }
 
 void Speaker::Publish(bool sharded, std::string_view channel, std::string_view message) {
-  const NodeId& self = ground_.self().id;
-  for (const auto& [id, node] : ground_.view->nodes()) {
+  const NodeId& self = context_.self().id;
+  for (const auto& [id, node] : context_.view->nodes()) {
     const Peer* peer = peers_.Find(node);
     if (id == self || peer == nullptr || !peer->own) continue;
-    if (sharded && node.shard != ground_.self().shard) continue;
+    if (sharded && node.shard != context_.self().shard) continue;
     BusMessage out{.body = norn::cluster::Publish{.sharded = sharded,
                                                   .channel = std::string(channel),
                                                   .message = std::string(message)}};

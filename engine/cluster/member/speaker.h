@@ -27,12 +27,13 @@ struct ToldClaim {
 
 class Speaker {
  public:
-  Speaker(MemberGround& ground, Peers& peers, const Handshakes& handshakes, Forgetting& forgetting)
-      : ground_(ground),
+  Speaker(MemberContext& context, Peers& peers, const Handshakes& handshakes,
+          Forgetting& forgetting)
+      : context_(context),
         peers_(peers),
         handshakes_(handshakes),
         forgetting_(forgetting),
-        composer_(ground, peers, handshakes, forgetting) {}
+        composer_(context, peers, handshakes, forgetting) {}
 
   // ---- heartbeats ----
   void SendBeat(const NodeId& to, Heartbeat::Kind kind, Instant now);
@@ -79,7 +80,7 @@ class Speaker {
   bool SendNornCopy(const ClusterNode& to, const std::string& payload, std::string& light);
   Duration FullBeatEvery() const;
 
-  MemberGround& ground_;
+  MemberContext& context_;
   Peers& peers_;
   const Handshakes& handshakes_;
   Forgetting& forgetting_;

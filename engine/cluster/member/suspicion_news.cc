@@ -21,11 +21,11 @@ constexpr Duration kRetell = Duration::Millis(500);
 std::vector<NodeId> SuspicionNews::JudgesOf(const NodeId& suspect) const {
   std::vector<NodeId> judges;
   const auto may_judge = [&](const ClusterNode& node) {
-    return &node != &ground_.self() && node.told.norn_level > 0 && node.health == Health::kUp;
+    return &node != &context_.self() && node.told.norn_level > 0 && node.health == Health::kUp;
   };
-  const auto& nodes = ground_.view->nodes();
-  const ClusterNode* failing = ground_.view->Find(suspect);
-  const bool of_own_shard = failing != nullptr && failing->shard == ground_.self().shard;
+  const auto& nodes = context_.view->nodes();
+  const ClusterNode* failing = context_.view->Find(suspect);
+  const bool of_own_shard = failing != nullptr && failing->shard == context_.self().shard;
   if (nodes.size() <= kJudgesAll || of_own_shard) {
     for (const auto& [id, node] : nodes) {
       if (may_judge(node)) judges.push_back(id);
@@ -33,11 +33,11 @@ std::vector<NodeId> SuspicionNews::JudgesOf(const NodeId& suspect) const {
     return judges;
   }
   if (failing == nullptr) return judges;
-  for (const ClusterNode* node : ground_.view->MembersOf(failing->shard)) {
+  for (const ClusterNode* node : context_.view->MembersOf(failing->shard)) {
     if (may_judge(*node)) judges.push_back(node->id);
   }
   const size_t wanted = judges.size() + kJudgesBesides;
-  VisitFrom(ground_.view->PlaceOf(*failing) + 1, *ground_.view, [&](const ClusterNode& node) {
+  VisitFrom(context_.view->PlaceOf(*failing) + 1, *context_.view, [&](const ClusterNode& node) {
     if (may_judge(node) && node.shard != failing->shard) judges.push_back(node.id);
     return judges.size() < wanted;
   });
@@ -45,7 +45,7 @@ std::vector<NodeId> SuspicionNews::JudgesOf(const NodeId& suspect) const {
 }
 
 void SuspicionNews::Step(Instant now) {
-  const std::set<NodeId>& suspects = ground_.view->suspects();
+  const std::set<NodeId>& suspects = context_.view->suspects();
   if (!suspects.empty() && now >= retell_at_) {
     suspected_.assign(suspects.begin(), suspects.end());
     retell_at_ = now + kRetell;
@@ -65,7 +65,7 @@ void SuspicionNews::Step(Instant now) {
 
 void SuspicionNews::TellVerdicts(const std::vector<NodeId>& failed) {
   speaker_.SendNornToAll(EncodeNornNews(Verdicts{failed}));
-  for (const auto& [id, node] : ground_.view->nodes()) {
+  for (const auto& [id, node] : context_.view->nodes()) {
     if (node.told.norn_level > 0) continue;
     for (const NodeId& each : failed) speaker_.SendTo(id, Fail{each});
   }
@@ -75,8 +75,8 @@ void SuspicionNews::TellWhatIsKnown(const NodeId& to, const std::vector<NodeId>&
                                     Instant now) {
   Verdicts verdicts;
   for (const NodeId& id : suspected) {
-    const ClusterNode* node = ground_.view->Find(id);
-    if (node == nullptr || node->health != Health::kFailed || ground_.detector->Hears(id, now)) {
+    const ClusterNode* node = context_.view->Find(id);
+    if (node == nullptr || node->health != Health::kFailed || context_.detector->Hears(id, now)) {
       continue;
     }
     verdicts.failed.push_back(id);

@@ -10,15 +10,15 @@
 #include <vector>
 
 #include "engine/base/time.h"
-#include "engine/cluster/member/ground.h"
+#include "engine/cluster/member/member_context.h"
 #include "engine/cluster/member/speaker.h"
 
 namespace norn::cluster {
 
 class SuspicionNews {
  public:
-  SuspicionNews(MemberGround& ground, Peers& peers, Speaker& speaker)
-      : ground_(ground), peers_(peers), speaker_(speaker) {}
+  SuspicionNews(MemberContext& context, Peers& peers, Speaker& speaker)
+      : context_(context), peers_(peers), speaker_(speaker) {}
 
   // Told with the next Step; those of one moment travel together.
   void OnSuspected(const NodeId& id) { suspected_.push_back(id); }
@@ -35,7 +35,7 @@ class SuspicionNews {
   friend struct StateFields;
   std::vector<NodeId> JudgesOf(const NodeId& suspect) const;
 
-  MemberGround& ground_;
+  MemberContext& context_;
   Peers& peers_;
   Speaker& speaker_;
   std::vector<NodeId> suspected_;

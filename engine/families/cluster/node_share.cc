@@ -1,11 +1,11 @@
-// Requests of other nodes. NODESHARE piece [piece ...] is about shared users and settings (engine/spread/codec.h), and NODEUSAGE
-// request about what users have consumed (engine/meter/ledger.h).
+// Requests of other nodes. NODESHARE piece [piece ...] is about shared users and settings (engine/shared_config/codec.h), and NODEUSAGE
+// request about what users have consumed (engine/meter/usage_table.h).
 
 #include <string>
 
 #include "engine/command/node_control.h"
 #include "engine/command/replies.h"
-#include "engine/command/spread_control.h"
+#include "engine/command/shared_config_control.h"
 #include "engine/command/usage_control.h"
 #include "engine/families/cluster/cluster_handlers.h"
 #include "engine/session/peer_link.h"
@@ -33,7 +33,7 @@ void AnswerSharingNode(CommandContext& c, Control* control) {
 
 bool IsSecretOfNodeShare(std::span<const std::string_view>, size_t at) { return at >= 1; }
 
-void NodeShare(CommandContext& c) { AnswerSharingNode(c, c.node.spread()); }
+void NodeShare(CommandContext& c) { AnswerSharingNode(c, c.node.shared_config()); }
 
 void NodeUsage(CommandContext& c) { AnswerSharingNode(c, c.node.usage()); }
 

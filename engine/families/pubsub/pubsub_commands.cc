@@ -12,7 +12,7 @@
 #include "engine/command/node_control.h"
 #include "engine/command/replies.h"
 #include "engine/families/pubsub/pubsub_handlers.h"
-#include "engine/pubsub/hearsay.h"
+#include "engine/pubsub/remote_answers.h"
 
 namespace norn::handlers {
 namespace {
@@ -78,7 +78,7 @@ void StopListening(CommandContext& c, std::string_view verb, ChannelKind kind) {
 }
 
 void Send(CommandContext& c, bool sharded) {
-  const uint64_t elsewhere = sharded ? 0 : HeardCount(c.session, c.word(1));
+  const uint64_t elsewhere = sharded ? 0 : RemoteCount(c.session, c.word(1));
   if (c.node.HoldMessage(c.session, {sharded, c.word(1), c.word(2)})) {
     const uint64_t here = c.node.pubsub().Audience(sharded, c.word(1));
     return c.reply.Integer(static_cast<int64_t>(here + elsewhere));
@@ -98,8 +98,8 @@ void Send(CommandContext& c, bool sharded) {
 // For a client of an endpoint, with those of other nodes.
 std::vector<std::string> NamesFor(CommandContext& c, ChannelKind kind) {
   std::vector<std::string> names = c.node.pubsub().Names(kind);
-  if (c.session.hearsay == nullptr) return names;
-  std::set<std::string> all = c.session.hearsay->names;
+  if (c.session.remote_answers == nullptr) return names;
+  std::set<std::string> all = c.session.remote_answers->names;
   all.insert(names.begin(), names.end());
   return {all.begin(), all.end()};
 }
@@ -122,7 +122,7 @@ void ReplyCounts(CommandContext& c, ChannelKind kind) {
   for (const std::string_view name : c.words.subspan(2)) {
     c.reply.Bulk(name);
     const uint64_t here = c.node.pubsub().Subscribers(kind, name);
-    c.reply.Integer(static_cast<int64_t>(here + HeardCount(c.session, name)));
+    c.reply.Integer(static_cast<int64_t>(here + RemoteCount(c.session, name)));
   }
 }
 
@@ -145,8 +145,9 @@ void PubSubShardChannels(CommandContext& c) { ReplyNames(c, ChannelKind::kShardC
 void PubSubNumSub(CommandContext& c) { ReplyCounts(c, ChannelKind::kChannel); }
 void PubSubShardNumSub(CommandContext& c) { ReplyCounts(c, ChannelKind::kShardChannel); }
 void PubSubNumPat(CommandContext& c) {
-  const size_t count = c.session.hearsay == nullptr ? c.node.pubsub().Count(ChannelKind::kPattern)
-                                                    : NamesFor(c, ChannelKind::kPattern).size();
+  const size_t count = c.session.remote_answers == nullptr
+                           ? c.node.pubsub().Count(ChannelKind::kPattern)
+                           : NamesFor(c, ChannelKind::kPattern).size();
   c.reply.Integer(static_cast<int64_t>(count));
 }
 

@@ -26,9 +26,9 @@ PeerLinks& LinksOfNode(NodeControl& node) {
 
 }  // namespace
 
-absl::StatusOr<Catalog> CatalogOf(const Ledger& ledger, const Catalog& before) {
+absl::StatusOr<Catalog> CatalogOf(const DefinitionTable& definitions, const Catalog& before) {
   absl::StatusOr<Catalog> catalog;
-  OnLargeStack([&] { catalog = ledger.ToCatalog(before); });
+  OnLargeStack([&] { catalog = definitions.ToCatalog(before); });
   return catalog;
 }
 
@@ -41,12 +41,12 @@ Coordinator::Coordinator(NodeControl& node, SearchControl& control, bool durable
 
 // ---- definitions ----
 
-absl::StatusOr<bool> Coordinator::Learn(std::string_view ledger_bytes) {
-  if (ledger_bytes.empty()) return false;
-  const absl::StatusOr<Ledger> theirs = Ledger::Decode(ledger_bytes);
+absl::StatusOr<bool> Coordinator::Learn(std::string_view encoded) {
+  if (encoded.empty()) return false;
+  const absl::StatusOr<DefinitionTable> theirs = DefinitionTable::Decode(encoded);
   if (!theirs.ok()) return theirs.status();
-  const Ledger before = Ledger::Of(*catalog_);
-  Ledger merged = before;
+  const DefinitionTable before = DefinitionTable::Of(*catalog_);
+  DefinitionTable merged = before;
   merged.Merge(*theirs);
   if (merged == before) return false;
   absl::StatusOr<Catalog> catalog = CatalogOf(merged, *catalog_);
@@ -69,12 +69,12 @@ Coordinator::Statuses Coordinator::Exchange(const std::vector<std::string>& node
 }
 
 Coordinator::Statuses Coordinator::Pull(const std::vector<std::string>& nodes) {
-  const PartRequest request{.stamp = Ledger::Of(*catalog_).Digest()};
+  const PartRequest request{.stamp = DefinitionTable::Of(*catalog_).Digest()};
   return Exchange(nodes, {"FT._PART", request.Encode()});
 }
 
 Coordinator::Statuses Coordinator::Push(const std::vector<std::string>& nodes) {
-  return Exchange(nodes, {"FT._DEFINE", Ledger::Of(*catalog_).Encode()});
+  return Exchange(nodes, {"FT._DEFINE", DefinitionTable::Of(*catalog_).Encode()});
 }
 
 absl::Status Coordinator::NeedMajority(const Statuses& statuses) {
@@ -113,11 +113,11 @@ absl::Status Coordinator::Refresh() {
 absl::Status Coordinator::Commit(const Catalog& before, const Catalog& changed) {
   // The clock only orders changes whose nodes could not know of each other.
   const auto now_ms = static_cast<uint64_t>(std::max<int64_t>(env_.clock().Wall().unix_ms(), 0));
-  const uint64_t version = std::max(Ledger::Of(*catalog_).LastVersion() + 1, now_ms);
-  const Ledger changes = Ledger::Changes(before, changed, version);
+  const uint64_t version = std::max(DefinitionTable::Of(*catalog_).LastVersion() + 1, now_ms);
+  const DefinitionTable changes = DefinitionTable::Changes(before, changed, version);
   if (absl::Status learned = Learn(changes.Encode()).status(); !learned.ok()) return learned;
   const Statuses statuses = Push(links_.ListMembers().primaries);
-  if (Ledger::Of(*catalog_).Overrides(changes)) {
+  if (DefinitionTable::Of(*catalog_).Overrides(changes)) {
     return absl::AlreadyExistsError("Another command has changed this index at the same time");
   }
   return NeedMajority(statuses);
@@ -127,7 +127,7 @@ void Coordinator::Spread(uint64_t turn) {
   PeerLinks::Members members = links_.ListMembers();
   if (std::erase(members.primaries, members.self) == 0 || members.primaries.empty()) return;
   const std::string& peer = members.primaries[turn % members.primaries.size()];
-  const PartRequest request{.stamp = Ledger::Of(*catalog_).Digest()};
+  const PartRequest request{.stamp = DefinitionTable::Of(*catalog_).Digest()};
   const auto replies = links_.Send({{peer, {"FT._PART", request.Encode()}}},
                                    env_.clock().Now() + kDefinitionsTimeout);
   if (replies[0].ok() && !replies[0]->empty() && Learn(*replies[0]).ok())
@@ -194,7 +194,7 @@ class Coordinator::Gathering final : private SlotQuestion {
     std::optional<PartAnswer> answer = PartAnswer::Decode(reply);
     if (!answer) return SlotCoverage::Damaged();
     if (!answer->error.empty()) return absl::InvalidArgumentError(answer->error);
-    if (!answer->ledger.empty()) return Reconcile(node, answer->ledger);  // C1
+    if (!answer->definitions.empty()) return Reconcile(node, answer->definitions);  // C1
     if (question_.budget != nullptr && !question_.budget->Take(answer->payload.size())) {
       return absl::ResourceExhaustedError(question_.budget->error());
     }
@@ -212,8 +212,8 @@ class Coordinator::Gathering final : private SlotQuestion {
   }
 
   // Covers no slot, so the node is asked again.
-  absl::StatusOr<SlotCoverage> Reconcile(const std::string& node, std::string_view ledger) {
-    const absl::StatusOr<bool> learned = coordinator_.Learn(ledger);
+  absl::StatusOr<SlotCoverage> Reconcile(const std::string& node, std::string_view definitions) {
+    const absl::StatusOr<bool> learned = coordinator_.Learn(definitions);
     if (!learned.ok()) return learned.status();
     const absl::Status pushed = coordinator_.Push({node}).begin()->second;
     const CatalogEntry* const entry =

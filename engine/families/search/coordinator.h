@@ -6,8 +6,8 @@
 //
 //   C1  All answers come from the same definition of the index.
 //
-// Definitions. A change first merges the ledgers (engine/search/ledger.h) of a majority of the shards, and is acknowledged once a majority
-// has it. Primaries also exchange ledgers with each other in turn, and whenever a query meets a difference.
+// Definitions. A change first merges the definition tables (engine/search/definition_table.h) of a majority of the shards, and is acknowledged once a majority
+// has it. Primaries also exchange definition tables with each other in turn, and whenever a query meets a difference.
 //
 // Every call parks, and requires that no token is held.
 
@@ -25,7 +25,7 @@
 #include "engine/env/env.h"
 #include "engine/families/search/query_pace.h"
 #include "engine/families/search_control.h"
-#include "engine/search/ledger.h"
+#include "engine/search/definition_table.h"
 #include "engine/search/part.h"
 
 namespace norn::search {
@@ -73,9 +73,9 @@ class Coordinator {
   class Gathering;
 
   // Returns whether any of it was new.
-  absl::StatusOr<bool> Learn(std::string_view ledger_bytes);
+  absl::StatusOr<bool> Learn(std::string_view encoded);
   using Statuses = std::map<std::string, absl::Status>;  // by node
-  // Both learn the ledgers of the nodes. Push sends its own first.
+  // Both learn the definition tables of the nodes. Push sends its own first.
   Statuses Pull(const std::vector<std::string>& nodes);
   Statuses Push(const std::vector<std::string>& nodes);
   Statuses Exchange(const std::vector<std::string>& nodes, const std::vector<std::string>& args);
@@ -90,7 +90,7 @@ class Coordinator {
 
 inline absl::Status DamagedAnswer() { return absl::InternalError("A node sent a damaged answer"); }
 
-// Makes a catalog of a ledger on a stack that has room for it.
-absl::StatusOr<Catalog> CatalogOf(const Ledger& ledger, const Catalog& before);
+// Makes a catalog of a definition table on a stack that has room for it.
+absl::StatusOr<Catalog> CatalogOf(const DefinitionTable& definitions, const Catalog& before);
 
 }  // namespace norn::search

@@ -140,7 +140,7 @@ std::optional<Indexes> NeedIndexes(CommandContext& c, Freshness freshness) {
 
 void CommitCatalog(CommandContext& c, const Indexes& indexes, Catalog changed) {
   if (indexes.cluster == nullptr) {
-    changed.ledger = nullptr;
+    changed.definitions = nullptr;
     indexes.control.ReplaceCatalog(std::move(changed));
     ++c.keys.shard(0).stats().changes;  // which propagates the command, and counts for save points
     return c.reply.Ok();

@@ -264,9 +264,10 @@ class PartRun {
   PartAnswer answer_;
 };
 
-// Replies the ledger, or an empty string if the caller has the same.
-void ReplyLedger(CommandContext& c, const search::Ledger& ledger, uint64_t digest) {
-  c.reply.Bulk(ledger.Digest() == digest ? "" : ledger.Encode());
+// Replies the definition table, or an empty string if the caller has the same.
+void ReplyDefinitions(CommandContext& c, const search::DefinitionTable& definitions,
+                      uint64_t digest) {
+  c.reply.Bulk(definitions.Digest() == digest ? "" : definitions.Encode());
 }
 
 void AnswerPart(CommandContext& c) {
@@ -280,11 +281,12 @@ void AnswerPart(CommandContext& c) {
   }
   const auto catalog = control->CurrentCatalog(search::TokensOf(c));
   if (request->kind == PartRequest::Kind::kDefinitions) {
-    return ReplyLedger(c, search::Ledger::Of(*catalog), request->stamp);
+    return ReplyDefinitions(c, search::DefinitionTable::Of(*catalog), request->stamp);
   }
   const search::CatalogEntry* const entry = catalog->Find(DbIndex{request->db}, request->index);
   if (entry == nullptr || StampOf(*entry) != request->stamp) {
-    return c.reply.Bulk(PartAnswer{.ledger = search::Ledger::Of(*catalog).Encode()}.Encode());
+    return c.reply.Bulk(
+        PartAnswer{.definitions = search::DefinitionTable::Of(*catalog).Encode()}.Encode());
   }
   const search::OpenIndex index{*control, catalog, *entry};
   c.reply.Bulk(std::make_unique<PartRun>(c, index, *request)->Answer().Encode());
@@ -305,22 +307,22 @@ void FtDefine(CommandContext& c) {
   if (!HasSlotRules(c.options) && !c.session.from_primary) {
     return search::ReplyError(c, "This node is in no cluster");
   }
-  const absl::StatusOr<search::Ledger> sent = search::Ledger::Decode(c.word(1));
+  const absl::StatusOr<search::DefinitionTable> sent = search::DefinitionTable::Decode(c.word(1));
   if (!sent.ok()) return search::ReplyError(c, sent.status());
   const auto before = control->CurrentCatalog(HeldTokens::kAll);
-  search::Ledger ledger = search::Ledger::Of(*before);
-  const search::Ledger taken = ledger.Merge(*sent);
+  search::DefinitionTable definitions = search::DefinitionTable::Of(*before);
+  const search::DefinitionTable taken = definitions.Merge(*sent);
   if (!taken.empty()) {
-    absl::StatusOr<search::Catalog> catalog = search::CatalogOf(ledger, *before);
+    absl::StatusOr<search::Catalog> catalog = search::CatalogOf(definitions, *before);
     if (!catalog.ok()) return search::ReplyError(c, catalog.status());
-    if (NORN_PLANTED("search-undropped")) catalog->ledger = nullptr;
+    if (NORN_PLANTED("search-undropped")) catalog->definitions = nullptr;
     // Outside a cluster, commands change the entries alone.
-    if (!HasSlotRules(c.options)) catalog->ledger = nullptr;
+    if (!HasSlotRules(c.options)) catalog->definitions = nullptr;
     control->ReplaceCatalog(*std::move(catalog));
     ++c.keys.shard(0).stats().changes;
     c.effect.Instead({"FT._DEFINE", taken.Encode()});
   }
-  ReplyLedger(c, ledger, sent->Digest());
+  ReplyDefinitions(c, definitions, sent->Digest());
 }
 
 }  // namespace norn::handlers

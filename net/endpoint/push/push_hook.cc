@@ -118,12 +118,12 @@ void PushHook::AfterWrites(const Session& session, std::span<const NodeId> nodes
   feeds_.Settle([nodes](const NodeId& node) { return std::ranges::count(nodes, node) > 0; });
 }
 
-void PushHook::RunWith(Request& request, Hearsay hearsay) {
+void PushHook::RunWith(Request& request, RemoteAnswers remote_answers) {
   Session& session = request.session();
-  session.hearsay = std::make_shared<Hearsay>(std::move(hearsay));
+  session.remote_answers = std::make_shared<RemoteAnswers>(std::move(remote_answers));
   request.RunHere();
   if (std::exchange(session.wants_changed, false)) feeds_.Settle();
-  session.hearsay.reset();
+  session.remote_answers.reset();
 }
 
 // Subscribers are counted first: one may unsubscribe as soon as it has the message.
@@ -138,14 +138,14 @@ void PushHook::Publish(Request& request) {
   } while (calls.size() < kPublishesAtOnce.value() && request.TakeNextAlike());
   std::vector<std::string_view> question = {"PUBSUB._COUNT"};
   question.insert(question.end(), channels.begin(), channels.end());
-  Hearsay hearsay = AskCounts(question);
-  if (calls.size() == 1) return RunWith(request, std::move(hearsay));
+  RemoteAnswers remote_answers = AskCounts(question);
+  if (calls.size() == 1) return RunWith(request, std::move(remote_answers));
   request.Ask(calls, request.hub().state().env.clock().Now() + request.hub().timeout());
   for (const Call& call : calls) {
     const std::optional<Reply> reply = call.failed() ? std::nullopt : ParseReply(call.reply);
     const std::optional<uint64_t> here = reply ? ParseUint64(reply->text) : std::nullopt;
     if (here) {
-      request.reply().Integer(static_cast<int64_t>(*here + hearsay.CountOf(call.args[1])));
+      request.reply().Integer(static_cast<int64_t>(*here + remote_answers.CountOf(call.args[1])));
     } else {
       request.reply().Raw(call.reply);
     }
@@ -154,9 +154,9 @@ void PushHook::Publish(Request& request) {
 
 void PushHook::Track(Request& request) {
   const Session& session = request.session();
-  Hearsay hearsay;
-  hearsay.begins_tracking = session.tracking == nullptr;
-  hearsay.reads_at_replicas = Client::Of(session)->reads_at_replicas();
+  RemoteAnswers remote_answers;
+  remote_answers.begins_tracking = session.tracking == nullptr;
+  remote_answers.reads_at_replicas = Client::Of(session)->reads_at_replicas();
   const uint64_t target = RedirectIdIn(request.args());
   if (TagOfId(target) != 0) {
     const std::string id = std::to_string(target);
@@ -166,10 +166,10 @@ void PushHook::Track(Request& request) {
     };
     for (const FeedHub::Answer& answer : feeds_.Ask(question, has_tag)) {
       const std::optional<uint64_t> executor = ParseUint64(answer.reply.text);
-      if (executor) hearsay.redirect = {answer.node.str(), static_cast<uint32_t>(*executor)};
+      if (executor) remote_answers.redirect = {answer.node.str(), static_cast<uint32_t>(*executor)};
     }
   }
-  RunWith(request, std::move(hearsay));
+  RunWith(request, std::move(remote_answers));
 }
 
 // As on one server, a client that has the reply has heard of every change that was there before.
@@ -183,23 +183,24 @@ void PushHook::Ping(Request& request) {
 }
 
 // Each node replies channels and counts in turn.
-Hearsay PushHook::AskCounts(std::span<const std::string_view> args) {
-  Hearsay hearsay;
+RemoteAnswers PushHook::AskCounts(std::span<const std::string_view> args) {
+  RemoteAnswers remote_answers;
   for (FeedHub::Answer& answer : feeds_.Ask(args)) {
     std::vector<Reply>& parts = answer.reply.elements;
     for (size_t at = 0; at + 1 < parts.size(); at += 2) {
-      hearsay.counts[std::move(parts[at].text)] += ParseUint64(parts[at + 1].text).value_or(0);
+      remote_answers.counts[std::move(parts[at].text)] +=
+          ParseUint64(parts[at + 1].text).value_or(0);
     }
   }
-  return hearsay;
+  return remote_answers;
 }
 
-Hearsay PushHook::AskNames(std::span<const std::string_view> args) {
-  Hearsay hearsay;
+RemoteAnswers PushHook::AskNames(std::span<const std::string_view> args) {
+  RemoteAnswers remote_answers;
   for (FeedHub::Answer& answer : feeds_.Ask(args)) {
-    for (Reply& name : answer.reply.elements) hearsay.names.insert(std::move(name.text));
+    for (Reply& name : answer.reply.elements) remote_answers.names.insert(std::move(name.text));
   }
-  return hearsay;
+  return remote_answers;
 }
 
 }  // namespace norn::net::endpoint

@@ -5,7 +5,7 @@
 #include <span>
 #include <string_view>
 
-#include "engine/pubsub/hearsay.h"
+#include "engine/pubsub/remote_answers.h"
 #include "net/endpoint/hook.h"
 #include "net/endpoint/push/feed_hub.h"
 
@@ -25,9 +25,9 @@ class PushHook final : public Hook {
   void Track(Request& request);
   void Ping(Request& request);
   // Runs the command here with what other nodes said, and waits until they know the client's wants.
-  void RunWith(Request& request, Hearsay hearsay);
-  Hearsay AskCounts(std::span<const std::string_view> args);
-  Hearsay AskNames(std::span<const std::string_view> args);
+  void RunWith(Request& request, RemoteAnswers remote_answers);
+  RemoteAnswers AskCounts(std::span<const std::string_view> args);
+  RemoteAnswers AskNames(std::span<const std::string_view> args);
 
   FeedHub& feeds_;
 };

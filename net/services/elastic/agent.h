@@ -16,15 +16,15 @@
 #include <optional>
 #include <string>
 
+#include "net/services/elastic/context.h"
 #include "net/services/elastic/gauge.h"
-#include "net/services/elastic/ground.h"
 #include "net/services/elastic/slot_scale.h"
 
 namespace norn::net::elastic {
 
 class Agent {
  public:
-  explicit Agent(Ground& ground) : ground_(ground) {}
+  explicit Agent(Context& context) : context_(context) {}
 
   // Takes up the duty of an earlier life again. Parks.
   absl::Status Load();
@@ -36,7 +36,7 @@ class Agent {
   std::string Do(const std::string& from, uint64_t ticket, const planning::Step& step);
 
   // An operator has changed this node's role or slots.
-  void NoteManualOrder() { manual_at_ = ground_.Now(); }
+  void NoteManualOrder() { manual_at_ = context_.Now(); }
   // This node has left its cluster. Parks.
   void DropDuty();
 
@@ -66,11 +66,11 @@ class Agent {
   // A4. Starts a fiber, which ends soon after the step's slot moves, or with the next step.
   void KeepVoteIfNeeded();
   void ApplyDuty();
-  std::string DutyPath() const { return ground_.options().cluster_config_file + ".duty"; }
+  std::string DutyPath() const { return context_.options().cluster_config_file + ".duty"; }
 
-  Ground& ground_;
-  Gauge gauge_{ground_};
-  SlotScale scale_{ground_};
+  Context& context_;
+  Gauge gauge_{context_};
+  SlotScale scale_{context_};
   planning::Duty duty_ = planning::Duty::kNone;
   std::string retired_at_;
   bool duty_is_inherited_ = false;  // from an earlier life

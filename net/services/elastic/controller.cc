@@ -53,10 +53,10 @@ std::string_view NameOfProvider(config::ElasticProvider provider) {
 
 void Controller::Run() {
   Instant due = Instant::Past();
-  while (!ground_.ended) {
-    ObserveNodes(/*stalled=*/due == Instant::Past() || ground_.Now() - due > kStallMin);
+  while (!context_.ended) {
+    ObserveNodes(/*stalled=*/due == Instant::Past() || context_.Now() - due > kStallMin);
     bool soon = false;
-    if (!ground_.on() || ground_.Controller() != &ground_.view().self()) {
+    if (!context_.on() || context_.Controller() != &context_.view().self()) {
       Resign();
     } else if (MayAct()) {
       soon = RunRound();
@@ -65,14 +65,14 @@ void Controller::Run() {
       soon = true;
     }
     rounds_.WakeAll();
-    due = ground_.Now() + (soon ? kRoundAtWork : kRoundAtRest);
+    due = context_.Now() + (soon ? kRoundAtWork : kRoundAtRest);
     pause_.Wait(due);
   }
 }
 
 void Controller::ObserveNodes(bool stalled) {
-  const cluster::Topology& view = ground_.view();
-  if (stalled || !(view.self().hears_quorum || view.state().ok)) in_contact_since_ = ground_.Now();
+  const cluster::Topology& view = context_.view();
+  if (stalled || !(view.self().hears_quorum || view.state().ok)) in_contact_since_ = context_.Now();
   if (once_heard_.size() > kOnceHeardMax) once_heard_.clear();
   for (const auto& [id, node] : view.nodes()) {
     if (node.told != cluster::NodeDescription{}) once_heard_.insert(id);
@@ -80,9 +80,9 @@ void Controller::ObserveNodes(bool stalled) {
 }
 
 bool Controller::MayAct() const {
-  return !ground_.ended && ground_.on() && !ground_.node.IsShuttingDown() &&
-         ground_.Controller() == &ground_.view().self() &&
-         ground_.Now() < ground_.cluster.member()->election().WritableUntil();
+  return !context_.ended && context_.on() && !context_.node.IsShuttingDown() &&
+         context_.Controller() == &context_.view().self() &&
+         context_.Now() < context_.cluster.member()->election().WritableUntil();
 }
 
 void Controller::Resign() {
@@ -93,14 +93,14 @@ void Controller::Resign() {
   logged_reason_.clear();
   read_due_ = Instant::Past();
   resize_error_.clear();
-  ground_.log().Notice("Elastic: this node is no longer the controller");
+  context_.log().Notice("Elastic: this node is no longer the controller");
 }
 
 planning::Goals Controller::GoalsNow() const {
-  const config::Options& options = ground_.options();
+  const config::Options& options = context_.options();
   return {.least = static_cast<uint32_t>(options.elastic_shards.least),
           .most = static_cast<uint32_t>(options.elastic_shards.most),
-          .replicas = ground_.ReplicasWanted(),
+          .replicas = context_.ReplicasWanted(),
           .nodes_least = static_cast<uint32_t>(options.cluster_founders),
           .grow_memory = static_cast<double>(options.elastic_grow_memory) / 100,
           .grow_busy = static_cast<double>(options.elastic_grow_busy) / 100,
@@ -113,8 +113,8 @@ planning::Goals Controller::GoalsNow() const {
 bool Controller::RunRound() {
   Answers answers = AskAll();
   if (!MayAct()) return true;
-  planning::Survey survey{.now = ground_.Now(), .goals = GoalsNow()};
-  for (const auto& [id, node] : ground_.view().nodes())
+  planning::Survey survey{.now = context_.Now(), .goals = GoalsNow()};
+  for (const auto& [id, node] : context_.view().nodes())
     survey.nodes.push_back(FactsOf(node, answers));
   if (fleet_ && read_error_.empty()) {
     survey.fleet = {
@@ -125,7 +125,7 @@ bool Controller::RunRound() {
   if (!plan.resize) resize_error_.clear();
   Publish(survey, plan);
   rounds_.WakeAll();
-  RunSideBySide(ground_.executor(), plan.steps.size() + 1, [&](size_t i) {
+  RunSideBySide(context_.executor(), plan.steps.size() + 1, [&](size_t i) {
     if (i < plan.steps.size()) return Send(survey, plan.steps[i]);
     if (plan.resize) Resize(*plan.resize);
   });
@@ -137,22 +137,22 @@ bool Controller::RunRound() {
 
 Controller::Answers Controller::AskAll() {
   std::vector<std::string> ids;
-  for (const auto& [id, node] : ground_.view().nodes()) {
+  for (const auto& [id, node] : context_.view().nodes()) {
     if (node.health == cluster::Health::kUp) ids.push_back(id.str());
   }
   Answers answers;
-  RunSideBySide(ground_.executor(), ids.size() + 1, [&](size_t i) {
+  RunSideBySide(context_.executor(), ids.size() + 1, [&](size_t i) {
     if (i == 0) return ReadFleet();
     const std::string& id = ids[i - 1];
     answers.emplace(
-        id, ground_.Ask(id, {.weigh = to_weigh_.contains(id)}, ground_.Now() + kReportWaitMax));
+        id, context_.Ask(id, {.weigh = to_weigh_.contains(id)}, context_.Now() + kReportWaitMax));
   });
   return answers;
 }
 
 void Controller::ReadFleet() {
-  if (provider_ == nullptr || ground_.Now() < read_due_) return;
-  const Instant began = ground_.Now();
+  if (provider_ == nullptr || context_.Now() < read_due_) return;
+  const Instant began = context_.Now();
   absl::StatusOr<Fleet> fleet = provider_->Read(began + kProviderWaitMax);
   if (fleet.ok()) {
     fleet_ = *std::move(fleet);
@@ -161,9 +161,9 @@ void Controller::ReadFleet() {
     return;
   }
   const std::string error = OnOneLine(MessageOf(fleet.status()));
-  if (read_error_.empty()) ground_.log().Warning("Elastic: the provider fails: {}", error);
+  if (read_error_.empty()) context_.log().Warning("Elastic: the provider fails: {}", error);
   read_error_ = error.empty() ? "it gives no reason" : error;
-  read_due_ = ground_.Now() + kProviderRetry;
+  read_due_ = context_.Now() + kProviderRetry;
 }
 
 planning::NodeFacts Controller::FactsOf(const cluster::ClusterNode& node, Answers& answers) const {
@@ -171,15 +171,15 @@ planning::NodeFacts Controller::FactsOf(const cluster::ClusterNode& node, Answer
                             .name = OnOneLine(ShownNameOf(node)),
                             .primary = node.primary.str(),
                             .slot_count = node.slot_count,
-                            .votes = ground_.view().IsVoter(node),
+                            .votes = context_.view().IsVoter(node),
                             .witness = node.told.witness,
                             .endpoint_only = node.told.endpoint_only};
   const auto answer = answers.find(facts.id);
   if (node.health == cluster::Health::kFailed) {
     // While this node was cut off or stopped, that one may have returned and failed again.
-    facts.away = ground_.Now() - std::max(node.failed_at, in_contact_since_);
+    facts.away = context_.Now() - std::max(node.failed_at, in_contact_since_);
     // A primary that was replaced becomes a replica of its successor when it returns.
-    const cluster::ClusterNode* const leader = ground_.view().PrimaryOfShard(node.shard);
+    const cluster::ClusterNode* const leader = context_.view().PrimaryOfShard(node.shard);
     if (leader != nullptr && !node.owns_slots()) facts.primary = leader->id.str();
     // It was forgotten, and is known again only by the gossip of a node that came back with an old file: there is nothing to wait
     // for. One that this node has never heard may be a member that failed before this node joined.
@@ -187,7 +187,7 @@ planning::NodeFacts Controller::FactsOf(const cluster::ClusterNode& node, Answer
         node.told == cluster::NodeDescription{} && once_heard_.contains(node.id);
     if (was_forgotten && facts.primary.empty() && !node.owns_slots()) {
       facts.away =
-          std::max(*facts.away, Duration::Seconds(ground_.options().elastic_replace_after));
+          std::max(*facts.away, Duration::Seconds(context_.options().elastic_replace_after));
     }
   } else if (answer == answers.end()) {
     facts.silence = node.health == cluster::Health::kUp ? "has just joined" : "does not answer";
@@ -224,7 +224,7 @@ void Controller::Send(const planning::Survey& survey, const planning::Step& step
   const auto node = std::ranges::find(survey.nodes, step.node, &planning::NodeFacts::id);
   const planning::Request request{
       .kind = planning::Request::Kind::kStep, .ticket = node->report->ticket, .step = step};
-  const auto response = ground_.Ask(step.node, request, ground_.Now() + kStepWaitMax);
+  const auto response = context_.Ask(step.node, request, context_.Now() + kStepWaitMax);
   if (!response.ok())
     return NoteFailed(step.text, "it " + std::string(MessageOf(response.status())));
   if (response->verdict != planning::Response::Verdict::kOk) {
@@ -235,11 +235,11 @@ void Controller::Send(const planning::Survey& survey, const planning::Step& step
 }
 
 void Controller::Resize(const planning::Plan::Resize& resize) {
-  if (ground_.Now() < resize_due_) return;
+  if (context_.Now() < resize_due_) return;
   const Fleet seen = *fleet_;
   // A provider that has no room for all may have it for some.
   const uint32_t size = std::min(resize.size, seen.size + raise_max_);
-  const absl::Status resized = provider_->Resize(seen, size, ground_.Now() + kProviderWaitMax);
+  const absl::Status resized = provider_->Resize(seen, size, context_.Now() + kProviderWaitMax);
   read_due_ = Instant::Past();
   const bool halves = !resized.ok() && !absl::IsAborted(resized) && size > seen.size + 1;
   if (!absl::IsAborted(resized)) raise_max_ = halves ? (size - seen.size) / 2 : kFleetSizeMax;
@@ -250,49 +250,50 @@ void Controller::Resize(const planning::Plan::Resize& resize) {
   }
   if (absl::IsAborted(resized)) return;
   resize_error_ = fmt::format("it refuses {} nodes: {}", size, MessageOf(resized));
-  if (!halves) resize_due_ = ground_.Now() + kProviderRetry;
+  if (!halves) resize_due_ = context_.Now() + kProviderRetry;
   NoteFailed(resize.text, MessageOf(resized));
 }
 
 // Steps have parked since the survey, so the node may be back.
 void Controller::Forget(const planning::Plan::Forget& forget) {
-  const cluster::ClusterNode* const node = ground_.Find(forget.node);
+  const cluster::ClusterNode* const node = context_.Find(forget.node);
   if (node == nullptr || node->health != cluster::Health::kFailed || node->owns_slots()) return;
-  if (!MayAct() || ground_.options().elastic_paused) return;
+  if (!MayAct() || context_.options().elastic_paused) return;
   const std::string error =
-      GiveOrder(ground_.cluster, ClusterOrder::kForget,
+      GiveOrder(context_.cluster, ClusterOrder::kForget,
                 std::array<std::string_view, 3>{"CLUSTER", "FORGET", forget.node});
   error.empty() ? NoteDone(forget.text) : NoteFailed(forget.text, error);
 }
 
 void Controller::NoteDone(const std::string& text) {
   ++standing_.steps;
-  standing_.deeds.push_front({ground_.Now(), text});
+  standing_.deeds.push_front({context_.Now(), text});
   if (standing_.deeds.size() > kDeedsKept) standing_.deeds.pop_back();
-  ground_.log().Notice("Elastic: {}", OnOneLine(text));
+  context_.log().Notice("Elastic: {}", OnOneLine(text));
 }
 
 // Most refusals are of a node that has not heard the news yet, and the next round mends them.
 void Controller::NoteFailed(const std::string& text, std::string_view why) {
   ++standing_.steps_failed;
   standing_.reason = fmt::format("{} (failed: {})", text, why);
-  if (failure_pace_.Due(why, ground_.Now())) {
-    ground_.log().Notice("Elastic: {}", OnOneLine(standing_.reason));
+  if (failure_pace_.Due(why, context_.Now())) {
+    context_.log().Notice("Elastic: {}", OnOneLine(standing_.reason));
   }
 }
 
 // ---- the operator ----
 
 void Controller::Publish(const planning::Survey& survey, const planning::Plan& plan) {
-  if (standing_.controller_id.empty()) ground_.log().Notice("Elastic: this node is the controller");
+  if (standing_.controller_id.empty())
+    context_.log().Notice("Elastic: this node is the controller");
   active_ = true;
   standing_.state = plan.state;
   standing_.reason = plan.reason;
   standing_.figures = plan.figures;
   standing_.goals = survey.goals;
-  standing_.controller = ShownNameOf(ground_.view().self());
-  standing_.controller_id = ground_.view().self().id.str();
-  standing_.provider = NameOfProvider(ground_.options().elastic_provider);
+  standing_.controller = ShownNameOf(context_.view().self());
+  standing_.controller_id = context_.view().self().id.str();
+  standing_.provider = NameOfProvider(context_.options().elastic_provider);
   standing_.provider_size = survey.fleet ? std::optional(survey.fleet->size) : std::nullopt;
   standing_.provider_error = read_error_.empty() ? resize_error_ : read_error_;
   if (plan.state == planning::State::kSteady && !standing_.provider_error.empty()) {
@@ -305,22 +306,22 @@ void Controller::Publish(const planning::Survey& survey, const planning::Plan& p
       OnOneLine(fmt::format("{}: {}", NameOf(standing_.state), standing_.reason));
   std::string gist = line;
   std::erase_if(gist, [](char c) { return c >= '0' && c <= '9'; });
-  if (std::exchange(logged_reason_, gist) != gist) ground_.log().Notice("Elastic: {}", line);
+  if (std::exchange(logged_reason_, gist) != gist) context_.log().Notice("Elastic: {}", line);
 }
 
 std::string Controller::Status() {
-  const Instant until = ground_.Now() + kStatusWaitMax;
+  const Instant until = context_.Now() + kStatusWaitMax;
   // Voters grant no lease while their table changes, as it does each time that a node gets a role.
-  while (!MayAct() && !ground_.ended && ground_.on() && ground_.Now() < until &&
-         ground_.Controller() == &ground_.view().self()) {
-    ground_.executor().Park(ground_.Now() + kLeasePoll);
+  while (!MayAct() && !context_.ended && context_.on() && context_.Now() < until &&
+         context_.Controller() == &context_.view().self()) {
+    context_.executor().Park(context_.Now() + kLeasePoll);
   }
-  while (MayAct() && (!active_ || standing_.goals != GoalsNow()) && ground_.Now() < until) {
+  while (MayAct() && (!active_ || standing_.goals != GoalsNow()) && context_.Now() < until) {
     pause_.WakeAll();
     rounds_.Wait(until);
   }
-  if (active_ && MayAct()) return StatusText(standing_, ground_.Now());
-  if (!ground_.on()) return StatusText("off", "the owner of the lowest slot lacks elastic-shards");
+  if (active_ && MayAct()) return StatusText(standing_, context_.Now());
+  if (!context_.on()) return StatusText("off", "the owner of the lowest slot lacks elastic-shards");
   return StatusText("unknown", "the controller is changing, or does not reach a majority");
 }
 

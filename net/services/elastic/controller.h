@@ -1,5 +1,5 @@
 #pragma once
-// Controller: while this node is the one (Ground::Controller) and holds its lease, it surveys all nodes, plans
+// Controller: while this node is the one (Context::Controller) and holds its lease, it surveys all nodes, plans
 // (engine/elastic/planner.h) and sends the steps: once a second, and four times as often while something changes. A primary that is cut
 // off loses its lease, so it stops by itself; what it has sent by then is harmless (agent.h).
 //
@@ -14,7 +14,7 @@
 #include "engine/base/line_pace.h"
 #include "engine/elastic/timers.h"
 #include "engine/fiber/wait_queue.h"
-#include "net/services/elastic/ground.h"
+#include "net/services/elastic/context.h"
 #include "net/services/elastic/provider/provider.h"
 #include "net/services/elastic/status.h"
 
@@ -22,8 +22,8 @@ namespace norn::net::elastic {
 
 class Controller {
  public:
-  explicit Controller(Ground& ground)
-      : ground_(ground), pause_(ground.executor()), rounds_(ground.executor()) {}
+  explicit Controller(Context& context)
+      : context_(context), pause_(context.executor()), rounds_(context.executor()) {}
 
   // Before Run. Null: there is none.
   void SetProvider(std::unique_ptr<Provider> provider) { provider_ = std::move(provider); }
@@ -57,7 +57,7 @@ class Controller {
   void NoteDone(const std::string& text);
   void NoteFailed(const std::string& text, std::string_view why);
 
-  Ground& ground_;
+  Context& context_;
   std::unique_ptr<Provider> provider_;
   planning::Timers timers_;
   std::set<std::string> to_weigh_;

@@ -9,7 +9,7 @@
 #include "engine/base/status.h"
 #include "engine/base/words.h"
 #include "engine/command/errors.h"
-#include "engine/command/spread_control.h"
+#include "engine/command/shared_config_control.h"
 #include "engine/command/table.h"
 #include "engine/config/table.h"
 #include "engine/fiber/spawn.h"
@@ -25,10 +25,10 @@ constexpr Duration kDrainAskMax = Duration::Seconds(60);
 constexpr size_t kShownNameBytesMax = 128;
 
 // Not a node that was reset, which has left on purpose; and not if the stranger's old claims could win a slot.
-bool MayMeetAgain(const Ground& ground, const planning::Request& hello) {
-  if (ground.Controller() == nullptr) return false;
+bool MayMeetAgain(const Context& context, const planning::Request& hello) {
+  if (context.Controller() == nullptr) return false;
   for (const SlotId slot : cluster::ToSet(hello.slots)) {
-    const cluster::ClusterNode* const owner = ground.view().OwnerOf(slot);
+    const cluster::ClusterNode* const owner = context.view().OwnerOf(slot);
     if (owner == nullptr || owner->config_epoch <= hello.epoch) return false;
   }
   return true;
@@ -48,23 +48,23 @@ absl::Status CheckElasticOptions(const config::Options& options) {
 }
 
 Elastic::Elastic(Node& node, Cluster& cluster, PeerPool& pool)
-    : ground_{node, cluster, pool,
-              [this](const std::string& from, const planning::Request& request) {
-                return Respond(from, request);
-              }},
+    : context_{node, cluster, pool,
+               [this](const std::string& from, const planning::Request& request) {
+                 return Respond(from, request);
+               }},
       drain_turn_(node.env().executor()) {}
 
 absl::Status Elastic::Load() {
   absl::StatusOr<std::unique_ptr<Provider>> provider =
-      MakeProvider(ground_.node, ground_.cluster.peers());
+      MakeProvider(context_.node, context_.cluster.peers());
   if (!provider.ok()) return provider.status();
   controller_.SetProvider(*std::move(provider));
-  return ground_.on() ? agent_.Load() : absl::OkStatus();
+  return context_.on() ? agent_.Load() : absl::OkStatus();
 }
 
 void Elastic::Start() {
   started_ = true;
-  if (ground_.on()) StartFibers();
+  if (context_.on()) StartFibers();
 }
 
 void Elastic::OnOptions(const config::Options& options) {
@@ -73,14 +73,14 @@ void Elastic::OnOptions(const config::Options& options) {
 
 void Elastic::StartFibers() {
   if (std::exchange(running_, true)) return;
-  SpawnFiber(ground_.executor(), [this] { controller_.Run(); });
-  SpawnFiber(ground_.executor(), [this] {
+  SpawnFiber(context_.executor(), [this] { controller_.Run(); });
+  SpawnFiber(context_.executor(), [this] {
     bool was_on = false;  // the option is in force only a moment after OnOptions
-    while (!ground_.ended) {
-      const Instant next = ground_.Now() + kAgentTick;
-      if (std::exchange(was_on, ground_.on()) && !was_on) agent_.DropDuty();
-      if (ground_.on()) agent_.Tick();
-      while (ground_.Now() < next) ground_.executor().Park(next);
+    while (!context_.ended) {
+      const Instant next = context_.Now() + kAgentTick;
+      if (std::exchange(was_on, context_.on()) && !was_on) agent_.DropDuty();
+      if (context_.on()) agent_.Tick();
+      while (context_.Now() < next) context_.executor().Park(next);
     }
   });
 }
@@ -92,10 +92,10 @@ void Elastic::OnOperatorsOrder(ClusterOrder order) {
     controller_.OnReset();
     agent_.DropDuty();
   }
-  if (ground_.on() && std::ranges::count(kManual, order) > 0) agent_.NoteManualOrder();
+  if (context_.on() && std::ranges::count(kManual, order) > 0) agent_.NoteManualOrder();
 }
 
-std::string Elastic::Info() { return ground_.on() ? controller_.Info() : ""; }
+std::string Elastic::Info() { return context_.on() ? controller_.Info() : ""; }
 
 // ---- CLUSTER ELASTIC ----
 
@@ -123,28 +123,28 @@ void Elastic::Run(std::span<const std::string_view> args, Session& session, Repl
 
 std::string Elastic::Status() {
   if (!started_) return StatusText("unknown", "this node is starting");
-  const cluster::ClusterNode* const controller = ground_.Controller();
-  if (!ground_.on() && (controller == nullptr || controller == &ground_.view().self())) {
+  const cluster::ClusterNode* const controller = context_.Controller();
+  if (!context_.on() && (controller == nullptr || controller == &context_.view().self())) {
     return StatusText("off", "elastic-shards is not set");
   }
   if (controller == nullptr) {
     const auto owns = [](const auto& entry) { return entry.second.owns_slots(); };
-    return StatusText("unknown", std::ranges::any_of(ground_.view().nodes(), owns)
+    return StatusText("unknown", std::ranges::any_of(context_.view().nodes(), owns)
                                      ? "no slot has a primary that is up"
                                      : "the cluster is not founded yet: see INFO cluster");
   }
   const std::string name = ShownNameOf(*controller);
   const auto response =
-      ground_.Ask(controller->id.str(), {.kind = planning::Request::Kind::kStatus},
-                  ground_.Now() + kStatusAskMax);
+      context_.Ask(controller->id.str(), {.kind = planning::Request::Kind::kStatus},
+                   context_.Now() + kStatusAskMax);
   if (response.ok()) return response->text;
-  if (!ground_.on()) return StatusText("off", "elastic-shards is not set");
+  if (!context_.on()) return StatusText("off", "elastic-shards is not set");
   return StatusText("unknown",
                     fmt::format("the controller, {}, {}", name, MessageOf(response.status())));
 }
 
 std::string Elastic::SetShards(std::string_view range) {
-  config::Options after = ground_.options();
+  config::Options after = context_.options();
   const auto& form = std::get<config::SpecialKind>(config::FindOption("elastic-shards")->kind);
   const config::Reason malformed = form.set(after, std::array{std::string(range)}, false);
   if (!malformed.empty()) return "ERR " + malformed;
@@ -153,12 +153,12 @@ std::string Elastic::SetShards(std::string_view range) {
 }
 
 std::string Elastic::Drain(std::string_view name, bool drains) {
-  if (!ground_.on()) return "ERR The controller is off: elastic-shards is not set";
+  if (!context_.on()) return "ERR The controller is off: elastic-shards is not set";
   std::string entry(name);
   size_t matches = 0;
-  for (const auto& [id, node] : ground_.view().nodes()) {
+  for (const auto& [id, node] : context_.view().nodes()) {
     if (name != id.view() && name != ShownNameOf(node)) continue;
-    if (drains && &node == &ground_.view().self() && ground_.options().endpoint_only) {
+    if (drains && &node == &context_.view().self() && context_.options().endpoint_only) {
       return "ERR This node is only an endpoint, and has no role to hand on";
     }
     const std::string stable = StableNameOf(node);
@@ -167,18 +167,18 @@ std::string Elastic::Drain(std::string_view name, bool drains) {
     entry = plain && !stable.empty() ? stable : id.str();
     ++matches;
   }
-  const std::vector<std::string> drained = DrainedNames(ground_.options());
+  const std::vector<std::string> drained = DrainedNames(context_.options());
   if (!drains && std::ranges::count(drained, name) > 0) {
     entry = name;
   } else if (matches == 0) {
     return fmt::format("ERR Unknown node {}: give its name or its id",
                        name.substr(0, kShownNameBytesMax));
   }
-  const cluster::ClusterNode* const controller = ground_.Controller();
+  const cluster::ClusterNode* const controller = context_.Controller();
   if (controller == nullptr) return "CLUSTERDOWN No slot has a primary that is up";
   const auto kind = drains ? planning::Request::Kind::kDrain : planning::Request::Kind::kUndrain;
-  const auto response = ground_.Ask(controller->id.str(), {.kind = kind, .name = entry},
-                                    ground_.Now() + kDrainAskMax);
+  const auto response = context_.Ask(controller->id.str(), {.kind = kind, .name = entry},
+                                     context_.Now() + kDrainAskMax);
   if (!response.ok())
     return fmt::format("TRYAGAIN The controller {}", MessageOf(response.status()));
   return response->text;
@@ -188,7 +188,7 @@ std::string Elastic::Drain(std::string_view name, bool drains) {
 std::string Elastic::ChangeDrained(const std::string& name, bool drains) {
   while (changing_drained_) drain_turn_.Wait(Instant::Never());
   changing_drained_ = true;
-  std::vector<std::string> names = DrainedNames(ground_.options());
+  std::vector<std::string> names = DrainedNames(context_.options());
   std::erase(names, name);
   if (drains) names.push_back(name);
   std::string error = Share("elastic-drain", fmt::format("{}", fmt::join(names, " ")));
@@ -202,9 +202,9 @@ std::string Elastic::Share(std::string_view option, std::string_view value) {
   session.LogIn(nullptr);
   ByteBuffer bytes;
   ReplyWriter reply(bytes, Resp::k2);
-  ground_.node.spread()->Run(*FindByFullName("config|set"),
-                             std::array<std::string_view, 4>{"CONFIG", "SET", option, value},
-                             session, reply);
+  context_.node.shared_config()->Run(
+      *FindByFullName("config|set"),
+      std::array<std::string_view, 4>{"CONFIG", "SET", option, value}, session, reply);
   return ErrorIn(bytes.view());
 }
 
@@ -229,8 +229,8 @@ void Elastic::AnswerPeer(std::string_view bytes, const Session& session, ReplyWr
 
 planning::Response Elastic::Respond(const std::string& from, const planning::Request& request) {
   using Kind = planning::Request::Kind;
-  if (ground_.Find(from) == nullptr) {
-    if (request.kind == Kind::kHello && !MayMeetAgain(ground_, request))
+  if (context_.Find(from) == nullptr) {
+    if (request.kind == Kind::kHello && !MayMeetAgain(context_, request))
       return Refusal("not wanted");
     return {.verdict = planning::Response::Verdict::kStranger};
   }

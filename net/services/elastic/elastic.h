@@ -1,7 +1,7 @@
 #pragma once
 // Elastic: a node's part in a cluster that heals, grows and shrinks by itself (README.md), and CLUSTER ELASTIC.
 //
-// What the operator orders is an option that net/services/spread stores on all nodes, so it outlives any controller.
+// What the operator orders is an option that net/services/shared_config stores on all nodes, so it outlives any controller.
 //
 // Executor 0.
 
@@ -12,8 +12,8 @@
 #include "absl/status/status.h"
 #include "net/cluster/steward.h"
 #include "net/services/elastic/agent.h"
+#include "net/services/elastic/context.h"
 #include "net/services/elastic/controller.h"
-#include "net/services/elastic/ground.h"
 
 namespace norn::net::elastic {
 
@@ -25,11 +25,11 @@ class Elastic final : public Steward {
   // All outlive it.
   Elastic(Node& node, Cluster& cluster, PeerPool& pool);
 
-  // After Cluster::Remember. An error says why the server must not start. Parks.
+  // After Cluster::LoadFiles. An error says why the server must not start. Parks.
   absl::Status Load();
   // After the cluster has started.
   void Start();
-  void Stop() { ground_.ended = true; }
+  void Stop() { context_.ended = true; }
   // Returns the text of CLUSTER ELASTIC STATUS, from the controller. Parks.
   std::string Status();
 
@@ -49,9 +49,9 @@ class Elastic final : public Steward {
   std::string ChangeDrained(const std::string& name, bool drains);
   std::string Share(std::string_view option, std::string_view value);
 
-  Ground ground_;
-  Agent agent_{ground_};
-  Controller controller_{ground_};
+  Context context_;
+  Agent agent_{context_};
+  Controller controller_{context_};
   bool started_ = false;
   bool running_ = false;  // the fibers
   bool changing_drained_ = false;

@@ -28,10 +28,10 @@ void KeepLatest(std::deque<double>& values, double value, size_t count) {
 }  // namespace
 
 Gauge::Holdings Gauge::Look() {
-  const ExecutorState& state = ground_.node.state(0);
+  const ExecutorState& state = context_.node.state(0);
   Holdings sum;
   for (uint32_t i = 0; i < state.shard_count; ++i) {
-    state.shards[i]->token().Visit(ground_.executor(), [&] {
+    state.shards[i]->token().Visit(context_.executor(), [&] {
       const Keyspace& keyspace = state.shards[i]->keyspace();
       sum.bytes += keyspace.UsedBytes() + (i == 0 ? state.indexes->UsedBytes() : 0);
       sum.keys += keyspace.KeyCount();
@@ -43,35 +43,35 @@ Gauge::Holdings Gauge::Look() {
 }
 
 Duration Gauge::BusyTime() {
-  env::MeteredExecutor* const metered = env::MeteredExecutor::Of(ground_.executor());
+  env::MeteredExecutor* const metered = env::MeteredExecutor::Of(context_.executor());
   if (metered == nullptr) return {};
-  std::vector<Duration> times(ground_.node.executor_count());
-  OnEveryExecutor(*metered, ground_.node.executor_count(),
+  std::vector<Duration> times(context_.node.executor_count());
+  OnEveryExecutor(*metered, context_.node.executor_count(),
                   [&](uint32_t i) { times[i] = metered->BusyTime(); });
   return std::accumulate(times.begin(), times.end(), Duration{});
 }
 
 void Gauge::CountMemoryRefusals() {
-  std::vector<uint64_t> counts(ground_.node.executor_count());
-  OnEveryExecutor(ground_.executor(), ground_.node.executor_count(), [&](uint32_t i) {
-    const auto& errors = ground_.node.state(i).stats.errors;
+  std::vector<uint64_t> counts(context_.node.executor_count());
+  OnEveryExecutor(context_.executor(), context_.node.executor_count(), [&](uint32_t i) {
+    const auto& errors = context_.node.state(i).stats.errors;
     if (const auto found = errors.find("OOM"); found != errors.end()) counts[i] = found->second;
   });
   const uint64_t count = std::accumulate(counts.begin(), counts.end(), uint64_t{0});
   if (count > std::exchange(memory_refusals_, count)) {
-    out_of_memory_until_ = ground_.Now() + kMemoryRefusalLasts;
+    out_of_memory_until_ = context_.Now() + kMemoryRefusalLasts;
   }
 }
 
 void Gauge::NoteSlots(const Holdings& holdings) {
-  if (slots_ != ground_.view().self().slots) {
-    slots_ = ground_.view().self().slots;
-    freeing_since_ = ground_.Now();
+  if (slots_ != context_.view().self().slots) {
+    slots_ = context_.view().self().slots;
+    freeing_since_ = context_.Now();
     last_.reset();
     loads_.clear();
     rises_.clear();
   } else if (freeing_since_ &&
-             (!holdings.has_garbage || ground_.Now() - *freeing_since_ > kFreeingMax)) {
+             (!holdings.has_garbage || context_.Now() - *freeing_since_ > kFreeingMax)) {
     freeing_since_.reset();
   }
 }
@@ -81,7 +81,7 @@ void Gauge::Tick(bool moving) {
   const Holdings holdings = Look();
   const Duration busy = BusyTime();
   NoteSlots(holdings);
-  const Sample now{.at = ground_.Now(),
+  const Sample now{.at = context_.Now(),
                    .busy = busy,
                    .bytes = holdings.bytes,
                    .moving = moving || (freeing_since_ && holdings.has_garbage),
@@ -98,14 +98,14 @@ void Gauge::Tick(bool moving) {
 }
 
 void Gauge::Fill(planning::Report& report) {
-  if (!startup_bytes_) startup_bytes_ = ground_.node.GatherStatsInPassing().startup_memory_bytes;
+  if (!startup_bytes_) startup_bytes_ = context_.node.GatherStatsInPassing().startup_memory_bytes;
   const Holdings holdings = Look();
   NoteSlots(holdings);
-  const config::Options& options = ground_.options();
+  const config::Options& options = context_.options();
   const uint64_t limit = options.maxmemory != 0 ? options.maxmemory : config::MemoryLimit(options);
   // maxmemory also counts what the node began with.
   report.limit = {.bytes = static_cast<double>(limit - std::min(*startup_bytes_, limit / 2)),
-                  .load = static_cast<double>(ground_.node.executor_count())};
+                  .load = static_cast<double>(context_.node.executor_count())};
   report.used = {.bytes = static_cast<double>(holdings.bytes), .load = load_};
   report.load_known = loads_.size() == kLoadSeconds;
   report.rise_bytes_per_s = rises_.size() == kRiseSeconds ? *std::ranges::min_element(rises_) : 0;

@@ -10,20 +10,20 @@
 #include <optional>
 #include <vector>
 
-#include "net/services/elastic/ground.h"
+#include "net/services/elastic/context.h"
 
 namespace norn::net::elastic {
 
 class Gauge {
  public:
-  explicit Gauge(Ground& ground) : ground_(ground) {}
+  explicit Gauge(Context& context) : context_(context) {}
 
   // Once a second. `moving`: slots are on their way from or to this node. Parks.
   void Tick(bool moving);
   // Fills in what the node uses, its limits and `has_keys`; sets `moving` while it frees the keys of slots that have left. Parks.
   void Fill(planning::Report& report);
   // Tells whether a command got -OOM in the last few seconds.
-  bool RefusesForMemory() const { return ground_.Now() < out_of_memory_until_; }
+  bool RefusesForMemory() const { return context_.Now() < out_of_memory_until_; }
 
  private:
   struct Holdings {
@@ -47,7 +47,7 @@ class Gauge {
   // Forgets what was measured with other slots.
   void NoteSlots(const Holdings& holdings);
 
-  Ground& ground_;
+  Context& context_;
   std::optional<uint64_t> startup_bytes_;
   std::vector<SlotRange> slots_;
   std::optional<Instant> freeing_since_;

@@ -59,21 +59,21 @@ uint64_t EstimateSlot(const Keyspace& keyspace, SlotId slot, size_t sample, size
 
 void SlotScale::Fill(planning::Report& report) {
   // Without slot rules keys are not kept by slot.
-  if (!ground_.node.state(0).slot_rules) {
+  if (!context_.node.state(0).slot_rules) {
     report.weights.emplace();
     return;
   }
-  const double thread_mark = static_cast<double>(ground_.options().elastic_grow_busy) / 100;
+  const double thread_mark = static_cast<double>(context_.options().elastic_grow_busy) / 100;
   const bool timed = report.load_known && report.used.load > kLoadWorthTiming * thread_mark;
   const bool fits = last_ && last_->slots == report.slots && (last_->timed || !timed);
-  const Duration age = fits ? ground_.Now() - last_->at : kWeightsLast;
+  const Duration age = fits ? context_.Now() - last_->at : kWeightsLast;
   if (age < kWeightsLast) {
     report.weights = last_->weights;
     report.largest_keys = last_->largest_keys;
     report.busiest_keys = last_->busiest_keys;
   }
   if (age < kWeighEvery || report.moving || std::exchange(weighing_, true)) return;
-  SpawnFiber(ground_.executor(), [this, slots = report.slots, timed] {
+  SpawnFiber(context_.executor(), [this, slots = report.slots, timed] {
     last_ = Weigh(slots, timed);
     weighing_ = false;
   });
@@ -82,12 +82,12 @@ void SlotScale::Fill(planning::Report& report) {
 SlotScale::Weighing SlotScale::Weigh(std::vector<SlotRange> ranges, bool timed) {
   std::vector<SlotId> slots;
   for (const SlotId slot : cluster::ToSet(ranges)) slots.push_back(slot);
-  const Instant until = ground_.Now() + kCostWindow;
+  const Instant until = context_.Now() + kCostWindow;
   std::vector<uint64_t> before(slots.size());
   std::vector<uint64_t> after(slots.size());
   if (timed) before = ReadCosts(slots);
   const std::vector<uint64_t> bytes = EstimateBytes(slots);
-  while (timed && ground_.Now() < until) ground_.executor().Park(until);
+  while (timed && context_.Now() < until) context_.executor().Park(until);
   if (timed) after = ReadCosts(slots);
 
   Weighing weighing{.slots = std::move(ranges), .timed = timed};
@@ -103,15 +103,15 @@ SlotScale::Weighing SlotScale::Weigh(std::vector<SlotRange> ranges, bool timed) 
     weighing.largest_keys = TopKeys(top(&planning::SlotWeight::bytes), Rank::kBySize);
     if (timed) weighing.busiest_keys = TopKeys(top(&planning::SlotWeight::cost), Rank::kByUse);
   }
-  weighing.at = ground_.Now();
+  weighing.at = context_.Now();
   return weighing;
 }
 
 std::vector<uint64_t> SlotScale::ReadCosts(const std::vector<SlotId>& slots) {
   std::vector<uint64_t> costs(slots.size());
-  for (uint32_t executor = 0; executor < ground_.node.executor_count(); ++executor) {
-    OnExecutor(ground_.executor(), executor, [&] {
-      const SlotCounters* const counters = ground_.node.state(executor).slot_counters.get();
+  for (uint32_t executor = 0; executor < context_.node.executor_count(); ++executor) {
+    OnExecutor(context_.executor(), executor, [&] {
+      const SlotCounters* const counters = context_.node.state(executor).slot_counters.get();
       for (size_t i = 0; counters != nullptr && i < slots.size(); ++i) {
         const SlotCost& cost = counters->slots[slots[i].value];
         costs[i] += cost.cpu_nanos + cost.commands * kCommandCostNanos +
@@ -123,11 +123,11 @@ std::vector<uint64_t> SlotScale::ReadCosts(const std::vector<SlotId>& slots) {
 }
 
 std::vector<uint64_t> SlotScale::EstimateBytes(const std::vector<SlotId>& slots) {
-  const ExecutorState& state = ground_.node.state(0);
+  const ExecutorState& state = context_.node.state(0);
   std::vector<std::vector<SlotId>> by_shard(state.shard_count);
   for (const SlotId slot : slots) by_shard[state.key_map.ShardOfSlot(slot)].push_back(slot);
   std::vector<uint64_t> by_slot(kSlotCount);
-  for (uint32_t shard = 0; shard < state.shard_count && !ground_.ended; ++shard) {
+  for (uint32_t shard = 0; shard < state.shard_count && !context_.ended; ++shard) {
     EstimateShard(shard, by_shard[shard], by_slot);
   }
   std::vector<uint64_t> bytes;
@@ -139,14 +139,14 @@ std::vector<uint64_t> SlotScale::EstimateBytes(const std::vector<SlotId>& slots)
 // A small sample misses a large value among small ones, or takes it for typical: either shows in the sum.
 void SlotScale::EstimateShard(uint32_t shard, const std::vector<SlotId>& slots,
                               std::vector<uint64_t>& bytes) {
-  Shard& own = *ground_.node.state(0).shards[shard];
+  Shard& own = *context_.node.state(0).shards[shard];
   for (size_t sample = kSampleKeysMin; sample <= kSampleKeysMax; sample *= kSampleGrowth) {
     double estimate = 0;
     double truth = 0;
     size_t seen = 0;
     size_t keys = 0;
-    for (size_t next = 0; next < slots.size(); ground_.executor().Yield()) {
-      own.token().Visit(ground_.executor(), [&] {
+    for (size_t next = 0; next < slots.size(); context_.executor().Yield()) {
+      own.token().Visit(context_.executor(), [&] {
         for (const size_t end = seen + kKeysAtOnce; next < slots.size() && seen < end; ++next) {
           bytes[slots[next].value] = EstimateSlot(own.keyspace(), slots[next], sample, seen);
           estimate += static_cast<double>(bytes[slots[next].value]);
@@ -162,11 +162,11 @@ void SlotScale::EstimateShard(uint32_t shard, const std::vector<SlotId>& slots,
 }
 
 std::vector<std::string> SlotScale::TopKeys(SlotId slot, Rank rank) {
-  const ExecutorState& state = ground_.node.state(0);
+  const ExecutorState& state = context_.node.state(0);
   Shard& own = *state.shards[state.key_map.ShardOfSlot(slot)];
-  const int64_t now_ms = ground_.node.env().clock().Wall().unix_ms();
+  const int64_t now_ms = context_.node.env().clock().Wall().unix_ms();
   std::vector<std::pair<int64_t, std::string>> top;  // the greatest first
-  own.token().Visit(ground_.executor(), [&] {
+  own.token().Visit(context_.executor(), [&] {
     const AccessPolicy& policy = own.keyspace().access_policy();
     ForEachUsedDb(own.keyspace(), [&](const Db& db) {
       db.VisitSlot(slot, kSampleKeysMax, [&](const Entry& entry) {

@@ -9,13 +9,13 @@
 #include <string>
 #include <vector>
 
-#include "net/services/elastic/ground.h"
+#include "net/services/elastic/context.h"
 
 namespace norn::net::elastic {
 
 class SlotScale {
  public:
-  explicit SlotScale(Ground& ground) : ground_(ground) {}
+  explicit SlotScale(Context& context) : context_(context) {}
 
   // Adds the latest weights to the report, if they are recent and of its slots, and begins to weigh again when that is due. Never parks.
   void Fill(planning::Report& report);
@@ -39,7 +39,7 @@ class SlotScale {
                      std::vector<uint64_t>& bytes);
   std::vector<std::string> TopKeys(SlotId slot, Rank rank);
 
-  Ground& ground_;
+  Context& context_;
   std::optional<Weighing> last_;
   bool weighing_ = false;
 };

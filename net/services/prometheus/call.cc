@@ -54,7 +54,7 @@ void HttpCall::Check() {
 
 Instant HttpCall::NextCheck() const { return std::min(deadline_, Now() + kCallCheckPeriod); }
 
-void HttpCall::GiveWay() {
+void HttpCall::AwaitFailover() {
   state_.env.executor().Yield();
   Check();
 }

@@ -50,7 +50,7 @@ class HttpCall {
   // Returns until when a wait may last before the next Check.
   Instant NextCheck() const;
   // Lets other fibers run, and checks.
-  void GiveWay();
+  void AwaitFailover();
 
   // ---- memory ----
   // Bytes of the request's budget, while it lives.

@@ -10,14 +10,14 @@
 #include "engine/base/byte_buffer.h"
 #include "engine/base/status.h"
 #include "engine/cluster/view/forming.h"
-#include "engine/command/spread_control.h"
+#include "engine/command/shared_config_control.h"
 #include "engine/config/words.h"
 #include "engine/fiber/spawn.h"
 #include "engine/metrics/node_metrics.h"
 #include "engine/shard/index_service.h"
 #include "net/cluster/cluster.h"
 #include "net/endpoint/hub.h"
-#include "net/services/elastic/ground.h"
+#include "net/services/elastic/context.h"
 #include "net/services/prometheus/child_figures.h"
 #include "net/wire/local_streams.h"
 #include "net/wire/write_all.h"
@@ -220,7 +220,7 @@ std::optional<HttpResponse> MetricsServer::Answer(std::string_view head,
 }
 
 HttpResponse MetricsServer::Probe(std::string (*why_not)(const Readiness&)) {
-  SpreadControl* const spread = node_.spread();
+  SharedConfigControl* const spread = node_.shared_config();
   const config::Options& options = node_.state(0).options();
   const int64_t target =
       options.target_sync_replicas < 0 ? INT64_MAX : options.target_sync_replicas;

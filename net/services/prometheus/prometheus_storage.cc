@@ -10,7 +10,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "engine/base/number.h"
 #include "engine/base/words.h"
-#include "engine/command/spread_control.h"
+#include "engine/command/shared_config_control.h"
 #include "net/peer/login.h"
 #include "net/services/prometheus/remote_read.h"
 #include "net/services/prometheus/remote_write.h"
@@ -148,7 +148,7 @@ std::optional<HttpResponse> PrometheusStorage::Run(HttpCall& call, Room& room) {
   ++room.admitted;
   const absl::Cleanup leave = [&room] { --room.admitted; };
   // A request reaches other shards with the rights of this node.
-  SpreadControl* const spread = node_.spread();
+  SharedConfigControl* const spread = node_.shared_config();
   if (spread != nullptr && spread->MayLackUsers() &&
       !spread->AwaitCurrent(call.Now() + kCatchUpPatience)) {
     throw HttpError{503, std::string(kNotCurrent)};

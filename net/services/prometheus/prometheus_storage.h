@@ -13,9 +13,9 @@
 
 #include "engine/node/node.h"
 #include "net/services/prometheus/call.h"
-#include "net/services/prometheus/forwarder.h"
 #include "net/services/prometheus/local_client.h"
 #include "net/services/prometheus/turns.h"
+#include "net/services/prometheus/write_forwarder.h"
 #include "net/wire/tls_endpoint.h"
 
 namespace norn::net {
@@ -46,7 +46,7 @@ class PrometheusStorage {
   Node& node_;
   TlsEndpoint& tls_;
   const ClientEntrance entrance_;
-  std::optional<Forwarder> forwarder_;
+  std::optional<WriteForwarder> forwarder_;
   Room writes_;
   Room reads_;
 };

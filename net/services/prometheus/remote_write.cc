@@ -45,7 +45,7 @@ std::string RetentionOf(const HttpRequest& request) {
 
 class RemoteWriter {
  public:
-  RemoteWriter(HttpCall& call, LocalClient& client, Forwarder* forwarder)
+  RemoteWriter(HttpCall& call, LocalClient& client, WriteForwarder* forwarder)
       : call_(call),
         client_(client),
         forwarder_(forwarder),
@@ -85,7 +85,7 @@ class RemoteWriter {
     unpaused_bytes_ += bytes;
     if (unpaused_bytes_ < kParsedBytesAtOnce) return;
     unpaused_bytes_ = 0;
-    call_.GiveWay();
+    call_.AwaitFailover();
   }
 
   // Returns the most labels and samples of one series.
@@ -184,7 +184,7 @@ class RemoteWriter {
 
   HttpCall& call_;
   LocalClient& client_;
-  Forwarder* const forwarder_;
+  WriteForwarder* const forwarder_;
   const std::string prefix_;
   const std::string retention_;
   const int64_t latest_ms_;
@@ -200,7 +200,7 @@ class RemoteWriter {
 }  // namespace
 
 void StoreWriteRequest(std::string_view message, HttpCall& call, LocalClient& client,
-                       Forwarder* forwarder) {
+                       WriteForwarder* forwarder) {
   RemoteWriter(call, client, forwarder).Store(message);
 }
 

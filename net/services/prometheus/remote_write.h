@@ -5,14 +5,14 @@
 #include <string_view>
 
 #include "net/services/prometheus/call.h"
-#include "net/services/prometheus/forwarder.h"
 #include "net/services/prometheus/local_client.h"
+#include "net/services/prometheus/write_forwarder.h"
 
 namespace norn::net {
 
-// Stores all that it can, and then throws HttpError if any part has failed. Stores nothing of a malformed request. `forwarder` is
+// Stores all that it can, and then throws HttpError if any part has failed. Stores nothing of a malformed request. `write_forwarder` is
 // null outside a cluster. Parks.
 void StoreWriteRequest(std::string_view message, HttpCall& call, LocalClient& client,
-                       Forwarder* forwarder);
+                       WriteForwarder* forwarder);
 
 }  // namespace norn::net

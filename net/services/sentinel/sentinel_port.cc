@@ -2,7 +2,7 @@
 
 #include "engine/acl/users.h"
 #include "engine/base/status.h"
-#include "engine/command/spread_control.h"
+#include "engine/command/shared_config_control.h"
 #include "engine/fiber/spawn.h"
 #include "net/wire/address_text.h"
 #include "net/wire/resp_parser.h"
@@ -130,7 +130,7 @@ acl::UserRef SentinelPort::FindUser(std::string_view name) {
   return acl::Find(*node_.state(0).users, name);
 }
 
-bool SentinelPort::MayLackUsers() { return node_.spread()->MayLackUsers(); }
+bool SentinelPort::MayLackUsers() { return node_.shared_config()->MayLackUsers(); }
 
 std::string SentinelPort::ClientLines() {
   std::string lines;
@@ -150,7 +150,7 @@ bool SentinelPort::IsProtectedFrom(std::string_view peer) {
 
 void SentinelPort::Welcome(std::unique_ptr<env::Stream> stream, bool tls) {
   const bool denied = IsProtectedFrom(stream->PeerAddress());
-  const bool recheck = node_.spread()->MayLackUsers();
+  const bool recheck = node_.shared_config()->MayLackUsers();
   const std::optional<ClientId> id = denied ? std::nullopt : node_.clients().Admit();
   if (!id) {
     ++node_.state(0).stats.connections_rejected;
@@ -177,7 +177,7 @@ void SentinelPort::Welcome(std::unique_ptr<env::Stream> stream, bool tls) {
 
 bool SentinelPort::StaysAdmitted(Client& client) {
   if (!client.recheck) return true;
-  client.recheck = node_.spread()->MayLackUsers();
+  client.recheck = node_.shared_config()->MayLackUsers();
   return !IsProtectedFrom(client.stream.PeerAddress());
 }
 

@@ -1,0 +1,79 @@
+#include "net/client/connection_set.h"
+
+#include <new>
+#include <utility>
+
+#include "engine/fiber/spawn.h"
+
+namespace norn::net {
+
+void ConnectionSet::Serve(std::unique_ptr<Connection> connection) {
+  connection->set_keeper(this);
+  switch (connection->Run()) {
+    case Connection::Outcome::kRests:
+      StartTimer(Keep(std::move(connection)));
+      return;
+    case Connection::Outcome::kMoves: {
+      const uint32_t to = connection->session().executor;
+      PostCall(state_.env.executor(), to,
+               [there = all_[to], moving = std::move(connection)]() mutable {
+                 WorkAreaPool& pool =
+                     moving->session().endpoint != nullptr ? *there->endpoint_.pool : there->pool_;
+                 there->Keep(std::move(moving)).Arrive(there->state_, pool);
+               });
+      return;
+    }
+    case Connection::Outcome::kOver: {
+      const bool was_admitted = !connection->session().forwarded;
+      connection.reset();
+      if (was_admitted) node_.clients().Release();
+    }
+  }
+}
+
+Connection& ConnectionSet::Keep(std::unique_ptr<Connection> connection) {
+  connection->set_keeper(this);
+  resting_->push_front(std::move(connection));
+  resting_->front()->set_place(resting_->begin());
+  return *resting_->front();
+}
+
+void ConnectionSet::StartTimer(Connection& connection) {
+  if (connection.wake_at() == Instant::Never()) return;
+  timers_.emplace(TimerOf(connection), &connection);
+  if (timer_fiber_ && connection.wake_at() < timer_fiber_wakes_at_) {
+    state_.env.executor().Wake(*timer_fiber_);
+  }
+}
+
+bool ConnectionSet::Attend(Connection& connection) {
+  try {
+    SpawnFiber(state_.env.executor(), [this, at = connection.place()] {
+      std::unique_ptr<Connection> own = std::move(*at);
+      resting_->erase(at);
+      Serve(std::move(own));
+    });
+    timers_.erase(TimerOf(connection));
+    return true;
+  } catch (const std::bad_alloc&) {
+    return false;
+  }
+}
+
+void ConnectionSet::KeepUntilTheEnd() {
+  struct AtEnd {
+    const std::shared_ptr<Connections> resting;
+    ~AtEnd() { resting->clear(); }
+  } at_end{resting_};
+  env::Executor& executor = state_.env.executor();
+  timer_fiber_ = executor.Self();
+  for (;;) {
+    while (!timers_.empty() && timers_.begin()->first.first <= state_.env.clock().Now()) {
+      timers_.extract(timers_.begin()).mapped()->WakeSuspended();
+    }
+    timer_fiber_wakes_at_ = timers_.empty() ? Instant::Never() : timers_.begin()->first.first;
+    executor.Park(timer_fiber_wakes_at_);
+  }
+}
+
+}  // namespace norn::net

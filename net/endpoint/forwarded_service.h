@@ -1,0 +1,36 @@
+#pragma once
+// ForwardedService: runs the commands of a stream at their owner, in a session that stands in for the endpoint's client, and obeys the
+// stream's directives (frames.h).
+
+#include <span>
+
+#include "engine/shard/command_service.h"
+#include "net/endpoint/hub.h"
+#include "net/endpoint/local_runner.h"
+
+namespace norn::net::endpoint {
+
+class ForwardedService final : public CommandService {
+ public:
+  explicit ForwardedService(Hub& hub)
+      : hub_(hub), state_(hub.state()), local_(state_, hub.around().replication) {}
+
+  void Run(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
+           ReplySink& sink) override;
+
+ private:
+  // Returns false if it is no directive that this release knows.
+  bool Obey(std::span<const std::string_view> args, Session& session, ReplySink& sink);
+  // Tells whether the command may run though this node stops.
+  bool RunsDuringStop(const RawCommand& command, const Session& session) const;
+  // Returns the error if the client may not act here.
+  std::string Refusal(const Context& context, const Session& session) const;
+  void Adopt(const Context& context, Session& session, ReplySink& sink);
+  void Return(const Returned& returned, Session& session);
+
+  Hub& hub_;
+  ExecutorState& state_;
+  LocalRunner local_;
+};
+
+}  // namespace norn::net::endpoint

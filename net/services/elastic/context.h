@@ -1,0 +1,68 @@
+#pragma once
+// What all parts of the controller need on every node.
+//
+// Executor 0.
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "engine/elastic/codec.h"
+#include "engine/node/node.h"
+#include "net/cluster/cluster.h"
+#include "net/peer/peer_pool.h"
+
+namespace norn::net::elastic {
+
+namespace planning = norn::elastic;
+
+struct Context {
+  const config::Options& options() const { return node.state(0).options(); }
+  env::Logger& log() const { return node.state(0).log; }
+  env::Executor& executor() const { return node.env().executor(); }
+  Instant Now() const { return node.env().clock().Now(); }
+  bool on() const { return options().elastic_shards.on(); }
+  // These require that the cluster has started.
+  const cluster::Topology& view() const { return cluster.member()->view(); }
+  const cluster::ClusterNode* Find(std::string_view id) const;
+
+  // Returns the owner of the lowest slot whose owner has not failed; null: there is none. Voters choose it as they do any primary.
+  const cluster::ClusterNode* Controller() const;
+  // Returns the replicas that a shard is to have: at least as many as its writes need.
+  uint32_t ReplicasWanted() const;
+
+  // Asks that node, which may be this one. The message of an error continues a sentence that begins with the node; Unimplemented: its
+  // release has no controller. Parks.
+  absl::StatusOr<planning::Response> Ask(const std::string& id, const planning::Request& request,
+                                         Instant deadline) const;
+
+  Node& node;
+  Cluster& cluster;
+  PeerPool& pool;
+  // Answers a request of that node. Parks.
+  std::function<planning::Response(const std::string& from, const planning::Request&)> respond;
+  bool ended = false;
+};
+
+// A name such as `shop-7`, in its parts.
+struct NumberedName {
+  std::string_view set;
+  uint32_t number = 0;
+};
+std::optional<NumberedName> ParseNumberedName(std::string_view name);
+
+// Returns the name that a node keeps when it loses its disk (provider.h); empty: it has none.
+std::string StableNameOf(const cluster::ClusterNode& node);
+// Returns that, or the beginning of its id.
+std::string ShownNameOf(const cluster::ClusterNode& node);
+
+// Returns the words of elastic-drain.
+std::vector<std::string> DrainedNames(const config::Options& options);
+
+inline planning::Response Refusal(std::string why) {
+  return {.verdict = planning::Response::Verdict::kRefused, .text = std::move(why)};
+}
+
+}  // namespace norn::net::elastic

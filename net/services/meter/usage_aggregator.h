@@ -1,0 +1,90 @@
+#pragma once
+// UsageAggregator: keeps this node's usage table (engine/meter/usage_table.h), and its file, cluster-config-file + ".usage".
+//
+// In a round, one node exchanges the changes of its usage table with every node that is up, and tells them their shares of the rates. A node
+// runs rounds unless one with a smaller id has lately included it in one. So one node does, or one in each part of a split cluster.
+//
+// Until sums are wanted (UsageControl::Share), a node sends nothing and has no file. Outside a cluster it never does.
+//
+// Lives on executor 0.
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "engine/command/usage_control.h"
+#include "engine/fiber/coalesced_task.h"
+#include "engine/meter/rate_sharer.h"
+#include "engine/meter/usage_table.h"
+#include "net/cluster/cluster.h"
+#include "net/peer/peer_pool.h"
+
+namespace norn::net {
+
+class UsageAggregator final : public UsageControl {
+ public:
+  // All outlive it. The last two are null outside a cluster.
+  UsageAggregator(Node& node, Cluster* cluster, PeerPool* pool);
+
+  // After the cluster has started. Parks.
+  void Start();
+  // Stores the usage table before a planned end. Any executor; parks, for about a second at most.
+  void Stop();
+
+  // ---- UsageControl ----
+  void Share() override;
+  meter::UsageByUser Gather() override;
+  absl::StatusOr<std::string> Answer(std::string_view node, std::string_view request) override;
+  std::optional<meter::UsageByUser> KnownSums(const meter::UsageByUser& since_start) override;
+
+ private:
+  struct Peer {
+    std::string run = {};
+    uint64_t taken = 0;  // the version of its usage table that this node has
+    uint64_t given = 0;  // and the other way round
+    bool busy = false;
+    Instant again_at = Instant::Past();
+  };
+
+  void BeginSharing();
+  void Step();
+  Duration Period();
+  bool HasRates();
+  // Parks.
+  meter::UsageByUser OwnUsage();
+  void CountOwn() { Count(OwnUsage()); }
+  void Count(const meter::UsageByUser& since_start);
+  meter::RateShares ShareRates();
+  void AdoptShares(const meter::RateShares& shares);
+  // The other norn nodes that are not suspected.
+  std::vector<std::string> NodesUp() const;
+  // Parks until the deadline at most.
+  void ExchangeWith(const std::string& node, const std::optional<meter::RateShares>& shares,
+                    Instant deadline);
+  void ExchangeWithAll();
+  void Save();
+  void AwaitSaved();
+  std::string SelfId() const { return cluster_->member()->view().self().id.str(); }
+  Instant Now() { return node_.env().clock().Now(); }
+
+  Node& node_;
+  Cluster* const cluster_;
+  PeerPool* const pool_;
+  const std::string path_;
+  std::vector<uint8_t> asked_to_share_;  // by executor, each its own
+  meter::UsageTable table_;
+  std::map<std::string, Peer> peers_;
+  std::map<std::string, meter::RateSharer> sharers_;  // by user
+  meter::RateShares shares_;
+  bool started_ = false;
+  bool wanted_ = false;
+  bool sharing_ = false;
+  Instant led_until_ = Instant::Past();  // by another node's rounds
+  Instant save_at_ = Instant::Past();
+  std::optional<uint64_t> saved_version_;
+  bool save_failed_ = false;
+  CoalescedTask file_;
+};
+
+}  // namespace norn::net

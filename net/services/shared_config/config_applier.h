@@ -1,0 +1,92 @@
+#pragma once
+// ConfigApplier: makes the records of a State this node's users, options, scripts and libraries.
+//
+//   F1  A record is applied once in the life of a process. So a later command on the normal port stays in force there, until the
+//       record changes or the node restarts.
+//   F2  Libraries are data. A primary loads them as a client would, so they reach its log and its replicas. A replica loads none, and
+//       applies all records when it is promoted.
+//   F3  A user whose rules this node cannot read is off.
+//   F4  A change of a user that this node has missed may be older than its clients' logins, so those are checked again. After a change
+//       that it took part in, clients stay logged in, as on one server.
+//
+// Runs on executor 0.
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "engine/command/peer_links.h"
+#include "engine/node/node.h"
+#include "engine/shared_config/state.h"
+
+namespace norn::net {
+
+class ConfigApplier {
+ public:
+  // All outlive it. `links` run commands on this node.
+  ConfigApplier(Node& node, PeerLinks& links, const shared_config::State& state)
+      : node_(node), links_(links), state_(state) {}
+
+  // Tells whether the records of `delta` would work here. `secret`: nodes log in without a user. Never parks.
+  absl::Status Check(const shared_config::State& delta, bool secret);
+
+  // Each parks, and requires that it does not run already.
+  // Users, options and scripts. The client `self` loses its connection only after its reply.
+  void ApplySettings(ClientId self);
+  void ApplyLibraries();
+  // After Forget. Deletes the shared users that no file of this node defines.
+  void DropSharedUsers();
+
+  // F4, for the next ApplySettings.
+  void NoteMissedUser() { missed_user_ = true; }
+
+  // The state was emptied, and what it has put into force stays. Never parks.
+  void Forget();
+
+  // Call it often: a replica takes other libraries from its primary (F2).
+  void NoteRole();
+  // Tells whether ApplyLibraries has work.
+  bool OwesLibraries() const;
+  // Tells whether the libraries of that change are as their records say.
+  bool HasLibraries(uint64_t version) const;
+
+  // Returns why a record of that change is not in force; empty if all are.
+  std::string ProblemOf(uint64_t version) const;
+  size_t problem_count() const { return problems_.size(); }
+
+ private:
+  using Stamp = std::pair<uint64_t, std::string>;  // a record's version and origin
+  // Copies, because the state changes while a fiber parks. A record that has gone is a tombstone of version 0.
+  using Due = std::map<std::string, shared_config::Record>;
+
+  Due DueOf(shared_config::Kind kind) const;
+  void NoteApplied(shared_config::Kind kind, const std::string& name,
+                   const shared_config::Record& record, const absl::Status& outcome);
+  void NoteOutcome(shared_config::Kind kind, const std::string& name, const absl::Status& outcome);
+  absl::Status CheckUser(const std::string& name, const shared_config::Record& record, bool secret);
+  absl::Status CheckOptions(const shared_config::Table& options);
+  absl::Status CheckLibraries(const shared_config::Table& libraries);
+  void ApplyUsers(const Due& due, ClientId self);
+  void ApplyOptions(const Due& due);
+  void ApplyScripts();
+  bool HasLibrary(const std::string& name, const shared_config::Record& record) const;
+  void PublishLibraries(const Due& due);
+  void RestoreLibraries(const Due& due);
+  absl::Status RunHere(std::vector<std::string> args);
+  ExecutorState& here() const { return node_.state(0); }
+
+  Node& node_;
+  PeerLinks& links_;
+  const shared_config::State& state_;
+  std::array<std::map<std::string, Stamp>, shared_config::kKinds.size()> applied_;
+  uint64_t scripts_floor_ = 0;
+  bool missed_user_ = false;
+  std::map<std::pair<shared_config::Kind, std::string>, std::string> problems_;
+};
+
+}  // namespace norn::net

@@ -1,0 +1,151 @@
+#include "net/services/shared_config/config_store.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/plant.h"
+#include "engine/base/status.h"
+#include "engine/persist/file_source.h"
+#include "engine/shared_config/codec.h"
+
+namespace norn::net {
+namespace {
+
+constexpr Duration kConfigStoreRetry = Duration::Seconds(1);
+constexpr Duration kReplicatedLibraryPoll = Duration::Millis(2);
+// CLUSTER RESET waits this long for a script or for the disk.
+constexpr Duration kForgetPatience = Duration::Seconds(5);
+
+}  // namespace
+
+ConfigStore::ConfigStore(Node& node, PeerLinks& links)
+    : node_(node),
+      path_(node.state(0).options().cluster_config_file + ".shared"),
+      digest_(shared_config::DigestOf(state_)),
+      applier_(node, links, state_),
+      settings_(node.env().executor(),
+                [this] {
+                  if (std::exchange(forgets_, false)) applier_.DropSharedUsers();
+                  applier_.ApplySettings(std::exchange(proposer_, {}));
+                }),
+      libraries_(node.env().executor(), [this] { applier_.ApplyLibraries(); }),
+      file_(node.env().executor(), [this] { Save(); }) {}
+
+absl::Status ConfigStore::Load() {
+  const absl::StatusOr<std::string> bytes = persist::ReadWhole(node_.env().disk(), path_);
+  if (absl::IsNotFound(bytes.status())) return absl::OkStatus();
+  absl::StatusOr<shared_config::Stored> stored =
+      bytes.ok() ? shared_config::DecodeFile(*bytes) : bytes.status();
+  if (!stored.ok()) {
+    return absl::InvalidArgumentError(fmt::format(
+        "Cannot read the cluster's users and settings in {}: {}. Without that file this node "
+        "starts with its own users, and gets the others from the cluster.",
+        path_, MessageOf(stored.status())));
+  }
+  id_ = std::move(stored->node);
+  state_ = std::move(stored->state);
+  turn_.See(stored->clock);
+  OnChange();
+  settings_.Await(Instant::Never());
+  return absl::OkStatus();
+}
+
+void ConfigStore::Start(const std::string& id) {
+  if (!id_.empty() && id_ != id) {
+    node_.state(0).log.Warning("{} belongs to node {}: its users and settings are dropped", path_,
+                               id_);
+    Forget(id);
+  }
+  id_ = id;
+  started_ = true;
+  if (!empty()) libraries_.Order();
+}
+
+void ConfigStore::Forget(const std::string& id) {
+  id_ = id;
+  if (turn_.clock() == 0) return;
+  state_ = {};
+  turn_.End();
+  promised_version_ = 0;
+  applier_.Forget();
+  forgets_ = true;
+  OnChange();
+  file_.Order();
+  const Instant deadline = Now() + kForgetPatience;
+  AwaitSettings(deadline);
+  AwaitStored(deadline);
+}
+
+bool ConfigStore::BringsMissedUser(const shared_config::State& other) const {
+  return std::ranges::any_of(other.table(shared_config::Kind::kUser).records,
+                             [this](const auto& entry) {
+                               if (entry.second.version == promised_version_) return false;
+                               const shared_config::Record* const own =
+                                   state_.Find(shared_config::Kind::kUser, entry.first);
+                               return own == nullptr || entry.second.WinsOver(*own);
+                             });
+}
+
+void ConfigStore::Merge(const shared_config::State& other, ClientId self) {
+  const bool missed = BringsMissedUser(other);
+  if (!state_.Merge(other)) return;
+  if (missed) applier_.NoteMissedUser();
+  if (self != ClientId{}) proposer_ = self;
+  OnChange();
+  if (NORN_PLANTED("spread-not-stored")) return;
+  file_.Order();
+}
+
+void ConfigStore::OnChange() {
+  digest_ = shared_config::DigestOf(state_);
+  last_version_ = state_.LastVersion();
+  turn_.See(last_version_);
+  settings_.Order();
+  if (started_) libraries_.Order();
+}
+
+bool ConfigStore::Promise(std::string_view node, uint64_t version, Duration lease) {
+  const uint64_t before = turn_.clock();
+  if (!turn_.Promise(node, version, Now(), lease)) return false;
+  promised_version_ = version;
+  if (turn_.clock() != before) file_.Order();  // T1
+  return true;
+}
+
+void ConfigStore::Tick() {
+  const bool is_replica = node_.state(0).condition.replica;
+  const bool promoted = std::exchange(was_replica_, is_replica) && !is_replica;
+  applier_.NoteRole();
+  if (!promoted && Now() < retry_at_) return;
+  retry_at_ = Now() + kConfigStoreRetry;
+  if (libraries_.idle() && applier_.OwesLibraries()) libraries_.Order();
+  if (file_.idle() && save_failed_) file_.Order();
+}
+
+bool ConfigStore::AwaitLibraries(uint64_t version, Instant deadline) {
+  if (!node_.state(0).condition.replica) libraries_.Await(deadline);
+  while (!applier_.HasLibraries(version)) {
+    if (!node_.state(0).condition.replica || Now() >= deadline) return false;
+    node_.env().executor().Park(std::min(deadline, Now() + kReplicatedLibraryPoll));
+  }
+  return true;
+}
+
+void ConfigStore::Save() {
+  const absl::Status status = WriteFile();
+  if (std::exchange(save_failed_, !status.ok()) || status.ok()) return;
+  node_.state(0).log.Warning("Cannot store the cluster's users and settings: {}",
+                             MessageOf(status));
+}
+
+// Replace keeps the mode of the file that it finds.
+absl::Status ConfigStore::WriteFile() {
+  env::Disk& disk = node_.env().disk();
+  const absl::Status made = disk.Open(path_, env::OpenMode::kCreatePrivate).status();
+  if (!made.ok()) return made;
+  return disk.Replace(path_, shared_config::EncodeFile(id_, turn_.clock(), state_));
+}
+
+}  // namespace norn::net

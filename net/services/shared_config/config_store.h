@@ -1,0 +1,84 @@
+#pragma once
+// ConfigStore: this node's State, in memory, in force and in its file (cluster-config-file + ".shared").
+//
+// Three chores follow the state, so that a revoked right waits neither for the disk nor for paused writes.
+//
+// Runs on executor 0.
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "engine/fiber/coalesced_task.h"
+#include "engine/shared_config/state.h"
+#include "engine/shared_config/turn.h"
+#include "net/services/shared_config/config_applier.h"
+
+namespace norn::net {
+
+class ConfigStore {
+ public:
+  // Both outlive it.
+  ConfigStore(Node& node, PeerLinks& links);
+
+  // Reads the file and applies its users, options and scripts. An error says why the server must not start. Parks.
+  absl::Status Load();
+  // The data is loaded, and this node has that id. Forgets the state if another node stored it. Parks.
+  void Start(const std::string& id);
+  // Empties the state and the file; `id` is the node's from now on. Parks.
+  void Forget(const std::string& id);
+
+  const shared_config::State& state() const { return state_; }
+  uint64_t digest() const { return digest_; }
+  bool empty() const { return last_version_ == 0; }
+  uint64_t last_version() const { return last_version_; }
+  shared_config::Turn& turn() { return turn_; }
+  ConfigApplier& applier() { return applier_; }
+
+  // None of these parks. `self`: the client that made the change.
+  void Merge(const shared_config::State& other, ClientId self = {});
+  // Returns whether `node` has the promise, as Turn::Promise does.
+  bool Promise(std::string_view node, uint64_t version, Duration lease);
+  // The others may go on without this node, so it counts as having missed the change that it has promised.
+  void NoteAbsence() { promised_version_ = 0; }
+  // Repeats what has failed. Call it about ten times a second.
+  void Tick();
+
+  // Each parks, and returns whether the present state is that far by the deadline.
+  bool AwaitSettings(Instant deadline) { return settings_.Await(deadline); }
+  bool AwaitStored(Instant deadline) { return file_.Await(deadline) && !save_failed_; }
+  bool AwaitLibraries(uint64_t version, Instant deadline);
+
+  bool settings_in_force() const { return settings_.idle(); }
+  bool save_failed() const { return save_failed_; }
+
+ private:
+  // Tells whether `other` has a newer user, from a change that this node took no part in.
+  bool BringsMissedUser(const shared_config::State& other) const;
+  void OnChange();
+  void Save();
+  absl::Status WriteFile();
+  Instant Now() { return node_.env().clock().Now(); }
+
+  Node& node_;
+  const std::string path_;
+  std::string id_;  // of the node that the state belongs to
+  shared_config::State state_;
+  uint64_t digest_;
+  uint64_t last_version_ = 0;
+  uint64_t promised_version_ = 0;
+  shared_config::Turn turn_;
+  ConfigApplier applier_;
+  ClientId proposer_;
+  bool started_ = false;
+  bool forgets_ = false;
+  bool was_replica_ = false;
+  bool save_failed_ = false;
+  Instant retry_at_;
+  CoalescedTask settings_;
+  CoalescedTask libraries_;
+  CoalescedTask file_;
+};
+
+}  // namespace norn::net

@@ -1,0 +1,233 @@
+#include "net/services/shared_config/draft.h"
+
+#include <fmt/format.h>
+
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "engine/base/check.h"
+#include "engine/base/status.h"
+#include "engine/command/access.h"
+#include "engine/command/errors.h"
+#include "engine/shard/script_home.h"
+#include "engine/shared_config/default_password.h"
+#include "engine/shared_config/user_record.h"
+
+namespace norn::net {
+namespace {
+
+Draft EmptyDraft(shared_config::Kind kind) {
+  Draft draft;
+  draft.change.kind = kind;
+  draft.reply = "+OK\r\n";
+  return draft;
+}
+
+Draft FailedDraft(std::string_view error) { return {.reply = ErrorReplyOf(error)}; }
+Draft FailedDraft(const absl::Status& status) {
+  return FailedDraft(fmt::format("ERR {}", MessageOf(status)));
+}
+
+// ---- users and options ----
+
+// Returns the user as the cluster has it, or else as this node has it; null if there is none.
+absl::StatusOr<acl::UserRef> UserToChange(std::string_view name, const ExecutorState& here,
+                                          const shared_config::State& state) {
+  const shared_config::Record* const record = state.Find(shared_config::Kind::kUser, name);
+  if (record == nullptr || (!record->value && name == acl::kDefaultUser)) {
+    return acl::Find(*here.users, name);
+  }
+  if (!record->value) return acl::UserRef();
+  const acl::Rulebook book = RulebookOf(here.options());
+  const absl::StatusOr<acl::UserRef> stored =
+      shared_config::UserOfRules(name, *record->value, book);
+  if (!stored.ok()) return stored.status();
+  return std::make_shared<const acl::User>(
+      shared_config::WithValidPasswords(**stored, here.options(), book));
+}
+
+Draft DraftRules(std::string_view name, std::span<const std::string> rules,
+                 const ExecutorState& here, const shared_config::State& state) {
+  if (!acl::IsUserName(name)) {
+    return FailedDraft("ERR Usernames can't contain spaces or null characters");
+  }
+  const absl::StatusOr<acl::UserRef> before = UserToChange(name, here, state);
+  if (!before.ok()) return FailedDraft(before.status());
+  acl::Users users;
+  if (*before != nullptr) users.emplace(name, *before);
+  const acl::Rulebook book = RulebookOf(here.options());
+  const absl::Status changed = acl::ChangeUser(&users, name, rules, book);
+  if (!changed.ok()) return FailedDraft(changed);
+  const absl::StatusOr<std::string> after = shared_config::RulesOfUser(
+      shared_config::WithPasswordStamp(*acl::Find(users, name), here.options(), book), book);
+  if (!after.ok()) return FailedDraft(after.status());
+  Draft draft = EmptyDraft(shared_config::Kind::kUser);
+  draft.change.values[std::string(name)] = *after;
+  return draft;
+}
+
+// A name that this node does not know gets a tombstone too: another node's files may define it.
+Draft DraftDelUser(std::span<const std::string_view> names, const ExecutorState& here) {
+  Draft draft = EmptyDraft(shared_config::Kind::kUser);
+  size_t deleted = 0;
+  for (const std::string_view name : names) {
+    if (name == acl::kDefaultUser) return FailedDraft("ERR The 'default' user cannot be removed");
+    const bool is_new = draft.change.values.emplace(name, std::nullopt).second;
+    if (is_new && here.users->contains(name)) ++deleted;
+  }
+  draft.reply = fmt::format(":{}\r\n", deleted);
+  return draft;
+}
+
+// requirepass becomes a change of the default user, so that only its hash is stored.
+Draft DraftConfigSet(std::span<const std::string_view> pairs, const ExecutorState& here,
+                     const shared_config::State& state) {
+  if (pairs.size() % 2 != 0) return FailedDraft(kSyntaxError);
+  const absl::StatusOr<config::Change> change = config::Set(here.config, pairs, {});
+  if (!change.ok()) return FailedDraft(change.status());
+  Draft draft = EmptyDraft(shared_config::Kind::kOption);
+  for (size_t i = 0; i < pairs.size(); i += 2) {
+    const config::Row& row = *config::FindOption(pairs[i]);
+    const auto refuse = [&](std::string_view why) {
+      return FailedDraft("ERR " + config::SetFailed(row.name, why));
+    };
+    const std::string value(pairs[i + 1]);
+    if (row.name == "requirepass-previous") {
+      return refuse("at an endpoint, add a second password by ACL SETUSER default >PASSWORD");
+    }
+    if (row.effect == config::Effect::kRequirePass) {
+      if (pairs.size() > 2) return refuse("an endpoint sets it only by itself");
+      const std::vector<std::string> rules = {"resetpass", value.empty() ? "nopass" : ">" + value};
+      return DraftRules(acl::kDefaultUser, rules, here, state);
+    }
+    if (!row.Has(config::kShared)) {
+      return refuse("each node has its own value: set it on the node's normal port");
+    }
+    // A value of several words may change only a part. Any other stays as it is: a percentage differs by node.
+    draft.change.values[std::string(row.name)] =
+        row.Has(config::kMulti) ? config::Format(row, change->after.options) : value;
+  }
+  return draft;
+}
+
+// ---- scripts and libraries ----
+
+// Stands in for the node's scripts while a handler runs, and notes what that changes.
+class DraftScripts final : public ScriptControl {
+ public:
+  DraftScripts(ScriptHome& home, const shared_config::State& state, LibrarySet libraries)
+      : home_(home), state_(state), libraries_(std::move(libraries)) {}
+
+  shared_config::Change TakeChange() { return std::move(change_); }
+
+  absl::StatusOr<ScriptPtr> LoadScript(std::string_view body) override {
+    absl::StatusOr<ScriptPtr> script = ParseScript(body);
+    if (!script.ok()) return script;
+    if (absl::Status status = home_.interpreter().Compile(*script); !status.ok()) return status;
+    const std::string sha(View((*script)->sha));
+    change_.kind = shared_config::Kind::kScript;
+    if (state_.Find(change_.kind, sha) == nullptr) change_.values[sha] = body;
+    return script;
+  }
+  void FlushScripts() override { change_ = {.kind = shared_config::Kind::kScript, .clears = true}; }
+
+  const LibrarySet& libraries() const override { return libraries_; }
+  absl::StatusOr<LibraryPtr> LoadLibrary(LibrarySet* libraries, std::string_view code,
+                                         bool replace) override {
+    return home_.LoadLibrary(libraries, code, replace);
+  }
+  void PublishLibraries(const LibrarySet& after) override {
+    change_.kind = shared_config::Kind::kLibrary;
+    for (const auto& [name, library] : libraries_.libraries()) {
+      if (after.Find(name) == nullptr) change_.values[name] = std::nullopt;
+    }
+    for (const auto& [name, library] : after.libraries()) {
+      if (libraries_.Find(name) != library) change_.values[name] = library->code;
+    }
+  }
+
+  // No command that spreads asks for these.
+  ScriptPtr FindScript(std::string_view) const override { return nullptr; }
+  std::optional<RunningScript> FindRunning() override { return std::nullopt; }
+  ScriptKill KillRunning(bool) override { return ScriptKill::kNotBusy; }
+  void SetCallsAll(bool) override {}
+
+ private:
+  ScriptHome& home_;
+  const shared_config::State& state_;
+  const LibrarySet libraries_;
+  shared_config::Change change_;
+};
+
+// Returns the libraries of the cluster by name alone. Each primary checks the names of their functions.
+LibrarySet NamedLibraries(const shared_config::State& state, std::set<std::string> names) {
+  for (const auto& [name, record] : state.table(shared_config::Kind::kLibrary).records) {
+    if (record.value) names.insert(name);
+  }
+  LibrarySet libraries;
+  for (const std::string& name : names) {
+    CHECK(libraries.Add(std::make_shared<const Library>(Library{name, {}, {}}), false).ok());
+  }
+  return libraries;
+}
+
+Draft DraftByHandler(const SharedCommand& command, Node& node, DraftScripts& scripts) {
+  ExecutorState& here = node.state(0);
+  ByteBuffer bytes;
+  ReplyWriter reply(bytes, Resp::k2);
+  Session session;
+  Effect effect;
+  CommandContext context{.words = command.args,
+                         .spec = &command.spec,
+                         .reply = reply,
+                         .session = session,
+                         .keys = here.view(),
+                         .moment = {},
+                         .now = {},
+                         .instant = {},
+                         .options = here.options(),
+                         .node = node,
+                         .scripts = &scripts,
+                         .effect = effect};
+  command.spec.handler(context);
+  return {scripts.TakeChange(), std::string(bytes.view())};
+}
+
+Draft DraftWithoutLimits(const SharedCommand& command, Node& node,
+                         const shared_config::State& state,
+                         const std::set<std::string>& libraries) {
+  const ExecutorState& here = node.state(0);
+  const std::span<const std::string_view> rest = command.args.subspan(2);
+  const std::string_view name = command.spec.full_name;
+  if (name == "acl|setuser") {
+    return DraftRules(rest[0], std::vector<std::string>(rest.begin() + 1, rest.end()), here, state);
+  }
+  if (name == "acl|deluser") return DraftDelUser(rest, here);
+  if (name == "acl|load") {
+    return FailedDraft("ERR Each node has its own ACL file: send ACL LOAD to its normal port");
+  }
+  if (name == "config|set") return DraftConfigSet(rest, here, state);
+  CHECK(command.is_about("script") || command.is_about("function"));
+  DraftScripts scripts(*here.scripts, state, NamedLibraries(state, libraries));
+  return DraftByHandler(command, node, scripts);
+}
+
+}  // namespace
+
+std::string ErrorReplyOf(std::string_view text) {
+  ByteBuffer bytes;
+  ReplyWriter(bytes, Resp::k2).Error(text);
+  return std::string(bytes.view());
+}
+
+Draft DraftOf(const SharedCommand& command, Node& node, const shared_config::State& state,
+              const std::set<std::string>& libraries) {
+  Draft draft = DraftWithoutLimits(command, node, state, libraries);
+  if (draft.failed()) return draft;
+  const absl::Status fits = state.CheckLimits(draft.change);
+  return fits.ok() ? draft : FailedDraft(fits);
+}
+
+}  // namespace norn::net

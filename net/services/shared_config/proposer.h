@@ -1,0 +1,68 @@
+#pragma once
+// Proposer: makes the change of one command at a time, on all nodes.
+//
+//   1. promise  All nodes that are up give their promise (engine/shared_config/turn.h), and this node gets their records.
+//   2. check    Each says whether the change would work there.
+//   3. commit   This node merges the change, and sends it to them.
+//
+//   P1  The command gets its usual reply only if the change is in force on every node that is up, and on the disks of a majority of
+//       the votes.
+//   P2  After an error in the first two rounds nothing has changed. An error in the third is -UNCOMMITTED: the change goes on to spread,
+//       unless every node that has it fails first.
+//   P3  A node that is too old makes every change fail, except that of scripts: it gets the command itself.
+//
+// Runs on executor 0.
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "absl/status/status.h"
+#include "engine/fiber/wait_queue.h"
+#include "net/services/shared_config/config_exchange.h"
+#include "net/services/shared_config/draft.h"
+
+namespace norn::net {
+
+class Proposer {
+ public:
+  // All outlive it.
+  Proposer(Node& node, ConfigExchange& exchange, ConfigStore& store)
+      : node_(node), exchange_(exchange), store_(store), queue_(node.env().executor()) {}
+
+  // Returns the reply. Parks, for about twice ConfigExchange::patience at most.
+  std::string Run(const SharedCommand& command);
+
+  uint64_t failures() const { return failures_; }
+
+ private:
+  struct Attempt {
+    const SharedCommand& command;
+    Instant deadline;
+    uint64_t version = 0;
+    std::set<std::string> libraries = {};
+  };
+
+  std::string RunAlone(Attempt& attempt);
+  // The errors of these say what the client is told, without its code. Aborted: another node has the turn. Unavailable: a node does not
+  // respond. ResourceExhausted: there is no majority. Others: a node refuses.
+  absl::Status CollectPromises(Attempt& attempt);
+  absl::Status TryPromises(Attempt& attempt);
+  absl::Status Commit(const Attempt& attempt, const shared_config::State& delta);
+  absl::Status LoadAgain(const Attempt& attempt);
+  absl::Status Judge(const Attempt& attempt, const ConfigExchange::Outcomes& outcomes);
+  absl::Status NeedMajority(const ConfigExchange::Outcomes& outcomes);
+  absl::Status TellOlderNodes(const Attempt& attempt, const ConfigExchange::Outcomes& outcomes);
+  void GiveUp(uint64_t version);
+  std::string Unchanged(const absl::Status& why);
+  Instant Now() { return node_.env().clock().Now(); }
+
+  Node& node_;
+  ConfigExchange& exchange_;
+  ConfigStore& store_;
+  bool running_ = false;
+  WaitQueue queue_;
+  uint64_t failures_ = 0;
+};
+
+}  // namespace norn::net

@@ -1,0 +1,68 @@
+#pragma once
+// SharedConfig: keeps what is changed through endpoints equal on all nodes of a cluster (README.md), and answers SharedConfigControl.
+//
+// Scripts of EVAL are not part of the state, since any node may evict them. An endpoint sends each new one to all nodes that are up,
+// and its latest ones to a node that joins or restarts.
+
+#include <cstdint>
+#include <deque>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "engine/command/shared_config_control.h"
+#include "net/services/shared_config/catch_up.h"
+#include "net/services/shared_config/proposer.h"
+
+namespace norn::net {
+
+class SharedConfig final : public SharedConfigControl {
+ public:
+  // All outlive it. Requires: executor 0.
+  SharedConfig(Node& node, Cluster& cluster, PeerPool& pool, PeerLinks& links);
+
+  // Before the node listens. An error says why the server must not start. Parks.
+  absl::Status Load() { return store_.Load(); }
+  // After the cluster has started. Parks.
+  void Start();
+
+  // ---- SharedConfigControl ----
+  bool IsCurrent() override { return catch_up_.IsCurrent(); }
+  bool AwaitCurrent(Instant deadline) override;
+  void Run(const CommandSpec& spec, std::span<const std::string_view> args, const Session& session,
+           ReplyWriter& reply) override;
+  bool IsNewScript(std::string_view body) override;
+  void CacheScript(std::string_view body) override;
+  absl::StatusOr<std::string> Answer(std::string_view node, std::string_view request) override;
+  void Forget() override;
+  std::string Info() override;
+  bool IsBehind() override;
+  bool MayLackUsers() override;
+
+ private:
+  bool ServesEndpoint();
+  // Starts the background exchanges if there is a reason.
+  void Wake();
+  void QueueScript(std::string_view body);
+  void DropFlushedScripts();
+  void SendQueuedScripts();
+  void SendScripts(const std::vector<std::string>& nodes, std::vector<std::string> scripts);
+  Instant Now() { return node_.env().clock().Now(); }
+
+  Node& node_;
+  ConfigStore store_;
+  ConfigExchange exchange_;
+  CatchUp catch_up_;
+  Proposer proposer_;
+  bool started_ = false;
+
+  // ---- scripts of EVAL ----
+  std::vector<std::set<ScriptSha>> sent_scripts_;  // by executor, each its own
+  std::deque<std::string> recent_scripts_;         // oldest first
+  size_t recent_bytes_ = 0;
+  uint64_t recent_floor_ = 0;  // of the state's scripts, when they were queued
+  std::vector<std::string> queued_scripts_;
+  CoalescedTask script_sender_;
+};
+
+}  // namespace norn::net
