@@ -88,7 +88,7 @@ std::unique_ptr<Connection> NodeHost::ConnectToEndpoint(uint32_t executor,
       std::move(stream), EndpointClientId(self.view(), id));
   Session& session = connection->session();
   session.tls = port.tls;
-  session.routed = true;
+  session.endpoint.routed = true;
   connection->Extend(std::make_unique<endpoint::Client>(
       endpoint_->hubs(), session, port.kind == PortKind::Kind::kEndpointReads));
   return connection;
@@ -100,7 +100,7 @@ void NodeHost::AdmitForwarded(uint32_t executor, std::unique_ptr<env::Stream> st
   auto connection = std::make_unique<Connection>(node_, *replication_, state, *here.forwarded_pool,
                                                  std::move(stream), id);
   Session& session = connection->session();
-  session.forwarded = session.routed = session.pinned = true;
+  session.endpoint.forwarded = session.endpoint.routed = session.pinned = true;
   session.LogOut(session.user);  // until the endpoint names the user
   try {
     SpawnFiber(env_.executor(), [&here, own = std::move(connection)]() mutable {

@@ -17,7 +17,7 @@ constexpr int kDroppedCursorBits = 11;
 constexpr int kSeedFingerprintBits = 16;
 
 bool IsBehindEndpoint(const Session& session) {
-  return session.endpoint != nullptr || session.forwarded;
+  return session.endpoint.client != nullptr || session.endpoint.forwarded;
 }
 
 uint64_t SeedFingerprint(CommandContext& c) {

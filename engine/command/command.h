@@ -96,6 +96,8 @@ enum CommandFlag : uint64_t {
   kSetsDurability = 1ull << 60,    // CLIENT DURABILITY; of Placement::kDispatcher
   kResetsClient = 1ull << 61,      // RESET: also what the connection keeps outside its session
   kShowsData = 1ull << 62,         // tells of keys or functions, though it is not kReadonly
+  // Of Placement::kKeys: its work does not depend on the data, so its user is billed for no time.
+  kConstantTime = 1ull << 63,
 };
 
 // Where a command runs, beside what its key specs say.

@@ -31,7 +31,7 @@ Reach ReachOf(const CommandSpec& spec);
 
 // Tells whether the client came by an endpoint, of this node or of another.
 inline bool ServesEndpoint(const Session& session) {
-  return session.endpoint != nullptr || session.forwarded;
+  return session.endpoint.client != nullptr || session.endpoint.forwarded;
 }
 
 // Returns the error with which an endpoint refuses the command; empty: it does not. `in_group`: in a transaction or script, which runs

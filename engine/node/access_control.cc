@@ -48,7 +48,7 @@ size_t CountRates(const acl::Users& users) {
 bool LosesLogin(const Session& session, const acl::Users& before, const acl::Users& after,
                 const config::Options& options) {
   const ClientLogin* const login = ClientLogin::Of(session);
-  if (login == nullptr || session.user == nullptr || session.forwarded) return false;
+  if (login == nullptr || session.user == nullptr || session.endpoint.forwarded) return false;
   const auto is_open = [](const acl::Users& users) {
     return acl::Find(users, acl::kDefaultUser)->needs_no_password();
   };
@@ -61,7 +61,8 @@ bool LosesLogin(const Session& session, const acl::Users& before, const acl::Use
 }
 
 bool AwaitsAdmission(const Session& session) {
-  const ClientLogin* const login = session.endpoint != nullptr ? ClientLogin::Of(session) : nullptr;
+  const ClientLogin* const login =
+      session.endpoint.client != nullptr ? ClientLogin::Of(session) : nullptr;
   return login != nullptr && login->kind == ClientLogin::Kind::kPending;
 }
 

@@ -161,7 +161,7 @@ std::vector<ClientInfo> NodeClients::List() {
   const InPlace in_place(*this);
   OnEach([&](uint32_t i) {
     for (const auto& [id, client] : *registries_[i]) {
-      if (!client->session().forwarded) parts[i].push_back(Describe(*client));
+      if (!client->session().endpoint.forwarded) parts[i].push_back(Describe(*client));
     }
   });
   std::vector<ClientInfo> all;
@@ -178,7 +178,7 @@ size_t NodeClients::Kill(const std::function<bool(const ClientInfo&)>& wanted, C
   const InPlace in_place(*this);
   OnEach([&](uint32_t i) {
     for (const auto& [id, client] : *registries_[i]) {
-      if (client->session().forwarded || !wanted(Describe(*client))) continue;
+      if (client->session().endpoint.forwarded || !wanted(Describe(*client))) continue;
       client->Kill(/*after_reply=*/client->session().id == self);
       ++killed[i];
     }
@@ -191,7 +191,8 @@ size_t NodeClients::Kill(const std::function<bool(const ClientInfo&)>& wanted, C
 std::vector<ClientInfo> NodeClients::ListAmong(std::span<const uint64_t> ids) {
   std::vector<std::unique_ptr<ClientInfo>> found(ids.size());
   OnClients(ids, [&](size_t at, ClientHandle& client) {
-    if (!client.session().forwarded) found[at] = std::make_unique<ClientInfo>(Describe(client));
+    if (!client.session().endpoint.forwarded)
+      found[at] = std::make_unique<ClientInfo>(Describe(client));
   });
   std::vector<ClientInfo> clients;
   for (const auto& info : found) {
@@ -204,7 +205,7 @@ size_t NodeClients::KillAmong(std::span<const uint64_t> ids,
                               const std::function<bool(const ClientInfo&)>& wanted, ClientId self) {
   std::vector<char> killed(ids.size(), 0);
   OnClients(ids, [&](size_t at, ClientHandle& client) {
-    if (client.session().forwarded || !wanted(Describe(client))) return;
+    if (client.session().endpoint.forwarded || !wanted(Describe(client))) return;
     client.Kill(/*after_reply=*/client.session().id == self);
     killed[at] = 1;
   });

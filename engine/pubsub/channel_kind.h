@@ -31,7 +31,7 @@ inline size_t SubscriptionBytes(ChannelKind kind, std::string_view name) {
 // the copy that reaches this node as a member of a shard.
 enum class Hearers : uint8_t { kAll, kOfNormalPort, kOfEndpoint };
 
-inline bool IsEndpointClient(const Session& session) { return session.endpoint != nullptr; }
+inline bool IsEndpointClient(const Session& session) { return session.endpoint.client != nullptr; }
 
 inline bool IsAmong(const Session& session, Hearers hearers) {
   return hearers == Hearers::kAll || IsEndpointClient(session) == (hearers == Hearers::kOfEndpoint);

@@ -36,7 +36,8 @@ bool HearsOfAny(const Session& session, const KeyChanges& batch, Hearers hearers
 
 // Tells whether its CLIENT TRACKING ON is still under way. The links to other nodes may come up during it.
 bool HasNothingCached(const Session& session) {
-  return session.remote_answers != nullptr && session.remote_answers->begins_tracking;
+  return session.endpoint.remote_answers != nullptr &&
+         session.endpoint.remote_answers->begins_tracking;
 }
 
 // As a push; in RESP2, which has none, as a message of a channel, for clients that listen to it in the place of others.

@@ -252,7 +252,7 @@ class EndpointSide final : public ClientExtension {
 class FeedTest : public PubSubTest {
  protected:
   FeedTest() {
-    a_.session().endpoint = &endpoint_;
+    a_.session().endpoint.client = &endpoint_;
     c_.session().LogIn(nullptr);
     c_.session().peer_link = std::make_shared<PeerLink>(PeerLink{PeerLink::State::kProven});
     executors_.current = 2;

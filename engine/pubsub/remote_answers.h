@@ -33,7 +33,9 @@ struct RemoteAnswers {
 };
 
 inline uint64_t RemoteCount(const Session& session, std::string_view channel) {
-  return session.remote_answers == nullptr ? 0 : session.remote_answers->CountOf(channel);
+  return session.endpoint.remote_answers == nullptr
+             ? 0
+             : session.endpoint.remote_answers->CountOf(channel);
 }
 
 }  // namespace norn

@@ -32,7 +32,7 @@ bool MayMatchKeyEvents(std::string_view pattern) {
 
 void Wants::Count(Session& session, Want want, int change) {
   if (!IsEndpointClient(session)) return;
-  session.wants_changed = true;
+  session.endpoint.wants_changed = true;
   PostCall(executor_, 0, [this, want = std::move(want), change] { Apply(want, change); });
 }
 

@@ -21,10 +21,10 @@ ClientTally TallyOf(ClientHandle& client) {
   return {
       .counts = {.memory_bytes = session.memory_bytes,
                  .replica_memory_bytes = is_replica ? session.memory_bytes : 0,
-                 .connected = one_if(!is_replica && !session.forwarded),
-                 .of_endpoint = one_if(session.endpoint != nullptr),
+                 .connected = one_if(!is_replica && !session.endpoint.forwarded),
+                 .of_endpoint = one_if(session.endpoint.client != nullptr),
                  .endpoint_links = one_if(peer != nullptr && peer->kind() == LinkKind::kForward),
-                 .endpoint_streams = one_if(session.forwarded),
+                 .endpoint_streams = one_if(session.endpoint.forwarded),
                  .paused = one_if(session.paused),
                  .blocked = one_if(session.blocked || session.paused),
                  .watching = one_if(!session.watched.empty()),

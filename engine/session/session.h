@@ -112,6 +112,21 @@ enum class Billing : uint8_t {
 // Whose module a client expects (engine/command/module_replies.h).
 enum class ClientLibrary : uint8_t { kUnnamed, kValkey, kRedis, kNodeRedis };
 
+// What endpoints (net/endpoint) keep in a session.
+struct EndpointFields {
+  ClientExtension* client = nullptr;  // not null: the client came by an endpoint's port
+  bool reads_at_replicas = false;     // that port is endpoint-read-port
+  // An endpoint finds the primary for it. With cluster-single-shard it is redirected as in any cluster, and stays connected when
+  // the node steps down.
+  bool routed = false;
+  bool forwarded = false;       // it runs the commands of a client of another node's endpoint
+  bool drops_commands = false;  // forwarded: one was returned, and the endpoint has yet to resume
+  bool wants_changed = false;   // other nodes may not know its subscriptions yet (pubsub/wants.h)
+  std::shared_ptr<RemoteAnswers> remote_answers;  // for its next command (pubsub/remote_answers.h)
+  // Without Session::user: the user for whom an endpoint uses all rights.
+  std::shared_ptr<const acl::User> payer;
+};
+
 struct Session {
   ClientId id;
   DbIndex db;
@@ -123,8 +138,7 @@ struct Session {
   std::shared_ptr<const acl::User>
       user;  // null: no client of a user (a primary, a log); nothing is refused to it
   Billing billing = Billing::kWhole;
-  std::shared_ptr<const acl::User> payer;  // without `user`: for whom an endpoint uses all rights
-  Duration query_time;                     // that the search which runs has had the executor
+  Duration query_time;  // that the search which runs has had the executor
   bool no_evict = false;
   bool no_touch = false;
   bool import_source = false;      // fills a server in import mode: sees what expired
@@ -135,9 +149,6 @@ struct Session {
   bool readonly = false;           // READONLY: reads at a replica are not redirected
   bool monitors = false;           // MONITOR: sees every command
   bool follows_redirects = false;  // CLIENT CAPA redirect: a replica sends it to its primary
-  // An endpoint finds the primary for it. With cluster-single-shard it is redirected as in any cluster, and stays connected when
-  // the node steps down.
-  bool routed = false;
   bool asking =
       false;  // ASKING: the next command, or the transaction that it begins, was sent here by -ASK
   bool from_primary =
@@ -169,17 +180,12 @@ struct Session {
   std::vector<WatchedKey> watched;
   size_t watched_bytes = 0;
   std::shared_ptr<std::multimap<uint64_t, size_t>>
-      watched_by_hash;                  // positions; null while they are few
-  ClientExtension* endpoint = nullptr;  // not null: it came by an endpoint's port (net/endpoint)
-  bool drops_commands = false;  // forwarded: one was returned, and the endpoint has yet to resume
-  bool forwarded = false;       // it stands for the client of another node's endpoint
+      watched_by_hash;  // positions; null while they are few
+  EndpointFields endpoint;
   RestoredValue* restored = nullptr;  // of the RESTORE that runs, if it was decoded ahead
   ClientHandle* handle = nullptr;     // its connection; null: a client that no message can reach
   std::shared_ptr<Subscriptions> subscriptions;  // since its first subscription
   std::shared_ptr<ClientTracking> tracking;      // null: it does not track
-  // Of an endpoint's client (engine/pubsub/remote_answers.h, wants.h).
-  std::shared_ptr<RemoteAnswers> remote_answers;
-  bool wants_changed = false;  // and other nodes may not know it yet
 
   // Of synchronous replication.
   bool skips_commits = false;  // CLIENT DURABILITY ASYNC

@@ -22,7 +22,7 @@ inline bool IsOfUser(const Session& session) {
 // Returns null if the session's commands cost nothing.
 inline const acl::UserRef* PayerOf(const Session& session) {
   if (session.billing == Billing::kNone || !IsOfUser(session)) return nullptr;
-  return session.user != nullptr ? &session.user : &session.payer;
+  return session.user != nullptr ? &session.user : &session.endpoint.payer;
 }
 
 // `bytes`: of request and reply. `worked`: on the executor. Never parks.

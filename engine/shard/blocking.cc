@@ -312,7 +312,7 @@ void BlockedCommand::AskForRedirect() {
   Refusal refusal = RedirectOfBlocked(slot, command_.spec->Has(kWrite), session_, state_);
   // A key that is missing here is made at the target from now on. The endpoint sends the command again, and follows -ASK.
   const bool migrates = state_.routes.is_primary && state_.routes.migrating.contains(slot);
-  if (refusal.empty() && migrates && session_.routed && wanted_.size() == 1) {
+  if (refusal.empty() && migrates && session_.endpoint.routed && wanted_.size() == 1) {
     refusal.text = "TRYAGAIN The slot has begun to move";
   }
   if (refusal.empty()) {

@@ -12,6 +12,7 @@
 #include "engine/pubsub/tracking_word.h"
 #include "engine/session/watched_wait.h"
 #include "engine/shard/access_gate.h"
+#include "engine/shard/collect_or_refuse.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/debug_session.h"
 #include "engine/shard/gates.h"
@@ -254,7 +255,7 @@ void Dispatcher::Ask(const Session& session, Prepared* out) {
   }
   if (out->refusal.empty()) out->refusal.text = SubscriberText(spec, session);
   if (out->refusal.empty() && !(out->ref.has_slot() && AwaitsRole(spec, state_)) &&
-      !(session.endpoint != nullptr && IgnoresCondition(spec))) {
+      !(session.endpoint.client != nullptr && IgnoresCondition(spec))) {
     out->refusal.text = ConditionText(spec, session, state_.condition);
   }
   if (out->refusal.empty()) out->refusal.text = HealthText(spec, session, state_);
@@ -589,10 +590,10 @@ void Dispatcher::RunInSteps(CommandRef command, Session& session, ReplyWriter& r
     command.shard = next.shard;
     const size_t step_begin = reply.out().size();
     TokenSet tokens(state_.env.executor(), state_.shards);
-    if (const BusyWith busy = tokens.TryCollect({next.shard}); busy != BusyWith::kNothing) {
+    const auto drop_reply = [&] {
       if (!reply.out().exceeded()) reply.out().Truncate(reply_begin_);
-      return runner_.Refuse(command.spec, BusyText(busy), reply);
-    }
+    };
+    if (!CollectOrRefuse(tokens, {next.shard}, runner_, command.spec, reply, drop_reply)) return;
     runner_.RestartClock();
     runner_.Run(command, session, reply, nullptr, &next);
     runner_.Settle();
@@ -615,10 +616,7 @@ bool Dispatcher::TakeTokens(CommandRef& command, const std::vector<uint32_t>& sh
       if (AwaitHeldValue(command, session, shards, tokens, state_)) continue;
       return true;
     }
-    if (const BusyWith busy = tokens.TryCollect(shards); busy != BusyWith::kNothing) {
-      runner_.Refuse(command.spec, BusyText(busy), reply);
-      return false;
-    }
+    if (!CollectOrRefuse(tokens, shards, runner_, command.spec, reply)) return false;
     PrefetchTables(shards, state_, session.db);
     if (AwaitHeldValue(command, session, shards, tokens, state_)) continue;
     // A pause that began while the tokens were collected waits for those who hold them, not for us. Likewise its slot.

@@ -119,7 +119,8 @@ struct Surveyed {
 // Of a command, or of what waits for this EXEC; nullopt: no keys.
 std::optional<Surveyed> Survey(const CommandRef& command, const Session& session) {
   // The shard channels of an endpoint's client are fed from every node (engine/pubsub/feeds.h).
-  if (session.endpoint != nullptr && command.spec->ChangesSubscriptions()) return std::nullopt;
+  if (session.endpoint.client != nullptr && command.spec->ChangesSubscriptions())
+    return std::nullopt;
   KeySurvey survey;
   const bool exec = command.spec->Has(kRunsMulti);
   bool write = command.spec->Has(kWrite);
@@ -337,8 +338,8 @@ Refusal RefusalByRole(const DataUse& use, SlotId slot, const Session& session,
   }
   const bool has_data = routes.ShardServes(slot);
   if (has_data && routes.is_primary) return {};
-  if (has_data && !use.write && (session.readonly || !session.routed)) return {};
-  if (session.routed) return RefusalOf({SlotAnswer::kMoved, owner}, slot, routes, session);
+  if (has_data && !use.write && (session.readonly || !session.endpoint.routed)) return {};
+  if (session.endpoint.routed) return RefusalOf({SlotAnswer::kMoved, owner}, slot, routes, session);
   if (has_data) return Refusal(std::string(kReadOnlyReplica));
   return Refusal(use.write ? "READONLY This node holds no data"
                            : "CLUSTERDOWN This node holds no data");
@@ -361,7 +362,7 @@ Refusal RefusalBeforeTokensOfOneShard(CommandRef& command, const Session& sessio
   const DataUse use = DataUseOf(*command.spec, session);
   if (!use.any) return {};
   // As in any cluster, an operator may count and flush the keys of a node that serves none.
-  if (!use.keys && !session.routed) {
+  if (!use.keys && !session.endpoint.routed) {
     const bool leads = state.routes.is_primary && state.routes.ShardServes(SlotId{0});
     if (!leads || !(use.write || state.fence.reads)) return {};
   }
@@ -383,7 +384,7 @@ Refusal RefusalBeforeTokensOfOneShard(CommandRef& command, const Session& sessio
 std::string ReasonToWait(const CommandRef& command, const Session& session,
                          const ExecutorState& state) {
   CHECK(state.single_server && command.has_slot());
-  if (session.routed || !state.routes.is_primary) return {};
+  if (session.endpoint.routed || !state.routes.is_primary) return {};
   const Instant now = state.env.clock().Now();
   if (ServesAtAGlance(command, state, now)) return {};
   const DataUse use = DataUseOf(*command.spec, session);
@@ -648,7 +649,8 @@ Refusal RefusalUnderTokensOfOneShard(const CommandRef& command, const Session& s
   DataUse use = DataUseOf(*command.spec, session);
   Refusal refusal = RefusalByRole(use, slot, session, state.routes);
   if (!refusal.empty()) return refusal;
-  const bool minds_expiry = state.routes.is_primary ? state.fence.StopsCommits() : session.routed;
+  const bool minds_expiry =
+      state.routes.is_primary ? state.fence.StopsCommits() : session.endpoint.routed;
   if (const auto surveyed = minds_expiry ? Survey(command, session) : std::nullopt) {
     if (LeavesToPrimary(command, *surveyed, state, moment)) {
       return RefusalOf({SlotAnswer::kAsk, state.routes.primary}, slot, state.routes, session);
@@ -771,7 +773,8 @@ bool AwaitLeaveToWrite(Session& session, ExecutorState& state) {
 
 Refusal RedirectOfBlocked(SlotId slot, bool write, const Session& session,
                           const ExecutorState& state) {
-  if (state.single_server && !session.routed) return {};  // it is closed if the node steps down
+  if (state.single_server && !session.endpoint.routed)
+    return {};  // it is closed if the node steps down
   const SlotRoutes& routes = state.routes;
   // Valkey: also where reads are allowed, because only a write could end the wait.
   if (!routes.state.ok) return RefusalOf({SlotAnswer::kDown}, slot, routes, session);

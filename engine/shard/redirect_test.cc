@@ -569,7 +569,7 @@ TEST_F(OneShard, AReplicaServesReadsAndRedirectsOnlyEndpoints) {
   EXPECT_EQ(Run("GET {m}"), "$1");
   EXPECT_EQ(Run("SET {m} 2"), "-READONLY You can't write against a read only replica.");
   EXPECT_THAT(sink_.redirects, IsEmpty());
-  session_.routed = true;
+  session_.endpoint.routed = true;
   EXPECT_THAT(Run("GET {m}"), ::testing::StartsWith("-MOVED"));
   EXPECT_EQ(Run("DBSIZE"), "-MOVED 0 10.0.0.1:7000");
   session_.readonly = true;
@@ -579,9 +579,9 @@ TEST_F(OneShard, AReplicaServesReadsAndRedirectsOnlyEndpoints) {
 
 TEST_F(OneShard, AWriteWaitsForTheLeaseUnlessAnEndpointSentIt) {
   state_.AdoptFence({.until = Instant::Past()});
-  session_.routed = true;
+  session_.endpoint.routed = true;
   EXPECT_EQ(Run("MSET a 1 b 2"), kDownText);
-  session_.routed = false;
+  session_.endpoint.routed = false;
   env_.parked = [this] { state_.AdoptFence({}); };
   EXPECT_EQ(Run("MSET a 1 b 2"), "+OK");
 }

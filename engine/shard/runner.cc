@@ -475,7 +475,7 @@ bool Runner::FitsMemory(const CommandSpec& spec, std::span<const uint32_t> shard
                                               Duration took) const {
   const Duration of_query = std::exchange(session.query_time, Duration());
   // Such a command takes long only when the system has stopped its thread. A user with a low rate would pay for that for seconds.
-  if (command.spec->complexity == "O(1)" && command.spec->placement == Placement::kKeys) return {};
+  if (command.spec->Has(kConstantTime)) return {};
   const bool works = session.billing == Billing::kPart ||
                      command.spec->placement == Placement::kScript || !HeldBy(command).empty();
   return works ? took : of_query;

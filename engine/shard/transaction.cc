@@ -11,6 +11,7 @@
 #include "engine/families/linked_keys.h"
 #include "engine/pubsub/tracking_word.h"
 #include "engine/session/watched_wait.h"
+#include "engine/shard/collect_or_refuse.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/held_writes.h"
@@ -149,9 +150,9 @@ bool CollectForExec(const CommandRef& command, const std::vector<uint32_t>& shar
     // To forget what is watched takes the tokens, too.
     if (session.from_primary || !session.watched.empty()) {
       tokens.Collect(shards);
-    } else if (const BusyWith busy = tokens.TryCollect(shards); busy != BusyWith::kNothing) {
-      CloseTransaction(session);
-      runner.Refuse(command.spec, fmt::format("{}{}", kExecAbortedBecause, BusyText(busy)), reply);
+    } else if (!CollectOrRefuse(
+                   tokens, shards, runner, command.spec, reply, [&] { CloseTransaction(session); },
+                   kExecAbortedBecause)) {
       return false;
     }
     if (AwaitHeldValue(command, session, shards, tokens, state)) continue;
@@ -283,10 +284,7 @@ bool Watch(const CommandRef& command, Session& session, ExecutorState& state, Ru
   const std::vector<uint32_t> shards = ShardsOf(command, state.view());
   TokenSet tokens(state.env.executor(), state.shards);
   // Valkey: watches beside a busy script. Here the script holds the table of watchers too.
-  if (const BusyWith busy = tokens.TryCollect(shards); busy != BusyWith::kNothing) {
-    runner.Refuse(command.spec, BusyText(busy), reply);
-    return false;
-  }
+  if (!CollectOrRefuse(tokens, shards, runner, command.spec, reply)) return false;
   runner.RestartClock();
   const bool paused = state.PauseInForce().mode != PauseMode::kNone;
   const Moment moment{

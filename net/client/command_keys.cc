@@ -7,7 +7,7 @@
 #include "engine/base/number.h"
 #include "engine/command/table.h"
 
-namespace norn::net::endpoint {
+namespace norn::net {
 
 void KeySlots::Add(const CommandSpec& spec, std::span<const std::string_view> args,
                    bool slot_rules) {
@@ -46,4 +46,4 @@ std::string RestOfTimeout(std::string_view timeout, bool in_seconds, Duration wa
   return in_seconds ? fmt::format("{}.{:03}", rest / 1000, rest % 1000) : std::to_string(rest);
 }
 
-}  // namespace norn::net::endpoint
+}  // namespace norn::net

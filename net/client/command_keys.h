@@ -1,5 +1,5 @@
 #pragma once
-// What an endpoint reads from a command's args: the slot of its keys, and how long it blocks.
+// What is read from a command's arguments before it runs: the slot of its keys, and how long it blocks.
 //
 // Pure; runs anywhere, never parks.
 
@@ -12,7 +12,7 @@
 #include "engine/base/key_slot.h"
 #include "engine/command/command.h"
 
-namespace norn::net::endpoint {
+namespace norn::net {
 
 // The slots of one command, or of several together.
 struct KeySlots {
@@ -44,4 +44,4 @@ std::optional<TimeoutArg> FindTimeout(const CommandSpec& spec,
 // Returns what is left of `timeout` after `waited`: at least a millisecond, since 0 means for ever. That and a bad number stay as they are.
 std::string RestOfTimeout(std::string_view timeout, bool in_seconds, Duration waited);
 
-}  // namespace norn::net::endpoint
+}  // namespace norn::net

@@ -182,7 +182,8 @@ void Connection::Refuse(std::string_view error) {
 // The endpoint decides about the client that a forwarded session stands for.
 int64_t Connection::IdleTimeout() const {
   const int64_t timeout_s = state_->options().timeout;
-  return timeout_s == 0 || session_.client_class != ClientClass::kNormal || session_.forwarded
+  return timeout_s == 0 || session_.client_class != ClientClass::kNormal ||
+                 session_.endpoint.forwarded
              ? 0
              : timeout_s;
 }
@@ -500,7 +501,7 @@ void Connection::AwaitCommit() {
     if (gate.Await(request) != CommitGate::Outcome::kCommitted) {
       held.Refuse(area_->replies);
       // The endpoint of a single shard fails as one server does.
-      if (session_.endpoint != nullptr && state_->single_server) Kill(/*after_reply=*/false);
+      if (session_.endpoint.client != nullptr && state_->single_server) Kill(/*after_reply=*/false);
     }
   }
   held.Clear();
@@ -660,8 +661,9 @@ bool Connection::WantsFeed() const {
 
 bool Connection::Feed() {
   if (WantsFrames()) {
-    const bool may = keeper_ != nullptr && !session_.routed && output_.pending_bytes() == 0;
-    session_.routed = true;  // a step-down leaves it open
+    const bool may =
+        keeper_ != nullptr && !session_.endpoint.routed && output_.pending_bytes() == 0;
+    session_.endpoint.routed = true;  // a step-down leaves it open
     if (may) keeper_->ServeFrames(*stream_, session_, input_.view());
     return false;
   }

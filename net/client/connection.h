@@ -63,7 +63,7 @@ class Connection : public LoginHandle, private ReplySink {
   // Before Run: it is a client of the endpoint.
   void Extend(std::unique_ptr<ClientExtension> extension) {
     extension_ = std::move(extension);
-    session_.endpoint = extension_.get();
+    session_.endpoint.client = extension_.get();
   }
   // For the keeper's use.
   using Place = std::list<std::unique_ptr<Connection>>::iterator;

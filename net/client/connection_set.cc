@@ -17,14 +17,15 @@ void ConnectionSet::Serve(std::unique_ptr<Connection> connection) {
       const uint32_t to = connection->session().executor;
       PostCall(state_.env.executor(), to,
                [there = all_[to], moving = std::move(connection)]() mutable {
-                 WorkAreaPool& pool =
-                     moving->session().endpoint != nullptr ? *there->endpoint_.pool : there->pool_;
+                 WorkAreaPool& pool = moving->session().endpoint.client != nullptr
+                                          ? *there->endpoint_.pool
+                                          : there->pool_;
                  there->Keep(std::move(moving)).Arrive(there->state_, pool);
                });
       return;
     }
     case Connection::Outcome::kOver: {
-      const bool was_admitted = !connection->session().forwarded;
+      const bool was_admitted = !connection->session().endpoint.forwarded;
       connection.reset();
       if (was_admitted) node_.clients().Release();
     }

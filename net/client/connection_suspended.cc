@@ -10,7 +10,8 @@ namespace norn::net {
 
 // An endpoint drains its clients and forwarded sessions by whether they have a work area.
 bool Connection::MaySuspend(const std::string_view* args) const {
-  if (keeper_ == nullptr || quiet_ == nullptr || extension_ != nullptr || session_.forwarded) {
+  if (keeper_ == nullptr || quiet_ == nullptr || extension_ != nullptr ||
+      session_.endpoint.forwarded) {
     return false;
   }
   // The copy of its arguments counts for no limit.

@@ -11,7 +11,6 @@
 #include "engine/session/watched_wait.h"
 #include "engine/shard/billing.h"
 #include "net/client/command_keys.h"
-#include "net/endpoint/client.h"
 
 namespace norn::net {
 namespace {
@@ -51,14 +50,14 @@ enum class Cost : uint8_t {
   kUnknownAndRemote,
 };
 
-Cost CostAtEndpoint(const ExecutorState& state, const endpoint::Client& client,
+Cost CostAtEndpoint(const ExecutorState& state, const EndpointFields& endpoint,
                     const CommandSpec& spec, std::span<const std::string_view> args) {
   const cluster::SlotRoutes& routes = state.routes;
   if (state.options().endpoint_only || routes.owners.empty()) return Cost::kByBytes;
   if (!routes.is_primary) {
-    return client.reads_at_replicas() ? Cost::kUnknownAndRemote : Cost::kByBytes;
+    return endpoint.reads_at_replicas ? Cost::kUnknownAndRemote : Cost::kByBytes;
   }
-  endpoint::KeySlots slots;
+  KeySlots slots;
   slots.Add(spec, args, state.slot_rules);
   if (!slots.first && state.slot_rules) return Cost::kUnknownAndRemote;
   const bool here = !slots.several && routes.OwnerOf(slots.first.value_or(SlotId{})) == routes.self;
@@ -70,11 +69,10 @@ Cost CostOf(ExecutorState& state, const Session& session, const RawCommand& comm
   const std::span<const std::string_view> args(command.words, command.word_count);
   const CommandSpec* const spec = args[0].empty() ? nullptr : state.names.Resolve(args).spec;
   if (spec == nullptr || std::cmp_less(args.size(), std::abs(spec->arity))) return Cost::kByBytes;
-  const bool constant = spec->complexity == "O(1)" && spec->placement == Placement::kKeys;
-  const bool works = endpoint::NeedsData(*spec) || spec->Has(kRunsMulti);
-  if (constant || !works || endpoint::FindTimeout(*spec, args)) return Cost::kByBytes;
-  const endpoint::Client* const client = endpoint::Client::Of(session);
-  return client == nullptr ? Cost::kUnknown : CostAtEndpoint(state, *client, *spec, args);
+  const bool works = NeedsData(*spec) || spec->Has(kRunsMulti);
+  if (spec->Has(kConstantTime) || !works || FindTimeout(*spec, args)) return Cost::kByBytes;
+  if (session.endpoint.client == nullptr) return Cost::kUnknown;
+  return CostAtEndpoint(state, session.endpoint, *spec, args);
 }
 
 // Its last command may be of any cost.

@@ -13,7 +13,7 @@ bool IsPlainClient(const Session& session) {
   const bool stops = session.last_command != nullptr && session.last_command->name == "shutdown";
   const bool server =
       session.from_primary || session.replica != nullptr || PeerOf(session) != nullptr;
-  return !session.routed && !server && !stops;
+  return !session.endpoint.routed && !server && !stops;
 }
 
 bool LeadsShard(const cluster::SlotRoutes& routes) {

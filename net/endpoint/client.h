@@ -44,15 +44,19 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
 
   // `hubs`: by executor. They and the session outlive the client.
   Client(std::span<const std::unique_ptr<Hub>> hubs, Session& session, bool reads_at_replicas)
-      : hubs_(hubs), session_(session), reads_at_replicas_(reads_at_replicas) {}
+      : hubs_(hubs), session_(session) {
+    session.endpoint.reads_at_replicas = reads_at_replicas;
+  }
 
   // Returns null unless the session is of an endpoint's client.
-  static Client* Of(const Session& session) { return static_cast<Client*>(session.endpoint); }
+  static Client* Of(const Session& session) {
+    return static_cast<Client*>(session.endpoint.client);
+  }
 
   Session& session() const { return session_; }
   Hub& hub() const { return *hubs_[session_.executor]; }
   // It came by endpoint-read-port.
-  bool reads_at_replicas() const { return reads_at_replicas_; }
+  bool reads_at_replicas() const { return session_.endpoint.reads_at_replicas; }
   bool gone() const { return gone_; }
 
   // Tells whether its login may still be pending (ClientLogin), which is true once.
@@ -118,7 +122,6 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
 
   const std::span<const std::unique_ptr<Hub>> hubs_;
   Session& session_;
-  const bool reads_at_replicas_;
   std::vector<std::unique_ptr<Stream>> streams_;
   std::optional<Watch> watch_;
   std::vector<Written> written_;

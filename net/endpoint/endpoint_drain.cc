@@ -74,7 +74,7 @@ size_t EndpointDrain::PollForwarded(uint32_t executor) {
   if (!busy) {
     busy.emplace();
     for (const auto& [id, handle] : registry) {
-      if (handle->session().forwarded) busy->push_back(ClientId{id});
+      if (handle->session().endpoint.forwarded) busy->push_back(ClientId{id});
     }
   }
   std::erase_if(*busy, [&](ClientId id) {
@@ -92,7 +92,7 @@ size_t EndpointDrain::PollForwarded(uint32_t executor) {
 bool EndpointDrain::HasAnsweredForwarded(uint32_t executor) {
   return std::ranges::none_of(node_.clients().registry(executor), [](const auto& entry) {
     const Session& session = entry.second->session();
-    if (!session.forwarded) return false;
+    if (!session.endpoint.forwarded) return false;
     const Connection& connection = ConnectionOf(*entry.second);
     return session.close_after_reply || connection.runs_commands() || connection.HasUnsentReplies();
   });
@@ -104,8 +104,9 @@ void EndpointDrain::CloseClientsLater() {
     const Instant until = env.clock().Now() + kDrainedClientsStay;
     while (env.clock().Now() < until) env.executor().Park(until);
     if (calls_off != calls_off_) return;
-    node_.clients().Kill([](const ClientInfo& info) { return info.session.endpoint != nullptr; },
-                         /*self=*/{});
+    node_.clients().Kill(
+        [](const ClientInfo& info) { return info.session.endpoint.client != nullptr; },
+        /*self=*/{});
   });
 }
 

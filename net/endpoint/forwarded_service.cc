@@ -34,10 +34,11 @@ void ForwardedService::Run(std::span<const RawCommand> commands, Session& sessio
     const auto end =
         hub_.stopping() ? commands.begin() + 1 : std::ranges::find_if(commands, IsDirective);
     const auto run = static_cast<size_t>(end - commands.begin());
-    if (hub_.stopping() && !session.drops_commands && !RunsDuringStop(commands[0], session)) {
+    if (hub_.stopping() && !session.endpoint.drops_commands &&
+        !RunsDuringStop(commands[0], session)) {
       Return({.why = Returned::Why::kLater}, session);
     }
-    if (!session.drops_commands) {
+    if (!session.endpoint.drops_commands) {
       local_.Run(commands.first(run), LocalRunner::Leave::kAnyTime);
       if (const std::unique_ptr<Returned> returned = local_.TakeReturned())
         Return(*returned, session);
@@ -62,10 +63,10 @@ bool ForwardedService::Obey(std::span<const std::string_view> args, Session& ses
                             ReplySink& sink) {
   const std::string_view name = args.size() > 1 ? args[1] : "";
   if (name == directive::kResume) {
-    session.drops_commands = false;
+    session.endpoint.drops_commands = false;
   } else if (name == directive::kUnwatch) {
     AbandonTransaction(session, state_);
-  } else if (session.drops_commands) {
+  } else if (session.endpoint.drops_commands) {
     return true;
   } else if (name == directive::kContext) {
     const std::optional<Context> context = Context::Decode(args);
@@ -112,7 +113,7 @@ void ForwardedService::Adopt(const Context& context, Session& session, ReplySink
   }
   session.LogIn(has(Context::kOfNode) ? nullptr : acl::Find(*state_.users, context.user));
   if (NORN_PLANTED("endpoint-drops-rights")) session.LogIn(nullptr);
-  session.payer = has(Context::kOfNode) ? acl::Find(*state_.users, context.user) : nullptr;
+  session.endpoint.payer = has(Context::kOfNode) ? acl::Find(*state_.users, context.user) : nullptr;
   session.billing = context.billing();
   if (NORN_PLANTED("meter-counts-twice")) session.billing = Billing::kWhole;
   session.db = DbIndex{context.db};
@@ -127,7 +128,7 @@ void ForwardedService::Adopt(const Context& context, Session& session, ReplySink
 }
 
 void ForwardedService::Return(const Returned& returned, Session& session) {
-  session.drops_commands = true;  // S2 of stream.h
+  session.endpoint.drops_commands = true;  // S2 of stream.h
   session.asking = false;
   if (session.transaction.open) AbandonTransaction(session, state_);
   local_.Append(returned.Encode());

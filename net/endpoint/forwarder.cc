@@ -89,14 +89,14 @@ class LocalGuise {
 Session NodeSessionFor(const Session& client) {
   Session session;
   session.LogIn(nullptr);
-  session.payer = client.user;
+  session.endpoint.payer = client.user;
   session.id = client.id;
   session.db = client.db;
   session.resp = client.resp;
   session.executor = client.executor;
   session.peer_address = client.peer_address;
   session.skips_commits = client.skips_commits;
-  session.routed = session.forwarded = true;
+  session.endpoint.routed = session.endpoint.forwarded = true;
   return session;
 }
 

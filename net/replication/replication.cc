@@ -460,7 +460,7 @@ AckCounts Replication::AwaitAcks(Session& session, const AckWait& wait) {
   if (call.end() == BlockedCall::End::kError) counts.error = kUnblockedByClient;
   if (call.end() == BlockedCall::End::kRoleChange) {
     counts.error = kUnblockedByRole;
-    session.close_after_reply |= !session.routed;
+    session.close_after_reply |= !session.endpoint.routed;
   }
   return counts;
 }

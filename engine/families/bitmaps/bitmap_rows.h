@@ -14,8 +14,8 @@ inline constexpr CommandSpec kBitmapRows[] = {
     {"bitfield_ro", -2, kReadonly | kFast, "bitmap", "idx:1>range:0:1:0(RO,ACCESS)", Placement::kKeys, handlers::BitFieldRo, "bitmap", "6.0.0", "O(1) for each operation", "Returns integers from bit fields of a string.", "key:key [get-block:block(encoding:string offset:integer)=GET]...="},
     {"bitop", -4, kWrite | kDenyOom, "bitmap", "idx:2>range:0:1:0(OW,UPDATE) ; idx:3>range:-1:1:0(RO,ACCESS)", Placement::kKeys, handlers::BitOp, "bitmap", "2.6.0", "O(N), N the bytes of all strings", "Performs bitwise operations on strings and stores the result.", "operation:oneof(and:AND|or:OR|xor:XOR|not:NOT|diff:DIFF|diff1:DIFF1|andor:ANDOR|one:ONE) destkey:key key:key#1..."},
     {"bitpos", -3, kReadonly, "bitmap", "idx:1>range:0:1:0(RO,ACCESS)", Placement::kKeys, handlers::BitPos, "bitmap", "2.8.7", "O(N), N the bytes looked at", "Returns the position of the first set or clear bit of a string.", "key:key bit:integer [range:block(start:integer [end-unit-block:block(end:integer [unit:oneof(byte:BYTE|bit:BIT)@7.0.0])])]"},
-    {"getbit", 3, kReadonly | kFast, "bitmap", "idx:1>range:0:1:0(RO,ACCESS)", Placement::kKeys, handlers::GetBit, "bitmap", "2.2.0", "O(1)", "Returns a bit of a string value.", "key:key offset:integer"},
-    {"setbit", 4, kWrite | kDenyOom, "bitmap", "idx:1>range:0:1:0(RW,ACCESS,UPDATE)", Placement::kKeys, handlers::SetBit, "bitmap", "2.2.0", "O(1)", "Sets or clears a bit of a string value and returns its old value.", "key:key offset:integer value:integer"},
+    {"getbit", 3, kReadonly | kFast | kConstantTime, "bitmap", "idx:1>range:0:1:0(RO,ACCESS)", Placement::kKeys, handlers::GetBit, "bitmap", "2.2.0", "O(1)", "Returns a bit of a string value.", "key:key offset:integer"},
+    {"setbit", 4, kWrite | kDenyOom | kConstantTime, "bitmap", "idx:1>range:0:1:0(RW,ACCESS,UPDATE)", Placement::kKeys, handlers::SetBit, "bitmap", "2.2.0", "O(1)", "Sets or clears a bit of a string value and returns its old value.", "key:key offset:integer value:integer"},
 };
 // clang-format on
 

@@ -175,7 +175,7 @@ bool HasTraits(const ClientInfo& client, const ClientTraits& traits, bool wanted
     return false;
   if (traits.type && (TypeOf(session) == *traits.type) != wanted) return false;
   if (traits.db && (int64_t{session.db.value} == *traits.db) != wanted) return false;
-  if (traits.endpoint && ((session.endpoint != nullptr) == *traits.endpoint) != wanted)
+  if (traits.endpoint && ((session.endpoint.client != nullptr) == *traits.endpoint) != wanted)
     return false;
   return text(traits.peer_address, session.peer_address) &&
          text(traits.local_address, session.local_address) && text(traits.ip, PeerIpOf(session)) &&

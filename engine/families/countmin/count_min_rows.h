@@ -11,9 +11,9 @@ namespace norn {
 // clang-format off
 inline constexpr CommandSpec kCountMinRows[] = {
     {"cms.incrby", -4, kWrite | kDenyOom, "cms", "idx:1>range:0:1:0(RW,UPDATE)", Placement::kKeys, handlers::CmsIncrBy, "cms", "2.0.0", "O(N * D), N the items and D the depth", "Adds to the counts of items in a count-min sketch.", "key:key items:block(item:string increment:integer)..."},
-    {"cms.info", 2, kReadonly | kFast, "cms", "idx:1>range:0:1:0(RO,ACCESS)", Placement::kKeys, handlers::CmsInfo, "cms", "2.0.0", "O(1)", "Returns the size of a count-min sketch, and the sum of all that was counted.", "key:key"},
-    {"cms.initbydim", 4, kWrite | kDenyOom | kFast, "cms", "idx:1>range:0:1:0(RW,INSERT)", Placement::kKeys, handlers::CmsInitByDim, "cms", "2.0.0", "O(1)", "Creates a count-min sketch of a size.", "key:key width:integer depth:integer"},
-    {"cms.initbyprob", 4, kWrite | kDenyOom | kFast, "cms", "idx:1>range:0:1:0(RW,INSERT)", Placement::kKeys, handlers::CmsInitByProb, "cms", "2.0.0", "O(1)", "Creates a count-min sketch that errs by so much, and so often.", "key:key error:double probability:double"},
+    {"cms.info", 2, kReadonly | kFast | kConstantTime, "cms", "idx:1>range:0:1:0(RO,ACCESS)", Placement::kKeys, handlers::CmsInfo, "cms", "2.0.0", "O(1)", "Returns the size of a count-min sketch, and the sum of all that was counted.", "key:key"},
+    {"cms.initbydim", 4, kWrite | kDenyOom | kFast | kConstantTime, "cms", "idx:1>range:0:1:0(RW,INSERT)", Placement::kKeys, handlers::CmsInitByDim, "cms", "2.0.0", "O(1)", "Creates a count-min sketch of a size.", "key:key width:integer depth:integer"},
+    {"cms.initbyprob", 4, kWrite | kDenyOom | kFast | kConstantTime, "cms", "idx:1>range:0:1:0(RW,INSERT)", Placement::kKeys, handlers::CmsInitByProb, "cms", "2.0.0", "O(1)", "Creates a count-min sketch that errs by so much, and so often.", "key:key error:double probability:double"},
     {"cms.merge", -4, kWrite | kDenyOom, "cms", "idx:1>range:0:1:0(RW,INSERT) ; idx:2>keynum:0:1:1(RO,ACCESS)", Placement::kKeys, handlers::CmsMerge, "cms", "2.0.0", "O(N * S), N the sketches and S the counters of one", "Makes a count-min sketch the sum of several.", "destination:key numkeys:integer source:key#1... [weight:integer=WEIGHTS]..."},
     {"cms.query", -3, kReadonly, "cms", "idx:1>range:0:1:0(RO,ACCESS)", Placement::kKeys, handlers::CmsQuery, "cms", "2.0.0", "O(N * D), N the items and D the depth", "Returns the counts of items in a count-min sketch.", "key:key item:string..."},
 };

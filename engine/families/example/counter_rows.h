@@ -14,8 +14,8 @@ void CounterGet(CommandContext& c);
 
 // clang-format off
 inline constexpr CommandSpec kCounterRows[] = {
-    {"counter.add", 3, kWrite | kDenyOom | kFast, "", "idx:1>range:0:1:0(RW,UPDATE)", Placement::kKeys, handlers::CounterAdd, "module", "0.2.0", "O(1)", "Adds to a counter, and returns its value.", "key:key increment:integer"},
-    {"counter.get", 2, kReadonly | kFast, "", "idx:1>range:0:1:0(RO,ACCESS)", Placement::kKeys, handlers::CounterGet, "module", "0.2.0", "O(1)", "Returns the value of a counter.", "key:key"},
+    {"counter.add", 3, kWrite | kDenyOom | kFast | kConstantTime, "", "idx:1>range:0:1:0(RW,UPDATE)", Placement::kKeys, handlers::CounterAdd, "module", "0.2.0", "O(1)", "Adds to a counter, and returns its value.", "key:key increment:integer"},
+    {"counter.get", 2, kReadonly | kFast | kConstantTime, "", "idx:1>range:0:1:0(RO,ACCESS)", Placement::kKeys, handlers::CounterGet, "module", "0.2.0", "O(1)", "Returns the value of a counter.", "key:key"},
 };
 // clang-format on
 

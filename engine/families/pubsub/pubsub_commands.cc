@@ -98,8 +98,8 @@ void Send(CommandContext& c, bool sharded) {
 // For a client of an endpoint, with those of other nodes.
 std::vector<std::string> NamesFor(CommandContext& c, ChannelKind kind) {
   std::vector<std::string> names = c.node.pubsub().Names(kind);
-  if (c.session.remote_answers == nullptr) return names;
-  std::set<std::string> all = c.session.remote_answers->names;
+  if (c.session.endpoint.remote_answers == nullptr) return names;
+  std::set<std::string> all = c.session.endpoint.remote_answers->names;
   all.insert(names.begin(), names.end());
   return {all.begin(), all.end()};
 }
@@ -145,7 +145,7 @@ void PubSubShardChannels(CommandContext& c) { ReplyNames(c, ChannelKind::kShardC
 void PubSubNumSub(CommandContext& c) { ReplyCounts(c, ChannelKind::kChannel); }
 void PubSubShardNumSub(CommandContext& c) { ReplyCounts(c, ChannelKind::kShardChannel); }
 void PubSubNumPat(CommandContext& c) {
-  const size_t count = c.session.remote_answers == nullptr
+  const size_t count = c.session.endpoint.remote_answers == nullptr
                            ? c.node.pubsub().Count(ChannelKind::kPattern)
                            : NamesFor(c, ChannelKind::kPattern).size();
   c.reply.Integer(static_cast<int64_t>(count));

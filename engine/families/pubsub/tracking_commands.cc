@@ -26,10 +26,10 @@ bool ReadRedirect(CommandContext& c, size_t at, ClientTracking& tracking) {
   const std::optional<int64_t> id = IntegerAt(c, at);
   if (!id) return false;
   const ClientId target{static_cast<uint64_t>(*id)};
-  if (c.session.remote_answers != nullptr && c.session.remote_answers->redirect) {
+  if (c.session.endpoint.remote_answers != nullptr && c.session.endpoint.remote_answers->redirect) {
     tracking.redirect = target;
-    tracking.redirect_node = c.session.remote_answers->redirect->node;
-    tracking.redirect_executor = c.session.remote_answers->redirect->executor;
+    tracking.redirect_node = c.session.endpoint.remote_answers->redirect->node;
+    tracking.redirect_executor = c.session.endpoint.remote_answers->redirect->executor;
     return true;
   }
   if (const std::optional<uint32_t> executor = c.node.clients().Pin(target)) {
@@ -142,8 +142,8 @@ void ClientTrackingOnOff(CommandContext& c) {
     wanted.prefixes.insert(wanted.prefixes.end(), now->prefixes.begin(), now->prefixes.end());
   }
   std::ranges::sort(wanted.prefixes);
-  wanted.reads_at_replicas =
-      c.session.remote_answers != nullptr && c.session.remote_answers->reads_at_replicas;
+  wanted.reads_at_replicas = c.session.endpoint.remote_answers != nullptr &&
+                             c.session.endpoint.remote_answers->reads_at_replicas;
   if (wanted.broadcast && now == nullptr) {
     c.node.OnEveryShard([](uint32_t, Keyspace& keyspace) { keyspace.tracking().AddListener(); });
   }

@@ -41,13 +41,13 @@ bool WrapsFlush(const CommandContext& c) {
 
 // Returns false after an error reply.
 bool NeedClientRights(CommandContext& c) {
-  if (c.session.payer == nullptr) return true;  // no endpoint has sent it
+  if (c.session.endpoint.payer == nullptr) return true;  // no endpoint has sent it
   const bool names_command = WordIs(c.word(2), "dbsize") && c.count() > 3;
   const std::span<const std::string_view> args = c.words.subspan(names_command ? 3 : 2);
   const CommandSpec* const spec = FindCommand(args[0]);
   if (spec == nullptr) return c.reply.Error(kSyntaxError), false;
   // The session does not follow changes of this user.
-  const std::string& name = c.session.payer->name();
+  const std::string& name = c.session.endpoint.payer->name();
   const acl::UserRef user = acl::Find(c.node.access().users(), name);
   if (user == nullptr) {
     c.reply.Error("NOPERM User " + name + " is not known to the node that serves this command");

@@ -120,10 +120,10 @@ void PushHook::AfterWrites(const Session& session, std::span<const NodeId> nodes
 
 void PushHook::RunWith(Request& request, RemoteAnswers remote_answers) {
   Session& session = request.session();
-  session.remote_answers = std::make_shared<RemoteAnswers>(std::move(remote_answers));
+  session.endpoint.remote_answers = std::make_shared<RemoteAnswers>(std::move(remote_answers));
   request.RunHere();
-  if (std::exchange(session.wants_changed, false)) feeds_.Settle();
-  session.remote_answers.reset();
+  if (std::exchange(session.endpoint.wants_changed, false)) feeds_.Settle();
+  session.endpoint.remote_answers.reset();
 }
 
 // Subscribers are counted first: one may unsubscribe as soon as it has the message.

@@ -274,7 +274,7 @@ void SnapshotOffer::ListSources(const Session& session, ReplyWriter& reply) {
     owners.emplace_back(peers_->Find(id).value_or(PeerNode{.id = id}), index);
   }
   reply.Array(owners.size() + 1);
-  const std::string_view door = session.endpoint != nullptr ? "endpoint" : "node";
+  const std::string_view door = session.endpoint.client != nullptr ? "endpoint" : "node";
   reply.Bulk(peers_ == nullptr ? "server" : door);
   for (const auto& [peer, index] : owners) {
     reply.Array(6);
