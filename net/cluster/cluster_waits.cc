@@ -75,7 +75,7 @@ void Cluster::TakeVoteFirst(ClusterOrder order, std::span<const std::string_view
     // A reset may be refused, so only a change that is due anyway is hurried.
     if (view.PrimaryOfShard(self.shard) == nullptr) leaving = &self;
   }
-  if (leaving == nullptr || leaving->owns_slots() || !view.IsVoter(*leaving)) return;
+  if (leaving == nullptr || leaving->owns_slots() || !view.voters().IsVoter(*leaving)) return;
   if (leaving->health != cluster::Health::kUp) return;
   member_.Do(cluster::input::Dismiss{.id = leaving->id, .now = Now()});
   Pump();

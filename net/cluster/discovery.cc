@@ -143,7 +143,7 @@ void Discovery::AskSeeds() {
     FoundAgainIfDue(answers);
     JoinFoundersIfDue(answers);
   }
-  if (!member_->view().state().ok) return;
+  if (!member_->view().health().state().ok) return;
   const auto nodes = static_cast<int64_t>(member_->view().nodes().size());
   seeds_due_ = Now() + std::max(kSeedsPeriodMin, kSeedsPeriodPerNode * nodes);
 }

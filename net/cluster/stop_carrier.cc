@@ -18,7 +18,7 @@ bool StopCarrier::OwnsSlots() { return started() && view().HoldsSlots(view().sel
 void StopCarrier::Begin(Instant until, bool failover) {
   if (!started()) return;
   replica_seen_at_ = Now();
-  const bool waits = failover || view().electorate().norn_rules;
+  const bool waits = failover || view().voters().electorate().norn_rules;
   Enter(cluster::StopPhase::kLeaving, waits ? until : Instant::Past());
 }
 

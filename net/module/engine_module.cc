@@ -70,7 +70,7 @@ class ViewStore {
     view_.current_epoch = topology.current_epoch();
     view_.node_timeout_ns = topology.options().node_timeout.ns;
     view_.forget_ttl_ns = topology.options().forget_ttl.ns;
-    SetElectorate(topology.electorate());
+    SetElectorate(topology.voters().electorate());
     nodes_.clear();
     for (const auto& [id, node] : topology.nodes()) nodes_.push_back(SeenOf(topology, node));
     promises_.clear();
@@ -117,10 +117,10 @@ class ViewStore {
 
   template <typename Topology>
   static uint32_t VotesOf(const Topology& topology, const cluster::ClusterNode& node) {
-    if constexpr (requires { topology.VotesOf(node); }) {
-      return topology.VotesOf(node);
+    if constexpr (requires { topology.voters().VotesOf(node); }) {
+      return topology.voters().VotesOf(node);
     } else {
-      return topology.IsVoter(node) ? 1 : 0;
+      return topology.voters().IsVoter(node) ? 1 : 0;
     }
   }
 
@@ -214,7 +214,7 @@ class LoadedNode {
     glance.file_version = FileVersionOf(*member) + 1;
     glance.routes_version = member->routes_version() + 1;
     glance.writable_until_ns = member->Fence().until.ns;
-    glance.ok = member->view().state().ok;
+    glance.ok = member->view().health().state().ok;
     glance.serves = member->serves();
     glance.paused = member->election().paused();
     glance.needs_term = NeedsTerm(member->election());

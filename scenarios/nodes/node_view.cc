@@ -23,11 +23,13 @@ const cluster::ClusterNode* MemberView::OwnerOf(SlotId slot) const {
   return member_.view().OwnerOf(slot);
 }
 uint64_t MemberView::current_epoch() const { return member_.view().current_epoch(); }
-bool MemberView::ok() const { return member_.view().state().ok; }
+bool MemberView::ok() const { return member_.view().health().state().ok; }
 bool MemberView::serves() const { return member_.serves(); }
-const cluster::Electorate& MemberView::electorate() const { return member_.view().electorate(); }
+const cluster::Electorate& MemberView::electorate() const {
+  return member_.view().voters().electorate();
+}
 uint32_t MemberView::VotesOf(const cluster::ClusterNode& node) const {
-  return member_.view().VotesOf(node);
+  return member_.view().voters().VotesOf(node);
 }
 Duration MemberView::node_timeout() const { return member_.view().options().node_timeout; }
 Duration MemberView::forget_ttl() const { return member_.view().options().forget_ttl; }

@@ -118,7 +118,7 @@ void Give(Member& member, const input::LeaveShard& in) {
 }
 
 void BringUpToDate(const Member& member) {
-  member.view().electorate();
+  member.view().voters().electorate();
   member.Fence();
 }
 

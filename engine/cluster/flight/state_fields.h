@@ -3,7 +3,7 @@
 // does not compile, neither here nor in the codec's two directions.
 //
 // References are those that the constructors set; pointers are stored as what they point to: a node by its seat. What is only a cache
-// of other fields is stored too, since when it is renewed may show (Lease, Topology::voters_version).
+// of other fields is stored too, since when it is renewed may show (Lease, Voters::version).
 //
 // A field that is added comes last, here and in its class, or State::kVersion is raised (checkpoint.h).
 
@@ -122,10 +122,13 @@ struct StateFields {
   template <typename Codec>
   static void Of(Codec& codec, Topology& topology) {
     auto& [options, nodes, index, in_order, in_order_of, self, owners, unclaimed_by_owner,
-           last_claims, promised, current_epoch, forgotten_until, state, first_judged,
-           last_minority, voters_stale, electorate, uses_tables, table, voters_version,
-           health_stale, covered, reachable, shards, suspects, next_seat, membership_version,
-           own_slots_version, imported, hands_over, imports_keys] = topology;
+           last_claims, promised, current_epoch, forgotten_until, shards, suspects, next_seat,
+           membership_version, own_slots_version, hands_over, imports_keys, voters, health,
+           claims] = topology;
+    auto& [view_of_voters, table, voters_stale, electorate, uses_tables, voters_version] = voters;
+    auto& [view_of_health, state, first_judged, last_minority, health_stale, covered, reachable] =
+        health;
+    auto& [view_of_claims, imported] = claims;
     NodeId own = self->id;
     codec(own, options, nodes, unclaimed_by_owner, last_claims, promised, current_epoch,
           forgotten_until, state, first_judged, last_minority, voters_stale, electorate,

@@ -35,16 +35,17 @@ NodeAddress Composer::AddressOf(const NodeEndpoint& endpoint) const {
 BusHeader Composer::Header() const {
   const Claim claim = context_.view->OwnClaim();
   const ClusterNode& self = context_.self();
-  BusHeader header{.sender = self.id,
-                   .replica_of = self.primary,
-                   .slots = claim.slots,
-                   .current_epoch = claim.current_epoch,
-                   .config_epoch = claim.config_epoch,
-                   .replication_offset = context_.data.offset,
-                   .address = AddressOf(context_.options.announced),
-                   .health = context_.view->state().ok ? ClusterHealth::kOk : ClusterHealth::kFail,
-                   .message_flags = message_flag::kExtensions,
-                   .norn_level = kNornLevel};
+  BusHeader header{
+      .sender = self.id,
+      .replica_of = self.primary,
+      .slots = claim.slots,
+      .current_epoch = claim.current_epoch,
+      .config_epoch = claim.config_epoch,
+      .replication_offset = context_.data.offset,
+      .address = AddressOf(context_.options.announced),
+      .health = context_.view->health().state().ok ? ClusterHealth::kOk : ClusterHealth::kFail,
+      .message_flags = message_flag::kExtensions,
+      .norn_level = kNornLevel};
   header.flags = FlagsOf(self) | node_flag::kMyself | kAbilities;
   if (context_.options.no_failover) header.flags |= node_flag::kNoFailover;
   if (context_.options.old_bus) {

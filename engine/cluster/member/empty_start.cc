@@ -108,7 +108,7 @@ HoldBack EmptyStart::StepEmpty(Instant now) {
 HoldBack EmptyStart::StepFromSnapshot(Instant now) {
   const History own{
       .has_data = true, .reign = context_.lineage.now().reign, .offset = context_.data.offset};
-  const bool could_lead = context_.self().hears_quorum || context_.view->IsDecisive();
+  const bool could_lead = context_.self().hears_quorum || context_.view->voters().IsDecisive();
   if (!listens_since_ || !could_lead) listens_since_ = now;
   const Duration waited = now - *listens_since_;
   const ElectionOptions& options = context_.options.election;
@@ -119,7 +119,8 @@ HoldBack EmptyStart::StepFromSnapshot(Instant now) {
     if (!HasSpoken(*member) || !ShowsData(*member)) continue;
     const bool is_norn = member->told.norn_level > 0;
     if (is_norn ? member->history <= own : member->offset <= own.offset) continue;
-    const bool may_take_over = context_.view->electorate().norn_rules && !member->told.no_failover;
+    const bool may_take_over =
+        context_.view->voters().electorate().norn_rules && !member->told.no_failover;
     if (may_take_over && waited <= options.old_data_wait()) {
       TellGiveWay(*member, now);
       return HoldBack::kLacksData;

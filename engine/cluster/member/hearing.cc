@@ -73,7 +73,7 @@ void Hearing::OnLight(Link& link, const BusBody& body, Instant now) {
 
 void Hearing::OnLightBeat(Link& link, Peer& peer, const LightBeat& beat, Instant now) {
   context_.view->ObserveEpoch(beat.current_epoch);
-  context_.view->ApplyNews(*peer.node, beat.history, beat.hears_quorum, now);
+  context_.view->claims().ApplyNews(*peer.node, beat.history, beat.hears_quorum, now);
   if (!beat.is_pong) return speaker_.Answer(link, peer);
   if (!link.outgoing) return;
   peer.pong_wall_ms = context_.wall.unix_ms();
@@ -96,7 +96,7 @@ void Hearing::OnNews(const NodeId& from, const NornNews& news, Instant now) {
   }
   if (const auto* given = std::get_if<GivenSlots>(&news)) slots_.OnGivenTo(from, *given, now);
   if (const auto* later = std::get_if<LaterClaim>(&news)) {
-    reactions_.Apply(context_.view->ApplyLaterClaim(*later), now);
+    reactions_.Apply(context_.view->claims().ApplyLaterClaim(*later), now);
   }
 }
 
@@ -127,9 +127,9 @@ void Hearing::OnMemberMessage(const Arrival& arrival, const BusBody& body) {
     reactions_.Apply(context_.election->OnMessage(ManualStart{.replica = from}, now), now);
   } else if (const auto* update = std::get_if<Update>(&body)) {
     const bool has_lease = now < context_.election->WritableUntil();
-    reactions_.Apply(
-        context_.view->ApplyUpdate(update->owner, update->config_epoch, update->slots, has_lease),
-        now);
+    reactions_.Apply(context_.view->claims().ApplyUpdate(update->owner, update->config_epoch,
+                                                         update->slots, has_lease),
+                     now);
     reactions_.JudgeState(now);
   } else if (const auto* norn = std::get_if<NornBody>(&body)) {
     if (const std::optional<NornNews> news = DecodeNornNews(norn->payload)) {

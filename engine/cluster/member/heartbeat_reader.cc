@@ -198,9 +198,9 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
   } else if (norn_level == 0) {
     claim.history = {.has_data = true, .reign = 0, .offset = header.replication_offset};
   }
-  reactions_.Apply(context_.view->ApplyClaim(claim, arrival.now), arrival.now);
+  reactions_.Apply(context_.view->claims().ApplyClaim(claim, arrival.now), arrival.now);
   if (norn_level >= LevelOf(Feature::kLaterClaims)) {
-    for (const LaterClaim& later : context_.view->LaterClaims(claim)) {
+    for (const LaterClaim& later : context_.view->claims().LaterClaims(claim)) {
       speaker_.AnswerNorn(arrival.link, EncodeNornNews(later));
     }
   }
@@ -230,7 +230,7 @@ void HeartbeatReader::LearnGossip(const Arrival& arrival, const Heartbeat& beat)
       up.push_back(node);
     }
     const bool replica = (entry.flags & node_flag::kReplica) != 0 && context_.IsNorn(sender);
-    if (replica && context_.view->BelieveReplica(entry.id)) context_.Changed(false);
+    if (replica && context_.view->claims().BelieveReplica(entry.id)) context_.Changed(false);
     const bool ours_fails = node->health != Health::kUp || node->address_lost;
     const bool usable = !IsFailing(entry.flags) && !entry.address.ip.empty() &&
                         (entry.flags & (node_flag::kNoAddress | node_flag::kHandshake)) == 0;

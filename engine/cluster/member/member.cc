@@ -221,7 +221,7 @@ bool Member::serves() const {
   // An in-sync set that has never reached its minimum commits nothing, so not even reads are answered.
   const SyncKeeper& keeper = context_.election->keeper();
   if (keeper.serves() && !keeper.rule().commits) return false;
-  return context_.view->state().ok &&
+  return context_.view->health().state().ok &&
          (!leads || context_.last_step < context_.election->Fence().until);
 }
 

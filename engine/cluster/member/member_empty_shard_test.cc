@@ -38,14 +38,15 @@ class EmptyShard : public ::testing::Test {
 };
 
 TEST_F(EmptyShard, KeepsItsVotesUntilTheTargetClaimsItsLastSlots) {
-  const uint64_t table = View(3).electorate().table;
+  const uint64_t table = View(3).voters().electorate().table;
   GiveUpAll();
   room_.Run(5000);
   EXPECT_TRUE(View(1).HasSlots(Shard(1)));
   EXPECT_TRUE(View(4).HasSlots(Shard(1)));
-  EXPECT_EQ(View(3).electorate().table, table);
+  EXPECT_EQ(View(3).voters().electorate().table, table);
   room_.Of(2).slots().TakeBack(slots_, 0, room_.now());
-  EXPECT_TRUE(room_.RunUntil(5000, [&] { return !View(3).IsVoter(*View(3).Find(Node(1))); }));
+  EXPECT_TRUE(
+      room_.RunUntil(5000, [&] { return !View(3).voters().IsVoter(*View(3).Find(Node(1))); }));
 }
 
 TEST_F(EmptyShard, ElectsAReplicaThatKnowsWhatWasGivenUp) {

@@ -33,8 +33,8 @@ void RestartFromFiles(MemberRoom& room, int primary, StreamOffset offset) {
 TEST(Handover, TheClusterOutlivesAPrimaryThatHandedOverToANewReplica) {
   MemberRoom room(3);
   room.Form(2);
-  ASSERT_GT(room.Of(1).view().electorate().table, 0u);
-  ASSERT_FALSE(room.Of(1).view().IsVoter(*room.Of(1).view().Find(Node(3))));
+  ASSERT_GT(room.Of(1).view().voters().electorate().table, 0u);
+  ASSERT_FALSE(room.Of(1).view().voters().IsVoter(*room.Of(1).view().Find(Node(3))));
   HandOver(room, 1, 3);
   room.Stop(1);
   for (const int node : {2, 3}) room.Of(node).Forget(Node(1), room.now());

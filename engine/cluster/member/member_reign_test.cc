@@ -153,7 +153,7 @@ TEST(Member, AClaimThatPredatesAGrantDoesNotUndoItAtAReplica) {
   MemberRoom room(6);
   room.Form(3);  // 4 follows 1
   room.Of(1).slots().ClaimAbove(0);
-  ASSERT_TRUE(room.RunUntil(8000, [&] { return room.Of(4).view().UsesTables(); }));
+  ASSERT_TRUE(room.RunUntil(8000, [&] { return room.Of(4).view().voters().UsesTables(); }));
   room.Run(1000);
   room.Of(4).slots().GiveUp(Slots(0, 9), Node(2), room.now());
   room.Run(1000);
@@ -168,7 +168,7 @@ TEST(Member, AReplicaKeepsToSetSlotNodeUntilItsPrimarySaysMore) {
     MemberRoom room(6);
     room.Form(3);  // 4 follows 1
     room.Of(1).slots().ClaimAbove(0);
-    ASSERT_TRUE(room.RunUntil(8000, [&] { return room.Of(4).view().UsesTables(); }));
+    ASSERT_TRUE(room.RunUntil(8000, [&] { return room.Of(4).view().voters().UsesTables(); }));
     room.Run(1000);
     room.Of(4).slots().SetOwner(Slots(3, 3), Node(2), room.now());
     if (says_more) room.Of(4).slots().SetStable(SlotId{3});

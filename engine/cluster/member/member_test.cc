@@ -543,7 +543,7 @@ TEST(Member, ARestartedNodeRemembers) {
   EXPECT_EQ(room.Of(5).election().record().promises, before.promises);
   EXPECT_EQ(room.Of(5).view().self().primary, Node(2));
   EXPECT_EQ(room.Of(5).view().OwnerOf(SlotId{0})->id, Node(4));
-  EXPECT_TRUE(room.Of(5).view().electorate().norn_rules);
+  EXPECT_TRUE(room.Of(5).view().voters().electorate().norn_rules);
   EXPECT_EQ(room.Of(5).view().current_epoch(), file.current_epoch);
   EXPECT_EQ(room.Of(5).report().File().norn, file.norn);
   ASSERT_FALSE(room.PlaceOf(5).done.empty());

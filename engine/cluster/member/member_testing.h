@@ -163,7 +163,7 @@ class MemberRoom {
   }
   bool CanWrite(int node) {
     return places_.at(node).up && Of(node).view().self().is_primary() &&
-           Of(node).view().state().ok && Of(node).Fence().until > now_;
+           Of(node).view().health().state().ok && Of(node).Fence().until > now_;
   }
 
   // Hears everything that the room tells a member, and what that decided. Orders that a test gives to Of(node) it does not hear of.

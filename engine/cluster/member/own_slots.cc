@@ -34,7 +34,7 @@ void OwnSlots::SetOwner(const SlotSet& slots, const NodeId& owner, Instant now) 
     if (owner == context_.self().id) {
       const auto source = open_slots_.importing().find(slot);
       if (source != open_slots_.importing().end())
-        context_.view->NoteImported(slot, source->second);
+        context_.view->claims().NoteImported(slot, source->second);
       open_slots_.EndImporting(slot);
     } else {
       open_slots_.EndMigrating(slot);
@@ -214,7 +214,8 @@ bool OwnSlots::SetConfigEpoch(uint64_t epoch) {
 void OwnSlots::ClaimByHand() {
   speaker_.TellSoon();
   // A cluster that is being made gives its epochs out itself (CLUSTER SET-CONFIG-EPOCH).
-  if (context_.view->nodes().size() > 1 && context_.view->electorate().norn_rules) BumpEpoch();
+  if (context_.view->nodes().size() > 1 && context_.view->voters().electorate().norn_rules)
+    BumpEpoch();
 }
 
 void OwnSlots::ClaimAbove(uint64_t epoch) {

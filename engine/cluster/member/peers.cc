@@ -104,7 +104,7 @@ void Peers::OnConnectFailed(Peer& peer, Instant now) {
   peer.retry_at = now + kConnectRetry;
   // Of the own shard each refusal counts (L4 of lease.h).
   const bool counts =
-      context_.view->electorate().norn_rules && peer.node->shard == context_.self().shard;
+      context_.view->voters().electorate().norn_rules && peer.node->shard == context_.self().shard;
   if (peer.node->health != Health::kFailed || counts) return;
   const auto nodes = static_cast<int64_t>(context_.view->nodes().size());
   peer.retry_at = now + std::max(kFailedRetry, kFailedRetryPerNode * nodes);

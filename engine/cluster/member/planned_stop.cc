@@ -198,7 +198,7 @@ bool PlannedStop::Needs(const ClusterNode& leaver, Instant until, Instant now) c
   if (phase_ == StopPhase::kEnding) return false;
   if (leaver.primary == context_.self().id) return true;  // P5
   // The successor's election needs the vote. Of two primaries that hand over, neither looks at this answer.
-  return !successor_.empty() && context_.view->IsVoter(leaver) && !QuorumStays(now);
+  return !successor_.empty() && context_.view->voters().IsVoter(leaver) && !QuorumStays(now);
 }
 
 // P3
@@ -225,7 +225,9 @@ bool PlannedStop::ShardNeeds(const ClusterNode& leaver, Instant now) const {
 // P2
 bool PlannedStop::QuorumNeeds(const ClusterNode& leaver, Instant until, Instant now) const {
   const Topology& view = *context_.view;
-  if (!view.electorate().norn_rules || !view.UsesTables() || !view.IsVoter(leaver)) return false;
+  if (!view.voters().electorate().norn_rules || !view.voters().UsesTables() ||
+      !view.voters().IsVoter(leaver))
+    return false;
   if (QuorumStays(now) || !QuorumIsAlive(now)) return false;
   // No table helps a cluster that refuses all commands for the slots that go with this primary.
   const auto stays = [&](const ClusterNode* node) { return Stays(*node, now); };
@@ -256,17 +258,17 @@ bool PlannedStop::Stays(const ClusterNode& node, Instant now) const {
 bool PlannedStop::QuorumIsAlive(Instant now) const {
   uint32_t votes = 0;
   for (const auto& [id, node] : context_.view->nodes()) {
-    votes += IsAlive(node, now) ? context_.view->VotesOf(node) : 0;
+    votes += IsAlive(node, now) ? context_.view->voters().VotesOf(node) : 0;
   }
-  return votes >= context_.view->electorate().quorum();
+  return votes >= context_.view->voters().electorate().quorum();
 }
 
 bool PlannedStop::QuorumStays(Instant now) const {
   uint32_t votes = 0;
   for (const auto& [id, node] : context_.view->nodes()) {
-    votes += Stays(node, now) ? context_.view->VotesOf(node) : 0;
+    votes += Stays(node, now) ? context_.view->voters().VotesOf(node) : 0;
   }
-  return votes >= context_.view->electorate().quorum();
+  return votes >= context_.view->voters().electorate().quorum();
 }
 
 bool PlannedStop::HoldsSafely(const NodeId& replica) const {

@@ -29,10 +29,10 @@ bool EndClaimedImports(const Topology& view, OpenSlots& open) {
 }
 
 // This shard claims slots that it had given up. A primary takes them back with a new epoch; its order may never arrive, and once elected
-// this node would answer ASK for good. A claim without a new epoch predates the grant, which stands (G2 of slot_migration.h).
+// this node would answer ASK for good.
 // The claim of a primary that this node has replaced decides nothing: this node has the keys, and asks for the outcome itself.
-void JudgeGivenUp(const TopologyEffects& effects, Topology& view, OpenSlots& open) {
-  const bool taken_back = effects.overtaken_by != 0 || !view.UsesTables();
+void ResolveGivenUp(const TopologyEffects& effects, Topology& view, OpenSlots& open) {
+  const bool taken_back = !view.claims().PredatesGrant(/*has_new_epoch=*/effects.overtaken_by != 0);
   std::map<NodeId, SlotSet> still_given;
   for (const SlotId slot : effects.gained_slots) {
     if (taken_back && !view.IsPredecessor(*view.OwnerOf(slot))) open.EndMigrating(slot);
@@ -50,13 +50,13 @@ void JudgeGivenUp(const TopologyEffects& effects, Topology& view, OpenSlots& ope
 }  // namespace
 
 void Reactions::JudgeState(Instant now) {
-  const ClusterState before = context_.view->state();
+  const ClusterState before = context_.view->health().state();
   const ClusterNode& self = context_.self();
   const bool leads = self.is_primary() && context_.view->HoldsSlots(self) &&
-                     context_.view->electorate().norn_rules &&
+                     context_.view->voters().electorate().norn_rules &&
                      now < context_.election->Fence().until;
   const bool holds_back = self.is_primary() && context_.election->holds_back();
-  const ClusterState after = context_.view->UpdateState(now, leads, holds_back);
+  const ClusterState after = context_.view->health().UpdateState(now, leads, holds_back);
   if (before == after) return;
   ++context_.routes_version;
   if (before.ok == after.ok) return;
@@ -71,7 +71,7 @@ void Reactions::Apply(const TopologyEffects& effects, Instant now) {
     for (const SlotId slot : effects.lost_slots) open_slots_.EndMigrating(slot);
     context_.Do(member_action::DropSlots{effects.lost_slots.Ranges()});
   }
-  if (!effects.gained_slots.empty()) JudgeGivenUp(effects, *context_.view, open_slots_);
+  if (!effects.gained_slots.empty()) ResolveGivenUp(effects, *context_.view, open_slots_);
   for (const TopologyEffects::Update& update : effects.updates) {
     speaker_.SendUpdate(update.to, update.about);
   }

@@ -150,7 +150,8 @@ std::string MemberReport::EndpointText(const ClusterNode& node, bool ipv6, bool 
 }
 
 SlotRoutes MemberReport::Routes() const {
-  SlotRoutes routes{.state = context_.view->state(), .is_primary = context_.self().is_primary()};
+  SlotRoutes routes{.state = context_.view->health().state(),
+                    .is_primary = context_.self().is_primary()};
   routes.owners.assign(kSlotCount, kNoRoute);
   std::map<NodeId, RouteIndex> indices;
   const auto index_of = [&](const NodeId& id) {

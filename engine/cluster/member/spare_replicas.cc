@@ -15,7 +15,7 @@ NodeId SpareReplicas::Step(Instant now) {
   if (now < look_at_) return {};
   look_at_ = now + kLookEvery;
   const bool may = context_.options.allow_replica_migration && !context_.self().is_primary() &&
-                   context_.view->state().ok;
+                   context_.view->health().state().ok;
   const NodeId orphan = may ? OrphanToAdopt() : NodeId();
   if (orphan.empty()) {
     orphan_since_ = Instant::Never();

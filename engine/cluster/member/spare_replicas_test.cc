@@ -34,7 +34,7 @@ TEST(SpareReplicas, AnOrphanGetsASpareReplicaAfterAllRestarted) {
 TEST(SpareReplicas, APrimaryThatIsMetAfterItsReplicaMayGetSpareReplicas) {
   Topology view(Node(1), Shard(1), {});
   ASSERT_TRUE(view.Add({.id = Node(3)}, Instant()));
-  view.ApplyClaim({.sender = Node(3), .replica_of = Node(2)}, Instant());
+  view.claims().ApplyClaim({.sender = Node(3), .replica_of = Node(2)}, Instant());
   ASSERT_TRUE(view.Add({.id = Node(2)}, Instant()));
   ASSERT_TRUE(view.Add({.id = Node(4)}, Instant()));
   EXPECT_TRUE(view.Find(Node(2))->has_spare_claim);

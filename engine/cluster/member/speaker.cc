@@ -102,7 +102,7 @@ void Speaker::NoteClaim() {
                        .slots_version = context_.view->own_slots_version(),
                        .shard = self.shard,
                        .flags = self.has_spare_claim ? node_flag::kMigrateTo : NodeFlags{0},
-                       .ok = context_.view->state().ok,
+                       .ok = context_.view->health().state().ok,
                        .paused = context_.election->paused() && context_.writes_held,
                        .forgets = forgetting_.tells()};
   if (told == told_) return;
@@ -136,12 +136,13 @@ void Speaker::SendNornToAll(const std::string& payload) {
 }
 
 void Speaker::SendNornToQuorum(const std::string& payload) {
-  const uint32_t quorum = context_.view->electorate().quorum();
+  const uint32_t quorum = context_.view->voters().electorate().quorum();
   uint32_t left = quorum + quorum / kSpareVoters;
   std::string light;
   VisitFrom(context_.view->PlaceOf(context_.self()) + 1, *context_.view,
             [&](const ClusterNode& node) {
-              const uint32_t votes = node.health == Health::kUp ? context_.view->VotesOf(node) : 0;
+              const uint32_t votes =
+                  node.health == Health::kUp ? context_.view->voters().VotesOf(node) : 0;
               if (votes > 0 && SendNornCopy(node, payload, light)) left -= std::min(left, votes);
               return left > 0;
             });

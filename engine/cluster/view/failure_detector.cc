@@ -225,21 +225,21 @@ MaybeInstant FailureDetector::PingSentAt(const NodeId& id) const {
 
 bool FailureDetector::HearsQuorum(Instant now) {
   FollowMembership(now);
-  if (now <= quorum_until_ && quorum_voters_ == view_.voters_version()) return true;
-  const uint32_t quorum = view_.electorate().quorum();
-  const uint32_t own = view_.VotesOf(view_.self());
+  if (now <= quorum_until_ && quorum_voters_ == view_.voters().version()) return true;
+  const uint32_t quorum = view_.voters().electorate().quorum();
+  const uint32_t own = view_.voters().VotesOf(view_.self());
   TimedVotes heard;
   for (const std::unique_ptr<Facts>& facts : watched_) {
     if (facts == nullptr) continue;
     // An answer, not just a byte: a node that nobody hears must not hold itself for well connected.
     const bool answers = facts->pong_at && now - *facts->pong_at <= timeout();
-    if (answers) heard.emplace_back(*facts->pong_at, view_.VotesOf(*facts->node));
+    if (answers) heard.emplace_back(*facts->pong_at, view_.voters().VotesOf(*facts->node));
   }
   if (own >= quorum) return true;
   const Instant since = VotedSince(heard, quorum - own);
   if (since == Instant::Past()) return false;
   quorum_until_ = since + timeout();
-  quorum_voters_ = view_.voters_version();
+  quorum_voters_ = view_.voters().version();
   return true;
 }
 
@@ -265,14 +265,14 @@ FailureDetector::Reports FailureDetector::CountReports(Facts& facts, Instant now
   FollowMembership(now);  // seats of those who were forgotten are empty
   RotateReports(facts, now);
   Reports reports;
-  if ((facts.set_bits + 1) * view_.electorate().most < wanted) return reports;
+  if ((facts.set_bits + 1) * view_.voters().electorate().most < wanted) return reports;
   const size_t words = std::max(facts.reports.size(), facts.reports_before.size());
   for (size_t i = 0; i < words; ++i) {
     uint64_t word = WordOf(facts.reports, i) | WordOf(facts.reports_before, i);
     for (; word != 0; word &= word - 1) {
       const size_t seat = i * kWordBits + static_cast<size_t>(std::countr_zero(word));
       const Facts* reporter = KnownAt(static_cast<uint32_t>(seat));
-      const uint32_t votes = reporter == nullptr ? 0 : view_.VotesOf(*reporter->node);
+      const uint32_t votes = reporter == nullptr ? 0 : view_.voters().VotesOf(*reporter->node);
       if (votes == 0) continue;  // F2
       ++reports.nodes;
       reports.votes += votes;
@@ -311,7 +311,7 @@ DetectorActions FailureDetector::OnReports(const ClusterNode& from, Members fail
         ClearBit(facts.reports, from.seat) + ClearBit(facts.reports_before, from.seat);
     SetBitCount(facts, facts.set_bits - cleared);
   }
-  if (!view_.IsVoter(from)) return actions;
+  if (!view_.voters().IsVoter(from)) return actions;
   Of(from, now);  // or CountReports would not know who it is
   for (const ClusterNode* node : failing) {
     if (node->health == Health::kFailed || node == &view_.self()) continue;
@@ -354,11 +354,12 @@ void FailureDetector::DeclareIfAgreed(const ClusterNode& node, Instant now,
   if (node.health == Health::kUp) {
     // Norn voters need not wait for the last of their judges to notice, if it heard nothing for a while either.
     const Duration unheard = now - facts.heard_at.value_or(facts.known_since);
-    if (!view_.electorate().norn_rules || unheard <= timeout() / 2) return;
+    if (!view_.voters().electorate().norn_rules || unheard <= timeout() / 2) return;
   }
   const bool suspects = node.health == Health::kSuspected;
-  const uint32_t own = suspects ? view_.VotesOf(view_.self()) : 0;
-  const uint32_t quorum = view_.electorate().quorum() - (NORN_PLANTED("half-verdict") ? 1 : 0);
+  const uint32_t own = suspects ? view_.voters().VotesOf(view_.self()) : 0;
+  const uint32_t quorum =
+      view_.voters().electorate().quorum() - (NORN_PLANTED("half-verdict") ? 1 : 0);
   if (own + CountReports(facts, now, quorum).votes < quorum) return;  // F1
   if (!suspects) NORN_COVER("detector_half_silence");
   view_.SetHealth(node.id, Health::kFailed, now);
@@ -378,7 +379,7 @@ bool FailureDetector::CouldBeReplaced(const ClusterNode& node) const {
 void FailureDetector::ClearIfAllowed(const ClusterNode& node, Instant now,
                                      DetectorActions& actions) {
   const bool owner = node.is_primary() && view_.HoldsKeys(node);
-  const bool norn_rules = view_.electorate().norn_rules;
+  const bool norn_rules = view_.voters().electorate().norn_rules;
   const bool waits = !norn_rules || CouldBeReplaced(node);
   const Duration undo = timeout() * kUndoTimeouts;
   if (owner && waits &&
@@ -419,7 +420,7 @@ bool FailureDetector::IsSilent(const ClusterNode& node, const Facts& facts, Dura
 }
 
 bool FailureDetector::Seconds(const ClusterNode& node, const Facts& facts, Instant now) const {
-  return node.health == Health::kUp && view_.electorate().norn_rules &&
+  return node.health == Health::kUp && view_.voters().electorate().norn_rules &&
          IsSilent(node, facts, timeout() - timeout() / kSecondsBefore, now);
 }
 

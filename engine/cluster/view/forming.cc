@@ -100,11 +100,11 @@ bool IsIndispensable(const Topology& view, const ClusterNode& node) {
   }
   uint32_t up = 0;
   for (const auto& [id, other] : view.nodes()) {
-    if (other.health == Health::kUp) up += view.VotesOf(other);
+    if (other.health == Health::kUp) up += view.voters().VotesOf(other);
   }
-  const Electorate& electorate = view.electorate();
+  const Electorate& electorate = view.voters().electorate();
   return up < electorate.size && up >= electorate.quorum() &&
-         up - view.VotesOf(node) < electorate.quorum();
+         up - view.voters().VotesOf(node) < electorate.quorum();
 }
 
 bool AwaitsRole(const Topology& view, size_t replicas) {

@@ -35,10 +35,10 @@ bool MayOverrule(const Topology& view, const GoneNodes& gone) {
   uint32_t up = 0;
   for (const auto& [id, node] : view.nodes()) {
     if (gone.contains(id)) continue;
-    left += view.VotesOf(node);
-    up += node.health == Health::kUp ? view.VotesOf(node) : 0;
+    left += view.voters().VotesOf(node);
+    up += node.health == Health::kUp ? view.voters().VotesOf(node) : 0;
   }
-  return left < view.electorate().quorum() && (left == 0 || 2 * up > left);
+  return left < view.voters().electorate().quorum() && (left == 0 || 2 * up > left);
 }
 
 // N5

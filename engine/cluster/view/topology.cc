@@ -1,5 +1,3 @@
-// Topology, first part: membership, this node's own deeds, who votes, the state of the whole. Claims of others: topology_claims.cc.
-
 #include "engine/cluster/view/topology.h"
 
 #include <algorithm>
@@ -11,15 +9,6 @@
 #include "engine/cluster/names/epoch_numbers.h"
 
 namespace norn::cluster {
-
-namespace {
-
-// Valkey: CLUSTER_WRITABLE_DELAY and the bounds of the delay after a minority.
-constexpr Duration kWritableDelay = Duration::Seconds(2);
-constexpr Duration kRejoinMin = Duration::Millis(500);
-constexpr Duration kRejoinMax = Duration::Seconds(5);
-
-}  // namespace
 
 SlotSet ToSet(const std::vector<SlotRange>& ranges) {
   SlotSet slots;
@@ -74,7 +63,7 @@ bool Topology::HasSlots(const ClusterShardId& shard) const {
 // A node that has not spoken since this process started shows term 0.
 bool Topology::IsPredecessor(const ClusterNode& node) const {
   return self_->is_primary() && node.is_primary() && SameShard(node, *self_) &&
-         electorate().norn_rules && node.offset_at != Instant::Past() &&
+         voters_.electorate().norn_rules && node.offset_at != Instant::Past() &&
          node.history.reign < self_->history.reign;
 }
 
@@ -115,7 +104,7 @@ void Topology::SetShard(ClusterNode& node, const ClusterShardId& shard) {
     std::erase(old->second, &node);
     if (old->second.empty()) shards_.erase(old);
   }
-  if (node.shard != shard) voters_stale_ = true;
+  if (node.shard != shard) voters_.Invalidate();
   node.shard = shard;
   std::vector<const ClusterNode*>& members = shards_[shard];
   members.insert(std::ranges::upper_bound(members, node.id, {}, &ClusterNode::id), &node);
@@ -126,67 +115,6 @@ SlotSet Topology::SlotsToTell(const ClusterNode& node) const {
   slots -= unclaimed_by_owner_;
   slots -= promised_;
   return slots;
-}
-
-// ---- who votes ----
-
-void Topology::RecountVoters() const {
-  uint32_t members = 0;
-  uint32_t primaries = 0;
-  uint16_t level = UINT16_MAX;
-  for (const auto& [shard, nodes] : shards_) {
-    const bool counts = HasSlots(shard);
-    for (const ClusterNode* node : nodes) {
-      index_.find(node->id)->second->votes = counts ? 1 : 0;
-      if (!counts) continue;
-      ++members;
-      primaries += node->is_primary() && HoldsSlots(*node) ? 1 : 0;
-      level = std::min(level, node->told.norn_level);
-    }
-  }
-  electorate_ = {.norn_rules = level > 0 && members > 0};
-  const bool members_vote = electorate_.norn_rules && options_.members_vote;
-  electorate_.size = members_vote ? members : primaries;
-  const bool all_know_tables =
-      level >= LevelOf(Feature::kVoterTables) || NORN_PLANTED("early-tables");
-  uses_tables_ = members_vote && all_know_tables && !NORN_PLANTED("replicas-outvote");
-  const bool by_table = uses_tables_ && table_ != nullptr && table_->version > 0;
-  if (by_table) electorate_ = {true, table_->total(), table_->version};
-  for (const auto& [id, node] : index_) {
-    if (by_table) node->votes = table_->VotesOf(id);
-    electorate_.most = std::max(electorate_.most, node->votes);
-    if (!members_vote) node->votes = node->is_primary() && HoldsSlots(*node) ? 1 : 0;
-  }
-  voters_stale_ = false;
-  health_stale_ = true;
-  ++voters_version_;
-}
-
-const Electorate& Topology::electorate() const {
-  if (voters_stale_) RecountVoters();
-  return electorate_;
-}
-
-uint32_t Topology::VotesOf(const ClusterNode& node) const {
-  if (voters_stale_) RecountVoters();
-  return node.votes;
-}
-
-uint32_t Topology::VotesOf(const std::set<NodeId>& nodes) const {
-  uint32_t votes = 0;
-  for (const NodeId& id : nodes) {
-    const ClusterNode* node = Find(id);
-    votes += node == nullptr ? 0 : VotesOf(*node);
-  }
-  return votes;
-}
-
-bool Topology::Knows(const VoterTable& table) const {
-  uint32_t known = 0;
-  for (const VoterTable::Entry& entry : table.entries) {
-    if (index_.contains(entry.node)) known += entry.votes;
-  }
-  return known > table.total() / 2;
 }
 
 // ---- membership ----
@@ -216,7 +144,7 @@ bool Topology::Add(const ClusterNode& node, Instant now) {
   if (added.is_primary() && !added.owns_slots() && !ReplicasOf(added.id).empty()) {
     added.has_spare_claim = true;
   }
-  voters_stale_ = true;
+  voters_.Invalidate();
   return true;
 }
 
@@ -230,11 +158,11 @@ bool Topology::Forget(const NodeId& id, Instant now) {
   std::erase(peers->second, node);
   if (peers->second.empty()) shards_.erase(peers);
   suspects_.erase(id);
-  imported_.erase(id);
+  claims_.OnForgotten(id);
   index_.erase(id);
   nodes_.erase(id);
   ++membership_version_;
-  voters_stale_ = true;
+  voters_.Invalidate();
   return true;
 }
 
@@ -261,7 +189,7 @@ void Topology::LoseAddress(const NodeId& id, Instant now) {
 // ---- slots ----
 
 void Topology::StoreSlots(ClusterNode& node, const SlotSet& slots) {
-  if (node.health != Health::kFailed) covered_ = covered_ - node.slot_count + slots.count();
+  health_.OnSlotCountChange(node, slots.count());
   if (&node == self_ || node.id == self_->primary) ++own_slots_version_;
   node.slots = slots.Ranges();
   node.slot_count = slots.count();
@@ -293,13 +221,8 @@ void Topology::Bind(const SlotSet& slots, ClusterNode* owner) {
   const bool within_shard =
       owner != nullptr && !losers.empty() &&
       std::ranges::all_of(losers, [&](const auto* loser) { return SameShard(*loser, *owner); });
-  if (!within_shard) voters_stale_ = true;
-  RolesChanged();
-}
-
-// Where members vote, a failover changes nothing about who votes; 500 at once must not cost 500 recounts.
-void Topology::RolesChanged() {
-  if (!electorate_.norn_rules || !options_.members_vote) voters_stale_ = true;
+  if (!within_shard) voters_.Invalidate();
+  voters_.OnRolesChanged();
 }
 
 TopologyEffects Topology::SetOwner(const SlotSet& slots, const NodeId& owner) {
@@ -310,10 +233,47 @@ TopologyEffects Topology::SetOwner(const SlotSet& slots, const NodeId& owner) {
 }
 
 void Topology::SetHandsOver(bool hands_over) {
-  voters_stale_ |= std::exchange(hands_over_, hands_over) != hands_over;
+  if (std::exchange(hands_over_, hands_over) != hands_over) voters_.Invalidate();
 }
 
-// ---- own deeds ----
+std::optional<uint64_t> Topology::ClaimedWith(SlotId slot) const {
+  const ClusterNode* const owner = owners_[slot.value];
+  if (owner == nullptr) return 0;
+  if (promised_.Contains(slot)) return std::nullopt;
+  if (owner == self_) return self_->config_epoch;
+  if (!unclaimed_by_owner_.Contains(slot)) return owner->slots_epoch;
+  const auto last = last_claims_.find(slot);
+  return last == last_claims_.end() ? 0 : last->second;
+}
+
+void Topology::NoteClaimed(const SlotSet& slots) {
+  unclaimed_by_owner_ -= slots;
+  std::erase_if(last_claims_, [&slots](const auto& last) { return slots.Contains(last.first); });
+}
+
+// ---- roles ----
+
+void Topology::MakePrimary(ClusterNode& node) {
+  if (node.is_primary()) return;
+  if (&node != self_) node.has_spare_claim = true;
+  node.primary = NodeId();
+  voters_.OnRolesChanged();
+}
+
+void Topology::MakeReplica(ClusterNode& node, ClusterNode& primary, TopologyEffects& effects) {
+  if (node.is_primary()) node.has_spare_claim = false;
+  if (node.primary != primary.id) effects.changed = true;
+  node.primary = primary.id;
+  if (&primary != self_) primary.has_spare_claim = true;
+  // The dead do not tell whom they follow now, and all views should come to the same.
+  for (const ClusterNode* member : MembersOf(node.shard)) {
+    const bool silent = member->primary == node.id && member->health == Health::kFailed;
+    if (silent && SameShard(node, primary)) Mutable(member->id)->primary = primary.id;
+  }
+  voters_.OnRolesChanged();
+}
+
+// ---- this node's own changes ----
 
 void Topology::ObserveEpoch(uint64_t epoch) { current_epoch_ = std::max(current_epoch_, epoch); }
 
@@ -330,7 +290,7 @@ bool Topology::BumpEpoch() {
 }
 
 uint64_t Topology::UnaskedEpoch() const {
-  if (!electorate().norn_rules) return GreatestEpoch() + 1;
+  if (!voters_.electorate().norn_rules) return GreatestEpoch() + 1;
   uint64_t rank = 0;
   for (const ClusterNode* member : MembersOf(self_->shard)) rank += member->id < self_->id ? 1 : 0;
   return UnaskedAfter(GreatestEpoch(), rank);
@@ -389,15 +349,13 @@ TopologyEffects Topology::Renew(uint64_t epoch) {
       std::max(self_->history.reign, epoch);  // or T6 would judge the next claim by the past
   self_->config_epoch = std::max(self_->config_epoch, epoch);  // T2
   ObserveEpoch(self_->config_epoch);
-  // After a minority a primary waits to hear whether it lost its slots. Its voters have just checked that (voter.h, V5), or a
-  // TAKEOVER has overruled them.
-  last_minority_.reset();
+  health_.OnElected();
   return {.changed = true, .must_sync = true, .tell_everyone = true};
 }
 
 void Topology::DescribeSelf(const NodeDescription& told, const History& history, bool hears_quorum,
                             Instant now) {
-  if (self_->told.norn_level != told.norn_level) voters_stale_ = true;
+  if (self_->told.norn_level != told.norn_level) voters_.Invalidate();
   self_->told = told;
   self_->history = history;
   self_->hears_quorum = hears_quorum;
@@ -429,54 +387,10 @@ void Topology::SetHealth(const NodeId& id, Health health, Instant now) {
   if (node == nullptr || node == self_) return;  // T5
   if (node->health == health) return;
   if (health == Health::kFailed) node->failed_at = now;
-  if (voters_stale_) {
-    health_stale_ = true;
-  } else {
-    if (node->health == Health::kUp) reachable_ -= node->votes;
-    if (health == Health::kUp) reachable_ += node->votes;
-  }
-  if (health == Health::kFailed) covered_ -= node->slot_count;
-  if (node->health == Health::kFailed && !NORN_PLANTED("down-stays")) covered_ += node->slot_count;
+  health_.OnHealthChange(*node, health);
   if (health == Health::kSuspected) suspects_.insert(id);
   if (node->health == Health::kSuspected) suspects_.erase(id);
   node->health = health;
-}
-
-void Topology::RecountHealth() const {
-  covered_ = 0;
-  reachable_ = 0;
-  for (const auto& [id, node] : nodes_) {
-    if (node.health != Health::kFailed) covered_ += node.slot_count;
-    if (node.health == Health::kUp) reachable_ += VotesOf(node);
-  }
-  health_stale_ = false;
-}
-
-ClusterState Topology::JudgeState(Instant now, bool leads) {
-  const uint32_t quorum = electorate().quorum();
-  if (health_stale_) RecountHealth();
-  if (reachable_ < quorum && !leads) {
-    last_minority_ = now;
-    return {.ok = false, .reason = StateReason::kMinority};
-  }
-  if (options_.require_full_coverage && covered_ < kSlotCount) {
-    return {.ok = false, .reason = StateReason::kSlotsUncovered};
-  }
-  return {.ok = true, .reason = StateReason::kNone};
-}
-
-ClusterState Topology::UpdateState(Instant now, bool leads, bool holds_back) {
-  if (!first_judged_) first_judged_ = now;
-  if (holds_back) return state_;
-  // A primary that restarts gives the others time to have replaced it.
-  if (self_->is_primary() && !state_.ok && now - *first_judged_ < kWritableDelay) return state_;
-  const ClusterState judged = JudgeState(now, leads);
-  if (judged.ok && !state_.ok && self_->is_primary() && last_minority_) {
-    const Duration rejoin = std::clamp(options_.node_timeout, kRejoinMin, kRejoinMax);
-    if (now - *last_minority_ < rejoin) return state_;
-  }
-  state_ = judged;
-  return state_;
 }
 
 }  // namespace norn::cluster

@@ -31,10 +31,8 @@
 //       binds it to the target at once, so it asks HoldsSlots and HasSlots wherever votes, elections or its data depend on slots.
 //   T5  this node is in nodes() always, up, and follows only what it was told to or what T1 made necessary.
 //
-// Who votes (Electorate). Among Valkey nodes: primaries with slots. Where every member of a shard that owns slots is a norn
-// node, the voter table says how many votes each member has (voter_table.h), replicas too. Valkey: differs. No failover changes
-// who votes, which is what makes leases (lease.h) safe over many failovers at once; the table does, by a vote of its own.
-// Until a first table is agreed on, and where a norn node of 0.1 is a member, each member has one vote.
+// Three parts keep their own state: voters.h counts the votes, cluster_health.h derives the state of the whole cluster, and
+// claim_resolver.h applies what other nodes claim.
 //
 // What can fail: two sides of a partition that both were told TAKEOVER keep both claims until they meet; then the greater
 // epoch wins and the other side's writes are gone. Before the first voter table, membership that changes by two nodes or more
@@ -57,53 +55,14 @@
 #include "engine/cluster/names/history.h"
 #include "engine/cluster/names/node_id.h"
 #include "engine/cluster/names/slot_set.h"
+#include "engine/cluster/view/claim_resolver.h"
+#include "engine/cluster/view/cluster_health.h"
 #include "engine/cluster/view/cluster_node.h"
+#include "engine/cluster/view/topology_effects.h"
 #include "engine/cluster/view/voter_table.h"
+#include "engine/cluster/view/voters.h"
 
 namespace norn::cluster {
-
-// What one step made of the view; the caller must do the rest. Order: save, then send.
-struct TopologyEffects {
-  struct Update {
-    NodeId to;
-    NodeId about;
-  };
-  struct Follow {
-    NodeId primary;
-    bool same_shard = false;  // the histories have a common past: a partial sync may do
-  };
-
-  bool changed = false;    // nodes.conf differs
-  bool must_sync = false;  // ... and must be durable before the next message leaves
-  bool tell_everyone = false;
-  std::vector<Update> updates = {};
-  std::optional<Follow> follow = {};
-  bool became_primary = false;  // by a broken loop
-  // Slots that went to others while this node stays a primary: their keys must go.
-  SlotSet lost_slots = {};
-  // Slots that another node of this shard claimed, and that were another shard's or nobody's.
-  SlotSet gained_slots = {};
-  // The greatest config epoch that a primary newly showed: elections at or below it are lost (B06). 0: none.
-  uint64_t overtaken_by = 0;
-};
-
-// Who decides by majority in this view.
-struct Electorate {
-  bool norn_rules = false;
-  uint32_t size = 0;  // all votes
-  uint64_t table =
-      0;  // the version of the voter table that they are from; 0: they follow from the view
-  uint32_t most = 1;  // votes of one node
-  uint32_t quorum() const { return size / 2 + 1; }
-};
-
-enum class StateReason : uint8_t { kNone, kSlotsUncovered, kMinority };
-
-struct ClusterState {
-  bool ok = false;
-  StateReason reason = StateReason::kNone;
-  bool operator==(const ClusterState&) const = default;
-};
 
 struct TopologyOptions {
   Duration node_timeout = Duration::Seconds(15);
@@ -145,7 +104,7 @@ class Topology {
   const TopologyOptions& options() const { return options_; }
   void SetOptions(const TopologyOptions& options) {
     options_ = options;
-    voters_stale_ = true;
+    voters_.Invalidate();
   }
   // By id; O(nodes).
   std::vector<const ClusterNode*> ReplicasOf(const NodeId& primary) const;
@@ -157,11 +116,6 @@ class Topology {
   uint64_t membership_version() const { return membership_version_; }
   // Raised when what this node claims, or its primary, may own other slots.
   uint64_t own_slots_version() const { return own_slots_version_; }
-  // Raised when it may be others who vote.
-  uint64_t voters_version() const {
-    electorate();
-    return voters_version_;
-  }
   // T10: `node` owns slots, or leads this node's shard while that hands some over.
   bool HoldsSlots(const ClusterNode& node) const {
     return node.owns_slots() || (hands_over_ && LeadsOwnShard(node));
@@ -184,28 +138,12 @@ class Topology {
   // What an UPDATE about it tells: without the slots that it stopped claiming itself.
   SlotSet SlotsToTell(const ClusterNode& node) const;
 
-  const Electorate& electorate() const;
-  uint32_t VotesOf(const ClusterNode& node) const;
-  bool IsVoter(const ClusterNode& node) const { return VotesOf(node) > 0; }
-  uint32_t VotesOf(const std::set<NodeId>& nodes) const;
-  // By the voter table there is no majority without this node.
-  bool IsDecisive() const {
-    const Electorate& all = electorate();
-    return all.table > 0 && VotesOf(self()) + all.quorum() > all.size;
-  }
-  // Every voter knows of voter tables, so that one may decide who votes.
-  bool UsesTables() const {
-    electorate();
-    return uses_tables_;
-  }
-  // Most of its votes are those of members.
-  bool Knows(const VoterTable& table) const;
-  // It outlives this, or the next call. After it changed: VotersChanged().
-  void UseVoters(const VoterTable* table) {
-    table_ = table;
-    VotersChanged();
-  }
-  void VotersChanged() { voters_stale_ = true; }
+  const Voters& voters() const { return voters_; }
+  Voters& voters() { return voters_; }
+  const ClusterHealth& health() const { return health_; }
+  ClusterHealth& health() { return health_; }
+  const ClaimResolver& claims() const { return claims_; }
+  ClaimResolver& claims() { return claims_; }
 
   // ---- membership ----
   // A node that became known by handshake, by gossip of a member, or from nodes.conf. False: it is known already, or forgotten
@@ -220,29 +158,8 @@ class Topology {
   // The address of `id` answers with another id.
   void LoseAddress(const NodeId& id, Instant now);
 
-  // ---- claims of others ----
-  // From a known sender whose handshake is over; others are ignored, and so is what claims to come from this node.
-  TopologyEffects ApplyClaim(const Claim& claim, Instant now);
-  // T6 as a voter and a replica see it: an old primary came back, and others believed its epoch. It gets no lease, for they have
-  // data of a later reign, and so cannot lead the shard, however alive it is.
-  bool IsOutdated(const ClusterNode& primary, const History& data) const {
-    return electorate().norn_rules && primary.health == Health::kUp && primary.history.has_data &&
-           data.has_data && primary.history.reign < data.reign;
-  }
-  // UPDATE: somebody says that `owner` claims `slots` with `config_epoch`. `has_lease`: this node may take writes now.
-  TopologyEffects ApplyUpdate(const NodeId& owner, uint64_t config_epoch, const SlotSet& slots,
-                              bool has_lease);
-  // T9: what other shards are known to have claimed of the slots in a replica's heartbeat, and what the replica makes of it.
-  std::vector<LaterClaim> LaterClaims(const Claim& of_replica) const;
-  TopologyEffects ApplyLaterClaim(const LaterClaim& later);
+  // ---- this node's own changes ----
   void ObserveEpoch(uint64_t epoch);
-  // A member heard from `id` that it is a replica; this node did not. Believed of a failed one without slots only: it leads nobody,
-  // and may never say so again. True: the view changed.
-  bool BelieveReplica(const NodeId& id);
-  // Of a node in nodes(), between its claims.
-  void ApplyNews(const ClusterNode& sender, const History& history, bool hears_quorum, Instant now);
-
-  // ---- this node's own deeds ----
   // From nodes.conf, before anything else. Epochs: the greater stays (T2).
   void RestoreEpochs(uint64_t current_epoch, uint64_t own_config_epoch);
   // ADDSLOTS, DELSLOTS, SETSLOT NODE, as checked by the caller; an empty owner unbinds. Requires: a known primary.
@@ -253,10 +170,6 @@ class Topology {
   // Whether this node's shard has given up slots that no other shard has claimed yet, and whether it imports a slot key by key.
   void SetHandsOver(bool hands_over);
   void SetImportsKeys(bool imports_keys) { imports_keys_ = imports_keys; }
-  // T8: this node takes the slot from `source`, whose keys it has.
-  void NoteImported(SlotId slot, const NodeId& source) {
-    if (Find(source) != nullptr) imported_[source].Set(slot);
-  }
   // A config epoch above all known ones, without asking (BUMPEPOCH, end of a migration). False: it has the greatest.
   bool BumpEpoch();
   // Above all known ones, and no other member of this shard ever chooses it, with or without votes (epoch_numbers.h).
@@ -280,57 +193,26 @@ class Topology {
                     Instant now);
   Claim OwnClaim() const;
 
-  // ---- health ----
   // Entering kFailed sets failed_at.
   void SetHealth(const NodeId& id, Health health, Instant now);
-  // Health of the whole as Valkey has it; call after changes and at least every 100 ms. Keeps a primary unwritable for 2 s after
-  // its first call, and for clamp(node timeout, 0.5 s, 5 s) after it was in a minority, unless it was elected since.
-  // `leads`: by a lease, so that it needs no majority in view.
-  // `holds_back`: it has just started, and is not to serve yet.
-  ClusterState UpdateState(Instant now, bool leads = false, bool holds_back = false);
-  const ClusterState& state() const { return state_; }
 
  private:
   friend struct StateFields;
+  friend class ClaimResolver;
+  friend class Voters;
   ClusterNode* Mutable(const NodeId& id);
   bool SameShard(const ClusterNode& a, const ClusterNode& b) const { return a.shard == b.shard; }
   bool LeadsOwnShard(const ClusterNode& node) const {
     return node.id == (self_->is_primary() ? self_->id : self_->primary);
   }
-  bool IsStaleRole(const ClusterNode& sender, const Claim& claim) const;
-  bool Outranks(const ClusterNode& claimant, uint64_t epoch, const SlotSet& slots) const;
-  void ClaimAgain(TopologyEffects& effects);
-  void KeepImported(const NodeId& source, uint64_t epoch, TopologyEffects& effects);
-  void ApplyFacts(ClusterNode& sender, const Claim& claim, Instant now, TopologyEffects& effects);
-  void ApplyRole(ClusterNode& sender, const Claim& claim, TopologyEffects& effects);
-  void ApplyShard(ClusterNode& sender, const Claim& claim, TopologyEffects& effects);
   void MakeReplica(ClusterNode& node, ClusterNode& primary, TopologyEffects& effects);
   void MakePrimary(ClusterNode& node);
-  void LeaveLoop(ClusterNode& sender, TopologyEffects& effects);
-  void FollowMyPrimarysPrimary(TopologyEffects& effects);
-  // Somebody of its shard leads it with a later reign.
-  bool WasReplaced(const ClusterNode& node) const;
-  // They are claimed by whom they are bound to.
+  // They are claimed by the node that they are bound to.
   void NoteClaimed(const SlotSet& slots);
-  // `claimed_before`: the claimant's epoch until now.
-  struct ClaimEpochs {
-    uint64_t claimed_before;
-    uint64_t now;
-  };
-  void ApplySlots(ClusterNode& claimant, ClaimEpochs epochs, const SlotSet& slots,
-                  TopologyEffects& effects);
-  void AfterLosingSlots(ClusterNode& claimant, uint64_t epoch, bool lost_mine,
-                        TopologyEffects& effects);
-  void CorrectStaleOwner(const ClusterNode& sender, const Claim& claim, TopologyEffects& effects);
-  void ResolveCollision(const ClusterNode& sender, uint64_t epoch, TopologyEffects& effects);
   // Binds without asking; keeps the owners' lists.
   void Bind(const SlotSet& slots, ClusterNode* owner);
   void StoreSlots(ClusterNode& node, const SlotSet& slots);
-  void RolesChanged();
   void SetShard(ClusterNode& node, const ClusterShardId& shard);
-  void RecountVoters() const;
-  void RecountHealth() const;
-  ClusterState JudgeState(Instant now, bool leads);
 
   TopologyOptions options_;
   Nodes nodes_;
@@ -347,27 +229,16 @@ class Topology {
   uint64_t current_epoch_ = 0;
   std::map<NodeId, Instant> forgotten_until_;
 
-  ClusterState state_;
-  std::optional<Instant> first_judged_;
-  std::optional<Instant> last_minority_;
-
-  mutable bool voters_stale_ = true;
-  mutable Electorate electorate_;
-  mutable bool uses_tables_ = false;
-  const VoterTable* table_ = nullptr;
-  mutable uint64_t voters_version_ = 0;
-  // Kept, because hundreds may fail at once and each failure asks: slots of owners that did not fail, voters that are up.
-  mutable bool health_stale_ = true;
-  mutable uint32_t covered_ = 0;
-  mutable uint32_t reachable_ = 0;
   std::map<ClusterShardId, std::vector<const ClusterNode*>> shards_;
   std::set<NodeId> suspects_;
   uint32_t next_seat_ = 1;  // the first is this node's own
   uint64_t membership_version_ = 0;
   uint64_t own_slots_version_ = 0;
-  std::map<NodeId, SlotSet> imported_;  // by their source, which may still claim them (T8)
   bool hands_over_ = false;
   bool imports_keys_ = false;
+  Voters voters_{*this};
+  ClusterHealth health_{*this};
+  ClaimResolver claims_{*this};
 };
 
 // Sets as the ranges that nodes keep them in, and back.

@@ -42,14 +42,14 @@ struct World {
 
   void Tell(int from, int to) { flying.emplace_back(to, View(from).OwnClaim()); }
   void Deliver(int to, const Claim& claim, int now) {
-    const TopologyEffects effects = View(to).ApplyClaim(claim, At(now));
+    const TopologyEffects effects = View(to).claims().ApplyClaim(claim, At(now));
     for (const auto& update : effects.updates) {
       const Topology& mine = View(to);
       const ClusterNode& about = *mine.Find(update.about);
       for (auto& view : views) {
         if (view->self().id != update.to) continue;
-        view->ApplyUpdate(about.id, about.config_epoch, mine.SlotsToTell(about),
-                          /*has_lease=*/true);
+        view->claims().ApplyUpdate(about.id, about.config_epoch, mine.SlotsToTell(about),
+                                   /*has_lease=*/true);
       }
     }
     RC_ASSERT(View(to).self().is_primary() || !View(to).self().owns_slots());  // T3

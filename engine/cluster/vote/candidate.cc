@@ -103,7 +103,7 @@ ElectionActions Candidate::Begin(Mission mission, const SelfFacts& facts, LeaseS
               .history = facts.history,
               .manual = mission == Mission::kReplaceByHand,
               .released = released,
-              .table = view_.electorate().table,
+              .table = view_.voters().electorate().table,
               .data_id = request_.data_id,
               .set = request_.set,
               .accepts_loss = request_.accepts_loss};
@@ -115,7 +115,7 @@ ElectionActions Candidate::Begin(Mission mission, const SelfFacts& facts, LeaseS
 
 void Candidate::Ask(ElectionActions& actions, Instant now) {
   for (const auto& [id, node] : view_.nodes()) {
-    const bool asked = view_.IsVoter(node) || &node == &view_.self();
+    const bool asked = view_.voters().IsVoter(node) || &node == &view_.self();
     if (!asked || votes_.contains(id)) continue;
     // The primary of another shard stays failed for two node timeouts, though it may be back and vote.
     const bool may_be_back = node.owns_slots() && node.shard != view_.self().shard;
@@ -132,8 +132,9 @@ void Candidate::Retry(Instant now) {
 }
 
 bool Candidate::Hopeless() const {
-  const Electorate& electorate = view_.electorate();
-  return electorate.size - std::min(view_.VotesOf(refused_), electorate.size) < electorate.quorum();
+  const Electorate& electorate = view_.voters().electorate();
+  return electorate.size - std::min(view_.voters().VotesOf(refused_), electorate.size) <
+         electorate.quorum();
 }
 
 ElectionActions Candidate::Step(Mission mission, const SelfFacts& facts, LeaseStamp released,
@@ -179,9 +180,10 @@ bool Candidate::OnVote(const BallotVote& vote, uint64_t seen, Instant now) {
   if (phase_ != Phase::kAsking || vote.ballot != ballot_) return false;
   if (vote.candidate != view_.self().id || vote.shard != view_.self().shard) return false;
   votes_.insert(vote.voter);
-  const bool decides = mission_ == Mission::kRenew && view_.IsDecisive();
-  const bool enough = votes_.contains(view_.self().id) &&
-                      (decides || view_.VotesOf(votes_) >= view_.electorate().quorum());  // C2
+  const bool decides = mission_ == Mission::kRenew && view_.voters().IsDecisive();
+  const bool enough =
+      votes_.contains(view_.self().id) &&
+      (decides || view_.voters().VotesOf(votes_) >= view_.voters().electorate().quorum());  // C2
   if (!enough || seen <= ballot_) return enough;
   Retry(now);  // C3
   return false;

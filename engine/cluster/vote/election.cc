@@ -63,7 +63,7 @@ uint64_t Election::PromisedHere() const {
 bool Election::DataIsFresh(const SelfFacts& facts, Instant failed_at, Instant now) const {
   if (options_.validity_factor == 0) return true;
   Duration age = facts.data_age;
-  if (view_.electorate().norn_rules) age = age - (now - failed_at);
+  if (view_.voters().electorate().norn_rules) age = age - (now - failed_at);
   // The time that it took to declare the primary failed is not the data's fault.
   if (age > options_.node_timeout) age = age - options_.node_timeout;
   const Duration more = age - options_.replica_ping_period;
@@ -96,7 +96,7 @@ Candidate::Mission Election::Mission(const SelfFacts& facts, Instant now) const 
   const ClusterNode& self = view_.self();
   if (self.is_primary()) {
     const bool lost = lease_.overtaken_by() > record_.reign && !lease_.IsHeld(now);
-    const bool hears = facts.hears_quorum || view_.IsDecisive() || candidate_.asks();
+    const bool hears = facts.hears_quorum || view_.voters().IsDecisive() || candidate_.asks();
     const bool able = NeedsLease() && hears && !manual_.paused() && !unfit() && !holds_back();
     if (needs_term_ && voter_.IsYoung(self.id, now)) return Candidate::Mission::kNone;
     return (lost || needs_term_) && able ? Candidate::Mission::kRenew : Candidate::Mission::kNone;
@@ -117,8 +117,9 @@ Candidate::Mission Election::Mission(const SelfFacts& facts, Instant now) const 
 void Election::NoteOutdated(const SelfFacts& facts, Instant now) {
   const ClusterNode* primary = view_.Find(view_.self().primary);
   const bool unfit_primary =
-      primary != nullptr && view_.electorate().norn_rules && ShowsUnfit(*primary);
-  if (primary == nullptr || !(unfit_primary || view_.IsOutdated(*primary, facts.history))) {
+      primary != nullptr && view_.voters().electorate().norn_rules && ShowsUnfit(*primary);
+  if (primary == nullptr ||
+      !(unfit_primary || view_.claims().IsOutdated(*primary, facts.history))) {
     outdated_since_.reset();
   } else if (!outdated_since_) {
     outdated_since_ = now;
@@ -161,8 +162,8 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
   }
   NoteOutdated(facts, now);
   const ClusterNode& self = view_.self();
-  const bool norn_rules = view_.electorate().norn_rules;
-  needs_term_ &= view_.UsesTables() && NeedsLease() && view_.HoldsKeys(self);
+  const bool norn_rules = view_.voters().electorate().norn_rules;
+  needs_term_ &= view_.voters().UsesTables() && NeedsLease() && view_.HoldsKeys(self);
   StepOrders(facts.hears_quorum, actions, now);
   StepSet(facts.sync, actions, now);
   StepHandover(actions, now);
@@ -331,7 +332,7 @@ void Election::PauseFor(const NodeId& replica, ElectionActions& actions, Instant
 
 // Safe under norn rules only: had the replica won before it failed, this node would get no lease.
 void Election::EndPauseForFailed(ElectionActions& actions) {
-  if (!manual_.paused() || !view_.electorate().norn_rules) return;
+  if (!manual_.paused() || !view_.voters().electorate().norn_rules) return;
   const ClusterNode* const replica = view_.Find(paused_for_);
   // One that failed before the pause has asked since.
   const bool failed =
@@ -387,7 +388,7 @@ ElectionActions Election::StartManual(ManualMode mode, Instant now) {
   accepts_loss_ = MayLackWrites(mode);
   legacy_.Reset();
   // Under norn rules nobody votes while the primary's lease lasts: FORCE, too, asks it to give that up. It need not answer.
-  manual_.Start(mode, mode == ManualMode::kNormal || view_.electorate().norn_rules, now);
+  manual_.Start(mode, mode == ManualMode::kNormal || view_.voters().electorate().norn_rules, now);
   return {};
 }
 
@@ -406,15 +407,15 @@ Instant Election::WritableUntil() const {
   const ClusterNode& self = view_.self();
   if (!self.is_primary() || holds_back()) return Instant::Past();
   if (KeepsSet() && Leads()) {  // S3 of sync_keeper.h
-    const bool serves = keeper_.serves() && view_.electorate().norn_rules;
+    const bool serves = keeper_.serves() && view_.voters().electorate().norn_rules;
     return serves ? lease_.HeldUntil() : Instant::Past();
   }
-  if (!view_.electorate().norn_rules || !NeedsLease()) return Instant::Never();
+  if (!view_.voters().electorate().norn_rules || !NeedsLease()) return Instant::Never();
   return lease_.HeldUntil();
 }
 
 WriteFence Election::Fence() const {
-  const bool fenced = view_.self().is_primary() && view_.electorate().norn_rules;
+  const bool fenced = view_.self().is_primary() && view_.voters().electorate().norn_rules;
   WriteFence fence{WritableUntil(), Instant::Past()};
   if (fenced) {
     const bool table_changes = record_.voters.accepted.round != 0;

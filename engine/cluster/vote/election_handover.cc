@@ -33,7 +33,8 @@ bool OthersAreMajority(const Topology& view, const std::vector<VoterTable::Entry
 }  // namespace
 
 bool Election::HandoverNeedsTable(Instant now) const {
-  if (view_.electorate().table == 0 || OthersAreMajority(view_, record_.voters.table.entries)) {
+  if (view_.voters().electorate().table == 0 ||
+      OthersAreMajority(view_, record_.voters.table.entries)) {
     return false;
   }
   return OthersAreMajority(view_, FittingVoters(view_, now));

@@ -32,7 +32,7 @@ ElectionActions Election::OnForgotten(const NodeId& id, const ClusterShardId& sh
   if (NORN_PLANTED("forget-outvotes")) lease_.SetOverruled(true);
   change_.OnForgotten(id);
   if (shard == view_.self().shard) lease_.OnMemberForgotten(now);
-  const Electorate& electorate = view_.electorate();
+  const Electorate& electorate = view_.voters().electorate();
   const uint32_t listed = ListedVotes(electorate, change_);
   if (electorate.table != 0 && listed < electorate.quorum() && Leads() && !lease_.overruled()) {
     actions.push_back(Tell{
@@ -49,11 +49,11 @@ ElectionActions Election::OnForgotten(const NodeId& id, const ClusterShardId& sh
 bool Election::LacksQuorum(Instant now) const {
   const ClusterNode& self = view_.self();
   if (!NeedsLease() || manual_.paused()) return false;
-  const Electorate& electorate = view_.electorate();
+  const Electorate& electorate = view_.voters().electorate();
   if (!electorate.norn_rules) return false;
   // Half of the votes grant a lease, but can never agree on a table without the forgotten half.
   if (electorate.table != 0 && ListedVotes(electorate, change_) < electorate.quorum()) return true;
-  return lease_.VotedUntil() <= now || (!self.hears_quorum && !view_.IsDecisive());
+  return lease_.VotedUntil() <= now || (!self.hears_quorum && !view_.voters().IsDecisive());
 }
 
 ElectionActions Election::TakeOver(Instant now) {
@@ -69,7 +69,7 @@ void Election::StepOrders(bool hears_quorum, ElectionActions& actions, Instant n
   const bool overruled = lease_.overruled();
   if (now < lease_.VotedUntil()) lease_.SetOverruled(false);
   if (change_.DropTableIfAlone(now)) actions.push_back(Persist{});
-  if (!overruled || hears_quorum || view_.electorate().table == 0) return;
+  if (!overruled || hears_quorum || view_.voters().electorate().table == 0) return;
   if (change_.UnlistedVotes() == 0) return;
   change_.StrikeUnlisted(now);
   actions.push_back(Persist{});

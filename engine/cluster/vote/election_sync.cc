@@ -65,15 +65,16 @@ bool Election::AllKnowSets() const {
 // Before the first voter table, views may differ on who votes. A decisive node (L6 of lease.h) is in every quorum, so it is one by
 // itself, unless another node of its shard could say the same.
 bool Election::IsSetQuorum(const std::set<NodeId>& voters) const {
-  const Electorate& electorate = view_.electorate();
+  const Electorate& electorate = view_.voters().electorate();
   const ClusterNode& self = view_.self();
   if (!voters.contains(self.id)) return false;
   if (lease_.overruled() && !options_.sync.on()) return true;  // the set ends by order
   if (electorate.table == 0) return view_.nodes().size() == 1;
-  if (view_.VotesOf(voters) >= electorate.quorum()) return true;
-  return view_.IsDecisive() &&
+  if (view_.voters().VotesOf(voters) >= electorate.quorum()) return true;
+  return view_.voters().IsDecisive() &&
          std::ranges::none_of(view_.MembersOf(self.shard), [&](const ClusterNode* other) {
-           return other != &self && view_.VotesOf(*other) + electorate.quorum() > electorate.size;
+           return other != &self &&
+                  view_.voters().VotesOf(*other) + electorate.quorum() > electorate.size;
          });
 }
 

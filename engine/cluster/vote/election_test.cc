@@ -400,7 +400,7 @@ TEST_F(LegacyElection, ALateVoteWinsAndIsCountedOnce) {
 TEST_F(LegacyElection, ABetterSiblingGoesFirst) {
   Claim claim{.sender = Node(5), .replica_of = Node(1), .shard = Shard(1)};
   claim.offset = 60;
-  view_.ApplyClaim(claim, At(0));
+  view_.claims().ApplyClaim(claim, At(0));
   view_.SetHealth(Node(1), Health::kFailed, At(1000));
   EXPECT_GE(AskedAt(1000), 2500);
 }

@@ -150,7 +150,7 @@ void ElectionWorld::Heartbeat(int from, int to, bool is_answer) {
   Deliver(from, to, [=, this, claim = view.OwnClaim()] {
     Member& member = nodes_.at(to);
     member.detector->OnData(Node(from), Local(to));
-    ApplyEffects(to, member.view->ApplyClaim(claim, Local(to)));
+    ApplyEffects(to, member.view->claims().ApplyClaim(claim, Local(to)));
     if (is_answer) Spread(to, member.detector->OnPong(Node(from), Local(to)));
     Spread(to, member.detector->OnReports(Node(from), failing, up, Local(to)));
     if (!is_answer) Heartbeat(to, from, true);
@@ -281,7 +281,8 @@ void ElectionWorld::PerformOne(int node, const ElectionAction& action) {
             [=, this, id = about.id, epoch = about.config_epoch,
              slots = member.view->SlotsToTell(about)] {
               const bool has_lease = Local(to) < nodes_.at(to).election->WritableUntil();
-              ApplyEffects(to, nodes_.at(to).view->ApplyUpdate(id, epoch, slots, has_lease));
+              ApplyEffects(to,
+                           nodes_.at(to).view->claims().ApplyUpdate(id, epoch, slots, has_lease));
             });
   }
 }

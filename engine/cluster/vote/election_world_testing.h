@@ -77,7 +77,7 @@ class ElectionWorld {
   int WriterOf(int shard) const;
   void Perform(int node, ElectionActions actions);
 
-  const Electorate& ElectorateOf(int node) { return View(node).electorate(); }
+  const Electorate& ElectorateOf(int node) { return View(node).voters().electorate(); }
   const std::optional<std::string>& violation() const { return violation_; }
   int promotions() const { return promotions_; }
   Instant last_promotion() const { return last_promotion_; }

@@ -34,14 +34,14 @@ bool Lease::IsDue(Instant now) const {
   if (released_) return false;
   if (!last_asked_) return true;
   const Duration waited = now - *last_asked_;
-  const bool many = view_.electorate().size > kAsksAll;
+  const bool many = view_.voters().electorate().size > kAsksAll;
   const int64_t asks = !many            ? kAsksPerLease
                        : SparesVoters() ? kAsksPerLeaseOfMany
                                         : kAsksPerLeaseAgain;
   if (waited >= options_.lease() / asks) return true;
   if (IsHeld(now)) return false;
   return waited >= std::min(options_.lease() / kAsksPerLeaseWithout, kAsksAgainMax) ||
-         view_.electorate().size != electorate_asked_;
+         view_.voters().electorate().size != electorate_asked_;
 }
 
 LeaseRequest Lease::Ask(uint64_t reign, Instant now) {
@@ -56,7 +56,7 @@ LeaseRequest Lease::Ask(uint64_t reign, Instant now) {
     awaited_until_ = now + (new_table ? kTableChangePatience : kFirstGrantPatience);
   }
   last_asked_ = now;
-  const Electorate& electorate = view_.electorate();
+  const Electorate& electorate = view_.voters().electorate();
   electorate_asked_ = electorate.size;
   return {.primary = view_.self().id,
           .shard = view_.self().shard,
@@ -66,7 +66,7 @@ LeaseRequest Lease::Ask(uint64_t reign, Instant now) {
 }
 
 bool Lease::SparesVoters() const {
-  const Electorate& electorate = view_.electorate();
+  const Electorate& electorate = view_.voters().electorate();
   return electorate.norn_rules && electorate.size > kAsksAll && last_asked_ &&
          HeldUntil() == *last_asked_ + options_.lease();
 }
@@ -83,13 +83,13 @@ bool Lease::OnGrant(const LeaseGrant& grant) {
   if (sent->second <= latest) return true;
   latest = sent->second;
   const ClusterNode* voter = view_.Find(grant.voter);
-  if (latest > counts_from_ && voter != nullptr) newer_ += view_.VotesOf(*voter);
+  if (latest > counts_from_ && voter != nullptr) newer_ += view_.voters().VotesOf(*voter);
   return true;
 }
 
 Instant Lease::VotedUntil() const {
   if (released_) return Instant::Past();
-  const uint64_t voters = view_.voters_version();
+  const uint64_t voters = view_.voters().version();
   const bool others_vote = voters_seen_ != voters;
   if (stale_ || others_vote || newer_ >= VotesNeeded()) {
     voters_seen_ = voters;
@@ -152,7 +152,9 @@ Instant Lease::AwaitedDuringTableChange() const {
 }
 
 // L6
-uint32_t Lease::VotesNeeded() const { return view_.IsDecisive() ? 1 : view_.electorate().quorum(); }
+uint32_t Lease::VotesNeeded() const {
+  return view_.voters().IsDecisive() ? 1 : view_.voters().electorate().quorum();
+}
 
 void Lease::Recount(bool others_vote) const {
   stale_ = false;
@@ -161,14 +163,14 @@ void Lease::Recount(bool others_vote) const {
   newer_ = 0;
   for (const auto& [voter, at] : granted_) {
     const ClusterNode* node = view_.Find(voter);
-    if (node == nullptr || !view_.IsVoter(*node)) continue;
-    sent.emplace_back(at, view_.VotesOf(*node));
+    if (node == nullptr || !view_.voters().IsVoter(*node)) continue;
+    sent.emplace_back(at, view_.voters().VotesOf(*node));
     newer_ += sent.back().second;
   }
   held_until_ = counts_from_ = Instant::Past();
-  Instant since = VotedSince(sent, view_.electorate().quorum());
+  Instant since = VotedSince(sent, view_.voters().electorate().quorum());
   const Instant own = GrantedBy(view_.self().id);  // L4
-  if (view_.IsDecisive() && own != Instant::Past()) since = own - options_.lease();
+  if (view_.voters().IsDecisive() && own != Instant::Past()) since = own - options_.lease();
   if (since == Instant::Past() || own == Instant::Past()) {
     // As long as the former electorate had lent it.
     if (others_vote && former != Instant::Past()) awaited_until_ = former;

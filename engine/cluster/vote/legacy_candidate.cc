@@ -99,7 +99,8 @@ ElectionActions LegacyCandidate::AskAgain(bool by_hand, Instant now) {
   attempt_->ask_again_at = now + attempt_->ask_again_after;
   const LegacyVoteRequest request = Request(by_hand);
   for (const auto& [id, node] : view_.nodes()) {
-    if (view_.IsVoter(node) && !attempt_->votes.contains(id)) actions.push_back(Send{id, request});
+    if (view_.voters().IsVoter(node) && !attempt_->votes.contains(id))
+      actions.push_back(Send{id, request});
   }
   return actions;
 }
@@ -127,10 +128,10 @@ bool LegacyCandidate::OnVote(const LegacyVote& vote, Instant now) {
   if (!attempt_ || !attempt_->asked || vote.current_epoch < attempt_->epoch) return false;
   if (now - attempt_->start_at > VotesCountFor()) return false;
   const ClusterNode* voter = view_.Find(vote.voter);
-  if (voter == nullptr || !view_.IsVoter(*voter)) return false;
+  if (voter == nullptr || !view_.voters().IsVoter(*voter)) return false;
   attempt_->votes.insert(
       vote.voter);  // Valkey: counts messages, we count voters (backed_promotions)
-  return attempt_->votes.size() >= view_.electorate().quorum();
+  return attempt_->votes.size() >= view_.voters().electorate().quorum();
 }
 
 void LegacyCandidate::OnOvertaken(uint64_t epoch) {

@@ -285,7 +285,7 @@ std::optional<DenialReason> Voter::WhyNot(const BallotRequest& request, Instant 
   if (primary != nullptr && primary != candidate) {
     if (primary->config_epoch > request.config_epoch) return DenialReason::kStaleConfig;  // V5
     const bool down = primary->health == Health::kFailed || detector_.IsGone(primary->id) ||
-                      view_.IsOutdated(*primary, request.history) || ShowsUnfit(*primary);
+                      view_.claims().IsOutdated(*primary, request.history) || ShowsUnfit(*primary);
     if (!down && !request.manual) return DenialReason::kPrimaryUp;
   }
   if (IsBound(request.shard, request.candidate, now) && !WasReleased(request)) {
@@ -366,7 +366,8 @@ std::vector<NodeId> Voter::LaterOwners(const LegacyVoteRequest& request) const {
 ElectionActions Voter::OnLegacyRequest(const LegacyVoteRequest& request, Instant now) {
   ElectionActions actions;
   // Where all are norn nodes only ballots count: two kinds of votes at once would elect two.
-  if (view_.electorate().norn_rules || !view_.IsVoter(view_.self())) return actions;
+  if (view_.voters().electorate().norn_rules || !view_.voters().IsVoter(view_.self()))
+    return actions;
   if (request.current_epoch < view_.current_epoch()) return actions;
   if (record_.last_vote_epoch >= view_.current_epoch()) return actions;  // V1
   const ClusterNode* candidate = view_.Find(request.candidate);

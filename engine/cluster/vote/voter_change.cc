@@ -44,19 +44,19 @@ constexpr Duration kElectionPatience = Duration::Seconds(15);
 
 VoterChange::VoterChange(Topology& view, const FailureDetector& detector, ElectionRecord& record)
     : view_(view), detector_(detector), record_(record) {
-  view_.UseVoters(&record_.voters.table);
+  view_.voters().UseTable(&record_.voters.table);
 }
 
 // ---- which version counts ----
 
 bool VoterChange::AgreesBy(uint64_t version) const {
-  if (version != view_.electorate().table) return false;  // W3
-  if (!view_.UsesTables()) return true;
+  if (version != view_.voters().electorate().table) return false;  // W3
+  if (!view_.voters().UsesTables()) return true;
   return record_.voters.accepted.round == 0;  // W2
 }
 
 ElectionActions VoterChange::Compare(const NodeId& with, uint64_t version, Instant now) {
-  const uint64_t own = view_.electorate().table;
+  const uint64_t own = view_.voters().electorate().table;
   if (version == own || with == view_.self().id) return {};
   if (version < own) return {Send{with, News()}};
   if (now < asked_table_at_ + kAskAgain) return {};
@@ -71,13 +71,13 @@ uint64_t VoterChange::Base() const {
   if (record_.voters.table.version != 0) return 0;
   std::string names;
   for (const auto& [id, node] : view_.nodes()) {
-    if (view_.IsVoter(node)) names += id.view();
+    if (view_.voters().IsVoter(node)) names += id.view();
   }
   return HashBytes(names, 0);
 }
 
 bool VoterChange::IsMine(uint64_t version, uint64_t base) const {
-  return view_.UsesTables() && version == Next() && base == Base();
+  return view_.voters().UsesTables() && version == Next() && base == Base();
 }
 
 TableAnswer VoterChange::AnswerTo(const ProposalNumber& about, uint64_t version) const {
@@ -156,7 +156,7 @@ ElectionActions VoterChange::Take(VoterTable table, Instant now) {
   struck_ = false;
   record_.voters = TableRecord{
       .table = std::move(table), .promised = {}, .accepted = {}, .successor = {}, .recent = true};
-  view_.VotersChanged();
+  view_.voters().Invalidate();
   Stop(now);
   round_ = 0;
   failures_ = 0;
@@ -170,8 +170,8 @@ ElectionActions VoterChange::OnNews(const TableNews& news, Instant now) {
     return {Send{news.voter, News()}};
   }
   const bool later = news.table.version > record_.voters.table.version;
-  const bool fits = view_.Knows(news.table);
-  if (!fits || (!later && view_.Knows(record_.voters.table))) return {};
+  const bool fits = view_.voters().Knows(news.table);
+  if (!fits || (!later && view_.voters().Knows(record_.voters.table))) return {};
   view_.ObserveEpoch(news.current_epoch);
   Learn(news.facts);
   return Take(news.table, now);
@@ -180,7 +180,7 @@ ElectionActions VoterChange::OnNews(const TableNews& news, Instant now) {
 // ---- nodes that leave ----
 
 ElectionActions VoterChange::Dismiss(const NodeId& id, Instant now) {
-  if (view_.electorate().table == 0 || record_.voters.table.VotesOf(id) == 0) return {};
+  if (view_.voters().electorate().table == 0 || record_.voters.table.VotesOf(id) == 0) return {};
   if (!IsQuiet(now)) return {};
   std::vector<VoterTable::Entry> wanted = FittingVoters(view_, now, id);
   if (wanted.empty()) return {};
@@ -189,7 +189,7 @@ ElectionActions VoterChange::Dismiss(const NodeId& id, Instant now) {
 }
 
 ElectionActions VoterChange::ProposeNow(Instant now) {
-  if (proposes() || failures_ > 0 || !view_.IsVoter(view_.self())) return {};
+  if (proposes() || failures_ > 0 || !view_.voters().IsVoter(view_.self())) return {};
   if (!IsQuiet(now) || LeavesItToOthers(now)) return {};
   wanted_ = FittingVoters(view_, now);
   return wanted_.empty() || wanted_ == record_.voters.table.entries ? ElectionActions{}
@@ -211,14 +211,14 @@ void VoterChange::StrikeUnlisted(Instant now) {
     if (view_.Find(entry.node) == nullptr) table.Remove(entry.node);
   }
   if (table.entries.empty()) table.entries = FittingVoters(view_, now);
-  view_.VotersChanged();
+  view_.voters().Invalidate();
   struck_ = true;
 }
 
 bool VoterChange::DropTableIfAlone(Instant now) {
   if (view_.nodes().size() > 1 || view_.self().owns_slots() || UnlistedVotes() == 0) return false;
   record_.voters = {};
-  view_.VotersChanged();
+  view_.voters().Invalidate();
   Stop(now);
   return true;
 }
@@ -282,7 +282,7 @@ Duration VoterChange::Turn() const {
   int64_t before = 0;
   for (const auto& [id, node] : view_.nodes()) {
     if (&node == &view_.self() || before == kTurnsMax) break;
-    before += view_.IsVoter(node) && node.health == Health::kUp ? 1 : 0;
+    before += view_.voters().IsVoter(node) && node.health == Health::kUp ? 1 : 0;
   }
   return kTurn * before;
 }
@@ -296,8 +296,8 @@ Duration VoterChange::Patience() const {
 }
 
 ElectionActions VoterChange::Step(bool able, Instant now) {
-  const bool may_propose = view_.IsVoter(view_.self()) || struck_ || proposes();
-  if (!view_.UsesTables() || !able || !may_propose) {
+  const bool may_propose = view_.voters().IsVoter(view_.self()) || struck_ || proposes();
+  if (!view_.voters().UsesTables() || !able || !may_propose) {
     if (phase_ != Phase::kIdle) Stop(now);
     return {};
   }
@@ -371,7 +371,7 @@ ElectionActions VoterChange::OnAnswer(const TableAnswer& answer, Instant now) {
     view_.ObserveEpoch(answer.current_epoch);
     Learn(answer.facts);  // W4
   }
-  if (view_.VotesOf(heard_) < view_.electorate().quorum()) return {};
+  if (view_.voters().VotesOf(heard_) < view_.voters().electorate().quorum()) return {};
   if (phase_ == Phase::kPreparing) {
     phase_ = Phase::kAccepting;
     heard_.clear();

@@ -30,7 +30,7 @@ class TableRules : public ::testing::Test {
     }
     for (int id : {1, 2, 3}) view_.SetOwner(Slots(id * 100, id * 100 + 99), Node(id));
     record_.voters.table = Table(1, {1, 2, 3, 4, 5, 6});
-    view_.VotersChanged();
+    view_.voters().Invalidate();
   }
   static VoterTable Table(uint64_t version, std::vector<int> nodes) {
     VoterTable table{.version = version, .entries = {}};
@@ -72,7 +72,7 @@ TEST_F(TableRules, WhoAcceptedASuccessorAgreesToNothingByThePresentTable) {  // 
   EXPECT_FALSE(change_.AgreesBy(1));
   ElectionRecord kept = record_;  // of the next life
   EXPECT_FALSE(VoterChange(view_, detector_, kept).AgreesBy(1));
-  view_.UseVoters(&record_.voters.table);
+  view_.voters().UseTable(&record_.voters.table);
 }
 
 TEST_F(TableRules, OnlyWhoHasThatTableAgrees) {  // W3
@@ -142,7 +142,7 @@ TEST_F(TableRules, ALeaseIsKeptOverTheChange) {  // W6
   const Instant until = lease.HeldUntil();
   EXPECT_EQ(until, At(100) + options_.lease());
   record_.voters.table = Table(2, {1, 2, 3});
-  view_.VotersChanged();
+  view_.voters().Invalidate();
   lease.OnNewTable(until);
   EXPECT_EQ(lease.HeldUntil(), until);
   EXPECT_TRUE(lease.IsDue(At(101)));
@@ -196,10 +196,10 @@ RC_GTEST_PROP(VoterTableProperty, PrimariesAreAMajorityAndNoneOfThemAlone, ()) {
     }
   }
   const VoterTable table{.version = 1, .entries = FittingVoters(view, At(0))};
-  view.UseVoters(&table);
-  const Electorate& electorate = view.electorate();
+  view.voters().UseTable(&table);
+  const Electorate& electorate = view.voters().electorate();
   RC_ASSERT(electorate.size == table.total());
-  RC_ASSERT(view.VotesOf(primaries) >= electorate.quorum());
+  RC_ASSERT(view.voters().VotesOf(primaries) >= electorate.quorum());
   for (const VoterTable::Entry& entry : table.entries) {
     const bool two_alone = shards == 2 && id == 2;
     RC_ASSERT(two_alone || table.total() - entry.votes >= electorate.quorum());
@@ -230,8 +230,8 @@ TEST_F(VoterChangeTest, APrimaryOutweighsItsReplicas) {
     EXPECT_EQ(world_.ElectorateOf(node).table, 1u) << node;
     EXPECT_EQ(world_.ElectorateOf(node).size, 9u) << node;
   }
-  EXPECT_EQ(world_.View(5).VotesOf(*world_.View(5).Find(Node(1))), 2u);
-  EXPECT_EQ(world_.View(5).VotesOf(*world_.View(5).Find(Node(4))), 1u);
+  EXPECT_EQ(world_.View(5).voters().VotesOf(*world_.View(5).Find(Node(1))), 2u);
+  EXPECT_EQ(world_.View(5).voters().VotesOf(*world_.View(5).Find(Node(4))), 1u);
 }
 
 TEST_F(VoterChangeTest, WithoutAnyReplicaPrimariesWriteOnAndTheDeadCountNoMore) {

@@ -43,7 +43,7 @@ class VoterTest : public ::testing::Test {
     claim.description.norn_level = 1;
     claim.history = {.has_data = true, .reign = 2, .offset = offset};
     claim.hears_quorum = true;
-    view_.ApplyClaim(claim, At(ms));
+    view_.claims().ApplyClaim(claim, At(ms));
   }
   // nullopt: voted.
   std::optional<DenialReason> Outcome(const ElectionActions& actions) {
@@ -135,7 +135,7 @@ TEST_F(VoterTest, APrimaryWithOlderDataThanTheCandidateNeedNotFail) {
   Claim back{.sender = Node(2), .config_epoch = 2, .slots = Slots(100, 199), .shard = Shard(2)};
   back.description.norn_level = 1;
   back.history = {.has_data = true, .reign = 1, .offset = 99};
-  view_.ApplyClaim(back, At(kStart));
+  view_.claims().ApplyClaim(back, At(kStart));
   EXPECT_EQ(Request(Ask(3, 5), kStart), std::nullopt);
 }
 
@@ -235,7 +235,7 @@ TEST_F(VoterTest, APromiseToAWinnerIsNoteEnoughOfItsReign) {  // V6
   record_.reigns.clear();
   Claim won{.sender = Node(3), .config_epoch = 5, .slots = Slots(100, 199), .shard = Shard(2)};
   won.description.norn_level = 1;
-  view_.ApplyClaim(won, At(kStart + 302));
+  view_.claims().ApplyClaim(won, At(kStart + 302));
   EXPECT_EQ(voter_.OnLeaseRequest(AskLease(3, 5, 2), At(kStart + 303)).size(), 1u);
   record_.reigns.clear();
   const Voter restarted(view_, detector_, options_, record_, At(kStart + 400));
@@ -247,7 +247,7 @@ TEST_F(VoterTest, APromiseToALoserThatIsAPrimaryNowBeginsNoReign) {  // V6
   EXPECT_EQ(Request(Ask(3, 5), kStart + 300), std::nullopt);
   Claim reset{.sender = Node(3), .config_epoch = 9, .shard = Shard(9)};
   reset.description.norn_level = 1;
-  view_.ApplyClaim(reset, At(kStart + 302));
+  view_.claims().ApplyClaim(reset, At(kStart + 302));
   const Voter restarted(view_, detector_, options_, record_, At(kStart + 400));
   EXPECT_EQ(record_.reigns[Shard(2)], 0u);
 }

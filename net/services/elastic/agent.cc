@@ -95,7 +95,8 @@ void Agent::DropDuty() {
 bool Agent::IsVoteNeeded() const {
   const cluster::Topology& view = context_.view();
   const cluster::ClusterNode& self = view.self();
-  if (!self.is_primary() || self.owns_slots() || duty_ != Duty::kNone || !view.IsVoter(self)) {
+  if (!self.is_primary() || self.owns_slots() || duty_ != Duty::kNone ||
+      !view.voters().IsVoter(self)) {
     return false;
   }
   const auto others = std::ranges::count_if(view.nodes(), [&](const auto& entry) {
@@ -205,7 +206,8 @@ std::string Agent::Setback() {
   if (self.is_primary()) promotion_.reset();
   if (self.is_primary() && now < rests_until_) return rest_reason_;
   // For a moment after its start a node would refuse the clients of slots that it got.
-  if (self.is_primary() && !context_.view().state().ok) return "does not serve clients yet";
+  if (self.is_primary() && !context_.view().health().state().ok)
+    return "does not serve clients yet";
   const bool failed = promotion_ && promotion_->from == self.primary && now < promotion_->until;
   return failed ? "pauses after a failover that did not complete" : "";
 }
@@ -219,7 +221,7 @@ std::string Agent::WriteRefusal() const {
   if (!leads) return "";
   if (condition.few_replicas) return subject + "it has fewer replicas than min-replicas-to-write";
   if (gauge_.RefusesForMemory()) return subject + "it is at maxmemory";
-  if (!context_.view().state().ok) return subject + "its cluster_state is fail";
+  if (!context_.view().health().state().ok) return subject + "its cluster_state is fail";
   const std::string info = context_.node.replication().View().info;
   if (info.find("sync_writes_refused:1") == std::string::npos) return "";
   return subject + "see sync_state in its INFO replication";

@@ -72,7 +72,8 @@ void Controller::Run() {
 
 void Controller::ObserveNodes(bool stalled) {
   const cluster::Topology& view = context_.view();
-  if (stalled || !(view.self().hears_quorum || view.state().ok)) in_contact_since_ = context_.Now();
+  if (stalled || !(view.self().hears_quorum || view.health().state().ok))
+    in_contact_since_ = context_.Now();
   if (once_heard_.size() > kOnceHeardMax) once_heard_.clear();
   for (const auto& [id, node] : view.nodes()) {
     if (node.told != cluster::NodeDescription{}) once_heard_.insert(id);
@@ -171,7 +172,7 @@ planning::NodeFacts Controller::FactsOf(const cluster::ClusterNode& node, Answer
                             .name = OnOneLine(ShownNameOf(node)),
                             .primary = node.primary.str(),
                             .slot_count = node.slot_count,
-                            .votes = context_.view().IsVoter(node),
+                            .votes = context_.view().voters().IsVoter(node),
                             .witness = node.told.witness,
                             .endpoint_only = node.told.endpoint_only};
   const auto answer = answers.find(facts.id);

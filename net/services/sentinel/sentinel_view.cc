@@ -74,7 +74,7 @@ SentinelView SentinelViewOf(const cluster::Member& member, std::string_view name
   view.name = name;
   view.own_id = topology.self().id.str();
   view.hears_majority = topology.self().hears_quorum;
-  view.quorum = topology.electorate().quorum();
+  view.quorum = topology.voters().electorate().quorum();
   view.down_after_ms = member.options().topology.node_timeout.millis();
   view.failover_timeout_ms = member.options().election.manual_timeout.millis();
   const ClusterNode* const owner = topology.OwnerOf(SlotId{0});
@@ -87,7 +87,7 @@ SentinelView SentinelViewOf(const cluster::Member& member, std::string_view name
                                                       .port = facts.upstream_port}
                                       : EntryOfNode(member, *owner, audience, now);
   for (const auto& [id, node] : topology.nodes()) {
-    if (IsReachable(member, node)) view.usable_votes += topology.VotesOf(node);
+    if (IsReachable(member, node)) view.usable_votes += topology.voters().VotesOf(node);
     SentinelEntry entry = EntryOfNode(member, node, audience, now);
     if (entry.host.empty()) continue;
     if (IsReplicaOf(node, *owner) || (&node == owner && view.follows_outside)) {

@@ -64,9 +64,9 @@ Duration CatchUp::Lease() const {
 
 void CatchUp::Step() {
   const cluster::Topology& view = exchange_.view();
-  const cluster::Electorate& voters = view.electorate();
-  const bool in_every_majority = view.VotesOf(view.self()) + voters.quorum() > voters.size;
-  const bool hears = in_every_majority || view.self().hears_quorum || view.state().ok;
+  const cluster::Electorate& voters = view.voters().electorate();
+  const bool in_every_majority = view.voters().VotesOf(view.self()) + voters.quorum() > voters.size;
+  const bool hears = in_every_majority || view.self().hears_quorum || view.health().state().ok;
   const bool stalled = Now() - std::exchange(stepped_at_, Now()) >= Lease();
   const bool no_voters = voters.size == 0;
   if (!hears || stalled) store_.NoteAbsence();
@@ -148,7 +148,7 @@ void CatchUp::AskPeer(const std::string& node) {
 
 bool CatchUp::HasCaughtUp() const {
   const cluster::Topology& view = exchange_.view();
-  uint32_t votes = view.VotesOf(view.self());
+  uint32_t votes = view.voters().VotesOf(view.self());
   bool all_tried = true;
   bool all_confirmed = true;
   for (const auto& [id, peer] : peers_) {
@@ -159,8 +159,8 @@ bool CatchUp::HasCaughtUp() const {
   if (!store_.settings_in_force()) return false;
   if (!all_tried && Now() - lapsed_at_ < kCatchUpStragglers) return false;
   // An operator may have made a minority serve.
-  return votes + view.electorate().quorum() > view.electorate().size ||
-         (all_confirmed && view.state().ok && !view.self().hears_quorum);
+  return votes + view.voters().electorate().quorum() > view.voters().electorate().size ||
+         (all_confirmed && view.health().state().ok && !view.self().hears_quorum);
 }
 
 void CatchUp::Tell(bool current) {

@@ -63,7 +63,7 @@ std::vector<std::string> ConfigExchange::NodesUp() const {
 
 uint32_t ConfigExchange::VotesOf(const std::string& node) const {
   const cluster::ClusterNode* const found = Find(node);
-  return found == nullptr ? 0 : view().VotesOf(*found);
+  return found == nullptr ? 0 : view().voters().VotesOf(*found);
 }
 
 Duration ConfigExchange::patience() const {

@@ -172,7 +172,7 @@ absl::Status Proposer::NeedMajority(const ConfigExchange::Outcomes& outcomes) {
     // Judge has let an older node pass only for scripts, which no node must keep for ever.
     if (!outcome.ok() || outcome->stored) votes += exchange_.VotesOf(node);
   }
-  const cluster::Electorate& voters = exchange_.view().electorate();
+  const cluster::Electorate& voters = exchange_.view().voters().electorate();
   if (voters.size == 0 || votes >= voters.quorum()) return absl::OkStatus();
   return absl::ResourceExhaustedError("no majority of the cluster has confirmed it");
 }

@@ -532,7 +532,8 @@ const Member* MemberWorld::WriterOf(size_t shard) const {
     const Node& node = nodes_[i];
     if (node.state != State::kUp || node.paused) continue;
     const cluster::Topology& view = node.member->view();
-    if (!view.self().is_primary() || !view.self().owns_slots() || !view.state().ok) continue;
+    if (!view.self().is_primary() || !view.self().owns_slots() || !view.health().state().ok)
+      continue;
     if (node.member->Fence().until > now_ && !node.writes_paused) return node.member.get();
   }
   return nullptr;

@@ -1,4 +1,6 @@
-// Topology, second part: what others claim. The order in ApplyClaim matters: a claim is judged as a whole (T4) before any part
+#include "engine/cluster/view/claim_resolver.h"
+
+// The order in ApplyClaim matters: a claim is judged as a whole (T4) before any part
 // of it is believed, roles come before shards, so that "were we of one shard?" is asked of the past, and slots come last, when
 // the claimant is known to be a primary.
 
@@ -12,11 +14,11 @@
 
 namespace norn::cluster {
 
-TopologyEffects Topology::ApplyClaim(const Claim& claim, Instant now) {
+TopologyEffects ClaimResolver::ApplyClaim(const Claim& claim, Instant now) {
   TopologyEffects effects;
-  ClusterNode* const sender = Mutable(claim.sender);
-  if (sender == nullptr || sender == self_) return effects;
-  ObserveEpoch(std::max(claim.current_epoch, claim.config_epoch));
+  ClusterNode* const sender = view_.Mutable(claim.sender);
+  if (sender == nullptr || sender == view_.self_) return effects;
+  view_.ObserveEpoch(std::max(claim.current_epoch, claim.config_epoch));
   const bool claims_primary = claim.replica_of.empty();
   if (IsStaleRole(*sender, claim)) {
     // Valkey: notices it and goes on with the message (B28).
@@ -41,16 +43,17 @@ TopologyEffects Topology::ApplyClaim(const Claim& claim, Instant now) {
     ClaimAgain(effects);
     return effects;
   }
-  const bool confirms = promised_.Intersects(claim.slots);
+  const bool confirms = view_.promised_.Intersects(claim.slots);
   if (!was_primary || confirms || claim.slots.Ranges() != sender->slots) {
     ApplySlots(*sender, {slots_epoch_before, claim.config_epoch}, claim.slots, effects);
     CorrectStaleOwner(*sender, claim, effects);
-  } else if (!self_->owns_slots() && SameShard(*sender, *self_)) {
+  } else if (!view_.self_->owns_slots() && view_.SameShard(*sender, *view_.self_)) {
     AfterLosingSlots(*sender, claim.config_epoch, false, effects);
   }
   // T6 where neither has slots: the predecessor follows the greater epoch.
-  const bool both_empty = !self_->owns_slots() && claim.slots.empty();
-  if (both_empty && claim.config_epoch >= self_->config_epoch && IsPredecessor(*sender)) {
+  const bool both_empty = !view_.self_->owns_slots() && claim.slots.empty();
+  if (both_empty && claim.config_epoch >= view_.self_->config_epoch &&
+      view_.IsPredecessor(*sender)) {
     ClaimAgain(effects);
   }
   ResolveCollision(*sender, claim.config_epoch, effects);
@@ -59,10 +62,11 @@ TopologyEffects Topology::ApplyClaim(const Claim& claim, Instant now) {
 
 // T4. A demoted primary's new primary has a greater epoch than it had itself; a replica that becomes a primary has a greater one
 // than whoever owns the slots that it claims. What says otherwise was overtaken on its way.
-bool Topology::IsStaleRole(const ClusterNode& sender, const Claim& claim) const {
+bool ClaimResolver::IsStaleRole(const ClusterNode& sender, const Claim& claim) const {
   if (!claim.replica_of.empty()) {
-    const ClusterNode* const target = Find(claim.replica_of);
-    if (!sender.is_primary() || target == nullptr || !SameShard(sender, *target)) return false;
+    const ClusterNode* const target = view_.Find(claim.replica_of);
+    if (!sender.is_primary() || target == nullptr || !view_.SameShard(sender, *target))
+      return false;
     // An epoch without slots is no evidence of a takeover: a replica keeps its own through a reset.
     const bool target_leads = target->is_primary() && target->owns_slots() && !sender.owns_slots();
     return !target_leads && claim.config_epoch < sender.config_epoch;
@@ -73,7 +77,7 @@ bool Topology::IsStaleRole(const ClusterNode& sender, const Claim& claim) const 
   }
   if (claim.slots.empty()) return false;
   for (const SlotId slot : claim.slots) {
-    const ClusterNode* const owner = owners_[slot.value];
+    const ClusterNode* const owner = view_.owners_[slot.value];
     if (owner == nullptr || owner == &sender || owner->config_epoch <= claim.config_epoch) {
       return false;
     }
@@ -82,40 +86,41 @@ bool Topology::IsStaleRole(const ClusterNode& sender, const Claim& claim) const 
 }
 
 // T6. Equal epochs are ResolveCollision's.
-bool Topology::Outranks(const ClusterNode& claimant, uint64_t epoch, const SlotSet& slots) const {
-  const History& mine = self_->history;
+bool ClaimResolver::Outranks(const ClusterNode& claimant, uint64_t epoch,
+                             const SlotSet& slots) const {
+  const History& mine = view_.self_->history;
   // Two that took the shard over with one epoch: the one with less data may have moved on for a collision with a third.
   const bool loses_tie = mine.reign != 0 && claimant.history.reign == mine.reign &&
                          claimant.history < mine && !NORN_PLANTED("B03");
-  return electorate().norn_rules && self_->owns_slots() && SameShard(claimant, *self_) &&
-         epoch > self_->config_epoch && mine.has_data &&
-         (claimant.history.reign < mine.reign || loses_tie) &&
-         slots.Intersects(ToSet(self_->slots));
+  return view_.voters().electorate().norn_rules && view_.self_->owns_slots() &&
+         view_.SameShard(claimant, *view_.self_) && epoch > view_.self_->config_epoch &&
+         mine.has_data && (claimant.history.reign < mine.reign || loses_tie) &&
+         slots.Intersects(ToSet(view_.self_->slots));
 }
 
-void Topology::ClaimAgain(TopologyEffects& effects) {
-  RaiseEpoch(UnaskedEpoch());
+void ClaimResolver::ClaimAgain(TopologyEffects& effects) {
+  view_.RaiseEpoch(view_.UnaskedEpoch());
   effects.changed = effects.must_sync = effects.tell_everyone = true;
 }
 
 // T8. Also where the source claims them no more: others compare with the epoch of its last claim (T7).
-void Topology::KeepImported(const NodeId& source, uint64_t epoch, TopologyEffects& effects) {
+void ClaimResolver::KeepImported(const NodeId& source, uint64_t epoch, TopologyEffects& effects) {
   const auto imported = imported_.find(source);
-  if (imported == imported_.end() || epoch < self_->config_epoch) return;
+  if (imported == imported_.end() || epoch < view_.self_->config_epoch) return;
   // A primary that hears no quorum may have been replaced.
-  if (!electorate().norn_rules || !self_->hears_quorum) return;
-  if (imported->second.Intersects(ToSet(self_->slots))) ClaimAgain(effects);
+  if (!view_.voters().electorate().norn_rules || !view_.self_->hears_quorum) return;
+  if (imported->second.Intersects(ToSet(view_.self_->slots))) ClaimAgain(effects);
 }
 
-void Topology::ApplyFacts(ClusterNode& sender, const Claim& claim, Instant now,
-                          TopologyEffects& effects) {
+void ClaimResolver::ApplyFacts(ClusterNode& sender, const Claim& claim, Instant now,
+                               TopologyEffects& effects) {
   if (claim.replica_of.empty() && claim.config_epoch > sender.config_epoch) {
     sender.config_epoch = claim.config_epoch;
     effects.changed = effects.must_sync = true;
     effects.overtaken_by = claim.config_epoch;
   }
   if (sender.told != claim.description) {
-    voters_stale_ |= sender.told.norn_level != claim.description.norn_level;
+    if (sender.told.norn_level != claim.description.norn_level) view_.voters().Invalidate();
     sender.told = claim.description;
     effects.changed = true;
   }
@@ -125,64 +130,45 @@ void Topology::ApplyFacts(ClusterNode& sender, const Claim& claim, Instant now,
   sender.hears_quorum = claim.hears_quorum;
 }
 
-void Topology::MakePrimary(ClusterNode& node) {
-  if (node.is_primary()) return;
-  if (&node != self_) node.has_spare_claim = true;
-  node.primary = NodeId();
-  RolesChanged();
-}
-
-void Topology::MakeReplica(ClusterNode& node, ClusterNode& primary, TopologyEffects& effects) {
-  if (node.is_primary()) node.has_spare_claim = false;
-  if (node.primary != primary.id) effects.changed = true;
-  node.primary = primary.id;
-  if (&primary != self_) primary.has_spare_claim = true;
-  // The dead do not tell whom they follow now, and all views should come to the same.
-  for (const ClusterNode* member : MembersOf(node.shard)) {
-    const bool silent = member->primary == node.id && member->health == Health::kFailed;
-    if (silent && SameShard(node, primary)) Mutable(member->id)->primary = primary.id;
-  }
-  RolesChanged();
-}
-
-bool Topology::BelieveReplica(const NodeId& id) {
-  ClusterNode* const node = Mutable(id);
+bool ClaimResolver::BelieveReplica(const NodeId& id) {
+  ClusterNode* const node = view_.Mutable(id);
   if (node == nullptr || !node->is_primary() || node->owns_slots()) return false;
   if (node->health != Health::kFailed) return false;
-  const ClusterNode* const leader = PrimaryOfShard(node->shard);
+  const ClusterNode* const leader = view_.PrimaryOfShard(node->shard);
   if (leader == nullptr) return false;
   TopologyEffects effects;
-  MakeReplica(*node, *Mutable(leader->id), effects);
+  view_.MakeReplica(*node, *view_.Mutable(leader->id), effects);
   return true;
 }
 
-void Topology::ApplyRole(ClusterNode& sender, const Claim& claim, TopologyEffects& effects) {
+void ClaimResolver::ApplyRole(ClusterNode& sender, const Claim& claim, TopologyEffects& effects) {
   if (claim.replica_of.empty()) {
     if (!sender.is_primary()) effects.changed = true;
-    MakePrimary(sender);
+    view_.MakePrimary(sender);
     return;
   }
   if (sender.primary == claim.replica_of) return;
-  ClusterNode* const target = Mutable(claim.replica_of);
+  ClusterNode* const target = view_.Mutable(claim.replica_of);
   if (sender.is_primary()) {
-    if (target != nullptr && SameShard(sender, *target)) {
+    if (target != nullptr && view_.SameShard(sender, *target)) {
       // A failover that we had not heard of. Its winner's own claim will bring the slots.
       target->config_epoch = std::max(target->config_epoch, claim.config_epoch);
-      if (target != self_) MakePrimary(*target);
+      if (target != view_.self_) view_.MakePrimary(*target);
     } else {
-      Bind(ToSet(sender.slots), nullptr);  // it went to another shard
+      view_.Bind(ToSet(sender.slots), nullptr);  // it went to another shard
     }
-  } else if (target != nullptr && target != self_ && target->primary == sender.id) {
-    MakePrimary(*target);  // two replicas of each other: the one that is followed is none any more
+  } else if (target != nullptr && target != view_.self_ && target->primary == sender.id) {
+    view_.MakePrimary(
+        *target);  // two replicas of each other: the one that is followed is none any more
   }
   effects.changed = true;
   if (target == nullptr) {  // not met yet; the id is enough to know that the sender is a replica
     sender.primary = claim.replica_of;
-    voters_stale_ = true;
+    view_.voters().Invalidate();
     return;
   }
-  MakeReplica(sender, *target, effects);
-  if (target == self_ && self_->primary == sender.id) {
+  view_.MakeReplica(sender, *target, effects);
+  if (target == view_.self_ && view_.self_->primary == sender.id) {
     LeaveLoop(sender, effects);
   } else {
     FollowMyPrimarysPrimary(effects);
@@ -191,70 +177,55 @@ void Topology::ApplyRole(ClusterNode& sender, const Claim& claim, TopologyEffect
 
 // This node follows the sender, which says that it follows this node. One of the two has to be the primary, and both must
 // choose the same: the one with the smaller id. What the sender owned it gave up by following.
-void Topology::LeaveLoop(ClusterNode& sender, TopologyEffects& effects) {
-  if (sender.id < self_->id) return;
+void ClaimResolver::LeaveLoop(ClusterNode& sender, TopologyEffects& effects) {
+  if (sender.id < view_.self_->id) return;
   NORN_COVER("replicas_of_each_other");
-  MakePrimary(*self_);
+  view_.MakePrimary(*view_.self_);
   if (sender.owns_slots()) {
-    Bind(ToSet(sender.slots), self_);
-    BumpEpoch();
+    view_.Bind(ToSet(sender.slots), view_.self_);
+    view_.BumpEpoch();
   }
   effects.changed = effects.must_sync = effects.tell_everyone = true;
   effects.became_primary = true;
 }
 
 // A chain of replicas is cut short: whoever this node follows became a replica itself.
-void Topology::FollowMyPrimarysPrimary(TopologyEffects& effects) {
-  ClusterNode* const mine = Mutable(self_->primary);
-  if (mine == nullptr || mine->is_primary() || mine->primary == self_->id) return;
-  ClusterNode* const top = Mutable(mine->primary);
-  if (top == nullptr || top == self_) return;
+void ClaimResolver::FollowMyPrimarysPrimary(TopologyEffects& effects) {
+  ClusterNode* const mine = view_.Mutable(view_.self_->primary);
+  if (mine == nullptr || mine->is_primary() || mine->primary == view_.self_->id) return;
+  ClusterNode* const top = view_.Mutable(mine->primary);
+  if (top == nullptr || top == view_.self_) return;
   NORN_COVER("chain_cut");
-  effects.follow = TopologyEffects::Follow{top->id, SameShard(*top, *self_)};
+  effects.follow = TopologyEffects::Follow{top->id, view_.SameShard(*top, *view_.self_)};
   effects.changed = effects.must_sync = true;
-  MakeReplica(*self_, *top, effects);
-  SetShard(*self_, top->shard);
+  view_.MakeReplica(*view_.self_, *top, effects);
+  view_.SetShard(*view_.self_, top->shard);
 }
 
-void Topology::ApplyShard(ClusterNode& sender, const Claim& claim, TopologyEffects& effects) {
+void ClaimResolver::ApplyShard(ClusterNode& sender, const Claim& claim, TopologyEffects& effects) {
   ClusterShardId shard = sender.shard;
   if (claim.shard) {
     shard = *claim.shard;
-  } else if (const ClusterNode* primary = Find(sender.primary)) {
+  } else if (const ClusterNode* primary = view_.Find(sender.primary)) {
     shard = primary->shard;
   }
   if (shard.empty() || shard == sender.shard) return;
-  SetShard(sender, shard);
-  if (self_->primary == sender.id) SetShard(*self_, shard);
+  view_.SetShard(sender, shard);
+  if (view_.self_->primary == sender.id) view_.SetShard(*view_.self_, shard);
   effects.changed = true;
-  voters_stale_ = true;
+  view_.voters().Invalidate();
 }
 
-bool Topology::WasReplaced(const ClusterNode& node) const {
-  return std::ranges::any_of(MembersOf(node.shard), [&node](const ClusterNode* other) {
+bool ClaimResolver::WasReplaced(const ClusterNode& node) const {
+  return std::ranges::any_of(view_.MembersOf(node.shard), [&node](const ClusterNode* other) {
     return other->is_primary() && other->owns_slots() && other->history.reign > node.history.reign;
   });
 }
 
-std::optional<uint64_t> Topology::ClaimedWith(SlotId slot) const {
-  const ClusterNode* const owner = owners_[slot.value];
-  if (owner == nullptr) return 0;
-  if (promised_.Contains(slot)) return std::nullopt;
-  if (owner == self_) return self_->config_epoch;
-  if (!unclaimed_by_owner_.Contains(slot)) return owner->slots_epoch;
-  const auto last = last_claims_.find(slot);
-  return last == last_claims_.end() ? 0 : last->second;
-}
-
-void Topology::NoteClaimed(const SlotSet& slots) {
-  unclaimed_by_owner_ -= slots;
-  std::erase_if(last_claims_, [&slots](const auto& last) { return slots.Contains(last.first); });
-}
-
-void Topology::ApplySlots(ClusterNode& claimant, ClaimEpochs epochs, const SlotSet& slots,
-                          TopologyEffects& effects) {
+void ClaimResolver::ApplySlots(ClusterNode& claimant, ClaimEpochs epochs, const SlotSet& slots,
+                               TopologyEffects& effects) {
   CHECK(claimant.is_primary() || NORN_PLANTED("B27"));  // T1
-  const NodeId mine = self_->is_primary() ? self_->id : self_->primary;
+  const NodeId mine = view_.self_->is_primary() ? view_.self_->id : view_.self_->primary;
   SlotSet taken;
   SlotSet heard = slots;
   SlotSet from_self;
@@ -262,93 +233,96 @@ void Topology::ApplySlots(ClusterNode& claimant, ClaimEpochs epochs, const SlotS
   SlotSet kept = ToSet(claimant.slots);
   SlotSet confirmed = slots;
   confirmed &= kept;
-  promised_ -= confirmed;
+  view_.promised_ -= confirmed;
   SlotSet others = slots;
   others -= kept;
   for (const SlotId slot : others) {
-    const ClusterNode* const owner = owners_[slot.value];
+    const ClusterNode* const owner = view_.owners_[slot.value];
     // Whom this node was told to hold for the owner (SETSLOT), and who does not say so himself, has no claim to compare with.
-    const bool claimed = owner != nullptr && !unclaimed_by_owner_.Contains(slot);
+    const bool claimed = owner != nullptr && !view_.unclaimed_by_owner_.Contains(slot);
     if (claimed && owner->config_epoch >= epochs.now) continue;
     // T7 at a replica: its primary tells it first that the slot is given away, and claims it a moment longer.
-    if (claimant.id == self_->primary && promised_.Contains(slot) &&
-        epochs.now == epochs.claimed_before && UsesTables()) {
+    if (claimant.id == view_.self_->primary && view_.promised_.Contains(slot) &&
+        PredatesGrant(/*has_new_epoch=*/epochs.now != epochs.claimed_before)) {
       heard.Clear(slot);
       continue;
     }
-    const auto last = last_claims_.find(slot);
-    if (last != last_claims_.end() && last->second >= epochs.now &&
-        (electorate().norn_rules || WasReplaced(claimant))) {
+    const auto last = view_.last_claims_.find(slot);
+    if (last != view_.last_claims_.end() && last->second >= epochs.now &&
+        (view_.voters().electorate().norn_rules || WasReplaced(claimant))) {
       NORN_COVER("claim_of_slot_on_its_way");  // T7
       heard.Clear(slot);
       continue;
     }
     taken.Set(slot);
-    if (SameShard(claimant, *self_) && (owner == nullptr || !SameShard(*owner, *self_))) {
+    if (view_.SameShard(claimant, *view_.self_) &&
+        (owner == nullptr || !view_.SameShard(*owner, *view_.self_))) {
       effects.gained_slots.Set(slot);
     }
     if (owner == nullptr) continue;
-    if (owner == self_) from_self.Set(slot);
+    if (owner == view_.self_) from_self.Set(slot);
     // A replica is told of its primary's new slot first, while the source still claims it. That is no loss.
-    lost_mine |= owner->id == mine && !promised_.Contains(slot);
+    lost_mine |= owner->id == mine && !view_.promised_.Contains(slot);
   }
-  NoteClaimed(heard);
+  view_.NoteClaimed(heard);
   kept -= slots;
   for (const SlotId slot : kept) {
-    if (!promised_.Contains(slot)) last_claims_.try_emplace(slot, epochs.claimed_before);
+    if (!view_.promised_.Contains(slot))
+      view_.last_claims_.try_emplace(slot, epochs.claimed_before);
   }
-  unclaimed_by_owner_ |= kept;
+  view_.unclaimed_by_owner_ |= kept;
   if (!taken.empty()) {
-    Bind(taken, &claimant);
+    view_.Bind(taken, &claimant);
     effects.changed = effects.must_sync = true;
   }
   effects.lost_slots = from_self;
   AfterLosingSlots(claimant, epochs.now, lost_mine, effects);
 }
 
-void Topology::AfterLosingSlots(ClusterNode& claimant, uint64_t epoch, bool lost_mine,
-                                TopologyEffects& effects) {
-  const ClusterNode* const mine = self_->is_primary() ? self_ : Find(self_->primary);
+void ClaimResolver::AfterLosingSlots(ClusterNode& claimant, uint64_t epoch, bool lost_mine,
+                                     TopologyEffects& effects) {
+  const ClusterNode* const mine =
+      view_.self_->is_primary() ? view_.self_ : view_.Find(view_.self_->primary);
   if (mine == nullptr) return;
-  const bool same_shard = SameShard(claimant, *self_);
+  const bool same_shard = view_.SameShard(claimant, *view_.self_);
   // A primary without slots does not stay one beside a later one in its shard, nor beside one that has slots: its own epoch may
   // be of slots that it took back and lost to another shard (views_converge). Valkey: only beside a later one, and if that has none either.
   // It does not follow a predecessor, whose slots come to this node instead (G3 and G6 of slot_migration.h): as its replica, this
   // node would be elected again for its later term, without their keys.
-  const bool leads_us = same_shard && self_->primary != claimant.id && !mine->owns_slots() &&
+  const bool leads_us = same_shard && view_.self_->primary != claimant.id && !mine->owns_slots() &&
                         (mine->config_epoch < epoch || claimant.owns_slots()) &&
-                        !IsPredecessor(claimant);
+                        !view_.IsPredecessor(claimant);
   if (!lost_mine && !leads_us) return;
   if (mine->owns_slots()) return;
   if (!same_shard) {
     // The shard has not lost its last slot if a successor holds others.
-    for (const ClusterNode* member : MembersOf(self_->shard)) {
-      if (member == self_ || !member->is_primary() || !member->owns_slots()) continue;
-      return AfterLosingSlots(*Mutable(member->id), member->config_epoch, true, effects);
+    for (const ClusterNode* member : view_.MembersOf(view_.self_->shard)) {
+      if (member == view_.self_ || !member->is_primary() || !member->owns_slots()) continue;
+      return AfterLosingSlots(*view_.Mutable(member->id), member->config_epoch, true, effects);
     }
-    if (!options_.allow_replica_migration || hands_over_) return;  // T10
+    if (!view_.options_.allow_replica_migration || view_.hands_over_) return;  // T10
   }
   NORN_COVER("slots_lost_to_shard");
   if (!same_shard) NORN_COVER("last_slot_moved");
   effects.follow = TopologyEffects::Follow{claimant.id, same_shard};
   effects.changed = effects.must_sync = effects.tell_everyone = true;
   effects.lost_slots.ClearAll();  // a copy of the whole comes instead
-  MakeReplica(*self_, claimant, effects);
-  if (!NORN_PLANTED("last-slot")) SetShard(*self_, claimant.shard);
+  view_.MakeReplica(*view_.self_, claimant, effects);
+  if (!NORN_PLANTED("last-slot")) view_.SetShard(*view_.self_, claimant.shard);
 }
 
 // Every later owner of what the sender claims. Valkey: only the first one found.
-void Topology::CorrectStaleOwner(const ClusterNode& sender, const Claim& claim,
-                                 TopologyEffects& effects) {
+void ClaimResolver::CorrectStaleOwner(const ClusterNode& sender, const Claim& claim,
+                                      TopologyEffects& effects) {
   const ClusterNode* last = &sender;  // of whom no further slot can tell anything
   for (const SlotId slot : claim.slots) {
-    const ClusterNode* const owner = owners_[slot.value];
+    const ClusterNode* const owner = view_.owners_[slot.value];
     if (owner == last || owner == nullptr) continue;
     if (owner == &sender || owner->config_epoch <= claim.config_epoch) {
       last = owner;
       continue;
     }
-    if (unclaimed_by_owner_.Contains(slot) || promised_.Contains(slot)) continue;
+    if (view_.unclaimed_by_owner_.Contains(slot) || view_.promised_.Contains(slot)) continue;
     last = owner;
     NORN_COVER("claim_stale_owner");
     const bool listed = std::ranges::any_of(
@@ -357,27 +331,42 @@ void Topology::CorrectStaleOwner(const ClusterNode& sender, const Claim& claim,
   }
 }
 
-void Topology::ResolveCollision(const ClusterNode& sender, uint64_t epoch,
-                                TopologyEffects& effects) {
-  if (!self_->is_primary() || !sender.is_primary() || epoch != self_->config_epoch) return;
+void ClaimResolver::ResolveCollision(const ClusterNode& sender, uint64_t epoch,
+                                     TopologyEffects& effects) {
+  if (!view_.self_->is_primary() || !sender.is_primary() || epoch != view_.self_->config_epoch)
+    return;
   // Valkey: the smaller id moves on, always. Where both lead one shard the winner takes the slots, and so the data decides
   // first, if the sender tells what it has (B03).
-  bool moves = self_->id < sender.id;
-  const bool data_decides = SameShard(sender, *self_) && sender.told.norn_level > 0;
-  if (data_decides && sender.history != self_->history && !NORN_PLANTED("B03")) {
+  bool moves = view_.self_->id < sender.id;
+  const bool data_decides = view_.SameShard(sender, *view_.self_) && sender.told.norn_level > 0;
+  if (data_decides && sender.history != view_.self_->history && !NORN_PLANTED("B03")) {
     NORN_COVER("collision_by_data");
-    moves = self_->history > sender.history;
+    moves = view_.self_->history > sender.history;
   }
   // A primary that hears no quorum may have been replaced: raising its epoch could undo that.
-  if (!moves || (electorate().norn_rules && !self_->hears_quorum)) return;
+  if (!moves || (view_.voters().electorate().norn_rules && !view_.self_->hears_quorum)) return;
   NORN_COVER("collision_moves");
   // Of one shard: both may move at once, and are then to be equal again, until the data has decided.
-  RaiseEpoch(SameShard(sender, *self_) ? GreatestEpoch() + 1 : UnaskedEpoch());
+  view_.RaiseEpoch(view_.SameShard(sender, *view_.self_) ? view_.GreatestEpoch() + 1
+                                                         : view_.UnaskedEpoch());
   effects.changed = effects.must_sync = true;
 }
 
-void Topology::ApplyNews(const ClusterNode& sender, const History& history, bool hears_quorum,
-                         Instant now) {
+bool ClaimResolver::IsOutdated(const ClusterNode& primary, const History& data) const {
+  return view_.voters().electorate().norn_rules && primary.health == Health::kUp &&
+         primary.history.has_data && data.has_data && primary.history.reign < data.reign;
+}
+
+bool ClaimResolver::PredatesGrant(bool has_new_epoch) const {
+  return !has_new_epoch && view_.voters().UsesTables();
+}
+
+void ClaimResolver::NoteImported(SlotId slot, const NodeId& source) {
+  if (view_.Find(source) != nullptr) imported_[source].Set(slot);
+}
+
+void ClaimResolver::ApplyNews(const ClusterNode& sender, const History& history, bool hears_quorum,
+                              Instant now) {
   ClusterNode& node = const_cast<ClusterNode&>(sender);  // one of nodes_, without looking it up
   node.offset = history.offset;
   node.offset_at = now;
@@ -385,38 +374,38 @@ void Topology::ApplyNews(const ClusterNode& sender, const History& history, bool
   node.hears_quorum = hears_quorum;
 }
 
-TopologyEffects Topology::ApplyUpdate(const NodeId& owner, uint64_t config_epoch,
-                                      const SlotSet& slots, bool has_lease) {
+TopologyEffects ClaimResolver::ApplyUpdate(const NodeId& owner, uint64_t config_epoch,
+                                           const SlotSet& slots, bool has_lease) {
   TopologyEffects effects;
-  ClusterNode* const node = Mutable(owner);
-  if (node == nullptr || node == self_ || node->config_epoch > config_epoch) return effects;
+  ClusterNode* const node = view_.Mutable(owner);
+  if (node == nullptr || node == view_.self_ || node->config_epoch > config_epoch) return effects;
   // T6: a node whose replica has later data than this one has replaced it. That replica may have told its epoch, but not its slots.
   const auto shows_later_term = [&](const ClusterNode* member) {
     return member->primary == owner && member->history.has_data &&
-           member->history.reign > self_->history.reign;
+           member->history.reign > view_.self_->history.reign;
   };
-  const bool replaced =
-      self_->owns_slots() && std::ranges::any_of(MembersOf(self_->shard), shows_later_term);
+  const bool replaced = view_.self_->owns_slots() &&
+                        std::ranges::any_of(view_.MembersOf(view_.self_->shard), shows_later_term);
   const uint64_t known_epoch = replaced ? node->slots_epoch : node->config_epoch;
   if (known_epoch >= config_epoch) return effects;
   // Who is a replica as far as is known here took over since, and with later data than it is known to have.
   if (!replaced && node->is_primary() && Outranks(*node, config_epoch, slots)) {
     // Others came to believe an old primary that had raised its epoch unheard; its own word may be long in coming.
-    ObserveEpoch(config_epoch);
+    view_.ObserveEpoch(config_epoch);
     // An UPDATE names no reign, so it may be about a later election. Only the lease rules that out.
     if (!has_lease) return effects;
     NORN_COVER("update_outranked");
     ClaimAgain(effects);
     return effects;
   }
-  if (!node->is_primary() && SameShard(*node, *self_) && !self_->owns_slots()) {
+  if (!node->is_primary() && view_.SameShard(*node, *view_.self_) && !view_.self_->owns_slots()) {
     // Its last known term is that of its time as a replica, which does not make it a predecessor.
-    node->history.reign = std::max(node->history.reign, self_->history.reign);
+    node->history.reign = std::max(node->history.reign, view_.self_->history.reign);
   }
-  MakePrimary(*node);
+  view_.MakePrimary(*node);
   node->config_epoch = config_epoch;
   const uint64_t slots_epoch_before = std::exchange(node->slots_epoch, config_epoch);
-  ObserveEpoch(config_epoch);
+  view_.ObserveEpoch(config_epoch);
   effects.changed = effects.must_sync = true;
   effects.overtaken_by = config_epoch;
   KeepImported(owner, config_epoch, effects);
@@ -424,18 +413,19 @@ TopologyEffects Topology::ApplyUpdate(const NodeId& owner, uint64_t config_epoch
   return effects;
 }
 
-std::vector<LaterClaim> Topology::LaterClaims(const Claim& of_replica) const {
-  const ClusterNode* const replica = Find(of_replica.sender);
-  const ClusterNode* const primary = Find(of_replica.replica_of);
-  if (replica == nullptr || primary == nullptr || !electorate().norn_rules) return {};
+std::vector<LaterClaim> ClaimResolver::LaterClaims(const Claim& of_replica) const {
+  const ClusterNode* const replica = view_.Find(of_replica.sender);
+  const ClusterNode* const primary = view_.Find(of_replica.replica_of);
+  if (replica == nullptr || primary == nullptr || !view_.voters().electorate().norn_rules)
+    return {};
   if (of_replica.slots.Ranges() == primary->slots) return {};
   SlotSet strange = of_replica.slots;
   strange -= ToSet(primary->slots);
   std::map<std::pair<NodeId, uint64_t>, SlotSet> by_claim;
   for (const SlotId slot : strange) {
-    const ClusterNode* const owner = owners_[slot.value];
-    if (owner == nullptr || SameShard(*owner, *replica)) continue;
-    const uint64_t epoch = ClaimedWith(slot).value_or(0);
+    const ClusterNode* const owner = view_.owners_[slot.value];
+    if (owner == nullptr || view_.SameShard(*owner, *replica)) continue;
+    const uint64_t epoch = view_.ClaimedWith(slot).value_or(0);
     if (epoch != 0) by_claim[{owner->id, epoch}].Set(slot);
   }
   std::vector<LaterClaim> claims;
@@ -446,23 +436,23 @@ std::vector<LaterClaim> Topology::LaterClaims(const Claim& of_replica) const {
   return claims;
 }
 
-// It is hearsay: this node does not tell it on, and any claim that it hears itself overrules it.
-TopologyEffects Topology::ApplyLaterClaim(const LaterClaim& later) {
+// It is second-hand: this node does not pass it on, and any claim that it hears itself overrules it.
+TopologyEffects ClaimResolver::ApplyLaterClaim(const LaterClaim& later) {
   TopologyEffects effects;
-  ClusterNode* const claimant = Mutable(later.owner);
-  if (self_->is_primary() || claimant == nullptr || !claimant->is_primary()) return effects;
-  if (SameShard(*claimant, *self_)) return effects;
+  ClusterNode* const claimant = view_.Mutable(later.owner);
+  if (view_.self_->is_primary() || claimant == nullptr || !claimant->is_primary()) return effects;
+  if (view_.SameShard(*claimant, *view_.self_)) return effects;
   SlotSet gone;
   for (const SlotId slot : ToSet(later.slots)) {
-    const ClusterNode* const owner = owners_[slot.value];
-    if (owner == nullptr || !SameShard(*owner, *self_)) continue;
-    if (ClaimedWith(slot).value_or(UINT64_MAX) < later.epoch) gone.Set(slot);
+    const ClusterNode* const owner = view_.owners_[slot.value];
+    if (owner == nullptr || !view_.SameShard(*owner, *view_.self_)) continue;
+    if (view_.ClaimedWith(slot).value_or(UINT64_MAX) < later.epoch) gone.Set(slot);
   }
   if (gone.empty()) return effects;
-  Bind(gone, claimant);
-  promised_ |= gone;
-  unclaimed_by_owner_ |= gone;
-  ObserveEpoch(later.epoch);
+  view_.Bind(gone, claimant);
+  view_.promised_ |= gone;
+  view_.unclaimed_by_owner_ |= gone;
+  view_.ObserveEpoch(later.epoch);
   effects.changed = effects.must_sync = true;
   AfterLosingSlots(*claimant, later.epoch, true, effects);
   return effects;
