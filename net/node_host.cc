@@ -122,35 +122,33 @@ NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
   node_.SetReplication(*replication_);
   if (node_.config().options.cluster_enabled) {
     cluster_ = std::make_unique<Cluster>(node_, *replication_, tls_);
-    node_.SetCluster(*cluster_);
+    node_.parts().cluster = cluster_.get();
     stop_carrier_ = std::make_unique<StopCarrier>(node_, *cluster_, *replication_);
     node_.SetClusterExit(*stop_carrier_);
     peer_pool_ = std::make_unique<PeerPool>(node_, tls_, cluster_->peers());
     routed_links_ = std::make_unique<RoutedLinks>(node_, *cluster_, *peer_pool_);
     shared_config_ = std::make_unique<SharedConfig>(node_, *cluster_, *peer_pool_, *routed_links_);
-    node_.SetSharedConfig(*shared_config_);
+    node_.parts().shared_config = shared_config_.get();
     sentinel_ = std::make_unique<SentinelPort>(node_, *cluster_, *peer_pool_, tls_);
     elastic_ = std::make_unique<elastic::Elastic>(node_, *cluster_, *peer_pool_);
     cluster_->SetSteward(*elastic_);
   }
   Cluster* const of_slots = node_.state(0).slot_rules ? cluster_.get() : nullptr;
   if (of_slots != nullptr) {
-    node_.SetPeers(*routed_links_);
+    node_.parts().peers = routed_links_.get();
     metrics_.storage().set_peers(*peer_pool_);
   }
   snapshot_offer_ = std::make_unique<backup::SnapshotOffer>(
       node_, *replication_, cluster_ ? &cluster_->peers() : nullptr);
-  node_.SetBackup(*snapshot_offer_);
+  node_.parts().backup = snapshot_offer_.get();
   usage_ = std::make_unique<UsageAggregator>(node_, cluster_.get(), peer_pool_.get());
-  node_.SetUsage(*usage_);
+  node_.parts().usage = usage_.get();
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     executors_.push_back(
         std::make_unique<PerExecutor>(node_, node_.state(i), tls_, of_slots, connection_sets_));
     connection_sets_.push_back(&executors_.back()->connections);
   }
-  std::vector<MigrationControl*> migration;
-  for (const auto& executor : executors_) migration.push_back(&executor->migrator);
-  node_.SetMigration(std::move(migration));
+  for (const auto& executor : executors_) node_.parts().migration.push_back(&executor->migrator);
   if (cluster_ != nullptr) MakeEndpoint();
 }
 

@@ -1,8 +1,4 @@
-// What a node does by itself, a few times a second on each executor: expire keys, shrink tables, free what was dropped,
-// sample rates, look after silent clients. Each round is bounded so that commands never wait long behind it.
-//
-// A round visits the shards that were used since the last one, those with work left, and one other. An executor with nothing to do
-// rests: it has one round a second. Executor 0 never rests, and wakes one that has run anything since, or whose shards were used.
+#include "engine/node/cron.h"
 
 #include <algorithm>
 #include <optional>
@@ -11,7 +7,6 @@
 #include "engine/base/plant.h"
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/defragmenter.h"
-#include "engine/node/node.h"
 #include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/room.h"
 #include "engine/shard/runner.h"
@@ -40,7 +35,7 @@ void TickBlocked(ClientRegistry& clients) {
   }
 }
 
-// PerExecutor::rests_at_step is this, or else the steps plus kRestingBias. It is never 0 (Executor::CompareAndSwap).
+// Cron::rests_at_step_ is this, or else the steps plus kRestingBias. It is never 0 (Executor::CompareAndSwap).
 constexpr uint64_t kNotResting = 1;
 constexpr uint64_t kRestingBias = 2;
 
@@ -54,129 +49,139 @@ bool HasWorkLeft(const Keyspace& keyspace) {
 
 }  // namespace
 
-void Node::RunCron() {
-  PerExecutor& here = Here();
-  RefreshBudget(here.state);
+Cron::Cron(ExecutorState& state, ClientRegistry& clients, const Parts& parts)
+    : env_(state.env), state_(state), clients_(clients), parts_(parts) {
+  for (const uint32_t shard : state.KeptShards()) kept_.push_back({.shard = shard});
+  const auto count = static_cast<uint32_t>(kept_.size());
+  used_shards_ = std::make_unique<ShardFlags>(env_.executor(), count);
+  for (uint32_t i = 0; i < count; ++i) {
+    UseWatch& uses = state.shards[kept_[i].shard]->token().uses();
+    uses.Connect(ShardWatcher::kHousekeeping, *used_shards_, i);
+  }
+}
+
+void Cron::Run() {
+  RefreshBudget(state_);
   Instant next_sample = env_.clock().Now();
   Instant next_persistence = next_sample;
   Instant next_tick = next_sample + kTickPeriod;
-  bool has_sampled =
-      true;  // in the last round; else its rates may be outdated, and it may not rest
+  // In the last round. Otherwise its rates may be outdated, and it may not rest.
+  bool has_sampled = true;
   for (;;) {
-    const Duration period = Duration::Micros(1000000 / here.state.options().hz);
-    AwaitRound(here, period, has_sampled ? next_tick : Instant::Past());
+    const Duration period = Duration::Micros(1000000 / state_.options().hz);
+    AwaitRound(period, has_sampled ? next_tick : Instant::Past());
     const Instant now = env_.clock().Now();
-    if (here.state.index == 0) WakeUsedCrons();
-    KeepHouse(here);
+    if (state_.index == 0) WakeUsedCrons();
+    VisitShards();
     has_sampled = now >= next_sample;
     if (has_sampled) {
       next_sample = now + kSamplePeriod;
-      statistics_->Sample(here.state, now);
-      balancer_.Sample(here.state, env_.clock().Now(), std::max(period, kSamplePeriod));
-      CountClientMemory(here);
-      TickBlocked(here.clients);
+      parts_.statistics.Sample(state_, now);
+      parts_.balancer.Sample(state_, env_.clock().Now(), std::max(period, kSamplePeriod));
+      CountClientMemory();
+      TickBlocked(clients_);
     }
-    if (now >= next_persistence && here.state.index == 0) {
+    if (now >= next_persistence && state_.index == 0) {
       next_persistence = now + kPersistencePeriod;
-      persistence_->Tick();
+      parts_.persistence.Tick();
     }
     if (now >= next_tick) {
       next_tick = now + kTickPeriod;
-      TickClients(here);
-      TellChanges(here);
-      TellUsage(here);
+      TickClients();
+      TellChanges();
+      TellUsage();
     }
   }
 }
 
-Instant Node::IdleUntil(PerExecutor& here, Instant next_tick) {
+Instant Cron::IdleUntil(Instant next_tick) {
   const Instant now = env_.clock().Now();
-  ExecutorState& state = here.state;
-  const bool has_work = !statistics_->IsIdle(state) || !balancer_.IsIdle(state) ||
-                        here.clients.Count().polled != 0 || state.eviction_ceiling != 0 ||
+  ExecutorState& state = state_;
+  const bool has_work = !parts_.statistics.IsIdle(state) || !parts_.balancer.IsIdle(state) ||
+                        clients_.Count().polled != 0 || state.eviction_ceiling != 0 ||
                         state.PauseInForce().mode != PauseMode::kNone ||
-                        tracking_limit_.Excess(here.tracked_keys) != 0 ||
-                        std::ranges::any_of(here.kept, &KeptShard::wants_visit);
+                        parts_.tracking_limit.Excess(tracked_keys_) != 0 ||
+                        std::ranges::any_of(kept_, &KeptShard::wants_visit);
   if (has_work) return now;
-  if (!Upkeep(state, here.active_expire, here.house_rounds).LooksForExpired()) return next_tick;
+  if (!Upkeep(state, active_expire_, rounds_).LooksForExpired()) return next_tick;
   const int64_t now_ms = env_.clock().Wall().unix_ms();
   int64_t until_ms = now_ms + kTickPeriod.millis();
-  for (const KeptShard& kept : here.kept) until_ms = std::min(until_ms, kept.next_expiry_ms);
+  for (const KeptShard& kept : kept_) until_ms = std::min(until_ms, kept.next_expiry_ms);
   return until_ms <= now_ms ? now
                             : std::min(next_tick, now + Duration::Millis(until_ms - now_ms + 1));
 }
 
-void Node::AwaitRound(PerExecutor& here, Duration period, Instant next_tick) {
+void Cron::AwaitRound(Duration period, Instant next_tick) {
   env::Executor& executor = env_.executor();
   const Instant next_round = env_.clock().Now() + period;
-  const bool may_rest = here.state.index != 0 && metered_ != nullptr;
-  if (may_rest) statistics_->CacheReport(here.state);
-  const Instant until = may_rest ? IdleUntil(here, next_tick) : next_round;
+  const bool may_rest = state_.index != 0 && metered_ != nullptr;
+  if (may_rest) parts_.statistics.CacheReport(state_);
+  const Instant until = may_rest ? IdleUntil(next_tick) : next_round;
   const std::optional<uint64_t> steps =
-      until > next_round ? metered_->StepsOf(here.state.index) : std::nullopt;
+      until > next_round ? metered_->StepsOf(state_.index) : std::nullopt;
   if (!steps) {
     executor.Park(next_round);
     return;
   }
-  balancer_.Rest(here.state, until);
+  parts_.balancer.Rest(state_, until);
   const uint64_t resting = *steps + kRestingBias;
-  executor.CompareAndSwap(&here.rests_at_step, kNotResting, resting);
-  here.cron = executor.Self();
-  here.cron_rests = true;
+  executor.CompareAndSwap(&rests_at_step_, kNotResting, resting);
+  fiber_ = executor.Self();
+  rests_ = true;
   executor.Park(until);
-  here.cron_rests = false;
-  executor.CompareAndSwap(&here.rests_at_step, resting, kNotResting);
+  rests_ = false;
+  executor.CompareAndSwap(&rests_at_step_, resting, kNotResting);
 }
 
-void Node::WakeUsedCrons() {
+void Cron::WakeUsedCrons() {
   env::Executor& executor = env_.executor();
-  for (const auto& other : executors_) {
-    const uint64_t resting = LoadWord(executor, &other->rests_at_step);
+  for (const auto& other : parts_.all) {
+    const uint64_t resting = LoadWord(executor, &other->rests_at_step_);
     if (resting == kNotResting) continue;
-    const uint32_t index = other->state.index;
+    const uint32_t index = other->state_.index;
     const bool has_run = metered_->StepsOf(index) != resting - kRestingBias;
-    if (!has_run && !other->used_shards->Next(0)) continue;
-    if (executor.CompareAndSwap(&other->rests_at_step, resting, kNotResting) != resting) continue;
+    if (!has_run && !other->used_shards_->Next(0)) continue;
+    if (executor.CompareAndSwap(&other->rests_at_step_, resting, kNotResting) != resting) continue;
     PostCall(executor, index, [&executor, &there = *other] {
-      if (there.cron_rests) executor.Wake(there.cron);
+      if (there.rests_) executor.Wake(there.fiber_);
     });
   }
 }
 
-void Node::KeepHouse(PerExecutor& here) {
-  const size_t count = here.kept.size();
+void Cron::VisitShards() {
+  const size_t count = kept_.size();
   // One shard is visited in any case: the node may be over maxmemory though none was used.
-  here.kept[here.house_rounds % count].wants_visit = true;
-  here.used_shards->ForEach([&here](uint32_t at) { here.kept[at].wants_visit = true; });
-  Upkeep upkeep(here.state, here.active_expire, here.house_rounds++);
-  size_t tracked_excess = tracking_limit_.Excess(here.tracked_keys);
+  kept_[rounds_ % count].wants_visit = true;
+  used_shards_->ForEach([this](uint32_t at) { kept_[at].wants_visit = true; });
+  Upkeep upkeep(state_, active_expire_, rounds_++);
+  size_t tracked_excess = parts_.tracking_limit.Excess(tracked_keys_);
   const int64_t due_ms = upkeep.LooksForExpired() ? env_.clock().Wall().unix_ms() : INT64_MIN;
   std::optional<size_t> postponed;  // the first shard for which time was short
   for (size_t i = 0; i < count; ++i) {
-    const size_t at = (here.first_kept + i) % count;
-    KeptShard& kept = here.kept[at];
+    const size_t at = (first_kept_ + i) % count;
+    KeptShard& kept = kept_[at];
     const bool is_needed = kept.wants_visit || (tracked_excess > 0 && kept.tracked_keys > 0);
     if (!is_needed && kept.next_expiry_ms > due_ms) continue;
     upkeep.GiveWayIfDue();
     const bool waits = upkeep.HasHadItsShare() || (!is_needed && upkeep.HasSearchedEnough());
-    const bool done = !waits && VisitShard(here, kept, upkeep, &tracked_excess);
+    const bool done = !waits && VisitShard(kept, upkeep, &tracked_excess);
     if (!done && !postponed) postponed = at;
   }
-  here.first_kept = postponed.value_or(here.first_kept);
+  first_kept_ = postponed.value_or(first_kept_);
   uint64_t used_bytes = 0;
-  for (const KeptShard& kept : here.kept) used_bytes += kept.used_bytes;
-  statistics_->NoteUsedBytes(here.state, used_bytes);
-  tracking_limit_.Tell(here.tracked_keys,
-                       static_cast<size_t>(here.state.options().tracking_table_max_keys));
+  for (const KeptShard& kept : kept_) used_bytes += kept.used_bytes;
+  parts_.statistics.NoteUsedBytes(state_, used_bytes);
+  parts_.tracking_limit.Tell(tracked_keys_,
+                             static_cast<size_t>(state_.options().tracking_table_max_keys));
   upkeep.CatchUp();
   const Duration expiry = upkeep.longest_expiry();
-  if (expiry > Duration{}) performance_log_->NoteLatency("expire-cycle", expiry);
+  if (expiry > Duration{}) parts_.performance_log.NoteLatency("expire-cycle", expiry);
 }
 
-bool Node::VisitShard(PerExecutor& here, KeptShard& kept, Upkeep& upkeep, size_t* tracked_excess) {
-  TokenSet token(env_.executor(), here.state.shards);
+bool Cron::VisitShard(KeptShard& kept, Upkeep& upkeep, size_t* tracked_excess) {
+  TokenSet token(env_.executor(), state_.shards);
   if (!token.TryTake(kept.shard)) return true;  // the next round will find it
-  Shard& shard = *here.state.shards[kept.shard];
+  Shard& shard = *state_.shards[kept.shard];
   Keyspace& keyspace = shard.keyspace();
   const bool has_local_keys = !shard.local_keys().empty();
   const bool is_due = has_local_keys || keyspace.NextExpiryMs() <= env_.clock().Wall().unix_ms();
@@ -184,14 +189,14 @@ bool Node::VisitShard(PerExecutor& here, KeptShard& kept, Upkeep& upkeep, size_t
   const uint64_t bytes_before = keyspace.UsedBytes();
   const bool had_work = HasWorkLeft(keyspace);
   shard.TakeBackLoans();
-  KeepShard(here, kept.shard, upkeep, expires, tracked_excess);
+  KeepShard(kept.shard, upkeep, expires, tracked_excess);
   kept.changes = keyspace.stats().changes;
   kept.used_bytes = keyspace.UsedBytes();
   kept.wasted_bytes = Defragmenter::WastedBytes(keyspace);
   kept.next_expiry_ms = keyspace.NextExpiryMs();
   kept.wants_visit = kept.used_bytes != bytes_before || has_local_keys || HasWorkLeft(keyspace);
-  here.tracked_keys -= std::exchange(kept.tracked_keys, keyspace.tracking().keys());
-  here.tracked_keys += kept.tracked_keys;
+  tracked_keys_ -= std::exchange(kept.tracked_keys, keyspace.tracking().keys());
+  tracked_keys_ += kept.tracked_keys;
   UseWatch& uses = shard.token().uses();
   uses.Rearm(ShardWatcher::kHousekeeping);
   if (!expires && !had_work && !kept.wants_visit) uses.NoteUnchanged(ShardWatcher::kSummary);
@@ -199,10 +204,9 @@ bool Node::VisitShard(PerExecutor& here, KeptShard& kept, Upkeep& upkeep, size_t
 }
 
 // Requires its token.
-void Node::KeepShard(PerExecutor& here, uint32_t shard, Upkeep& upkeep, bool expires,
-                     size_t* tracked_excess) {
-  Keyspace& keyspace = *here.state.keyspaces[shard];
-  Runner runner(here.state);
+void Cron::KeepShard(uint32_t shard, Upkeep& upkeep, bool expires, size_t* tracked_excess) {
+  Keyspace& keyspace = *state_.keyspaces[shard];
+  Runner runner(state_);
   runner.RestartClock();
   upkeep.Begin(shard, runner, expires);
   const size_t tracked = keyspace.tracking().keys();
@@ -216,39 +220,39 @@ void Node::KeepShard(PerExecutor& here, uint32_t shard, Upkeep& upkeep, bool exp
   for (uint32_t i = 0; i < keyspace.databases_used(); ++i) {
     if (Db* db = keyspace.FindDb(DbIndex{i}); db != nullptr) db->CompactSome(kCompactSegments);
   }
-  if (here.state.options().maxmemory != 0) ReturnRoom(here.state, shard);
+  if (state_.options().maxmemory != 0) ReturnRoom(state_, shard);
 }
 
 // Valkey: what replicas have not taken yet does not count, or evicting, which tells them of more, would go on for ever.
-void Node::CountClientMemory(PerExecutor& here) {
-  if (here.state.options().maxmemory == 0) return;
-  RefreshBudget(here.state);
-  uint64_t bytes = ScriptCacheBytes(here.state);
-  if (!here.state.budget.tight) bytes += ClientMemoryBytes(here.clients, ReplicaBuffers::kLeaveOut);
-  if (NORN_PLANTED("gone-clients") && bytes < here.clients_memory.counted) return;
-  memory_.Count(env_.executor(), here.clients_memory, bytes);
+void Cron::CountClientMemory() {
+  if (state_.options().maxmemory == 0) return;
+  RefreshBudget(state_);
+  uint64_t bytes = ScriptCacheBytes(state_);
+  if (!state_.budget.tight) bytes += ClientMemoryBytes(clients_, ReplicaBuffers::kLeaveOut);
+  if (NORN_PLANTED("gone-clients") && bytes < clients_memory_.counted) return;
+  state_.memory->Count(env_.executor(), clients_memory_, bytes);
 }
 
 // For the save points, which look at all shards.
-void Node::TellChanges(PerExecutor& here) {
+void Cron::TellChanges() {
   uint64_t changes = 0;
-  for (const KeptShard& kept : here.kept) changes += kept.changes;
-  PostCall(env_.executor(), 0, [this, executor = here.state.index, changes] {
-    persistence_->NoteChanges(executor, changes);
+  for (const KeptShard& kept : kept_) changes += kept.changes;
+  PostCall(env_.executor(), 0, [this, executor = state_.index, changes] {
+    parts_.persistence.NoteChanges(executor, changes);
   });
 }
 
-void Node::TellUsage(PerExecutor& here) {
+void Cron::TellUsage() {
   ActiveDefrag::Usage usage;
-  for (const KeptShard& kept : here.kept) {
+  for (const KeptShard& kept : kept_) {
     usage.used_bytes += kept.used_bytes;
     usage.wasted_bytes += kept.wasted_bytes;
   }
-  defrag_->Tell(here.state, usage);
+  parts_.defrag.Tell(state_, usage);
 }
 
-void Node::TickClients(PerExecutor& here) {
-  for (const auto& [id, client] : here.clients) client->Tick();
+void Cron::TickClients() {
+  for (const auto& [id, client] : clients_) client->Tick();
 }
 
 }  // namespace norn

@@ -3,14 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <functional>
 
 #include "engine/base/check.h"
 #include "engine/base/hash.h"
-#include "engine/base/plant.h"
 #include "engine/command/inexact_arguments.h"
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/deletion_word.h"
+#include "engine/node/active_defrag.h"
+#include "engine/node/condition_publisher.h"
+#include "engine/node/cron.h"
 #include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/index_service.h"
@@ -21,7 +22,6 @@
 #include "engine/shard/shared_sum.h"
 #include "engine/shard/subscriptions.h"
 #include "engine/shard/summary/shard_summary.h"
-#include "engine/shard/token_set.h"
 #include "engine/shard/transaction.h"
 
 namespace norn {
@@ -75,13 +75,15 @@ Node::Node(env::Env& env, config::Config config, HostFacts host)
   for (const auto& executor : executors_) registries.push_back(&executor->clients);
   clients_ = std::make_unique<NodeClients>(states_, std::move(registries), *monitors_);
   performance_log_ = std::make_unique<NodePerformanceLog>(states_);
-  barrier_ = std::make_unique<EventBarrier>(*states_[0]);
+  journal_switch_ = std::make_unique<JournalSwitch>(states_, journal_);
+  write_holds_ = std::make_unique<WriteHolds>(states_, journal_);
   snapshots_ = std::make_unique<SnapshotWriter>(states_.data());
   persistence_ = std::make_unique<Persistence>(
       states_.data(), *snapshots_, journal_,
       Persistence::Hooks{
-          .set_journaling = [this](bool on) { SetJournaling(Listener::kLog, on); },
-          .on_condition = [this] { PublishCondition(); },
+          .set_journaling =
+              [this](bool on) { journal_switch_->Set(JournalSwitch::Reader::kLog, on); },
+          .on_condition = [this] { condition_->Publish(); },
           .history_aux = [this] { return node_replication_->HistoryFields(); },
           .on_loaded = [this](const persist::RdbInfo& info) { node_replication_->OnLoaded(info); },
           .before_serving = [this] { node_replication_->RestoreHistory(); },
@@ -97,16 +99,20 @@ Node::Node(env::Env& env, config::Config config, HostFacts host)
   node_replication_ = std::make_unique<NodeReplication>(
       states_.data(), *snapshots_, journal_, *persistence_,
       NodeReplication::Hooks{
-          .set_journaling = [this](bool on) { SetJournaling(Listener::kStream, on); },
-          .publish_condition = [this](bool settle) { SettleCondition(settle); },
-          .hold_writes = [this](bool on) { HoldWrites(WriteHold::kFailover, on); },
-          .await_writes = [this](Instant deadline) { return AwaitWrites(deadline); }});
+          .set_journaling =
+              [this](bool on) { journal_switch_->Set(JournalSwitch::Reader::kStream, on); },
+          .publish_condition = [this](bool settle) { condition_->PublishAndAwait(settle); },
+          .hold_writes = [this](bool on) { write_holds_->Hold(WriteHold::kFailover, on); },
+          .await_writes =
+              [this](Instant deadline) { return write_holds_->AwaitWrites(deadline); }});
+  condition_ = std::make_unique<ConditionPublisher>(states_, journal_, *persistence_,
+                                                    *node_replication_, hooks_.on_role);
   shutdown_ = std::make_unique<ShutdownSequence>(
       executors_[0]->state, *persistence_,
       ShutdownSequence::Hooks{
-          .hold_writes = [this](bool on) { HoldWrites(WriteHold::kShutdown, on); },
-          .await_writes = [this](Instant deadline) { return AwaitWrites(deadline); },
-          .stop_events = [this](bool on) { StopEvents(on); },
+          .hold_writes = [this](bool on) { write_holds_->Hold(WriteHold::kShutdown, on); },
+          .await_writes = [this](Instant deadline) { return write_holds_->AwaitWrites(deadline); },
+          .stop_events = [this](bool on) { write_holds_->StopEvents(on); },
           .stream = [this] { return node_replication_->stream(); },
           .finish_feeds =
               [this] {
@@ -118,9 +124,23 @@ Node::Node(env::Env& env, config::Config config, HostFacts host)
                 env_.Exit(0);
               }});
   MakeConfig();
+  MakeHousekeeping();
+}
+
+void Node::MakeHousekeeping() {
   statistics_ = std::make_unique<NodeStatistics>(
       states_, NodeStatistics::Sources{*clients_, balancer_, *persistence_, *access_, *shutdown_});
   defrag_ = std::make_unique<ActiveDefrag>(states_);
+  const Cron::Parts parts{.statistics = *statistics_,
+                          .balancer = balancer_,
+                          .persistence = *persistence_,
+                          .tracking_limit = tracking_limit_,
+                          .performance_log = *performance_log_,
+                          .defrag = *defrag_,
+                          .all = crons_};
+  for (const auto& executor : executors_) {
+    crons_.push_back(std::make_unique<Cron>(executor->state, executor->clients, parts));
+  }
 }
 
 Node::~Node() = default;
@@ -132,28 +152,12 @@ void Node::MakeExecutors(const config::Config& config, const KeyMap& key_map) {
     ExecutorState& state = executors_.back()->state;
     states_.push_back(&state);
     state.memory = &memory_;
-    for (const uint32_t shard : state.KeptShards()) {
-      executors_.back()->kept.push_back({.shard = shard});
-    }
     ApplyToEngine(*executors_.back());
     executors_.back()->state.condition.loading = true;  // until Start has looked what there is
   }
-  WatchShards();
-  JoinScriptHomes();
-}
-
-void Node::WatchShards() {
-  for (const auto& executor : executors_) {
-    const auto count = static_cast<uint32_t>(executor->kept.size());
-    executor->used_shards = std::make_unique<ShardFlags>(env_.executor(), count);
-    for (uint32_t i = 0; i < count; ++i) {
-      shards_[executor->kept[i].shard]->token().uses().Connect(ShardWatcher::kHousekeeping,
-                                                               *executor->used_shards, i);
-    }
-  }
-  if (shard_count() == 1) return;
-  summary_ = std::make_unique<ShardSummary>(*states_[0]);
+  if (shard_count() > 1) summary_ = std::make_unique<ShardSummary>(*states_[0]);
   for (ExecutorState* state : states_) state->summary = summary_.get();
+  JoinScriptHomes();
 }
 
 KeyMap Node::MakeShards(const config::Options& options) {
@@ -189,8 +193,9 @@ absl::Status Node::Start() {
   if (absl::Status loaded = persistence_->Load(); !loaded.ok()) return loaded;
   node_replication_->StartLogPositions();
   answers_->Start();
-  OnEveryExecutor(env_.executor(), executor_count(),
-                  [this](uint32_t) { SpawnFiber(env_.executor(), [this] { RunCron(); }); });
+  OnEveryExecutor(env_.executor(), executor_count(), [this](uint32_t i) {
+    SpawnFiber(env_.executor(), [this, i] { crons_[i]->Run(); });
+  });
   return absl::OkStatus();
 }
 
@@ -257,7 +262,7 @@ void Node::AdoptConfig(const config::Config& config) {
                   [this](uint32_t i) { RefreshBudget(*states_[i]); });
   persistence_->OnConfig();
   client_memory_.Check();
-  PublishCondition();
+  condition_->Publish();
 }
 
 void Node::ApplyToEngine(PerExecutor& here) {
@@ -304,103 +309,9 @@ absl::Status Node::Shutdown(const ShutdownRequest& request) {
   return status;
 }
 
-void Node::HoldWrites(WriteHold hold, bool on) {
-  const auto bit = static_cast<uint8_t>(hold);
-  OnEveryExecutor(env_.executor(), executor_count(), [&](uint32_t i) {
-    ExecutorState& state = executors_[i]->state;
-    state.write_holds =
-        static_cast<uint8_t>(on ? state.write_holds | bit : state.write_holds & ~bit);
-    state.paused_fibers.WakeAll();
-  });
-  if (on) held_mark_ = barrier_->Mark();
-}
-
-bool Node::AwaitWrites(Instant deadline) {
-  if (!barrier_->Await(held_mark_, deadline)) return false;
-  journal_.Settle();
-  return true;
-}
-
-// Those that have begun go no further, and nobody hears of what they did.
-void Node::StopEvents(bool on) {
-  OnEveryExecutor(env_.executor(), executor_count(), [&](uint32_t i) {
-    executors_[i]->state.events_stopped = on;
-    if (!on) executors_[i]->state.paused_fibers.WakeAll();
-  });
-}
-
-// ---- persistence ----
-
-// Under every token: what runs before is in nobody's log, what runs after is in the journal.
-void Node::SetJournaling(Listener listener, bool on) {
-  journal_listeners_[static_cast<size_t>(listener)] = on;
-  const auto any = [this] { return std::ranges::any_of(journal_listeners_, std::identity()); };
-  if (any() == (states_[0]->effect_sink != nullptr)) return;
-  TokenSet tokens(env_.executor(), shard_pointers_.data());
-  tokens.Collect(EveryShard(shard_count()));
-  const bool wanted = any();  // others may have changed their minds meanwhile
-  if (wanted == (states_[0]->effect_sink != nullptr)) return;
-  EffectSink* const sink = wanted ? journal_.sink() : nullptr;
-  OnEveryExecutor(env_.executor(), executor_count(),
-                  [&](uint32_t i) { states_[i]->effect_sink = sink; });
-  for (Keyspace* keyspace : keyspace_pointers_) keyspace->set_records_deletions(wanted);
-}
-
-NodeCondition Node::ConditionNow() {
-  NodeCondition condition;
-  const config::Options& options = executors_[0]->state.options();
-  const ReplicationGates& gates = node_replication_->gates();
-  condition.replica = gates.following;
-  condition.replica_read_only = options.replica_read_only;
-  condition.data_dropped = persistence_->data_dropped();
-  condition.stale = condition.data_dropped ||
-                    (gates.following && !gates.link_up && !options.replica_serve_stale_data);
-  auto replicas_min = static_cast<size_t>(options.min_replicas_to_write);
-  if (NORN_PLANTED("one-replica-more") && replicas_min > 0) ++replicas_min;
-  condition.few_replicas =
-      !gates.following && gates.good_replicas < replicas_min && options.min_replicas_max_lag > 0;
-  condition.replicas = gates.replicas;
-  condition.primary = gates.primary;
-  condition.loading = persistence_->loading();
-  condition.disk_broken =
-      options.stop_writes_on_bgsave_error && !options.save.empty() && persistence_->disk_broken();
-  condition.log_broken = persistence_->log_broken();
-  return condition;
-}
-
-// Never parks: executors learn it by post.
-void Node::PublishCondition() {
-  const NodeCondition condition = ConditionNow();
-  const bool logs_writes = persistence_->logs_writes();
-  if (hooks_.on_role && condition.replica != told_replica_) {
-    told_replica_ = condition.replica;
-    hooks_.on_role(told_replica_);
-  }
-  for (uint32_t i = 0; i < executor_count(); ++i) {
-    PostCall(env_.executor(), i, [this, i, condition, logs_writes] {
-      if (NORN_PLANTED("condition-one-thread") && i > 0 &&
-          executors_[i]->state.condition.few_replicas)
-        return;
-      executors_[i]->state.AdoptCondition(condition);
-      executors_[i]->logs_writes = logs_writes;
-    });
-  }
-}
-
-// Parks until every executor knows. `settle`: changes what runs now, so nothing may run while it changes.
-void Node::SettleCondition(bool settle) {
-  TokenSet tokens(env_.executor(), shard_pointers_.data());
-  if (settle) {
-    tokens.Collect(EveryShard(shard_count()));
-    journal_.Settle();
-  }
-  PublishCondition();
-  OnEveryExecutor(env_.executor(), executor_count(), [](uint32_t) {});
-}
-
 void Node::SetActiveExpire(bool on) {
   OnEveryExecutor(env_.executor(), executor_count(),
-                  [&](uint32_t i) { executors_[i]->active_expire = on; });
+                  [&](uint32_t i) { crons_[i]->set_active_expire(on); });
 }
 
 // A message of a script or transaction may announce its writes. Later ones of that client follow it (P2 of pubsub.h).

@@ -4,7 +4,6 @@
 //
 // Sockets and connections are net's; NodeHost (net/node_host.h) wires a Node to them.
 
-#include <array>
 #include <functional>
 #include <memory>
 #include <string>
@@ -14,12 +13,11 @@
 #include "engine/command/node_control.h"
 #include "engine/command/replication_control.h"
 #include "engine/node/access_control.h"
-#include "engine/node/active_defrag.h"
 #include "engine/node/answer_gate.h"
 #include "engine/node/balancer.h"
 #include "engine/node/client_memory.h"
-#include "engine/node/event_barrier.h"
 #include "engine/node/journal.h"
+#include "engine/node/journal_switch.h"
 #include "engine/node/node_clients.h"
 #include "engine/node/node_config.h"
 #include "engine/node/node_files.h"
@@ -30,11 +28,11 @@
 #include "engine/node/shutdown.h"
 #include "engine/node/snapshot.h"
 #include "engine/node/tracking_limit.h"
+#include "engine/node/write_holds.h"
 #include "engine/pubsub/pubsub.h"
 #include "engine/session/client_registry.h"
 #include "engine/shard/executor_state.h"
 #include "engine/shard/shard.h"
-#include "engine/shard/summary/shard_flags.h"
 
 namespace norn {
 
@@ -51,8 +49,20 @@ struct NodeHooks {
   std::function<void(bool replica)> on_role;
 };
 
+// The parts outside the engine that commands call. Each outlives the node's use of it. Null: this node has none.
+struct NodeParts {
+  ClusterControl* cluster = nullptr;
+  PeerLinks* peers = nullptr;
+  SharedConfigControl* shared_config = nullptr;
+  BackupControl* backup = nullptr;
+  UsageControl* usage = nullptr;
+  std::vector<MigrationControl*> migration;  // by executor
+};
+
+class ActiveDefrag;
+class ConditionPublisher;
+class Cron;
 class ShardSummary;
-class Upkeep;
 
 class Node : public NodeControl {
  public:
@@ -77,31 +87,16 @@ class Node : public NodeControl {
   // Whom this node follows now (an empty host: nobody), whoever ordered it: CONFIG GET replicaof says so, and CONFIG REWRITE
   // writes it. Executor 0; parks.
   void NoteReplicaOf(const config::ReplicaOf& primary) { config_->NoteReplicaOf(primary); }
-  // By executor; they outlive the node's use of them. Before the first connection.
-  void SetMigration(std::vector<MigrationControl*> migration) { migration_ = std::move(migration); }
-  // Likewise, where cluster-enabled is yes.
-  void SetCluster(ClusterControl& cluster) { cluster_ = &cluster; }
-  void SetPeers(PeerLinks& peers) { peers_ = &peers; }
+  // Filled in before the first connection.
+  NodeParts& parts() { return parts_; }
   void SetClusterExit(ClusterExit& exit) { shutdown_->SetCluster(exit); }
   void SetClientDrain(ClientDrain& drain) { shutdown_->SetDrain(drain); }
-  // Effects are wanted for slots that move, or no longer; `listener` is told of all of them, wanted or not. Executor 0; the first
-  // parks.
-  void SetMigrationJournal(bool on) { SetJournaling(Listener::kMigration, on); }
-  void ListenToJournal(JournalListener* listener) { journal_.Listen(listener); }
   Journal& journal() { return journal_; }
-  // Before the first connection; it outlives the node's use of it.
-  void SetBackup(BackupControl& backup) { backup_ = &backup; }
-  BackupControl* backup() override { return backup_; }
-  // Likewise.
-  void SetUsage(UsageControl& usage) { usage_ = &usage; }
-  UsageControl* usage() override { return usage_; }
+  JournalSwitch& journal_switch() { return *journal_switch_; }
+  WriteHolds& write_holds() { return *write_holds_; }
   // Executor 0.
   SnapshotWriter& snapshots() { return *snapshots_; }
   persist::RdbEncodeOptions SnapshotEncodeOptions() const { return persistence_->EncodeOptions(); }
-  // AwaitWrites tells whether those that had begun when the last hold began are over by the deadline. Executor 0; both park.
-  void HoldWrites(WriteHold hold, bool on);
-  bool AwaitWrites(Instant deadline);
-  void SetSharedConfig(SharedConfigControl& shared_config) { shared_config_ = &shared_config; }
   void SetHooks(NodeHooks hooks) { hooks_ = std::move(hooks); }
   void SetListeningPort(std::string port) { port_ = std::move(port); }
   // Executor 0.
@@ -151,21 +146,21 @@ class Node : public NodeControl {
   absl::Status Shutdown(const ShutdownRequest& request) override;
   void SetActiveExpire(bool on) override;
 
-  // Parks until all that runs now is over, be it a long script, or the deadline has passed. Whether it is. Executor 0.
-  bool AwaitEvents(Instant deadline) { return barrier_->Await(barrier_->Mark(), deadline); }
   // Parks until what ran here so far is as safe as appendfsync promises before a reply. Any executor; cheap without a log.
   void AwaitAnswerable() {
-    if (Here().logs_writes) answers_->Await();
+    if (Here().state.logs_writes) answers_->Await();
   }
   // The same for a client's replies. Those of many clients share a write to the log.
   void AwaitAnswerableInBatch() {
     const auto& here = Here();
-    if (!here.logs_writes) return;
+    if (!here.state.logs_writes) return;
     balancer().FavorBatches(here.state);
     answers_->Await();
   }
   NodeAccess& access() override { return *access_; }
-  SharedConfigControl* shared_config() override { return shared_config_; }
+  SharedConfigControl* shared_config() override { return parts_.shared_config; }
+  BackupControl* backup() override { return parts_.backup; }
+  UsageControl* usage() override { return parts_.usage; }
   NodeClients& clients() override { return *clients_; }
   NodeFiles& persistence() override { return *files_; }
   NodePerformanceLog& performance_log() override { return *performance_log_; }
@@ -178,21 +173,11 @@ class Node : public NodeControl {
   bool AllowsGrowth(uint64_t bytes) override;
   void WarnOnce(const InexactSet& used) override;
   void NoteUnreplicatedChange() override { node_replication_->NoteUnreplicatedChange(); }
-  MigrationControl& migration() override { return *migration_[env_.executor().Current()]; }
-  ClusterControl* cluster() override { return cluster_; }
-  PeerLinks* peers() override { return peers_; }
+  MigrationControl& migration() override { return *parts_.migration[env_.executor().Current()]; }
+  ClusterControl* cluster() override { return parts_.cluster; }
+  PeerLinks* peers() override { return parts_.peers; }
 
  private:
-  // A shard that an executor keeps, as it was when it was last looked after.
-  struct KeptShard {
-    uint32_t shard;
-    uint64_t changes = 0;
-    uint64_t used_bytes = 0;
-    uint64_t wasted_bytes = 0;  // in entry pools
-    size_t tracked_keys = 0;
-    int64_t next_expiry_ms = 0;  // Keyspace::NextExpiryMs
-    bool wants_visit = true;     // it was used, or has work left other than expiry
-  };
   struct PerExecutor {
     PerExecutor(env::Env& env, NodeControl& node, uint32_t index, config::Config config,
                 Shard* const* shards, Keyspace* const* keyspaces, const KeyMap& key_map)
@@ -200,63 +185,26 @@ class Node : public NodeControl {
 
     ExecutorState state;
     ClientRegistry clients;
-    std::vector<KeptShard> kept;
-    std::unique_ptr<ShardFlags> used_shards;  // by position in `kept`; shared with all executors
-    size_t first_kept = 0;                    // where the next round begins
-    env::FiberId cron;
-    bool cron_rests = false;  // it is parked for longer than a period
-    // Shared with executor 0: while cron rests, the executor's steps when it began to (cron.cc).
-    env::SharedWord rests_at_step{1};
-    size_t tracked_keys = 0;     // of them
-    MemoryShare clients_memory;  // what its clients hold, for maxmemory
-    uint64_t house_rounds = 0;
-    bool logs_writes = false;  // the append-only log is on, or about to be
-    bool active_expire = true;
     config::MaxmemoryPolicy adopted_policy = config::MaxmemoryPolicy::kNoEviction;
   };
 
   PerExecutor& Here() { return *executors_[env_.executor().Current()]; }
-  void RunCron();
-  void KeepHouse(PerExecutor& here);
-  // Returns false if it has left the shard's expired keys to a later round.
-  bool VisitShard(PerExecutor& here, KeptShard& kept, Upkeep& upkeep, size_t* tracked_excess);
-  void KeepShard(PerExecutor& here, uint32_t shard, Upkeep& upkeep, bool expires,
-                 size_t* tracked_excess);
-  // Returns until when cron has nothing to do, unless its executor or its shards are used; at most `next_tick`.
-  Instant IdleUntil(PerExecutor& here, Instant next_tick);
-  void AwaitRound(PerExecutor& here, Duration period, Instant next_tick);
-  void WakeUsedCrons();
-  void WatchShards();
-  void TickClients(PerExecutor& here);
-  void TellChanges(PerExecutor& here);
-  void TellUsage(PerExecutor& here);
-  void CountClientMemory(PerExecutor& here);
   void JoinScriptHomes();
   KeyMap MakeShards(const config::Options& options);
   void MakeChannels(const KeyMap& key_map);
   void MakeExecutors(const config::Config& config, const KeyMap& key_map);
   void MakeConfig();
+  void MakeHousekeeping();
   void AdoptConfig(const config::Config& config);
   void ApplyToEngine(PerExecutor& here);
   void ApplyToKeyspace(Keyspace& keyspace, const config::Options& options);
-  enum class Listener : uint8_t { kLog, kStream, kMigration };
-  void SetJournaling(Listener listener, bool on);
-  NodeCondition ConditionNow();
-  void PublishCondition();
-  void SettleCondition(bool settle);
-  void StopEvents(bool on);
 
   env::Env& env_;
   Balancer balancer_{env_.executor()};
   HostFacts host_;
   NodeHooks hooks_;
-  BackupControl* backup_ = nullptr;
-  UsageControl* usage_ = nullptr;
-  SharedConfigControl* shared_config_ = nullptr;
+  NodeParts parts_;
   ReplicationControl* replication_ = nullptr;
-  std::vector<MigrationControl*> migration_;
-  ClusterControl* cluster_ = nullptr;
-  PeerLinks* peers_ = nullptr;
   Instant start_instant_;
   WallTime start_wall_;
   std::string run_id_;
@@ -272,7 +220,6 @@ class Node : public NodeControl {
   std::vector<std::unique_ptr<PerExecutor>> executors_;
   std::vector<ExecutorState*> states_;
   std::unique_ptr<ShardSummary> summary_;  // null with one shard
-  env::MeteredExecutor* const metered_ = env::MeteredExecutor::Of(env_.executor());
   std::unique_ptr<IndexService> indexes_;
   env::SharedWord warned_ = {};  // the bits of an InexactSet
   ClientMemory client_memory_;
@@ -282,19 +229,19 @@ class Node : public NodeControl {
   std::unique_ptr<NodeConfig> config_;
   std::unique_ptr<NodeStatistics> statistics_;
   std::unique_ptr<ActiveDefrag> defrag_;
+  std::vector<std::unique_ptr<Cron>> crons_;  // by executor
 
   // ---- executor 0's own ----
   Journal journal_;
-  std::unique_ptr<EventBarrier> barrier_;
-  uint64_t held_mark_ = 0;  // of barrier_: what ran when writes were held last
+  std::unique_ptr<JournalSwitch> journal_switch_;
+  std::unique_ptr<WriteHolds> write_holds_;
   std::unique_ptr<SnapshotWriter> snapshots_;
   std::unique_ptr<Persistence> persistence_;
   std::unique_ptr<NodeFiles> files_;
   std::unique_ptr<AnswerGate> answers_;
   std::unique_ptr<NodeReplication> node_replication_;
+  std::unique_ptr<ConditionPublisher> condition_;
   std::unique_ptr<ShutdownSequence> shutdown_;
-  std::array<bool, 3> journal_listeners_ = {};  // by Listener
-  bool told_replica_ = false;                   // what on_role was told last
 };
 
 }  // namespace norn

@@ -37,7 +37,7 @@ class NodeReplication : public ReplicationHost,
     std::function<void(bool)> set_journaling;
     // Every executor has the condition when it returns. `settle`: what was under way has reached the journal too. Parks.
     std::function<void(bool settle)> publish_condition;
-    // Node::HoldWrites for a failover, and Node::AwaitWrites. Park.
+    // WriteHolds::Hold for a failover, and WriteHolds::AwaitWrites. Park.
     std::function<void(bool on)> hold_writes;
     std::function<bool(Instant deadline)> await_writes;
   };

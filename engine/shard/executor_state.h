@@ -109,6 +109,7 @@ struct ExecutorState {
   // Where a script or transaction may be stopped: its effects are with nobody yet, and its client has no reply. Parks.
   void PassEventStop() {
     while (__builtin_expect(events_stopped, 0)) paused_fibers.Wait(Instant::Never());
+    bool logs_writes = false;  // the append-only log is on, or about to be
   }
   // Replies and notifications wait for the in-sync set, unless a connection says otherwise.
   bool waits_for_commits() const {

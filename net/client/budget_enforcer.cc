@@ -64,7 +64,7 @@ BudgetEnforcer::BudgetEnforcer(Node& node, PrimaryStream& stream) : node_(node),
 void BudgetEnforcer::Start() {
   account().recount = [this] { Recount(); };
   account().on_shortage = [this] { OnShortage(); };
-  node_.ListenToJournal(this);
+  node_.journal().Listen(this);
   env::Allocator* const allocator = env::Allocator::Of(node_.env());
   if (allocator == nullptr || allocator->ResidentBytes() == 0) return;
   SpawnFiber(node_.env().executor(), [this, allocator] { WatchResidentMemory(*allocator); });

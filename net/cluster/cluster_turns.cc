@@ -20,8 +20,9 @@ constexpr Duration kLastCommit = Duration::Seconds(1);
 
 void Cluster::DoParking(const cluster::MemberAction& next) {
   const auto turn = [&] {
-    const bool short_wait = std::holds_alternative<action::BecomePrimary>(next) ||
-                            (turns_.empty() && node_.AwaitEvents(Now() + kShortEvent));
+    const bool short_wait =
+        std::holds_alternative<action::BecomePrimary>(next) ||
+        (turns_.empty() && node_.write_holds().AwaitEvents(Now() + kShortEvent));
     if (turns_.empty() && short_wait) return DoInTurn(next);
     turns_.push_back(next);
     if (turns_.size() == 1) SpawnFiber(node_.env().executor(), [this] { RunTurns(); });
@@ -45,7 +46,7 @@ void Cluster::DoParking(const cluster::MemberAction& next) {
 
 void Cluster::RunTurns() {
   while (!turns_.empty() && !ended_) {
-    node_.AwaitEvents(Instant::Never());
+    node_.write_holds().AwaitEvents(Instant::Never());
     DoInTurn(turns_.front());
     turns_.pop_front();
     PublishFence();

@@ -29,7 +29,7 @@ SlotMigrations::SlotMigrations(Node& node, Replication& replication, TlsEndpoint
       imports_(context_, tls),
       key_moves_(context_, tls),
       key_discards_(context_, tls) {
-  node.ListenToJournal(this);
+  node.journal().Listen(this);
 }
 
 SlotMigrations::~SlotMigrations() = default;
@@ -180,7 +180,7 @@ void SlotMigrations::WatchJournal() {
   if (wanted == journaling_) return;
   watching_ = true;
   journaling_ = wanted;
-  context_.node.SetMigrationJournal(wanted);
+  context_.node.journal_switch().Set(JournalSwitch::Reader::kMigration, wanted);
   watching_ = false;
   context_.turn.WakeAll();
 }

@@ -125,7 +125,7 @@ absl::Status SyncReplication::Enable(bool at_start) {
   enabled_ = true;
   ticked_at_ = node_.env().clock().Now();
   gate_.Restart(stream_.offset());
-  node_.ListenToJournal(this);
+  node_.journal().Listen(this);
   env::Executor& executor = node_.env().executor();
   events_.Start();
   SpawnFiber(executor, [this] { RunOwnSyncs(); });

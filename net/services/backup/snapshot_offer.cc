@@ -91,8 +91,9 @@ class SnapshotOffer::Offer final : public persist::RemoteSink {
     held_until_ = Now() + kHoldMax;
     const Instant until = held_until_;
     Enter(Phase::kHeld);
-    node_.HoldWrites(WriteHold::kBackup, true);
-    if (!node_.AwaitWrites(until)) Fail("TRYAGAIN a write that had begun did not end in time");
+    node_.write_holds().Hold(WriteHold::kBackup, true);
+    if (!node_.write_holds().AwaitWrites(until))
+      Fail("TRYAGAIN a write that had begun did not end in time");
     return OrError({});
   }
 
@@ -153,7 +154,7 @@ class SnapshotOffer::Offer final : public persist::RemoteSink {
       Judge();
       const bool releases = !error_.empty() || phase_ >= Phase::kCut;
       if (releases && std::exchange(held_until_, Instant::Never()) != Instant::Never()) {
-        node_.HoldWrites(WriteHold::kBackup, false);
+        node_.write_holds().Hold(WriteHold::kBackup, false);
         continue;
       }
       changed_.Wait(std::min(held_until_, Now() + kOfferLook));
