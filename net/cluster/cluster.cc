@@ -5,49 +5,33 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/base/number.h"
-#include "engine/base/overloaded.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/command/errors.h"
 #include "engine/command/shared_config_control.h"
 #include "engine/command/table.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/gather.h"
 #include "engine/shard/index_service.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/subscriptions.h"
 #include "engine/shard/token_set.h"
+#include "net/cluster/member_options.h"
 #include "net/wire/address_text.h"
 #include "net/wire/zero.h"
 
 namespace norn::net {
 
-namespace action = cluster::member_action;
 namespace input = cluster::input;
 
 namespace {
 
-constexpr Duration kTick = Duration::Millis(100);
-constexpr int64_t kBusPortOffset = 10000;
-// Of times that an option may make longer than any clock: eleven days, and what is derived from them still fits.
-constexpr int64_t kTimeMaxMs = 1'000'000'000;
-
-// The one that nodes tell each other first, and that the bus port follows.
-int64_t ClientPort(const config::Options& options) {
-  return options.tls_cluster ? options.tls_port : options.port;
-}
+// Two rounds of messages, each with a sync.
+constexpr Duration kDismissalMax = Duration::Millis(500);
+constexpr Duration kDismissalLook = Duration::Millis(1);
 
 // A word of `bind`.
 bool IsLoopbackBind(std::string_view word) {
   if (word.starts_with('-')) word.remove_prefix(1);
   return word.starts_with("127.") || word == "::1" || word == "localhost";
-}
-
-// The controller places replicas itself, and a node that it has emptied must not copy another shard.
-bool ReplicasMigrate(const config::Options& options) {
-  return options.cluster_allow_replica_migration && !options.elastic_shards.on();
 }
 
 bool HoldsTokens(std::span<const std::string_view> words, const Session& session) {
@@ -64,7 +48,7 @@ Cluster::Cluster(Node& node, Replication& replication, TlsEndpoint& tls)
       flight_(node),
       origin_(node, member_),
       migrations_(node, replication, tls, peers_, *this),
-      saver_(node.state(0), member_, [this] { PublishRoutes(); }),
+      saver_(node.state(0), member_, [this] { routes_.PublishRoutes(); }),
       clock_(node.env().executor()) {
   replication.SetCopyListener([this](const LoadedSnapshot& copy) {
     told_slots_.OnCopy(copy.open_slots, Now());
@@ -86,16 +70,6 @@ uint16_t Cluster::BusPort() {
   const int64_t chosen = options().cluster_port;
   return bus_port_ =
              static_cast<uint16_t>(chosen != 0 ? chosen : ClientPort(options()) + kBusPortOffset);
-}
-
-absl::StatusOr<std::optional<cluster::NodesFile>> Cluster::LoadFile() {
-  absl::StatusOr<cluster::NodesFile> file = cluster::LoadNodesFile(
-      node_.env().disk(), options().cluster_config_file, options().tls_cluster);
-  if (file.ok()) return std::optional(*std::move(file));
-  if (absl::IsNotFound(file.status())) return std::optional<cluster::NodesFile>();
-  return absl::InvalidArgumentError(
-      fmt::format("Unrecoverable error: corrupted cluster config file \"{}\": {}",
-                  options().cluster_config_file, MessageOf(file.status())));
 }
 
 absl::Status Cluster::Listen() {
@@ -122,41 +96,6 @@ absl::Status Cluster::Listen() {
   return absl::OkStatus();
 }
 
-// The file has the address of the last life. If clients cannot reach this node there any more, it names none until a peer has
-// reached it; they then use the one that they came by.
-void Cluster::DropOldAddress() {
-  if (!file_) return;
-  const cluster::NodeId self = file_->Myself().id;
-  cluster::IpText& ip = std::ranges::find(file_->nodes, self, &cluster::NodeLine::id)->ip;
-  if (ip.empty()) return;
-  const std::string address = AddressText(ip.view(), 0);
-  const auto covers = [&](const std::string& word) {
-    const std::string bound = ParseBind(word, 0).address;
-    return bound == address || bound == "0.0.0.0:0" || bound == "[::]:0";
-  };
-  // Only an address of this machine can be listened on.
-  if (std::ranges::none_of(options().bind, covers) ||
-      absl::IsNotFound(node_.env().network().Listen(address, {}).status())) {
-    ip = {};
-  }
-}
-
-// A file of its own holds the lock: the config file itself is replaced by each save.
-absl::Status Cluster::LockFile() {
-  const std::string& path = options().cluster_config_file;
-  const absl::Status locked = node_.env().disk().Lock(path + ".lock");
-  if (locked.ok()) return locked;
-  if (!absl::IsFailedPrecondition(locked)) {
-    return absl::InvalidArgumentError(
-        fmt::format("Can't lock the cluster config file: {}", MessageOf(locked)));
-  }
-  return absl::FailedPreconditionError(
-      fmt::format("Sorry, the cluster configuration file {} is already used by a different Cluster "
-                  "node. Please make sure that different nodes use different cluster configuration "
-                  "files.",
-                  path));
-}
-
 absl::Status Cluster::ApplySecrets(const config::Options& options) {
   if (absl::Status seeds = CheckSeeds(options); !seeds.ok()) return seeds;
   if (absl::Status applied = logins_.Apply(options); !applied.ok()) return applied;
@@ -166,27 +105,12 @@ absl::Status Cluster::ApplySecrets(const config::Options& options) {
 
 absl::Status Cluster::LoadFiles() {
   if (absl::Status applied = ApplySecrets(options()); !applied.ok()) return applied;
-  if (absl::Status locked = LockFile(); !locked.ok()) return locked;
+  if (absl::Status locked = startup_.Lock(); !locked.ok()) return locked;
   if (absl::Status loaded = origin_.Load(); !loaded.ok()) return loaded;
   if (absl::Status loaded = upstream_.Load(); !loaded.ok()) return loaded;
-  absl::StatusOr<std::optional<cluster::NodesFile>> file = LoadFile();
-  if (!file.ok()) return file.status();
-  file_ = *std::move(file);
-  if (file_) logins_.SetRememberedId(file_->Myself().id.str());
-  if (file_ && file_->Myself().replica_of.empty() && upstream_.is_set()) {
-    node_.replication_host().SetStartsAsReplica();
-    replication_.SetFirstPrimary(upstream_.server().host, upstream_.server().port);
-  }
-  if (!file_ || file_->Myself().replica_of.empty()) return absl::OkStatus();
-  const cluster::NodeId& primary = file_->Myself().replica_of;
-  for (const cluster::NodeLine& line : file_->nodes) {
-    const bool reachable = (line.flags & cluster::node_flag::kNoAddress) == 0;
-    if (line.id != primary || !reachable || line.ip.empty()) continue;
-    const bool tls = options().tls_replication;
-    node_.replication_host().SetStartsAsReplica();
-    replication_.ExpectPrimary(peers_, primary.str());
-    replication_.SetFirstPrimary(line.ip.str(), tls ? line.tls_port : line.tcp_port);
-  }
+  if (absl::Status loaded = startup_.Load(); !loaded.ok()) return loaded;
+  if (startup_.file()) logins_.SetRememberedId(startup_.file()->Myself().id.str());
+  startup_.SetFirstPrimary(peers_);
   return absl::OkStatus();
 }
 
@@ -196,26 +120,27 @@ absl::Status Cluster::Start() {
     return absl::InvalidArgumentError(
         "Cluster bus port number is too high: set port to at most 55535 or cluster-port.");
   }
-  follows_by_tls_ = options().tls_replication;
+  actions_.NoteTls();
   replication_.SetAdmission([this] { return member_ != nullptr && Leads(); });
-  replication_.SetKinship([this](const ReplicaFacts& replica) { return NornLevelOf(replica) > 0; });
-  replication_.SetCopyPermission([this] { return member_ != nullptr && MayGiveCopy(); });
+  replication_.SetKinship(
+      [this](const ReplicaFacts& replica) { return NornLevelOf(member_, replica) > 0; });
+  replication_.SetCopyPermission([this] { return member_ != nullptr && sync_.MayGiveCopy(); });
   replication_.SetDropPermission([this] { return MayDropData(); });
   replication_.SetResumePermission(
       [this] { return member_ != nullptr && !member_->election().holds_back(); });
   if (options().cluster_witness) state().log.Notice("This node is a witness: it only votes.");
-  if (absl::Status empty = CheckEndpointOnly(); !empty.ok()) return empty;
-  AwaitFailover();
-  DropOldAddress();
+  if (absl::Status empty = startup_.CheckEndpointOnly(keys_); !empty.ok()) return empty;
+  startup_.AwaitFailover(saver_);
+  startup_.DropOldAddress();
   if (absl::Status listening = Listen(); !listening.ok()) return listening;
   env::Entropy& entropy = node_.env().entropy();
   const cluster::NodeId id = cluster::NodeId::Random(entropy);
   const cluster::ClusterShardId shard = cluster::ClusterShardId::Random(entropy);
   const uint64_t boot = entropy.Next();
   const uint64_t seed = entropy.Next();
-  const std::optional<uint64_t> log_term = origin_.TermOfLog(file_);
+  const std::optional<uint64_t> log_term = origin_.TermOfLog(startup_.file());
   member_ = cluster::RecordedMember({.options = OptionsFrom(options()),
-                                     .file = std::exchange(file_, {}),
+                                     .file = startup_.Take(),
                                      .fresh_id = id,
                                      .fresh_shard = shard,
                                      .boot = boot,
@@ -239,22 +164,10 @@ absl::Status Cluster::Start() {
   SpawnFiber(executor, [this, boot] { flight_.Run(member_, boot); });
   Pump();
   // A client that comes before the first view would be told nonsense.
-  while (!routes_posted_ || saver_.saved_version() == 0) saver_.AwaitProgress(Now() + kTick);
+  while (!routes_.has_routes() || saver_.saved_version() == 0) saver_.AwaitProgress(Now() + kTick);
   migrations_.imports().HideKeys();
   discovery_.Start(BusPort());
   return absl::OkStatus();
-}
-
-uint16_t Cluster::NornLevelOf(const ReplicaFacts& replica) const {
-  if (member_ == nullptr) return 0;
-  for (const auto& [id, node] : member_->view().nodes()) {
-    const cluster::NodeEndpoint& endpoint = node.endpoint;
-    const bool same_port =
-        endpoint.port == replica.listening_port || endpoint.tls_port == replica.listening_port;
-    const bool found = endpoint.ip == replica.ip() && same_port;
-    if (found && node.told.norn_level > 0) return node.told.norn_level;
-  }
-  return 0;
 }
 
 void Cluster::SettleFile() {
@@ -276,56 +189,8 @@ void Cluster::Stop() {
   bus_.CloseAll();
 }
 
-cluster::MemberOptions Cluster::OptionsFrom(const config::Options& o) {
-  cluster::MemberOptions result;
-  const Duration timeout =
-      Duration::Millis(std::clamp<int64_t>(o.cluster_node_timeout, 1, kTimeMaxMs));
-  result.topology.node_timeout = timeout;
-  result.topology.allow_replica_migration = ReplicasMigrate(o);
-  result.topology.require_full_coverage = o.cluster_require_full_coverage || o.cluster_single_shard;
-  result.topology.ping_interval =
-      std::min(Duration::Millis(std::min<int64_t>(o.cluster_ping_interval, kTimeMaxMs)), timeout);
-  result.topology.forget_ttl = Duration::Seconds(
-      static_cast<int64_t>(std::min<uint64_t>(o.cluster_blacklist_ttl, kTimeMaxMs)));
-  result.election.node_timeout = timeout;
-  result.election.manual_timeout = Duration::Millis(o.cluster_manual_failover_timeout);
-  result.election.validity_factor = o.cluster_replica_validity_factor;
-  result.election.replica_ping_period = Duration::Seconds(o.repl_ping_replica_period);
-  result.no_failover = o.cluster_replica_no_failover;
-  result.election.sync = {.target = o.target_sync_replicas, .minimum = o.min_sync_replicas};
-  if (upstream_.is_set()) result.election.sync = {};  // that server acknowledges the writes
-  result.single_shard = o.cluster_single_shard;
-  result.sentinel = {.port = static_cast<uint16_t>(o.sentinel_port),
-                     .tls_port = static_cast<uint16_t>(o.sentinel_tls_port),
-                     .upstream_host = upstream_.server().host,
-                     .upstream_port = static_cast<uint16_t>(upstream_.server().port)};
-  result.witness = o.cluster_witness || duty_.witness;
-  result.endpoint_only = o.endpoint_only || duty_.retired;
-  result.old_bus = o.cluster_old_bus;
-  result.allow_replica_migration = ReplicasMigrate(o);
-  result.migration_barrier =
-      static_cast<uint32_t>(std::max(o.cluster_migration_barrier, o.min_sync_replicas));
-  const auto port = [](int64_t announced, int64_t real) {
-    return static_cast<uint16_t>(announced != 0 ? announced : real);
-  };
-  result.announced = {.ip = o.cluster_announce_ip,
-                      .port = port(o.cluster_announce_port, o.port),
-                      .tls_port = port(o.cluster_announce_tls_port, o.tls_port),
-                      .bus_port = port(o.cluster_announce_bus_port, BusPort())};
-  result.hostname = o.cluster_announce_hostname;
-  result.human_name = o.cluster_announce_human_nodename;
-  result.client_ipv4 = o.cluster_announce_client_ipv4;
-  result.client_ipv6 = o.cluster_announce_client_ipv6;
-  result.client_port = static_cast<uint16_t>(o.cluster_announce_client_port);
-  result.client_tls_port = static_cast<uint16_t>(o.cluster_announce_client_tls_port);
-  if (cluster::PingExtensions::MayCarry(o.availability_zone)) result.zone = o.availability_zone;
-  result.tls = o.tls_cluster;
-  result.preferred_endpoint = o.cluster_preferred_endpoint_type == config::EndpointType::kHostname
-                                  ? cluster::MemberOptions::Endpoint::kHostname
-                              : o.cluster_preferred_endpoint_type == config::EndpointType::kUnknown
-                                  ? cluster::MemberOptions::Endpoint::kUnknown
-                                  : cluster::MemberOptions::Endpoint::kIp;
-  return result;
+cluster::MemberOptions Cluster::OptionsFrom(const config::Options& options) {
+  return MemberOptionsFrom(options, BusPort(), upstream_.server(), duty_);
 }
 
 void Cluster::OnOptions(const config::Options& options) {
@@ -355,11 +220,7 @@ void Cluster::SetDuty(NodeDuty duty) {
 cluster::DataFacts Cluster::Data() {
   const Replication::DataPosition data = replication_.Position();
   // Until an order to follow is carried out, replication speaks of the primary before: its data is not the new shard's (copied_promotions).
-  const auto follows = [](const auto& next) {
-    return std::holds_alternative<action::Follow>(next);
-  };
-  const bool turns =
-      turning_ || std::ranges::any_of(actions_, follows) || std::ranges::any_of(turns_, follows);
+  const bool turns = actions_.ChangesPrimary();
   bool rebuilds = node_.state(0).indexes->Rebuilding();
   if (NORN_PLANTED("search-early-failover")) rebuilds = false;
   return {.has_data = data.has_data,
@@ -368,7 +229,7 @@ cluster::DataFacts Cluster::Data() {
           .synced_since = data.synced && !turns,
           .link_up = data.link_up && !turns,
           .survives_restart = node_.replication_host().DataIsKept(),
-          .sync = SyncData(),
+          .sync = sync_.Facts(),
           .may_join_set = MayJoinSyncSet(),
           .rebuilds_indexes = rebuilds};
 }
@@ -382,8 +243,8 @@ void Cluster::RunClock() {
       bus_.GiveUpOldAddresses(member_->view());
       member_.Do(input::Step{.data = Data(), .now = now, .wall = Wall()});
       Pump();
-      FollowAtOtherPort();
-      TellOpenSlots();
+      actions_.FollowAtOtherPort();
+      slot_orders_.TellOpenSlots();
       origin_.Tick();
       plain_clients_.Tick(now);
       migrations_.Tick();
@@ -438,114 +299,37 @@ void Cluster::OnMessage(cluster::LinkId link, const cluster::BusMessage& message
   Pump();
 }
 
-// ---- actions ----
+// ---- what the member and replication ask ----
 
-void Cluster::Pump() {
-  for (cluster::MemberAction& next : member_.TakeActions()) {
-    if (!LeavesAhead(next)) actions_.push_back(std::move(next));
-  }
-  if (member_->next_at() <= Now() + kTick) clock_.WakeAll();
-  PublishFence();
-  if (acting_) return;
-  while (!actions_.empty() && DoNow(actions_.front())) actions_.pop_front();
-  PublishRoutes();
-  if (actions_.empty()) return;
-  acting_ = true;
-  SpawnFiber(node_.env().executor(), [this] { RunActions(); });
+void Cluster::JoinSync() {
+  replication_.sync().Join(member_->view().self().id, [this] {
+    step_due_ = true;
+    clock_.WakeAll();
+  });
+  replication_.sync().SetInfoSource([this] { return sync_.Info(routes_.fence()); });
 }
 
-// A2 of member.h.
-bool Cluster::LeavesAhead(const cluster::MemberAction& next) {
-  const auto* send = std::get_if<action::Send>(&next);
-  if (!saving_since_ || send == nullptr) return false;
-  const Duration patience = Duration::Millis(options().cluster_node_timeout) / 2;
-  const bool alive = send->turn == action::Send::Turn::kSignOfLife;
-  if (alive && Now() - *saving_since_ < patience && !links_behind_.contains(send->link)) {
-    return DoNow(next);
-  }
-  NoteBehind(next);
-  return false;
+bool Cluster::MayJoinSyncSet() { return replication_.sync().on() && options().sync_eligible; }
+
+// Only keys of a slot that is not open are dropped, so those that are left would become part of the next import.
+bool Cluster::IsChangingHands(SlotId slot) {
+  if (migrations_.Busy(cluster::SlotSet::OfRange({slot, slot}))) return true;
+  return keys_.KeysInSlot(slot, std::nullopt) > 0 &&
+         (dropper_.IsDropping(slot) || actions_.WillDrop(slot));
 }
 
-void Cluster::NoteBehind(const cluster::MemberAction& behind) {
-  const auto* send = std::get_if<action::Send>(&behind);
-  if (send != nullptr && send->turn == action::Send::Turn::kIntroduces) {
-    links_behind_.insert(send->link);
-  }
-}
-
-void Cluster::SaveInTurn(uint64_t version) {
-  links_behind_.clear();
-  for (const cluster::MemberAction& behind : actions_) NoteBehind(behind);
-  saving_since_ = Now();
-  saver_.AwaitSaved(version);
-  saving_since_.reset();
-}
-
-void Cluster::RunActions() {
-  while (!actions_.empty() && !ended_) {
-    const cluster::MemberAction next = std::move(actions_.front());
-    actions_.pop_front();
-    if (!DoNow(next)) DoParking(next);
-    PublishFence();
-    PublishRoutes();
-  }
-  acting_ = false;
-  migrations_.imports().OnRoutes();
-}
-
-bool Cluster::DoNow(const cluster::MemberAction& next) {
-  const auto now =
-      Overloaded{[this](const action::Send& send) {
-                   bus_.Send(send.link, send.bytes, BusSendBytesMax(state()));
-                   return true;
-                 },
-                 [this](const action::Close& close) {
-                   bus_.Close(close.link);
-                   return true;
-                 },
-                 [this](const action::Connect& connect) {
-                   const Duration patience =
-                       Duration::Millis(std::max<int64_t>(options().cluster_node_timeout, 1));
-                   const bool is_member = member_->view().Find(connect.node) != nullptr;
-                   bus_.Connect(connect.node, is_member, connect.ip, connect.bus_port, patience);
-                   return true;
-                 },
-                 [this](const action::Log& log) {
-                   Write(log);
-                   return true;
-                 },
-                 [this](const action::Save& save) {
-                   saver_.Save(save);
-                   return !save.durable || saver_.saved_version() >= save.version;
-                 },
-                 [this](const action::Deliver& deliver) {
-                   node_.pubsub().DeliverFromBus(deliver.sharded, deliver.channel, deliver.message);
-                   return true;
-                 },
-                 []<OneOf<action::Follow, action::BecomePrimary, action::PauseWrites,
-                          action::ResumeWrites, action::DropSlots, action::DropAllKeys>
-                        Parking>(const Parking&) { return false; }};
-  return std::visit(now, next);
+bool Cluster::MayDropData() {
+  if (member_ == nullptr) return true;
+  // This step finds no data, and so ends a candidacy.
+  member_.Do(cluster::input::Step{.data = Data(), .now = Now(), .wall = Wall()});
+  Pump();
+  if (member_->view().self().is_primary()) return state().follows_outside;
+  return !member_->election().manual_running();
 }
 
 bool Cluster::Leads() const {
   const cluster::ClusterNode& self = member_->view().self();
   return member_->view().HoldsSlots(self) || !member_->view().ReplicasOf(self.id).empty();
-}
-
-void Cluster::Write(const action::Log& log) {
-  env::Logger& to = state().log;
-  switch (log.level) {
-    case action::Log::Level::kDebug:
-      return to.Debug("{}", log.line);
-    case action::Log::Level::kVerbose:
-      return to.Verbose("{}", log.line);
-    case action::Log::Level::kNotice:
-      return to.Notice("{}", log.line);
-    case action::Log::Level::kWarning:
-      return to.Warning("{}", log.line);
-  }
 }
 
 // ---- commands ----
@@ -586,7 +370,7 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
              .reply = writer,
              .answer = answer});
     Pump();
-    if (member_->routes_version() != routes_before) RouteByNow();
+    if (member_->routes_version() != routes_before) routes_.RouteByNow();
     if (session.user != nullptr && writer.errors() == 0) steward_->OnOperatorsOrder(order);
     if (order == ClusterOrder::kReset) JoinSync();  // it may have another name
     if (order == ClusterOrder::kReset && writer.errors() == 0) node_.shared_config()->Forget();
@@ -611,6 +395,29 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
   reply.Raw(said.view());
 }
 
+void Cluster::TakeVoteFirst(ClusterOrder order, std::span<const std::string_view> words) {
+  const cluster::Topology& view = member_->view();
+  const cluster::ClusterNode& self = view.self();
+  const cluster::ClusterNode* leaving = nullptr;
+  if (order == ClusterOrder::kForget) {
+    const std::optional<cluster::NodeId> id = cluster::NodeId::Parse(words[2]);
+    if (id && *id != self.id && *id != self.primary) leaving = view.Find(*id);
+  } else if (order == ClusterOrder::kReset && !self.told.witness) {
+    // A reset may be refused, so only a change that is due anyway is hurried.
+    if (view.PrimaryOfShard(self.shard) == nullptr) leaving = &self;
+  }
+  if (leaving == nullptr || leaving->owns_slots() || !view.voters().IsVoter(*leaving)) return;
+  if (leaving->health != cluster::Health::kUp) return;
+  member_.Do(cluster::input::Dismiss{.id = leaving->id, .now = Now()});
+  Pump();
+  const Instant until = Now() + kDismissalMax;
+  while (!ended_ && Now() < until && member_->election().proposes_voters()) {
+    saver_.AwaitProgress(std::min(until, Now() + kDismissalLook));
+  }
+  // A reset closes the links, so the new table must have left.
+  while (!ended_ && Now() < until && acting()) saver_.AwaitProgress(Now() + kDismissalLook);
+}
+
 void Cluster::RunHere(const cluster::ClusterCall& call) {
   if (const std::string_view why = cluster::SingleShardRefusal(*member_, call.order);
       !why.empty()) {
@@ -619,70 +426,14 @@ void Cluster::RunHere(const cluster::ClusterCall& call) {
   if (migrations_.key_moves().Run(call) || migrations_.Run(call)) return;
   const KeyDiscards::Assignment assignment(migrations_.key_discards(), call);
   if (assignment.refused()) return;
-  const bool sets_slot = call.order == ClusterOrder::kSetSlot;
+  if (call.order == ClusterOrder::kSetSlot) return slot_orders_.RunSetSlot(call);
   const bool sets_role =
       call.order == ClusterOrder::kReset || call.order == ClusterOrder::kReplicate;
-  if (!sets_slot && !sets_role) return cluster::RunClusterCommand(call);
-  // Not while it waits for replicas, or for what a new role leads to.
+  if (!sets_role) return cluster::RunClusterCommand(call);
+  // The tokens are not held for what the new role leads to.
   TokenSet tokens(node_.env().executor(), state().shards);
   tokens.Collect(EveryShard(state().shard_count));
-  if (sets_role) return cluster::RunClusterCommand(call);
-  if (call.session.from_primary) {
-    if (told_slots_.RunOrderForSet(call.words, Now())) return call.reply.Ok();
-    told_slots_.OnOrder(call.words, Now());
-  } else {
-    const std::optional<Duration> timeout = cluster::CheckSetSlot(call);
-    tokens.Release();
-    if (!timeout || !migrations_.imports().durability().SaveBeforeSetSlot(call)) return;
-    ++slot_orders_;
-    using Told = Replication::Told;
-    const Told told =
-        NORN_PLANTED("B55") ? Told::kAll : replication_.TellReplicas(call.words, *timeout);
-    // With its last slot a shard goes to whoever got it, and its replicas may hear of that first. A node that follows says so below.
-    const cluster::Topology& view = member_->view();
-    const bool leads = view.self().is_primary() && !view.ReplicasOf(view.self().id).empty();
-    const bool dissolves = told == Told::kAllLeft && view.self().slot_count == 1;
-    const bool refused = Replication::Missed(told) && leads && !dissolves;
-    if (!refused) tokens.Collect(EveryShard(state().shard_count));
-    --slot_orders_;
-    const SlotId slot{static_cast<uint16_t>(ParseUint64(call.words[2]).value_or(0))};
-    // Another node's claim may close the slot here before TellOpenSlots has seen it open.
-    const bool opens = WordIs(call.words[3], "migrating") || WordIs(call.words[3], "importing");
-    open_at_replicas_.Clear(slot);
-    if (opens || refused) open_at_replicas_.Set(slot);
-    if (refused) {
-      // Replicas have the order, or will get it. They are told again how the slots stand.
-      told_replicas_.clear();
-      return call.reply.Error("NOREPLICAS Not enough good replicas to write.");
-    }
-  }
-  cluster::ClusterCall later{call};
-  later.now = Now();
-  later.wall = Wall();
-  cluster::RunClusterCommand(later);
-}
-
-// A replica that came since does not know of the slots that were opened before. Not while an order is on its way that may close one
-// of them: this would come behind it, and open the slot at the replicas for good.
-void Cluster::TellOpenSlots() {
-  if (slot_orders_ > 0) return;
-  const std::set<uint64_t> before = std::exchange(told_replicas_, replication_.OnlineReplicas());
-  cluster::SlotSet closed = std::exchange(open_at_replicas_, {});
-  if (!member_->view().self().is_primary()) return;
-  open_at_replicas_ = told_slots_.OpenByKey();
-  // Closed by another node's claim, or opened by an order that was refused here: the stream does not say so.
-  closed -= open_at_replicas_;
-  const bool linked = !std::ranges::includes(before, told_replicas_);
-  if (closed.empty() && !linked) return;
-  const bool as_sets = std::ranges::all_of(told_replicas_, [this](uint64_t id) {
-    return NornLevelOf(replication_.stream().replicas().Find(ClientId{id})->facts) >=
-           cluster::LevelOf(cluster::Feature::kOrdersForSets);
-  });
-  told_slots_.TellClosed(closed, as_sets);
-  if (!linked) return;
-  told_slots_.TellOpen(as_sets);
-  migrations_.RepeatGrants();
-  open_slots_told_at_ = replication_.stream().offset();
+  cluster::RunClusterCommand(call);
 }
 
 void Cluster::NoteRefusedLink(std::string_view address, std::string_view why) {
@@ -723,6 +474,14 @@ std::string Cluster::Info() {
   return info;
 }
 
+std::string Cluster::EndpointOnlyInfo() {
+  const auto count = std::ranges::count_if(
+      member_->view().nodes(), [](const auto& entry) { return entry.second.told.endpoint_only; });
+  if (count == 0) return {};
+  return fmt::format("cluster_endpoint_only:{:d}\r\ncluster_endpoint_only_nodes:{}\r\n",
+                     options().endpoint_only, count);
+}
+
 std::string Cluster::State() {
   std::string lines;
   AtZero(node_.env().executor(), [&] {
@@ -747,54 +506,6 @@ bool Cluster::TakesWrites() {
   const cluster::SlotRoutes& routes = state().routes;
   const bool leads = routes.is_primary && routes.self != cluster::kNoRoute;
   return routes.state.ok && (!leads || Now() < state().fence.until);
-}
-
-void Cluster::PublishRoutes() {
-  if (routes_posted_ && routes_version_ == member_->routes_version()) return;
-  routes_posted_ = true;
-  routes_version_ = member_->routes_version();
-  migrations_.imports().OnRoutes();
-  cluster::SlotRoutes routes = member_->report().Routes();
-  migrations_.key_moves().OnRoutes(routes);
-  plain_clients_.OnRoutes(routes);
-  migrations_.key_discards().OnRoutes(routes);
-  for (uint32_t i = 0; i < node_.executor_count(); ++i) {
-    if (i == 0) {
-      state().AdoptRoutes(routes);
-      EndLostShardChannels(state());
-    } else {
-      PostCall(node_.env().executor(), i, [this, i, routes]() mutable {
-        node_.state(i).AdoptRoutes(std::move(routes));
-        EndLostShardChannels(node_.state(i));
-      });
-    }
-  }
-}
-
-void Cluster::RouteByNow() {
-  PublishRoutes();
-  OnEveryExecutor(node_.env().executor(), node_.executor_count(), [](uint32_t) {});
-}
-
-void Cluster::CarryOut() {
-  Pump();
-  while (acting() && !ended_) saver_.AwaitProgress(Now() + Duration::Millis(1));
-  saver_.AwaitSaved(member_->file_versions().durable);
-  PublishRoutes();
-}
-
-// A lease that was given up for a failover by hand is taken back only once all writes are held: they wait, and are not refused.
-// What a replica thinks of leases is no matter: its routes refuse.
-void Cluster::PublishFence() {
-  cluster::WriteFence fence = member_->Fence();
-  if (replication_.sync().enabled()) PublishCommitRule(fence);
-  if (fence == fence_ || !member_->view().self().is_primary()) return;
-  if (fence.until < fence_.until && member_->about_to_hold_writes()) return;
-  fence_ = fence;
-  state().AdoptFence(fence);
-  for (uint32_t i = 1; i < node_.executor_count(); ++i) {
-    PostCall(node_.env().executor(), i, [this, i, fence] { node_.state(i).AdoptFence(fence); });
-  }
 }
 
 }  // namespace norn::net

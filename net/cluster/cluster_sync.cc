@@ -1,10 +1,11 @@
-// Synchronous replication: carries the member's decisions about the in-sync set to the data path, and back.
+#include "net/cluster/cluster_sync.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
 
 #include "engine/base/plant.h"
 #include "engine/cluster/file/norn_memory.h"
-#include "net/cluster/cluster.h"
-
-#include <fmt/format.h>
 
 namespace norn::net {
 namespace {
@@ -18,62 +19,54 @@ bool HasLiveSet(const cluster::NodesFile& file) {
 
 }  // namespace
 
-absl::Status Cluster::PrepareSync() {
+absl::Status ClusterSync::Prepare(const std::optional<cluster::NodesFile>& file) {
   // With the option off, a node still needs its data id to end the set that its shard has.
-  const bool needed = options().target_sync_replicas != 0 || (file_ && HasLiveSet(*file_));
-  return needed ? replication_.sync().Enable(/*at_start=*/true) : absl::OkStatus();
+  const bool needed = context_.options().target_sync_replicas != 0 || (file && HasLiveSet(*file));
+  return needed ? context_.replication.sync().Enable(/*at_start=*/true) : absl::OkStatus();
 }
 
-void Cluster::JoinSync() {
-  replication_.sync().Join(member_->view().self().id, [this] {
-    step_due_ = true;
-    clock_.WakeAll();
-  });
-  replication_.sync().SetInfoSource([this] { return SyncInfo(); });
-}
-
-absl::Status Cluster::SwitchSync(const config::Options& after) {
-  if (after.target_sync_replicas == 0 || options().target_sync_replicas != 0) {
+absl::Status ClusterSync::Switch(const config::Options& after) {
+  if (after.target_sync_replicas == 0 || context_.options().target_sync_replicas != 0) {
     return absl::OkStatus();
   }
-  if (member_ == nullptr) return absl::UnavailableError("the node is still starting");
-  if (!member_->election().AllKnowSets()) {
+  if (context_.member == nullptr) return absl::UnavailableError("the node is still starting");
+  if (!context_.member->election().AllKnowSets()) {
     return absl::FailedPreconditionError(
         "synchronous replication needs every node of the cluster to be norn 0.3.0 or later");
   }
-  return replication_.sync().Enable(/*at_start=*/false);
+  return context_.replication.sync().Enable(/*at_start=*/false);
 }
 
-bool Cluster::Imports() {
-  return !member_->slots().importing().empty() || !migrations_.imports().importing().empty();
+bool ClusterSync::Imports() {
+  return !context_.member->slots().importing().empty() ||
+         !context_.migrations.imports().importing().empty();
 }
 
-std::optional<cluster::SyncFacts> Cluster::SyncData() {
-  if (!replication_.sync().enabled()) return std::nullopt;
-  cluster::SyncFacts facts = replication_.sync().Facts();
+std::optional<cluster::SyncFacts> ClusterSync::Facts() {
+  if (!context_.replication.sync().enabled()) return std::nullopt;
+  cluster::SyncFacts facts = context_.replication.sync().Facts();
   // A primary that copies an outside server ends its set.
-  facts.leads |= upstream_.is_set() && member_->view().self().is_primary();
-  facts.imports = !member_->view().self().owns_slots() && Imports();
+  facts.leads |= context_.upstream.is_set() && context_.member->view().self().is_primary();
+  facts.imports = !context_.member->view().self().owns_slots() && Imports();
   // A replica joins only when it knows of the open slots: elected without that, it would delete the imported keys.
-  const bool open = !member_->slots().importing().empty() || !member_->slots().migrating().empty();
-  if (open && facts.leads) {
-    const bool told = std::ranges::includes(told_replicas_, replication_.OnlineReplicas());
-    facts.committed = told ? std::max(facts.committed, open_slots_told_at_) : INT64_MAX;
-  }
+  const bool open = !context_.member->slots().importing().empty() ||
+                    !context_.member->slots().migrating().empty();
+  if (open && facts.leads) facts.committed = std::max(facts.committed, slot_orders_.KnownAt());
   return facts;
 }
 
 // A shard without slots has no data to promise anything about.
-bool Cluster::PromisesCommits() {
-  const cluster::Topology& view = member_->view();
-  const cluster::SyncSet& set = member_->election().known_set();
+bool ClusterSync::PromisesCommits() {
+  const cluster::Topology& view = context_.member->view();
+  const cluster::SyncSet& set = context_.member->election().known_set();
   const bool ended_by_primary = !view.self().is_primary() && set.version != 0 && !set.live();
-  if (!member_->election().KeepsSet() || ended_by_primary || upstream_.is_set()) return false;
+  if (!context_.member->election().KeepsSet() || ended_by_primary || context_.upstream.is_set())
+    return false;
   return view.HasSlots(view.self().shard) || Imports();
 }
 
-void Cluster::PublishCommitRule(cluster::WriteFence& fence) {
-  SyncReplication& sync = replication_.sync();
+void ClusterSync::PublishCommitRule(cluster::WriteFence& fence) {
+  SyncReplication& sync = context_.replication.sync();
   const bool promises = PromisesCommits();
   // A stall may end at any moment, so the writes that ran before it keep waiting.
   const bool holds =
@@ -81,28 +74,26 @@ void Cluster::PublishCommitRule(cluster::WriteFence& fence) {
   const CommitGate::Mode mode = !promises ? CommitGate::Mode::kPasses
                                 : holds   ? CommitGate::Mode::kHolds
                                           : CommitGate::Mode::kRefuses;
-  sync.SetRule(member_->election().keeper().rule(), mode);
-  if (options().durability_max_lag == 0 || !promises) return;
+  sync.SetRule(context_.member->election().keeper().rule(), mode);
+  if (context_.options().durability_max_lag == 0 || !promises) return;
   if (fence.StopsCommits()) fence.refusal = FenceRefusal::kNone;
   if (fence.refusal == FenceRefusal::kNone && sync.lagging())
     fence.refusal = FenceRefusal::kLagging;
 }
 
 // S6 of sync_keeper.h. A copy that is admitted still waits for the lease (FeedDirectory::CopyIsDue).
-bool Cluster::MayGiveCopy() {
+bool ClusterSync::MayGiveCopy() {
   if (NORN_PLANTED("sync-unfit-copy")) return true;
-  const cluster::Election& election = member_->election();
+  const cluster::Election& election = context_.member->election();
   if (election.holds_back()) return false;
-  return !election.KeepsSet() || (member_->view().self().is_primary() && !election.unfit());
+  return !election.KeepsSet() || (context_.member->view().self().is_primary() && !election.unfit());
 }
 
-bool Cluster::MayJoinSyncSet() { return replication_.sync().on() && options().sync_eligible; }
-
-std::string_view Cluster::SyncState() {
-  if (upstream_.is_set()) return "follows-outside";
+std::string_view ClusterSync::State(const cluster::WriteFence& fence) {
+  if (context_.upstream.is_set()) return "follows-outside";
   if (!PromisesCommits()) return "no-slots";
-  if (!member_->view().self().is_primary()) return "replica";
-  switch (fence_.refusal) {
+  if (!context_.member->view().self().is_primary()) return "replica";
+  switch (fence.refusal) {
     case FenceRefusal::kOldNodes:
       return "old-nodes";
     case FenceRefusal::kUnfit:
@@ -110,22 +101,23 @@ std::string_view Cluster::SyncState() {
     case FenceRefusal::kFewReplicas:
       return "too-few-replicas";
     case FenceRefusal::kStalled:
-      return member_->election().keeper().asks() ? "no-quorum" : "too-few-replicas";
+      return context_.member->election().keeper().asks() ? "no-quorum" : "too-few-replicas";
     case FenceRefusal::kLagging:
       return "lagging";
     case FenceRefusal::kNone:
       break;
   }
-  return Now() < fence_.until ? "ok" : "no-quorum";
+  return context_.Now() < fence.until ? "ok" : "no-quorum";
 }
 
-std::string Cluster::SyncInfo() {
-  const cluster::Election& election = member_->election();
+std::string ClusterSync::Info(const cluster::WriteFence& fence) {
+  const cluster::Election& election = context_.member->election();
   const cluster::SyncSet& set =
       election.keeper().serves() ? election.keeper().agreed() : election.known_set();
-  const cluster::SyncMember self{member_->view().self().id, replication_.sync().data_id().value()};
-  const std::string_view state = SyncState();
-  const bool primary = member_->view().self().is_primary() && PromisesCommits();
+  const cluster::SyncMember self{context_.member->view().self().id,
+                                 context_.replication.sync().data_id().value()};
+  const std::string_view state = State(fence);
+  const bool primary = context_.member->view().self().is_primary() && PromisesCommits();
   return fmt::format(
       "sync_state:{}\r\nsync_writes_refused:{}\r\nsync_member:{}\r\nsync_replicas:{}\r\n"
       "sync_set_version:{}\r\nsync_set:{}\r\n",

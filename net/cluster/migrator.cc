@@ -9,7 +9,8 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/keyspace/effect_log.h"
-#include "net/cluster/cluster.h"
+#include "net/cluster/cluster_view.h"
+#include "net/migration/slot_migration.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {

@@ -19,12 +19,12 @@
 
 namespace norn::net {
 
-class Cluster;
+class ClusterView;
 
 class Migrator : public MigrationControl {
  public:
   // `cluster` is null outside of cluster mode. All outlive it.
-  Migrator(ExecutorState& state, TlsEndpoint& tls, Cluster* cluster)
+  Migrator(ExecutorState& state, TlsEndpoint& tls, ClusterView* cluster)
       : state_(state), tls_(tls), cluster_(cluster) {}
 
   MigrationResult Migrate(const MigrationRequest& request) override;
@@ -65,7 +65,7 @@ class Migrator : public MigrationControl {
 
   ExecutorState& state_;
   TlsEndpoint& tls_;
-  Cluster* const cluster_;
+  ClusterView* const cluster_;
   std::map<Target, Connection> connections_;
 };
 

@@ -10,7 +10,7 @@
 #include "engine/base/status.h"
 #include "engine/shard/dispatcher.h"
 #include "engine/shard/gather.h"
-#include "net/cluster/cluster.h"
+#include "net/cluster/cluster_view.h"
 #include "net/peer/peer_pool.h"
 
 namespace norn::net {
@@ -101,7 +101,7 @@ PeerLinks::Members RoutedLinks::ListMembers() {
   Members members;
   if (state().routes.owners.empty()) return members;  // the data is loaded before the view is there
   OnExecutor(node_.env().executor(), 0, [&] {
-    const cluster::Topology& view = cluster_.member()->view();
+    const cluster::Topology& view = cluster_.view();
     members.self = view.self().id.str();
     for (const auto& [id, node] : view.nodes()) {
       if (node.is_primary()) members.primaries.push_back(id.str());
@@ -165,8 +165,7 @@ bool RoutedLinks::IsSelf(const std::string& node) {
   const cluster::SlotRoutes& routes = state().routes;
   if (routes.self != cluster::kNoRoute) return routes.nodes[routes.self].id.view() == node;
   bool self = false;
-  OnExecutor(node_.env().executor(), 0,
-             [&] { self = cluster_.member()->view().self().id.view() == node; });
+  OnExecutor(node_.env().executor(), 0, [&] { self = cluster_.view().self().id.view() == node; });
   return self;
 }
 

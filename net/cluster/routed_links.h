@@ -15,13 +15,13 @@ struct ExecutorState;
 
 namespace norn::net {
 
-class Cluster;
+class ClusterView;
 class PeerPool;
 
 class RoutedLinks final : public PeerLinks {
  public:
   // All arguments outlive it.
-  RoutedLinks(Node& node, Cluster& cluster, PeerPool& pool)
+  RoutedLinks(Node& node, ClusterView& cluster, PeerPool& pool)
       : node_(node), cluster_(cluster), pool_(pool) {}
 
   std::map<std::string, SlotSet> Owners() override;
@@ -42,7 +42,7 @@ class RoutedLinks final : public PeerLinks {
   absl::StatusOr<std::string> AskOther(const Outgoing& outgoing, Instant deadline);
 
   Node& node_;
-  Cluster& cluster_;
+  ClusterView& cluster_;
   PeerPool& pool_;
 };
 

@@ -30,12 +30,6 @@ class Steward {
   ~Steward() = default;
 };
 
-// What a steward has made of a node without data.
-struct NodeDuty {
-  bool witness = false;  // as by cluster-witness
-  bool retired = false;  // it refuses every role, as by endpoint-only
-};
-
 // Returns the text of an error reply; empty: the reply is none.
 inline std::string ErrorIn(std::string_view reply) {
   return reply.starts_with('-') ? std::string(reply.substr(1, reply.find('\r') - 1)) : "";

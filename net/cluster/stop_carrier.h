@@ -3,14 +3,17 @@
 //
 // Executor 0.
 
+#include "engine/cluster/flight/recorded_member.h"
 #include "engine/node/cluster_exit.h"
-#include "net/cluster/cluster.h"
+#include "engine/node/node.h"
+#include "net/cluster/cluster_view.h"
+#include "net/replication/replication.h"
 
 namespace norn::net {
 
 class StopCarrier : public ClusterExit {
  public:
-  StopCarrier(Node& node, Cluster& cluster, Replication& replication)
+  StopCarrier(Node& node, ClusterView& cluster, Replication& replication)
       : node_(node), cluster_(cluster), replication_(replication) {}
 
   bool OwnsSlots() override;
@@ -30,7 +33,7 @@ class StopCarrier : public ClusterExit {
   Instant Now() { return node_.env().clock().Now(); }
 
   Node& node_;
-  Cluster& cluster_;
+  ClusterView& cluster_;
   Replication& replication_;
   Instant replica_seen_at_;  // when a replica was last connected, or the stop began
 };

@@ -9,8 +9,10 @@
 
 #include "engine/base/status.h"
 #include "engine/cluster/file/nodes_file.h"
+#include "engine/cluster/flight/recorded_member.h"
 #include "engine/fiber/spawn.h"
 #include "engine/persist/file_source.h"
+#include "net/migration/slot_migration.h"
 
 namespace norn::net::elastic {
 namespace {
@@ -32,7 +34,8 @@ constexpr Duration kVoteCheckPeriod = Duration::Millis(50);
 // Other voters may lose their roles at the same time, and that takes a moment to be known here.
 constexpr Duration kVoteCheckLasts = Duration::Seconds(2);
 
-std::string OrderWith(Cluster& cluster, ClusterOrder order, const std::vector<std::string>& args) {
+std::string OrderWith(ClusterView& cluster, ClusterOrder order,
+                      const std::vector<std::string>& args) {
   return GiveOrder(cluster, order, std::vector<std::string_view>(args.begin(), args.end()));
 }
 
@@ -140,7 +143,7 @@ void Agent::Tick() {
 void Agent::Rejoin() {
   const cluster::Topology& view = context_.view();
   if (view.self().owns_slots() &&
-      context_.Now() < context_.cluster.member()->election().WritableUntil())
+      context_.Now() < context_.cluster.started_member()->election().WritableUntil())
     return;
   std::vector<std::string> others;
   for (const auto& [id, node] : view.nodes()) {
@@ -163,13 +166,13 @@ void Agent::Rejoin() {
 }
 
 bool Agent::IsMoving() const {
-  const cluster::OwnSlots& slots = context_.cluster.member()->slots();
+  const cluster::OwnSlots& slots = context_.cluster.started_member()->slots();
   return context_.view().self().is_primary() &&
          (context_.cluster.migrations().Busy(SlotSet::All()) || !slots.GivenUp().empty());
 }
 
 std::optional<SlotId> Agent::OpenSlot() const {
-  const cluster::OwnSlots& slots = context_.cluster.member()->slots();
+  const cluster::OwnSlots& slots = context_.cluster.started_member()->slots();
   if (!slots.migrating().empty()) return slots.migrating().begin()->first;
   if (!slots.importing().empty()) return slots.importing().begin()->first;
   return std::nullopt;
@@ -336,7 +339,7 @@ std::string Agent::Leave(const Step& step) {
   if (self.is_primary() || self.primary.view() != step.primary) return "it follows another primary";
   if (auto why = context_.cluster.migrations().imports().durability().WhyNotLeave(); !why.empty())
     return why;
-  if (context_.cluster.member()->election().manual_running()) return "it is taking over";
+  if (context_.cluster.started_member()->election().manual_running()) return "it is taking over";
   const cluster::ClusterNode* const primary = view.Find(self.primary);
   if (view.PrimaryOfShard(self.shard) != nullptr || (primary != nullptr && primary->owns_slots())) {
     const auto stays = [&](const cluster::ClusterNode* node) {
@@ -344,7 +347,7 @@ std::string Agent::Leave(const Step& step) {
     };
     const auto others = std::ranges::count_if(view.ReplicasOf(self.primary), stays);
     const bool led = primary != nullptr && primary->owns_slots() && stays(primary) &&
-                     context_.cluster.member()->data().link_up;
+                     context_.cluster.started_member()->data().link_up;
     if (!led || others < context_.ReplicasWanted()) return "its shard cannot spare it";
   }
   return OrderWith(context_.cluster, ClusterOrder::kReplicate,
@@ -353,7 +356,7 @@ std::string Agent::Leave(const Step& step) {
 
 std::string Agent::Promote(const Step& step) {
   const Instant until = context_.Now() + kCatchUpMax;
-  while (std::cmp_less(context_.cluster.member()->data().offset, step.offset)) {
+  while (std::cmp_less(context_.cluster.started_member()->data().offset, step.offset)) {
     if (context_.Now() >= until) return "it lags behind its primary";
     context_.executor().Park(context_.Now() + kCatchUpLook);
   }

@@ -11,7 +11,7 @@
 #include "absl/status/statusor.h"
 #include "engine/elastic/codec.h"
 #include "engine/node/node.h"
-#include "net/cluster/cluster.h"
+#include "net/cluster/cluster_view.h"
 #include "net/peer/peer_pool.h"
 
 namespace norn::net::elastic {
@@ -25,7 +25,7 @@ struct Context {
   Instant Now() const { return node.env().clock().Now(); }
   bool on() const { return options().elastic_shards.on(); }
   // These require that the cluster has started.
-  const cluster::Topology& view() const { return cluster.member()->view(); }
+  const cluster::Topology& view() const { return cluster.view(); }
   const cluster::ClusterNode* Find(std::string_view id) const;
 
   // Returns the owner of the lowest slot whose owner has not failed; null: there is none. Voters choose it as they do any primary.
@@ -39,7 +39,7 @@ struct Context {
                                          Instant deadline) const;
 
   Node& node;
-  Cluster& cluster;
+  ClusterView& cluster;
   PeerPool& pool;
   // Answers a request of that node. Parks.
   std::function<planning::Response(const std::string& from, const planning::Request&)> respond;

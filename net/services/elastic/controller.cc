@@ -83,7 +83,7 @@ void Controller::ObserveNodes(bool stalled) {
 bool Controller::MayAct() const {
   return !context_.ended && context_.on() && !context_.node.IsShuttingDown() &&
          context_.Controller() == &context_.view().self() &&
-         context_.Now() < context_.cluster.member()->election().WritableUntil();
+         context_.Now() < context_.cluster.started_member()->election().WritableUntil();
 }
 
 void Controller::Resign() {

@@ -47,7 +47,7 @@ absl::Status CheckElasticOptions(const config::Options& options) {
   return absl::OkStatus();
 }
 
-Elastic::Elastic(Node& node, Cluster& cluster, PeerPool& pool)
+Elastic::Elastic(Node& node, ClusterView& cluster, PeerPool& pool)
     : context_{node, cluster, pool,
                [this](const std::string& from, const planning::Request& request) {
                  return Respond(from, request);

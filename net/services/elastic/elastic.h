@@ -23,7 +23,7 @@ absl::Status CheckElasticOptions(const config::Options& options);
 class Elastic final : public Steward {
  public:
   // All outlive it.
-  Elastic(Node& node, Cluster& cluster, PeerPool& pool);
+  Elastic(Node& node, ClusterView& cluster, PeerPool& pool);
 
   // After Cluster::LoadFiles. An error says why the server must not start. Parks.
   absl::Status Load();

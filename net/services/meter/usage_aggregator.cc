@@ -27,7 +27,7 @@ constexpr size_t kUsageNoteBytes = size_t{256} << 10;
 
 }  // namespace
 
-UsageAggregator::UsageAggregator(Node& node, Cluster* cluster, PeerPool* pool)
+UsageAggregator::UsageAggregator(Node& node, ClusterView* cluster, PeerPool* pool)
     : node_(node),
       cluster_(cluster),
       pool_(pool),
@@ -89,7 +89,7 @@ absl::StatusOr<std::string> UsageAggregator::Answer(std::string_view node,
     if (!started_) return;
     // A node that has been forgotten is not listened to.
     const std::optional<cluster::NodeId> id = cluster::NodeId::Parse(node);
-    if (!id || cluster_->member()->view().Find(*id) == nullptr) {
+    if (!id || cluster_->view().Find(*id) == nullptr) {
       reply = absl::UnavailableError("TRYAGAIN This node does not know the sender");
       return;
     }
@@ -153,7 +153,7 @@ void UsageAggregator::Step() {
 }
 
 Duration UsageAggregator::Period() {
-  const auto nodes = static_cast<int64_t>(cluster_->member()->view().nodes().size());
+  const auto nodes = static_cast<int64_t>(cluster_->view().nodes().size());
   return std::max(HasRates() ? kUsagePeriodWithRates : kUsagePeriod,
                   Duration::Millis(nodes * kUsagePeriodMsPerNode));
 }
@@ -199,7 +199,7 @@ void UsageAggregator::AdoptShares(const meter::RateShares& shares) {
 }
 
 std::vector<std::string> UsageAggregator::NodesUp() const {
-  const cluster::Topology& view = cluster_->member()->view();
+  const cluster::Topology& view = cluster_->view();
   std::vector<std::string> up;
   for (const auto& [id, node] : view.nodes()) {
     const bool answers = node.health == cluster::Health::kUp && !node.address_lost;

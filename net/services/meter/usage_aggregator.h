@@ -17,7 +17,8 @@
 #include "engine/fiber/coalesced_task.h"
 #include "engine/meter/rate_sharer.h"
 #include "engine/meter/usage_table.h"
-#include "net/cluster/cluster.h"
+#include "engine/node/node.h"
+#include "net/cluster/cluster_view.h"
 #include "net/peer/peer_pool.h"
 
 namespace norn::net {
@@ -25,7 +26,7 @@ namespace norn::net {
 class UsageAggregator final : public UsageControl {
  public:
   // All outlive it. The last two are null outside a cluster.
-  UsageAggregator(Node& node, Cluster* cluster, PeerPool* pool);
+  UsageAggregator(Node& node, ClusterView* cluster, PeerPool* pool);
 
   // After the cluster has started. Parks.
   void Start();
@@ -65,11 +66,11 @@ class UsageAggregator final : public UsageControl {
   void ExchangeWithAll();
   void Save();
   void AwaitSaved();
-  std::string SelfId() const { return cluster_->member()->view().self().id.str(); }
+  std::string SelfId() const { return cluster_->view().self().id.str(); }
   Instant Now() { return node_.env().clock().Now(); }
 
   Node& node_;
-  Cluster* const cluster_;
+  ClusterView* const cluster_;
   PeerPool* const pool_;
   const std::string path_;
   std::vector<uint8_t> asked_to_share_;  // by executor, each its own

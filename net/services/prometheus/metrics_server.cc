@@ -15,7 +15,7 @@
 #include "engine/fiber/spawn.h"
 #include "engine/metrics/node_metrics.h"
 #include "engine/shard/index_service.h"
-#include "net/cluster/cluster.h"
+#include "net/cluster/cluster_view.h"
 #include "net/endpoint/hub.h"
 #include "net/services/elastic/context.h"
 #include "net/services/prometheus/child_figures.h"
@@ -225,8 +225,8 @@ HttpResponse MetricsServer::Probe(std::string (*why_not)(const Readiness&)) {
   const int64_t target =
       options.target_sync_replicas < 0 ? INT64_MAX : options.target_sync_replicas;
   // Before its join a proxy has no cluster to catch up with, and reports the routes that it lacks.
-  const bool unjoined = cluster_ != nullptr && options.endpoint_only &&
-                        cluster_->member()->view().nodes().size() == 1;
+  const bool unjoined =
+      cluster_ != nullptr && options.endpoint_only && cluster_->view().nodes().size() == 1;
   const std::string reasons =
       why_not({.loading = !started_ || node_.IsLoading(),
                .rebuilding = node_.state(0).indexes->Rebuilding(),
@@ -237,7 +237,7 @@ HttpResponse MetricsServer::Probe(std::string (*why_not)(const Readiness&)) {
                .cut_off_owner = CutOffOwner(),
                .joins_set_below = options.sync_eligible ? target : 0,
                .awaits_role = cluster_ != nullptr && options.elastic_shards.on() &&
-                              cluster::AwaitsRole(cluster_->member()->view(),
+                              cluster::AwaitsRole(cluster_->view(),
                                                   static_cast<size_t>(options.elastic_replicas)),
                .indispensable_next = IndispensableNext()});
   if (reasons.empty()) return {.body = "ready\n"};
@@ -264,7 +264,7 @@ std::string MetricsServer::IndispensableNext() const {
       options.elastic_replicas == 0) {
     return "";
   }
-  const cluster::Topology& view = cluster_->member()->view();
+  const cluster::Topology& view = cluster_->view();
   const std::string own_name = elastic::StableNameOf(view.self());
   const std::optional<elastic::NumberedName> own = elastic::ParseNumberedName(own_name);
   if (!own || own->number == 0) return "";
@@ -292,7 +292,7 @@ HttpResponse MetricsServer::Scrape(const HttpRequest& request) {
   std::vector<ChildFigures> children;
   if (peers_ != nullptr && options.endpoint_only &&
       options.elastic_provider == config::ElasticProvider::kLocal) {
-    children = AskChildFigures(node_.env(), *peers_, cluster_->member()->view());
+    children = AskChildFigures(node_.env(), *peers_, cluster_->view());
   }
   const NodeStats stats = node_.GatherStatsInPassing();
   env::Clock& clock = node_.env().clock();

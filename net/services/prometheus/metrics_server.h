@@ -26,7 +26,7 @@
 
 namespace norn::net {
 
-class Cluster;
+class ClusterView;
 class PeerPool;
 namespace endpoint {
 class Hub;
@@ -43,7 +43,7 @@ class MetricsServer {
   static absl::Status CheckPort(const config::Options& options);
   // The node has loaded its data, and has joined its cluster.
   // `cluster` is null outside one.
-  void OnStarted(Cluster* cluster) {
+  void OnStarted(ClusterView* cluster) {
     started_ = true;
     cluster_ = cluster;
   }
@@ -89,7 +89,7 @@ class MetricsServer {
   size_t scrapes_ = 0;
   bool started_ = false;
   bool was_in_step_ = false;
-  Cluster* cluster_ = nullptr;
+  ClusterView* cluster_ = nullptr;
   PeerPool* peers_ = nullptr;
   const endpoint::Hub* hub_ = nullptr;
 };

@@ -61,7 +61,7 @@ absl::Status CheckSentinelOptions(const config::Options& o) {
   return absl::OkStatus();
 }
 
-SentinelPort::SentinelPort(Node& node, Cluster& cluster, PeerPool& peers, TlsEndpoint& tls)
+SentinelPort::SentinelPort(Node& node, ClusterView& cluster, PeerPool& peers, TlsEndpoint& tls)
     : node_(node),
       cluster_(cluster),
       peers_(peers),
@@ -226,7 +226,7 @@ void SentinelPort::Converse(Client& client) {
 // ---- the shard ----
 
 SentinelView SentinelPort::View(const SentinelAudience& audience) {
-  return SentinelViewOf(*cluster_.member(), options().sentinel_name, audience, Now());
+  return SentinelViewOf(*cluster_.started_member(), options().sentinel_name, audience, Now());
 }
 
 void SentinelPort::Watch() {
@@ -261,7 +261,7 @@ void SentinelPort::Publish(const SentinelAudience& audience,
 }
 
 std::string SentinelPort::Failover() {
-  const cluster::Member& member = *cluster_.member();
+  const cluster::Member& member = *cluster_.started_member();
   if (member.election().paused() || member.election().manual_running()) {
     return "INPROG Failover already in progress";
   }

@@ -7,7 +7,7 @@
 #include "absl/status/status.h"
 #include "engine/fiber/wait_queue.h"
 #include "engine/node/node.h"
-#include "net/cluster/cluster.h"
+#include "net/cluster/cluster_view.h"
 #include "net/peer/peer_pool.h"
 #include "net/services/sentinel/sentinel_session.h"
 #include "net/wire/output.h"
@@ -27,7 +27,7 @@ absl::Status CheckSentinelOptions(const config::Options& options);
 class SentinelPort final : private SentinelHost {
  public:
   // All arguments outlive it.
-  SentinelPort(Node& node, Cluster& cluster, PeerPool& peers, TlsEndpoint& tls);
+  SentinelPort(Node& node, ClusterView& cluster, PeerPool& peers, TlsEndpoint& tls);
 
   // Listens, if a port is set. An error names the address. Requires: the cluster has started.
   absl::Status Start();
@@ -71,7 +71,7 @@ class SentinelPort final : private SentinelHost {
   Instant Now() { return node_.env().clock().Now(); }
 
   Node& node_;
-  Cluster& cluster_;
+  ClusterView& cluster_;
   PeerPool& peers_;
   TlsEndpoint& tls_;
   std::vector<std::unique_ptr<env::Listener>> listeners_;

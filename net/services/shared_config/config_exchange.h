@@ -17,8 +17,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "engine/node/node.h"
 #include "engine/shared_config/codec.h"
-#include "net/cluster/cluster.h"
+#include "net/cluster/cluster_view.h"
 #include "net/peer/peer_pool.h"
 #include "net/services/shared_config/config_store.h"
 
@@ -27,11 +28,11 @@ namespace norn::net {
 class ConfigExchange {
  public:
   // All outlive it.
-  ConfigExchange(Node& node, Cluster& cluster, PeerPool& pool, ConfigStore& store)
+  ConfigExchange(Node& node, ClusterView& cluster, PeerPool& pool, ConfigStore& store)
       : node_(node), cluster_(cluster), pool_(pool), store_(store) {}
 
   // The reference dies when the fiber parks.
-  const cluster::Topology& view() const { return cluster_.member()->view(); }
+  const cluster::Topology& view() const { return cluster_.view(); }
   std::string self() const { return view().self().id.str(); }
   // Returns null unless the node is a member.
   const cluster::ClusterNode* Find(std::string_view node) const;
@@ -82,7 +83,7 @@ class ConfigExchange {
   Instant Now() const { return node_.env().clock().Now(); }
 
   Node& node_;
-  Cluster& cluster_;
+  ClusterView& cluster_;
   PeerPool& pool_;
   ConfigStore& store_;
   uint64_t finished_ = 0;

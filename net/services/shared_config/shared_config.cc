@@ -20,7 +20,7 @@ constexpr Duration kScriptSendWait = Duration::Seconds(1);
 
 }  // namespace
 
-SharedConfig::SharedConfig(Node& node, Cluster& cluster, PeerPool& pool, PeerLinks& links)
+SharedConfig::SharedConfig(Node& node, ClusterView& cluster, PeerPool& pool, PeerLinks& links)
     : node_(node),
       store_(node, links),
       exchange_(node, cluster, pool, store_),

@@ -19,7 +19,7 @@ namespace norn::net {
 class SharedConfig final : public SharedConfigControl {
  public:
   // All outlive it. Requires: executor 0.
-  SharedConfig(Node& node, Cluster& cluster, PeerPool& pool, PeerLinks& links);
+  SharedConfig(Node& node, ClusterView& cluster, PeerPool& pool, PeerLinks& links);
 
   // Before the node listens. An error says why the server must not start. Parks.
   absl::Status Load() { return store_.Load(); }

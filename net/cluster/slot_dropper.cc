@@ -1,18 +1,16 @@
-// Deletes the keys of slots that this node does not own any more, in portions between which clients are served, or all keys at once.
+#include "net/cluster/slot_dropper.h"
 
 #include <absl/cleanup/cleanup.h>
 
 #include <algorithm>
 #include <optional>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "engine/base/plant.h"
 #include "engine/shard/index_service.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/token_set.h"
-#include "net/cluster/cluster.h"
 
 namespace norn::net {
 namespace {
@@ -44,66 +42,61 @@ size_t ClearSomeOf(Keyspace& keyspace, SlotId slot, size_t count_max) {
 
 }  // namespace
 
-// Only keys of a slot that is not open are dropped (MayDrop), so those that are left would become part of the next import.
-bool Cluster::IsChangingHands(SlotId slot) {
-  if (migrations_.Busy(cluster::SlotSet::OfRange({slot, slot}))) return true;
-  const auto has_it = [slot](const cluster::SlotSet* slots) { return slots->Contains(slot); };
-  const auto drops_it = [slot](const cluster::MemberAction& next) {
-    const auto* drop = std::get_if<cluster::member_action::DropSlots>(&next);
-    return drop != nullptr && cluster::ToSet(drop->slots).Contains(slot);
-  };
-  return keys_.KeysInSlot(slot, std::nullopt) > 0 &&
-         (std::ranges::any_of(dropping_, has_it) || std::ranges::any_of(actions_, drops_it) ||
-          std::ranges::any_of(turns_, drops_it));
+bool SlotDropper::IsDropping(SlotId slot) const {
+  return std::ranges::any_of(
+      dropping_, [slot](const cluster::SlotSet* slots) { return slots->Contains(slot); });
 }
 
 // Clients are let in again and again: meanwhile a slot may have become this node's, or be on its way here.
-bool Cluster::MayDrop(SlotId slot) const {
+bool SlotDropper::MayDrop(SlotId slot) const {
   if (NORN_PLANTED("keys-stay")) return false;
-  const cluster::ClusterNode* owner = member_->view().OwnerOf(slot);
-  return owner != &member_->view().self() && !member_->slots().importing().contains(slot) &&
-         !member_->slots().migrating().contains(slot);
+  const cluster::ClusterNode* owner = context_.member->view().OwnerOf(slot);
+  return owner != &context_.member->view().self() &&
+         !context_.member->slots().importing().contains(slot) &&
+         !context_.member->slots().migrating().contains(slot);
 }
 
-void Cluster::DropSlots(const cluster::SlotSet& slots, Spare spare) {
-  if (state().single_server) return;  // keys are not kept by slot, and none is served now
+void SlotDropper::DropSlots(const cluster::SlotSet& slots, Spare spare) {
+  if (context_.state().single_server) return;  // keys are not kept by slot, and none is served now
   const auto running = dropping_.insert(dropping_.end(), &slots);
   const absl::Cleanup ended = [&] { dropping_.erase(running); };
   uint64_t dropped = 0;
   std::optional<SlotId> next = slots.NextFrom(0);
   while (next) {
-    TokenSet tokens(node_.env().executor(), state().shards);
-    tokens.Collect(EveryShard(state().shard_count));
+    TokenSet tokens(context_.node.env().executor(), context_.state().shards);
+    tokens.Collect(EveryShard(context_.state().shard_count));
     const cluster::SlotSet imports =
-        spare == Spare::kImports ? migrations_.imports().importing() : cluster::SlotSet();
+        spare == Spare::kImports ? context_.migrations.imports().importing() : cluster::SlotSet();
     for (size_t left = kDropKeys; next && left > 0;) {
       const SlotId slot = *next;
       Keyspace& keyspace = keys_.KeyspaceOf(slot);
       const bool may = MayDrop(slot) && !imports.Contains(slot);
       const size_t cleared = may ? ClearSomeOf(keyspace, slot, left) : 0;
-      if (cleared > 0 && state().condition.replica) node_.NoteUnreplicatedChange();
-      if (!keyspace.deletions().empty()) state().effects.TakeFrom(keyspace.deletions());
+      if (cleared > 0 && context_.state().condition.replica) context_.node.NoteUnreplicatedChange();
+      if (!keyspace.deletions().empty()) context_.state().effects.TakeFrom(keyspace.deletions());
       dropped += cleared;
       left -= cleared;
       if (left > 0) next = slots.NextFrom(slot.value + 1u);
     }
-    if (!state().effects.empty() && state().effect_sink != nullptr) {
-      state().effect_sink->Accept(state().effects);
+    if (!context_.state().effects.empty() && context_.state().effect_sink != nullptr) {
+      context_.state().effect_sink->Accept(context_.state().effects);
     }
-    if (state().indexes->active()) state().indexes->Publish(EveryShard(state().shard_count));
+    if (context_.state().indexes->active())
+      context_.state().indexes->Publish(EveryShard(context_.state().shard_count));
   }
   if (dropped > 0) {
-    state().log.Notice("Deleted {} keys in {} slots that are no longer owned by this node.",
-                       dropped, slots.count());
+    context_.state().log.Notice(
+        "Deleted {} keys in {} slots that are no longer owned by this node.", dropped,
+        slots.count());
   }
 }
 
-void Cluster::DropAllKeys() {
+void SlotDropper::DropAllKeys() {
   const std::string_view words[] = {"FLUSHALL"};
   const StreamCommand flush{.words = words};
-  replication_.sync().data_id().Discard();
-  replication_.RunAsOrder({&flush, 1});
-  replication_.sync().data_id().Renew();
+  context_.replication.sync().data_id().Discard();
+  context_.replication.RunAsOrder({&flush, 1});
+  context_.replication.sync().data_id().Renew();
 }
 
 }  // namespace norn::net

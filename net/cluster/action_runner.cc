@@ -1,0 +1,251 @@
+#include "net/cluster/action_runner.h"
+
+#include <algorithm>
+#include <variant>
+
+#include "engine/base/check.h"
+#include "engine/base/overloaded.h"
+#include "engine/fiber/spawn.h"
+#include "engine/shard/budget/memory_budget.h"
+
+namespace norn::net {
+namespace {
+
+// An action of the second queue is awaited in its place for this long, as if it took no time.
+constexpr Duration kShortEvent = Duration::Millis(10);
+constexpr Duration kLastCommit = Duration::Seconds(1);
+
+}  // namespace
+
+namespace action = cluster::member_action;
+namespace input = cluster::input;
+
+bool ActionRunner::ChangesPrimary() const {
+  const auto follows = [](const auto& next) {
+    return std::holds_alternative<action::Follow>(next);
+  };
+  return turning_ || std::ranges::any_of(actions_, follows) || std::ranges::any_of(turns_, follows);
+}
+
+bool ActionRunner::WillDrop(SlotId slot) const {
+  const auto drops_it = [slot](const cluster::MemberAction& next) {
+    const auto* drop = std::get_if<action::DropSlots>(&next);
+    return drop != nullptr && cluster::ToSet(drop->slots).Contains(slot);
+  };
+  return std::ranges::any_of(actions_, drops_it) || std::ranges::any_of(turns_, drops_it);
+}
+
+void ActionRunner::Pump() {
+  for (cluster::MemberAction& next : context_.member.TakeActions()) {
+    if (!LeavesAhead(next)) actions_.push_back(std::move(next));
+  }
+  if (context_.member->next_at() <= context_.Now() + parts_.tick) parts_.timer.WakeAll();
+  parts_.routes.PublishFence();
+  if (acting_) return;
+  while (!actions_.empty() && DoNow(actions_.front())) actions_.pop_front();
+  parts_.routes.PublishRoutes();
+  if (actions_.empty()) return;
+  acting_ = true;
+  SpawnFiber(context_.node.env().executor(), [this] { RunActions(); });
+}
+
+void ActionRunner::CarryOut() {
+  Pump();
+  while (acting() && !context_.ended)
+    parts_.saver.AwaitProgress(context_.Now() + Duration::Millis(1));
+  parts_.saver.AwaitSaved(context_.member->file_versions().durable);
+  parts_.routes.PublishRoutes();
+}
+
+// A2 of member.h.
+bool ActionRunner::LeavesAhead(const cluster::MemberAction& next) {
+  const auto* send = std::get_if<action::Send>(&next);
+  if (!saving_since_ || send == nullptr) return false;
+  const Duration patience = Duration::Millis(context_.options().cluster_node_timeout) / 2;
+  const bool alive = send->turn == action::Send::Turn::kSignOfLife;
+  if (alive && context_.Now() - *saving_since_ < patience && !links_behind_.contains(send->link)) {
+    return DoNow(next);
+  }
+  NoteBehind(next);
+  return false;
+}
+
+void ActionRunner::NoteBehind(const cluster::MemberAction& behind) {
+  const auto* send = std::get_if<action::Send>(&behind);
+  if (send != nullptr && send->turn == action::Send::Turn::kIntroduces) {
+    links_behind_.insert(send->link);
+  }
+}
+
+void ActionRunner::SaveInTurn(uint64_t version) {
+  links_behind_.clear();
+  for (const cluster::MemberAction& behind : actions_) NoteBehind(behind);
+  saving_since_ = context_.Now();
+  parts_.saver.AwaitSaved(version);
+  saving_since_.reset();
+}
+
+void ActionRunner::RunActions() {
+  while (!actions_.empty() && !context_.ended) {
+    const cluster::MemberAction next = std::move(actions_.front());
+    actions_.pop_front();
+    if (!DoNow(next)) DoParking(next);
+    parts_.routes.PublishFence();
+    parts_.routes.PublishRoutes();
+  }
+  acting_ = false;
+  context_.migrations.imports().OnRoutes();
+}
+
+bool ActionRunner::DoNow(const cluster::MemberAction& next) {
+  const auto now = Overloaded{
+      [this](const action::Send& send) {
+        parts_.bus.Send(send.link, send.bytes, BusSendBytesMax(context_.state()));
+        return true;
+      },
+      [this](const action::Close& close) {
+        parts_.bus.Close(close.link);
+        return true;
+      },
+      [this](const action::Connect& connect) {
+        const Duration patience =
+            Duration::Millis(std::max<int64_t>(context_.options().cluster_node_timeout, 1));
+        const bool is_member = context_.member->view().Find(connect.node) != nullptr;
+        parts_.bus.Connect(connect.node, is_member, connect.ip, connect.bus_port, patience);
+        return true;
+      },
+      [this](const action::Log& log) {
+        Write(log);
+        return true;
+      },
+      [this](const action::Save& save) {
+        parts_.saver.Save(save);
+        return !save.durable || parts_.saver.saved_version() >= save.version;
+      },
+      [this](const action::Deliver& deliver) {
+        context_.node.pubsub().DeliverFromBus(deliver.sharded, deliver.channel, deliver.message);
+        return true;
+      },
+      []<OneOf<action::Follow, action::BecomePrimary, action::PauseWrites, action::ResumeWrites,
+               action::DropSlots, action::DropAllKeys>
+             Parking>(const Parking&) { return false; }};
+  return std::visit(now, next);
+}
+
+void ActionRunner::DoParking(const cluster::MemberAction& next) {
+  const auto turn = [&] {
+    const bool short_wait =
+        std::holds_alternative<action::BecomePrimary>(next) ||
+        (turns_.empty() && context_.node.write_holds().AwaitEvents(context_.Now() + kShortEvent));
+    if (turns_.empty() && short_wait) return DoInTurn(next);
+    turns_.push_back(next);
+    if (turns_.size() == 1) SpawnFiber(context_.node.env().executor(), [this] { RunTurns(); });
+  };
+  std::visit(
+      Overloaded{
+          [this](const action::Save& save) { SaveInTurn(save.version); },
+          [this](const action::PauseWrites&) { PauseWrites(); },
+          [this](const action::ResumeWrites&) {
+            ++pauses_;
+            parts_.routes.PublishRoutes();  // who was held back asks where to go
+            context_.replication.HoldWrites(false);
+            context_.upstream.Resume();
+          },
+          [&]<OneOf<action::Follow, action::BecomePrimary, action::DropSlots, action::DropAllKeys>
+                  Turn>(const Turn&) { turn(); },
+          []<OneOf<action::Send, action::Close, action::Connect, action::Log, action::Deliver> Now>(
+              const Now&) { CHECK_MSG(false, "DoNow does these"); }},
+      next);
+}
+
+void ActionRunner::RunTurns() {
+  while (!turns_.empty() && !context_.ended) {
+    context_.node.write_holds().AwaitEvents(Instant::Never());
+    DoInTurn(turns_.front());
+    turns_.pop_front();
+    parts_.routes.PublishFence();
+    parts_.routes.PublishRoutes();
+  }
+}
+
+// A script may take longer than its node may be silent.
+void ActionRunner::PauseWrites() {
+  parts_.slot_orders.TellOpenSlots();  // the successor may have linked a moment ago
+  context_.replication.HoldWrites(true);
+  context_.upstream.Pause();
+  const uint64_t pause = ++pauses_;
+  const bool commits = context_.replication.sync().enabled();
+  if (!commits && context_.replication.AwaitWrites(context_.Now() + kShortEvent))
+    return TellWritesHeld();
+  SpawnFiber(context_.node.env().executor(), [this, pause] {
+    context_.replication.AwaitWrites(Instant::Never());
+    // Replies that are still held leave before the successor drops its link.
+    context_.replication.sync().AwaitCommitted(context_.Now() + kLastCommit);
+    if (pause != pauses_ || context_.ended) return;
+    TellWritesHeld();
+    Pump();
+  });
+}
+
+void ActionRunner::TellWritesHeld() {
+  context_.member.Do(input::WritesHeld{.data = parts_.data(), .now = context_.Now()});
+  for (cluster::MemberAction& more : context_.member.TakeActions())
+    actions_.push_back(std::move(more));
+}
+
+void ActionRunner::DoInTurn(const cluster::MemberAction& next) {
+  std::visit(
+      Overloaded{[this](const action::Follow& follow) { Follow(follow); },
+                 [this](const action::BecomePrimary&) { context_.upstream.Lead(); },
+                 [this](const action::DropSlots& drop) {
+                   parts_.dropper.DropSlots(cluster::ToSet(drop.slots),
+                                            SlotDropper::Spare::kImports);
+                 },
+                 [this](const action::DropAllKeys&) { parts_.dropper.DropAllKeys(); },
+                 []<OneOf<action::Send, action::Close, action::Connect, action::Log,
+                          action::Deliver, action::Save, action::PauseWrites, action::ResumeWrites>
+                        Other>(const Other&) { CHECK_MSG(false, "these have no turn"); }},
+      next);
+}
+
+void ActionRunner::Follow(const action::Follow& follow) {
+  const bool tls = context_.options().tls_replication;
+  turning_ = true;
+  parts_.slot_orders.OnFollow();
+  // S6 of sync_keeper.h: another shard's data will replace this node's.
+  if (!follow.same_shard) context_.replication.sync().data_id().Discard();
+  context_.replication.ExpectPrimary(parts_.peers, context_.member->view().self().primary.str());
+  context_.replication.FollowOfShard(follow.ip, tls ? follow.tls_port : follow.port);
+  if (!follow.same_shard) context_.replication.sync().data_id().Renew();
+  turning_ = false;
+}
+
+void ActionRunner::FollowAtOtherPort() {
+  if (follows_by_tls_ == context_.options().tls_replication) return;
+  follows_by_tls_ = context_.options().tls_replication;
+  const cluster::ClusterNode& self = context_.member->view().self();
+  const cluster::ClusterNode* primary =
+      self.is_primary() ? nullptr : context_.member->view().Find(self.primary);
+  if (primary == nullptr || primary->endpoint.ip.empty()) return;
+  actions_.push_back(action::Follow{.ip = primary->endpoint.ip,
+                                    .port = primary->endpoint.port,
+                                    .tls_port = primary->endpoint.tls_port,
+                                    .same_shard = true});
+  Pump();
+}
+
+void ActionRunner::Write(const action::Log& log) {
+  env::Logger& to = context_.state().log;
+  switch (log.level) {
+    case action::Log::Level::kDebug:
+      return to.Debug("{}", log.line);
+    case action::Log::Level::kVerbose:
+      return to.Verbose("{}", log.line);
+    case action::Log::Level::kNotice:
+      return to.Notice("{}", log.line);
+    case action::Log::Level::kWarning:
+      return to.Warning("{}", log.line);
+  }
+}
+
+}  // namespace norn::net

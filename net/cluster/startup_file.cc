@@ -1,0 +1,143 @@
+#include "net/cluster/startup_file.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "engine/base/plant.h"
+#include "engine/base/status.h"
+#include "engine/cluster/file/norn_memory.h"
+#include "engine/shard/routing.h"
+#include "engine/shard/token_set.h"
+#include "net/wire/address_text.h"
+
+namespace norn::net {
+namespace {
+
+// Since a node was missed: an election, with a margin.
+constexpr Duration kReplacedWithin = Duration::Seconds(2);
+
+}  // namespace
+
+// A file of its own holds the lock: the config file itself is replaced by each save.
+absl::Status StartupFile::Lock() {
+  const std::string& path = context_.options().cluster_config_file;
+  const absl::Status locked = context_.node.env().disk().Lock(path + ".lock");
+  if (locked.ok()) return locked;
+  if (!absl::IsFailedPrecondition(locked)) {
+    return absl::InvalidArgumentError(
+        fmt::format("Can't lock the cluster config file: {}", MessageOf(locked)));
+  }
+  return absl::FailedPreconditionError(
+      fmt::format("Sorry, the cluster configuration file {} is already used by a different Cluster "
+                  "node. Please make sure that different nodes use different cluster configuration "
+                  "files.",
+                  path));
+}
+
+absl::Status StartupFile::Load() {
+  absl::StatusOr<cluster::NodesFile> file =
+      cluster::LoadNodesFile(context_.node.env().disk(), context_.options().cluster_config_file,
+                             context_.options().tls_cluster);
+  if (file.ok()) {
+    file_ = *std::move(file);
+    return absl::OkStatus();
+  }
+  if (absl::IsNotFound(file.status())) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      fmt::format("Unrecoverable error: corrupted cluster config file \"{}\": {}",
+                  context_.options().cluster_config_file, MessageOf(file.status())));
+}
+
+void StartupFile::SetFirstPrimary(PeerDirectory& peers) {
+  if (file_ && file_->Myself().replica_of.empty() && context_.upstream.is_set()) {
+    context_.node.replication_host().SetStartsAsReplica();
+    context_.replication.SetFirstPrimary(context_.upstream.server().host,
+                                         context_.upstream.server().port);
+  }
+  if (!file_ || file_->Myself().replica_of.empty()) return;
+  const cluster::NodeId& primary = file_->Myself().replica_of;
+  for (const cluster::NodeLine& line : file_->nodes) {
+    const bool reachable = (line.flags & cluster::node_flag::kNoAddress) == 0;
+    if (line.id != primary || !reachable || line.ip.empty()) continue;
+    const bool tls = context_.options().tls_replication;
+    context_.node.replication_host().SetStartsAsReplica();
+    context_.replication.ExpectPrimary(peers, primary.str());
+    context_.replication.SetFirstPrimary(line.ip.str(), tls ? line.tls_port : line.tcp_port);
+  }
+}
+
+// A node that had a role must give it up first: its shard would lose a copy, or its slots their owner.
+absl::Status StartupFile::CheckEndpointOnly(NodeSlotKeys& keys) {
+  if (!context_.options().endpoint_only) return absl::OkStatus();
+  const auto refuse = [](std::string_view why) {
+    return absl::FailedPreconditionError(fmt::format(
+        "endpoint-only is set, but this node {}. Start it without the option and take it out of "
+        "its shard, or give it an empty dir.",
+        why));
+  };
+  if (file_ && !file_->Myself().slots.empty()) return refuse("owns slots");
+  if (file_ && !file_->Myself().replica_of.empty()) return refuse("is a replica");
+  TokenSet tokens(context_.node.env().executor(), context_.state().shards);
+  tokens.Collect(EveryShard(context_.state().shard_count));
+  if (keys.KeyCount() > 0) return refuse("has keys");
+  context_.state().log.Notice("This node is only an endpoint: it holds no data and does not vote.");
+  return absl::OkStatus();
+}
+
+// B50: a primary that comes back before anybody missed it, and without its data, would have its replicas copy that. Its process is
+// missed at once where all are norn nodes (their connections are refused), and after the timeout elsewhere. Staying away is the
+// quickest way to be replaced, and the only one among Valkey nodes; what is safe after that: engine/cluster/member/empty_start.h.
+void StartupFile::AwaitFailover(NodesFileSaver& saver) {
+  if (!file_ || NORN_PLANTED("B50-cluster")) return;
+  const cluster::NodeLine& mine = file_->Myself();
+  if (!mine.replica_of.empty() || (mine.slots.empty() && mine.open_slots.empty())) return;
+  cluster::NornMemory memory =
+      cluster::ParseNornMemory(file_->norn).value_or(cluster::NornMemory());
+  // Nor does it give way by a file that no life of a norn node wrote: a cluster begins, and has no data.
+  if (!cluster::IsOfEarlierLife(*file_)) return;
+  if (context_.node.replication_host().found_data() && !memory.uncopied) return;
+  memory.uncopied = true;
+  file_->norn = cluster::NornMemoryText(memory);
+  size_t replicas = 0;
+  bool all_norn = true;
+  for (const cluster::NodeLine& line : file_->nodes) {
+    replicas += line.replica_of == mine.id;
+    all_norn &= &line == &mine || memory.norn_nodes.contains(line.id);
+  }
+  if (replicas == 0) return;
+  const Duration missed =
+      all_norn ? Duration{} : Duration::Millis(context_.options().cluster_node_timeout);
+  const Duration wait = missed + kReplacedWithin;
+  const Instant until = context_.Now() + wait;
+  context_.state().log.Warning(
+      "This primary starts without its data, which its {} replicas may have: staying out of the "
+      "cluster for {:.1f} s so that one of them can take over",
+      replicas, static_cast<double>(wait.ns) / 1e9);
+  // The next start would take the empty log of this one for the data. The member saves again, and reports an error.
+  cluster::SaveNodesFile(context_.node.env().disk(), saver.FileName(),
+                         cluster::NodesFileText(*file_))
+      .IgnoreError();
+  while (!context_.ended && context_.Now() < until) saver.AwaitProgress(until);
+}
+
+// The file has the address of the last life. If clients cannot reach this node there any more, it names none until a peer has
+// reached it; they then use the one that they came by.
+void StartupFile::DropOldAddress() {
+  if (!file_) return;
+  const cluster::NodeId self = file_->Myself().id;
+  cluster::IpText& ip = std::ranges::find(file_->nodes, self, &cluster::NodeLine::id)->ip;
+  if (ip.empty()) return;
+  const std::string address = AddressText(ip.view(), 0);
+  const auto covers = [&](const std::string& word) {
+    const std::string bound = ParseBind(word, 0).address;
+    return bound == address || bound == "0.0.0.0:0" || bound == "[::]:0";
+  };
+  // Only an address of this machine can be listened on.
+  if (std::ranges::none_of(context_.options().bind, covers) ||
+      absl::IsNotFound(context_.node.env().network().Listen(address, {}).status())) {
+    ip = {};
+  }
+}
+
+}  // namespace norn::net

@@ -1,0 +1,42 @@
+#pragma once
+// StartupFile: nodes.conf as the last process left it, and the decisions that a starting node takes from it before it joins the bus.
+//
+// Executor 0. All calls may park.
+
+#include <optional>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "engine/cluster/file/nodes_file.h"
+#include "engine/node/node_slot_keys.h"
+#include "net/cluster/cluster_context.h"
+#include "net/cluster/nodes_file_saver.h"
+
+namespace norn::net {
+
+class StartupFile {
+ public:
+  explicit StartupFile(const ClusterContext& context) : context_(context) {}
+
+  // FailedPrecondition: another server uses the file.
+  absl::Status Lock();
+  // Reads the file, if there is one. InvalidArgument: it is damaged.
+  absl::Status Load();
+  // Tells replication which server this node copied before, if any. Requires that the data is not loaded yet.
+  void SetFirstPrimary(PeerDirectory& peers);
+  // FailedPrecondition: endpoint-only is set, and the node has slots, a primary or keys.
+  absl::Status CheckEndpointOnly(NodeSlotKeys& keys);
+  // Parks while the cluster may replace a primary that lost its data with its process.
+  void AwaitFailover(NodesFileSaver& saver);
+  void DropOldAddress();
+
+  // Nullopt: this is the node's first start.
+  const std::optional<cluster::NodesFile>& file() const { return file_; }
+  std::optional<cluster::NodesFile> Take() { return std::exchange(file_, {}); }
+
+ private:
+  const ClusterContext& context_;
+  std::optional<cluster::NodesFile> file_;
+};
+
+}  // namespace norn::net
