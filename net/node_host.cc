@@ -26,13 +26,13 @@
 #include "net/services/meter/usage_aggregator.h"
 #include "net/services/sentinel/sentinel_port.h"
 #include "net/services/shared_config/shared_config.h"
+#include "net/wire/accept_loop.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {
 namespace {
 
 constexpr std::string_view kTooManyClients = "ERR max number of clients reached";
-constexpr Duration kOutOfDescriptorsPause = Duration::Millis(100);
 // How long the first clients wait for a start that takes its time, before they are told that it does.
 constexpr Duration kAcceptDelayMax = Duration::Seconds(2);
 
@@ -480,22 +480,17 @@ void NodeHost::AcceptLoop(uint32_t executor, env::Listener* listener, PortKind p
   if (port.kind != PortKind::Kind::kNode && process_.await_endpoint) process_.await_endpoint();
   const config::Options& options = node_.state(executor).options();
   LinePace pace;
-  for (int64_t accepted = 1;; ++accepted) {
-    auto stream = listener->Accept();
-    if (stream.ok()) {
-      Admit(executor, *std::move(stream), port);
-      const int64_t at_once = port.tls ? options.max_new_tls_connections_per_cycle
-                                       : options.max_new_connections_per_cycle;
-      if (accepted % at_once == 0) env_.executor().Yield();
-      continue;
-    }
-    if (!absl::IsResourceExhausted(stream.status())) break;
-    if (pace.Due(MessageOf(stream.status()), env_.clock().Now())) {
-      node_.state(executor).log.Warning("Error accepting a client connection: {}",
-                                        MessageOf(stream.status()));
-    }
-    env_.executor().Park(env_.clock().Now() + kOutOfDescriptorsPause);
-  }
+  int64_t accepted = 0;
+  const auto admit = [&](std::unique_ptr<env::Stream> stream) {
+    Admit(executor, std::move(stream), port);
+    const int64_t at_once = port.tls ? options.max_new_tls_connections_per_cycle
+                                     : options.max_new_connections_per_cycle;
+    if (++accepted % at_once == 0) env_.executor().Yield();
+  };
+  RunAcceptLoop(env_, *listener, admit, [&](const absl::Status& why) {
+    if (!pace.Due(MessageOf(why), env_.clock().Now())) return;
+    node_.state(executor).log.Warning("Error accepting a client connection: {}", MessageOf(why));
+  });
   std::erase_if(here.listeners,
                 [listener](const auto& own) { return own.listener.get() == listener; });
 }

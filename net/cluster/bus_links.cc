@@ -9,6 +9,7 @@
 #include "engine/base/status.h"
 #include "engine/cluster/bus/bus_codec.h"
 #include "engine/fiber/spawn.h"
+#include "net/wire/accept_loop.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {
@@ -21,7 +22,6 @@ using cluster::NodeId;
 constexpr size_t kReadBytes = 64 * 1024;
 // A PUBLISH may carry what a client may send.
 constexpr size_t kMessageBytesMax = size_t{1} << 30;
-constexpr Duration kOutOfDescriptorsPause = Duration::Millis(100);
 // The member ends the links of nodes that it knows. Nothing else would end one whose host died before it said who it is.
 constexpr env::KeepAlive kIncomingKeepAlive{.idle_s = 20};
 
@@ -96,23 +96,19 @@ void BusLinks::DropAll() {
 }
 
 void BusLinks::AcceptLoop(env::Listener* listener) {
-  for (;;) {
-    auto stream = listener->Accept();
-    if (stream.ok()) {
-      SpawnFiber(env_.executor(), [this, stream = *std::move(stream)]() mutable {
-        std::optional<BusStream> admitted = door_.Accept(std::move(stream));
-        if (!admitted) return;
-        admitted->stream->SetKeepAlive(kIncomingKeepAlive);
-        Link link(*this, NextId(), *std::move(admitted));
-        owner_.OnAccepted(link.id, link.facts);
-        Serve(link);
-      });
-      continue;
-    }
-    if (!absl::IsResourceExhausted(stream.status())) break;
-    log_.Warning("Error accepting a cluster bus connection: {}", MessageOf(stream.status()));
-    env_.executor().Park(env_.clock().Now() + kOutOfDescriptorsPause);
-  }
+  const auto serve = [this](std::unique_ptr<env::Stream> accepted) {
+    SpawnFiber(env_.executor(), [this, stream = std::move(accepted)]() mutable {
+      std::optional<BusStream> admitted = door_.Accept(std::move(stream));
+      if (!admitted) return;
+      admitted->stream->SetKeepAlive(kIncomingKeepAlive);
+      Link link(*this, NextId(), *std::move(admitted));
+      owner_.OnAccepted(link.id, link.facts);
+      Serve(link);
+    });
+  };
+  RunAcceptLoop(env_, *listener, serve, [this](const absl::Status& why) {
+    log_.Warning("Error accepting a cluster bus connection: {}", MessageOf(why));
+  });
   std::erase_if(listeners_, [listener](const auto& own) { return own.get() == listener; });
 }
 

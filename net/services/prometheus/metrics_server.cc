@@ -19,6 +19,7 @@
 #include "net/endpoint/hub.h"
 #include "net/services/elastic/context.h"
 #include "net/services/prometheus/child_figures.h"
+#include "net/wire/accept_loop.h"
 #include "net/wire/local_streams.h"
 #include "net/wire/write_all.h"
 
@@ -30,7 +31,6 @@ constexpr size_t kScrapesMax = 32;
 constexpr size_t kRequestBytesMax = 8192;
 constexpr Duration kRequestTime = Duration::Seconds(5);
 constexpr Duration kReplyTime = Duration::Seconds(10);
-constexpr Duration kHttpAcceptPause = Duration::Millis(100);
 
 constexpr std::string_view kPrometheusType = "text/plain; version=0.0.4; charset=utf-8";
 constexpr std::string_view kOpenMetricsType =
@@ -122,22 +122,15 @@ absl::Status MetricsServer::Open(const std::vector<BindAddress>& places) {
 
 void MetricsServer::AcceptLoop(std::shared_ptr<env::Listener> listener) {
   env::Env& env = node_.env();
-  for (;;) {
-    auto accepted = listener->Accept();
-    if (!accepted.ok()) {
-      if (!absl::IsResourceExhausted(accepted.status())) return;
-      CloseOldestIdle();
-      env.executor().Park(env.clock().Now() + kHttpAcceptPause);
-      continue;
-    }
+  const auto serve = [&](const std::shared_ptr<env::Stream>& transport) {
     try {
-      SpawnFiber(env.executor(), [this, transport = std::shared_ptr<env::Stream>(
-                                            *std::move(accepted))] { Serve(transport); });
+      SpawnFiber(env.executor(), [this, transport] { Serve(transport); });
     } catch (const std::bad_alloc&) {
       CountRejected();
     }
     env.executor().Yield();  // a request that is there does not count as idle
-  }
+  };
+  RunAcceptLoop(env, *listener, serve, [this](const absl::Status&) { CloseOldestIdle(); });
 }
 
 void MetricsServer::CloseOldestIdle() {

@@ -4,6 +4,7 @@
 #include "engine/base/status.h"
 #include "engine/command/shared_config_control.h"
 #include "engine/fiber/spawn.h"
+#include "net/wire/accept_loop.h"
 #include "net/wire/address_text.h"
 #include "net/wire/resp_parser.h"
 #include "net/wire/write_all.h"
@@ -23,7 +24,6 @@ constexpr size_t kSentinelPendingBytesMax = size_t{256} * 1024;  // of messages 
 constexpr size_t kSentinelReadBytes = 2048;
 constexpr size_t kSentinelCommandsAtOnce = 16;
 constexpr Duration kSentinelWatchPause = Duration::Millis(20);
-constexpr Duration kSentinelAcceptPause = Duration::Millis(100);
 constexpr Duration kSentinelReplyTime = Duration::Seconds(10);
 constexpr Duration kSuccessorAnswerTime = Duration::Seconds(2);
 
@@ -107,21 +107,15 @@ void SentinelPort::Stop() {
 
 void SentinelPort::AcceptLoop(env::Listener& listener, bool tls) {
   env::Executor& executor = node_.env().executor();
-  for (;;) {
-    auto accepted = listener.Accept();
-    if (!accepted.ok()) {
-      if (!absl::IsResourceExhausted(accepted.status())) return;
-      executor.Park(Now() + kSentinelAcceptPause);
-      continue;
-    }
+  RunAcceptLoop(node_.env(), listener, [&](std::unique_ptr<env::Stream> stream) {
     try {
-      const auto held = std::make_shared<std::unique_ptr<env::Stream>>(*std::move(accepted));
+      const auto held = std::make_shared<std::unique_ptr<env::Stream>>(std::move(stream));
       SpawnFiber(executor, [this, held, tls] { Welcome(std::move(*held), tls); });
     } catch (const std::bad_alloc&) {
       ++node_.state(0).stats.connections_rejected;
     }
     executor.Yield();
-  }
+  });
 }
 
 // ---- clients ----

@@ -8,12 +8,12 @@
 #include "engine/fiber/spawn.h"
 #include "engine/fiber/wait_queue.h"
 #include "net/services/elastic/provider/fleet_protocol.h"
+#include "net/wire/accept_loop.h"
 
 namespace norn::net::elastic {
 namespace {
 
 constexpr Duration kFleetCallerPatience = Duration::Seconds(2);
-constexpr Duration kFleetAcceptPause = Duration::Millis(100);
 constexpr size_t kFleetCallersMax = 64;
 
 }  // namespace
@@ -99,21 +99,14 @@ absl::Status FleetServer::Start(std::string_view address) {
   state_->listener = listener;
   state_->address = listener->LocalAddress();
   SpawnFiber(state_->env.executor(), [state = state_, listener] {
-    while (!state->stopped) {
-      auto accepted = listener->Accept();
-      if (absl::IsResourceExhausted(accepted.status())) {
-        state->env.executor().Park(state->env.clock().Now() + kFleetAcceptPause);
-        continue;
-      }
-      if (!accepted.ok()) return;
-      if (state->callers == kFleetCallersMax) continue;
+    RunAcceptLoop(state->env, *listener, [&state](const std::shared_ptr<env::Stream>& stream) {
+      if (state->callers == kFleetCallersMax) return;
       ++state->callers;
-      const std::shared_ptr<env::Stream> stream = *std::move(accepted);
       SpawnFiber(state->env.executor(), [state, stream] {
         state->Serve(*stream);
         --state->callers;
       });
-    }
+    });
   });
   return absl::OkStatus();
 }
