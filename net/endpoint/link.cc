@@ -13,6 +13,7 @@
 #include "net/endpoint/hub.h"
 #include "net/endpoint/stream.h"
 #include "net/peer/login.h"
+#include "net/peer/peer_error.h"
 
 namespace norn::net::endpoint {
 namespace {
@@ -33,11 +34,6 @@ std::vector<std::vector<std::string_view>> PlainSetUp(const Context& context) {
   add(Context::kSync, {"CLIENT", "DURABILITY", "SYNC"});
   add(Context::kImportSource, {"CLIENT", "IMPORT-SOURCE", "ON"});
   return commands;
-}
-
-bool IsTooOld(const absl::Status& status) {
-  return absl::IsFailedPrecondition(status) &&
-         MessageOf(status).ends_with("too old for forward links");
 }
 
 }  // namespace
@@ -169,7 +165,7 @@ absl::StatusOr<std::unique_ptr<env::Stream>> Link::Dial() {
 }
 
 void Link::FailToConnect(const absl::Status& why) {
-  if (!plain_ && IsTooOld(why)) {
+  if (!plain_ && PeerErrorOf(why) == PeerError::kTooOld) {
     hub_.NoteOlder(node_);
     return End(Returned::Why::kBehind, {});
   }

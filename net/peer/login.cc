@@ -10,6 +10,7 @@
 #include "engine/base/status.h"
 #include "engine/base/words.h"
 #include "engine/keyspace/effect_log.h"
+#include "net/peer/peer_error.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {
@@ -92,9 +93,10 @@ absl::Status ClaimToBeNode(const ExpectedNode& node, LinkKind kind, const NodeKe
       std::array<std::string_view, 5>{"NODEAUTH", "CLAIM", NameOf(kind), keys.id, node.id});
   if (!reply) return NoAnswerToLogin();
   if (!reply->IsError()) return absl::OkStatus();
-  if (!reply->text.starts_with("ERR unknown")) return absl::UnauthenticatedError(reply->text);
-  return absl::FailedPreconditionError(
-      fmt::format("node {} is too old for {} links", node.id, NameOf(kind)));
+  if (PeerErrorOfReply(reply->text) != PeerError::kTooOld)
+    return absl::UnauthenticatedError(reply->text);
+  const std::string message = fmt::format("node {} is too old for {} links", node.id, NameOf(kind));
+  return WithPeerError(absl::FailedPreconditionError(message), PeerError::kTooOld);
 }
 
 absl::Status LogInAsUser(const Login& login, PeerExchange exchange) {

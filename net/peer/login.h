@@ -61,7 +61,8 @@ struct Login {
 // Sends a command and returns its reply; nullopt: none will come.
 using PeerExchange = absl::FunctionRef<std::optional<Reply>(std::span<const std::string_view>)>;
 
-// Unavailable: the server did not answer. FailedPrecondition: it is not known to be the expected node. Unauthenticated: it refused
+// Unavailable: the server did not answer. FailedPrecondition: it is not known to be the expected node, or it is PeerError::kTooOld.
+// Unauthenticated: it refused
 // the credentials or the secret; InvalidArgument: it refused the database; the message of both is its reply.
 absl::Status LogIn(const Login& login, PeerExchange exchange);
 // The same over a connected client, which is closed after an error.

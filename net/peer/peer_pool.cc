@@ -25,13 +25,6 @@ constexpr size_t kPeerKeptBytesMax = 16 * 1024;
 
 }  // namespace
 
-absl::Status RefusalOfPeer(std::string_view error) {
-  const bool login =
-      error.starts_with("NOAUTH") || error.starts_with("NOPERM") || error.starts_with("WRONGPASS");
-  return absl::UnavailableError(fmt::format("replied {}{}", error.substr(0, error.find(", with")),
-                                            login ? " (primaryuser, primaryauth)" : ""));
-}
-
 // The links of one executor.
 class PeerPool::Links {
  public:
@@ -112,7 +105,9 @@ class PeerPool::Links {
     const absl::Status& why = client.status();
     if (absl::IsUnauthenticated(why) || absl::IsInvalidArgument(why))
       return RefusalOfPeer(MessageOf(why));
-    return absl::UnavailableError(fmt::format("is not reachable: {}", MessageOf(why)));
+    return WithPeerError(
+        absl::UnavailableError(fmt::format("is not reachable: {}", MessageOf(why))),
+        PeerErrorOf(why));
   }
 
   // Aborted: the link has ended.

@@ -20,6 +20,7 @@
 #include "engine/base/time.h"
 #include "engine/node/node.h"
 #include "net/peer/directory.h"
+#include "net/peer/peer_error.h"
 #include "net/wire/reply_parser.h"
 #include "net/wire/tls_endpoint.h"
 
@@ -45,7 +46,7 @@ class PeerPool {
 
   // Sends the commands as a pipeline, and returns one reply for each. Requires at least one. If a kept link turns out to be closed,
   // all are sent again, so they may run twice. Gives up when the cluster suspects the node.
-  // The message of an error continues a sentence that begins with the node: "did not answer in time".
+  // The message of an error continues a sentence that begins with the node: "did not answer in time". PeerErrorOf has its cause.
   // Runs on a fiber of any executor; parks.
   absl::StatusOr<std::vector<Reply>> Ask(const PeerTarget& target,
                                          std::span<const PeerCommand> commands, Instant deadline);
@@ -57,8 +58,5 @@ class PeerPool {
   PeerDirectory& directory_;
   std::vector<std::unique_ptr<Links>> links_;  // by executor
 };
-
-// Returns an error reply as Unavailable, worded like the errors of Ask.
-absl::Status RefusalOfPeer(std::string_view error);
 
 }  // namespace norn::net

@@ -4,11 +4,12 @@
 
 #include <algorithm>
 
-#include "engine/base/number.h"
-#include "engine/base/status.h"
+#include "net/peer/rpc.h"
 #include "net/services/elastic/provider/provider.h"
 
 namespace norn::net::elastic {
+
+static_assert(kFleetSizeMax == kNumberedNamesMax);
 
 const cluster::ClusterNode* Context::Find(std::string_view id) const {
   const std::optional<cluster::NodeId> parsed = cluster::NodeId::Parse(id);
@@ -36,37 +37,16 @@ absl::StatusOr<planning::Response> Context::Ask(const std::string& id,
                                                 const planning::Request& request,
                                                 Instant deadline) const {
   if (id == view().self().id.view()) return respond(id, request);
-  const PeerCommand command = {"CLUSTER", "ELASTIC", "PEER", planning::Encode(request)};
-  const auto replies = pool.Ask({.node = id, .kind = LinkKind::kShared}, {&command, 1}, deadline);
-  if (replies.ok() && !replies->front().IsError()) {
-    std::optional<planning::Response> response = planning::DecodeResponse(replies->front().text);
-    if (!response) return absl::UnavailableError("sent a malformed reply");
-    return *std::move(response);
-  }
-  const absl::Status failure =
-      replies.ok() ? RefusalOfPeer(replies->front().text) : replies.status();
-  // PeerPool tells its failures apart only by their text.
-  const auto has = [&](std::string_view part) {
-    return MessageOf(failure).find(part) != std::string_view::npos;
-  };
-  if (has("TRYAGAIN")) return absl::UnavailableError("does not know the node that asks");
-  if (has("too old") || has("ERR unknown")) return absl::UnimplementedError(failure.message());
-  return absl::UnavailableError(failure.message());
-}
-
-std::optional<NumberedName> ParseNumberedName(std::string_view name) {
-  const size_t dash = name.rfind('-');
-  if (dash == std::string_view::npos) return std::nullopt;
-  const std::optional<uint64_t> number = ParseUint64(name.substr(dash + 1));
-  if (!number || *number >= kFleetSizeMax) return std::nullopt;
-  return NumberedName{name.substr(0, dash), static_cast<uint32_t>(*number)};
-}
-
-// Nodes of one machine may share a host name, so only a numbered one counts.
-std::string StableNameOf(const cluster::ClusterNode& node) {
-  if (!node.told.human_name.empty()) return node.told.human_name;
-  std::string label = node.told.hostname.substr(0, node.told.hostname.find('.'));
-  return ParseNumberedName(label) ? label : "";
+  constexpr RpcMethod<planning::Response> kMethod = {"CLUSTER ELASTIC PEER",
+                                                     planning::DecodeResponse};
+  absl::StatusOr<planning::Response> response =
+      CallPeer(pool, id, kMethod, planning::Encode(request), deadline);
+  if (response.ok()) return response;
+  const PeerError error = PeerErrorOf(response.status());
+  if (error == PeerError::kUnknownSender)
+    return absl::UnavailableError("does not know the node that asks");
+  if (error == PeerError::kTooOld) return absl::UnimplementedError(response.status().message());
+  return absl::UnavailableError(response.status().message());
 }
 
 std::string ShownNameOf(const cluster::ClusterNode& node) {

@@ -12,6 +12,7 @@
 #include "engine/elastic/codec.h"
 #include "engine/node/node.h"
 #include "net/cluster/cluster_view.h"
+#include "net/cluster/node_names.h"
 #include "net/peer/peer_pool.h"
 
 namespace norn::net::elastic {
@@ -46,16 +47,7 @@ struct Context {
   bool ended = false;
 };
 
-// A name such as `shop-7`, in its parts.
-struct NumberedName {
-  std::string_view set;
-  uint32_t number = 0;
-};
-std::optional<NumberedName> ParseNumberedName(std::string_view name);
-
-// Returns the name that a node keeps when it loses its disk (provider.h); empty: it has none.
-std::string StableNameOf(const cluster::ClusterNode& node);
-// Returns that, or the beginning of its id.
+// Returns its stable name, or the beginning of its id.
 std::string ShownNameOf(const cluster::ClusterNode& node);
 
 // Returns the words of elastic-drain.

@@ -10,6 +10,7 @@
 #include "engine/base/status.h"
 #include "engine/elastic/planner.h"
 #include "engine/fiber/spawn.h"
+#include "net/peer/rpc.h"
 
 namespace norn::net::elastic {
 namespace {
@@ -29,20 +30,6 @@ constexpr size_t kDeedsKept = 10;
 // A pause that ends later by this much means that the process was stopped.
 constexpr Duration kStallMin = Duration::Seconds(2);
 constexpr size_t kOnceHeardMax = size_t{4} * kFleetSizeMax;
-
-// Runs work(0) to work(count - 1) on a bounded number of fibers. Parks until all are done.
-void RunSideBySide(env::Executor& executor, size_t count, const std::function<void(size_t)>& work) {
-  const env::FiberId waiter = executor.Self();
-  size_t next = 0;
-  size_t running = std::min(count, kRequestsAtOnce);
-  for (size_t left = running; left > 0; --left) {
-    SpawnFiber(executor, [&] {
-      while (next < count) work(next++);
-      if (--running == 0) executor.Wake(waiter);
-    });
-  }
-  while (running > 0) executor.Park(Instant::Never());
-}
 
 std::string_view NameOfProvider(config::ElasticProvider provider) {
   constexpr std::array<std::string_view, 3> kNames = {"none", "local", "kubernetes"};
@@ -112,7 +99,7 @@ planning::Goals Controller::GoalsNow() const {
 }
 
 bool Controller::RunRound() {
-  Answers answers = AskAll();
+  Answers answers = AskAllNodes();
   if (!MayAct()) return true;
   planning::Survey survey{.now = context_.Now(), .goals = GoalsNow()};
   for (const auto& [id, node] : context_.view().nodes())
@@ -126,28 +113,34 @@ bool Controller::RunRound() {
   if (!plan.resize) resize_error_.clear();
   Publish(survey, plan);
   rounds_.WakeAll();
-  RunSideBySide(context_.executor(), plan.steps.size() + 1, [&](size_t i) {
-    if (i < plan.steps.size()) return Send(survey, plan.steps[i]);
-    if (plan.resize) Resize(*plan.resize);
-  });
+  AskAll(
+      context_.executor(), plan.steps.size() + 1,
+      [&](size_t i) {
+        if (i < plan.steps.size()) return Send(survey, plan.steps[i]);
+        if (plan.resize) Resize(*plan.resize);
+      },
+      kRequestsAtOnce);
   for (const planning::Plan::Forget& forget : plan.forget) Forget(forget);
   return plan.acts() || (plan.state > planning::State::kWaiting && !survey.goals.paused);
 }
 
 // ---- the survey ----
 
-Controller::Answers Controller::AskAll() {
+Controller::Answers Controller::AskAllNodes() {
   std::vector<std::string> ids;
   for (const auto& [id, node] : context_.view().nodes()) {
     if (node.health == cluster::Health::kUp) ids.push_back(id.str());
   }
   Answers answers;
-  RunSideBySide(context_.executor(), ids.size() + 1, [&](size_t i) {
-    if (i == 0) return ReadFleet();
-    const std::string& id = ids[i - 1];
-    answers.emplace(
-        id, context_.Ask(id, {.weigh = to_weigh_.contains(id)}, context_.Now() + kReportWaitMax));
-  });
+  AskAll(
+      context_.executor(), ids.size() + 1,
+      [&](size_t i) {
+        if (i == 0) return ReadFleet();
+        const std::string& id = ids[i - 1];
+        answers.emplace(id, context_.Ask(id, {.weigh = to_weigh_.contains(id)},
+                                         context_.Now() + kReportWaitMax));
+      },
+      kRequestsAtOnce);
   return answers;
 }
 

@@ -47,7 +47,7 @@ class Controller {
   // Returns true if the next round should come soon.
   bool RunRound();
   void Resign();
-  Answers AskAll();
+  Answers AskAllNodes();
   void ReadFleet();
   planning::NodeFacts FactsOf(const cluster::ClusterNode& node, Answers& answers) const;
   void Publish(const planning::Survey& survey, const planning::Plan& plan);

@@ -1,7 +1,6 @@
 #include "net/services/meter/usage_aggregator.h"
 
 #include <algorithm>
-#include <memory>
 #include <utility>
 
 #include "engine/base/plant.h"
@@ -9,6 +8,7 @@
 #include "engine/fiber/spawn.h"
 #include "engine/persist/file_source.h"
 #include "engine/shard/gather.h"
+#include "net/peer/rpc.h"
 
 namespace norn::net {
 namespace {
@@ -24,6 +24,7 @@ constexpr Duration kUsageSavePeriod = Duration::Seconds(10);
 constexpr Duration kUsageRefusedPause = Duration::Seconds(10);
 // Far below the lowest proto-max-bulk-len.
 constexpr size_t kUsageNoteBytes = size_t{256} << 10;
+constexpr RpcMethod<meter::Note> kUsageMethod = {"NODEUSAGE", meter::Note::Decode};
 
 }  // namespace
 
@@ -218,15 +219,12 @@ void UsageAggregator::ExchangeWith(const std::string& node,
     const uint64_t given = std::exchange(note.version, before.taken);
     note.run = before.run;
     note.shares = shares;
-    const PeerCommand command = {"NODEUSAGE", note.Encode()};
-    const auto replies =
-        pool_->Ask({.node = node, .kind = LinkKind::kShared}, {&command, 1}, deadline);
-    if (!replies.ok()) return;
-    const Reply& reply = replies->front();
-    const auto answer = reply.IsError() ? std::nullopt : meter::Note::Decode(reply.text);
+    const auto answer = CallPeer(*pool_, node, kUsageMethod, note.Encode(), deadline);
     Peer& peer = peers_[node];
-    if (!answer) {
-      if (!reply.text.starts_with("TRYAGAIN")) peer.again_at = Now() + kUsageRefusedPause;
+    if (!answer.ok()) {
+      const PeerError error = PeerErrorOf(answer.status());
+      const bool may_pass = error == PeerError::kUnreachable || error == PeerError::kUnknownSender;
+      if (!may_pass) peer.again_at = Now() + kUsageRefusedPause;
       return;
     }
     table_.Merge(answer->cells);
@@ -240,18 +238,10 @@ void UsageAggregator::ExchangeWith(const std::string& node,
 }
 
 void UsageAggregator::ExchangeWithAll() {
-  env::Executor& executor = node_.env().executor();
   const std::vector<std::string> up = NodesUp();
-  // Shared, because the fibers of a node that ends are unwound in any order.
-  const auto outstanding = std::make_shared<size_t>(up.size());
   const Instant deadline = Now() + kUsagePatience;
-  for (const std::string& node : up) {
-    SpawnFiber(executor, [this, &executor, node, outstanding, deadline, waiter = executor.Self()] {
-      ExchangeWith(node, std::nullopt, deadline);
-      if (--*outstanding == 0) executor.Wake(waiter);
-    });
-  }
-  while (*outstanding > 0) executor.Park(Instant::Never());
+  AskAll(node_.env().executor(), up.size(),
+         [&](size_t i) { ExchangeWith(up[i], std::nullopt, deadline); });
 }
 
 // ---- the file ----

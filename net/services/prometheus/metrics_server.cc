@@ -16,8 +16,8 @@
 #include "engine/metrics/node_metrics.h"
 #include "engine/shard/index_service.h"
 #include "net/cluster/cluster_view.h"
+#include "net/cluster/node_names.h"
 #include "net/endpoint/hub.h"
-#include "net/services/elastic/context.h"
 #include "net/services/prometheus/child_figures.h"
 #include "net/wire/accept_loop.h"
 #include "net/wire/local_streams.h"
@@ -258,12 +258,12 @@ std::string MetricsServer::IndispensableNext() const {
     return "";
   }
   const cluster::Topology& view = cluster_->view();
-  const std::string own_name = elastic::StableNameOf(view.self());
-  const std::optional<elastic::NumberedName> own = elastic::ParseNumberedName(own_name);
+  const std::string own_name = StableNameOf(view.self());
+  const std::optional<NumberedName> own = ParseNumberedName(own_name);
   if (!own || own->number == 0) return "";
   const std::string next = fmt::format("{}-{}", own->set, own->number - 1);
   const bool needed = std::ranges::any_of(view.in_order(), [&](const cluster::ClusterNode* node) {
-    return elastic::StableNameOf(*node) == next && cluster::IsIndispensable(view, *node);
+    return StableNameOf(*node) == next && cluster::IsIndispensable(view, *node);
   });
   return needed ? next : "";
 }

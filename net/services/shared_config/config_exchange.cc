@@ -7,29 +7,34 @@
 
 #include "engine/base/check.h"
 #include "engine/base/status.h"
-#include "engine/fiber/spawn.h"
 #include "engine/shard/script_home.h"
+#include "net/peer/rpc.h"
 
 namespace norn::net {
 namespace {
 
-// Below the lowest proto-max-bulk-len.
-constexpr size_t kShareArgBytesMax = size_t{512} << 10;
+// Its arguments stay below the lowest proto-max-bulk-len.
+constexpr RpcMethod<shared_config::Response> kShareMethod = {
+    "NODESHARE", shared_config::DecodeResponse, size_t{512} << 10};
 constexpr Duration kShareRetryPause = Duration::Millis(50);
 // How long a responder waits for its disk, its libraries or a third node.
 constexpr Duration kShareSideWait = Duration::Seconds(2);
 constexpr Duration kSharePassOnWait = Duration::Seconds(1);
 
-// PeerPool tells its failures apart only by their text.
-absl::Status ClassifyShareFailure(const absl::Status& failure) {
-  const std::string_view text = MessageOf(failure);
-  const auto has = [&](std::string_view part) { return text.find(part) != text.npos; };
-  if (has("is too old for") || has("ERR unknown command")) {
-    return absl::UnimplementedError("is too old to share users and settings");
-  }
-  if (has("TRYAGAIN")) return absl::UnavailableError("does not know this node");
-  if (text.starts_with("replied") && !has("LOADING") && !has("BUSY") && !has("max number")) {
-    return absl::PermissionDeniedError(failure.message());
+// Returns the error that ConfigExchange::Ask promises for a failed request.
+absl::Status ShareFailure(const absl::Status& failure, bool is_norn) {
+  switch (PeerErrorOf(failure)) {
+    case PeerError::kTooOld:
+      return absl::UnimplementedError("is too old to share users and settings");
+    case PeerError::kUnknownSender:
+      return absl::UnavailableError("does not know this node");
+    case PeerError::kDenied:
+    case PeerError::kRefused:
+      return is_norn ? absl::PermissionDeniedError(failure.message())
+                     : absl::UnimplementedError("is not a norn node");
+    case PeerError::kUnreachable:
+    case PeerError::kBusy:
+      break;
   }
   return absl::UnavailableError(failure.message());
 }
@@ -94,23 +99,8 @@ ConfigExchange::Outcome ConfigExchange::Send(const std::string& node,
   const cluster::ClusterNode* const peer = Find(node);
   if (peer == nullptr) return absl::UnavailableError("is not a member");
   const bool is_norn = peer->told.norn_level > 0;
-  const std::string bytes = shared_config::Encode(request);
-  PeerCommand command = {"NODESHARE"};
-  for (size_t at = 0; at < bytes.size(); at += kShareArgBytesMax) {
-    command.push_back(bytes.substr(at, kShareArgBytesMax));
-  }
-  const auto replies =
-      pool_.Ask({.node = node, .kind = LinkKind::kShared}, {&command, 1}, deadline);
-  if (!replies.ok() || replies->front().IsError()) {
-    absl::Status failure = ClassifyShareFailure(replies.ok() ? RefusalOfPeer(replies->front().text)
-                                                             : replies.status());
-    if (is_norn || !absl::IsPermissionDenied(failure)) return failure;
-    return absl::UnimplementedError("is not a norn node");
-  }
-  std::optional<shared_config::Response> response =
-      shared_config::DecodeResponse(replies->front().text);
-  if (!response) return absl::UnavailableError("sent a malformed reply");
-  return *std::move(response);
+  Outcome outcome = CallPeer(pool_, node, kShareMethod, shared_config::Encode(request), deadline);
+  return outcome.ok() ? std::move(outcome) : ShareFailure(outcome.status(), is_norn);
 }
 
 ConfigExchange::Outcome ConfigExchange::SendWhole(const std::string& node,
@@ -149,24 +139,14 @@ ConfigExchange::Outcome ConfigExchange::AskUntil(const std::string& node,
 }
 
 ConfigExchange::Outcomes ConfigExchange::AskAll(const std::vector<std::string>& nodes,
-                                                shared_config::Request request, Instant deadline) {
-  // Shared, because the fibers of a node that ends are unwound in any order.
-  struct Round {
-    shared_config::Request request;
-    size_t outstanding;
-    Outcomes outcomes = {};
-  };
-  env::Executor& executor = node_.env().executor();
-  const auto round = std::make_shared<Round>(Round{std::move(request), nodes.size()});
-  for (const std::string& node : nodes) {
-    SpawnFiber(executor, [this, &executor, round, node, deadline, waiter = executor.Self()] {
-      Outcome outcome = AskUntil(node, round->request, deadline);
-      if (outcome.ok() || IsUp(node)) round->outcomes.emplace(node, std::move(outcome));
-      if (--round->outstanding == 0) executor.Wake(waiter);
-    });
-  }
-  while (round->outstanding > 0) executor.Park(Instant::Never());
-  return std::move(round->outcomes);
+                                                const shared_config::Request& request,
+                                                Instant deadline) {
+  Outcomes outcomes;
+  net::AskAll(node_.env().executor(), nodes.size(), [&](size_t i) {
+    Outcome outcome = AskUntil(nodes[i], request, deadline);
+    if (outcome.ok() || IsUp(nodes[i])) outcomes.emplace(nodes[i], std::move(outcome));
+  });
+  return outcomes;
 }
 
 absl::Status ConfigExchange::Command(const std::string& node, const PeerCommand& command,

@@ -58,7 +58,7 @@ class ConfigExchange {
   Outcome Ask(const std::string& node, const shared_config::Request& request, Instant deadline);
   // The same for several nodes at once. Repeats after Unavailable, and leaves out a node that becomes suspected. Parks.
   using Outcomes = std::map<std::string, Outcome>;
-  Outcomes AskAll(const std::vector<std::string>& nodes, shared_config::Request request,
+  Outcomes AskAll(const std::vector<std::string>& nodes, const shared_config::Request& request,
                   Instant deadline);
   // Sends an ordinary command to a node that is too old. Parks.
   absl::Status Command(const std::string& node, const PeerCommand& command, Instant deadline);
