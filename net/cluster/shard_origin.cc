@@ -10,7 +10,6 @@
 #include "engine/base/status.h"
 #include "engine/base/words.h"
 #include "engine/fiber/spawn.h"
-#include "engine/persist/file_source.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/token_set.h"
 
@@ -35,16 +34,12 @@ bool AllReplicasHadFailed(const cluster::NodesFile& file) {
 
 }  // namespace
 
-std::string ShardOrigin::Path() const {
-  return node_.state(0).options().cluster_config_file + ".origin";
-}
-
 absl::Status ShardOrigin::Load() {
-  const absl::StatusOr<std::string> text = persist::ReadWhole(node_.env().disk(), Path());
-  if (!text.ok() && !absl::IsNotFound(text.status())) return text.status();
+  const auto text = file_.Read();
+  if (!text.ok()) return text.status();
   // A mark that cannot be read costs one snapshot too many at worst.
-  if (text.ok())
-    mark_ = saved_ = ParseUint64(text->substr(0, text->find_first_of("\r\n"))).value_or(0);
+  const std::string line = text->value_or("");
+  mark_ = saved_ = ParseUint64(line.substr(0, line.find_first_of("\r\n"))).value_or(0);
   node_.replication_host().SetCopyHooks(
       {.origin =
            [this] {
@@ -100,10 +95,9 @@ void ShardOrigin::Set(uint64_t mark) {
 
 void ShardOrigin::Save() {
   saved_ = mark_;
-  const absl::Status saved = cluster::SaveNodesFile(
-      node_.env().disk(), {.path = Path(), .temporary_name = Path() + ".tmp"},
-      fmt::format("{}\n", saved_));
-  if (!saved.ok()) node_.state(0).log.Warning("Could not save {}: {}", Path(), MessageOf(saved));
+  const absl::Status saved = file_.Write(fmt::format("{}\n", saved_));
+  if (!saved.ok())
+    node_.state(0).log.Warning("Could not save {}: {}", file_.path(), MessageOf(saved));
 }
 
 // Who runs a cache without files wants none.

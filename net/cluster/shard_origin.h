@@ -24,6 +24,7 @@
 #include "engine/cluster/flight/recorded_member.h"
 #include "engine/node/node.h"
 #include "engine/persist/rdb_loader.h"
+#include "engine/persist/state_file.h"
 
 namespace norn::net {
 
@@ -42,7 +43,6 @@ class ShardOrigin {
   void OnResume(std::string_view origin);
 
  private:
-  std::string Path() const;
   void Set(uint64_t mark);
   void Save();
   bool HasKeysOnDisk();
@@ -51,6 +51,7 @@ class ShardOrigin {
   absl::Status BeforeCopy(const persist::RdbInfo& copy);
 
   Node& node_;
+  const persist::StateFile file_{node_.env().disk(), node_.state(0).options(), ".origin"};
   const cluster::RecordedMember& member_;
   uint64_t mark_ = 0;  // 0: the shard never started again
   uint64_t saved_ = 0;

@@ -3,7 +3,6 @@
 #include "engine/base/number.h"
 #include "engine/base/status.h"
 #include "engine/cluster/file/nodes_file.h"
-#include "engine/persist/file_source.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/token_set.h"
@@ -45,21 +44,17 @@ Upstream::Upstream(Node& node, Replication& replication, SlotMigrationHost& clus
 
 // ---- the file ----
 
-std::string Upstream::Path() const {
-  return node_.state(0).options().cluster_config_file + ".upstream";
-}
-
 absl::Status Upstream::Load() {
-  const absl::StatusOr<std::string> text = persist::ReadWhole(node_.env().disk(), Path());
-  if (absl::IsNotFound(text.status())) return absl::OkStatus();
-  if (!text.ok()) return text.status();
-  const std::optional<config::ReplicaOf> server = ParseUpstream(text->substr(0, text->find('\n')));
-  if (!server) return absl::InvalidArgumentError(fmt::format("{} is damaged", Path()));
+  const auto text = file_.Read();
+  if (!text.ok() || !*text) return text.status();
+  const std::string& line = **text;
+  const std::optional<config::ReplicaOf> server = ParseUpstream(line.substr(0, line.find('\n')));
+  if (!server) return file_.Damaged();
   if (server->host.empty()) return absl::OkStatus();
   if (!node_.state(0).single_server) {
     return absl::FailedPreconditionError(fmt::format(
         "{} says that this shard copies an outside server, which needs cluster-single-shard",
-        Path()));
+        file_.path()));
   }
   server_ = *server;
   TellExecutors();
@@ -70,15 +65,13 @@ absl::Status Upstream::Set(const config::ReplicaOf& server) {
   while (saving_) saved_.Wait(Instant::Never());
   if (server == server_) return absl::OkStatus();
   saving_ = true;
-  const absl::Status saved = cluster::SaveNodesFile(
-      node_.env().disk(), {.path = Path(), .temporary_name = Path() + ".tmp"},
-      TextOfUpstream(server) + "\n");
+  const absl::Status saved = file_.Write(TextOfUpstream(server) + "\n");
   if (saved.ok()) {
     server_ = server;
     on_change_();
     TellExecutors();
   } else {
-    node_.state(0).log.Warning("Could not save {}: {}", Path(), MessageOf(saved));
+    node_.state(0).log.Warning("Could not save {}: {}", file_.path(), MessageOf(saved));
   }
   saving_ = false;
   saved_.WakeAll();

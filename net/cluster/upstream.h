@@ -17,6 +17,7 @@
 #include "engine/config/options.h"
 #include "engine/fiber/wait_queue.h"
 #include "engine/node/node.h"
+#include "engine/persist/state_file.h"
 #include "net/migration/migration_context.h"
 #include "net/replication/replication.h"
 
@@ -61,9 +62,9 @@ class Upstream final : private RoleKeeper {
   // Parks.
   absl::Status Set(const config::ReplicaOf& server);
   void TellExecutors();
-  std::string Path() const;
 
   Node& node_;
+  const persist::StateFile file_{node_.env().disk(), node_.state(0).options(), ".upstream"};
   Replication& replication_;
   SlotMigrationHost& cluster_;
   const std::function<void()> on_change_;

@@ -55,9 +55,9 @@ DataId::DataId(Node& node, const PrimaryStream& stream)
 absl::Status DataId::Load(bool at_start) {
   const Turn turn(*this);
   log().ListenToBases([this](const persist::AofManifest& manifest) { OnNewBase(manifest); });
-  const absl::StatusOr<std::string> text = persist::ReadWhole(node_.env().disk(), Path());
-  if (!text.ok() && !absl::IsNotFound(text.status())) return text.status();
-  written_ = text.value_or("");
+  const auto text = state_file_.Read();
+  if (!text.ok()) return text.status();
+  written_ = text->value_or("");
   vouches_ = !written_.empty();
   id_ = at_start ? IdVouchedBy(written_) : 0;
   if (id_ != 0) {
@@ -102,7 +102,7 @@ bool DataId::ReadMarks(uint64_t id, std::span<const std::string> words) {
     node_.state(0).log.Warning(
         "The append-only log is not the one that {} was written for, or has lost its end: this "
         "node may lack writes that it acknowledged, and takes a new data id.",
-        Path());
+        state_file_.path());
     return false;
   }
   marked_id_ = id;
@@ -164,7 +164,7 @@ absl::Status DataId::MoveMarks() {
   if (text == written_) return absl::OkStatus();
   if (text.size() != written_.size()) return Vouch(marked_id_, marks);
   if (file_ == nullptr) {
-    auto opened = node_.env().disk().Open(Path(), env::OpenMode::kReadWrite);
+    auto opened = node_.env().disk().Open(state_file_.path(), env::OpenMode::kReadWrite);
     if (!opened.ok()) return opened.status();
     file_ = *std::move(opened);
   }
@@ -202,7 +202,7 @@ absl::Status DataId::Vouch(uint64_t id, const absl::StatusOr<Marks>& marks) {
 absl::Status DataId::Write(const std::string& text) {
   marked_id_ = 0;
   file_ = nullptr;
-  const absl::Status status = node_.env().disk().Replace(Path(), text);
+  const absl::Status status = state_file_.Write(text);
   // After an error the file may have either text.
   written_ = status.ok() ? text : "?";
   return status;
@@ -231,7 +231,7 @@ void DataId::Run() {
       status = Write("");
     }
     if (!status.ok() && pace.Due(MessageOf(status), node_.env().clock().Now())) {
-      node_.state(0).log.Warning("Could not write {}: {}", Path(), MessageOf(status));
+      node_.state(0).log.Warning("Could not write {}: {}", state_file_.path(), MessageOf(status));
     }
   }
 }
@@ -260,7 +260,8 @@ void DataId::Seal(StreamOffset end) {
   const absl::Status status =
       logs ? Vouch(id_, TakeMarks())
            : Write(fmt::format("snapshot {} {} {}\n", id_, stream_.resume_point().id, end));
-  if (!status.ok()) node_.state(0).log.Warning("Could not write {}: {}", Path(), MessageOf(status));
+  if (!status.ok())
+    node_.state(0).log.Warning("Could not write {}: {}", state_file_.path(), MessageOf(status));
 }
 
 }  // namespace norn::net

@@ -20,6 +20,7 @@
 #include "engine/fiber/wait_queue.h"
 #include "engine/node/node.h"
 #include "engine/persist/aof_mark.h"
+#include "engine/persist/state_file.h"
 #include "engine/replication/primary.h"
 
 #include <array>
@@ -73,9 +74,9 @@ class DataId {
   void Run();
   const config::Options& options() const { return node_.state(0).options(); }
   persist::AofLog& log() { return node_.replication_host().log(); }
-  std::string Path() const { return options().cluster_config_file + ".data-id"; }
 
   Node& node_;
+  const persist::StateFile state_file_{node_.env().disk(), node_.state(0).options(), ".data-id"};
   const PrimaryStream& stream_;
   uint64_t id_ = 0;
   std::string written_;

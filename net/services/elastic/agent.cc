@@ -11,7 +11,6 @@
 #include "engine/cluster/file/nodes_file.h"
 #include "engine/cluster/flight/recorded_member.h"
 #include "engine/fiber/spawn.h"
-#include "engine/persist/file_source.h"
 #include "net/migration/slot_migration.h"
 
 namespace norn::net::elastic {
@@ -45,16 +44,13 @@ std::string OrderWith(ClusterView& cluster, ClusterOrder order,
 
 // The file has one line: the node's id, and "witness", "retired VERSION" or "none".
 absl::Status Agent::Load() {
-  const absl::StatusOr<std::string> text =
-      persist::ReadWhole(context_.node.env().disk(), DutyPath());
-  if (absl::IsNotFound(text.status())) return absl::OkStatus();
-  if (!text.ok()) return text.status();
+  const auto text = duty_file_.Read();
+  if (!text.ok() || !*text) return text.status();
   const std::vector<std::string> words =
-      absl::StrSplit(*text, absl::ByAnyChar(" \r\n"), absl::SkipEmpty());
+      absl::StrSplit(**text, absl::ByAnyChar(" \r\n"), absl::SkipEmpty());
   const bool retired = words.size() == 3 && words[1] == "retired";
   if (!retired && (words.size() != 2 || (words[1] != "witness" && words[1] != "none"))) {
-    return absl::InvalidArgumentError(fmt::format(
-        "{} is damaged: delete it, and the controller appoints this node again", DutyPath()));
+    return duty_file_.Damaged("delete it, and the controller appoints this node again");
   }
   if (words[0] != context_.cluster.Keys().id) return absl::OkStatus();
   duty_ = retired ? Duty::kRetired : words[1] == "witness" ? Duty::kWitness : Duty::kNone;
@@ -78,14 +74,13 @@ std::string Agent::SetDuty(Duty duty, std::string retired_at) {
   const std::string text = duty == Duty::kRetired   ? "retired " + retired_at_
                            : duty == Duty::kWitness ? "witness"
                                                     : "none";
-  const absl::Status saved = cluster::SaveNodesFile(
-      context_.node.env().disk(), {.path = DutyPath(), .temporary_name = DutyPath() + ".tmp"},
-      fmt::format("{} {}\n", context_.view().self().id.view(), text));
+  const absl::Status saved =
+      duty_file_.Write(fmt::format("{} {}\n", context_.view().self().id.view(), text));
   if (saved.ok()) return {};
   duty_ = duty_before;
   retired_at_ = std::move(retired_at);
   ApplyDuty();
-  return fmt::format("it cannot save {}: {}", DutyPath(), MessageOf(saved));
+  return fmt::format("it cannot save {}: {}", duty_file_.path(), MessageOf(saved));
 }
 
 void Agent::DropDuty() {

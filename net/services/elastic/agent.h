@@ -16,6 +16,7 @@
 #include <optional>
 #include <string>
 
+#include "engine/persist/state_file.h"
 #include "net/services/elastic/context.h"
 #include "net/services/elastic/gauge.h"
 #include "net/services/elastic/slot_scale.h"
@@ -66,9 +67,9 @@ class Agent {
   // A4. Starts a fiber, which ends soon after the step's slot moves, or with the next step.
   void KeepVoteIfNeeded();
   void ApplyDuty();
-  std::string DutyPath() const { return context_.options().cluster_config_file + ".duty"; }
 
   Context& context_;
+  const persist::StateFile duty_file_{context_.node.env().disk(), context_.options(), ".duty"};
   Gauge gauge_{context_};
   SlotScale scale_{context_};
   planning::Duty duty_ = planning::Duty::kNone;

@@ -6,7 +6,6 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
-#include "engine/persist/file_source.h"
 #include "engine/shard/gather.h"
 #include "net/peer/rpc.h"
 
@@ -32,17 +31,18 @@ UsageAggregator::UsageAggregator(Node& node, ClusterView* cluster, PeerPool* poo
     : node_(node),
       cluster_(cluster),
       pool_(pool),
-      path_(node.state(0).options().cluster_config_file + ".usage"),
+      stored_(node.env().disk(), node.state(0).options(), ".usage"),
       asked_to_share_(node.executor_count()),
       file_(node.env().executor(), [this] { Save(); }) {}
 
 void UsageAggregator::Start() {
   if (cluster_ == nullptr) return;
-  const absl::StatusOr<std::string> bytes = persist::ReadWhole(node_.env().disk(), path_);
-  const bool has_file = !absl::IsNotFound(bytes.status());
-  if (has_file && !(bytes.ok() && table_.MergeFile(*bytes))) {
+  const auto bytes = stored_.Read();
+  const bool has_file = !bytes.ok() || bytes->has_value();
+  if (has_file && !(bytes.ok() && table_.MergeFile(**bytes))) {
     node_.state(0).log.Warning("Cannot read {}: {}. This node gets the usage from the others.",
-                               path_, bytes.ok() ? "it is damaged" : MessageOf(bytes.status()));
+                               stored_.path(),
+                               bytes.ok() ? "it is damaged" : MessageOf(bytes.status()));
   }
   if (NORN_PLANTED("meter-forgets")) table_ = {};
   started_ = true;
@@ -249,7 +249,7 @@ void UsageAggregator::ExchangeWithAll() {
 void UsageAggregator::Save() {
   const uint64_t version = table_.version();
   if (saved_version_ == version) return;
-  const absl::Status status = node_.env().disk().Replace(path_, table_.FileBytes());
+  const absl::Status status = stored_.Write(table_.FileBytes());
   if (status.ok()) saved_version_ = version;
   if (!std::exchange(save_failed_, !status.ok()) && !status.ok()) {
     node_.state(0).log.Warning("Cannot store the users' usage: {}", MessageOf(status));

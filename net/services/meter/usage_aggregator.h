@@ -18,6 +18,7 @@
 #include "engine/meter/rate_sharer.h"
 #include "engine/meter/usage_table.h"
 #include "engine/node/node.h"
+#include "engine/persist/state_file.h"
 #include "net/cluster/cluster_view.h"
 #include "net/peer/peer_pool.h"
 
@@ -72,7 +73,7 @@ class UsageAggregator final : public UsageControl {
   Node& node_;
   ClusterView* const cluster_;
   PeerPool* const pool_;
-  const std::string path_;
+  const persist::StateFile stored_;
   std::vector<uint8_t> asked_to_share_;  // by executor, each its own
   meter::UsageTable table_;
   std::map<std::string, Peer> peers_;

@@ -7,7 +7,6 @@
 
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
-#include "engine/persist/file_source.h"
 #include "engine/shared_config/codec.h"
 
 namespace norn::net {
@@ -22,7 +21,8 @@ constexpr Duration kForgetPatience = Duration::Seconds(5);
 
 ConfigStore::ConfigStore(Node& node, PeerLinks& links)
     : node_(node),
-      path_(node.state(0).options().cluster_config_file + ".shared"),
+      state_file_(node.env().disk(), node.state(0).options(), ".shared",
+                  persist::StateFile::Access::kOwnerOnly),
       digest_(shared_config::DigestOf(state_)),
       applier_(node, links, state_),
       settings_(node.env().executor(),
@@ -34,15 +34,15 @@ ConfigStore::ConfigStore(Node& node, PeerLinks& links)
       file_(node.env().executor(), [this] { Save(); }) {}
 
 absl::Status ConfigStore::Load() {
-  const absl::StatusOr<std::string> bytes = persist::ReadWhole(node_.env().disk(), path_);
-  if (absl::IsNotFound(bytes.status())) return absl::OkStatus();
+  const auto bytes = state_file_.Read();
+  if (bytes.ok() && !*bytes) return absl::OkStatus();
   absl::StatusOr<shared_config::Stored> stored =
-      bytes.ok() ? shared_config::DecodeFile(*bytes) : bytes.status();
+      bytes.ok() ? shared_config::DecodeFile(**bytes) : bytes.status();
   if (!stored.ok()) {
     return absl::InvalidArgumentError(fmt::format(
         "Cannot read the cluster's users and settings in {}: {}. Without that file this node "
         "starts with its own users, and gets the others from the cluster.",
-        path_, MessageOf(stored.status())));
+        state_file_.path(), MessageOf(stored.status())));
   }
   id_ = std::move(stored->node);
   state_ = std::move(stored->state);
@@ -54,8 +54,8 @@ absl::Status ConfigStore::Load() {
 
 void ConfigStore::Start(const std::string& id) {
   if (!id_.empty() && id_ != id) {
-    node_.state(0).log.Warning("{} belongs to node {}: its users and settings are dropped", path_,
-                               id_);
+    node_.state(0).log.Warning("{} belongs to node {}: its users and settings are dropped",
+                               state_file_.path(), id_);
     Forget(id);
   }
   id_ = id;
@@ -134,18 +134,11 @@ bool ConfigStore::AwaitLibraries(uint64_t version, Instant deadline) {
 }
 
 void ConfigStore::Save() {
-  const absl::Status status = WriteFile();
+  const absl::Status status =
+      state_file_.Write(shared_config::EncodeFile(id_, turn_.clock(), state_));
   if (std::exchange(save_failed_, !status.ok()) || status.ok()) return;
   node_.state(0).log.Warning("Cannot store the cluster's users and settings: {}",
                              MessageOf(status));
-}
-
-// Replace keeps the mode of the file that it finds.
-absl::Status ConfigStore::WriteFile() {
-  env::Disk& disk = node_.env().disk();
-  const absl::Status made = disk.Open(path_, env::OpenMode::kCreatePrivate).status();
-  if (!made.ok()) return made;
-  return disk.Replace(path_, shared_config::EncodeFile(id_, turn_.clock(), state_));
 }
 
 }  // namespace norn::net

@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "engine/fiber/coalesced_task.h"
+#include "engine/persist/state_file.h"
 #include "engine/shared_config/state.h"
 #include "engine/shared_config/turn.h"
 #include "net/services/shared_config/config_applier.h"
@@ -58,11 +59,10 @@ class ConfigStore {
   bool BringsMissedUser(const shared_config::State& other) const;
   void OnChange();
   void Save();
-  absl::Status WriteFile();
   Instant Now() { return node_.env().clock().Now(); }
 
   Node& node_;
-  const std::string path_;
+  const persist::StateFile state_file_;
   std::string id_;  // of the node that the state belongs to
   shared_config::State state_;
   uint64_t digest_;
