@@ -9,23 +9,20 @@
 #include "engine/base/line_pace.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/command/shared_config_control.h"
 #include "engine/families/connection/authentication.h"
 #include "engine/families/timeseries/series_defaults.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/gather.h"
 #include "net/client/budget_enforcer.h"
 #include "net/client/connection.h"
+#include "net/cluster/cluster.h"
 #include "net/cluster/routed_links.h"
 #include "net/cluster/stop_carrier.h"
 #include "net/endpoint/endpoint.h"
 #include "net/endpoint/endpoint_drain.h"
 #include "net/endpoint/push/feed_hub.h"
 #include "net/peer/peer_pool.h"
-#include "net/services/elastic/elastic.h"
-#include "net/services/elastic/kubernetes/founders.h"
-#include "net/services/meter/usage_aggregator.h"
-#include "net/services/sentinel/sentinel_port.h"
-#include "net/services/shared_config/shared_config.h"
 #include "net/wire/accept_loop.h"
 #include "net/wire/address_text.h"
 
@@ -96,6 +93,14 @@ std::vector<BindAddress> PlacesOf(const config::Options& options) {
   return places;
 }
 
+absl::Status CheckServiceOptions(const config::Options& options) {
+  for (const ServiceKind& kind : ServiceKinds()) {
+    if (kind.check_options == nullptr) continue;
+    if (absl::Status status = kind.check_options(options); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
 constexpr std::string_view kProtectedMode =
     "DENIED Running in protected mode because protected mode is enabled and no password is set for "
     "the default user. In this mode connections are only accepted from the loopback interface. If "
@@ -127,22 +132,10 @@ NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
     node_.SetClusterExit(*stop_carrier_);
     peer_pool_ = std::make_unique<PeerPool>(node_, tls_, cluster_->peers());
     routed_links_ = std::make_unique<RoutedLinks>(node_, *cluster_, *peer_pool_);
-    shared_config_ = std::make_unique<SharedConfig>(node_, *cluster_, *peer_pool_, *routed_links_);
-    node_.parts().shared_config = shared_config_.get();
-    sentinel_ = std::make_unique<SentinelPort>(node_, *cluster_, *peer_pool_, tls_);
-    elastic_ = std::make_unique<elastic::Elastic>(node_, *cluster_, *peer_pool_);
-    cluster_->SetSteward(*elastic_);
   }
   Cluster* const of_slots = node_.state(0).slot_rules ? cluster_.get() : nullptr;
-  if (of_slots != nullptr) {
-    node_.parts().peers = routed_links_.get();
-    metrics_.storage().set_peers(*peer_pool_);
-  }
-  snapshot_offer_ = std::make_unique<backup::SnapshotOffer>(
-      node_, *replication_, cluster_ ? &cluster_->peers() : nullptr);
-  node_.parts().backup = snapshot_offer_.get();
-  usage_ = std::make_unique<UsageAggregator>(node_, cluster_.get(), peer_pool_.get());
-  node_.parts().usage = usage_.get();
+  if (of_slots != nullptr) node_.parts().peers = routed_links_.get();
+  MakeServices();
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     executors_.push_back(
         std::make_unique<PerExecutor>(node_, node_.state(i), tls_, of_slots, connection_sets_));
@@ -154,10 +147,36 @@ NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
 
 NodeHost::~NodeHost() = default;
 
+ClusterView* NodeHost::cluster() { return cluster_.get(); }
+
+void NodeHost::MakeServices() {
+  const ServiceContext context{.node = node_,
+                               .replication = *replication_,
+                               .tls = tls_,
+                               .cluster = cluster_.get(),
+                               .peers = peer_pool_.get(),
+                               .links = routed_links_.get(),
+                               .entrance = MakeEntrance(),
+                               .more_figures = process_.more_figures};
+  for (const ServiceKind& kind : ServiceKinds()) {
+    std::unique_ptr<Service> made = kind.make(context);
+    if (made == nullptr) continue;
+    if (cluster_ != nullptr) cluster_->AddExtension(*made);
+    services_.push_back(std::move(made));
+  }
+}
+
+absl::Status NodeHost::RunServices(absl::Status (Service::*step)()) {
+  for (const auto& one : services_) {
+    if (absl::Status status = (*one.*step)(); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
 absl::Status NodeHost::Start() {
   if (absl::Status s = CheckEndpointPorts(node_.config().options); !s.ok()) return s;
   if (absl::Status sync = CheckSyncOptions(node_.config().options); !sync.ok()) return sync;
-  if (absl::Status s = CheckSentinelOptions(node_.config().options); !s.ok()) return s;
+  if (absl::Status s = CheckServiceOptions(node_.config().options); !s.ok()) return s;
   if (const auto series = timeseries::ReadSeriesDefaults(node_.config()); !series.ok()) {
     return series.status();
   }
@@ -167,15 +186,10 @@ absl::Status NodeHost::Start() {
     });
   }
   if (absl::Status users = node_.LoadUsers(); !users.ok()) return users;
-  if (shared_config_ != nullptr) {
-    if (absl::Status shared = shared_config_->Load(); !shared.ok()) return shared;
-  }
-  if (absl::Status s = elastic::CheckElasticOptions(node_.config().options); !s.ok()) return s;
+  if (absl::Status users = RunServices(&Service::LoadUsers); !users.ok()) return users;
   WarnIfOpenToAll();
   if (absl::Status tls = tls_.Apply(node_.config().options); !tls.ok()) return tls;
   if (absl::Status listening = Listen(node_.config().options); !listening.ok()) return listening;
-  metrics_.set_more_figures(process_.more_figures);
-  if (absl::Status s = metrics_.Listen(node_.config().options); !s.ok()) return s;
   node_.SetHooks(NodeHooks{
       .apply_effect = [this](config::Effect effect,
                              const config::Config& after) { return ApplyEffect(effect, after); },
@@ -189,9 +203,9 @@ absl::Status NodeHost::Start() {
     StartAccepting();
   });
   if (cluster_ != nullptr) {
-    if (absl::Status remembered = cluster_->LoadFiles(); !remembered.ok()) return remembered;
-    if (absl::Status loaded = elastic_->Load(); !loaded.ok()) return loaded;
+    if (absl::Status loaded = cluster_->LoadFiles(); !loaded.ok()) return loaded;
   }
+  if (absl::Status prepared = RunServices(&Service::Prepare); !prepared.ok()) return prepared;
   if (absl::Status started = node_.Start(); !started.ok()) return started;
   if (cluster_ != nullptr) {
     if (absl::Status sync = cluster_->PrepareSync(); !sync.ok()) return sync;
@@ -201,15 +215,8 @@ absl::Status NodeHost::Start() {
   replication_->Start();
   if (cluster_ != nullptr) {
     if (absl::Status started = cluster_->Start(); !started.ok()) return started;
-    elastic_->Start();
-    if (absl::Status started = sentinel_->Start(); !started.ok()) return started;
-    const cluster::Topology& view = cluster_->member()->view();
-    if (absl::Status s = elastic::StartRaisingToFounders(node_, view); !s.ok()) return s;
   }
-  usage_->Start();
-  if (shared_config_ != nullptr) shared_config_->Start();
-  if (cluster_ != nullptr) metrics_.SetClusterLinks(*peer_pool_, endpoint_->hub(0));
-  metrics_.OnStarted(cluster_.get());
+  if (absl::Status started = RunServices(&Service::Start); !started.ok()) return started;
   StartAccepting();
   return absl::OkStatus();
 }
@@ -404,16 +411,16 @@ void NodeHost::ReopenClientPorts() {
 
 void NodeHost::StopListening() {
   if (process_.on_end) process_.on_end();
-  PostCall(env_.executor(), 0, [this] { metrics_.Stop(); });
+  PostCall(env_.executor(), 0, [this] {
+    for (const auto& one : services_) one->Stop();
+  });
   replication_->FinishLog();
   if (cluster_ != nullptr) {
     replication_->sync().Seal();
     cluster_->SettleFile();
-    usage_->Stop();
-    PostCall(env_.executor(), 0, [this] { cluster_->Stop(); });
-    PostCall(env_.executor(), 0, [this] { sentinel_->Stop(); });
-    PostCall(env_.executor(), 0, [this] { elastic_->Stop(); });
   }
+  for (const auto& one : services_) one->Flush();
+  if (cluster_ != nullptr) PostCall(env_.executor(), 0, [this] { cluster_->Stop(); });
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     PostCall(env_.executor(), i, [this, i] {
       for (const OpenAddress& open : executors_[i]->listeners) open.listener->Close();
@@ -425,10 +432,9 @@ absl::Status NodeHost::ApplyEffect(config::Effect effect, const config::Config& 
   if (process_.apply_effect) {
     if (absl::Status s = process_.apply_effect(effect, after.options); !s.ok()) return s;
   }
-  if (absl::Status s = CheckSentinelOptions(after.options); !s.ok()) return s;
+  if (absl::Status s = CheckServiceOptions(after.options); !s.ok()) return s;
   if (effect == config::Effect::kTls || effect == config::Effect::kListeners) {
     if (absl::Status s = CheckEndpointPorts(after.options); !s.ok()) return s;
-    if (absl::Status s = MetricsServer::CheckPort(after.options); !s.ok()) return s;
     if (absl::Status s = ApplyTls(after.options); !s.ok()) return s;
   }
   if (effect == config::Effect::kListeners) {
@@ -442,13 +448,11 @@ absl::Status NodeHost::ApplyEffect(config::Effect effect, const config::Config& 
   if (effect == config::Effect::kClusterSecret) {
     return cluster_ != nullptr ? cluster_->ApplySecrets(after.options) : absl::OkStatus();
   }
-  if (effect == config::Effect::kMetrics) return metrics_.Listen(after.options);
   if (effect == config::Effect::kReplBacklog) {
     replication_->OnBacklogSize(static_cast<size_t>(after.options.repl_backlog_size));
   }
   if (effect == config::Effect::kCluster) {
     if (absl::Status s = CheckSyncOptions(after.options); !s.ok()) return s;
-    if (absl::Status s = elastic::CheckElasticOptions(after.options); !s.ok()) return s;
     if (cluster_ != nullptr) {
       if (absl::Status s = cluster_->SwitchSync(after.options); !s.ok()) return s;
     }
@@ -456,6 +460,9 @@ absl::Status NodeHost::ApplyEffect(config::Effect effect, const config::Config& 
   const bool announced = effect == config::Effect::kCluster || effect == config::Effect::kTls ||
                          effect == config::Effect::kListeners;
   if (announced && cluster_ != nullptr) cluster_->OnOptions(after.options);
+  for (const auto& one : services_) {
+    if (absl::Status s = one->OnOptions(effect, after.options); !s.ok()) return s;
+  }
   return absl::OkStatus();
 }
 
@@ -592,7 +599,7 @@ std::unique_ptr<Connection> NodeHost::Connect(uint32_t executor,
 }
 
 bool NodeHost::DefersLogin(PortKind port) {
-  return port.kind != PortKind::Kind::kNode && !shared_config_->IsCurrent();
+  return port.kind != PortKind::Kind::kNode && !node_.shared_config()->IsCurrent();
 }
 
 // A name that no user has leaves the client what it is without one; that of a user who is off must not, as the default user may do

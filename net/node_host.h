@@ -1,5 +1,5 @@
 #pragma once
-// The one place where a node is wired together: engine, listeners, connections, over one Env. Both worlds start nodes
+// The one place where a node is wired together: the engine, listeners, connections and services, over one Env. Both worlds start nodes
 // through it.
 
 #include <functional>
@@ -14,11 +14,9 @@
 #include "engine/node/node.h"
 #include "engine/shard/dispatcher.h"
 #include "net/client/connection_set.h"
-#include "net/cluster/cluster.h"
 #include "net/cluster/migrator.h"
 #include "net/replication/replication.h"
-#include "net/services/backup/snapshot_offer.h"
-#include "net/services/prometheus/metrics_server.h"
+#include "net/services/service.h"
 #include "net/wire/address_text.h"
 #include "net/wire/tls_endpoint.h"
 #include "net/wire/work_area.h"
@@ -27,20 +25,15 @@ namespace norn::net {
 
 class BudgetEnforcer;
 
-namespace elastic {
-class Elastic;
-}  // namespace elastic
+class Cluster;
 namespace endpoint {
 class Endpoint;
 class FeedHub;
 class Hub;
 }  // namespace endpoint
-class UsageAggregator;
 class EndpointDrain;
 class PeerPool;
 class RoutedLinks;
-class SentinelPort;
-class SharedConfig;
 class StopCarrier;
 
 // What only the process around a node can do. Empty functions: there is nothing to do in this world.
@@ -74,14 +67,18 @@ class NodeHost {
   // called the end off, and may be told again. `again`: by a second signal, which waits for replicas, but for nothing else. Requires: called from a fiber. Parks.
   bool Stop(StopSignal signal, bool again = false);
 
-  // As /ready says. Executor 0; may park.
-  bool IsReady() { return metrics_.Ready().status == HttpResponse().status; }
-
   Node& node() { return node_; }
   Replication& replication() { return *replication_; }
   // Null: cluster-enabled is no.
-  Cluster* cluster() { return cluster_.get(); }
-  elastic::Elastic* elastic() { return elastic_.get(); }
+  ClusterView* cluster();
+  // Returns null if this node has no such service.
+  template <typename Kind>
+  Kind* service() {
+    for (const auto& one : services_) {
+      if (auto* const found = dynamic_cast<Kind*>(one.get())) return found;
+    }
+    return nullptr;
+  }
 
  private:
   // By which port a client comes.
@@ -95,7 +92,7 @@ class NodeHost {
     std::unique_ptr<env::Listener> listener;
   };
   struct PerExecutor {
-    PerExecutor(Node& node, ExecutorState& state, TlsEndpoint& tls, Cluster* cluster,
+    PerExecutor(Node& node, ExecutorState& state, TlsEndpoint& tls, ClusterView* cluster,
                 const std::vector<ConnectionSet*>& all)
         : pool([&state] { return std::make_unique<Dispatcher>(state); }),
           connections(node, state, pool, all),
@@ -111,6 +108,9 @@ class NodeHost {
     WaitQueue opening;
   };
 
+  void MakeServices();
+  // Calls `step` of each service, until one fails.
+  absl::Status RunServices(absl::Status (Service::*step)());
   // Listens where `options` say and nowhere else. After an error it listens where it did before.
   absl::Status Listen(const config::Options& options);
   absl::Status ListenAnew(const std::vector<BindAddress>& places,
@@ -164,18 +164,13 @@ class NodeHost {
   std::unique_ptr<Replication> replication_;
   std::unique_ptr<BudgetEnforcer> budget_;
   std::unique_ptr<Cluster> cluster_;
-  std::unique_ptr<backup::SnapshotOffer> snapshot_offer_;
   std::unique_ptr<PeerPool> peer_pool_;
   std::unique_ptr<RoutedLinks> routed_links_;
-  std::unique_ptr<SharedConfig> shared_config_;
-  std::unique_ptr<UsageAggregator> usage_;
   std::unique_ptr<StopCarrier> stop_carrier_;
   std::unique_ptr<endpoint::Endpoint> endpoint_;
   std::unique_ptr<endpoint::FeedHub> feed_hub_;
   std::unique_ptr<EndpointDrain> drain_;
-  std::unique_ptr<SentinelPort> sentinel_;
-  std::unique_ptr<elastic::Elastic> elastic_;
-  MetricsServer metrics_{node_, tls_, MakeEntrance()};
+  std::vector<std::unique_ptr<Service>> services_;
   std::vector<ConnectionSet*> connection_sets_;  // of executors_
   std::vector<std::unique_ptr<PerExecutor>> executors_;
   std::vector<std::string> addresses_;  // that every executor listens on

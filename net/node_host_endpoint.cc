@@ -6,6 +6,7 @@
 #include "engine/fiber/spawn.h"
 #include "engine/session/endpoint_ids.h"
 #include "net/client/connection.h"
+#include "net/cluster/cluster.h"
 #include "net/endpoint/client.h"
 #include "net/endpoint/endpoint.h"
 #include "net/endpoint/endpoint_drain.h"
@@ -16,7 +17,6 @@
 #include "net/endpoint/push/push_hook.h"
 #include "net/endpoint/whole/whole_hook.h"
 #include "net/node_host.h"
-#include "net/services/shared_config/shared_config_hook.h"
 
 namespace norn::net {
 namespace {
@@ -56,7 +56,7 @@ void NodeHost::MakeEndpoint() {
 
 // The first hook that claims a command has it.
 void NodeHost::AddEndpointHooks(endpoint::Hub& hub) {
-  hub.AddHook(std::make_unique<SharedConfigHook>());
+  for (const auto& one : services_) one->OnEndpoint(hub);
   hub.AddHook(std::make_unique<endpoint::PushHook>(*feed_hub_));
   hub.AddHook(std::make_unique<endpoint::WholeHook>());
 }

@@ -200,7 +200,6 @@ void Cluster::OnOptions(const config::Options& options) {
     member_.Do(input::Step{.data = Data(), .now = Now(), .wall = Wall()});
   }
   flight_.OnOptions();
-  steward_->OnOptions(options);
   Pump();
 }
 
@@ -338,17 +337,14 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
                   ReplyWriter& reply) {
   ByteBuffer said;
   OnFiberAtZero(node_.env().executor(), [&] {
-    if (order == ClusterOrder::kElastic) {
-      ReplyWriter writer(said, reply.resp());
-      return steward_->Run(words, session, writer);
+    ReplyWriter writer(said, reply.resp());
+    for (ClusterExtension* extension : extensions_) {
+      if (extension->RunClusterCommand(order, words, session, writer)) return;
     }
     // The start needs every token, so it is not waited for with one.
-    if (member_ == nullptr && HoldsTokens(words, session)) {
-      return ReplyWriter(said, reply.resp()).Error(kStillLoading);
-    }
+    if (member_ == nullptr && HoldsTokens(words, session)) return writer.Error(kStillLoading);
     // Clients are let in a moment before.
     while (member_ == nullptr) saver_.AwaitProgress(Now() + kTick);
-    ReplyWriter writer(said, reply.resp());
     cluster::AnswerWhen answer = cluster::AnswerWhen::kSaved;
     const uint64_t before = member_->file_versions().now;
     const uint64_t routes_before = member_->routes_version();
@@ -371,7 +367,9 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
              .answer = answer});
     Pump();
     if (member_->routes_version() != routes_before) routes_.RouteByNow();
-    if (session.user != nullptr && writer.errors() == 0) steward_->OnOperatorsOrder(order);
+    if (session.user != nullptr && writer.errors() == 0) {
+      for (ClusterExtension* extension : extensions_) extension->OnClusterCommand(order);
+    }
     if (order == ClusterOrder::kReset) JoinSync();  // it may have another name
     if (order == ClusterOrder::kReset && writer.errors() == 0) node_.shared_config()->Forget();
     const bool leaves_shard = order == ClusterOrder::kReplicate && words.size() > 3;
@@ -451,14 +449,14 @@ std::string Cluster::Info() {
   AtZero(node_.env().executor(), [&] {
     if (member_ == nullptr) return;  // clients are let in a moment before
     info = migrations_.Info() + flight_.Info() + logins_.Info(bus_.CountLinksToRenew());
-    info += discovery_.Info() + EndpointOnlyInfo() + steward_->Info();
+    info += discovery_.Info() + EndpointOnlyInfo();
+    for (ClusterExtension* extension : extensions_) info += extension->ClusterInfoLines();
     info += fmt::format("cluster_elections_won:{}\r\n", member_->election().won());
     info += node_.shared_config()->Info();
     if (options().cluster_single_shard) {
       info += fmt::format("cluster_single_shard:1\r\ncluster_follows_outside:{:d}\r\n",
                           upstream_.is_set());
     }
-    if (more_info_) info += more_info_();
     const auto is_witness = [](const auto& entry) { return entry.second.told.witness; };
     if (const auto witnesses = std::ranges::count_if(member_->view().nodes(), is_witness)) {
       info += fmt::format("cluster_witness:{:d}\r\ncluster_witnesses:{}\r\n",

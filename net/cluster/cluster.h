@@ -4,8 +4,8 @@
 //
 // Lives on executor 0; calls say where else they may come from.
 
-#include <functional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "engine/cluster/commands/cluster_commands.h"
@@ -15,6 +15,7 @@
 #include "engine/node/node_slot_keys.h"
 #include "net/cluster/action_runner.h"
 #include "net/cluster/bus_links.h"
+#include "net/cluster/cluster_extension.h"
 #include "net/cluster/cluster_peers.h"
 #include "net/cluster/cluster_view.h"
 #include "net/cluster/discovery.h"
@@ -23,7 +24,6 @@
 #include "net/cluster/plain_clients.h"
 #include "net/cluster/shard_origin.h"
 #include "net/cluster/startup_file.h"
-#include "net/cluster/steward.h"
 #include "net/cluster/upstream.h"
 #include "net/migration/slot_migration.h"
 #include "net/migration/told_slots.h"
@@ -61,10 +61,8 @@ class Cluster : public ClusterView,
   // A cluster-* option changed.
   void OnOptions(const config::Options& options);
 
-  // `source` adds lines to Info. It runs on executor 0, and must not park.
-  void SetInfoSource(std::function<std::string()> source) { more_info_ = std::move(source); }
-  // Before LoadFiles; it outlives this.
-  void SetSteward(Steward& steward) { steward_ = &steward; }
+  // Before Start; it outlives this.
+  void AddExtension(ClusterExtension& extension) { extensions_.push_back(&extension); }
 
   // ---- ClusterView ----
   const cluster::Member* started_member() const override {
@@ -155,8 +153,7 @@ class Cluster : public ClusterView,
   ShardOrigin origin_;
   PlainClients plain_clients_{node_};
   Upstream upstream_{node_, replication_, *this, [this] { OnOptions(options()); }};
-  std::function<std::string()> more_info_;
-  Steward* steward_ = nullptr;
+  std::vector<ClusterExtension*> extensions_;
   NodeDuty duty_;
   SlotMigrations migrations_;
   NodesFileSaver saver_;

@@ -11,7 +11,7 @@
 #include "engine/node/node_slot_keys.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/token_set.h"
-#include "net/cluster/steward.h"
+#include "net/cluster/internal_order.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {

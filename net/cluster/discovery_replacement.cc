@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "net/cluster/discovery.h"
-#include "net/cluster/steward.h"
+#include "net/cluster/internal_order.h"
 
 namespace norn::net {
 namespace {

@@ -15,6 +15,10 @@
 #include "engine/fiber/spawn.h"
 #include "net/module/simulated_options.h"
 #include "net/node_host.h"
+// 0.1.0 has no such file.
+#if __has_include("engine/cluster/flight/recorded_member.h")
+#include "engine/cluster/flight/recorded_member.h"
+#endif
 
 namespace norn::net {
 namespace {

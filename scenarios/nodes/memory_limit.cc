@@ -6,7 +6,7 @@
 
 #include "engine/fiber/spawn.h"
 #include "engine/node/staged_dataset.h"
-#include "net/cluster/cluster.h"
+#include "net/migration/slot_migration.h"
 #include "net/node_host.h"
 
 namespace norn::scenarios {

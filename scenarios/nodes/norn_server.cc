@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "engine/cluster/flight/recorded_member.h"
 #include "engine/config/config.h"
 #include "engine/config/file.h"
 #include "engine/config/table.h"

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "engine/shard/redirect.h"
+#include "net/migration/slot_migration.h"
 #include "scenarios/tests/two_shard_room_testing.h"
 
 namespace norn::scenarios {

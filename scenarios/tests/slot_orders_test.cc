@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/cluster/flight/recorded_member.h"
 #include "scenarios/tests/two_shard_room_testing.h"
 
 namespace norn::scenarios {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "engine/base/key_slot.h"
+#include "engine/cluster/flight/recorded_member.h"
 #include "net/node_host.h"
 #include "scenarios/nodes/layout.h"
 #include "scenarios/tests/dense_room_testing.h"

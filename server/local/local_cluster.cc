@@ -12,6 +12,7 @@
 #include "engine/fiber/spawn.h"
 #include "net/services/elastic/elastic.h"
 #include "net/services/elastic/provider/fleet_server.h"
+#include "net/services/prometheus/metrics_server.h"
 #include "server/container.h"
 
 namespace norn::server::local {
@@ -146,7 +147,7 @@ std::string LocalCluster::Figures(net::NodeHost& host) const {
   const Supervisor::Figures figures = supervisor_->figures();
   return fmt::format("local_nodes:{}\r\nlocal_nodes_running:{}\r\nlocal_node_restarts:{}\r\n{}",
                      figures.nodes, figures.running, figures.restarts,
-                     FiguresOfController(host.elastic()->Status()));
+                     FiguresOfController(host.service<net::elastic::Elastic>()->Status()));
 }
 
 absl::Status LocalCluster::Start(net::NodeHost& host) {
@@ -160,7 +161,7 @@ absl::Status LocalCluster::Start(net::NodeHost& host) {
   const auto resize = [this, &host, before = size](uint32_t wanted) mutable {
     if (wanted == 0) return absl::InvalidArgumentError("a cluster needs a node");
     if (wanted < before) host.node().usage()->Gather();  // what they have counted last
-    absl::Status safe = CheckRelease(host.cluster()->member()->view(), wanted, before);
+    absl::Status safe = CheckRelease(host.cluster()->view(), wanted, before);
     if (safe.ok()) supervisor_->Resize(before = wanted);
     return safe;
   };
@@ -177,7 +178,8 @@ absl::Status LocalCluster::Start(net::NodeHost& host) {
   const auto served = std::make_shared<bool>(false);
   // This fiber keeps the fleet server until the Env ends.
   SpawnFiber(env.executor(), [this, &env, &host, served, kept = std::move(fleet)] {
-    while (!host.IsReady()) env.executor().Park(env.clock().Now() + kFirstServicePoll);
+    while (!host.service<net::MetricsServer>()->IsReady())
+      env.executor().Park(env.clock().Now() + kFirstServicePoll);
     *served = true;
     supervisor_->NoteFounded();
     for (;;) env.executor().Park(Instant::Never());

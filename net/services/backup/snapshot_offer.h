@@ -25,16 +25,20 @@
 #include "engine/node/node.h"
 #include "net/peer/directory.h"
 #include "net/replication/replication.h"
+#include "net/services/service.h"
 
 namespace norn::net::backup {
 
-class SnapshotOffer final : public BackupControl {
+class SnapshotOffer final : public Service, public BackupControl {
  public:
   static constexpr Duration kHoldMax = Duration::Millis(500);
 
-  // `peers` is null outside a cluster. All outlive this.
-  SnapshotOffer(Node& node, Replication& replication, PeerDirectory* peers)
-      : node_(node), replication_(replication), peers_(peers) {}
+  explicit SnapshotOffer(const ServiceContext& service)
+      : node_(service.node),
+        replication_(service.replication),
+        peers_(service.cluster == nullptr ? nullptr : &service.cluster->peers()) {
+    node_.parts().backup = this;
+  }
 
   void Run(std::string_view verb, const Session& session, ReplyWriter& reply) override;
 

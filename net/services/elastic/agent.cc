@@ -11,6 +11,7 @@
 #include "engine/cluster/file/nodes_file.h"
 #include "engine/cluster/flight/recorded_member.h"
 #include "engine/fiber/spawn.h"
+#include "net/cluster/internal_order.h"
 #include "net/migration/slot_migration.h"
 
 namespace norn::net::elastic {

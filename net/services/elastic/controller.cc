@@ -10,6 +10,7 @@
 #include "engine/base/status.h"
 #include "engine/elastic/planner.h"
 #include "engine/fiber/spawn.h"
+#include "net/cluster/internal_order.h"
 #include "net/peer/rpc.h"
 
 namespace norn::net::elastic {

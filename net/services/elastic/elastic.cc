@@ -14,6 +14,7 @@
 #include "engine/config/table.h"
 #include "engine/fiber/spawn.h"
 #include "engine/session/peer_link.h"
+#include "net/services/elastic/kubernetes/founders.h"
 #include "net/services/elastic/providers.h"
 
 namespace norn::net::elastic {
@@ -47,14 +48,14 @@ absl::Status CheckElasticOptions(const config::Options& options) {
   return absl::OkStatus();
 }
 
-Elastic::Elastic(Node& node, ClusterView& cluster, PeerPool& pool)
-    : context_{node, cluster, pool,
+Elastic::Elastic(const ServiceContext& service)
+    : context_{service.node, *service.cluster, *service.peers,
                [this](const std::string& from, const planning::Request& request) {
                  return Respond(from, request);
                }},
-      drain_turn_(node.env().executor()) {}
+      drain_turn_(service.node.env().executor()) {}
 
-absl::Status Elastic::Load() {
+absl::Status Elastic::Prepare() {
   absl::StatusOr<std::unique_ptr<Provider>> provider =
       MakeProvider(context_.node, context_.cluster.peers());
   if (!provider.ok()) return provider.status();
@@ -62,13 +63,15 @@ absl::Status Elastic::Load() {
   return context_.on() ? agent_.Load() : absl::OkStatus();
 }
 
-void Elastic::Start() {
+absl::Status Elastic::Start() {
   started_ = true;
   if (context_.on()) StartFibers();
+  return StartRaisingToFounders(context_.node, context_.view());
 }
 
-void Elastic::OnOptions(const config::Options& options) {
-  if (started_ && options.elastic_shards.on()) StartFibers();
+absl::Status Elastic::OnOptions(config::Effect /*effect*/, const config::Options& after) {
+  if (started_ && after.elastic_shards.on()) StartFibers();
+  return absl::OkStatus();
 }
 
 void Elastic::StartFibers() {
@@ -85,7 +88,7 @@ void Elastic::StartFibers() {
   });
 }
 
-void Elastic::OnOperatorsOrder(ClusterOrder order) {
+void Elastic::OnClusterCommand(ClusterOrder order) {
   constexpr std::array kManual = {ClusterOrder::kFailover, ClusterOrder::kMigrateSlots,
                                   ClusterOrder::kReplicate, ClusterOrder::kSetSlot};
   if (order == ClusterOrder::kReset) {
@@ -95,9 +98,16 @@ void Elastic::OnOperatorsOrder(ClusterOrder order) {
   if (context_.on() && std::ranges::count(kManual, order) > 0) agent_.NoteManualOrder();
 }
 
-std::string Elastic::Info() { return context_.on() ? controller_.Info() : ""; }
+std::string Elastic::ClusterInfoLines() { return context_.on() ? controller_.Info() : ""; }
 
 // ---- CLUSTER ELASTIC ----
+
+bool Elastic::RunClusterCommand(ClusterOrder order, std::span<const std::string_view> args,
+                                Session& session, ReplyWriter& reply) {
+  if (order != ClusterOrder::kElastic) return false;
+  Run(args, session, reply);
+  return true;
+}
 
 void Elastic::Run(std::span<const std::string_view> args, Session& session, ReplyWriter& reply) {
   if (!started_) return reply.Error(kStillLoading);

@@ -10,37 +10,37 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "net/cluster/steward.h"
+#include "net/cluster/internal_order.h"
 #include "net/services/elastic/agent.h"
 #include "net/services/elastic/context.h"
 #include "net/services/elastic/controller.h"
+#include "net/services/service.h"
 
 namespace norn::net::elastic {
 
 // InvalidArgument: these options contradict each other.
 absl::Status CheckElasticOptions(const config::Options& options);
 
-class Elastic final : public Steward {
+class Elastic final : public Service {
  public:
-  // All outlive it.
-  Elastic(Node& node, ClusterView& cluster, PeerPool& pool);
+  explicit Elastic(const ServiceContext& service);
 
-  // After Cluster::LoadFiles. An error says why the server must not start. Parks.
-  absl::Status Load();
-  // After the cluster has started.
-  void Start();
-  void Stop() { context_.ended = true; }
   // Returns the text of CLUSTER ELASTIC STATUS, from the controller. Parks.
   std::string Status();
 
-  // ---- Steward ----
-  void Run(std::span<const std::string_view> args, Session& session, ReplyWriter& reply) override;
-  std::string Info() override;
-  void OnOptions(const config::Options& options) override;
-  void OnOperatorsOrder(ClusterOrder order) override;
+  // ---- Service ----
+  absl::Status Prepare() override;
+  absl::Status Start() override;
+  absl::Status OnOptions(config::Effect effect, const config::Options& after) override;
+  void Stop() override { context_.ended = true; }
+  bool RunClusterCommand(ClusterOrder order, std::span<const std::string_view> args,
+                         Session& session, ReplyWriter& reply) override;
+  void OnClusterCommand(ClusterOrder order) override;
+  std::string ClusterInfoLines() override;
 
  private:
   void StartFibers();
+  void Run(std::span<const std::string_view> args, Session& session, ReplyWriter& reply);
   void AnswerPeer(std::string_view bytes, const Session& session, ReplyWriter& reply);
   planning::Response Respond(const std::string& from, const planning::Request& request);
   // These return the error reply; empty: there was none. They park.

@@ -27,16 +27,18 @@ constexpr RpcMethod<meter::Note> kUsageMethod = {"NODEUSAGE", meter::Note::Decod
 
 }  // namespace
 
-UsageAggregator::UsageAggregator(Node& node, ClusterView* cluster, PeerPool* pool)
-    : node_(node),
-      cluster_(cluster),
-      pool_(pool),
-      stored_(node.env().disk(), node.state(0).options(), ".usage"),
-      asked_to_share_(node.executor_count()),
-      file_(node.env().executor(), [this] { Save(); }) {}
+UsageAggregator::UsageAggregator(const ServiceContext& service)
+    : node_(service.node),
+      cluster_(service.cluster),
+      pool_(service.peers),
+      stored_(node_.env().disk(), node_.state(0).options(), ".usage"),
+      asked_to_share_(node_.executor_count()),
+      file_(node_.env().executor(), [this] { Save(); }) {
+  node_.parts().usage = this;
+}
 
-void UsageAggregator::Start() {
-  if (cluster_ == nullptr) return;
+absl::Status UsageAggregator::Start() {
+  if (cluster_ == nullptr) return absl::OkStatus();
   const auto bytes = stored_.Read();
   const bool has_file = !bytes.ok() || bytes->has_value();
   if (has_file && !(bytes.ok() && table_.MergeFile(**bytes))) {
@@ -47,9 +49,10 @@ void UsageAggregator::Start() {
   if (NORN_PLANTED("meter-forgets")) table_ = {};
   started_ = true;
   if (wanted_ || has_file || node_.state(0).options().elastic_shards.on()) BeginSharing();
+  return absl::OkStatus();
 }
 
-void UsageAggregator::Stop() {
+void UsageAggregator::Flush() {
   if (cluster_ == nullptr) return;
   OnExecutorFiber(node_.env().executor(), 0, [this] {
     if (!sharing_) return;

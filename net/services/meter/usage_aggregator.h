@@ -21,18 +21,17 @@
 #include "engine/persist/state_file.h"
 #include "net/cluster/cluster_view.h"
 #include "net/peer/peer_pool.h"
+#include "net/services/service.h"
 
 namespace norn::net {
 
-class UsageAggregator final : public UsageControl {
+class UsageAggregator final : public Service, public UsageControl {
  public:
-  // All outlive it. The last two are null outside a cluster.
-  UsageAggregator(Node& node, ClusterView* cluster, PeerPool* pool);
+  explicit UsageAggregator(const ServiceContext& service);
 
-  // After the cluster has started. Parks.
-  void Start();
-  // Stores the usage table before a planned end. Any executor; parks, for about a second at most.
-  void Stop();
+  // ---- Service ----
+  absl::Status Start() override;
+  void Flush() override;
 
   // ---- UsageControl ----
   void Share() override;

@@ -13,22 +13,13 @@
 #include <vector>
 
 #include "engine/cluster/names/redirect.h"
+#include "net/client/client_entrance.h"
 #include "net/peer/peer_pool.h"
 #include "net/services/prometheus/call.h"
 #include "net/wire/local_streams.h"
 #include "net/wire/resp_client.h"
 
 namespace norn::net {
-
-// How a connection that came by another port becomes a client.
-struct ClientEntrance {
-  using Names = std::vector<std::string>;  // in a client's certificate
-
-  // Makes the TLS handshake; returns null if it fails. Parks.
-  std::function<std::unique_ptr<env::Stream>(std::unique_ptr<env::Stream>, Names*)> secure;
-  // Serves or refuses the client in a fiber of its own. `tls_ports`: redirections name those.
-  std::function<void(std::unique_ptr<env::Stream>, const Names&, bool tls_ports)> admit;
-};
 
 // Returns the status for an error reply.
 int StatusOfError(std::string_view error);

@@ -72,6 +72,21 @@ class MetricsServer::Idle {
   const uint64_t number_;
 };
 
+MetricsServer::MetricsServer(const ServiceContext& service)
+    : node_(service.node),
+      storage_(node_, service.tls, service.entrance),
+      more_figures_(service.more_figures),
+      own_cluster_(service.cluster),
+      peers_(service.peers) {
+  if (peers_ != nullptr && node_.state(0).slot_rules) storage_.set_peers(*peers_);
+}
+
+absl::Status MetricsServer::Start() {
+  started_ = true;
+  cluster_ = own_cluster_;
+  return absl::OkStatus();
+}
+
 absl::Status MetricsServer::CheckPort(const config::Options& options) {
   const int64_t port = options.metrics_port;
   if (port == 0 || (port != options.port && port != options.tls_port)) return absl::OkStatus();
@@ -244,7 +259,7 @@ HttpResponse MetricsServer::ProbeInStep() {
 }
 
 std::string MetricsServer::CutOffOwner() const {
-  if (hub_ == nullptr || !node_.state(0).options().endpoint_only) return "";
+  if (cluster_ == nullptr || !node_.state(0).options().endpoint_only) return "";
   const cluster::NodeId owner = hub_->CutOffOwner();
   return owner.empty() ? "" : owner.short_name();
 }
@@ -283,7 +298,7 @@ HttpResponse MetricsServer::Scrape(const HttpRequest& request) {
   HttpResponse response{.type = open ? kOpenMetricsType : kPrometheusType};
   const config::Options& options = node_.state(0).options();
   std::vector<ChildFigures> children;
-  if (peers_ != nullptr && options.endpoint_only &&
+  if (cluster_ != nullptr && options.endpoint_only &&
       options.elastic_provider == config::ElasticProvider::kLocal) {
     children = AskChildFigures(node_.env(), *peers_, cluster_->view());
   }

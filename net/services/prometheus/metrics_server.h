@@ -22,45 +22,37 @@
 #include "engine/metrics/node_metrics.h"
 #include "engine/node/node.h"
 #include "net/services/prometheus/prometheus_storage.h"
+#include "net/services/service.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {
 
-class ClusterView;
-class PeerPool;
-namespace endpoint {
-class Hub;
-}
-
-class MetricsServer {
+class MetricsServer final : public Service {
  public:
-  MetricsServer(Node& node, TlsEndpoint& tls, ClientEntrance entrance)
-      : node_(node), storage_(node, tls, std::move(entrance)) {}
+  explicit MetricsServer(const ServiceContext& service);
 
-  // Listens where `options` say and nowhere else. After an error, which names the address, it listens where it did before. Parks.
-  absl::Status Listen(const config::Options& options);
   // Refuses a port that is also one of clients: the system would share the connections out between both.
   static absl::Status CheckPort(const config::Options& options);
-  // The node has loaded its data, and has joined its cluster.
-  // `cluster` is null outside one.
-  void OnStarted(ClusterView* cluster) {
-    started_ = true;
-    cluster_ = cluster;
+  // Tells what /ready says. May park.
+  bool IsReady() { return Ready().status == HttpResponse().status; }
+
+  // ---- Service ----
+  absl::Status Prepare() override { return Listen(node_.state(0).options()); }
+  absl::Status Start() override;
+  void OnEndpoint(endpoint::Hub& hub) override {
+    if (hub_ == nullptr) hub_ = &hub;
   }
-  // In a cluster, before that. `hub` is executor 0's. Both outlive it.
-  void SetClusterLinks(PeerPool& peers, const endpoint::Hub& hub) {
-    peers_ = &peers;
-    hub_ = &hub;
+  absl::Status OnOptions(config::Effect effect, const config::Options& after) override {
+    return effect == config::Effect::kMetrics ? Listen(after) : absl::OkStatus();
   }
-  void Stop();
-  PrometheusStorage& storage() { return storage_; }
-  // As ProcessHooks::more_figures.
-  void set_more_figures(std::function<std::string()> more) { more_figures_ = std::move(more); }
-  HttpResponse Ready() { return Probe(WhyNotReady); }
+  void Stop() override;
 
  private:
   class Idle;
 
+  // Listens where `options` say and nowhere else. After an error, which names the address, it listens where it did before. Parks.
+  absl::Status Listen(const config::Options& options);
+  HttpResponse Ready() { return Probe(WhyNotReady); }
   absl::Status Open(const std::vector<BindAddress>& places);
   void AcceptLoop(std::shared_ptr<env::Listener> listener);
   void CloseOldestIdle();
@@ -80,7 +72,9 @@ class MetricsServer {
 
   Node& node_;
   PrometheusStorage storage_;
-  std::function<std::string()> more_figures_;
+  const std::function<std::string()>& more_figures_;
+  ClusterView* const own_cluster_;  // null outside a cluster
+  PeerPool* const peers_;           // likewise
   std::vector<BindAddress> places_;
   std::vector<std::shared_ptr<env::Listener>> listeners_;
   // Connections before their request or after their response, oldest first.
@@ -89,9 +83,8 @@ class MetricsServer {
   size_t scrapes_ = 0;
   bool started_ = false;
   bool was_in_step_ = false;
-  ClusterView* cluster_ = nullptr;
-  PeerPool* peers_ = nullptr;
-  const endpoint::Hub* hub_ = nullptr;
+  ClusterView* cluster_ = nullptr;      // own_cluster_, once it has started
+  const endpoint::Hub* hub_ = nullptr;  // executor 0's
 };
 
 }  // namespace norn::net

@@ -61,12 +61,12 @@ absl::Status CheckSentinelOptions(const config::Options& o) {
   return absl::OkStatus();
 }
 
-SentinelPort::SentinelPort(Node& node, ClusterView& cluster, PeerPool& peers, TlsEndpoint& tls)
-    : node_(node),
-      cluster_(cluster),
-      peers_(peers),
-      tls_(tls),
-      subscribed_(node.env().executor()) {}
+SentinelPort::SentinelPort(const ServiceContext& service)
+    : node_(service.node),
+      cluster_(*service.cluster),
+      peers_(*service.peers),
+      tls_(service.tls),
+      subscribed_(node_.env().executor()) {}
 
 // ---- listening ----
 
@@ -74,7 +74,6 @@ absl::Status SentinelPort::Start() {
   if (absl::Status plain = Listen(options().sentinel_port, false); !plain.ok()) return plain;
   if (absl::Status tls = Listen(options().sentinel_tls_port, true); !tls.ok()) return tls;
   if (listeners_.empty()) return absl::OkStatus();
-  cluster_.SetInfoSource([this] { return InfoLines(); });
   SpawnFiber(node_.env().executor(), [this] { Watch(); });
   node_.state(0).log.Notice("Answering as a Sentinel for '{}'.", options().sentinel_name);
   return absl::OkStatus();

@@ -10,6 +10,7 @@
 #include "net/cluster/cluster_view.h"
 #include "net/peer/peer_pool.h"
 #include "net/services/sentinel/sentinel_session.h"
+#include "net/services/service.h"
 #include "net/wire/output.h"
 #include "net/wire/tls_endpoint.h"
 
@@ -24,14 +25,15 @@ namespace norn::net {
 // Returns why cluster-single-shard or the options of Sentinel's port cannot be kept.
 absl::Status CheckSentinelOptions(const config::Options& options);
 
-class SentinelPort final : private SentinelHost {
+class SentinelPort final : public Service, private SentinelHost {
  public:
-  // All arguments outlive it.
-  SentinelPort(Node& node, ClusterView& cluster, PeerPool& peers, TlsEndpoint& tls);
+  explicit SentinelPort(const ServiceContext& service);
 
-  // Listens, if a port is set. An error names the address. Requires: the cluster has started.
-  absl::Status Start();
-  void Stop();
+  // ---- Service ----
+  // Listens, if a port is set. An error names the address.
+  absl::Status Start() override;
+  void Stop() override;
+  std::string ClusterInfoLines() override { return listeners_.empty() ? "" : InfoLines(); }
 
  private:
   struct Client {

@@ -8,6 +8,7 @@
 #include "engine/base/check.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/script_home.h"
+#include "net/services/shared_config/shared_config_hook.h"
 #include "net/wire/zero.h"
 
 namespace norn::net {
@@ -20,25 +21,32 @@ constexpr Duration kScriptSendWait = Duration::Seconds(1);
 
 }  // namespace
 
-SharedConfig::SharedConfig(Node& node, ClusterView& cluster, PeerPool& pool, PeerLinks& links)
-    : node_(node),
-      store_(node, links),
-      exchange_(node, cluster, pool, store_),
-      catch_up_(node, exchange_, store_, pool.directory(),
+SharedConfig::SharedConfig(const ServiceContext& service)
+    : node_(service.node),
+      store_(node_, *service.links),
+      exchange_(node_, *service.cluster, *service.peers, store_),
+      catch_up_(node_, exchange_, store_, service.peers->directory(),
                 [this](const std::string& peer) {
                   DropFlushedScripts();
                   SendScripts({peer}, {recent_scripts_.begin(), recent_scripts_.end()});
                 }),
-      proposer_(node, exchange_, store_),
-      sent_scripts_(node.executor_count()),
-      script_sender_(node.env().executor(), [this] { SendQueuedScripts(); }) {}
+      proposer_(node_, exchange_, store_),
+      sent_scripts_(node_.executor_count()),
+      script_sender_(node_.env().executor(), [this] { SendQueuedScripts(); }) {
+  node_.parts().shared_config = this;
+}
 
-void SharedConfig::Start() {
+void SharedConfig::OnEndpoint(endpoint::Hub& hub) {
+  hub.AddHook(std::make_unique<SharedConfigHook>());
+}
+
+absl::Status SharedConfig::Start() {
   store_.Start(exchange_.self());
   exchange_.Finish(store_.turn().clock());  // an earlier process may have held promises
   exchange_.DropChangesAtJoin();
   started_ = true;
   Wake();
+  return absl::OkStatus();
 }
 
 bool SharedConfig::ServesEndpoint() {

@@ -11,20 +11,20 @@
 #include <vector>
 
 #include "engine/command/shared_config_control.h"
+#include "net/services/service.h"
 #include "net/services/shared_config/catch_up.h"
 #include "net/services/shared_config/proposer.h"
 
 namespace norn::net {
 
-class SharedConfig final : public SharedConfigControl {
+class SharedConfig final : public Service, public SharedConfigControl {
  public:
-  // All outlive it. Requires: executor 0.
-  SharedConfig(Node& node, ClusterView& cluster, PeerPool& pool, PeerLinks& links);
+  explicit SharedConfig(const ServiceContext& service);
 
-  // Before the node listens. An error says why the server must not start. Parks.
-  absl::Status Load() { return store_.Load(); }
-  // After the cluster has started. Parks.
-  void Start();
+  // ---- Service ----
+  absl::Status LoadUsers() override { return store_.Load(); }
+  absl::Status Start() override;
+  void OnEndpoint(endpoint::Hub& hub) override;
 
   // ---- SharedConfigControl ----
   bool IsCurrent() override { return catch_up_.IsCurrent(); }
