@@ -12,7 +12,7 @@ sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 import tree
 
 # The ladder inside engine: a rung may include itself and the rungs before it.
-LADDER = ["base", "env", "fiber", "config", "acl", "spread", "elastic", "meter", "tls", "structs", "keyspace", "types", "session",
+LADDER = ["base", "env", "fiber", "config", "acl", "shared_config", "elastic", "meter", "tls", "structs", "keyspace", "types", "session",
           "script", "pubsub", "persist",
           "command", "search", "families", "metrics", "replication", "cluster", "shard", "node"]
 
@@ -29,12 +29,15 @@ MAY_INCLUDE = {
 for _index, _rung in enumerate(LADDER):
     MAY_INCLUDE["engine/" + _rung] = ["engine/" + lower for lower in LADDER[:_index]]
 
-# The ladder inside other folders, "" being the files that lie in them directly. Tests and what they share may climb it.
+# The ladder inside other folders, "" being the files that lie in them directly. "NAME/*" stands for each folder in NAME, with all that it
+# holds; those may not include each other. Tests and what they share may climb it.
 ORDER = {
     "engine/cluster": ["names", "view", "slots", "vote", "bus", "file", "member", "flight", "commands"],
     "engine/search": ["text", "dialect", "", "graphs", "hybrid", "spelling"],
-    "net": ["wire", "peer", "replication", "cluster", "backup", "compare", "sentinel", "http", "endpoint", "endpoint/whole", "endpoint/push", "spread",
-            "meter", "elastic/kubernetes", "elastic", "", "module"],
+    "net": ["wire", "peer", "replication", "migration", "cluster", "client", "endpoint", "endpoint/whole", "endpoint/push", "services",
+            "services/*", "tools/*", "", "module"],
+    "net/services/elastic": ["provider", "kubernetes", ""],
+    "server": ["", "local", "main"],
     "scenarios": ["spec", "history", "recordings", "clients", "nodes", "trace", "checks", "drills", "drills/cluster", "drills/sync",
                   "drills/large", "drills/script", "drills/endpoint", "drills/fleet", "drills/transcripts", "runner", "page", "tools/processes", "tools/failover", "tools/minimise",
                   "tools/explore", "tools/campaign", "tools/whatif", "tools/serve", "tools/explain/entry", "tools/explain", "tools/explain/check",
@@ -42,11 +45,14 @@ ORDER = {
 }
 # Headers that include nothing else of their area, and which all of its folders may use.
 BELOW_ORDER = {"engine/search/doc_id.h", "engine/search/mover.h", "engine/search/pace.h", "engine/search/sparse_array.h",
-               "engine/search/stretch.h", "net/services/elastic/provider/provider.h"}
+               "engine/search/stretch.h"}
+# Lists of all folders of their area.
+ABOVE_ORDER = {"net/services/service_list.cc"}
 # Includes that the tables above allow, but which would undo a seam: pattern of the includer -> beginning of the header.
 NEVER = [
     (re.compile(r"^net/(wire|peer)/|^engine/families/timeseries/"), ("engine/search/", "engine/families/search_control.h")),
-    (re.compile(r"^net/(wire/|connection\.)"), ("engine/shard/dispatcher.h",)),
+    (re.compile(r"^net/(client|endpoint|services|tools)/|^(scenarios|server)/"), ("net/cluster/cluster.h",)),
+    (re.compile(r"^net/(wire/|client/connection\.)"), ("engine/shard/dispatcher.h",)),
 ]
 
 # Families stand beside each other: one may look at values of another's type, and at nothing else of it.
@@ -98,18 +104,26 @@ def folder_of(path):
     return "/".join(parts[:2]) if parts[0] == "engine" and len(parts) > 2 else parts[0]
 
 
+def _place(room, order):
+    """The folder that counts for a file in room, and its entry in order."""
+    parts = room.split("/")
+    if len(parts) > 1 and parts[0] + "/*" in order:
+        return "/".join(parts[:2]), parts[0] + "/*"
+    return room, room
+
+
 def _check_order(path, header):
     """Whether path may include header, which lies in the same part of the house."""
     for area, order in ORDER.items():
         if not path.startswith(area + "/") or not header.startswith(area + "/"):
             continue
-        mine, other = (os.path.dirname(name)[len(area) + 1:] for name in (path, header))
-        if mine == other or header in BELOW_ORDER:
-            return None
-        for room in (mine, other):
-            if room not in order:
+        (mine, my_step), (other, other_step) = (_place(os.path.dirname(name)[len(area) + 1:], order) for name in (path, header))
+        if mine == other or header in BELOW_ORDER or path in ABOVE_ORDER:
+            continue
+        for room, step in ((mine, my_step), (other, other_step)):
+            if step not in order:
                 return f"folder {os.path.join(area, room)} is not in the order of {area}"
-        if order.index(other) > order.index(mine):
+        if order.index(other_step) >= order.index(my_step):
             return f'{os.path.join(area, mine)} must not include {os.path.join(area, other)} ("{header}")'
     return None
 
