@@ -1,4 +1,5 @@
-// How NodeHost wires the endpoint: its clients' connections, and those that stand in for the clients of other nodes.
+// How NodeHost wires the endpoint: its clients' connections, and the connections that represent the clients of other
+// nodes.
 
 #include <new>
 #include <utility>
@@ -54,7 +55,7 @@ void NodeHost::MakeEndpoint() {
   }
 }
 
-// The first hook that claims a command has it.
+// The first hook that claims a command handles it.
 void NodeHost::AddEndpointHooks(endpoint::Hub& hub) {
   for (const auto& one : services_) one->OnEndpoint(hub);
   hub.AddHook(std::make_unique<endpoint::PushHook>(*feed_hub_));

@@ -40,7 +40,7 @@ std::vector<BufferOwner> ClientsOf(Node& node, uint32_t executor) {
   return owners;
 }
 
-// Leaves in `owners` the largest ones, without which the others fit.
+// Keeps in `owners` only the largest ones, which must be disconnected for the others to fit.
 void KeepVictims(std::vector<BufferOwner>& owners, uint64_t allowance_bytes) {
   uint64_t bytes = 0;
   for (const BufferOwner& owner : owners) bytes += owner.bytes;

@@ -1,5 +1,5 @@
 #pragma once
-// What is read from a command's arguments before it runs: the slot of its keys, and how long it blocks.
+// Reads two things from a command's arguments before it runs: the slot of its keys, and how long it blocks.
 //
 // Pure; runs anywhere, never parks.
 
@@ -33,7 +33,7 @@ inline bool NeedsData(const CommandSpec& spec) {
          ((spec.flags & (kWrite | kReadonly)) != 0 && !spec.Has(kAdmin));
 }
 
-// Where a command that waits for keys says for how long.
+// The position and unit of a blocking command's timeout argument.
 struct TimeoutArg {
   size_t at = 0;
   bool in_seconds = false;  // or else in milliseconds
@@ -41,7 +41,8 @@ struct TimeoutArg {
 // Returns nullopt if the command does not wait for keys. Requires its arity.
 std::optional<TimeoutArg> FindTimeout(const CommandSpec& spec,
                                       std::span<const std::string_view> args);
-// Returns what is left of `timeout` after `waited`: at least a millisecond, since 0 means for ever. That and a bad number stay as they are.
+// Returns what is left of `timeout` after `waited`: at least a millisecond, since 0 means no timeout. Returns 0 and an invalid number
+// unchanged.
 std::string RestOfTimeout(std::string_view timeout, bool in_seconds, Duration waited);
 
 }  // namespace norn::net

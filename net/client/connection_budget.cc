@@ -12,7 +12,7 @@ namespace {
 
 // A client that holds less is not delayed, and is closed only as the largest holder.
 constexpr uint64_t kSmallClientBytes = uint64_t{32} * 1024;
-// A client that takes nothing for so long may be one that sends its whole pipeline before it reads.
+// A client that reads nothing for this long may be one that sends its whole pipeline before it reads.
 constexpr Duration kReaderPatience = Duration::Seconds(1);
 
 }  // namespace

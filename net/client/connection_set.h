@@ -1,11 +1,11 @@
 #pragma once
-// The connections of one executor, and which of them have a fiber. A client that talks has one, parked between its commands. A client
-// that has been silent for a while has none, and so takes no stack: its stream posts a task when there is something to read.
+// The connections of one executor, and which of them have a fiber. An active client has one, parked between its commands. A client
+// that has been idle for a while has none, and so uses no stack: its stream posts a task when there is input.
 //
-//   Run -> silent for a while -> Rest -> bytes, or its end -> Attend -> Run
+//   Run -> idle for a while -> Rest -> input or EOF -> Attend -> Run
 //
-// A connection that moves to another executor arrives there as one that rests and has something to read. One with a blocked
-// command rests too, and also gets a fiber when that command is due.
+// A connection that moves to another executor arrives there as an idle connection with input. A connection with a blocked command
+// also gives up its fiber, and gets one again when that command is due.
 //
 // Belongs to its executor.
 
@@ -24,14 +24,14 @@ namespace norn::net {
 
 class ConnectionSet final : private ConnectionKeeper {
  public:
-  // `all`: by executor, complete before the first client. The arguments outlive it.
+  // `all` is indexed by executor, and must be complete before the first client connects. The arguments must outlive this object.
   ConnectionSet(Node& node, ExecutorState& state, WorkAreaPool& pool,
                 const std::vector<ConnectionSet*>& all)
       : node_(node), state_(state), pool_(pool), all_(all) {}
   ConnectionSet(const ConnectionSet&) = delete;
   ConnectionSet& operator=(const ConnectionSet&) = delete;
 
-  // What a node of a cluster serves besides; before the first client.
+  // What a cluster node needs to serve endpoint clients as well. Set before the first client connects.
   struct EndpointParts {
     WorkAreaPool* pool = nullptr;  // for the endpoint's clients
     std::function<void(env::Stream& stream, const Session& link, std::string_view first)>
@@ -39,11 +39,11 @@ class ConnectionSet final : private ConnectionKeeper {
   };
   void SetEndpoint(EndpointParts parts) { endpoint_ = std::move(parts); }
 
-  // Serves a client with the calling fiber first. Then NodeClients releases it, unless it is forwarded. Parks.
+  // Starts serving a client on the calling fiber. NodeClients releases the client at the end, unless it is forwarded. Parks.
   void Serve(std::unique_ptr<Connection> connection);
 
-  // To be run on a fiber that is older than those of all clients: parks until the node ends, and ends those that rest with it, while
-  // what they belong to is still there. Meanwhile it wakes the connections whose blocked commands time out.
+  // Parks until the node stops, then destroys the idle connections while the objects that they refer to still exist. Meanwhile it
+  // wakes the connections whose blocked commands time out. Must run on a fiber that is older than those of all clients.
   void KeepUntilTheEnd();
 
  private:
@@ -65,7 +65,7 @@ class ConnectionSet final : private ConnectionKeeper {
   EndpointParts endpoint_;
   using Connections = std::list<std::unique_ptr<Connection>>;
   const std::shared_ptr<Connections> resting_ = std::make_shared<Connections>();
-  std::map<TimerKey, Connection*> timers_;  // of resting connections
+  std::map<TimerKey, Connection*> timers_;  // of idle connections
   std::optional<env::FiberId> timer_fiber_;
   Instant timer_fiber_wakes_at_ = Instant::Never();
 };

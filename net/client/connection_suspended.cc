@@ -1,5 +1,5 @@
-// A connection whose last command is blocked. It gives back its work area and its fiber, and rests like a silent client until the
-// command is due or the client sends something. From then on it waits on a fiber, like any other blocked command.
+// A connection whose last command is blocked. It releases its work area and its fiber, and is treated like an idle client until
+// the command is due or the client sends something. From then on it waits on a fiber, like any other blocked command.
 
 #include <utility>
 
@@ -14,7 +14,7 @@ bool Connection::MaySuspend(const std::string_view* args) const {
       session_.endpoint.forwarded) {
     return false;
   }
-  // The copy of its arguments counts for no limit.
+  // The copy of its arguments is not counted against any limit.
   constexpr size_t kSuspendedBytesMax = 4096;
   if (area_->commands.back().request_bytes > kSuspendedBytesMax) return false;
   return area_->commands.back().words == args && area_->input.size() == running_bytes_ &&
@@ -40,7 +40,7 @@ bool Connection::RestSuspended() {
   return rests_;
 }
 
-// If the task cannot be taken back, it is about to run and has the same effect.
+// If the task cannot be cancelled, it is about to run and has the same effect.
 void Connection::WakeSuspended() {
   if (rests_ && arrival_.awaited && !unattended_ && quiet_->CancelPost()) OnArrival();
 }

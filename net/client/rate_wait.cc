@@ -16,15 +16,15 @@ namespace norn::net {
 namespace {
 
 constexpr uint64_t kSlicesPerSecond = 100;
-// A client that waits notices a new rate after so long.
+// A waiting client notices a new rate after this long.
 constexpr Duration kRateLookPeriod = Duration::Millis(100);
-// A command of unknown cost is assumed to take at least so long on its thread.
+// A command of unknown cost is assumed to take at least this long on its thread.
 constexpr Duration kAssumedWork = Duration::Millis(10);
 // Another executor's reservation ends without a wake, so its end is polled, less and less often.
 constexpr Duration kReservationPollMin = Duration::Millis(1);
 constexpr Duration kReservationPollMax = Duration::Millis(32);
 
-// The commands that run between two payments.
+// The commands that run between two charges to the user's account.
 struct Slice {
   size_t count = 0;
   Duration estimate;  // to reserve for those of unknown cost
@@ -118,7 +118,7 @@ void WaitAsFirst(ExecutorState& state, meter::Account& account, Session& session
   }
 }
 
-// The commands that it waits for are paid when they end, so the rate is awaited again after each pause.
+// The commands that it waits for are charged when they end, so the rate is awaited again after each pause.
 void AwaitReservation(ExecutorState& state, const acl::UserRef& user, Session& session,
                       Slice& slice) {
   env::Clock& clock = state.env.clock();
@@ -136,7 +136,7 @@ void AwaitReservation(ExecutorState& state, const acl::UserRef& user, Session& s
   }
 }
 
-// Returns false if the client has left.
+// Returns false if the client has disconnected.
 bool AwaitRate(ExecutorState& state, const acl::UserRef& user, Session& session, ReplySink& sink,
                Slice& slice) {
   meter::Account& account = state.meter.AccountOf(user);

@@ -15,10 +15,11 @@
 namespace norn::net {
 namespace {
 
-// Keys for whose deletion clients wait at once.
+// The number of keys that are deleted in one batch, while clients wait.
 constexpr size_t kDropKeys = 1000;
 
-// Up to `count_max` of the slot's keys, of all databases, told to replicas and log key by key. Returns how many went.
+// Deletes up to `count_max` of the slot's keys, in all databases, and sends each deletion to the replicas and the log.
+// Returns the number deleted.
 size_t ClearSomeOf(Keyspace& keyspace, SlotId slot, size_t count_max) {
   size_t cleared = 0;
   for (uint32_t i = 0; i < keyspace.database_count() && cleared < count_max; ++i) {
@@ -47,7 +48,7 @@ bool SlotDropper::IsDropping(SlotId slot) const {
       dropping_, [slot](const cluster::SlotSet* slots) { return slots->Contains(slot); });
 }
 
-// Clients are let in again and again: meanwhile a slot may have become this node's, or be on its way here.
+// Clients run between batches: meanwhile this node may have become a slot's owner, or begun to import it.
 bool SlotDropper::MayDrop(SlotId slot) const {
   if (NORN_PLANTED("keys-stay")) return false;
   const cluster::ClusterNode* owner = context_.member->view().OwnerOf(slot);

@@ -110,7 +110,7 @@ void EndpointDrain::CloseClientsLater() {
   });
 }
 
-// An exit with unread input resets a link, which may cost the replies in it.
+// An exit with unread input resets a link, which may lose the replies in it.
 void EndpointDrain::Close() {
   env::Env& env = node_.env();
   const auto links = [this](uint32_t i) { return endpoint_.hub(i).incoming_links().size(); };

@@ -1,9 +1,9 @@
 #pragma once
 // EndpointDrain: takes a node's hubs through the phases of a planned stop (endpoint::StopPhase), and finds out what is still in flight.
 //
-//   D1  A command of this endpoint's clients that has taken effect is answered before the exit, unless the time is over.
+//   D1  A command of this endpoint's clients that has taken effect is answered before the exit, unless the time limit expires.
 //   D2  So is a command of another endpoint. What this node will not run is returned, so that the endpoint repeats it.
-//   D3  A blocked pop that is cancelled gets no reply, as on one server. It waits on if the stop is called off.
+//   D3  A blocked pop that is cancelled gets no reply, as on one server. It keeps waiting if the stop is aborted.
 //
 // Runs on executor 0.
 
@@ -25,7 +25,7 @@ class EndpointDrain final : public ClientDrain {
     std::function<void()> reopen;
   };
 
-  // The references outlive it.
+  // The references must outlive this object.
   EndpointDrain(Node& node, endpoint::Endpoint& endpoint, Ports ports);
 
   void StopAccepting() override;
@@ -50,7 +50,8 @@ class EndpointDrain final : public ClientDrain {
   bool began_ = false;
   bool closes_clients_ = false;
   uint64_t calls_off_ = 0;
-  // By executor, each its own: the forwarded sessions that have been busy since the first poll. Later requests only read.
+  // One entry per executor, used only by that executor: the forwarded sessions that have been busy since the first poll. Later requests
+  // only read.
   std::vector<std::optional<std::vector<ClientId>>> busy_;
 };
 

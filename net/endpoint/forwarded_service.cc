@@ -103,7 +103,7 @@ std::string ForwardedService::Refusal(const Context& context, const Session& ses
 void ForwardedService::Adopt(const Context& context, Session& session, ReplySink& sink) {
   const auto has = [&](Context::Flag flag) { return (context.flags & flag) != 0; };
   if (((Context::FlagsOf(session) ^ context.flags) & (Context::kSync | Context::kAsync)) != 0) {
-    if (!sink.Drain()) return;  // the replies so far leave under the old setting
+    if (!sink.Drain()) return;  // pending replies are sent under the old setting
     sink.SetDurability(has(Context::kSync)    ? Durability::kSync
                        : has(Context::kAsync) ? Durability::kAsync
                                               : Durability::kDefault);

@@ -1,5 +1,5 @@
 #pragma once
-// ForwardedService: runs the commands of a stream at their owner, in a session that stands in for the endpoint's client, and obeys the
+// ForwardedService: runs the commands of a stream at their owner, in a session that represents the endpoint's client, and applies the
 // stream's directives (frames.h).
 
 #include <span>
@@ -19,11 +19,11 @@ class ForwardedService final : public CommandService {
            ReplySink& sink) override;
 
  private:
-  // Returns false if it is no directive that this release knows.
+  // Returns false if this release does not know the directive.
   bool Obey(std::span<const std::string_view> args, Session& session, ReplySink& sink);
-  // Tells whether the command may run though this node stops.
+  // Tells whether the command may run while this node is stopping.
   bool RunsDuringStop(const RawCommand& command, const Session& session) const;
-  // Returns the error if the client may not act here.
+  // Returns the error if the client may not run commands here.
   std::string Refusal(const Context& context, const Session& session) const;
   void Adopt(const Context& context, Session& session, ReplySink& sink);
   void Return(const Returned& returned, Session& session);

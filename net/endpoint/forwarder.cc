@@ -20,12 +20,13 @@ constexpr std::string_view kSlotUnbound = "CLUSTERDOWN Hash slot not served";
 constexpr std::string_view kRightsUnchecked =
     "NOPERM The node that serves this command is too old to check the rights of this user";
 
-// Redirects that are followed without a pause. More are nodes that point at each other.
+// The number of redirects that are followed without a pause. More than that means that nodes redirect to each other.
 constexpr int kHopsAtOnce = 4;
-// A read that ends its stream each time, as by an output limit, is not repeated for ever.
+// A read that closes its stream each time, for example by an output limit, is not retried forever.
 constexpr int kLossesMax = 3;
 constexpr Duration kPauseMax = Duration::Millis(100);
-// For what a failover does not cure: a slot without an owner, a user that has not reached a node. And while this node stops.
+// The wait for errors that a failover does not fix (a slot without an owner, a user that has not reached a node), and while
+// this node stops.
 constexpr Duration kShortPatience = Duration::Seconds(1);
 constexpr size_t kKeptJobs = 256;
 constexpr size_t kKeptReplyBytes = 1024;
@@ -50,7 +51,7 @@ bool MayWrite(const Job& job) {
           job.spec->placement == Placement::kScript);
 }
 
-// Its cursor holds at one node, and the client's next call may come by a connection that reads at another replica.
+// Its cursor is valid at only one node, and the client's next call may use a connection that reads from another replica.
 bool ScansCollection(const CommandSpec& spec) {
   return spec.name == "hscan" || spec.name == "sscan" || spec.name == "zscan";
 }
@@ -61,7 +62,7 @@ bool IsOutageError(std::string_view error) {
          error.starts_with("MASTERDOWN");
 }
 
-// While it lives, the session is as the job needs it here.
+// Sets up the session as the job needs it on this node, for the scope of this object.
 class LocalGuise {
  public:
   LocalGuise(Session& session, const SendOptions& options)
@@ -345,7 +346,7 @@ bool Forwarder::FollowsRedirect(Job& job, const Returned& returned) {
   return true;
 }
 
-// Returns false if the time is over.
+// Returns false if the deadline has passed.
 bool Forwarder::Waits(Job& job, const Returned& returned, Tries& tries) {
   if (job.to.kind == Target::Kind::kNode && returned.why != Why::kRefused) return false;
   if (job.to.kind == Target::Kind::kNode && job.node.empty()) return false;
@@ -374,7 +375,7 @@ Instant Forwarder::EndOfOutageWait(const Job& job, const Returned& returned, Dur
 void Forwarder::ShortenTimeout(Job& job, Tries& tries) {
   const std::span<const std::string_view> args(job.command.words, job.command.word_count);
   if (!job.blocks) return;
-  // The views may lie in what AfterReturn has replaced.
+  // The views may point into memory that AfterReturn has replaced.
   if (tries.args.empty()) tries.args.assign(args.begin(), args.end());
   tries.views.assign(tries.args.begin(), tries.args.end());
   const bool is_wait = job.spec->key_spec_count == 0;  // WAIT or WAITAOF

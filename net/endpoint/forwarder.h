@@ -1,13 +1,14 @@
 #pragma once
-// Forwarder: takes commands of one client to the nodes that serve them, this one among them, and repeats those that are returned.
+// Forwarder: sends the commands of one client to the nodes that serve them, including this one, and retries those that a node returns
+// (refuses before they have any effect).
 //
-// All jobs of a round are placed by one map and sent at once. Those that did not run are then finished one by one, in their order.
+// All jobs of a round are routed by the same map and sent at once. Those that did not run are then finished one by one, in order.
 //
-//   K1  A job that may have run is repeated only if it is `repeatable`.
-//   K2  Jobs of one slot take effect in their order. They share a stream, which stops at a return (S2 of stream.h), and nothing is
-//       under way while a job is repeated. A lost read is not repeated behind a later write that may have run.
-//   K3  No redirect, TRYAGAIN or error of a node's role reaches the client.
-//   K4  A command that is repeated means what it meant at first: it has the rest of its timeout, and reads from the same position.
+//   K1  A job that may have run is retried only if it is `repeatable`.
+//   K2  Jobs of one slot take effect in their order. They share a stream, which stops at a return (S2 of stream.h), and nothing is in
+//       flight while a job is retried. A lost read is not retried after a later write that may have run.
+//   K3  No redirect, TRYAGAIN or error about a node's role reaches the client.
+//   K4  A retried command keeps its meaning: it gets the rest of its timeout, and reads from the same position.
 //
 // Belongs to one executor, and serves one client at a time.
 
@@ -24,18 +25,18 @@
 
 namespace norn::net::endpoint {
 
-// What is to run, and where.
+// A command to run, and where to run it.
 struct ForwardRequest {
   RawCommand command = {};
   const CommandSpec* spec = nullptr;  // null: unknown here
   Target to = {};
   SendOptions options = {};
   bool repeatable = false;
-  bool once = false;  // not even a return makes it go again
+  bool once = false;  // never retried, even after a redirect
   bool blocks = false;
-  // Its reply is wanted in the exchange even if it runs here. Otherwise that goes straight to the client.
+  // Store the reply in the exchange even if the command runs on this node. Otherwise a local reply goes straight to the client.
   bool apart = false;
-  // Of a command that blocks: the args to repeat it with (read_position.h). Empty: the same.
+  // For a blocking command: the arguments to retry it with (read_position.h). Empty: the original ones.
   std::span<const std::string> repeat_args = {};
 };
 
@@ -46,34 +47,35 @@ struct Job : ForwardRequest {
   NodeId node;
   Exchange exchange;
   std::optional<Call::Outcome>
-      outcome;  // once it is finished; exchange.reply is then what the client is still to get
-  bool uncommitted = false;  // it ran here apart, and awaits LocalRunner::AwaitCommit
+      outcome;  // set when finished; exchange.reply then holds what the client has yet to receive
+  bool uncommitted = false;  // it ran locally with `apart`, and awaits LocalRunner::AwaitCommit
 };
 
 class Forwarder {
  public:
   Forwarder(Hub& hub, LocalRunner& local) : hub_(hub), local_(local) {}
 
-  // For a batch of the client's commands.
+  // Starts a batch of the client's commands.
   void Begin(Client& client) {
     client_ = &client;
     troubled_since_.reset();
   }
 
   // ---- a round ----
-  // Places a job. References to earlier ones die. Never parks, and nothing may park between the first Add and Send.
+  // Adds and routes a job. Invalidates references to earlier jobs. Never parks, and nothing may park between the first Add and Send.
   Job& Add(const ForwardRequest& request);
   void DropLast() { --count_; }
   std::span<Job> jobs() { return {jobs_.data(), count_}; }
-  // Sends those that are placed elsewhere. `deadline` holds for the whole round. Never parks.
+  // Sends the jobs that are routed to other nodes. `deadline` applies to the whole round. Never parks.
   void Send(Instant deadline);
-  // Parks until none is under way.
+  // Parks until no job is in flight.
   void Await();
-  // Runs jobs that are placed here and `apart`, up to one that is returned. Parks.
+  // Runs the jobs that are routed to this node and are `apart`, up to the first that is returned. Parks.
   void RunApart(std::span<Job> jobs);
-  // Runs jobs that are placed here and not `apart`, which are `commands`. Returns how many are finished; for the next, call Finish. Parks.
+  // Runs jobs that are routed to this node and are not `apart`, which are `commands`. Returns how many are finished; for the next, call
+  // Finish. Parks.
   size_t RunHere(std::span<Job> jobs, std::span<const RawCommand> commands);
-  // Gives the job its outcome. Requires: Await has returned, and all earlier jobs have theirs. Parks.
+  // Sets the job's outcome. Requires: Await has returned, and all earlier jobs have an outcome. Parks.
   void Finish(Job& job) {
     if (job.outcome) return;
     if (job.exchange.state != Exchange::State::kAnswered) Repeat(job);
@@ -81,11 +83,11 @@ class Forwarder {
   }
   void EndRound();
 
-  // All of that, for the jobs that were added. Parks.
+  // Runs all of the steps above for the jobs that were added. Parks.
   void RunRound(Instant deadline);
 
  private:
-  // Of one job that is repeated.
+  // The retry state of one job.
   struct Tries {
     int hops = 0;  // since the last pause
     int losses = 0;
@@ -98,11 +100,11 @@ class Forwarder {
   void Place(Job& job);
   void PlaceAt(Job& job, const MapNode* node);
   void SendOne(Job& job);
-  // `first` is the only job under way, or blocks if any does.
+  // Requires: `first` is the only job in flight, or it is a blocking command if any of them is.
   void AwaitFrom(Job& first);
   void RunOneHere(Job& job);
   void Repeat(Job& job);
-  // These three return false if the job has got its outcome.
+  // These three return false if the job now has an outcome.
   bool OutlastsStop(Job& job);
   bool AfterLoss(Job& job, Tries& tries);
   bool AfterReturn(Job& job, Tries& tries);
@@ -118,11 +120,11 @@ class Forwarder {
   Hub& hub_;
   LocalRunner& local_;
   Client* client_ = nullptr;
-  std::vector<Job> jobs_;  // those from count_ on only keep their memory
+  std::vector<Job> jobs_;  // entries from count_ on are kept only to reuse their memory
   size_t count_ = 0;
   Instant deadline_ = Instant::Never();
   Instant blocked_since_;
-  // Since when the client waits for a node. One wait counts for all commands of its batch.
+  // When the client began to wait for a node. One wait counts for all commands of its batch.
   std::optional<Instant> troubled_since_;
 };
 

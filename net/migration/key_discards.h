@@ -1,20 +1,20 @@
 #pragma once
 // The target's side of key_moves.h: drops the copies of keys that the source still has.
 //
-// What the source sent over a connection that it has given up may arrive at any later time. Client ids tell which connection is older.
+// Data that the source sent over a connection that it has abandoned may arrive at any later time. Client ids tell which connection is older.
 //
 //   F1  After FENCE, no older connection brings a key of the slot, or fences it.
 //   F2  DISCARD runs only on the connection of the last FENCE, and only if no key of the slot has come since. The source lists its
 //       keys after FENCE, so none of them has moved here.
-//   F3  Both are taken only from the node that owns the slot in this node's view.
+//   F3  Both are accepted only from the node that owns the slot in this node's view.
 //   F4  A client writes a key here only after the source has said that it lacks it. A source that has the key again has gone back in
 //       time, by an older snapshot or a failover. RECONCILE is DISCARD, but keeps such keys and answers with their names. They are
 //       known only to this process, and while the slot is open.
-//   F5  A mover that talks to a replaced source may take the move for complete, though the successor has had keys dropped here. So after
-//       a DISCARD, and if the import began before this node led its shard, SETSLOT NODE first asks the owner for the keys that it has
-//       left (SYNCSLOTS REMAINING), and is refused unless there are none. Nothing is dropped while that command runs.
+//   F5  A mover that talks to a replaced source may take the move for complete, though the successor has had keys dropped here. So after a
+//       DISCARD, and if the import began before this node was primary, SETSLOT NODE first asks the owner for the keys that it has left
+//       (SYNCSLOTS REMAINING), and is refused unless there are none. Nothing is dropped while that command runs.
 //
-// The fence of a slot belongs to whoever holds its token.
+// The slot's token protects its fence.
 
 #include <map>
 #include <optional>
@@ -32,7 +32,7 @@ namespace norn::net {
 
 class KeyDiscards {
  public:
-  // F5. Lives while a CLUSTER subcommand runs, and does nothing unless that assigns an importing slot to this node.
+  // F5. Exists while a CLUSTER subcommand runs, and does nothing unless that assigns an importing slot to this node.
   class Assignment {
    public:
     // Requires a fiber of executor 0 that holds no token. Parks.
@@ -41,7 +41,7 @@ class KeyDiscards {
     Assignment(const Assignment&) = delete;
     Assignment& operator=(const Assignment&) = delete;
 
-    // The error is replied.
+    // True if the command was refused; the error reply has been written.
     bool refused() const { return refused_; }
 
    private:
@@ -71,7 +71,7 @@ class KeyDiscards {
   };
 
   std::map<SlotId, SlotFence>& FencesBeside(SlotId slot);
-  // Both return the error; empty: there is none.
+  // Both return the error, or an empty string on success.
   std::string_view RunUnderToken(const cluster::ClusterCall& call, SlotId slot,
                                  std::vector<std::string_view>* kept);
   std::string_view Discard(const cluster::ClusterCall& call, SlotId slot,

@@ -23,7 +23,7 @@ constexpr Duration kSettlePauseMin = Duration::Millis(5);
 constexpr Duration kSettlePauseMax = Duration::Millis(200);
 constexpr Duration kSettleWarnAfter = Duration::Seconds(5);
 
-// M4: asking again does not help.
+// M4: retrying does not help.
 bool CannotTakePart(const absl::Status& status) {
   return absl::IsUnauthenticated(status) || absl::IsUnimplemented(status);
 }
@@ -235,7 +235,7 @@ absl::Status KeyMoves::DiscardDatabase(Attempt& attempt, DbIndex db) {
 // M5
 absl::Status KeyMoves::DropOlder(const Attempt& attempt, DbIndex db, const Reply& kept) {
   if (kept.elements.empty()) return absl::OkStatus();
-  // That MIGRATE has packed its keys already. The settler is at work too.
+  // That MIGRATE has serialized its keys already. The settler is also running.
   if (attempt.holds_token) return absl::UnavailableError("it has newer copies of some");
   std::vector<std::string_view> names;
   for (const Reply& key : kept.elements) {

@@ -1,11 +1,11 @@
 #pragma once
-// The source's side of slots that move key by key (MIGRATE): sees to it that a key is in one place.
+// The source's side of slots that move key by key (MIGRATE): ensures that each key is on only one node.
 //
-// The problem. MIGRATE restores a key at the target and then deletes it here. If the reply is lost or this node ends in between, both
-// have the key. The copy here answers while it exists; once a client has deleted it, -ASK leads to the stale one.
+// The problem. MIGRATE restores a key at the target and then deletes it here. If the reply is lost or this node crashes in between, both
+// have the key. The copy here is served while it exists; once a client has deleted it, -ASK leads to the stale one.
 //
 // The design. Such a key is "in doubt": after a failed MIGRATE the keys that it sent, and after a failover or restart all keys of the
-// slots that were open. Nothing is stored for that. The source settles a doubt by having the target drop its copies.
+// slots that were open. Nothing is stored for that. The source resolves ("settles") a doubt by having the target drop its copies.
 //
 //     source                                        target (key_discards.h)
 //     SYNCSLOTS FENCE source slot            --->   takes no more keys of the slot from older connections
@@ -15,16 +15,16 @@
 //   M1  A key in doubt is read here, and is not written: both copies stay equal. No client is sent to the target for it.
 //   M2  Only a key that exists here is discarded there, and only by a primary that holds the lease and whose data is committed.
 //   M3  MIGRATE settles its slot before it sends a key.
-//   M4  A target that cannot take part (Valkey, an older norn, a user without the right) ends the doubt, with a warning.
-//   M5  After a failover or restart this node may have keys again that had left. So it sends RECONCILE for DISCARD, and deletes its
-//       own copy of each key that clients have written at the target (F4).
+//   M4  A target that cannot take part (Valkey, an older norn, a user without permission) ends the doubt, with a warning.
+//   M5  After a failover or restart this node may have keys again that had left. So it sends RECONCILE instead of DISCARD, and deletes
+//       its own copy of each key that clients have written at the target (F4).
 //   M6  A primary that may have been replaced confirms no step of a move, since its successor may have had the target drop keys. MIGRATE
 //       keeps its keys, and the slot is neither reported as empty nor given away. The target checks as well (F5).
 //   M7  When new keys of a slot begin to be created at another node, watches and client-side caches of its keys are invalidated here.
 //       Clients of a slot that has begun to migrate wait for that, and until every executor has the routes: else one could still create a
 //       key for which another has said -ASK.
 //
-// The doubts of a slot belong to whoever holds its token.
+// The slot's token protects its record of keys in doubt.
 
 #include <cstdint>
 #include <list>
@@ -56,11 +56,11 @@ class KeyMoves {
   bool Run(const cluster::ClusterCall& call);
 
   // ---- any executor; these require the slot's token ----
-  // Returns the node that leads the shard to which the slot migrates; empty: the slot does not migrate from this primary.
+  // Returns the primary of the shard to which the slot migrates; empty: the slot does not migrate from this primary.
   std::string TargetOf(SlotId slot);
-  // Tells whether this node may still send the target keys or orders.
+  // Tells whether this node may still send the target keys or commands.
   bool Leads();
-  // Tells whether another node may lead this shard. Parks, except on executor 0.
+  // Tells whether another node may be this shard's primary. Parks, except on executor 0.
   bool MayBeReplaced();
   bool IsInDoubt(SlotId slot, std::string_view key);
   // Notes keys that MIGRATE has sent without a confirmation. `credentials` are those of that command. Never parks.
@@ -107,7 +107,7 @@ class KeyMoves {
   std::map<SlotId, uint64_t> inherited_;
   uint64_t inheritances_ = 0;
   bool has_routes_ = false;
-  std::set<SlotId> watched_;  // those that the settler has yet to look at
+  std::set<SlotId> watched_;  // slots that the settler has yet to check
   bool settling_ = false;
   WaitQueue settler_;
   SlotSet creates_keys_;        // slots whose new keys are created in this shard

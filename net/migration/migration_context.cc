@@ -51,14 +51,14 @@ std::string_view MigrationContext::OutcomeOf(const SlotSet& slots, const Cluster
   size_t passed_on = 0;
   for (const SlotId slot : slots) {
     const ClusterNode* owner = view().OwnerOf(slot);
-    // Bound to somebody else than who gave it up: this shard took it, and may have passed it on. This node itself took it, though
-    // it may be of the same shard (RejoinShard).
+    // The slot belongs to a node other than the one that gave it up: this shard took it, and may have passed it on. Or this node
+    // itself took it, though it may be in the same shard (RejoinShard).
     bool his = owner == nullptr || source == nullptr ||
                (owner->shard == source->shard && owner != &view().self());
     if (!his && epoch != 0) {
       const std::optional<uint64_t> claimed = view().ClaimedWith(slot);
       if (!claimed) return {};
-      // From before the source had it: this node was cut off meanwhile (slot_migration.h, G4).
+      // The claim predates the source's ownership: this node was partitioned meanwhile (slot_migration.h, G4).
       his = *claimed <= epoch;
     }
     ++(his ? kept : passed_on);
@@ -67,7 +67,7 @@ std::string_view MigrationContext::OutcomeOf(const SlotSet& slots, const Cluster
   return passed_on > 0 ? kSlotsMixed : kSlotsDropped;
 }
 
-// One that may lead this shard next, and would not know what is told to replicas now.
+// Looks for a replica that may become this shard's next primary and would miss what is sent to replicas now.
 bool MigrationContext::LacksReplica() {
   const cluster::Topology& view = member()->view();
   const auto living = std::ranges::count_if(
@@ -76,7 +76,7 @@ bool MigrationContext::LacksReplica() {
   return static_cast<ptrdiff_t>(replication.OnlineReplicas().size()) < living;
 }
 
-// An order for this node's replicas: CLUSTER SYNCSLOTS verb [node] range ...
+// A command for this node's replicas: CLUSTER SYNCSLOTS verb [node] range ...
 std::vector<std::string_view> SlotOrder(std::string_view verb, const SlotSet& slots,
                                         std::string_view node, std::vector<std::string>& room) {
   room.clear();
@@ -88,7 +88,7 @@ std::vector<std::string_view> SlotOrder(std::string_view verb, const SlotSet& sl
   return words;
 }
 
-// Once, when it has ended.
+// Called once per migration, when it has finished.
 void MigrationContext::CountEnded(const MigrationRow& row) {
   switch (row.state) {
     case MigrationState::kSuccess:

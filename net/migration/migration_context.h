@@ -1,5 +1,5 @@
 #pragma once
-// What both sides of slot migrations stand on: the node, its part in the cluster, and what is known of slots that changed hands.
+// What both sides of slot migrations need: the node, its role in the cluster, and what is known about slots that changed owner.
 
 #include <cstdint>
 #include <map>
@@ -22,31 +22,32 @@ class SlotMigrationHost {
  public:
   virtual ~SlotMigrationHost() = default;
   virtual cluster::RecordedMember& member() = 0;
-  // Begins to carry out what the member asks for.
+  // Starts the actions that the member has requested.
   virtual void Pump() = 0;
-  // What the member asks for is under way, what must be durable is, and every executor has been sent the routes. Parks.
+  // Returns once the member's actions have started, the state that must be durable is on disk, and every executor has been sent the
+  // routes. Parks.
   virtual void CarryOut() = 0;
-  // Deletes their keys, here and at the replicas. Parks.
+  // Deletes the keys of these slots, here and at the replicas. Parks.
   virtual void DropSlots(const cluster::SlotSet& slots) = 0;
-  // Something that the member asked for is not done yet.
+  // Tells whether an action that the member requested is still pending.
   virtual bool acting() const = 0;
 };
 
-// What one side needs of all migrations.
+// The list of all migrations, as the source or the target side needs it.
 class MigrationList {
  public:
-  // Some migration is about one of these slots.
+  // Tells whether a migration involves one of these slots.
   virtual bool Busy(const cluster::SlotSet& slots) const = 0;
-  // Asks for the journal's effects while a migration needs them. Parks while that is changed.
+  // Subscribes to the journal's effects while a migration needs them. Parks while the subscription changes.
   virtual void WatchJournal() = 0;
-  // Forgets the oldest of those that have ended.
+  // Drops the oldest finished migrations from the log.
   virtual void TrimLog() = 0;
 
  protected:
   ~MigrationList() = default;
 };
 
-// Of this process's life.
+// Totals since the process started.
 struct MigrationTotals {
   uint64_t done = 0;
   uint64_t failed = 0;
@@ -57,7 +58,7 @@ struct MigrationTotals {
   std::string last_error = {};
 };
 
-// What a view says of slots that were given up.
+// The outcomes that a view can report for slots that were given up.
 inline constexpr std::string_view kSlotsTaken = "TAKEN";
 inline constexpr std::string_view kSlotsDropped = "DROPPED";
 inline constexpr std::string_view kSlotsMixed = "MIXED";
@@ -81,17 +82,17 @@ struct MigrationContext {
   int64_t UnixSeconds() { return node.env().clock().Wall().unix_ms() / 1000; }
 
   bool Leads();
-  // Nobody else can lead this shard now (lease.h): what this node knows of its slots is how things are.
+  // Tells whether no other node can be this shard's primary now (lease.h), so that this node's view of its slots is authoritative.
   bool MayWrite();
-  // One that may lead this shard next, and would not know what is told to replicas now.
+  // Tells whether a replica that may become this shard's next primary would miss what is sent to replicas now.
   bool LacksReplica();
-  // What this node's view says of slots that `source` (null: unknown) gave up when `epoch` (0: unknown) was the greatest there. Empty:
-  // nothing yet. Requires MayWrite().
+  // Returns the outcome, in this node's view, for slots that `source` (null: unknown) gave up when its greatest known epoch was
+  // `epoch` (0: unknown). Empty: no outcome yet. Requires MayWrite().
   std::string_view OutcomeOf(const cluster::SlotSet& slots, const cluster::ClusterNode* source,
                              uint64_t epoch);
   // Deletes these keys of the slot, here and at the replicas, and returns how many there were. Requires: executor 0, the slot's token.
   size_t DropKeys(SlotId slot, DbIndex index, std::span<const std::string_view> names);
-  // Once, when it has ended.
+  // Adds a finished migration to the totals. Call it once per migration.
   void CountEnded(const cluster::MigrationRow& row);
 
   Node& node;
@@ -100,13 +101,13 @@ struct MigrationContext {
   SlotMigrationHost& host;
   MigrationList& list;
   MigrationTotals totals;
-  // When this shard last gave them up: the greatest epoch then (OutcomeOf).
+  // For each slot, the greatest epoch at the time when this shard last gave it up (OutcomeOf).
   std::map<SlotId, uint64_t> granted_at;
   bool ended = false;  // no more steps
-  WaitQueue turn;      // for who waits until another fiber is done with something here
+  WaitQueue turn;      // fibers wait here until another fiber has finished a step
 };
 
-// An order for this node's replicas: CLUSTER SYNCSLOTS verb [node] range ... The words lie in `room` too.
+// Builds a command for this node's replicas: CLUSTER SYNCSLOTS verb [node] range ... The returned arguments point into `room`.
 std::vector<std::string_view> SlotOrder(std::string_view verb, const cluster::SlotSet& slots,
                                         std::string_view node, std::vector<std::string>& room);
 

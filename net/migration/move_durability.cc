@@ -24,14 +24,14 @@ constexpr std::string_view kPersistFailed = "IOERR ";
 constexpr std::string_view kScopeAll = "ALL";
 constexpr std::string_view kScopeImports = "IMPORTS";
 
-// A reply waits so long for the save, which paces the requests.
+// A reply waits this long for the save, which paces the requests.
 constexpr Duration kPersistReplyWait = Duration::Millis(20);
 constexpr Duration kPersistTimeout = Duration::Seconds(5);
 // For replicas, and where the caller has little time.
 constexpr Duration kPersistShortTimeout = Duration::Seconds(1);
 constexpr Duration kReplicaCatchUpMax = Duration::Millis(500);
 constexpr Duration kReceiverWaitMax = Duration::Seconds(60);
-// Without an open slot for so long, a reshard is taken to be over.
+// After this long without an open slot, a reshard is considered finished.
 constexpr Duration kMoveQuiet = Duration::Seconds(1);
 constexpr Duration kConfirmRetry = Duration::Seconds(5);
 constexpr Duration kLeaveRequestLasts = Duration::Seconds(5);
@@ -302,7 +302,7 @@ std::string MoveDurability::WhyNotLeave() {
   if (!leave_ || leave_->primary() != primary || context_.Now() > leave_expires_) {
     leave_.emplace(context_, tls_, primary, std::string(kScopeAll));
   }
-  // The controller repeats a step that was refused, and the request goes on.
+  // The controller retries a refused step, and the request continues meanwhile.
   const Instant until = context_.Now() + kPersistShortTimeout;
   absl::StatusOr<bool> durable = false;
   while (durable.ok() && !*durable && context_.Now() < until) {

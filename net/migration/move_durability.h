@@ -1,5 +1,5 @@
 #pragma once
-// A durable copy is given up only after its successor is durable: what slot moves and the removal of nodes wait for.
+// A durable copy is deleted only after the copy that replaces it is durable. Slot moves and the removal of nodes wait for this.
 //
 //     CLUSTER SYNCSLOTS PERSIST scope offset age-ms    --->   starts a save, or syncs the log
 //                                                      <---   SAVING | BLOCKED | DURABLE, and the replication offset
@@ -13,7 +13,7 @@
 //       just saved, and the source does not replace its snapshot before that. If the target cannot confirm it, the source keeps
 //       the old file aside.
 //   V3  A source with a log deletes a key only after the target has synced its own log (SYNCSLOTS SYNCLOG).
-//   V4  A replica with files leaves at the controller's order only after the other members have saved. However a member has left, the
+//   V4  A replica with files leaves at the controller's request only after the other members have saved. However a member has left, the
 //       others save soon.
 //
 // A node without save points and log replies DURABLE at once. Executor 0.
@@ -71,10 +71,10 @@ class MoveDurability {
  public:
   MoveDurability(MigrationContext& context, TlsEndpoint& tls);
 
-  // SYNCSLOTS PERSIST and SYNCLOG: exactly one reply. `importing`: a whole-slot move to this node is under way. Both park.
+  // Handle SYNCSLOTS PERSIST and SYNCLOG, with exactly one reply. `importing`: a whole-slot move to this node is in progress. Both park.
   void OnPersist(const cluster::ClusterCall& call, bool importing);
   void OnSyncLog(const cluster::ClusterCall& call);
-  // Before a valid SETSLOT of a client runs. False: the error is replied. Requires: no token is held. Parks.
+  // Call before a client's valid SETSLOT runs. False: an error reply has been written. Requires: no token is held. Parks.
   bool SaveBeforeSetSlot(const cluster::ClusterCall& call);
   // Neither parks.
   void OnRoutes();

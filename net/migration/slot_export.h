@@ -1,17 +1,17 @@
 #pragma once
 // The source's side of slot migrations: a fiber for each, which copies the slots and sends what changes them over a connection to the
-// target's client port. What is to be done when is engine/cluster/slots/slot_migration.h's.
+// target's client port. The state machine in engine/cluster/slots/slot_migration.h decides the steps.
 //
 // A slot is copied under its shard's token, as commands that go into the same stream as the writes behind it: from then on the
 // journal's effects on this slot follow. So the stream needs no cut across slots, and the target runs it from front to back.
 //
-// A slot of many keys is copied in portions, for which nobody waits long; effects on it follow from the first portion on. What the
-// target makes of an effect on a key that it lacks is overwritten when the key comes. Where a command has several keys (RENAME,
-// SUNIONSTORE), the target may lack some, and what it makes of the others would stay: so all of them are sent again at the end,
-// under the token and with all that ran before in the stream.
+// A slot with many keys is copied in portions, so that no client waits long; effects on it are sent from the first portion on. If the
+// target applies an effect to a key that it lacks, the result is overwritten when the key arrives. If a command has several keys
+// (RENAME, SUNIONSTORE), the target may lack some, and a wrong result in the others would remain. So all of its keys are sent again
+// at the end, under the token and with all that ran before in the stream.
 //
-// A large value is held as it is at its place in the stream (keyspace/held_values.h), and goes as many short commands: neither
-// node handles all of it at once.
+// A large value is kept as of its position in the stream (keyspace/held_values.h), and is sent as many short commands: neither node
+// handles all of it at once.
 //
 //     shard k   slot 7's keys as RESTORE ──┐                       DATA (one at a time, answered)
 //     journal   effects on copied slots  ──┴──► pieces, in order ────────────────────────────────► target: 64 commands at once
@@ -46,12 +46,12 @@ class SlotExports {
   struct Piece {
     DbIndex db;
     std::string bytes;
-    // Instead of the bytes: a large value, whose commands are made when its turn comes. Touched under the token of `shard`.
+    // Instead of the bytes: a large value, whose commands are made when its turn comes. Accessed under the token of `shard`.
     std::shared_ptr<HeldValue> value = nullptr;
     uint32_t shard = 0;
     uint64_t value_bytes = 0;  // its share of queued_bytes
   };
-  // What makes some keys of a shard as they are.
+  // The commands that recreate some keys of a shard.
   struct Copy {
     uint32_t shard = 0;
     EffectLog log = {};
@@ -68,18 +68,18 @@ class SlotExports {
         : machine(std::move(machine)), answered(executor) {}
     cluster::SlotExport machine;
     cluster::SlotSet uncopied;
-    cluster::SlotSet live;     // copied: what changes them is sent
+    cluster::SlotSet live;     // slots already copied; their writes are sent
     std::optional<Part> part;  // how far the copy of a slot of many keys has come
     std::deque<Piece> pieces;
     uint64_t queued_bytes = 0;
     uint64_t sent_bytes = 0;  // and run by the target
-    uint64_t epoch_max = 0;   // slot_migration.h, G4; 0: given up in an earlier life
+    uint64_t epoch_max = 0;   // slot_migration.h, G4; 0: given up before a restart
     Instant held_since = Instant::Never();
     Instant pause_until = Instant::Never();
     Instant report_at = Instant::Never();
     bool holds = false;
     bool established = false;
-    bool takes_parts = true;  // the target, until it refuses one
+    bool takes_parts = true;  // true until the target refuses a partial DATA
     std::string login_error = {};
     cluster::NodeId connected_to;
     RespClient client;  // to the target
@@ -89,11 +89,11 @@ class SlotExports {
 
   SlotExports(MigrationContext& context, TlsEndpoint& tls);
 
-  // Its fiber begins.
+  // Adds an export and starts its fiber.
   Export& Begin(cluster::SlotExport machine);
   // Begins to ask for the outcome of slots that were given up to `target`. `epoch`: the greatest known then; 0: not known.
   void BeginAsking(const cluster::SlotSet& slots, const cluster::NodeId& target, uint64_t epoch);
-  // An effect of this node, with its keys: words of it. Those that are on their way hear of it.
+  // Passes an effect of this node to the exports that are in progress. `keys` are the indexes of the key arguments in `words`.
   void OnEffect(DbIndex db, Words words, std::span<const size_t> keys, bool leaves_db,
                 std::string_view raw);
 
@@ -111,7 +111,7 @@ class SlotExports {
   std::string ComposeMessage(Export& job);
   void Pause(Export& job);
   void HoldAll();
-  // Lets the clients of its slots go on.
+  // Unpauses the clients of the export's slots.
   void Release(Export& job);
   void AwaitStragglers(const Export& job);
   bool SendMessage(Export& job);

@@ -1,6 +1,6 @@
 #pragma once
-// The target's side of slot migrations: it runs the commands that the source sends, hides the keys until they are its own, and takes
-// the slots over. Likewise what replicas of both sides are told.
+// The target's side of slot migrations: it runs the commands that the source sends, hides the keys until it owns their slots, and
+// takes the slots over. It also handles the commands that replicas of both sides receive.
 //
 // Executor 0.
 
@@ -27,7 +27,7 @@ class SlotImports : private ReplySink {
     Instant report_at;
     Session session;
     std::string parts;   // the beginning of the next DATA
-    bool hidden = true;  // its slots are, with the keys that came
+    bool hidden = true;  // its slots and their received keys are hidden
     bool cleaning = false;
     std::optional<uint64_t> saved_bytes;  // of the stream, when a save was last asked for
   };
@@ -37,13 +37,13 @@ class SlotImports : private ReplySink {
 
   // SYNCSLOTS: exactly one reply. Parks.
   void OnSync(const cluster::ClusterCall& call);
-  // Ends those whose source went silent, or all where this node is no primary any more. Never parks.
+  // Ends the imports whose source has gone silent, or all imports if this node is no longer a primary. Never parks.
   void Tick(Duration silence);
-  // Slots with keys here before they are this node's.
+  // Returns the slots that have keys here but are not yet owned by this node.
   cluster::SlotSet importing() const;
-  // The node's view of who owns what has changed, or what followed from that is done. Never parks.
+  // Call when slot ownership in the node's view has changed, or the resulting actions have finished. Never parks.
   void OnRoutes();
-  // What that means for the keys that are here: they are shown, or not. Requires: no token is held. Parks.
+  // Hides or shows the local keys according to slot ownership. Requires: no token is held. Parks.
   void HideKeys();
 
   MoveDurability& durability() { return durability_; }

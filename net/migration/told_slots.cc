@@ -12,7 +12,7 @@
 namespace norn::net {
 namespace {
 
-// A primary tells within a tenth of a second, unless an order waits for its replicas: that takes at most two by default.
+// A primary sends its open slots within 0.1 s, unless a command waits for its replicas: that takes at most 2 s by default.
 constexpr Duration kOpenSlotsToldWithin = Duration::Seconds(3);
 
 std::optional<SlotId> SlotOfText(std::string_view text) {
@@ -146,8 +146,8 @@ void ToldSlots::TakeUpCopy(Instant now) {
   }
 }
 
-// The primary may have ended between its CLAIM order and its own claim. It then drops the keys of those slots, so this node
-// must not be elected with them.
+// The primary may have crashed between its CLAIM command and its own claim. It then drops the keys of those slots, so this
+// node must not be elected with them.
 void ToldSlots::UnbindUnclaimed(const cluster::ClusterNode& primary, Instant now) {
   cluster::SlotSet unclaimed;
   for (const SlotId slot : cluster::ToSet(primary.slots)) {
@@ -162,7 +162,7 @@ void ToldSlots::OnOrder(std::span<const std::string_view> args, Instant now) {
   NoteStream(now);
   const std::optional<SlotId> slot = SlotOfText(args[2]);
   if (slot && args.size() > 4 && WordIs(args[3], "node")) {
-    // The order fails here if this node has forgotten the new owner, but the move is over.
+    // The command fails here if this node has forgotten the new owner, but the move is over.
     const std::optional<cluster::NodeId> owner = cluster::NodeId::Parse(args[4]);
     const bool known = owner && member_->view().Find(*owner) != nullptr;
     if (!known) member_.Do(cluster::input::SetStable{.slot = *slot});

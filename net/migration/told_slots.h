@@ -1,15 +1,17 @@
 #pragma once
-// A replica's open slots (CLUSTER SETSLOT) are its primary's. The stream carries each order; this class covers what came before it.
+// Keeps a replica's open slots (CLUSTER SETSLOT) equal to its primary's. The replication stream carries each SETSLOT; this class covers
+// those that ran before the replica connected.
 //
-// Valkey lists its open slots in a full copy. A norn primary repeats them in the stream to each replica that links; until then the
+// Valkey lists its open slots in a full sync. A norn primary repeats them in the stream to each replica that connects; until then the
 // replica keeps those that it has, since it may be elected at any moment, and afterwards it closes the others.
 //
-// Each order makes a replica save nodes.conf. So if all linked replicas know the form (Feature::kOrdersForSets), one order names a set:
+// Each SETSLOT makes a replica save nodes.conf. So if all connected replicas know the form (Feature::kOrdersForSets), one command names
+// a set:
 //
 //     CLUSTER SETSLOT first MIGRATING|IMPORTING node SLOTS range ...
 //     CLUSTER SETSLOT first STABLE SLOTS range ...
 //
-// Any other replica that reads it later ignores the words from SLOTS on, and is told slot by slot because it has linked.
+// Any other replica that reads it later ignores the arguments from SLOTS on. It is told slot by slot, because it has just connected.
 //
 // Executor 0; never parks. The caller carries out what the member asks for.
 
@@ -29,24 +31,24 @@ std::vector<cluster::OpenSlot> ParseSlotStates(std::string_view text);
 
 class ToldSlots {
  public:
-  // Both outlive it.
+  // Both arguments must outlive this object.
   ToldSlots(cluster::RecordedMember& member, Replication& replication)
       : member_(member), replication_(replication) {}
 
-  // ---- at a primary; `as_sets`: every linked replica takes orders for sets ----
+  // ---- at a primary; `as_sets`: every connected replica accepts SETSLOT for sets ----
   // The slots that move key by key, to or from this shard.
   cluster::SlotSet OpenByKey() const;
-  // Puts orders that open them into the stream.
+  // Writes the commands that open those slots to the replication stream.
   void TellOpen(bool as_sets);
-  // Likewise orders that close these, but for those that were given up in one piece.
+  // Writes the commands that close these slots, except for those that were given up by a whole-slot move.
   void TellClosed(cluster::SlotSet slots, bool as_sets);
 
   // ---- at a replica ----
   // Runs the primary's CLUSTER SETSLOT if it is for a set. False: it is not, and nothing has changed.
   bool RunOrderForSet(std::span<const std::string_view> args, Instant now);
-  // A full copy has replaced the data. If the member has not begun, the next call takes it up.
+  // Call when a full sync has replaced the data. If the member has not started yet, the next call applies the slot states.
   void OnCopy(std::string_view slot_states, Instant now);
-  // The stream resumes under a new replication id, so the primary may have restarted. Taken up likewise.
+  // The stream resumes under a new replication id, so the primary may have restarted. Deferred like OnCopy.
   void OnNewHistory(Instant now);
   // The primary's CLUSTER SETSLOT is about to run.
   void OnOrder(std::span<const std::string_view> args, Instant now);
@@ -60,7 +62,7 @@ class ToldSlots {
   void TakeUpCopy(Instant now);
   void UnbindUnclaimed(const cluster::ClusterNode& primary, Instant now);
   void NoteStream(Instant now);
-  // Spares slots that were given up in one piece: they end by the rules of slot_migration.h.
+  // Skips slots that were given up by a whole-slot move: the rules of slot_migration.h close them.
   void CloseAllBut(const cluster::SlotSet& kept);
   const cluster::ClusterNode* Primary();
 
@@ -69,7 +71,7 @@ class ToldSlots {
   std::optional<std::string> copied_;   // slot states that wait for the member
   bool new_history_ = false;            // waits for the member too
   uint64_t stream_ = 0;                 // Replication::streams_followed
-  Instant told_by_ = Instant::Never();  // by then the primary has put all into this stream
+  Instant told_by_ = Instant::Never();  // by then the primary has sent all its open slots
   cluster::SlotSet told_;
 };
 

@@ -17,7 +17,7 @@ namespace {
 constexpr std::chrono::milliseconds kTendPeriod(50);
 constexpr std::chrono::milliseconds kRestartPauseMin(100);
 constexpr std::chrono::seconds kRestartPauseMax(10);
-// A node that has run for so long is started again at once.
+// A node that has run for this long is restarted at once.
 constexpr std::chrono::seconds kHealthyAfter(30);
 constexpr std::chrono::seconds kSameWarningPause(10);
 constexpr std::chrono::seconds kStopReportPeriod(5);
@@ -119,7 +119,7 @@ void Supervisor::Follow(const Orders& orders) {
   }
 }
 
-// N1. It has nothing to save, and would refuse to stop once its folder is gone.
+// N1. It has nothing to save, and would refuse to stop once its directory is gone.
 void Supervisor::ReleaseLast() {
   const auto number = static_cast<uint32_t>(children_.size() - 1);
   if (children_.back().pid != 0) KillChild(children_.back().pid);

@@ -1,8 +1,8 @@
 #pragma once
-// Supervisor: keeps nodes 0 to size-1 running as child processes, and repeats their logs. It has a thread of its own, so that starting a
-// process or deleting a folder holds up no client of the endpoint.
+// Supervisor: keeps nodes 0 to size-1 running as child processes, and relays their logs. It has a thread of its own, so that starting a
+// process or deleting a directory delays no client of the endpoint.
 //
-//   N1  A node's folder is deleted only after Resize has put the node above the size.
+//   N1  A node's directory is deleted only after Resize has put the node above the size.
 //   N2  The nodes are stopped all at once: then none waits for an election (P4 of engine/cluster/member/planned_stop.h), and primaries
 //       wait for their replicas.
 //
@@ -31,7 +31,7 @@ class Supervisor {
  public:
   using Log = std::function<void(env::LogLevel, std::string_view)>;  // any thread
 
-  // `folder` outlives it. `first`: the ports of node 0, whose bus is a seed.
+  // `folder` must outlive this object. `first`: the ports of node 0, whose bus is a seed.
   Supervisor(const Folder& folder, config::Config user, Wiring wiring, KeptPorts first, Log log);
 
   // Requires BlockShutdownSignals, and a later Stop.
@@ -55,7 +55,7 @@ class Supervisor {
   struct Orders {
     uint32_t size = 0;
     uint32_t lowest_size =
-        0;  // since the thread last looked: nodes from there on are released, also if the size has grown again
+        0;  // since the thread last checked: nodes from there on are released, even if the size has grown again
     bool founded = false;
     bool stop = false;
   };
@@ -90,7 +90,7 @@ class Supervisor {
   // ---- the thread's own ----
   Wiring wiring_;
   std::vector<Child> children_;                            // by number
-  std::map<std::string, Clock::time_point> warned_until_;  // all nodes tend to say the same
+  std::map<std::string, Clock::time_point> warned_until_;  // nodes tend to log the same warnings
   uint64_t restarts_ = 0;
   bool stopped_cleanly_ = true;
 

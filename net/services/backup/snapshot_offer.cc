@@ -20,7 +20,7 @@ namespace norn::net::backup {
 namespace {
 
 constexpr size_t kChunkBytes = size_t{1024} * 1024;
-// The longest that a step waits before it answers.
+// The maximum time that a step waits before it replies.
 constexpr Duration kStepWait = Duration::Seconds(1);
 constexpr Duration kSilenceBeforeCut = Duration::Seconds(5);
 constexpr Duration kSilenceAfterCut = Duration::Seconds(30);

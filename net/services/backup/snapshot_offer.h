@@ -1,18 +1,18 @@
 #pragma once
-// A primary's side of a backup: the command SNAPSHOT, by which one client fetches a snapshot that is cut when it says so.
+// A primary's side of a backup: the command SNAPSHOT, by which one client fetches a snapshot and chooses its point in time (the cut).
 //
-//   SOURCES  who has which slots, as this node sees it
+//   SOURCES  which node owns which slots, as this node sees it
 //   PREPARE  takes this node's turn to write a snapshot, so that CUT will not wait for another
 //   HOLD     holds back writes, and answers when those that had begun are over
 //   CUT      cuts the snapshot and lets writes go on; answers with the slots that the node owned, imported and migrated at the cut
 //   READ     the next bytes, perhaps none; null after the last
-//   DROP     ends it all
+//   DROP     ends the offer
 //   PERSIST  for a restore: makes the node's data durable; 1 when it is, 0 to be asked again
 //
-//   O1  The data stands still from HOLD's reply to the cut. The client sends no CUT before all nodes have answered HOLD, so there is a
-//       moment at which every node had the data of its cut.
-//   O2  Writes are held for kHoldMax at most; then the offer fails. It fails too when its client is silent, or the node shuts down.
-//   O3  CUT succeeds only if no other node could lead this shard at the cut, and what it shows is committed.
+//   O1  The data does not change from HOLD's reply to the cut. The client sends no CUT before all nodes have answered HOLD, so there
+//       is a moment at which every node had the data of its cut.
+//   O2  Writes are held for at most kHoldMax; then the offer fails. It fails too when its client is silent, or the node shuts down.
+//   O3  CUT succeeds only if no other node could be this shard's primary at the cut, and what it shows is committed.
 //
 // Errors that begin with TRYAGAIN or BUSY end the offer, and another attempt may succeed.
 

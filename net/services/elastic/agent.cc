@@ -24,7 +24,7 @@ constexpr Duration kTicketLasts = Duration::Seconds(5);
 // The controller asks every member each second.
 constexpr Duration kUnaskedFor = Duration::Seconds(3);
 constexpr Duration kHelloMax = Duration::Millis(500);
-// Clients wait during a failover, so it begins only with a replica that is close behind.
+// Clients wait during a failover, so it begins only with a replica that has little lag.
 constexpr Duration kCatchUpMax = Duration::Millis(500);
 constexpr Duration kCatchUpLook = Duration::Millis(20);
 constexpr Duration kPromotionRest = Duration::Seconds(10);
@@ -66,7 +66,7 @@ void Agent::ApplyDuty() {
       {.witness = duty_ == Duty::kWitness, .retired = duty_ == Duty::kRetired});
 }
 
-// The duty is in force before the save parks, so the node is still empty then.
+// The duty takes effect before the save parks, so the node is still empty then.
 std::string Agent::SetDuty(Duty duty, std::string retired_at) {
   const Duty duty_before = std::exchange(duty_, duty);
   std::swap(retired_at_, retired_at);
@@ -127,7 +127,7 @@ void Agent::KeepVoteIfNeeded() {
 // ---- reports ----
 
 void Agent::Tick() {
-  // It may have got a role in a life without the controller.
+  // It may have been given a role during an earlier run without the controller.
   const cluster::ClusterNode& self = context_.view().self();
   if (!stepping_ && (self.owns_slots() || !self.is_primary())) DropDuty();
   gauge_.Tick(IsMoving());
@@ -187,7 +187,7 @@ void Agent::DescribeMoves(planning::Report& report) {
   }
 }
 
-// What has failed would fail again at once, and each try costs a copy or makes clients wait.
+// A failed step would fail again at once, and each attempt costs a copy or makes clients wait.
 std::string Agent::Setback() {
   const Instant now = context_.Now();
   const MigrationTotals before = std::exchange(moves_, context_.cluster.migrations().totals());
@@ -228,7 +228,7 @@ std::string Agent::WriteRefusal() const {
 
 planning::Report Agent::MakeReport(bool weigh) {
   planning::Report report;
-  gauge_.Fill(report);  // parks, so all else is of one moment
+  gauge_.Fill(report);  // parks, so the rest is read at one instant
   const config::Options& options = context_.options();
   const cluster::RecordedMember& member = context_.cluster.member();
   const cluster::ClusterNode& self = context_.view().self();

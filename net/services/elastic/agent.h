@@ -1,10 +1,10 @@
 #pragma once
 // Agent: this node as the controller sees it. It reports, and carries out steps with the commands that an operator would give.
 //
-// A controller may have been replaced, and its step may have been on its way for a long time. Such a step does no harm:
+// A controller may have been replaced, and its step may have been delayed for a long time. Such a step does no harm:
 //
-//   A1  A step names the ticket of this node's latest report, which is good for one step and a few seconds. So it rests on this node's
-//       present state, and no other controller has asked since.
+//   A1  A step names the ticket of this node's latest report, which is valid for one step and a few seconds. So it is based on this
+//       node's present state, and no other controller has asked since.
 //   A2  The sender must be the controller in this node's own view, and the controller must not be paused here.
 //   A3  Each step checks its own conditions: only an empty node gets a role, and a replica leaves only a shard that can spare it.
 //   A4  A voter whose role a step ends becomes a witness if too few voters are left. It does so by itself, because the voter table drops
@@ -27,7 +27,7 @@ class Agent {
  public:
   explicit Agent(Context& context) : context_(context) {}
 
-  // Takes up the duty of an earlier life again. Parks.
+  // Restores the duty that the node had before its restart. Parks.
   absl::Status Load();
   // Once a second while the controller is on. Parks.
   void Tick();
@@ -54,7 +54,7 @@ class Agent {
   std::string WriteRefusal() const;
   void Rejoin();
 
-  // These return why not.
+  // These return the reason for a refusal, or an empty string.
   std::string WhyNotEmpty() const;
   std::string Run(const planning::Step& step);
   std::string Follow(const planning::Step& step);
@@ -74,7 +74,7 @@ class Agent {
   SlotScale scale_{context_};
   planning::Duty duty_ = planning::Duty::kNone;
   std::string retired_at_;
-  bool duty_is_inherited_ = false;  // from an earlier life
+  bool duty_is_inherited_ = false;  // from before a restart
 
   std::optional<uint64_t> ticket_;
   Instant reported_at_;
@@ -85,8 +85,8 @@ class Agent {
 
   std::optional<Instant> manual_at_;
   std::optional<Promotion> promotion_;
-  MigrationTotals moves_;  // as they were last looked at
-  Duration rest_;          // after the last move that failed
+  MigrationTotals moves_;  // as of the last check
+  Duration rest_;          // backoff after the last failed move
   Instant rests_until_ = Instant::Past();
   std::string rest_reason_;
 };

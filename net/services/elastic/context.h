@@ -31,7 +31,7 @@ struct Context {
 
   // Returns the owner of the lowest slot whose owner has not failed; null: there is none. Voters choose it as they do any primary.
   const cluster::ClusterNode* Controller() const;
-  // Returns the replicas that a shard is to have: at least as many as its writes need.
+  // Returns the number of replicas that a shard should have: at least as many as its writes need.
   uint32_t ReplicasWanted() const;
 
   // Asks that node, which may be this one. The message of an error continues a sentence that begins with the node; Unimplemented: its
@@ -50,7 +50,7 @@ struct Context {
 // Returns its stable name, or the beginning of its id.
 std::string ShownNameOf(const cluster::ClusterNode& node);
 
-// Returns the words of elastic-drain.
+// Returns the names listed in elastic-drain.
 std::vector<std::string> DrainedNames(const config::Options& options);
 
 inline planning::Response Refusal(std::string why) {

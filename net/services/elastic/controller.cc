@@ -24,7 +24,7 @@ constexpr Duration kStatusWaitMax = Duration::Seconds(2);
 constexpr Duration kLeasePoll = Duration::Millis(20);
 constexpr Duration kProviderWaitMax = Duration::Seconds(2);
 constexpr Duration kProviderReadEvery = Duration::Seconds(1);
-// A provider that is silent must not slow every round.
+// An unresponsive provider must not slow every round.
 constexpr Duration kProviderRetry = Duration::Seconds(3);
 constexpr size_t kRequestsAtOnce = 64;
 constexpr size_t kDeedsKept = 10;
@@ -171,7 +171,7 @@ planning::NodeFacts Controller::FactsOf(const cluster::ClusterNode& node, Answer
                             .endpoint_only = node.told.endpoint_only};
   const auto answer = answers.find(facts.id);
   if (node.health == cluster::Health::kFailed) {
-    // While this node was cut off or stopped, that one may have returned and failed again.
+    // While this node was partitioned or stopped, that one may have returned and failed again.
     facts.away = context_.Now() - std::max(node.failed_at, in_contact_since_);
     // A primary that was replaced becomes a replica of its successor when it returns.
     const cluster::ClusterNode* const leader = context_.view().PrimaryOfShard(node.shard);
@@ -232,7 +232,7 @@ void Controller::Send(const planning::Survey& survey, const planning::Step& step
 void Controller::Resize(const planning::Plan::Resize& resize) {
   if (context_.Now() < resize_due_) return;
   const Fleet seen = *fleet_;
-  // A provider that has no room for all may have it for some.
+  // A provider without capacity for all new nodes may have capacity for some.
   const uint32_t size = std::min(resize.size, seen.size + raise_max_);
   const absl::Status resized = provider_->Resize(seen, size, context_.Now() + kProviderWaitMax);
   read_due_ = Instant::Past();
@@ -267,7 +267,7 @@ void Controller::NoteDone(const std::string& text) {
   context_.log().Notice("Elastic: {}", OnOneLine(text));
 }
 
-// Most refusals are of a node that has not heard the news yet, and the next round mends them.
+// Most refusals come from a node with a stale view, and the next round fixes them.
 void Controller::NoteFailed(const std::string& text, std::string_view why) {
   ++standing_.steps_failed;
   standing_.reason = fmt::format("{} (failed: {})", text, why);
@@ -295,7 +295,7 @@ void Controller::Publish(const planning::Survey& survey, const planning::Plan& p
     standing_.state = planning::State::kWaiting;
     standing_.reason = "the provider fails: " + standing_.provider_error;
   }
-  // Steps have their own lines, and figures that change make no news.
+  // Steps have their own log lines, and a change in the numbers alone is not logged.
   if (plan.acts()) return;
   const std::string line =
       OnOneLine(fmt::format("{}: {}", NameOf(standing_.state), standing_.reason));

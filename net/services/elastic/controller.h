@@ -1,7 +1,7 @@
 #pragma once
-// Controller: while this node is the one (Context::Controller) and holds its lease, it surveys all nodes, plans
-// (engine/elastic/planner.h) and sends the steps: once a second, and four times as often while something changes. A primary that is cut
-// off loses its lease, so it stops by itself; what it has sent by then is harmless (agent.h).
+// Controller: while this node is the controller (Context::Controller) and holds its lease, it surveys all nodes, plans
+// (engine/elastic/planner.h) and sends the steps: once a second, and four times as often while something changes. A primary that is
+// partitioned loses its lease, so it stops by itself; what it has sent by then is harmless (agent.h).
 //
 // One fiber on executor 0.
 
@@ -25,7 +25,7 @@ class Controller {
   explicit Controller(Context& context)
       : context_(context), pause_(context.executor()), rounds_(context.executor()) {}
 
-  // Before Run. Null: there is none.
+  // Call before Run. Null: no provider.
   void SetProvider(std::unique_ptr<Provider> provider) { provider_ = std::move(provider); }
   // Parks until the node ends.
   void Run();
@@ -65,7 +65,7 @@ class Controller {
   Standing standing_;
 
   // Kept on every node, since any may become the controller.
-  Instant in_contact_since_;              // with a majority, without a break
+  Instant in_contact_since_;              // with a majority, without interruption
   std::set<cluster::NodeId> once_heard_;  // nodes that have described themselves to this one
 
   std::optional<Fleet> fleet_;  // as it was last read

@@ -25,7 +25,7 @@ constexpr Duration kStatusAskMax = Duration::Seconds(4);
 constexpr Duration kDrainAskMax = Duration::Seconds(60);
 constexpr size_t kShownNameBytesMax = 128;
 
-// Not a node that was reset, which has left on purpose; and not if the stranger's old claims could win a slot.
+// Excludes a node that was reset, which has left on purpose, and an unknown node whose old claims could win a slot.
 bool MayMeetAgain(const Context& context, const planning::Request& hello) {
   if (context.Controller() == nullptr) return false;
   for (const SlotId slot : cluster::ToSet(hello.slots)) {
@@ -78,7 +78,7 @@ void Elastic::StartFibers() {
   if (std::exchange(running_, true)) return;
   SpawnFiber(context_.executor(), [this] { controller_.Run(); });
   SpawnFiber(context_.executor(), [this] {
-    bool was_on = false;  // the option is in force only a moment after OnOptions
+    bool was_on = false;  // the option takes effect a moment after OnOptions
     while (!context_.ended) {
       const Instant next = context_.Now() + kAgentTick;
       if (std::exchange(was_on, context_.on()) && !was_on) agent_.DropDuty();
@@ -173,7 +173,7 @@ std::string Elastic::Drain(std::string_view name, bool drains) {
     }
     const std::string stable = StableNameOf(node);
     const bool plain = std::ranges::all_of(stable, [](char c) { return c > ' ' && c < 0x7f; });
-    // By its name it stays drained when it returns with a new id.
+    // A node that is listed by name stays drained when it returns with a new id.
     entry = plain && !stable.empty() ? stable : id.str();
     ++matches;
   }

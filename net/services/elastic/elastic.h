@@ -1,7 +1,7 @@
 #pragma once
 // Elastic: a node's part in a cluster that heals, grows and shrinks by itself (README.md), and CLUSTER ELASTIC.
 //
-// What the operator orders is an option that net/services/shared_config stores on all nodes, so it outlives any controller.
+// The operator's settings are options that net/services/shared_config stores on all nodes, so they outlive any controller.
 //
 // Executor 0.
 

@@ -103,7 +103,7 @@ void Gauge::Fill(planning::Report& report) {
   NoteSlots(holdings);
   const config::Options& options = context_.options();
   const uint64_t limit = options.maxmemory != 0 ? options.maxmemory : config::MemoryLimit(options);
-  // maxmemory also counts what the node began with.
+  // maxmemory also counts the node's memory at startup.
   report.limit = {.bytes = static_cast<double>(limit - std::min(*startup_bytes_, limit / 2)),
                   .load = static_cast<double>(context_.node.executor_count())};
   report.used = {.bytes = static_cast<double>(holdings.bytes), .load = load_};

@@ -1,8 +1,8 @@
 #pragma once
 // Gauge: how much memory and executor time this node uses, as far as that is due to its slots.
 //
-// Copying slots or a snapshot takes time and moves bytes too, and growing for that would cause more of it. So a second counts only if
-// nothing was copied in it, and load is the least of the last three that count.
+// Copying slots or a snapshot also uses time and bandwidth, and scaling out because of that would cause more copying. So a second
+// counts only if nothing was copied in it, and load is the minimum of the last three that count.
 //
 // Executor 0.
 
@@ -18,7 +18,7 @@ class Gauge {
  public:
   explicit Gauge(Context& context) : context_(context) {}
 
-  // Once a second. `moving`: slots are on their way from or to this node. Parks.
+  // Call once a second. `moving`: slots are migrating from or to this node. Parks.
   void Tick(bool moving);
   // Fills in what the node uses, its limits and `has_keys`; sets `moving` while it frees the keys of slots that have left. Parks.
   void Fill(planning::Report& report);

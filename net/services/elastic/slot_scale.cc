@@ -15,7 +15,7 @@ namespace {
 constexpr Duration kWeighEvery = Duration::Seconds(3);
 constexpr Duration kWeightsLast = Duration::Seconds(15);
 constexpr Duration kCostWindow = Duration::Seconds(1);
-// Below this share of one thread's mark, load decides nothing and is not waited for.
+// Below this share of one thread's threshold, load decides nothing and is not waited for.
 constexpr double kLoadWorthTiming = 0.25;
 // What a command costs outside its handler: reading, parsing, and the reply.
 constexpr uint64_t kCommandCostNanos = 1000;
@@ -25,7 +25,7 @@ constexpr size_t kSampleKeysMin = 8;
 constexpr size_t kSampleKeysMax = 4096;
 constexpr size_t kSampleGrowth = 8;
 constexpr double kEstimateTolerance = 0.15;
-// A shard's token is held for about so many keys at a time.
+// A shard's token is held for about this many keys at a time.
 constexpr size_t kKeysAtOnce = 1024;
 constexpr size_t kTopKeys = 5;
 constexpr size_t kTopKeyBytesMax = 128;
@@ -92,7 +92,7 @@ SlotScale::Weighing SlotScale::Weigh(std::vector<SlotRange> ranges, bool timed) 
 
   Weighing weighing{.slots = std::move(ranges), .timed = timed};
   for (size_t i = 0; i < slots.size(); ++i) {
-    // A slot's counters begin again when it changes hands.
+    // A slot's counters are reset when it changes owner.
     const uint64_t cost = after[i] - std::min(before[i], after[i]);
     if (bytes[i] > 0 || cost > 0) weighing.weights.push_back({slots[i], bytes[i], cost});
   }

@@ -1,7 +1,7 @@
 #pragma once
-// SlotScale: weighs this node's slots, only when the controller asks. Writes keep no sums by slot, so bytes are estimated from a
-// sample of each slot's keys; the sample grows until the estimates add up to what the databases hold. Load is the difference between two
-// readings of the slots' counters.
+// SlotScale: measures the size and load of this node's slots, only when the controller asks. Writes keep no sums by slot, so bytes are
+// estimated from a sample of each slot's keys; the sample grows until the estimates add up to what the databases hold. Load is the
+// difference between two readings of the slots' counters.
 //
 // Executor 0.
 
@@ -24,7 +24,7 @@ class SlotScale {
   struct Weighing {
     std::vector<SlotRange> slots = {};
     Instant at = {};
-    bool timed = false;  // long enough for the costs to tell
+    bool timed = false;  // measured long enough for meaningful costs
     std::vector<planning::SlotWeight> weights = {};
     std::vector<std::string> largest_keys = {};
     std::vector<std::string> busiest_keys = {};

@@ -1,5 +1,6 @@
 #pragma once
-// What the controller tells the operator, as lines of `field:value`. Names, keys and errors of others cannot break a line.
+// The controller's status for the operator, as lines of `field:value`. Names, keys and errors from elsewhere cannot insert
+// a line break.
 
 #include <cstdint>
 #include <deque>
@@ -28,7 +29,7 @@ struct Standing {
   std::optional<uint32_t> provider_size = {};
   std::string provider_error = {};
 
-  // Of this process, as the controller.
+  // What this process has done as the controller.
   std::deque<Deed> deeds = {};  // the latest first
   uint64_t steps = 0;
   uint64_t steps_failed = 0;
@@ -36,7 +37,7 @@ struct Standing {
 };
 
 std::string StatusText(const Standing& standing, Instant now);
-// Where no controller can say more.
+// Returns the short status for when no controller can give details.
 std::string StatusText(std::string_view state, std::string_view reason);
 std::string InfoText(const Standing& standing);
 

@@ -91,7 +91,7 @@ absl::StatusOr<std::string> UsageAggregator::Answer(std::string_view node,
   absl::StatusOr<std::string> reply = absl::UnavailableError("TRYAGAIN This node is starting");
   OnExecutorFiber(node_.env().executor(), 0, [&] {
     if (!started_) return;
-    // A node that has been forgotten is not listened to.
+    // Ignores a node that has been forgotten.
     const std::optional<cluster::NodeId> id = cluster::NodeId::Parse(node);
     if (!id || cluster_->view().Find(*id) == nullptr) {
       reply = absl::UnavailableError("TRYAGAIN This node does not know the sender");

@@ -2,7 +2,7 @@
 // UsageAggregator: keeps this node's usage table (engine/meter/usage_table.h), and its file, cluster-config-file + ".usage".
 //
 // In a round, one node exchanges the changes of its usage table with every node that is up, and tells them their shares of the rates. A node
-// runs rounds unless one with a smaller id has lately included it in one. So one node does, or one in each part of a split cluster.
+// runs rounds unless one with a smaller id has recently included it in one. So only one node runs them, or one in each partition.
 //
 // Until sums are wanted (UsageControl::Share), a node sends nothing and has no file. Outside a cluster it never does.
 //
@@ -43,7 +43,7 @@ class UsageAggregator final : public Service, public UsageControl {
   struct Peer {
     std::string run = {};
     uint64_t taken = 0;  // the version of its usage table that this node has
-    uint64_t given = 0;  // and the other way round
+    uint64_t given = 0;  // the version of this node's table that it has
     bool busy = false;
     Instant again_at = Instant::Past();
   };
@@ -73,7 +73,7 @@ class UsageAggregator final : public Service, public UsageControl {
   ClusterView* const cluster_;
   PeerPool* const pool_;
   const persist::StateFile stored_;
-  std::vector<uint8_t> asked_to_share_;  // by executor, each its own
+  std::vector<uint8_t> asked_to_share_;  // one per executor, used only by it
   meter::UsageTable table_;
   std::map<std::string, Peer> peers_;
   std::map<std::string, meter::RateSharer> sharers_;  // by user
@@ -81,7 +81,7 @@ class UsageAggregator final : public Service, public UsageControl {
   bool started_ = false;
   bool wanted_ = false;
   bool sharing_ = false;
-  Instant led_until_ = Instant::Past();  // by another node's rounds
+  Instant led_until_ = Instant::Past();  // until then another node runs the rounds
   Instant save_at_ = Instant::Past();
   std::optional<uint64_t> saved_version_;
   bool save_failed_ = false;

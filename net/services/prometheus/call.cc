@@ -15,7 +15,8 @@ namespace norn::net {
 namespace {
 
 constexpr Duration kCallCheckPeriod = Duration::Millis(100);
-// A caller that has left looks like one that has only closed its sending side, as netcat does. That one gets a quick answer.
+// A client that has disconnected looks like one that has only closed its sending side, as netcat does. The latter still gets
+// an answer that is ready within this time.
 constexpr Duration kCallGrace = Duration::Millis(500);
 constexpr Duration kCallStallMax = Duration::Seconds(15);  // of a caller that reads nothing
 constexpr size_t kBodyPieceBytes = 16 * 1024;
@@ -45,7 +46,7 @@ void HttpCall::Check() {
   if (now >= deadline_) throw HttpError{503, "the request has taken too long"};
   if (now < look_at_) return;
   look_at_ = now + kCallCheckPeriod;
-  // The end of the connection shows only behind all bytes, so those behind the body are dropped.
+  // EOF is visible only after all bytes have been read, so bytes after the body are discarded.
   char rest[256];
   const env::IoResult read =
       connection_.stream->Read({rest, body_read_ ? sizeof(rest) : 0}, Instant::Past());
@@ -202,7 +203,7 @@ std::optional<HttpResponse> HttpCall::EndResponse() {
 }
 
 bool HttpCall::BreakResponse() {
-  // Chunks lack their last one. Without chunks, this byte begins a length that never ends.
+  // A chunked response lacks its last chunk. Without chunks, this byte begins a length that never ends.
   if (responding_ && request_.is_1_0 && unsent_.empty()) {
     WriteAll(*connection_.stream, "\xff", Instant::Past());
   }

@@ -1,7 +1,7 @@
 #pragma once
 // HttpCall: one request of Prometheus, from its head to its response. It has one deadline and one budget of memory.
 //
-// Whoever waits or works for long on its behalf calls Check now and then. Functions that can fail throw HttpError.
+// Code that waits or works for a long time on its behalf must call Check periodically. Functions that can fail throw HttpError.
 
 #include <cstdint>
 #include <memory>
@@ -34,7 +34,7 @@ struct HttpError {
 
 class HttpCall {
  public:
-  // The arguments outlive it.
+  // The arguments must outlive this object.
   HttpCall(ExecutorState& state, const HttpRequest& request, HttpConnection& connection,
            Duration time_max);
 
@@ -45,15 +45,15 @@ class HttpCall {
   Instant deadline() const { return deadline_; }
 
   // ---- time ----
-  // Throws if the deadline has passed or the caller has left. Never parks.
+  // Throws if the deadline has passed or the client has disconnected. Never parks.
   void Check();
-  // Returns until when a wait may last before the next Check.
+  // Returns the time at which a wait must end for the next Check.
   Instant NextCheck() const;
   // Lets other fibers run, and checks.
   void AwaitFailover();
 
   // ---- memory ----
-  // Bytes of the request's budget, while it lives.
+  // Reserves bytes of the request's budget until it is destroyed.
   class Share {
    public:
     explicit Share(HttpCall& call, uint64_t bytes = 0) : call_(call) { Grow(bytes); }
@@ -70,25 +70,25 @@ class HttpCall {
     HttpCall& call_;
     uint64_t bytes_ = 0;
   };
-  // Returns the most that one request can have.
+  // Returns the maximum number of bytes that one request can reserve.
   uint64_t BytesMax() const;
-  // From here on it is the response that takes memory, not the request.
+  // From here on, memory is used for the response rather than the request.
   void BeginResult() { too_large_status_ = 422; }
 
   // ---- the request; parks ----
-  // Returns the body, which `share` grows with. A large one grows only with `intake` taken, and may be returned so. A slow sender
-  // releases it.
+  // Returns the body, and grows `share` with it. A large body is read only while `intake` is held, which may still be held on
+  // return. `intake` is released if the sender is slow.
   std::string ReadBody(uint64_t bytes_max, Share& share, Turn& intake);
 
   // ---- a response that is sent while it is made ----
-  // `head` has no body. Until bytes have left, the call can still fail with a status.
+  // `head` has no body. Until bytes have been sent, the call can still fail with a status.
   void BeginResponse(HttpResponse head);
   // Sends as much as the connection takes now. Returns false if AwaitSent has to follow.
   [[nodiscard]] bool Send(std::string_view bytes);
   void AwaitSent();
-  // Returns the response if none of it has left; else sends the rest, and returns nullopt. Parks.
+  // Returns the response if none of it has been sent; else sends the rest, and returns nullopt. Parks.
   std::optional<HttpResponse> EndResponse();
-  // Ends a response of which a part has left, so that the client takes it for broken. Returns false if none has.
+  // Aborts a partly sent response so that the client sees it as broken. Returns false if nothing has been sent.
   bool BreakResponse();
 
  private:
@@ -102,7 +102,7 @@ class HttpCall {
   const HttpRequest& request_;
   HttpConnection& connection_;
   const Instant deadline_;
-  Instant look_at_;  // for the end of the connection
+  Instant look_at_;  // when to check next for a disconnect
   RequestMemory memory_;
   int too_large_status_ = 413;
   bool body_read_ = false;

@@ -30,7 +30,7 @@ class LocalClient {
   LocalClient(HttpCall& call, const ClientEntrance& entrance, bool tls_ports);
 
   uint32_t db() const { return db_; }
-  // From now on `turn` is released while a reply is late, as one is that waits for another node.
+  // From now on `turn` is released while a reply is delayed, for example by another node.
   void YieldWhileWaiting(Turn& turn) { yielding_ = &turn; }
 
   struct Answer {

@@ -55,7 +55,7 @@ bool ReadHead(std::unique_ptr<env::Stream>& stream, Instant until, std::string& 
 
 }  // namespace
 
-// While it lives, the connection may be closed to make room.
+// While this object exists, the connection may be closed to make room.
 class MetricsServer::Idle {
  public:
   Idle(MetricsServer& server, const std::shared_ptr<env::Stream>& transport)
@@ -103,7 +103,7 @@ absl::Status MetricsServer::Listen(const config::Options& options) {
     if (places.empty()) return absl::InvalidArgumentError("metrics-port needs metrics-bind");
   }
   const std::vector<BindAddress> before = std::exchange(places_, places);
-  // First, as an address of before may be in the way: 127.0.0.1 and * overlap.
+  // Stops first, because a previous address may conflict: 127.0.0.1 and * overlap.
   Stop();
   absl::Status status = Open(places);
   if (status.ok()) return status;
@@ -182,7 +182,7 @@ void MetricsServer::Serve(const std::shared_ptr<env::Stream>& transport) {
   // A handshake has its own limit.
   const Instant greeted = connection.tls ? env.clock().Now() : began;
   std::string head;
-  // No status then, for which Prometheus could drop its samples.
+  // Sends no status in that case, because a status could make Prometheus drop its samples.
   if (!ReadHead(connection.stream, greeted + kRequestTime, head)) return;
   idle.reset();
   const std::optional<HttpResponse> response = Answer(head, connection);
@@ -194,7 +194,7 @@ void MetricsServer::Serve(const std::shared_ptr<env::Stream>& transport) {
     if (!WriteAll(stream, text, env.clock().Now() + kReplyTime)) return;
   }
   stream.ShutdownWrite();
-  // Until the peer has read it: what it sent and nobody read would reset the connection.
+  // Waits until the peer has read the response: closing with unread input would reset the connection.
   const Instant until = env.clock().Now() + kRequestTime;
   char rest[8192];
   while (stream.Read(rest, until).ok() && env.clock().Now() < until) env.executor().Yield();
@@ -208,7 +208,7 @@ std::optional<HttpResponse> MetricsServer::Answer(std::string_view head,
   const std::optional<HttpRequest> request = HttpRequest::Parse(head);
   if (!request) return HttpResponse{.status = 400, .body = "not an HTTP request\n"};
   const std::string_view path = request->path;
-  // Uptime checkers look like browsers, and a probe tells next to nothing.
+  // Uptime checkers look like browsers, and a probe reveals almost nothing.
   const bool probes = path == "/health" || path == "/ready" || path == "/in-step";
   if (request->IsFromPage() || (!probes && request->IsFromBrowserByName())) {
     ++node_.state(0).stats.http.browser_requests;
@@ -264,8 +264,8 @@ std::string MetricsServer::CutOffOwner() const {
   return owner.empty() ? "" : owner.short_name();
 }
 
-// A StatefulSet stops the pod below this one as soon as this one is ready, whatever the state of the pods further down. That is asked
-// only until this node has been in step once: afterwards, failing the probe would only take it out of service.
+// A StatefulSet stops the pod below this one as soon as this one is ready, whatever the state of the pods further down. This is checked
+// only until this node has been in sync once: afterwards, failing the probe would only take it out of service.
 std::string MetricsServer::IndispensableNext() const {
   const config::Options& options = node_.state(0).options();
   if (was_in_step_ || cluster_ == nullptr || !options.elastic_shards.on() ||

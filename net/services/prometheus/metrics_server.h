@@ -2,8 +2,8 @@
 // The HTTP side of a node, for monitoring and orchestrators: /metrics and the probes at `metrics-port`, and the remote storage of
 // Prometheus. One request a connection. Where the node has a `tls-port`, a connection may begin with TLS.
 //
-// No kind of request can crowd out another. Writes, reads and scrapes have a limit each. Probes need none: they ask only what
-// executor 0 knows, and so never wait. A connection without a request is closed when newer ones need its place.
+// No kind of request can starve another. Writes, reads and scrapes have a limit each. Probes need none: they ask only what
+// executor 0 knows, and so never wait. A connection without a request is closed when newer ones need room.
 //
 // Lives on executor 0.
 
@@ -31,7 +31,7 @@ class MetricsServer final : public Service {
  public:
   explicit MetricsServer(const ServiceContext& service);
 
-  // Refuses a port that is also one of clients: the system would share the connections out between both.
+  // Refuses a port that is also a client port: the OS would distribute the connections between both listeners.
   static absl::Status CheckPort(const config::Options& options);
   // Tells what /ready says. May park.
   bool IsReady() { return Ready().status == HttpResponse().status; }
@@ -50,7 +50,8 @@ class MetricsServer final : public Service {
  private:
   class Idle;
 
-  // Listens where `options` say and nowhere else. After an error, which names the address, it listens where it did before. Parks.
+  // Listens where `options` say and nowhere else. After an error, which names the address, it keeps the previous addresses.
+  // Parks.
   absl::Status Listen(const config::Options& options);
   HttpResponse Ready() { return Probe(WhyNotReady); }
   absl::Status Open(const std::vector<BindAddress>& places);

@@ -63,7 +63,7 @@ std::optional<PrometheusRead> ParseReadRequest(std::string_view bytes);
 
 // ---- responses ----
 
-// Returns what stands before the bytes of a field.
+// Returns the tag and length that precede the bytes of a field.
 std::string ProtoFieldHead(uint64_t field, uint64_t bytes);
 // Returns the labels of a TimeSeries or a ChunkedSeries.
 std::string EncodeLabels(std::span<const Label> labels);

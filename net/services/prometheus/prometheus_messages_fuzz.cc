@@ -1,4 +1,5 @@
-// Any bytes as an HTTP head, as a body in chunks, and as both requests of Prometheus. Series that were read come back from their encoding.
+// Fuzzes the parsers of HTTP heads, chunked bodies and both Prometheus requests. Parsed series must survive a round trip through their
+// encoding.
 
 #include <cstddef>
 #include <cstdint>

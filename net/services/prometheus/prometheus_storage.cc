@@ -25,7 +25,7 @@ constexpr size_t kRemoteBodyBytesMax = 32 << 20;  // compressed, and uncompresse
 // Three bytes of snappy make at most 64.
 constexpr size_t kSnappyRatioMax = 22;
 
-// A node that has just started catches up within this time, unless it is cut off.
+// A node that has just started catches up within this time, unless it is partitioned.
 constexpr Duration kCatchUpPatience = Duration::Seconds(2);
 
 // One Prometheus sends up to 200 writes and 20 reads at once, and waits for them as long as these times. One thread runs them all, so
@@ -83,7 +83,7 @@ void CheckRemoteRequest(const HttpCall& call) {
   }
 }
 
-// `share` has the body before, and the message afterwards.
+// `share` accounts for the body on entry, and for the message on return.
 std::string UncompressedMessage(std::string body, HttpCall::Share& share) {
   const HttpError malformed{400, "the body is not in snappy's block format"};
   size_t bytes = 0;

@@ -3,8 +3,8 @@
 //
 //   admitted -> logged in -> body read -> queue -> running -> answered
 //
-// A request logs in before its body takes any memory, and waits for its turn only when the body is there: a slow sender holds up
-// no other, and the end of a connection can be seen in the queue. Only a few large bodies are read ahead, though; the others wait in
+// A request logs in before its body takes any memory, and waits for its turn only when the body has arrived: a slow sender delays no
+// other request, and a disconnect can be detected in the queue. Only a few large bodies are read ahead, though; the others wait in
 // their transport. Writes and reads have a queue each.
 //
 // Lives on executor 0.
@@ -33,7 +33,7 @@ class PrometheusStorage {
   std::optional<HttpResponse> Answer(const HttpRequest& request, HttpConnection& connection);
 
  private:
-  // For one kind of requests.
+  // The limits and queues for one kind of request.
   struct Room {
     const size_t admitted_max;
     Turns turns;

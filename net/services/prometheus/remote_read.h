@@ -1,9 +1,9 @@
 #pragma once
 // Answers a ReadRequest, in the form that its client prefers.
 //
-//   STREAMED_XOR_CHUNKS   each series leaves as soon as it is read
-//   SAMPLES               begins with its length, so all series are read first. They wait as compact as the node stores them, and are
-//                         expanded while they leave
+//   STREAMED_XOR_CHUNKS   each series is sent as soon as it is read
+//   SAMPLES               begins with its length, so all series are read first. They stay in the node's compressed form, and are
+//                         expanded while they are sent
 
 #include <string_view>
 

@@ -57,7 +57,7 @@ class RemoteWriter {
 
   void Store(std::string_view message) {
     const SeriesCounts most = Validate(message);
-    // A sort takes as much again.
+    // Sorting needs the same amount of memory again.
     const HttpCall::Share share(
         call_, 2 * most.labels * sizeof(Label) + most.samples * sizeof(timeseries::Sample));
     PrometheusSeries series;
@@ -88,7 +88,7 @@ class RemoteWriter {
     call_.AwaitFailover();
   }
 
-  // Returns the most labels and samples of one series.
+  // Returns the maximum numbers of labels and samples in one series.
   SeriesCounts Validate(std::string_view message) {
     SeriesCounts most;
     const bool ok = ForEachWrittenSeries(message, [&](std::string_view bytes) {
@@ -145,7 +145,7 @@ class RemoteWriter {
     batch_share_.Resize(0);
   }
 
-  // Keeps the highest status, so that a request is repeated if any part of it could succeed then.
+  // Keeps the highest status, so that a request is retried if any part of it could succeed then.
   void NoteFailure(int status, std::string_view reason) {
     if (!failure_ || status > failure_->status) failure_ = {status, std::string(reason)};
   }
@@ -192,7 +192,7 @@ class RemoteWriter {
   HttpCall::Share batch_share_;
   std::vector<PeerCommand> batch_;
   std::map<std::string, Redirected> redirected_;  // by endpoint
-  std::set<std::string> failed_endpoints_;        // the request is repeated anyway
+  std::set<std::string> failed_endpoints_;        // the request is retried anyway
   std::optional<HttpError> failure_;
   size_t unpaused_bytes_ = 0;
 };

@@ -18,7 +18,7 @@ using timeseries::ListedSeries;
 constexpr Knob kReadPageSamples("remote-page-samples", 16 * 1024);
 // What a key costs a page, in samples. It also leaves room for those that are written after the list was made.
 constexpr uint64_t kPageSamplesOfKey = 16;
-// Of a reply at one time: in the selection, the node's buffer, the pipe and the parser.
+// The copies of a reply that exist at one time: in the selection, the node's buffer, the pipe and the parser.
 constexpr uint64_t kReplyCopies = 4;
 constexpr uint64_t kFirstFetchBytes = 128 * 1024;
 constexpr size_t kComparisonsAtOnce = 8192;

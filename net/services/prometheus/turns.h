@@ -1,5 +1,5 @@
 #pragma once
-// A limited number of places for requests, and the queue before them: first come, first served.
+// A semaphore for requests: a limited number of places, and a FIFO queue for them.
 
 #include <cstddef>
 #include <list>
@@ -25,7 +25,7 @@ class Turns {
   std::list<env::FiberId> queue_;
 };
 
-// One request's claim. Its end releases the place.
+// One request's claim to a place. The destructor releases the place.
 class Turn {
  public:
   Turn(Turns& turns, HttpCall& call) : turns_(turns), call_(call) {}

@@ -14,7 +14,7 @@ constexpr Duration kForwardTrial = Duration::Millis(100);
 
 }  // namespace
 
-// With nothing under way it is not: some request has to try it again.
+// A node with no request in flight does not count as silent: some request has to try it again.
 bool WriteForwarder::Primary::IsSilent(Instant now) const {
   return turns.taken() > 0 && owes_since != Instant::Never() &&
          now - owes_since >= kForwardSilence && now - asked_at >= kForwardTrial;

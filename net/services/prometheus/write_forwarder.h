@@ -1,8 +1,8 @@
 #pragma once
-// WriteForwarder: takes remote writes to the primaries that own their series, as `primaryuser`.
+// WriteForwarder: forwards remote writes to the primaries that own their series, as `primaryuser`.
 //
-// A primary that stands still must not hold up the writes for the others. So few requests wait for one node, and none for long; while a
-// node is silent, further ones are refused at once. Prometheus repeats them.
+// A stalled primary must not delay the writes for the others. So only a few requests wait for one node, and none for long; while a node
+// is unresponsive, further requests are refused at once. Prometheus retries them.
 
 #include <map>
 #include <span>

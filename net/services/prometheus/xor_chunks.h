@@ -16,7 +16,7 @@
 
 namespace norn::net {
 
-// As Prometheus cuts its own.
+// The same chunk size as Prometheus uses.
 inline constexpr size_t kXorChunkSamplesMax = 120;
 
 // Returns the data of a chunk. Requires 1 to kXorChunkSamplesMax samples, in ascending order.

@@ -49,7 +49,7 @@ absl::Status CheckSentinelOptions(const config::Options& o) {
   if (o.sentinel_name.empty() || !std::ranges::all_of(o.sentinel_name, is_plain)) {
     return refuse("sentinel-name must be printable characters without spaces or commas");
   }
-  // The system would share the connections out between both listeners.
+  // The OS would distribute the connections between both listeners.
   const int64_t bus_port =
       o.cluster_port != 0 ? o.cluster_port : (o.tls_cluster ? o.tls_port : o.port) + 10000;
   const std::multiset<int64_t> ports = {o.port,   o.tls_port,      o.metrics_port,

@@ -22,7 +22,7 @@
 
 namespace norn::net {
 
-// Returns why cluster-single-shard or the options of Sentinel's port cannot be kept.
+// Returns an error if cluster-single-shard or the options of the Sentinel port cannot be honoured.
 absl::Status CheckSentinelOptions(const config::Options& options);
 
 class SentinelPort final : public Service, private SentinelHost {
@@ -45,7 +45,7 @@ class SentinelPort final : public Service, private SentinelHost {
     env::Stream& stream;
     Output output;
     SentinelSession session;
-    // Protected mode has admitted it by users that may be out of date.
+    // Protected mode admitted this client based on users that may be out of date.
     bool recheck = false;
   };
 

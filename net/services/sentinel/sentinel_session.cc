@@ -96,7 +96,7 @@ constexpr std::string_view kSentinelHelp[] = {
     "MYID: this node's id.",
 };
 
-// Returns false if the order names a primary.
+// Returns false if the subcommand names a primary.
 bool ReplyWithoutName(SentinelOrder order, const SentinelView& view, ReplyWriter& reply) {
   if (order == SentinelOrder::kHelp) {
     reply.Array(std::size(kSentinelHelp));
@@ -214,7 +214,7 @@ std::string SentinelSession::Line() const {
                      static_cast<int>(resp_));
 }
 
-// Clients ask for the table when they connect, and do without it.
+// Clients ask for the command table when they connect, and work without it.
 void SentinelSession::Commands(Args args, ReplyWriter& reply) {
   if (args.size() == 2 && WordIs(args[1], "count")) return reply.Integer(0);
   args.size() > 1 && WordIs(args[1], "docs") ? reply.Map(0) : reply.Array(0);

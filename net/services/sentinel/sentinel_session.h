@@ -15,7 +15,7 @@
 
 namespace norn::net {
 
-// For each client.
+// Limits for each client.
 inline constexpr size_t kSentinelSubscriptionsMax = 128;
 inline constexpr size_t kSentinelNameBytesMax = 256;  // of a channel, a pattern or the client
 
@@ -26,7 +26,7 @@ class SentinelHost {
   virtual SentinelView View(const SentinelAudience& audience) = 0;
   // Empty: there is none.
   virtual std::string_view Password() = 0;
-  // A second one, beside a first.
+  // A second password that is accepted in addition to the first.
   virtual std::string_view PreviousPassword() = 0;
   // Returns a user of the data port; null if there is none.
   virtual acl::UserRef FindUser(std::string_view name) = 0;
@@ -76,7 +76,7 @@ class SentinelSession {
   void Subscribe(Args args, ReplyWriter& reply);
   void Unsubscribe(Args args, ReplyWriter& reply);
 
-  // Both reply only an error, and return false then.
+  // Both write a reply only on an error, and then return false.
   bool LogIn(std::string_view user, std::string_view password, ReplyWriter& reply);
   bool SetName(std::string_view name, ReplyWriter& reply);
   // Tells whether the user could run that command on the data port.

@@ -1,4 +1,5 @@
-// Any commands get whole replies from Sentinel's port, and any text for an upstream is refused or reads back.
+// Fuzzes the Sentinel port: every command gets a complete reply, and any text for an upstream is rejected or survives a
+// round trip.
 
 #include "engine/base/check.h"
 #include "net/cluster/upstream.h"

@@ -1,5 +1,5 @@
 #pragma once
-// The one shard of a cluster in Sentinel's terms, as one kind of client is told it. Pure.
+// The single shard of a cluster in Sentinel's terms, as reported to one kind of client. Pure.
 
 #include "engine/base/time.h"
 #include "engine/cluster/member/member.h"
@@ -26,7 +26,7 @@ struct SentinelEntry {
   std::string host;
   uint16_t port = 0;
   bool down = false;    // in this node's opinion
-  bool failed = false;  // in a majority's
+  bool failed = false;  // in the opinion of a majority
   bool connected = true;
   int64_t silence_ms = 0;
   // Of a replica.
@@ -43,7 +43,8 @@ struct SentinelView {
   std::string name;
   std::string own_id;
   bool hears_majority = false;
-  // The outside server while the shard copies one; all of its nodes are replicas then. None: no node owns the slots.
+  // The external server while the shard replicates one; all of its nodes are then replicas. None: no node owns the
+  // slots.
   std::optional<SentinelEntry> primary;
   bool follows_outside = false;
   std::vector<SentinelEntry> replicas;
@@ -54,7 +55,7 @@ struct SentinelView {
   int64_t down_after_ms = 0;
   int64_t failover_timeout_ms = 0;
 
-  // Only then does it name the primary.
+  // The view reports a primary only if this is true.
   bool reliable() const { return hears_majority && primary.has_value(); }
 };
 

@@ -4,11 +4,11 @@
 // It asks a node at once when that joins or comes back, and one node a second in turn.
 //
 //   U1  After a start, a stall, or a time without a quorum, a node is not current until it has merged the states of enough voters that
-//       every majority includes one of them. Those nodes see it up, so they pass later changes on to it (X3 of exchange.h).
+//       every majority includes one of them. Those nodes see it up, so they pass later changes on to it (X3 of config_exchange.h).
 //   U2  Each executor is told until when the node is current. So a process that was frozen is not current when it wakes.
 //   U3  A node that knows no voter is current only if it may be a cluster by itself: it has no seeds, and can hold data.
 //
-// Runs on executor 0, but for IsCurrent and AwaitCurrent.
+// Runs on executor 0, except for IsCurrent and AwaitCurrent.
 
 #include <cstdint>
 #include <functional>
@@ -24,13 +24,14 @@ namespace norn::net {
 
 class CatchUp {
  public:
-  // The references outlive it. `greet` is called, and may park, when a node is reached for the first time since its start.
+  // The references must outlive this object. `greet` is called, and may park, when a node is reached for the first time since its
+  // start.
   CatchUp(Node& node, ConfigExchange& exchange, ConfigStore& store, PeerDirectory& directory,
           std::function<void(const std::string& node)> greet);
 
-  // Starts the exchanges, unless they run. Requires that the cluster has started. Never parks.
+  // Starts the exchanges, unless they are running. Requires that the cluster has started. Never parks.
   void Start();
-  // All nodes must be asked again.
+  // Marks this node as not current: all nodes must be asked again.
   void Lapse();
   bool started() const { return started_; }
 

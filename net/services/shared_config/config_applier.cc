@@ -24,7 +24,7 @@ absl::Status CheckSharedOption(std::string_view name) {
   return absl::InvalidArgumentError(fmt::format("'{}' is not a shared option here", name));
 }
 
-// Tells whether another node could log in as this user, if it has the credentials that this node has.
+// Tells whether another node could log in as this user with this node's credentials.
 bool AdmitsNodes(const acl::User* user, const Credentials& credentials) {
   if (user == nullptr || !user->on() || !user->allows_all()) return false;
   return credentials.password.empty() ? user->needs_no_password()
@@ -238,7 +238,7 @@ void ConfigApplier::DropSharedUsers() {
 
 void ConfigApplier::NoteRole() {
   if (!here().condition.replica) return;
-  // A record that goes meanwhile must still take its library along.
+  // If a record is removed meanwhile, its library must still be deleted.
   for (auto& [name, stamp] : applied_.at(static_cast<size_t>(shared_config::Kind::kLibrary)))
     stamp = {};
   std::erase_if(problems_,

@@ -1,11 +1,11 @@
 #pragma once
-// ConfigApplier: makes the records of a State this node's users, options, scripts and libraries.
+// ConfigApplier: applies the records of a State to this node's users, options, scripts and libraries.
 //
-//   F1  A record is applied once in the life of a process. So a later command on the normal port stays in force there, until the
-//       record changes or the node restarts.
+//   F1  A record is applied once per process. So a later command on the normal port stays in effect there, until the record changes or
+//       the node restarts.
 //   F2  Libraries are data. A primary loads them as a client would, so they reach its log and its replicas. A replica loads none, and
 //       applies all records when it is promoted.
-//   F3  A user whose rules this node cannot read is off.
+//   F3  A user whose rules this node cannot parse is disabled.
 //   F4  A change of a user that this node has missed may be older than its clients' logins, so those are checked again. After a change
 //       that it took part in, clients stay logged in, as on one server.
 //
@@ -28,24 +28,24 @@ namespace norn::net {
 
 class ConfigApplier {
  public:
-  // All outlive it. `links` run commands on this node.
+  // The arguments must outlive this object. `links` run commands on this node.
   ConfigApplier(Node& node, PeerLinks& links, const shared_config::State& state)
       : node_(node), links_(links), state_(state) {}
 
   // Tells whether the records of `delta` would work here. `secret`: nodes log in without a user. Never parks.
   absl::Status Check(const shared_config::State& delta, bool secret);
 
-  // Each parks, and requires that it does not run already.
-  // Users, options and scripts. The client `self` loses its connection only after its reply.
+  // Each parks, and must not already be running. This one applies users, options and scripts. The client `self` is disconnected only
+  // after its reply.
   void ApplySettings(ClientId self);
   void ApplyLibraries();
-  // After Forget. Deletes the shared users that no file of this node defines.
+  // Call after Forget. Deletes the shared users that no file of this node defines.
   void DropSharedUsers();
 
   // F4, for the next ApplySettings.
   void NoteMissedUser() { missed_user_ = true; }
 
-  // The state was emptied, and what it has put into force stays. Never parks.
+  // Call when the state was emptied. Settings that were already applied stay in effect. Never parks.
   void Forget();
 
   // Call it often: a replica takes other libraries from its primary (F2).
@@ -55,7 +55,7 @@ class ConfigApplier {
   // Tells whether the libraries of that change are as their records say.
   bool HasLibraries(uint64_t version) const;
 
-  // Returns why a record of that change is not in force; empty if all are.
+  // Returns why a record of that change has not been applied; empty if all have.
   std::string ProblemOf(uint64_t version) const;
   size_t problem_count() const { return problems_.size(); }
 

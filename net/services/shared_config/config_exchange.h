@@ -1,11 +1,11 @@
 #pragma once
 // ConfigExchange: sends requests to the other nodes (NODESHARE, over links that have logged in), and responds to theirs.
 //
-//   X1  Records are taken only from requests (C1 of engine/shared_config/codec.h), and only from members of this node's view.
-//   X2  A response kDone means that the responder's users, options and scripts are in force.
-//   X3  A node that takes a commit passes it on to the nodes that it sees up and the proposer does not.
-//   X4  A node that joins others without slots of its own drops the changes that it took while it was alone. No user of the cluster
-//       has made them.
+//   X1  Records are accepted only from requests (C1 of engine/shared_config/codec.h), and only from members of this node's view.
+//   X2  A response kDone means that the responder's users, options and scripts have been applied.
+//   X3  A node that accepts a commit passes it on to the nodes that it sees up and the proposer does not.
+//   X4  A node that joins others without slots of its own drops the changes that it accepted while it was alone. No user of the
+//       cluster has made them.
 //
 // Runs on executor 0. Requires that the cluster has started.
 
@@ -27,11 +27,11 @@ namespace norn::net {
 
 class ConfigExchange {
  public:
-  // All outlive it.
+  // The arguments must outlive this object.
   ConfigExchange(Node& node, ClusterView& cluster, PeerPool& pool, ConfigStore& store)
       : node_(node), cluster_(cluster), pool_(pool), store_(store) {}
 
-  // The reference dies when the fiber parks.
+  // The reference becomes invalid when the fiber parks.
   const cluster::Topology& view() const { return cluster_.view(); }
   std::string self() const { return view().self().id.str(); }
   // Returns null unless the node is a member.

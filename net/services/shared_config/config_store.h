@@ -1,7 +1,8 @@
 #pragma once
-// ConfigStore: this node's State, in memory, in force and in its file (cluster-config-file + ".shared").
+// ConfigStore: holds this node's State in memory, applies it, and saves it in a file (cluster-config-file + ".shared").
 //
-// Three chores follow the state, so that a revoked right waits neither for the disk nor for paused writes.
+// Three separate CoalescedTasks follow the state, so that revoking a permission waits neither for the disk nor for
+// paused writes.
 //
 // Runs on executor 0.
 
@@ -20,12 +21,12 @@ namespace norn::net {
 
 class ConfigStore {
  public:
-  // Both outlive it.
+  // The arguments must outlive this object.
   ConfigStore(Node& node, PeerLinks& links);
 
   // Reads the file and applies its users, options and scripts. An error says why the server must not start. Parks.
   absl::Status Load();
-  // The data is loaded, and this node has that id. Forgets the state if another node stored it. Parks.
+  // Call when the data is loaded; `id` is this node's id. Discards the state if another node stored it. Parks.
   void Start(const std::string& id);
   // Empties the state and the file; `id` is the node's from now on. Parks.
   void Forget(const std::string& id);
@@ -43,10 +44,10 @@ class ConfigStore {
   bool Promise(std::string_view node, uint64_t version, Duration lease);
   // The others may go on without this node, so it counts as having missed the change that it has promised.
   void NoteAbsence() { promised_version_ = 0; }
-  // Repeats what has failed. Call it about ten times a second.
+  // Retries failed work. Call it about ten times a second.
   void Tick();
 
-  // Each parks, and returns whether the present state is that far by the deadline.
+  // Each parks, and returns whether the current state has reached that stage by the deadline.
   bool AwaitSettings(Instant deadline) { return settings_.Await(deadline); }
   bool AwaitStored(Instant deadline) { return file_.Await(deadline) && !save_failed_; }
   bool AwaitLibraries(uint64_t version, Instant deadline);

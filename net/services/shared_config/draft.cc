@@ -105,7 +105,8 @@ Draft DraftConfigSet(std::span<const std::string_view> pairs, const ExecutorStat
     if (!row.Has(config::kShared)) {
       return refuse("each node has its own value: set it on the node's normal port");
     }
-    // A value of several words may change only a part. Any other stays as it is: a percentage differs by node.
+    // A value with several space-separated parts may change only some of them. Any other value is kept as given: a
+    // percentage differs by node.
     draft.change.values[std::string(row.name)] =
         row.Has(config::kMulti) ? config::Format(row, change->after.options) : value;
   }
@@ -114,7 +115,7 @@ Draft DraftConfigSet(std::span<const std::string_view> pairs, const ExecutorStat
 
 // ---- scripts and libraries ----
 
-// Stands in for the node's scripts while a handler runs, and notes what that changes.
+// Replaces the node's scripts while a handler runs, and records what the handler changes.
 class DraftScripts final : public ScriptControl {
  public:
   DraftScripts(ScriptHome& home, const shared_config::State& state, LibrarySet libraries)
@@ -148,7 +149,7 @@ class DraftScripts final : public ScriptControl {
     }
   }
 
-  // No command that spreads asks for these.
+  // No shared command calls these.
   ScriptPtr FindScript(std::string_view) const override { return nullptr; }
   std::optional<RunningScript> FindRunning() override { return std::nullopt; }
   ScriptKill KillRunning(bool) override { return ScriptKill::kNotBusy; }

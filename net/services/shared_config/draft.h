@@ -1,6 +1,6 @@
 #pragma once
-// What a command of an endpoint's client would change in a State, and what it replies if the change succeeds. Nothing is put into
-// force. Commands about scripts and libraries go through their usual handlers, so their arguments and errors are the same.
+// What a command of an endpoint's client would change in a State, and what it replies if the change succeeds. Nothing is applied.
+// Commands about scripts and libraries go through their usual handlers, so their arguments and errors are the same.
 //
 // Runs on executor 0; never parks.
 
@@ -26,7 +26,7 @@ struct SharedCommand {
 struct Draft {
   bool failed() const { return reply.starts_with('-'); }
 
-  shared_config::Change change = {};  // of no use if it has failed
+  shared_config::Change change = {};  // unused if the command has failed
   std::string reply = {};             // the same in RESP2 and RESP3
 };
 
@@ -34,7 +34,7 @@ struct Draft {
 Draft DraftOf(const SharedCommand& command, Node& node, const shared_config::State& state,
               const std::set<std::string>& libraries);
 
-// Returns the reply for an error text.
+// Returns the RESP reply for an error text.
 std::string ErrorReplyOf(std::string_view text);
 
 }  // namespace norn::net

@@ -12,7 +12,7 @@
 namespace norn::net {
 namespace {
 
-// A response may come from a stranger, which must not use up all versions.
+// A response may come from a node outside the cluster, which must not use up all versions.
 constexpr uint64_t kClockLeapMax = uint64_t{1} << 20;
 constexpr uint64_t kTurnPollUsMax = 20'000;
 constexpr Duration kGiveUpWait = Duration::Seconds(1);
@@ -60,7 +60,7 @@ std::string Proposer::RunAlone(Attempt& attempt) {
     status = Judge(attempt, exchange_.AskAll(exchange_.NodesUp(), check, attempt.deadline));
   }
   exchange_.DropChangesAtJoin();
-  // The promises have run out, or this node has been reset or has joined a cluster.
+  // The promises have expired, or this node has been reset or has joined a cluster.
   if (status.ok() && store_.turn().holder(Now()) != exchange_.self()) {
     status = absl::AbortedError("the other nodes took too long");
   }
@@ -113,7 +113,7 @@ absl::Status Proposer::TryPromises(Attempt& attempt) {
   }
   if (!absl::IsAborted(status)) return status;
   if (passed_first) GiveUp(attempt.version);
-  // The next try is above it. This node's clock stays, so that it can still promise the holder's version.
+  // The next attempt uses a higher version. This node's clock stays, so that it can still promise the holder's version.
   attempt.version = std::clamp(heard, attempt.version, attempt.version + kClockLeapMax);
   return status;
 }
@@ -135,7 +135,7 @@ absl::Status Proposer::Commit(const Attempt& attempt, const shared_config::State
   return status.ok() ? older : status;
 }
 
-// The script has its record, but SCRIPT FLUSH on a normal port may have taken it from a node.
+// The script has its record, but SCRIPT FLUSH on a normal port may have removed it from a node.
 absl::Status Proposer::LoadAgain(const Attempt& attempt) {
   const shared_config::Request load{
       .step = shared_config::Request::Step::kCache,

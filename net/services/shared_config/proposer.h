@@ -1,13 +1,13 @@
 #pragma once
-// Proposer: makes the change of one command at a time, on all nodes.
+// Proposer: applies the change of one command at a time to all nodes.
 //
 //   1. promise  All nodes that are up give their promise (engine/shared_config/turn.h), and this node gets their records.
 //   2. check    Each says whether the change would work there.
 //   3. commit   This node merges the change, and sends it to them.
 //
-//   P1  The command gets its usual reply only if the change is in force on every node that is up, and on the disks of a majority of
-//       the votes.
-//   P2  After an error in the first two rounds nothing has changed. An error in the third is -UNCOMMITTED: the change goes on to spread,
+//   P1  The command gets its usual reply only if the change is applied on every node that is up, and on the disks of a majority of the
+//       votes.
+//   P2  After an error in the first two rounds nothing has changed. An error in the third is -UNCOMMITTED: the change keeps propagating,
 //       unless every node that has it fails first.
 //   P3  A node that is too old makes every change fail, except that of scripts: it gets the command itself.
 //
@@ -26,7 +26,7 @@ namespace norn::net {
 
 class Proposer {
  public:
-  // All outlive it.
+  // The arguments must outlive this object.
   Proposer(Node& node, ConfigExchange& exchange, ConfigStore& store)
       : node_(node), exchange_(exchange), store_(store), queue_(node.env().executor()) {}
 
@@ -44,8 +44,8 @@ class Proposer {
   };
 
   std::string RunAlone(Attempt& attempt);
-  // The errors of these say what the client is told, without its code. Aborted: another node has the turn. Unavailable: a node does not
-  // respond. ResourceExhausted: there is no majority. Others: a node refuses.
+  // The errors of these say what the client is told, without its code. Aborted: another node holds the promises. Unavailable: a node
+  // does not respond. ResourceExhausted: there is no majority. Others: a node refuses.
   absl::Status CollectPromises(Attempt& attempt);
   absl::Status TryPromises(Attempt& attempt);
   absl::Status Commit(const Attempt& attempt, const shared_config::State& delta);

@@ -138,7 +138,7 @@ bool SharedConfig::IsNewScript(std::string_view body) {
 void SharedConfig::CacheScript(std::string_view body) {
   const auto executor = static_cast<uint32_t>(node_.env().executor().Current());
   const absl::StatusOr<ScriptPtr> script = node_.state(executor).scripts->FindOrKeep(body);
-  if (!script.ok()) return;  // the node that runs it says why
+  if (!script.ok()) return;  // the node that runs it reports the error
   OnExecutorFiber(node_.env().executor(), 0, [&] {
     if (!started_) return;
     QueueScript(body);

@@ -57,7 +57,7 @@ class SharedConfig final : public Service, public SharedConfigControl {
   bool started_ = false;
 
   // ---- scripts of EVAL ----
-  std::vector<std::set<ScriptSha>> sent_scripts_;  // by executor, each its own
+  std::vector<std::set<ScriptSha>> sent_scripts_;  // one per executor, used only by it
   std::deque<std::string> recent_scripts_;         // oldest first
   size_t recent_bytes_ = 0;
   uint64_t recent_floor_ = 0;  // of the state's scripts, when they were queued

@@ -18,7 +18,8 @@ constexpr size_t kPendingBytesMax = size_t{4} * 1024 * 1024;
 
 using CommandWords = std::vector<std::string_view>;
 
-// Of "ASK slot host:port"; empty for any other reply. `from` is the address of who said it.
+// Returns the address in "ASK slot host:port"; empty for any other reply. `from` is the address of the node that
+// replied.
 std::string AskedAddress(std::string_view error, std::string_view from) {
   if (!error.starts_with("ASK ")) return {};
   const std::string_view place = error.substr(error.rfind(' ') + 1);
@@ -29,7 +30,7 @@ std::string AskedAddress(std::string_view error, std::string_view from) {
   return AddressText(place.substr(0, colon), port);
 }
 
-// A final error outranks one that may pass.
+// A permanent error outranks a transient one.
 void KeepWorse(absl::Status* status, const absl::Status& other) {
   if (!other.ok() && (status->ok() || absl::IsUnavailable(*status))) *status = other;
 }

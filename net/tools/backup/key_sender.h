@@ -1,6 +1,6 @@
 #pragma once
-// Sends keys to the owners of their slots, in pipelines. RESTORE ... REPLACE may run twice, so a key is sent again after any trouble:
-// a slot that moves, a failover, a node at its memory limit while the cluster grows.
+// Sends keys to the owners of their slots, in pipelines. RESTORE ... REPLACE may run twice, so a key is sent again after any
+// transient error: a slot that moves, a failover, a node at its memory limit while the cluster grows.
 
 #include <cstdint>
 #include <optional>
@@ -16,11 +16,11 @@ namespace norn::net::backup {
 
 class KeySender {
  public:
-  // All outlive this. Requires that `primaries` has been refreshed.
+  // The arguments must outlive this object. Requires that `primaries` has been refreshed.
   KeySender(env::Env& env, Primaries& primaries, const Tell& tell)
       : env_(env), primaries_(primaries), tell_(tell) {}
 
-  // Both may park. Of two copies of a key, the later counts only if Flush came between.
+  // Both may park. Of two copies of a key, the later is guaranteed to win only if Flush was called in between.
   absl::Status Add(const persist::RdbEntry& entry, std::string_view payload);
   absl::Status Flush();
 

@@ -1,5 +1,5 @@
 #pragma once
-// The manifest of a backup. It is written last, so a folder without one is no backup.
+// The manifest of a backup. It is written last, so a directory without one is not a backup.
 //
 //   norn-backup 1
 //   taken 1798534800000 by 0.4.0
@@ -25,7 +25,7 @@ inline constexpr uint64_t kManifestBytesMax = uint64_t{16} * 1024 * 1024;
 struct ShardEntry {
   bool operator==(const ShardEntry&) const = default;
 
-  std::string name = {};  // in the backup's folder; no path
+  std::string name = {};  // in the backup's directory; no path
   uint64_t bytes = 0;
   std::string sha256 = {};
   uint64_t keys = 0;  // of `slots` and `importing`
@@ -36,7 +36,7 @@ struct ShardEntry {
 struct Manifest {
   bool operator==(const Manifest&) const = default;
 
-  // Takes CR LF and a byte order mark too. Unimplemented: of a later format. DataLoss: anything else, with the line's number.
+  // Accepts CR LF and a byte order mark too. Unimplemented: a newer format. DataLoss: anything else, with the line's number.
   static absl::StatusOr<Manifest> Parse(std::string_view text);
   std::string Format() const;
 

@@ -1,4 +1,4 @@
-// Any bytes as a manifest's lines, with a right checksum behind them: refused, or written and read again as the same.
+// Fuzzes a manifest's lines, followed by a valid checksum: input is rejected, or survives a round trip unchanged.
 
 #include <cstddef>
 #include <cstdint>

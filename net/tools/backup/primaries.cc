@@ -50,7 +50,7 @@ absl::Status ErrorOfReply(std::string_view address, std::string_view error) {
 absl::Status Primaries::Dial(const std::string& address, RespClient& link) {
   auto stream = access_.connect(address, Deadline());
   if (!stream.ok()) {
-    // The given address is wrong more often than away.
+    // The given address is more often wrong than temporarily down.
     const bool is_final = list_.empty() || absl::IsFailedPrecondition(stream.status());
     return {is_final ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kUnavailable,
             stream.status().message()};

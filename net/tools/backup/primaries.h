@@ -1,8 +1,8 @@
 #pragma once
 // The tool's links to the primaries of a cluster, or to one server.
 //
-// Errors: Unavailable and ResourceExhausted (BUSY) may pass, so whoever gets them tries again with Patience; all others are final.
-// One fiber; every call parks.
+// Errors: Unavailable and ResourceExhausted (BUSY) are transient, so the caller retries with Patience; all others are final. One
+// fiber; every call parks.
 
 #include <cstdint>
 #include <functional>
@@ -25,10 +25,9 @@ namespace norn::net::backup {
 struct Access {
   std::string address;  // of any node or endpoint
   Credentials credentials = {};
-  bool tls = false;      // `connect` speaks it
-  bool partial = false;  // a backup may leave out slots that have no owner
-  Duration patience =
-      Duration::Seconds(60);  // with errors that may pass; ten times as long with BUSY
+  bool tls = false;                           // `connect` uses TLS
+  bool partial = false;                       // a backup may leave out slots that have no owner
+  Duration patience = Duration::Seconds(60);  // for transient errors; ten times as long for BUSY
   std::function<absl::StatusOr<std::unique_ptr<env::Stream>>(std::string_view address, Instant)>
       connect = {};
 };
@@ -45,7 +44,7 @@ class Primaries {
 
   Primaries(env::Env& env, Access access) : env_(env), access_(std::move(access)) {}
 
-  // Asks who the primaries are: at the given address, or at one of the last answer if that is away.
+  // Fetches the list of primaries from the given address or, if that is down, from a node of the previous list.
   absl::Status Refresh();
   // Asks every primary, and adds the nodes that the first answer lacked: owners of slots that no listed primary claims itself, and
   // primaries without slots to which keys are moving, of which only the source knows. Their views are joined in turn.
@@ -79,7 +78,7 @@ class Primaries {
   std::map<std::string, RespClient> links_;  // by address
 };
 
-// An error reply as a status by the rule above.
+// Converts an error reply to a status by the rule above.
 absl::Status ErrorOfReply(std::string_view address, std::string_view error);
 
 // Decides whether to try again after an error, and pauses before that.
@@ -98,7 +97,7 @@ class Patience {
   Duration pause_ = Duration::Millis(5);
 };
 
-// Tells a line every few seconds at most.
+// Prints a progress line at most once every few seconds.
 class Progress {
  public:
   Progress(env::Env& env, const Tell& tell) : env_(env), tell_(tell), told_at_(env.clock().Now()) {}

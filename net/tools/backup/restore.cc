@@ -17,9 +17,9 @@ namespace norn::net::backup {
 namespace {
 
 constexpr int64_t kMinuteMs = 60'000;
-// Later deadlines are counted as this one.
+// Later expiry times are counted as this one.
 constexpr int64_t kFarMinutes = int64_t{7} * 24 * 60;
-// A count of keys that move may be short.
+// A count may be too low while keys migrate.
 constexpr int kCountsMax = 10;
 
 // The sum of "db0:keys=5,..." in a reply of INFO keyspace.
@@ -142,7 +142,7 @@ class BackupRestorer {
     return absl::OkStatus();
   }
 
-  // An endpoint brings them to shards that come later too.
+  // An endpoint also loads them on shards that are added later.
   absl::Status LoadLibraries() {
     const std::string& endpoint = primaries_.endpoint();
     const std::vector<std::string> addresses =
@@ -154,7 +154,7 @@ class BackupRestorer {
     return absl::OkStatus();
   }
 
-  // A definition spreads by itself.
+  // An index definition propagates to the other nodes automatically.
   absl::Status DefineIndexes() {
     for (const IndexService::Command& command : backup_.definitions.indexes) {
       bool was_sent = false;

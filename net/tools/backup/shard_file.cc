@@ -17,7 +17,7 @@
 namespace norn::net::backup {
 namespace {
 
-// Hashes what passes, and keeps it until it is forgotten.
+// Hashes the bytes that are read, and buffers them until they are released.
 class KeepingSource final : public persist::ByteSource {
  public:
   explicit KeepingSource(env::File& file) : file_(file) {}

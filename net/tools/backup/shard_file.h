@@ -1,7 +1,7 @@
 #pragma once
-// The files of a backup, read: each key as the payload of a RESTORE, and all of them against the manifest.
+// Reads the files of a backup: returns each key as a RESTORE payload, and verifies the files against the manifest.
 //
-// Memory is that of the largest value. Every call parks.
+// Memory use is bounded by the largest value. Every call parks.
 
 #include <cstdint>
 #include <functional>
@@ -18,7 +18,7 @@
 
 namespace norn::net::backup {
 
-// Takes what the operator should know, line by line.
+// Receives messages for the operator, line by line.
 using Tell = std::function<void(const std::string& line)>;
 
 // What a backup has besides its keys.
@@ -32,12 +32,12 @@ struct Definitions {
   std::string Describe() const;
 };
 
-// `payload` dies with the call.
+// `payload` is valid only during the call.
 using KeyVisit =
     std::function<absl::Status(const persist::RdbEntry& entry, std::string_view payload)>;
 
-// Reads the whole file, and shows `visit`, which may be empty, the keys of `slots`. Adds to `found`. Returns the entry's `bytes`,
-// `sha256` and `keys` as they are. DataLoss: the file is damaged.
+// Reads the whole file, and calls `visit`, which may be empty, for the keys of `slots`. Adds to `found`. Returns the entry's
+// `bytes`, `sha256` and `keys` as found in the file. DataLoss: the file is damaged.
 absl::StatusOr<ShardEntry> ReadShardFile(env::Disk& disk, const std::string& path,
                                          const SlotSet& slots, const KeyVisit& visit,
                                          Definitions* found);
@@ -51,15 +51,15 @@ struct Backup {
   uint64_t keys() const;
 };
 
-// Tells whether the folder has a manifest, or the first file of a backup.
+// Tells whether the directory has a manifest, or the first file of a backup.
 bool LooksLikeBackup(env::Disk& disk, const std::string& folder);
 
 // Errors are those of VerifyBackup.
 absl::StatusOr<Manifest> ReadManifest(env::Disk& disk, const std::string& folder);
-// DataLoss: no file of the backup in `folder` has some slots.
+// DataLoss: some slots are in no file of the backup in `folder`.
 absl::Status CheckAllSlots(const Manifest& manifest, const std::string& folder);
 
-// Reads every byte. DataLoss: it is no backup, or a damaged one. Other errors: it could not be read.
+// Reads every byte. DataLoss: it is not a backup, or is damaged. Other errors: it could not be read.
 absl::StatusOr<Backup> VerifyBackup(env::Disk& disk, const std::string& folder, const Tell& tell);
 
 std::string ShardFileName(size_t index);

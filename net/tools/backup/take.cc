@@ -16,7 +16,7 @@
 namespace norn::net::backup {
 namespace {
 
-// Slots that change hands, or a node that has just joined, leave a gap for a moment.
+// Slots that change owner, or a node that has just joined, leave a gap for a moment.
 constexpr Duration kUnownedPatience = Duration::Seconds(3);
 
 class BackupTaker {
@@ -41,7 +41,7 @@ class BackupTaker {
   absl::Status MakeFolder() {
     const std::string_view folder = backup_.folder;
     for (size_t end = folder.find('/', 1); end != folder.npos; end = folder.find('/', end + 1)) {
-      env_.disk().MakeDir(folder.substr(0, end)).IgnoreError();  // the last one says what is wrong
+      env_.disk().MakeDir(folder.substr(0, end)).IgnoreError();  // the last call reports the error
     }
     if (absl::Status made = env_.disk().MakeDir(backup_.folder); !made.ok()) return made;
     const auto names = env_.disk().List(backup_.folder);
@@ -184,7 +184,7 @@ class BackupTaker {
     return absl::FailedPreconditionError(status.message());
   }
 
-  // The manifest describes what the disk gives back.
+  // The manifest describes the files as read back from disk.
   absl::Status Seal() {
     for (size_t i = 0; i < files_.size(); ++i) {
       if (absl::Status status = files_[i]->Commit(); !status.ok()) return status;

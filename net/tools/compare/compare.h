@@ -1,6 +1,6 @@
 #pragma once
-// Says what would differ if a server of norn took the place of another one. In a cluster, each primary that is not norn is compared with
-// its replicas that are, or else with the given server.
+// Reports what would differ if a norn server replaced another server. In a cluster, each non-norn primary is compared with its norn
+// replicas, or else with the given server.
 
 #include <cstddef>
 #include <string>
@@ -15,7 +15,7 @@ struct Request {
   std::string new_address;
 };
 
-// Tells the report, and returns the count of differences. An error: a server could not be asked. Parks.
+// Prints the report, and returns the number of differences. Returns an error if a server could not be queried. Parks.
 absl::StatusOr<size_t> CompareServers(env::Env& env, const Dialer& dialer, const Request& request,
                                       const Tell& tell);
 

@@ -18,7 +18,7 @@ namespace {
 
 using persist::ShownKey;
 
-// Settings that change what clients may do, or what outlives a failure. Those that only tune a server are left out.
+// Settings that change what clients may do, or what survives a failure. Those that only tune a server are left out.
 constexpr std::string_view kComparedSettings[] = {"appendfsync",
                                                   "appendonly",
                                                   "busy-reply-threshold",
@@ -48,7 +48,7 @@ constexpr std::string_view kComparedSettings[] = {"appendfsync",
                                                   "tls-protocols",
                                                   "tls-replication"};
 
-// What rename-command usually takes away.
+// Commands that rename-command usually disables.
 constexpr std::string_view kGuardedCommands[] = {
     "bgrewriteaof", "bgsave",  "config", "debug",    "del",     "eval",
     "flushall",     "flushdb", "keys",   "migrate",  "monitor", "rename",
@@ -58,7 +58,7 @@ std::vector<std::string> SplitAtBlanks(const std::string& text) {
   return absl::StrSplit(text, ' ', absl::SkipEmpty());
 }
 
-// Returns the value as norn would print it; as it is if norn does not take it.
+// Returns the value as norn would print it, or unchanged if norn rejects it.
 std::string Normalized(std::string_view name, const std::string& value) {
   const config::Row* const row = config::FindOption(name);
   CHECK(row != nullptr);
@@ -82,7 +82,7 @@ uint64_t InfoNumber(const ServerFacts& facts, std::string_view name) {
   return ParseUint64(facts.Info(name)).value_or(0);
 }
 
-// Returns the bytes that the server sets against maxmemory.
+// Returns the bytes that the server counts against maxmemory.
 uint64_t CountedMemory(const ServerFacts& facts) {
   const uint64_t used = InfoNumber(facts, "used_memory");
   return used - std::min(used, InfoNumber(facts, "mem_not_counted_for_evict"));

@@ -12,10 +12,10 @@ namespace norn::net::compare {
 
 struct Findings {
   std::vector<std::string> differences;  // and what could not be compared
-  std::vector<std::string> notes;        // nothing to mend
+  std::vector<std::string> notes;        // need no fix
 };
 
-// Returns the commands that both servers are to be asked about: those in use, and those that operators take away.
+// Returns the commands that both servers are to be asked about: those in use, and those that operators commonly disable.
 std::vector<std::string> CommandsToLookUp(const ServerFacts& old);
 
 // Whether `coming` has a whole copy of the data of `old`, and so knows all of its types.

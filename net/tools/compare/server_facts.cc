@@ -18,7 +18,7 @@ bool IsUnknownCommand(const Reply& reply) {
   return reply.IsError() && reply.text.starts_with("ERR unknown command");
 }
 
-// Returns whether it is no error, or else notes that.
+// Returns true unless the reply is an error, which it records.
 bool NoteRefusal(std::string_view command, const Reply& reply, ServerFacts* facts) {
   if (!reply.IsError()) return true;
   const std::string refusal = fmt::format("{}: {}", command, QuoteWord(reply.text.substr(0, 100)));

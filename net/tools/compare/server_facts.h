@@ -1,5 +1,5 @@
 #pragma once
-// What a server tells about itself. It holds secrets (CONFIG GET, ACL LIST): only differences.h turns it into text.
+// What a server reports about itself. It holds secrets (CONFIG GET, ACL LIST): only differences.h turns it into text.
 
 #include <cstdint>
 #include <functional>
@@ -28,7 +28,7 @@ struct ServerFacts {
   bool is_norn() const { return info.contains("norn_version"); }
 
   Fields info;
-  // nullopt: the server does not tell, and `refusals` says why.
+  // nullopt: the server refuses the query, and `refusals` says why.
   std::optional<Fields> settings;
   std::optional<Fields> users;  // with their rules
   std::optional<std::set<std::string>> indexes;
@@ -44,7 +44,7 @@ Fields ReadInfo(ServerLink& link, std::string_view section);
 ServerFacts ReadFacts(ServerLink& link);
 void FindLackedCommands(ServerLink& link, const std::vector<std::string>& names,
                         ServerFacts* facts);
-// Walks all keys.
+// Scans all keys.
 void FindLackedTypes(ServerLink& link, const Tell& progress, ServerFacts* facts);
 
 }  // namespace norn::net::compare

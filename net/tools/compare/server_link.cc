@@ -19,7 +19,7 @@ absl::StatusOr<ServerLink> ServerLink::Open(env::Env& env, const Dialer& dialer,
   auto stream = dialer.connect(address, env.clock().Now() + kServerRepliesWithin);
   if (!stream.ok()) return stream.status();
   ServerLink link(env, std::move(address), *std::move(stream));
-  // The replies to AUTH are not shown: a server without that command repeats its args.
+  // The replies to AUTH are not shown: a server without that command echoes its arguments.
   for (const Credentials& login : dialer.credentials) {
     const Command auth = login.user.empty() ? Command{"AUTH", login.password}
                                             : Command{"AUTH", login.user, login.password};

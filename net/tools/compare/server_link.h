@@ -29,7 +29,7 @@ class ServerLink {
   static absl::StatusOr<ServerLink> Open(env::Env& env, const Dialer& dialer, std::string address);
 
   const std::string& address() const { return address_; }
-  // Why replies are missing: the first command that got none ends the link.
+  // Why replies are missing: the first command without a reply closes the link.
   const absl::Status& status() const { return status_; }
 
   // Without a reply, returns an error reply and sets status().

@@ -89,7 +89,7 @@ absl::StatusOr<std::string> ApiClient::Call(std::string_view method, std::string
     const uint64_t seconds = std::min(reply->retry_after_s.value_or(1), kRetryAfterMaxS);
     not_before_ = env_.clock().Now() + Duration::Seconds(static_cast<int64_t>(seconds));
   }
-  // Another server behind the same address may be well.
+  // Another server behind the same address may be healthy.
   if (reply->status >= 500) stream_ = nullptr;
   return Failure(CodeOfHttpStatus(reply->status),
                  fmt::format("replies {}: {}", reply->status, ApiMessage(reply->body)));
@@ -103,7 +103,7 @@ absl::StatusOr<HttpReply> ApiClient::Exchange(std::string_view request, Instant 
       WriteAll(*stream_, request, deadline)
           ? ReadReply(deadline)
           : Failure(absl::StatusCode::kUnavailable, "does not take the request");
-  // A reply that came late would be taken for that of the next request.
+  // A reply that came late would be mistaken for that of the next request.
   if (!reply.ok() || reply->closes) stream_ = nullptr;
   return reply;
 }

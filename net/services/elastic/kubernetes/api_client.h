@@ -20,7 +20,7 @@ namespace norn::net::elastic {
 
 class ApiClient {
  public:
-  // `address`: host:port. `account`: the folder with the files token, ca.crt and namespace.
+  // `address`: host:port. `account`: the directory with the files token, ca.crt and namespace.
   ApiClient(env::Env& env, std::string address, std::string account);
 
   // Both return the body of a reply with status 200, and park until `deadline` at most. Aborted: 409. PermissionDenied: 403.

@@ -1,5 +1,5 @@
 #pragma once
-// What norn needs of the API server's JSON. Pure; any input is survived.
+// Parses the parts of the API server's JSON that norn needs. Pure; safe for any input.
 
 #include <cstdint>
 #include <map>
@@ -15,17 +15,18 @@ struct Scale {
   std::string version;  // an IsApiWord
 };
 
-// Returns whether `text` can stand as it is in a path, a query or a JSON string: up to 253 letters, digits, '-', '.' and '_', the
-// first of which is no '.'.
+// Returns whether `text` can be used unescaped in a path, a query or a JSON string: up to 253 letters, digits, '-', '.' and '_', the
+// first of which is not '.'.
 bool IsApiWord(std::string_view text);
 
-// Returns 3 for the pod "norn-3" of the set "norn". nullopt: it is no pod of that set.
+// Returns 3 for the pod "norn-3" of the set "norn". nullopt: it is not a pod of that set.
 std::optional<uint32_t> OrdinalInSet(std::string_view pod, std::string_view set);
 
-// nullopt: it is no Scale.
+// Returns nullopt if the text is not a Scale.
 std::optional<Scale> ParseScale(std::string_view text);
 
-// Returns the zone of each pod of `set` in an EndpointSliceList, by ordinal; "" where its host has none. nullopt: it is no such list.
+// Returns the zone of each pod of `set` in an EndpointSliceList, by ordinal; "" where its host has none. nullopt: it is not such a
+// list.
 std::optional<std::map<uint32_t, std::string>> ParseZones(std::string_view text,
                                                           std::string_view set);
 

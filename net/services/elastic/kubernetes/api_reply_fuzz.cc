@@ -1,4 +1,5 @@
-// Any bytes from an API server: the same response in any portions, and of any body only words that are safe in a request or a log line.
+// Fuzzes the bytes from an API server: the response must not depend on how they are split, and any body must yield only strings that
+// are safe in a request or a log line.
 
 #include <algorithm>
 #include <cstddef>

@@ -17,7 +17,7 @@ constexpr Duration kRaisePause = Duration::Seconds(1);
 absl::Status RaiseOnce(env::Logger& log, Provider& provider, uint32_t founders, uint32_t members,
                        Instant deadline) {
   const absl::StatusOr<Fleet> fleet = provider.Read(deadline);
-  // A size of 0 is an operator's wish, and this pod is about to end.
+  // A size of 0 was set by an operator, and this pod is about to terminate.
   if (!fleet.ok() || fleet->size == 0 || fleet->size >= founders) return fleet.status();
   const uint32_t size = std::max(founders, members);
   absl::Status raised = provider.Resize(*fleet, size, deadline);

@@ -1,6 +1,6 @@
 #pragma once
-// A manifest that names the number of pods sets it again at each upgrade and rollback, and so ends pods that hold data. The chart
-// therefore names none, and Kubernetes starts one pod. There is no controller yet, so that pod asks for the others.
+// A manifest that specifies the number of pods sets it again at each upgrade and rollback, and so terminates pods that hold data. The
+// chart therefore specifies none, and Kubernetes starts one pod. There is no controller yet, so that pod requests the others.
 
 #include <cstdint>
 #include <string_view>

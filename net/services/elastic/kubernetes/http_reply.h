@@ -1,5 +1,5 @@
 #pragma once
-// Reads one HTTP/1 response (RFC 9112) to a request that is not HEAD, in any portions. Pure.
+// Reads one HTTP/1 response (RFC 9112) to a request that is not HEAD, in chunks of any size. Pure.
 
 #include <cstddef>
 #include <cstdint>

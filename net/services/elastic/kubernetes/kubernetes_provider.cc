@@ -13,7 +13,7 @@
 namespace norn::net::elastic {
 namespace {
 
-// A pod changes its zone only when it is made again.
+// A pod changes its zone only when it is recreated.
 constexpr Duration kZonesPeriod = Duration::Seconds(10);
 constexpr Duration kZonesPeriodWhilePodsCome = Duration::Millis(500);
 constexpr Duration kZonesPeriodWithoutRight = Duration::Seconds(60);
@@ -59,7 +59,7 @@ class KubernetesProvider : public Provider {
   }
 
   absl::Status Resize(const Fleet& seen, uint32_t size, Instant deadline) override {
-    CHECK(IsApiWord(seen.version));  // without one the patch would hold whatever has changed
+    CHECK(IsApiWord(seen.version));  // without one the patch would be unconditional
     const absl::StatusOr<std::string> space = api_.Namespace();
     if (!space.ok()) return space.status();
     const std::string patch =

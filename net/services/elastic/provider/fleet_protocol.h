@@ -1,5 +1,5 @@
 #pragma once
-// What `elastic-provider local` and a FleetServer say to each other. A connection carries one request:
+// The protocol between `elastic-provider local` and a FleetServer. A connection carries one request:
 //
 //   accepts:   a nonce
 //   connects:  a nonce, the request, a proof
@@ -38,7 +38,7 @@ absl::StatusOr<Fleet> DecodeFleetResponse(std::string_view bytes);
 struct FleetSeal {
   // Returns the message with its proof.
   std::string Close(LoginSide side, std::string_view message) const;
-  // Returns the message, which lies in `sealed`; nullopt: the proof is wrong.
+  // Returns the message, which points into `sealed`; nullopt: the proof is wrong.
   std::optional<std::string_view> Open(LoginSide side, std::string_view sealed) const;
 
   std::string_view secret;
@@ -46,7 +46,7 @@ struct FleetSeal {
   std::string_view client_nonce;
 };
 
-// Both park, and fail if the stream or the time ends. A frame longer than `bytes_max` is not read.
+// Both park, and fail if the stream closes or the deadline passes. A frame longer than `bytes_max` is not read.
 bool WriteFleetFrame(env::Stream& stream, std::string_view bytes, Instant deadline);
 std::optional<std::string> ReadFleetFrame(env::Stream& stream, size_t bytes_max, Instant deadline);
 

@@ -1,4 +1,5 @@
-// Any bytes as a request or a response of the provider `local`: refused, or understood in a way that is written and read back.
+// Fuzzes requests and responses of the provider `local`: input is rejected, or survives a round trip through encoding and
+// decoding.
 
 #include <cstddef>
 #include <cstdint>

@@ -30,7 +30,7 @@ struct FleetServer::State {
 
   env::Env& env;
   Setup setup;          // with the present size
-  const uint64_t life;  // so that no version of an earlier process fits
+  const uint64_t life;  // so that no version from an earlier process matches
   uint64_t changes = 0;
   std::weak_ptr<env::Listener> listener;  // its fiber owns it
   std::string address;

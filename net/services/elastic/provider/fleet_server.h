@@ -1,6 +1,6 @@
 #pragma once
 // FleetServer: the serving side of `elastic-provider local`. It keeps the size of a numbered set of nodes, and lets the holders of the
-// cluster's secret read and set it (fleet_protocol.h). What a node is, a process or a simulated machine, is its owner's business.
+// cluster's secret read and set it (fleet_protocol.h). Its owner decides whether a node is a process or a simulated machine.
 
 #include <cstdint>
 #include <functional>
@@ -22,8 +22,8 @@ class FleetServer {
     std::string name;    // as Fleet::name
     uint32_t size = 0;   // at the start; `resize` is not called for it
     uint32_t size_max = kFleetSizeMax;
-    // Has `size` nodes from now on, without waiting for them. It may park; calls never overlap. An error goes to the controller, and
-    // the size stays as it was.
+    // Sets the number of nodes to `size`, without waiting for them. It may park; calls never overlap. An error goes to the controller,
+    // and leaves the size unchanged.
     std::function<absl::Status(uint32_t size)> resize;
     // May be empty. Returns the zone of a node; empty: unknown. Must not park.
     std::function<std::string(uint32_t number)> zone_of;

@@ -14,7 +14,7 @@ namespace norn::net::elastic {
 
 class LocalProvider final : public Provider {
  public:
-  // `secrets` returns those that are in force; the server may still have an earlier one.
+  // `secrets` returns the secrets that are currently valid; the server may still have an earlier one.
   LocalProvider(env::Env& env, std::string address,
                 std::function<std::vector<std::string>()> secrets)
       : env_(env), address_(std::move(address)), secrets_(std::move(secrets)) {}

@@ -1,6 +1,6 @@
 #pragma once
 // Provider: where the controller's nodes come from. It keeps a numbered set of nodes, NAME-0 to NAME-(size-1), running: it starts those
-// that are missing and ends those above the size, whose disks it deletes. It knows nothing of roles. The controller empties the
+// that are missing and stops those above the size, whose disks it deletes. It knows nothing of roles. The controller empties the
 // highest nodes before it lowers the size.
 //
 // A node's name is its cluster-announce-human-nodename, or else the first label of its cluster-announce-hostname.
@@ -17,13 +17,13 @@ namespace norn::net::elastic {
 inline constexpr uint32_t kFleetSizeMax = 4096;
 
 struct Fleet {
-  uint32_t size = 0;  // that was asked for; the nodes may be late
+  uint32_t size = 0;  // as requested; the nodes may start later
   // Differs after every change of the size, also one that restores an earlier size. It may change for other reasons. No white space.
   std::string version;
   std::string name;  // of the set; empty: every node whose name ends with -NUMBER belongs to it
-  // By a node's number, as far as known. A node's own availability-zone counts first.
+  // By a node's number, as far as known. A node's own availability-zone takes precedence.
   std::map<uint32_t, std::string> zones;
-  // Likewise, after availability-host.
+  // The same for hosts. A node's own availability-host takes precedence.
   std::map<uint32_t, std::string> hosts = {};
 };
 
