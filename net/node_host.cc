@@ -93,9 +93,13 @@ std::vector<BindAddress> PlacesOf(const config::Options& options) {
   return places;
 }
 
-absl::Status CheckServiceOptions(const config::Options& options) {
+// `effect` is nullopt at the start.
+absl::Status CheckServiceOptions(const config::Options& options,
+                                 std::optional<config::Effect> effect = std::nullopt) {
   for (const ServiceKind& kind : ServiceKinds()) {
-    if (kind.check_options == nullptr) continue;
+    const bool applies = !effect || kind.checked_effects.empty() ||
+                         std::ranges::count(kind.checked_effects, *effect) > 0;
+    if (kind.check_options == nullptr || !applies) continue;
     if (absl::Status status = kind.check_options(options); !status.ok()) return status;
   }
   return absl::OkStatus();
@@ -429,10 +433,10 @@ void NodeHost::StopListening() {
 }
 
 absl::Status NodeHost::ApplyEffect(config::Effect effect, const config::Config& after) {
+  if (absl::Status s = CheckServiceOptions(after.options, effect); !s.ok()) return s;
   if (process_.apply_effect) {
     if (absl::Status s = process_.apply_effect(effect, after.options); !s.ok()) return s;
   }
-  if (absl::Status s = CheckServiceOptions(after.options); !s.ok()) return s;
   if (effect == config::Effect::kTls || effect == config::Effect::kListeners) {
     if (absl::Status s = CheckEndpointPorts(after.options); !s.ok()) return s;
     if (absl::Status s = ApplyTls(after.options); !s.ok()) return s;
@@ -445,8 +449,8 @@ absl::Status NodeHost::ApplyEffect(config::Effect effect, const config::Config& 
                                         : "Failed to bind to specified addresses.");
     }
   }
-  if (effect == config::Effect::kClusterSecret) {
-    return cluster_ != nullptr ? cluster_->ApplySecrets(after.options) : absl::OkStatus();
+  if (effect == config::Effect::kClusterSecret && cluster_ != nullptr) {
+    if (absl::Status s = cluster_->ApplySecrets(after.options); !s.ok()) return s;
   }
   if (effect == config::Effect::kReplBacklog) {
     replication_->OnBacklogSize(static_cast<size_t>(after.options.repl_backlog_size));

@@ -109,7 +109,6 @@ struct ExecutorState {
   // Where a script or transaction may be stopped: its effects are with nobody yet, and its client has no reply. Parks.
   void PassEventStop() {
     while (__builtin_expect(events_stopped, 0)) paused_fibers.Wait(Instant::Never());
-    bool logs_writes = false;  // the append-only log is on, or about to be
   }
   // Replies and notifications wait for the in-sync set, unless a connection says otherwise.
   bool waits_for_commits() const {
@@ -168,6 +167,7 @@ struct ExecutorState {
   uint8_t write_holds = 0;                      // bits of WriteHold
   WaitQueue paused_fibers;                      // wait for the end of either, or of the next
   bool events_stopped = false;  // scripts and transactions go no further: a stop that is forced
+  bool logs_writes = false;     // the append-only log is on, or about to be
   std::list<BlockedCommand*> blocked_commands;  // of its clients (blocking.h)
   bool serving_waiters = false;                 // inside ServeWaiters
   bool monitored = false;                       // some client sees what runs here (MONITOR)

@@ -23,6 +23,25 @@
 namespace norn::net {
 namespace {
 
+// Until 0.4.0 these two parts were the topology itself.
+template <typename Topology>
+const auto& VotersOf(const Topology& topology) {
+  if constexpr (requires { topology.voters(); }) {
+    return topology.voters();
+  } else {
+    return topology;
+  }
+}
+
+template <typename Topology>
+const auto& HealthOf(const Topology& topology) {
+  if constexpr (requires { topology.health(); }) {
+    return topology.health();
+  } else {
+    return topology;
+  }
+}
+
 using abi::TextOf;
 
 int32_t CodeOf(const absl::Status& status, abi::TextSink why) {
@@ -74,7 +93,7 @@ class ViewStore {
     view_.current_epoch = topology.current_epoch();
     view_.node_timeout_ns = topology.options().node_timeout.ns;
     view_.forget_ttl_ns = topology.options().forget_ttl.ns;
-    SetElectorate(topology.voters().electorate());
+    SetElectorate(VotersOf(topology).electorate());
     nodes_.clear();
     for (const auto& [id, node] : topology.nodes()) nodes_.push_back(SeenOf(topology, node));
     promises_.clear();
@@ -121,10 +140,10 @@ class ViewStore {
 
   template <typename Topology>
   static uint32_t VotesOf(const Topology& topology, const cluster::ClusterNode& node) {
-    if constexpr (requires { topology.voters().VotesOf(node); }) {
-      return topology.voters().VotesOf(node);
+    if constexpr (requires { VotersOf(topology).VotesOf(node); }) {
+      return VotersOf(topology).VotesOf(node);
     } else {
-      return topology.voters().IsVoter(node) ? 1 : 0;
+      return VotersOf(topology).IsVoter(node) ? 1 : 0;
     }
   }
 
@@ -218,7 +237,7 @@ class LoadedNode {
     glance.file_version = FileVersionOf(*member) + 1;
     glance.routes_version = member->routes_version() + 1;
     glance.writable_until_ns = member->Fence().until.ns;
-    glance.ok = member->view().health().state().ok;
+    glance.ok = HealthOf(member->view()).state().ok;
     glance.serves = member->serves();
     glance.paused = member->election().paused();
     glance.needs_term = NeedsTerm(member->election());

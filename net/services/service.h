@@ -66,6 +66,8 @@ struct ServiceKind {
   std::unique_ptr<Service> (*make)(const ServiceContext& context);
   // Refuses options that contradict each other, also on a node without the service. May be null.
   absl::Status (*check_options)(const config::Options& options) = nullptr;
+  // It is called at the start, and for a CONFIG SET with one of these effects; with any, if there are none.
+  std::span<const config::Effect> checked_effects = {};
 };
 
 std::span<const ServiceKind> ServiceKinds();

@@ -21,14 +21,17 @@ std::unique_ptr<Service> InCluster(const ServiceContext& context) {
   return context.cluster == nullptr ? nullptr : OnEveryNode<Kind>(context);
 }
 
+constexpr config::Effect kClusterEffects[] = {config::Effect::kCluster};
+constexpr config::Effect kPortEffects[] = {config::Effect::kTls, config::Effect::kListeners};
+
 constexpr ServiceKind kServiceKinds[] = {
-    {InCluster<elastic::Elastic>, elastic::CheckElasticOptions},
+    {InCluster<elastic::Elastic>, elastic::CheckElasticOptions, kClusterEffects},
     {InCluster<SentinelPort>, CheckSentinelOptions},
     {OnEveryNode<UsageAggregator>},
     {InCluster<SharedConfig>},
     {OnEveryNode<backup::SnapshotOffer>},
-    {OnEveryNode<MetricsServer>,
-     MetricsServer::CheckPort},  // last: /ready says that all have started
+    // It comes last, since /ready says that all have started.
+    {OnEveryNode<MetricsServer>, MetricsServer::CheckPort, kPortEffects},
 };
 
 }  // namespace

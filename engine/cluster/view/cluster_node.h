@@ -53,7 +53,7 @@ struct ClusterNode {
   uint32_t seat = 0;
   uint32_t place = 0;  // among all, by id: Topology::PlaceOf
   Health health = Health::kUp;
-  // Topology::VotesOf's answer as of the last count; every grant and report asks.
+  // Voters::VotesOf's answer as of the last count; every grant and report asks.
   uint32_t votes = 0;
   bool hears_quorum = false;  // so that it may stand; of norn nodes, told with the rest
   // Of norn nodes, told with the rest.

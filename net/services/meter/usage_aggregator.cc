@@ -19,7 +19,7 @@ constexpr int64_t kUsagePeriodMsPerNode = 10;
 constexpr int64_t kMissedRoundsMax = 4;
 constexpr Duration kUsagePatience = Duration::Seconds(1);
 constexpr Duration kUsageSavePeriod = Duration::Seconds(10);
-// For a node that refuses the command or the login.
+// For a node that refuses the command.
 constexpr Duration kUsageRefusedPause = Duration::Seconds(10);
 // Far below the lowest proto-max-bulk-len.
 constexpr size_t kUsageNoteBytes = size_t{256} << 10;
@@ -226,8 +226,8 @@ void UsageAggregator::ExchangeWith(const std::string& node,
     Peer& peer = peers_[node];
     if (!answer.ok()) {
       const PeerError error = PeerErrorOf(answer.status());
-      const bool may_pass = error == PeerError::kUnreachable || error == PeerError::kUnknownSender;
-      if (!may_pass) peer.again_at = Now() + kUsageRefusedPause;
+      const bool lasts = error == PeerError::kTooOld || error == PeerError::kRefused;
+      if (lasts) peer.again_at = Now() + kUsageRefusedPause;
       return;
     }
     table_.Merge(answer->cells);
