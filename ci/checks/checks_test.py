@@ -85,6 +85,17 @@ class Includes(PlantedTree):
         self.assert_found(check_includes.check, "server must not include sim", "sim must not include net",
                           "sim must not include engine/keyspace")
 
+    def test_services_do_not_include_each_other_or_the_whole_cluster(self):
+        for header in ("net/services/service.h", "net/services/meter/a.h", "net/services/elastic/a.h", "net/cluster/cluster.h"):
+            self.plant(header, "#pragma once\n")
+        self.plant("net/services/new/b.cc", '#include "net/services/service.h"\n')
+        self.plant("net/services/service_list.cc", '#include "net/services/meter/a.h"\n')
+        self.assert_clean(check_includes.check)
+        self.plant("net/services/new/c.cc", '#include "net/services/meter/a.h"\n#include "net/cluster/cluster.h"\n')
+        self.plant("net/services/elastic/kubernetes/b.cc", '#include "net/services/elastic/a.h"\n')
+        self.assert_found(check_includes.check, "net/services/new must not include net/services/meter", "NEVER",
+                          "net/services/elastic/kubernetes must not include net/services/elastic")
+
     def test_climbing_the_order_of_folders_is_found(self):
         for header in ("engine/cluster/view/a.h", "engine/cluster/vote/a.h", "net/a.h", "net/cluster/a.h", "scenarios/runner/a.h"):
             self.plant(header, "#pragma once\n")

@@ -27,6 +27,11 @@ constexpr int64_t kHoldFactor = 50;
 constexpr Duration kHoldMin = Duration::Seconds(3);
 constexpr int kHoldDoublingsMax = 5;
 
+void SleepFor(env::Env& env, Duration time) {
+  const Instant until = env.clock().Now() + time;
+  while (env.clock().Now() < until) env.executor().Park(until);
+}
+
 // Returns the share of an executor's time for so much waste, or 0 if it is too little.
 int64_t DefragPercent(const config::Options& options, uint64_t wasted_bytes, uint64_t used_bytes) {
   const auto waste = static_cast<int64_t>(wasted_bytes * 100 / std::max<uint64_t>(used_bytes, 1));
@@ -60,9 +65,7 @@ Duration WalkIndexes(ExecutorState& state, int64_t percent, BlockMover& mover) {
        before = worked) {
     percent = std::min(percent, state.options().active_defrag_cycle_max);
     state.stats.defrag.percent = static_cast<uint64_t>(percent);
-    const Instant until =
-        clock.Now() + std::max((worked - before) * (100 - percent) / percent, kDefragRestMin);
-    while (clock.Now() < until) state.env.executor().Park(until);
+    SleepFor(state.env, std::max((worked - before) * (100 - percent) / percent, kDefragRestMin));
   }
   return worked;
 }
@@ -125,8 +128,8 @@ void ActiveDefrag::End(const Outcome& part) {
 void ActiveDefrag::RunPass(ExecutorState& state, int64_t percent) {
   BlockMover mover(*allocator_);
   Outcome outcome;
-  Duration
-      unrested;  // the last slices of shards: with many small ones, a rest after each would cost more than the work
+  // The last slices of shards. With many small ones, a rest after each would cost more than the work.
+  Duration unrested;
   for (const uint32_t shard : state.KeptShards()) {
     const Duration worked = WalkShard(state, shard, percent, mover);
     const Duration slice = Duration::Micros(state.options().active_defrag_cycle_us);
@@ -134,9 +137,7 @@ void ActiveDefrag::RunPass(ExecutorState& state, int64_t percent) {
     unrested = unrested + std::min(worked, slice);
     env_.executor().Yield();
     if (unrested < slice) continue;
-    const Instant until =
-        env_.clock().Now() + std::exchange(unrested, {}) * (100 - percent) / percent;
-    while (env_.clock().Now() < until) env_.executor().Park(until);
+    SleepFor(env_, std::exchange(unrested, {}) * (100 - percent) / percent);
   }
   if (state.index == 0) outcome.worked = outcome.worked + WalkIndexes(state, percent, mover);
   state.stats.defrag.percent = 0;
@@ -170,8 +171,7 @@ Duration ActiveDefrag::WalkShard(ExecutorState& state, uint32_t shard, int64_t p
     }
     token.Release();
     if (done) break;
-    const Instant until = env_.clock().Now() + rest;
-    while (env_.clock().Now() < until) env_.executor().Park(until);
+    SleepFor(env_, rest);
   }
   return worked;
 }
