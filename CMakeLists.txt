@@ -146,6 +146,7 @@ endif()
 set(NORN_PARTS_engine_cluster engine/cluster/names engine/cluster/view engine/cluster/slots engine/cluster/vote
     engine/cluster/bus engine/cluster/file engine/cluster/member engine/cluster/flight engine/cluster/commands)
 set(NORN_PARTS_engine_env engine/env/abi)
+set(NORN_PARTS_engine_node engine/node/writes)
 set(NORN_PARTS_engine_persist engine/persist/load)
 set(NORN_PARTS_engine_shard engine/shard/budget)
 set(NORN_PARTS_engine_search engine/search/text engine/search/dialect engine/search/graphs engine/search/hybrid engine/search/spelling)

@@ -33,6 +33,7 @@ for _index, _rung in enumerate(LADDER):
 # holds; those may not include each other. Tests and what they share may climb it.
 ORDER = {
     "engine/cluster": ["names", "view", "slots", "vote", "bus", "file", "member", "flight", "commands"],
+    "engine/node": ["writes", ""],
     "engine/search": ["text", "dialect", "", "graphs", "hybrid", "spelling"],
     "net": ["wire", "peer", "replication", "migration", "cluster", "client", "endpoint", "endpoint/whole", "endpoint/push", "services",
             "services/*", "tools/*", "", "module"],

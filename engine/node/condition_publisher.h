@@ -6,9 +6,9 @@
 #include <functional>
 #include <span>
 
-#include "engine/node/journal.h"
 #include "engine/node/node_replication.h"
 #include "engine/node/persistence.h"
+#include "engine/node/writes/journal.h"
 #include "engine/shard/executor_state.h"
 
 namespace norn {

@@ -107,6 +107,12 @@ Node::Node(env::Env& env, config::Config config, HostFacts host)
               [this](Instant deadline) { return write_holds_->AwaitWrites(deadline); }});
   condition_ = std::make_unique<ConditionPublisher>(states_, journal_, *persistence_,
                                                     *node_replication_, hooks_.on_role);
+  MakeShutdown();
+  MakeConfig();
+  MakeHousekeeping();
+}
+
+void Node::MakeShutdown() {
   shutdown_ = std::make_unique<ShutdownSequence>(
       executors_[0]->state, *persistence_,
       ShutdownSequence::Hooks{
@@ -123,8 +129,6 @@ Node::Node(env::Env& env, config::Config config, HostFacts host)
                 if (hooks_.stop_listening) hooks_.stop_listening();
                 env_.Exit(0);
               }});
-  MakeConfig();
-  MakeHousekeeping();
 }
 
 void Node::MakeHousekeeping() {

@@ -16,8 +16,6 @@
 #include "engine/node/answer_gate.h"
 #include "engine/node/balancer.h"
 #include "engine/node/client_memory.h"
-#include "engine/node/journal.h"
-#include "engine/node/journal_switch.h"
 #include "engine/node/node_clients.h"
 #include "engine/node/node_config.h"
 #include "engine/node/node_files.h"
@@ -28,7 +26,9 @@
 #include "engine/node/shutdown.h"
 #include "engine/node/snapshot.h"
 #include "engine/node/tracking_limit.h"
-#include "engine/node/write_holds.h"
+#include "engine/node/writes/journal.h"
+#include "engine/node/writes/journal_switch.h"
+#include "engine/node/writes/write_holds.h"
 #include "engine/pubsub/pubsub.h"
 #include "engine/session/client_registry.h"
 #include "engine/shard/executor_state.h"
@@ -193,6 +193,7 @@ class Node : public NodeControl {
   KeyMap MakeShards(const config::Options& options);
   void MakeChannels(const KeyMap& key_map);
   void MakeExecutors(const config::Config& config, const KeyMap& key_map);
+  void MakeShutdown();
   void MakeConfig();
   void MakeHousekeeping();
   void AdoptConfig(const config::Config& config);

@@ -10,9 +10,9 @@
 #include <string>
 #include <utility>
 
-#include "engine/node/journal.h"
 #include "engine/node/persistence.h"
 #include "engine/node/snapshot.h"
+#include "engine/node/writes/journal.h"
 #include "engine/replication/host.h"
 #include "engine/replication/primary.h"
 #include "engine/replication/reply_errors.h"

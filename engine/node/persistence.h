@@ -16,9 +16,9 @@
 #include "absl/status/statusor.h"
 #include "engine/command/node_control.h"
 #include "engine/command/persistence_control.h"
-#include "engine/node/journal.h"
 #include "engine/node/snapshot.h"
 #include "engine/node/staged_dataset.h"
+#include "engine/node/writes/journal.h"
 #include "engine/persist/aof_log.h"
 #include "engine/shard/executor_state.h"
 

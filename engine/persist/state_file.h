@@ -7,14 +7,18 @@
 //
 // Runs on a fiber of any executor; Read and Write park.
 
+#include <fmt/format.h>
+
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "engine/config/options.h"
 #include "engine/env/disk.h"
+#include "engine/persist/file_source.h"
 
 namespace norn::persist {
 
@@ -41,5 +45,26 @@ class StateFile {
   const std::string path_;
   const Access access_;
 };
+
+inline absl::StatusOr<std::optional<std::string>> StateFile::Read() const {
+  absl::StatusOr<std::string> bytes = ReadWhole(disk_, path_);
+  if (absl::IsNotFound(bytes.status())) return std::optional<std::string>();
+  if (!bytes.ok()) return bytes.status();
+  return std::optional(*std::move(bytes));
+}
+
+inline absl::Status StateFile::Write(std::string_view bytes) const {
+  if (access_ == Access::kOwnerOnly) {
+    // Replace keeps the mode of the file that it finds.
+    absl::Status made = disk_.Open(path_, env::OpenMode::kCreatePrivate).status();
+    if (!made.ok()) return made;
+  }
+  return disk_.Replace(path_, bytes);
+}
+
+inline absl::Status StateFile::Damaged(std::string_view advice) const {
+  return absl::InvalidArgumentError(
+      fmt::format("{} is damaged{}{}", path_, advice.empty() ? "" : ": ", advice));
+}
 
 }  // namespace norn::persist

@@ -12,7 +12,7 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
-#include "engine/node/event_barrier.h"
+#include "engine/node/writes/event_barrier.h"
 #include "engine/shard/gather.h"
 #include "net/migration/slot_export.h"
 #include "net/peer/login.h"

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/node/journal.h"
+#include "engine/node/writes/journal.h"
 #include "net/migration/key_discards.h"
 #include "net/migration/key_moves.h"
 #include "net/migration/slot_export.h"

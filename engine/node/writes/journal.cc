@@ -1,4 +1,4 @@
-#include "engine/node/journal.h"
+#include "engine/node/writes/journal.h"
 
 #include <new>
 #include <optional>

@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <span>
 
-#include "engine/node/event_barrier.h"
-#include "engine/node/journal.h"
+#include "engine/node/writes/event_barrier.h"
+#include "engine/node/writes/journal.h"
 #include "engine/shard/executor_state.h"
 
 namespace norn {

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <span>
 
-#include "engine/node/journal.h"
+#include "engine/node/writes/journal.h"
 #include "engine/shard/executor_state.h"
 
 namespace norn {

@@ -1,4 +1,4 @@
-#include "engine/node/journal_switch.h"
+#include "engine/node/writes/journal_switch.h"
 
 #include <algorithm>
 #include <functional>

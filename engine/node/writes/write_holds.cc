@@ -1,4 +1,4 @@
-#include "engine/node/write_holds.h"
+#include "engine/node/writes/write_holds.h"
 
 #include "engine/shard/gather.h"
 

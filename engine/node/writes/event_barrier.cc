@@ -1,4 +1,4 @@
-#include "engine/node/event_barrier.h"
+#include "engine/node/writes/event_barrier.h"
 
 #include "engine/fiber/spawn.h"
 #include "engine/shard/routing.h"
