@@ -31,7 +31,7 @@
 //       binds it to the target at once, so it asks HoldsSlots and HasSlots wherever votes, elections or its data depend on slots.
 //   T5  this node is in nodes() always, up, and follows only what it was told to or what T1 made necessary.
 //
-// Three parts keep their own state: voters.h counts the votes, cluster_health.h derives the state of the whole cluster, and
+// Three parts keep their own state: voters.h counts the votes, health_tracker.h derives the state of the whole cluster, and
 // claim_resolver.h applies what other nodes claim.
 //
 // What can fail: two sides of a partition that both were told TAKEOVER keep both claims until they meet; then the greater
@@ -56,8 +56,8 @@
 #include "engine/cluster/names/node_id.h"
 #include "engine/cluster/names/slot_set.h"
 #include "engine/cluster/view/claim_resolver.h"
-#include "engine/cluster/view/cluster_health.h"
 #include "engine/cluster/view/cluster_node.h"
+#include "engine/cluster/view/health_tracker.h"
 #include "engine/cluster/view/topology_effects.h"
 #include "engine/cluster/view/voter_table.h"
 #include "engine/cluster/view/voters.h"
@@ -140,8 +140,8 @@ class Topology {
 
   const Voters& voters() const { return voters_; }
   Voters& voters() { return voters_; }
-  const ClusterHealth& health() const { return health_; }
-  ClusterHealth& health() { return health_; }
+  const HealthTracker& health() const { return health_; }
+  HealthTracker& health() { return health_; }
   const ClaimResolver& claims() const { return claims_; }
   ClaimResolver& claims() { return claims_; }
 
@@ -237,7 +237,7 @@ class Topology {
   bool hands_over_ = false;
   bool imports_keys_ = false;
   Voters voters_{*this};
-  ClusterHealth health_{*this};
+  HealthTracker health_{*this};
   ClaimResolver claims_{*this};
 };
 

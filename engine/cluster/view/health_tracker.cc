@@ -1,4 +1,4 @@
-#include "engine/cluster/view/cluster_health.h"
+#include "engine/cluster/view/health_tracker.h"
 
 #include <algorithm>
 
@@ -15,7 +15,7 @@ constexpr Duration kRejoinMax = Duration::Seconds(5);
 
 }  // namespace
 
-void ClusterHealth::OnHealthChange(const ClusterNode& node, Health health) {
+void HealthTracker::OnHealthChange(const ClusterNode& node, Health health) {
   if (view_.voters().stale()) {
     Invalidate();
   } else {
@@ -27,11 +27,11 @@ void ClusterHealth::OnHealthChange(const ClusterNode& node, Health health) {
   if (node.health == Health::kFailed) covered_ += node.slot_count;
 }
 
-void ClusterHealth::OnSlotCountChange(const ClusterNode& node, uint32_t slot_count) {
+void HealthTracker::OnSlotCountChange(const ClusterNode& node, uint32_t slot_count) {
   if (node.health != Health::kFailed) covered_ = covered_ - node.slot_count + slot_count;
 }
 
-void ClusterHealth::Recount() {
+void HealthTracker::Recount() {
   covered_ = 0;
   reachable_ = 0;
   for (const auto& [id, node] : view_.nodes()) {
@@ -41,7 +41,7 @@ void ClusterHealth::Recount() {
   stale_ = false;
 }
 
-ClusterState ClusterHealth::StateNow(Instant now, bool leads) {
+ClusterState HealthTracker::StateNow(Instant now, bool leads) {
   const uint32_t quorum = view_.voters().electorate().quorum();
   if (stale_) Recount();
   if (reachable_ < quorum && !leads) {
@@ -54,7 +54,7 @@ ClusterState ClusterHealth::StateNow(Instant now, bool leads) {
   return {.ok = true, .reason = StateReason::kNone};
 }
 
-ClusterState ClusterHealth::UpdateState(Instant now, bool leads, bool holds_back) {
+ClusterState HealthTracker::UpdateState(Instant now, bool leads, bool holds_back) {
   if (!first_update_) first_update_ = now;
   if (holds_back) return state_;
   const bool refuses_writes = view_.self().is_primary() && !state_.ok;

@@ -1,5 +1,5 @@
 #pragma once
-// ClusterHealth: the state of the whole cluster (`cluster_state`) as a Topology shows it, by Valkey's rules.
+// HealthTracker: the state of the whole cluster (`cluster_state`) as a Topology shows it, by Valkey's rules.
 //
 // It keeps two sums up to date, because hundreds of nodes may fail at once and each failure asks for the state: the slots whose owners
 // have not failed, and the votes of the nodes that are up.
@@ -22,9 +22,9 @@ struct ClusterState {
   bool operator==(const ClusterState&) const = default;
 };
 
-class ClusterHealth {
+class HealthTracker {
  public:
-  explicit ClusterHealth(const Topology& view) : view_(view) {}
+  explicit HealthTracker(const Topology& view) : view_(view) {}
 
   // Call it after changes, and at least every 100 ms. Keeps a primary unwritable for 2 s after the first call, and for
   // clamp(node timeout, 0.5 s, 5 s) after it was in a minority, unless it was elected since.
