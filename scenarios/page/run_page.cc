@@ -2,49 +2,34 @@
 
 #include <fmt/format.h>
 
-#include <iterator>
 #include <utility>
 
 #include "engine/base/check.h"
-#include "scenarios/page/json_text.h"
 #include "scenarios/page/parts.h"
 #include "scenarios/runner/report.h"
 
 namespace norn::scenarios {
 namespace {
 
-std::string Seconds(int64_t ns) { return fmt::format("{:.6f}", static_cast<double>(ns) / 1e9); }
+JsonText Seconds(int64_t ns) { return JsonFixed(static_cast<double>(ns) / 1e9, 6); }
 
-// Elements with commas between, in brackets.
-template <typename Range, typename ToText>
-std::string List(const Range& range, ToText to_text) {
-  std::string list = "[";
-  for (const auto& element : range) {
-    if (list.size() > 1) list += ",";
-    list += to_text(element);
-  }
-  return list + "]";
+JsonText LaneSpanText(const Timeline::Span& span) {
+  return JsonArray({span.lane, static_cast<int>(span.track), Seconds(span.from_ns),
+                    Seconds(span.to_ns), span.state.value, span.state.shard, span.state.epoch,
+                    span.state.words});
 }
 
-std::string LaneSpanText(const Timeline::Span& span) {
-  return fmt::format("[{},{},{},{},{},{},{},{}]\n", span.lane, static_cast<int>(span.track),
-                     Seconds(span.from_ns), Seconds(span.to_ns), JsonText(span.state.value),
-                     span.state.shard, span.state.epoch, JsonText(span.state.words));
-}
-
-std::string ArrowText(const Timeline::Arrow& arrow) {
+JsonText ArrowText(const Timeline::Arrow& arrow) {
   const bool arrived = arrow.arrived_ns != Timeline::kNotYetNs;
-  return fmt::format("[{},{},{},{},{},{}]\n", JsonText(arrow.kind), arrow.from, arrow.to,
-                     Seconds(arrow.sent_ns), arrived ? Seconds(arrow.arrived_ns) : "null",
-                     JsonText(arrow.words));
+  return JsonArray({arrow.kind, arrow.from, arrow.to, Seconds(arrow.sent_ns),
+                    arrived ? Seconds(arrow.arrived_ns) : nullptr, arrow.words});
 }
 
-std::string EventText(const Timeline::Event& event) {
-  return fmt::format("[{},{},{},{}]\n", Seconds(event.at_ns), event.lane, JsonText(event.kind),
-                     JsonText(event.words));
+JsonText EventText(const Timeline::Event& event) {
+  return JsonArray({Seconds(event.at_ns), event.lane, event.kind, event.words});
 }
 
-std::string FaultText(const Timeline::Fault& fault) {
+JsonText FaultText(const Timeline::Fault& fault) {
   const faults::PlannedFault& planned = fault.planned;
   const FaultRow& row = faults::kFaultRows[static_cast<size_t>(planned.kind)];
   std::string details;
@@ -55,32 +40,33 @@ std::string FaultText(const Timeline::Fault& fault) {
   if (!row.amount_key.empty()) detail(fmt::format("{} {}", row.amount_key, planned.amount));
   detail(fmt::format("target {}{}", planned.target, planned.other ? ", other" : ""));
   constexpr std::string_view kFates[] = {"later", "idle", "struck"};
-  return fmt::format(
-      "{{\"at\":{},\"kind\":{},\"doc\":{},\"lasts\":{},\"details\":{},\"fate\":\"{}\",\"lanes\":{}"
-      "}}\n",
-      Seconds(fault.at_ns), JsonText(row.name), JsonText(row.doc), Seconds(fault.lasted.ns),
-      JsonText(details), kFates[static_cast<size_t>(fault.fate)],
-      List(fault.lanes, [](size_t lane) { return std::to_string(lane); }));
+  return JsonObject({{"at", Seconds(fault.at_ns)},
+                     {"kind", row.name},
+                     {"doc", row.doc},
+                     {"lasts", Seconds(fault.lasted.ns)},
+                     {"details", details},
+                     {"fate", kFates[static_cast<size_t>(fault.fate)]},
+                     {"lanes", JsonArray(fault.lanes)}});
 }
 
-std::string ServiceText(const Timeline::Service& service) {
-  const auto number = [](uint32_t count) { return std::to_string(count); };
-  return fmt::format("{{\"name\":{},\"answered\":{},\"waiting\":{}}}\n", JsonText(service.name),
-                     List(service.answered, number), List(service.waiting, number));
+JsonText ServiceText(const Timeline::Service& service) {
+  return JsonObject({{"name", service.name},
+                     {"answered", JsonArray(service.answered)},
+                     {"waiting", JsonArray(service.waiting)}});
 }
 
-std::string ChecksText(const Scenario& scenario, const RunResult& result) {
-  std::vector<const CheckRow*> asked;
+JsonText ChecksText(const Scenario& scenario, const RunResult& result) {
+  std::vector<JsonText> asked;
   for (const CheckRow& row : kChecks) {
-    if (scenario.Checks(std::string(row.name))) asked.push_back(&row);
+    if (!scenario.Checks(std::string(row.name))) continue;
+    const CheckTally& tally = result.checks[static_cast<size_t>(row.id)];
+    asked.push_back(JsonObject({{"name", row.name},
+                                {"doc", row.doc},
+                                {"examined", tally.examined},
+                                {"failures", tally.failures},
+                                {"message", tally.message}}));
   }
-  return List(asked, [&](const CheckRow* row) {
-    const CheckTally& tally = result.checks[static_cast<size_t>(row->id)];
-    return fmt::format(
-        "{{\"name\":{},\"doc\":{},\"examined\":{},\"failures\":{},\"message\":{}}}\n",
-        JsonText(row->name), JsonText(row->doc), tally.examined, tally.failures,
-        JsonText(tally.message));
-  });
+  return JsonArray(asked);
 }
 
 // The template's mark gives way to the text.
@@ -94,31 +80,33 @@ void Fill(std::string& page, std::string_view mark, std::string_view text) {
 
 bool HasPages() { return !kPageParts.d3.empty() && !kPageParts.d3_licence.empty(); }
 
-std::string TimelineData(const Timeline& timeline) {
-  std::string data = fmt::format("\"end\":{},\"bin\":{},\"dropped\":{}", Seconds(timeline.end_ns()),
-                                 Seconds(Timeline::kBinNs), timeline.dropped());
-  const auto add = [&](std::string_view name, const std::string& list) {
-    data += fmt::format(",\n\"{}\":{}", name, list);
-  };
-  add("lanes", List(timeline.lanes(), [](const std::string& name) { return JsonText(name); }));
-  add("spans", List(timeline.spans(), LaneSpanText));
-  add("events", List(timeline.events(), EventText));
-  add("arrows", List(timeline.arrows(), ArrowText));
-  add("faults", List(timeline.faults(), FaultText));
-  add("services", List(timeline.services(), ServiceText));
-  return data;
+std::string PageData(JsonMembers head, const Timeline& timeline, const JsonText& checks) {
+  head.insert(head.end(), {{"end", Seconds(timeline.end_ns())},
+                           {"bin", Seconds(Timeline::kBinNs)},
+                           {"dropped", timeline.dropped()},
+                           {"lanes", JsonArray(timeline.lanes())},
+                           {"spans", JsonArray(timeline.spans(), LaneSpanText)},
+                           {"events", JsonArray(timeline.events(), EventText)},
+                           {"arrows", JsonArray(timeline.arrows(), ArrowText)},
+                           {"faults", JsonArray(timeline.faults(), FaultText)},
+                           {"services", JsonArray(timeline.services(), ServiceText)},
+                           {"checks", checks}});
+  return JsonObject(head).text() + "\n";
 }
 
 std::string RunData(const Timeline& timeline, const Scenario& scenario, const RunResult& result,
                     std::string_view command) {
-  return fmt::format(
-      "{{\"story\":{},\"seed\":{},\"passed\":{},\"check\":{},\"message\":{},\n\"command\":{},\n"
-      "\"drawn\":{},\n\"figures\":{},\"begun\":{:.3f},\"zones\":{},\n{},\n\"checks\":{}}}\n",
-      JsonText(scenario.name), result.seed, result.passed(), JsonText(result.failed_check),
-      JsonText(result.message), JsonText(command), JsonText(result.drawn),
-      JsonText(result.outages_measured > 0 ? FiguresText(result) : ""), result.begun_s,
-      List(result.zones, [](const std::string& zone) { return JsonText(zone); }),
-      TimelineData(timeline), ChecksText(scenario, result));
+  return PageData({{"story", scenario.name},
+                   {"seed", result.seed},
+                   {"passed", result.passed()},
+                   {"check", result.failed_check},
+                   {"message", result.message},
+                   {"command", command},
+                   {"drawn", result.drawn},
+                   {"figures", result.outages_measured > 0 ? FiguresText(result) : ""},
+                   {"begun", JsonFixed(result.begun_s, 3)},
+                   {"zones", JsonArray(result.zones)}},
+                  timeline, ChecksText(scenario, result));
 }
 
 std::string PageOf(std::string_view data) {

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "scenarios/history/timeline.h"
+#include "scenarios/page/json_text.h"
 #include "scenarios/runner/runner.h"
 #include "scenarios/spec/scenario.h"
 
@@ -23,8 +24,8 @@ std::string RunData(const Timeline& timeline, const Scenario& scenario, const Ru
 
 // ---- for pages of what is no run ----
 
-// Lanes, spans, events, arrows, faults and services, as members of a JSON object without its brackets.
-std::string TimelineData(const Timeline& timeline);
+// A JSON object: `head`, then lanes, spans, events, arrows, faults and services, then `checks`, an array.
+std::string PageData(JsonMembers head, const Timeline& timeline, const JsonText& checks);
 // The page that shows `data`, a JSON object. Requires: HasPages().
 std::string PageOf(std::string_view data);
 

@@ -154,8 +154,6 @@ TEST(RunPage, DataTellsTheVerdictAndTheCommand) {
 }
 
 TEST(RunPage, TextIsNeverMarkup) {
-  EXPECT_EQ(JsonText("a\"b\\c\n"), "\"a\\\"b\\\\c\\n\"");
-  EXPECT_EQ(JsonText(std::string_view("\x00\xff", 2)), "\"\\\\x00\\\\xff\"");
   EXPECT_EQ(HtmlText("<b> & \"x\""), "&lt;b&gt; &amp; &quot;x&quot;");
   Timeline timeline;
   timeline.AddLane("<b>node</b>");

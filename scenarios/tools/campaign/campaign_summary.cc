@@ -44,33 +44,32 @@ size_t NumberAt(std::string_view text, size_t at) {
   return end - at;
 }
 
-template <typename Range, typename ToText>
-std::string List(const Range& range, ToText to_text) {
-  std::string list;
-  for (const auto& element : range) list += (list.empty() ? "" : ",\n  ") + to_text(element);
-  return "[" + list + "]";
+JsonText CpuSecondsJson(const Totals& totals) {
+  return JsonFixed(static_cast<double>(totals.wall_us) / 1e6, 3);
 }
 
-std::string FaultsJson(const Scenario& scenario, const Totals& totals) {
-  std::string list;
+JsonText ScenarioJson(const std::string& file, const Scenario& scenario, const Totals& totals) {
+  JsonMembers faults, checks;
   for (const FaultRow& row : kFaultRows) {
     if (!scenario.HasFault(row.kind)) continue;
     const FaultCount& count = totals.faults[static_cast<size_t>(row.kind)];
-    list += fmt::format("{}{}:{{\"armed\":{},\"fired\":{},\"effect\":{}}}", list.empty() ? "" : ",",
-                        JsonText(row.name), count.armed, count.fired, count.effect);
+    faults.emplace_back(
+        row.name,
+        JsonObject({{"armed", count.armed}, {"fired", count.fired}, {"effect", count.effect}}));
   }
-  return "{" + list + "}";
-}
-
-std::string ChecksJson(const Scenario& scenario, const Totals& totals) {
-  std::string list;
   for (const CheckRow& row : kChecks) {
     if (!scenario.Checks(std::string(row.name))) continue;
     const auto i = static_cast<size_t>(row.id);
-    list += fmt::format("{}{}:{{\"examined\":{},\"failures\":{}}}", list.empty() ? "" : ",",
-                        JsonText(row.name), totals.examined[i], totals.failures[i]);
+    checks.emplace_back(
+        row.name, JsonObject({{"examined", totals.examined[i]}, {"failures", totals.failures[i]}}));
   }
-  return "{" + list + "}";
+  return JsonObject({{"file", file},
+                     {"name", scenario.name},
+                     {"runs", totals.runs},
+                     {"failed", totals.runs - totals.passes},
+                     {"cpu_s", CpuSecondsJson(totals)},
+                     {"faults", JsonObject(faults)},
+                     {"checks", JsonObject(checks)}});
 }
 
 // "": faults hit it as they should.
@@ -197,51 +196,49 @@ std::string CampaignText(const CampaignSummary& summary, const CampaignSession& 
 
 std::string CampaignJson(const CampaignSummary& summary, const CampaignSession& session) {
   const CampaignIdentity& identity = summary.state.identity();
-  std::string json = fmt::format(
-      "{{\"format\":1,\n\"complete\":{},\"finished\":{},\"failed\":{},\"session_runs\":{},"
-      "\"session_s\":{:.3f},\"seeds_per_s\":{:.3f},\"cpu_s\":{:.3f},\n",
-      session.complete, summary.all.runs, summary.failed(), session.runs, session.elapsed_s,
-      SeedsPerSecond(session), static_cast<double>(summary.all.wall_us) / 1e6);
   const auto run_json = [&](const FinishedRun* run) {
-    return fmt::format("{{\"file\":{},\"seed\":{},\"message\":{},\"command\":{},\"page\":{}}}",
-                       JsonText(identity.files[run->story]), run->seed, JsonText(run->message),
-                       JsonText(CommandOf(summary, session, *run)),
-                       JsonText(summary.state.PageOf(run->story, run->seed)));
+    return JsonObject({{"file", identity.files[run->story]},
+                       {"seed", run->seed},
+                       {"message", run->message},
+                       {"command", CommandOf(summary, session, *run)},
+                       {"page", summary.state.PageOf(run->story, run->seed)}});
   };
-  json += "\"groups\":" + List(summary.groups, [&](const FailureGroup& group) {
-            return fmt::format("{{\"check\":{},\"cause\":{},\"count\":{},\"runs\":{}}}",
-                               JsonText(group.check), JsonText(group.cause), group.runs.size(),
-                               List(group.runs, run_json));
-          });
-  std::vector<size_t> numbers(summary.stories.size());
-  for (size_t i = 0; i < numbers.size(); ++i) numbers[i] = i;
-  json += ",\n\"stories\":" + List(numbers, [&](size_t i) {
-            const Totals& totals = summary.stories[i];
-            return fmt::format(
-                "{{\"file\":{},\"name\":{},\"runs\":{},\"failed\":{},\"cpu_s\":{:.3f},"
-                "\"faults\":{},\"checks\":{}}}",
-                JsonText(identity.files[i]), JsonText(summary.scenarios[i].name), totals.runs,
-                totals.runs - totals.passes, static_cast<double>(totals.wall_us) / 1e6,
-                FaultsJson(summary.scenarios[i], totals), ChecksJson(summary.scenarios[i], totals));
-          });
-  json += ",\n\"idle\":" +
-          List(summary.idlers, [](const std::string& idler) { return JsonText(idler); });
-  std::string covers;
-  for (size_t i = 0; i < kCovers.size(); ++i) {
-    covers +=
-        fmt::format("{}{}:{}", i == 0 ? "" : ",", JsonText(kCovers[i].id), summary.all.covers[i]);
+  const auto group_json = [&](const FailureGroup& group) {
+    return JsonObject({{"check", group.check},
+                       {"cause", group.cause},
+                       {"count", group.runs.size()},
+                       {"runs", JsonArray(group.runs, run_json)}});
+  };
+  std::vector<JsonText> stories;
+  for (size_t i = 0; i < summary.stories.size(); ++i) {
+    stories.push_back(ScenarioJson(identity.files[i], summary.scenarios[i], summary.stories[i]));
   }
-  std::string interruptions;
+  JsonMembers covers, interruptions;
+  for (size_t i = 0; i < kCovers.size(); ++i) {
+    covers.emplace_back(kCovers[i].id, summary.all.covers[i]);
+  }
   for (size_t i = 0; i < kInterruptionKinds; ++i) {
     const InterruptionCount& count = summary.all.interruptions[i];
-    interruptions +=
-        fmt::format("{}{}:{{\"seen\":{},\"hit\":{},\"torn\":{}}}", i == 0 ? "" : ",",
-                    JsonText(kInterruptionRows[i].name), count.seen, count.hit, count.torn);
+    interruptions.emplace_back(
+        kInterruptionRows[i].name,
+        JsonObject({{"seen", count.seen}, {"hit", count.hit}, {"torn", count.torn}}));
   }
-  return json + ",\n\"covers\":{" + covers + "},\n\"never\":" +
-         List(summary.never, [](const CoverRow* row) { return JsonText(row->id); }) +
-         ",\n\"interruptions\":{" + interruptions + "},\n\"uninterrupted\":" +
-         List(summary.uninterrupted, [](const std::string& why) { return JsonText(why); }) + "}\n";
+  const JsonText json = JsonObject({{"format", 1},
+                                    {"complete", session.complete},
+                                    {"finished", summary.all.runs},
+                                    {"failed", summary.failed()},
+                                    {"session_runs", session.runs},
+                                    {"session_s", JsonFixed(session.elapsed_s, 3)},
+                                    {"seeds_per_s", JsonFixed(SeedsPerSecond(session), 3)},
+                                    {"cpu_s", CpuSecondsJson(summary.all)},
+                                    {"groups", JsonArray(summary.groups, group_json)},
+                                    {"stories", JsonArray(stories)},
+                                    {"idle", JsonArray(summary.idlers)},
+                                    {"covers", JsonObject(covers)},
+                                    {"never", JsonArray(summary.never, &CoverRow::id)},
+                                    {"interruptions", JsonObject(interruptions)},
+                                    {"uninterrupted", JsonArray(summary.uninterrupted)}});
+  return json.text() + "\n";
 }
 
 namespace {

@@ -35,25 +35,29 @@ std::string RunFiguresText(const std::vector<FinishedRun>& runs) {
 std::string RunJson(const Scenario& scenario, const std::vector<FinishedRun>& runs,
                     const std::vector<std::string>& problems) {
   bool passed = problems.empty();
-  std::vector<std::string> seeds, quoted;
+  std::vector<JsonText> seeds;
   for (const FinishedRun& run : runs) {
     const Totals& totals = run.totals;
     const auto writes = [&totals](uint64_t count) {
-      return CountsLosses(totals) ? std::to_string(count) : "null";
+      return CountsLosses(totals) ? JsonText(count) : nullptr;
     };
     passed &= run.check.empty();
-    seeds.push_back(fmt::format(
-        R"({{"seed":{},"passed":{},"check":{},"message":{},"outage_s":{},"outage_unended":{},)"
-        R"("writes_acknowledged":{},"writes_lost":{}}})",
-        run.seed, run.check.empty(), JsonText(run.check), JsonText(run.message),
-        totals.outages_measured > 0 ? fmt::format("{:.3f}", OutageSeconds(totals)) : "null",
-        totals.outages_unended > 0, writes(totals.writes_survived + totals.writes_lost),
-        writes(totals.writes_lost)));
+    seeds.push_back(JsonObject(
+        {{"seed", run.seed},
+         {"passed", run.check.empty()},
+         {"check", run.check},
+         {"message", run.message},
+         {"outage_s", totals.outages_measured > 0 ? JsonFixed(OutageSeconds(totals), 3) : nullptr},
+         {"outage_unended", totals.outages_unended > 0},
+         {"writes_acknowledged", writes(totals.writes_survived + totals.writes_lost)},
+         {"writes_lost", writes(totals.writes_lost)}}));
   }
-  for (const std::string& problem : problems) quoted.push_back(JsonText(problem));
-  return fmt::format(
-      "{{\"format\":1,\"story\":{},\"passed\":{},\"problems\":[{}],\"runs\":[\n{}]}}\n",
-      JsonText(scenario.name), passed, fmt::join(quoted, ","), fmt::join(seeds, ",\n"));
+  const JsonText json = JsonObject({{"format", 1},
+                                    {"story", scenario.name},
+                                    {"passed", passed},
+                                    {"problems", JsonArray(problems)},
+                                    {"runs", JsonArray(seeds)}});
+  return json.text() + "\n";
 }
 
 }  // namespace norn::scenarios

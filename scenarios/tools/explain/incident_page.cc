@@ -285,10 +285,10 @@ std::string IncidentPage(const Incident& incident, std::string_view telling) {
   const Calendar date = CalendarOf(local_ns / kSecondNs);
   const double clock_s = date.hour * 3600 + date.minute * 60 + date.second +
                          static_cast<double>(local_ns % kSecondNs) / 1e9;
-  return PageOf(
-      fmt::format("{{\"story\":{},\"telling\":{},\"clock\":{:.3f},\n{},\n\"checks\":[]}}\n",
-                  JsonText("Incident of " + DateText(local_ns)), JsonText(telling), clock_s,
-                  TimelineData(TimelineOf(incident))));
+  return PageOf(PageData({{"story", "Incident of " + DateText(local_ns)},
+                          {"telling", telling},
+                          {"clock", JsonFixed(clock_s, 3)}},
+                         TimelineOf(incident), JsonArray({})));
 }
 
 }  // namespace norn::scenarios

@@ -271,64 +271,60 @@ constexpr std::array kJsonOutcomes = {"not_known", "took_over", "likely_took_ove
                                       "no_takeover"};
 constexpr std::array kJsonData = {"none", "all", "old", "lacks_writes", "recent"};
 
-std::string TextOrNull(std::string_view text) { return text.empty() ? "null" : JsonText(text); }
-
-template <typename Items, typename Write>
-std::string JsonArray(const Items& items, Write write, std::string_view indent = "") {
-  std::string text;
-  for (const auto& item : items)
-    text += fmt::format("{}{}{}", text.empty() ? "" : ",", indent, write(item));
-  return "[" + text + "]";
-}
+JsonText TextOrNull(std::string_view text) { return text.empty() ? nullptr : JsonText(text); }
 
 struct IncidentJson {
   const Incident& incident;
 
-  std::string Time(int64_t at_ns) const {
-    if (!incident.has_times || at_ns == Failover::kNever || incident.events.empty()) return "null";
+  JsonText Time(int64_t at_ns) const {
+    if (!incident.has_times || at_ns == Failover::kNever || incident.events.empty()) return nullptr;
     const int64_t local_ns = at_ns + incident.zone_s.value_or(0) * 1'000'000'000;
-    return JsonText((incident.has_dates ? ShownDateText(local_ns) + " " : "") +
-                    TimeOfDayText(local_ns));
+    return (incident.has_dates ? ShownDateText(local_ns) + " " : "") + TimeOfDayText(local_ns);
   }
-  std::string Name(size_t node) const {
-    return node == Incident::kNoNode ? "null" : JsonText(incident.nodes[node].name);
-  }
-
-  std::string Of(const Evidence& found) const {
-    return fmt::format(R"({{"rule":"{}","time":{},"node":{},"line":{}}})", found.rule,
-                       Time(found.at_ns), Name(found.line ? found.line->node : found.node),
-                       TextOrNull(found.line ? found.line->line : ""));
+  JsonText Name(size_t node) const {
+    return node == Incident::kNoNode ? nullptr : JsonText(incident.nodes[node].name);
   }
 
-  std::string Of(const Failover& one) const {
+  JsonText Of(const Evidence& found) const {
+    return JsonObject({{"rule", found.rule},
+                       {"time", Time(found.at_ns)},
+                       {"node", Name(found.line ? found.line->node : found.node)},
+                       {"line", TextOrNull(found.line ? found.line->line : "")}});
+  }
+
+  JsonText Of(const Failover& one) const {
     const bool timed = one.has_outage() && one.end_known && incident.has_times;
-    return fmt::format(
-        R"({{"outcome":"{}","primary":{},"primary_proved":{},"winner":{},"requested":{},"served":{},)"
-        R"("outage_ms":{},"outage_exact":{},"data":"{}","evidence":{}}})",
-        kJsonOutcomes[static_cast<size_t>(one.outcome)],
-        TextOrNull(OldPrimaryText(incident, one, "")),
-        one.primary != Incident::kNoNode && !one.guessed, Name(one.winner), one.requested,
-        Time(one.served_ns),
-        timed ? std::to_string((one.served_ns - one.outage_ns()) / 1'000'000) : "null",
-        timed && one.begin_known,
+    const char* const data =
         one.data
             ? kJsonData[static_cast<size_t>(one.data->claim) - static_cast<size_t>(Claim::kNoData)]
-            : "not_known",
-        JsonArray(
-            one.evidence, [this](const Evidence& found) { return Of(found); }, "\n    "));
+            : "not_known";
+    return JsonObject(
+        {{"outcome", kJsonOutcomes[static_cast<size_t>(one.outcome)]},
+         {"primary", TextOrNull(OldPrimaryText(incident, one, ""))},
+         {"primary_proved", one.primary != Incident::kNoNode && !one.guessed},
+         {"winner", Name(one.winner)},
+         {"requested", one.requested},
+         {"served", Time(one.served_ns)},
+         {"outage_ms", timed ? JsonText((one.served_ns - one.outage_ns()) / 1'000'000) : nullptr},
+         {"outage_exact", timed && one.begin_known},
+         {"data", data},
+         {"evidence",
+          JsonArray(one.evidence, [this](const Evidence& found) { return Of(found); })}});
   }
 
-  std::string Of(const Episode& one) const {
+  JsonText Of(const Episode& one) const {
     const auto step_of = [](const Step& step) {
-      return fmt::format(R"({{"text":{},"command":{}}})", JsonText(step.text),
-                         TextOrNull(step.command));
+      return JsonObject({{"text", step.text}, {"command", TextOrNull(step.command)}});
     };
-    return fmt::format(
-        R"({{"time":{},"state":"{}","now":{},"headline":{},"data":{},"causes":{},"steps":{},"details":{},"failover":{}}})",
-        Time(one.at_ns), kJsonStates[static_cast<size_t>(one.state)], TextOrNull(one.now),
-        TextOrNull(one.headline), TextOrNull(one.data), JsonArray(one.causes, JsonText),
-        JsonArray(one.steps, step_of), JsonArray(one.details, JsonText),
-        one.failover ? Of(*one.failover) : "null");
+    return JsonObject({{"time", Time(one.at_ns)},
+                       {"state", kJsonStates[static_cast<size_t>(one.state)]},
+                       {"now", TextOrNull(one.now)},
+                       {"headline", TextOrNull(one.headline)},
+                       {"data", TextOrNull(one.data)},
+                       {"causes", JsonArray(one.causes)},
+                       {"steps", JsonArray(one.steps, step_of)},
+                       {"details", JsonArray(one.details)},
+                       {"failover", one.failover ? Of(*one.failover) : nullptr}});
   }
 };
 
@@ -396,15 +392,18 @@ std::string Telling::Text() const {
 std::string Telling::Json() const {
   const IncidentJson json{incident_};
   const auto node_of = [](const Incident::Node& node) {
-    return fmt::format(R"({{"name":{},"id":{},"address":{},"has_log":{},"clock_ahead_ms":{}}})",
-                       JsonText(node.name), TextOrNull(node.id), TextOrNull(node.address),
-                       !node.sources.empty(), node.clock_ahead_ns / 1'000'000);
+    return JsonObject({{"name", node.name},
+                       {"id", TextOrNull(node.id)},
+                       {"address", TextOrNull(node.address)},
+                       {"has_log", !node.sources.empty()},
+                       {"clock_ahead_ms", node.clock_ahead_ns / 1'000'000}});
   };
-  return fmt::format("{{\"state\":\"{}\",\"logs_end\":{},\n\"nodes\":{},\n\"episodes\":{}}}\n",
-                     kJsonStates[static_cast<size_t>(state())], json.Time(incident_.end_ns),
-                     JsonArray(incident_.nodes, node_of, "\n  "),
-                     JsonArray(
-                         episodes_, [&json](const Episode& one) { return json.Of(one); }, "\n  "));
+  const JsonText answer = JsonObject(
+      {{"state", kJsonStates[static_cast<size_t>(state())]},
+       {"logs_end", json.Time(incident_.end_ns)},
+       {"nodes", JsonArray(incident_.nodes, node_of)},
+       {"episodes", JsonArray(episodes_, [&json](const Episode& one) { return json.Of(one); })}});
+  return answer.text() + "\n";
 }
 
 std::optional<int64_t> ShownTime(const Incident& incident, std::string_view text) {

@@ -472,26 +472,22 @@ OrderPending Orders::SetTrap(const Call& call) {
 }
 
 OrderPending Orders::ListTraps(const Call& /*call*/) {
-  Words waiting, failed;
-  for (const Trap& trap : cluster_.relay().traps()) waiting.push_back(JsonText(trap.said));
-  for (const std::string& why : cluster_.relay().failed_orders()) failed.push_back(JsonText(why));
-  return Now({true, fmt::format(R"({{"waiting":[{}],"failed":[{}]}})", fmt::join(waiting, ","),
-                                fmt::join(failed, ","))});
+  const JsonText json = JsonObject({{"waiting", JsonArray(cluster_.relay().traps(), &Trap::said)},
+                                    {"failed", JsonArray(cluster_.relay().failed_orders())}});
+  return Now({true, json.text()});
 }
 
 OrderPending Orders::ListWrites(const Call& /*call*/) {
-  const auto list = [](const std::vector<WriteBook::Entry>& entries) {
-    Words texts;
-    for (const WriteBook::Entry& entry : entries) {
-      texts.push_back(fmt::format(R"({{"command":{},"at_s":{:.3f},"times":{}}})",
-                                  JsonText(entry.command), entry.at_s, entry.times));
-    }
-    return fmt::format("[{}]", fmt::join(texts, ",\n  "));
+  const auto entry_json = [](const WriteBook::Entry& entry) {
+    return JsonObject(
+        {{"command", entry.command}, {"at_s", JsonFixed(entry.at_s, 3)}, {"times", entry.times}});
   };
   const WriteBook::Fates fates = cluster_.writes().Judge();
-  return Now(
-      {true, fmt::format("{{\"acknowledged\":{},\"unknown\":{},\n \"lost\":{},\n \"twice\":{}}}",
-                         fates.acknowledged, fates.unknown, list(fates.lost), list(fates.twice))});
+  const JsonText json = JsonObject({{"acknowledged", fates.acknowledged},
+                                    {"unknown", fates.unknown},
+                                    {"lost", JsonArray(fates.lost, entry_json)},
+                                    {"twice", JsonArray(fates.twice, entry_json)}});
+  return Now({true, json.text()});
 }
 
 OrderPending Orders::CheckWrites(const Call& call) {
@@ -521,22 +517,20 @@ OrderPending Orders::Forget(const Call& /*call*/) {
 // ---- what there is to see ----
 
 OrderPending Orders::ListNodes(const Call& /*call*/) {
-  std::string text;
+  std::vector<JsonText> nodes;
   for (size_t i = 0; i < cluster_.size(); ++i) {
     const sim::NodeState state = cluster_.host(i).node()->state();
     const std::optional<size_t> primary = cluster_.PrimaryOf(i);
-    text += fmt::format(
-        R"({}{{"name":{},"port":{},"state":"{}","role":"{}","primary":{},"zone":{}}})",
-        i == 0 ? "[" : ",\n ", JsonText(cluster_.host(i).node()->name()), cluster_.port(i),
-        state == sim::NodeState::kDown     ? "down"
-        : state == sim::NodeState::kPaused ? "paused"
-                                           : "up",
-        cluster_.IsPrimary(i) ? "primary"
-        : primary             ? "replica"
-                              : "none",
-        primary ? std::to_string(cluster_.port(*primary)) : "null", JsonText(cluster_.ZoneOf(i)));
+    const char* const alive = state == sim::NodeState::kPaused ? "paused" : "up";
+    const char* const follower = primary ? "replica" : "none";
+    nodes.push_back(JsonObject({{"name", cluster_.host(i).node()->name()},
+                                {"port", cluster_.port(i)},
+                                {"state", state == sim::NodeState::kDown ? "down" : alive},
+                                {"role", cluster_.IsPrimary(i) ? "primary" : follower},
+                                {"primary", primary ? JsonText(cluster_.port(*primary)) : nullptr},
+                                {"zone", cluster_.ZoneOf(i)}}));
   }
-  return Now({true, text + "]"});
+  return Now({true, JsonArray(nodes).text()});
 }
 
 OrderPending Orders::Report(const Call& /*call*/) {

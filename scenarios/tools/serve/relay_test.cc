@@ -70,7 +70,7 @@ class SteppedRoom {
   uint64_t tags_ = 0;
 };
 
-constexpr const char* kNothingWrong = "\"unknown\":0,\n \"lost\":[],\n \"twice\":[]}";
+constexpr const char* kNothingWrong = R"("unknown":0,"lost":[],"twice":[]})";
 
 TEST(Stepped, TheSameCommandsGiveTheSameRunInAnyPieces) {
   std::vector<uint64_t> hashes;
@@ -209,7 +209,7 @@ TEST(Writes, ARestartLosesWhatWasNotSavedButNotWhatWasFlushed) {
   room.Order("restart 7000");
   room.Order("wait settled");
   EXPECT_THAT(room.Order("writes"),
-              testing::ContainsRegex(R"("unknown":0,. "lost":.."command":"SET a 2"[^}]*}],)"));
+              testing::ContainsRegex(R"("unknown":0,"lost":.."command":"SET a 2"[^}]*}],)"));
 }
 
 TEST(Offers, AnEndpointAndASentinelGoOnAfterAKill) {

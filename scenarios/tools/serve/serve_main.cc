@@ -17,6 +17,7 @@
 
 #include "engine/base/words.h"
 #include "scenarios/nodes/load_engine.h"
+#include "scenarios/page/json_text.h"
 #include "scenarios/spec/story_options.h"
 #include "scenarios/tools/serve/doors.h"
 #include "scenarios/tools/serve/pace.h"
@@ -283,10 +284,17 @@ std::vector<std::string> ServeCommand::Announce(const std::vector<uint16_t>& por
   const std::string sentinels = form_.offer == Offer::kSentinel ? others : "";
   const uint16_t first = form_.offer == Offer::kEndpoint ? *second : ports.front();
   if (json_) {
-    fmt::print(
-        R"({{"host":"127.0.0.1","ports":[{}],"endpoints":[{}],"sentinels":[{}],"control":{},"pid":{},"seed":{}}})"
-        "\n",
-        nodes, form_.offer == Offer::kEndpoint ? others : "", sentinels, control, ::getpid(), seed);
+    const auto others_if = [&](Offer offer) {
+      return JsonArray(std::vector(form_.offer == offer ? second : ports.end(), ports.end()));
+    };
+    const JsonText json = JsonObject({{"host", "127.0.0.1"},
+                                      {"ports", JsonArray(std::vector(ports.begin(), second))},
+                                      {"endpoints", others_if(Offer::kEndpoint)},
+                                      {"sentinels", others_if(Offer::kSentinel)},
+                                      {"control", control},
+                                      {"pid", ::getpid()},
+                                      {"seed", seed}});
+    fmt::print("{}\n", json.text());
   } else if (program_.empty()) {
     fmt::print("Nodes on {}:  redis-cli {}-p {}\n", nodes,
                form_.offer == Offer::kCluster ? "-c " : "", first);

@@ -111,38 +111,44 @@ constexpr std::string_view kLegend =
     "returned. "
     "lost: acknowledged writes.";
 
-std::string JsonTexts(const Texts& texts) {
-  Texts quoted;
-  for (const std::string& text : texts) quoted.push_back(JsonText(text));
-  return fmt::format("[{}]", fmt::join(quoted, ","));
-}
-
-std::string TrialJson(const Trial& trial, Measure measure) {
+JsonText TrialJson(const Trial& trial, Measure measure) {
   if (measure == Measure::kLost) {
-    return fmt::format(R"({{"writes":{},"of":{},"seed":{}}})", trial.lost, trial.acknowledged,
-                       trial.seed);
+    return JsonObject({{"writes", trial.lost}, {"of", trial.acknowledged}, {"seed", trial.seed}});
   }
-  return fmt::format(R"({{"seconds":{:.3f},"ended":{},"seed":{}}})",
-                     static_cast<double>(trial.outage_ms) / 1000, !trial.unended, trial.seed);
+  return JsonObject({{"seconds", JsonFixed(static_cast<double>(trial.outage_ms) / 1000, 3)},
+                     {"ended", !trial.unended},
+                     {"seed", trial.seed}});
 }
 
-std::string FindingJson(const Study& study, const Finding& finding) {
-  std::string json =
-      fmt::format(R"({{"name":"{}","passed":{},"fails":{},"not_asked":{})",
-                  RowOf(finding.question).name, finding.fails.empty(), JsonTexts(finding.fails),
-                  finding.not_asked.empty() ? "null" : JsonText(finding.not_asked));
-  if (!finding.has_figures()) return json + "}";
+JsonText FindingJson(const Study& study, const Finding& finding) {
+  JsonMembers members = {
+      {"name", RowOf(finding.question).name},
+      {"passed", finding.fails.empty()},
+      {"fails", JsonArray(finding.fails)},
+      {"not_asked", finding.not_asked.empty() ? nullptr : JsonText(finding.not_asked)}};
+  if (!finding.has_figures()) return JsonObject(members);
   for (const Measure measure : kMeasures) {
-    json += fmt::format(",\n  \"{}\":{{", measure == Measure::kOutage ? "outage" : "lost");
+    const auto trial_json = [measure](const Trial& trial) { return TrialJson(trial, measure); };
+    JsonMembers ranks;
     for (const Rank& rank : RanksOf(study)) {
-      json += fmt::format("\"{}\":{},", rank.name,
-                          TrialJson(finding.At(rank.percent, measure), measure));
+      ranks.emplace_back(rank.name, trial_json(finding.At(rank.percent, measure)));
     }
-    Texts all;
-    for (const Trial& trial : finding.trials) all.push_back(TrialJson(trial, measure));
-    json += fmt::format("\"all\":[{}]}}", fmt::join(all, ","));
+    ranks.emplace_back("all", JsonArray(finding.trials, trial_json));
+    members.emplace_back(measure == Measure::kOutage ? "outage" : "lost", JsonObject(ranks));
   }
-  return json + "}";
+  return JsonObject(members);
+}
+
+JsonText AdviceJson(const Advice& advice) {
+  const auto figures = [](const Trial& trial) {
+    return JsonObject({{"outage", TrialJson(trial, Measure::kOutage)},
+                       {"lost", TrialJson(trial, Measure::kLost)}});
+  };
+  return JsonObject({{"setting", advice.setting},
+                     {"price", advice.price},
+                     {"fault", RowOf(advice.question).name},
+                     {"before", figures(advice.before)},
+                     {"after", figures(advice.after)}});
 }
 
 // For each question a row of dots, one a seed; equal figures are stacked.
@@ -226,31 +232,28 @@ std::string StudyText(const Study& study) {
 
 std::string StudyJson(const Study& study) {
   const Setting& setting = study.setting;
-  Texts findings, advice, simulated, left_out, notes = setting.site.notes;
-  for (const Finding& finding : study.findings) findings.push_back(FindingJson(study, finding));
-  for (const Advice& one : study.advice) {
-    const auto figures = [](const Trial& trial) {
-      return fmt::format(R"({{"outage":{},"lost":{}}})", TrialJson(trial, Measure::kOutage),
-                         TrialJson(trial, Measure::kLost));
-    };
-    advice.push_back(fmt::format(
-        R"({{"setting":{},"price":{},"fault":"{}","before":{},"after":{}}})", JsonText(one.setting),
-        JsonText(one.price), RowOf(one.question).name, figures(one.before), figures(one.after)));
-  }
-  for (const auto& [name, value] : setting.options.simulated)
-    simulated.push_back(JsonText(name) + ":" + JsonText(value));
+  const auto finding_json = [&study](const Finding& one) { return FindingJson(study, one); };
+  const JsonMembers simulated(setting.options.simulated.begin(), setting.options.simulated.end());
+  Texts left_out, notes = setting.site.notes;
   for (const auto& [why, names] : setting.options.left_out)
     left_out.insert(left_out.end(), names.begin(), names.end());
   notes.insert(notes.end(), setting.options.notes.begin(), setting.options.notes.end());
-  return fmt::format(
-      "{{\"format\":1,\"simulates\":\"norn {}\",\"passed\":{},\"first_seed\":{},\"last_seed\":{},"
-      "\"writes_per_second\":{},\"nodes\":{},\"shards\":{},\"zones\":{},\n\"faults\":[\n{}],"
-      "\n\"warnings\":{},\n"
-      "\"advice\":[{}],\n\"options\":{{{}}},\n\"options_left_out\":{},\n\"notes\":{}}}\n",
-      kVersion, study.passed(), study.first_seed, study.last_seed, setting.writes_per_second,
-      setting.site.Nodes().size(), setting.site.shards.size(), JsonTexts(setting.site.Zones()),
-      fmt::join(findings, ",\n"), JsonTexts(SiteWarnings(setting.site)), fmt::join(advice, ",\n"),
-      fmt::join(simulated, ","), JsonTexts(left_out), JsonTexts(notes));
+  const JsonText json = JsonObject({{"format", 1},
+                                    {"simulates", fmt::format("norn {}", kVersion)},
+                                    {"passed", study.passed()},
+                                    {"first_seed", study.first_seed},
+                                    {"last_seed", study.last_seed},
+                                    {"writes_per_second", setting.writes_per_second},
+                                    {"nodes", setting.site.Nodes().size()},
+                                    {"shards", setting.site.shards.size()},
+                                    {"zones", JsonArray(setting.site.Zones())},
+                                    {"faults", JsonArray(study.findings, finding_json)},
+                                    {"warnings", JsonArray(SiteWarnings(setting.site))},
+                                    {"advice", JsonArray(study.advice, AdviceJson)},
+                                    {"options", JsonObject(simulated)},
+                                    {"options_left_out", JsonArray(left_out)},
+                                    {"notes", JsonArray(notes)}});
+  return json.text() + "\n";
 }
 
 std::string StudyJunit(const Study& study) {
