@@ -120,7 +120,7 @@ absl::Status LocalCluster::Wire(config::Config* config) {
                       .provider_port = provider_port_.number,
                       .founded = folder_->IsFounded(),
                       .cpus = UsableCpus()};
-  supervisor_ = std::make_unique<Supervisor>(
+  supervisor_ = std::make_unique<NodeSupervisor>(
       *folder_, *config, wiring, *std::move(first),
       [this](env::LogLevel level, std::string_view line) { Log(level, line); });
   *config = ParentConfig(std::move(*config), wiring, own_ports_.numbers());
@@ -144,7 +144,7 @@ void LocalCluster::AddHooks(net::NodeHost& host, net::ProcessHooks* hooks) {
 }
 
 std::string LocalCluster::Figures(net::NodeHost& host) const {
-  const Supervisor::Figures figures = supervisor_->figures();
+  const NodeSupervisor::Figures figures = supervisor_->figures();
   return fmt::format("local_nodes:{}\r\nlocal_nodes_running:{}\r\nlocal_node_restarts:{}\r\n{}",
                      figures.nodes, figures.running, figures.restarts,
                      FiguresOfController(host.service<net::elastic::Elastic>()->Status()));

@@ -42,7 +42,7 @@ class LocalCluster {
   std::optional<Folder> folder_;
   KeptPorts own_ports_;
   KeptPort provider_port_;
-  std::unique_ptr<Supervisor> supervisor_;
+  std::unique_ptr<NodeSupervisor> supervisor_;
   std::atomic<bool> admits_clients_{false};
 };
 

@@ -37,20 +37,20 @@ int AwaitStopSignal() {
 
 }  // namespace
 
-Supervisor::Supervisor(const Folder& folder, config::Config user, Wiring wiring, KeptPorts first,
-                       Log log)
+NodeSupervisor::NodeSupervisor(const Folder& folder, config::Config user, Wiring wiring,
+                               KeptPorts first, Log log)
     : folder_(folder), user_(std::move(user)), log_(std::move(log)), wiring_(wiring) {
   children_.push_back({.log = LogTail(LogPathOf(folder, 0)), .ports = std::move(first)});
 }
 
-void Supervisor::Start(uint32_t size) {
+void NodeSupervisor::Start(uint32_t size) {
   CHECK(size > 0);
   orders_.size = orders_.lowest_size = size;
   std::signal(SIGCHLD, SIG_DFL);  // if it is ignored, no child can be waited for
   thread_ = std::thread([this] { Run(); });
 }
 
-void Supervisor::Resize(uint32_t size) {
+void NodeSupervisor::Resize(uint32_t size) {
   CHECK(size > 0);
   const std::lock_guard guard(mutex_);
   orders_.size = size;
@@ -58,13 +58,13 @@ void Supervisor::Resize(uint32_t size) {
   ordered_.notify_one();
 }
 
-void Supervisor::NoteFounded() {
+void NodeSupervisor::NoteFounded() {
   const std::lock_guard guard(mutex_);
   orders_.founded = true;
   ordered_.notify_one();
 }
 
-bool Supervisor::Stop() {
+bool NodeSupervisor::Stop() {
   if (!thread_.joinable()) return true;
   {
     const std::lock_guard guard(mutex_);
@@ -75,14 +75,14 @@ bool Supervisor::Stop() {
   return stopped_cleanly_;
 }
 
-Supervisor::Figures Supervisor::figures() const {
+NodeSupervisor::Figures NodeSupervisor::figures() const {
   const std::lock_guard guard(mutex_);
   return figures_;
 }
 
 // ---- the thread ----
 
-void Supervisor::Run() {
+void NodeSupervisor::Run() {
   pthread_setname_np(pthread_self(), "norn/supervisor");
   if (absl::Status deleted = folder_.DeleteReleased(); !deleted.ok()) {
     Warn(fmt::format("Cannot delete the folder of a released node: {}", MessageOf(deleted)));
@@ -95,7 +95,7 @@ void Supervisor::Run() {
   }
 }
 
-Supervisor::Orders Supervisor::AwaitOrders() {
+NodeSupervisor::Orders NodeSupervisor::AwaitOrders() {
   const auto running =
       std::ranges::count_if(children_, [](const Child& child) { return child.pid != 0; });
   std::unique_lock lock(mutex_);
@@ -106,7 +106,7 @@ Supervisor::Orders Supervisor::AwaitOrders() {
   return orders;
 }
 
-void Supervisor::Follow(const Orders& orders) {
+void NodeSupervisor::Follow(const Orders& orders) {
   if (orders.founded && !std::exchange(wiring_.founded, true)) {
     if (absl::Status marked = folder_.MarkFounded(); !marked.ok()) {
       Warn(fmt::format("Cannot note that the cluster is founded: {}", MessageOf(marked)));
@@ -120,7 +120,7 @@ void Supervisor::Follow(const Orders& orders) {
 }
 
 // N1. It has nothing to save, and would refuse to stop once its directory is gone.
-void Supervisor::ReleaseLast() {
+void NodeSupervisor::ReleaseLast() {
   const auto number = static_cast<uint32_t>(children_.size() - 1);
   if (children_.back().pid != 0) KillChild(children_.back().pid);
   RepeatLog(number);
@@ -133,7 +133,7 @@ void Supervisor::ReleaseLast() {
                    MessageOf(status)));
 }
 
-void Supervisor::Poll(uint32_t number) {
+void NodeSupervisor::Poll(uint32_t number) {
   Child& child = children_[number];
   const std::optional<ChildEnd> end = child.pid != 0 ? PollChild(child.pid) : std::nullopt;
   RepeatLog(number);
@@ -149,7 +149,7 @@ void Supervisor::Poll(uint32_t number) {
   }
 }
 
-absl::Status Supervisor::Launch(uint32_t number) {
+absl::Status NodeSupervisor::Launch(uint32_t number) {
   Child& child = children_[number];
   const std::string folder = NodeFolder(folder_.dir(), number);
   if (absl::Status prepared = folder_.PrepareNode(number); !prepared.ok()) return prepared;
@@ -169,7 +169,7 @@ absl::Status Supervisor::Launch(uint32_t number) {
   return absl::OkStatus();
 }
 
-void Supervisor::BackOff(uint32_t number, std::string_view what) {
+void NodeSupervisor::BackOff(uint32_t number, std::string_view what) {
   Child& child = children_[number];
   child.pause = std::clamp<Clock::duration>(child.pause * 2, kRestartPauseMin, kRestartPauseMax);
   child.start_at = Clock::now() + child.pause;
@@ -177,7 +177,7 @@ void Supervisor::BackOff(uint32_t number, std::string_view what) {
                    std::chrono::duration<double>(child.pause).count(), LogPathOf(folder_, number)));
 }
 
-void Supervisor::RepeatLog(uint32_t number) {
+void NodeSupervisor::RepeatLog(uint32_t number) {
   for (const NodeLine& line : children_[number].log.Read()) {
     if (line.level == env::LogLevel::kWarning) {
       const Clock::time_point now = Clock::now();
@@ -189,7 +189,7 @@ void Supervisor::RepeatLog(uint32_t number) {
 }
 
 // N2. A node whose disk fails refuses to stop, and keeps its data. Only the operator may decide against that.
-void Supervisor::StopAll() {
+void NodeSupervisor::StopAll() {
   Notice("Stopping all nodes");
   SignalAll(SIGTERM);
   Clock::time_point report_at = Clock::now() + kStopReportPeriod;
@@ -204,13 +204,13 @@ void Supervisor::StopAll() {
   Notice("All nodes have stopped");
 }
 
-void Supervisor::SignalAll(int signal) const {
+void NodeSupervisor::SignalAll(int signal) const {
   for (const Child& child : children_) {
     if (child.pid != 0) ::kill(child.pid, signal);
   }
 }
 
-std::string Supervisor::ReapStopped() {
+std::string NodeSupervisor::ReapStopped() {
   std::string left;
   for (uint32_t number = 0; number < children_.size(); ++number) {
     Child& child = children_[number];

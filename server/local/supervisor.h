@@ -1,5 +1,5 @@
 #pragma once
-// Supervisor: keeps nodes 0 to size-1 running as child processes, and relays their logs. It has a thread of its own, so that starting a
+// NodeSupervisor: keeps nodes 0 to size-1 running as child processes, and relays their logs. It has a thread of its own, so that starting a
 // process or deleting a directory delays no client of the endpoint.
 //
 //   N1  A node's directory is deleted only after Resize has put the node above the size.
@@ -27,12 +27,13 @@
 
 namespace norn::server::local {
 
-class Supervisor {
+class NodeSupervisor {
  public:
   using Log = std::function<void(env::LogLevel, std::string_view)>;  // any thread
 
   // `folder` must outlive this object. `first`: the ports of node 0, whose bus is a seed.
-  Supervisor(const Folder& folder, config::Config user, Wiring wiring, KeptPorts first, Log log);
+  NodeSupervisor(const Folder& folder, config::Config user, Wiring wiring, KeptPorts first,
+                 Log log);
 
   // Requires BlockShutdownSignals, and a later Stop.
   void Start(uint32_t size);
