@@ -152,7 +152,7 @@ const CommandSpec* EndpointService::Resolve(std::span<const std::string_view> ar
   const Resolved resolved = state_.names.Resolve(args);
   if (resolved.spec == nullptr || resolved.unknown_subcommand) return nullptr;
   if (resolved.spec->parent == nullptr && resolved.spec->subcommands.empty()) {
-    names_.LoadFiles(args[0], resolved.spec);
+    names_.Remember(args[0], resolved.spec);
   }
   return resolved.spec;
 }

@@ -28,7 +28,7 @@ void WrittenSlots::AddCommand(std::span<const std::string_view> args) {
     spec = ResolveCommand(args).spec;
     all_ |= spec == nullptr;
     if (spec == nullptr) return;
-    if (spec->parent == nullptr && spec->subcommands.empty()) names_.LoadFiles(args[0], spec);
+    if (spec->parent == nullptr && spec->subcommands.empty()) names_.Remember(args[0], spec);
   }
   const bool writes = spec->Has(kWrite) || spec->placement == Placement::kScript;
   if (spec->Has(kPubSub) || (!writes && spec->key_spec_count == 0)) return;

@@ -55,7 +55,7 @@ void HttpCall::Check() {
 
 Instant HttpCall::NextCheck() const { return std::min(deadline_, Now() + kCallCheckPeriod); }
 
-void HttpCall::AwaitFailover() {
+void HttpCall::MaybeYield() {
   state_.env.executor().Yield();
   Check();
 }

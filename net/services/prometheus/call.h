@@ -50,7 +50,7 @@ class HttpCall {
   // Returns the time at which a wait must end for the next Check.
   Instant NextCheck() const;
   // Lets other fibers run, and checks.
-  void AwaitFailover();
+  void MaybeYield();
 
   // ---- memory ----
   // Reserves bytes of the request's budget until it is destroyed.

@@ -120,7 +120,7 @@ class SnappySender {
     size_t length_bytes = 1;
     while ((block_[length_bytes - 1] & 0x80) != 0) ++length_bytes;
     SendRaw(std::string_view(block_).substr(length_bytes));
-    call_.AwaitFailover();
+    call_.MaybeYield();
   }
 
   void SendRaw(std::string_view bytes) {

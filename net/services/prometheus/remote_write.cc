@@ -85,7 +85,7 @@ class RemoteWriter {
     unpaused_bytes_ += bytes;
     if (unpaused_bytes_ < kParsedBytesAtOnce) return;
     unpaused_bytes_ = 0;
-    call_.AwaitFailover();
+    call_.MaybeYield();
   }
 
   // Returns the maximum numbers of labels and samples in one series.

@@ -104,7 +104,7 @@ class SeriesReader {
           reply.text.ends_with(timeseries::kListTooLong) || reply.text.starts_with(kTooManyFetched);
       if (!reply.IsError() || !too_long) return reply;
       bytes += std::min(bytes < (1 << 20) ? 3 * bytes : bytes / 2, call_.BytesMax() / 8);
-      call_.AwaitFailover();
+      call_.MaybeYield();
     }
   }
 
@@ -117,11 +117,11 @@ class SeriesReader {
     for (VarintDecoder in(list); !in.done();) {
       if (const ListedSeries series = timeseries::ReadListed(in); IsWanted(series))
         all.push_back(series);
-      if (--count % kJudgedAtOnce == 0) call_.AwaitFailover();
+      if (--count % kJudgedAtOnce == 0) call_.MaybeYield();
     }
     size_t comparisons = 0;
     std::sort(all.begin(), all.end(), [&](const ListedSeries& a, const ListedSeries& b) {
-      if (++comparisons % kComparisonsAtOnce == 0) call_.AwaitFailover();
+      if (++comparisons % kComparisonsAtOnce == 0) call_.MaybeYield();
       return timeseries::ListedBefore(a, b);
     });
     return all;
@@ -129,7 +129,7 @@ class SeriesReader {
 
   // Returns [[key, labels, samples]...] in the order of the keys, with at most page_samples_ of each.
   Reply FetchKeys(std::span<const ListedSeries> page, int64_t from_ms) {
-    call_.AwaitFailover();
+    call_.MaybeYield();
     PeerCommand command = FetchFrom(from_ms);
     command.insert(command.end(), {"LIMIT", std::to_string(2 * page_samples_), "KEYS",
                                    std::to_string(page.size())});
@@ -206,7 +206,7 @@ class SeriesReader {
     const std::string list = encoder.Take();
     for (const ListedSeries& series : Sorted(list)) {
       Deliver(series, fetched, /*paged=*/false);
-      call_.AwaitFailover();
+      call_.MaybeYield();
     }
   }
 
