@@ -17,6 +17,7 @@
 #include <string>
 
 #include "engine/persist/state_file.h"
+#include "net/migration/migration_context.h"
 #include "net/services/elastic/context.h"
 #include "net/services/elastic/gauge.h"
 #include "net/services/elastic/slot_scale.h"
