@@ -37,7 +37,7 @@ bool RefusesCopyOf(CommandContext& c, size_t first, size_t end) {
     const EntryRef found = c.DbFor(key).FindAny(key);
     if (found) bytes = std::max<uint64_t>(bytes, found->OutsideBytes());
   }
-  return RefusesGrowth(c, bytes);
+  return RefusesGrowth(c, 2 * bytes);  // the result is built first, and the key gets a copy
 }
 
 }  // namespace norn

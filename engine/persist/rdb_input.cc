@@ -208,9 +208,15 @@ void RdbInput::ReadCompressed() {
   if (bytes / kLzfExpansionMax > compressed_.size()) {
     return FailAt(at, fmt::format("{} compressed bytes cannot make {}", compressed_.size(), bytes));
   }
+  // A payload's pace may end the decoding for lack of memory, so it learns of all bytes before they are allocated.
+  const uint64_t announced_bytes = source_ == nullptr ? bytes : 0;
+  const uint64_t piece_bytes = kDecodePieceBytes.value();
+  for (uint64_t done = 0; done < announced_bytes; done += piece_bytes) {
+    pace_.NoteWork(std::min(piece_bytes, announced_bytes - done));
+  }
   text_.resize(bytes);
   if (!LzfDecompress(compressed_, text_)) FailAt(at, "damaged compressed string");
-  pace_.NoteWork(text_.size());
+  pace_.NoteWork(bytes - announced_bytes);
 }
 
 }  // namespace norn::persist

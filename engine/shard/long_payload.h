@@ -7,6 +7,7 @@
 #include "absl/functional/function_ref.h"
 #include "engine/families/keys/restored_value.h"
 #include "engine/persist/rdb_input.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/command_ref.h"
 #include "engine/shard/command_service.h"
 #include "engine/shard/executor_state.h"
@@ -20,8 +21,10 @@ inline void RunWithLongPayload(const CommandRef& command, Session& session, Exec
                       [&state] { state.env.executor().Yield(); });
   while (state.decodes_payload) state.payload_turn.Wait(Instant::Never());
   state.decodes_payload = true;
+  const auto fits = [&state](uint64_t bytes) { return BudgetAllowsGrowth(state, bytes); };
   RestoredValue value(command.words[3], {state.options(), state.key_map.hash_seed}, pace,
-                      session.from_primary);
+                      session.from_primary,
+                      session.from_primary ? GrowthCheck() : GrowthCheck(fits));
   if (value.error().empty() && state.effect_sink != nullptr) {
     value.Propagated(command.words[1], state.options(), state.env.clock().Wall().unix_ms(), pace);
   }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "engine/command/arguments.h"
+#include "engine/command/result_growth.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/geo/geo_handlers.h"
 #include "engine/families/geo/geo_query.h"
@@ -25,9 +26,15 @@ struct Hit {
   size_t found_as;  // equal distances stay in the order in which they were found
 };
 
+struct Hits {
+  GrowthCheck growth;
+  std::vector<Hit> all = {};
+  uint64_t bytes = 0;
+};
+
 // The members of a cell that are in the shape; up to `limit` in `hits`, where it is not 0.
 void SearchCell(const ZsetReader& reader, const geo::Cell& cell, const geo::Shape& shape,
-                const geo::Reach& reach, size_t limit, std::vector<Hit>* hits) {
+                const geo::Reach& reach, size_t limit, Hits* hits) {
   using Choice = ZsetReader::Choice;
   const geo::Interval scores = geo::ScoresOf(cell);
   Hit hit{};
@@ -40,14 +47,15 @@ void SearchCell(const ZsetReader& reader, const geo::Cell& cell, const geo::Shap
   };
   reader.VisitScores(scores.min, choose, [&](const ZsetMember& member) {
     hit.member = member.name.ToString();
-    hit.found_as = hits->size();
-    hits->push_back(std::move(hit));
-    return limit == 0 || hits->size() < limit;
+    hit.found_as = hits->all.size();
+    hits->bytes += sizeof(Hit) + hit.member.size();
+    if (!hits->growth.Allows(hits->bytes)) return false;
+    hits->all.push_back(std::move(hit));
+    return limit == 0 || hits->all.size() < limit;
   });
 }
 
-std::vector<Hit> Search(const ZsetReader& reader, const GeoQuery& query) {
-  std::vector<Hit> hits;
+void Search(const ZsetReader& reader, const GeoQuery& query, Hits* hits) {
   const size_t limit = query.any ? query.count : 0;
   const std::array<geo::Cell, 9> cells = geo::CellsAround(query.shape);
   const geo::Reach reach = geo::ReachOf(query.shape);
@@ -55,11 +63,10 @@ std::vector<Hit> Search(const ZsetReader& reader, const GeoQuery& query) {
   for (size_t i = 0; i < cells.size(); ++i) {
     // Where cells are halves of the world, the neighbours on either side are the same. Valkey: the middle is not compared.
     if (cells[i].steps == 0 || cells[i] == before) continue;
-    if (limit != 0 && hits.size() >= limit) break;
-    SearchCell(reader, cells[i], query.shape, reach, limit, &hits);
+    if (hits->growth.refused() || (limit != 0 && hits->all.size() >= limit)) break;
+    SearchCell(reader, cells[i], query.shape, reach, limit, hits);
     if (i > 0) before = cells[i];
   }
-  return hits;
 }
 
 // Leaves what is asked for, in the order asked for.
@@ -119,14 +126,17 @@ void PropagateHits(CommandContext& c, const GeoQuery& query, const std::vector<H
   }
 }
 
-void StoreHits(CommandContext& c, const GeoQuery& query, const GeoSyntax& syntax,
-               const std::vector<Hit>& hits) {
+void StoreHits(CommandContext& c, const GeoQuery& query, const GeoSyntax& syntax, Hits& found) {
+  const std::vector<Hit>& hits = found.all;
   LoosePlace result;
   ZsetWriter writer(result, c.rules());
   size_t longest_bytes = 0;
   for (const Hit& hit : hits) longest_bytes = std::max(longest_bytes, hit.member.size());
   if (!hits.empty()) writer.Expect(hits.size(), longest_bytes);
   for (const Hit& hit : hits) {
+    if (!found.growth.Allows(found.bytes + UsedBytesOf(result) + hit.member.size())) {
+      return c.reply.Error(kNoRoomInProcess);
+    }
     writer.Set(hit.member, ScoreOf(query, hit));
   }
   const std::string_view event = syntax.stores ? "geosearchstore" : "georadiusstore";
@@ -141,10 +151,11 @@ void Run(CommandContext& c, const GeoSyntax& syntax) {
   if (!found) return;
   const std::optional<GeoQuery> query = ReadGeoQuery(c, syntax, *found);
   if (!query) return;
-  std::vector<Hit> hits;
-  if (*found) hits = Search(ZsetReader(**found), *query);
-  Arrange(*query, &hits);
-  query->store_at != 0 ? StoreHits(c, *query, syntax, hits) : ReplyHits(c, *query, hits);
+  Hits hits{.growth = GrowthCheckOf(c)};
+  if (*found) Search(ZsetReader(**found), *query, &hits);
+  if (hits.growth.refused()) return c.reply.Error(kNoRoomInProcess);
+  Arrange(*query, &hits.all);
+  query->store_at != 0 ? StoreHits(c, *query, syntax, hits) : ReplyHits(c, *query, hits.all);
 }
 
 using Center = GeoSyntax::Center;

@@ -8,6 +8,7 @@
 #include "engine/command/arguments.h"
 #include "engine/command/command_budget.h"
 #include "engine/command/node_control.h"
+#include "engine/command/result_growth.h"
 #include "engine/families/keys/key_handlers.h"
 #include "engine/families/keys/restored_value.h"
 #include "engine/families/linked_keys.h"
@@ -305,10 +306,10 @@ void Restore(CommandContext& c) {
   const std::optional<int64_t> deadline_ms = ReadDeadline(c, options->absolute);
   if (!deadline_ms) return;
   std::optional<RestoredValue> decoded_now;
-  RestoredValue& restored =
-      c.session.restored != nullptr
-          ? *c.session.restored
-          : decoded_now.emplace(c.word(3), c.rules(), WorkPace(), c.session.from_primary);
+  RestoredValue& restored = c.session.restored != nullptr
+                                ? *c.session.restored
+                                : decoded_now.emplace(c.word(3), c.rules(), WorkPace(),
+                                                      c.session.from_primary, GrowthCheckOf(c));
   if (!restored.error().empty()) return c.reply.Error(restored.error());
   if (*deadline_ms != kNoDeadline && *deadline_ms <= c.moment.expired_up_to_ms()) {
     NORN_COVER("past_restore");

@@ -3,8 +3,10 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/command/command_budget.h"
 #include "engine/keyspace/entry_builder.h"
 #include "engine/persist/dump_payload.h"
+#include "engine/persist/rdb_input.h"
 
 namespace norn {
 namespace {
@@ -25,18 +27,40 @@ class LooseEntry {
   Entry* const entry_;
 };
 
+// The work of decoding is counted in bytes, and serves as an estimate of the value's memory.
+std::optional<DetachedValue> DecodeWithin(GrowthCheck& growth, std::string_view payload,
+                                          const TypeRules& rules, WorkPace pace) {
+  struct DoesNotFit {};
+  const size_t piece_bytes = persist::kDecodePieceBytes.value();
+  uint64_t bytes = 0;
+  const WorkPace checked(piece_bytes, [&] {
+    bytes += piece_bytes;
+    if (!growth.Allows(bytes)) throw DoesNotFit();
+    pace.NoteWork(piece_bytes);
+  });
+  try {
+    return persist::ReadDumpPayload(payload, rules, checked);
+  } catch (const DoesNotFit&) {
+    return std::nullopt;
+  }
+}
+
 }  // namespace
 
 RestoredValue::RestoredValue(std::string_view payload, const TypeRules& rules, const WorkPace& pace,
-                             bool from_primary)
+                             bool from_primary, GrowthCheck growth)
     : payload_bytes_(payload.size()) {
   const bool relaxed = rules.options.rdb_version_check == config::RdbVersionCheck::kRelaxed;
   if (!persist::DumpPayloadIsWhole(payload, relaxed, pace, from_primary)) {
     error_ = "ERR DUMP payload version or checksum are wrong";
     return;
   }
-  value_ = persist::ReadDumpPayload(payload, rules, pace);
+  value_ = DecodeWithin(growth, payload, rules, pace);
   if (value_) return;
+  if (growth.refused()) {
+    error_ = kNoRoomInProcess;
+    return;
+  }
   const std::string why = persist::WhyUnsupported(payload);
   error_ = why.empty() ? "ERR Bad data format" : "ERR Bad data format: " + why;
 }

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "engine/command/arguments.h"
-#include "engine/command/command_budget.h"
+#include "engine/command/result_growth.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/sets/set_handlers.h"
 #include "engine/families/sets/set_value.h"
@@ -64,32 +64,43 @@ void VisitDifference(const Sets& sets, Visit visit) {
   });
 }
 
-// What is in any: `into` tells what came already.
-void AddAll(const Sets& sets, SetWriter& into) {
+// Visits what is in any set, once for each set that has it.
+void VisitAll(const Sets& sets, Visit visit) {
+  bool enough = false;
   for (const std::optional<SetReader>& set : sets) {
-    if (!set) continue;
+    if (!set || enough) continue;
     set->ForEach([&](const PackedValue& member) {
       PackedScratch scratch;
-      into.Add(member.View(scratch));
+      enough = enough || !visit(member.View(scratch));
     });
   }
 }
 
 enum class Operation { kInter, kUnion, kDiff };
 
-void Apply(Operation operation, const Sets& sets, SetWriter& into) {
+// Returns the number of members. nullopt: the result does not fit, and the error is replied.
+std::optional<size_t> Build(CommandContext& c, Operation operation, const Sets& sets,
+                            LoosePlace& result) {
+  GrowthCheck growth = GrowthCheckOf(c);
+  SetWriter writer(result, c.rules());
   const auto add = [&](std::string_view member) {
-    into.Add(member);
+    if (!growth.Allows(UsedBytesOf(result) + member.size())) return false;
+    writer.Add(member);
     return true;
   };
   switch (operation) {
     case Operation::kInter:
-      return VisitCommon(sets, add);
+      VisitCommon(sets, add);
+      break;
     case Operation::kUnion:
-      return AddAll(sets, into);
+      VisitAll(sets, add);
+      break;
     case Operation::kDiff:
-      return VisitDifference(sets, add);
+      VisitDifference(sets, add);
+      break;
   }
+  if (growth.refused()) return c.reply.Error(kNoRoomInProcess), std::nullopt;
+  return writer.size();
 }
 
 void ReplyResult(CommandContext& c, Operation operation) {
@@ -97,9 +108,9 @@ void ReplyResult(CommandContext& c, Operation operation) {
   if (!sets) return;
   if (operation == Operation::kUnion) {
     LoosePlace result;
-    SetWriter writer(result, c.rules());
-    AddAll(*sets, writer);
-    c.reply.Set(writer.size());
+    const std::optional<size_t> members = Build(c, operation, *sets, result);
+    if (!members) return;
+    c.reply.Set(*members);
     if (!result.exists()) return;
     SetReader(result).ForEach([&](const PackedValue& member) {
       PackedScratch scratch;
@@ -122,15 +133,13 @@ void ReplyResult(CommandContext& c, Operation operation) {
 void StoreOf(CommandContext& c, Operation operation) {
   const std::optional<Sets> sets = ReadSets(c, 2, c.count());
   if (!sets) return;
-  if (operation == Operation::kUnion && RefusesCopyOf(c, 2, c.count())) return;
   LoosePlace result;
-  SetWriter writer(result, c.rules());
-  Apply(operation, *sets, writer);
-  const size_t members = writer.size();
+  const std::optional<size_t> members = Build(c, operation, *sets, result);
+  if (!members) return;
   constexpr std::string_view kEvents[] = {"sinterstore", "sunionstore", "sdiffstore"};
   StoreResult(c, c.KeyAt(1), result, kType, config::kNotifySet,
               kEvents[static_cast<size_t>(operation)]);
-  c.reply.Integer(static_cast<int64_t>(members));
+  c.reply.Integer(static_cast<int64_t>(*members));
 }
 
 // nullopt: the error is replied. 0: no limit.

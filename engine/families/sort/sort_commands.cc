@@ -7,6 +7,7 @@
 
 #include "engine/command/arguments.h"
 #include "engine/command/command_budget.h"
+#include "engine/command/result_growth.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/expired_fields.h"
 #include "engine/families/hashes/hash_value.h"
@@ -36,40 +37,25 @@ Range Within(const SortWords& sort, size_t size) {
   return {static_cast<size_t>(first), static_cast<size_t>(count)};
 }
 
-void AddItem(const PackedValue& element, Items* items) {
-  items->push_back({.element = element.ToString(), .text = {}});
-}
-
 // ---- elements in the order of the value ----
 
-Items ListRange(const ListReader& reader, const Range& range, bool descending) {
-  Items items;
-  if (range.count == 0) return items;
+using VisitElement = absl::FunctionRef<bool(const PackedValue& element)>;  // false: enough
+
+void VisitListRange(const ListReader& reader, const Range& range, bool descending,
+                    VisitElement visit) {
+  if (range.count == 0) return;
   const size_t begin = descending ? reader.size() - 1 - range.first : range.first;
+  size_t left = range.count;
   reader.Visit(begin, descending ? ListEnd::kBack : ListEnd::kFront,
-               [&](const PackedValue& element) {
-                 AddItem(element, &items);
-                 return items.size() < range.count;
-               });
-  return items;
+               [&](const PackedValue& element) { return visit(element) && --left > 0; });
 }
 
-Items ZsetRange(const ZsetReader& reader, const Range& range, bool descending) {
-  Items items;
+void VisitZsetRange(const ZsetReader& reader, const Range& range, bool descending,
+                    VisitElement visit) {
   const size_t first = descending ? reader.size() - range.first - range.count : range.first;
   reader.Visit({first, range.count},
                descending ? ZsetReader::Direction::kDown : ZsetReader::Direction::kUp,
-               [&](const ZsetMember& member) {
-                 AddItem(member.name, &items);
-                 return true;
-               });
-  return items;
-}
-
-Items SetMembers(const SetReader& reader) {
-  Items items;
-  reader.ForEach([&](const PackedValue& member) { AddItem(member, &items); });
-  return items;
+               [&](const ZsetMember& member) { return visit(member.name); });
 }
 
 // ---- what patterns name ----
@@ -120,16 +106,35 @@ SortBy OrderOf(const SortWords& sort) {
   return sort.by ? SortBy::kText : SortBy::kElement;
 }
 
-Items ItemsOf(const Entry& entry, const SortWords& sort) {
-  if (entry.type() == ValueType::kSet) return SetMembers(SetReader(entry));
+void VisitElements(const Entry& entry, const SortWords& sort, VisitElement visit) {
+  if (entry.type() == ValueType::kSet) {
+    bool enough = false;
+    return SetReader(entry).ForEach(
+        [&](const PackedValue& member) { enough = enough || !visit(member); });
+  }
   if (entry.type() == ValueType::kList) {
     const ListReader reader(entry);
     const Range range = sort.unsorted ? Within(sort, reader.size()) : Range{0, reader.size()};
-    return ListRange(reader, range, sort.unsorted && sort.descending);
+    return VisitListRange(reader, range, sort.unsorted && sort.descending, visit);
   }
   const ZsetReader reader(entry);
   const Range range = sort.unsorted ? Within(sort, reader.size()) : Range{0, reader.size()};
-  return ZsetRange(reader, range, sort.unsorted && sort.descending);
+  VisitZsetRange(reader, range, sort.unsorted && sort.descending, visit);
+}
+
+// nullopt: they do not fit, and the error is replied.
+std::optional<Items> ItemsOf(CommandContext& c, const Entry& entry, const SortWords& sort) {
+  const uint64_t copies = sort.destination_at != 0 ? 2 : 1;  // the stored list is the second
+  GrowthCheck growth = GrowthCheckOf(c);
+  Items items;
+  uint64_t bytes = 0;
+  VisitElements(entry, sort, [&](const PackedValue& element) {
+    items.push_back({.element = element.ToString(), .text = {}});
+    bytes += sizeof(SortItem) + copies * items.back().element.size();
+    return growth.Allows(bytes);
+  });
+  if (growth.refused()) return c.reply.Error(kNoRoomInProcess), std::nullopt;
+  return items;
 }
 
 // The elements that are asked for, in order. nullopt: the error is replied.
@@ -143,7 +148,9 @@ std::optional<Items> Sorted(CommandContext& c, EntryRef found, SortWords& sort,
     sort.alpha = true;
     sort.by.reset();
   }
-  Items items = ItemsOf(*found, sort);
+  std::optional<Items> read = ItemsOf(c, *found, sort);
+  if (!read) return std::nullopt;
+  Items items = *std::move(read);
   if (sort.unsorted && !is_set) return items;
   if (!sort.unsorted) {
     // Equal texts stay as they came, and a set's members come in another order on each node.

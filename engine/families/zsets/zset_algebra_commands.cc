@@ -10,7 +10,7 @@
 
 #include "engine/base/number.h"
 #include "engine/command/arguments.h"
-#include "engine/command/command_budget.h"
+#include "engine/command/result_growth.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/sets/set_value.h"
 #include "engine/families/zsets/zset_handlers.h"
@@ -183,40 +183,56 @@ void VisitCommon(Query& query, VisitScored visit) {
   });
 }
 
-void AddUnion(Query& query, ValuePlace& place, ZsetWriter& into) {
+// `set` adds to `place`.
+void AddUnion(Query& query, ValuePlace& place, VisitScored set) {
   SortBySize(query);
+  bool enough = false;
   for (const Source& source : query.sources) {
     source.ForEach([&](std::string_view name, double score) {
+      if (enough) return;
       double combined = source.Weighted(query.Counted(score));
       const std::optional<double> before =
           place.exists() ? ZsetReader(place).Score(name) : std::nullopt;
       if (before) combined = Combine(query.aggregate, *before, combined);
-      if (before != combined) into.Set(name, combined);
+      if (before != combined) enough = !set(name, combined);
     });
   }
 }
 
-void AddDifference(const Query& query, ZsetWriter& into) {
+void VisitDifference(const Query& query, VisitScored visit) {
+  bool enough = false;
   query.sources[0].ForEach([&](std::string_view name, double score) {
+    if (enough) return;
     for (size_t i = 1; i < query.sources.size(); ++i) {
       if (query.sources[i].Score(name)) return;
     }
-    into.Set(name, score);
+    enough = !visit(name, score);
   });
 }
 
-void Apply(Operation operation, Query& query, LoosePlace& place, ZsetWriter& into) {
+// Returns the number of members. nullopt: the result does not fit, and the error is replied.
+std::optional<size_t> Build(CommandContext& c, Operation operation, Query& query,
+                            LoosePlace& result) {
+  GrowthCheck growth = GrowthCheckOf(c);
+  ZsetWriter writer(result, c.rules());
+  const auto set = [&](std::string_view name, double score) {
+    if (!growth.Allows(UsedBytesOf(result) + name.size())) return false;
+    writer.Set(name, score);
+    return true;
+  };
   switch (operation) {
     case Operation::kInter:
-      return VisitCommon(query, [&](std::string_view name, double score) {
-        into.Set(name, score);
-        return true;
-      });
+      VisitCommon(query, set);
+      break;
     case Operation::kUnion:
-      return AddUnion(query, place, into);
+      AddUnion(query, result, set);
+      break;
     case Operation::kDiff:
-      return AddDifference(query, into);
+      VisitDifference(query, set);
+      break;
   }
+  if (growth.refused()) return c.reply.Error(kNoRoomInProcess), std::nullopt;
+  return writer.size();
 }
 
 void ReplyResult(CommandContext& c, Operation operation) {
@@ -224,10 +240,10 @@ void ReplyResult(CommandContext& c, Operation operation) {
       ReadQuery(c, 1, {.weights = operation != Operation::kDiff, .scores = true});
   if (!query) return;
   LoosePlace result;
-  ZsetWriter writer(result, c.rules());
-  Apply(operation, *query, result, writer);
+  const std::optional<size_t> members = Build(c, operation, *query, result);
+  if (!members) return;
   MemberReply reply(c, query->with_scores);
-  reply.Begin(writer.size());
+  reply.Begin(*members);
   if (!result.exists()) return;
   ZsetReader(result).ForEach([&](const ZsetMember& member) { reply.Add(member); });
 }
@@ -244,16 +260,14 @@ void PropagateStored(CommandContext& c, const Key& key) {
 void StoreOf(CommandContext& c, Operation operation) {
   std::optional<Query> query = ReadQuery(c, 2, {.weights = operation != Operation::kDiff});
   if (!query) return;
-  if (operation == Operation::kUnion && RefusesCopyOf(c, 3, 3 + query->sources.size())) return;
   LoosePlace result;
-  ZsetWriter writer(result, c.rules());
-  Apply(operation, *query, result, writer);
-  const size_t members = writer.size();
+  const std::optional<size_t> members = Build(c, operation, *query, result);
+  if (!members) return;
   constexpr std::string_view kEvents[] = {"zinterstore", "zunionstore", "zdiffstore"};
   StoreResult(c, c.KeyAt(1), result, ValueType::kZset, config::kNotifyZset,
               kEvents[static_cast<size_t>(operation)]);
   if (query->aggregate == Aggregate::kCount) PropagateStored(c, c.KeyAt(1));
-  c.reply.Integer(static_cast<int64_t>(members));
+  c.reply.Integer(static_cast<int64_t>(*members));
 }
 
 }  // namespace

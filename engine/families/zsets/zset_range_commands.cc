@@ -7,6 +7,7 @@
 
 #include "engine/command/arguments.h"
 #include "engine/command/index_range.h"
+#include "engine/command/result_growth.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/zsets/zset_handlers.h"
 #include "engine/families/zsets/zset_value.h"
@@ -225,6 +226,7 @@ void ZRangeStore(CommandContext& c) {
   if (!query) return;
   const std::optional<EntryRef> found = FindOfType(c, c.KeyAt(2), kType);
   if (!found) return;
+  GrowthCheck growth = GrowthCheckOf(c);
   LoosePlace result;
   ZsetWriter writer(result, c.rules());
   if (*found) {
@@ -233,10 +235,13 @@ void ZRangeStore(CommandContext& c) {
     // Upwards whatever was asked for: a sorted set has one order.
     reader.Visit(range, Direction::kUp, [&](const ZsetMember& member) {
       PackedScratch scratch;
-      writer.Set(member.name.View(scratch), member.score);
+      const std::string_view name = member.name.View(scratch);
+      if (!growth.Allows(UsedBytesOf(result) + name.size())) return false;
+      writer.Set(name, member.score);
       return true;
     });
   }
+  if (growth.refused()) return c.reply.Error(kNoRoomInProcess);
   const size_t members = writer.size();
   StoreResult(c, c.KeyAt(1), result, kType, config::kNotifyZset, "zrangestore");
   c.reply.Integer(static_cast<int64_t>(members));
