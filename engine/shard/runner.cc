@@ -16,6 +16,7 @@
 #include "engine/shard/access_gate.h"
 #include "engine/shard/billing.h"
 #include "engine/shard/blocking.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/command_service.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/redirect.h"
@@ -72,6 +73,9 @@ constexpr Duration kTurn = Duration::Millis(1);
     const Refusal refusal = LateRefusal(command, session);
     if (!refusal.empty()) return Refuse(command.spec, refusal, reply);
     if (ConditionFor(session).replica && !session.from_primary && command.spec->Has(kWrite)) {
+      // maxmemory does not stop a replica's clients. EXEC and scripts ask for themselves.
+      const bool grows = command.spec->Has(kDenyOom) && !session.executing;
+      if (grows && !BudgetAllowsGrowth(state_, 1)) return Refuse(command.spec, kOutOfMemory, reply);
       state_.node.NoteUnreplicatedChange();
     }
   }

@@ -11,6 +11,7 @@
 #include "engine/families/linked_keys.h"
 #include "engine/pubsub/tracking_word.h"
 #include "engine/session/watched_wait.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/held_writes.h"
@@ -131,14 +132,17 @@ void RunQueue(std::vector<QueuedWords>& queue, CommandGroup& group, Session& ses
 
 // All or nothing: a transaction that ran out of memory half way would not be one.
 bool FitsMemory(const std::vector<QueuedWords>& queue, std::span<const uint32_t> shards,
-                Runner& runner) {
+                const Session& session, ExecutorState& state, Runner& runner) {
   const CommandSpec* neediest = nullptr;
   for (const QueuedWords& queued : queue) {
     const CommandSpec* const spec = queued.Ref().spec;
     if (spec->placement == Placement::kHome) continue;
     if (neediest == nullptr || spec->Has(kDenyOom)) neediest = spec;
   }
-  return neediest == nullptr || runner.FitsMemory(*neediest, shards);
+  if (neediest == nullptr) return true;
+  const bool is_local_write = state.condition.replica && !session.from_primary;
+  if (is_local_write && neediest->Has(kDenyOom) && !BudgetAllowsGrowth(state, 1)) return false;
+  return runner.FitsMemory(*neediest, shards);
 }
 
 // False: the error is written, or the client has left. What others changed while it waited for the tokens is asked again by the caller.
@@ -257,7 +261,9 @@ void Exec(const CommandRef& command, Session& session, ExecutorState& state, Run
     return runner.Fail(*command.spec, "EXECABORT Transaction discarded because of previous errors.",
                        reply);
   }
-  if (hold && refusal.empty() && !FitsMemory(queue, shards, runner)) refusal = kOutOfMemory;
+  if (hold && refusal.empty() && !FitsMemory(queue, shards, session, state, runner)) {
+    refusal = kOutOfMemory;
+  }
   if (hold && !refusal.empty()) {
     return runner.Refuse(command.spec, fmt::format("{}{}", kExecAbortedBecause, refusal), reply);
   }
