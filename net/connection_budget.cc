@@ -6,6 +6,7 @@
 #include "engine/base/cover.h"
 #include "engine/shard/budget/memory_budget.h"
 #include "net/connection.h"
+#include "net/wire/buffered_stream.h"
 
 namespace norn::net {
 namespace {
@@ -26,6 +27,7 @@ uint64_t Connection::BudgetedBytes() {
   if (area_ != nullptr) bytes += area_->input.size() + area_->replies.size();
   if (placed_ != nullptr) bytes += placed_->capacity_bytes();
   if (extension_ != nullptr) bytes += extension_->memory_bytes();
+  if (session_.forwarded) bytes += BufferedStream::UnreadBytesOf(*stream_);
   return bytes + sizeof(Connection);
 }
 

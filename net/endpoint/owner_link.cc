@@ -5,12 +5,12 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "engine/env/quiet_stream.h"
 #include "engine/session/peer_link.h"
 #include "engine/shard/budget/memory_budget.h"
 #include "net/endpoint/frame_pump.h"
 #include "net/endpoint/likely_keys.h"
 #include "net/endpoint/outbox.h"
+#include "net/wire/buffered_stream.h"
 
 namespace norn::net::endpoint {
 namespace {
@@ -19,6 +19,8 @@ namespace {
 constexpr Duration kEndpointSilenceExtra = Duration::Seconds(5);
 // A stream keeps so much memory between requests.
 constexpr size_t kInboxKeptBytes = 4096;
+// A smaller inbox is counted only when its connection counts itself.
+constexpr size_t kSmallInboxBytes = size_t{32} * 1024;
 
 class LinkedStream;
 
@@ -31,7 +33,7 @@ struct OwnerEnd {
   absl::flat_hash_map<uint32_t, LinkedStream*> streams;
 };
 
-class LinkedStream final : public env::QuietStream {
+class LinkedStream final : public BufferedStream {
  public:
   LinkedStream(std::shared_ptr<OwnerEnd> end, uint32_t number, ClientId client,
                std::string_view peer_address)
@@ -48,7 +50,7 @@ class LinkedStream final : public env::QuietStream {
   }
 
   ClientId client() const { return client_; }
-  size_t unread_bytes() const { return inbox_.size(); }
+  size_t unread_bytes() const override { return inbox_.size(); }
   void Deliver(std::string_view bytes) {
     inbox_.Append(bytes);
     TellReadable();
@@ -189,9 +191,22 @@ class OwnerLink {
           hub_.node().clients().registry(hub_.state().index).Find(stream.client());
       return client != nullptr ? client->CloseForBudget() : stream.Close();
     }
-    if (stream.unread_bytes() <= limit) return stream.Deliver(bytes);
-    ++hub_.state().stats.query_buffer_limit_disconnections;
-    stream.Close();
+    if (stream.unread_bytes() > limit) {
+      ++hub_.state().stats.query_buffer_limit_disconnections;
+      return stream.Close();
+    }
+    stream.Deliver(bytes);
+    CountInbox(stream);
+  }
+
+  // The link cannot stop reading for one stream, so a stream that grows while the budget is far exceeded is closed at once.
+  void CountInbox(const LinkedStream& stream) {
+    ExecutorState& state = hub_.state();
+    if (!state.budget.on() || stream.unread_bytes() <= kSmallInboxBytes) return;
+    ClientHandle* const client = hub_.node().clients().registry(state.index).Find(stream.client());
+    if (client == nullptr || client->ReleasableBytes() == 0 || !state.budget.is_critical()) return;
+    RefreshBudget(state);
+    if (state.budget.is_critical()) client->CloseForBudget();
   }
 
   void Unblock(ClientId id, bool with_error) {
