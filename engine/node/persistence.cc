@@ -15,7 +15,7 @@
 #include "engine/config/path.h"
 #include "engine/fiber/spawn.h"
 #include "engine/persist/atomic_file.h"
-#include "engine/persist/file_source.h"
+#include "engine/persist/file_copy.h"
 
 namespace norn {
 namespace {
@@ -175,24 +175,11 @@ std::string Persistence::AsidePath() const {
 
 // Not by a rename: a crash right after it would leave no snapshot.
 absl::Status Persistence::CopySnapshotAside() {
-  const auto old = env().disk().Open(InDir(options().dbfilename), env::OpenMode::kRead);
-  if (!old.ok()) return absl::IsNotFound(old.status()) ? absl::OkStatus() : old.status();
   const std::string path = AsidePath();
-  auto copy = persist::AtomicFile::Create(
-      env().disk(),
+  const absl::StatusOr<bool> copied = persist::CopyFile(
+      env().disk(), InDir(options().dbfilename),
       {.path = path, .temporary_name = fmt::format("temp-previous-{}.rdb", env().Stats().pid)});
-  if (!copy.ok()) return copy.status();
-  persist::FileSource source(**old);
-  std::string piece(persist::FileSource::kPieceBytes, '\0');
-  for (;;) {
-    const absl::StatusOr<size_t> read = source.Read(piece);
-    if (read.ok() && *read == 0) break;
-    const absl::Status copied = read.ok() ? (*copy)->Write({piece.data(), *read}) : read.status();
-    if (copied.ok()) continue;
-    (*copy)->Abandon();
-    return copied;
-  }
-  if (absl::Status kept = (*copy)->Commit(); !kept.ok()) return kept;
+  if (!copied.ok() || !*copied) return copied.status();
   log_lines().Warning("The previous snapshot may have the only saved copy of them: kept as {}",
                       path);
   return absl::OkStatus();

@@ -13,6 +13,7 @@
 #include "engine/persist/file_source.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/token_set.h"
+#include "net/cluster/dropped_files.h"
 
 namespace norn::net {
 namespace {
@@ -52,7 +53,11 @@ absl::Status ShardOrigin::Load() {
              return mark_;
            },
        .origin_start = [this] { return start_; },
-       .before_swap = [this](const persist::RdbInfo& copy) { return BeforeCopy(copy); }});
+       .before_swap =
+           [this, files = DroppedFiles(node_)](const persist::RdbInfo& copy) mutable {
+             const absl::Status kept = files.BeforeCopy(copy);
+             return kept.ok() ? BeforeCopy(copy) : kept;
+           }});
   return absl::OkStatus();
 }
 
