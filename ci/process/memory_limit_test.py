@@ -37,6 +37,12 @@ def disconnections(server):
     return int(server.info("stats")["memory_budget_disconnections"])
 
 
+def peak_bytes(server: Server) -> int:
+    with open(f"/proc/{server.pid}/status", encoding="ascii") as status:
+        sizes = dict(re.findall(r"(\w+):\s+(\d+) kB", status.read()))
+    return (int(sizes["VmHWM"]) - int(sizes["RssFile"])) * 1024  # the program's pages are shared, and can be reclaimed
+
+
 class FullNodesInCgroups(ClusterCase):
     def setUp(self):
         super().setUp()
@@ -70,11 +76,8 @@ class FullNodesInCgroups(ClusterCase):
         return server
 
     def note_peak(self, server):
-        with open(f"/proc/{server.pid}/status", encoding="ascii") as status:
-            sizes = dict(re.findall(r"(\w+):\s+(\d+) kB", status.read()))
-        peak = (int(sizes["VmHWM"]) - int(sizes["RssFile"])) * 1024  # the program's pages are shared, and can be reclaimed
         name = os.path.basename(server.folder)
-        self.peaks[name] = max(self.peaks.get(name, 0), peak)
+        self.peaks[name] = max(self.peaks.get(name, 0), peak_bytes(server))
 
     def await_replica(self):
         def in_step():
@@ -203,6 +206,19 @@ class FullNodesInCgroups(ClusterCase):
         for server in (self.primary, self.replica, self.target):
             self.note_peak(server)
         print(f"\npeak resident memory, of {LIMIT // MB} MiB: " + ", ".join(f"{name} {peak // MB}" for name, peak in self.peaks.items()))
+
+
+class Snapshots(unittest.TestCase):
+    def test_a_snapshot_takes_no_compression_table_for_each_shard(self) -> None:
+        """The tables of 512 shards would take 16 MiB."""
+        with Server({"save": ""}, threads=8) as server:
+            if server.info("memory")["mem_allocator"] != "jemalloc":
+                # reason: a build with sanitizers has no jemalloc; owner: net/budget_enforcer.h
+                self.skipTest("a sanitizer takes memory of its own")
+            self.assertEqual(server.ask("MSET", *(word for i in range(3000) for word in (i, "x" * 100))), "OK")
+            before = peak_bytes(server)
+            self.assertEqual(server.ask("SAVE"), "OK")
+            self.assertLess(peak_bytes(server) - before, 8 * MB)
 
 
 if __name__ == "__main__":

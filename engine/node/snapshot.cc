@@ -48,9 +48,9 @@ struct SnapshotWriter::Part {
   explicit Part(const SnapshotRequest& request)
       : format(request.format),
         has_keys(request.content == CopyContent::kAll),
-        encoder(request.encode) {}
+        encode(request.encode) {}
 
-  void Add(DbIndex db, const Entry& entry, HeldValues& values) {
+  void Add(DbIndex db, const Entry& entry, HeldValues& values, persist::RdbEncoder& encoder) {
     if (!has_keys) return;
     if (HeldValues::IsLarge(entry)) {
       held_bytes.push_back(0);
@@ -72,7 +72,8 @@ struct SnapshotWriter::Part {
   }
 
   // S5: for an entry that a command shows. Returns the bytes to count now. A held value may come to cost about half its size.
-  uint64_t AddForCommand(DbIndex db, const Entry& entry, HeldValues& values) {
+  uint64_t AddForCommand(DbIndex db, const Entry& entry, HeldValues& values,
+                         persist::RdbEncoder& encoder) {
     // One buffer that kept doubling would take up to three times its contents.
     if (buffer.size() >= 3 * kHandedBytes.value()) {
       full.emplace_back(std::exchange(buffer, ByteBuffer()), std::exchange(counted_bytes, 0));
@@ -80,7 +81,7 @@ struct SnapshotWriter::Part {
     }
     const size_t bytes_before = buffer.size();
     const size_t held_before = held.size();
-    Add(db, entry, values);
+    Add(db, entry, values, encoder);
     if (held.size() > held_before) {
       return held_bytes.back() = entry.OutsideBytes() / (entry.IsString() ? 1 : 2);
     }
@@ -94,8 +95,8 @@ struct SnapshotWriter::Part {
 
   // Its pieces may stand anywhere, as a buffer may. It may outlive the part.
   HeldValue::Encode EncoderOf(DbIndex db) const {
-    return [db, as = format, options = encoder.options()](const Entry& entry, ByteBuffer& out,
-                                                          HeldValue::Step cut) {
+    return [db, as = format, options = encode](const Entry& entry, ByteBuffer& out,
+                                               HeldValue::Step cut) {
       if (as == SnapshotFormat::kRdb) {
         persist::RdbEncoder own(options);
         own.SelectDb(db, out);
@@ -121,8 +122,8 @@ struct SnapshotWriter::Part {
 
   const SnapshotFormat format;
   const bool has_keys;
+  const persist::RdbEncodeOptions encode;
 
-  persist::RdbEncoder encoder;
   std::deque<std::pair<ByteBuffer, uint64_t>> full;  // earlier buffers, with their counted bytes
   ByteBuffer buffer;
   std::deque<std::shared_ptr<HeldValue>> held;  // shown, and not handed on yet
@@ -155,6 +156,8 @@ struct SnapshotWriter::Run {
 
   std::vector<std::unique_ptr<Part>> parts;  // by shard
   std::vector<Walker> walkers;               // by executor
+  // By executor, not by shard: each has a compression table, which the memory budget does not count.
+  std::deque<persist::RdbEncoder> encoders;
   BufferKind kind = BufferKind::kSavedSnapshot;
   // ---- executor 0 only ----
   struct Handed {
@@ -259,9 +262,12 @@ absl::Status SnapshotWriter::BeginParts(const std::shared_ptr<Run>& run,
   for (uint32_t i = 0; i < shards_; ++i) {
     run->parts.push_back(std::make_unique<Part>(request));
   }
+  while (run->encoders.size() < states_[0]->env.executor().Count()) {
+    run->encoders.emplace_back(request.encode);
+  }
   TokenSet tokens(states_[0]->env.executor(), states_[0]->shards);
   tokens.Collect(EveryShard(shards_));
-  const persist::RdbEncoder& encoder = run->parts[0]->encoder;
+  const persist::RdbEncoder& encoder = run->encoders[0];
   const Entry* const timed_hash = FindTimedHashAnywhere();
   if (timed_hash != nullptr && request.at_timed_hash != nullptr) {
     const std::string key(timed_hash->key());
@@ -284,10 +290,11 @@ absl::Status SnapshotWriter::BeginParts(const std::shared_ptr<Run>& run,
     Keyspace* const keyspace = states_[0]->keyspaces[i];
     keyspace->BeginSnapshot(
         [this, run, keyspace, part = run->parts[i].get()](DbIndex db, const Entry& entry) {
-          if (part->walking) return part->Add(db, entry, keyspace->held());
-          const uint64_t bytes = part->AddForCommand(db, entry, keyspace->held());
-          if (bytes == 0) return;
           ExecutorState& here = *states_[states_[0]->env.executor().Current()];
+          persist::RdbEncoder& own = run->encoders[here.index];
+          if (part->walking) return part->Add(db, entry, keyspace->held(), own);
+          const uint64_t bytes = part->AddForCommand(db, entry, keyspace->held(), own);
+          if (bytes == 0) return;
           CountBuffer(here, run->kind, static_cast<int64_t>(bytes));
         });
   }
@@ -298,7 +305,7 @@ absl::Status SnapshotWriter::BeginParts(const std::shared_ptr<Run>& run,
 void SnapshotWriter::AddLibraries(const Run& run, SnapshotFormat format, ByteBuffer* head) {
   for (const auto& [name, library] : states_[0]->scripts->libraries().libraries()) {
     if (format == SnapshotFormat::kRdb) {
-      run.parts[0]->encoder.Function(library->code, *head);
+      run.encoders[0].Function(library->code, *head);
     } else {
       run.parts[0]->AppendWords({"FUNCTION", "LOAD", library->code});
     }
@@ -316,8 +323,8 @@ void SnapshotWriter::Describe(Run& run, ByteBuffer* head) {
       deadlines += db == nullptr ? 0 : db->DeadlineCount();
     }
     if (keys == 0) continue;
-    run.parts[0]->encoder.SelectDb(DbIndex{at}, *head);
-    run.parts[0]->encoder.Sizes(keys, deadlines, *head);
+    run.encoders[0].SelectDb(DbIndex{at}, *head);
+    run.encoders[0].Sizes(keys, deadlines, *head);
     run.progress.keys_total += keys;
   }
 }
@@ -393,7 +400,7 @@ absl::Status SnapshotWriter::WriteParts(Run& run, const SnapshotRequest& request
     Credit(handed->executor, handed->bytes.size());
   }
   if (status.ok() && rdb && request.content == CopyContent::kAll) {
-    status = WriteGraphRecords(*states_[0]->indexes, run.parts[0]->encoder, [&](auto bytes) {
+    status = WriteGraphRecords(*states_[0]->indexes, run.encoders[0], [&](auto bytes) {
       return request.cancelled && request.cancelled() ? absl::CancelledError("cancelled")
                                                       : write(bytes);
     });
