@@ -19,7 +19,8 @@
 namespace norn::net::backup {
 namespace {
 
-constexpr size_t kChunkBytes = size_t{1024} * 1024;
+constexpr size_t kChunkBytesMin = size_t{64} * 1024;
+constexpr size_t kChunkBytesMax = size_t{1024} * 1024;
 // The longest that a step waits before it answers.
 constexpr Duration kStepWait = Duration::Seconds(1);
 constexpr Duration kSilenceBeforeCut = Duration::Seconds(5);
@@ -27,6 +28,13 @@ constexpr Duration kSilenceAfterCut = Duration::Seconds(30);
 // From then on the offer asks whether its client is still connected.
 constexpr Duration kSilenceBeforeCheck = Duration::Seconds(1);
 constexpr Duration kOfferLook = Duration::Millis(100);
+
+// A chunk is copied several times on its way to the client, and those copies are not counted in the memory budget.
+size_t ChunkBytesFor(const BudgetView& budget) {
+  constexpr uint64_t kChunksInBudget = 128;
+  if (!budget.on()) return kChunkBytesMax;
+  return std::clamp<size_t>(budget.budget_bytes / kChunksInBudget, kChunkBytesMin, kChunkBytesMax);
+}
 
 SlotSet SlotsOfRoute(const cluster::SlotRoutes& routes, cluster::RouteIndex index) {
   SlotSet slots;
@@ -109,7 +117,7 @@ class SnapshotOffer::Offer final : public persist::RemoteSink {
 
   Answer Read() {
     if (phase_ < Phase::kCut) Fail("ERR READ must follow CUT");
-    Await([this] { return chunk_.size() >= kChunkBytes || phase_ == Phase::kOver; },
+    Await([this] { return chunk_.size() >= chunk_bytes_ || phase_ == Phase::kOver; },
           Now() + kStepWait);
     if (chunk_.empty() && phase_ == Phase::kOver) return OrError({Answer::Kind::kNull});
     changed_.WakeAll();
@@ -131,12 +139,12 @@ class SnapshotOffer::Offer final : public persist::RemoteSink {
 
   absl::Status Write(std::string_view bytes) override {
     while (!bytes.empty() &&
-           Await([this] { return chunk_.size() < kChunkBytes; }, Instant::Never())) {
-      const std::string_view piece = bytes.substr(0, kChunkBytes - chunk_.size());
+           Await([this] { return chunk_.size() < chunk_bytes_; }, Instant::Never())) {
+      const std::string_view piece = bytes.substr(0, chunk_bytes_ - chunk_.size());
       chunk_.append(piece);
       bytes.remove_prefix(piece.size());
       bytes_ += piece.size();
-      if (chunk_.size() >= kChunkBytes) changed_.WakeAll();
+      if (chunk_.size() >= chunk_bytes_) changed_.WakeAll();
     }
     return error_.empty() ? absl::OkStatus() : absl::CancelledError("cancelled");
   }
@@ -224,6 +232,7 @@ class SnapshotOffer::Offer final : public persist::RemoteSink {
   Node& node_;
   Replication& replication_;
   const ClientId client_;
+  const size_t chunk_bytes_ = ChunkBytesFor(node_.state(0).budget);
   WaitQueue changed_;
   Phase phase_ = Phase::kQueued;
   std::string error_;  // the first; empty: none
