@@ -1,13 +1,17 @@
 """The room between maxmemory and the memory limit bounds all buffers. The option memory-limit stands in for a cgroup here."""
 
 import contextlib
+import glob
+import os
 import random
+import shutil
 import signal
 import threading
 import unittest
 
 from cluster import ClusterCase, free_node_port, me, slot_of
-from harness import HOST, wait_for
+from endpoints import EndpointCase
+from harness import HOST, Server, wait_for
 from link import Link
 from replication import ReplicationCase, linked
 from slot_migration_test import migrations
@@ -100,6 +104,50 @@ class Clients(ReplicationCase):
         self.assertIn("OOM ", str(server.ask("EVAL", script, 0, VALUE)))
         self.assertLess(number(server, "memory", "used_memory"), 60 * MB)
 
+    def full_with_large_collections(self) -> Server:
+        """The data may grow by less than 8 MiB, and each of the keys set, zset and list has 12 MB."""
+        server = self.serve({"memory-limit": "104mb"})
+        with server.wire() as wire:
+            for i in range(1500):
+                member = b"%d" % i + VALUE
+                wire.run("SADD", "set", member)
+                wire.run("GEOADD", "zset", 10, 10, member)
+                wire.run("RPUSH", "list", member)
+        self.assertEqual(server.ask("CONFIG", "SET", "maxmemory", "40mb"), "OK")
+        return server
+
+    def test_a_result_that_does_not_fit_is_refused(self) -> None:
+        server = self.full_with_large_collections()
+        server.ask("SET", "to", "kept")
+        area = "FROMLONLAT 10 10 BYRADIUS 1 km"
+        lines = ["SUNIONSTORE to set", "SINTERSTORE to set set", "SDIFFSTORE to set none", "SUNION set", "ZUNIONSTORE to 2 zset set",
+                 "ZINTERSTORE to 1 zset", "ZDIFFSTORE to 1 set", "ZUNION 1 zset", "ZINTER 1 set", "ZDIFF 1 zset", "ZRANGESTORE to zset 0 -1",
+                 f"GEOSEARCHSTORE to zset {area}", "GEORADIUS zset 10 10 1 km STORE to", f"GEOSEARCH zset {area} COUNT 1",
+                 "SORT list ALPHA STORE to", "SORT set ALPHA LIMIT 0 1", "SORT zset BY nosort STORE to"]
+        for line in lines:
+            with self.subTest(line):
+                self.assertRegex(str(server.ask(*line.split()))[:80], "^OOM the command needs more memory")
+                self.assertEqual(server.ask("GET", "to"), b"kept")
+            server.ask("DEL", "to")
+            wait_for(lambda: server.ask("SET", "to", "kept") == "OK", "the node has room")
+
+    def test_a_small_result_of_large_keys_is_stored(self) -> None:
+        server = self.full_with_large_collections()
+        for line, count in (("SDIFFSTORE to set set", 0), ("ZRANGESTORE to zset 0 19", 20), ("SORT list BY nosort LIMIT 0 20 STORE to", 20),
+                            ("GEOSEARCHSTORE to zset FROMLONLAT 10 10 BYRADIUS 1 km COUNT 20 ANY", 20)):
+            self.assertEqual(server.ask(*line.split()), count, line)
+
+    def test_a_payload_that_expands_too_far_is_refused(self) -> None:
+        source, server = self.serve(), self.serve(LIMITED)
+        for key, count in (("large", 60), ("small", 5)):
+            for _ in range(count):
+                source.ask("RPUSH", key, "x" * MB)
+        large, small = source.ask("DUMP", "large"), source.ask("DUMP", "small")
+        self.assertLess(len(large), MB)
+        self.assertRegex(str(server.ask("RESTORE", "key", 0, large)), "^OOM ")
+        self.assertIn("OOM ", str(server.ask("EVAL", "return redis.call('restore', KEYS[1], 0, ARGV[1])", 1, "key", large)))
+        self.assertEqual(server.ask("RESTORE", "key", 0, small), "OK")
+
     def test_a_small_script_that_has_written_runs_to_its_end(self):
         server = self.serve({"memory-limit": "104mb"})
         self.assertEqual(server.ask("SETRANGE", "large", 55 * MB, "x"), 55 * MB + 1)
@@ -182,6 +230,35 @@ class Replicas(ReplicationCase):
         self.assertEqual(replica.info("keyspace")["db0"].split(",")[0], "keys=2")
         self.assertTrue(linked(replica))
 
+    def test_a_writable_replica_refuses_its_clients_but_not_its_primary(self) -> None:
+        primary, replica = self.serve(), self.serve({**LIMITED, "replica-read-only": "no"})
+        self.attach(replica, primary.port)
+        with replica.wire() as wire:
+            replies = [wire.run("SET", f"own:{i}", VALUE) for i in range(7000)]
+            self.assertEqual(replies[:5000], ["OK"] * 5000)
+            self.assertRegex(str(replies[-1]), "^OOM ")
+            self.assertLess(number(replica, "memory", "used_memory"), 54 * MB)
+            write(primary, 100)
+            wait_for(lambda: replica.ask("GET", "key:99") == VALUE, "the primary's writes arrive")
+            wire.run("MULTI")
+            wire.run("SET", "queued", VALUE)
+            self.assertRegex(str(wire.run("EXEC")), "^EXECABORT .*OOM ")
+            self.assertEqual(wire.run("DEL", *(f"own:{i}" for i in range(1000))), 1000)
+            wait_for(lambda: wire.run("SET", "own", VALUE) == "OK", "there is room again")
+
+
+class Endpoints(EndpointCase):
+    def test_forwarded_commands_that_wait_are_bounded_in_sum(self) -> None:
+        """Each transaction alone is within the limit of a request. Its first command waits, and the rest stays in its stream's inbox."""
+        owner, endpoint = self.member(LIMITED), self.member({"endpoint-only": "yes", "endpoint-timeout": "60000"})
+        self.form([owner], others=[endpoint])
+        write(owner, 4000)
+        self.assertEqual(owner.ask("CLIENT", "PAUSE", 600_000, "ALL"), "OK")
+        transaction = encode(["MULTI"]) + encode(["SET", "key", VALUE]) * 500 + encode(["EXEC"])
+        for _ in range(12):
+            self.connect(endpoint).send(transaction)
+        wait_for(lambda: "The memory budget is short" in owner.log(), "a forwarded client is disconnected")
+
 
 class SlowLink(Link):
     """Delays each piece of every connection."""
@@ -196,6 +273,54 @@ class SlowLink(Link):
     def __init__(self, port):
         super().__init__(port)
         self.late = self.Late()
+
+
+class DroppedData(ClusterCase):
+    def interrupt_full_sync(self, files: dict[str, str]) -> None:
+        """Leaves the replica with the key "old" in its files only, and its link to the primary broken."""
+        port = free_node_port()
+        self.link = SlowLink(port)
+        self.addCleanup(self.link.close)
+        self.link.late = {}
+        self.flags = {"cluster-announce-port": str(self.link.port), "cluster-announce-bus-port": str(port + 10000), "repl-backlog-size": "16kb"}
+        self.primary = self.node(flags=self.flags, port=port)
+        self.replica = self.node(flags={"repl-diskless-load": "flush-before-load", **files})
+        self.primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        self.primary.ask("CLUSTER", "MEET", HOST, self.replica.port)
+        wait_for(lambda: self.primary.ask("SET", "old", "kept") == "OK", "the primary serves")
+        wait_for(lambda: self.replica.ask("CLUSTER", "REPLICATE", me(self.primary).id) == "OK", "the replica knows its primary")
+        wait_for(lambda: linked(self.replica) and self.replica.ask("SAVE") == "OK", "the replica has saved the key")
+        wait_for(lambda: self.replica.info("persistence")["aof_rewrite_in_progress"] == "0", "the replica's log has the key")
+        self.link.cut(broken=True)
+        write(self.primary, 3000)
+        self.link.late = SlowLink.Late()
+        self.link.mend()
+        wait_for(lambda: self.replica.info("memory")["dataset_dropped"] == "1", "the replica drops its data")
+        self.link.cut(broken=True)
+        self.link.late = {}
+
+    def assert_kept_aside(self, name: str, files: dict[str, str]) -> None:
+        self.interrupt_full_sync(files)
+        self.primary.kill()
+        self.again(self.primary, self.flags)
+        self.link.mend()
+        wait_for(lambda: linked(self.replica), "the replica follows the empty primary", 60)
+        (aside,) = glob.glob(f"{self.replica.folder}/*.aside-*")
+        os.makedirs(self.path("rescued"))
+        shutil.move(aside, self.path("rescued", name))
+        self.assertEqual(self.start(files, folder=self.path("rescued")).ask("GET", "old"), b"kept")
+
+    def test_the_log_is_kept_if_the_primary_comes_back_empty(self) -> None:
+        self.assert_kept_aside("appendonlydir", {"appendonly": "yes"})
+
+    def test_the_snapshot_is_kept_if_the_primary_comes_back_empty(self) -> None:
+        self.assert_kept_aside("dump.rdb", {"save": "3600 1"})
+
+    def test_nothing_is_kept_if_the_same_primary_finishes_the_full_sync(self) -> None:
+        self.interrupt_full_sync({"save": "3600 1"})
+        self.link.mend()
+        wait_for(lambda: linked(self.replica), "the replica has loaded")
+        self.assertEqual((self.replica.ask("DBSIZE"), glob.glob(f"{self.replica.folder}/*.aside-*")), (3001, []))
 
 
 class Migrations(ClusterCase):
