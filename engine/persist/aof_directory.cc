@@ -6,6 +6,7 @@
 
 #include "engine/base/number.h"
 #include "engine/persist/atomic_file.h"
+#include "engine/persist/file_copy.h"
 #include "engine/persist/file_source.h"
 
 namespace norn::persist {
@@ -124,6 +125,23 @@ absl::Status RemoveHistory(env::Disk& disk, const AofNames& names, AofManifest* 
   status = StoreManifest(disk, names, without);
   if (status.ok()) *manifest = std::move(without);
   return status;
+}
+
+absl::StatusOr<bool> CopyLog(env::Disk& disk, const AofNames& from, const AofNames& to) {
+  absl::StatusOr<AofManifest> manifest = LoadManifest(disk, from);
+  if (!manifest.ok()) return manifest.status();
+  if (manifest->empty()) return false;
+  if (absl::Status made = MakeAofDir(disk, to); !made.ok()) return made;
+  manifest->history.clear();
+  std::vector<AofManifest::FileEntry> files = manifest->incrs;
+  if (manifest->base) files.push_back(*manifest->base);
+  for (const AofManifest::FileEntry& file : files) {
+    const absl::StatusOr<bool> copied = CopyFile(
+        disk, from.Path(file.name), {.path = to.Path(file.name), .temporary_name = "temp-copy"});
+    if (!copied.ok()) return copied.status();
+  }
+  if (absl::Status stored = StoreManifest(disk, to, *manifest); !stored.ok()) return stored;
+  return true;
 }
 
 }  // namespace norn::persist

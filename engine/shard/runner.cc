@@ -73,8 +73,7 @@ constexpr Duration kTurn = Duration::Millis(1);
     const Refusal refusal = LateRefusal(command, session);
     if (!refusal.empty()) return Refuse(command.spec, refusal, reply);
     if (ConditionFor(session).replica && !session.from_primary && command.spec->Has(kWrite)) {
-      // maxmemory does not stop a replica's clients. EXEC and scripts ask for themselves.
-      const bool grows = command.spec->Has(kDenyOom) && !session.executing;
+      const bool grows = command.spec->Has(kDenyOom) && !session.executing;  // else asked already
       if (grows && !BudgetAllowsGrowth(state_, 1)) return Refuse(command.spec, kOutOfMemory, reply);
       state_.node.NoteUnreplicatedChange();
     }

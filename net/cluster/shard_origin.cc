@@ -13,7 +13,7 @@
 #include "engine/persist/file_source.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/token_set.h"
-#include "net/cluster/dropped_files.h"
+#include "net/replication/dropped_files.h"
 
 namespace norn::net {
 namespace {

@@ -1,4 +1,4 @@
-#include "net/cluster/dropped_files.h"
+#include "net/replication/dropped_files.h"
 
 #include <fmt/format.h>
 
