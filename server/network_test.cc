@@ -7,13 +7,16 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <fstream>
 #include <functional>
+#include <future>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "engine/fiber/spawn.h"
+#include "server/name_resolver.h"
 #include "server/real_env.h"
 #include "server/socket_address.h"
 #include "server/temp_dir_test.h"
@@ -83,6 +86,29 @@ TEST(Network, ConnectsToANameAndTellsWhenThereIsNone) {
     EXPECT_EQ(none.code(), absl::StatusCode::kUnavailable) << none;
     EXPECT_THAT(std::string(none.message()), HasSubstr("no-such-host.invalid"));
   });
+}
+
+TEST(NameResolver, ASilentLookupHoldsUpNeitherItsCallersNorOtherNamesNorTheExit) {
+  std::promise<void> answer;
+  const auto silent_lookups = std::make_shared<std::atomic<int>>(0);
+  const auto look_up = [silent_lookups,
+                        answered = answer.get_future().share()](const std::string& address) {
+    if (address == "silent:80") {
+      ++*silent_lookups;
+      answered.wait();
+    }
+    return LookUpName("127.0.0.1:80");
+  };
+  RunNode(1, [&](env::Env& env) {
+    NameResolver names(env, look_up);
+    for (int i = 0; i < 100; ++i) {
+      EXPECT_EQ(names.Resolve("silent:80", env.clock().Now() + Duration::Millis(1)).status().code(),
+                absl::StatusCode::kDeadlineExceeded);
+    }
+    EXPECT_EQ(names.Resolve("other:80", Instant::Never()).value().at(0).ToString(), "127.0.0.1:80");
+  });
+  EXPECT_LE(*silent_lookups, 1);
+  answer.set_value();
 }
 
 TEST(Network, AnAddressOfAnotherMachineIsNotFound) {

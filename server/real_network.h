@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "engine/env/network.h"
-#include "server/io_pool.h"
+#include "server/name_resolver.h"
 #include "server/shared_listener.h"
 #include "server/socket_address.h"
 
@@ -14,8 +14,8 @@ namespace norn::server {
 
 class RealNetwork : public env::Network {
  public:
-  // Host names are looked up on threads of `pool`, which outlives the network's use.
-  explicit RealNetwork(IoPool& pool) : pool_(pool) {}
+  // `env` outlives it.
+  explicit RealNetwork(env::Env& env) : names_(env) {}
 
   absl::StatusOr<std::unique_ptr<env::Listener>> Listen(std::string_view address,
                                                         const env::ListenOptions& options) override;
@@ -28,11 +28,11 @@ class RealNetwork : public env::Network {
   std::vector<std::string> ListeningAddresses();
 
  private:
-  absl::StatusOr<std::vector<SocketAddress>> Resolve(std::string_view address);
+  ResolvedAddresses Resolve(std::string_view address, Instant deadline);
 
   SocketAddress source();
 
-  IoPool& pool_;
+  NameResolver names_;
   std::mutex source_mutex_;
   SocketAddress source_;
   ListenerTable listeners_;
