@@ -45,6 +45,25 @@ TEST_F(Planner, KeepsCopiesOnDifferentHostsWithOneZoneOrNone) {
   }
 }
 
+TEST_F(Planner, LeavesNoneOfThreeHostsHalfOfTheVotes) {
+  for (const uint32_t count : {1u, 0u}) {
+    zones = count;
+    hosts = "";
+    RestWith(2, 2);
+    ASSERT_EQ(Primaries().size(), 2u);
+    hosts = std::string(size, 'x');
+    hosts[ReplicasOf(*Primaries()[0])[0]->number] = 'y';
+    hosts[Primaries()[1]->number] = 'z';
+    ASSERT_TRUE(Rest());
+    std::map<std::string, int> votes;
+    for (const Node* primary : Primaries()) {
+      votes[HostOf(*primary)] += 2;
+      votes[HostOf(*ReplicasOf(*primary).at(0))] += 1;
+    }
+    EXPECT_EQ(votes, (std::map<std::string, int>{{"x", 2}, {"y", 2}, {"z", 2}}));
+  }
+}
+
 TEST_F(Planner, SwapsAReplicaWithAWitnessOnAnotherHost) {
   zones = 0;
   RestWith(1, 1);

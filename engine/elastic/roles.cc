@@ -79,6 +79,13 @@ uint32_t CountPermanentVoters(const Round& round) {
   return voters;
 }
 
+// Returns a positive number if moving `moved` votes from one zone or host to another makes them more even, and 0 if it changes nothing.
+int64_t GainOfMove(const std::map<std::string, int64_t>& votes, const std::string& from,
+                   const std::string& to, int64_t moved) {
+  if (from == to) return 0;
+  return from.empty() || to.empty() ? -1 : votes.at(from) - votes.at(to) - moved;
+}
+
 }  // namespace
 
 ExtraNodes CountExtraNodes(const Round& round, const Demand& demand) {
@@ -485,29 +492,35 @@ void Roles::TradeDomains(const Domains& unwanted) {
   }
 }
 
-// A primary has one more vote for each of its replicas (cluster/view/voter_table.h), so even zones also outlive the loss of one.
+// A primary has one more vote for each of its replicas (cluster/view/voter_table.h), so even zones and hosts also outlive the loss of one.
 void Roles::SpreadPrimaries() {
   if (!round_.may_tidy || !round_.whole || round_.plan.state > State::kWaiting) return;
   const int64_t bonus = round_.goals().replicas;
-  std::map<std::string, int64_t> votes;  // by zone
+  std::map<std::string, int64_t> zone_votes;
+  std::map<std::string, int64_t> host_votes;
   for (const Shard& shard : round_.shards) {
     if (!IsComplete(round_, shard)) return;
-    votes[shard.primary->zone] += bonus;
-    for (const NodeFacts* node : shard.members()) ++votes[node->zone];
+    for (const NodeFacts* node : shard.members()) {
+      const int64_t votes = node == shard.primary ? 1 + bonus : 1;
+      zone_votes[node->zone] += votes;
+      host_votes[node->host] += votes;
+    }
   }
   const Shard* from = nullptr;
   const NodeFacts* to = nullptr;
-  int64_t widest = bonus;  // R4
+  std::pair<int64_t, int64_t> best_gain;  // R4: for the zones, and then for the hosts
   for (const Shard& shard : round_.shards) {
     for (const NodeFacts* node : shard.replicas) {
-      const bool known = !node->zone.empty() && !shard.primary->zone.empty();
-      const int64_t gap = votes[shard.primary->zone] - votes[node->zone];
-      if (!known || gap <= widest || !node->report->may_lead || round_.IsDrained(*node)) continue;
-      std::tie(from, to, widest) = std::tuple(&shard, node, gap);
+      if (!node->report->may_lead || round_.IsDrained(*node)) continue;
+      const std::pair gain(GainOfMove(zone_votes, shard.primary->zone, node->zone, bonus),
+                           GainOfMove(host_votes, shard.primary->host, node->host, bonus));
+      if (gain > best_gain) std::tie(from, to, best_gain) = std::tuple(&shard, node, gain);
     }
   }
   if (from == nullptr) return;
-  const std::string why = fmt::format("zone {} has too many primaries", from->primary->zone);
+  const bool of_zone = best_gain.first > 0;
+  const std::string why = fmt::format("{} {} has too many primaries", of_zone ? "zone" : "host",
+                                      of_zone ? from->primary->zone : from->primary->host);
   if (round_.timers.Held("uneven zones") < kSpreadPatience)
     return round_.Say(State::kBalancing, why);
   Promote(*to, *from, State::kBalancing, why);

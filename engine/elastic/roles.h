@@ -5,7 +5,8 @@
 //       leaves. So a shard never has fewer copies for it.
 //   R2  Only a drain or a failure may leave a shard in fewer zones, or on fewer hosts, than before.
 //   R3  A new shard has its replicas before it gets a slot.
-//   R4  A failover that spreads primaries lowers the sum of the squares of the zones' votes, so there is a last one.
+//   R4  A failover that spreads primaries lowers the sum of the squares of the zones' votes, or keeps it and lowers that of the
+//       hosts' votes. So there is a last one.
 
 #include <cstdint>
 #include <map>
