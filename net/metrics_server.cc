@@ -227,19 +227,17 @@ HttpResponse MetricsServer::Probe(std::string (*why_not)(const Readiness&)) {
   // Before its join a proxy has no cluster to catch up with, and reports the routes that it lacks.
   const bool unjoined = cluster_ != nullptr && options.endpoint_only &&
                         cluster_->member()->view().nodes().size() == 1;
-  const std::string reasons =
-      why_not({.loading = !started_ || node_.IsLoading(),
-               .rebuilding = node_.state(0).indexes->Rebuilding(),
-               .behind = spread != nullptr && spread->IsBehind() && !unjoined,
-               .shutting_down = node_.IsShuttingDown(),
-               .replication = node_.replication().View().info,
-               .cluster = ClusterInfo(),
-               .cut_off_owner = CutOffOwner(),
-               .joins_set_below = options.sync_eligible ? target : 0,
-               .awaits_role = cluster_ != nullptr && options.elastic_shards.on() &&
-                              cluster::AwaitsRole(cluster_->member()->view(),
-                                                  static_cast<size_t>(options.elastic_replicas)),
-               .indispensable_next = IndispensableNext()});
+  const std::string reasons = why_not(
+      {.loading = !started_ || node_.IsLoading(),
+       .rebuilding = node_.state(0).indexes->Rebuilding(),
+       .behind = spread != nullptr && spread->IsBehind() && !unjoined,
+       .shutting_down = node_.IsShuttingDown(),
+       .replication = node_.replication().View().info,
+       .cluster = ClusterInfo(),
+       .cut_off_owner = CutOffOwner(),
+       .joins_set_below = options.sync_eligible ? target : 0,
+       .awaits_role = cluster_ != nullptr && role_wait_->AwaitsRole(cluster_->member()->view()),
+       .indispensable_next = IndispensableNext()});
   if (reasons.empty()) return {.body = "ready\n"};
   return {.status = 503, .body = reasons};
 }

@@ -21,13 +21,13 @@
 #include "engine/env/env.h"
 #include "engine/metrics/node_metrics.h"
 #include "engine/node/node.h"
+#include "net/elastic/role_wait.h"
 #include "net/http/prometheus_storage.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {
 
 class Cluster;
-class PeerPool;
 namespace endpoint {
 class Hub;
 }
@@ -51,6 +51,7 @@ class MetricsServer {
   void SetClusterLinks(PeerPool& peers, const endpoint::Hub& hub) {
     peers_ = &peers;
     hub_ = &hub;
+    role_wait_.emplace(node_, peers);
   }
   void Stop();
   PrometheusStorage& storage() { return storage_; }
@@ -92,6 +93,7 @@ class MetricsServer {
   Cluster* cluster_ = nullptr;
   PeerPool* peers_ = nullptr;
   const endpoint::Hub* hub_ = nullptr;
+  std::optional<elastic::RoleWait> role_wait_;
 };
 
 }  // namespace norn::net

@@ -3,7 +3,8 @@
 import unittest
 
 from cluster import ClusterCase, me
-from harness import HOST, Server, info_fields, wait_for
+from harness import HOST, Server, free_port, info_fields, wait_for
+from metrics_test import get
 
 FLAGS = {"elastic-shards": "1..1", "cluster-secret": "a-secret-of-this-test", "cluster-node-timeout": "5000", "maxmemory": "64mb",
          "elastic-grow-busy": "100", "appendonly": "yes"}
@@ -55,6 +56,24 @@ class Elastic(ClusterCase):
 
         wait_for(lambda: first.ask("CLUSTER", "ELASTIC", "UNDRAIN", "shop-0") == "OK", "all nodes take the order")
         await_status(first, state="steady", nodes_spare="1")
+
+    def test_a_replica_with_files_leaves_a_single_shard(self):
+        first, replica = (self.node(flags={**flags_of(number), "cluster-single-shard": "yes"}) for number in range(2))
+        self.assertEqual(first.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383), "OK")
+        self.assertEqual(replica.ask("CLUSTER", "MEET", HOST, first.port), "OK")
+        await_status(first, nodes="2", replicas_missing="0")
+        for server in (replica, first):
+            self.assertEqual(server.ask("CONFIG", "SET", "elastic-replicas", 0), "OK")
+        wait_for(lambda: "master" in me(replica).flags, "the replica has left")
+
+    def test_a_spare_node_is_in_step_while_the_controller_wants_fewer_replicas_than_it(self):
+        first, metrics = self.node(flags={**flags_of(0), "elastic-replicas": "0", "elastic-paused": "yes"}), free_port()
+        self.assertEqual(first.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383), "OK")
+        spare = self.node(flags={**flags_of(2), "elastic-replicas": "2", "metrics-port": str(metrics)})
+        self.assertEqual(spare.ask("CLUSTER", "MEET", HOST, first.port), "OK")
+        wait_for(lambda: get(metrics, "/in-step")[0] == 200, "it is in step")
+        self.assertEqual(first.ask("CONFIG", "SET", "elastic-replicas", 2), "OK")
+        wait_for(lambda: "waiting for a role" in get(metrics, "/in-step")[2], "it waits for its role")
 
     def test_wrong_orders_are_refused(self):
         server = self.node(flags={"cluster-single-shard": "yes"})

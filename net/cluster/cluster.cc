@@ -612,10 +612,10 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
 }
 
 void Cluster::RunHere(const cluster::ClusterCall& call) {
-  if (const std::string_view why = cluster::SingleShardRefusal(*member_, call.order);
-      !why.empty()) {
-    return call.reply.Error(why);
-  }
+  const std::string_view why = cluster::SingleShardRefusal(*member_, call.order);
+  // PERSIST moves no slot, and a replica needs it before it leaves its shard.
+  const bool persists = call.order == ClusterOrder::kSyncSlots && WordIs(call.words[2], "persist");
+  if (!why.empty() && !persists) return call.reply.Error(why);
   if (migrations_.key_moves().Run(call) || migrations_.Run(call)) return;
   const KeyDiscards::Assignment assignment(migrations_.key_discards(), call);
   if (assignment.refused()) return;

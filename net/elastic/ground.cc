@@ -15,9 +15,9 @@ const cluster::ClusterNode* Ground::Find(std::string_view id) const {
   return parsed ? view().Find(*parsed) : nullptr;
 }
 
-const cluster::ClusterNode* Ground::Controller() const {
+const cluster::ClusterNode* ControllerOf(const cluster::Topology& view) {
   const cluster::ClusterNode* lowest = nullptr;
-  for (const auto& [id, one] : view().nodes()) {
+  for (const auto& [id, one] : view.nodes()) {
     if (!one.owns_slots() || one.health == cluster::Health::kFailed) continue;
     if (lowest == nullptr || one.slots.front().first < lowest->slots.front().first) lowest = &one;
   }

@@ -18,6 +18,9 @@ namespace norn::net::elastic {
 
 namespace planning = norn::elastic;
 
+// Returns the owner of the lowest slot whose owner has not failed; null: there is none. Voters choose it as they do any primary.
+const cluster::ClusterNode* ControllerOf(const cluster::Topology& view);
+
 struct Ground {
   const config::Options& options() const { return node.state(0).options(); }
   env::Logger& log() const { return node.state(0).log; }
@@ -28,8 +31,7 @@ struct Ground {
   const cluster::Topology& view() const { return cluster.member()->view(); }
   const cluster::ClusterNode* Find(std::string_view id) const;
 
-  // Returns the owner of the lowest slot whose owner has not failed; null: there is none. Voters choose it as they do any primary.
-  const cluster::ClusterNode* Controller() const;
+  const cluster::ClusterNode* Controller() const { return ControllerOf(view()); }
   // Returns the replicas that a shard is to have: at least as many as its writes need.
   uint32_t ReplicasWanted() const;
 
