@@ -102,6 +102,26 @@ class Outages(EndpointCase):
         owner.ask("SCRIPT", "LOAD", "return 1")
         self.assertEqual(wire.run("SCRIPT", "EXISTS", sha, "0" * 40), [1, 0])
 
+    def test_loading_a_known_script_does_not_wait_for_a_silent_proxy(self):
+        flags = {"cluster-node-timeout": "600000"}  # the proxy is never suspected
+        owner, proxy = self.member(flags), self.member({**flags, "endpoint-only": "yes"})
+        self.form([owner], others=[proxy])
+        wire = self.connect(owner)
+        sha = wire.run("SCRIPT", "LOAD", "return 1")
+        self.freeze(proxy)
+        owner.ask("SCRIPT", "FLUSH")
+        self.assertEqual(wire.run("SCRIPT", "LOAD", "return 1"), sha)
+        self.assertEqual(wire.run("EVALSHA", sha, 0), 1)
+
+    def test_a_change_that_cannot_be_stored_names_the_disk(self):
+        owner = self.member()
+        self.form([owner])
+        wire, path = self.connect(owner), os.path.join(owner.folder, "nodes.conf.shared")
+        self.assertEqual(wire.run("ACL", "SETUSER", "one"), "OK")
+        os.remove(path)
+        os.makedirs(os.path.join(path, "in-the-way"))
+        self.assertRegex(str(wire.run("ACL", "SETUSER", "two")), f"^CLUSTERDOWN .* node {me(owner).id[:8]} has not stored it; its disk")
+
 
 if __name__ == "__main__":
     unittest.main()

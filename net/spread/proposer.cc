@@ -118,6 +118,7 @@ absl::Status Proposer::TryPromises(Attempt& attempt) {
 
 absl::Status Proposer::Commit(const Attempt& attempt, const spread::State& delta) {
   own_.Merge(delta, attempt.command.client);
+  const uint64_t digest = own_.digest();
   exchange_.Finish(attempt.version);
   const std::vector<std::string> nodes = exchange_.NodesUp();
   const Attempt committing{attempt.command, Now() + exchange_.patience(), attempt.version};
@@ -130,6 +131,7 @@ absl::Status Proposer::Commit(const Attempt& attempt, const spread::State& delta
   const absl::Status older = TellOlderNodes(committing, outcomes);
   absl::Status status = Judge(committing, outcomes);
   if (status.ok()) status = NeedMajority(outcomes);
+  if (status.ok()) confirmed_digest_ = digest;
   return status.ok() ? older : status;
 }
 
@@ -138,10 +140,17 @@ absl::Status Proposer::LoadAgain(const Attempt& attempt) {
   const spread::Request load{.step = spread::Request::Step::kCache,
                              .version = own_.state().table(spread::Kind::kScript).floor,
                              .scripts = {std::string(attempt.command.args[2])}};
-  const std::vector<std::string> nodes = exchange_.NodesUp();
+  std::vector<std::string> nodes = exchange_.NodesUp();
+  const uint64_t digest = own_.digest();
+  if (confirmed_digest_ == digest) {  // P4
+    std::erase_if(nodes, [this](const std::string& node) {
+      return node != exchange_.self() && exchange_.Find(node)->told.endpoint_only;
+    });
+  }
   // Its record may come from a change that was not acknowledged.
   absl::Status status = Judge(attempt, exchange_.AskAll(nodes, {}, attempt.deadline));
   if (!status.ok()) return status;
+  confirmed_digest_ = digest;
   const Exchange::Outcomes outcomes = exchange_.AskAll(nodes, load, attempt.deadline);
   status = Judge(attempt, outcomes);
   return status.ok() ? TellOlderNodes(attempt, outcomes) : status;
@@ -165,13 +174,19 @@ absl::Status Proposer::Judge(const Attempt& attempt, const Exchange::Outcomes& o
 
 absl::Status Proposer::NeedMajority(const Exchange::Outcomes& outcomes) {
   uint32_t votes = 0;
+  std::string cause;
   for (const auto& [node, outcome] : outcomes) {
     // Judge has let an older node pass only for scripts, which no node must keep for ever.
-    if (!outcome.ok() || outcome->stored) votes += exchange_.VotesOf(node);
+    if (!outcome.ok() || outcome->stored) {
+      votes += exchange_.VotesOf(node);
+    } else if (exchange_.VotesOf(node) > 0) {
+      cause = fmt::format(": node {} has not stored it; its disk may be full or slow, see its log",
+                          node.substr(0, 8));
+    }
   }
   const cluster::Electorate& voters = exchange_.view().electorate();
   if (voters.size == 0 || votes >= voters.quorum()) return absl::OkStatus();
-  return absl::ResourceExhaustedError("no majority of the cluster has confirmed it");
+  return absl::ResourceExhaustedError("no majority of the cluster has confirmed it" + cause);
 }
 
 absl::Status Proposer::TellOlderNodes(const Attempt& attempt, const Exchange::Outcomes& outcomes) {

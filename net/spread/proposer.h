@@ -10,10 +10,12 @@
 //   P2  After an error in the first two rounds nothing has changed. An error in the third is -UNCOMMITTED: the change goes on to spread,
 //       unless every node that has it fails first.
 //   P3  A node that is too old makes every change fail, except that of scripts: it gets the command itself.
+//   P4  Loading a known script does not wait for other proxies, which run no script, once all nodes have confirmed this node's state.
 //
 // Runs on executor 0.
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -63,6 +65,7 @@ class Proposer {
   bool running_ = false;
   WaitQueue queue_;
   uint64_t failures_ = 0;
+  std::optional<uint64_t> confirmed_digest_;  // of the last state that all nodes that were up had
 };
 
 }  // namespace norn::net
