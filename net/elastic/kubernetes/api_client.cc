@@ -43,12 +43,17 @@ ApiClient::ApiClient(env::Env& env, std::string address, std::string account)
       turns_(env.executor()) {}
 
 absl::StatusOr<std::string> ApiClient::Get(std::string_view target, Instant deadline) {
-  return Call("GET", target, "", deadline);
+  return Call("GET", target, "", "", deadline);
 }
 
 absl::StatusOr<std::string> ApiClient::MergePatch(std::string_view target, std::string_view patch,
                                                   Instant deadline) {
-  return Call("PATCH", target, patch, deadline);
+  return Call("PATCH", target, "application/merge-patch+json", patch, deadline);
+}
+
+absl::StatusOr<std::string> ApiClient::Apply(std::string_view target, std::string_view object,
+                                             Instant deadline) {
+  return Call("PATCH", target, "application/apply-patch+yaml", object, deadline);
 }
 
 absl::StatusOr<std::string> ApiClient::Namespace() {
@@ -60,7 +65,8 @@ absl::StatusOr<std::string> ApiClient::Namespace() {
 }
 
 absl::StatusOr<std::string> ApiClient::Call(std::string_view method, std::string_view target,
-                                            std::string_view patch, Instant deadline) {
+                                            std::string_view patch_type, std::string_view patch,
+                                            Instant deadline) {
   CHECK(FitsIntoHeader(target));
   if (env_.clock().Now() < not_before_) {  // A3
     return Failure(absl::StatusCode::kResourceExhausted, "has asked for a pause");
@@ -74,8 +80,7 @@ absl::StatusOr<std::string> ApiClient::Call(std::string_view method, std::string
       "Authorization: Bearer {}\r\n",
       method, target, address_, kVersion, *token);
   if (!patch.empty()) {
-    request += fmt::format("Content-Type: application/merge-patch+json\r\nContent-Length: {}\r\n",
-                           patch.size());
+    request += fmt::format("Content-Type: {}\r\nContent-Length: {}\r\n", patch_type, patch.size());
   }
   request += fmt::format("\r\n{}", patch);
 

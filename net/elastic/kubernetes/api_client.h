@@ -23,19 +23,23 @@ class ApiClient {
   // `address`: host:port. `account`: the folder with the files token, ca.crt and namespace.
   ApiClient(env::Env& env, std::string address, std::string account);
 
-  // Both return the body of a reply with status 200, and park until `deadline` at most. Aborted: 409. PermissionDenied: 403.
+  // These return the body of a reply with status 200, and park until `deadline` at most. Aborted: 409. PermissionDenied: 403.
   // Unauthenticated: 401. NotFound: 404. ResourceExhausted: 429, or A3. FailedPrecondition: the account's files, or A1.
   // Unavailable: all else. A request may reach the server twice, so a patch must name the version that it changes.
   absl::StatusOr<std::string> Get(std::string_view target, Instant deadline);
   absl::StatusOr<std::string> MergePatch(std::string_view target, std::string_view patch,
                                          Instant deadline);
+  // A server-side apply.
+  absl::StatusOr<std::string> Apply(std::string_view target, std::string_view object,
+                                    Instant deadline);
 
   // Returns the account's namespace, an IsApiWord. Parks.
   absl::StatusOr<std::string> Namespace();
 
  private:
   absl::StatusOr<std::string> Call(std::string_view method, std::string_view target,
-                                   std::string_view patch, Instant deadline);
+                                   std::string_view patch_type, std::string_view patch,
+                                   Instant deadline);
   absl::StatusOr<HttpReply> Exchange(std::string_view request, Instant deadline);
   absl::Status Connect(Instant deadline);
   absl::StatusOr<HttpReply> ReadReply(Instant deadline);

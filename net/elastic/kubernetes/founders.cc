@@ -1,5 +1,7 @@
 #include "net/elastic/kubernetes/founders.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "engine/base/line_pace.h"
@@ -26,6 +28,20 @@ absl::Status RaiseOnce(env::Logger& log, Provider& provider, uint32_t founders, 
   return raised;
 }
 
+// Repeats `attempt`, which takes a deadline, until it succeeds. `goal` follows "Cannot".
+template <typename Attempt>
+void RetryAtApiServer(env::Env& env, env::Logger& log, std::string_view goal, Attempt attempt) {
+  LinePace pace(Duration::Seconds(60));
+  for (;;) {
+    const absl::Status status = attempt(env.clock().Now() + kRaiseTryMax);
+    if (status.ok()) return;
+    if (!absl::IsAborted(status) && pace.Due(MessageOf(status), env.clock().Now())) {
+      log.Warning("Cannot {}: {}", goal, MessageOf(status));
+    }
+    env.executor().Park(env.clock().Now() + kRaisePause);
+  }
+}
+
 }  // namespace
 
 uint32_t SizeOfMembers(const cluster::Topology& view, std::string_view set) {
@@ -42,17 +58,9 @@ uint32_t SizeOfMembers(const cluster::Topology& view, std::string_view set) {
 
 void RaiseToFounders(env::Env& env, env::Logger& log, Provider& provider, uint32_t founders,
                      uint32_t members) {
-  LinePace pace(Duration::Seconds(60));
-  for (;;) {
-    const absl::Status status =
-        RaiseOnce(log, provider, founders, members, env.clock().Now() + kRaiseTryMax);
-    if (status.ok()) return;
-    if (!absl::IsAborted(status) && pace.Due(MessageOf(status), env.clock().Now())) {
-      log.Warning("Cannot make sure that the StatefulSet has its first {} pods: {}", founders,
-                  MessageOf(status));
-    }
-    env.executor().Park(env.clock().Now() + kRaisePause);
-  }
+  RetryAtApiServer(
+      env, log, fmt::format("make sure that the StatefulSet has its first {} pods", founders),
+      [&](Instant deadline) { return RaiseOnce(log, provider, founders, members, deadline); });
 }
 
 absl::Status StartRaisingToFounders(Node& node, const cluster::Topology& view) {
@@ -62,11 +70,15 @@ absl::Status StartRaisingToFounders(Node& node, const cluster::Topology& view) {
   }
   const absl::StatusOr<KubernetesSetup> setup = KubernetesSetup::From(options);
   if (!setup.ok()) return setup.status();
-  SpawnFiber(node.env().executor(), [&node, provider = MakeKubernetesProvider(node.env(), *setup),
-                                     founders = static_cast<uint32_t>(options.cluster_founders),
-                                     members = SizeOfMembers(view, setup->set)] {
-    RaiseToFounders(node.env(), node.state(0).log, *provider, founders, members);
-  });
+  SpawnFiber(node.env().executor(),
+             [&node, setup = *setup, founders = static_cast<uint32_t>(options.cluster_founders),
+              members = SizeOfMembers(view, setup->set)] {
+               env::Env& env = node.env();
+               env::Logger& log = node.state(0).log;
+               RaiseToFounders(env, log, *MakeKubernetesProvider(env, setup), founders, members);
+               RetryAtApiServer(env, log, "claim the StatefulSet's number of pods",
+                                [&](Instant deadline) { return ClaimSize(env, setup, deadline); });
+             });
   return absl::OkStatus();
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// A manifest that names the number of pods sets it again at each upgrade and rollback, and so ends pods that hold data. The chart
+// A manifest with a fixed number of pods sets it again at each upgrade and rollback, and so ends pods that hold data. A new release
 // therefore names none, and Kubernetes starts one pod. There is no controller yet, so that pod asks for the others.
 
 #include <cstdint>
@@ -22,7 +22,8 @@ uint32_t SizeOfMembers(const cluster::Topology& view, std::string_view set);
 void RaiseToFounders(env::Env& env, env::Logger& log, Provider& provider, uint32_t founders,
                      uint32_t members);
 
-// Does that on a fiber of its own if elastic-provider is kubernetes. Errors are those of KubernetesSetup::From. Requires: executor 0.
+// Does that and then ClaimSize, on a fiber of its own, if elastic-provider is kubernetes. Errors are those of KubernetesSetup::From.
+// Requires: executor 0.
 absl::Status StartRaisingToFounders(Node& node, const cluster::Topology& view);
 
 }  // namespace norn::net::elastic

@@ -68,6 +68,19 @@ class KubernetesProvider : public Provider {
     return api_.MergePatch(ScalePath(*space) + "?fieldManager=norn", patch, deadline).status();
   }
 
+  // Only an apply records an owner without changing the value.
+  absl::Status Claim(const Fleet& seen, Instant deadline) {
+    CHECK(IsApiWord(seen.version));
+    const absl::StatusOr<std::string> space = api_.Namespace();
+    if (!space.ok()) return space.status();
+    const std::string scale = fmt::format(
+        R"({{"apiVersion":"autoscaling/v1","kind":"Scale",)"
+        R"("metadata":{{"name":"{}","resourceVersion":"{}"}},"spec":{{"replicas":{}}}}})",
+        set_, seen.version, seen.size);
+    return api_.Apply(ScalePath(*space) + "?fieldManager=norn&force=true", scale, deadline)
+        .status();
+  }
+
  private:
   std::string ScalePath(std::string_view space) const {
     return fmt::format("/apis/apps/v1/namespaces/{}/statefulsets/{}/scale", space, set_);
@@ -139,6 +152,13 @@ absl::StatusOr<KubernetesSetup> KubernetesSetup::From(const config::Options& opt
 
 std::unique_ptr<Provider> MakeKubernetesProvider(env::Env& env, const KubernetesSetup& setup) {
   return std::make_unique<KubernetesProvider>(env, setup);
+}
+
+absl::Status ClaimSize(env::Env& env, KubernetesSetup setup, Instant deadline) {
+  setup.service.clear();  // it needs no zones
+  KubernetesProvider provider(env, setup);
+  const absl::StatusOr<Fleet> fleet = provider.Read(deadline);
+  return fleet.ok() ? provider.Claim(*fleet, deadline) : fleet.status();
 }
 
 absl::StatusOr<std::unique_ptr<Provider>> MakeKubernetesProvider(Node& node) {

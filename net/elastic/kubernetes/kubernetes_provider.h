@@ -29,4 +29,8 @@ struct KubernetesSetup {
 std::unique_ptr<Provider> MakeKubernetesProvider(env::Env& env, const KubernetesSetup& setup);
 absl::StatusOr<std::unique_ptr<Provider>> MakeKubernetesProvider(Node& node);
 
+// Makes the field manager `norn` an owner of the set's present size. Another manager's server-side apply can then neither change nor
+// remove that number unless it forces conflicts. Aborted: the set changed meanwhile. Parks.
+absl::Status ClaimSize(env::Env& env, KubernetesSetup setup, Instant deadline);
+
 }  // namespace norn::net::elastic

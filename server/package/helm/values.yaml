@@ -82,8 +82,9 @@ cluster:
   growMemory: 65    # percentage of maxmemory above which a shard gives slots away
   growBusy: 60      # the same for its threads' time; 100: never
   shrinkAfter: 300  # seconds of little use
-  # Set this for `helm upgrade --force-replace` (Helm 3: `--force`). Do not roll that release back afterwards.
-  namePodCount: false
+  # Whether an upgrade writes the present number of pods into the manifest. true: --force-replace (Helm 3: --force) is safe.
+  # false: every rollback is safe. auto: true under Helm 4's server-side apply, where a rollback cannot set the number; else you must choose.
+  namePodCount: auto
 
 upgrade:
   forceRevision: 0  # the revision of an upgrade that is to run although the chart refuses it; the refusal names the number

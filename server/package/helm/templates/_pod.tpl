@@ -160,10 +160,22 @@ ConfigMap they would keep its pods from restarting.
 {{- end }}
 {{- end }}
 
-{{/* Changes with all that a pod reads only at its start, so that an upgrade rolls the pods. */}}
+{{/*
+Changes with all that a pod reads only at its start, so that an upgrade rolls the pods. Every user who may list pods can read it, so it
+covers passwords only together with a secret key.
+*/}}
 {{- define "norn.checksum" -}}
+{{- if .Values.state.checksumKey }}
+{{- include "norn.keyedChecksum" . }}
+{{- else }}
+{{- $sensitive := `(?im)^[ \t]*["']?(user|requirepass|masterauth|primaryauth|cluster-secret|sentinel-password|tls-[a-z-]*-pass)(-previous)?["']?[ \t].*$` }}
+{{- regexReplaceAll $sensitive (include "norn.config" .) "" | sha256sum }}
+{{- end }}
+{{- end }}
+
+{{- define "norn.keyedChecksum" -}}
 {{- $auth := .Values.auth }}
-{{- $parts := list (include "norn.config" .) $auth.password $auth.previousPassword }}
+{{- $parts := list .Values.state.checksumKey (include "norn.config" .) $auth.password $auth.previousPassword }}
 {{- if $auth.existingSecret }}
 {{- range list $auth.existingSecretPasswordKey $auth.existingSecretPreviousPasswordKey | compact }}
 {{- $parts = append $parts (include "norn.secretValue" (list $ $auth.existingSecret .)) }}
@@ -184,7 +196,7 @@ ConfigMap they would keep its pods from restarting.
 {{- $selector := set (include "norn.selectorLabels" $root | fromYaml) "app.kubernetes.io/component" $component }}
 {{- $secrets := or $v.auth.enabled (not $alone) }}
 {{- $annotations := dict "checksum/config" (include "norn.checksum" $root) "norn/architecture" $v.architecture "kubectl.kubernetes.io/default-container" "norn" }}
-{{- with $v.state.clusterSecret }}
+{{- with and $v.state.checksumKey $v.state.clusterSecret }}
 {{- $_ := set $annotations "norn/cluster-secret" (include "norn.fingerprints" (list $root .)) }}
 {{- end }}
 {{- with $v.state.surplus }}

@@ -13,7 +13,12 @@ It is made once, so that all templates see the same generated secrets.
 {{- $_ = set $s "secret" (lookup "v1" "Secret" .Release.Namespace $name | dig "data" dict) }}
 {{- $_ = set $s "forced" (eq (int ($v.upgrade).forceRevision) (int .Release.Revision)) }}
 {{- $labels := include "norn.selectorLabels" . | fromYaml }}
-{{- range lookup "v1" "Pod" .Release.Namespace "" | dig "items" list }}
+{{- $podList := lookup "v1" "Pod" .Release.Namespace "" }}
+{{- $oldKey := include "norn.secretValue" (list . (print $name "-checksum") "key") }}
+{{- $_ = set $s "hasOldKey" (not (empty $oldKey)) }}
+{{- /* Under `helm template`, where even the list is missing, a new key would restart the pods at each run. */}}
+{{- $_ = set $s "checksumKey" (empty $podList | ternary "" ($oldKey | default (randAlphaNum 48))) }}
+{{- range dig "items" list $podList }}
 {{- $own := .metadata.labels | default dict }}
 {{- $left := and .metadata.deletionTimestamp (not $s.set) }}
 {{- if and (not $left) (deepEqual $labels (pick $own "app.kubernetes.io/name" "app.kubernetes.io/instance")) }}
@@ -69,14 +74,32 @@ With one replica, the third pod is a witness.
 
 {{/*
 norn sets the number of pods. A StatefulSet that is replaced or made again has one pod, unless its manifest names the present number.
-But a rollback would bring a named number back, or remove it, which means one pod. So the number is named only on request, or where it
-must be.
+But a rollback brings an old manifest back, with another number, or with none, which means one pod. Helm's server-side apply does neither
+while norn owns the field too, which each pod sees to at its start. Elsewhere the user must choose. The pods of 0.4.0 do not claim the
+field: the upgrade from there names no number, so that it can be rolled back.
 */}}
 {{- define "norn.countClusterPods" -}}
 {{- $s := .Values.state }}
-{{- $names := or .Values.cluster.namePodCount (not $s.set) (dig "metadata" "annotations" "norn/names-pod-count" "" $s.set) }}
-{{- if and $names (or $s.set $s.serverCount) }}
+{{- $choice := dig "namePodCount" "auto" .Values.cluster | toString }}
+{{- $helm := dict }}
+{{- $claimed := false }}
+{{- range dig "metadata" "managedFields" list $s.set }}
+{{- if eq .manager "helm" }}
+{{- $_ := set $helm .operation true }}
+{{- else if hasKey (dig "fieldsV1" "f:spec" dict .) "f:replicas" }}
+{{- $claimed = true }}
+{{- end }}
+{{- end }}
+{{- $serverSide := and $helm.Apply (not $helm.Update) }}
+{{- $guarded := and $serverSide $claimed }}
+{{- $named := dig "metadata" "annotations" "norn/names-pod-count" "" $s.set }}
+{{- $oldChart := dig "metadata" "labels" "helm.sh/chart" "" $s.set | hasSuffix "-0.4.0" }}
+{{- if or (not $s.set) (and $named (not $guarded)) (eq $choice "true") (and $guarded (eq $choice "auto")) }}
+{{- if or $s.set $s.serverCount }}
 {{- $_ := set $s "replicas" $s.serverCount }}
+{{- end }}
+{{- else if and (eq $choice "auto") (not (and $serverSide $oldChart)) }}
+{{- $_ := set $s "needsCountChoice" ($serverSide | empty | ternary "This release does not use the server-side apply of Helm 4" "No pod has claimed the StatefulSet's number of pods yet") }}
 {{- end }}
 {{- end }}
 
@@ -85,11 +108,14 @@ must be.
 {{- lookup "v1" "Secret" (first .).Release.Namespace (index . 1) | dig "data" (last .) "" | b64dec }}
 {{- end }}
 
-{{/* A fingerprint of each line of a cluster secret, with blanks between them. Takes the root and the secret. */}}
+{{/*
+A fingerprint of each line of a cluster secret, with blanks between them. Takes the root and the secret. Without the key, which is in a
+Secret, a fingerprint cannot confirm a guess.
+*/}}
 {{- define "norn.fingerprints" -}}
 {{- $all := list }}
 {{- range last . | replace "\r" "" | splitList "\n" | compact }}
-{{- $all = append $all (printf "%s\n%s" (include "norn.host" (first $)) . | sha256sum | trunc 16) }}
+{{- $all = append $all (printf "%s\n%s" (first $).Values.state.checksumKey . | sha256sum | trunc 16) }}
 {{- end }}
 {{- join " " $all }}
 {{- end }}

@@ -14,7 +14,7 @@
 {{- range $s.pods }}
 {{- $why = $why | default (include "norn.whyNotBeside" (list $ .)) }}
 {{- end }}
-{{- $why = $why | default (include "norn.whyNotRoll" .) }}
+{{- $why = $why | default (include "norn.whyNotRoll" .) | default (include "norn.whyNotCount" .) }}
 {{- end }}
 {{- if and $why (not $s.forced) }}
 {{- fail (printf "%s. Nothing was changed. To go on all the same: --set upgrade.forceRevision=%d" $why (int .Release.Revision)) }}
@@ -54,7 +54,7 @@ The claim data-{{ $name }}-0 is left from a release with another architecture. D
 {{- $v := $root.Values }}
 {{- $name := include "norn.fullname" $root }}
 {{- $oldTls := dict }}
-{{- $oldSecret := dig "metadata" "annotations" "norn/cluster-secret" "" $pod }}
+{{- $oldSecret := $v.state.hasOldKey | ternary (dig "metadata" "annotations" "norn/cluster-secret" "" $pod) "" }}
 {{- $lostSecret := false }}
 {{- range $pod.spec.volumes }}
 {{- if eq .name "tls" }}
@@ -115,5 +115,12 @@ The witness would leave during a rolling update, when its vote is needed. First 
 {{- end }}
 {{- if $stopped -}}
 {{ $down }} is not ready, and a rolling update would stop {{ $stopped }} too, which may have the last copy of a shard or a vote that is needed. Repeat this upgrade when {{ $down }} is ready
+{{- end }}
+{{- end }}
+
+{{/* A template cannot see the flags of its upgrade. */}}
+{{- define "norn.whyNotCount" -}}
+{{- with .Values.state.needsCountChoice -}}
+{{ . }}, so either a forced upgrade or a rollback would end pods that hold data. Choose in your values: cluster.namePodCount=false if you never use --force or --force-replace, or cluster.namePodCount=true if you never roll back, also not by --atomic or --rollback-on-failure
 {{- end }}
 {{- end }}

@@ -21,3 +21,12 @@ metadata:
   {{- include "norn.metadata" (list . "" dict (dict "helm.sh/resource-policy" "keep")) | nindent 2 }}
 data: {{ toJson $data }}
 {{- end }}
+{{- with $v.state.checksumKey }}
+---
+# The key of the checksums in the pods' annotations.
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "norn.metadata" (list $ "-checksum") | nindent 2 }}
+data: {key: {{ b64enc . | quote }}}
+{{- end }}
