@@ -46,6 +46,15 @@ def _render(site: Site, values: Object, name: str = "shop") -> str:
     return site.plane.output("helm", "template", name, CHART, "--values=-", stdin=json.dumps(values))
 
 
+def _check_checksums(site: Site) -> None:
+    def pod(password: str, more: str = "") -> Object:
+        values = {"architecture": "cluster", "auth": {"password": password, "previousPassword": password},
+                  "extraConfig": f"primaryauth {password}\n  USER app on >{password}\n{more}"}
+        (found,) = [item for item in yaml.safe_load_all(_render(site, values)) if item and item["kind"] == "StatefulSet"]
+        return dict(found["spec"]["template"])
+    assert pod("one") == pod("two") != pod("two", "hz 20")
+
+
 def _check_monitoring(site: Site) -> None:
     on = {"enabled": True}
     found = {(item["kind"], item["metadata"]["name"]): item for item in
@@ -94,6 +103,8 @@ def chart(site: Site, _install: object) -> Iterator[str]:
         _is_admitted(site, _render(site, {**_UNUSUAL, "architecture": architecture}, "a" * 53))
     _is_admitted(site, _render(site, {"auth": {"enabled": False}, "persistence": {"enabled": False}}))
     _is_admitted(site, tree.read(os.path.dirname(CHART), "kubernetes.yaml"))
+    yield "under helm template, no password goes into a pod's checksum"
+    _check_checksums(site)
     yield "as a dependency, with global values, on OpenShift"
     _check_as_dependency(site)
     yield "the alerts select the release's own pods"

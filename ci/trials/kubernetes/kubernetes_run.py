@@ -36,7 +36,8 @@ Story = Callable[[Site, Any], Iterator[str]]
 STORIES: dict[str, Story] = {story.__name__: story for story in
                              (chart_checks.chart, stories.quick, stories.server, stories.shard, stories.cluster, stories.endpoints,
                               stories.cache, stories.hosts, stories.extras, stories.limits,
-                              upgrade_stories.server_upgrades, upgrade_stories.shard_upgrades, upgrade_stories.cluster_upgrades)}
+                              upgrade_stories.server_upgrades, upgrade_stories.shard_upgrades, upgrade_stories.cluster_upgrades,
+                              upgrade_stories.client_side_upgrades)}
 _UNSHARE = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
 
 
@@ -155,7 +156,7 @@ def programs_here() -> str:
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="ci/kubernetes", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
-                                     epilog="stories:\n" + "\n".join(f"  {name:16} {story.__doc__}" for name, story in STORIES.items()))
+                                     epilog="stories:\n" + "\n".join(f"  {name:20} {story.__doc__}" for name, story in STORIES.items()))
     parser.add_argument("--quick", action="store_true", help="the stories chart and quick (default: all but quick)")
     parser.add_argument("--only", action="append", choices=STORIES, metavar="STORY", help="this story (repeatable)")
     parser.add_argument("--server", metavar="PATH", help="this norn-server in the image (default: builds the release)")

@@ -52,7 +52,13 @@ def grow(release: Release, shards: int) -> Steps:
 def shrink(release: Release) -> Steps:
     yield "shrink to 1 shard"
     release.ledger.drop_ballast()
-    until(lambda: release.size() == 3, "three pods are left", 0.5)
+    release.await_rest(range(1, 2))
+
+    def is_minimal() -> bool:
+        """Pods without volumes change their zones. The highest stays if no other is in its zone."""
+        zones = [HOSTS[pod.host] for pod in release.pods()]
+        return len(zones) == release.size() and (len(zones) == 3 or zones.count(zones[-1]) == 1)
+    until(is_minimal, "three pods are left, and those that a zone needs", 0.5)
     release.await_rest(range(1, 2))
 
 
@@ -64,7 +70,9 @@ def roll(release: Release, title: str, change: Callable[[], None]) -> Steps:
     metadata = release.stateful_set()["metadata"]
     setters = {entry["manager"] for entry in metadata["managedFields"] if "f:replicas" in entry["fieldsV1"].get("f:spec", {})}
     notes = metadata["annotations"]
-    if "norn/names-pod-count" not in notes:
+    if "norn/names-pod-count" in notes:
+        assert "norn" in setters, "no conflict would keep a rollback from setting the number of pods"
+    else:
         assert ("helm" in setters) == (notes["norn/architecture"] != "cluster"), f"{setters} set the number of pods"
     release.await_pods(old)
     assert release.secret() == secret, "it has changed the secrets"

@@ -108,7 +108,7 @@ def hosts(site: Site, install: Install) -> Steps:
     site.kubelet.label_zones(0)
     unused = [f"host-{zone}2" for zone in "abc"]
     site.plane.output("kubectl", "cordon", *unused)
-    release = install("shop", {**ELASTIC, "cluster": {"growBusy": 100, "minShards": 2}})
+    release = install("shop", ELASTIC, "--set=cluster.minShards=2")
     assert len({pod.host for pod in release.pods()}) == 3, "the pods are not spread"
     release.await_rest(range(2, 3))
     assert not release.shares_a_host(), "a shard has two nodes on one host"
@@ -149,7 +149,7 @@ def limits(site: Site, install: Install) -> Steps:
     greedy = until(lambda: site.kubelet.pods.get("greedy"), "the pod is bound")
     client = Client(lambda timeout_s: Wire((until(lambda: greedy.address, "it has an address"), 6379), timeout_s))
     client.insist("PING")
-    client.attempt("SETRANGE", "wide", 128 << 20, "x")
+    client.attempt("EVAL", "return #string.rep('x', ARGV[1])", 0, 128 << 20)  # memory counts only once it is written to
     assert until(lambda: site.kubelet.complaints, "it is killed").pop() == "greedy was killed at its memory limit"
     site.plane.output("kubectl", "delete", "pod", "greedy")
 

@@ -1,11 +1,13 @@
 """Each kind of `helm upgrade`, on releases that the last release's chart and image have installed. It works without downtime, or is refused."""
 
+import json
+
 import release_steps as steps
 from control_plane import Object, until
 from helm_release import Release, Site
 from kubelet import Pod, http_get
 from ledger import Client
-from release_steps import ELASTIC, SMALL, Install, Steps
+from release_steps import ELASTIC, MAXMEMORY, SMALL, Install, Steps
 from wire import Wire
 
 
@@ -13,6 +15,13 @@ def _change(release: Release, values: Object) -> None:
     old = release.uids()
     release.upgrade(values)
     release.await_pods(old)
+
+
+def _keep_pods(release: Release, values: Object, *flags: str) -> None:
+    before = release.uids()
+    release.upgrade(values, *flags)
+    release.await_rest()
+    assert release.uids() == before, "it has ended pods"
 
 
 def _from_last_release(release: Release) -> Steps:
@@ -71,6 +80,18 @@ def _new_secret(release: Release) -> Steps:
     set_secret(new)
 
 
+def _checksums_need_their_key(release: Release) -> Steps:
+    def checksums() -> set[str]:
+        notes = release.stateful_set()["spec"]["template"]["metadata"]["annotations"]
+        return {notes["checksum/config"], notes["norn/cluster-secret"]}
+    yield "the pods' checksums depend on a key in a Secret"
+    before = checksums()
+    _keep_pods(release, {})
+    release.plane.output("kubectl", "delete", "secret", f"{release.set}-checksum")
+    _change(release, {})
+    assert not before & checksums(), "a checksum can be computed from the values alone"
+
+
 def _roll_without_a_copy(release: Release) -> Steps:
     yield "with pod 0 down, an upgrade is refused and a restart halts"
     release.await_rest()
@@ -114,15 +135,39 @@ def shard_upgrades(site: Site, install: Install) -> Steps:
     yield from _fewer_replicas(release)
     yield from _new_password(release)
     yield from _new_secret(release)
+    yield from _checksums_need_their_key(release)
     yield from _roll_without_a_copy(release)
     yield from _switch_tls_on(release)
 
 
-def _keep_pods(release: Release, values: Object, *flags: str) -> None:
+def _revision(release: Release) -> str:
+    return str(json.loads(release.plane.output("helm", "get", "metadata", release.name, "--output=json"))["revision"])
+
+
+def _roll_back_over_scaling(release: Release, shards: int) -> None:
+    revision, size = _revision(release), release.size()
+    release.ledger.add_ballast(MAXMEMORY * 7 // 10)
+    release.await_rest(range(shards, 500))
+    assert release.size() > size
     before = release.uids()
-    release.upgrade(values, *flags)
-    release.await_rest()
+    release.helm("rollback", revision)
+    release.await_rest(range(shards, 500))
     assert release.uids() == before, "it has ended pods"
+
+
+def client_side_upgrades(site: Site, install: Install) -> Steps:
+    """an elastic cluster that Helm applies client-side, as Helm 3 does"""
+    yield "helm install of the last release"
+    release = install("shop", ELASTIC, "--server-side=false", chart=site.old_chart)
+    yield "an upgrade is refused without cluster.namePodCount"
+    release.expect_refusal({}, "Choose in your values")
+    yield from steps.roll(release, "with false, it rolls", lambda: release.upgrade({"cluster": {"namePodCount": False}}))
+    yield "and a rollback keeps the number of pods"
+    _roll_back_over_scaling(release, 2)
+    yield "with true, --force-replace keeps it"
+    _keep_pods(release, {"cluster": {"namePodCount": True}}, "--force-replace")
+    yield "false does not remove a named number"
+    _keep_pods(release, {"cluster": {"namePodCount": False}})
 
 
 def cluster_upgrades(site: Site, install: Install) -> Steps:
@@ -131,14 +176,26 @@ def cluster_upgrades(site: Site, install: Install) -> Steps:
     release = install("shop", ELASTIC, "--set=global.storageClass=ignored-so-far", chart=site.old_chart)
     yield from steps.grow(release, 2)
     yield from _from_last_release(release)
+    yield "the next upgrade names the number of pods"
+    _keep_pods(release, {})
+    revision = _revision(release)
     yield from steps.grow(release, 3)
-    yield "a rollback to another number of pods ends none"
+    yield "a rollback to another number of pods fails, and ends none"
     before = release.uids()
-    site.plane.run("helm", "rollback", release.name, "2")  # Helm refuses it, or leaves the number
+    assert 'conflict with "norn"' in site.plane.run("helm", "rollback", release.name, revision).stderr
     release.await_rest(range(3, 500))
     assert release.uids() == before, "it has ended pods"
+    yield "a rollback to a revision without a number keeps the pods"
+    _keep_pods(release, {})
+    release.helm("rollback", "2")
+    release.await_rest(range(3, 500))
+    assert release.uids() == before, "it has ended pods"
+    yield "cluster.namePodCount=false removes the number, and keeps the pods"
+    _keep_pods(release, {})
+    _keep_pods(release, {"cluster": {"namePodCount": False}})
+    assert "norn/names-pod-count" not in release.stateful_set()["metadata"]["annotations"]
     yield "helm upgrade --force-replace"
-    _keep_pods(release, {"cluster": {"namePodCount": True}}, "--server-side=false", "--force-replace")
+    _keep_pods(release, {"cluster": {"namePodCount": "auto"}}, "--server-side=false", "--force-replace")
     yield "larger volumes are refused, and taken by a new StatefulSet"
     larger = {"persistence": {"size": "9Gi"}, "global": {"storageClass": ""}}
     release.expect_refusal(larger, "--cascade=orphan")
