@@ -252,3 +252,4 @@ def server(site: Site, install: Install) -> Steps:
     client = Client(lambda timeout_s: Wire((until(lambda: plain.address, "it has an address"), 6379), timeout_s))
     assert client.insist("CONFIG", "GET", "maxmemory", "hz") == [b"maxmemory", b"1048576", b"hz", b"20"]
     site.plane.output("kubectl", "delete", "pod", "plain")
+    site.plane.output("kubectl", "delete", "service", "norn")
