@@ -161,7 +161,8 @@ void NodeHost::MakeServices() {
                                .peers = peer_pool_.get(),
                                .links = routed_links_.get(),
                                .entrance = MakeEntrance(),
-                               .more_figures = process_.more_figures};
+                               .more_figures = process_.more_figures,
+                               .services = services_};
   for (const ServiceKind& kind : ServiceKinds()) {
     std::unique_ptr<Service> made = kind.make(context);
     if (made == nullptr) continue;

@@ -213,7 +213,7 @@ class Snapshots(unittest.TestCase):
         """The tables of 512 shards would take 16 MiB."""
         with Server({"save": ""}, threads=8) as server:
             if server.info("memory")["mem_allocator"] != "jemalloc":
-                # reason: a build with sanitizers has no jemalloc; owner: net/budget_enforcer.h
+                # reason: a build with sanitizers has no jemalloc; owner: net/client/budget_enforcer.h
                 self.skipTest("a sanitizer takes memory of its own")
             self.assertEqual(server.ask("MSET", *(word for i in range(3000) for word in (i, "x" * 100))), "OK")
             before = peak_bytes(server)

@@ -8,9 +8,11 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "engine/config/config.h"
+#include "engine/metrics/node_metrics.h"
 #include "engine/node/node.h"
 #include "net/client/client_entrance.h"
 #include "net/cluster/cluster_extension.h"
@@ -19,6 +21,7 @@
 namespace norn::net {
 
 class PeerPool;
+class Service;
 class Replication;
 class TlsEndpoint;
 namespace endpoint {
@@ -37,6 +40,7 @@ struct ServiceContext {
   ClientEntrance entrance;
   // ProcessHooks::more_figures, which is set after the constructor.
   const std::function<std::string()>& more_figures;
+  const std::vector<std::unique_ptr<Service>>& services;  // all of them, once they are made
 };
 
 class Service : public ClusterExtension {
@@ -54,6 +58,9 @@ class Service : public ClusterExtension {
   virtual absl::Status OnOptions(config::Effect /*effect*/, const config::Options& /*after*/) {
     return absl::OkStatus();
   }
+
+  // Adds its reasons why the probes should fail. Never parks.
+  virtual void AddToReadiness(Readiness& /*readiness*/) {}
 
   // The node is about to exit. Never parks.
   virtual void Stop() {}

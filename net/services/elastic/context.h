@@ -19,6 +19,9 @@ namespace norn::net::elastic {
 
 namespace planning = norn::elastic;
 
+// Returns the owner of the lowest slot whose owner has not failed; null: there is none. Voters choose it as they do any primary.
+const cluster::ClusterNode* ControllerOf(const cluster::Topology& view);
+
 struct Context {
   const config::Options& options() const { return node.state(0).options(); }
   env::Logger& log() const { return node.state(0).log; }
@@ -29,8 +32,7 @@ struct Context {
   const cluster::Topology& view() const { return cluster.view(); }
   const cluster::ClusterNode* Find(std::string_view id) const;
 
-  // Returns the owner of the lowest slot whose owner has not failed; null: there is none. Voters choose it as they do any primary.
-  const cluster::ClusterNode* Controller() const;
+  const cluster::ClusterNode* Controller() const { return ControllerOf(view()); }
   // Returns the number of replicas that a shard should have: at least as many as its writes need.
   uint32_t ReplicasWanted() const;
 

@@ -14,6 +14,7 @@
 #include "net/services/elastic/agent.h"
 #include "net/services/elastic/context.h"
 #include "net/services/elastic/controller.h"
+#include "net/services/elastic/role_wait.h"
 #include "net/services/service.h"
 
 namespace norn::net::elastic {
@@ -32,6 +33,9 @@ class Elastic final : public Service {
   absl::Status Prepare() override;
   absl::Status Start() override;
   absl::Status OnOptions(config::Effect effect, const config::Options& after) override;
+  void AddToReadiness(Readiness& readiness) override {
+    if (started_) readiness.awaits_role = role_wait_.AwaitsRole(context_.view());
+  }
   void Stop() override { context_.ended = true; }
   bool RunClusterCommand(ClusterOrder order, std::span<const std::string_view> args,
                          Session& session, ReplyWriter& reply) override;
@@ -52,6 +56,7 @@ class Elastic final : public Service {
   Context context_;
   Agent agent_{context_};
   Controller controller_{context_};
+  RoleWait role_wait_{context_.node, context_.pool};
   bool started_ = false;
   bool running_ = false;  // the fibers
   bool changing_drained_ = false;

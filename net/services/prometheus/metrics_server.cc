@@ -76,6 +76,7 @@ MetricsServer::MetricsServer(const ServiceContext& service)
     : node_(service.node),
       storage_(node_, service.tls, service.entrance),
       more_figures_(service.more_figures),
+      services_(service.services),
       own_cluster_(service.cluster),
       peers_(service.peers) {
   if (peers_ != nullptr && node_.state(0).slot_rules) storage_.set_peers(*peers_);
@@ -235,19 +236,17 @@ HttpResponse MetricsServer::Probe(std::string (*why_not)(const Readiness&)) {
   // Before its join a proxy has no cluster to catch up with, and reports the routes that it lacks.
   const bool unjoined =
       cluster_ != nullptr && options.endpoint_only && cluster_->view().nodes().size() == 1;
-  const std::string reasons =
-      why_not({.loading = !started_ || node_.IsLoading(),
-               .rebuilding = node_.state(0).indexes->Rebuilding(),
-               .behind = spread != nullptr && spread->IsBehind() && !unjoined,
-               .shutting_down = node_.IsShuttingDown(),
-               .replication = node_.replication().View().info,
-               .cluster = ClusterInfo(),
-               .cut_off_owner = CutOffOwner(),
-               .joins_set_below = options.sync_eligible ? target : 0,
-               .awaits_role = cluster_ != nullptr && options.elastic_shards.on() &&
-                              cluster::AwaitsRole(cluster_->view(),
-                                                  static_cast<size_t>(options.elastic_replicas)),
-               .indispensable_next = IndispensableNext()});
+  Readiness readiness = {.loading = !started_ || node_.IsLoading(),
+                         .rebuilding = node_.state(0).indexes->Rebuilding(),
+                         .behind = spread != nullptr && spread->IsBehind() && !unjoined,
+                         .shutting_down = node_.IsShuttingDown(),
+                         .replication = node_.replication().View().info,
+                         .cluster = ClusterInfo(),
+                         .cut_off_owner = CutOffOwner(),
+                         .joins_set_below = options.sync_eligible ? target : 0,
+                         .indispensable_next = IndispensableNext()};
+  for (const auto& service : services_) service->AddToReadiness(readiness);
+  const std::string reasons = why_not(readiness);
   if (reasons.empty()) return {.body = "ready\n"};
   return {.status = 503, .body = reasons};
 }

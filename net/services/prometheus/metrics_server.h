@@ -74,6 +74,7 @@ class MetricsServer final : public Service {
   Node& node_;
   PrometheusStorage storage_;
   const std::function<std::string()>& more_figures_;
+  const std::vector<std::unique_ptr<Service>>& services_;
   ClusterView* const own_cluster_;  // null outside a cluster
   PeerPool* const peers_;           // likewise
   std::vector<BindAddress> places_;
