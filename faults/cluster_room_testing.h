@@ -163,7 +163,7 @@ class ClusterRoom {
       });
     };
     machine.zone = i % 3;
-    machine.release = [this, i] { return i < options_.new_machines ? "new" : "old"; };
+    machine.side = [this, i] { return i < options_.new_machines ? "new" : "old"; };
     if (!options_.has_roles) return machine;
     const size_t primaries = options_.machines / 2;
     machine.is_primary = [i, primaries] { return i < primaries; };

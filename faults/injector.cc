@@ -14,7 +14,10 @@ bool IsOfDisk(FaultKind kind) { return kind >= FaultKind::kKill && kind <= Fault
 }  // namespace
 
 Injector::Injector(Targets targets, FaultPlan plan, const KindSet& armed)
-    : targets_(std::move(targets)), plan_(std::move(plan)), wires_(targets_.world->fabric()) {
+    : targets_(std::move(targets)),
+      plan_(std::move(plan)),
+      own_wires_(targets_.world->fabric()),
+      wires_(targets_.wires != nullptr ? *targets_.wires : own_wires_) {
   for (const Machine& machine : targets_.machines) patients_.emplace_back().machine = &machine;
   for (size_t i = 0; i < kFaultKinds; ++i) counts_[i].armed = armed[i] ? 1 : 0;
 }

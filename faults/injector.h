@@ -42,8 +42,8 @@ struct Machine {
   std::function<std::optional<size_t>()> follows = nullptr;  // which machine, as a replica
   // Tells the process to end in order, and `done` what came of it: true: it has ended; false: it serves on. Null: it cannot be told.
   std::function<void(std::function<void(bool ended)> done)> stop = nullptr;
-  // Which release it runs, or ran last. Null: all run the same.
-  std::function<std::string()> release = nullptr;
+  // Names its side in a `split` with `other`, such as its release. Null: all are on one side.
+  std::function<std::string()> side = nullptr;
 };
 
 // A client on a host of its own: who can tell whether a fault mattered.
@@ -57,6 +57,7 @@ struct Bystander {
 // What faults act upon.
 struct Targets {
   sim::World* world = nullptr;
+  Wires* wires = nullptr;  // shared by injectors that act at the same time; null: its own
   std::vector<Machine> machines;
   std::vector<Bystander> clients;
   bool clients_reach_all = false;  // else they talk to the first machine only
@@ -150,7 +151,7 @@ class Injector {
   bool FireWholeLink(const PlannedFault& fault);
   bool FirePartialPartition(const PlannedFault& fault);
   bool FireSplit(const PlannedFault& fault);
-  Directions AcrossReleases() const;
+  Directions AcrossSides() const;
   bool FireMajoritiesRing(const PlannedFault& fault);
   bool FireIsolate(const PlannedFault& fault);
   bool FireSwizzle(const PlannedFault& fault);
@@ -213,7 +214,8 @@ class Injector {
   Instant begun_;
   FaultCounts counts_{};
   uint64_t fired_ = 0;
-  Wires wires_;
+  Wires own_wires_;
+  Wires& wires_;
   struct IllLink {
     Link link;
     Wires::Id ailment = 0;

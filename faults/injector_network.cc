@@ -83,13 +83,13 @@ bool Injector::FirePartialPartition(const PlannedFault& fault) {
   return Cut(fault, std::move(both));
 }
 
-Directions Injector::AcrossReleases() const {
+Directions Injector::AcrossSides() const {
   Directions across;
   for (size_t i = 0; i < patients_.size(); ++i) {
     for (size_t j = 0; j < i; ++j) {
       const Machine& one = *patients_[i].machine;
       const Machine& other = *patients_[j].machine;
-      if (!one.release || !other.release || one.release() == other.release()) continue;
+      if (!one.side || !other.side || one.side() == other.side()) continue;
       AddBothWays(patients_[i].index(), patients_[j].index(), &across);
     }
   }
@@ -99,8 +99,8 @@ Directions Injector::AcrossReleases() const {
 // Any size from one to half of them.
 bool Injector::FireSplit(const PlannedFault& fault) {
   if (fault.other) {
-    Directions releases = AcrossReleases();
-    if (!releases.empty()) return Cut(fault, std::move(releases));
+    Directions sides = AcrossSides();
+    if (!sides.empty()) return Cut(fault, std::move(sides));
   }
   const Patients shuffled = Shuffled(fault);
   if (shuffled.size() < 2) return false;

@@ -36,6 +36,7 @@ void Availability::Look() {
 void Availability::Died(NodeNumber node, FilesKeep files) {
   NoteDataId(node);
   in_sync_.Died(node, files);
+  records_[node].replicated_at = Instant::Past();
 }
 
 void Availability::NoteDataId(NodeNumber node) {
@@ -126,7 +127,15 @@ bool Availability::ReachesQuorum(NodeNumber from, Voters voters) const {
     if (!Reaches(from, *number)) continue;
     if (voters == Voters::kAll || Admits(*number, from)) votes += view.VotesOf(node);
   }
-  return votes >= view.electorate().quorum();
+  return IsQuorum(votes, from);
+}
+
+// The votes are as the node counts them. But a controller owes the cluster a quorum after the first fault of one node (elastic.md).
+bool Availability::IsQuorum(uint32_t votes, NodeNumber of) const {
+  if (votes >= seen_.view(of)->electorate().quorum()) return true;
+  const auto is_fault = [](const Disruption& disruption) { return disruption.Has(cost::kFault); };
+  return was_fault_tolerant_ && votes > 0 && std::ranges::count_if(disruptions_, is_fault) == 1 &&
+         std::ranges::find_if(disruptions_, is_fault)->node != of;
 }
 
 // A voter goes by the later of its own in-sync set and the candidate's (V7 of voter.h).
@@ -155,7 +164,7 @@ bool Availability::Outvotes(NodeNumber candidate, NodeNumber owner) const {
     if (!voter || Reaches(owner, *voter)) continue;
     if (Reaches(candidate, *voter) && Admits(*voter, candidate)) votes += view.VotesOf(node);
   }
-  return votes >= view.electorate().quorum();
+  return IsQuorum(votes, candidate);
 }
 
 bool Availability::IsHeard(NodeNumber node) const {
@@ -178,6 +187,122 @@ bool Availability::HasOldData(NodeNumber node) const {
     if (latest != reigns.end() && latest->second > self.history.reign) return true;
   }
   return false;
+}
+
+// ---- for clients ----
+
+void Availability::LookForClients() {
+  bool has_voter = false;
+  bool spares_any = true;
+  for (NodeNumber node = 0; node < seen_.size(); ++node) {
+    if (!seen_.Runs(node)) continue;
+    Record(node);
+    const NodeView& view = *seen_.view(node);
+    const uint32_t votes = view.VotesOf(view.self());
+    has_voter |= votes > 0;
+    spares_any &= votes == 0 || votes + view.electorate().quorum() <= view.electorate().size;
+  }
+  was_fault_tolerant_ |= watch_.bounds().keeps_quorum && has_voter && spares_any &&
+                         !Happened(disruptions_, cost::kFault);
+  const std::set<cluster::ClusterShardId> shards = ShardsThatNeedAPrimary();
+  watch_.NoteAble(
+      !shards.empty() && !MayBeRefusing() &&
+          std::ranges::all_of(shards, [this](const auto& shard) { return ShardIsAble(shard); }),
+      Instant{seen_.now_ns()});
+}
+
+void Availability::Record(NodeNumber node) {
+  NodeRecord& record = records_[node];
+  const Instant now{seen_.now_ns()};
+  NoteDataId(node);
+  if (seen_.view(node)->self().is_primary() && ReachesQuorum(node, Voters::kAll))
+    record.led_at = now;
+  const int64_t offset = seen_.host(node).data().offset;
+  const bool advanced = std::exchange(record.offset, offset) < offset;
+  const std::optional<NodeNumber> primary = seen_.ReplicatedPrimaryOf(node);
+  if (!primary || !Reaches(node, *primary)) return;
+  if (advanced || offset == seen_.host(*primary).data().offset) record.replicated_at = now;
+}
+
+// The true state shows the faults of one node and of links. All else that may stop writes counts while it lasts.
+bool Availability::MayBeRefusing() const {
+  if (Happened(disruptions_, cost::kRuin | cost::kVote | cost::kPromise)) return true;
+  if (Happened(disruptions_, cost::kMending) && !KnowEachOther()) return true;
+  return std::ranges::any_of(disruptions_, [this](const Disruption& disruption) {
+    return disruption.Overlaps(cost::kOutage, Instant{seen_.now_ns()}) &&
+           !disruption.Has(cost::kFault);
+  });
+}
+
+bool Availability::KnowEachOther() const {
+  for (NodeNumber node = 0; node < seen_.size(); ++node) {
+    for (NodeNumber other = 0; seen_.Runs(node) && other < seen_.size(); ++other) {
+      if (other == node || seen_[other].id == cluster::NodeId()) continue;
+      const cluster::ClusterNode* const known = seen_.view(node)->Find(seen_[other].id);
+      if (known == nullptr || known->endpoint.ip != seen_.host(other).node()->ip()) return false;
+    }
+  }
+  return true;
+}
+
+std::set<cluster::ClusterShardId> Availability::ShardsThatNeedAPrimary() const {
+  std::set<cluster::ClusterShardId> shards;
+  for (NodeNumber node = 0; node < seen_.size(); ++node) {
+    if (!seen_.Runs(node) || !ReachesQuorum(node, Voters::kAll)) continue;
+    const NodeView& view = *seen_.view(node);
+    if (!view.self().is_primary()) shards.insert(view.self().shard);
+    for (const auto& [id, known] : view.nodes()) {
+      if (known.owns_slots()) shards.insert(known.shard);
+    }
+    for (const auto& [slot, id] : view.migrating()) {
+      if (const cluster::ClusterNode* const target = view.Find(id)) shards.insert(target->shard);
+    }
+  }
+  return shards;
+}
+
+bool Availability::ShardIsAble(const cluster::ClusterShardId& shard) const {
+  std::vector<NodeNumber> members;
+  for (NodeNumber node = 0; node < seen_.size(); ++node) {
+    if (seen_.Runs(node) && seen_[node].shard == shard) members.push_back(node);
+  }
+  const auto is_primary = [this](NodeNumber node) { return seen_.view(node)->self().is_primary(); };
+  return std::ranges::any_of(members, [&](NodeNumber node) {
+    const auto reaches = [&](NodeNumber member) { return Reaches(node, member); };
+    // A primary that the voters hear is replaced only if it gives way, because it may not lead.
+    const auto stands_in_way = [&](NodeNumber member) {
+      if (is_primary(node) || !is_primary(member) || Outvotes(node, member)) return false;
+      return IsEligible(member) || !Reaches(node, member) || !ReachesQuorum(member, Voters::kAll);
+    };
+    return IsEligible(node) && HearsOtherShards(node) &&
+           std::ranges::count_if(members, reaches) > seen_.view(node)->min_sync_replicas() &&
+           std::ranges::none_of(members, stands_in_way);
+  });
+}
+
+// A primary without a quorum is about to be replaced, so it need not be heard.
+bool Availability::HearsOtherShards(NodeNumber node) const {
+  for (NodeNumber other = 0; other < seen_.size(); ++other) {
+    if (!seen_[other].primary_with_slots || seen_[other].shard == seen_[node].shard) continue;
+    if (seen_.Runs(other) && !Reaches(node, other) && ReachesQuorum(other, Voters::kAll))
+      return false;
+  }
+  return true;
+}
+
+bool Availability::IsEligible(NodeNumber node) const {
+  const NodeView& view = *seen_.view(node);
+  const cluster::ClusterNode& self = view.self();
+  if (!self.history.has_data || !ReachesQuorum(node, Voters::kThatAdmitIt)) return false;
+  if (self.is_primary()) return true;
+  const std::optional<NodeNumber> primary = seen_.LastNumberOf(self.primary);
+  if (self.told.no_failover || !primary || records_[*primary].led_at == Instant::Past())
+    return false;
+  // Outside an in-sync set, a replica whose data is too old is not elected (cluster-replica-validity-factor).
+  const Instant left = seen_[*primary].id == self.primary ? records_[*primary].led_at
+                                                          : Instant{seen_[*primary].died_ns};
+  return view.SyncSetOf(self.shard) != nullptr ||
+         records_[node].replicated_at >= left - view.node_timeout();
 }
 
 }  // namespace norn::scenarios

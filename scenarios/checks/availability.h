@@ -1,5 +1,5 @@
 #pragma once
-// Which slots are served, and whether the cluster could serve the others: what bounded_outage excuses. ServiceWatch measures the times.
+// Which slots are served, and whether the cluster could serve the others: what bounded_outage excuses. OutageChecker measures the times.
 //
 // With synchronous replication an outage has two more excuses, both from server/manual/durability.md: no member of the in-sync set
 // can be elected, or the primary reaches fewer replicas than min-sync-replicas.
@@ -11,17 +11,21 @@
 #include <vector>
 
 #include "scenarios/checks/in_sync_book.h"
+#include "scenarios/checks/outage_checker.h"
 #include "scenarios/checks/seen_cluster.h"
-#include "scenarios/checks/service_watch.h"
 
 namespace norn::scenarios {
 
 class Availability {
  public:
   // `watched`: slots that are to be served.
-  Availability(const SeenCluster& seen, std::vector<SlotId> watched, const ServiceBounds& bounds,
-               CheckTallies& tallies)
-      : seen_(seen), watched_(std::move(watched)), watch_(bounds, tallies) {}
+  Availability(const SeenCluster& seen, std::vector<SlotId> watched, const Disruptions& disruptions,
+               OutageChecker& outages)
+      : seen_(seen),
+        watched_(std::move(watched)),
+        disruptions_(disruptions),
+        watch_(outages),
+        records_(seen.size()) {}
 
   // The cluster is whole: from now on it has to serve.
   void Begin() { begun_ = true; }
@@ -30,14 +34,30 @@ class Availability {
   // The node has started again and speaks on the bus; it has no view until its start ends.
   void Returned(NodeNumber node) { returned_.insert(node); }
   void Died(NodeNumber node, FilesKeep files);
-  // Some fault is at work.
-  void Trouble() { watch_.Trouble(seen_.now_ns()); }
   // The node answered a client with that error.
   void Refused(NodeNumber by, const std::string& error);
 
+  // Tells the checker whether the cluster is able to serve clients: each shard has a member that may lead, and that reaches a quorum,
+  // the other primaries and min-sync-replicas further members. Where a setting or a slow node may stop writes, it is not.
+  void LookForClients();
+
  private:
+  struct NodeRecord {
+    int64_t offset = 0;
+    Instant replicated_at = Instant::Past();  // in this life
+    Instant led_at = Instant::Past();         // as a primary that reached a quorum
+  };
+
   enum class Voters : uint8_t { kAll, kThatAdmitIt };
 
+  void Record(NodeNumber node);
+  bool MayBeRefusing() const;
+  bool KnowEachOther() const;
+  std::set<cluster::ClusterShardId> ShardsThatNeedAPrimary() const;
+  bool ShardIsAble(const cluster::ClusterShardId& shard) const;
+  bool HearsOtherShards(NodeNumber node) const;
+  bool IsEligible(NodeNumber node) const;
+  bool IsQuorum(uint32_t votes, NodeNumber of) const;
   void NoteDataId(NodeNumber node);
   SlotService ServiceOf(SlotId slot) const;
   // Of a primary that holds its lease and refuses writes.
@@ -54,7 +74,10 @@ class Availability {
 
   const SeenCluster& seen_;
   const std::vector<SlotId> watched_;
-  ServiceWatch watch_;
+  const Disruptions& disruptions_;
+  OutageChecker& watch_;
+  std::vector<NodeRecord> records_;
+  bool was_fault_tolerant_ = false;  // before the first fault it could do without any one voter
   InSyncBook in_sync_;
   bool begun_ = false;
   std::set<NodeNumber> returned_;  // since the last look

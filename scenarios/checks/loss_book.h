@@ -15,20 +15,16 @@ class LossBook {
  public:
   explicit LossBook(const SeenCluster& seen) : seen_(seen) {}
 
-  // The node is told to take over without votes. Requires: it is up.
-  void MayTakeOver(NodeNumber node);
-  // The node is told to take over without waiting for its primary's last writes. Requires: it is up.
-  void MayLackWrites(NodeNumber node);
+  // The node is told to take over without votes.
+  void MayTakeOver(NodeNumber node) { unasked_.insert(node); }
+  // The node is told to take over without waiting for its primary's last writes. Returns whether it has a copy. Requires: it is up.
+  bool MayLackWrites(NodeNumber node);
   // The node is elected while one with later data stays down.
   void Outlives(NodeNumber node) { outlived_ns_[node].push_back(seen_.now_ns()); }
 
   bool NeedsVotes(NodeNumber node) const { return !unasked_.contains(node); }
   // Tells whether an order to this node may have its effect now.
   bool IsForced(NodeNumber node) const;
-  // Tells whether an order to any node may have had its effect at that time.
-  bool WasForced(int64_t at_ns) const;
-  // Likewise, of a node that had no copy of its shard's data: then all of it is lost.
-  bool WasEmptied(int64_t at_ns) const;
   // Tells whether the node was allowed in that time to lead with old data: by such an order, or since one with later data stayed down.
   bool MayLeadOldData(NodeNumber node, int64_t from_ns, int64_t to_ns) const;
 
@@ -36,7 +32,6 @@ class LossBook {
   using Times = std::map<NodeNumber, std::vector<int64_t>>;
 
   static bool Has(const Times& times, NodeNumber node, int64_t from_ns, int64_t to_ns);
-  static bool HasAny(const Times& times, int64_t from_ns, int64_t to_ns);
 
   const SeenCluster& seen_;
   std::set<NodeNumber> unasked_;

@@ -15,6 +15,7 @@ constexpr Duration kPromptLink = Duration::Millis(10);
 Observer::Observer(sim::World& world, std::vector<ServerHost*> hosts, std::vector<SlotId> watched,
                    const ServiceBounds& bounds, CheckTallies& tallies)
     : seen_(world, std::move(hosts)),
+      tallies_(tallies),
       epochs_never_fall_(seen_, tallies),
       vote_once_(seen_, tallies),
       forgotten_stays_(seen_, tallies),
@@ -26,7 +27,42 @@ Observer::Observer(sim::World& world, std::vector<ServerHost*> hosts, std::vecto
       ties_go_to_data_(seen_, tallies),
       fail_by_quorum_(seen_, tallies),
       verdicts_told_(seen_, data_, tallies),
-      availability_(seen_, std::move(watched), bounds, tallies) {}
+      outages_(bounds, disruptions_, tallies),
+      availability_(seen_, std::move(watched), disruptions_, outages_) {}
+
+WriteChecker& Observer::CheckWrites(const WriteChecker::Settings& settings,
+                                    const ClusterHistory& history) {
+  takeovers_.emplace(seen_, disruptions_,
+                     writes_.emplace(settings, history, disruptions_, tallies_));
+  return *writes_;
+}
+
+Disruption& Observer::Begin(size_t node, Costs costs) {
+  const NodeView* const view = seen_.view(static_cast<NodeNumber>(node));
+  Disruption& disruption =
+      disruptions_.emplace_back(Disruption{.node = node,
+                                           .costs = costs,
+                                           .began = Instant{seen_.now_ns()},
+                                           .led = view == nullptr || view->self().owns_slots()});
+  if (takeovers_) takeovers_->BeforeDisruption();
+  return disruption;
+}
+
+void Observer::MayTakeOver(NodeNumber node) {
+  losses_.MayTakeOver(node);
+  MayLackWrites(node);
+}
+
+void Observer::MayLackWrites(NodeNumber node) {
+  const Costs loss = losses_.MayLackWrites(node) ? cost::kNoWait : cost::kOverrules;
+  Begin(node, loss | cost::kWarned).ended = Instant{seen_.now_ns()};
+}
+
+void Observer::NoticeDeaths() {
+  for (NodeNumber node = 0; node < seen_.size(); ++node) {
+    if (seen_[node].view != nullptr && seen_.view(node) == nullptr) Died(node);
+  }
+}
 
 void Observer::Look() {
   bool changed = false;
@@ -41,6 +77,8 @@ void Observer::Look() {
     ties_go_to_data_.See(rivals_);
   }
   one_writer_.Judge(rivals_);
+  if (takeovers_) takeovers_->Look();
+  if (writes_) writes_->CheckNewReads();
   const int64_t now_ns = seen_.now_ns();
   if (polls_ && now_ns >= data_at_ns_) SeeData();
   availability_.Look();
@@ -92,6 +130,7 @@ void Observer::See(const Sighting& sighting) {
   vote_once_.See(sighting);
   forgotten_stays_.See(sighting);
   one_claimant_.See(sighting);
+  if (takeovers_) takeovers_->See(sighting);
   if (sighting.promoted) SeePromotion(sighting);
   const SeenNode& node = seen_[sighting.node];
   if (node.primary_with_slots) {

@@ -1,6 +1,6 @@
 #pragma once
 // Sees into all nodes of a cluster between steps, as no node can, and feeds the checks of what must be true of all of them at once.
-// Judges nothing itself. Keeps the book of reigns for the judge of writes.
+// Judges nothing itself. Keeps the disruptions and the terms of the run.
 //
 // The checks see a node when it has changed (seen_cluster.h); suspicions, which change nothing that it saves, once a millisecond.
 
@@ -17,11 +17,14 @@
 #include "scenarios/checks/forgotten_stays.h"
 #include "scenarios/checks/loss_book.h"
 #include "scenarios/checks/one_claimant.h"
+#include "scenarios/checks/outage_checker.h"
 #include "scenarios/checks/promotions.h"
 #include "scenarios/checks/rivals.h"
 #include "scenarios/checks/seen_cluster.h"
+#include "scenarios/checks/takeover_tracker.h"
 #include "scenarios/checks/verdicts.h"
 #include "scenarios/checks/vote_once.h"
+#include "scenarios/checks/write_checker.h"
 #include "scenarios/history/reigns.h"
 
 namespace norn::scenarios {
@@ -37,10 +40,17 @@ class Observer {
   // For a run that is not judged by fail_by_quorum, verdicts_told or best_promotions: only they need every node read again and again.
   void LookOnlyAtChanges() { polls_ = false; }
 
+  // Has the writes of that history checked. Call before the first Look.
+  WriteChecker& CheckWrites(const WriteChecker::Settings& settings, const ClusterHistory& history);
+
   // ---- what happens ----
 
   // Before every event.
   void Look();
+  // A fault or an action begins. Call before it strikes.
+  Disruption& Begin(size_t node, Costs costs);
+  // For a run that does not call Died: finds the processes that have ended.
+  void NoticeDeaths();
   // A line of the node's log.
   void Hear(NodeNumber node, std::string_view line);
   // The node's process has ended.
@@ -48,9 +58,9 @@ class Observer {
   // This node never comes back: its last claim, with an epoch that it may have told no other node, no longer counts.
   void GiveUp(NodeNumber node) { seen_.GiveUp(node); }
   // A takeover without votes was asked of it.
-  void MayTakeOver(NodeNumber node) { losses_.MayTakeOver(node); }
+  void MayTakeOver(NodeNumber node);
   // A takeover that need not wait for the primary's last writes was asked of it.
-  void MayLackWrites(NodeNumber node) { losses_.MayLackWrites(node); }
+  void MayLackWrites(NodeNumber node);
   // It was told to meet that one.
   void MayMeet(NodeNumber node, const cluster::NodeId& id) { forgotten_stays_.MayMeet(node, id); }
   // An operator begins to move the slot; `by_key`: key by key.
@@ -61,12 +71,16 @@ class Observer {
   // The cluster is whole: from now on it has to serve.
   void BeginService() { availability_.Begin(); }
   // Some fault is at work.
-  void Trouble() { availability_.Trouble(); }
+  void Trouble() { outages_.Trouble(seen_.now_ns()); }
   // The node answered a client with that error.
   void Refused(NodeNumber by, const std::string& error) { availability_.Refused(by, error); }
 
   // ---- what is known ----
 
+  const SeenCluster& seen() const { return seen_; }
+  Disruptions& disruptions() { return disruptions_; }
+  OutageChecker& outages() { return outages_; }
+  Availability& availability() { return availability_; }
   const Reigns& reigns() const { return reigns_; }
   const LossBook& losses() const { return losses_; }
   uint64_t promotions() const { return promotions_; }
@@ -87,6 +101,8 @@ class Observer {
   void SeeSuspicions(NodeNumber by);
 
   SeenCluster seen_;
+  CheckTallies& tallies_;
+  Disruptions disruptions_;
   Reigns reigns_;
   LossBook losses_{seen_};
   CopyBook copies_;
@@ -109,7 +125,10 @@ class Observer {
   TiesGoToData ties_go_to_data_;
   FailByQuorum fail_by_quorum_;
   VerdictsTold verdicts_told_;
+  OutageChecker outages_;
   Availability availability_;
+  std::optional<WriteChecker> writes_;
+  std::optional<TakeoverTracker> takeovers_;
 };
 
 }  // namespace norn::scenarios

@@ -257,13 +257,10 @@ TEST_F(ObserverTest, AnOrderToLeadWithoutDataEmptiesTheShard) {
   BeginAll();
   const NodeNumber replica = ReplicaOf(0);
   ASSERT_FALSE(members_[replica]->view().self().history.has_data);
-  EXPECT_FALSE(observer_->losses().WasEmptied(now().ns));
   observer_->MayLackWrites(replica);
-  EXPECT_TRUE(observer_->losses().WasEmptied(now().ns));
+  EXPECT_TRUE(Happened(observer_->disruptions(), cost::kOverrules));
   EXPECT_TRUE(observer_->losses().MayLeadOldData(replica, 0, now().ns));
   EXPECT_FALSE(observer_->losses().MayLeadOldData(ReplicaOf(1), 0, now().ns));
-  const int64_t later_ns = now().ns + 3'600'000'000'000;
-  EXPECT_FALSE(observer_->losses().WasEmptied(later_ns));
 }
 
 // Its last claim may have an epoch that nobody heard of, above that of whoever replaces it.

@@ -14,7 +14,7 @@ using Rivals = std::vector<std::pair<NodeNumber, NodeNumber>>;
 // Returns the pairs of live primaries that both claim some slot, the lower number first.
 Rivals FindRivals(const SeenCluster& seen);
 
-// one_writer, as far as an instant shows it; write_judge.h judges the replies.
+// one_writer, as far as an instant shows it; write_order.h checks the replies.
 class OneWriter {
  public:
   OneWriter(const SeenCluster& seen, CheckTallies& tallies)

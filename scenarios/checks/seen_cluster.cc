@@ -110,6 +110,21 @@ bool SeenCluster::Runs(NodeNumber node) const {
   return view(node) != nullptr && hosts_[node]->node()->state() == sim::NodeState::kRunning;
 }
 
+std::optional<NodeNumber> SeenCluster::ReplicatedPrimaryOf(NodeNumber node) const {
+  if (!Runs(node)) return std::nullopt;
+  const cluster::ClusterNode& self = view(node)->self();
+  if (self.is_primary() || self.told.no_failover) return std::nullopt;
+  const std::optional<NodeNumber> primary = NumberOf(self.primary);
+  const bool has_copy = primary && Runs(*primary) && hosts_[node]->HasCopyFrom({hosts_[*primary]});
+  return has_copy ? primary : std::nullopt;
+}
+
+bool SeenCluster::HoldsLease(NodeNumber node) const {
+  const NodeView* const of_node = view(node);
+  return of_node != nullptr && !of_node->needs_term() &&
+         hosts_[node]->node()->sim_clock().Now() < of_node->writable_until();
+}
+
 bool SeenCluster::MayWrite(NodeNumber node) const {
   const NodeView* const of_node = view(node);
   if (of_node == nullptr || !of_node->ok()) return false;

@@ -77,7 +77,11 @@ class SeenCluster {
   bool Rules(NodeNumber node) const {
     return nodes_[node].primary_with_slots && !nodes_[node].gone;
   }
+  // Tells whether the node has a term and a lease. MayWrite: and its cluster is up.
+  bool HoldsLease(NodeNumber node) const;
   bool MayWrite(NodeNumber node) const;
+  // Returns the running primary of a running replica that has its copy and may be elected.
+  std::optional<NodeNumber> ReplicatedPrimaryOf(NodeNumber node) const;
   // Tells whether messages pass between the two machines in both directions.
   bool Passes(NodeNumber one, NodeNumber other, Duration latency_max) const;
   // Likewise, and both nodes run.

@@ -48,6 +48,19 @@ void ClusterRecord::NewKeys(size_t group) {
   at.writes = 0;
 }
 
+ClusterClientSettings ClusterClientSettings::Of(const Scenario& scenario, size_t index,
+                                                sim::World& world) {
+  Prng prng = world.PrngOf(fmt::format("kind of client {}", index));
+  ClusterClientSettings settings;
+  settings.index = static_cast<uint32_t>(index);
+  settings.think_time_ns = scenario.clients.think_time_ns;
+  settings.reads_replicas = prng.Between(0, 99) < scenario.cluster.replica_reads_percent;
+  settings.wait_percent = scenario.cluster.wait_percent;
+  settings.without = scenario.UndrawnForms();
+  std::ranges::copy(scenario.weights, settings.weights);
+  return settings;
+}
+
 ClusterClient::ClusterClient(const ClusterClientSettings& settings, RouterSettings router,
                              sim::World& world, ClusterRecord& record)
     : settings_(settings),
@@ -257,7 +270,7 @@ void ClusterClient::End(WriteId id, const Answer& answer, size_t reply) {
   if (answer.outcome != Outcome::kAcked) return;
   write.complete_ns = answer.complete_ns;
   const std::optional<uint64_t> bytes = ParseUint64(answer.replies[reply].text);
-  if (!bytes || *bytes % kTokenBytes != 0) {
+  if (!bytes || *bytes == 0 || *bytes % kTokenBytes != 0) {
     return Complain("APPEND answered " + answer.replies[reply].text);
   }
   write.length = static_cast<uint32_t>(*bytes / kTokenBytes);

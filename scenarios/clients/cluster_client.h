@@ -55,6 +55,9 @@ struct ClusterClientSettings {
   int64_t replicas = 1;  // of a shard: how many WAIT waits for
   int64_t weights[kFamilies] = {};
   uint8_t without = 0;  // of typed commands (DrawnFormFlag)
+
+  // Returns all that the scenario and the seed decide; not `stop_at` and `replicas`.
+  static ClusterClientSettings Of(const Scenario& scenario, size_t index, sim::World& world);
 };
 
 class ClusterClient {

@@ -42,9 +42,13 @@ void Router::Pause(env::Env& env) {
   env.executor().Park(env.clock().Now() + span);
 }
 
+std::string Router::AnyNode() {
+  if (settings_.draw_node) return settings_.draw_node();
+  return settings_.nodes[prng_.Below(settings_.nodes.size())];
+}
+
 void Router::Refresh(env::Env& env) {
-  const std::string& address = settings_.nodes[prng_.Below(settings_.nodes.size())];
-  Wire* const wire = Reach(env, {address});
+  Wire* const wire = Reach(env, {AnyNode()});
   if (wire == nullptr) return;
   const auto replies = wire->Call(env, {{"CLUSTER", "SLOTS"}}, kRefreshTimeout);
   if (!replies) {
@@ -57,7 +61,7 @@ void Router::Refresh(env::Env& env) {
 
 Router::Target Router::Choose(SlotId slot, bool may_be_replica) {
   const SlotMap::Range* const range = map_.Find(slot);
-  if (range == nullptr) return {settings_.nodes[prng_.Below(settings_.nodes.size())]};
+  if (range == nullptr) return {AnyNode()};
   if (!may_be_replica || range->replicas.empty()) return {range->primary};
   return {range->replicas[prng_.Below(range->replicas.size())], true};
 }
@@ -69,6 +73,9 @@ Wire* Router::Reach(env::Env& env, const Target& target) {
   if (!wire->connected()) {
     if (!wire->Connect(env, settings_.timeout)) return nullptr;
     ++counts_.connections;
+    if (!settings_.login.empty() && !wire->Call(env, {settings_.login}, settings_.timeout)) {
+      return nullptr;
+    }
   }
   if (wire->readonly == target.replica) return wire.get();
   const auto said =
@@ -104,35 +111,60 @@ Answer Router::Ask(env::Env& env, SlotId slot, const std::vector<Words>& command
   }
 }
 
+RouterAttempt Router::Send(env::Env& env, const Target& target, std::vector<Words> commands,
+                           int64_t* sent_ns) {
+  RouterAttempt attempt{.node = target.address};
+  waiting_ = true;
+  if (Wire* const wire = Reach(env, target)) {
+    if (target.asking) commands.insert(commands.begin(), {"ASKING"});
+    attempt.sent = true;
+    *sent_ns = world_.now().ns;
+    attempt.replies = wire->Call(env, commands, settings_.timeout).value_or(attempt.replies);
+  }
+  waiting_ = false;
+  counts_.commands += attempt.replies.size();
+  if (attempt.sent && attempt.replies.empty()) ++counts_.connections_lost;
+  if (target.asking && !attempt.replies.empty()) attempt.replies.erase(attempt.replies.begin());
+  return attempt;
+}
+
+RouterAttempt Router::Try(env::Env& env, SlotId slot, const std::vector<Words>& commands) {
+  const auto asked = asked_.extract(slot);
+  const Target target = asked ? Target{asked.mapped(), false, true} : Choose(slot, false);
+  int64_t sent_ns = 0;
+  RouterAttempt attempt = Send(env, target, commands, &sent_ns);
+  const std::string error = ErrorOf(attempt.replies);
+  if (const std::optional<Redirect> redirect = Redirect::Parse(error)) {
+    if (redirect->ask) asked_[slot] = redirect->address;
+    if (!redirect->ask) map_.Moved(slot, redirect->address);
+  } else if (attempt.replies.empty() || error.starts_with("UNCOMMITTED ") ||
+             !(error.empty() || IsOfData(error))) {
+    map_.Moved(slot, AnyNode());
+  }
+  return attempt;
+}
+
 Router::Turn Router::AskOnce(env::Env& env, const std::vector<Words>& commands, Target& target,
                              Answer& answer) {
-  waiting_ = true;
-  Wire* const wire = Reach(env, target);
-  waiting_ = false;
-  if (wire == nullptr) {
-    stale_ = true;
+  std::vector<Words> all = commands;
+  if (commands.size() > 1) {
+    all.insert(all.begin(), {"MULTI"});
+    all.push_back({"EXEC"});
+  }
+  RouterAttempt attempt = Send(env, target, std::move(all), &answer.invoke_ns);
+  std::vector<net::Reply>& replies = attempt.replies;
+  stale_ |= replies.empty();
+  if (!attempt.sent) {
     answer.refusal = "not to be reached";
     return Turn::kLater;
   }
-  std::vector<Words> all;
-  if (target.asking) all.push_back({"ASKING"});
-  if (commands.size() > 1) all.push_back({"MULTI"});
-  all.insert(all.end(), commands.begin(), commands.end());
-  if (commands.size() > 1) all.push_back({"EXEC"});
-  answer.invoke_ns = world_.now().ns;
   answer.node = target.address;
   answer.of_replica = target.replica;
-  waiting_ = true;
-  auto replies = wire->Call(env, all, settings_.timeout);
-  waiting_ = false;
-  if (!replies) {
-    ++counts_.connections_lost;
-    stale_ = true;
+  if (replies.empty()) {
     answer.outcome = Outcome::kUnknown;
     return Turn::kDone;
   }
-  counts_.commands += replies->size();
-  const std::string error = ErrorOf(*replies);
+  const std::string error = ErrorOf(replies);
   if (error.starts_with("UNCOMMITTED ")) {
     if (settings_.refused) settings_.refused(target.address, error);
     stale_ = true;
@@ -141,10 +173,9 @@ Router::Turn Router::AskOnce(env::Env& env, const std::vector<Words>& commands, 
   }
   const bool answers = errors_ == Errors::kAnswer && IsOfData(error);
   if (!error.empty() && !answers) return Judge(error, target, answer);
-  if (target.asking) replies->erase(replies->begin());  // ASKING's own
   answer.outcome = Outcome::kAcked;
   answer.complete_ns = world_.now().ns;
-  answer.replies = commands.size() > 1 ? std::move(replies->back().elements) : std::move(*replies);
+  answer.replies = commands.size() > 1 ? std::move(replies.back().elements) : std::move(replies);
   return Turn::kDone;
 }
 

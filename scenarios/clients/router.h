@@ -26,6 +26,8 @@ struct RouterSettings {
   Instant give_up_at = Instant::Never();  // of the world: no more waiting for a better time
   // Told of each refusal that is no redirection, also of those that it gets over. Null: nobody wants to know.
   std::function<void(const std::string& address, const std::string& error)> refused = nullptr;
+  std::function<std::string()> draw_node = nullptr;  // in place of `nodes`, where addresses change
+  Words login = {};                                  // the first command of each connection
 };
 
 struct Answer {
@@ -37,6 +39,13 @@ struct Answer {
   int64_t invoke_ns = 0;  // of the last attempt, the only one that may have had an effect
   int64_t complete_ns = kNeverNs;
   std::string refusal = {};  // kRefused: the last error
+};
+
+// One pipeline to one node.
+struct RouterAttempt {
+  std::string node;
+  bool sent = false;                     // false: the node has heard nothing
+  std::vector<net::Reply> replies = {};  // one for each command, or none
 };
 
 struct RouterCounts {
@@ -56,6 +65,11 @@ class Router {
   // The commands, all of keys of `slot`, on one node; several are a transaction. Parks.
   Answer Ask(env::Env& env, SlotId slot, const std::vector<Words>& commands, bool may_be_replica,
              Errors errors = Errors::kRetry);
+  // One attempt without a pause, for a client that learns from redirects alone. The next attempt for that slot goes where this one was
+  // sent on to, or to any node if it was refused or not answered. Parks.
+  RouterAttempt Try(env::Env& env, SlotId slot, const std::vector<Words>& commands);
+  // Tells it where to begin.
+  void Prefer(SlotId slot, const std::string& address) { map_.Moved(slot, address); }
   // A command on the very connection on which that node was asked last; kUnknown: it is gone. Parks.
   Answer AskAgain(env::Env& env, const std::string& node, const Words& command, Duration timeout);
   // Fetches the map from some node. Parks.
@@ -74,6 +88,9 @@ class Router {
   };
   enum class Turn : uint8_t { kDone, kAgain, kLater };
 
+  std::string AnyNode();
+  RouterAttempt Send(env::Env& env, const Target& target, std::vector<Words> commands,
+                     int64_t* sent_ns);
   Target Choose(SlotId slot, bool may_be_replica);
   Wire* Reach(env::Env& env, const Target& target);
   Turn AskOnce(env::Env& env, const std::vector<Words>& commands, Target& target, Answer& answer);
@@ -85,6 +102,7 @@ class Router {
   Prng prng_;
   SlotMap map_;
   bool stale_ = true;
+  std::map<SlotId, std::string> asked_;  // where ASK has sent the next Try
   std::map<std::string, std::unique_ptr<Wire>> wires_;
   RouterCounts counts_;
   Errors errors_ = Errors::kRetry;

@@ -9,6 +9,7 @@ namespace norn::scenarios::drills {
 namespace {
 
 constexpr Duration kMovedWithin = Duration::Seconds(30);
+constexpr Duration kCallWithin = Duration::Seconds(10);
 
 }  // namespace
 
@@ -27,16 +28,17 @@ MovingCluster::MovingCluster(Site& site, size_t tags) : site_(site) {
 
 MovingCluster::Links MovingCluster::NewLinks() {
   Links links;
+  links.router = std::make_unique<Router>(site_.RouterSettingsWith(kCallWithin), site_.world(),
+                                          site_.world().PrngOf("router"));
   while (links.size() < site_.nodes())
     links.emplace_back(site_, links.size(), Link::Errors::kAllPass);
   return links;
 }
 
-size_t MovingCluster::NodeAt(std::string_view redirect) const {
-  size_t node = 0;
-  while (redirect.find(fmt::format(" {}:", site_.host(node).node()->ip())) == std::string::npos)
-    ++node;
-  return node;
+uint32_t MovingCluster::Deaths() const {
+  uint32_t deaths = 0;
+  for (size_t node = 0; node < site_.nodes(); ++node) deaths += site_.host(node).deaths();
+  return deaths;
 }
 
 void MovingCluster::BetweenKills(const std::function<void()>& write) {
@@ -47,24 +49,27 @@ void MovingCluster::BetweenKills(const std::function<void()>& write) {
 }
 
 Reply MovingCluster::Call(Links& links, size_t tag, const Words& command) {
+  const SlotId slot = KeySlot(Tag(tag));
   Reply reply;
-  BetweenKills([&] { reply = FollowRedirections(links, tag, command); });
+  BetweenKills([&] {
+    if (links.deaths != Deaths()) links.router->Close();
+    links.deaths = Deaths();
+    const Instant deadline = site_.Now() + kMovedWithin;
+    for (std::string_view code = "first"; !code.empty() && code != "ERR";) {
+      if (code != "MOVED") links.router->Prefer(slot, site_.AddressOf(PrimaryOf(tag)));
+      RouterAttempt attempt = links.router->Try(site_.env(), slot, {command});
+      if (attempt.replies.empty()) {
+        site_.Abort(CheckId::kConnection,
+                    fmt::format("{} does not reply to {}", attempt.node, Shown(command)));
+      }
+      site_.CountCommand();
+      reply = std::move(attempt.replies[0]);
+      code = reply.IsError() ? ErrorCode(reply.text) : "";
+      if (site_.Now() > deadline) site_.Abort(CheckId::kErrorsJustified, reply.text);
+      if (!code.empty() && code != "ERR" && code != "ASK") site_.Sleep(Duration::Millis(1));
+    }
+  });
   return reply;
-}
-
-Reply MovingCluster::FollowRedirections(Links& links, size_t tag, const Words& command) {
-  size_t node = PrimaryOf(tag);
-  const Instant deadline = site_.Now() + kMovedWithin;
-  for (bool asking = false;;) {
-    Reply reply =
-        asking ? links[node].Pipeline({{"ASKING"}, command})[1] : links[node].Call(command);
-    const std::string_view code = reply.IsError() ? ErrorCode(reply.text) : "";
-    if (code.empty() || code == "ERR") return reply;
-    if (site_.Now() > deadline) site_.Abort(CheckId::kErrorsJustified, reply.text);
-    asking = code == "ASK";
-    node = asking || code == "MOVED" ? NodeAt(reply.text) : PrimaryOf(tag);
-    if (!asking) site_.Sleep(Duration::Millis(1));
-  }
 }
 
 std::optional<Reply> MovingCluster::AskAnyNode(Links& links, const Words& command) {
@@ -119,7 +124,7 @@ void MovingCluster::AwaitOwner(size_t tag) {
     site_.Await(CheckId::kErrorsJustified, kMovedWithin, [&] {
       const Reply reply = link.Call(Words{"DEL", Tag(tag)});
       const bool moved = reply.IsError() && ErrorCode(reply.text) == "MOVED";
-      const bool right = moved ? NodeAt(reply.text) == PrimaryOf(tag)
+      const bool right = moved ? reply.text.ends_with(" " + site_.AddressOf(PrimaryOf(tag)))
                                : !reply.IsError() && link.node() == PrimaryOf(tag);
       return right ? "" : fmt::format("node{} replies {}", link.node(), reply.text);
     });

@@ -4,18 +4,24 @@
 
 #include <cstddef>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "scenarios/clients/router.h"
 #include "scenarios/drills/link.h"
 
 namespace norn::scenarios::drills {
 
 class MovingCluster {
  public:
-  using Links = std::vector<Link>;  // by node
+  // The connections of one client: by node, and those that Call uses.
+  struct Links : std::vector<Link> {
+    std::unique_ptr<Router> router;
+    uint32_t deaths = 0;  // of all nodes, when the router last connected
+  };
 
   MovingCluster(Site& site, size_t tags);
 
@@ -39,14 +45,12 @@ class MovingCluster {
   void AwaitReplicas();
 
  private:
-  Reply FollowRedirections(Links& links, size_t tag, const Words& command);
-
   struct ShardNodes {
     size_t primary;
     size_t replica;
   };
 
-  size_t NodeAt(std::string_view redirect) const;
+  uint32_t Deaths() const;
   // Waits until all nodes send clients to the owner of the tag's slot.
   void AwaitOwner(size_t tag);
 

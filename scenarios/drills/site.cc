@@ -12,6 +12,8 @@
 #include "engine/fiber/spawn.h"
 #include "engine/node/node.h"
 #include "net/module/simulated_options.h"
+#include "scenarios/checks/observer.h"
+#include "scenarios/clients/router.h"
 #include "scenarios/spec/steps.h"
 #include "scenarios/trace/message_tap.h"
 
@@ -65,6 +67,18 @@ std::string Site::Option(std::string_view name, std::string_view otherwise) cons
   return std::string(otherwise);
 }
 
+std::string Site::AddressOf(size_t node) const {
+  return fmt::format("{}:{}", host(node).node()->ip(), kServerPort);
+}
+
+RouterSettings Site::RouterSettingsWith(Duration timeout) {
+  return {.nodes = {},
+          .timeout = timeout,
+          .patience = timeout * 4,
+          .draw_node = [this] { return AddressOf(DrawNode()); },
+          .login = settings_.users ? Words{"AUTH", "admin", "admin-password"} : Words()};
+}
+
 std::string Site::TagOf(size_t shard) const {
   if (!is_cluster()) return "{t}";
   const cluster::SlotRange slots = settings_.layout.SlotsOf(shard);
@@ -115,6 +129,10 @@ bool Site::AwaitStep(Instant deadline, const std::function<bool()>& has_come) {
 }
 
 void Site::Look() {
+  if (observer_ != nullptr) {
+    observer_->NoticeDeaths();
+    observer_->Look();
+  }
   for (StepWaiter* const waiter : step_waiters_) {
     if (waiter->came || !waiter->has_come()) continue;
     waiter->came = true;

@@ -20,6 +20,7 @@
 #include "engine/base/prng.h"
 #include "engine/env/env.h"
 #include "engine/node/file_check.h"
+#include "faults/injector.h"
 #include "scenarios/checks/error_judge.h"
 #include "scenarios/nodes/layout.h"
 #include "scenarios/nodes/server_host.h"
@@ -29,7 +30,9 @@
 
 namespace norn::scenarios {
 class MessageTap;
-}
+class Observer;
+struct RouterSettings;
+}  // namespace norn::scenarios
 
 namespace norn::scenarios::drills {
 
@@ -52,6 +55,7 @@ struct SiteSettings {
   int64_t rounds = 0;
   bool users = false;
   bool tls = false;  // all connections of the drill speak it
+  faults::FaultPlan plan = {};
 };
 
 class Site {
@@ -90,6 +94,10 @@ class Site {
   Prng& prng() { return prng_; }
   // Returns the value that the scenario gave the option, else `otherwise`.
   std::string Option(std::string_view name, std::string_view otherwise) const;
+  // Returns "ip:port" of the node, as it is now.
+  std::string AddressOf(size_t node) const;
+  // Returns the settings of a cluster client that logs in, and begins at any present node.
+  RouterSettings RouterSettingsWith(Duration timeout);
   // Returns a hash tag whose slot that shard has at the start.
   std::string TagOf(size_t shard) const;
   template <typename T>
@@ -110,6 +118,8 @@ class Site {
   MessageTap& messages() { return *messages_; }
   // Call between all steps.
   void Look();
+  // It sees every step from now on. Null: none.
+  void SetObserver(Observer* observer) { observer_ = observer; }
 
   // ---- machines ----
   // Runs `call` between two steps of the world, as its hooks require.
@@ -154,6 +164,7 @@ class Site {
   // Fails a check after which the drill cannot go on.
   [[noreturn]] void Abort(CheckId check, const std::string& why);
   ScriptCounts& script_counts() { return script_counts_; }
+  faults::FaultCounts& fault_counts() { return fault_counts_; }
   void CountCommand() { ++commands_; }
   uint64_t commands() const { return commands_; }
   // The drill has stopped at a failure.
@@ -180,6 +191,8 @@ class Site {
   std::set<size_t> may_fail_;
   uint64_t commands_ = 0;  // answered
   ScriptCounts script_counts_;
+  faults::FaultCounts fault_counts_ = {};
+  Observer* observer_ = nullptr;
   std::vector<StepWaiter*> step_waiters_;
   std::unique_ptr<MessageTap> messages_;
   bool stopped_ = false;

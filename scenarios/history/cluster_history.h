@@ -18,6 +18,8 @@
 namespace norn::scenarios {
 
 using NodeNumber = uint32_t;  // as the world counts its nodes
+// The client cannot tell which node answered, as at an endpoint.
+inline constexpr NodeNumber kUnknownNode = UINT32_MAX;
 using KeyNumber = uint32_t;
 
 // Names a write: its index in ClusterHistory::writes and 1. 0: none.
@@ -36,10 +38,11 @@ struct ListWrite {
   int64_t invoke_ns = 0;
   int64_t complete_ns = kNeverNs;
   Outcome outcome = Outcome::kUnknown;
-  uint32_t length = 0;  // acked: of the list, with this write
+  uint32_t length = 0;  // acked: of the list, with this write; 0: not noted
   // The nodes that had it when WAIT said that all of the shard's had; 0: none said so.
   uint64_t holders = 0;
   int64_t held_ns = 0;
+  bool imported = false;  // the target of an open slot acknowledged it
 };
 
 struct ListRead {
@@ -49,7 +52,7 @@ struct ListRead {
   bool of_replica = false;
   int64_t invoke_ns = 0;
   int64_t complete_ns = 0;
-  std::vector<WriteId> list;
+  std::vector<WriteId> list = {};
 };
 
 // INCR: the reply is the number of increments up to this one.
@@ -74,7 +77,8 @@ struct ReadPair {
 struct ListKey {
   std::string name;
   SlotId slot;
-  bool is_list = true;  // else a count
+  bool is_list = true;        // else a count
+  bool has_elements = false;  // it is a list of numbers, and no string of tokens
 };
 
 struct ClusterHistory {
@@ -83,6 +87,7 @@ struct ClusterHistory {
   std::vector<ListRead> reads;
   std::vector<Count> counts;
   std::vector<WritePair> write_pairs;
+  std::vector<WritePair> pipelined;  // of one key, sent in this order on one connection
   std::vector<ReadPair> read_pairs;
 
   ListWrite& Write(WriteId id) { return writes[id - 1]; }

@@ -21,8 +21,6 @@ struct Reign {
   int64_t begin_ns = 0;
   int64_t end_ns = kNeverNs;
   cluster::SlotSet slots;
-  int64_t primary_since_ns = 0;  // the node became a primary (with other slots, it may be)
-  bool given_up = false;         // ended while the node went on being a primary of other slots
 };
 
 class Reigns {
@@ -44,9 +42,6 @@ class Reigns {
   uint64_t EpochOf(NodeNumber node, int64_t at_ns) const;
   // Those that had the slot, earlier data first.
   std::vector<ReignNumber> Succession(SlotId slot) const;
-  // From `before` to the next reign the slot was moved by hand, and neither side died or changed its role from the move's first step
-  // to its last: what one had, the other has.
-  bool MovedUnhurt(SlotId slot, const Reign& before, const Reign& after) const;
   // In the first of these, or before the second, somebody began to move the slot to another shard key by key.
   bool KeyMovesBetween(SlotId slot, const Reign& before, const Reign& after) const;
   // After from_ns and by to_ns somebody began to move the slot to another shard.
@@ -56,7 +51,6 @@ class Reigns {
 
  private:
   struct Ruling {
-    int64_t since_ns = 0;
     std::vector<ReignNumber> reigns;  // of disjoint slots
   };
   using Moves = std::map<SlotId, std::vector<int64_t>>;  // when they began

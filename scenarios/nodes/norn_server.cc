@@ -115,8 +115,10 @@ class NornServer : public Server {
   std::vector<std::string> PeekList(std::string_view name) override {
     std::vector<std::string> elements;
     const EntryRef entry = FindEntry(0, name);
-    if (!entry || entry->type() != ValueType::kList) return elements;
-    // Each command is RPUSH, the key, and some elements.
+    if (!entry || (entry->type() != ValueType::kList && entry->type() != ValueType::kString)) {
+      return elements;
+    }
+    // Each command is RPUSH or SET, the key, and some elements.
     EmitRebuild(*entry, [&elements](std::span<const std::string_view> words) {
       elements.insert(elements.end(), words.begin() + 2, words.end());
     });

@@ -81,7 +81,7 @@ class Server {
   virtual std::optional<KeyState> Peek(int64_t /*db*/, std::string_view /*key*/) {
     return std::nullopt;
   }
-  // Likewise: the elements of a list in database 0. Empty if there is no such list, and for a loaded engine.
+  // Likewise: the elements of a list in database 0, or a string as one element. Empty for other keys, and for a loaded engine.
   virtual std::vector<std::string> PeekList(std::string_view /*key*/) { return {}; }
   // Likewise. A loaded engine shows none.
   virtual std::optional<InnerState> inner() { return std::nullopt; }

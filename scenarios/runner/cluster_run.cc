@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <optional>
 #include <set>
@@ -10,12 +11,12 @@
 #include <vector>
 
 #include "scenarios/checks/agreement.h"
-#include "scenarios/checks/commit_judge.h"
 #include "scenarios/checks/observer.h"
 #include "scenarios/checks/replay_judge.h"
 #include "scenarios/checks/service_level.h"
-#include "scenarios/checks/write_judge.h"
+#include "scenarios/checks/write_checker.h"
 #include "scenarios/clients/cluster_client.h"
+#include "scenarios/drills/script/fault_costs.h"
 #include "scenarios/nodes/layout.h"
 #include "scenarios/runner/closing.h"
 #include "scenarios/runner/fault_targets.h"
@@ -43,31 +44,18 @@ constexpr uint64_t kHealedCopiesMax = 4;
 
 // So long after nodes were apart one may still be replaced for it, or be behind.
 constexpr Duration kCutOffMatters = Duration::Seconds(5);
+constexpr Costs kCostOfDeath = cost::kAbsence | cost::kDeath | cost::kOlderCopy;
 
-// Such a fault may keep a primary that lives from others, or make them believe so. Deaths are looked at one by one.
-bool CutsOff(FaultKind kind) {
-  switch (kind) {
-    case FaultKind::kPause:
-    case FaultKind::kHalfOpen:
-    case FaultKind::kPartition:
-    case FaultKind::kPartitionBoth:
-    case FaultKind::kPartialPartition:
-    case FaultKind::kSplit:
-    case FaultKind::kMajoritiesRing:
-    case FaultKind::kIsolate:
-    case FaultKind::kSwizzle:
-    case FaultKind::kLoss:
-    case FaultKind::kBandwidth:
-    case FaultKind::kCorrupt:
-    case FaultKind::kClockOffset:
-    case FaultKind::kClockStep:
-    case FaultKind::kClockJump:
-    case FaultKind::kClockDrift:
-    case FaultKind::kClockFreeze:
-      return true;
-    default:
-      return false;
-  }
+// What a fault of the plan may cost at any node. Deaths have disruptions of their own.
+Costs CostOfPlanned(FaultKind kind) {
+  using drills::FaultScope;
+  const drills::FaultCost& row = drills::CostOfFault(kind);
+  if (row.scope == FaultScope::kDeath || row.scope == FaultScope::kStep) return cost::kNothing;
+  // Plans keep these too mild to have a primary replaced.
+  constexpr std::array kMild = {FaultKind::kReset, FaultKind::kSlowLink, FaultKind::kRefused,
+                                FaultKind::kClientsCut, FaultKind::kSlowDisk};
+  const bool mild = row.scope == FaultScope::kDisk || std::ranges::count(kMild, kind) > 0;
+  return row.costs & (cost::kOutage | cost::kFault | cost::kSlow | (mild ? 0 : cost::kAway));
 }
 
 class ClusterRun final : private WorldRun {
@@ -129,6 +117,12 @@ class ClusterRun final : private WorldRun {
     std::vector<SlotId> watched;
     for (size_t i = 0; i < layout_.shards; ++i) watched.push_back(layout_.SlotsOf(i).first);
     observer_ = std::make_unique<Observer>(world_, hosts, watched, bounds, record_.checks);
+    writes_ =
+        &observer_->CheckWrites({.nodes = hosts.size(),
+                                 .synchronous = HoldsReplies(),
+                                 .recovery = kCutOffMatters,
+                                 .restarts_keep = LogsAlways() || scenario_.cluster.restarts_keep},
+                                record_.history);
     const bool polls = scenario_.Checks("fail_by_quorum") || scenario_.Checks("verdicts_told") ||
                        scenario_.Checks("best_promotions");
     // It would be most of the time of a run with a loaded engine.
@@ -214,7 +208,7 @@ class ClusterRun final : private WorldRun {
     for (size_t i = 0; i < hosts_.size(); ++i) numbers_[Address(i)] = static_cast<NodeNumber>(i);
     record_.number_of = [this](std::string_view address) {
       const auto number = numbers_.find(address);
-      return number == numbers_.end() ? UINT32_MAX : number->second;
+      return number == numbers_.end() ? kUnknownNode : number->second;
     };
     result_.begun_s = (world_.now() - Instant{0}).seconds();
     stop_at_ = world_.now() + Duration::Nanos(scenario_.duration_ns);
@@ -226,16 +220,9 @@ class ClusterRun final : private WorldRun {
   }
 
   void AddClient(size_t index) {
-    Prng prng = world_.PrngOf(fmt::format("kind of client {}", index));
-    ClusterClientSettings settings;
-    settings.index = static_cast<uint32_t>(index);
-    settings.think_time_ns = scenario_.clients.think_time_ns;
+    ClusterClientSettings settings = ClusterClientSettings::Of(scenario_, index, world_);
     settings.stop_at = stop_at_;
-    settings.reads_replicas = prng.Between(0, 99) < scenario_.cluster.replica_reads_percent;
-    settings.wait_percent = scenario_.cluster.wait_percent;
-    settings.without = scenario_.UndrawnForms();
     settings.replicas = static_cast<int64_t>(layout_.replicas);
-    std::copy(std::begin(scenario_.weights), std::end(scenario_.weights), settings.weights);
     RouterSettings router;
     for (size_t i = 0; i < hosts_.size(); ++i) router.nodes.push_back(Address(i));
     router.timeout = drawn_.timeout;
@@ -267,7 +254,7 @@ class ClusterRun final : private WorldRun {
       faults::Machine& machine = targets.machines[i];
       machine.is_primary = [this, i] { return observer_->IsPrimary(i); };
       machine.follows = [this, host] { return Follows(*host); };
-      machine.release = [host] { return host->release(); };
+      machine.side = [host] { return host->release(); };
     }
     for (size_t i = 0; i < clients_.size(); ++i) {
       ClusterClient* const client = clients_[i].get();
@@ -316,7 +303,7 @@ class ClusterRun final : private WorldRun {
   void Kill(NodeNumber node, const sim::CrashOptions& how) {
     const bool keeps = LogsAlways() && !hosts_[node]->MayRefuse();
     observer_->Died(node, keeps ? FilesKeep::kAll : FilesKeep::kSome);
-    deaths_.push_back({node, world_.now().ns});
+    observer_->Begin(node, kCostOfDeath).ended = world_.now();
     hosts_[node]->Crash(how);
   }
 
@@ -325,8 +312,7 @@ class ClusterRun final : private WorldRun {
     hosts_[node]->Stop([this, node, keeps_all, done = std::move(done)](bool ended) {
       if (ended) {
         observer_->Died(node, SavesAtEnd() ? FilesKeep::kAll : FilesKeep::kSome);
-        deaths_.push_back({node, world_.now().ns});
-        if (keeps_all) orderly_ends_.insert({node, world_.now().ns});
+        observer_->Begin(node, keeps_all ? cost::kOlderCopy : kCostOfDeath).ended = world_.now();
       }
       done(ended);
     });
@@ -366,8 +352,15 @@ class ClusterRun final : private WorldRun {
   void BeginFaults() {
     faults::Targets targets = FaultTargets();
     if (recorder_ != nullptr) recorder_->Watch(targets, drawn_.plan, false);
+    targets.told = [this, told = targets.told](size_t index, bool fired, const auto& aimed_at) {
+      if (told) told(index, fired, aimed_at);
+      const faults::PlannedFault& fault = drawn_.plan[index];
+      const Costs costs = fired ? CostOfPlanned(fault.kind) : cost::kNothing;
+      for (size_t node = 0; costs != cost::kNothing && node < hosts_.size(); ++node) {
+        observer_->Begin(node, costs).ended = std::min(world_.now() + fault.lasts, stop_at_);
+      }
+    };
     faults_ = std::make_unique<faults::Injector>(std::move(targets), drawn_.plan, drawn_.kinds);
-    faults_at_ = world_.now();
     faults_->Arm();
   }
 
@@ -533,34 +526,14 @@ class ClusterRun final : private WorldRun {
     JudgeElections();
     JudgeCopies();
     level_.Judge(record_.checks);
-    JudgeOptions judge;
-    judge.forgot = [this](NodeNumber node, int64_t from_ns, int64_t to_ns) {
-      const auto within = [&](const Operator::Emptied& death) {
-        return death.node == node && death.at_ns >= from_ns && death.at_ns <= to_ns;
-      };
-      return std::any_of(deaths_.begin(), deaths_.end(), within) ||
-             std::any_of(operator_->emptied().begin(), operator_->emptied().end(), within);
-    };
-    judge.hurt = [this](std::optional<NodeNumber> node, int64_t from_ns, int64_t to_ns) {
-      return DiedUntold(node, from_ns, to_ns) || WasCutOff(to_ns) ||
-             observer_->losses().WasEmptied(to_ns);
-    };
-    judge.may_lead_old_data = std::bind_front(&LossBook::MayLeadOldData, &observer_->losses());
-    judge.restarts_lose = !LogsAlways() && !scenario_.cluster.restarts_keep;
-    judge.ended_in_order = [this](NodeNumber node, int64_t at_ns) {
-      return orderly_ends_.contains({node, at_ns});
-    };
     for (const auto& host : hosts_) {
       JudgeRecordings(host->disk(), At(record_.checks, CheckId::kDecisionsReplay));
     }
     if (result_.passed() || result_.failed_check == "finish") {
-      const WriteFate fate =
-          JudgeWrites(record_.history, observer_->reigns(), judge, record_.checks);
+      const WriteFate fate = writes_->CheckTerms(
+          observer_->reigns(), std::bind_front(&LossBook::MayLeadOldData, &observer_->losses()));
       result_.writes_survived = fate.survived;
       result_.writes_lost = fate.lost;
-      if (HoldsReplies() && !MayForce()) {
-        JudgeCommits(record_.history, At(record_.checks, CheckId::kLossModel));
-      }
     }
     // Nodes that disagree are the cause of what their data shows.
     for (const bool of_cluster : {true, false}) {
@@ -568,27 +541,6 @@ class ClusterRun final : private WorldRun {
         if (row.doc.starts_with("cluster: ") == of_cluster) JudgeCheck(row);
       }
     }
-  }
-
-  // The process of that node, or of some node, ended without an order to.
-  bool DiedUntold(std::optional<NodeNumber> node, int64_t from_ns, int64_t to_ns) const {
-    return std::ranges::any_of(deaths_, [&](const Operator::Emptied& death) {
-      return (!node || death.node == *node) && death.at_ns >= from_ns && death.at_ns <= to_ns &&
-             !orderly_ends_.contains({death.node, death.at_ns});
-    });
-  }
-
-  // Some node was, shortly before that time. A replica that is told not to wait for its primary's writes lacks them as well
-  // when it lost its connection, or had just started.
-  bool WasCutOff(int64_t to_ns) const {
-    const int64_t since_ns = to_ns - kCutOffMatters.ns;
-    const bool forced = observer_->losses().WasForced(to_ns);
-    if (forced && DiedUntold(std::nullopt, since_ns, to_ns)) return true;
-    return std::ranges::any_of(drawn_.plan, [&](const faults::PlannedFault& fault) {
-      const int64_t at_ns = faults_at_.ns + fault.at.ns;
-      const bool cuts = CutsOff(fault.kind) || (forced && fault.kind == FaultKind::kReset);
-      return cuts && at_ns <= to_ns && at_ns + fault.lasts.ns >= since_ns;
-    });
   }
 
   void JudgeCheck(const CheckRow& row) {
@@ -678,19 +630,17 @@ class ClusterRun final : private WorldRun {
   ServiceLevel level_{scenario_.ending};
   std::function<void(SlotId, int64_t, bool)> show_served_;  // on the timeline, if one is wanted
   std::map<std::string, NodeNumber, std::less<>> numbers_;  // by address
-  Instant stop_at_;
+  Instant stop_at_ = Instant::Never();
   Instant healed_at_;
   std::vector<NodeNumber> gone_;  // for good
   std::set<NodeNumber> old_nodes_;
-  Instant faults_at_;                  // began
   uint64_t faults_fired_ = 0;          // when they were last looked at
   std::ptrdiff_t next_promotion_ = 0;  // of the plan: where to look for it
   uint64_t copies_before_ = 0;         // the end of the faults
-  std::vector<Operator::Emptied> deaths_;
-  std::set<std::pair<NodeNumber, int64_t>> orderly_ends_;  // of them: nodes that were told to end
   std::vector<std::unique_ptr<ClusterClient>> clients_;
   std::vector<sim::Node*> client_nodes_;  // of clients_
   std::unique_ptr<Observer> observer_;
+  WriteChecker* writes_ = nullptr;  // the observer's
   std::unique_ptr<Operator> operator_;
   std::unique_ptr<Resharder> resharder_;
   std::unique_ptr<Upgrader> upgrader_;

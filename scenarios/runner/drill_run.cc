@@ -96,6 +96,7 @@ class DrillRun final : private WorldRun {
     users_ = scenario.drill.kind == "users" ||
              world_.PrngOf("users").Between(0, 99) < scenario.drill.users_percent;
     if (users_) result_.drawn += " users";
+    result_.drawn += drawn_.Kinds();
     Knob::SetAll(ParseKnobs(scenario.drill.knobs).value());
   }
   ~DrillRun() {
@@ -117,6 +118,10 @@ class DrillRun final : private WorldRun {
     result_.commands = result_.operations = site_ ? site_->commands() : 0;
     if (site_) result_.script = site_->script_counts();
     Summarise(checks_);
+    if (site_) result_.faults = site_->fault_counts();
+    for (size_t kind = 0; kind < kFaultKinds; ++kind) {
+      if (drawn_.kinds[kind]) result_.faults[kind].armed = 1;
+    }
     return std::move(result_);
   }
 
@@ -188,7 +193,8 @@ class DrillRun final : private WorldRun {
                                                             .node_timeout = drawn_.node_timeout,
                                                             .rounds = scenario_.drill.rounds,
                                                             .users = users_,
-                                                            .tls = SpeaksTls()},
+                                                            .tls = SpeaksTls(),
+                                                            .plan = drawn_.plan},
                                        scenario_, world_, env, checks_);
     if (!scenario_.fleet.enabled()) StartNodes(site);  // a fleet starts its own
     std::ranges::find(kDrills, scenario_.drill.kind, &NamedDrill::name)->play(site);

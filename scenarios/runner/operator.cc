@@ -207,7 +207,7 @@ void Operator::TakeIn(NodeNumber node) {
     return;
   }
   if (world_.now() - slotless_since_[node] < kSlotlessMax) return;
-  emptied_.push_back({node, world_.now().ns});
+  observer_.Begin(node, cost::kCopy).ended = world_.now();
   Order(node, {"CLUSTER", "REPLICATE", primary.str()});
 }
 
@@ -269,7 +269,7 @@ void Operator::MoveReplica() {
   if (!owner || !Answers(*owner)) return;
   const cluster::NodeId primary = observer_.IdOf(*owner);
   if (hosts_[node]->view()->self().primary == primary) return;
-  emptied_.push_back({node, world_.now().ns});
+  observer_.Begin(node, cost::kCopy).ended = world_.now();
   if (Order(node, {"CLUSTER", "REPLICATE", primary.str()})) ++orders_;
 }
 
@@ -306,7 +306,7 @@ void Operator::SendAway() {
   const Duration away = Duration::Millis(prng_.Between(0, 2000));
   if (!Answers(node) || hosts_[node]->view()->self().is_primary()) return;
   const cluster::NodeId id = observer_.IdOf(node);
-  emptied_.push_back({node, world_.now().ns});
+  observer_.Begin(node, cost::kCopy).ended = world_.now();
   alone_until_[node] = world_.now() + away;
   for (NodeNumber i = 0; i < hosts_.size(); ++i) {
     if (i != node && Answers(i)) Order(i, {"CLUSTER", "FORGET", id.str()});

@@ -46,13 +46,6 @@ class Operator {
   void GiveUp(NodeNumber node) { gone_ |= uint64_t{1} << node; }
 
   uint64_t orders() const { return orders_; }  // that were answered with OK
-  // A node's data went by its orders at these times.
-  struct Emptied {
-    NodeNumber node = 0;
-    int64_t at_ns = 0;
-  };
-  const std::vector<Emptied>& emptied() const { return emptied_; }
-
  private:
   struct LeadOrder {
     NodeNumber replica = 0;
@@ -102,7 +95,6 @@ class Operator {
   std::vector<LeadOrder> to_lead_;          // likewise
   std::function<void()> memory_effect_;     // of the last bound; null: it had one, or there is none
   uint64_t orders_ = 0;
-  std::vector<Emptied> emptied_;
 };
 
 }  // namespace norn::scenarios

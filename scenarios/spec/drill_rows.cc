@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "scenarios/spec/steps.h"
 
@@ -51,7 +52,48 @@ std::string FleetContradiction(const Scenario& scenario) {
   return "";
 }
 
+// What `[faults]`, `[[plan]]` and `[workload]` cannot be combined with.
+std::string MixContradiction(const Scenario& scenario) {
+  const bool has_faults = std::ranges::any_of(
+      kFaultRows, [&](const FaultRow& fault) { return scenario.HasFault(fault.kind); });
+  const bool has_workload = std::ranges::any_of(scenario.weights, [](int64_t w) { return w > 0; });
+  if (!has_faults && !has_workload) return "";
+  if (scenario.drill.kind != "script") {
+    return has_faults ? "faults: a drill causes its own; only the drill script allows others"
+                      : "workload: this drill has its own clients";
+  }
+  if (has_workload && !scenario.cluster.enabled()) return "workload: with steps it needs a cluster";
+  if (scenario.ending.kind != Ending::kHealAll) return "ending.kind: after steps everything heals";
+  if (scenario.cluster.old_nodes.high > 0 || scenario.cluster.form_in_trouble) {
+    return "cluster: old_nodes and form_in_trouble are not for a scenario with steps";
+  }
+  return "";
+}
+
+// The script reports what these checks find under three names of its own.
+constexpr auto kScriptAliases = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"one_order", "replies_true"},
+    {"loss_model", "replies_true"},
+    {"waited_survives", "replies_true"},
+    {"bounded_outage", "options_hold"},
+    {"slots_served", "options_hold"},
+    {"views_converge", "copies_equal"},
+    {"replicas_converge", "copies_equal"},
+    {"same_history_same_data", "copies_equal"},
+});
+
 }  // namespace
+
+void CompleteScript(Scenario* scenario) {
+  DrillSection& drill = scenario->drill;
+  if (drill.kind.empty() && (!drill.steps.empty() || !drill.watchers.empty()))
+    drill.kind = "script";
+  if (drill.kind != "script") return;
+  for (const auto& [alias, name] : kScriptAliases) {
+    if (std::erase(scenario->checks, alias) == 0 || scenario->Checks(std::string(name))) continue;
+    scenario->checks.emplace_back(name);
+  }
+}
 
 bool JudgesDrill(CheckId check, const Scenario& scenario) {
   if (check == CheckId::kConnection || check == CheckId::kErrorsJustified) return true;
@@ -83,14 +125,7 @@ std::string DrillContradiction(const Scenario& scenario) {
   if (row->name == "script" && scenario.checks.empty() && !scenario.judges_all) {
     return "checks: is missing, so nothing would judge the script; \"all\" takes every check";
   }
-  for (const FaultRow& fault : kFaultRows) {
-    if (scenario.HasFault(fault.kind))
-      return "faults: a drill causes its own, and allows no others; the drill script has the step "
-             "fault";
-  }
-  if (std::ranges::any_of(scenario.weights, [](int64_t weight) { return weight > 0; })) {
-    return "workload: a drill has its own clients";
-  }
+  if (std::string mixed = MixContradiction(scenario); !mixed.empty()) return mixed;
   if (scenario.upgrade.enabled()) return "upgrade: is not for a drill";
   for (const CheckRow& check : kChecks) {
     if (!scenario.Checks(std::string(check.name)) || JudgesDrill(check.id, scenario)) continue;

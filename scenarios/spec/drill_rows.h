@@ -74,6 +74,8 @@ inline constexpr auto kDrillRows = std::to_array<DrillRow>({
     {"script", 0, 1, false, "replies_true options_hold copies_equal inner_rules"},
 });
 
+// Makes a scenario with steps or watchers one of the drill `script`, and gives its checks the names that the script reports.
+void CompleteScript(Scenario* scenario);
 // Returns whether the check judges the scenario's drill.
 bool JudgesDrill(CheckId check, const Scenario& scenario);
 // Returns why the scenario's drill cannot be played, or "".

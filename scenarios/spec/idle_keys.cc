@@ -82,7 +82,7 @@ std::string_view WithoutVictim(FaultKind kind, const Scenario& scenario) {
   switch (kind) {
     case FaultKind::kLinkKill:
     case FaultKind::kRefollow:
-      if (cluster) return "is not for a cluster";
+      if (cluster && !scenario.drill.enabled()) return "is not for a cluster";
       [[fallthrough]];
     case FaultKind::kPromote:
     case FaultKind::kPrimaryAndReplica:
@@ -91,7 +91,9 @@ std::string_view WithoutVictim(FaultKind kind, const Scenario& scenario) {
     case FaultKind::kCorrupt:
       return cluster ? "" : "strikes the cluster bus, and there is no cluster";
     case FaultKind::kClientsCut:
-      return scenario.clients.count.high > 0 ? "" : "strikes clients, and there are none";
+      return scenario.clients.count.high > 0 || scenario.drill.enabled()
+                 ? ""
+                 : "strikes clients, and there are none";
     default:
       return "";
   }

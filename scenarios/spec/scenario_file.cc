@@ -424,6 +424,19 @@ class Reader {
   std::string error_;
 };
 
+std::string WorkloadContradiction(const Scenario& scenario) {
+  constexpr Family kKnown[] = {Family::kRead,        Family::kWrite,  Family::kCounter,
+                               Family::kTransaction, Family::kTyped,  Family::kScript,
+                               Family::kPast,        Family::kPublish};
+  for (const FamilyRow& row : kFamilyRows) {
+    const bool known =
+        std::find(std::begin(kKnown), std::end(kKnown), row.family) != std::end(kKnown);
+    if (known || scenario.weights[static_cast<size_t>(row.family)] == 0) continue;
+    return fmt::format("workload: {} is not for a cluster", row.name);
+  }
+  return "";
+}
+
 // A cluster is played by other clients and judged by other checks.
 std::string ClusterContradiction(const Scenario& scenario) {
   constexpr CheckId kShared[] = {CheckId::kSameHistorySameData, CheckId::kBoundedFullSyncs,
@@ -457,18 +470,9 @@ std::string ClusterContradiction(const Scenario& scenario) {
     return fmt::format(
         "checks: {} examines what has healed, with ending.kind = \"slo\" nothing does", check);
   }
-  constexpr Family kKnown[] = {Family::kRead,        Family::kWrite,  Family::kCounter,
-                               Family::kTransaction, Family::kTyped,  Family::kScript,
-                               Family::kPast,        Family::kPublish};
-  for (const FamilyRow& row : kFamilyRows) {
-    const bool known =
-        std::find(std::begin(kKnown), std::end(kKnown), row.family) != std::end(kKnown);
-    if (known || scenario.weights[static_cast<size_t>(row.family)] == 0) continue;
-    return fmt::format("workload: {} is not for a cluster", row.name);
-  }
   if (scenario.cluster.shards.low == 0)
     return "cluster: shards is 0 or above in one file, not both";
-  return "";
+  return WorkloadContradiction(scenario);
 }
 
 std::string ReplicationContradiction(const Scenario& scenario) {
@@ -520,7 +524,13 @@ std::string Contradiction(const Scenario& scenario) {
   if (scenario.name.empty()) return "name: is missing";
   const std::string layout = scenario.cluster.layout.empty() ? "" : LayoutContradiction(scenario);
   if (!layout.empty()) return layout;
-  if (scenario.drill.enabled()) return DrillContradiction(scenario);
+  for (const FaultRule& fault : scenario.faults) {
+    if (fault.enabled() && fault.every_ns.low <= 0) return "faults: `every` must be above \"0s\"";
+  }
+  if (scenario.drill.enabled()) {
+    const std::string wrong = DrillContradiction(scenario);
+    return wrong.empty() && scenario.cluster.enabled() ? WorkloadContradiction(scenario) : wrong;
+  }
   if (scenario.fleet.enabled()) return "fleet: is for the drill script in a cluster";
   const bool any_weight = std::any_of(std::begin(scenario.weights), std::end(scenario.weights),
                                       [](int64_t weight) { return weight > 0; });
@@ -576,9 +586,6 @@ std::string Contradiction(const Scenario& scenario) {
   const std::string mixed = ClusterContradiction(scenario);
   if (!mixed.empty()) return mixed;
   if (scenario.Checks(calm) && any_fault) return "checks: connection allows no faults";
-  for (const FaultRule& fault : scenario.faults) {
-    if (fault.enabled() && fault.every_ns.low <= 0) return "faults: `every` must be above \"0s\"";
-  }
   return "";
 }
 
@@ -709,6 +716,7 @@ absl::StatusOr<Scenario> ParseScenario(std::string_view bytes, std::string_view 
     const int64_t shards = std::ssize(ParseShardZones(scenario.cluster.layout));
     scenario.cluster.shards = {shards, shards};
   }
+  CompleteScript(&scenario);
   std::string contradiction = ChooseChecks(&scenario);
   if (contradiction.empty()) contradiction = Contradiction(scenario);
   if (!contradiction.empty()) {

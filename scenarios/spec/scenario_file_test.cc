@@ -147,6 +147,13 @@ TEST(ScenarioFile, ADrillNeedsItsNodesAndNothingElse) {
   EXPECT_THAT(ErrorOf(drill + "\"big_slots\"\n"), HasSubstr("needs cluster.shards of at least 2"));
   EXPECT_THAT(ErrorOf(drill + "\"long_reads\"\n[faults.kill]\nevery=\"1s\"\n"),
               HasSubstr("a drill causes its own"));
+  const std::string mixed = "[drill]\nsteps=[\"1s kill 0 1s\"]\n[faults.kill]\nevery=\"1s\"\n";
+  const auto script = ParseScenario("name=\"x\"\nchecks=[\"loss_model\"]\n" + mixed, "x.toml");
+  ASSERT_TRUE(script.ok()) << script.status();
+  EXPECT_EQ(script->drill.kind, "script");
+  EXPECT_EQ(script->checks, std::vector<std::string>{"replies_true"});
+  EXPECT_THAT(ErrorOf("name=\"x\"\nchecks=\"all\"\n[workload]\nread=1\n" + mixed),
+              HasSubstr("with steps it needs a cluster"));
   EXPECT_THAT(ErrorOf("name=\"x\"\nchecks=[\"copies_equal\"]\n[workload]\nread=1\n"),
               HasSubstr("only for a drill"));
 }

@@ -42,7 +42,7 @@ class SimulatedFleet final : public Fleet {
         site_(stage.site),
         steps_(steps),
         machines_(stage, {.before_release = [this](size_t first) { JudgeRelease(first); },
-                          .gone = [this](size_t node) { NoteGone(node); }}),
+                          .gone = [this](size_t node) { book_.Drop(node, site_.Now()); }}),
         load_(stage),
         book_(machines_.count()),
         seen_(machines_.count()) {}
@@ -51,7 +51,6 @@ class SimulatedFleet final : public Fleet {
     stage_.secret.clear();  // the provider could not follow a change
     // The controller may move slots and hand over at any time, so no fault is alone.
     stage_.Begin(0, cost::kHandOver);
-    for (size_t tag = 0; tag < kScriptTags; ++tag) stage_.book.NoteMove(tag, 0, site_.Now());
     machines_.Begin();
     const size_t count = machines_.count();
     site_.Together(2 * count + 2, [&](size_t i) {
@@ -133,10 +132,6 @@ class SimulatedFleet final : public Fleet {
     }
     book_.See(node, holding, site_.Now());
     stage_.ids[node] = self.id.str();
-    for (size_t tag = 0; tag < kScriptTags; ++tag) {
-      if (!holding.slots.Contains(SlotId{stage_.SlotOf(tag)})) continue;
-      stage_.book.SetMember(tag, node, true, site_.Now());
-    }
   }
 
   void LookAtAll() {
@@ -180,13 +175,6 @@ class SimulatedFleet final : public Fleet {
     LookAtAll();
     if (!stage_.Happened(cost::kRuin))
       site_.Judge(CheckId::kRepliesTrue, book_.JudgeRelease(first));
-  }
-
-  void NoteGone(size_t node) {
-    book_.Drop(node, site_.Now());
-    for (size_t tag = 0; tag < kScriptTags; ++tag) {
-      stage_.book.SetMember(tag, node, false, site_.Now());
-    }
   }
 
   // ---- what the controller says ----

@@ -28,8 +28,7 @@ Answer Caller::Ask(size_t node, const Commands& commands) {
   net::RespClient& client = clients_[node];
   const bool logs_in = !client.connected() && site_.settings().users;
   if (!client.connected()) {
-    auto stream = site_.env().network().Connect(
-        fmt::format("{}:{}", site_.host(node).node()->ip(), kServerPort), deadline);
+    auto stream = site_.env().network().Connect(site_.AddressOf(node), deadline);
     if (!stream.ok()) return answer;
     client = net::RespClient(*std::move(stream));
   }
@@ -60,21 +59,23 @@ std::optional<size_t> NodeAtAddress(const Site& site, std::string_view address) 
   return std::nullopt;
 }
 
+Seeker::Seeker(Site& site, Duration timeout)
+    : site_(site), router_(site.RouterSettingsWith(timeout), site.world(), Prng(0)) {}
+
 Answer Seeker::Try(size_t tag, Commands commands) {
-  Route& route = routes_[tag];
-  const std::optional<size_t> asked = std::exchange(route.asked, std::nullopt);
-  if (asked) commands.insert(commands.begin(), {"ASKING"});
-  Answer answer = caller_.Ask(asked.value_or(route.node), commands);
-  if (asked && answer.answered()) answer.replies.erase(answer.replies.begin());
-  const std::string_view error = answer.error();
-  const std::string_view code = ErrorCode(error);
-  if (code == "MOVED" || code == "ASK") {
-    const std::optional<size_t> named = NodeAtAddress(site_, error.substr(error.rfind(' ') + 1));
-    if (code == "ASK") route.asked = named;
-    if (code == "MOVED") route.node = named.value_or(site_.DrawNode());
-    if (code == "MOVED") site_.Sleep(kSeekerPause / 5);
-  } else if (!answer.answered() || IsRefusalCode(code)) {
-    route.node = site_.DrawNode();
+  // Try never reads the nodes' slot map, so any number can name a route.
+  const SlotId route{static_cast<uint16_t>(tag)};
+  if (router_.map().Find(route) == nullptr) router_.Prefer(route, site_.AddressOf(0));
+  RouterAttempt attempt = router_.Try(site_.env(), route, commands);
+  // An address changes only while its node is down, so a node that has answered still has it.
+  Answer answer{.node = NodeAtAddress(site_, attempt.node).value_or(0),
+                .sent = attempt.sent,
+                .replies = std::move(attempt.replies)};
+  for (size_t i = 0; i < answer.replies.size(); ++i) site_.CountCommand();
+  const std::string_view code = ErrorCode(answer.error());
+  if (code == "MOVED") {
+    site_.Sleep(kSeekerPause / 5);
+  } else if (!answer.answered() || (code != "ASK" && IsRefusalCode(code))) {
     site_.Sleep(kSeekerPause);
   }
   return answer;

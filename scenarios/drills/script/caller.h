@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "scenarios/clients/router.h"
 #include "scenarios/drills/link.h"
 
 namespace norn::scenarios::drills {
@@ -41,22 +42,16 @@ class Caller {
   std::map<size_t, net::RespClient> clients_;
 };
 
-// A client that looks for the primary of each tag. A call is one attempt: what it learns is for the next.
+// The cluster client (clients/router.h), by tags and node numbers. A call is one attempt: what it learns is for the next.
 class Seeker {
  public:
-  Seeker(Site& site, Duration timeout) : site_(site), caller_(site, timeout) {}
+  Seeker(Site& site, Duration timeout);
 
   Answer Try(size_t tag, Commands commands);
 
  private:
-  struct Route {
-    size_t node = 0;
-    std::optional<size_t> asked = std::nullopt;  // -ASK named it
-  };
-
   Site& site_;
-  Caller caller_;
-  std::map<size_t, Route> routes_;
+  Router router_;
 };
 
 // Takes "ip" or "ip:port".

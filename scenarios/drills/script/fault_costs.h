@@ -1,5 +1,5 @@
 #pragma once
-// What each kind of fault (faults/rules.h) strikes in the step `fault`, how hard, and what it may cost.
+// What each kind of fault (faults/rules.h) strikes, what it may cost, and how hard the step `fault` strikes.
 
 #include <algorithm>
 #include <array>
@@ -19,7 +19,7 @@ enum class FaultScope : uint8_t {
   kNodeLinks,   // all its links
   kNetwork,     // links of any nodes
   kDeath,       // the processes that the kind chooses. The costs of `kill` or `power` are added
-  kCommand,     // the kind is an operator's command, and costs what the step for that does
+  kStep,        // a step of a script does the same, and has its own costs
 };
 
 struct FaultCost {
@@ -28,13 +28,6 @@ struct FaultCost {
   Costs costs = cost::kNothing;
   int64_t amount = 1;  // FaultRow::amount_key. 0: the step's length in milliseconds
 };
-
-namespace cost {
-// The others can do without the node, and the true state shows that it is gone.
-inline constexpr Costs kAbsence = kOutage | kAway | kFault;
-// The node answers late or not always, so the others may or may not replace it.
-inline constexpr Costs kLate = kOutage | kAway | kSlow;
-}  // namespace cost
 
 // By FaultKind.
 inline constexpr auto kFaultCosts = [] {
@@ -58,12 +51,12 @@ inline constexpr auto kFaultCosts = [] {
       {kDiskFull, Scope::kDisk, cost::kLate | cost::kFiles, 64},
       {kBitRot, Scope::kDisk, cost::kRuin | cost::kCorrupt, 256},
       {kSlowDisk, Scope::kNode, cost::kLate},
-      {kLinkKill, Scope::kCommand},
-      {kPromote, Scope::kCommand},
-      {kRefollow, Scope::kCommand},
+      {kLinkKill, Scope::kStep},
+      {kPromote, Scope::kStep},
+      {kRefollow, Scope::kStep},
       {kWipe, Scope::kDeath, cost::kCopy | cost::kVote | cost::kMending},
       {kDiskSwap, Scope::kDeath, cost::kRuin},
-      {kHostDead, Scope::kDeath},
+      {kHostDead, Scope::kStep},
       {kZone, Scope::kDeath},
       {kMajority, Scope::kDeath},
       {kKPrimaries, Scope::kDeath, cost::kNothing, 2},
@@ -73,7 +66,7 @@ inline constexpr auto kFaultCosts = [] {
       {kSplit, Scope::kNetwork, cost::kAbsence},
       {kMajoritiesRing, Scope::kNetwork, cost::kAbsence},
       {kIsolate, Scope::kNodeLinks, cost::kAbsence},
-      {kSwizzle, Scope::kNetwork, cost::kAbsence, 3},
+      {kSwizzle, Scope::kNetwork, cost::kAbsence | cost::kSlow, 3},
       {kLoss, Scope::kLink, cost::kLate, 20},
       {kBandwidth, Scope::kLink, cost::kLate, 20'000},
       {kRefused, Scope::kNode, cost::kLate},
@@ -85,9 +78,9 @@ inline constexpr auto kFaultCosts = [] {
       // A lease is only as good as the clocks.
       {kClockDrift, Scope::kNode, cost::kLate | cost::kPromise, 100'000},
       {kClockFreeze, Scope::kNode, cost::kLate | cost::kPromise},
-      {kMemoryPressure, Scope::kCommand},
+      {kMemoryPressure, Scope::kStep},
       {kAllReplicas, Scope::kDeath},
-      {kStop, Scope::kCommand},
+      {kStop, Scope::kStep},
   });
   // clang-format on
 }();

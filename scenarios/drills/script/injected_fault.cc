@@ -3,12 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <functional>
 #include <string>
 #include <utility>
 
 #include "scenarios/drills/script/data_files.h"
 #include "scenarios/drills/script/script_steps.h"
+#include "scenarios/drills/script/true_state.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -27,27 +29,66 @@ size_t PlaceIn(const std::vector<size_t>& nodes, size_t node) {
 
 }  // namespace
 
-InjectedFault::InjectedFault(Stage& stage, ScriptSteps& steps, ScriptStep step)
+std::optional<FaultKind> FaultKindOf(const ScriptStep& step) {
+  constexpr auto kAliases = std::to_array<std::pair<Act, FaultKind>>({
+      {Act::kPause, FaultKind::kPause},
+      {Act::kIsolate, FaultKind::kIsolate},
+      {Act::kCut, FaultKind::kPartialPartition},
+      {Act::kBlock, FaultKind::kPartition},
+      {Act::kSplit, FaultKind::kSplit},
+      {Act::kLag, FaultKind::kSlowLink},
+      {Act::kSlowDisk, FaultKind::kSlowDisk},
+  });
+  if (step.act == Act::kFault) return step.fault;
+  const auto* const alias =
+      std::ranges::find(kAliases, step.act, &std::pair<Act, FaultKind>::first);
+  return alias == kAliases.end() ? std::nullopt : std::optional(alias->second);
+}
+
+InjectedFault::InjectedFault(Stage& stage, ScriptSteps& steps, ScriptStep step,
+                             std::optional<faults::PlannedFault> planned)
     : stage_(stage),
       site_(stage.site),
       steps_(steps),
       step_(std::move(step)),
-      row_(CostOfFault(step_.fault)) {}
-
-bool InjectedFault::Overlaps(const ScriptStep& other) const {
-  return lasts_ && other.fault == step_.fault && other.node == step_.node;
+      planned_(planned),
+      row_(CostOfFault(FaultKindOf(step_).value())) {
+  step_.fault = row_.kind;
 }
 
-bool InjectedFault::ChangesLinks() const {
+// Faults of links add up.
+bool InjectedFault::Overlaps(const ScriptStep& other) const {
   using enum FaultScope;
-  return row_.scope == kLink || row_.scope == kNodeLinks || row_.scope == kNetwork;
+  const bool of_links = row_.scope == kLink || row_.scope == kNodeLinks || row_.scope == kNetwork;
+  return lasts_ && (!of_links || step_.fault == FaultKind::kCorrupt) &&
+         FaultKindOf(other) == step_.fault && other.node == step_.node;
 }
 
 bool InjectedFault::Play() {
-  if (row_.scope == FaultScope::kCommand) return PlayCommand();
-  if (ChangesLinks() && (stage_.link_steps > 0 || std::exchange(stage_.injects_link_fault, true))) {
-    return stage_.Idle("another step changes links");
+  if (planned_) TakeRole();
+  const bool fired = row_.scope == FaultScope::kStep ? PlayStep() : PlayInjected();
+  if (!fired || !planned_) return fired;
+  const auto kind = static_cast<size_t>(step_.fault);
+  // The injector tells of these effects only after a while, or from a client's connections.
+  const bool counted = injector_ && row_.scope != FaultScope::kConnection;
+  ++site_.fault_counts()[kind].fired;
+  site_.fault_counts()[kind].effect += counted ? injector_->counts()[kind].effect : 1;
+  return true;
+}
+
+// A plan may aim at the node that has a role in the target's shard.
+void InjectedFault::TakeRole() {
+  const bool primary = planned_->role == faults::AimedRole::kPrimary ||
+                       (step_.fault == FaultKind::kStop && planned_->other);
+  const bool replica =
+      planned_->role == faults::AimedRole::kReplica || step_.fault == FaultKind::kPromote;
+  for (const ReplicationPair& pair : ReplicationPairs(site_)) {
+    if (primary && pair.replica == step_.node) step_.node = pair.primary;
+    if (replica && pair.primary == step_.node) step_.node = pair.replica;
   }
+}
+
+bool InjectedFault::PlayInjected() {
   lasts_ = true;
   bool fired = false;
   site_.Outside([&] { fired = Fire(); });
@@ -60,13 +101,12 @@ bool InjectedFault::Play() {
     if (!stage_.Happened(cost::kRuin)) site_.SetMayFail(node, false);
     stage_.stopped.erase(node);
   }
-  if (ChangesLinks()) stage_.injects_link_fault = false;
   lasts_ = false;
   return fired || stage_.Idle("the fault finds nothing to act upon");
 }
 
-// The injector asks its caller to send these commands.
-bool InjectedFault::PlayCommand() {
+// These kinds are an operator's command, or what a step that may also last for ever does.
+bool InjectedFault::PlayStep() {
   const auto send = [this](const std::string& line) {
     return steps_.Perform({.act = Act::kSend, .node = step_.node, .words = SplitArgs(line)});
   };
@@ -77,15 +117,19 @@ bool InjectedFault::PlayCommand() {
       return send("CLIENT KILL TYPE master") || killed;
     }
     case FaultKind::kPromote:
-      return send(site_.is_cluster() ? "CLUSTER FAILOVER" : "REPLICAOF NO ONE");
+      if (!site_.is_cluster()) return send("REPLICAOF NO ONE");
+      return send(planned_ && planned_->other ? "CLUSTER FAILOVER FORCE" : "CLUSTER FAILOVER");
     case FaultKind::kRefollow:
       return send(site_.is_cluster() ? fmt::format("CLUSTER REPLICATE $id({})", next)
                                      : fmt::format("REPLICAOF $ip({}) {}", next, kServerPort));
     case FaultKind::kMemoryPressure:
-      return steps_.Perform({.act = Act::kSet,
-                             .node = step_.node,
-                             .lasts = step_.lasts,
-                             .words = {"maxmemory", "1"}});
+      return steps_.Perform(
+          {.act = Act::kSet,
+           .node = step_.node,
+           .lasts = step_.lasts,
+           .words = {"maxmemory", std::to_string(planned_ ? planned_->amount : 1)}});
+    case FaultKind::kHostDead:
+      return steps_.Perform({.act = Act::kPower, .node = step_.node, .lasts = step_.lasts});
     default:
       CHECK(step_.fault == FaultKind::kStop);
       return steps_.Perform({.act = Act::kTerm, .node = step_.node, .lasts = step_.lasts});
@@ -101,10 +145,18 @@ bool InjectedFault::Fire() {
   faults::PlannedFault fault{
       .kind = step_.fault,
       .target = static_cast<uint32_t>(PlaceIn(machines_, step_.node)),
-      .other = row_.scope != FaultScope::kNodeLinks && site_.prng().OneIn(2),
+      .other = step_.act == Act::kSplit ||
+               (step_.act == Act::kFault && row_.scope != FaultScope::kNodeLinks &&
+                site_.prng().OneIn(2)),
       .lasts = step_.lasts,
       .latency = step_.lasts / (of_disk ? kLatencyShareOfDisk : kLatencyShareOfLink),
       .amount = row_.amount != 0 ? row_.amount : step_.lasts.millis()};
+  if (planned_) {
+    fault.other = planned_->other && row_.scope != FaultScope::kNodeLinks;
+    fault.latency = planned_->latency;
+    fault.amount = planned_->amount;
+  }
+  if (step_.fault == FaultKind::kSlowLink) latency_ = fault.latency;
   std::vector<size_t> hit;
   if (!Aim(&fault, &hit)) return false;
   // A death at a disk operation comes later, and no other step may stop the node meanwhile.
@@ -127,7 +179,10 @@ bool InjectedFault::Fire() {
 void InjectedFault::ChooseMachines() {
   const bool alone = row_.scope == FaultScope::kNode || row_.scope == FaultScope::kDisk;
   const bool stops = row_.scope == FaultScope::kDeath || row_.scope == FaultScope::kDisk;
-  machines_ = site_.PresentNodes();
+  // A verb cuts the links of machines that a provider starts later too.
+  for (size_t node = 0; node < site_.nodes(); ++node) {
+    if (site_.is_present(node) || step_.act != Act::kFault) machines_.push_back(node);
+  }
   std::erase_if(machines_, [&](size_t node) {
     return (alone && node != step_.node) || (stops && stage_.stopped.contains(node));
   });
@@ -136,6 +191,7 @@ void InjectedFault::ChooseMachines() {
 faults::Targets InjectedFault::MakeTargets() {
   faults::Targets targets;
   targets.world = &site_.world();
+  targets.wires = &steps_.wires();
   targets.bus_port = site_.is_cluster() ? kBusPort : 0;
   for (const size_t node : machines_) {
     const ServerHost& host = site_.host(node);
@@ -159,9 +215,13 @@ faults::Targets InjectedFault::MakeTargets() {
                                 .zone = node % kScriptZones,
                                 .is_primary = is_primary,
                                 .follows = follows});
+    if (step_.act != Act::kSplit) continue;
+    targets.machines.back().side = [this, node] {
+      return node % kScriptZones == step_.node % kScriptZones ? "the zone" : "the rest";
+    };
   }
   // With clients, the injector would also choose among their links.
-  if (step_.fault != FaultKind::kClientsCut) return targets;
+  if (step_.fault != FaultKind::kClientsCut && step_.fault != FaultKind::kPause) return targets;
   targets.clients.push_back({.host = &site_.own_machine(),
                              .pipelines = [this] { return site_.commands(); },
                              .connections_lost = [] { return uint64_t{0}; },
@@ -174,17 +234,13 @@ bool InjectedFault::Aim(faults::PlannedFault* fault, std::vector<size_t>* hit) {
   switch (row_.scope) {
     case FaultScope::kConnection:
       return AimAtConnection(fault, hit);
-    case FaultScope::kLink: {
-      if (machines_.size() < 2) return false;
-      const size_t own = fault->target;
-      const size_t other = (own + 1 + site_.prng().Below(machines_.size() - 1)) % machines_.size();
-      const auto [low, high] = std::minmax(own, other);
-      fault->target = static_cast<uint32_t>(high * (high - 1) / 2 + low);  // Injector::PairNumber
-      *hit = {machines_[low], machines_[high]};
-      return true;
-    }
+    case FaultScope::kLink:
+      return AimAtLink(fault, hit);
     case FaultScope::kNetwork:
       *hit = machines_;
+      std::erase_if(*hit, [this](size_t node) {
+        return step_.act == Act::kSplit && node % kScriptZones != step_.node % kScriptZones;
+      });
       return true;
     case FaultScope::kDeath:
       return true;
@@ -192,6 +248,21 @@ bool InjectedFault::Aim(faults::PlannedFault* fault, std::vector<size_t>* hit) {
       *hit = {step_.node};
       return true;
   }
+}
+
+// A verb names the other end, and the direction; else they are drawn.
+bool InjectedFault::AimAtLink(faults::PlannedFault* fault, std::vector<size_t>* hit) {
+  if (machines_.size() < 2) return false;
+  const size_t own = fault->target;
+  const bool drawn = step_.act == Act::kFault;
+  const size_t other =
+      (drawn ? own + 1 + site_.prng().Below(machines_.size() - 1) : step_.other) % machines_.size();
+  if (other == own) return false;
+  const auto [low, high] = std::minmax(own, other);
+  fault->target = static_cast<uint32_t>(high * (high - 1) / 2 + low);  // Injector::PairNumber
+  if (!drawn) fault->other = own == high;
+  *hit = {machines_[own], machines_[other]};
+  return true;
 }
 
 // One to another node; a single server has only those of its clients.
@@ -255,7 +326,8 @@ void InjectedFault::End() {
   for (const size_t node : claimed_) Recover(node);
   for (const auto& [node, deed] : deeds_) {
     // Outside a cluster a restart may undo the roles, until the operator restores them.
-    if (site_.is_cluster() || (deed->costs & cost::kMending) == 0) deed->ended = site_.Now();
+    if (site_.is_cluster() || (deed->costs & cost::kMending) == 0)
+      deed->ended = site_.Now() + latency_;
   }
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// One step `fault`: aims a fault of the injector (faults/) at the step's node, notes its costs (fault_costs.h), and repairs what an
+// One step `fault`, or a verb that is an alias of one: aims a fault of the injector (faults/) at the step's node, notes its costs (fault_costs.h), and repairs what an
 // operator would after it.
 
 #include <cstddef>
@@ -16,10 +16,14 @@ namespace norn::scenarios::drills {
 
 class ScriptSteps;
 
+// Returns the kind of a step `fault`, or the one that its verb stands for.
+std::optional<faults::FaultKind> FaultKindOf(const ScriptStep& step);
+
 // The injector leaves calls in the world, so this must live until the drill ends.
 class InjectedFault {
  public:
-  InjectedFault(Stage& stage, ScriptSteps& steps, ScriptStep step);
+  InjectedFault(Stage& stage, ScriptSteps& steps, ScriptStep step,
+                std::optional<faults::PlannedFault> planned);
   InjectedFault(const InjectedFault&) = delete;
   InjectedFault& operator=(const InjectedFault&) = delete;
 
@@ -29,13 +33,15 @@ class InjectedFault {
   bool Overlaps(const ScriptStep& other) const;
 
  private:
-  bool PlayCommand();
-  bool ChangesLinks() const;
+  bool PlayStep();
+  bool PlayInjected();
+  void TakeRole();
   // These run outside of all fibers.
   bool Fire();
   void ChooseMachines();
   faults::Targets MakeTargets();
   bool Aim(faults::PlannedFault* fault, std::vector<size_t>* hit);
+  bool AimAtLink(faults::PlannedFault* fault, std::vector<size_t>* hit);
   bool AimAtConnection(faults::PlannedFault* fault, std::vector<size_t>* hit);
   void Claim(size_t node);
   void Crash(size_t node, const sim::CrashOptions& how);
@@ -47,13 +53,15 @@ class InjectedFault {
   Stage& stage_;
   Site& site_;
   ScriptSteps& steps_;
-  const ScriptStep step_;
+  ScriptStep step_;
+  const std::optional<faults::PlannedFault> planned_;
   const FaultCost& row_;
   std::vector<size_t> machines_;   // the nodes that the injector knows, by its numbers
   std::vector<size_t> claimed_;    // which this has put into Stage::stopped
   std::map<size_t, Deed*> deeds_;  // by node
   std::optional<uint64_t> connection_;
   std::optional<faults::Injector> injector_;
+  Duration latency_ = {};  // that it adds to a link
   bool lasts_ = false;
 };
 

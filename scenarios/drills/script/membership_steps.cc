@@ -68,7 +68,6 @@ bool RemoveNode(Stage& stage, size_t node) {
   Deed& deed = stage.Begin(node, cost::kHandOver);
   if (!site.Terminate(node)) site.Kill(node);
   site.SetPresent(node, false);
-  for (size_t tag = 0; tag < kScriptTags; ++tag) stage.book.SetMember(tag, node, false, site.Now());
   stage.removed_ids.insert(stage.ids[node]);
   ForgetRemovedNodes(stage);
   deed.ended = site.Now();

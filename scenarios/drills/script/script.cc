@@ -1,13 +1,14 @@
 // The drill `script`: the steps happen while clients work. Then everything heals, and all nodes must come to agree.
 
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "scenarios/drills/drills.h"
-#include "scenarios/drills/script/availability_checker.h"
+#include "scenarios/drills/script/drawn_steps.h"
 #include "scenarios/drills/script/fleet.h"
 #include "scenarios/drills/script/membership_steps.h"
 #include "scenarios/drills/script/mender.h"
@@ -21,9 +22,23 @@ namespace {
 
 // A client needs this long to find a primary that serves.
 constexpr Duration kUnexplainedOutageMax = Duration::Millis(1500);
+// Options that may stop writes, in ways that the true state or the disruptions show.
+constexpr auto kVisibleOptions =
+    std::to_array<std::string_view>({"target-sync-replicas", "min-sync-replicas",
+                                     "repl-diskless-sync-delay", "cluster-replica-no-failover"});
 constexpr Duration kHealWithin = Duration::Seconds(60);
 constexpr Duration kWatchPause = Duration::Millis(100);
 constexpr Duration kMendPause = Duration::Millis(400);
+
+// Tells whether the true state shows when the cluster is able to serve. An earlier release does not show its in-sync sets.
+bool ShowsAbility(const Site& site) {
+  if (!site.is_cluster() || site.Option(kReleaseOption, kThisRelease) != kThisRelease) return false;
+  return std::ranges::none_of(site.settings().options, [&site](const auto& option) {
+    if (option.first == "maxmemory") return !site.scenario().fleet.enabled();
+    return (CostOfOption(option.first) & cost::kOutage) != 0 &&
+           std::ranges::count(kVisibleOptions, option.first) == 0;
+  });
+}
 
 class ScriptDrill {
  public:
@@ -57,7 +72,8 @@ class ScriptDrill {
     });
     if (!stage_.Happened(cost::kRuin)) Conclude();
     ScriptCounts::ByName& excuses = site_.script_counts().excuses;
-    for (const auto& [excuse, count] : stage_.book.excuses()) excuses[std::string(excuse)] += count;
+    for (const auto& [excuse, count] : stage_.writes.reasons())
+      excuses[std::string(excuse)] += count;
     if (mended_) ++excuses["mended"];
     if (interrupted_) ++excuses["outage"];
   }
@@ -79,9 +95,6 @@ class ScriptDrill {
     Caller fresh(site_, kOrderTimeout);
     stage_.LearnId(fresh, node);
     stage_.witness = node;
-    for (size_t tag = 0; tag < kScriptTags; ++tag) {
-      stage_.book.SetMember(tag, node, false, site_.Now());
-    }
   }
 
   void Settle() {
@@ -101,21 +114,21 @@ class ScriptDrill {
 
   void Direct() {
     const Instant began = site_.Now();
-    const std::vector<std::string>& lines = site_.scenario().drill.steps;
+    const std::vector<DrawnStep> steps = AllSteps(site_);
     const Duration duration = Duration::Nanos(site_.scenario().duration_ns);
-    site_.Together(lines.size() + 1, [&](size_t i) {
-      if (i == lines.size()) {
+    site_.Together(steps.size() + 1, [&](size_t i) {
+      if (i == steps.size()) {
         site_.Sleep(duration);
         stage_.calm = true;
         return;
       }
-      const ScriptStep step = ParseStep(lines[i]).value();
+      const ScriptStep& step = steps[i].step;
       site_.Sleep(step.at - (site_.Now() - began));
       const std::string verb(kActRows[static_cast<size_t>(step.act)].name);
       ++site_.script_counts().steps[verb];
       ++stage_.steps_begun;
       if (!step.at_protocol_step) stage_.only_planned &= IsPlanned(step);
-      if (!steps_.Perform(step)) ++site_.script_counts().idle_steps[verb];
+      if (!steps_.Perform(step, steps[i].fault)) ++site_.script_counts().idle_steps[verb];
     });
     if (!stage_.Happened(cost::kRuin)) {
       if (stage_.fleet != nullptr) stage_.fleet->EndTrouble();
@@ -161,27 +174,35 @@ class ScriptDrill {
   void WatchOutages() {
     // An order that is refused costs nothing, but is known for that only with its reply.
     std::vector<Instant> explained_at(kScriptTags, site_.Now());
-    AvailabilityChecker availability(stage_);
+    const bool shows_ability = ShowsAbility(site_);
     for (; !stage_.ended; site_.Sleep(kWatchPause)) {
-      availability.Look();
+      const Instant now = site_.Now();
+      site_.Judge(CheckId::kRepliesTrue, stage_.book.FirstFinding());
+      if (shows_ability) stage_.observer.availability().LookForClients();
+      for (NodeNumber node = 0; site_.is_cluster() && node < site_.nodes(); ++node) {
+        if (!site_.is_present(node)) stage_.writes.members().Set(node, {}, now);
+      }
       for (size_t tag = 0; tag < kScriptTags; ++tag) {
-        if (std::max(availability.due(), stage_.served_at[tag]) <
-            site_.Now() - kUnexplainedOutageMax) {
-          const std::string able = availability.Describe();
-          site_.Judge(CheckId::kOptionsHold,
-                      fmt::format("unavailable: {}, and {}", able, Unserved(tag)));
-        }
-        const Instant until = stage_.outages.ExplainedUntil(
-            [&](size_t node) { return stage_.book.MayBeMember(tag, node); });
-        explained_at[tag] = std::max(explained_at[tag], std::min(until, site_.Now()));
-        if (site_.Now() - stage_.served_at[tag] > kUnexplainedOutageMax) {
+        const Instant due = stage_.outages.DueAt([&](size_t node) {
+          return stage_.writes.members().Was(static_cast<NodeNumber>(node),
+                                             SlotId{stage_.SlotOf(tag)}, now - stage_.recovery);
+        });
+        explained_at[tag] = std::max(explained_at[tag], std::min(due, now));
+        if (now - stage_.served_at[tag] > kUnexplainedOutageMax) {
           (stage_.outages.NeedsOperator() ? mended_ : interrupted_) = true;
         }
-        const Duration gap = site_.Now() - std::max(explained_at[tag], stage_.served_at[tag]);
-        site_.Judge(CheckId::kOptionsHold,
-                    gap <= kUnexplainedOutageMax ? "" : "outage: " + Unserved(tag));
+        const Duration gap = now - std::max(explained_at[tag], stage_.served_at[tag]);
+        site_.Judge(CheckId::kOptionsHold, gap <= kUnexplainedOutageMax ? "" : Outage(tag));
       }
     }
+  }
+
+  std::string Outage(size_t tag) {
+    const Instant since = stage_.outages.able_since();
+    if (since == Instant::Never()) return "outage: " + Unserved(tag);
+    const Duration able = site_.Now() - since;
+    return fmt::format("unavailable: each shard has had a quorum and a copy for {} s, and {}",
+                       able.seconds(), Unserved(tag));
   }
 
   std::string Unserved(size_t tag) {
@@ -275,7 +296,7 @@ class ScriptDrill {
     if (!stage_.user_changes.empty()) {
       site_.Await(CheckId::kCopiesEqual, kHealWithin, [this] { return SharedUserDiffers(stage_); });
     }
-    stage_.book.Settle();
+    stage_.writes.Settle();
     Seeker seeker(site_, kOrderTimeout);
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
       site_.Await(CheckId::kOptionsHold, kHealWithin, [&] {
@@ -284,6 +305,12 @@ class ScriptDrill {
         return "unread: " + Unserved(tag);
       });
     }
+    clients_.AuditWorkload();
+    // These may shorten a list within a term, or give a slot two primaries.
+    if (!stage_.Happened(cost::kKeys | cost::kMending | cost::kOverrules | cost::kPromise)) {
+      stage_.writes.CheckTerms(stage_.observer.reigns(), [](auto...) { return true; });
+    }
+    site_.Judge(CheckId::kRepliesTrue, stage_.book.FirstFinding());
   }
 
   Site& site_;

@@ -4,6 +4,7 @@
 #include <array>
 #include <vector>
 
+#include "engine/base/number.h"
 #include "engine/families/drawn/random_commands.h"
 #include "scenarios/drills/script/list_writes.h"
 
@@ -29,7 +30,14 @@ void ScriptClients::Write(Seeker& seeker, size_t tag) {
   const ListWrite write = DrawListWrite(stage_, tag);
   const Answer answer = seeker.Try(tag, write.commands);
   const Fate fate = FateOf(answer);
-  for (const size_t number : write.numbers) book.End(number, fate, answer.node, site_.Now());
+  for (size_t i = 0; i < write.numbers.size(); ++i) {
+    size_t length = 0;
+    if (fate == Fate::kAcknowledged) {
+      const Reply& last = answer.replies.back();
+      length = ParseUint64((i < last.elements.size() ? last.elements[i] : last).text).value_or(0);
+    }
+    book.End(write.numbers[i], fate, answer.node, site_.Now(), length);
+  }
   if (fate == Fate::kAcknowledged) stage_.served_at[tag] = std::max(stage_.served_at[tag], sent);
 }
 
@@ -44,8 +52,7 @@ bool ScriptClients::Audit(Seeker& seeker, size_t tag) {
   const Reply& last = answer.replies.back();
   if (!redirects && last.elements.size() != 2) return false;
   const Reply& list = redirects ? last : last.elements[1];
-  site_.Judge(CheckId::kRepliesTrue,
-              stage_.book.Read(tag, answer.node, NumbersOf(list), asked, site_.Now()));
+  site_.Judge(CheckId::kRepliesTrue, stage_.book.Read(tag, answer.node, NumbersOf(list), asked));
   return true;
 }
 
@@ -74,14 +81,8 @@ void ScriptClients::Probe(size_t node) {
     if (!answer.answered() || !site_.is_present(node)) continue;
     const std::vector<Reply>& role = answer.replies[1].elements;
     if (!role.empty() && role[0].text != "master") stage_.was_replica[node] = true;
-    for (size_t tag = 0; tag < kScriptTags; ++tag) {
-      const Reply& list = answer.replies[places[tag]];
-      const bool imports = stage_.open_moves.contains(tag);
-      const bool elsewhere = ErrorCode(list.text) == (imports ? "ASK" : "MOVED");
-      if (list.IsError() && !elsewhere) continue;
-      stage_.book.SetMember(tag, node, !list.IsError(), site_.Now());
-      stage_.book.SawAt(node, NumbersOf(list), asked);
-    }
+    for (const size_t place : places)
+      stage_.book.SawAt(node, NumbersOf(answer.replies[place]), asked);
   }
 }
 
@@ -92,7 +93,39 @@ void ScriptClients::Chatter() {
       .Ask(site_.DrawNode(), Commands{words});
 }
 
+bool ScriptClients::HasWorkload() const {
+  return std::ranges::any_of(site_.scenario().weights, [](int64_t weight) { return weight > 0; });
+}
+
+ClusterClient ScriptClients::MakeClient(size_t number) {
+  const Scenario& scenario = site_.scenario();
+  ClusterRecord& record = stage_.record;
+  const Instant stop_at = site_.Now() + Duration::Nanos(scenario.duration_ns);
+  if (record.groups.empty()) {
+    record.groups.resize(static_cast<size_t>(scenario.clients.groups.Draw(site_.prng())));
+    for (size_t group = 0; group < record.groups.size(); ++group) record.NewKeys(group);
+    record.members_of = [this](SlotId slot) { return stage_.observer.MembersOf(slot); };
+    record.number_of = [this](std::string_view address) {
+      return static_cast<NodeNumber>(NodeAtAddress(site_, address).value_or(kUnknownNode));
+    };
+  }
+  ClusterClientSettings settings = ClusterClientSettings::Of(scenario, number, site_.world());
+  settings.stop_at = stop_at;
+  settings.replicas = static_cast<int64_t>(site_.settings().layout.replicas);
+  const Duration timeout = Duration::Nanos(scenario.clients.timeout_ns.Draw(site_.prng()));
+  return {settings, site_.RouterSettingsWith(timeout), site_.world(), record};
+}
+
+void ScriptClients::AuditWorkload() {
+  if (stage_.record.groups.empty()) return;
+  ClusterClient client = MakeClient(SIZE_MAX);
+  for (KeyNumber key = kScriptTags; key < stage_.record.history.keys.size(); ++key) {
+    if (stage_.record.history.keys[key].is_list) client.ReadList(site_.env(), key);
+  }
+}
+
 void ScriptClients::Work(size_t number) {
+  if (HasWorkload()) return MakeClient(number).Run(site_.env());
   Seeker seeker(site_, Timeout());
   const size_t own_tag = site_.prng().Below(kScriptTags);
   RandomCommands others({.prefix = stage_.tags[own_tag],

@@ -16,13 +16,19 @@ class ScriptClients {
   void KeepWriting(size_t tag);
   // Asks one node which writes it holds; until the end.
   void Probe(size_t node);
-  // One of the scenario's clients: by its number a writer, a reader, or one with other commands; until the calm.
+  // One of the scenario's clients: by its number a writer, a reader, or one with other commands; until the calm. With a
+  // `[workload]`, a client that follows it.
   void Work(size_t number);
 
   // Reads the tag's list at its primary, and has it judged. Returns whether it was read.
   bool Audit(Seeker& seeker, size_t tag);
 
+  // Reads all lists of the workload once more.
+  void AuditWorkload();
+
  private:
+  bool HasWorkload() const;
+  ClusterClient MakeClient(size_t number);
   void Write(Seeker& seeker, size_t tag);
   void Chatter();
   Duration Timeout();

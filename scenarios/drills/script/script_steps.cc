@@ -23,9 +23,6 @@ constexpr Duration kRestoreTakes = Duration::Millis(50);
 constexpr Duration kServiceLook = Duration::Millis(100);
 constexpr Duration kServiceAwaitedMax = Duration::Seconds(60);
 constexpr Duration kMomentsWithin = Duration::Seconds(4);
-// A slow disk or link delays each operation by this part of the step's length.
-constexpr int64_t kDiskDelayShare = 40;
-constexpr int64_t kLinkDelayShare = 10;
 
 std::string StepOutcome(const Words& command, const Answer& answer) {
   const std::string reply =
@@ -45,7 +42,7 @@ sim::CrashOptions CrashOfStep(const ScriptStep& step) {
 
 }  // namespace
 
-bool ScriptSteps::Perform(ScriptStep step) {
+bool ScriptSteps::Perform(ScriptStep step, const std::optional<faults::PlannedFault>& planned) {
   if (IsOfFleet(step.act)) return stage_.fleet->Perform(step);
   step.node %= site_.nodes();
   const bool may_be_absent = step.act == Act::kSplit || step.act == Act::kJoin;
@@ -57,7 +54,7 @@ bool ScriptSteps::Perform(ScriptStep step) {
   stage_.Tell(fmt::format("at node{}: {}", *hit, StepText(step)));
   step.node = *hit;
   if (step.at_protocol_step) stage_.only_planned &= IsPlanned(step);
-  return Dispatch(step);
+  return FaultKindOf(step) ? Inject(step, planned) : Dispatch(step);
 }
 
 bool ScriptSteps::Dispatch(const ScriptStep& step) {
@@ -79,19 +76,6 @@ bool ScriptSteps::Dispatch(const ScriptStep& step) {
     case Act::kReaddress:
     case Act::kSwap:
       return Readdress(step);
-    case Act::kSlowDisk:
-      SlowDisk(step);
-      return true;
-    case Act::kPause:
-      return Pause(step);
-    case Act::kFault:
-      return Inject(step);
-    case Act::kLag:
-    case Act::kIsolate:
-    case Act::kCut:
-    case Act::kBlock:
-    case Act::kSplit:
-      return ChangeLinks(step);
     case Act::kSend:
       return Send(step.node, step.words);
     case Act::kSet:
@@ -178,15 +162,14 @@ Costs ScriptSteps::CostOfStop(const ScriptStep& step) const {
   } else if (has_log && !in_order && stage_.was_replica[step.node]) {
     costs |= cost::kOlderCopy;  // its log may not hold its last full copy yet
   }
-  if (step.act == Act::kPower && has_log && !synced) costs |= cost::kUnsynced | cost::kOlderCopy;
+  if (step.act == Act::kPower && has_log && !synced && (costs & cost::kOlderCopy) == 0) {
+    costs |= cost::kUnsynced | cost::kOlderCopy;
+  }
   const bool loses = (costs & (cost::kCopy | cost::kOlderCopy)) != 0;
   if (!site_.is_cluster()) {
     if (stage_.Happened(cost::kRoles)) return costs | cost::kKeys | cost::kMending;
     return costs | (loses && step.node == 0 ? cost::kKeys : cost::kNothing);
   }
-  // A primary passes over replicas that are silent at its start, and an edited log may tell no offset.
-  const bool unguarded = !stage_.promised || stage_.Happened(cost::kPromise);
-  if (edited && has_log && unguarded) costs |= cost::kEdited;
   // A shard whose members have all lost their data ids waits for an operator.
   const bool keeps_id = !loses && (in_order || synced);
   const bool has_set = stage_.promised || stage_.Happened(cost::kPromise);
@@ -284,7 +267,7 @@ bool ScriptSteps::StaysDown(Deed& deed) {
   // By then the others have noticed the failure.
   const Instant noticed = site_.Now() + site_.settings().node_timeout * 2;
   const auto is_served = [&] {
-    return std::min(std::ranges::min(stage_.served_at), stage_.able_at) >= noticed;
+    return std::min(std::ranges::min(stage_.served_at), stage_.outages.able_at()) >= noticed;
   };
   while (!is_served() && site_.Now() < noticed + kServiceAwaitedMax &&
          (site_.Now() < noticed + kServiceLook * 3 || stage_.WasAbleRecently())) {
@@ -372,90 +355,12 @@ bool ScriptSteps::Readdress(const ScriptStep& step) {
   return swapped;
 }
 
-bool ScriptSteps::Pause(const ScriptStep& step) {
-  sim::Node* const node = site_.host(step.node).node();
-  Deed& deed = stage_.Begin(step.node, cost::kAbsence);
-  bool ran = false;
-  site_.Outside([&] {
-    ran = node->state() == sim::NodeState::kRunning;
-    if (ran) site_.world().Pause(node);
-  });
-  site_.Sleep(step.lasts);
-  site_.Outside([&] {
-    if (node->state() == sim::NodeState::kPaused) site_.world().Resume(node);
-  });
-  deed.ended = site_.Now();
-  return ran;
-}
-
-void ScriptSteps::SlowDisk(const ScriptStep& step) {
-  sim::SimDisk& disk = site_.host(step.node).disk();
-  Deed& deed = stage_.Begin(step.node, cost::kLate);
-  site_.Outside([&] { disk.SlowDown(step.lasts / kDiskDelayShare); });
-  site_.Sleep(step.lasts);
-  site_.Outside([&] { disk.SlowDown({}); });
-  deed.ended = site_.Now();
-}
-
-bool ScriptSteps::Inject(const ScriptStep& step) {
+bool ScriptSteps::Inject(const ScriptStep& step,
+                         const std::optional<faults::PlannedFault>& planned) {
   const auto overlaps = [&step](const InjectedFault& fault) { return fault.Overlaps(step); };
   if (std::ranges::any_of(injected_, overlaps))
     return stage_.Idle("the node has that fault already");
-  return injected_.emplace_back(stage_, *this, step).Play();
-}
-
-// ---- links ----
-
-bool ScriptSteps::ChangeLinks(const ScriptStep& step) {
-  if (stage_.injects_link_fault) return stage_.Idle("a step `fault` changes links");
-  ++stage_.link_steps;
-  const bool changed = step.act == Act::kLag ? Lag(step) : Separate(step);
-  --stage_.link_steps;
-  return changed;
-}
-
-bool ScriptSteps::Lag(const ScriptStep& step) {
-  const size_t other = step.other % site_.nodes();
-  if (other == step.node) return stage_.Idle("a node has no link to itself");
-  const Duration delay = step.lasts / kLinkDelayShare;
-  Deed& sender = stage_.Begin(step.node, cost::kLate);
-  Deed& receiver = stage_.Begin(other, cost::kLate);
-  site_.ChangeLink(step.node, other, [&](auto& link) { link.latency = link.latency + delay; });
-  site_.Sleep(step.lasts);
-  site_.ChangeLink(step.node, other, [&](auto& link) { link.latency = link.latency - delay; });
-  sender.ended = receiver.ended = site_.Now() + delay;
-  return true;
-}
-
-bool ScriptSteps::Separate(const ScriptStep& step) {
-  const size_t other = step.other % site_.nodes();
-  const bool one_link = step.act == Act::kCut || step.act == Act::kBlock;
-  const auto inside = [&](size_t node) {
-    return step.act == Act::kSplit ? node % kScriptZones == step.node % kScriptZones
-                                   : node == step.node;
-  };
-  std::vector<std::pair<size_t, size_t>> links;
-  std::set<size_t> hit;
-  for (size_t from = 0; from < site_.nodes(); ++from) {
-    for (size_t to = 0; inside(from) && to < site_.nodes(); ++to) {
-      if (inside(to) || (one_link && to != other)) continue;
-      links.emplace_back(from, to);
-      if (step.act != Act::kBlock) links.emplace_back(to, from);
-      hit.insert({from, one_link ? to : from});
-    }
-  }
-  std::vector<Deed*> deeds;
-  deeds.reserve(hit.size());
-  for (const size_t node : hit) deeds.push_back(&stage_.Begin(node, cost::kAbsence));
-  for (const auto& link : links) {
-    if (blocked_[link]++ == 0) site_.Block(link.first, link.second, true);
-  }
-  site_.Sleep(step.lasts);
-  for (const auto& link : links) {
-    if (--blocked_[link] == 0) site_.Block(link.first, link.second, false);
-  }
-  for (Deed* const deed : deeds) deed->ended = site_.Now();
-  return !links.empty();
+  return injected_.emplace_back(stage_, *this, step, planned).Play();
 }
 
 // ---- orders ----
@@ -471,7 +376,6 @@ bool ScriptSteps::Send(size_t node, const Words& command) {
   }
   // It may take effect before the reply is here.
   Deed& deed = stage_.Begin(node, costs | ((costs & cost::kOverrules) != 0 ? cost::kWarned : 0));
-  NoteWholeMove(stage_, words);
   const Answer answer = caller.Ask(node, Commands{words});
   stage_.Tell(StepOutcome(words, answer));
   const bool may_run = answer.sent && answer.error().empty();

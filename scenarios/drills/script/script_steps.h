@@ -29,14 +29,17 @@ std::string SharedUserDiffers(Stage& stage);
 
 class ScriptSteps {
  public:
-  explicit ScriptSteps(Stage& stage) : stage_(stage), site_(stage.site) {}
+  explicit ScriptSteps(Stage& stage)
+      : stage_(stage), site_(stage.site), wires_(site_.world().fabric()) {}
 
   // Returns when the step is over, and undone where it has a length. False, here and below: it had no effect.
-  bool Perform(ScriptStep step);
+  // `planned`: the measures of a step `fault` that is drawn from `[faults]`.
+  bool Perform(ScriptStep step, const std::optional<faults::PlannedFault>& planned = std::nullopt);
   // Undoes the options that a node was not there to have undone. Returns true if none is left.
   bool UndoOptions();
   // Starts the nodes that were stopped `forever`, if the cluster cannot recover without them.
   void RestartNeededNodes();
+  faults::Wires& wires() { return wires_; }
   // Of a step that ends the node's process, if it began now.
   Costs CostOfStop(const ScriptStep& step) const;
 
@@ -54,12 +57,7 @@ class ScriptSteps {
   bool Readdress(const ScriptStep& step);
   bool EndProcess(const ScriptStep& step);
   bool Shutdown(const ScriptStep& step);
-  bool Pause(const ScriptStep& step);
-  void SlowDisk(const ScriptStep& step);
-  bool Inject(const ScriptStep& step);
-  bool ChangeLinks(const ScriptStep& step);
-  bool Lag(const ScriptStep& step);
-  bool Separate(const ScriptStep& step);
+  bool Inject(const ScriptStep& step, const std::optional<faults::PlannedFault>& planned);
   bool Send(size_t node, const Words& command);
   bool Set(const std::vector<size_t>& nodes, const ScriptStep& step);
   bool Undo(const NodeOption& option);
@@ -72,7 +70,7 @@ class ScriptSteps {
   Stage& stage_;
   Site& site_;
   size_t address_changes_ = 0;
-  std::map<std::pair<size_t, size_t>, int> blocked_;  // by how many steps
+  faults::Wires wires_;  // of all faults, so that they may meet on a link
   std::map<NodeOption, Changed> changed_;
   std::deque<InjectedFault> injected_;
   std::map<size_t, Deed*> terminating_;  // by node: it has got SIGTERM, and has not ended

@@ -27,16 +27,6 @@ size_t MemberInPlaceOf(const Stage& stage, size_t node) {
   return node;
 }
 
-// Of CLUSTER MIGRATESLOTS SLOTSRANGE FIRST LAST ... NODE ID.
-bool NamesSlot(const Words& words, uint16_t slot) {
-  for (size_t i = 3; i + 1 < words.size(); i += 2) {
-    const std::optional<uint64_t> first = ParseUint64(words[i]);
-    const std::optional<uint64_t> last = ParseUint64(words[i + 1]);
-    if (first && last && *first <= slot && slot <= *last) return true;
-  }
-  return false;
-}
-
 class SlotMover {
  public:
   SlotMover(Stage& stage, size_t tag)
@@ -148,20 +138,8 @@ void ContinueMove(Stage& stage, size_t tag, Duration pause) {
   const std::optional<size_t> to =
       importer ? importer : mover.PrimaryOf(MemberInPlaceOf(stage, stage.open_moves.at(tag)));
   if (!from || !to) return;
-  stage.book.NoteOpen(tag, *to, stage.site.Now());
-  if (!mover.Move(*from, *to, pause)) return;
-  stage.book.NoteClosed(tag, stage.site.Now());
-  stage.open_moves.erase(tag);
-}
-
-void NoteWholeMove(Stage& stage, const Words& words) {
-  if (words.size() < 2 || !WordIs(words[1], "migrateslots")) return;
-  const auto target = std::ranges::find(stage.ids, words.back());
-  if (target == stage.ids.end()) return;
-  for (size_t tag = 0; tag < kScriptTags; ++tag) {
-    if (!NamesSlot(words, stage.SlotOf(tag))) continue;
-    stage.book.NoteMove(tag, static_cast<size_t>(target - stage.ids.begin()), stage.site.Now());
-  }
+  stage.observer.MoveBegins(SlotId{stage.SlotOf(tag)}, true);
+  if (mover.Move(*from, *to, pause)) stage.open_moves.erase(tag);
 }
 
 }  // namespace norn::scenarios::drills

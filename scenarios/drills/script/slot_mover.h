@@ -12,7 +12,5 @@ namespace norn::scenarios::drills {
 bool BeginMove(Stage& stage, size_t tag, size_t to, Duration pause);
 // One more attempt at a move that is open.
 void ContinueMove(Stage& stage, size_t tag, Duration pause = {});
-// Tells the judge of a CLUSTER MIGRATESLOTS among these words.
-void NoteWholeMove(Stage& stage, const Words& words);
 
 }  // namespace norn::scenarios::drills

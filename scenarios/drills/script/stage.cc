@@ -4,29 +4,34 @@
 
 #include "engine/base/key_slot.h"
 #include "engine/base/number.h"
+#include "scenarios/drills/script/fleet.h"
 #include "scenarios/drills/script/orders.h"
-#include "scenarios/drills/script/true_state.h"
 
 namespace norn::scenarios::drills {
 namespace {
 
-WriteBook::Settings BookSettings(const Site& site, bool promised, Duration recovery) {
+WriteChecker::Settings WriteSettings(const Site& site, bool promised, Duration recovery) {
   // A sync a second, and one that is under way; else the kernel's own pace.
   const bool each_second = site.Option("appendfsync", "everysec") == "everysec";
   return {.nodes = site.nodes(),
-          .tags = kScriptTags,
-          .promised = promised,
+          .synchronous = promised,
           .recovery = recovery,
           .unsynced = each_second ? Duration::Millis(2500) : Duration::Seconds(3600)};
 }
 
-OutageBook::Settings OutageSettings(const Site& site, bool promised, Duration recovery) {
-  const bool has_spare = site.is_cluster() && site.settings().layout.replicas > 0 &&
-                         site.Option("min-sync-replicas", "0") == "0";
-  return {.cluster = site.is_cluster(),
-          .promised = promised,
-          .survives_one = has_spare && site.settings().layout.nodes() >= 3,
-          .recovery = recovery};
+ServiceBounds OutageBounds(const Site& site, bool promised, Duration recovery) {
+  const bool has_replicas = site.is_cluster() && site.settings().layout.replicas > 0;
+  return {.recovery = recovery,
+          .cluster = site.is_cluster(),
+          .synchronous = promised,
+          .survives_one = has_replicas && site.Option("min-sync-replicas", "0") == "0" &&
+                          site.settings().layout.nodes() >= 3,
+          .keeps_quorum = has_replicas && site.scenario().fleet.enabled()};
+}
+
+std::vector<ServerHost*> OwnHosts(const Site& site) {
+  return {site.settings().hosts.begin(),
+          site.settings().hosts.begin() + static_cast<std::ptrdiff_t>(site.nodes())};
 }
 
 std::string TagOfShard(const Site& site, size_t shard, const std::vector<std::string>& taken) {
@@ -52,18 +57,20 @@ Stage::Stage(Site& on)
       was_replica(on.nodes()),
       served_at(kScriptTags, on.Now()),
       secret(on.Option("cluster-secret", "")),
-      book(BookSettings(on, promised, recovery), deeds),
-      outages(OutageSettings(on, promised, recovery), deeds) {
-  const ClusterLayout& layout = site.settings().layout;
+      observer(on.world(), OwnHosts(on), {}, OutageBounds(on, promised, recovery), record.checks),
+      deeds(observer.disruptions()),
+      writes(observer.CheckWrites(WriteSettings(on, promised, recovery), record.history)),
+      outages(observer.outages()),
+      book(on, record.history, writes, record.checks) {
+  observer.LookOnlyAtChanges();
+  site.SetObserver(&observer);
   for (size_t tag = 0; tag < kScriptTags; ++tag) {
-    const size_t shard = site.is_cluster() ? tag % layout.shards : 0;
+    const size_t shard = site.is_cluster() ? tag % site.settings().layout.shards : 0;
     tags.push_back(TagOfShard(site, shard, tags));
-    for (size_t node = 0; node < site.nodes(); ++node) {
-      const bool member =
-          !site.is_cluster() ||
-          (node < layout.nodes() && layout.ShardOf(static_cast<NodeNumber>(node)) == shard);
-      book.SetMember(tag, node, member, site.Now());
-    }
+    record.history.keys[record.AddKey(ListOf(tag))].has_elements = true;
+  }
+  for (NodeNumber node = 0; !site.is_cluster() && node < site.nodes(); ++node) {
+    writes.members().Set(node, cluster::SlotSet::All(), site.Now());
   }
   tags.push_back(TagOfShard(site, 0, tags));
 }
@@ -71,23 +78,17 @@ Stage::Stage(Site& on)
 Deed& Stage::Begin(size_t node, Costs costs) {
   // The others need no proxy, for anything.
   if (site.is_proxy(node) && (costs & cost::kFault) != 0) costs = cost::kAway;
-  if (site.is_cluster() && (costs & cost::kFault) != 0) NoteReplicatedWrites(*this);
-  const NodeView* const view = site.host(node).view();
-  const bool led = site.is_cluster() ? view == nullptr || view->self().owns_slots()
-                                     : node == 0 || Happened(cost::kRoles);
-  return deeds.emplace_back(Deed{.node = node, .costs = costs, .began = site.Now(), .led = led});
+  if (fleet != nullptr && (costs & cost::kFault) != 0) fleet->NoteReplicatedValues();
+  Deed& deed = observer.Begin(node, costs);
+  if (!site.is_cluster()) deed.led = node == 0 || Happened(cost::kRoles);
+  return deed;
 }
 
 bool Stage::HappenedAt(size_t node, Costs costs, Instant since) const {
-  return std::ranges::any_of(deeds, [&](const Deed& deed) {
-    return deed.node == node && (deed.costs & costs) != 0 && deed.ended >= since;
-  });
+  return scenarios::HappenedAt(deeds, node, costs, since);
 }
 
-bool Stage::Happened(Costs costs) const {
-  return std::ranges::any_of(deeds,
-                             [costs](const Deed& deed) { return (deed.costs & costs) != 0; });
-}
+bool Stage::Happened(Costs costs) const { return scenarios::Happened(deeds, costs); }
 
 uint16_t Stage::SlotOf(size_t tag) const { return KeySlot(tags[tag]).value; }
 

@@ -9,9 +9,10 @@
 #include <string>
 #include <vector>
 
+#include "scenarios/checks/observer.h"
+#include "scenarios/clients/cluster_client.h"
 #include "scenarios/drills/script/caller.h"
 #include "scenarios/drills/script/costs.h"
-#include "scenarios/drills/script/outage_book.h"
 #include "scenarios/drills/script/write_book.h"
 
 namespace norn::scenarios::drills {
@@ -27,6 +28,7 @@ class Fleet;
 
 struct Stage {
   explicit Stage(Site& on);
+  ~Stage() { site.SetObserver(nullptr); }
 
   // Notes an action that begins now.
   Deed& Begin(size_t node, Costs costs);
@@ -41,7 +43,7 @@ struct Stage {
   // At that node, at some moment since then.
   bool HappenedAt(size_t node, Costs costs, Instant since) const;
   // Tells whether the true state has let the cluster serve within the last two seconds.
-  bool WasAbleRecently() const { return able_at >= site.Now() - Duration::Seconds(2); }
+  bool WasAbleRecently() const { return outages.able_at() >= site.Now() - Duration::Seconds(2); }
   uint16_t SlotOf(size_t tag) const;
   std::string ListOf(size_t tag) const { return tags[tag] + "writes"; }
   // Puts what they stand for in place of $id(N), $ip(N), $slot(T), $tag(T), $first(S), $last(S), and a blank in place of '~'.
@@ -63,20 +65,19 @@ struct Stage {
   std::set<std::string> removed_ids;  // by the step `remove`
   std::set<size_t> joining;           // nodes that the step `join` has started
   std::vector<bool> user_changes;     // of the step `user`: whether each was acknowledged
-  // A fault of the injector sets a link back to what it was before, so no other step may change links meanwhile.
-  size_t link_steps = 0;  // under way, without `fault`
-  bool injects_link_fault = false;
   Fleet* fleet = nullptr;
   std::optional<size_t> witness;
   std::string secret;  // "": there is none, or it is being changed
   size_t steps_begun = 0;
   Instant unblocked_at = Instant::Past();  // when the last CLIENT UNBLOCK was drawn
-  Instant able_at =
-      Instant::Past();       // when the cluster was last able to serve (availability_checker.h)
   bool only_planned = true;  // none of them may disturb a client of an endpoint (IsPlanned)
-  Deeds deeds;
+  // The history of the run. Its tallies hold what the observer's checkers find, until the drill reports that.
+  ClusterRecord record;
+  Observer observer;
+  Deeds& deeds;
+  WriteChecker& writes;
+  OutageChecker& outages;
   WriteBook book;
-  OutageBook outages;
   bool calm = false;   // the trouble is over, and so is the work of most clients
   bool ended = false;  // all has healed
 };

@@ -1,12 +1,8 @@
 #include "scenarios/drills/script/true_state.h"
 
 #include <algorithm>
-#include <set>
-#include <string>
 #include <utility>
 
-#include "engine/base/number.h"
-#include "scenarios/drills/script/fleet.h"
 
 namespace norn::scenarios::drills {
 
@@ -65,22 +61,6 @@ bool ServesSlot(const Site& site, size_t primary, SlotId slot) {
   const NodeView& view = *RunningView(site, primary);
   const cluster::ClusterNode* const owner = view.OwnerOf(slot);
   return (owner != nullptr && owner->id == view.self().id) || view.importing().contains(slot);
-}
-
-void NoteReplicatedWrites(Stage& stage) {
-  const Site& site = stage.site;
-  for (const ReplicationPair& pair : ReplicationPairs(site)) {
-    for (size_t tag = 0; tag < kScriptTags; ++tag) {
-      if (!ServesSlot(site, pair.primary, SlotId{stage.SlotOf(tag)})) continue;
-      const std::vector<std::string> list = site.host(pair.primary).PeekList(stage.ListOf(tag));
-      const std::set<std::string> at_primary(list.begin(), list.end());
-      for (const std::string& element : site.host(pair.replica).PeekList(stage.ListOf(tag))) {
-        if (!at_primary.contains(element)) continue;
-        stage.book.NoteReplicated(ParseUint64(element).value_or(SIZE_MAX));
-      }
-    }
-  }
-  if (stage.fleet != nullptr) stage.fleet->NoteReplicatedValues();
 }
 
 }  // namespace norn::scenarios::drills

@@ -1,5 +1,5 @@
 #pragma once
-// What the simulator knows of a cluster and no client could: which nodes run, which links pass, and which nodes hold a write.
+// What the simulator knows of a cluster and no client could: which nodes run, which links pass, and which nodes replicate.
 //
 // These functions send nothing and draw nothing, so they do not change a run.
 
@@ -28,8 +28,5 @@ struct ReplicationPair {
 std::vector<ReplicationPair> ReplicationPairs(const Site& site);
 // Tells whether the running primary owns or imports the slot.
 bool ServesSlot(const Site& site, size_t primary, SlotId slot);
-
-// Tells the write checker, and a fleet, which writes are on both nodes of a pair. Call just before the deed of a fault is added.
-void NoteReplicatedWrites(Stage& stage);
 
 }  // namespace norn::scenarios::drills

@@ -447,7 +447,7 @@ class StoryDrawer {
     std::vector<FaultKind> kinds;
     for (const drills::FaultCost& row : drills::kFaultCosts) {
       const bool needs_operator = (row.costs & (drills::cost::kRuin | drills::cost::kMending)) != 0;
-      if (!needs_operator && row.scope != drills::FaultScope::kCommand) kinds.push_back(row.kind);
+      if (!needs_operator && row.scope != drills::FaultScope::kStep) kinds.push_back(row.kind);
     }
     for (int64_t count = prng_.Between(1, 3); count > 0; --count) {
       ScriptStep step = DrawStep({.act = Act::kFault}, DrawTimeNear(steps));

@@ -1,9 +1,13 @@
 #pragma once
-// How long slots are without a primary that takes writes, and what clients are told meanwhile. Three things are asked: that an
-// outage ends while the cluster is able to end it (bounded_outage); that a failover by hand, which nobody disturbs, holds
-// writes back for a moment only (short_pause); and that clients wait for it and are not refused (none_refused).
+// The checker of outages. It has all bounds of time; availability.h reads the true state for it.
 //
-// Pure: told what an observer sees at some instants, a few milliseconds apart; complains into the tallies.
+// For the nodes: an outage ends while the cluster is able to end it (bounded_outage). An undisturbed manual failover holds writes back
+// for a moment only (short_pause), and refuses no client (none_refused).
+//
+// For clients (DueAt): a cluster that has been able to serve for a while takes their writes, whatever faults last. What the nodes believe
+// is no excuse for a fault that comes alone, nor once all disruptions are over.
+//
+// Pure.
 
 #include <cstdint>
 #include <optional>
@@ -11,6 +15,8 @@
 #include <string_view>
 #include <vector>
 
+#include <absl/functional/function_ref.h>
+#include "scenarios/checks/disruption.h"
 #include "scenarios/spec/checks.h"
 
 namespace norn::scenarios {
@@ -42,11 +48,36 @@ struct ServiceBounds {
   int64_t pause_ns = 100'000'000;
   // A pause is not judged when a fault was felt so short a time before it.
   int64_t aftermath_ns = 5'000'000'000;
+
+  // The rest is for clients.
+  Duration recovery = {};  // from the end of a disruption until the nodes are in step again
+  bool cluster = true;
+  bool synchronous = false;
+  bool survives_one = false;  // each shard has a replica to spare, and the rest has a majority
+  bool keeps_quorum = false;  // a controller must keep the cluster able to lose any one voter
 };
 
-class ServiceWatch {
+class OutageChecker {
  public:
-  ServiceWatch(ServiceBounds bounds, CheckTallies& tallies) : bounds_(bounds), tallies_(tallies) {}
+  // The references outlive this.
+  OutageChecker(ServiceBounds bounds, const Disruptions& disruptions, CheckTallies& tallies)
+      : bounds_(bounds), disruptions_(disruptions), tallies_(tallies) {}
+
+  const ServiceBounds& bounds() const { return bounds_; }
+
+  // ---- for clients ----
+
+  // Whether the true state lets every shard serve. Call several times a second.
+  void NoteAble(bool able, Instant now);
+  // The last time at which it did, and since when it has without a break (Never(): it does not).
+  Instant able_at() const { return able_at_; }
+  Instant able_since() const { return able_since_; }
+  // Returns from when on a slot must take writes, if no other disruption begins. `in_shard`: that node may be of the slot's shard.
+  Instant DueAt(absl::FunctionRef<bool(size_t node)> in_shard) const;
+  // Whether the disruptions may have left the nodes waiting for an operator.
+  bool NeedsOperator() const;
+
+  // ---- for the nodes ----
 
   // Some fault is at work.
   void Trouble(int64_t now_ns) { trouble_ns_ = now_ns; }
@@ -71,6 +102,8 @@ class ServiceWatch {
     int64_t from_ns = 0;
     std::string cause;
   };
+  bool IsAlone(const Disruption& disruption) const;
+  Instant EndOfOutage(const Disruption& disruption, bool in_shard) const;
   int64_t BoundOf(SlotService::Wait wait) const;
   void NoteOverdue(size_t index, const SlotService& service, int64_t now_ns);
   void TellOverdue(std::string_view end, int64_t now_ns);
@@ -79,7 +112,10 @@ class ServiceWatch {
   void EndPause(size_t index, int64_t now_ns);
 
   const ServiceBounds bounds_;
+  const Disruptions& disruptions_;
   CheckTallies& tallies_;
+  Instant able_at_ = Instant::Past();
+  Instant able_since_ = Instant::Never();
   std::vector<Slot> slots_;
   std::optional<Overdue> overdue_;  // until it ends
   int64_t trouble_ns_ = INT64_MIN / 2;

@@ -1,4 +1,4 @@
-#include "scenarios/checks/service_watch.h"
+#include "scenarios/checks/outage_checker.h"
 
 #include <fmt/format.h>
 
@@ -21,9 +21,66 @@ constexpr std::array<std::string_view, 5> kOfService = {"CLUSTERDOWN", "READONLY
 
 double Seconds(int64_t ns) { return static_cast<double>(ns) / 1e9; }
 
+// Two disruptions may leave only old data, or a handover that times out: each waits 10 s.
+constexpr Duration kWaitOfSeveral = Duration::Seconds(11);
+// durability.md: a silent member is removed from the in-sync set within this.
+constexpr Duration kRemovalWithin = Duration::Seconds(1);
+
+Instant Later(Instant at, Duration by) { return at == Instant::Never() ? at : at + by; }
+
 }  // namespace
 
-void ServiceWatch::Look(const std::vector<SlotService>& slots, int64_t now_ns) {
+// ---- for clients ----
+
+void OutageChecker::NoteAble(bool able, Instant now) {
+  able_since_ = able ? std::min(able_since_, now) : Instant::Never();
+  if (able) able_at_ = now;
+}
+
+Instant OutageChecker::DueAt(absl::FunctionRef<bool(size_t node)> in_shard) const {
+  Instant explained = NeedsOperator() ? Instant::Never() : Instant::Past();
+  Instant steady_since = able_since_;
+  for (const Disruption& disruption : disruptions_) {
+    if (disruption.costs == cost::kNothing) continue;
+    // A short disruption may lie between two looks, and a manual failover begins a wait of its own.
+    steady_since = std::max(steady_since, disruption.began);
+    if (disruption.ended <= able_at_) steady_since = std::max(steady_since, disruption.ended);
+    if (!disruption.Has(cost::kOutage)) continue;
+    explained = std::max(explained, EndOfOutage(disruption, in_shard(disruption.node)));
+  }
+  return std::min(explained, Later(steady_since, bounds_.recovery + kWaitOfSeveral));
+}
+
+bool OutageChecker::NeedsOperator() const {
+  return std::ranges::any_of(disruptions_, [this](const Disruption& disruption) {
+    if (disruption.Has(cost::kMending | cost::kRuin)) return true;
+    // Some other member keeps its data id, unless that was in trouble too.
+    return disruption.Has(cost::kDataId) && !(bounds_.survives_one && IsAlone(disruption));
+  });
+}
+
+bool OutageChecker::IsAlone(const Disruption& disruption) const {
+  return std::ranges::none_of(disruptions_, [&](const Disruption& other) {
+    if (&other == &disruption || other.costs == cost::kNothing) return false;
+    const bool same_replica = other.node == disruption.node && !other.led && !disruption.led &&
+                              other.Has(disruption.costs & cost::kFault);
+    return !same_replica && other.began <= Later(disruption.ended, bounds_.recovery) &&
+           disruption.began <= Later(other.ended, bounds_.recovery);
+  });
+}
+
+Instant OutageChecker::EndOfOutage(const Disruption& disruption, bool in_shard) const {
+  const bool fault = disruption.Has(cost::kFault);
+  if (fault && !disruption.led && !bounds_.cluster) return Instant::Past();
+  if (!IsAlone(disruption)) return Later(disruption.ended, bounds_.recovery + kWaitOfSeveral);
+  if (!fault || !bounds_.survives_one) return Later(disruption.ended, bounds_.recovery);
+  if (disruption.led) return disruption.began + bounds_.recovery;
+  return bounds_.synchronous && in_shard ? disruption.began + kRemovalWithin : Instant::Past();
+}
+
+// ---- for the nodes ----
+
+void OutageChecker::Look(const std::vector<SlotService>& slots, int64_t now_ns) {
   slots_.resize(slots.size());
   for (size_t i = 0; i < slots.size(); ++i) LookAt(i, slots[i], now_ns);
   const bool all =
@@ -31,7 +88,7 @@ void ServiceWatch::Look(const std::vector<SlotService>& slots, int64_t now_ns) {
   next_ns_ = now_ns + (all ? kServedEveryNs : kUnservedEveryNs);
 }
 
-int64_t ServiceWatch::BoundOf(SlotService::Wait wait) const {
+int64_t OutageChecker::BoundOf(SlotService::Wait wait) const {
   switch (wait) {
     case SlotService::Wait::kNothing:
       return bounds_.outage_ns;
@@ -45,7 +102,7 @@ int64_t ServiceWatch::BoundOf(SlotService::Wait wait) const {
   return bounds_.outage_ns;
 }
 
-void ServiceWatch::LookAt(size_t index, const SlotService& service, int64_t now_ns) {
+void OutageChecker::LookAt(size_t index, const SlotService& service, int64_t now_ns) {
   Slot& slot = slots_[index];
   if (service.served) {
     if (slot.pause_since_ns >= 0) EndPause(index, now_ns);
@@ -76,7 +133,7 @@ void ServiceWatch::LookAt(size_t index, const SlotService& service, int64_t now_
   NoteOverdue(index, service, now_ns);
 }
 
-void ServiceWatch::NoteOverdue(size_t index, const SlotService& service, int64_t now_ns) {
+void OutageChecker::NoteOverdue(size_t index, const SlotService& service, int64_t now_ns) {
   CheckTally& tally = At(tallies_, CheckId::kBoundedOutage);
   const bool first = tally.failures == 0;
   tally.Fail("");
@@ -91,19 +148,19 @@ void ServiceWatch::NoteOverdue(size_t index, const SlotService& service, int64_t
 }
 
 // Said anew as long as it lasts, so that the last words tell its end.
-void ServiceWatch::TellOverdue(std::string_view end, int64_t now_ns) {
+void OutageChecker::TellOverdue(std::string_view end, int64_t now_ns) {
   At(tallies_, CheckId::kBoundedOutage).message =
       fmt::format("no node took writes of {} for {:.3f} s, from {:.3f} s to {:.3f} s{}: {}",
                   SlotsText(overdue_->index), Seconds(now_ns - overdue_->from_ns),
                   Seconds(overdue_->from_ns), Seconds(now_ns), end, overdue_->cause);
 }
 
-std::string ServiceWatch::SlotsText(size_t index) const {
+std::string OutageChecker::SlotsText(size_t index) const {
   const cluster::SlotRange slots = ClusterLayout{.shards = slots_.size()}.SlotsOf(index);
   return fmt::format("slots {}-{}", slots.first.value, slots.last.value);
 }
 
-void ServiceWatch::Refused(uint32_t by, const std::string& error, int64_t now_ns) {
+void OutageChecker::Refused(uint32_t by, const std::string& error, int64_t now_ns) {
   if (trouble_ns_ > now_ns - bounds_.aftermath_ns || slots_.empty()) return;
   const auto begins = [&error](std::string_view code) { return error.starts_with(code); };
   if (std::none_of(kOfService.begin(), kOfService.end(), begins)) return;
@@ -111,7 +168,7 @@ void ServiceWatch::Refused(uint32_t by, const std::string& error, int64_t now_ns
       .Fail(fmt::format("at {:.6f} s: node {} told a client {}", Seconds(now_ns), by, error));
 }
 
-void ServiceWatch::EndPause(size_t index, int64_t now_ns) {
+void OutageChecker::EndPause(size_t index, int64_t now_ns) {
   const int64_t since_ns = slots_[index].pause_since_ns;
   if (trouble_ns_ > since_ns - bounds_.aftermath_ns) return;
   CheckTally& tally = At(tallies_, CheckId::kShortPause);

@@ -1,7 +1,7 @@
-// The judge of a cluster's writes, on histories written by hand: each right one passes, each with a mistake planted fails the
+// The order of a cluster's writes, on histories written by hand: each right one passes, each with a mistake planted fails the
 // check that is named for it.
 
-#include "scenarios/checks/write_judge.h"
+#include "scenarios/checks/write_order.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -17,13 +17,13 @@ constexpr int64_t kMs = 1'000'000;
 constexpr NodeNumber kOld = 0, kNew = 1;
 
 // Time goes on by a millisecond with every call; everything takes as long.
-class WriteJudge : public ::testing::Test {
+class WriteOrder : public ::testing::Test {
  protected:
-  WriteJudge() {
+  WriteOrder() {
     history_.keys.push_back({"k", SlotId{7}, true});
     history_.keys.push_back({"l", SlotId{7}, true});
     Rules(kOld, 1);
-    options_.hurt = [](std::optional<NodeNumber>, int64_t, int64_t) { return true; };
+    rules_.may_be_lost = [](WriteId) { return true; };
   }
 
   void Rules(NodeNumber node, uint64_t epoch) {
@@ -74,7 +74,7 @@ class WriteJudge : public ::testing::Test {
   // The names of the checks that fail.
   std::string Verdict() {
     tallies_ = {};
-    fate_ = JudgeWrites(history_, reigns_, options_, tallies_);
+    fate_ = CheckWriteOrder(history_, reigns_, rules_, tallies_);
     std::string failed;
     for (const CheckRow& row : kChecks) {
       if (At(tallies_, row.id).failures > 0) failed += std::string(row.name) + " ";
@@ -87,13 +87,13 @@ class WriteJudge : public ::testing::Test {
 
   ClusterHistory history_;
   Reigns reigns_;
-  JudgeOptions options_;
+  OrderRules rules_;
   CheckTallies tallies_{};
   WriteFate fate_;
   int64_t now_ns_ = 0;
 };
 
-TEST_F(WriteJudge, AReplacedPrimaryMayShowTheOnlyWriteOfItsReignThatItNeverAnswered) {
+TEST_F(WriteOrder, AReplacedPrimaryMayShowTheOnlyWriteOfItsReignThatItNeverAnswered) {
   const WriteId unanswered = Write(kOld, 0, Outcome::kUnknown);
   FailsOver();
   Write(kNew, 1);
@@ -103,7 +103,7 @@ TEST_F(WriteJudge, AReplacedPrimaryMayShowTheOnlyWriteOfItsReignThatItNeverAnswe
   EXPECT_EQ(Verdict(), "one_order ");
 }
 
-TEST_F(WriteJudge, AHistoryWithoutLossPasses) {
+TEST_F(WriteOrder, AHistoryWithoutLossPasses) {
   const WriteId a = Write(kOld, 1);
   const WriteId b = Write(kOld, 2);
   Read(kOld, {a, b});
@@ -118,7 +118,7 @@ TEST_F(WriteJudge, AHistoryWithoutLossPasses) {
   EXPECT_EQ(Examined(CheckId::kOneOrder), 6u);
 }
 
-TEST_F(WriteJudge, TheLastWritesMayBeLostWithTheirPrimary) {
+TEST_F(WriteOrder, TheLastWritesMayBeLostWithTheirPrimary) {
   const WriteId a = Write(kOld, 1);
   Write(kOld, 2);
   Write(kOld, 3);
@@ -128,88 +128,49 @@ TEST_F(WriteJudge, TheLastWritesMayBeLostWithTheirPrimary) {
   EXPECT_EQ(fate_.lost, 2u);
 }
 
-TEST_F(WriteJudge, APrimaryThatIsWellLosesNothingToTheNext) {
-  const WriteId a = Write(kOld, 1);
-  Write(kOld, 2);
+TEST_F(WriteOrder, ALossThatOnlyALaterWriteShowsNeedsACause) {
+  Write(kOld, 1);
+  const WriteId lost = Write(kOld, 2);
   FailsOver();
-  const int64_t changed_ns = now_ns_;
-  Read(kNew, {a});
-  std::vector<NodeNumber> asked;
-  options_.hurt = [&](std::optional<NodeNumber> node, int64_t from_ns, int64_t to_ns) {
-    asked.push_back(node.value_or(99));
-    return from_ns > to_ns || to_ns > changed_ns;
-  };
+  Write(kNew, 2);
+  rules_.may_be_lost = [lost](WriteId id) { return id != lost; };
   EXPECT_EQ(Verdict(), "loss_model ");
-  EXPECT_EQ(asked, std::vector<NodeNumber>{kOld});
   EXPECT_EQ(fate_.lost, 1u);
 }
 
-// Nobody saw the key while another led: what hurt that one may be why it is shorter.
-TEST_F(WriteJudge, ALossMayBeOfAPrimaryInBetween) {
-  constexpr NodeNumber kThird = 2;
-  const WriteId a = Write(kOld, 1);
-  Write(kOld, 2);
+TEST_F(WriteOrder, WithSynchronousReplicationUnknownWritesMayVanishAndReplicasMayLag) {
+  rules_.synchronous = true;
+  const WriteId first = Write(kOld, 1);
+  Write(kOld, 0, Outcome::kUnknown);
+  const WriteId third = Write(kOld, 2);
+  Read(kNew, {first}, true);
   FailsOver();
-  Ends(kNew);
-  Rules(kThird, 3);
-  Read(kThird, {a});
-  options_.hurt = [&](std::optional<NodeNumber> node, int64_t, int64_t) { return node == kNew; };
+  Read(kNew, {first, third});
   EXPECT_EQ(Verdict(), "");
-  options_.hurt = [&](std::optional<NodeNumber> node, int64_t, int64_t) { return node == kThird; };
-  EXPECT_EQ(Verdict(), "loss_model ");
 }
 
-// Where a slot is being moved, its keys may be at a node that does not have it yet.
-TEST_F(WriteJudge, ALossWhileASlotIsMovedMayBeAnyPrimarys) {
-  const WriteId a = Write(kOld, 1);
-  Write(kOld, 2);
-  options_.hurt = [](std::optional<NodeNumber> node, int64_t, int64_t) { return !node; };
-  reigns_.MoveBegins(SlotId{7}, Tick(), true);
+TEST_F(WriteOrder, WithSynchronousReplicationWhatAReplicaShowedStays) {
+  Read(kNew, {Write(kOld, 0, Outcome::kUnknown)}, true);
   FailsOver();
-  Read(kNew, {a});
+  Read(kNew, {});
   EXPECT_EQ(Verdict(), "");
-  options_.hurt = [](std::optional<NodeNumber>, int64_t, int64_t) { return false; };
+  rules_.synchronous = true;
   EXPECT_EQ(Verdict(), "loss_model ");
 }
 
-TEST_F(WriteJudge, AnOrderlyEndLosesNothing) {
-  const WriteId a = Write(kOld, 1);
-  Write(kOld, 2);
+TEST_F(WriteOrder, WithSynchronousReplicationNoPlaceOrCountIsTakenTwice) {
+  rules_.synchronous = true;
+  Write(kOld, 1);
+  Incr(kOld, 1);
   FailsOver();
-  Read(kNew, {a});
-  EXPECT_EQ(Verdict(), "");
-  const int64_t end_ns = reigns_.all()[0].end_ns;
-  options_.restarts_lose = true;
-  options_.ended_in_order = [end_ns](NodeNumber node, int64_t at_ns) {
-    return node == kOld && at_ns == end_ns;
-  };
+  Incr(kNew, 1);
+  EXPECT_EQ(Verdict(), "loss_model ");
+  history_.counts.clear();
+  Write(kNew, 1);
   EXPECT_EQ(Verdict(), "loss_model ");
 }
 
-TEST_F(WriteJudge, AMoveOfASlotLosesNothing) {
-  cluster::SlotSet others = cluster::SlotSet::All();
-  others.Clear(SlotId{7});
-  reigns_.Rules(kNew, 2, cluster::SlotSet::OfRange({SlotId{9}, SlotId{9}}), Tick());
-  const WriteId a = Write(kOld, 1);
-  reigns_.MoveBegins(SlotId{7}, Tick(), true);
-  const WriteId b = Write(kOld, 2);
-  reigns_.Rules(kNew, 3, cluster::SlotSet::OfRange({SlotId{7}, SlotId{9}}), Tick());
-  reigns_.Rules(kOld, 1, others, Tick());
-  now_ns_ += 20 * kMs;
-  Read(kNew, {a, b});
-  EXPECT_EQ(Verdict(), "");
-  history_.reads.clear();
-  Read(kNew, {a});
-  EXPECT_EQ(Verdict(), "loss_model ");
-  // Who became a primary in the middle of it may have lacked the last writes.
-  Ends(kNew);
-  reigns_.Rules(kNew, 4, cluster::SlotSet::OfRange({SlotId{7}, SlotId{9}}), Tick());
-  history_.reads.clear();
-  Read(kNew, {a});
-  EXPECT_EQ(Verdict(), "");
-}
-
-TEST_F(WriteJudge, ALossInTheMiddleIsNoLossOfTheLast) {
+TEST_F(WriteOrder, ALossInTheMiddleIsNoLossOfTheLast) {
   const WriteId a = Write(kOld, 1);
   Write(kOld, 2);
   const WriteId c = Write(kOld, 3);
@@ -218,14 +179,7 @@ TEST_F(WriteJudge, ALossInTheMiddleIsNoLossOfTheLast) {
   EXPECT_EQ(Verdict(), "loss_model ");
 }
 
-TEST_F(WriteJudge, ARestartLosesNothingUnlessItMay) {
-  RestartWithoutTheSecond();
-  EXPECT_EQ(Verdict(), "loss_model ");
-  options_.restarts_lose = true;
-  EXPECT_EQ(Verdict(), "");
-}
-
-TEST_F(WriteJudge, WhatWasLostStaysLost) {
+TEST_F(WriteOrder, WhatWasLostStaysLost) {
   const WriteId a = Write(kOld, 1);
   const WriteId b = Write(kOld, 2);
   FailsOver();
@@ -234,11 +188,11 @@ TEST_F(WriteJudge, WhatWasLostStaysLost) {
   Rules(kOld, 3);
   Read(kOld, {a, b});
   EXPECT_EQ(Verdict(), "no_resurrection ");
-  options_.may_lead_old_data = [](NodeNumber node, int64_t, int64_t) { return node == kOld; };
+  rules_.may_lead_old_data = [](NodeNumber node, int64_t, int64_t) { return node == kOld; };
   EXPECT_EQ(Verdict(), "");
 }
 
-TEST_F(WriteJudge, OldDataThatLeadsAnotherShardBringsNothingBack) {
+TEST_F(WriteOrder, OldDataThatLeadsAnotherShardBringsNothingBack) {
   constexpr NodeNumber kOfAnotherShard = 2;
   const WriteId a = Write(kOld, 1);
   const WriteId b = Write(kOld, 2);
@@ -247,7 +201,7 @@ TEST_F(WriteJudge, OldDataThatLeadsAnotherShardBringsNothingBack) {
   cluster::SlotSet others;
   others.Set(SlotId{8});
   reigns_.Rules(kOfAnotherShard, 3, others, Tick());
-  options_.may_lead_old_data = [](NodeNumber node, int64_t, int64_t) {
+  rules_.may_lead_old_data = [](NodeNumber node, int64_t, int64_t) {
     return node == kOfAnotherShard;
   };
   Ends(kNew);
@@ -256,8 +210,8 @@ TEST_F(WriteJudge, OldDataThatLeadsAnotherShardBringsNothingBack) {
   EXPECT_EQ(Verdict(), "no_resurrection ");
 }
 
-TEST_F(WriteJudge, WhatARestartLostMayComeBackWithTheReplica) {
-  options_.restarts_lose = true;
+TEST_F(WriteOrder, WhatARestartLostMayComeBackWithTheReplica) {
+  rules_.restarts_lose = true;
   const auto [a, b] = RestartWithoutTheSecond();
   FailsOver();
   Read(kNew, {a, b});
@@ -266,8 +220,8 @@ TEST_F(WriteJudge, WhatARestartLostMayComeBackWithTheReplica) {
   EXPECT_EQ(fate_.survived, 2u);
 }
 
-TEST_F(WriteJudge, WhatARestartLostDoesNotComeBackByItself) {
-  options_.restarts_lose = true;
+TEST_F(WriteOrder, WhatARestartLostDoesNotComeBackByItself) {
+  rules_.restarts_lose = true;
   const auto [a, b] = RestartWithoutTheSecond();
   Ends(kOld);
   Rules(kOld, 1);
@@ -275,8 +229,8 @@ TEST_F(WriteJudge, WhatARestartLostDoesNotComeBackByItself) {
   EXPECT_EQ(Verdict(), "no_resurrection ");
 }
 
-TEST_F(WriteJudge, WhatARestartLostIsLostForGoodWithTheNextPrimary) {
-  options_.restarts_lose = true;
+TEST_F(WriteOrder, WhatARestartLostIsLostForGoodWithTheNextPrimary) {
+  rules_.restarts_lose = true;
   const auto [a, b] = RestartWithoutTheSecond();
   FailsOver();
   Read(kNew, {a});
@@ -288,7 +242,7 @@ TEST_F(WriteJudge, WhatARestartLostIsLostForGoodWithTheNextPrimary) {
   EXPECT_EQ(Verdict(), "no_resurrection ");
 }
 
-TEST_F(WriteJudge, WhatAllReplicasHadSurvives) {
+TEST_F(WriteOrder, WhatAllReplicasHadSurvives) {
   const WriteId a = Write(kOld, 1);
   history_.Write(a).holders = 0b11;
   const int64_t died_ns = Tick();  // while the word of it was on its way
@@ -296,7 +250,7 @@ TEST_F(WriteJudge, WhatAllReplicasHadSurvives) {
   FailsOver();
   Read(kNew, {});
   EXPECT_EQ(Verdict(), "waited_survives ");
-  options_.forgot = [died_ns](NodeNumber, int64_t from_ns, int64_t to_ns) {
+  rules_.forgot = [died_ns](NodeNumber, int64_t from_ns, int64_t to_ns) {
     return from_ns <= died_ns && died_ns <= to_ns;
   };
   EXPECT_EQ(Verdict(), "");
@@ -304,7 +258,7 @@ TEST_F(WriteJudge, WhatAllReplicasHadSurvives) {
 }
 
 // A key that is moved by itself leaves its holders; slots that move in one piece do not.
-TEST_F(WriteJudge, WhatAllReplicasHadMayBeLostOnlyOnItsWayToAnotherShard) {
+TEST_F(WriteOrder, WhatAllReplicasHadMayBeLostOnlyOnItsWayToAnotherShard) {
   const WriteId a = Write(kOld, 1);
   history_.Write(a).holders = 0b11;
   history_.Write(a).held_ns = Tick();
@@ -318,7 +272,7 @@ TEST_F(WriteJudge, WhatAllReplicasHadMayBeLostOnlyOnItsWayToAnotherShard) {
 }
 
 // A replica drops its copy with the slot; when the slot is back, it need not have it again yet.
-TEST_F(WriteJudge, WhatAllReplicasHadLeavesWithItsSlot) {
+TEST_F(WriteOrder, WhatAllReplicasHadLeavesWithItsSlot) {
   constexpr NodeNumber kThird = 2;
   const WriteId a = Write(kOld, 1);
   history_.Write(a).holders = 0b11;
@@ -338,53 +292,29 @@ TEST_F(WriteJudge, WhatAllReplicasHadLeavesWithItsSlot) {
   EXPECT_EQ(fate_.lost, 1u);
 }
 
-// A primary that lived on elsewhere lost the slot by a failover; that the next one tried to move it later takes nothing of it.
-TEST_F(WriteJudge, AMoveAfterAFailoverIsNotWhatLost) {
-  cluster::SlotSet others = cluster::SlotSet::All();
-  others.Clear(SlotId{7});
-  Write(kOld, 1);
-  Rules(kNew, 2);
-  reigns_.Rules(kOld, 1, others, Tick());
-  reigns_.MoveBegins(SlotId{7}, Tick(), false);
-  reigns_.Rules(kNew, 2, others, Tick());
-  now_ns_ += 20 * kMs;
-  Rules(kNew, 3);
-  Read(kNew, {});
-  EXPECT_EQ(Verdict(), "");
-  EXPECT_EQ(fate_.lost, 1u);
-}
-
-TEST_F(WriteJudge, WithinAReignNothingIsLost) {
+TEST_F(WriteOrder, WithinAReignNothingIsLost) {
   const WriteId a = Write(kOld, 1);
   Write(kOld, 2);
   Read(kOld, {a});
   EXPECT_EQ(Verdict(), "one_order ");
 }
 
-TEST_F(WriteJudge, TwoWritesInOnePlaceAreNoOrder) {
+TEST_F(WriteOrder, TwoWritesInOnePlaceAreNoOrder) {
   Write(kOld, 1);
   const WriteId b = Write(kOld, 2);
   Read(kOld, {b});
   EXPECT_EQ(Verdict(), "one_order ");
 }
 
-TEST_F(WriteJudge, ARefusedWriteTakesNoEffect) {
-  const WriteId a = Write(kOld, 0, Outcome::kRefused);
-  Read(kOld, {a});
-  EXPECT_EQ(Verdict(), "one_order ");
-}
-
-TEST_F(WriteJudge, AnUnansweredWriteMayTakeEffectLaterButOnce) {
+TEST_F(WriteOrder, AnUnansweredWriteMayTakeEffectLater) {
   const WriteId a = Write(kOld, 0, Outcome::kUnknown);
   Read(kOld, {});
   FailsOver();
   Read(kNew, {a});
   EXPECT_EQ(Verdict(), "");
-  Read(kNew, {a, a});
-  EXPECT_EQ(Verdict(), "one_order ");
 }
 
-TEST_F(WriteJudge, AReplicaShowsWhatSomePrimaryHad) {
+TEST_F(WriteOrder, AReplicaShowsWhatSomePrimaryHad) {
   const WriteId a = Write(kOld, 1);
   const WriteId b = Write(kOld, 2);
   Read(kNew, {a}, true);
@@ -394,7 +324,7 @@ TEST_F(WriteJudge, AReplicaShowsWhatSomePrimaryHad) {
   EXPECT_EQ(Verdict(), "one_order ");
 }
 
-TEST_F(WriteJudge, TwoNodesDoNotTakeWritesByTurns) {
+TEST_F(WriteOrder, TwoNodesDoNotTakeWritesByTurns) {
   Rules(kNew, 2);
   Write(kOld, 1);
   Write(kNew, 1);
@@ -403,7 +333,7 @@ TEST_F(WriteJudge, TwoNodesDoNotTakeWritesByTurns) {
   EXPECT_THAT(Verdict(), ::testing::HasSubstr("one_writer"));
 }
 
-TEST_F(WriteJudge, WhoWinsATieOfEpochsWritesAgainAfterItsRival) {
+TEST_F(WriteOrder, WhoWinsATieOfEpochsWritesAgainAfterItsRival) {
   Rules(kNew, 1);
   Write(kOld, 1);
   Write(kNew, 1);
@@ -417,7 +347,7 @@ TEST_F(WriteJudge, WhoWinsATieOfEpochsWritesAgainAfterItsRival) {
   EXPECT_THAT(Verdict(), ::testing::HasSubstr("one_writer"));
 }
 
-TEST_F(WriteJudge, TransactionsAreSeenWhole) {
+TEST_F(WriteOrder, TransactionsAreSeenWhole) {
   const WriteId a = Write(kOld, 1);
   const WriteId b = Write(kOld, 1);
   history_.Write(b).key = 1;
@@ -432,7 +362,7 @@ TEST_F(WriteJudge, TransactionsAreSeenWhole) {
   EXPECT_EQ(Verdict(), "one_order ");
 }
 
-TEST_F(WriteJudge, CountsOnlyGrowWithinAReign) {
+TEST_F(WriteOrder, CountsOnlyGrowWithinAReign) {
   Incr(kOld, 1);
   Incr(kOld, 2);
   FailsOver();
@@ -444,7 +374,7 @@ TEST_F(WriteJudge, CountsOnlyGrowWithinAReign) {
   EXPECT_EQ(Verdict(), "one_order ");
 }
 
-TEST_F(WriteJudge, ListsReadBack) {
+TEST_F(WriteOrder, ListsReadBack) {
   EXPECT_EQ(ParseList(TokenOf(1) + TokenOf(255), 300), (std::vector<WriteId>{1, 255}));
   EXPECT_EQ(ParseList("", 1), std::vector<WriteId>{});
   EXPECT_FALSE(ParseList(TokenOf(2), 1));

@@ -1,4 +1,4 @@
-#include "scenarios/checks/write_judge.h"
+#include "scenarios/checks/write_order.h"
 
 #include <fmt/format.h>
 
@@ -38,32 +38,31 @@ struct KeyReign {
   }
 };
 
-class KeyJudge {
+class KeyOrder {
  public:
-  KeyJudge(const ClusterHistory& history, const Reigns& reigns, const JudgeOptions& options,
+  KeyOrder(const ClusterHistory& history, const Reigns& reigns, const OrderRules& rules,
            KeyNumber key, CheckTallies& tallies)
       : history_(history),
         reigns_(reigns),
-        options_(options),
+        rules_(rules),
         key_(history.keys[key]),
         tallies_(tallies) {}
 
   void AddWrite(WriteId id) {
     const ListWrite& write = history_.Write(id);
-    if (write.outcome != Outcome::kAcked) return;
-    const auto reign = reigns_.Of(write.node, key_.slot, write.invoke_ns, write.complete_ns);
-    if (!reign) return;
-    SightsOf(*reign).push_back({write.invoke_ns, write.complete_ns, write.length, id, nullptr});
-  }
-  void AddRead(const ListRead& read) {
-    CheckList(read.list);
-    if (read.of_replica) return copies_.push_back(&read);
-    const auto reign = reigns_.Of(read.node, key_.slot, read.invoke_ns, read.complete_ns);
-    if (!reign) return;
-    SightsOf(*reign).push_back({read.invoke_ns, read.complete_ns, read.list.size(), 0, &read});
+    if (write.outcome != Outcome::kAcked || write.length == 0) return;
+    Add(write.node, {write.invoke_ns, write.complete_ns, write.length, id, nullptr});
   }
 
-  void Judge(WriteFate& fate) {
+  void AddRead(const ListRead& read) {
+    if (read.of_replica && read.node != kUnknownNode) copies_.push_back(&read);
+    Add(read.of_replica ? kUnknownNode : read.node,
+        {read.invoke_ns, read.complete_ns, read.list.size(), 0, &read});
+  }
+
+  void Check(WriteFate& fate) {
+    BuildList(committed_);
+    CheckTimes(committed_);
     for (const ReignNumber number : reigns_.Succession(key_.slot)) {
       const auto seen = seen_.find(number);
       if (seen == seen_.end()) continue;
@@ -82,7 +81,15 @@ class KeyJudge {
   }
 
  private:
-  std::vector<Sight>& SightsOf(ReignNumber reign) { return seen_[reign].sights; }
+  void Add(NodeNumber primary, const Sight& sight) {
+    if (rules_.synchronous) committed_.sights.push_back(sight);
+    const auto reign = reigns_.Of(primary, key_.slot, sight.invoke_ns, sight.complete_ns);
+    if (reign) seen_[*reign].sights.push_back(sight);
+  }
+
+  CheckId CheckOf(const KeyReign& at) const {
+    return &at == &committed_ ? CheckId::kLossModel : CheckId::kOneOrder;
+  }
   CheckTally& Tally(CheckId check) { return At(tallies_, check); }
   void Fail(CheckId check, const std::string& what) {
     Tally(check).Fail(fmt::format("key {} (slot {}): {}", key_.name, key_.slot.value, what));
@@ -99,18 +106,8 @@ class KeyJudge {
                        reign.end_ns == kNeverNs ? -1 : Seconds(reign.end_ns));
   }
 
-  // What no list may show.
-  void CheckList(const std::vector<WriteId>& list) {
-    std::set<WriteId> once;
-    for (const WriteId id : list) {
-      if (!once.insert(id).second) Fail(CheckId::kOneOrder, "twice in a list: " + Show(id));
-      if (history_.Write(id).outcome == Outcome::kRefused) {
-        Fail(CheckId::kOneOrder, "refused, and took effect: " + Show(id));
-      }
-      if (history_.keys[history_.Write(id).key].name != key_.name) {
-        Fail(CheckId::kOneOrder, "of another key: " + Show(id));
-      }
-    }
+  std::string Show(const KeyReign& at) const {
+    return &at == &committed_ ? "with synchronous replication" : Show(reigns_.all()[at.reign]);
   }
 
   void Put(KeyReign& at, size_t place, WriteId id) {
@@ -120,15 +117,14 @@ class KeyJudge {
       there = id;
       return;
     }
-    Fail(CheckId::kOneOrder, fmt::format("two writes in place {}: {} and {}\n  {}", place,
-                                         Show(there), Show(id), Show(reigns_.all()[at.reign])));
+    Fail(CheckOf(at), fmt::format("two writes in place {}: {} and {}\n  {}", place, Show(there),
+                                  Show(id), Show(at)));
   }
 
   void BuildList(KeyReign& at) {
     for (const Sight& sight : at.sights) {
-      ++Tally(CheckId::kOneOrder).examined;
+      ++Tally(CheckOf(at)).examined;
       if (sight.read == nullptr) {
-        if (sight.length == 0) return Fail(CheckId::kOneOrder, "length 0 after a write");
         Put(at, sight.length - 1, sight.write);
         continue;
       }
@@ -153,12 +149,13 @@ class KeyJudge {
       for (; next < by_end.size() && by_end[next]->complete_ns < sight.invoke_ns; ++next) {
         longest = std::max(longest, by_end[next]->length);
       }
+      if (sight.read != nullptr && sight.read->of_replica) continue;
       if (sight.length >= longest + (sight.write != 0 ? 1 : 0)) continue;
       return Fail(
-          CheckId::kOneOrder,
+          CheckOf(at),
           fmt::format("a list of {} was seen before, now it is {}: {} from {:.6f} s\n  {}", longest,
                       sight.length, sight.write != 0 ? Show(sight.write) : std::string("read"),
-                      Seconds(sight.invoke_ns), Show(reigns_.all()[at.reign])));
+                      Seconds(sight.invoke_ns), Show(at)));
     }
   }
 
@@ -189,18 +186,18 @@ class KeyJudge {
       if (RestartedWithLess(before, after)) lost_by_restart_.insert(id);
       Lose(id, before, after);
     }
-    JudgeHeld(before, common, after);
+    CheckWaited(before, common, after);
   }
 
   // Tells whether a node began to lead this key's slot with old data, from the one reign to the other.
   bool OldDataLed(const KeyReign& before, const KeyReign& after) const {
-    if (!options_.may_lead_old_data) return false;
+    if (!rules_.may_lead_old_data) return false;
     const int64_t from_ns = reigns_.all()[before.reign].begin_ns;
     const int64_t to_ns = reigns_.all()[after.reign].begin_ns;
     return std::ranges::any_of(reigns_.all(), [&](const Reign& reign) {
       return from_ns <= reign.begin_ns && reign.begin_ns <= to_ns &&
              reign.slots.Contains(key_.slot) &&
-             options_.may_lead_old_data(reign.node, from_ns, reign.begin_ns);
+             rules_.may_lead_old_data(reign.node, from_ns, reign.begin_ns);
     });
   }
 
@@ -214,8 +211,7 @@ class KeyJudge {
     lost_by_restart_.clear();
   }
   bool RestartedWithLess(const KeyReign& before, const KeyReign& after) const {
-    return options_.restarts_lose && NodeOf(before) == NodeOf(after) &&
-           !OthersBetween(before, after);
+    return rules_.restarts_lose && NodeOf(before) == NodeOf(after) && !OthersBetween(before, after);
   }
   NodeNumber NodeOf(const KeyReign& at) const { return reigns_.all()[at.reign].node; }
 
@@ -230,62 +226,17 @@ class KeyJudge {
     return false;
   }
 
-  // With which the node of `after` followed that of `before`: it may have given the slot up since, and taken it back, as the same
-  // primary.
-  const Reign& FirstOfNode(const KeyReign& before, const KeyReign& after) const {
-    const Reign& last = reigns_.all()[after.reign];
-    bool between = false;
-    for (const ReignNumber number : reigns_.Succession(key_.slot)) {
-      const Reign& reign = reigns_.all()[number];
-      const bool same = reign.node == last.node && reign.primary_since_ns == last.primary_since_ns;
-      if (between && same) return reign;
-      between |= number == before.reign;
-    }
-    return last;
-  }
-
   void Lose(WriteId id, const KeyReign& before, const KeyReign& after) {
     if (history_.Write(id).outcome != Outcome::kAcked) return;
     ++lost_acked_;
-    const Reign& old_reign = reigns_.all()[before.reign];
-    const Reign& new_reign = FirstOfNode(before, after);
-    const auto fail = [&](std::string_view how) {
-      Fail(CheckId::kLossModel,
-           fmt::format("lost {}: {}\n  {}\n  {}", how, Show(id), Show(old_reign), Show(new_reign)));
-    };
-    if (!OthersBetween(before, after)) {
-      if (reigns_.MovedUnhurt(key_.slot, old_reign, new_reign)) {
-        return fail("while its slot was moved");
-      }
-      if (options_.ended_in_order && options_.ended_in_order(old_reign.node, old_reign.end_ns)) {
-        return fail("by an orderly end");
-      }
-      if (!options_.restarts_lose && old_reign.node == new_reign.node) {
-        return fail("without a change of primary");
-      }
-    }
-    if (!AnyHurt(history_.Write(id), before, after)) fail("though its primary was well");
-  }
-
-  // Of those that had the slot since the write. While it is moved, another shard's primary may have the only copy before the slot
-  // is its own.
-  bool AnyHurt(const ListWrite& write, const KeyReign& before, const KeyReign& after) const {
-    const int64_t until_ns = reigns_.all()[after.reign].begin_ns;
-    if (reigns_.MoveBeganWithin(key_.slot, reigns_.all()[before.reign].begin_ns, until_ns)) {
-      return options_.hurt(std::nullopt, write.invoke_ns, until_ns);
-    }
-    bool since = false;
-    for (const ReignNumber number : reigns_.Succession(key_.slot)) {
-      if (number == after.reign) break;
-      since |= number == before.reign;
-      const NodeNumber node = reigns_.all()[number].node;
-      if (since && options_.hurt(node, write.invoke_ns, until_ns)) return true;
-    }
-    return false;
+    // The rules for a write that has come back are those of no_resurrection.
+    if (std::ranges::count(line_.back().list, id) > 0 || rules_.may_be_lost(id)) return;
+    Fail(CheckId::kLossModel,
+         fmt::format("lost without a cause: {}\n  {}\n  {}", Show(id), Show(before), Show(after)));
   }
 
   // Writes that every replica had, as the next primary has them or not.
-  void JudgeHeld(const KeyReign& before, size_t common, const KeyReign& after) {
+  void CheckWaited(const KeyReign& before, size_t common, const KeyReign& after) {
     const Reign& reign = reigns_.all()[after.reign];
     if (OthersBetween(before, after)) return;
     // Of a slot that is moved key by key, a key may have left all who had it, for a primary that died with its source before
@@ -302,7 +253,7 @@ class KeyJudge {
         continue;
       }
       // held_ns is when a client heard of it, and its node may have died meanwhile.
-      if (options_.forgot && options_.forgot(reign.node, write.invoke_ns, reign.begin_ns)) continue;
+      if (rules_.forgot && rules_.forgot(reign.node, write.invoke_ns, reign.begin_ns)) continue;
       ++Tally(CheckId::kWaitedSurvives).examined;
       if (i < common) continue;
       Fail(CheckId::kWaitedSurvives, fmt::format("all replicas had it at {:.6f} s: {}\n  {}",
@@ -345,10 +296,11 @@ class KeyJudge {
 
   const ClusterHistory& history_;
   const Reigns& reigns_;
-  const JudgeOptions& options_;
+  const OrderRules& rules_;
   const ListKey& key_;
   CheckTallies& tallies_;
   std::map<ReignNumber, KeyReign> seen_;
+  KeyReign committed_;          // all replies, with synchronous replication
   std::vector<KeyReign> line_;  // those of seen_, by succession
   std::vector<const ListRead*> copies_;
   std::set<WriteId> lost_;
@@ -356,7 +308,7 @@ class KeyJudge {
   uint64_t lost_acked_ = 0;
 };
 
-void JudgePairs(const ClusterHistory& history, CheckTallies& tallies) {
+void CheckPairs(const ClusterHistory& history, CheckTallies& tallies) {
   std::map<WriteId, WriteId> partners;
   for (const WritePair& pair : history.write_pairs) {
     partners[pair.first] = pair.second;
@@ -381,15 +333,15 @@ void JudgePairs(const ClusterHistory& history, CheckTallies& tallies) {
   }
 }
 
-// Within a reign counts only grow, and no two replies are one.
-void JudgeCounts(const ClusterHistory& history, const Reigns& reigns, CheckTallies& tallies) {
+// Within a reign counts only grow, and no two replies are one. Without `reigns` the whole run is one.
+void CheckCounts(const ClusterHistory& history, const Reigns* reigns, CheckTally& tally) {
   std::map<std::pair<KeyNumber, ReignNumber>, std::vector<const Count*>> groups;
   for (const Count& count : history.counts) {
-    const auto reign =
-        reigns.Of(count.node, history.keys[count.key].slot, count.invoke_ns, count.complete_ns);
+    const SlotId slot = history.keys[count.key].slot;
+    const std::optional<ReignNumber> reign =
+        reigns != nullptr ? reigns->Of(count.node, slot, count.invoke_ns, count.complete_ns) : 0;
     if (reign) groups[{count.key, *reign}].push_back(&count);
   }
-  CheckTally& tally = At(tallies, CheckId::kOneOrder);
   for (auto& [at, counts] : groups) {
     std::sort(counts.begin(), counts.end(),
               [](const Count* a, const Count* b) { return a->value < b->value; });
@@ -417,7 +369,7 @@ struct Span {
   int64_t to_ns = -1;          // the beginning of the last
 };
 
-void JudgeTurns(const ClusterHistory& history, const Reigns& reigns, CheckTallies& tallies) {
+void CheckTurns(const ClusterHistory& history, const Reigns& reigns, CheckTallies& tallies) {
   // A primary that wins a tie of epochs leads again by a new one, after its rival.
   std::map<uint16_t, std::map<std::pair<ReignNumber, uint64_t>, Span>> slots;
   for (const ListWrite& write : history.writes) {
@@ -451,8 +403,8 @@ void JudgeTurns(const ClusterHistory& history, const Reigns& reigns, CheckTallie
 
 }  // namespace
 
-WriteFate JudgeWrites(const ClusterHistory& history, const Reigns& reigns,
-                      const JudgeOptions& options, CheckTallies& tallies) {
+WriteFate CheckWriteOrder(const ClusterHistory& history, const Reigns& reigns,
+                          const OrderRules& rules, CheckTallies& tallies) {
   std::vector<std::vector<WriteId>> writes(history.keys.size());
   std::vector<std::vector<const ListRead*>> reads(history.keys.size());
   for (WriteId id = 1; id <= history.writes.size(); ++id) {
@@ -461,14 +413,15 @@ WriteFate JudgeWrites(const ClusterHistory& history, const Reigns& reigns,
   for (const ListRead& read : history.reads) reads[read.key].push_back(&read);
   WriteFate fate;
   for (KeyNumber key = 0; key < history.keys.size(); ++key) {
-    KeyJudge judge(history, reigns, options, key, tallies);
-    for (const WriteId id : writes[key]) judge.AddWrite(id);
-    for (const ListRead* read : reads[key]) judge.AddRead(*read);
-    judge.Judge(fate);
+    KeyOrder order(history, reigns, rules, key, tallies);
+    for (const WriteId id : writes[key]) order.AddWrite(id);
+    for (const ListRead* read : reads[key]) order.AddRead(*read);
+    order.Check(fate);
   }
-  JudgePairs(history, tallies);
-  JudgeCounts(history, reigns, tallies);
-  JudgeTurns(history, reigns, tallies);
+  CheckPairs(history, tallies);
+  CheckCounts(history, &reigns, At(tallies, CheckId::kOneOrder));
+  if (rules.synchronous) CheckCounts(history, nullptr, At(tallies, CheckId::kLossModel));
+  CheckTurns(history, reigns, tallies);
   return fate;
 }
 
