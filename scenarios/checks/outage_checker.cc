@@ -21,8 +21,6 @@ constexpr std::array<std::string_view, 5> kOfService = {"CLUSTERDOWN", "READONLY
 
 double Seconds(int64_t ns) { return static_cast<double>(ns) / 1e9; }
 
-// Two disruptions may leave only old data, or a handover that times out: each waits 10 s.
-constexpr Duration kWaitOfSeveral = Duration::Seconds(11);
 // durability.md: a silent member is removed from the in-sync set within this.
 constexpr Duration kRemovalWithin = Duration::Seconds(1);
 

@@ -21,6 +21,9 @@
 
 namespace norn::scenarios {
 
+// Two disruptions may leave only old data, or a handover that times out: each waits 10 s.
+inline constexpr Duration kWaitOfSeveral = Duration::Seconds(11);
+
 // One slot at one instant.
 struct SlotService {
   bool served = false;  // some node that runs may take writes of it

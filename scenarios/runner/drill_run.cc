@@ -110,7 +110,12 @@ class DrillRun final : private WorldRun {
         DrillContradiction(scenario_);  // of one that was made smaller
     if (contradiction.empty()) {
       AddServers();
-      StartOnNode("drill", InTls(SpeaksTls(), [this](env::Env& env) { Drill(env); }));
+      sim::NodeOptions machine;
+      machine.name = "drill";
+      // The script's clients and its checkers note their times in one history.
+      if (scenario_.drill.kind == "script") machine.clock.monotonic_start = Instant{0};
+      world_.Start(world_.AddNode(machine),
+                   InTls(SpeaksTls(), [this](env::Env& env) { Drill(env); }));
       Watch();
     } else {
       Fail("start", contradiction);

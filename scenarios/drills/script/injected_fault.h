@@ -1,6 +1,6 @@
 #pragma once
-// One step `fault`, or a verb that is an alias of one: aims a fault of the injector (faults/) at the step's node, notes its costs (fault_costs.h), and repairs what an
-// operator would after it.
+// One step `fault`, or a verb that is an alias of one. It aims a fault of the injector (faults/) at the step's node, notes its costs
+// (fault_costs.h), and repairs what an operator would after it.
 
 #include <cstddef>
 #include <map>

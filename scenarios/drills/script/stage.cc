@@ -62,6 +62,7 @@ Stage::Stage(Site& on)
       writes(observer.CheckWrites(WriteSettings(on, promised, recovery), record.history)),
       outages(observer.outages()),
       book(on, record.history, writes, record.checks) {
+  CHECK(site.Now() == site.world().now());
   observer.LookOnlyAtChanges();
   site.SetObserver(&observer);
   for (size_t tag = 0; tag < kScriptTags; ++tag) {

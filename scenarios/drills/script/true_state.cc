@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-
 namespace norn::scenarios::drills {
 
 const NodeView* RunningView(const Site& site, size_t node) {
