@@ -9,6 +9,7 @@
 #include "engine/families/connection/authentication.h"
 #include "engine/families/connection/client_filter.h"
 #include "engine/session/peer_link.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/runner.h"
 #include "engine/shard/subscriptions.h"
 #include "engine/shard/transaction.h"
@@ -68,21 +69,6 @@ bool HasLongArg(const CommandBatch& batch, const ParsedCommand& command) {
       [](std::string_view arg) { return arg.size() >= kPlacedBytesMin.value(); });
 }
 
-// What it watches and listens to.
-size_t BytesOfNames(const Session& session) {
-  constexpr size_t kNodeBytes = 64;
-  size_t bytes = 0;
-  for (const WatchedKey& watched : session.watched)
-    bytes += sizeof(WatchedKey) + watched.key.size();
-  if (session.subscriptions == nullptr) return bytes;
-  for (const Subscriptions::Names* names :
-       {&session.subscriptions->channels, &session.subscriptions->patterns,
-        &session.subscriptions->shard_channels}) {
-    for (const std::string& name : *names) bytes += kNodeBytes + name.size();
-  }
-  return bytes;
-}
-
 }  // namespace
 
 Connection::Connection(Node& node, Replication& replication, ExecutorState& state,
@@ -115,14 +101,24 @@ Connection::~Connection() {
 
 void Connection::Unregister() {
   node_.client_memory().Count(-std::exchange(counted_bytes_, 0));
+  if (budgeted_bytes_ != 0) {
+    CountClientBuffers(*state_, -static_cast<int64_t>(std::exchange(budgeted_bytes_, 0)));
+  }
   node_.pubsub().registry(state_->index).Forget(*this);
   node_.clients().registry(state_->index).Remove(*this);
 }
 
 Connection::Outcome Connection::Run() {
+  NoteChange();
   rests_ = false;
-  while (!closing_ && !session_.close_after_reply) {
-    if (!AwaitInput() || !ServeInput()) break;
+  while (suspended_ != nullptr || (!closing_ && !session_.close_after_reply)) {
+    if (suspended_ != nullptr ? RestSuspended() : !AwaitInput()) break;
+    const bool alive = ServeInput();
+    if (suspended_ != nullptr) {
+      if (!alive) Kill(false);
+      continue;
+    }
+    if (!alive) break;
     if (WantsFeed() && !Feed()) break;
     if (Departs()) return Outcome::kMoves;
   }
@@ -198,6 +194,7 @@ bool Connection::AwaitInput() {
   waits_ = true;
   const env::IoResult result = stream_->Read({}, deadline);
   waits_ = false;
+  NoteChange();
   if (arrival_.awaited && result.code == env::IoCode::kDeadline) {
     rests_ = true;
     return false;
@@ -226,6 +223,7 @@ bool Connection::BeginWait() {
 
 bool Connection::EndWait() {
   command_waits_ = false;
+  NoteChange();
   if (arrival_.awaited && quiet_->CancelPost()) arrival_.awaited = false;
   while (arrival_.awaited) state_->env.executor().Yield();
   return !closing_;
@@ -234,6 +232,7 @@ bool Connection::EndWait() {
 void Connection::ReadAhead() {
   CHECK(area_ != nullptr);
   if (arrival_.awaited) return;
+  NoteChange();
   while (!closing_ && input_.size() < kAheadBytesMax) {
     env::IoResult result = stream_->Read({}, Instant::Past());  // a silent client needs no buffer
     if (result.ok()) {
@@ -251,6 +250,7 @@ void Connection::ReadAhead() {
 
 bool Connection::ProcessAhead(WorkArea& area) {
   while (!input_.empty()) {
+    if (suspended_ != nullptr && !ResumeSuspended(area)) return false;
     if (placed_ != nullptr) {
       placed_->Append(input_.view(), area.input);
     } else {
@@ -282,6 +282,7 @@ void Connection::OnArrival() {
 
 // To what is in them.
 void Connection::ShrinkBuffers() {
+  NoteChange();
   if (pushes_.empty()) pushes_.Release();
   if (!HasPlacedArgs()) placed_.reset();
   if (input_.capacity() < 2 * input_.size()) return;
@@ -302,9 +303,10 @@ bool Connection::ServeInput() {
   std::unique_ptr<WorkArea> area = pool_->Take();
   area_ = area.get();
   if (!NORN_PLANTED("inherited-limit")) area->reply_limit = {};  // it was the last client's
-  MoveInput(input_, area->input);
-  bool alive = true;
-  for (bool more = true; alive && more && !WantsFeed();) {
+  const bool resumes = suspended_ != nullptr;
+  if (!resumes) MoveInput(input_, area->input);
+  bool alive = !resumes || (ResumeSuspended(*area) && ProcessAhead(*area));
+  for (bool more = !resumes; alive && more && !WantsFeed() && suspended_ == nullptr;) {
     const bool has_read = ReadOnce(*area, &more);
     if (!has_read && !closing_ && !area->replies.empty()) Drain();  // they were deferred
     alive = has_read && Process(*area, more) && ProcessAhead(*area);
@@ -361,8 +363,11 @@ bool Connection::ReadOnce(WorkArea& area, bool* more) {
   }
   CountInput(result.bytes);
   // A long request, not a moment's work.
-  if (area.input.size() > kReadBytes || HasPlacedArgs()) CountMemory();
-  return WithinQueryLimit(area);
+  if (area.input.size() > kReadBytes || HasPlacedArgs() || session_.transaction.open) {
+    CountMemory();
+    YieldToBudget();
+  }
+  return !closing_ && WithinQueryLimit(area);
 }
 
 bool Connection::Process(WorkArea& area, bool more) {
@@ -438,7 +443,8 @@ void Connection::OnHttp() {
 
 void Connection::LimitReplies(WorkArea& area) {
   const auto client_class = static_cast<config::ClientClass>(session_.client_class);
-  const size_t allowed = OutputLimiter::BytesMax(state_->options(), client_class);
+  const size_t allowed = std::min<size_t>(OutputLimiter::BytesMax(state_->options(), client_class),
+                                          state_->budget.reply_bytes_max);
   area.reply_limit = {.bytes_max = allowed - std::min(allowed, UnsentBytes())};
 }
 
@@ -458,6 +464,7 @@ bool Connection::WithinQueryLimit(const WorkArea& area) {
   const size_t placed = placed_ == nullptr ? 0 : placed_->arrived_bytes();
   const size_t held = area.input.size() + placed + session_.transaction.queued_bytes;
   const auto limit = static_cast<size_t>(state_->options().client_query_buffer_limit);
+  if (held <= limit && !InputFitsBudget(held)) return false;
   if (held <= limit && (session_.authenticated || held <= kUnauthenticatedBytesMax)) return true;
   ++state_->stats.query_buffer_limit_disconnections;
   state_->log.Warning(
@@ -490,7 +497,11 @@ void Connection::AwaitCommit() {
                                       .whole_keyspace = held.whole_keyspace(),
                                       .generation = held_->generation,
                                       .client = &session_};
-    if (gate.Await(request) != CommitGate::Outcome::kCommitted) held.Refuse(area_->replies);
+    if (gate.Await(request) != CommitGate::Outcome::kCommitted) {
+      held.Refuse(area_->replies);
+      // The endpoint of a single shard fails as one server does.
+      if (session_.endpoint != nullptr && state_->single_server) Kill(/*after_reply=*/false);
+    }
   }
   held.Clear();
   held_->generation = gate.generation();
@@ -502,6 +513,7 @@ bool Connection::Drain() {
     session_.wrote = false;
     session_.wrote_before = true;
     node_.AwaitAnswerableInBatch();
+    PaceWrites(*state_);
   }
   if (held_ != nullptr) AwaitCommit();
   TakePushes(area_->replies);
@@ -510,8 +522,9 @@ bool Connection::Drain() {
     return false;
   }
   const bool sent = SendNow(area_->replies);
+  if (output_.pending_bytes() > 0) ThrottleReplies();
   LimitReplies(*area_);
-  return sent;
+  return sent && !closing_;
 }
 
 bool Connection::SendNow(ByteBuffer& bytes) {
@@ -547,8 +560,10 @@ std::vector<std::string> Connection::Converse() {
 
 bool Connection::Push(std::string_view bytes) {
   if (closing_ || session_.close_after_reply) return false;  // nobody will read it
+  if (state_->budget.is_critical() && !PushFitsBudget(bytes.size())) return false;
   const bool first = pushes_.empty();
   pushes_.Append(bytes);
+  NoteChange();
   if (pushes_.size() >= kPushedBytesMax.value()) FlushPushes();
   return first;
 }
@@ -557,7 +572,7 @@ void Connection::FlushPushes() {
   if (closing_ || pushes_.empty()) return;
   if (area_ == nullptr) {
     SendNow(pushes_);
-    pushes_.Release(rests_ ? 0 : kPushedBytesMax.value());
+    pushes_.Release(rests_ || state_->budget.tight ? 0 : kPushedBytesMax.value());
   } else {
     Tick();  // its commands may wait for long, and messages come all the same
   }
@@ -571,6 +586,7 @@ void Connection::TakePushes(ByteBuffer& replies) {
 
 // Costs a look at the option where there is no limit.
 void Connection::CountMemory() {
+  CountInBudget();
   if (state_->options().maxmemory_clients == 0 && counted_bytes_ == 0) return;
   RefreshSizes();
   const bool counts =
@@ -584,7 +600,10 @@ void Connection::Tick() {
   if (!std::exchange(keeps_alive_, true)) {
     stream_->SetKeepAlive(env::KeepAlive{static_cast<int>(state_->options().tcp_keepalive)});
   }
-  if (extension_ != nullptr) extension_->Tick();
+  if (extension_ != nullptr) {
+    extension_->Tick();
+    NoteChange();
+  }
   // For streams that cannot tell when they are readable.
   if (command_waits_) {
     ReadAhead();
@@ -592,7 +611,7 @@ void Connection::Tick() {
   }
   if (IsOverLimit()) return CloseOverLimit();
   if (unattended_) OnArrival();
-  if (rests_) CloseIfIdle();
+  if (rests_ && suspended_ == nullptr) CloseIfIdle();
   MayRest();
 }
 
@@ -608,6 +627,11 @@ bool Connection::IsOverLimit() {
 
 void Connection::CloseOverLimit() {
   if (closing_) return;
+  const auto client_class = static_cast<config::ClientClass>(session_.client_class);
+  if (area_ != nullptr && area_->replies.exceeded() &&
+      state_->budget.reply_bytes_max < OutputLimiter::BytesMax(state_->options(), client_class)) {
+    return CloseForBudget();
+  }
   ++state_->stats.output_buffer_limit_disconnections;
   state_->log.Warning(
       "Client {} scheduled to be closed ASAP for overcoming of output buffer limits.", Describe());
@@ -691,14 +715,18 @@ void Connection::RefreshSizes() {
                           NameBytes() + (extension_ == nullptr ? 0 : extension_->memory_bytes());
 }
 
-// They are many sometimes, and change seldom.
+// What it watches and listens to.
 size_t Connection::NameBytes() {
-  const size_t subscriptions =
-      session_.subscriptions == nullptr ? 0 : session_.subscriptions->total();
-  const size_t names = session_.watched.size() + subscriptions;
-  if (names != std::exchange(names_counted_, names)) name_bytes_ = BytesOfNames(session_);
-  return name_bytes_;
+  return session_.watched_bytes +
+         (session_.subscriptions == nullptr ? 0 : session_.subscriptions->bytes);
 }
+
+bool Connection::IsSettled() const {
+  const bool waits = waits_ || rests_ || (command_waits_ && extension_ == nullptr);
+  return waits && UnsentBytes() == 0 && (extension_ == nullptr || extension_->held_bytes() == 0);
+}
+
+bool Connection::NeedsPolling() { return session_.blocked_call != nullptr && !arrival_.awaited; }
 
 std::string Connection::Describe() {
   RefreshSizes();

@@ -1,9 +1,10 @@
 #pragma once
 // One client's connection: reads bytes, cuts them into commands, has them run, sends the replies. One fiber each, parked
-// in a read of no bytes while the client is silent; after a while of that, none (attendance.h).
+// in a read of no bytes while the client is silent; after a while of that, none (attendance.h). Nor does it need one while its last
+// command is blocked (connection_suspended.cc).
 //
 // Runs on one executor at a time, and moves to another between requests (engine/node/balancer.h). Any bytes end in replies, an error and a closed connection, or a closed
-// connection; memory stays under client-query-buffer-limit and the output limits.
+// connection; memory stays under client-query-buffer-limit, the output limits and the memory budget.
 
 #include <list>
 #include <memory>
@@ -56,6 +57,9 @@ class Connection : public LoginHandle, private ReplySink {
 
   // Before Run; it outlives the connection. Null: the connection never rests.
   void set_keeper(ConnectionKeeper* keeper) { keeper_ = keeper; }
+  // While it rests with a suspended command: when the keeper is to call WakeSuspended. Else Never.
+  Instant wake_at() const { return wake_at_; }
+  void WakeSuspended() override;
   // Before Run: it is a client of the endpoint.
   void Extend(std::unique_ptr<ClientExtension> extension) {
     extension_ = std::move(extension);
@@ -77,12 +81,17 @@ class Connection : public LoginHandle, private ReplySink {
   ClientLogin& login() override { return login_; }
   void Kill(bool after_reply) override;
   void RefreshSizes() override;
+  bool IsSettled() const override;
+  bool NeedsPolling() override;
   bool BeginWait() override;
   bool EndWait() override;
   std::vector<std::string> Converse() override;
   // Once a second: closes a client that is over its limits though it sends nothing, and lets one that is silent rest.
   void Tick() override;
   bool AsksForCommits() const override { return durability_ == Durability::kSync; }
+  uint64_t ReleasableBytes() override;
+  void CloseForBudget() override;
+  void OnReplyGrowth() override;
   bool Push(std::string_view bytes) override;
   void FlushPushes() override;
   void TakePushes(ByteBuffer& replies) override;
@@ -97,6 +106,8 @@ class Connection : public LoginHandle, private ReplySink {
 
   // False: the connection is over, or rests.
   bool AwaitInput();
+  // Required whenever IsSettled ends, or a size changes while it holds.
+  void NoteChange() { node_.clients().registry(state_->index).NoteChange(*this); }
   void MayRest();
   bool MayMove() const;
   // Begins a move, if one is due and possible.
@@ -128,6 +139,12 @@ class Connection : public LoginHandle, private ReplySink {
   void ReadAhead();
   // Runs what ReadAhead has read.
   bool ProcessAhead(WorkArea& area);
+  bool MaySuspend(const std::string_view* args) const override;
+  void Suspend(std::unique_ptr<SuspendedCommand> command) override;
+  // Lets the connection rest while its suspended command waits. Returns false if it needs its fiber.
+  bool RestSuspended();
+  // Ends the suspended command, and sends its reply. Returns false if the connection is over. Parks.
+  bool ResumeSuspended(WorkArea& area);
   void CountInput(size_t bytes);
   void OnHttp() override;
   void OnRedirect(const cluster::Redirect& redirect) override;
@@ -148,6 +165,20 @@ class Connection : public LoginHandle, private ReplySink {
   void CountMemory();
   size_t NameBytes();
   std::string Describe();
+
+  // ---- the memory budget (connection_budget.cc) ----
+  uint64_t BudgetedBytes();
+  // Returns whether that has grown. Never parks.
+  bool RecountInBudget();
+  // Counts, and closes a client that grows while the budget is far exceeded and that cannot wait. Never parks.
+  void CountInBudget();
+  // Both close the client and return false if it may not hold so much.
+  bool InputFitsBudget(size_t held_bytes);
+  bool PushFitsBudget(size_t push_bytes);
+  // Parks while buffers are scarce and the client is reading its replies, so that it gets no more than it can take.
+  void ThrottleReplies();
+  // Parks for a moment while the budget is short: a large client must not grow until the largest holder is known.
+  void YieldToBudget();
 
   Node& node_;
   Replication& replication_;
@@ -171,8 +202,10 @@ class Connection : public LoginHandle, private ReplySink {
   size_t running_bytes_ = 0;   // of them, in the input
   ByteBuffer pushes_;          // messages that have not joined the replies or the output yet
   int64_t counted_bytes_ = 0;  // of maxmemory-clients
-  size_t names_counted_ = 0;
-  size_t name_bytes_ = 0;
+  uint64_t budgeted_bytes_ = 0;
+  uint64_t stalled_at_ = UINT64_MAX;  // of the bytes sent, when the client was found not to read
+  std::unique_ptr<SuspendedCommand> suspended_;
+  Instant wake_at_ = Instant::Never();
   ConnectionKeeper* keeper_ = nullptr;
   Place place_;
   Arrival arrival_;

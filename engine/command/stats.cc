@@ -39,6 +39,8 @@ void AddEndpointStats(EndpointStats& to, const EndpointStats& from) {
 
 }  // namespace
 
+void CommandStats::Add(const CommandStats& other) { AddCommand(*this, other); }
+
 void ExecutorStats::Add(const ExecutorStats& other) {
   if (commands.size() < other.commands.size()) commands.resize(other.commands.size());
   for (size_t i = 0; i < other.commands.size(); ++i) AddCommand(commands[i], other.commands[i]);
@@ -57,6 +59,7 @@ void ExecutorStats::Add(const ExecutorStats& other) {
   query_buffer_limit_disconnections += other.query_buffer_limit_disconnections;
   output_buffer_limit_disconnections += other.output_buffer_limit_disconnections;
   evicted_clients += other.evicted_clients;
+  memory_budget_disconnections += other.memory_budget_disconnections;
   requests_rejected_memory += other.requests_rejected_memory;
   defrag.hits += other.defrag.hits;
   defrag.misses += other.defrag.misses;
@@ -68,6 +71,7 @@ void ExecutorStats::Add(const ExecutorStats& other) {
   writes_processed += other.writes_processed;
   connections_moved += other.connections_moved;
   multi_shard_commands += other.multi_shard_commands;
+  serialized_scripts += other.serialized_scripts;
 }
 
 }  // namespace norn

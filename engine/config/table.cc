@@ -29,6 +29,11 @@ constexpr Kind Bytes(int64_t Options::*field, int64_t initial, int64_t min, int6
   return IntKind{field, initial, min, max, Unit::kBytes};
 }
 
+constexpr Kind DerivedBytes(int64_t Options::*field, DerivedValue Options::*derived,
+                            int64_t initial) {
+  return IntKind{field, initial, 1, kLongMax, Unit::kBytes, derived};
+}
+
 constexpr Kind Uint(uint64_t Options::*field, uint64_t initial, Unit unit) {
   return UintKind{field, initial, 0, UINT64_MAX, unit};
 }
@@ -279,6 +284,7 @@ constexpr Row kTable[] = {
     {"ignore-warnings", "", kUnused, Text(&O::ignore_warnings, ""), E::kNone, G::kProcess, "Names of start-up warnings to leave out."},
     {"locale-collate", "", kUnused, Text(&O::locale_collate, ""), E::kNone, G::kProcess, "Locale that SORT ... ALPHA compares by."},
     {"availability-zone", "", kMutable, Text(&O::availability_zone, ""), E::kCluster, G::kProcess, "Where this server runs, as INFO and HELLO report it; CLUSTER SHARDS and SLOTS too, if it has at most 255 ASCII letters, digits and - _ . : /."},
+    {"availability-host", "", kMutable, Text(&O::availability_host, ""), E::kNone, G::kProcess, "The machine that this server runs on; the controller keeps the copies of a shard on different ones."},
 
     {"loglevel", "", kShared, Enum<&O::loglevel>(kVerbosities, Verbosity::kNotice), E::kLog, G::kLog, "What is logged: debug, verbose, notice, warning or nothing."},
     {"logfile", "", kFixed, Text(&O::logfile, ""), E::kNone, G::kLog, "File to log to; empty: standard output."},
@@ -290,6 +296,8 @@ constexpr Row kTable[] = {
     {"syslog-facility", "", kFixed, Enum<&O::syslog_facility>(kFacilities, SyslogFacility::kLocal0), E::kNone, G::kLog, "Syslog facility: user, or local0 to local7."},
 
     {"requirepass", "", kSensitive, Unset(&O::requirepass), E::kRequirePass, G::kSecurity, "Password of the default user."},
+    {"requirepass-previous", "", kSensitive, Unset(&O::requirepass_previous), E::kRequirePass, G::kSecurity, "A second password that is as good as requirepass, while that is being changed."},
+    {"requirepass-overrides-shared", "", kFixed, Bool(&O::requirepass_overrides_shared, false), E::kNone, G::kSecurity, "A new requirepass in this node's configuration replaces the default user's passwords that were set at an endpoint before."},
     {"aclfile", "", kFixed, Text(&O::aclfile, ""), E::kNone, G::kSecurity, "File of user definitions; cannot be combined with user directives."},
     {"acl-pubsub-default", "", kShared, Enum<&O::acl_pubsub_default>(kPubsubDefaults, AclPubsubDefault::kResetChannels), E::kNone, G::kSecurity, "Channels of a new user: allchannels or resetchannels."},
     {"acllog-max-len", "", kShared, Int(&O::acllog_max_len, 128, 0, kLongMax), E::kNone, G::kSecurity, "Entries of ACL LOG."},
@@ -299,7 +307,7 @@ constexpr Row kTable[] = {
     {"enable-module-command", "", kFixed | kUnused, Enum<&O::enable_module_command>(kProtections, ProtectedAction::kNo), E::kNone, G::kSecurity, "Who may use MODULE: no, yes, or local (clients of this machine)."},
 
     {"threads", "io-threads", kFixed | kOldName, Int(&O::threads, 0, 0, 256), E::kNone, G::kThreads, "Threads that serve clients; 0: one for each CPU that the affinity and the cgroup's quota allow. io-threads is an alias."},
-    {"shards-per-thread", "", kFixed | kHidden, Int(&O::shards_per_thread, 64, 1, 64), E::kNone, G::kThreads, "Partitions of the keyspace for each thread, if there are several threads. More reduce contention; fewer speed up commands that visit all (norn's own)."},
+    {"shards-per-thread", "", kFixed | kHidden, Int(&O::shards_per_thread, 0, 0, 64), E::kNone, G::kThreads, "Partitions of the keyspace for each thread, if there are several threads. 0: 64, but no more than 512 for all threads together. More reduce contention; fewer speed up commands that visit all (norn's own)."},
     {"event-loop", "", kFixed, Enum<&O::event_loop>(kEventLoops, EventLoopKind::kAuto), E::kNone, G::kThreads, "How threads wait for sockets: io_uring, epoll, or auto: io_uring where the kernel and the sandbox allow it (norn's own)."},
     {"fiber-stack-size", "", kFixed, Bytes(&O::fiber_stack_size, 64 * kKb, 32 * kKb, kGb), E::kNone, G::kThreads, "Stack of one connection's fiber (norn's own)."},
     {"prefetch-batch-max-size", "", kUnused, Int(&O::prefetch_batch_max_size, 16, 0, 128), E::kNone, G::kThreads, "Commands whose keys are prefetched together."},
@@ -310,6 +318,7 @@ constexpr Row kTable[] = {
     {"min-string-size-avoid-copy-reply-threaded", "", kHidden | kUnused, Int(&O::min_string_size_avoid_copy_reply_threaded, 65536, 0, kIntMax), E::kNone, G::kThreads, "Bytes from which a value is sent without a copy, with many I/O threads."},
 
     {"maxmemory", "", kShared, BytesOrShare(&O::maxmemory, &O::maxmemory_percent), E::kMemory, G::kMemory, "Memory above which keys are evicted, or writes refused, as maxmemory-policy says: a size (512mb, 512Mi), or a percentage of the cgroup's or machine's memory (75%); 0: no limit."},
+    {"memory-limit", "", kMutable, Uint(&O::memory_limit, 0, Unit::kBytes), E::kNone, G::kMemory, "Memory that the process may use; the room above maxmemory is the budget of all buffers. 0: the limit of the cgroup, or the machine's memory (norn's own)."},
     {"maxmemory-request", "", kShared, Bytes(&O::maxmemory_request, 512 * kMb, kMb, kLongMax), E::kNone, G::kMemory, "Memory that one query, script or Prometheus request may build while it runs; above it the request ends with an error."},
     {"maxmemory-policy", "", kShared, Enum<&O::maxmemory_policy>(kPolicies, MaxmemoryPolicy::kNoEviction), E::kNone, G::kMemory, "Which keys are evicted: volatile-lru, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, noeviction, or norn's own volatile-adaptive and allkeys-adaptive, which weigh recency against frequency by themselves."},
     {"maxmemory-samples", "", kShared, Int(&O::maxmemory_samples, 5, 1, 64), E::kNone, G::kMemory, "Keys looked at to find one to evict; more is closer to true LRU or LFU, and slower. The adaptive policies look at twice as many."},
@@ -426,7 +435,7 @@ constexpr Row kTable[] = {
     {"replica-announce-ip", "slave-announce-ip", kMutable, Unset(&O::replica_announce_ip), E::kNone, G::kReplication, "Address to report to the primary, where it cannot see the real one."},
     {"replica-announce-port", "slave-announce-port", kMutable, Int(&O::replica_announce_port, 0, 0, kPort), E::kNone, G::kReplication, "Port to report to the primary; 0: the real one."},
     {"replica-ignore-disk-write-errors", "", kMutable, Bool(&O::replica_ignore_disk_write_errors, true), E::kNone, G::kReplication, "A replica that cannot write to its disk keeps following its primary, with a warning every 10 s; no: it exits."},
-    {"repl-backlog-size", "", kMutable, Bytes(&O::repl_backlog_size, 10 * kMb, 1, kLongMax), E::kReplBacklog, G::kReplication, "Bytes of recent writes kept so that a replica can resume."},
+    {"repl-backlog-size", "", kMutable, DerivedBytes(&O::repl_backlog_size, &O::repl_backlog_size_derived, 10 * kMb), E::kReplBacklog, G::kReplication, "Bytes of recent writes kept so that a replica can resume. Unless it is set, it grows to an eighth of maxmemory, and takes at most half of the memory budget."},
     {"repl-backlog-ttl", "", kMutable, Int(&O::repl_backlog_ttl, 3600, 0, kLongMax), E::kNone, G::kReplication, "Seconds without replicas after which the backlog is freed; 0: never."},
     {"repl-timeout", "", kMutable, Int(&O::repl_timeout, 60, 1, kIntMax), E::kNone, G::kReplication, "Seconds of silence after which a replication link is closed."},
     {"repl-ping-replica-period", "repl-ping-slave-period", kMutable, Int(&O::repl_ping_replica_period, 10, 1, kIntMax), E::kCluster, G::kReplication, "Seconds between a primary's pings to its replicas."},
@@ -435,7 +444,7 @@ constexpr Row kTable[] = {
     {"repl-diskless-sync", "", kMutable, Bool(&O::repl_diskless_sync, true), E::kNone, G::kReplication, "Send full copies without a file in between."},
     {"repl-diskless-sync-delay", "", kMutable, Int(&O::repl_diskless_sync_delay, 5, 0, kIntMax), E::kNone, G::kReplication, "Seconds to wait for more replicas before a full copy starts."},
     {"repl-diskless-sync-max-replicas", "", kMutable, Int(&O::repl_diskless_sync_max_replicas, 0, 0, kIntMax), E::kNone, G::kReplication, "Start at once when this many replicas wait; 0: wait for the delay."},
-    {"repl-diskless-load", "", kDenyLoading | kUnused, Enum<&O::repl_diskless_load>(kDisklessLoads, DisklessLoad::kDisabled), E::kNone, G::kReplication, "How a replica loads without a file: disabled, on-empty-db, swapdb or flush-before-load."},
+    {"repl-diskless-load", "", kDenyLoading, Enum<&O::repl_diskless_load>(kDisklessLoads, DisklessLoad::kDisabled), E::kNone, G::kReplication, "flush-before-load: a replica drops its data from memory before it loads a full sync. With disabled, on-empty-db or swapdb it does so only if both do not fit."},
     {"dual-channel-replication-enabled", "", kMutable, Bool(&O::dual_channel_replication_enabled, false), E::kNone, G::kReplication, "Send a full copy and concurrent writes over separate connections."},
     {"min-replicas-to-write", "min-slaves-to-write", kShared, Int(&O::min_replicas_to_write, 0, 0, kIntMax), E::kReplicas, G::kReplication, "Refuse writes with fewer good replicas than this; 0: never."},
     {"min-replicas-max-lag", "min-slaves-max-lag", kShared, Int(&O::min_replicas_max_lag, 10, 0, kIntMax), E::kReplicas, G::kReplication, "Seconds since its last acknowledgement up to which a replica is good."},
@@ -462,6 +471,7 @@ constexpr Row kTable[] = {
     {"cluster-name", "", kFixed, Unset(&O::cluster_name, CheckNodename), E::kNone, G::kCluster, "Name of the cluster, which every login between nodes proves; needs cluster-secret."},
     {"cluster-seeds", "", kMulti, Special(kAddressListForm<&O::cluster_seeds>, ""), E::kClusterSecret, G::kCluster, "Up to 16 names or addresses, as host or host:bus-port, at which this node looks for its cluster; needs cluster-secret."},
     {"cluster-founders", "", kFixed, Int(&O::cluster_founders, 0, 0, 16), E::kNone, G::kCluster, "Found the cluster when this many of the first cluster-seeds answer, all of them empty; 0: never."},
+    {"cluster-replace-by-name", "", kFixed, Bool(&O::cluster_replace_by_name, false), E::kNone, G::kCluster, "For caches without disks: a new node under a silent node's name proves that it is gone, and the cluster goes on without its votes and keys; needs cluster-seeds."},
     {"elastic-shards", "", kShared, Special(kShardRangeForm, ""), E::kCluster, G::kCluster, "Least and most shards, as 1..8, between which the controller heals, grows and shrinks the cluster; empty: no controller."},
     {"elastic-replicas", "", kShared, Int(&O::elastic_replicas, 1, 0, 5), E::kNone, G::kCluster, "Replicas that the controller gives each shard."},
     {"elastic-provider", "", kFixed, Enum<&O::elastic_provider>(kElasticProviders, ElasticProvider::kNone), E::kNone, G::kCluster, "Where the controller gets nodes: none (it uses those that join), local (processes on this machine) or kubernetes."},
@@ -486,7 +496,8 @@ constexpr Row kTable[] = {
     {"sentinel-port", "", kFixed, Int(&O::sentinel_port, 0, 0, kPort), E::kNone, G::kCluster, "TCP port on which a node with cluster-single-shard answers as a Sentinel; 0: none."},
     {"sentinel-tls-port", "", kFixed, Int(&O::sentinel_tls_port, 0, 0, kPort), E::kNone, G::kCluster, "The same with TLS."},
     {"sentinel-name", "", kFixed, Text(&O::sentinel_name, "mymaster"), E::kNone, G::kCluster, "Name by which clients ask sentinel-port for the primary."},
-    {"sentinel-password", "", kSensitive, Unset(&O::sentinel_password), E::kNone, G::kCluster, "Password of sentinel-port, which has no other users; empty: none."},
+    {"sentinel-password", "", kSensitive, Unset(&O::sentinel_password), E::kNone, G::kCluster, "Password of the default user on sentinel-port; empty: none. Other users log in as on the data port."},
+    {"sentinel-password-previous", "", kSensitive, Unset(&O::sentinel_password_previous), E::kNone, G::kCluster, "A second password that is as good as sentinel-password, while that is being changed."},
     {"cluster-link-sendbuf-limit", "", kMutable, Uint(&O::cluster_link_sendbuf_limit, 0, Unit::kBytes), E::kNone, G::kCluster, "Unsent bytes at which a bus link is dropped; 0: no limit."},
     {"cluster-blacklist-ttl", "", kMutable, Uint(&O::cluster_blacklist_ttl, 60, Unit::kNone), E::kCluster, G::kCluster, "Seconds for which gossip cannot re-add a forgotten node."},
     {"cluster-slot-stats-enabled", "", kMutable, Bool(&O::cluster_slot_stats_enabled, false), E::kNone, G::kCluster, "Count CPU and network use by slot."},

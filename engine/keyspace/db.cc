@@ -11,8 +11,21 @@
 #include "engine/base/plant.h"
 #include "engine/keyspace/deleted_string.h"
 #include "engine/keyspace/keyspace.h"
+#include "engine/structs/timed_listpack.h"
 
 namespace norn {
+namespace {
+
+static_assert(TimedListpack::kNoExpiry == kNoDeadline);
+
+// Returns the time under which the entry belongs in the index of field TTLs, or kNoDeadline.
+int64_t FieldExpiryOf(const Entry& entry) {
+  if (entry.type() != ValueType::kHash) return kNoDeadline;
+  return entry.IsPacked() ? TimedListpack(entry.packed()).earliest_ms()
+                          : entry.object()->FieldExpiryMs();
+}
+
+}  // namespace
 
 Db::Db(Keyspace& keyspace, DbIndex index)
     : keyspace_(&keyspace), index_(index), contents_(keyspace.hash_seed(), keyspace.slot_share()) {}
@@ -101,14 +114,22 @@ void Db::NoteUnwatchedChanges(const Key& key, size_t changes) {
 
 void Db::Remove(EntryRef ref, Table table) {
   Entry* entry = ref.entry_;
+  keyspace_->BeforeKeyCountChange();
   TellReads(entry->key(), entry);
   if (table == Table::kMayShrink) {
     contents_.tables.Erase(*entry, ref.at_);
   } else {
     contents_.tables.EraseKeepingSize(*entry, ref.at_);
   }
+  Reindex(entry->key(), FieldExpiryOf(*entry), kNoDeadline);
   DropOutside(entry);
   EntryBuilder::FreeShell(contents_.pool, entry);
+}
+
+void Db::ReindexChanged(std::string_view key, int64_t before_ms, int64_t after_ms) {
+  const Key hashed = keyspace_->MakeKey(key);
+  if (before_ms != kNoDeadline) contents_.field_expiry.Remove({before_ms, hashed});
+  if (after_ms != kNoDeadline) contents_.field_expiry.Add({after_ms, hashed});
 }
 
 void Db::DropOutside(Entry* entry) {
@@ -185,16 +206,19 @@ Entry* Db::Rebuild(EntryRef found, const ValueView& value, int64_t deadline_ms) 
 void Db::Store(const Key& key, EntryRef found, const ValueView& value, int64_t deadline_ms,
                uint32_t access) {
   if (!found) {
+    keyspace_->BeforeKeyCountChange();
     TellReads(key.bytes, nullptr);
     access = keyspace_->AccessOfNewKey(index_, key, access);
     Entry* entry = EntryBuilder::New(contents_.pool, key.bytes, deadline_ms, access, value);
     contents_.AddOutside(*entry);
     contents_.tables.Insert(entry, key, entry->has_deadline());
+    Reindex(key.bytes, kNoDeadline, FieldExpiryOf(*entry));
     keyspace_->events().Add(config::kNotifyNew, "new", index_, key.bytes);
     return;
   }
   BeforeWrite(*found, found.at_);
   Entry* entry = found.entry_;
+  const int64_t field_expiry_ms = FieldExpiryOf(*entry);
   DropOutside(entry);
   if (entry->has_deadline() != (deadline_ms != kNoDeadline) ||
       !EntryBuilder::Overwrite(entry, value)) {
@@ -203,6 +227,7 @@ void Db::Store(const Key& key, EntryRef found, const ValueView& value, int64_t d
     EntryBuilder::OverwriteDeadline(entry, deadline_ms);
   }
   contents_.AddOutside(*entry);
+  Reindex(entry->key(), field_expiry_ms, FieldExpiryOf(*entry));
 }
 
 // ---- objects ----
@@ -220,16 +245,14 @@ EntryRef Db::SetObject(const Key& key, EntryRef found, ValueType type,
 void Db::ChangeObject(EntryRef found, absl::FunctionRef<void(Object&)> change) {
   BeforeObjectWrite(found);
   Object& object = *found->object();
-  const bool was_timed = object.HasDeadlines();
+  const int64_t field_expiry_ms = FieldExpiryOf(*found);
   const bool is_named = found->type() == ValueType::kNamed;
   if (is_named) contents_.named_sums.Remove(object.Sums());
   contents_.outside_bytes -= object.UsedBytes();
   change(object);
   contents_.outside_bytes += object.UsedBytes();
   if (is_named) contents_.named_sums.Add(object.Sums());
-  const bool is_timed = object.HasDeadlines();
-  if (is_timed && !was_timed) contents_.NoteTimed(found->key());
-  if (was_timed && !is_timed) contents_.ForgetTimed(found->key());
+  Reindex(found->key(), field_expiry_ms, FieldExpiryOf(*found));
 }
 
 void Db::ChangeLabels(EntryRef found, absl::FunctionRef<void(Object&)> change) {
@@ -246,9 +269,11 @@ EntryRef Db::Unpack(EntryRef found, std::unique_ptr<Object> object) {
   value.encoding = Encoding::kObject;
   value.word = reinterpret_cast<uint64_t>(object.release());
   BeforeWrite(*entry, found.at_);
+  const int64_t field_expiry_ms = FieldExpiryOf(*entry);
   DropOutside(entry);
   if (!EntryBuilder::Overwrite(entry, value)) entry = Rebuild(found, value, entry->deadline_ms());
   contents_.AddOutside(*entry);
+  Reindex(entry->key(), field_expiry_ms, FieldExpiryOf(*entry));
   return EntryRef(entry, found.at_);
 }
 
@@ -297,12 +322,14 @@ DetachedValue Db::Take(const Key& key, EntryRef found) {
   value.embedded_ = view.embedded;
   value.word_ = view.word;
   keyspace_->NoteKeyChange(index_, key.bytes);
+  Reindex(key.bytes, FieldExpiryOf(*found), kNoDeadline);
   contents_.RemoveOutside(*found);
   if (view.encoding == Encoding::kOutside && view.block()->IsLent()) {
     // It stays with this shard, which gets the loans back.
     value.word_ = reinterpret_cast<uint64_t>(StringBlock::New(view.block()->view()));
     StringBlock::Free(view.block());
   }
+  keyspace_->BeforeKeyCountChange();
   contents_.tables.Erase(*found, found.at_);
   EntryBuilder::FreeShell(contents_.pool, found.entry_);
   return value;
@@ -379,9 +406,11 @@ void Db::Clear(Free when) {
   keyspace_->tracking().ChangedAll();
   keyspace_->NoteDbChange(index_);
   keyspace_->stats().changes += Size();
+  keyspace_->BeforeKeyCountChange();
   DbContents old(std::move(contents_));
   old.held = &keyspace_->held();
   expire_walk_ = {};
+  expiry_pass_ = {};
   average_ttl_ms_ = 0;
   const bool snapshot_needs_it = old.tables.snapshot_running();
   if (when == Free::kLater || snapshot_needs_it) keyspace_->reclaimer().Discard(std::move(old));
@@ -426,6 +455,7 @@ size_t Db::ClearSlot(SlotId slot, Free when) {
   }
   if (ChangeListener* listener = keyspace_->change_listener()) listener->SlotCleared(index_, slot);
   keyspace_->stats().changes += keys;
+  keyspace_->BeforeKeyCountChange();
   contents_.tables.slots()->Detach(slot);
   if (when == Free::kNow) ReclaimSome(SIZE_MAX);
   return keys;
@@ -436,7 +466,8 @@ bool Db::ReclaimSome(size_t effort) {
   if (slots == nullptr) return true;
   // A segment has some 300 entries at most.
   return slots->ClearDetachedSome(std::max<size_t>(effort / 256, 1), [this](Entry& entry) {
-    contents_.RemoveDetached(entry);
+    Reindex(entry.key(), FieldExpiryOf(entry), kNoDeadline);
+    contents_.RemoveOutside(entry);
     FreeOutside(&entry);
     EntryBuilder::FreeShell(contents_.pool, &entry);
   });
@@ -462,21 +493,52 @@ EntryRef Db::Random(Prng& prng, const Moment& moment) {
   }
 }
 
+bool Db::IsUnchangedSince(const ExpiryPass& pass) const {
+  return pass.changes == keyspace_->stats().changes && pass.deadlines == DeadlineCount();
+}
+
+void Db::EndExpiryPass(int64_t now_ms) {
+  // The next pass comes by then anyway: it keeps the average TTL current, and finds what a table that shrank has hidden from this one.
+  constexpr int64_t kPassIntervalMaxMs = 10'000;
+  ExpiryPass& pass = expiry_pass_;
+  if (pass.met == 0 || !IsUnchangedSince(pass)) return;
+  pass.complete = true;
+  pass.earliest_ms = std::min(pass.earliest_ms, now_ms + kPassIntervalMaxMs);
+  average_ttl_ms_ =
+      pass.deadline_sum_ms / static_cast<double>(pass.met) - static_cast<double>(now_ms);
+}
+
+int64_t Db::NextExpiryMs() const {
+  const std::optional<FieldExpiryIndex::Item> field = contents_.field_expiry.Next(std::nullopt);
+  const int64_t of_fields_ms = field ? field->time_ms() : INT64_MAX;
+  if (DeadlineCount() == 0) return of_fields_ms;
+  if (!expiry_pass_.complete || !IsUnchangedSince(expiry_pass_)) return 0;
+  return std::min(of_fields_ms, expiry_pass_.earliest_ms);
+}
+
 size_t Db::ExpireSome(size_t buckets, int64_t now_ms) {
   constexpr size_t kLinesAtOnce = 8;
   size_t deleted = 0, met = 0;
   double ttl_sum_ms = 0;  // deadlines may be near the end of int64
-  while (buckets > 0 && DeadlineCount() > 0) {
+  bool went_round = false;
+  while (buckets > 0 && DeadlineCount() > 0 && !went_round) {
+    if (expire_walk_.AtStart()) {
+      expiry_pass_ = {.changes = keyspace_->stats().changes, .deadlines = DeadlineCount()};
+    }
     std::array<EntryRef, 7 * kLinesAtOnce> due;
     size_t due_count = 0;
     const size_t work = contents_.tables.VisitMarked(
         &expire_walk_, std::min(buckets, kLinesAtOnce),
         [&](Entry& entry, EntryTables::Position at) {
+          if (keyspace_->Hides(entry.key())) return;
           ++met;
           if (entry.ExpiredAt(now_ms)) {
             due[due_count++] = EntryRef(&entry, at);
           } else {
             ttl_sum_ms += static_cast<double>(entry.deadline_ms()) - static_cast<double>(now_ms);
+            expiry_pass_.earliest_ms = std::min(expiry_pass_.earliest_ms, entry.deadline_ms());
+            expiry_pass_.deadline_sum_ms += static_cast<double>(entry.deadline_ms());
+            ++expiry_pass_.met;
           }
         });
     const SlotId slot = due_count == 0 ? SlotId() : contents_.tables.SlotOf(*due[0]);
@@ -484,7 +546,7 @@ size_t Db::ExpireSome(size_t buckets, int64_t now_ms) {
     contents_.tables.CompactSlot(slot, due_count / 8 + 1);
     deleted += due_count;
     buckets -= std::min(buckets, work);
-    if (expire_walk_.AtStart()) break;
+    went_round = expire_walk_.AtStart();
   }
   if (met > deleted) {
     const double mean_ms = ttl_sum_ms / static_cast<double>(met - deleted);
@@ -494,12 +556,18 @@ size_t Db::ExpireSome(size_t buckets, int64_t now_ms) {
     double& stale = keyspace_->stats().expired_stale_percent;
     stale = stale * 0.95 + 100.0 * static_cast<double>(deleted) / static_cast<double>(met) * 0.05;
   }
+  if (went_round) EndExpiryPass(now_ms);
   return deleted;
 }
 
-const std::string* Db::TimedObjectFrom(std::string_view from) const {
-  const auto at = contents_.timed_objects.lower_bound(from);
-  return at == contents_.timed_objects.end() ? nullptr : &*at;
+EntryRef Db::FindTimed(const FieldExpiryIndex::Item& item) const {
+  const Key key{.bytes = {}, .hash = item.key_hash(), .slot = item.slot()};
+  const EntryTables::Found found =
+      contents_.tables.FindByHash(key.slot, key.hash, [&](const Entry& entry) {
+        const int64_t time_ms = FieldExpiryOf(entry);
+        return time_ms != kNoDeadline && FieldExpiryIndex::Item(time_ms, key) == item;
+      });
+  return EntryRef(found.item, found.at);
 }
 
 void Db::CompactSome(size_t segments) { contents_.tables.CompactSome(segments); }
@@ -512,18 +580,21 @@ size_t Db::UsedBytesOf(const Entry& entry) const {
 void Db::CheckInvariants() const {
   contents_.tables.CheckInvariants();
   contents_.pool.CheckInvariants();
-  uint64_t entry_bytes = 0, outside_bytes = 0, outside_count = 0, deadlines = 0;
+  uint64_t entry_bytes = 0, outside_bytes = 0, outside_count = 0, deadlines = 0, timed = 0;
   SumsByType named_sums;
   const auto add = [&](const Entry& entry) {
     entry_bytes += entry.SizeBytes();
     outside_bytes += entry.OutsideBytes();
     outside_count += entry.encoding() >= Encoding::kOutside ? 1 : 0;
     if (entry.type() == ValueType::kNamed) named_sums.Add(entry.object()->Sums());
+    const int64_t field_expiry_ms = FieldExpiryOf(entry);
+    if (field_expiry_ms == kNoDeadline) return;
+    CHECK(contents_.field_expiry.Contains({field_expiry_ms, keyspace_->MakeKey(entry.key())}));
+    ++timed;
   };
   ForEach([&](const Entry& entry) {
     add(entry);
     deadlines += entry.has_deadline() ? 1 : 0;
-    CHECK(!DbContents::IsTimed(entry) || contents_.timed_objects.contains(entry.key()));
   });
   if (contents_.tables.slots() != nullptr) contents_.tables.slots()->ForEachDetached(add);
   CHECK(entry_bytes == contents_.pool.UsedBytes());
@@ -531,6 +602,8 @@ void Db::CheckInvariants() const {
   CHECK(outside_count == contents_.outside_count);
   CHECK(named_sums == contents_.named_sums);
   CHECK(deadlines == DeadlineCount());
+  CHECK(timed == TimedObjectCount());
+  contents_.field_expiry.CheckInvariants();
 }
 
 }  // namespace norn

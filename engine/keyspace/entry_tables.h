@@ -41,6 +41,10 @@ class EntryTables {
 
   // ---- one entry ----
   Found Find(const Key& key) const { return TableOf(key.slot).Find(key.bytes, key.hash); }
+  template <typename Matches>
+  Found FindByHash(SlotId slot, uint64_t hash, Matches&& matches) const {
+    return TableOf(slot).FindByHash(hash, matches);
+  }
   void PrefetchTable(const Key& key) const {
     if (!one()) slots_->PrefetchTable(key.slot);
   }
@@ -102,6 +106,8 @@ class EntryTables {
     if (one()) return one_.CompactSome(segments);
     slots_->CompactSome(segments);
   }
+  // CompactSome may have more to do.
+  bool compacting() const { return one() ? one_.shrinking() : slots_->compacting(); }
   // What Erase would have done for entries of this slot, had it not been EraseKeepingSize.
   void CompactSlot(SlotId slot, size_t segments) {
     if (one()) return one_.CompactSome(segments);

@@ -35,6 +35,8 @@ class Persistence : private JournalListener {
     std::function<SnapshotFields()> history_aux;
     // The data came from a file that says where in which history it stood.
     std::function<void(const persist::RdbInfo&)> on_loaded;
+    // The start has loaded the data and opened the log, and no command has run yet. May park.
+    std::function<void()> before_serving;
     // The log was synced further. Never parks.
     std::function<void()> on_log_synced;
     // So much was loaded at the start that clients are not to wait for the rest. Never parks.
@@ -117,6 +119,9 @@ class Persistence : private JournalListener {
   void BeforeSwap();
   void AtSwap();
   void AfterSwap();
+  // The data is about to be dropped from memory, to make room for such a copy. Until AtSwap the files stay as they are. Parks.
+  void BeforeDrop();
+  bool data_dropped() const { return data_dropped_; }
   // Whether the log holds this data, if it is what the next start loads.
   bool log_is_current() const;
   // Whether the next start would load this data or an earlier state of it, and not what a copy replaced.
@@ -124,7 +129,9 @@ class Persistence : private JournalListener {
     return log_is_current() && (options().appendonly || !snapshot_is_of_replaced_data_);
   }
   // Likewise, at any time: it will hold the data once its first rewrite is done.
-  bool first_log_pending() const { return log_ != nullptr && !loading_ && !log_is_current(); }
+  bool first_log_pending() const {
+    return log_ != nullptr && !loading_ && !data_dropped_ && !log_is_current();
+  }
 
   bool loading() const { return loading_; }
   bool disk_broken() const { return !last_bgsave_ok_; }
@@ -134,6 +141,7 @@ class Persistence : private JournalListener {
 
  private:
   absl::Status FlushLog(const ShutdownRequest& request);
+  static absl::Status DataDroppedError();
   class LogTarget;
   struct DurableRequest {
     uint64_t save = 0;  // the number of the first save that has the data
@@ -209,6 +217,7 @@ class Persistence : private JournalListener {
   bool cancel_save_ = false;
   bool snapshot_is_of_replaced_data_ = false;  // the file; by a primary's copy
   bool swapping_ = false;  // from BeforeSwap to AfterSwap: no save begins by itself
+  bool data_dropped_ = false;
   bool rewriting_ = false;
   bool switching_ = false;  // the log, on or off
   bool cancel_rewrite_ = false;

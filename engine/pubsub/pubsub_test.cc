@@ -173,7 +173,7 @@ TEST_F(PubSubTest, WhoLeavesHearsNothingMore) {
   const PubSub::NameList ended = pubsub_.EndSubscriptions(a_.session());
   EXPECT_EQ(ended.size(), 3u);
   EXPECT_EQ(a_.session().subscriptions, nullptr);
-  for (uint32_t shard = 0; shard < kExecutors; ++shard) pubsub_.ForgetIn(shard, ended);
+  pubsub_.Forget(ended);
   EXPECT_EQ(Publish("news", "x"), 0u);
   EXPECT_THAT(a_.sent, IsEmpty());
   for (size_t kind = 0; kind < kChannelKinds; ++kind) {
@@ -221,7 +221,7 @@ TEST_F(PubSubTest, LostShardChannelsAreToldOf) {
   EXPECT_THAT(b_.sent, ElementsAre("*3 $12 sunsubscribe $4 lost :0 "));
   EXPECT_EQ(a_.session().client_class, ClientClass::kPubSub);
   EXPECT_EQ(b_.session().client_class, ClientClass::kNormal);
-  pubsub_.ForgetIn(pubsub_.ShardOf("lost"), ended);
+  pubsub_.Forget(ended);
   EXPECT_EQ(pubsub_.Subscribers(ChannelKind::kShardChannel, "lost"), 0u);
   EXPECT_EQ(pubsub_.Subscribers(ChannelKind::kShardChannel, "mine"), 1u);
 }
@@ -297,6 +297,22 @@ TEST_F(FeedTest, AnEchoIsForTheNormalPortAlone) {
   EXPECT_EQ(a_.sent.size(), 1u);
   EXPECT_EQ(b_.sent.size(), 2u);
   EXPECT_EQ(c_.sent, std::vector<std::string>{">3 $5 event $18 __keyevent@0__:set $1 k "});
+}
+
+TEST_F(FeedTest, OnePatternAmongManyIsFound) {
+  const auto want = [this](std::string pattern, uint64_t count) {
+    pubsub_.feeds().Set(c_.session().id, {WantKind::kEventPattern, std::move(pattern)}, count);
+  };
+  for (int i = 0; i < 1000; ++i) want("__keyevent@0__:se" + std::to_string(i) + "*", 1);
+  Tell(/*is_echo=*/false);
+  EXPECT_TRUE(c_.sent.empty());
+  for (const char* pattern :
+       {"*", "__key*", "__keyevent@0__:s?t", "__keyevent@0__:set", "__keyevent@0__:set*"}) {
+    want(pattern, 1);
+    Tell(/*is_echo=*/false);
+    EXPECT_EQ(std::exchange(c_.sent, {}).size(), 1u) << pattern;
+    want(pattern, 0);
+  }
 }
 
 TEST_F(FeedTest, OnlyWhatTheBusDoesNotBringIsWanted) {

@@ -21,9 +21,11 @@
 #include "engine/shard/long_payload.h"
 #include "engine/shard/long_read.h"
 #include "engine/shard/redirect.h"
+#include "engine/shard/room.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/script_home.h"
 #include "engine/shard/script_run.h"
+#include "engine/shard/shard_prefetch.h"
 #include "engine/shard/transaction.h"
 #include "engine/shard/upkeep.h"
 
@@ -376,6 +378,8 @@ void Dispatcher::RunLongRead(CommandRef command, Session& session, ReplyWriter& 
 size_t Dispatcher::TakeTokensFrom(size_t begin) {
   size_t end = begin;
   while (end < wave_.size() && wave_tokens_.Take(wave_[end].shard)) ++end;
+  const size_t ahead = state_.single() ? end : std::min(end + WaveTokens::kMax, wave_.size());
+  for (size_t i = end; i < ahead; ++i) PrefetchShard(wave_[i].shard, state_);
   return end - begin;
 }
 
@@ -500,7 +504,7 @@ void Dispatcher::RefuseSingle(Prepared& prepared, Session& session, ReplyWriter&
 
 bool Dispatcher::MayQueue(const CommandRef& command, Session& session, ReplyWriter& reply) {
   const bool asks_slot = HasOpenSlot(command, state_);
-  const bool asks_memory = state_.options().maxmemory != 0 && command.spec->Has(kDenyOom);
+  const bool asks_memory = command.spec->Has(kDenyOom) && !HasRoomToSpare(state_);
   if (!asks_slot && !asks_memory) return true;
   const std::vector<uint32_t> shards = ShardsOf(command, state_.view());
   TokenSet tokens(state_.env.executor(), state_.shards);
@@ -580,6 +584,7 @@ void Dispatcher::RunInSteps(CommandRef command, Session& session, ReplyWriter& r
       state_.env.executor().Yield();
       shards = 0;
     }
+    if (std::exchange(next.met_empty_shard, false)) SkipEmptyShards(session.db, next);
     next.asked = false;
     command.shard = next.shard;
     const size_t step_begin = reply.out().size();
@@ -603,6 +608,7 @@ void Dispatcher::RunInSteps(CommandRef command, Session& session, ReplyWriter& r
 
 bool Dispatcher::TakeTokens(CommandRef& command, const std::vector<uint32_t>& shards,
                             TokenSet& tokens, Session& session, ReplyWriter& reply) {
+  PrefetchShards(shards, state_);
   while (true) {
     if (session.from_primary) {
       tokens.Collect(shards);
@@ -613,6 +619,7 @@ bool Dispatcher::TakeTokens(CommandRef& command, const std::vector<uint32_t>& sh
       runner_.Refuse(command.spec, BusyText(busy), reply);
       return false;
     }
+    PrefetchTables(shards, state_, session.db);
     if (AwaitHeldValue(command, session, shards, tokens, state_)) continue;
     // A pause that began while the tokens were collected waits for those who hold them, not for us. Likewise its slot.
     const PauseMode pause = state_.PauseInForce().mode;
@@ -634,12 +641,12 @@ bool Dispatcher::TakeTokens(CommandRef& command, const std::vector<uint32_t>& sh
 }
 
 // Its client reads the lines of the session before the reply, and the end of the connection behind it.
-bool Dispatcher::DebugScript(ScriptCall& call, std::span<const uint32_t> shards,
-                             CommandGroup& group, Session& session, ReplyWriter& reply) {
+bool Dispatcher::DebugScript(ScriptCall& call, CommandGroup& group, Session& session,
+                             ReplyWriter& reply) {
   ByteBuffer result;
   ReplyWriter writer(result, session.resp);
   DebugSession debug(group, session, state_, runner_, reply);
-  const bool done = call.Run(shards, group, session, state_, runner_, writer, &debug);
+  const bool done = call.Run(group, session, state_, runner_, writer, &debug);
   reply.Raw(result.view());
   reply_begin_ = 0;
   session.script_debug = ScriptDebug::kNo;
@@ -657,10 +664,11 @@ void Dispatcher::RunScript(CommandRef command, Session& session, ReplyWriter& re
   }
   std::optional<ScriptCall> call = ScriptCall::Resolve(command, session, state_, runner_, reply);
   if (!call) return;
-  std::vector<uint32_t> shards = debugs ? EveryShard(state_.shard_count) : call->Shards(state_);
   bool wrote = false;
-  for (bool done = false; !done; shards = EveryShard(state_.shard_count)) {
+  for (bool done = false; !done;) {
+    std::vector<uint32_t> shards = debugs ? EveryShard(state_.shard_count) : call->Shards(state_);
     TokenSet tokens(state_.env.executor(), state_.shards);
+    if (call->NeedsLock(state_)) tokens.AllowGrowth(runner_.wall());
     if (!TakeTokens(command, shards, tokens, session, reply)) return;
     if (shards.size() > 1) ++state_.stats.multi_shard_commands;
     runner_.RestartClock();
@@ -673,8 +681,8 @@ void Dispatcher::RunScript(CommandRef command, Session& session, ReplyWriter& re
     }
     CommandGroup group(state_, runner_, tokens, shards, TrackedId(session));
     group.Begin();
-    done = debugs ? DebugScript(*call, shards, group, session, reply)
-                  : call->Run(shards, group, session, state_, runner_, reply);
+    done = debugs ? DebugScript(*call, group, session, reply)
+                  : call->Run(group, session, state_, runner_, reply);
     group.End();
     wrote = group.wrote();
     call->AwaitCopy(tokens, state_);
@@ -689,6 +697,8 @@ void Dispatcher::RunScript(CommandRef command, Session& session, ReplyWriter& re
 }
 
 void Dispatcher::RunWithTokens(CommandRef command, Session& session, ReplyWriter& reply) {
+  const bool whole = command.spec->placement == Placement::kAllShards;
+  if (whole && RunOnFewShards(command, session, reply)) return;
   if (HasPauses(*command.spec)) return RunLongRead(command, session, reply);
   const std::vector<uint32_t> shards = OwnShardsOf(command, state_.view());
   if (command.spec->Has(kWholeDbs)) {

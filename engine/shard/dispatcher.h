@@ -36,6 +36,8 @@ class Dispatcher final : public CommandService {
 
   void Run(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
            ReplySink& sink) override;
+  void Resume(SuspendedCommand& command, Session& session, ReplyWriter& reply,
+              ReplySink& sink) override;
 
   enum class Until : uint8_t {
     kTakenBack,  // ReplySink::TakesBack
@@ -101,22 +103,29 @@ class Dispatcher final : public CommandService {
   bool MayQueue(const CommandRef& command, Session& session, ReplyWriter& reply);
   void RunSingleNow(Prepared& prepared, Session& session, ReplyWriter& reply);
   void RunWithTokens(CommandRef command, Session& session, ReplyWriter& reply);
+  // Runs a command of Placement::kAllShards that needs only some shards (summary/README.md). False: it is no such command.
+  bool RunOnFewShards(CommandRef command, Session& session, ReplyWriter& reply);
+  // Brings the summary up to date, and leaves `tokens` with its guard. Returns as TakeTokens does.
+  bool RefreshSummary(CommandRef& command, bool key_counts_only, TokenSet& tokens, Session& session,
+                      ReplyWriter& reply);
+  // Moves a SCAN that is at the start of a shard on to one that may have keys. Requires no token. Never parks.
+  void SkipEmptyShards(DbIndex db, NextStep& next);
   // Takes the tokens, and waits for keys if the command asks to.
   void RunOnShards(CommandRef command, const std::vector<uint32_t>& shards, NextStep* next,
                    Session& session, ReplyWriter& reply);
   // Runs a command for the last time, with all shards that it may need. MONITOR has shown it already, and it may not wait.
   void RunAgain(CommandRef command, Session& session, ReplyWriter& reply);
   void RunScript(CommandRef command, Session& session, ReplyWriter& reply);
-  bool DebugScript(ScriptCall& call, std::span<const uint32_t> shards, CommandGroup& group,
-                   Session& session, ReplyWriter& reply);
+  bool DebugScript(ScriptCall& call, CommandGroup& group, Session& session, ReplyWriter& reply);
   // Parks until they are held and nothing else holds the command back. False: it is refused, and the error is written.
   bool TakeTokens(CommandRef& command, const std::vector<uint32_t>& shards, TokenSet& tokens,
                   Session& session, ReplyWriter& reply);
   // A read that may go on in further steps, each under the token of one shard.
   void RunInSteps(CommandRef command, Session& session, ReplyWriter& reply);
-  // Parks until the wait that it asked for has ended, and replies. Requires the tokens, and gives them back.
+  // Parks until the wait that it asked for has ended, and replies; or suspends the command. Requires the tokens, and gives them back.
   void AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& tokens, Session& session,
                  ReplyWriter& reply);
+  void AwaitBlocked(BlockedCommand& blocked, Session& session, ReplyWriter& reply);
   // Returns true if the sink takes the command back in place of the way in which its wait has ended.
   bool GivesBackBlocked(const BlockedCommand& blocked);
   // Waits while CLIENT PAUSE, a failover or the node's end holds the command back. Returns false

@@ -58,6 +58,7 @@ struct NodeCondition {
   bool replica_read_only = true;
   bool loading = false;       // the dataset is being read and not there yet
   bool stale = false;         // a replica without its primary that must not serve old data
+  bool data_dropped = false;  // stale, since a full sync has displaced its data
   bool disk_broken = false;   // saving fails, and stop-writes-on-bgsave-error says no writes
   bool log_broken = false;    // the append-only log cannot be written
   bool few_replicas = false;  // fewer good replicas than min-replicas-to-write
@@ -74,6 +75,7 @@ env::LogLevel LogMinimum(const config::Options& options);
 class BlockedCommand;
 class IndexService;
 class ScriptHome;
+class ShardSummary;
 
 struct ExecutorState {
   ExecutorState(env::Env& env, NodeControl& node, uint32_t index, config::Config config,
@@ -140,6 +142,7 @@ struct ExecutorState {
   std::shared_ptr<const acl::Users>
       users;  // the same on every executor; by post, under every token
   const std::unique_ptr<ScriptHome> scripts;
+  ShardSummary* summary = nullptr;  // the node's; null: commands visit every shard themselves
   ExecutorStats stats;
   meter::Meter meter{env.executor()};
   NodeCondition condition;
@@ -173,6 +176,7 @@ struct ExecutorState {
   EvictionPool eviction_pool;
   // While the node is far above maxmemory: the bytes that commands keep it to (room.h). Else 0.
   uint64_t eviction_ceiling = 0;
+  BudgetView budget;
   MemoryAccount own_memory;
   MemoryAccount* memory = &own_memory;  // the node's, where this state is one of a node
   IndexService* indexes = nullptr;      // the node's search indexes

@@ -185,7 +185,14 @@ Room EvictFor(ExecutorState& state, Runner& runner, std::span<const uint32_t> he
         steps += kStepsBetweenLooks / 4;
         continue;
       }
+      if (!MayHaveVictims(state)) {  // the search for one would visit every shard
+        const bool fits = shards.missed_some() || FitsOnceIndexesCatchUp(state);
+        return {fits ? Room::kFits : Room::kFull, units};
+      }
       if (FitsOnceIndexesCatchUp(state)) return {Room::kFits, units};
+      if (state.condition.replica && PolicyOf(state) != EvictionPolicy::kNoEviction) {
+        state.node.NoteUnreplicatedChange();
+      }
       const Eviction eviction = EvictOne(shards, state.eviction_pool, PolicyOf(state), samples,
                                          state.eviction_random, runner.wall().unix_ms());
       NoteWork(kUnitsPerEviction + eviction.sampled);
@@ -224,6 +231,11 @@ Room MakeRoom(ExecutorState& state, Runner& runner, std::span<const uint32_t> he
   const Room room = EvictFor(state, runner, held, first, limit, purpose);
   if (room.outcome != Room::kBehind) state.eviction_ceiling = 0;
   return room;
+}
+
+bool HasRoomToSpare(ExecutorState& state) {
+  const uint64_t maxmemory = state.options().maxmemory;
+  return maxmemory == 0 || (!state.budget.exhausted && NodeBytes(state) < maxmemory);
 }
 
 void ReturnRoom(ExecutorState& state, uint32_t shard) {

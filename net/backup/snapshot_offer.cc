@@ -24,6 +24,8 @@ constexpr size_t kChunkBytes = size_t{1024} * 1024;
 constexpr Duration kStepWait = Duration::Seconds(1);
 constexpr Duration kSilenceBeforeCut = Duration::Seconds(5);
 constexpr Duration kSilenceAfterCut = Duration::Seconds(30);
+// From then on the offer asks whether its client is still connected.
+constexpr Duration kSilenceBeforeCheck = Duration::Seconds(1);
 constexpr Duration kOfferLook = Duration::Millis(100);
 
 SlotSet SlotsOfRoute(const cluster::SlotRoutes& routes, cluster::RouteIndex index) {
@@ -46,7 +48,7 @@ struct SnapshotOffer::Answer {
 };
 
 // One snapshot, written by a fiber of its own into a buffer that READ empties. Executor 0.
-class SnapshotOffer::Offer final : public persist::ByteSink {
+class SnapshotOffer::Offer final : public persist::RemoteSink {
  public:
   Offer(Node& node, Replication& replication, ClientId client)
       : node_(node), replication_(replication), client_(client), changed_(node.env().executor()) {
@@ -119,6 +121,12 @@ class SnapshotOffer::Offer final : public persist::ByteSink {
     while (phase_ != Phase::kOver) changed_.Wait(Instant::Never());
   }
 
+  // Parks.
+  void FailIfClientLeft() {
+    if (!error_.empty() || Now() - heard_at_ < kSilenceBeforeCheck) return;
+    if (!node_.clients().Pin(client_)) Fail("ERR the client has left");
+  }
+
   void Touch() { heard_at_ = Now(); }
 
   absl::Status Write(std::string_view bytes) override {
@@ -133,6 +141,12 @@ class SnapshotOffer::Offer final : public persist::ByteSink {
     return error_.empty() ? absl::OkStatus() : absl::CancelledError("cancelled");
   }
 
+  std::string DropSlowestReader() override {
+    if (!error_.empty()) return "";
+    Fail("TRYAGAIN the backup is too far behind the writes for the node's memory budget");
+    return fmt::format("the backup of client id={}", client_.value);
+  }
+
   // O2. Runs beside Produce, which may wait for tokens or for its walkers.
   void Watch() {
     while (phase_ != Phase::kOver || held_until_ != Instant::Never()) {
@@ -143,6 +157,7 @@ class SnapshotOffer::Offer final : public persist::ByteSink {
         continue;
       }
       changed_.Wait(std::min(held_until_, Now() + kOfferLook));
+      if (phase_ == Phase::kCut && held_until_ == Instant::Never()) FailIfClientLeft();
     }
   }
 
@@ -296,6 +311,7 @@ SnapshotOffer::Answer SnapshotOffer::Persist(ClientId client) {
 }
 
 SnapshotOffer::Answer SnapshotOffer::Prepare(ClientId client) {
+  if (const std::shared_ptr<Offer> last = offer_; last && last->InUse()) last->FailIfClientLeft();
   if (offer_ && offer_->InUse()) return {Answer::Kind::kError, "BUSY another backup is under way"};
   const auto offer = offer_ = std::make_shared<Offer>(node_, replication_, client);
   SpawnFiber(node_.env().executor(), [offer] { offer->Produce(); });
