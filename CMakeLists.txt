@@ -131,7 +131,7 @@ set(NORN_PARTS_net net/backup net/cluster net/compare net/elastic net/elastic/ku
 set(NORN_PARTS_server server/local)
 set(NORN_PARTS_scenarios scenarios/spec scenarios/history scenarios/recordings scenarios/clients scenarios/nodes
     scenarios/trace scenarios/checks scenarios/drills scenarios/drills/cluster scenarios/drills/large scenarios/drills/script scenarios/drills/sync
-    scenarios/drills/endpoint scenarios/drills/fleet scenarios/drills/transcripts scenarios/runner scenarios/page scenarios/tests
+    scenarios/drills/endpoint scenarios/drills/fleet scenarios/drills/reference scenarios/drills/transcripts scenarios/runner scenarios/page scenarios/tests
     scenarios/tools
     scenarios/tools/campaign scenarios/tools/explain/entry scenarios/tools/explain scenarios/tools/explain/check
     scenarios/tools/explore scenarios/tools/failover scenarios/tools/minimise

@@ -38,6 +38,15 @@ std::string FlatText(const Reply& reply) {
   return text;
 }
 
+Words DatabasesInInfo(const std::string& text) {
+  Words databases = {"0"};
+  for (size_t at = text.find("\ndb"); at != std::string::npos; at = text.find("\ndb", at)) {
+    at += 3;
+    if (text[at] != '0') databases.push_back(text.substr(at, text.find(':', at) - at));
+  }
+  return databases;
+}
+
 void Link::Connect() {
   ServerHost& host = site_->host(node_);
   if (client_.connected() && deaths_ == host.deaths()) return;

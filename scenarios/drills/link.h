@@ -33,6 +33,8 @@ std::string Shown(const Words& command);
 std::string FlatText(const Reply& reply);
 // Returns the value of a field in the text of INFO; "": there is none.
 std::string InfoField(const std::string& text, std::string_view field);
+// Returns "0" and the other databases that the text of INFO keyspace lists.
+Words DatabasesInInfo(const std::string& text);
 
 class Link {
  public:

@@ -12,6 +12,7 @@
 #include "engine/fiber/spawn.h"
 #include "engine/node/node.h"
 #include "net/module/simulated_options.h"
+#include "scenarios/nodes/norn_server.h"
 #include "scenarios/spec/steps.h"
 #include "scenarios/trace/message_tap.h"
 
@@ -159,6 +160,20 @@ void Site::Start(size_t node) {
   Outside([&] { host(node).Start(); });
   Await(CheckId::kConnection, kStartWithin,
         [&] { return host(node).serving() ? "" : fmt::format("node{} does not start", node); });
+}
+
+ServerHost& Site::StartSpareServer(const ServerOptions& options) {
+  static const ServerFactory kFactory = NornServerFactory();
+  ServerHost* spare = nullptr;
+  Outside([&] {
+    sim::Node* const machine = world_.AddNode({.name = fmt::format("spare{}", spare_hosts_.size())});
+    spare_hosts_.push_back(std::make_unique<ServerHost>(world_, machine, kFactory, options));
+    spare = spare_hosts_.back().get();
+    spare->Start();
+  });
+  Await(CheckId::kConnection, kStartWithin,
+        [spare] { return spare->serving() ? "" : "a spare server does not start"; });
+  return *spare;
 }
 
 void Site::WriteFile(size_t node, const std::string& path, const std::string& text) {

@@ -125,6 +125,8 @@ class Site {
   bool Terminate(size_t node);
   // Starts a node that is down, and waits until it serves.
   void Start(size_t node);
+  // Starts a server of this release on a new machine, which is none of the nodes, and waits until it serves.
+  ServerHost& StartSpareServer(const ServerOptions& options);
   // Writes a file on a node that runs.
   void WriteFile(size_t node, const std::string& path, const std::string& text);
   struct ToolRun {
@@ -182,6 +184,7 @@ class Site {
   ScriptCounts script_counts_;
   std::vector<StepWaiter*> step_waiters_;
   std::unique_ptr<MessageTap> messages_;
+  std::vector<std::unique_ptr<ServerHost>> spare_hosts_;
   bool stopped_ = false;
 };
 

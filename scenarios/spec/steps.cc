@@ -116,6 +116,8 @@ absl::StatusOr<ScriptStep> ParseStep(std::string_view line) {
   if (!ReadStepTime(words[0], &step) || step.at > kStepAtMax) {
     return wrong_word(0, "time such as 1500ms, 2s+3, 2s@3 or 2s#3, up to 600s and 999 moments");
   }
+  step.live = !IsOfFleet(step.act) && words[2].starts_with('?');
+  if (step.live) words[2].erase(0, 1);
   for (size_t at = 2; at < numbers_end; ++at) {
     if (ReadStepNumber(words[at], at == 2 ? &step.node : &step.other)) continue;
     return wrong_word(at, "number from 0 to 999");
@@ -138,7 +140,7 @@ std::string StepText(const ScriptStep& step) {
   if (step.moments > 0) text += fmt::format("{}{}", sign, step.moments);
   text += fmt::format(" {}", row.name);
   if (step.act == Act::kFault) text += fmt::format(" {}", NameOf(step.fault));
-  if (row.numbered) text += fmt::format(" {}", step.node);
+  if (row.numbered) text += fmt::format(" {}{}", step.live ? "?" : "", step.node);
   if (row.other) text += fmt::format(" {}", step.other);
   if (row.lasts) text += step.lasts == kForever ? " forever" : " " + FormatDuration(step.lasts.ns);
   for (const std::string& word : step.words) text += " " + word;

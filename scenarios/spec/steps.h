@@ -141,6 +141,8 @@ struct ScriptStep {
   Duration lasts = {};
   std::vector<std::string> words = {};
   faults::FaultKind fault = {};  // of the step `fault`
+  // "kill ?2 1s": the node is chosen from the state of the cluster, beginning at `node` (step_targets.h).
+  bool live = false;
   bool operator==(const ScriptStep&) const = default;
 };
 
@@ -164,12 +166,15 @@ enum class Watcher : uint8_t {
   kScans,
   kSessions,
   kChannels,
-  kSentinels
+  kSentinels,
+  kReplies,
+  kShared,
+  kRestore
 };
 // By Watcher.
 inline constexpr auto kWatcherNames = std::to_array<std::string_view>(
     {"commits", "documents", "jobs", "status", "backups", "prometheus", "endpoints", "pipelines",
-     "caches", "rights", "scans", "sessions", "channels", "sentinels"});
+     "caches", "rights", "scans", "sessions", "channels", "sentinels", "replies", "shared", "restore"});
 absl::StatusOr<Watcher> ParseWatcher(std::string_view line);
 std::string WatcherNames();
 

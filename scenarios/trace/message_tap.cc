@@ -15,7 +15,8 @@ constexpr auto kPeriodicKinds = std::to_array<std::string_view>(
      "auth", "nodeusage", "pubsub.", "cluster elastic peer"});
 constexpr auto kOperatorKinds = std::to_array<std::string_view>(
     {"cluster setslot", "cluster getkeysinslot", "cluster migrateslots", "cluster failover",
-     "cluster meet", "cluster replicate", "cluster forget", "config set", "migrate", "snapshot"});
+     "cluster meet", "cluster replicate", "cluster forget", "config set", "migrate", "snapshot",
+     "restore", "ft.create"});
 // Commands whose next words name a step.
 constexpr auto kContainerKinds = std::to_array<std::string_view>(
     {"cluster", "cluster syncslots", "cluster elastic", "config", "snapshot"});

@@ -10,6 +10,7 @@ namespace norn::scenarios::drills {
 namespace {
 
 constexpr Duration kReconnectPause = Duration::Millis(25);
+constexpr Duration kPatienceLook = Duration::Millis(250);
 
 Door DoorOfAll(const Site& site, std::string port, bool logs_in) {
   Door door{.port = std::move(port)};
@@ -78,7 +79,9 @@ std::vector<Reply> PortClient::Read(const Commands& commands) {
   const Instant deadline = site_.Now() + timeout_;
   std::vector<Reply> replies;
   while (replies.size() < commands.size()) {
-    std::optional<Reply> reply = client_.Read(deadline);
+    std::optional<Reply> reply =
+        waits_ ? client_.Read([this] { return site_.Now() + kPatienceLook; }, waits_)
+               : client_.Read(deadline);
     if (!reply) return {};
     if (reply->type == net::ReplyType::kPush) {
       pushes_.push_back(*std::move(reply));
@@ -110,6 +113,13 @@ Answer PortClient::Ask(const Commands& commands, Duration gap_max) {
   if (answer.answered()) return answer;
   Close();
   site_.Sleep(kReconnectPause);
+  return answer;
+}
+
+Answer PortClient::AskWhile(const Commands& commands, std::function<bool()> waits) {
+  waits_ = std::move(waits);
+  Answer answer = Ask(commands);
+  waits_ = nullptr;
   return answer;
 }
 

@@ -3,6 +3,7 @@
 // replies_true.
 
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -22,6 +23,11 @@ struct Door {
   Commands greeting = {};
 
   Door At(size_t node) const { return {port, {node}, greeting}; }
+  Door With(const Commands& more) const {
+    Door door = *this;
+    door.greeting.insert(door.greeting.end(), more.begin(), more.end());
+    return door;
+  }
 };
 
 // Each has no nodes if the story does not open that port. Where nodes have users, the first three log in.
@@ -38,6 +44,8 @@ class PortClient {
 
   // Waits up to `gap_max` between two commands, and reads only after the last. Without all replies the connection is closed.
   Answer Ask(const Commands& commands, Duration gap_max = {});
+  // Like Ask, but waits for the replies for as long as `waits` holds, whatever the timeout.
+  Answer AskWhile(const Commands& commands, std::function<bool()> waits);
   // Returns whether the subscription holds. Requires a greeting that chooses RESP3.
   bool Subscribe(const Words& command);
   // Returns the RESP3 pushes of this connection that have come since the last call.
@@ -59,6 +67,7 @@ class PortClient {
   size_t node_ = 0;
   net::RespClient client_;
   std::vector<Reply> pushes_;
+  std::function<bool()> waits_;  // during AskWhile
 };
 
 // Fails options_hold if a command got an error or no reply, and all steps so far are planned ones.

@@ -1,5 +1,5 @@
 // For each tag a client caches one key through an endpoint, and another changes the key at its primary. The first must be told, or lose
-// its connection.
+// its connection. That also holds for a value that is cached until all has healed, and then the invalidation is prompt again.
 
 #include <algorithm>
 #include <string>
@@ -51,7 +51,33 @@ class CacheWatch {
     if (site_.prng().OneIn(10)) reader_.Close();
   }
 
+  void CacheUntilHealed() {
+    const Answer read = reader_.Ask({{"GET", key_}});
+    reader_.TakePushes();
+    for (; !stage_.ended; site_.Sleep(kCachePingPause * 5)) {
+      if (reader_.connected()) reader_.Ask({{"PING"}});
+    }
+    if (!AwaitHealing(stage_)) return;
+    site_.Await(CheckId::kOptionsHold, kRecoveredWithin,
+                [this] { return Change() ? "" : "unserved: a cached key takes no write"; });
+    if (read.ok() && reader_.connected()) AwaitInvalidation(read.node);
+    site_.Await(CheckId::kRepliesTrue, kRecoveredWithin, [this] { return WhyNotPrompt(); });
+  }
+
  private:
+  // With working feeds the invalidation names its key, and comes before the reply to PING.
+  std::string WhyNotPrompt() {
+    const Answer read = reader_.Ask({{"GET", key_}});
+    reader_.TakePushes();
+    const bool asked = read.ok() && Change() && reader_.Ask({{"PING"}}).ok();
+    const auto names_key = [this](const Reply& push) {
+      return IsInvalidation(push) && !push.elements[1].IsNull();
+    };
+    if (asked && std::ranges::any_of(reader_.TakePushes(), names_key)) return "";
+    return fmt::format("stale: a client of node{} is not told at once of a change of {}", read.node,
+                       key_);
+  }
+
   Door Tracking(Door door) const {
     door.greeting.push_back({"HELLO", "3"});
     door.greeting.push_back({"CLIENT", "TRACKING", "ON"});
@@ -107,7 +133,9 @@ void WatchCaches(Stage& stage) {
   const Door door = EndpointDoor(stage.site);
   if (door.nodes.empty()) return;
   stage.site.Together(kScriptTags, [&](size_t tag) {
-    for (CacheWatch watch(stage, door, tag); !stage.calm;) watch.Round();
+    CacheWatch watch(stage, door, tag);
+    while (!stage.calm) watch.Round();
+    watch.CacheUntilHealed();
   });
 }
 

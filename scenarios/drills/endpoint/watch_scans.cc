@@ -1,10 +1,11 @@
-// A SCAN takes its cursor from one endpoint to another. While slots move and primaries hand over, it must return every key that is
-// there throughout.
+// A SCAN takes its cursor from one endpoint to another. While slots move, primaries hand over and nodes fail, it must return every
+// key that is there throughout.
 
 #include <set>
 #include <string>
 
 #include "scenarios/drills/endpoint/port_client.h"
+#include "scenarios/drills/reference/loss_window.h"
 #include "scenarios/drills/script/watchers.h"
 
 namespace norn::scenarios::drills {
@@ -41,6 +42,7 @@ void WatchScans(Stage& stage) {
   const Door door = EndpointDoor(site);
   if (door.nodes.empty()) return;
   PortClient client(site, door, kPatientTimeout);
+  const LossWindow window(stage);
   std::set<std::string> keys;
   for (size_t i = 0; i < kScriptTags * kScannedKeysOfTag; ++i) {
     const std::string key = fmt::format("{}scanned{}", stage.tags[i % kScriptTags], i);
@@ -48,7 +50,7 @@ void WatchScans(Stage& stage) {
   }
   for (; !stage.calm; site.Sleep(kScanPause)) {
     const std::set<std::string> missed = MissedByScan(stage, client, keys);
-    if (!stage.only_planned) continue;
+    if (!stage.only_planned && window.MayHaveLostWrites()) continue;
     site.Judge(CheckId::kRepliesTrue,
                missed.empty() ? "" : fmt::format("scan: it missed {}", fmt::join(missed, " ")));
   }

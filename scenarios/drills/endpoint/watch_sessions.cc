@@ -1,13 +1,20 @@
-// What a client keeps on its connection outlasts planned steps: a wait for an element, a WATCH, and subscriptions. Each client ends
-// with the first step that is not planned.
+// What a client keeps on its connection: a wait for an element, and a WATCH. Some clients keep theirs until all has healed.
+//
+// Planned steps disturb neither. A fault may end a wait with an error, and may abort a transaction. It never strands a blocked client,
+// pops an element for no client, or lets a transaction run after its watched key has changed.
 
-#include <deque>
+#include <fmt/format.h>
+
 #include <map>
-#include <set>
+#include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "engine/base/number.h"
 #include "scenarios/drills/endpoint/port_client.h"
+#include "scenarios/drills/reference/loss_window.h"
+#include "scenarios/drills/script/list_writes.h"
 #include "scenarios/drills/script/watchers.h"
 
 namespace norn::scenarios::drills {
@@ -16,13 +23,10 @@ namespace {
 constexpr int64_t kWorkerWaitMsMax = 400;
 constexpr Duration kSessionPause = Duration::Millis(15);
 constexpr Duration kUnblockTakes = Duration::Millis(100);
-constexpr Duration kMessageWithin = Duration::Seconds(2);
-
-bool IsUndisturbed(const Stage& stage) { return stage.only_planned && !stage.calm; }
-
-void JudgeSession(Stage& stage, const std::string& wrong) {
-  if (stage.only_planned) stage.site.Judge(CheckId::kRepliesTrue, wrong);
-}
+constexpr Duration kQueueLook = Duration::Millis(20);
+constexpr Duration kPushAgainAfter = Duration::Millis(500);
+// A wait of 60 s is not over before this, also by a clock that drifts and jumps.
+constexpr Duration kFiniteWaitMin = Duration::Seconds(40);
 
 Answer AskUndisturbed(Stage& stage, PortClient& client, const Commands& commands) {
   Answer answer = client.Ask(commands);
@@ -30,111 +34,197 @@ Answer AskUndisturbed(Stage& stage, PortClient& client, const Commands& commands
   return answer;
 }
 
-// Waits again only if another client's CLIENT UNBLOCK may have ended the wait.
-Answer WaitForJob(Stage& stage, PortClient& worker, const std::string& key) {
-  Site& site = stage.site;
-  for (;;) {
-    Answer answer =
-        AskUndisturbed(stage, worker, {{"BLPOP", key, site.Pick<std::string>({"0", "60"})}});
-    const bool unblocked = stage.unblocked_at >= site.Now() - kUnblockTakes;
-    if (!answer.ok() || !answer.replies[0].IsNull() || !unblocked) return answer;
-  }
-}
+// A worker waits at a new list, and a producer pushes a job. It pushes another only while the list is empty.
+class QueueRound {
+ public:
+  QueueRound(Stage& stage, const Door& door, size_t tag, const std::string& name)
+      : stage_(stage),
+        site_(stage.site),
+        key_(stage.tags[tag] + name),
+        window_(stage, tag),
+        producer_(site_, door, kPatientTimeout) {}
 
-void KeepWaitingForJobs(Stage& stage, const Door& door, size_t tag) {
+  // `after_healing`: the job is not pushed before. Returns why the worker got no job, or "".
+  std::string Run(PortClient& worker, bool after_healing) {
+    Answer taken;
+    site_.Together(2, [&](size_t i) {
+      if (i == 0) return Produce(after_healing);
+      taken = Pop(worker);
+      returned_ = true;
+    });
+    CheckList(taken);
+    if (taken.ok()) return "";
+    return fmt::format("unserved: a worker at node{} got {}", taken.node,
+                       taken.answered() ? taken.text() : "no reply");
+  }
+
+ private:
+  Answer Pop(PortClient& worker) {
+    for (;;) {
+      const Commands pop = {{"BLPOP", key_, site_.Pick<std::string>({"0", "60"})}};
+      const Instant began = site_.Now();
+      Answer answer = worker.AskWhile(pop, [this] { return KeepsWaiting(); });
+      if (!stage_.Happened(cost::kRuin)) JudgeUndisturbed(stage_, pop, answer);
+      if (!answer.ok() || !answer.replies[0].IsNull()) return answer;
+      // A node that stands still may run another client's CLIENT UNBLOCK at any later time.
+      const bool unblocked = stage_.only_planned
+                                 ? stage_.unblocked_at >= site_.Now() - kUnblockTakes
+                                 : stage_.unblocked_at != Instant::Past();
+      const bool timed_out = pop[0][2] != "0" && site_.Now() - began >= kFiniteWaitMin;
+      if (unblocked || timed_out) continue;
+      site_.Judge(CheckId::kRepliesTrue,
+                  fmt::format("queue: {} at node{} ends without an element after {} ms",
+                              Shown(pop[0]), answer.node, (site_.Now() - began).millis()));
+    }
+  }
+
+  bool KeepsWaiting() {
+    if (stage_.Happened(cost::kRuin)) return !stage_.calm;
+    if (stage_.ended) healed_at_ = std::min(healed_at_, site_.Now());
+    if (healed_at_ >= site_.Now() - kRecoveredWithin) return true;
+    site_.Judge(CheckId::kRepliesTrue,
+                fmt::format("stranded: a worker still waits for {}, which got {} jobs", key_,
+                            pushed_.size()));
+    return false;
+  }
+
+  void Produce(bool after_healing) {
+    const auto wait_until = [this](Instant until) {
+      while (!returned_ && site_.Now() < until) site_.Sleep(kQueueLook);
+    };
+    site_.Sleep(Duration::Millis(stage_.calm ? 5 : site_.prng().Between(0, kWorkerWaitMsMax)));
+    while (after_healing && !stage_.ended && !returned_) site_.Sleep(kQueueLook * 5);
+    for (uint64_t job = 0; !returned_; ++job) {
+      if (job == 0 || AskUndisturbed(stage_, producer_, {{"LLEN", key_}}).text() == "0") {
+        const Answer answer =
+            AskUndisturbed(stage_, producer_, {{"RPUSH", key_, std::to_string(job)}});
+        if (answer.ok()) pushed_.push_back(std::to_string(job));
+        all_known_ &= FateOf(answer) != WriteBook::Fate::kUnknown;
+      }
+      wait_until(site_.Now() + kPushAgainAfter);
+    }
+  }
+
+  // A pop whose outcome is unknown may have taken one job.
+  void CheckList(const Answer& taken) {
+    const Answer left = producer_.Ask({{"LRANGE", key_, "0", "-1"}, {"DEL", key_}});
+    if (!left.answered() || left.replies[0].IsError()) return;
+    if (!all_known_ || window_.MayHaveLostWrites()) return;
+    std::vector<std::string> jobs;
+    if (taken.ok()) jobs.push_back(FlatText(taken.replies[0]));
+    for (const Reply& job : left.replies[0].elements) jobs.push_back(job.text);
+    std::vector<std::string> expected = pushed_;
+    if (taken.ok() && !expected.empty()) expected[0] = fmt::format("{} {}", key_, expected[0]);
+    if (FateOf(taken) == WriteBook::Fate::kUnknown && jobs.size() < expected.size()) {
+      expected.erase(expected.begin());
+    }
+    site_.Judge(CheckId::kRepliesTrue,
+                jobs == expected
+                    ? ""
+                    : fmt::format("queue: {} got the jobs [{}]; a worker at node{} got \"{}\", and "
+                                  "[{}] are left",
+                                  key_, fmt::join(pushed_, " "), taken.node,
+                                  taken.answered() ? FlatText(taken.replies[0]) : "",
+                                  FlatText(left.replies[0])));
+  }
+
+  Stage& stage_;
+  Site& site_;
+  const std::string key_;
+  const LossWindow window_;
+  PortClient producer_;
+  std::vector<std::string> pushed_;  // acknowledged
+  bool all_known_ = true;            // each push was acknowledged or refused
+  bool returned_ = false;
+  Instant healed_at_ = Instant::Never();
+};
+
+void KeepWaitingForJobs(Stage& stage, const Door& door, size_t tag, bool until_healed) {
   Site& site = stage.site;
   PortClient worker(site, door, kPatientTimeout);
-  PortClient producer(site, door, kPatientTimeout);
-  const std::string key = stage.tags[tag] + "queue";
-  for (uint64_t round = 0; IsUndisturbed(stage); ++round) {
-    const std::string job = std::to_string(round);
-    Answer taken;
-    site.Together(2, [&](size_t i) {
-      if (i == 0) {
-        taken = WaitForJob(stage, worker, key);
-        return;
-      }
-      site.Sleep(Duration::Millis(site.prng().Between(0, kWorkerWaitMsMax)));
-      AskUndisturbed(stage, producer, {{"RPUSH", key, job}});
-    });
-    const std::string got = taken.ok() ? FlatText(taken.replies[0]) : "";
-    JudgeSession(stage, got == fmt::format("{} {}", key, job)
-                            ? ""
-                            : fmt::format("queue: a worker at node{} got \"{}\" for job {}",
-                                          taken.node, got, job));
-  }
+  uint64_t rounds = 0;
+  const auto round = [&] {
+    const std::string name = fmt::format("queue{}:{}", until_healed ? "-long" : "", rounds++);
+    return QueueRound(stage, door, tag, name).Run(worker, until_healed);
+  };
+  while (until_healed ? !stage.ended && !stage.Happened(cost::kRuin) : !stage.calm) round();
+  if (until_healed || !AwaitHealing(stage)) return;
+  worker.Close();
+  site.Await(CheckId::kOptionsHold, kRecoveredWithin, round);
 }
 
 // Two clients raise counters by WATCH: no two transactions may succeed from one value.
 void KeepCounting(Stage& stage, const Door& door) {
   Site& site = stage.site;
-  std::set<std::string> raised;
-  site.Together(2, [&](size_t) {
-    for (PortClient client(site, door, kPatientTimeout); IsUndisturbed(stage);) {
-      const std::string key = stage.tags[site.prng().Below(2)] + "counter";
-      const Answer read = AskUndisturbed(stage, client, {{"WATCH", key}, {"GET", key}});
-      const std::string next = std::to_string(ParseUint64(read.text()).value_or(0) + 1);
-      site.Sleep(Duration::Millis(site.prng().Between(1, 3 * kSessionPause.millis())));
-      const Answer done = AskUndisturbed(stage, client, {{"MULTI"}, {"SET", key, next}, {"EXEC"}});
-      if (!done.ok() || done.replies.back().IsNull()) continue;
-      JudgeSession(stage, raised.insert(key + next).second
-                              ? ""
-                              : fmt::format("watch: {} was raised to {} twice", key, next));
+  std::map<std::string, LossWindow> raised;  // by key and value; since before the value was read
+  const auto raise = [&](PortClient& client) -> std::string {
+    const size_t tag = site.prng().Below(2);
+    const std::string key = stage.tags[tag] + "counter";
+    const LossWindow window(stage, tag);
+    const Answer read = AskUndisturbed(stage, client, {{"WATCH", key}, {"GET", key}});
+    const std::string next = std::to_string(ParseUint64(read.text()).value_or(0) + 1);
+    site.Sleep(Duration::Millis(site.prng().Between(1, 3 * kSessionPause.millis())));
+    const bool watches = read.ok() && read.error().empty();
+    const Answer done =
+        watches ? AskUndisturbed(stage, client, {{"MULTI"}, {"SET", key, next}, {"EXEC"}}) : read;
+    if (!watches || !done.ok()) client.Close();
+    if (!watches || FateOf(done) != WriteBook::Fate::kAcknowledged ||
+        done.replies.back().IsNull()) {
+      return fmt::format("unserved: node{} runs no transaction after WATCH", done.node);
     }
+    const auto [earlier, is_first] = raised.try_emplace(key + next, window);
+    const bool is_twice = !is_first && !earlier->second.MayHaveLostWrites();
+    earlier->second = window;
+    site.Judge(CheckId::kRepliesTrue,
+               is_twice ? fmt::format("watch: {} was raised to {} twice", key, next) : "");
+    return "";
+  };
+  site.Together(2, [&](size_t) {
+    for (PortClient client(site, door, kPatientTimeout); !stage.calm;) raise(client);
   });
+  if (!AwaitHealing(stage)) return;
+  PortClient client(site, door, kPatientTimeout);
+  site.Await(CheckId::kOptionsHold, kRecoveredWithin, [&] { return raise(client); });
 }
 
-void KeepPublishing(Stage& stage, Door door) {
+// Another client changes the watched key before or after a while. Whatever happens meanwhile, the transaction must not run.
+void WatchAcrossFaults(Stage& stage, const Door& door, bool until_healed) {
   Site& site = stage.site;
-  PortClient publisher(site, door, kPatientTimeout);
-  door.greeting.push_back({"HELLO", "3"});
-  PortClient subscriber(site, door, kPatientTimeout);
-  // The last one is no shard channel.
-  const auto channel_of = [&](size_t tag) { return stage.tags[tag] + "messages"; };
-  for (size_t tag = 0; tag <= kScriptTags; ++tag) {
-    const bool holds =
-        subscriber.Subscribe({tag < kScriptTags ? "SSUBSCRIBE" : "SUBSCRIBE", channel_of(tag)});
-    JudgeSession(stage, holds ? "" : "messages: a subscription is refused");
+  const size_t tag = site.prng().Below(kScriptTags);
+  const std::string key = stage.tags[tag] + "watched";
+  const LossWindow window(stage, tag);
+  PortClient client(site, door, kPatientTimeout);
+  if (!AskUndisturbed(stage, client, {{"WATCH", key}}).ok()) return;
+  const Commands change = {{"INCR", key}};
+  const bool changes_first = site.prng().OneIn(2);
+  if (changes_first && !PortClient(site, door, kPatientTimeout).Ask(change).ok()) return;
+  for (int64_t left = site.prng().Between(1, 8); until_healed ? !stage.ended : left > 0; --left) {
+    site.Sleep(kPushAgainAfter / 2);
+    if (!client.Ask({{"PING"}}).answered()) return;
   }
-  std::map<std::string, std::deque<Instant>>
-      due;  // by channel; a message is the time of its sending
-  for (; IsUndisturbed(stage); site.Sleep(kSessionPause)) {
-    const size_t tag = site.prng().Below(kScriptTags + 1);
-    const Instant sent = due[channel_of(tag)].emplace_back(site.Now());
-    AskUndisturbed(
-        stage, publisher,
-        {{tag < kScriptTags ? "SPUBLISH" : "PUBLISH", channel_of(tag), std::to_string(sent.ns)}});
-    const size_t node = AskUndisturbed(stage, subscriber, {{"PING"}}).node;
-    for (const Reply& push : subscriber.TakePushes()) {
-      if (push.elements.size() != 3 || !push.elements[0].text.ends_with("message")) continue;
-      std::deque<Instant>& left = due[push.elements[1].text];
-      const bool is_next = !left.empty() && push.elements[2].text == std::to_string(left[0].ns);
-      JudgeSession(stage, is_next ? ""
-                                  : fmt::format("messages: out of turn, node{} delivers {}", node,
-                                                FlatText(push)));
-      if (is_next) left.pop_front();
-    }
-    for (const auto& [channel, left] : due) {
-      if (left.empty() || sent - left[0] <= kMessageWithin) continue;
-      JudgeSession(stage, fmt::format("messages: node{} does not deliver {} on {}", node,
-                                      left[0].ns, channel));
-    }
-  }
+  if (!changes_first && !PortClient(site, door, kPatientTimeout).Ask(change).ok()) return;
+  const Answer done = client.Ask({{"MULTI"}, {"SET", key + ":copy", "x"}, {"EXEC"}});
+  if (!done.ok() || window.MayHaveHadTwoWriters()) return;
+  site.Judge(CheckId::kRepliesTrue,
+             done.replies.back().IsNull()
+                 ? ""
+                 : fmt::format("watch: node{} runs a transaction, although {} has changed",
+                               done.node, key));
 }
 
 }  // namespace
 
 void WatchSessions(Stage& stage) {
-  const Door door = EndpointDoor(stage.site);
+  Site& site = stage.site;
+  const Door door = EndpointDoor(site);
   if (door.nodes.empty()) return;
-  stage.site.Together(kScriptTags + 1, [&](size_t i) {
-    i < kScriptTags ? KeepWaitingForJobs(stage, door, i) : KeepCounting(stage, door);
+  site.Together(2 * kScriptTags + 3, [&](size_t i) {
+    if (i < 2 * kScriptTags) {
+      return KeepWaitingForJobs(stage, door, i % kScriptTags, i >= kScriptTags);
+    }
+    if (i == 2 * kScriptTags) return KeepCounting(stage, door);
+    for (; !stage.calm; site.Sleep(kSessionPause)) WatchAcrossFaults(stage, door, i % 2 == 0);
   });
-}
-
-void WatchChannels(Stage& stage) {
-  const Door door = EndpointDoor(stage.site);
-  if (!door.nodes.empty()) KeepPublishing(stage, door);
 }
 
 }  // namespace norn::scenarios::drills

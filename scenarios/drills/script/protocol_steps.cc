@@ -72,10 +72,10 @@ class ProtocolStepFinder {
 
 }  // namespace
 
-std::optional<size_t> AwaitProtocolStep(Stage& stage, size_t number) {
+std::optional<size_t> AwaitProtocolStep(Stage& stage, size_t number, Instant deadline) {
   ProtocolStepFinder finder(stage.site);
   std::optional<size_t> node;
-  stage.site.AwaitStep(Instant::Never(), [&] {
+  stage.site.AwaitStep(deadline, [&] {
     if (stage.calm) return true;
     const std::optional<ProtocolStepFinder::Step> step = finder.Look();
     if (!step) return false;

@@ -15,7 +15,7 @@
 namespace norn::scenarios::drills {
 
 // Waits for the protocol step with that number, counted from 1 and from now on, and returns the node that took it. Adds each step to
-// ScriptCounts::protocol_steps. Nullopt: the scenario's duration ended before.
-std::optional<size_t> AwaitProtocolStep(Stage& stage, size_t number);
+// ScriptCounts::protocol_steps. Nullopt: the deadline or the end of the scenario's duration came before.
+std::optional<size_t> AwaitProtocolStep(Stage& stage, size_t number, Instant deadline);
 
 }  // namespace norn::scenarios::drills

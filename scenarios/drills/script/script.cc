@@ -48,6 +48,8 @@ class ScriptDrill {
     const std::vector<std::string>& watchers = site_.scenario().drill.watchers;
     const size_t first_watcher = 2 + kScriptTags + nodes + workers;
     site_.Together(first_watcher + watchers.size(), [&](size_t i) {
+      const bool restores = i >= first_watcher && watchers[i - first_watcher] == "restore";
+      if (i > 1 && !restores && HasWatcher(site_, Watcher::kRestore)) AwaitRestoredKeys(stage_);
       if (i >= first_watcher) return Watch(ParseWatcher(watchers[i - first_watcher]).value());
       if (i == 0) return Direct();
       if (i == 1) return WatchOutages();
@@ -155,6 +157,12 @@ class ScriptDrill {
         return WatchChannels(stage_);
       case Watcher::kSentinels:
         return WatchSentinels(stage_);
+      case Watcher::kReplies:
+        return WatchReplies(stage_);
+      case Watcher::kShared:
+        return WatchSharedConfig(stage_);
+      case Watcher::kRestore:
+        return WatchRestore(stage_);
     }
   }
 
@@ -275,6 +283,8 @@ class ScriptDrill {
     if (!stage_.user_changes.empty()) {
       site_.Await(CheckId::kCopiesEqual, kHealWithin, [this] { return SharedUserDiffers(stage_); });
     }
+    site_.Await(CheckId::kCopiesEqual, kHealWithin, [this] { return SharedConfigDiffers(stage_); });
+    if (HasWatcher(site_, Watcher::kBackups)) CheckFinalBackup(stage_);
     stage_.book.Settle();
     Seeker seeker(site_, kOrderTimeout);
     for (size_t tag = 0; tag < kScriptTags; ++tag) {

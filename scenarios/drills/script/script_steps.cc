@@ -12,6 +12,7 @@
 #include "scenarios/drills/script/orders.h"
 #include "scenarios/drills/script/protocol_steps.h"
 #include "scenarios/drills/script/slot_mover.h"
+#include "scenarios/drills/script/step_targets.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -23,6 +24,8 @@ constexpr Duration kRestoreTakes = Duration::Millis(50);
 constexpr Duration kServiceLook = Duration::Millis(100);
 constexpr Duration kServiceAwaitedMax = Duration::Seconds(60);
 constexpr Duration kMomentsWithin = Duration::Seconds(4);
+// A step that chooses its node is not left out then, so it need not wait as long.
+constexpr Duration kLiveMomentsWithin = Duration::Millis(1500);
 // A slow disk or link delays each operation by this part of the step's length.
 constexpr int64_t kDiskDelayShare = 40;
 constexpr int64_t kLinkDelayShare = 10;
@@ -52,7 +55,13 @@ bool ScriptSteps::Perform(ScriptStep step) {
   if (!site_.is_present(step.node) && !may_be_absent && !step.at_protocol_step) {
     step.node = site_.DrawNode();
   }
-  const std::optional<size_t> hit = AwaitMoments(step);
+  std::optional<size_t> hit = AwaitMoments(step);
+  if (step.live) {
+    step.node = hit.value_or(step.node);
+    const bool fits = ChooseLiveTarget(stage_, hit && step.moments > 0, &step);
+    if (!fits) return stage_.Idle("left out, as it fits no node: " + StepText(step));
+    hit = step.node;
+  }
   if (!hit) return stage_.Idle("left out, as its moment did not come: " + StepText(step));
   stage_.Tell(fmt::format("at node{}: {}", *hit, StepText(step)));
   step.node = *hit;
@@ -122,8 +131,9 @@ bool ScriptSteps::Dispatch(const ScriptStep& step) {
 // Returns the node that the step is for; nullopt: the moment did not come.
 std::optional<size_t> ScriptSteps::AwaitMoments(const ScriptStep& step) {
   if (step.moments == 0) return step.node;
+  const Instant until = step.live ? site_.Now() + kLiveMomentsWithin : Instant::Never();
   if (step.at_protocol_step) {
-    const std::optional<size_t> actor = AwaitProtocolStep(stage_, step.moments);
+    const std::optional<size_t> actor = AwaitProtocolStep(stage_, step.moments, until);
     return actor ? std::optional((*actor + step.node) % site_.nodes()) : std::nullopt;
   }
   const auto changes_of = [this](size_t node) {
@@ -154,7 +164,7 @@ std::optional<size_t> ScriptSteps::AwaitMoments(const ScriptStep& step) {
     hits = CoverHits();
     return passed.count() > before && --left == 0;
   };
-  if (!site_.AwaitStep(site_.Now() + kMomentsWithin, has_come)) return std::nullopt;
+  if (!site_.AwaitStep(std::min(until, site_.Now() + kMomentsWithin), has_come)) return std::nullopt;
   return step.at_marks ? (hit + step.node) % site_.nodes() : hit;
 }
 

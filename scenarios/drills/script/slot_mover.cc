@@ -100,6 +100,15 @@ class SlotMover {
   }
 
   bool MoveKeys(size_t from, size_t to, Duration pause) {
+    if (stage_.site.Option("cluster-databases", "1") == "1") return MoveKeys(from, to, "0", &pause);
+    // The source makes no new key of the slot, so the list stays complete.
+    const Answer info = caller_.Ask(from, "INFO keyspace");
+    return info.ok() && std::ranges::all_of(DatabasesInInfo(info.text()), [&](const auto& db) {
+             return caller_.Ask(from, "SELECT " + db).ok() && MoveKeys(from, to, db, &pause);
+           });
+  }
+
+  bool MoveKeys(size_t from, size_t to, const std::string& database, Duration* pause) {
     for (int batch = 0; batch < kBatchesMax; ++batch) {
       const Answer keys = caller_.Ask(from, fmt::format("CLUSTER GETKEYSINSLOT {} 5", slot_));
       if (!keys.ok()) return false;
@@ -108,7 +117,7 @@ class SlotMover {
                        stage_.site.host(to).node()->ip(),
                        std::to_string(kServerPort),
                        "",
-                       "0",
+                       database,
                        "1000",
                        "REPLACE"};
       if (stage_.site.settings().users) {
@@ -117,7 +126,7 @@ class SlotMover {
       migrate.emplace_back("KEYS");
       for (const Reply& key : keys.replies[0].elements) migrate.push_back(key.text);
       if (!caller_.Ask(from, Commands{migrate}).ok()) return false;
-      stage_.site.Sleep(std::exchange(pause, Duration()));
+      stage_.site.Sleep(std::exchange(*pause, Duration()));
     }
     return false;
   }

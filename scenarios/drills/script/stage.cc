@@ -6,6 +6,7 @@
 #include "engine/base/number.h"
 #include "scenarios/drills/script/orders.h"
 #include "scenarios/drills/script/true_state.h"
+#include "scenarios/drills/script/watchers.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -115,6 +116,9 @@ Words Stage::Expand(Words words) const {
 
 Words Stage::NextChatter() {
   Words words = Expand(DrawChatter(site.prng(), site.nodes()));
+  // On the normal port a flush overrides the shared libraries and scripts of one node.
+  const bool flushes = words.size() > 1 && words[1] == "FLUSH";
+  if (flushes && HasWatcher(site, Watcher::kShared)) words[1] = "HELP";
   // An earlier release would not start with such a user in its files.
   if (words.back().starts_with("rate=") && !site.Option(kReleaseOption, "").empty())
     words.pop_back();

@@ -1,9 +1,27 @@
 #pragma once
 // Clients of the drill `script` that each hold the nodes to one rule. Each runs in a fiber of its own, on keys of its own.
 
+#include <algorithm>
+#include <string>
+
 #include "scenarios/drills/script/stage.h"
+#include "scenarios/spec/steps.h"
 
 namespace norn::scenarios::drills {
+
+// After all has healed, a client gets the full guarantees again within this.
+inline constexpr Duration kRecoveredWithin = Duration::Seconds(30);
+
+// Waits until all has healed. False: an action has voided all guarantees.
+inline bool AwaitHealing(Stage& stage) {
+  while (!stage.ended) stage.site.Sleep(Duration::Millis(50));
+  return !stage.Happened(cost::kRuin);
+}
+
+inline bool HasWatcher(const Site& site, Watcher watcher) {
+  return std::ranges::count(site.scenario().drill.watchers,
+                            kWatcherNames[static_cast<size_t>(watcher)]) > 0;
+}
 
 // With synchronous replication no reply shows a write that is not committed, whichever command wrote and whichever reads.
 void WatchCommits(Stage& stage);
@@ -13,8 +31,19 @@ void WatchDocuments(Stage& stage);
 void WatchJobs(Stage& stage);
 // INFO, CLUSTER INFO and /ready agree with each other, and with what happens to a write.
 void WatchStatus(Stage& stage);
-// A backup of a cluster is of one moment.
+
+// These compare the cluster with a single server. They are in scenarios/drills/reference.
+
+// An endpoint replies as one server does.
+void WatchReplies(Stage& stage);
+// A backup of a cluster is of one moment, and can be restored.
 void WatchBackups(Stage& stage);
+// A backup restores all that the cluster holds. Call when the other clients have ended.
+void CheckFinalBackup(Stage& stage);
+// A restore into the cluster outlasts faults, and succeeds only with all keys.
+void WatchRestore(Stage& stage);
+// Waits until that restore has found the cluster empty. Other clients may write from then on.
+void AwaitRestoredKeys(Stage& stage);
 
 // The rest use another port than the normal one, and do nothing where that is not open. They are in scenarios/drills/endpoint.
 
@@ -30,10 +59,14 @@ void WatchCaches(Stage& stage);
 void WatchRights(Stage& stage);
 // SCAN misses no key while slots move.
 void WatchScans(Stage& stage);
-// Blocked clients and WATCH outlast planned steps.
+// Blocked clients and WATCH outlast planned steps, and a fault ends them safely.
 void WatchSessions(Stage& stage);
-// So do subscriptions: each message comes once, in its turn.
+// Each message comes at most once, and a subscription outlasts faults.
 void WatchChannels(Stage& stage);
+// Users, options, libraries and scripts that are changed at an endpoint hold at every endpoint, and in the end on every node.
+void WatchSharedConfig(Stage& stage);
+// Returns how the nodes differ in the version of these, or a replica from its primary in libraries; "": they agree.
+std::string SharedConfigDiffers(Stage& stage);
 // Clients that are configured for Sentinel follow the primary.
 void WatchSentinels(Stage& stage);
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -89,6 +90,9 @@ constexpr auto kFleetOrders = std::to_array<std::string_view>({
 
 // Longer than costs.md lets a cluster wait that is able to serve, with the longest node timeout that is drawn.
 constexpr Duration kOutlastsRecovery = Duration::Seconds(22);
+
+// Some steps take no notice of the layout or the state, so that refusals are drawn too.
+constexpr uint64_t kUnfitOneIn = 10;
 
 constexpr std::string_view kShutdownForm = "|SAVE|NOSAVE |NOW |||FORCE |||SAFE|FAILOVER";
 
@@ -308,11 +312,16 @@ class StoryDrawer {
     if (prng_.OneIn(2)) DrawEndpoints();
     const bool can_plan = layout_.shards > 1 || layout_.replicas > 0;
     planned_ = can_plan && (endpoints_ || sentinel_) && prng_.OneIn(4);
-    if ((planned_ || promised_) && !tls_) DrawWatcher(Watcher::kBackups, 1);
-    // These judge nothing after the first fault.
-    for (const Watcher watcher : {Watcher::kScans, Watcher::kSessions, Watcher::kChannels}) {
-      if (endpoints_ && !tls_) DrawWatcher(watcher, planned_ ? 3 : 1);
+    if (tls_) return;  // the others connect often, or use a server without TLS
+    DrawWatcher(Watcher::kBackups, 1);
+    if (!fleet_ && prng_.OneIn(3)) DrawWatcher(Watcher::kRestore, 1);
+    if (!endpoints_) return;
+    DrawWatcher(Watcher::kScans, planned_ ? 3 : 1);
+    for (const Watcher watcher : {Watcher::kSessions, Watcher::kChannels, Watcher::kShared}) {
+      DrawWatcher(watcher, planned_ ? 3 : 2);
     }
+    if (DrawWatcher(Watcher::kReplies, 3) && !prng_.OneIn(4)) SetOption("cluster-databases", "8");
+    if (prng_.OneIn(4)) SetOption("notify-keyspace-events", "KEA");
   }
 
   void DrawEndpoints() {
@@ -343,6 +352,14 @@ class StoryDrawer {
     return kind;
   }
 
+  bool FitsLayout(std::string_view order) const {
+    const auto has = [order](std::string_view word) { return order.find(word) != order.npos; };
+    if (layout_.shards == 0) return nodes_ > 1 || !(has("FAILOVER") || has("REPLICAOF"));
+    if ((has("MIGRAT") || has("REPLICATE")) && layout_.shards < 2) return false;
+    if (has("FORGET")) return layout_.nodes() > 2;
+    return layout_.replicas > 0 || !(has("FAILOVER") || has("REPLICATE") || has("RESET"));
+  }
+
   Kind DrawKind() {
     if (fleet_) return DrawFleetKind();
     if (mixed_) {
@@ -353,8 +370,8 @@ class StoryDrawer {
     for (;;) {
       Kind kind{.act = planned_ ? PickWeighted<ActWeight>(kPlannedActWeights).act
                                 : PickWeighted<ActWeight>(kActWeights).act};
-      if ((kind.act == Act::kRekey && !secret_) || (kind.act == Act::kSwitch && !sentinel_))
-        continue;
+      if (kind.act == Act::kRekey && !secret_) continue;
+      if (kind.act == Act::kSwitch && (!sentinel_ || layout_.replicas == 0)) continue;
       if (kind.act == Act::kMove && layout_.shards < 2) continue;
       if (nodes_ == 1 && std::ranges::count(kLinkActs, kind.act) > 0) continue;
       const bool of_cluster =
@@ -365,6 +382,7 @@ class StoryDrawer {
         const drills::OrderForm& order = PickWeighted(drills::OrderForms());
         using enum drills::OrderPlace;
         if (order.place == (cluster ? kNoCluster : kCluster)) continue;
+        if (!FitsLayout(order.text) && (planned_ || !prng_.OneIn(kUnfitOneIn))) continue;
         if (planned_ && drills::CostOfOrder(drills::DrawForm(order.text, prng_, nodes_)) !=
                             drills::cost::kHandOver) {
           continue;
@@ -393,11 +411,7 @@ class StoryDrawer {
     const ActRow& row = kActRows[static_cast<size_t>(kind.act)];
     ScriptStep step{.at = at, .act = kind.act, .node = row.numbered ? DrawNode() : 0};
     if (kind.act == Act::kTopple) step.node = 1 + prng_.Below(2);
-    if (!IsOfFleet(kind.act) && prng_.OneIn(3)) {
-      step.at_marks = own_engine_ && layout_.shards > 0 && !prng_.OneIn(3);
-      step.moments = static_cast<size_t>(prng_.Between(1, step.at_marks ? 3 : 6));
-      if (step.at_marks) step.node = 0;
-    }
+    step.live = !IsOfFleet(kind.act) && kind.act != Act::kSplit && !prng_.OneIn(kUnfitOneIn);
     if (row.other) step.other = DrawNode();
     if (row.other && step.other == step.node && nodes_ > 1) {
       step.other = (step.node + 1 + prng_.Below(nodes_ - 1)) % nodes_;
@@ -417,11 +431,24 @@ class StoryDrawer {
     return step;
   }
 
+  // Makes the step wait for a moment of the work that the step at `cause` sets off.
+  void AimAtWorkOf(Duration cause, ScriptStep* step) {
+    if (!step->live) return;
+    const uint64_t kind = layout_.shards == 0 || tls_ ? 0 : prng_.Below(own_engine_ ? 5 : 3);
+    step->at = cause;
+    step->at_protocol_step = kind == 1 || kind == 2;
+    step->at_marks = kind > 2;
+    step->moments = static_cast<size_t>(
+        prng_.Between(1, step->at_protocol_step ? 40 : step->at_marks ? 3 : 6));
+    if (kind > 0) step->node = 0;  // the node whose moment it is
+  }
+
   // The nodes that fail with the step's own: mostly none, else its zone, its shard, the primaries, or all.
   std::vector<size_t> DrawFellows(const ScriptStep& step) {
     const bool ends = step.act == Act::kKill || step.act == Act::kPower || step.act == Act::kTerm;
     uint64_t group = ends && layout_.shards > 0 ? prng_.Below(24) : 4;
     if (ends && step.at_marks && prng_.OneIn(2)) group = 3;
+    if (step.moments > 0 && !step.at_marks) group = 4;
     const auto shard = [this](size_t node) {
       return layout_.ShardOf(static_cast<NodeNumber>(node));
     };
@@ -452,6 +479,7 @@ class StoryDrawer {
     for (int64_t count = prng_.Between(1, 3); count > 0; --count) {
       ScriptStep step = DrawStep({.act = Act::kFault}, DrawTimeNear(steps));
       step.fault = Pick(kinds);
+      if (prng_.OneIn(3)) AimAtWorkOf(Pick(steps).at, &step);
       steps.push_back(std::move(step));
     }
   }
@@ -462,7 +490,8 @@ class StoryDrawer {
     const Act act = endless ? Pick(std::array{Act::kKill, Act::kKill, Act::kPower, Act::kTerm})
                             : Pick(std::array{Act::kKill, Act::kPause, Act::kIsolate, Act::kSplit});
     ScriptStep step = DrawStep({.act = act}, DrawTimeNear(steps));
-    if (!step.at_marks && !prng_.OneIn(3)) step.node = prng_.Below(layout_.shards);
+    if (!prng_.OneIn(3)) step.node = prng_.Below(layout_.shards);
+    if (prng_.OneIn(4)) AimAtWorkOf(Pick(steps).at, &step);
     step.lasts = endless ? kForever : kOutlastsRecovery;
     steps.push_back(std::move(step));
   }
@@ -473,11 +502,17 @@ class StoryDrawer {
     std::vector<ScriptStep> steps;
     for (int64_t bursts = prng_.Between(1, 3); bursts > 0; --bursts) {
       Duration at = Duration::Millis(prng_.Between(300, story_.duration_ns / 1'000'000 - 1000));
+      std::optional<Duration> cause;
       for (int64_t count = prng_.Between(2, 4); count > 0; --count) {
-        ScriptStep step = steps.emplace_back(DrawStep(Pick(kinds), at));
-        for (const size_t fellow : DrawFellows(step)) {
+        ScriptStep step = DrawStep(Pick(kinds), at);
+        if (cause && prng_.OneIn(2)) AimAtWorkOf(*cause, &step);
+        cause = step.at;
+        const std::vector<size_t> fellows = DrawFellows(step);
+        // A group that fails at a fixed time is of fixed nodes.
+        step.live &= fellows.empty() || step.at_marks;
+        steps.push_back(step);
+        for (const size_t fellow : fellows) {
           step.node = fellow;
-          if (!step.at_marks) step.moments = 0;
           if (!prng_.OneIn(4)) step.lasts = Span(Duration::Millis(1), Duration::Seconds(4));
           steps.push_back(step);
         }

@@ -32,6 +32,7 @@ constexpr auto kSweepOperations = std::to_array<SweepOperation>({
     {"reshard-last", "the last slot of a shard moves key by key", 3, 1, kEmptyShards, 2000, 2400, {kEmptyShard2, "400ms send 0 CLUSTER MIGRATESLOTS SLOTSRANGE $slot(2) $slot(2) NODE $id(2)", "2s move 0 2 10ms"}},
     {"failover-manual", "CLUSTER FAILOVER", 2, 1, kPlain, 400, 800, {"400ms send 2 CLUSTER FAILOVER"}},
     {"failover-forced", "CLUSTER FAILOVER FORCE", 2, 1, kPlain, 400, 1400, {"400ms send 2 CLUSTER FAILOVER FORCE"}},
+    {"failover-takeover", "CLUSTER FAILOVER TAKEOVER", 2, 1, kPlain, 400, 1400, {"400ms send 2 CLUSTER FAILOVER TAKEOVER"}},
     {"failover-automatic", "a primary with two replicas is killed for good", 2, 2, kPlain, 400, 1600, {"400ms kill 0 forever"}},
     {"failover-sentinel", "SENTINEL FAILOVER of one shard with a witness", 1, 2, kSentinel, 400, 800, {"400ms switch 1"}},
     {"stop", "a primary gets SIGTERM", 2, 1, kPlain, 400, 800, {"400ms term 0 1s"}},
@@ -42,6 +43,8 @@ constexpr auto kSweepOperations = std::to_array<SweepOperation>({
     {"shrink", "the controller merges two shards", 2, 1, kController, 400, 6000, {kSmallFill, "400ms send 0 CLUSTER ELASTIC SHARDS 1"}},
     {"drain", "the controller hands a primary's role to a new node", 2, 1, kController, 400, 6000, {kSmallFill, "400ms send 0 CLUSTER ELASTIC DRAIN shop-1"}},
     {"backup", "norn-server --backup", 2, 1, kBackups, 0, 250},
+    {"restore", "norn-server --restore", 2, 1, kRestore, 0, 300},
+    {"shared-config", "users, options, libraries and scripts change at endpoints", 2, 1, kSharedConfig, 300, 800},
     {"user", "ACL SETUSER at an endpoint", 2, 1, kEndpoints, 400, 700, {"0s user 1", "400ms user 0"}},
     {"secret", "cluster-secret changes in two rounds", 2, 1, kSecret, 400, 1200, {"400ms rekey 0 80ms"}},
 });
@@ -49,12 +52,12 @@ constexpr auto kSweepOperations = std::to_array<SweepOperation>({
 // Any two of the three choices meet in every way.
 constexpr auto kSweepVariants = std::to_array<SweepVariant>({
     {"async-memory", false, Persistence::kNone, false},
-    {"async-snapshots-endpoints", false, Persistence::kSnapshots, true},
+    {"async-snapshots-endpoints", false, Persistence::kSnapshots, true, "replies"},
     {"async-everysec", false, Persistence::kLog, false},
-    {"async-always-endpoints", false, Persistence::kSyncedLog, true},
-    {"sync-memory-endpoints", true, Persistence::kNone, true},
+    {"async-always-endpoints", false, Persistence::kSyncedLog, true, "channels"},
+    {"sync-memory-endpoints", true, Persistence::kNone, true, "sessions"},
     {"sync-snapshots", true, Persistence::kSnapshots, false},
-    {"sync-everysec-endpoints", true, Persistence::kLog, true},
+    {"sync-everysec-endpoints", true, Persistence::kLog, true, "replies"},
     {"sync-always", true, Persistence::kSyncedLog, false},
 });
 // clang-format on
@@ -85,6 +88,8 @@ void ApplyVariant(const SweepVariant& variant, bool has_endpoints, Scenario& sce
   if (variant.endpoints || has_endpoints) AddSweepOption(scenario, "endpoint-port", "6380");
   if (!variant.endpoints) return;
   scenario.drill.watchers.insert(scenario.drill.watchers.end(), {"pipelines", "caches"});
+  scenario.drill.watchers.emplace_back(variant.watcher);
+  if (variant.watcher == "replies") AddSweepOption(scenario, "cluster-databases", "8");
 }
 
 void ApplySetup(const SweepOperation& operation, Scenario& scenario) {
@@ -98,6 +103,12 @@ void ApplySetup(const SweepOperation& operation, Scenario& scenario) {
       return AddSweepOption(scenario, "sentinel-port", "26379");
     case kBackups:
       scenario.drill.watchers.emplace_back("backups");
+      return;
+    case kRestore:
+      scenario.drill.watchers.emplace_back("restore");
+      return;
+    case kSharedConfig:
+      scenario.drill.watchers.emplace_back("shared");
       return;
     case kSecret:
       return AddSweepOption(scenario, "cluster-secret", "the secret of this scenario");
@@ -159,7 +170,7 @@ Scenario SweepRun::ToScenario(std::string_view release) const {
   scenario.drill.events_max = kExploredEventsMax;
   AddSweepOption(scenario, "repl-diskless-sync-delay", "0");
   if (!release.empty()) AddSweepOption(scenario, std::string(kReleaseOption), std::string(release));
-  ApplyVariant(*variant, operation->setup == kEndpoints, scenario);
+  ApplyVariant(*variant, operation->setup == kEndpoints || operation->setup == kSharedConfig, scenario);
   ApplySetup(*operation, scenario);
   // As the reader of a file has them, so that a failure replays from its file.
   std::ranges::sort(scenario.node.options, {}, &OptionChoice::name);

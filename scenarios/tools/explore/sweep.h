@@ -22,6 +22,8 @@ enum class SweepSetup : uint8_t {
   kEmptyShards,  // a shard that gives all its slots away stays a shard
   kSentinel,     // one shard as a single server, whose last replica is a witness
   kBackups,
+  kRestore,
+  kSharedConfig,  // a client changes users, options, libraries and scripts
   kEndpoints,
   kSecret,
   kController,
@@ -46,6 +48,7 @@ struct SweepVariant {
   bool sync = false;
   Persistence persistence = Persistence::kNone;
   bool endpoints = false;
+  std::string_view watcher = {};  // at the endpoints, beside those of all such variants
 };
 
 struct SweepFault {
