@@ -157,8 +157,13 @@ class BackupRestorer {
   // A definition spreads by itself.
   absl::Status DefineIndexes() {
     for (const IndexService::Command& command : backup_.definitions.indexes) {
+      bool was_sent = false;
       const absl::Status status = Insist([&] {
-        return AskIn(command.db, {command.args.begin(), command.args.end()}).status();
+        const absl::Status sent =
+            AskIn(command.db, {command.args.begin(), command.args.end()}).status();
+        // An earlier attempt may have run although its reply was lost.
+        const bool repeats = std::exchange(was_sent, true);
+        return repeats && MessageOf(sent).ends_with(" already exists") ? absl::OkStatus() : sent;
       });
       if (!status.ok()) {
         return {status.code(), fmt::format("{} {}: {}", command.args[0], QuoteWord(command.args[1]),
