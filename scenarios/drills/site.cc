@@ -166,7 +166,8 @@ ServerHost& Site::StartSpareServer(const ServerOptions& options) {
   static const ServerFactory kFactory = NornServerFactory();
   ServerHost* spare = nullptr;
   Outside([&] {
-    sim::Node* const machine = world_.AddNode({.name = fmt::format("spare{}", spare_hosts_.size())});
+    sim::Node* const machine =
+        world_.AddNode({.name = fmt::format("spare{}", spare_hosts_.size())});
     spare_hosts_.push_back(std::make_unique<ServerHost>(world_, machine, kFactory, options));
     spare = spare_hosts_.back().get();
     spare->Start();

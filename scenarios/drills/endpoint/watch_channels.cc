@@ -141,10 +141,10 @@ class SubscriptionChecker {
         text = channel.substr(channel.rfind(':') + 1);
       }
       const std::string_view wrong = Take(channel, ParseUint64(text).value_or(SIZE_MAX));
-      site_.Judge(CheckId::kRepliesTrue,
-                  wrong.empty() ? ""
-                                : fmt::format("messages: node{} delivers {} {}", answer.node,
-                                              FlatText(push), wrong));
+      site_.Judge(CheckId::kRepliesTrue, wrong.empty()
+                                             ? ""
+                                             : fmt::format("messages: node{} delivers {} {}",
+                                                           answer.node, FlatText(push), wrong));
     }
   }
 
@@ -190,7 +190,9 @@ class SubscriptionChecker {
       site_.Sleep(kPublishPause / 3);
       Receive();
       for (size_t index = 0; index < topics_.size(); ++index) {
-        const auto came = [index](const Message& one) { return one.topic == index && one.delivered; };
+        const auto came = [index](const Message& one) {
+          return one.topic == index && one.delivered;
+        };
         if (std::ranges::any_of(std::span(messages_).subspan(first), came)) continue;
         wrong = fmt::format("messages: none from node{} is delivered on {}", node,
                             NameOf(topics_[index]));

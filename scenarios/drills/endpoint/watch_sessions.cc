@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
@@ -42,14 +43,17 @@ class QueueRound {
         site_(stage.site),
         key_(stage.tags[tag] + name),
         window_(stage, tag),
+        node_(door.nodes[site_.prng().Below(door.nodes.size())]),
+        life_(site_.host(node_).deaths()),
+        worker_(site_, door.At(node_), kPatientTimeout),
         producer_(site_, door, kPatientTimeout) {}
 
   // `after_healing`: the job is not pushed before. Returns why the worker got no job, or "".
-  std::string Run(PortClient& worker, bool after_healing) {
+  std::string Run(bool after_healing) {
     Answer taken;
     site_.Together(2, [&](size_t i) {
       if (i == 0) return Produce(after_healing);
-      taken = Pop(worker);
+      taken = Pop();
       returned_ = true;
     });
     CheckList(taken);
@@ -59,11 +63,11 @@ class QueueRound {
   }
 
  private:
-  Answer Pop(PortClient& worker) {
+  Answer Pop() {
     for (;;) {
       const Commands pop = {{"BLPOP", key_, site_.Pick<std::string>({"0", "60"})}};
       const Instant began = site_.Now();
-      Answer answer = worker.AskWhile(pop, [this] { return KeepsWaiting(); });
+      Answer answer = worker_.AskWhile(pop, [this] { return KeepsWaiting(); });
       if (!stage_.Happened(cost::kRuin)) JudgeUndisturbed(stage_, pop, answer);
       if (!answer.ok() || !answer.replies[0].IsNull()) return answer;
       // A node that stands still may run another client's CLIENT UNBLOCK at any later time.
@@ -79,6 +83,8 @@ class QueueRound {
   }
 
   bool KeepsWaiting() {
+    // A machine without power closes no connection. A real client notices that by TCP keepalive.
+    if (site_.host(node_).deaths() != life_) return false;
     if (stage_.Happened(cost::kRuin)) return !stage_.calm;
     if (stage_.ended) healed_at_ = std::min(healed_at_, site_.Now());
     if (healed_at_ >= site_.Now() - kRecoveredWithin) return true;
@@ -132,6 +138,9 @@ class QueueRound {
   Site& site_;
   const std::string key_;
   const LossWindow window_;
+  const size_t node_;    // of the worker's endpoint
+  const uint32_t life_;  // of that node
+  PortClient worker_;
   PortClient producer_;
   std::vector<std::string> pushed_;  // acknowledged
   bool all_known_ = true;            // each push was acknowledged or refused
@@ -141,15 +150,13 @@ class QueueRound {
 
 void KeepWaitingForJobs(Stage& stage, const Door& door, size_t tag, bool until_healed) {
   Site& site = stage.site;
-  PortClient worker(site, door, kPatientTimeout);
   uint64_t rounds = 0;
   const auto round = [&] {
     const std::string name = fmt::format("queue{}:{}", until_healed ? "-long" : "", rounds++);
-    return QueueRound(stage, door, tag, name).Run(worker, until_healed);
+    return QueueRound(stage, door, tag, name).Run(until_healed);
   };
   while (until_healed ? !stage.ended && !stage.Happened(cost::kRuin) : !stage.calm) round();
   if (until_healed || !AwaitHealing(stage)) return;
-  worker.Close();
   site.Await(CheckId::kOptionsHold, kRecoveredWithin, round);
 }
 

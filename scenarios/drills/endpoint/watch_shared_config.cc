@@ -154,8 +154,8 @@ class SharedConfigChecker {
     const uint32_t life = site_.host(node).deaths();
     const std::optional<uint64_t> version = VersionAt(door_.At(node), item);
     // A library is read at a primary, which need not have caught up. A lease or a timeout is only as good as the clocks.
-    const bool is_promised = stage_.only_planned ||
-                             (item != SharedItem::kLibrary && !stage_.Happened(cost::kPromise));
+    const bool is_promised =
+        stage_.only_planned || (item != SharedItem::kLibrary && !stage_.Happened(cost::kPromise));
     if (!version || !is_promised || MayLoseChanges()) return;
     const bool may_show = std::ranges::any_of(ChangesOf(item), [&](const Change& change) {
       if (change.version != version) return false;
@@ -245,7 +245,9 @@ std::string SharedConfigDiffers(Stage& stage) {
     const Answer own = caller.Ask(node, {Args("INFO cluster replication"), Args("FUNCTION LIST")});
     if (!own.ok()) return fmt::format("shared: node{} does not answer", node);
     const std::string& info = own.replies[0].text;
-    const std::string version = InfoField(info, "cluster_shared_version");
+    // A node without an endpoint shows no version until it has a record.
+    const std::string version =
+        std::max<std::string>(InfoField(info, "cluster_shared_version"), "0");
     if (version != first_version.value_or(version)) {
       return fmt::format("shared: node{} has version {}, and another node {}", node, version,
                          *first_version);

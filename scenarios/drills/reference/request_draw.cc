@@ -67,8 +67,8 @@ DrawnRequest RequestDrawer::Next() {
 
 DrawnRequest RequestDrawer::OfOneSlot(size_t tag) {
   if (only_strings_) {
-    Words command = DrawForm(prng_.OneIn(2) ? "GET|INCR|GETDEL|STRLEN|TYPE #" : "APPEND|GETSET # 7",
-                             prng_, 1);
+    Words command =
+        DrawForm(prng_.OneIn(2) ? "GET|INCR|GETDEL|STRLEN|TYPE #" : "APPEND|GETSET # 7", prng_, 1);
     command[1] = Key(tag);
     return {{command}};
   }

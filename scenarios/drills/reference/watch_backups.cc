@@ -38,10 +38,9 @@ void RestoreIntoReference(Site& site, ReferenceServer& target, const std::string
   target.Ask({{"FLUSHALL"}, {"FUNCTION", "FLUSH"}, {"SELECT", "0"}});
   const absl::Status restored = net::backup::RestoreBackup(
       site.env(), AccessToReference(site, target), folder, [](const std::string&) {});
-  site.Judge(CheckId::kRepliesTrue,
-             restored.ok()
-                 ? ""
-                 : fmt::format("backup: {} cannot be restored: {}", folder, MessageOf(restored)));
+  site.Judge(CheckId::kRepliesTrue, restored.ok() ? ""
+                                                  : fmt::format("backup: {} cannot be restored: {}",
+                                                                folder, MessageOf(restored)));
 }
 
 class BackupRound {

@@ -161,8 +161,8 @@ class ReplyGeneration {
 
   // Keys may come twice, and the cursor may go from one endpoint to another.
   void CompareScan() {
-    Words command = {"SCAN",  "0", "MATCH", drawer_.pattern(),
-                     "COUNT", site_.Pick<std::string>({"20", "1000"})};
+    Words command = {
+        "SCAN", "0", "MATCH", drawer_.pattern(), "COUNT", site_.Pick<std::string>({"20", "1000"})};
     if (site_.prng().OneIn(3)) command.insert(command.end(), {"TYPE", "string"});
     std::set<std::string> got;
     for (int calls = 0; calls == 0 || command[1] != "0"; ++calls) {

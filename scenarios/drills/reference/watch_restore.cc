@@ -55,7 +55,9 @@ std::string WhatTheClusterLacks(Stage& stage, const Dataset& expected) {
   if (!got) return "restore: a primary does not show its keys";
   for (const auto& [name, value] : expected) {
     const auto found = got->find(name);
-    if (found != got->end() && found->second == value) continue;
+    // Only the digest is compared, since MIGRATE shifts an expiry by the time that it takes.
+    if (found != got->end() && found->second.starts_with(value.substr(0, value.find(' '))))
+      continue;
     return fmt::format("restore: it succeeded, and the cluster {} the {}",
                        found == got->end() ? "lacks" : "has another value for", name);
   }
@@ -76,8 +78,8 @@ void WatchRestore(Stage& stage) {
   if (!status.ok()) site.Abort(CheckId::kRepliesTrue, fmt::format("backup: {}", MessageOf(status)));
   const LossWindow window(stage);
   const Instant began = site.Now();
-  status = net::backup::RestoreBackup(site.env(), AccessToNode(site, 0, kRestorePatience), folder,
-                                      tell);
+  status =
+      net::backup::RestoreBackup(site.env(), AccessToNode(site, 0, kRestorePatience), folder, tell);
   if (!status.ok()) {
     tell(std::string(MessageOf(status)));
     const bool met_clients = site.Now() - began >= kClientsHeldMax / 2 &&

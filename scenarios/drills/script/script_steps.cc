@@ -164,7 +164,8 @@ std::optional<size_t> ScriptSteps::AwaitMoments(const ScriptStep& step) {
     hits = CoverHits();
     return passed.count() > before && --left == 0;
   };
-  if (!site_.AwaitStep(std::min(until, site_.Now() + kMomentsWithin), has_come)) return std::nullopt;
+  if (!site_.AwaitStep(std::min(until, site_.Now() + kMomentsWithin), has_come))
+    return std::nullopt;
   return step.at_marks ? (hit + step.node) % site_.nodes() : hit;
 }
 

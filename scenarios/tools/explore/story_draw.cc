@@ -438,8 +438,9 @@ class StoryDrawer {
     step->at = cause;
     step->at_protocol_step = kind == 1 || kind == 2;
     step->at_marks = kind > 2;
-    step->moments = static_cast<size_t>(
-        prng_.Between(1, step->at_protocol_step ? 40 : step->at_marks ? 3 : 6));
+    step->moments = static_cast<size_t>(prng_.Between(1, step->at_protocol_step ? 40
+                                                         : step->at_marks       ? 3
+                                                                                : 6));
     if (kind > 0) step->node = 0;  // the node whose moment it is
   }
 

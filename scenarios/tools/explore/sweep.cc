@@ -170,7 +170,8 @@ Scenario SweepRun::ToScenario(std::string_view release) const {
   scenario.drill.events_max = kExploredEventsMax;
   AddSweepOption(scenario, "repl-diskless-sync-delay", "0");
   if (!release.empty()) AddSweepOption(scenario, std::string(kReleaseOption), std::string(release));
-  ApplyVariant(*variant, operation->setup == kEndpoints || operation->setup == kSharedConfig, scenario);
+  ApplyVariant(*variant, operation->setup == kEndpoints || operation->setup == kSharedConfig,
+               scenario);
   ApplySetup(*operation, scenario);
   // As the reader of a file has them, so that a failure replays from its file.
   std::ranges::sort(scenario.node.options, {}, &OptionChoice::name);
