@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """What ci/test has no time for, in a budget of time: linters on every file and tests of real processes without a second try, planted
 mistakes, property tests with more cases, fuzz targets, the tools around a release, a campaign of every story, the sweep of every
-operation, and for the rest of the time `norn-sim explore`. Half of the campaign goes to the stories that run what changed since the last
-release, by scenarios/reached.tsv. Each piece that is finished is written down, and not done again until the commit changes; within a part,
+operation, guard mutants, and for the rest of the time `norn-sim explore`. Half of the campaign goes to the stories that run what changed since
+the last release, by scenarios/reached.tsv. Each piece that is finished is written down, and not done again until the commit changes; within a part,
 what has waited longest comes first. Ended at any moment, the same command continues.
 
 A new commit begins at seeds that no other machine or day has played (played.txt in --out has them). All of it runs at the lowest
@@ -40,7 +40,8 @@ PROPERTY_CASES = 2000
 PLANT_SEEDS = 1000
 FUZZ_SECONDS_MIN, FUZZ_SECONDS_MAX = 10, 1800
 # Of the whole time; explore has the rest.
-SHARES = {"checks": 0.25, "tools": 0.10, "plants": 0.15, "properties": 0.05, "fuzz": 0.10, "campaign": 0.10, "sweep": 0.15}
+SHARES = {"checks": 0.25, "tools": 0.10, "plants": 0.15, "properties": 0.05, "fuzz": 0.10, "campaign": 0.10, "sweep": 0.15,
+          "mutants": 0.05}
 _UNITS = {"s": 1, "m": 60, "h": 3600}
 
 
@@ -318,6 +319,19 @@ def sweep(night: Night, folder: str) -> None:
     night.do("sweep", [(operation, functools.partial(play, operation)) for operation in operations], SHARES["sweep"])
 
 
+def mutants(night: Night, folder: str) -> None:
+    """The guards are tried in the order that the commit draws, for as long as the part's time lasts."""
+    if not night.builds("mutants", "release", "norn-sim"):
+        return
+    length_s = SHARES["mutants"] * night.length_s
+    argv = ["python3", "ci/stages/mutants.py", "--seed", night.done.commit, "--out", os.path.join(folder, "mutants"), "--for",
+            f"{length_s:.0f}", "--clean-cpu", f"{length_s / 3:.0f}"]
+    def play() -> None:
+        night.step("guard mutants", argv, limit_s=length_s + 3600)
+        print(f"   see {folder}/mutants/result.json", flush=True)
+    night.do("mutants", [("guards", play)], SHARES["mutants"])
+
+
 def explore(night, folder):
     if not night.builds("explore", "release", "norn-sim", releases=True):
         return
@@ -361,6 +375,7 @@ def main():
         "campaign": lambda _: campaign(night, arguments.out, SHARES["campaign"] if "explore" in chosen else 1, arguments.require_cover,
                                        arguments.fresh),
         "sweep": lambda _: sweep(night, arguments.out),
+        "mutants": lambda _: mutants(night, arguments.out),
         "explore": lambda _: explore(night, arguments.out),
     }
     chosen = [name for name in parts if name in (arguments.only or parts)]
@@ -369,6 +384,7 @@ def main():
             "fuzz": "each fuzz target from its saved corpus", "campaign": "every story, seed after seed",
             "tools": "Kubernetes, an upgrade of real processes, the package, a project that uses norn, other servers",
             "sweep": "a fault at every protocol step of every operation",
+            "mutants": "how many guards of the distributed code can be disabled before the simulator notices",
             "explore": "stories that the simulator draws, for the rest of the time"}
     for number, name in enumerate(chosen, 1):
         parts[name].__doc__ = docs[name]

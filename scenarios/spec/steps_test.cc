@@ -57,6 +57,17 @@ TEST(ScriptSteps, MayWaitForMoments) {
   }
 }
 
+TEST(ScriptSteps, MayLeaveTheirNodeToTheStateOfTheCluster) {
+  for (const char* const line : {"1s#3 kill ?2 1s", "1s fault reset ?2 1s", "1s cut ?2 0 1s"}) {
+    EXPECT_TRUE(ParseStep(line)->live);
+    EXPECT_EQ(ParseStep(line)->node, 2U);
+    EXPECT_EQ(StepText(*ParseStep(line)), line);
+  }
+  for (const char* const line : {"1s kill ? 1s", "1s cut 0 ?1 1s", "1s lose ?1 1s"}) {
+    EXPECT_FALSE(ParseStep(line).ok()) << line;
+  }
+}
+
 TEST(ScriptSteps, LastForeverOnlyIfTheyEndAProcess) {
   EXPECT_EQ(ParseStep("1s power 0 forever")->lasts, kForever);
   EXPECT_EQ(StepText(*ParseStep("1s kill 0 forever")), "1s kill 0 forever");
