@@ -178,8 +178,9 @@ absl::StatusOr<std::vector<Primary>> Primaries::SourcesAt(const std::string& add
     list.push_back({source.elements[0].text, std::move(at), *slots});
   }
   if (list.empty()) {
-    return absl::FailedPreconditionError(
-        fmt::format("{}: no node of its cluster has slots", address));
+    const std::string message = fmt::format("{}: no node of its cluster has slots", address);
+    // A primary that restarts without its data knows no cluster until a replica has taken over.
+    return list_.empty() ? absl::FailedPreconditionError(message) : absl::UnavailableError(message);
   }
   return list;
 }
