@@ -5,6 +5,12 @@
 #include "engine/base/check.h"
 
 namespace norn::scenarios::drills {
+namespace {
+
+// costs.md: after several actions a cluster may wait this much longer than after one.
+constexpr Duration kSlowRecoveryExtra = Duration::Seconds(11);
+
+}  // namespace
 
 LossWindow::LossWindow(const Stage& stage, std::optional<size_t> tag)
     : stage_(&stage), tag_(tag), began_(stage.site.Now()) {
@@ -57,7 +63,7 @@ bool LossWindow::MayHaveLostWrites() const {
   if (stage.promised && !stage.Happened(cost::kPromise | cost::kWarned)) return false;
   constexpr Costs kLossy = cost::kAway | cost::kStop | cost::kCopy | cost::kOverrules;
   return stage.Happened(cost::kMending) ||
-         HappenedSince(kLossy, began_ - stage.recovery - kWaitOfSeveral);
+         HappenedSince(kLossy, began_ - stage.recovery - kSlowRecoveryExtra);
 }
 
 bool LossWindow::MayHaveHadTwoWriters() const {

@@ -220,12 +220,17 @@ class ReplyGeneration {
     const Words wait = Args("WAIT {} {}", site_.prng().Between(0, 2), site_.Pick({1, 20}));
     const std::optional<Reply> reply = written.ok() ? Read(wait) : std::nullopt;
     if (!reply || since_write.OwnersChanged() || Deaths() != deaths) return;
+    if (!in_step_ || window_.MayHaveLostWrites()) return;
     if (stage_.Happened(cost::kCopy | cost::kMending)) return;  // a replica may have been emptied
     const int64_t counted = ParseInt64(reply->text).value_or(replicas + 1);
     for (size_t at = 1; at < words.size(); at += 2) {
-      const int64_t copies = NodesThatHave(words[at]) - 1;
-      Expect(wait, fmt::format("{} replicas have {}", counted, words[at]),
-             fmt::format("{} replicas have {}", std::min(counted, copies), words[at]));
+      const std::vector<size_t> nodes = NodesThatHave(words[at]);
+      site_.Judge(
+          CheckId::kRepliesTrue,
+          counted < std::ssize(nodes)
+              ? ""
+              : fmt::format("wait: node{} counts {} replicas, and only the nodes {} have {}", node_,
+                            counted, fmt::join(nodes, ", "), words[at]));
     }
   }
 
@@ -235,16 +240,18 @@ class ReplyGeneration {
     return deaths;
   }
 
-  int64_t NodesThatHave(const std::string& key) const {
+  std::vector<size_t> NodesThatHave(const std::string& key) const {
     const auto database = static_cast<int64_t>(database_);
     const std::optional<KeyState> written = reference_.host().Peek(database, key);
-    int64_t count = 0;
+    std::vector<size_t> nodes;
     for (size_t node = 0; node < site_.nodes(); ++node) {
       const ServerHost& host = site_.host(node);
       // The engine of an earlier release does not show its data.
-      count += host.serving() && host.Peek(database, key).value_or(*written) == written ? 1 : 0;
+      if (host.serving() && host.Peek(database, key).value_or(*written) == written) {
+        nodes.push_back(node);
+      }
     }
-    return count;
+    return nodes;
   }
 
   Stage& stage_;
