@@ -174,7 +174,8 @@ enum class Watcher : uint8_t {
 // By Watcher.
 inline constexpr auto kWatcherNames = std::to_array<std::string_view>(
     {"commits", "documents", "jobs", "status", "backups", "prometheus", "endpoints", "pipelines",
-     "caches", "rights", "scans", "sessions", "channels", "sentinels", "replies", "shared", "restore"});
+     "caches", "rights", "scans", "sessions", "channels", "sentinels", "replies", "shared",
+     "restore"});
 absl::StatusOr<Watcher> ParseWatcher(std::string_view line);
 std::string WatcherNames();
 

@@ -246,8 +246,9 @@ class ReplyGeneration {
     std::vector<size_t> nodes;
     for (size_t node = 0; node < site_.nodes(); ++node) {
       const ServerHost& host = site_.host(node);
-      // The engine of an earlier release does not show its data.
-      if (host.serving() && host.Peek(database, key).value_or(*written) == written) {
+      // The engine of an earlier release does not show its data, nor does a node that replicates before its start has ended.
+      const bool runs = host.node()->state() != sim::NodeState::kDown;
+      if (runs && host.Peek(database, key).value_or(*written) == written) {
         nodes.push_back(node);
       }
     }

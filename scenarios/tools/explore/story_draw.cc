@@ -135,6 +135,8 @@ class StoryDrawer {
     if (own_engine_ && layout_.shards > 0) DrawService();
     if (!own_engine_) SetOption(std::string(kReleaseOption), release_);
     story_.clients.count = One(prng_.OneIn(10) ? prng_.Between(13, 60) : prng_.Between(3, 12));
+    // Every fourth client opens a connection for each command, and with TLS that takes minutes.
+    if (tls_) story_.clients.count = One(std::min<int64_t>(story_.clients.count.low, 4));
     story_.duration_ns = Duration::Millis(prng_.Between(3000, 6000)).ns;
     if (fleet_) DrawFleet();
     DrawSteps();
