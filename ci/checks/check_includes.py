@@ -36,7 +36,7 @@ ORDER = {
     "net": ["wire", "peer", "replication", "cluster", "backup", "compare", "sentinel", "http", "endpoint", "endpoint/whole", "endpoint/push", "spread",
             "meter", "elastic/kubernetes", "elastic", "", "module"],
     "scenarios": ["spec", "history", "recordings", "clients", "nodes", "trace", "checks", "drills", "drills/cluster", "drills/sync",
-                  "drills/large", "drills/script", "drills/endpoint", "drills/fleet", "drills/transcripts", "runner", "page", "tools/processes", "tools/failover", "tools/minimise",
+                  "drills/large", "drills/script", "drills/reference", "drills/endpoint", "drills/fleet", "drills/transcripts", "runner", "page", "tools/processes", "tools/failover", "tools/minimise",
                   "tools/explore", "tools/campaign", "tools/whatif", "tools/serve", "tools/explain/entry", "tools/explain", "tools/explain/check",
                   "tools/replay", "tools"],
 }

@@ -137,7 +137,8 @@ def instrument(copy: Path, places: Sequence[str]) -> list[Guard]:
 
 def build(folder: Path, copy: Path, files: set[str], simulator: Path) -> None:
     """Compiles the units that have guards, and links them ahead of the libraries of that build folder."""
-    objects, compiler = [], ""
+    objects: list[str] = []
+    compiler = ""
     for unit in json.loads((folder / "compile_commands.json").read_text()):
         source = Path(unit["file"])
         grouped = source.parent.name == "together"

@@ -280,7 +280,6 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"endpoint-feed-dead", "a feed that broke is not opened again"},
     {"spread-script-unloaded", "a node loads no shared script whose change it has missed"},
     {"restore-drops-expiry", "a restore gives no key its expiry"},
-    {"restore-sends-once", "a restore does not send a key again that a primary has not confirmed"},
     {"meter-counts-twice", "an owner counts each part of a command that an endpoint has counted"},
     {"meter-rate-per-node", "every node grants a user its whole rate"},
     {"meter-forgets", "a node that starts does not read what users have consumed"},

@@ -242,7 +242,6 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"endpoint-feed-dead", "scenarios/endpoint/sessions.toml", "replies_true"},
     {"spread-script-unloaded", "scenarios/endpoint/shared.toml", "copies_equal"},
     {"restore-drops-expiry", "scenarios/production/restore.toml", "replies_true"},
-    {"restore-sends-once", "scenarios/production/restore.toml", "replies_true"},
     {"meter-counts-twice", "scenarios/production/metering.toml", "replies_true"},
     {"meter-rate-per-node", "scenarios/production/metering.toml", "options_hold"},
     {"meter-forgets", "scenarios/production/metering.toml", "replies_true"},

@@ -32,7 +32,7 @@ void WatchJobs(Stage& stage);
 // INFO, CLUSTER INFO and /ready agree with each other, and with what happens to a write.
 void WatchStatus(Stage& stage);
 
-// These compare the cluster with a single server. They are in scenarios/drills/reference.
+// These compare the cluster with a single server (scenarios/drills/reference).
 
 // An endpoint replies as one server does.
 void WatchReplies(Stage& stage);
