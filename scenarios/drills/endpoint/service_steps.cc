@@ -64,11 +64,11 @@ bool SwitchBySentinel(Stage& stage, size_t node) {
   Site& site = stage.site;
   const Door door = SentinelDoor(site);
   if (door.nodes.empty()) return stage.Idle("there is no sentinel-port");
-  Deed& deed = stage.Begin(node, cost::kHandOver);
+  Disruption& disruption = stage.Begin(node, cost::kHandOver);
   const Answer answer = PortClient(site, door.At(node), kOrderTimeout)
                             .Ask({{"SENTINEL", "FAILOVER", SentinelName(site)}});
   stage.Tell(fmt::format("node{} to SENTINEL FAILOVER: {}", node, answer.text()));
-  deed.ended = site.Now() + (answer.answered() ? Duration() : stage.recovery);
+  disruption.ended = site.Now() + (answer.answered() ? Duration() : stage.recovery);
   return answer.ok();
 }
 

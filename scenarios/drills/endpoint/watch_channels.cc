@@ -119,7 +119,7 @@ class SubscriptionChecker {
     Answer answer = publisher.Ask(commands);
     JudgeUndisturbed(stage_, commands, answer);
     answer.replies.resize(std::min<size_t>(answer.replies.size(), 1));
-    messages_[number].refused = FateOf(answer) == WriteBook::Fate::kRefused;
+    messages_[number].refused = FateOf(answer) == ListRecorder::Fate::kRefused;
     if (stage_.steps_begun == 0 && answer.text() != "1") {
       CheckIfPlanned(fmt::format("messages: node{} replies {} to {}", answer.node, answer.text(),
                                  Shown(commands[0])));

@@ -1,4 +1,4 @@
-// Plain clients write and read the tags' lists through endpoints, and the book judges them as it does all others. Others send any
+// Plain clients write and read the tags' lists through endpoints, and the checker of writes treats them as all others. Others send any
 // command there. In the end every endpoint must serve every tag.
 
 #include <array>
@@ -26,20 +26,20 @@ Answer WriteThrough(Stage& stage, PortClient& client, size_t tag, bool patient) 
   const ListWrite write = DrawListWrite(stage, tag);
   Answer answer = client.Ask(write.commands);
   for (const size_t number : write.numbers) {
-    stage.book.EndAtEndpoint(number, FateOf(answer), stage.site.Now());
+    stage.lists.EndAtEndpoint(number, FateOf(answer), stage.site.Now());
   }
   if (patient) JudgeUndisturbed(stage, write.commands, answer);
   return answer;
 }
 
-void ReadThrough(Stage& stage, PortClient& client, size_t tag, WriteBook::Source source) {
+void ReadThrough(Stage& stage, PortClient& client, size_t tag, ListRecorder::Source source) {
   const Instant asked = stage.site.Now();
   const Commands commands = {{"LRANGE", stage.ListOf(tag), "0", "-1"}};
   const Answer answer = client.Ask(commands);
   JudgeUndisturbed(stage, commands, answer);
   if (!answer.ok()) return;
   stage.site.Judge(CheckId::kRepliesTrue,
-                   stage.book.ReadAtEndpoint(tag, source, NumbersOf(answer.replies[0]), asked));
+                   stage.lists.ReadAtEndpoint(tag, source, NumbersOf(answer.replies[0]), asked));
 }
 
 // One that is not patient leaves its commands behind.
@@ -51,7 +51,7 @@ void KeepWritingThrough(Stage& stage, const Door& door, bool patient) {
     const size_t tag = site.prng().Below(kScriptTags);
     WriteThrough(stage, client, tag, patient);
     if (patient && site.prng().OneIn(4)) {
-      ReadThrough(stage, client, tag, WriteBook::Source::kPrimary);
+      ReadThrough(stage, client, tag, ListRecorder::Source::kPrimary);
     }
     if (site.prng().OneIn(30)) client.Close();
   }
@@ -62,7 +62,7 @@ void KeepReadingReplicas(Stage& stage, const Door& door) {
   Site& site = stage.site;
   PortClient client(site, door, kPatientTimeout);
   for (; !stage.calm; site.Sleep(Duration::Micros(2 * kGuestThinkUs))) {
-    ReadThrough(stage, client, site.prng().Below(kScriptTags), WriteBook::Source::kAnyMember);
+    ReadThrough(stage, client, site.prng().Below(kScriptTags), ListRecorder::Source::kAnyMember);
     if (site.prng().OneIn(10)) client.Close();
   }
 }
@@ -104,7 +104,7 @@ void AwaitService(Stage& stage, const Door& door) {
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
       site.Await(CheckId::kOptionsHold, kServesWithin, [&] {
         const Answer answer = WriteThrough(stage, client, tag, true);
-        if (FateOf(answer) == WriteBook::Fate::kAcknowledged) return std::string();
+        if (FateOf(answer) == ListRecorder::Fate::kAcknowledged) return std::string();
         return fmt::format("unserved: the endpoint of node{} takes no write for tag {}: {}", node,
                            tag, answer.answered() ? answer.error() : "no reply");
       });
@@ -123,8 +123,8 @@ void SendPipeline(Stage& stage, PortClient& client) {
   Commands commands;
   for (int64_t left = site.prng().Between(2, kPipelineWritesMax); left > 0; --left) {
     const size_t tag = tags[site.prng().OneIn(4) ? 1 : 0];
-    const size_t number = numbers.emplace_back(stage.book.Begin(tag, site.Now()));
-    if (last[tag]) stage.book.NoteOrder(*last[tag], number);
+    const size_t number = numbers.emplace_back(stage.lists.Begin(tag, site.Now()));
+    if (last[tag]) stage.lists.NoteOrder(*last[tag], number);
     last[tag] = number;
     commands.push_back({"RPUSH", stage.ListOf(tag), std::to_string(number)});
     if (!with_absent_keys || !site.prng().OneIn(3)) continue;
@@ -139,7 +139,7 @@ void SendPipeline(Stage& stage, PortClient& client) {
   for (size_t i = 0; i < numbers.size(); ++i) {
     Answer one{.node = answer.node, .sent = answer.sent};
     if (answer.answered()) one.replies = {answer.replies[i]};
-    stage.book.EndAtEndpoint(numbers[i], FateOf(one), site.Now());
+    stage.lists.EndAtEndpoint(numbers[i], FateOf(one), site.Now());
   }
   if (!with_absent_keys) JudgeUndisturbed(stage, commands, answer);
 }

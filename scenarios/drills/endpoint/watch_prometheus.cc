@@ -50,9 +50,9 @@ class PrometheusWatch {
   static std::string Job(size_t tag) { return fmt::format("job{}", tag); }
 
   bool MayHaveLost() const {
-    return std::ranges::any_of(stage_.deeds, [this](const Deed& deed) {
-      const bool survived = stage_.promised && (deed.costs & cost::kFault) != 0;
-      return (deed.costs & ~cost::kHandOver) != 0 && !survived;
+    return std::ranges::any_of(stage_.disruptions, [this](const Disruption& disruption) {
+      const bool survived = stage_.promised && (disruption.costs & cost::kFault) != 0;
+      return (disruption.costs & ~cost::kHandOver) != 0 && !survived;
     });
   }
 

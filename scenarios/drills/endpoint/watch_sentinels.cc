@@ -36,14 +36,14 @@ std::optional<size_t> AskForPrimary(Site& site, PortClient& sentinel) {
 Answer WriteTwoLists(Stage& stage, PortClient& client) {
   Site& site = stage.site;
   const size_t tag = site.prng().Below(kScriptTags - 1);
-  const size_t first = stage.book.Begin(tag, site.Now());
-  const size_t second = stage.book.Begin(tag + 1, site.Now());
+  const size_t first = stage.lists.Begin(tag, site.Now());
+  const size_t second = stage.lists.Begin(tag + 1, site.Now());
   Answer answer = client.Ask({{"MULTI"},
                               {"RPUSH", stage.ListOf(tag), std::to_string(first)},
                               {"RPUSH", stage.ListOf(tag + 1), std::to_string(second)},
                               {"EXEC"}});
   for (const size_t number : {first, second}) {
-    stage.book.End(number, FateOf(answer), answer.node, site.Now());
+    stage.lists.End(number, FateOf(answer), answer.node, site.Now());
   }
   return answer;
 }

@@ -105,7 +105,7 @@ class QueueRound {
         const Answer answer =
             AskUndisturbed(stage_, producer_, {{"RPUSH", key_, std::to_string(job)}});
         if (answer.ok()) pushed_.push_back(std::to_string(job));
-        all_known_ &= FateOf(answer) != WriteBook::Fate::kUnknown;
+        all_known_ &= FateOf(answer) != ListRecorder::Fate::kUnknown;
       }
       wait_until(site_.Now() + kPushAgainAfter);
     }
@@ -121,7 +121,7 @@ class QueueRound {
     for (const Reply& job : left.replies[0].elements) jobs.push_back(job.text);
     std::vector<std::string> expected = pushed_;
     if (taken.ok() && !expected.empty()) expected[0] = fmt::format("{} {}", key_, expected[0]);
-    if (FateOf(taken) == WriteBook::Fate::kUnknown && jobs.size() < expected.size()) {
+    if (FateOf(taken) == ListRecorder::Fate::kUnknown && jobs.size() < expected.size()) {
       expected.erase(expected.begin());
     }
     site_.Judge(CheckId::kRepliesTrue,
@@ -175,7 +175,7 @@ void KeepCounting(Stage& stage, const Door& door) {
     const Answer done =
         watches ? AskUndisturbed(stage, client, {{"MULTI"}, {"SET", key, next}, {"EXEC"}}) : read;
     if (!watches || !done.ok()) client.Close();
-    if (!watches || FateOf(done) != WriteBook::Fate::kAcknowledged ||
+    if (!watches || FateOf(done) != ListRecorder::Fate::kAcknowledged ||
         done.replies.back().IsNull()) {
       return fmt::format("unserved: node{} runs no transaction after WATCH", done.node);
     }

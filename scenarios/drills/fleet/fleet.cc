@@ -71,7 +71,7 @@ class SimulatedFleet final : public Fleet {
     stage_.Tell(StepText(step));
     if (step.act == Act::kAwait) return Await(step);
     if (step.act == Act::kHold) return Hold(step);
-    Deed& stir = stirs_.emplace_back();
+    Disruption& stir = stirs_.emplace_back();
     const bool had_effect = Stir(step);
     stir.ended = site_.Now();
     return had_effect;
@@ -81,7 +81,7 @@ class SimulatedFleet final : public Fleet {
 
   void NoteReplicatedValues() override {
     load_.NoteReplicated();
-    last_fault_ = stage_.deeds.size();
+    last_fault_ = stage_.disruptions.size();
   }
 
   void ReplaceMachine(size_t node) override { machines_.Lose(node, Duration()); }
@@ -141,11 +141,11 @@ class SimulatedFleet final : public Fleet {
   // Returns when the last step that changes something ended; `now` if one lasts.
   Instant LastStir(Instant now) const {
     Instant last{0};
-    for (const Deeds* const deeds : {&stirs_, &std::as_const(stage_.deeds)}) {
-      for (const Deed& deed : *deeds) {
-        const bool is_controllers = &deed == &stage_.deeds.front();
-        if (!is_controllers && deed.costs != cost::kOutage) {
-          last = std::max(last, std::min(deed.ended, now));
+    for (const Disruptions* const disruptions : {&stirs_, &std::as_const(stage_.disruptions)}) {
+      for (const Disruption& disruption : *disruptions) {
+        const bool is_controllers = &disruption == &stage_.disruptions.front();
+        if (!is_controllers && disruption.costs != cost::kOutage) {
+          last = std::max(last, std::min(disruption.ended, now));
         }
       }
     }
@@ -153,10 +153,12 @@ class SimulatedFleet final : public Fleet {
   }
 
   bool IsTroubled() const {
-    return !stage_.steps_begun || std::ranges::any_of(stage_.deeds, [this](const Deed& deed) {
-      if ((deed.costs & (cost::kRuin | cost::kMending)) != 0) return true;
-      return (deed.costs & cost::kAway) != 0 && deed.ended >= site_.Now() - stage_.recovery;
-    });
+    return !stage_.steps_begun ||
+           std::ranges::any_of(stage_.disruptions, [this](const Disruption& disruption) {
+             if ((disruption.costs & (cost::kRuin | cost::kMending)) != 0) return true;
+             return (disruption.costs & cost::kAway) != 0 &&
+                    disruption.ended >= site_.Now() - stage_.recovery;
+           });
   }
 
   void WatchHoldings() {
@@ -342,11 +344,11 @@ class SimulatedFleet final : public Fleet {
     if (losing_ || !CanBeLost(node) || std::exchange(losing_, true)) {
       return stage_.Idle(fmt::format("the cluster could not do without node{} for good", node));
     }
-    Deed& deed = stage_.Begin(node, cost::kOutage | cost::kFault | cost::kAway | cost::kDeath |
-                                        cost::kCopy | cost::kDataId);
+    Disruption& disruption = stage_.Begin(node, cost::kOutage | cost::kFault | cost::kAway |
+                                                    cost::kDeath | cost::kCopy | cost::kDataId);
     machines_.Lose(node, lasts);
     site_.Sleep(lasts);
-    deed.ended = site_.Now();
+    disruption.ended = site_.Now();
     losing_ = false;
     return true;
   }
@@ -445,7 +447,8 @@ class SimulatedFleet final : public Fleet {
     const bool excused =
         stage_.Happened(cost::kKeys | cost::kWarned) ||
         ((!stage_.promised || stage_.Happened(cost::kPromise)) && stage_.Happened(kLosing));
-    const bool one_fault = last_fault_ && IsOnlyFault(stage_.deeds, *last_fault_, stage_.recovery);
+    const bool one_fault =
+        last_fault_ && IsOnlyFault(stage_.disruptions, *last_fault_, stage_.recovery);
     if (evicts || (excused && !one_fault)) return;
     site_.Judge(CheckId::kRepliesTrue,
                 load_.Audit(excused ? Load::Scope::kReplicated : Load::Scope::kAll));
@@ -458,9 +461,9 @@ class SimulatedFleet final : public Fleet {
   Load load_;
   SlotBook book_;
   std::vector<std::pair<uint32_t, uint64_t>> seen_;  // by node: its life, and a version of its view
-  Deeds stirs_;                                      // this class's steps that change something
+  Disruptions stirs_;                                // this class's steps that change something
   Instant trouble_ended_at_;
-  std::optional<size_t> last_fault_;  // the index of its deed
+  std::optional<size_t> last_fault_;  // the index of its disruption
   // For each `await`, in the order of their ends.
   std::vector<double> awaited_s_;
   std::vector<size_t> owners_then_;

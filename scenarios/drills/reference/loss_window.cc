@@ -41,7 +41,9 @@ std::vector<LossWindow::Owner> LossWindow::Owners() const {
 }
 
 bool LossWindow::HappenedSince(Costs costs, Instant since) const {
-  return std::ranges::any_of(stage_->deeds, [&](const Deed& deed) { return deed.Overlaps(costs, since); });
+  return std::ranges::any_of(stage_->disruptions, [&](const Disruption& disruption) {
+    return disruption.Overlaps(costs, since);
+  });
 }
 
 bool LossWindow::OwnersChanged() const { return owners_.empty() || owners_ != Owners(); }

@@ -104,7 +104,7 @@ class BackupRound {
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
       const Reply list = target_.AskOne({"LRANGE", stage_.ListOf(tag), "0", "-1"});
       const std::string wrong =
-          stage_.book.ReadAtEndpoint(tag, WriteBook::Source::kPrimary, NumbersOf(list), began);
+          stage_.lists.ReadAtEndpoint(tag, ListRecorder::Source::kPrimary, NumbersOf(list), began);
       site_.Judge(CheckId::kRepliesTrue,
                   wrong.empty() ? "" : fmt::format("backup: in {}, {}", Folder(), wrong));
     }

@@ -7,7 +7,7 @@
 #include <cstdint>
 
 #include "faults/rules.h"
-#include "scenarios/drills/script/costs.h"
+#include "scenarios/checks/disruption.h"
 
 namespace norn::scenarios::drills {
 

@@ -21,7 +21,7 @@ class Fleet {
   virtual bool Perform(const ScriptStep& step) = 0;
   // A machine has a new address. Nodes that start from now on find it by their seeds, as they would by its name.
   virtual void NoteAddresses() = 0;
-  // Notes the values of `fill` that a primary and its replica both have. The next deed is a fault.
+  // Notes the values of `fill` that a primary and its replica both have. The next disruption is a fault.
   virtual void NoteReplicatedValues() = 0;
   // The provider replaces the machine of a node that is down by an empty one.
   virtual void ReplaceMachine(size_t node) = 0;

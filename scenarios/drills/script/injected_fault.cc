@@ -167,12 +167,13 @@ bool InjectedFault::Fire() {
   if (row_.scope == FaultScope::kDisk) {
     costs |= steps_.CostOfStop({.act = Act::kPower, .node = step_.node}) & ~cost::kFault;
   }
-  // First, because a deed notes what the nodes hold while they still run.
-  for (const size_t node : hit) deeds_[node] = &stage_.Begin(node, costs);
+  // First, because a disruption notes what the nodes hold while they still run.
+  for (const size_t node : hit) disruptions_[node] = &stage_.Begin(node, costs);
   if (injector_.emplace(MakeTargets(), faults::FaultPlan(), faults::KindSet{}).FireNow(fault)) {
     return true;
   }
-  for (const auto& [node, deed] : deeds_) *deed = {.node = node, .ended = site_.Now()};
+  for (const auto& [node, disruption] : disruptions_)
+    *disruption = {.node = node, .ended = site_.Now()};
   return false;
 }
 
@@ -301,11 +302,11 @@ void InjectedFault::Crash(size_t node, const sim::CrashOptions& how) {
   const Act act = step_.fault == FaultKind::kWipe           ? Act::kWipe
                   : how.unsynced == sim::UnsyncedFate::kAll ? Act::kKill
                                                             : Act::kPower;
-  Deed& deed = stage_.Begin(node, steps_.CostOfStop({.act = act, .node = node}));
-  deed.costs |= row_.costs;
+  Disruption& disruption = stage_.Begin(node, steps_.CostOfStop({.act = act, .node = node}));
+  disruption.costs |= row_.costs;
   // A primary with an empty disk has given up its slots, as after CLUSTER RESET.
-  if (act == Act::kWipe && site_.is_cluster() && deed.led) deed.costs |= cost::kRuin;
-  deeds_[node] = &deed;
+  if (act == Act::kWipe && site_.is_cluster() && disruption.led) disruption.costs |= cost::kRuin;
+  disruptions_[node] = &disruption;
   site_.host(node).Crash(how);
 }
 
@@ -324,10 +325,10 @@ void InjectedFault::End() {
   }
   if (connection_) site_.Outside([this] { site_.world().fabric().EndHalfOpen(*connection_); });
   for (const size_t node : claimed_) Recover(node);
-  for (const auto& [node, deed] : deeds_) {
+  for (const auto& [node, disruption] : disruptions_) {
     // Outside a cluster a restart may undo the roles, until the operator restores them.
-    if (site_.is_cluster() || (deed->costs & cost::kMending) == 0)
-      deed->ended = site_.Now() + latency_;
+    if (site_.is_cluster() || (disruption->costs & cost::kMending) == 0)
+      disruption->ended = site_.Now() + latency_;
   }
 }
 
@@ -343,7 +344,7 @@ void InjectedFault::Recover(size_t node) {
     if (starts >= allowed) return;
     stage_.Tell(fmt::format("node{} has failed, and is started again: {}", node, host.LastWords()));
     if (starts++ > 0) {
-      deeds_.at(node)->costs |=
+      disruptions_.at(node)->costs |=
           steps_.CostOfStop({.act = Act::kWipe, .node = node}) & ~cost::kFault;
       host.PrepareWith([](env::Env& env) { PutDataFiles(env, {}); });
     }

@@ -56,9 +56,9 @@ class InjectedFault {
   ScriptStep step_;
   const std::optional<faults::PlannedFault> planned_;
   const FaultCost& row_;
-  std::vector<size_t> machines_;   // the nodes that the injector knows, by its numbers
-  std::vector<size_t> claimed_;    // which this has put into Stage::stopped
-  std::map<size_t, Deed*> deeds_;  // by node
+  std::vector<size_t> machines_;               // the nodes that the injector knows, by its numbers
+  std::vector<size_t> claimed_;                // which this has put into Stage::stopped
+  std::map<size_t, Disruption*> disruptions_;  // by node
   std::optional<uint64_t> connection_;
   std::optional<faults::Injector> injector_;
   Duration latency_ = {};  // that it adds to a link

@@ -19,7 +19,7 @@ constexpr auto kNotRun = std::to_array<std::string_view>(
 ListWrite DrawListWrite(Stage& stage, size_t tag) {
   const Instant now = stage.site.Now();
   const std::string list = stage.ListOf(tag);
-  const size_t first = stage.book.Begin(tag, now);
+  const size_t first = stage.lists.Begin(tag, now);
   const Words push = {"RPUSH", list, std::to_string(first)};
   const uint64_t form = stage.site.prng().Below(6);
   if (form == 0 && first % 2 == 0) {
@@ -29,12 +29,12 @@ ListWrite DrawListWrite(Stage& stage, size_t tag) {
   }
   if (form == 0) return {{{"EVAL", std::string(kAppendScript), "1", list, push[2]}}, {first}};
   if (form != 1) return {{push}, {first}};
-  const size_t second = stage.book.Begin(tag, now, first);
+  const size_t second = stage.lists.Begin(tag, now, first);
   return {{{"MULTI"}, push, {"RPUSH", list, std::to_string(second)}, {"EXEC"}}, {first, second}};
 }
 
-WriteBook::Fate FateOf(const Answer& answer) {
-  using Fate = WriteBook::Fate;
+ListRecorder::Fate FateOf(const Answer& answer) {
+  using Fate = ListRecorder::Fate;
   if (!answer.sent) return Fate::kRefused;
   if (!answer.answered()) return Fate::kUnknown;
   const Reply& last = answer.replies.back();

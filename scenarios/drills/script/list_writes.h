@@ -1,5 +1,5 @@
 #pragma once
-// The writes that the book judges: their commands, and what a reply says of their fate.
+// The writes to the tags' lists: their commands, and what a reply says of their fate.
 
 #include <cstddef>
 #include <string_view>
@@ -13,12 +13,12 @@ inline constexpr std::string_view kAppendScript = "return redis.call('RPUSH', KE
 
 struct ListWrite {
   Commands commands;
-  std::vector<size_t> numbers;  // that the book has begun
+  std::vector<size_t> numbers;  // from ListRecorder::Begin
 };
 
 // A command, a script or a transaction that appends to the tag's list.
 ListWrite DrawListWrite(Stage& stage, size_t tag);
-WriteBook::Fate FateOf(const Answer& answer);
+ListRecorder::Fate FateOf(const Answer& answer);
 std::vector<size_t> NumbersOf(const Reply& list);
 
 }  // namespace norn::scenarios::drills

@@ -65,12 +65,12 @@ bool RemoveNode(Stage& stage, size_t node) {
       !stage.stopped.insert(node).second) {
     return stage.Idle("only a replica is removed whose shard has another, and not in a fleet");
   }
-  Deed& deed = stage.Begin(node, cost::kHandOver);
+  Disruption& disruption = stage.Begin(node, cost::kHandOver);
   if (!site.Terminate(node)) site.Kill(node);
   site.SetPresent(node, false);
   stage.removed_ids.insert(stage.ids[node]);
   ForgetRemovedNodes(stage);
-  deed.ended = site.Now();
+  disruption.ended = site.Now();
   return true;
 }
 

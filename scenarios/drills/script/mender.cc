@@ -20,7 +20,7 @@ void Mender::Round() {
     if (stage_.open_moves.contains(tag)) ContinueMove(stage_, tag);
     const bool waits = site_.Now() - std::max(began_, stage_.served_at[tag]) > kForceAfter;
     for (size_t node = 0; waits && stage_.outages.NeedsOperator() && node < site_.nodes(); ++node) {
-      if (stage_.book.IsMember(tag, node)) Force(node);
+      if (stage_.lists.IsMember(tag, node)) Force(node);
     }
   }
   // No client misses a shard whose tags have all moved away.
@@ -79,9 +79,9 @@ void Mender::Force(size_t node) {
   const bool takes_over = stage_.Happened(cost::kVote) && state != "may-lack-writes" &&
                           caller_.Info(node, "replication", "role") == "master";
   if (state != "may-lack-writes" && !takes_over) return;
-  Deed& deed = stage_.Begin(node, cost::kOverrules | cost::kWarned | cost::kOutage);
+  Disruption& disruption = stage_.Begin(node, cost::kOverrules | cost::kWarned | cost::kOutage);
   caller_.Ask(node, takes_over ? "CLUSTER FAILOVER TAKEOVER" : "CLUSTER FAILOVER FORCE");
-  deed.ended = site_.Now();
+  disruption.ended = site_.Now();
 }
 
 // Outside a cluster the configuration files say who leads.
@@ -90,11 +90,11 @@ void Mender::RestoreRoles() {
   for (size_t node = 0; node < site_.nodes(); ++node) {
     const std::string& first = site_.host(0).node()->ip();
     if (caller_.Info(node, "replication", "master_host") == (node == 0 ? "" : first)) continue;
-    Deed& deed = stage_.Begin(node, cost::kKeys | cost::kOutage);
+    Disruption& disruption = stage_.Begin(node, cost::kKeys | cost::kOutage);
     caller_.Ask(node, "FAILOVER ABORT");
     caller_.Ask(node, node == 0 ? std::string("REPLICAOF NO ONE")
                                 : fmt::format("REPLICAOF {} {}", first, kServerPort));
-    deed.ended = site_.Now();
+    disruption.ended = site_.Now();
   }
 }
 

@@ -12,7 +12,7 @@
 
 #include "engine/base/prng.h"
 #include "engine/config/table.h"
-#include "scenarios/drills/script/costs.h"
+#include "scenarios/checks/disruption.h"
 #include "scenarios/history/history.h"
 #include "scenarios/spec/steps.h"
 

@@ -32,7 +32,9 @@ constexpr Duration kMendPause = Duration::Millis(400);
 
 // Tells whether the true state shows when the cluster is able to serve. An earlier release does not show its in-sync sets.
 bool ShowsAbility(const Site& site) {
-  if (!site.is_cluster() || site.Option(kReleaseOption, kThisRelease) != kThisRelease) return false;
+  const bool may_hide_sets = site.Option(kReleaseOption, kThisRelease) != kThisRelease &&
+                             site.Option("target-sync-replicas", "0") != "0";
+  if (!site.is_cluster() || may_hide_sets) return false;
   return std::ranges::none_of(site.settings().options, [&site](const auto& option) {
     if (option.first == "maxmemory") return !site.scenario().fleet.enabled();
     return (CostOfOption(option.first) & cost::kOutage) != 0 &&
@@ -185,7 +187,7 @@ class ScriptDrill {
     const bool shows_ability = ShowsAbility(site_);
     for (; !stage_.ended; site_.Sleep(kWatchPause)) {
       const Instant now = site_.Now();
-      site_.Judge(CheckId::kRepliesTrue, stage_.book.FirstFinding());
+      site_.Judge(CheckId::kRepliesTrue, stage_.lists.FirstFinding());
       if (shows_ability) stage_.observer.availability().LookForClients();
       for (NodeNumber node = 0; site_.is_cluster() && node < site_.nodes(); ++node) {
         if (!site_.is_present(node)) stage_.writes.members().Set(node, {}, now);
@@ -219,7 +221,7 @@ class ScriptDrill {
                     static_cast<double>((site_.Now() - stage_.served_at[tag]).ns) / 1e9);
     Caller caller(site_, Duration::Millis(100));
     for (size_t node = 0; node < site_.nodes(); ++node) {
-      if (!stage_.book.IsMember(tag, node)) continue;
+      if (!stage_.lists.IsMember(tag, node)) continue;
       const Answer answer = caller.Ask(node, Commands{{"RPUSHX", stage_.tags[tag], "-"}});
       text += fmt::format("; node{}: {}", node, answer.answered() ? answer.text() : "no reply");
     }
@@ -320,7 +322,7 @@ class ScriptDrill {
     if (!stage_.Happened(cost::kKeys | cost::kMending | cost::kOverrules | cost::kPromise)) {
       stage_.writes.CheckTerms(stage_.observer.reigns(), [](auto...) { return true; });
     }
-    site_.Judge(CheckId::kRepliesTrue, stage_.book.FirstFinding());
+    site_.Judge(CheckId::kRepliesTrue, stage_.lists.FirstFinding());
   }
 
   Site& site_;

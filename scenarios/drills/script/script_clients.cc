@@ -11,7 +11,7 @@
 namespace norn::scenarios::drills {
 namespace {
 
-using Fate = WriteBook::Fate;
+using Fate = ListRecorder::Fate;
 
 constexpr Duration kSteadyPause = Duration::Millis(80);
 constexpr Duration kSteadyTimeout = Duration::Millis(400);
@@ -25,7 +25,7 @@ Duration ScriptClients::Timeout() {
 }
 
 void ScriptClients::Write(Seeker& seeker, size_t tag) {
-  WriteBook& book = stage_.book;
+  ListRecorder& lists = stage_.lists;
   const Instant sent = site_.Now();
   const ListWrite write = DrawListWrite(stage_, tag);
   const Answer answer = seeker.Try(tag, write.commands);
@@ -36,7 +36,7 @@ void ScriptClients::Write(Seeker& seeker, size_t tag) {
       const Reply& last = answer.replies.back();
       length = ParseUint64((i < last.elements.size() ? last.elements[i] : last).text).value_or(0);
     }
-    book.End(write.numbers[i], fate, answer.node, site_.Now(), length);
+    lists.End(write.numbers[i], fate, answer.node, site_.Now(), length);
   }
   if (fate == Fate::kAcknowledged) stage_.served_at[tag] = std::max(stage_.served_at[tag], sent);
 }
@@ -52,7 +52,7 @@ bool ScriptClients::Audit(Seeker& seeker, size_t tag) {
   const Reply& last = answer.replies.back();
   if (!redirects && last.elements.size() != 2) return false;
   const Reply& list = redirects ? last : last.elements[1];
-  site_.Judge(CheckId::kRepliesTrue, stage_.book.Read(tag, answer.node, NumbersOf(list), asked));
+  site_.Judge(CheckId::kRepliesTrue, stage_.lists.Read(tag, answer.node, NumbersOf(list), asked));
   return true;
 }
 
@@ -82,7 +82,7 @@ void ScriptClients::Probe(size_t node) {
     const std::vector<Reply>& role = answer.replies[1].elements;
     if (!role.empty() && role[0].text != "master") stage_.was_replica[node] = true;
     for (const size_t place : places)
-      stage_.book.SawAt(node, NumbersOf(answer.replies[place]), asked);
+      stage_.lists.SawAt(node, NumbersOf(answer.replies[place]), asked);
   }
 }
 

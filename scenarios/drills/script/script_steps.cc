@@ -223,41 +223,42 @@ bool ScriptSteps::EndProcess(const ScriptStep& step) {
 }
 
 // Kills a node that is still ending on SIGTERM, and waits until the step `term` has given it up. Null: it is in no such state.
-Deed* ScriptSteps::InterruptStop(const ScriptStep& step) {
+Disruption* ScriptSteps::InterruptStop(const ScriptStep& step) {
   ServerHost& host = site_.host(step.node);
-  Deed* deed = nullptr;
-  Deed* term = nullptr;
+  Disruption* disruption = nullptr;
+  Disruption* term = nullptr;
   if (!terminating_.contains(step.node)) return nullptr;
   site_.Outside([&] {
     if (!host.serving() || !terminating_.contains(step.node)) return;
     term = terminating_.at(step.node);
-    deed = &stage_.Begin(step.node, CostOfStop(step));
+    disruption = &stage_.Begin(step.node, CostOfStop(step));
     host.Crash(CrashOfStep(step));
   });
-  if (deed == nullptr) return nullptr;
+  if (disruption == nullptr) return nullptr;
   while (terminating_.contains(step.node)) site_.Sleep(kStopLook);
   term->costs = cost::kHandOver;
-  return deed;
+  return disruption;
 }
 
 bool ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& while_down,
                        Costs more) {
   ServerHost& host = site_.host(step.node);
   const bool in_order = step.act == Act::kTerm || step.act == Act::kShutdown;
-  Deed* const interruption = step.at_protocol_step && !in_order ? InterruptStop(step) : nullptr;
+  Disruption* const interruption =
+      step.at_protocol_step && !in_order ? InterruptStop(step) : nullptr;
   if ((in_order && !host.serving()) || !site_.is_present(step.node) ||
       !stage_.stopped.insert(step.node).second) {
     return stage_.Idle(fmt::format("node{} is down already", step.node));
   }
-  Deed& deed =
+  Disruption& disruption =
       interruption != nullptr ? *interruption : stage_.Begin(step.node, CostOfStop(step) | more);
-  if (step.act == Act::kTerm) terminating_[step.node] = &deed;
+  if (step.act == Act::kTerm) terminating_[step.node] = &disruption;
   const bool ended = interruption != nullptr || EndProcess(step);
   terminating_.erase(step.node);
   if (ended) {
-    deed.costs |= CostOfStop(step);
+    disruption.costs |= CostOfStop(step);
     if (step.lasts != kForever) site_.Sleep(step.lasts);
-    if (step.lasts == kForever && StaysDown(deed)) return true;
+    if (step.lasts == kForever && StaysDown(disruption)) return true;
     if (while_down) while_down();
     if (site_.is_present(step.node)) {
       site_.Outside([&host] { host.Start(); });
@@ -265,16 +266,16 @@ bool ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& whil
       while (host.prepares()) site_.Sleep(kStopLook);
     }
   } else {
-    deed.costs = cost::kOutage;
+    disruption.costs = cost::kOutage;
   }
-  const bool undoes_roles = !site_.is_cluster() && (deed.costs & cost::kMending) != 0;
-  if (!undoes_roles) deed.ended = site_.Now();
+  const bool undoes_roles = !site_.is_cluster() && (disruption.costs & cost::kMending) != 0;
+  if (!undoes_roles) disruption.ended = site_.Now();
   stage_.stopped.erase(step.node);
   return ended;
 }
 
 // Waits until all tags take writes without the node. False: the cluster cannot do without it, so an operator starts it again.
-bool ScriptSteps::StaysDown(Deed& deed) {
+bool ScriptSteps::StaysDown(Disruption& disruption) {
   // By then the others have noticed the failure.
   const Instant noticed = site_.Now() + site_.settings().node_timeout * 2;
   const auto is_served = [&] {
@@ -286,30 +287,31 @@ bool ScriptSteps::StaysDown(Deed& deed) {
   }
   // A provider destroys the disk, and no later step can bring it back.
   if (!is_served() || (stage_.fleet != nullptr && stage_.stopped.size() > 1)) {
-    stage_.Tell(fmt::format("node{} starts again, because the cluster needs it", deed.node));
+    stage_.Tell(fmt::format("node{} starts again, because the cluster needs it", disruption.node));
     return false;
   }
-  deed.costs |= cost::kCopy;
+  disruption.costs |= cost::kCopy;
   if (stage_.fleet == nullptr) {
-    site_.SetPresent(deed.node, false);
-    endless_.push_back(&deed);
+    site_.SetPresent(disruption.node, false);
+    endless_.push_back(&disruption);
     return true;
   }
-  stage_.fleet->ReplaceMachine(deed.node);
-  stage_.stopped.erase(deed.node);
-  deed.ended = site_.Now();
+  stage_.fleet->ReplaceMachine(disruption.node);
+  stage_.stopped.erase(disruption.node);
+  disruption.ended = site_.Now();
   return true;
 }
 
 void ScriptSteps::RestartNeededNodes() {
   // The manual's recipes that Mender follows begin with "start the lost nodes if you can".
   if (!stage_.Happened(cost::kMending) && stage_.WasAbleRecently()) return;
-  for (Deed* const deed : std::exchange(endless_, {})) {
-    stage_.Tell(fmt::format("node{} starts again, because the cluster needs it", deed->node));
-    site_.SetPresent(deed->node, true);
-    site_.Outside([&] { site_.host(deed->node).Start(); });
-    stage_.stopped.erase(deed->node);
-    if (site_.is_cluster() || (deed->costs & cost::kMending) == 0) deed->ended = site_.Now();
+  for (Disruption* const disruption : std::exchange(endless_, {})) {
+    stage_.Tell(fmt::format("node{} starts again, because the cluster needs it", disruption->node));
+    site_.SetPresent(disruption->node, true);
+    site_.Outside([&] { site_.host(disruption->node).Start(); });
+    stage_.stopped.erase(disruption->node);
+    if (site_.is_cluster() || (disruption->costs & cost::kMending) == 0)
+      disruption->ended = site_.Now();
   }
 }
 
@@ -386,28 +388,29 @@ bool ScriptSteps::Send(size_t node, const Words& command) {
     if (listed.empty() || (listed[0].primary && !listed[0].slots.empty())) costs |= cost::kRuin;
   }
   // It may take effect before the reply is here.
-  Deed& deed = stage_.Begin(node, costs | ((costs & cost::kOverrules) != 0 ? cost::kWarned : 0));
+  Disruption& disruption =
+      stage_.Begin(node, costs | ((costs & cost::kOverrules) != 0 ? cost::kWarned : 0));
   const Answer answer = caller.Ask(node, Commands{words});
   stage_.Tell(StepOutcome(words, answer));
   const bool may_run = answer.sent && answer.error().empty();
-  if (!may_run) deed.costs = cost::kNothing;
+  if (!may_run) disruption.costs = cost::kNothing;
   if (answer.ok() && answer.text().find("may lack") == std::string::npos) {
-    deed.costs &= ~cost::kWarned;
+    disruption.costs &= ~cost::kWarned;
   }
   // Without a reply it may run when the node goes on.
-  deed.ended = site_.Now() + (answer.answered() ? Duration() : stage_.recovery);
+  disruption.ended = site_.Now() + (answer.answered() ? Duration() : stage_.recovery);
   // An empty primary does not wait for a member that it has forgotten.
   const auto forgotten = std::ranges::find(stage_.ids, words.back());
-  if (deed.costs != cost::kNothing && words.size() == 3 && WordIs(words[1], "forget") &&
+  if (disruption.costs != cost::kNothing && words.size() == 3 && WordIs(words[1], "forget") &&
       forgotten != stage_.ids.end()) {
     const auto other = static_cast<size_t>(forgotten - stage_.ids.begin());
     stage_.Begin(other, cost::kCopy).ended = site_.Now() + kStopWithin;
   }
   // Outside a cluster two primaries take writes until the roles are mended.
-  if ((deed.costs & cost::kKeys) != 0 && (deed.costs & cost::kMending) != 0) {
-    deed.ended = Instant::Never();
+  if ((disruption.costs & cost::kKeys) != 0 && (disruption.costs & cost::kMending) != 0) {
+    disruption.ended = Instant::Never();
   }
-  if ((deed.costs & cost::kCopy) != 0) stage_.LearnId(caller, node);
+  if ((disruption.costs & cost::kCopy) != 0) stage_.LearnId(caller, node);
   return may_run;
 }
 
@@ -443,7 +446,7 @@ bool ScriptSteps::Undo(const NodeOption& option) {
       !Caller(site_, kOrderTimeout).Ask(option.first, undo).ok()) {
     return false;
   }
-  changed.deed->ended = site_.Now();
+  changed.disruption->ended = site_.Now();
   changed_.erase(option);
   return true;
 }

@@ -48,10 +48,10 @@ class ScriptSteps {
 
   std::optional<size_t> AwaitMoments(const ScriptStep& step);
   bool Dispatch(const ScriptStep& step);
-  Deed* InterruptStop(const ScriptStep& step);
+  Disruption* InterruptStop(const ScriptStep& step);
   bool Stop(const ScriptStep& step, const std::function<void()>& while_down = nullptr,
             Costs more = cost::kNothing);
-  bool StaysDown(Deed& deed);
+  bool StaysDown(Disruption& disruption);
   bool Replace(const ScriptStep& step, const DataFiles& files);
   bool Restore(ScriptStep step);
   bool Readdress(const ScriptStep& step);
@@ -64,7 +64,7 @@ class ScriptSteps {
 
   struct Changed {
     std::string before;
-    Deed* deed = nullptr;
+    Disruption* disruption = nullptr;
   };
 
   Stage& stage_;
@@ -73,8 +73,8 @@ class ScriptSteps {
   faults::Wires wires_;  // of all faults, so that they may meet on a link
   std::map<NodeOption, Changed> changed_;
   std::deque<InjectedFault> injected_;
-  std::map<size_t, Deed*> terminating_;  // by node: it has got SIGTERM, and has not ended
-  std::vector<Deed*> endless_;           // of the nodes that stay down
+  std::map<size_t, Disruption*> terminating_;  // by node: it has got SIGTERM, and has not ended
+  std::vector<Disruption*> endless_;           // of the nodes that stay down
 };
 
 }  // namespace norn::scenarios::drills

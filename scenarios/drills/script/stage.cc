@@ -59,10 +59,10 @@ Stage::Stage(Site& on)
       served_at(kScriptTags, on.Now()),
       secret(on.Option("cluster-secret", "")),
       observer(on.world(), OwnHosts(on), {}, OutageBounds(on, promised, recovery), record.checks),
-      deeds(observer.disruptions()),
+      disruptions(observer.disruptions()),
       writes(observer.CheckWrites(WriteSettings(on, promised, recovery), record.history)),
       outages(observer.outages()),
-      book(on, record.history, writes, record.checks) {
+      lists(on, record.history, writes, record.checks) {
   CHECK(site.Now() == site.world().now());
   observer.LookOnlyAtChanges();
   site.SetObserver(&observer);
@@ -77,20 +77,20 @@ Stage::Stage(Site& on)
   tags.push_back(TagOfShard(site, 0, tags));
 }
 
-Deed& Stage::Begin(size_t node, Costs costs) {
+Disruption& Stage::Begin(size_t node, Costs costs) {
   // The others need no proxy, for anything.
   if (site.is_proxy(node) && (costs & cost::kFault) != 0) costs = cost::kAway;
   if (fleet != nullptr && (costs & cost::kFault) != 0) fleet->NoteReplicatedValues();
-  Deed& deed = observer.Begin(node, costs);
-  if (!site.is_cluster()) deed.led = node == 0 || Happened(cost::kRoles);
-  return deed;
+  Disruption& disruption = observer.Begin(node, costs);
+  if (!site.is_cluster()) disruption.led = node == 0 || Happened(cost::kRoles);
+  return disruption;
 }
 
 bool Stage::HappenedAt(size_t node, Costs costs, Instant since) const {
-  return scenarios::HappenedAt(deeds, node, costs, since);
+  return scenarios::HappenedAt(disruptions, node, costs, since);
 }
 
-bool Stage::Happened(Costs costs) const { return scenarios::Happened(deeds, costs); }
+bool Stage::Happened(Costs costs) const { return scenarios::Happened(disruptions, costs); }
 
 uint16_t Stage::SlotOf(size_t tag) const { return KeySlot(tags[tag]).value; }
 

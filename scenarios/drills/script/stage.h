@@ -9,11 +9,11 @@
 #include <string>
 #include <vector>
 
+#include "scenarios/checks/disruption.h"
 #include "scenarios/checks/observer.h"
 #include "scenarios/clients/cluster_client.h"
 #include "scenarios/drills/script/caller.h"
-#include "scenarios/drills/script/costs.h"
-#include "scenarios/drills/script/write_book.h"
+#include "scenarios/drills/script/list_recorder.h"
 
 namespace norn::scenarios::drills {
 
@@ -31,7 +31,7 @@ struct Stage {
   ~Stage() { site.SetObserver(nullptr); }
 
   // Notes an action that begins now.
-  Deed& Begin(size_t node, Costs costs);
+  Disruption& Begin(size_t node, Costs costs);
   // A line for `norn-sim run --log`.
   void Tell(const std::string& line) const { site.env().Log(env::LogLevel::kNotice, line); }
   // Tells why a step does nothing, and returns false.
@@ -74,10 +74,10 @@ struct Stage {
   // The history of the run. Its tallies hold what the observer's checkers find, until the drill reports that.
   ClusterRecord record;
   Observer observer;
-  Deeds& deeds;
+  Disruptions& disruptions;
   WriteChecker& writes;
   OutageChecker& outages;
-  WriteBook book;
+  ListRecorder lists;
   bool calm = false;   // the trouble is over, and so is the work of most clients
   bool ended = false;  // all has healed
 };

@@ -70,7 +70,7 @@ class StatusWatch {
 
   std::string KeyOfNode() const {
     size_t tag = 0;
-    while (tag < kScriptTags && !stage_.book.IsMember(tag, node_)) ++tag;
+    while (tag < kScriptTags && !stage_.lists.IsMember(tag, node_)) ++tag;
     return stage_.tags[tag] + "status";
   }
 

@@ -112,7 +112,7 @@ class StoryDrawer {
   StoryDrawer(uint64_t seed, std::string_view release)
       : prng_(seed ^ 0x6578706c6f7265ULL),
         mixed_(MixesReleases(seed, release)),
-        fleet_(release.empty() && seed % kFleetOneIn == kFleetRest),
+        fleet_((release.empty() || release == kLastRelease) && seed % kFleetOneIn == kFleetRest),
         release_(mixed_ ? fmt::format("{} {}", kLastRelease, kThisRelease) : std::string(release)) {
     story_.name = fmt::format("explored_{}", seed);
     story_.description = "drawn by norn-sim explore";
@@ -132,7 +132,7 @@ class StoryDrawer {
     DrawKnobs();
     DrawAccess();
     if (!mixed_) DrawWatchers();
-    if (own_engine_ && layout_.shards > 0) DrawService();
+    if (has_services_ && layout_.shards > 0) DrawService();
     if (!own_engine_) SetOption(std::string(kReleaseOption), release_);
     story_.clients.count = One(prng_.OneIn(10) ? prng_.Between(13, 60) : prng_.Between(3, 12));
     // Every fourth client opens a connection for each command, and with TLS that takes minutes.
@@ -252,7 +252,7 @@ class StoryDrawer {
   void DrawOptions() {
     for (int64_t count = mixed_ ? 0 : prng_.Between(0, 8); count > 0; --count) {
       const config::Row& option = *Pick(options_);
-      if (drills::CostOfOption(option.name) != drills::cost::kNothing) continue;
+      if (drills::CostOfOption(option.name) != cost::kNothing) continue;
       SetOption(std::string(option.name), Pick(drills::ValuesOf(option)));
     }
     SetOption("repl-diskless-sync-delay", "0");
@@ -310,7 +310,7 @@ class StoryDrawer {
     if ((status || prometheus) && !tls_) SetOption("metrics-port", "9121");
   }
 
-  // What earlier releases lack: the secret, one shard as a single server, and endpoints.
+  // What releases before 0.4.0 lack: the secret, one shard as a single server, and endpoints.
   void DrawService() {
     secret_ = prng_.OneIn(3) || fleet_;
     if (secret_) SetOption("cluster-secret", "the secret of this story");
@@ -393,8 +393,8 @@ class StoryDrawer {
         using enum drills::OrderPlace;
         if (order.place == (cluster ? kNoCluster : kCluster)) continue;
         if (!FitsLayout(order.text) && (planned_ || !prng_.OneIn(kUnfitOneIn))) continue;
-        if (planned_ && drills::CostOfOrder(drills::DrawForm(order.text, prng_, nodes_)) !=
-                            drills::cost::kHandOver) {
+        if (planned_ &&
+            drills::CostOfOrder(drills::DrawForm(order.text, prng_, nodes_)) != cost::kHandOver) {
           continue;
         }
         kind.form = order.text;
@@ -403,7 +403,7 @@ class StoryDrawer {
         // Those that cost something meet more.
         for (int draw = 0; draw < 6; ++draw) {
           kind.option = Pick(options_);
-          if (drills::CostOfOption(kind.option->name) != drills::cost::kNothing) break;
+          if (drills::CostOfOption(kind.option->name) != cost::kNothing) break;
         }
       }
       return kind;
@@ -484,7 +484,7 @@ class StoryDrawer {
   void DrawInjectedFaults(std::vector<ScriptStep>& steps) {
     std::vector<FaultKind> kinds;
     for (const drills::FaultCost& row : drills::kFaultCosts) {
-      const bool needs_operator = (row.costs & (drills::cost::kRuin | drills::cost::kMending)) != 0;
+      const bool needs_operator = (row.costs & (cost::kRuin | cost::kMending)) != 0;
       if (!needs_operator && row.scope != drills::FaultScope::kStep) kinds.push_back(row.kind);
     }
     for (int64_t count = prng_.Between(1, 3); count > 0; --count) {
@@ -530,7 +530,7 @@ class StoryDrawer {
         at = at + Span(Duration::Micros(5), Duration::Seconds(1));
       }
     }
-    if (own_engine_ && !planned_) {
+    if (has_services_ && !planned_) {
       if (prng_.OneIn(3)) DrawInjectedFaults(steps);
       const bool may_fail_over = layout_.replicas > 0 && layout_.nodes() >= 3;
       if (may_fail_over && prng_.OneIn(fleet_ ? 8 : 2)) DrawLongFault(steps);
@@ -545,6 +545,7 @@ class StoryDrawer {
   const std::string release_;
   const bool own_engine_ =
       release_.empty();  // a loaded one shows no marks, and gets no certificates
+  const bool has_services_ = own_engine_ || release_ == kLastRelease;
   Scenario story_;
   ClusterLayout layout_;
   size_t nodes_ = 1;

@@ -1,4 +1,4 @@
-#include "scenarios/drills/script/write_book.h"
+#include "scenarios/drills/script/list_recorder.h"
 
 #include <fmt/format.h>
 
@@ -7,7 +7,7 @@
 
 namespace norn::scenarios::drills {
 
-size_t WriteBook::Begin(size_t tag, Instant now, std::optional<size_t> twin) {
+size_t ListRecorder::Begin(size_t tag, Instant now, std::optional<size_t> twin) {
   history_.writes.push_back(
       {.key = static_cast<KeyNumber>(tag), .node = kUnknownNode, .invoke_ns = now.ns});
   const auto id = static_cast<WriteId>(history_.writes.size());
@@ -15,7 +15,7 @@ size_t WriteBook::Begin(size_t tag, Instant now, std::optional<size_t> twin) {
   return id;
 }
 
-void WriteBook::End(size_t number, Fate fate, size_t node, Instant now, size_t length) {
+void ListRecorder::End(size_t number, Fate fate, size_t node, Instant now, size_t length) {
   CHECK(number > 0 && number <= history_.writes.size());
   auto& write = history_.Write(static_cast<WriteId>(number));
   write.node = static_cast<NodeNumber>(node);
@@ -28,34 +28,35 @@ void WriteBook::End(size_t number, Fate fate, size_t node, Instant now, size_t l
   write.imported = view != nullptr && view->importing().contains(history_.keys[write.key].slot);
 }
 
-void WriteBook::NoteOrder(size_t earlier, size_t later) {
+void ListRecorder::NoteOrder(size_t earlier, size_t later) {
   history_.pipelined.push_back({static_cast<WriteId>(earlier), static_cast<WriteId>(later)});
 }
 
-void WriteBook::SawAt(size_t node, std::span<const size_t> numbers, Instant asked) {
+void ListRecorder::SawAt(size_t node, std::span<const size_t> numbers, Instant asked) {
   checker_.NoteHeld(static_cast<NodeNumber>(node),
                     std::vector<WriteId>(numbers.begin(), numbers.end()), asked);
 }
 
-bool WriteBook::IsMember(size_t tag, size_t node) const {
+bool ListRecorder::IsMember(size_t tag, size_t node) const {
   return site_.is_present(node) &&
          checker_.members().Is(static_cast<NodeNumber>(node), history_.keys[tag].slot);
 }
 
-std::string WriteBook::Read(size_t tag, size_t node, std::span<const size_t> list, Instant asked) {
+std::string ListRecorder::Read(size_t tag, size_t node, std::span<const size_t> list,
+                               Instant asked) {
   return Check({.key = static_cast<KeyNumber>(tag), .node = static_cast<NodeNumber>(node)}, list,
                asked);
 }
 
-std::string WriteBook::ReadAtEndpoint(size_t tag, Source source, std::span<const size_t> list,
-                                      Instant asked) {
+std::string ListRecorder::ReadAtEndpoint(size_t tag, Source source, std::span<const size_t> list,
+                                         Instant asked) {
   return Check({.key = static_cast<KeyNumber>(tag),
                 .node = kUnknownNode,
                 .of_replica = source == Source::kAnyMember},
                list, asked);
 }
 
-std::string WriteBook::Check(ListRead read, std::span<const size_t> list, Instant asked) {
+std::string ListRecorder::Check(ListRead read, std::span<const size_t> list, Instant asked) {
   for (const size_t number : list) {
     if (number == 0 || number > history_.writes.size()) {
       return checker_.MayBeCorrupt()
@@ -71,7 +72,7 @@ std::string WriteBook::Check(ListRead read, std::span<const size_t> list, Instan
   return FirstFinding();
 }
 
-std::string WriteBook::FirstFinding() const {
+std::string ListRecorder::FirstFinding() const {
   for (const CheckId check : {CheckId::kOneOrder, CheckId::kLossModel, CheckId::kWaitedSurvives}) {
     if (At(findings_, check).failures > 0) return At(findings_, check).message;
   }

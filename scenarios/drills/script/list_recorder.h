@@ -13,13 +13,13 @@
 
 namespace norn::scenarios::drills {
 
-class WriteBook {
+class ListRecorder {
  public:
   enum class Fate : uint8_t { kUnknown, kAcknowledged, kRefused };
   enum class Source : uint8_t { kPrimary, kAnyMember };
 
   // The references outlive this. The tags' lists are the first keys of `history`.
-  WriteBook(Site& site, ClusterHistory& history, WriteChecker& checker, CheckTallies& findings)
+  ListRecorder(Site& site, ClusterHistory& history, WriteChecker& checker, CheckTallies& findings)
       : site_(site), history_(history), checker_(checker), findings_(findings) {}
 
   // Returns the number to append. `twin`: the one before it, in the same transaction.
