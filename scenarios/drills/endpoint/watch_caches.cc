@@ -1,4 +1,4 @@
-// For each tag a client caches one key through an endpoint, and another changes the key at its primary. The first must be told, or lose
+// For each tag a client caches a key through an endpoint, and another changes the key at its primary. The first must be told, or lose
 // its connection. That also holds for a value that is cached until all has healed, and then the invalidation is prompt again.
 
 #include <algorithm>
@@ -23,11 +23,13 @@ class CacheWatch {
       : stage_(stage),
         site_(stage.site),
         tag_(tag),
-        key_(stage.tags[tag] + "cached"),
+        prefix_(stage.tags[tag] + "cached"),
         reader_(site_, Tracking(door), kCacheTimeout),
         writer_(site_, kCacheTimeout) {}
 
   void Round() {
+    // The client then caches that the key is absent.
+    if (site_.prng().OneIn(3)) key_ = prefix_ + std::to_string(++version_);
     // The change races with the read only while no earlier one can still be under way.
     const bool races = stage_.only_planned && settled_ && site_.prng().OneIn(3);
     Answer read;
@@ -82,7 +84,7 @@ class CacheWatch {
     door.greeting.push_back({"HELLO", "3"});
     door.greeting.push_back({"CLIENT", "TRACKING", "ON"});
     if (!site_.prng().OneIn(3)) return door;
-    door.greeting.back().insert(door.greeting.back().end(), {"BCAST", "PREFIX", key_});
+    door.greeting.back().insert(door.greeting.back().end(), {"BCAST", "PREFIX", prefix_});
     return door;
   }
 
@@ -120,7 +122,8 @@ class CacheWatch {
   Stage& stage_;
   Site& site_;
   const size_t tag_;
-  const std::string key_;
+  const std::string prefix_;
+  std::string key_ = prefix_;
   PortClient reader_;
   Seeker writer_;
   uint64_t version_ = 0;

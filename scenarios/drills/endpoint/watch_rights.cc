@@ -1,5 +1,5 @@
 // The user `few` may write the keys `open` on every node, and the keys `atN` only on node N. Whatever else it sends through an endpoint
-// must be refused, also where only the key's owner can know that.
+// must be refused, also where only the key's owner can know that. It may run KEYS only at nodes without data.
 
 #include <array>
 #include <string>
@@ -39,7 +39,8 @@ class RightsWatch {
     const size_t node = door_.nodes[site_.prng().Below(door_.nodes.size())];
     const std::string_view form = kForbiddenWrites[site_.prng().Below(kForbiddenWrites.size())];
     if (form.find('@') != std::string_view::npos && MayOwn(node)) return;
-    const Words forbidden = Fill(form, node);
+    const bool asks_all = site_.is_proxy(node) && site_.prng().OneIn(4);
+    const Words forbidden = asks_all ? Args("KEYS none") : Fill(form, node);
     Commands commands = {forbidden};
     if (site_.prng().OneIn(4)) commands = {{"MULTI"}, forbidden, {"EXEC"}};
     PortClient client(site_, door_.At(node), kPatientTimeout);
@@ -60,8 +61,8 @@ class RightsWatch {
  private:
   void Define(size_t node) {
     admin_.Ask(node, fmt::format("ACL SETUSER few reset on >few-password ~*open ~*at{} +set +mset "
-                                 "+eval +multi +exec rate={}",
-                                 node, rate_));
+                                 "+eval +multi +exec {}keys rate={}",
+                                 node, site_.is_proxy(node) ? '+' : '-', rate_));
   }
 
   // The watched tag stays with shard 0, and nodes change their shard only in ways that need mending, or when it has lost its slots.
