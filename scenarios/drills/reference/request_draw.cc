@@ -22,9 +22,11 @@ bool ChangesOptions(const Scenario& scenario) {
 }
 
 // Other clients use the databases that these name. A script's undeclared keys fail while their slot moves key by key. The lock script
-// sets a TTL that ends within the run, and sooner on one of the two servers.
+// sets a TTL that ends within the run, and sooner on one of the two servers. Each Bloom filter has a random seed, and so its own false
+// positives.
 bool IsComparable(const DrawnForm& form) {
-  return !form.text.starts_with("MOVE ") && form.text.find(" DB ") == std::string_view::npos &&
+  return !form.text.starts_with("MOVE ") && !form.text.starts_with("BF.") &&
+         form.text.find(" DB ") == std::string_view::npos &&
          form.text.find("undeclared") == std::string_view::npos &&
          form.text.find("lock-script") == std::string_view::npos;
 }
