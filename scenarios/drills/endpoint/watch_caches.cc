@@ -1,5 +1,5 @@
-// For each tag a client caches one key through an endpoint, and another changes the key at its primary. The first must be told, or lose
-// its connection.
+// For each tag a client caches a key through an endpoint, and another changes the key at its primary. The first must be told, or lose
+// its connection. That also holds for a value that is cached until all has healed, and then the invalidation is prompt again.
 
 #include <algorithm>
 #include <string>
@@ -23,11 +23,13 @@ class CacheWatch {
       : stage_(stage),
         site_(stage.site),
         tag_(tag),
-        key_(stage.tags[tag] + "cached"),
+        prefix_(stage.tags[tag] + "cached"),
         reader_(site_, Tracking(door), kCacheTimeout),
         writer_(site_, kCacheTimeout) {}
 
   void Round() {
+    // The client then caches that the key is absent.
+    if (site_.prng().OneIn(3)) key_ = prefix_ + std::to_string(++version_);
     // The change races with the read only while no earlier one can still be under way.
     const bool races = stage_.only_planned && settled_ && site_.prng().OneIn(3);
     Answer read;
@@ -51,12 +53,38 @@ class CacheWatch {
     if (site_.prng().OneIn(10)) reader_.Close();
   }
 
+  void CacheUntilHealed() {
+    const Answer read = reader_.Ask({{"GET", key_}});
+    reader_.TakePushes();
+    for (; !stage_.ended; site_.Sleep(kCachePingPause * 5)) {
+      if (reader_.connected()) reader_.Ask({{"PING"}});
+    }
+    if (!AwaitHealing(stage_)) return;
+    site_.Await(CheckId::kOptionsHold, kRecoveredWithin,
+                [this] { return Change() ? "" : "unserved: a cached key takes no write"; });
+    if (read.ok() && reader_.connected()) AwaitInvalidation(read.node);
+    site_.Await(CheckId::kRepliesTrue, kRecoveredWithin, [this] { return WhyNotPrompt(); });
+  }
+
  private:
+  // With working feeds the invalidation names its key, and comes before the reply to PING.
+  std::string WhyNotPrompt() {
+    const Answer read = reader_.Ask({{"GET", key_}});
+    reader_.TakePushes();
+    const bool asked = read.ok() && Change() && reader_.Ask({{"PING"}}).ok();
+    const auto names_key = [this](const Reply& push) {
+      return IsInvalidation(push) && !push.elements[1].IsNull();
+    };
+    if (asked && std::ranges::any_of(reader_.TakePushes(), names_key)) return "";
+    return fmt::format("stale: a client of node{} is not told at once of a change of {}", read.node,
+                       key_);
+  }
+
   Door Tracking(Door door) const {
     door.greeting.push_back({"HELLO", "3"});
     door.greeting.push_back({"CLIENT", "TRACKING", "ON"});
     if (!site_.prng().OneIn(3)) return door;
-    door.greeting.back().insert(door.greeting.back().end(), {"BCAST", "PREFIX", key_});
+    door.greeting.back().insert(door.greeting.back().end(), {"BCAST", "PREFIX", prefix_});
     return door;
   }
 
@@ -94,7 +122,8 @@ class CacheWatch {
   Stage& stage_;
   Site& site_;
   const size_t tag_;
-  const std::string key_;
+  const std::string prefix_;
+  std::string key_ = prefix_;
   PortClient reader_;
   Seeker writer_;
   uint64_t version_ = 0;
@@ -107,7 +136,9 @@ void WatchCaches(Stage& stage) {
   const Door door = EndpointDoor(stage.site);
   if (door.nodes.empty()) return;
   stage.site.Together(kScriptTags, [&](size_t tag) {
-    for (CacheWatch watch(stage, door, tag); !stage.calm;) watch.Round();
+    CacheWatch watch(stage, door, tag);
+    while (!stage.calm) watch.Round();
+    watch.CacheUntilHealed();
   });
 }
 

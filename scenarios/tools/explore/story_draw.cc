@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -90,6 +91,9 @@ constexpr auto kFleetOrders = std::to_array<std::string_view>({
 // Longer than costs.md lets a cluster wait that is able to serve, with the longest node timeout that is drawn.
 constexpr Duration kOutlastsRecovery = Duration::Seconds(22);
 
+// Some steps take no notice of the layout or the state, so that refusals are drawn too.
+constexpr uint64_t kUnfitOneIn = 10;
+
 constexpr std::string_view kShutdownForm = "|SAVE|NOSAVE |NOW |||FORCE |||SAFE|FAILOVER";
 
 constexpr auto kTlsOptions = std::to_array<std::pair<const char*, const char*>>({
@@ -108,7 +112,7 @@ class StoryDrawer {
   StoryDrawer(uint64_t seed, std::string_view release)
       : prng_(seed ^ 0x6578706c6f7265ULL),
         mixed_(MixesReleases(seed, release)),
-        fleet_(release.empty() && seed % kFleetOneIn == kFleetRest),
+        fleet_((release.empty() || release == kLastRelease) && seed % kFleetOneIn == kFleetRest),
         release_(mixed_ ? fmt::format("{} {}", kLastRelease, kThisRelease) : std::string(release)) {
     story_.name = fmt::format("explored_{}", seed);
     story_.description = "drawn by norn-sim explore";
@@ -128,9 +132,11 @@ class StoryDrawer {
     DrawKnobs();
     DrawAccess();
     if (!mixed_) DrawWatchers();
-    if (own_engine_ && layout_.shards > 0) DrawService();
+    if (has_services_ && layout_.shards > 0) DrawService();
     if (!own_engine_) SetOption(std::string(kReleaseOption), release_);
     story_.clients.count = One(prng_.OneIn(10) ? prng_.Between(13, 60) : prng_.Between(3, 12));
+    // Every fourth client opens a connection for each command, and with TLS that takes minutes.
+    if (tls_) story_.clients.count = One(std::min<int64_t>(story_.clients.count.low, 4));
     story_.duration_ns = Duration::Millis(prng_.Between(3000, 6000)).ns;
     if (fleet_) DrawFleet();
     DrawMemoryLimit();
@@ -246,7 +252,7 @@ class StoryDrawer {
   void DrawOptions() {
     for (int64_t count = mixed_ ? 0 : prng_.Between(0, 8); count > 0; --count) {
       const config::Row& option = *Pick(options_);
-      if (drills::CostOfOption(option.name) != drills::cost::kNothing) continue;
+      if (drills::CostOfOption(option.name) != cost::kNothing) continue;
       SetOption(std::string(option.name), Pick(drills::ValuesOf(option)));
     }
     SetOption("repl-diskless-sync-delay", "0");
@@ -304,7 +310,7 @@ class StoryDrawer {
     if ((status || prometheus) && !tls_) SetOption("metrics-port", "9121");
   }
 
-  // What earlier releases lack: the secret, one shard as a single server, and endpoints.
+  // What releases before 0.4.0 lack: the secret, one shard as a single server, and endpoints.
   void DrawService() {
     secret_ = prng_.OneIn(3) || fleet_;
     if (secret_) SetOption("cluster-secret", "the secret of this story");
@@ -316,11 +322,16 @@ class StoryDrawer {
     if (prng_.OneIn(2)) DrawEndpoints();
     const bool can_plan = layout_.shards > 1 || layout_.replicas > 0;
     planned_ = can_plan && (endpoints_ || sentinel_) && prng_.OneIn(4);
-    if ((planned_ || promised_) && !tls_) DrawWatcher(Watcher::kBackups, 1);
-    // These judge nothing after the first fault.
-    for (const Watcher watcher : {Watcher::kScans, Watcher::kSessions, Watcher::kChannels}) {
-      if (endpoints_ && !tls_) DrawWatcher(watcher, planned_ ? 3 : 1);
+    if (tls_) return;  // the others connect often, or use a server without TLS
+    DrawWatcher(Watcher::kBackups, 1);
+    if (!fleet_ && prng_.OneIn(3)) DrawWatcher(Watcher::kRestore, 1);
+    if (!endpoints_) return;
+    DrawWatcher(Watcher::kScans, planned_ ? 3 : 1);
+    for (const Watcher watcher : {Watcher::kSessions, Watcher::kChannels, Watcher::kShared}) {
+      DrawWatcher(watcher, planned_ ? 3 : 2);
     }
+    if (DrawWatcher(Watcher::kReplies, 3) && !prng_.OneIn(4)) SetOption("cluster-databases", "8");
+    if (prng_.OneIn(4)) SetOption("notify-keyspace-events", "KEA");
   }
 
   void DrawEndpoints() {
@@ -351,6 +362,14 @@ class StoryDrawer {
     return kind;
   }
 
+  bool FitsLayout(std::string_view order) const {
+    const auto has = [order](std::string_view word) { return order.find(word) != order.npos; };
+    if (layout_.shards == 0) return nodes_ > 1 || !(has("FAILOVER") || has("REPLICAOF"));
+    if ((has("MIGRAT") || has("REPLICATE")) && layout_.shards < 2) return false;
+    if (has("FORGET")) return layout_.nodes() > 2;
+    return layout_.replicas > 0 || !(has("FAILOVER") || has("REPLICATE") || has("RESET"));
+  }
+
   Kind DrawKind() {
     if (fleet_) return DrawFleetKind();
     if (mixed_) {
@@ -361,8 +380,8 @@ class StoryDrawer {
     for (;;) {
       Kind kind{.act = planned_ ? PickWeighted<ActWeight>(kPlannedActWeights).act
                                 : PickWeighted<ActWeight>(kActWeights).act};
-      if ((kind.act == Act::kRekey && !secret_) || (kind.act == Act::kSwitch && !sentinel_))
-        continue;
+      if (kind.act == Act::kRekey && !secret_) continue;
+      if (kind.act == Act::kSwitch && (!sentinel_ || layout_.replicas == 0)) continue;
       if (kind.act == Act::kMove && layout_.shards < 2) continue;
       if (nodes_ == 1 && std::ranges::count(kLinkActs, kind.act) > 0) continue;
       const bool of_cluster =
@@ -373,8 +392,9 @@ class StoryDrawer {
         const drills::OrderForm& order = PickWeighted(drills::OrderForms());
         using enum drills::OrderPlace;
         if (order.place == (cluster ? kNoCluster : kCluster)) continue;
-        if (planned_ && drills::CostOfOrder(drills::DrawForm(order.text, prng_, nodes_)) !=
-                            drills::cost::kHandOver) {
+        if (!FitsLayout(order.text) && (planned_ || !prng_.OneIn(kUnfitOneIn))) continue;
+        if (planned_ &&
+            drills::CostOfOrder(drills::DrawForm(order.text, prng_, nodes_)) != cost::kHandOver) {
           continue;
         }
         kind.form = order.text;
@@ -383,7 +403,7 @@ class StoryDrawer {
         // Those that cost something meet more.
         for (int draw = 0; draw < 6; ++draw) {
           kind.option = Pick(options_);
-          if (drills::CostOfOption(kind.option->name) != drills::cost::kNothing) break;
+          if (drills::CostOfOption(kind.option->name) != cost::kNothing) break;
         }
       }
       return kind;
@@ -401,11 +421,7 @@ class StoryDrawer {
     const ActRow& row = kActRows[static_cast<size_t>(kind.act)];
     ScriptStep step{.at = at, .act = kind.act, .node = row.numbered ? DrawNode() : 0};
     if (kind.act == Act::kTopple) step.node = 1 + prng_.Below(2);
-    if (!IsOfFleet(kind.act) && prng_.OneIn(3)) {
-      step.at_marks = own_engine_ && layout_.shards > 0 && !prng_.OneIn(3);
-      step.moments = static_cast<size_t>(prng_.Between(1, step.at_marks ? 3 : 6));
-      if (step.at_marks) step.node = 0;
-    }
+    step.live = !IsOfFleet(kind.act) && kind.act != Act::kSplit && !prng_.OneIn(kUnfitOneIn);
     if (row.other) step.other = DrawNode();
     if (row.other && step.other == step.node && nodes_ > 1) {
       step.other = (step.node + 1 + prng_.Below(nodes_ - 1)) % nodes_;
@@ -425,11 +441,25 @@ class StoryDrawer {
     return step;
   }
 
+  // Makes the step wait for a moment of the work that the step at `cause` sets off.
+  void AimAtWorkOf(Duration cause, ScriptStep* step) {
+    if (!step->live) return;
+    const uint64_t kind = layout_.shards == 0 || tls_ ? 0 : prng_.Below(own_engine_ ? 5 : 3);
+    step->at = cause;
+    step->at_protocol_step = kind == 1 || kind == 2;
+    step->at_marks = kind > 2;
+    step->moments = static_cast<size_t>(prng_.Between(1, step->at_protocol_step ? 40
+                                                         : step->at_marks       ? 3
+                                                                                : 6));
+    if (kind > 0) step->node = 0;  // the node whose moment it is
+  }
+
   // The nodes that fail with the step's own: mostly none, else its zone, its shard, the primaries, or all.
   std::vector<size_t> DrawFellows(const ScriptStep& step) {
     const bool ends = step.act == Act::kKill || step.act == Act::kPower || step.act == Act::kTerm;
     uint64_t group = ends && layout_.shards > 0 ? prng_.Below(24) : 4;
     if (ends && step.at_marks && prng_.OneIn(2)) group = 3;
+    if (step.moments > 0 && !step.at_marks) group = 4;
     const auto shard = [this](size_t node) {
       return layout_.ShardOf(static_cast<NodeNumber>(node));
     };
@@ -454,12 +484,13 @@ class StoryDrawer {
   void DrawInjectedFaults(std::vector<ScriptStep>& steps) {
     std::vector<FaultKind> kinds;
     for (const drills::FaultCost& row : drills::kFaultCosts) {
-      const bool needs_operator = (row.costs & (drills::cost::kRuin | drills::cost::kMending)) != 0;
-      if (!needs_operator && row.scope != drills::FaultScope::kCommand) kinds.push_back(row.kind);
+      const bool needs_operator = (row.costs & (cost::kRuin | cost::kMending)) != 0;
+      if (!needs_operator && row.scope != drills::FaultScope::kStep) kinds.push_back(row.kind);
     }
     for (int64_t count = prng_.Between(1, 3); count > 0; --count) {
       ScriptStep step = DrawStep({.act = Act::kFault}, DrawTimeNear(steps));
       step.fault = Pick(kinds);
+      if (prng_.OneIn(3)) AimAtWorkOf(Pick(steps).at, &step);
       steps.push_back(std::move(step));
     }
   }
@@ -470,7 +501,8 @@ class StoryDrawer {
     const Act act = endless ? Pick(std::array{Act::kKill, Act::kKill, Act::kPower, Act::kTerm})
                             : Pick(std::array{Act::kKill, Act::kPause, Act::kIsolate, Act::kSplit});
     ScriptStep step = DrawStep({.act = act}, DrawTimeNear(steps));
-    if (!step.at_marks && !prng_.OneIn(3)) step.node = prng_.Below(layout_.shards);
+    if (!prng_.OneIn(3)) step.node = prng_.Below(layout_.shards);
+    if (prng_.OneIn(4)) AimAtWorkOf(Pick(steps).at, &step);
     step.lasts = endless ? kForever : kOutlastsRecovery;
     steps.push_back(std::move(step));
   }
@@ -481,18 +513,24 @@ class StoryDrawer {
     std::vector<ScriptStep> steps;
     for (int64_t bursts = prng_.Between(1, 3); bursts > 0; --bursts) {
       Duration at = Duration::Millis(prng_.Between(300, story_.duration_ns / 1'000'000 - 1000));
+      std::optional<Duration> cause;
       for (int64_t count = prng_.Between(2, 4); count > 0; --count) {
-        ScriptStep step = steps.emplace_back(DrawStep(Pick(kinds), at));
-        for (const size_t fellow : DrawFellows(step)) {
+        ScriptStep step = DrawStep(Pick(kinds), at);
+        if (cause && prng_.OneIn(2)) AimAtWorkOf(*cause, &step);
+        cause = step.at;
+        const std::vector<size_t> fellows = DrawFellows(step);
+        // A group that fails at a fixed time is of fixed nodes.
+        step.live &= fellows.empty() || step.at_marks;
+        steps.push_back(step);
+        for (const size_t fellow : fellows) {
           step.node = fellow;
-          if (!step.at_marks) step.moments = 0;
           if (!prng_.OneIn(4)) step.lasts = Span(Duration::Millis(1), Duration::Seconds(4));
           steps.push_back(step);
         }
         at = at + Span(Duration::Micros(5), Duration::Seconds(1));
       }
     }
-    if (own_engine_ && !planned_) {
+    if (has_services_ && !planned_) {
       if (prng_.OneIn(3)) DrawInjectedFaults(steps);
       const bool may_fail_over = layout_.replicas > 0 && layout_.nodes() >= 3;
       if (may_fail_over && prng_.OneIn(fleet_ ? 8 : 2)) DrawLongFault(steps);
@@ -507,6 +545,7 @@ class StoryDrawer {
   const std::string release_;
   const bool own_engine_ =
       release_.empty();  // a loaded one shows no marks, and gets no certificates
+  const bool has_services_ = own_engine_ || release_ == kLastRelease;
   Scenario story_;
   ClusterLayout layout_;
   size_t nodes_ = 1;
