@@ -50,7 +50,7 @@ DurabilityPromise DurabilityPromise::Of(const ServerOptions& options, bool slow_
 }
 
 int64_t DurabilityPromise::PromisedBefore(Instant died_at, bool machine,
-                                          const Ledger& ledger) const {
+                                          const PrefixChecker& ledger) const {
   if (log != Log::kOff && !machine) return kNeverNs;
   switch (log) {
     case Log::kOff:

@@ -24,7 +24,7 @@ struct DurabilityPromise {
   static DurabilityPromise Of(const ServerOptions& options, bool slow_disk);
   // Answered before this: kept by a node that died then. A process that dies leaves what its kernel has, and the log answers
   // nothing before the kernel has it; `machine`: the kernel died too.
-  int64_t PromisedBefore(Instant died_at, bool machine, const Ledger& ledger) const;
+  int64_t PromisedBefore(Instant died_at, bool machine, const PrefixChecker& ledger) const;
   // It was told to end, and has a log or save points: everything that was answered is kept.
   bool orderly_end_keeps = false;
 };

@@ -148,7 +148,7 @@ TEST(Durability, SameSeedSameHash) {
 
 TEST(DurabilityPromise, FollowsTheOptions) {
   const Instant died = Instant{0} + Duration::Seconds(10);
-  Ledger ledger;
+  PrefixChecker ledger;
   ledger.Saved(7);
   ledger.Complete(ledger.Begin({.keys = {"a"}, .text = "1"}, 0), "+OK\r\n", 5'000'000'000);
   const auto before = [&](const ServerOptions& options, bool slow) {

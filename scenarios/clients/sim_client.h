@@ -26,7 +26,7 @@ namespace norn::scenarios {
 // What all clients of a run share.
 struct RunRecord {
   History history;
-  Ledger ledger;
+  PrefixChecker ledger;
   // A node has crashed and not been read back yet: clients stay away.
   bool gate_closed = false;
   // Nodes are compared: nobody writes.

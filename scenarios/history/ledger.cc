@@ -48,7 +48,7 @@ Outcome ReadOutcome(std::string_view replies) {
 
 }  // namespace
 
-size_t Ledger::Begin(const LedgerWrite& write, int64_t now_ns) {
+size_t PrefixChecker::Begin(const LedgerWrite& write, int64_t now_ns) {
   Entry entry;
   entry.write = write;
   entry.invoke_ns = now_ns;
@@ -59,7 +59,7 @@ size_t Ledger::Begin(const LedgerWrite& write, int64_t now_ns) {
   return entries_.size() - 1;
 }
 
-std::string Ledger::Complete(size_t number, std::string_view replies, int64_t now_ns) {
+std::string PrefixChecker::Complete(size_t number, std::string_view replies, int64_t now_ns) {
   Entry& entry = entries_[number];
   const Outcome outcome = ReadOutcome(replies);
   entry.complete_ns = now_ns;
@@ -74,13 +74,13 @@ std::string Ledger::Complete(size_t number, std::string_view replies, int64_t no
   return "";
 }
 
-std::map<uint32_t, std::vector<std::string>> Ledger::Keys() const {
+std::map<uint32_t, std::vector<std::string>> PrefixChecker::Keys() const {
   std::map<uint32_t, std::vector<std::string>> keys;
   for (const auto& [key, entries] : by_key_) keys[key.first].push_back(key.second);
   return keys;
 }
 
-std::string Ledger::Judge(const LedgerReading& reading, const LedgerRestart& restart) {
+std::string PrefixChecker::Judge(const LedgerReading& reading, const LedgerRestart& restart) {
   examined_ += by_key_.size();
   std::string wrong = Check(reading, restart);
   if (!wrong.empty() && refusing_) wrong = CheckWithRefusals(reading, restart);
@@ -89,7 +89,8 @@ std::string Ledger::Judge(const LedgerReading& reading, const LedgerRestart& res
 }
 
 // Takes the first unanswered writes of one connection for refused, if that explains the reading.
-std::string Ledger::CheckWithRefusals(const LedgerReading& reading, const LedgerRestart& restart) {
+std::string PrefixChecker::CheckWithRefusals(const LedgerReading& reading,
+                                             const LedgerRestart& restart) {
   std::map<uint32_t, std::vector<Entry*>> unanswered;  // by connection
   for (Entry& entry : entries_) {
     if (Counts(entry) && entry.complete_ns == kNeverNs)
@@ -105,7 +106,7 @@ std::string Ledger::CheckWithRefusals(const LedgerReading& reading, const Ledger
   return Check(reading, restart);
 }
 
-std::string Ledger::Check(const LedgerReading& reading, const LedgerRestart& restart) {
+std::string PrefixChecker::Check(const LedgerReading& reading, const LedgerRestart& restart) {
   for (Entry& entry : entries_) entry.survives_in = 0;
   std::string wrong = FindTexts(reading);
   if (wrong.empty()) wrong = CheckWhole();
@@ -116,7 +117,7 @@ std::string Ledger::Check(const LedgerReading& reading, const LedgerRestart& res
   return wrong;
 }
 
-std::string Ledger::FindTexts(const LedgerReading& reading) {
+std::string PrefixChecker::FindTexts(const LedgerReading& reading) {
   for (const auto& [key, text] : reading.values) {
     if (std::string wrong = FindText(key, text); !wrong.empty()) return wrong;
   }
@@ -124,7 +125,7 @@ std::string Ledger::FindTexts(const LedgerReading& reading) {
 }
 
 // L1, for one key: which of its writes left this text. Those before it survived too.
-std::string Ledger::FindText(const LedgerKey& key, const std::string& text) {
+std::string PrefixChecker::FindText(const LedgerKey& key, const std::string& text) {
   const auto name = [&] { return fmt::format("key {} of database {}", key.second, key.first); };
   const auto found = by_key_.find(key);
   if (found == by_key_.end()) return fmt::format("L1: nobody wrote {}", name());
@@ -150,7 +151,7 @@ std::string Ledger::FindText(const LedgerKey& key, const std::string& text) {
 }
 
 // L2
-std::string Ledger::CheckWhole() const {
+std::string PrefixChecker::CheckWhole() const {
   for (const Entry& entry : entries_) {
     if (!Survived(entry) || entry.survives_in == entry.write.keys.size()) continue;
     return fmt::format("L2: survived in {} of its {} keys: {}", entry.survives_in,
@@ -160,7 +161,7 @@ std::string Ledger::CheckWhole() const {
 }
 
 // L3
-std::string Ledger::CheckOrder() const {
+std::string PrefixChecker::CheckOrder() const {
   const Entry* last = nullptr;
   for (const Entry& entry : entries_) {
     if (Survived(entry) && (last == nullptr || entry.invoke_ns > last->invoke_ns)) last = &entry;
@@ -175,7 +176,7 @@ std::string Ledger::CheckOrder() const {
 }
 
 // L6
-std::string Ledger::CheckConnections() const {
+std::string PrefixChecker::CheckConnections() const {
   std::map<uint32_t, const Entry*> missing;  // the first of each connection
   for (const Entry& entry : entries_) {
     // Without an answer nobody knows whether it was refused.
@@ -193,7 +194,7 @@ std::string Ledger::CheckConnections() const {
 }
 
 // L4
-std::string Ledger::CheckTicks(const LedgerReading& reading) const {
+std::string PrefixChecker::CheckTicks(const LedgerReading& reading) const {
   std::map<uint32_t, int64_t> survivors;
   for (const Entry& entry : entries_) {
     if (entry.write.ticks && Survived(entry)) ++survivors[entry.write.db];
@@ -225,7 +226,7 @@ std::string Ledger::CheckTicks(const LedgerReading& reading) const {
 }
 
 // L5
-std::string Ledger::CheckPromise(int64_t promised_before_ns) const {
+std::string PrefixChecker::CheckPromise(int64_t promised_before_ns) const {
   for (const Entry& entry : entries_) {
     const bool promised = entry.answered && Counts(entry) && entry.complete_ns < promised_before_ns;
     if (!promised || Survived(entry)) continue;
@@ -238,7 +239,7 @@ std::string Ledger::CheckPromise(int64_t promised_before_ns) const {
   return "";
 }
 
-void Ledger::Settle(const LedgerRestart& restart) {
+void PrefixChecker::Settle(const LedgerRestart& restart) {
   for (Entry& entry : entries_) {
     if (!Counts(entry)) continue;
     if (Survived(entry)) {
@@ -252,7 +253,7 @@ void Ledger::Settle(const LedgerRestart& restart) {
   }
 }
 
-std::string Ledger::Describe(const Entry& entry) {
+std::string PrefixChecker::Describe(const Entry& entry) {
   std::string text = fmt::format("[{:.6f} s, ", Seconds(entry.invoke_ns));
   text +=
       entry.complete_ns == kNeverNs ? "?]" : fmt::format("{:.6f} s]", Seconds(entry.complete_ns));

@@ -45,7 +45,7 @@ struct LedgerRestart {
   int64_t promised_before_ns = 0;
 };
 
-class Ledger {
+class PrefixChecker {
  public:
   // A write was sent; its number for Complete.
   size_t Begin(const LedgerWrite& write, int64_t now_ns);

@@ -41,7 +41,7 @@ struct LedgerTest : ::testing::Test {
     return ledger_.Judge(reading, {.read_ns = 1000, .promised_before_ns = promised_before});
   }
 
-  Ledger ledger_;
+  PrefixChecker ledger_;
 };
 
 TEST_F(LedgerTest, AcceptsAnyPrefixThatKeepsThePromise) {
