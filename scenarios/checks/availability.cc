@@ -124,9 +124,9 @@ bool Availability::ReachesQuorum(NodeNumber from, Voters voters) const {
     if (!number || seen_[*number].born_ns > born_by_ns) continue;
     if (skips_failed && node.health == cluster::Health::kFailed) continue;
     if (!Reaches(from, *number)) continue;
-    if (voters == Voters::kAll || Admits(*number, from)) votes += view.voters().VotesOf(node);
+    if (voters == Voters::kAll || Admits(*number, from)) votes += view.VotesOf(node);
   }
-  return votes >= view.voters().electorate().quorum();
+  return votes >= view.electorate().quorum();
 }
 
 // A voter goes by the later of its own in-sync set and the candidate's (V7 of voter.h).
@@ -153,10 +153,9 @@ bool Availability::Outvotes(NodeNumber candidate, NodeNumber owner) const {
   for (const auto& [id, node] : view.nodes()) {
     const std::optional<NodeNumber> voter = seen_.NumberOf(id);
     if (!voter || Reaches(owner, *voter)) continue;
-    if (Reaches(candidate, *voter) && Admits(*voter, candidate))
-      votes += view.voters().VotesOf(node);
+    if (Reaches(candidate, *voter) && Admits(*voter, candidate)) votes += view.VotesOf(node);
   }
-  return votes >= view.voters().electorate().quorum();
+  return votes >= view.electorate().quorum();
 }
 
 bool Availability::IsHeard(NodeNumber node) const {
@@ -171,7 +170,7 @@ bool Availability::IsHeard(NodeNumber node) const {
 bool Availability::HasOldData(NodeNumber node) const {
   const NodeView& view = *seen_.view(node);
   const cluster::ClusterNode& self = view.self();
-  if (!view.voters().electorate().norn_rules || view.SyncSetOf(self.shard) != nullptr) return false;
+  if (!view.electorate().norn_rules || view.SyncSetOf(self.shard) != nullptr) return false;
   for (NodeNumber i = 0; i < seen_.size(); ++i) {
     if (!seen_.Runs(i)) continue;
     const auto& reigns = seen_.view(i)->reigns();

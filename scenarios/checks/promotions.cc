@@ -11,12 +11,12 @@ constexpr int64_t kOutlivedNs = 5'000'000'000;
 }  // namespace
 
 void BackedPromotions::Judge(const Sighting& winner) {
-  const cluster::Electorate& electorate = winner.view->voters().electorate();
+  const cluster::Electorate& electorate = winner.view->electorate();
   if (!electorate.norn_rules) return;
   ++tally_.examined;
   const SeenNode& node = seen_[winner.node];
   const uint32_t votes =
-      winner.view->voters().VotesOf(votes_.VotersOf({node.shard, node.config_epoch}, node.id));
+      winner.view->VotesOf(votes_.VotersOf({node.shard, node.config_epoch}, node.id));
   if (votes >= electorate.quorum()) return;
   seen_.Fail(tally_, winner.node,
              fmt::format("took its shard over with epoch {} and {} of {} votes", node.config_epoch,

@@ -25,14 +25,14 @@ void FailByQuorum::See(NodeNumber by, const NodeView& view) {
   for (const auto& [id, node] : view.nodes()) {
     if (node.health != cluster::Health::kUp) book_.Suspects(by, id, seen_.now_ns());
   }
-  if (!book_.HasTable(by, view.voters().electorate().table)) NoteVoters(by, view);
+  if (!book_.HasTable(by, view.electorate().table)) NoteVoters(by, view);
 }
 
 void FailByQuorum::NoteVoters(NodeNumber by, const NodeView& view) {
-  SuspicionBook::Voters voters{.electorate = view.voters().electorate(), .votes = {}};
+  SuspicionBook::Voters voters{.electorate = view.electorate(), .votes = {}};
   for (const auto& [id, node] : view.nodes()) {
     const std::optional<NodeNumber> number = seen_.LastNumberOf(id);
-    if (number) voters.votes[*number] += view.voters().VotesOf(node);
+    if (number) voters.votes[*number] += view.VotesOf(node);
   }
   book_.NoteVoters(by, std::move(voters), seen_.now_ns());
 }

@@ -339,8 +339,8 @@ class SimulatedFleet final : public Fleet {
         return known.second.health == cluster::Health::kUp;
       });
       if (!all_up || seen.nodes().size() > site_.PresentNodes().size()) return false;
-      const cluster::Electorate& voters = seen.voters().electorate();
-      const uint32_t votes = seen.voters().VotesOf(std::set{view->self().id});
+      const cluster::Electorate& voters = seen.electorate();
+      const uint32_t votes = seen.VotesOf(std::set{view->self().id});
       if (votes > 0 && votes + voters.quorum() > voters.size) return false;
     }
     if (!view->self().owns_slots()) return true;

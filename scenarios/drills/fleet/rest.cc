@@ -26,7 +26,7 @@ class RestJudge {
           std::ranges::count(drained, view->self().id.str()) > 0) {
         drained_.insert(node);
       }
-      voters_ += view->voters().VotesOf(view->self()) > 0 ? 1 : 0;
+      voters_ += view->VotesOf(view->self()) > 0 ? 1 : 0;
     }
   }
 

@@ -132,11 +132,11 @@ bool AvailabilityChecker::HasQuorum() {
   bool spares_any = true;
   for (const size_t node : connected_) {
     const NodeView& view = ViewOf(node);
-    if (view.voters().VotesOf(view.self()) == 0) continue;
-    const cluster::Electorate& voters = view.voters().electorate();
+    if (view.VotesOf(view.self()) == 0) continue;
+    const cluster::Electorate& voters = view.electorate();
     has_voter = true;
-    has_quorum &= view.voters().VotesOf(ids) >= voters.quorum();
-    spares_any &= view.voters().VotesOf(view.self()) + voters.quorum() <= voters.size;
+    has_quorum &= view.VotesOf(ids) >= voters.quorum();
+    spares_any &= view.VotesOf(view.self()) + voters.quorum() <= voters.size;
   }
   if (!has_voter) return false;
   if (stage_.fleet == nullptr || site_.settings().layout.replicas == 0) return has_quorum;

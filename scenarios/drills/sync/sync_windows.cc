@@ -128,7 +128,7 @@ class SyncWindowsDrill {
 
   void AwaitVoters(size_t node, uint32_t votes) {
     site_.Await(CheckId::kOptionsHold, Duration::Seconds(20), [&] {
-      const uint32_t size = site_.host(node).view()->voters().electorate().size;
+      const uint32_t size = site_.host(node).view()->electorate().size;
       return size == votes ? "" : fmt::format("the table has {} votes, not {}", size, votes);
     });
   }
