@@ -105,7 +105,7 @@ class Clients(ReplicationCase):
         self.assertLess(number(server, "memory", "used_memory"), 60 * MB)
 
     def full_with_large_collections(self) -> Server:
-        """The data may grow by less than 8 MiB, and each of the keys set, zset and list has 12 MB."""
+        """The data may grow by about 10 MB, and each of the keys set, zset and list has 12 MB."""
         server = self.serve({"memory-limit": "104mb"})
         with server.wire() as wire:
             for i in range(1500):
@@ -113,7 +113,7 @@ class Clients(ReplicationCase):
                 wire.run("SADD", "set", member)
                 wire.run("GEOADD", "zset", 10, 10, member)
                 wire.run("RPUSH", "list", member)
-        self.assertEqual(server.ask("CONFIG", "SET", "maxmemory", "40mb"), "OK")
+        self.assertEqual(server.ask("CONFIG", "SET", "maxmemory", "38mb"), "OK")
         return server
 
     def test_a_result_that_does_not_fit_is_refused(self) -> None:
@@ -249,11 +249,11 @@ class Replicas(ReplicationCase):
 
 class Endpoints(EndpointCase):
     def test_forwarded_commands_that_wait_are_bounded_in_sum(self) -> None:
-        """Each transaction alone is within the limit of a request. Its first command waits, and the rest stays in its stream's inbox."""
+        """Each transaction alone is within the limit of a request. Its first write waits, and the rest stays in its stream's inbox."""
         owner, endpoint = self.member(LIMITED), self.member({"endpoint-only": "yes", "endpoint-timeout": "60000"})
         self.form([owner], others=[endpoint])
         write(owner, 4000)
-        self.assertEqual(owner.ask("CLIENT", "PAUSE", 600_000, "ALL"), "OK")
+        self.assertEqual(owner.ask("CLIENT", "PAUSE", 600_000, "WRITE"), "OK")
         transaction = encode(["MULTI"]) + encode(["SET", "key", VALUE]) * 500 + encode(["EXEC"])
         for _ in range(12):
             self.connect(endpoint).send(transaction)
