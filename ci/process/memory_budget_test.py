@@ -131,6 +131,15 @@ class Clients(ReplicationCase):
             server.ask("DEL", "to")
             wait_for(lambda: server.ask("SET", "to", "kept") == "OK", "the node has room")
 
+    def test_too_little_room_for_the_program_is_logged(self) -> None:
+        small, enough = (self.serve({"memory-limit": limit, "maxmemory": "75%"}) for limit in ("96mb", "192mb"))
+        if small.info("memory")["mem_allocator"] != "jemalloc":
+            # reason: a build with sanitizers has no jemalloc; owner: net/client/budget_enforcer.h
+            self.skipTest("the node does not know its resident memory")
+        wait_for(lambda: "Leave at least 48 MiB" in small.log(), "the node warns")
+        wait_for(lambda: "Memory budget: " in enough.log(), "the other node has its budget")
+        self.assertNotIn("Leave at least", enough.log())
+
     def test_a_small_result_of_large_keys_is_stored(self) -> None:
         server = self.full_with_large_collections()
         for line, count in (("SDIFFSTORE to set set", 0), ("ZRANGESTORE to zset 0 19", 20), ("SORT list BY nosort LIMIT 0 20 STORE to", 20),

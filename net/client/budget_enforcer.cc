@@ -19,6 +19,8 @@ namespace {
 constexpr uint64_t kGrowthBytesPerMs = 1 << 20;
 constexpr uint64_t kResidentPeriodMinMs = 5;
 constexpr uint64_t kResidentPeriodMaxMs = 1000;
+// Half of it is for the program, its stacks and the allocator, which do not shrink with the limit.
+constexpr uint64_t kRoomBytesMin = uint64_t{48} << 20;
 constexpr Duration kReliefPause = Duration::Millis(1);
 constexpr Duration kExhaustedLinePeriod = Duration::Seconds(10);
 
@@ -110,6 +112,15 @@ void BudgetEnforcer::LogPlan() {
         "Memory budget: {} bytes for buffers, of which {} for the replication backlog (limit {}, "
         "maxmemory {})",
         budget, backlog, config::MemoryLimit(options), options.maxmemory);
+  }
+  const uint64_t room = config::MemoryLimit(options) - options.maxmemory;
+  env::Allocator* const allocator = env::Allocator::Of(node_.env());
+  const bool is_measured = allocator != nullptr && allocator->ResidentBytes() != 0;
+  if (is_measured && !options.cluster_witness && room < kRoomBytesMin) {
+    state().log.Warning(
+        "Only {} bytes lie between maxmemory and the memory limit: under heavy load the process "
+        "may exceed the limit. Leave at least {} MiB, by a lower maxmemory or a higher limit.",
+        room, kRoomBytesMin >> 20);
   }
   if (backlog <= budget / 4 * 3) return;
   state().log.Warning(
