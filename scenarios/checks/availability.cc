@@ -125,14 +125,14 @@ bool Availability::ReachesQuorum(NodeNumber from, Voters voters) const {
     if (!number || seen_[*number].born_ns > born_by_ns) continue;
     if (skips_failed && node.health == cluster::Health::kFailed) continue;
     if (!Reaches(from, *number)) continue;
-    if (voters == Voters::kAll || Admits(*number, from)) votes += view.voters().VotesOf(node);
+    if (voters == Voters::kAll || Admits(*number, from)) votes += view.VotesOf(node);
   }
   return IsQuorum(votes, from);
 }
 
 // The votes are as the node counts them. But a controller owes the cluster a quorum after the first fault of one node (elastic.md).
 bool Availability::IsQuorum(uint32_t votes, NodeNumber of) const {
-  if (votes >= seen_.view(of)->voters().electorate().quorum()) return true;
+  if (votes >= seen_.view(of)->electorate().quorum()) return true;
   const auto is_fault = [](const Disruption& disruption) { return disruption.Has(cost::kFault); };
   return was_fault_tolerant_ && votes > 0 && std::ranges::count_if(disruptions_, is_fault) == 1 &&
          std::ranges::find_if(disruptions_, is_fault)->node != of;
@@ -162,8 +162,7 @@ bool Availability::Outvotes(NodeNumber candidate, NodeNumber owner) const {
   for (const auto& [id, node] : view.nodes()) {
     const std::optional<NodeNumber> voter = seen_.NumberOf(id);
     if (!voter || Reaches(owner, *voter)) continue;
-    if (Reaches(candidate, *voter) && Admits(*voter, candidate))
-      votes += view.voters().VotesOf(node);
+    if (Reaches(candidate, *voter) && Admits(*voter, candidate)) votes += view.VotesOf(node);
   }
   return IsQuorum(votes, candidate);
 }
@@ -180,7 +179,7 @@ bool Availability::IsHeard(NodeNumber node) const {
 bool Availability::HasOldData(NodeNumber node) const {
   const NodeView& view = *seen_.view(node);
   const cluster::ClusterNode& self = view.self();
-  if (!view.voters().electorate().norn_rules || view.SyncSetOf(self.shard) != nullptr) return false;
+  if (!view.electorate().norn_rules || view.SyncSetOf(self.shard) != nullptr) return false;
   for (NodeNumber i = 0; i < seen_.size(); ++i) {
     if (!seen_.Runs(i)) continue;
     const auto& reigns = seen_.view(i)->reigns();
@@ -199,10 +198,9 @@ void Availability::LookForClients() {
     if (!seen_.Runs(node)) continue;
     Record(node);
     const NodeView& view = *seen_.view(node);
-    const uint32_t votes = view.voters().VotesOf(view.self());
+    const uint32_t votes = view.VotesOf(view.self());
     has_voter |= votes > 0;
-    spares_any &= votes == 0 ||
-                  votes + view.voters().electorate().quorum() <= view.voters().electorate().size;
+    spares_any &= votes == 0 || votes + view.electorate().quorum() <= view.electorate().size;
   }
   was_fault_tolerant_ |= watch_.bounds().keeps_quorum && has_voter && spares_any &&
                          !Happened(disruptions_, cost::kFault);

@@ -96,8 +96,7 @@ bool TakeoverTracker::IsCandidate(NodeNumber node, const Takeover& takeover) con
   if (!seen_.Runs(node)) return false;
   const NodeView& view = *seen_.view(node);
   const cluster::ClusterNode& self = view.self();
-  if (self.is_primary() || self.told.no_failover || !view.voters().electorate().norn_rules)
-    return false;
+  if (self.is_primary() || self.told.no_failover || !view.electorate().norn_rules) return false;
   // Voters choose among the members of an in-sync set, whatever the others have.
   if (view.SyncSetOf(self.shard) != nullptr) return false;
   if (seen_[node].born_ns > takeover.began.ns - SeenCluster::kToldAfterNs) return false;
@@ -105,7 +104,7 @@ bool TakeoverTracker::IsCandidate(NodeNumber node, const Takeover& takeover) con
   for (NodeNumber other = 0; other < seen_.size(); ++other) {
     if (seen_.Reaches(node, other, kElectionLatencyMax)) reached.insert(seen_[other].id);
   }
-  return view.voters().VotesOf(reached) >= view.voters().electorate().quorum();
+  return view.VotesOf(reached) >= view.electorate().quorum();
 }
 
 // ---- what the nodes hold ----
