@@ -139,6 +139,8 @@ class Clients(ReplicationCase):
         wait_for(lambda: "Leave at least 48 MiB" in small.log(), "the node warns")
         wait_for(lambda: "Memory budget: " in enough.log(), "the other node has its budget")
         self.assertNotIn("Leave at least", enough.log())
+        none = self.serve({"memory-limit": "256mb", "maxmemory": "1gb"})
+        wait_for(lambda: "Only 0 bytes lie between" in none.log(), "a node without any room warns")
 
     def test_a_small_result_of_large_keys_is_stored(self) -> None:
         server = self.full_with_large_collections()

@@ -106,21 +106,22 @@ void BudgetEnforcer::LogPlan() {
   if (budget == logged_budget_bytes_ && backlog == logged_backlog_bytes_) return;
   logged_budget_bytes_ = budget;
   logged_backlog_bytes_ = backlog;
+  const uint64_t room =
+      std::max(config::MemoryLimit(options), options.maxmemory) - options.maxmemory;
+  env::Allocator* const allocator = env::Allocator::Of(node_.env());
+  const bool is_measured = allocator != nullptr && allocator->ResidentBytes() != 0;
+  if (is_measured && options.maxmemory != 0 && !options.cluster_witness && room < kRoomBytesMin) {
+    state().log.Warning(
+        "Only {} bytes lie between maxmemory and the memory limit: under heavy load the process "
+        "may exceed the limit. Leave at least {} MiB, by a lower maxmemory or a higher limit.",
+        room, kRoomBytesMin >> 20);
+  }
   if (budget == 0) return;
   if (config::HasTightBudget(options)) {
     state().log.Notice(
         "Memory budget: {} bytes for buffers, of which {} for the replication backlog (limit {}, "
         "maxmemory {})",
         budget, backlog, config::MemoryLimit(options), options.maxmemory);
-  }
-  const uint64_t room = config::MemoryLimit(options) - options.maxmemory;
-  env::Allocator* const allocator = env::Allocator::Of(node_.env());
-  const bool is_measured = allocator != nullptr && allocator->ResidentBytes() != 0;
-  if (is_measured && !options.cluster_witness && room < kRoomBytesMin) {
-    state().log.Warning(
-        "Only {} bytes lie between maxmemory and the memory limit: under heavy load the process "
-        "may exceed the limit. Leave at least {} MiB, by a lower maxmemory or a higher limit.",
-        room, kRoomBytesMin >> 20);
   }
   if (backlog <= budget / 4 * 3) return;
   state().log.Warning(

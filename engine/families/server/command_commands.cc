@@ -164,7 +164,8 @@ void ReplyInfo(ReplyWriter& reply, const CommandSpec& spec) {
   reply.Integer(spec.arity);
   const uint64_t derived =
       (spec.movable_keys ? kMovableKeys : 0) | (ModuleOf(spec).empty() ? 0 : kOfModule);
-  ReplyFlags(reply, spec.flags | derived, kFlagNames);
+  // The high half of a row's flags is norn's own, and overlaps the derived ones.
+  ReplyFlags(reply, (spec.flags & UINT32_MAX) | derived, kFlagNames);
   reply.Integer(spec.first_key);
   reply.Integer(spec.last_key);
   reply.Integer(spec.key_step);
