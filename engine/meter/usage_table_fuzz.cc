@@ -14,7 +14,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::optional<Note> note = Note::Decode(bytes);
   if (!note) return 0;
   CHECK(Note::Decode(note->Encode()) == note);
-  UsageTable usage table;
+  UsageTable table;
   table.Merge(note->cells);
   const uint64_t version = table.version();
   table.Merge(note->cells);

@@ -26,7 +26,7 @@ TEST(UsageTable, CountsOnceHoweverOftenCopiesMeet) {
 }
 
 TEST(UsageTable, AnOlderGatherChangesNothing) {
-  UsageTable usage table;
+  UsageTable table;
   for (const uint64_t commands : {5, 3, 6}) table.Count("a", AnnRan(commands));
   EXPECT_EQ(CommandsOfAnn(table), 6u);
 }
@@ -65,7 +65,7 @@ TEST(UsageTable, ChangesComeInPiecesAndOnlyOnce) {
 }
 
 TEST(UsageTable, RefusesAFileWithAnyByteChangedOrCut) {
-  UsageTable usage table;
+  UsageTable table;
   table.Count("a", AnnRan(300));
   const std::string file = table.FileBytes();
   for (size_t at = 0; at < file.size(); ++at) {
