@@ -298,7 +298,7 @@ void SnapshotOffer::ListSources(const Session& session, ReplyWriter& reply) {
 }
 
 SnapshotOffer::Answer SnapshotOffer::Step(std::string_view verb, ClientId client) {
-  if (WordIs(verb, "prepare")) return Prepare(client);
+  if (WordIs(verb, "prepare")) return MakeOffer(client);
   if (WordIs(verb, "persist")) return Persist(client);
   const std::shared_ptr<Offer> offer = offer_ && offer_->client() == client ? offer_ : nullptr;
   if (WordIs(verb, "drop")) {
@@ -320,7 +320,7 @@ SnapshotOffer::Answer SnapshotOffer::Persist(ClientId client) {
   return {Answer::Kind::kError, fmt::format("IOERR cannot save: {}", MessageOf(durable.status()))};
 }
 
-SnapshotOffer::Answer SnapshotOffer::Prepare(ClientId client) {
+SnapshotOffer::Answer SnapshotOffer::MakeOffer(ClientId client) {
   if (const std::shared_ptr<Offer> last = offer_; last && last->InUse()) last->FailIfClientLeft();
   if (offer_ && offer_->InUse()) return {Answer::Kind::kError, "BUSY another backup is under way"};
   const auto offer = offer_ = std::make_shared<Offer>(node_, replication_, client);

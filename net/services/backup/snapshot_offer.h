@@ -49,7 +49,7 @@ class SnapshotOffer final : public Service, public BackupControl {
   void ListSources(const Session& session, ReplyWriter& reply);
   // Executor 0.
   Answer Step(std::string_view verb, ClientId client);
-  Answer Prepare(ClientId client);
+  Answer MakeOffer(ClientId client);
   Answer Persist(ClientId client);
 
   Node& node_;
