@@ -67,6 +67,7 @@ void BudgetEnforcer::Start() {
   account().recount = [this] { Recount(); };
   account().on_shortage = [this] { OnShortage(); };
   node_.journal().Listen(this);
+  if (config::BufferBudget(state().options()) == 0) LogPlan();  // then nothing calls Recount
   env::Allocator* const allocator = env::Allocator::Of(node_.env());
   if (allocator == nullptr || allocator->ResidentBytes() == 0) return;
   SpawnFiber(node_.env().executor(), [this, allocator] { WatchResidentMemory(*allocator); });
