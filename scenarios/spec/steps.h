@@ -169,13 +169,15 @@ enum class Watcher : uint8_t {
   kSentinels,
   kReplies,
   kShared,
-  kRestore
+  kRestore,
+  kInitial,
+  kMoving
 };
 // By Watcher.
 inline constexpr auto kWatcherNames = std::to_array<std::string_view>(
     {"commits", "documents", "jobs", "status", "backups", "prometheus", "endpoints", "pipelines",
      "caches", "rights", "scans", "sessions", "channels", "sentinels", "replies", "shared",
-     "restore"});
+     "restore", "initial", "moving"});
 absl::StatusOr<Watcher> ParseWatcher(std::string_view line);
 std::string WatcherNames();
 

@@ -2,6 +2,7 @@
 // its connection. That also holds for a value that is cached until all has healed, and then the invalidation is prompt again.
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -46,7 +47,7 @@ class CacheWatch {
     if (!read.ok()) return site_.Sleep(kCachePingPause);
     if (races && (!stage_.only_planned || read.text() == std::to_string(version_))) return;
     if (!races) {
-      site_.Sleep(Duration::Millis(site_.prng().Between(0, kCacheHoldMsMax)));
+      site_.Sleep(DrawHold());
       while (!changed && !stage_.calm) changed = Change();
     }
     if (changed) AwaitInvalidation(read.node);
@@ -67,6 +68,20 @@ class CacheWatch {
   }
 
  private:
+  // Often until the work of the next step is under way.
+  Duration DrawHold() {
+    const std::optional<Duration> step = stage_.NextStepWithin(Duration::Millis(kCacheHoldMsMax));
+    const int64_t hold_ms = site_.prng().Between(0, kCacheHoldMsMax);
+    return step && hold_ms % 3 != 0 ? *step + Duration::Millis(hold_ms / 5)
+                                    : Duration::Millis(hold_ms);
+  }
+
+  // The reply to PING then follows the invalidations of all acknowledged writes. An endpoint learns of a new owner only later.
+  bool IsPrompt() const {
+    return stage_.steps_begun == 0 ||
+           (stage_.only_planned && stage_.disruptions.empty() && stage_.open_moves.contains(tag_));
+  }
+
   // With working feeds the invalidation names its key, and comes before the reply to PING.
   std::string WhyNotPrompt() {
     const Answer read = reader_.Ask({{"GET", key_}});
@@ -109,8 +124,7 @@ class CacheWatch {
       const auto invalidates = [this](const Reply& push) { return IsInvalidation(push); };
       if (std::ranges::any_of(reader_.TakePushes(), invalidates)) break;
       if (stage_.Happened(cost::kRuin)) return;
-      // While nothing happens, the reply to PING follows the invalidations of all acknowledged writes.
-      if (stage_.steps_begun > 0 && age <= kCacheDroppedWithin) continue;
+      if (!IsPrompt() && age <= kCacheDroppedWithin) continue;
       return site_.Judge(
           CheckId::kRepliesTrue,
           fmt::format("stale: a client of node{} still caches {}, {} ms after it changed", node,

@@ -144,7 +144,41 @@ void SendPipeline(Stage& stage, PortClient& client) {
   if (!with_absent_keys) JudgeUndisturbed(stage, commands, answer);
 }
 
+// The endpoint routes by a key that is nowhere, so to the target. The list may still be at the source.
+void WriteBesideAbsentKey(Stage& stage, PortClient& client, size_t tag) {
+  Site& site = stage.site;
+  const size_t number = stage.lists.Begin(tag, site.Now());
+  const std::string absent = stage.tags[tag] + "absent";
+  const std::string list = stage.ListOf(tag);
+  const std::string element = std::to_string(number);
+  const Commands script = {
+      {"EVAL", "return redis.call('RPUSH', ARGV[2], ARGV[1])", "1", absent, element, list}};
+  const Commands transaction = {{"WATCH", absent}, {"MULTI"}, {"RPUSH", list, element}, {"EXEC"}};
+  const Commands& commands = site.prng().OneIn(2) ? script : transaction;
+  const Answer answer = client.Ask(commands);
+  stage.Tell(fmt::format("node{} to write {} after {}: {}", answer.node, number, commands[0][0],
+                         answer.answered() ? FlatText(answer.replies.back()) : "no reply"));
+  const bool aborted = answer.ok() && answer.replies.back().IsNull();
+  stage.lists.EndAtEndpoint(number, aborted ? ListRecorder::Fate::kRefused : FateOf(answer),
+                            site.Now());
+  if (!answer.error().empty()) client.Close();
+}
+
 }  // namespace
+
+void WatchMovingSlots(Stage& stage) {
+  Site& site = stage.site;
+  const Door door = EndpointDoor(site);
+  if (door.nodes.empty()) return;
+  site.Together(kScriptTags, [&](size_t tag) {
+    PortClient client(site, door, kPatientTimeout);
+    const auto has_work = [&] { return stage.calm || stage.open_moves.contains(tag); };
+    while (site.AwaitStep(Instant::Never(), has_work) && !stage.calm) {
+      GuestThinks(site);
+      WriteBesideAbsentKey(stage, client, tag);
+    }
+  });
+}
 
 void WatchEndpoints(Stage& stage) {
   const Door door = EndpointDoor(stage.site);

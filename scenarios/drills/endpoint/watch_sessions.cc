@@ -94,11 +94,33 @@ class QueueRound {
     return false;
   }
 
+  // Often so that the job is on its way when the next step begins.
+  Duration DrawWait() {
+    if (stage_.calm) return Duration::Millis(5);
+    const std::optional<Duration> step = stage_.NextStepWithin(Duration::Millis(kWorkerWaitMsMax));
+    if (!step || site_.prng().OneIn(3))
+      return Duration::Millis(site_.prng().Between(0, kWorkerWaitMsMax));
+    // A connection, a greeting, and the way to the owner.
+    const int64_t trips_ns = 8 * site_.world().fabric().options().link.latency.ns;
+    return *step - Duration::Nanos(site_.prng().Between(0, trips_ns));
+  }
+
+  // Tells whether nothing has happened but an orderly stop of the worker's endpoint, which then passes on what it has popped.
+  bool OnlyEndpointStopped() const {
+    bool stopped = false;
+    for (const Disruption& one : stage_.disruptions) {
+      if (one.ended < began_ - stage_.recovery) continue;
+      if (one.node != node_ || !one.Has(cost::kStop) || one.Has(cost::kDeath)) return false;
+      stopped |= one.began >= began_;
+    }
+    return stopped;
+  }
+
   void Produce(bool after_healing) {
     const auto wait_until = [this](Instant until) {
       while (!returned_ && site_.Now() < until) site_.Sleep(kQueueLook);
     };
-    site_.Sleep(Duration::Millis(stage_.calm ? 5 : site_.prng().Between(0, kWorkerWaitMsMax)));
+    site_.Sleep(DrawWait());
     while (after_healing && !stage_.ended && !returned_) site_.Sleep(kQueueLook * 5);
     for (uint64_t job = 0; !returned_; ++job) {
       if (job == 0 || AskUndisturbed(stage_, producer_, {{"LLEN", key_}}).text() == "0") {
@@ -113,7 +135,13 @@ class QueueRound {
 
   // A pop whose outcome is unknown may have taken one job.
   void CheckList(const Answer& taken) {
-    const Answer left = producer_.Ask({{"LRANGE", key_, "0", "-1"}, {"DEL", key_}});
+    Commands read = {{"LRANGE", key_, "0", "-1"}};
+    // The producer's endpoint may be the one that stops.
+    while (OnlyEndpointStopped() && !stage_.ended && !producer_.Ask(read).ok()) {
+      site_.Sleep(kQueueLook);
+    }
+    read.push_back({"DEL", key_});
+    const Answer left = producer_.Ask(read);
     if (!left.answered() || left.replies[0].IsError()) return;
     if (!all_known_ || window_.MayHaveLostWrites()) return;
     std::vector<std::string> jobs;
@@ -121,7 +149,9 @@ class QueueRound {
     for (const Reply& job : left.replies[0].elements) jobs.push_back(job.text);
     std::vector<std::string> expected = pushed_;
     if (taken.ok() && !expected.empty()) expected[0] = fmt::format("{} {}", key_, expected[0]);
-    if (FateOf(taken) == ListRecorder::Fate::kUnknown && jobs.size() < expected.size()) {
+    const bool may_have_popped = FateOf(taken) == ListRecorder::Fate::kUnknown &&
+                                 (taken.answered() || !OnlyEndpointStopped());
+    if (may_have_popped && jobs.size() < expected.size()) {
       expected.erase(expected.begin());
     }
     site_.Judge(CheckId::kRepliesTrue,
@@ -138,6 +168,7 @@ class QueueRound {
   Site& site_;
   const std::string key_;
   const LossWindow window_;
+  const Instant began_ = site_.Now();
   const size_t node_;    // of the worker's endpoint
   const uint32_t life_;  // of that node
   PortClient worker_;

@@ -18,6 +18,7 @@
 #include "scenarios/drills/fleet/machines.h"
 #include "scenarios/drills/fleet/rest.h"
 #include "scenarios/drills/fleet/slot_book.h"
+#include "scenarios/drills/script/initial_data.h"
 #include "scenarios/drills/script/true_state.h"
 
 namespace norn::scenarios::drills {
@@ -61,6 +62,7 @@ class SimulatedFleet final : public Fleet {
       story();
       if (!stage_.Happened(cost::kRuin)) Audit();
       load_.End();
+      CheckInitialDataAfterCrash(stage_);
       machines_.End();
       ended_ = true;
     });
@@ -170,7 +172,37 @@ class SimulatedFleet final : public Fleet {
           !troubled && stage_.open_moves.empty() && now - LastStir(now) > kStillAfter;
       site_.Judge(CheckId::kOptionsHold, book_.Judge(now, troubled, still));
       site_.Judge(CheckId::kOptionsHold, KnownStranger(site_));
+      site_.Judge(CheckId::kOptionsHold, ForgottenEarly());
     }
+  }
+
+  // A node may stay away for elastic-replace-after. Only the first fault counts, since the node may have seemed away before a later one.
+  std::string ForgottenEarly() {
+    const auto fault = std::ranges::find_if(
+        stage_.disruptions, [](const Disruption& one) { return one.Has(~cost::kHandOver); });
+    if (fault == stage_.disruptions.end() || !fault->Has(cost::kFault) || !fault->led) return "";
+    const size_t away = fault->node;
+    const Duration lasts = site_.Now() - fault->began;
+    const int64_t allowed_s = ParseInt64(site_.Option("elastic-replace-after", "120")).value_or(0);
+    if (fault->ended != Instant::Never() || lasts >= Duration::Seconds(allowed_s) * 3 / 4)
+      return "";
+    if (!site_.stays(away) || !site_.is_present(away) || stage_.Happened(cost::kMending)) return "";
+    const std::optional<cluster::NodeId> id = cluster::NodeId::Parse(stage_.ids[away]);
+    for (size_t node = 0; id && node < site_.founders(); ++node) {
+      const NodeView* const view = RunningView(site_, node);
+      if (view == nullptr || site_.host(node).deaths() > 0 || view->Find(*id) != nullptr) continue;
+      if (MayBeDrained(away)) return "";
+      return fmt::format("forgotten: node{} has forgotten node{}, which is away for {} ms of {} s",
+                         node, away, lasts.millis(), allowed_s);
+    }
+    return "";
+  }
+
+  bool MayBeDrained(size_t node) const {
+    return std::ranges::any_of(site_.scenario().drill.steps, [node](const std::string& line) {
+      return absl::StrContains(line, "DRAIN " + Machines::NameOf(node)) ||
+             absl::StrContains(line, fmt::format("DRAIN $id({})", node));
+    });
   }
 
   void JudgeRelease(size_t first) {

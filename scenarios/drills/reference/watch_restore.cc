@@ -53,11 +53,8 @@ void FillSource(Stage& stage, ReferenceServer& source) {
 std::string WhatTheClusterLacks(Stage& stage, const Dataset& expected) {
   const std::optional<Dataset> got = ReadClusterDataset(stage.site);
   if (!got) return "restore: a primary does not show its keys";
-  // Every fourth client and the watcher `endpoints` send any command, also FUNCTION FLUSH.
-  const bool may_flush =
-      stage.site.scenario().clients.count.high >= 4 || HasWatcher(stage.site, Watcher::kEndpoints);
   for (const auto& [name, value] : expected) {
-    if (may_flush && name.starts_with("library ")) continue;
+    if (MayFlushLibraries(stage.site) && name.starts_with("library ")) continue;
     const auto found = got->find(name);
     // Only the digest is compared, since MIGRATE shifts an expiry by the time that it takes.
     if (found != got->end() && found->second.starts_with(value.substr(0, value.find(' '))))

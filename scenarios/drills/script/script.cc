@@ -10,6 +10,7 @@
 #include "scenarios/drills/drills.h"
 #include "scenarios/drills/script/drawn_steps.h"
 #include "scenarios/drills/script/fleet.h"
+#include "scenarios/drills/script/initial_data.h"
 #include "scenarios/drills/script/membership_steps.h"
 #include "scenarios/drills/script/mender.h"
 #include "scenarios/drills/script/orders.h"
@@ -50,7 +51,8 @@ class ScriptDrill {
   void Play() {
     if (!site_.scenario().fleet.enabled()) {
       Settle();
-      return PlaySteps();
+      PlaySteps();
+      return CheckInitialDataAfterCrash(stage_);
     }
     const std::unique_ptr<Fleet> fleet = MakeFleet(stage_, steps_);
     stage_.fleet = fleet.get();
@@ -61,6 +63,10 @@ class ScriptDrill {
   void PlaySteps() {
     const size_t workers = static_cast<size_t>(site_.scenario().clients.count.Draw(site_.prng()));
     const size_t nodes = site_.nodes();
+    if (WriteInitialData(stage_)) {
+      site_.Await(CheckId::kCopiesEqual, kHealWithin, [this] { return Disagreement(); });
+      SaveInitialData(stage_);
+    }
     std::ranges::fill(stage_.served_at, site_.Now());
     const std::vector<std::string>& watchers = site_.scenario().drill.watchers;
     const size_t first_watcher = 2 + kScriptTags + nodes + workers;
@@ -120,6 +126,7 @@ class ScriptDrill {
     const Instant began = site_.Now();
     const std::vector<DrawnStep> steps = AllSteps(site_);
     const Duration duration = Duration::Nanos(site_.scenario().duration_ns);
+    for (const DrawnStep& drawn : steps) stage_.steps_due.insert(began + drawn.step.at);
     site_.Together(steps.size() + 1, [&](size_t i) {
       if (i == steps.size()) {
         site_.Sleep(duration);
@@ -178,6 +185,10 @@ class ScriptDrill {
         return WatchSharedConfig(stage_);
       case Watcher::kRestore:
         return WatchRestore(stage_);
+      case Watcher::kMoving:
+        return WatchMovingSlots(stage_);
+      case Watcher::kInitial:
+        return;  // it acts before and after the steps
     }
   }
 
@@ -318,6 +329,7 @@ class ScriptDrill {
       });
     }
     clients_.AuditWorkload();
+    CheckInitialData(stage_);
     // These may shorten a list within a term, or give a slot two primaries.
     if (!stage_.Happened(cost::kKeys | cost::kMending | cost::kOverrules | cost::kPromise)) {
       stage_.writes.CheckTerms(stage_.observer.reigns(), [](auto...) { return true; });

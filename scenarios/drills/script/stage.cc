@@ -6,6 +6,7 @@
 #include "engine/base/number.h"
 #include "scenarios/drills/script/fleet.h"
 #include "scenarios/drills/script/orders.h"
+#include "scenarios/drills/script/true_state.h"
 #include "scenarios/drills/script/watchers.h"
 
 namespace norn::scenarios::drills {
@@ -46,6 +47,34 @@ std::string TagOfShard(const Site& site, size_t shard, const std::vector<std::st
   }
 }
 
+bool IsOnlyCopy(const Stage& stage, size_t node) {
+  const Site& site = stage.site;
+  const NodeView* const view = site.host(node).view();
+  if (view == nullptr || !view->self().is_primary()) return false;
+  // MIGRATE waits for the target's replicas only with synchronous replication.
+  if (!stage.promised && !view->importing().empty()) return true;
+  return std::ranges::none_of(site.PresentNodes(), [&](size_t other) {
+    const NodeView* const replica = RunningView(site, other);
+    return replica != nullptr && replica->self().primary == view->self().id &&
+           replica->self().history.has_data;
+  });
+}
+
+// The engine of an earlier release does not show its data, so the probe tells which writes two nodes have.
+void NoteProbedAsReplicated(Stage& stage) {
+  const Site& site = stage.site;
+  if (site.Option(kReleaseOption, kThisRelease).find(kThisRelease) != std::string::npos) return;
+  if (!IsOnlyFault(stage.disruptions, stage.disruptions.size() - 1, stage.recovery)) return;
+  for (const ReplicationPair& pair : ReplicationPairs(site)) {
+    for (size_t tag = 0; tag < kScriptTags; ++tag) {
+      if (stage.open_moves.contains(tag)) continue;
+      for (const size_t number : stage.probed[{pair.replica, tag}]) {
+        stage.writes.NoteReplicated(static_cast<WriteId>(number));
+      }
+    }
+  }
+}
+
 }  // namespace
 
 Stage::Stage(Site& on)
@@ -79,11 +108,22 @@ Stage::Stage(Site& on)
 
 Disruption& Stage::Begin(size_t node, Costs costs) {
   // The others need no proxy, for anything.
-  if (site.is_proxy(node) && (costs & cost::kFault) != 0) costs = cost::kAway;
+  if (site.is_proxy(node) && (costs & cost::kFault) != 0)
+    costs = cost::kAway | (costs & cost::kStop);
   if (fleet != nullptr && (costs & cost::kFault) != 0) fleet->NoteReplicatedValues();
   Disruption& disruption = observer.Begin(node, costs);
   if (!site.is_cluster()) disruption.led = node == 0 || Happened(cost::kRoles);
+  if (site.is_cluster() && (costs & cost::kFault) != 0) {
+    struck_only_copy |= IsOnlyCopy(*this, node);
+    NoteProbedAsReplicated(*this);
+  }
   return disruption;
+}
+
+std::optional<Duration> Stage::NextStepWithin(Duration span) const {
+  const auto next = steps_due.upper_bound(site.Now());
+  if (next == steps_due.end() || *next - site.Now() > span) return std::nullopt;
+  return *next - site.Now();
 }
 
 bool Stage::HappenedAt(size_t node, Costs costs, Instant since) const {

@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "scenarios/checks/disruption.h"
@@ -50,6 +51,8 @@ struct Stage {
   Words Expand(Words words) const;
   // A command that costs nothing, ready to be sent.
   Words NextChatter();
+  // Returns the time until the next step is due, if that is within `span`. A client can then have work in progress at that step.
+  std::optional<Duration> NextStepWithin(Duration span) const;
   // Asks a node for its id, where it answers.
   void LearnId(Caller& caller, size_t node);
 
@@ -80,6 +83,10 @@ struct Stage {
   ListRecorder lists;
   bool calm = false;   // the trouble is over, and so is the work of most clients
   bool ended = false;  // all has healed
+  std::set<Instant> steps_due;
+  bool struck_only_copy = false;  // a fault has hit a primary whose keys no replica need have
+  // By node and tag: the last writes that the probe has seen there.
+  std::map<std::pair<size_t, size_t>, std::vector<size_t>> probed;
 };
 
 }  // namespace norn::scenarios::drills

@@ -23,6 +23,11 @@ inline bool HasWatcher(const Site& site, Watcher watcher) {
                             kWatcherNames[static_cast<size_t>(watcher)]) > 0;
 }
 
+// Every fourth client and the watcher `endpoints` send any command, also FUNCTION FLUSH.
+inline bool MayFlushLibraries(const Site& site) {
+  return site.scenario().clients.count.high >= 4 || HasWatcher(site, Watcher::kEndpoints);
+}
+
 // With synchronous replication no reply shows a write that is not committed, whichever command wrote and whichever reads.
 void WatchCommits(Stage& stage);
 // A query finds exactly the keys that match: after any change of a key or its deadline, and while the index is rebuilt.
@@ -53,6 +58,8 @@ void WatchPrometheus(Stage& stage);
 void WatchEndpoints(Stage& stage);
 // The writes of a pipeline to one slot take effect in their order.
 void WatchPipelines(Stage& stage);
+// While a slot moves key by key, a write that names another key than it changes makes no second copy of that key.
+void WatchMovingSlots(Stage& stage);
 // A client that caches a value is told when it has changed.
 void WatchCaches(Stage& stage);
 // What the owner of a key refuses a user, it refuses through an endpoint too.

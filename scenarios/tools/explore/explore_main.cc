@@ -185,8 +185,7 @@ class Explorer {
     const std::vector<SweepCase> cases = command_.sweep.Cases(seed);
     std::vector<SweepRun> clean;
     for (const SweepCase& one : cases) clean.push_back(one.clean);
-    std::vector<SweepRun> runs;
-    std::vector<std::string> step_of_run;
+    std::vector<SweepTrace> traces;
     const auto plan = [&](size_t number, StoryOutcome& outcome) {
       const std::vector<std::string>& steps = outcome.counts.protocol_steps;
       if (outcome.check.empty() && (steps.empty() || steps.size() >= kStepNumberMax)) {
@@ -197,25 +196,26 @@ class Explorer {
       for (Counts* const counts : {&outcome.counts.steps, &outcome.counts.idle_steps}) {
         if (counts->contains("kill") && --counts->at("kill") == 0) counts->erase("kill");
       }
-      if (!outcome.check.empty()) return;
-      for (const SweepRun& run : command_.sweep.RunsOf(cases[number], steps.size())) {
-        runs.push_back(run);
-        step_of_run.push_back(steps[run.step - 1]);
-      }
+      if (outcome.check.empty()) traces.push_back({cases[number], steps});
     };
     std::string failed = PlayRuns(clean, "without faults", plan);
     if (!failed.empty() || Stops()) return failed;
+    const std::vector<SweepRun> runs = command_.sweep.Runs(traces);
     return PlayRuns(runs, "with faults", [&](size_t number, StoryOutcome& outcome) {
+      const SweepRun& run = runs[number];
+      const SweepRun without_fault{run.operation, run.variant, run.seed};
+      const auto is_its_trace = [&](const SweepTrace& one) {
+        return one.of.clean == without_fault;
+      };
+      const std::string& struck = std::ranges::find_if(traces, is_its_trace)->steps[run.step - 1];
       const std::vector<std::string>& steps = outcome.counts.protocol_steps;
-      const bool replayed =
-          steps.size() == runs[number].step && steps.back() == step_of_run[number];
+      const bool replayed = steps.size() == run.step && steps.back() == struck;
       if (outcome.check.empty() && replayed) return;
       if (outcome.check.empty()) {
         outcome.check = "sweep";
         outcome.message = "diverged: the run differs from the one without faults before its fault";
       }
-      outcome.message +=
-          fmt::format("\n  the fault: {} after {}", runs[number].fault->name, step_of_run[number]);
+      outcome.message += fmt::format("\n  the fault: {} after {}", run.fault->name, struck);
     });
   }
 

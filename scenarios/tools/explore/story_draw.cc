@@ -141,6 +141,7 @@ class StoryDrawer {
     if (fleet_) DrawFleet();
     DrawMemoryLimit();
     DrawSteps();
+    if (!mixed_) AddWatchersOfSteps();
     return std::move(story_);
   }
 
@@ -308,6 +309,14 @@ class StoryDrawer {
     const bool status = layout_.shards > 0 && DrawWatcher(Watcher::kStatus, 2);
     const bool prometheus = own_engine_ && !tls_ && DrawWatcher(Watcher::kPrometheus, 1);
     if ((status || prometheus) && !tls_) SetOption("metrics-port", "9121");
+  }
+
+  void AddWatchersOfSteps() {
+    if (layout_.shards > 0 && !tls_) DrawWatcher(Watcher::kInitial, 2);
+    const bool moves = std::ranges::any_of(story_.drill.steps, [](const std::string& line) {
+      return ParseStep(line).value().act == Act::kMove;
+    });
+    if (moves && endpoints_) DrawWatcher(Watcher::kMoving, 4);
   }
 
   // What releases before 0.4.0 lack: the secret, one shard as a single server, and endpoints.

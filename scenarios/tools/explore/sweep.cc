@@ -1,8 +1,13 @@
 #include "scenarios/tools/explore/sweep.h"
 
+#include <absl/strings/str_join.h>
+#include <absl/strings/str_split.h>
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
+#include <map>
+#include <tuple>
 #include <utility>
 
 #include "engine/base/prng.h"
@@ -27,7 +32,7 @@ constexpr auto kSweepOperations = std::to_array<SweepOperation>({
     {"migrate-slot", "CLUSTER MIGRATESLOTS of one slot", 2, 1, kPlain, 400, 700, {"400ms send 0 CLUSTER MIGRATESLOTS SLOTSRANGE $slot(0) $slot(0) NODE $id(1)"}},
     {"migrate-first", "CLUSTER MIGRATESLOTS to a shard without slots", 3, 1, kEmptyShards, 1500, 1900, {kEmptyShard2, "1500ms send 0 CLUSTER MIGRATESLOTS SLOTSRANGE $slot(2) $slot(2) NODE $id(2)"}},
     {"migrate-last", "CLUSTER MIGRATESLOTS of all slots of a shard", 3, 1, kPlain, 400, 800, {"400ms send 2 CLUSTER MIGRATESLOTS SLOTSRANGE $first(2) $last(2) NODE $id(0)"}},
-    {"reshard-slot", "one slot moves key by key", 2, 1, kPlain, 400, 700, {"400ms move 1 0 10ms"}},
+    {"reshard-slot", "one slot moves key by key", 2, 1, kPlain, 400, 700, {"400ms move 1 0 150ms"}},
     {"reshard-first", "a slot moves key by key to a shard without slots", 3, 1, kEmptyShards, 1500, 1900, {kEmptyShard2, "1500ms move 2 2 10ms"}},
     {"reshard-last", "the last slot of a shard moves key by key", 3, 1, kEmptyShards, 2000, 2400, {kEmptyShard2, "400ms send 0 CLUSTER MIGRATESLOTS SLOTSRANGE $slot(2) $slot(2) NODE $id(2)", "2s move 0 2 10ms"}},
     {"failover-manual", "CLUSTER FAILOVER", 2, 1, kPlain, 400, 800, {"400ms send 2 CLUSTER FAILOVER"}},
@@ -36,10 +41,12 @@ constexpr auto kSweepOperations = std::to_array<SweepOperation>({
     {"failover-automatic", "a primary with two replicas is killed for good", 2, 2, kPlain, 400, 1600, {"400ms kill 0 forever"}},
     {"failover-sentinel", "SENTINEL FAILOVER of one shard with a witness", 1, 2, kSentinel, 400, 800, {"400ms switch 1"}},
     {"stop", "a primary gets SIGTERM", 2, 1, kPlain, 400, 800, {"400ms term 0 1s"}},
+    {"stop-endpoint", "a node with endpoint-only gets SIGTERM", 2, 1, kProxy, 400, 700, {"400ms term 4 200ms"}},
     {"start", "a former primary starts, and copies its successor", 2, 1, kPlain, 700, 3400, {"200ms term 0 700ms"}},
     {"remove", "a replica is stopped and forgotten", 2, 2, kPlain, 400, 900, {"400ms remove 5"}},
     {"join", "an empty node meets the cluster, and becomes a replica", 2, 2, kPlain, 800, 1800, {"0s remove 5", "800ms join 5"}},
     {"grow", "the controller adds a second shard", 1, 1, kController, 400, 6000, {kSmallFill, "400ms send 0 CLUSTER ELASTIC SHARDS 2"}},
+    {"grow-manual", "it adds a second shard, and an operator starts one node after another", 1, 2, kControllerWithoutProvider, 400, 4000, {kSmallFill, "400ms send 0 CLUSTER ELASTIC SHARDS 2", "400ms provide 4", "2s provide 5"}},
     {"shrink", "the controller merges two shards", 2, 1, kController, 400, 6000, {kSmallFill, "400ms send 0 CLUSTER ELASTIC SHARDS 1"}},
     {"drain", "the controller hands a primary's role to a new node", 2, 1, kController, 400, 6000, {kSmallFill, "400ms send 0 CLUSTER ELASTIC DRAIN shop-1"}},
     {"backup", "norn-server --backup", 2, 1, kBackups, 0, 250},
@@ -79,7 +86,10 @@ void AddSweepOption(Scenario& scenario, std::string name, std::string value) {
 
 void ApplyVariant(const SweepVariant& variant, bool has_endpoints, Scenario& scenario) {
   const bool has_log = variant.persistence >= Persistence::kLog;
-  AddSweepOption(scenario, "save", variant.persistence == Persistence::kSnapshots ? "1 1" : "");
+  // A save point that is not reached leaves only the snapshots that the operation itself must write.
+  const std::string save_point = variant.sync ? "1 1" : "3600 1";
+  AddSweepOption(scenario, "save",
+                 variant.persistence == Persistence::kSnapshots ? save_point : "");
   if (has_log) AddSweepOption(scenario, "appendonly", "yes");
   if (variant.persistence == Persistence::kSyncedLog) {
     AddSweepOption(scenario, "appendfsync", "always");
@@ -87,7 +97,7 @@ void ApplyVariant(const SweepVariant& variant, bool has_endpoints, Scenario& sce
   if (variant.sync) AddSweepOption(scenario, "target-sync-replicas", "1");
   if (variant.endpoints || has_endpoints) AddSweepOption(scenario, "endpoint-port", "6380");
   if (!variant.endpoints) return;
-  scenario.drill.watchers.insert(scenario.drill.watchers.end(), {"pipelines", "caches"});
+  scenario.drill.watchers.insert(scenario.drill.watchers.end(), {"pipelines", "caches", "moving"});
   scenario.drill.watchers.emplace_back(variant.watcher);
   if (variant.watcher == "replies") AddSweepOption(scenario, "cluster-databases", "8");
 }
@@ -112,6 +122,14 @@ void ApplySetup(const SweepOperation& operation, Scenario& scenario) {
       return;
     case kSecret:
       return AddSweepOption(scenario, "cluster-secret", "the secret of this scenario");
+    case kProxy:
+      scenario.drill.proxies = {1, 1};
+      if (std::ranges::count(scenario.drill.watchers, "sessions") > 0) return;
+      scenario.drill.watchers.emplace_back("sessions");
+      return;
+    case kControllerWithoutProvider:
+      AddSweepOption(scenario, "elastic-provider", "none");
+      [[fallthrough]];
     case kController:
       scenario.fleet.machines = 12;
       scenario.fleet.arrival_ns = {Duration::Millis(100).ns, Duration::Millis(100).ns};
@@ -125,6 +143,29 @@ void ApplySetup(const SweepOperation& operation, Scenario& scenario) {
     case kEndpoints:
       return;
   }
+}
+
+std::string StepOfFault(const SweepFault& fault, const SweepRun& run) {
+  // Only here does the page cache hold acknowledged writes.
+  if (fault.name == "restart" && run.variant->persistence == Persistence::kLog)
+    return "power 0 20ms";
+  // A controller needs longer to react, and must still wait for the node.
+  const bool outlasts_failover = fault.name == "pause" || fault.name == "isolate";
+  if (outlasts_failover && run.operation->setup >= kController)
+    return fmt::format("{} 0 3s", fault.name);
+  return std::string(fault.step);
+}
+
+// Returns a protocol step without its node, ids, offsets and times.
+std::string KindOfStep(const std::string& step) {
+  std::vector<std::string> words = absl::StrSplit(step, ' ');
+  std::erase_if(words, [](const std::string& word) {
+    return word.find_first_of("0123456789") != std::string::npos;
+  });
+  // A log line is cut at a length, so its end depends on the length of its numbers.
+  constexpr size_t kWordsMax = 8;
+  words.resize(std::min(words.size(), kWordsMax));
+  return absl::StrJoin(words, " ");
 }
 
 template <typename Row>
@@ -143,6 +184,38 @@ std::vector<Item> InDrawnOrder(std::vector<Item> items, Prng& prng) {
     std::swap(items[left - 1], items[prng.Below(left)]);
   }
   return items;
+}
+
+// Returns each fault at each step of one operation. The faults of a step take the variants that have it in turn, in a drawn order.
+std::vector<SweepRun> SpreadOverVariants(const std::vector<const SweepTrace*>& traces,
+                                         const std::vector<const SweepFault*>& faults) {
+  // By how many of its kind the node has taken before, the kind, and the node.
+  std::map<std::tuple<size_t, std::string, std::string>, std::vector<SweepRun>> places;
+  for (const SweepTrace* const trace : traces) {
+    std::map<std::pair<std::string, std::string>, size_t> taken;
+    SweepRun run = trace->of.clean;
+    for (const std::string& step : trace->steps) {
+      ++run.step;
+      const std::string kind = KindOfStep(step);
+      const std::string node = step.substr(0, step.find(' '));
+      places[{taken[{kind, node}]++, kind, node}].push_back(run);
+    }
+  }
+  const SweepRun& clean = traces.front()->of.clean;
+  Prng prng = sim::PrngFor(clean.seed, clean.operation->name);
+  std::map<size_t, std::vector<SweepRun>> by_repetition;
+  for (const auto& [step, runs] : places) {
+    const std::vector<SweepRun> variants = InDrawnOrder(runs, prng);
+    for (size_t i = 0; i < faults.size(); ++i) {
+      by_repetition[std::get<0>(step)].emplace_back(variants[i % variants.size()]).fault =
+          faults[i];
+    }
+  }
+  std::vector<SweepRun> all;
+  for (const auto& [repetition, runs] : by_repetition) {
+    std::ranges::copy(InDrawnOrder(runs, prng), std::back_inserter(all));
+  }
+  return all;
 }
 
 }  // namespace
@@ -168,6 +241,7 @@ Scenario SweepRun::ToScenario(std::string_view release) const {
   scenario.clients.count = {2, 2};  // a writer and a reader
   scenario.drill.kind = "script";
   scenario.drill.events_max = kExploredEventsMax;
+  scenario.drill.watchers = {"initial"};
   AddSweepOption(scenario, "repl-diskless-sync-delay", "0");
   if (!release.empty()) AddSweepOption(scenario, std::string(kReleaseOption), std::string(release));
   ApplyVariant(*variant, operation->setup == kEndpoints || operation->setup == kSharedConfig,
@@ -176,9 +250,9 @@ Scenario SweepRun::ToScenario(std::string_view release) const {
   // As the reader of a file has them, so that a failure replays from its file.
   std::ranges::sort(scenario.node.options, {}, &OptionChoice::name);
   // A further step would change the whole run. So the run without faults has one too, which waits for more steps than there are.
-  scenario.drill.steps.push_back(fmt::format("{}ms#{} {}", operation->from_ms,
-                                             fault != nullptr ? step : kStepNumberMax,
-                                             (fault != nullptr ? *fault : kSweepFaults[0]).step));
+  scenario.drill.steps.push_back(
+      fmt::format("{}ms#{} {}", operation->from_ms, fault != nullptr ? step : kStepNumberMax,
+                  StepOfFault(fault != nullptr ? *fault : kSweepFaults[0], *this)));
   for (const std::string_view line : operation->steps) {
     if (!line.empty()) scenario.drill.steps.emplace_back(line);
   }
@@ -225,6 +299,31 @@ std::vector<SweepRun> SweepChoice::RunsOf(const SweepCase& one, size_t steps) co
   for (size_t turn = 0; turn < numbers.size(); ++turn) {
     for (size_t i = 0; i < chosen.size() && runs.size() < one.runs_max; ++i) {
       runs.push_back({clean.operation, clean.variant, clean.seed, chosen[i], turns[i][turn]});
+    }
+  }
+  return runs;
+}
+
+std::vector<SweepRun> SweepChoice::Runs(std::span<const SweepTrace> traces) const {
+  std::map<const SweepOperation*, std::vector<const SweepTrace*>> by_operation;
+  for (const SweepTrace& trace : traces) by_operation[trace.of.clean.operation].push_back(&trace);
+  std::vector<std::vector<SweepRun>> queues;
+  size_t longest = 0;
+  for (const auto& [operation, own] : by_operation) {
+    std::vector<SweepRun>& queue = queues.emplace_back();
+    if (variants.empty() && step == 0 && sample == 0) {
+      queue = SpreadOverVariants(own, ChosenRows(SweepFaults(), faults));
+    } else {
+      for (const SweepTrace* const trace : own) {
+        std::ranges::copy(RunsOf(trace->of, trace->steps.size()), std::back_inserter(queue));
+      }
+    }
+    longest = std::max(longest, queue.size());
+  }
+  std::vector<SweepRun> runs;
+  for (size_t turn = 0; turn < longest; ++turn) {
+    for (const std::vector<SweepRun>& queue : queues) {
+      if (turn < queue.size()) runs.push_back(queue[turn]);
     }
   }
   return runs;

@@ -25,8 +25,10 @@ enum class SweepSetup : uint8_t {
   kRestore,
   kSharedConfig,  // a client changes users, options, libraries and scripts
   kEndpoints,
+  kProxy,  // a node with `endpoint-only`, whose clients keep sessions
   kSecret,
   kController,
+  kControllerWithoutProvider,  // the last replica becomes the witness
 };
 
 struct SweepOperation {
@@ -38,7 +40,7 @@ struct SweepOperation {
   // Protocol steps count in this span of the scenario's time, and clients work until its end.
   int64_t from_ms = 0;
   int64_t until_ms = 0;
-  std::array<std::string_view, 3> steps = {};  // of the drill `script`
+  std::array<std::string_view, 4> steps = {};  // of the drill `script`
 };
 
 struct SweepVariant {
@@ -79,6 +81,12 @@ struct SweepCase {
   size_t runs_max = SIZE_MAX;
 };
 
+// The protocol steps of a case's run without faults.
+struct SweepTrace {
+  SweepCase of;
+  std::vector<std::string> steps;
+};
+
 // Empty lists of names choose all.
 struct SweepChoice {
   std::vector<std::string> operations = {};
@@ -91,6 +99,9 @@ struct SweepChoice {
   std::vector<SweepCase> Cases(uint64_t seed) const;
   // `steps`: how many protocol steps the case's run without faults had. A sample takes the faults in turn, each at a drawn step.
   std::vector<SweepRun> RunsOf(const SweepCase& one, size_t steps) const;
+  // Returns the runs with faults, the operations in turn. Unless variants, a step or a sample are chosen, a step that several variants
+  // of an operation have gets each fault in one of them, and the first step of each kind comes before the second of any.
+  std::vector<SweepRun> Runs(std::span<const SweepTrace> traces) const;
 };
 
 }  // namespace norn::scenarios

@@ -50,6 +50,44 @@ TEST(Sweep, HasEachFaultAtEachStepOfEachCaseOnce) {
   EXPECT_EQ(DistinctNames(runs), runs.size());
 }
 
+std::vector<SweepRun> PlannedRuns(const SweepChoice& choice) {
+  std::vector<SweepTrace> traces;
+  for (const SweepCase& one : choice.Cases(1)) {
+    const std::string offset = std::to_string(traces.size());
+    traces.push_back(
+        {one, {"node0 logs offset " + offset, "node1 logs offset 7", "node0 logs offset 9"}});
+    if (one.clean.variant->sync) traces.back().steps.emplace_back("node0 sends bus sync-set");
+  }
+  return choice.Runs(traces);
+}
+
+TEST(Sweep, AStepThatVariantsShareGetsEachFaultInOneOfThem) {
+  const std::vector<SweepRun> runs = PlannedRuns({.operations = {"stop"}});
+  std::set<std::tuple<size_t, const SweepFault*>> faults;
+  std::set<std::tuple<size_t, const SweepVariant*>> variants;
+  for (const SweepRun& run : runs) {
+    faults.emplace(run.step, run.fault);
+    variants.emplace(run.step, run.variant);
+    EXPECT_TRUE(run.step < 4 || run.variant->sync);
+  }
+  EXPECT_EQ(runs.size(), 4 * SweepFaults().size());
+  EXPECT_EQ(faults.size(), runs.size());
+  EXPECT_EQ(variants.size(), 3 * SweepFaults().size() + 4);
+  EXPECT_EQ(runs.back().step, 3U);  // the only repetition
+}
+
+TEST(Sweep, ChosenVariantsArePlayedInFull) {
+  const SweepChoice choice{{"stop"}, {"async-memory", "sync-always"}};
+  EXPECT_EQ(DistinctNames(PlannedRuns(choice)), (3 + 4) * SweepFaults().size());
+}
+
+TEST(Sweep, TakesTheOperationsInTurn) {
+  const std::vector<SweepRun> runs = PlannedRuns({});
+  std::set<const SweepOperation*> first;
+  for (size_t i = 0; i < SweepOperations().size(); ++i) first.insert(runs.at(i).operation);
+  EXPECT_EQ(first.size(), SweepOperations().size());
+}
+
 TEST(Sweep, VariantsPairAnyTwoChoices) {
   std::set<std::tuple<int, int, int>> pairs;
   for (const SweepVariant& variant : SweepVariants()) {
