@@ -30,6 +30,7 @@ constexpr std::array<std::string_view, kGroupCount> kGroupNames = {
     "Latency and scripts",
     "Snapshots",
     "Append-only log",
+    "Archive and S3",
     "Replication",
     "Cluster",
     "Debugging"};
@@ -88,10 +89,11 @@ std::string ByGroup(std::string_view heading, PrintRow print) {
 
 constexpr std::string_view kUsage =
     R"(Usage: norn-server [FILE] [--option value ...] [-]
-       norn-server --backup HOST:PORT DIR    save a cluster or server
-       norn-server --restore HOST:PORT DIR   load a backup into an empty one
-       norn-server --check PATH              check a snapshot, log or backup
+       norn-server --backup HOST:PORT URL    save a cluster or server
+       norn-server --restore HOST:PORT URL   load a backup, archive or RDB file
+       norn-server --check PATH              check any of these, or a log
            ... --partial                     these three accept missing slots
+       norn-server --list URL                show what an archive can restore
        norn-server --repair PATH             cut damage that prevents a start
        norn-server --compare OLD NEW         what differs if NEW replaces OLD
        norn-server --check-system            check this machine's settings

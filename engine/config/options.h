@@ -247,6 +247,25 @@ struct Options {
   bool aof_timestamp_enabled = false;
   bool aof_rewrite_incremental_fsync = false;
 
+  // Archive
+  std::string archive_url;  // empty: this node archives nothing
+  int64_t archive_interval_ms = 0;
+  int64_t archive_mark_interval_ms = 0;  // 0: no automatic marks
+  int64_t archive_keep_s = 0;            // 0: nothing is removed
+  int64_t archive_buffer_bytes = 0;
+  std::string archive_key_file;
+  std::string s3_endpoint;
+  std::string s3_region;
+  bool s3_path_style = false;
+  std::string s3_ca_cert_file;
+  std::string s3_access_key;
+  std::string s3_secret_key;
+  std::string s3_session_token;
+  std::string s3_credentials_file;
+  std::string s3_web_identity_file;
+  std::string s3_role;
+  std::string s3_token_service;
+
   // Replication
   ReplicaOf replicaof;
   std::string primaryauth;

@@ -59,6 +59,7 @@ enum class Group : uint8_t {
   kLatency,
   kSnapshots,
   kAppendLog,
+  kArchive,
   kReplication,
   kCluster,
   kDebug,

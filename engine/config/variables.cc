@@ -86,6 +86,27 @@ void FindApiServer(const Variables& variables, Options& options) {
       v6 ? fmt::format("[{}]:{}", host, port) : fmt::format("{}:{}", host, port);
 }
 
+// The variables of AWS's tools give credentials and the region, but never an address. Credentials from options win as a whole.
+void FindS3Credentials(const Variables& variables, Options& options) {
+  if (options.s3_endpoint.empty()) return;
+  const auto fill = [&](std::string& option, const std::string& variable) {
+    if (option.empty()) option = VariableOrEmpty(variables, variable);
+  };
+  const auto has_credentials = [&options] {
+    return !options.s3_access_key.empty() || !options.s3_secret_key.empty() ||
+           !options.s3_credentials_file.empty() || !options.s3_web_identity_file.empty();
+  };
+  fill(options.s3_region, "AWS_REGION");
+  if (!has_credentials()) {
+    fill(options.s3_access_key, "AWS_ACCESS_KEY_ID");
+    fill(options.s3_secret_key, "AWS_SECRET_ACCESS_KEY");
+    if (has_credentials()) fill(options.s3_session_token, "AWS_SESSION_TOKEN");
+  }
+  if (!has_credentials()) fill(options.s3_web_identity_file, "AWS_WEB_IDENTITY_TOKEN_FILE");
+  if (!has_credentials()) fill(options.s3_credentials_file, "AWS_SHARED_CREDENTIALS_FILE");
+  if (!options.s3_web_identity_file.empty()) fill(options.s3_role, "AWS_ROLE_ARN");
+}
+
 }  // namespace
 
 Variables VariablesOf(const char* const* environment) {
@@ -126,6 +147,7 @@ absl::Status ApplyVariables(const Variables& variables, const std::set<std::stri
     used.push_back(name);
   }
   FindApiServer(variables, config.options);
+  FindS3Credentials(variables, config.options);
   const auto tell = [&](std::string_view what, const std::vector<std::string_view>& names) {
     if (!names.empty())
       config.notices.push_back(fmt::format("{}: {}", what, fmt::join(names, " ")));

@@ -14,7 +14,7 @@
 #include "absl/status/statusor.h"
 #include "engine/env/env.h"
 #include "engine/tls/handshake_turns.h"
-#include "net/services/elastic/kubernetes/http_reply.h"
+#include "net/wire/http_reply.h"
 
 namespace norn::net::elastic {
 

@@ -9,7 +9,7 @@
 
 #include "engine/base/check.h"
 #include "net/services/elastic/kubernetes/api_objects.h"
-#include "net/services/elastic/kubernetes/http_reply.h"
+#include "net/wire/http_reply.h"
 
 namespace norn::net::elastic {
 namespace {

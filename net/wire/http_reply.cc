@@ -1,11 +1,11 @@
-#include "net/services/elastic/kubernetes/http_reply.h"
+#include "net/wire/http_reply.h"
 
 #include <utility>
 
 #include "engine/base/number.h"
 #include "engine/base/words.h"
 
-namespace norn::net::elastic {
+namespace norn::net {
 
 HttpReplyReader::Result HttpReplyReader::Feed(std::string_view bytes) {
   if (framing_) return FeedBody(bytes);
@@ -31,6 +31,7 @@ HttpReplyReader::Result HttpReplyReader::TakeHead(std::string_view head) {
   if (!status || *status < 100 || *status > 599) return Result::kMalformed;
   if (*status < 200) return Result::kMore;
   reply_.status = static_cast<int>(*status);
+  date_ = HttpHeader(head, "date");
   if (const auto seconds = ParseInt64(HttpHeader(head, "retry-after")); seconds && *seconds >= 0) {
     reply_.retry_after_s = *seconds;
   }
@@ -45,7 +46,7 @@ HttpReplyReader::Result HttpReplyReader::TakeHead(std::string_view head) {
     const std::optional<int64_t> bytes = ParseInt64(length);
     if (!bytes || *bytes < 0) return Result::kMalformed;
     length_ = static_cast<uint64_t>(*bytes);
-    if (length_ > kHttpReplyBodyBytesMax) return Result::kTooLong;
+    if (length_ > body_bytes_max_) return Result::kTooLong;
     framing_ = Framing::kLength;
   } else {
     framing_ = Framing::kClose;
@@ -67,9 +68,9 @@ HttpReplyReader::Result HttpReplyReader::FeedBody(std::string_view bytes) {
   } else {
     body += bytes;
   }
-  if (body.size() > kHttpReplyBodyBytesMax) return Result::kTooLong;
+  if (body.size() > body_bytes_max_) return Result::kTooLong;
   if (chunks == ChunkDecoder::Result::kMalformed) return Result::kMalformed;
   return chunks == ChunkDecoder::Result::kDone ? Result::kDone : Result::kMore;
 }
 
-}  // namespace norn::net::elastic
+}  // namespace norn::net

@@ -9,7 +9,7 @@
 
 #include "net/wire/http.h"
 
-namespace norn::net::elastic {
+namespace norn::net {
 
 inline constexpr size_t kHttpReplyHeadBytesMax = 16 << 10;
 inline constexpr size_t kHttpReplyBodyBytesMax = 8 << 20;
@@ -27,11 +27,16 @@ class HttpReplyReader {
  public:
   enum class Result : uint8_t { kMore, kDone, kMalformed, kTooLong };
 
+  explicit HttpReplyReader(size_t body_bytes_max = kHttpReplyBodyBytesMax)
+      : body_bytes_max_(body_bytes_max) {}
+
   // Requires that the last result was kMore. Bytes after the response are dropped.
   Result Feed(std::string_view bytes);
   // Returns whether the end of the connection completes the response, as it does for a body without a length.
   bool EndsAtClose() const { return framing_ == Framing::kClose; }
   HttpReply& reply() { return reply_; }
+  // The value of the header Date, or "".
+  const std::string& date() const { return date_; }
 
  private:
   using Framing = HttpResponse::Framing;
@@ -39,11 +44,13 @@ class HttpReplyReader {
   Result TakeHead(std::string_view head);
   Result FeedBody(std::string_view bytes);
 
+  size_t body_bytes_max_;
   HttpReply reply_;
+  std::string date_;
   std::string head_;
   std::optional<Framing> framing_;  // after the head
   uint64_t length_ = 0;
   ChunkDecoder chunks_;
 };
 
-}  // namespace norn::net::elastic
+}  // namespace norn::net
