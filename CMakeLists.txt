@@ -155,7 +155,7 @@ list(FILTER NORN_PARTS_net EXCLUDE REGEX "\\.md$|/module$|/testdata$")
 set(NORN_PARTS_server server/local server/main)
 set(NORN_PARTS_scenarios scenarios/spec scenarios/history scenarios/recordings scenarios/clients scenarios/nodes
     scenarios/trace scenarios/checks scenarios/drills scenarios/drills/cluster scenarios/drills/large scenarios/drills/script scenarios/drills/sync
-    scenarios/drills/endpoint scenarios/drills/fleet scenarios/drills/reference scenarios/drills/transcripts scenarios/runner scenarios/page scenarios/tests
+    scenarios/drills/archive scenarios/drills/endpoint scenarios/drills/fleet scenarios/drills/reference scenarios/drills/transcripts scenarios/runner scenarios/page scenarios/tests
     scenarios/tools
     scenarios/tools/campaign scenarios/tools/explain/entry scenarios/tools/explain scenarios/tools/explain/check
     scenarios/tools/explore scenarios/tools/failover scenarios/tools/minimise
@@ -174,7 +174,7 @@ endif()
 list(APPEND NORN_PARTS_engine_shard engine/shard/summary)
 # Likewise the parts of the server that no command on keys runs through.
 set(NORN_RARELY_RUN "/engine/(config|elastic|shared_config|cluster/(commands|file))/"
-    "/net/(services/(elastic|meter|sentinel|shared_config)|tools/compare)/")
+    "/net/(services/(archive|elastic|meter|sentinel|shared_config)|store|tools/compare)/")
 list(JOIN NORN_RARELY_RUN "|" NORN_RARELY_RUN)
 if(CMAKE_BUILD_TYPE STREQUAL Release)
   set(NORN_RARELY_RUN_OPTIONS -O1)
@@ -312,7 +312,7 @@ target_sources(engine_cluster PRIVATE ${PROJECT_BINARY_DIR}/decision_sources.cc)
 norn_rung(engine/shard engine_cluster)
 norn_rung(engine/node engine_shard)
 
-norn_rung(net engine_node engine_elastic engine_shared_config engine_tls snappy)
+norn_rung(net engine_node engine_elastic engine_shared_config engine_tls snappy zstd)
 if(NOT NORN_SANITIZE)
   include(net/module/engine_module.cmake)
   norn_engine_module(${PROJECT_SOURCE_DIR})

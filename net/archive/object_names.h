@@ -1,0 +1,88 @@
+#pragma once
+// The names of an archive's objects. Numbers have a fixed width, so listings are in their order. Times are Unix milliseconds.
+//
+//   history/ID.TIME[.PARENT.FORK]            ID is a replication id, a dash, and the number of the run
+//   log/ID/END.SEQUENCE.START.TIME.FLAGS     the bytes [START, END) of the stream, perhaps none; TIME is that of its last sample
+//   part/ID.OFFSET.TIME.NUMBER               a piece of a base
+//   base/ID.OFFSET.TIME.BYTES                written after all parts of the base
+//   mark/TIME[.NAME]
+//   settings/TIME                            shared users and options
+//
+//   N1  A name fixes its content, so an upload may be repeated, or arrive late.
+//
+// Parse takes a name without its directory, and returns nullopt for a file that is not norn's. Pure.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "engine/replication/offset.h"
+
+namespace norn::net::archive {
+
+inline constexpr char kHistoryDirectory[] = "history";
+inline constexpr char kBaseDirectory[] = "base";
+inline constexpr char kPartDirectory[] = "part";
+inline constexpr char kMarkDirectory[] = "mark";
+inline constexpr char kSettingsDirectory[] = "settings";
+
+std::string HistoryId(std::string_view replication_id, uint32_t run);
+bool IsHistoryId(std::string_view text);
+std::string LogDirectory(std::string_view history);
+
+struct HistoryName {
+  static std::optional<HistoryName> Parse(std::string_view name);
+  std::string Path() const;
+
+  std::string id = {};
+  int64_t unix_ms = 0;
+  std::string parent = {};  // empty: none
+  StreamOffset fork = 0;    // where it leaves the parent, and its first segment starts
+};
+
+struct SegmentName {
+  bool operator==(const SegmentName&) const = default;
+  static std::optional<SegmentName> Parse(std::string_view name);
+  // Returns the text after which a listing has exactly the segments that end at or after `offset`.
+  static std::string ListFrom(StreamOffset offset);
+  std::string Path(std::string_view history) const;
+
+  StreamOffset start = 0;
+  StreamOffset end = 0;
+  int64_t sequence = 0;
+  int64_t unix_ms = 0;
+  bool has_flush = false;
+  bool changes_slots = false;
+};
+
+struct BaseName {
+  static std::optional<BaseName> Parse(std::string_view name);
+  // The same for a part. `bytes` is then its number.
+  static std::optional<BaseName> ParsePart(std::string_view name) { return Parse(name); }
+  std::string Path() const;
+  // Returns what PartPath takes.
+  std::string PartPrefix() const;
+
+  std::string history = {};
+  StreamOffset offset = 0;
+  int64_t unix_ms = 0;
+  int64_t bytes = 0;
+};
+
+std::string PartPath(std::string_view prefix, uint64_t number);
+
+struct MarkName {
+  static std::optional<MarkName> Parse(std::string_view name);
+  std::string Path() const;
+
+  int64_t unix_ms = 0;
+  std::string label = {};  // empty: the mark is automatic
+};
+
+// Tells whether a client may call a mark so: up to 64 letters, digits and "._-", the first a letter, and not "latest".
+bool IsMarkLabel(std::string_view label);
+
+std::string SettingsPath(int64_t unix_ms);
+
+}  // namespace norn::net::archive
