@@ -39,6 +39,7 @@
 namespace norn {
 
 class AccessControl;
+class ArchiveControl;
 class BackupControl;
 class SharedConfigControl;
 class PeerLinks;
@@ -47,7 +48,7 @@ struct InexactSet;
 
 // What else holds writes back, as bits. Each lets go of its own hold only: neither CLIENT UNPAUSE nor a failover that is over lets
 // clients write while the node ends.
-enum class WriteHold : uint8_t { kFailover = 1, kShutdown = 2, kBackup = 4 };
+enum class WriteHold : uint8_t { kFailover = 1, kShutdown = 2, kBackup = 4, kArchive = 8 };
 
 // Per shard and database, gathered for INFO, DBSIZE-like needs and MEMORY STATS.
 struct DbStats {
@@ -220,10 +221,11 @@ class NodeControl {
   virtual Monitors& monitors() = 0;               // monitors.h
   // Returns true if the message waits for a commit, and is published later. Requires the token of the channel's shard. Never parks.
   virtual bool HoldMessage(Session&, const ChannelMessage&) { return false; }
-  virtual AccessControl& access() = 0;                 // access_control.h
-  virtual UsageControl* usage() { return nullptr; }    // usage_control.h; null: there is none
-  virtual BackupControl* backup() { return nullptr; }  // backup_control.h; null: there is none
-  virtual ReplicationControl& replication() = 0;       // replication_control.h
+  virtual AccessControl& access() = 0;                   // access_control.h
+  virtual UsageControl* usage() { return nullptr; }      // usage_control.h; null: there is none
+  virtual BackupControl* backup() { return nullptr; }    // backup_control.h; null: there is none
+  virtual ArchiveControl* archive() { return nullptr; }  // archive_control.h; null: it is off
+  virtual ReplicationControl& replication() = 0;         // replication_control.h
   virtual MigrationControl& migration() = 0;  // of the current executor; migration_control.h
   virtual ClusterControl* cluster() = 0;      // cluster_control.h; null: this node is in no cluster
   virtual PeerLinks* peers() { return nullptr; }  // peer_links.h; null likewise

@@ -36,6 +36,8 @@ class SharedConfigControl {
   // ---- executor 0 ----
   // This node has left its cluster (CLUSTER RESET). Parks.
   virtual void Forget() = 0;
+  // Returns the shared users and options, as lines of commands that restore them (engine/shared_config/settings_script.h). Never parks.
+  virtual std::string ExportSettings() = 0;
   // Returns lines of INFO cluster.
   virtual std::string Info() = 0;
   // Tells whether this node serves an endpoint and is not current.

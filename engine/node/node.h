@@ -55,6 +55,7 @@ struct NodeParts {
   PeerLinks* peers = nullptr;
   SharedConfigControl* shared_config = nullptr;
   BackupControl* backup = nullptr;
+  ArchiveControl* archive = nullptr;
   UsageControl* usage = nullptr;
   std::vector<MigrationControl*> migration;  // by executor
 };
@@ -160,6 +161,7 @@ class Node : public NodeControl {
   NodeAccess& access() override { return *access_; }
   SharedConfigControl* shared_config() override { return parts_.shared_config; }
   BackupControl* backup() override { return parts_.backup; }
+  ArchiveControl* archive() override { return parts_.archive; }
   UsageControl* usage() override { return parts_.usage; }
   NodeClients& clients() override { return *clients_; }
   NodeFiles& persistence() override { return *files_; }

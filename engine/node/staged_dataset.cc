@@ -8,8 +8,10 @@
 #include "engine/base/status.h"
 #include "engine/command/table.h"
 #include "engine/config/budget_plan.h"
+#include "engine/families/hashes/field_expiry.h"
 #include "engine/node/index_records.h"
 #include "engine/persist/foreign_types.h"
+#include "engine/persist/rdb_stream.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/room.h"
 #include "engine/shard/routing.h"
@@ -226,6 +228,47 @@ absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
     return absl::InvalidArgumentError(fmt::format("'{}' failed: {}", words[0], line));
   }
   return absl::OkStatus();
+}
+
+absl::Status StagedDataset::ApplyFromStream(std::span<const std::string_view> words) {
+  const CommandSpec* const spec = Resolve(words).spec;
+  if (spec == nullptr || spec->Has(kWrite) || spec->Has(kSelectsDb)) return Apply(words);
+  // Scripts, and PFCOUNT, which stores its result in the value.
+  const bool may_write = spec->Has(kMayReplicate) && !spec->Has(kPubSub) && !spec->Has(kAdmin);
+  return may_write ? Apply(words) : absl::OkStatus();
+}
+
+absl::Status StagedDataset::Save(const SlotSet& slots, persist::ByteSink& sink) {
+  constexpr size_t kScanEntries = 256;
+  persist::RdbEncoder encoder({.compress = false});
+  persist::RdbStream stream(sink, /*checksum=*/true);
+  ByteBuffer bytes;
+  encoder.Header(bytes, std::ranges::any_of(pointers_, [](const Keyspace* keyspace) {
+                   return FindTimedHash(*keyspace) != nullptr;
+                 }));
+  for (const auto& [name, library] : state_->scripts->libraries().libraries()) {
+    encoder.Function(library->code, bytes);
+  }
+  for (const IndexService::Command& command : indexes_->DefiningCommands()) {
+    encoder.Aux(kIndexRecordName, IndexRecord(command), bytes);
+  }
+  for (const Keyspace* keyspace : pointers_) {
+    for (uint32_t index = 0; index < keyspace->database_count(); ++index) {
+      const Db* const db = keyspace->FindDb(DbIndex{index});
+      if (db == nullptr || db->Size() == 0) continue;
+      encoder.SelectDb(DbIndex{index}, bytes);
+      uint64_t cursor = 0;
+      do {
+        cursor = db->Scan(cursor, kScanEntries, [&](const Entry& entry) {
+          if (slots.Contains(KeySlot(entry.key()))) encoder.AddEntry(entry, bytes);
+        });
+        if (absl::Status status = stream.Write(bytes.view()); !status.ok()) return status;
+        bytes.Clear();
+      } while (cursor != 0);
+    }
+  }
+  if (absl::Status status = stream.Write(bytes.view()); !status.ok()) return status;
+  return stream.Finish();
 }
 
 void StagedDataset::Adopt(const std::function<void()>& at_swap) {

@@ -13,7 +13,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "engine/base/slot_set.h"
 #include "engine/command/table.h"
+#include "engine/persist/byte_sink.h"
 #include "engine/persist/byte_source.h"
 #include "engine/persist/rdb_loader.h"
 #include "engine/persist/rdb_reader.h"
@@ -48,6 +50,12 @@ class StagedDataset {
   // Runs a command of a log: no limit of today's configuration refuses it, and nothing expires. InvalidArgument: there is no such
   // command, it failed, or it is none that changes data.
   absl::Status Apply(std::span<const std::string_view> words);
+  // The same for a replication stream, whose commands that change no data are skipped. MULTI and EXEC are among them, so the caller
+  // must end between transactions.
+  absl::Status ApplyFromStream(std::span<const std::string_view> words);
+
+  // Writes a snapshot of the libraries, the definitions of indexes, and the keys of `slots`, expired or not. Parks.
+  absl::Status Save(const SlotSet& slots, persist::ByteSink& sink);
 
   // FailedPrecondition: there are keys in a database that this node does not have. Before Adopt, after the last command of a log.
   absl::Status CheckDatabases() const;

@@ -81,6 +81,12 @@ StreamOffset Backlog::PositionOf(HoldId hold) const {
   return found->second;
 }
 
+void Backlog::Retain(StreamOffset from, size_t bytes_max) {
+  retained_from_ = from;
+  retained_bytes_max_ = bytes_max;
+  Trim();
+}
+
 void Backlog::SetLimit(size_t limit_bytes) {
   limit_bytes_ = limit_bytes;
   Trim();
@@ -99,6 +105,8 @@ void Backlog::AddBlock() {
 void Backlog::Trim() {
   StreamOffset keep = end_ - static_cast<StreamOffset>(std::min(limit_bytes_, size()));
   for (const auto& [id, at] : holds_) keep = std::min(keep, at);
+  const StreamOffset retainable = end_ - static_cast<StreamOffset>(retained_bytes_max_);
+  keep = std::min(keep, std::max(retained_from_, retainable));
   begin_ = std::max(begin_, keep);  // B1
   while (!blocks_.empty()) {
     const Block& first = blocks_.front();

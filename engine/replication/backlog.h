@@ -7,7 +7,7 @@
 //     [ block 17 ][ block 18 ][ block 19 ][ block 20 ][ block 21 ][ block 22 . . ]
 //          '-- kept for a hold --'         '----------- limit_bytes ------'
 //
-//   B1  begin() = min(end() - limit, the lowest hold), never below where the stream was started, and never falls
+//   B1  begin() = min(end() - limit, the lowest hold, what Retain keeps), never below where the stream was started, and never falls
 //   B2  every byte in [begin(), end()) is what was appended at that offset
 //   B3  blocks wholly before begin() are freed
 //
@@ -58,6 +58,11 @@ class Backlog {
   StreamOffset PositionOf(HoldId hold) const;
   size_t hold_count() const { return holds_.size(); }
 
+  // Also keeps what follows `from`, but no more than the last `bytes_max`. Unlike a hold it outlasts Start, and promises nothing: its
+  // reader asks Contains.
+  void Retain(StreamOffset from, size_t bytes_max);
+  size_t retained_bytes_max() const { return retained_bytes_max_; }
+
   size_t limit_bytes() const { return limit_bytes_; }
   // A smaller limit drops bytes at once; a larger one keeps more from now on.
   void SetLimit(size_t limit_bytes);
@@ -77,6 +82,8 @@ class Backlog {
   const Block& BlockOf(StreamOffset offset) const;
 
   size_t limit_bytes_;
+  StreamOffset retained_from_ = 0;
+  size_t retained_bytes_max_ = 0;
   StreamOffset begin_ = 0;
   StreamOffset end_ = 0;
   std::deque<Block> blocks_;

@@ -237,7 +237,7 @@ void PrimaryStream::StopFeed(ClientId id) {
 
 bool PrimaryStream::BacklogExpired(Duration ttl, Instant now) const {
   return active_ && ttl.ns > 0 && replicas_.empty() && feeds_.empty() &&
-         now - replicas_.empty_since() > ttl;
+         backlog_.retained_bytes_max() == 0 && now - replicas_.empty_since() > ttl;
 }
 
 std::string PrimaryStream::InfoLines() const {

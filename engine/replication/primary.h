@@ -55,7 +55,12 @@ class PrimaryStream {
   ResumePoint resume_point() const;
   // The data has a change that the stream lacks, so a restart must not resume. It ends with a full sync or a history without a past.
   bool diverged() const { return diverged_; }
-  void MarkDiverged() { diverged_ = true; }
+  void MarkDiverged() {
+    diverged_ = true;
+    ++divergences_;
+  }
+  // How often that has happened in this process.
+  uint64_t divergences() const { return divergences_; }
 
   // Whole commands of one database, none of them SELECT, in the one total order of the node. A replica's own writes are not part
   // of the stream that it repeats: while this node follows another, nothing happens.
@@ -116,6 +121,8 @@ class PrimaryStream {
   void StopFeed(ClientId id);  // idempotent
 
   void SetBacklogBytes(size_t bytes) { backlog_.SetLimit(bytes); }
+  // Backlog::Retain. A stream that retains bytes does not expire.
+  void Retain(StreamOffset from, size_t bytes_max) { backlog_.Retain(from, bytes_max); }
   // The last replica left `ttl` ago; zero: never.
   bool BacklogExpired(Duration ttl, Instant now) const;
 
@@ -131,6 +138,7 @@ class PrimaryStream {
   bool active_ = false;
   bool following_ = false;
   bool diverged_ = false;
+  uint64_t divergences_ = 0;
   std::optional<ResumePoint> restored_;  // by RestoreAsPrimary, while no replica knows the new id
   Backlog backlog_;
   Lineage lineage_;

@@ -95,7 +95,8 @@ void BudgetEnforcer::Recount() {
   }
   const Backlog& backlog = stream_.backlog();
   SetBuffer(state(), BufferKind::kPeers, peer_bytes);
-  SetBuffer(state(), BufferKind::kBacklog, std::min(backlog.size(), backlog.limit_bytes()));
+  const size_t backlog_bytes_max = std::max(backlog.limit_bytes(), backlog.retained_bytes_max());
+  SetBuffer(state(), BufferKind::kBacklog, std::min(backlog.size(), backlog_bytes_max));
   SetBuffer(state(), BufferKind::kLog, node_.replication_host().log().held_bytes());
   LogPlan();
 }

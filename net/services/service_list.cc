@@ -1,5 +1,6 @@
 // The services of a node. A new one takes a directory beside this file, and a row here.
 
+#include "net/services/archive/archiver.h"
 #include "net/services/backup/snapshot_offer.h"
 #include "net/services/elastic/elastic.h"
 #include "net/services/meter/usage_aggregator.h"
@@ -30,6 +31,7 @@ constexpr ServiceKind kServiceKinds[] = {
     {OnEveryNode<UsageAggregator>},
     {InCluster<SharedConfig>},
     {OnEveryNode<backup::SnapshotOffer>},
+    {archive::Archiver::Make, archive::Archiver::CheckOptions},
     // It comes last, since /ready says that all have started.
     {OnEveryNode<MetricsServer>, MetricsServer::CheckPort, kPortEffects},
 };

@@ -9,6 +9,7 @@
 #include "engine/base/check.h"
 #include "engine/config/path.h"
 #include "engine/config/rewrite.h"
+#include "net/store/location.h"
 
 namespace norn::server::local {
 namespace {
@@ -63,8 +64,12 @@ void MakePathsAbsolute(config::Options* options) {
   for (std::string* path :
        {&options->aclfile, &options->tls_cert_file, &options->tls_key_file,
         &options->tls_client_cert_file, &options->tls_client_key_file, &options->tls_dh_params_file,
-        &options->tls_ca_cert_file, &options->tls_ca_cert_dir}) {
+        &options->tls_ca_cert_file, &options->tls_ca_cert_dir, &options->archive_key_file,
+        &options->s3_ca_cert_file, &options->s3_credentials_file, &options->s3_web_identity_file}) {
     if (!path->empty()) *path = config::PathFrom(options->dir, *path);
+  }
+  if (!options->archive_url.empty() && !net::store::IsS3Url(options->archive_url)) {
+    options->archive_url = config::PathFrom(options->dir, options->archive_url);
   }
 }
 

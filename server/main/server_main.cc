@@ -26,6 +26,8 @@
 #include "engine/fiber/spawn.h"
 #include "engine/node/log_lock.h"
 #include "net/node_host.h"
+#include "net/services/archive/store_worker.h"
+#include "net/store/location.h"
 #include "server/backup_tool.h"
 #include "server/compare_tool.h"
 #include "server/container.h"
@@ -116,6 +118,13 @@ int Fail(const std::string& message) {
 size_t ThreadCount(const config::Options& options) {
   if (options.threads > 0) return static_cast<size_t>(options.threads);
   return UsableCpus();
+}
+
+// An archive in a directory that hangs must leave threads for the append-only log.
+size_t DiskThreadCount(const config::Options& options) {
+  const bool to_directory =
+      !options.archive_url.empty() && !net::store::IsS3Url(options.archive_url);
+  return RealEnvOptions().io_threads + (to_directory ? net::archive::kStoreWorkers : 0);
 }
 
 // The lines that tools (and Valkey's own test harness) wait for.
@@ -280,6 +289,7 @@ int Serve(const char* program, config::Config config, local::LocalCluster* nodes
   }
   RealEnv env(RealEnvOptions{.executors = threads,
                              .stack_bytes = static_cast<size_t>(options.fiber_stack_size),
+                             .io_threads = DiskThreadCount(options),
                              .ring = {.allowed = ring.ok()},
                              .logfile = options.logfile,
                              .log_sink = {}});

@@ -18,6 +18,7 @@ void NodeAuth(CommandContext& c);
 bool IsSecretOfNodeAuth(std::span<const std::string_view> words, size_t at);
 void NodeShare(CommandContext& c);
 bool IsSecretOfNodeShare(std::span<const std::string_view> words, size_t at);
+void NodeArchive(CommandContext& c);
 void NodeUsage(CommandContext& c);
 void ReadOnly(CommandContext& c);
 void ReadWrite(CommandContext& c);

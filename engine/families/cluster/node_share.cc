@@ -1,8 +1,10 @@
 // Requests of other nodes. NODESHARE piece [piece ...] is about shared users and settings (engine/shared_config/codec.h), and NODEUSAGE
-// request about what users have consumed (engine/meter/usage_table.h).
+// request about what users have consumed (engine/meter/usage_table.h). NODEARCHIVE request is a step of a mark
+// (net/services/archive/mark_protocol.h).
 
 #include <string>
 
+#include "engine/command/archive_control.h"
 #include "engine/command/node_control.h"
 #include "engine/command/replies.h"
 #include "engine/command/shared_config_control.h"
@@ -34,6 +36,11 @@ void AnswerSharingNode(CommandContext& c, Control* control) {
 bool IsSecretOfNodeShare(std::span<const std::string_view>, size_t at) { return at >= 1; }
 
 void NodeShare(CommandContext& c) { AnswerSharingNode(c, c.node.shared_config()); }
+
+void NodeArchive(CommandContext& c) {
+  if (c.node.archive() == nullptr) return c.reply.Error(kNoArchive);
+  AnswerSharingNode(c, c.node.archive());
+}
 
 void NodeUsage(CommandContext& c) { AnswerSharingNode(c, c.node.usage()); }
 

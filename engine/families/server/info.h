@@ -58,6 +58,7 @@ struct InfoFacts {
   std::string_view config_file;
   std::string replication;   // the lines of that section
   std::string cluster = {};  // likewise, behind the first
+  std::string archive = {};  // the last lines of the section Persistence
   Pause pause;
   size_t threads = 1;
   std::function<std::string()> cluster_state = {};  // makes the lines of CLUSTER INFO, and parks

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/command/archive_control.h"
 #include "engine/command/node_control.h"
 #include "engine/command/replication_control.h"
 #include "engine/command/usage_control.h"
@@ -15,6 +16,7 @@ namespace norn {
 void UseInfo(NodeControl& node, const NodeStats& stats, WallTime now, Instant instant,
              const std::function<void(const InfoFacts&)>& use) {
   const ReplicationView replication = node.replication().View();
+  const std::string archive = node.archive() != nullptr ? node.archive()->Info() : "";
   ClusterControl* const cluster = node.cluster();
   use({.options = node.config().options,
        .stats = stats,
@@ -28,6 +30,7 @@ void UseInfo(NodeControl& node, const NodeStats& stats, WallTime now, Instant in
        .config_file = node.config().file,
        .replication = replication.info,
        .cluster = cluster != nullptr ? cluster->Info() : std::string(),
+       .archive = archive,
        .pause = node.clients().PauseInForce(),
        .threads = node.env().executor().Count(),
        .cluster_state = [cluster] { return cluster != nullptr ? cluster->State() : ""; }});

@@ -43,7 +43,8 @@ std::string_view PauseReason(uint8_t write_holds) {
   };
   if (holds(WriteHold::kShutdown)) return "shutdown_in_progress";
   if (holds(WriteHold::kFailover)) return "failover_in_progress";
-  return holds(WriteHold::kBackup) ? "backup_in_progress" : "client_pause";
+  const bool backs_up = holds(WriteHold::kBackup) || holds(WriteHold::kArchive);
+  return backs_up ? "backup_in_progress" : "client_pause";
 }
 
 std::string Seconds(int64_t micros) {
@@ -174,7 +175,7 @@ std::string InfoPersistence(const InfoFacts& facts) {
       .Add("aof_last_write_status", OkOrErr(p.aof.aof_last_write_status));
   if (p.aof.aof_enabled) AddLogSizes(lines, p.aof);
   if (p.loading) AddLoading(lines, p);
-  return lines.Take();
+  return lines.Take() + facts.archive;
 }
 
 std::string InfoReplication(const InfoFacts& facts) {

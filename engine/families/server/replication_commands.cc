@@ -12,6 +12,7 @@
 #include "engine/command/backup_control.h"
 #include "engine/command/node_control.h"
 #include "engine/command/replication_control.h"
+#include "engine/command/table.h"
 #include "engine/families/connection/client_filter.h"
 #include "engine/families/server/server_handlers.h"
 
@@ -242,11 +243,21 @@ void Failover(CommandContext& c) {
   ReplyLine(c, c.node.replication().Failover(request));
 }
 
+static bool MayListUsers(CommandContext& c) {
+  constexpr std::string_view kAclList[] = {"acl", "list"};
+  const CommandLineOf line{*FindByFullName("acl|list"), kAclList, c.session.db.value,
+                           static_cast<uint32_t>(c.options.databases)};
+  return c.session.unrestricted || CheckAccess(*c.session.user, line).allowed();
+}
+
 void Snapshot(CommandContext& c) {
   const auto databases = static_cast<uint32_t>(c.options.databases);
   if (!c.session.unrestricted &&
       !MayReadEveryKey(*c.session.user, {*c.spec, c.words, c.session.db.value, databases})) {
     return c.reply.Error("NOPERM SNAPSHOT needs the right to read every key");
+  }
+  if (WordIs(c.word(1), "settings") && !MayListUsers(c)) {
+    return c.reply.Error("NOPERM SNAPSHOT SETTINGS needs the right to run ACL LIST");
   }
   if (c.node.backup() == nullptr) return c.reply.Error("ERR this node gives no snapshots");
   c.node.backup()->Run(c.word(1), c.session, c.reply);

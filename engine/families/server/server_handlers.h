@@ -52,6 +52,8 @@ void PSync(CommandContext& c);
 void ReplConf(CommandContext& c);
 void ReplicaOf(CommandContext& c);
 void Role(CommandContext& c);
+void ArchiveHelp(CommandContext& c);
+void ArchiveMark(CommandContext& c);
 void Snapshot(CommandContext& c);
 void Sync(CommandContext& c);
 void Wait(CommandContext& c);

@@ -11,6 +11,7 @@ namespace norn {
 
 // clang-format off
 inline constexpr CommandSpec kServerRows[] = {
+    {"archive", -2, 0, "", "", Placement::kHome, nullptr, "server", "9.1.0", "That of the subcommand", "Commands for the continuous backup.", ""},
     {"bgrewriteaof", 1, kNoAsyncLoading | kAdmin | kNoScript, "", "", Placement::kHome, handlers::BgRewriteAof, "server", "1.0.0", "O(N), N the keys, in the background", "Rewrites the append-only log in the background.", ""},
     {"bgsave", -1, kNoAsyncLoading | kAdmin | kNoScript, "", "", Placement::kHome, handlers::BgSave, "server", "1.0.0", "O(N), N the keys, in the background", "Saves a snapshot to disk in the background.", "[operation:oneof(schedule:SCHEDULE@3.2.2|cancel:CANCEL@8.1.0)]"},
     {"command", -1, kLoading | kStale | kSentinel, "connection", "", Placement::kHome, handlers::Command, "server", "2.8.13", "O(N), N all commands", "Returns details of all commands.", "", "nondeterministic_output_order"},
@@ -44,6 +45,8 @@ inline constexpr CommandSpec kServerRows[] = {
 
 // The subcommands of one container stand together.
 inline constexpr CommandSpec kServerSubcommandRows[] = {
+    {"archive|help", 2, kLoading | kStale, "", "", Placement::kHome, handlers::ArchiveHelp, "server", "9.1.0", "O(1)", "Lists the subcommands of ARCHIVE.", ""},
+    {"archive|mark", 3, kAdmin | kNoMulti | kNoScript | kTakesTokens, "", "", Placement::kHome, handlers::ArchiveMark, "server", "9.1.0", "O(N), N the shards", "Names the present moment of all shards in the archive, and returns its time.", "name:string"},
     {"commandlog|get", 4, kAdmin | kLoading | kStale, "", "", Placement::kHome, handlers::CommandLogGet, "server", "8.1.0", "O(N), N the entries replied", "Returns the entries of a command log.", "count:integer type:oneof(slow:string|large-request:string|large-reply:string)", "request_policy:all_nodes,nondeterministic_output"},
     {"commandlog|help", 2, kLoading | kStale, "", "", Placement::kHome, handlers::CommandLogHelp, "server", "8.1.0", "O(1)", "Lists the subcommands of COMMANDLOG.", ""},
     {"commandlog|len", 3, kAdmin | kLoading | kStale, "", "", Placement::kHome, handlers::CommandLogLen, "server", "8.1.0", "O(1)", "Returns the length of a command log.", "type:oneof(slow:string|large-request:string|large-reply:string)", "request_policy:all_nodes,response_policy:agg_sum,nondeterministic_output"},

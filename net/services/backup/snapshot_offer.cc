@@ -12,6 +12,7 @@
 #include "engine/base/status.h"
 #include "engine/base/words.h"
 #include "engine/command/errors.h"
+#include "engine/command/shared_config_control.h"
 #include "engine/fiber/spawn.h"
 #include "engine/fiber/wait_queue.h"
 #include "net/wire/zero.h"
@@ -300,6 +301,7 @@ void SnapshotOffer::ListSources(const Session& session, ReplyWriter& reply) {
 SnapshotOffer::Answer SnapshotOffer::Step(std::string_view verb, ClientId client) {
   if (WordIs(verb, "prepare")) return MakeOffer(client);
   if (WordIs(verb, "persist")) return Persist(client);
+  if (WordIs(verb, "settings")) return Settings();
   const std::shared_ptr<Offer> offer = offer_ && offer_->client() == client ? offer_ : nullptr;
   if (WordIs(verb, "drop")) {
     if (offer) offer->Drop();
@@ -318,6 +320,13 @@ SnapshotOffer::Answer SnapshotOffer::Persist(ClientId client) {
       client, Persistence::DurableScope::kAll, node_.env().clock().Now() + kOfferLook);
   if (durable.ok()) return {.kind = Answer::Kind::kNumber, .number = *durable ? 1 : 0};
   return {Answer::Kind::kError, fmt::format("IOERR cannot save: {}", MessageOf(durable.status()))};
+}
+
+SnapshotOffer::Answer SnapshotOffer::Settings() {
+  SharedConfigControl* const shared = node_.shared_config();
+  if (shared == nullptr) return {Answer::Kind::kBulk};
+  if (shared->MayLackUsers()) return {Answer::Kind::kError, std::string(kNotCurrent)};
+  return {Answer::Kind::kBulk, shared->ExportSettings()};
 }
 
 SnapshotOffer::Answer SnapshotOffer::MakeOffer(ClientId client) {

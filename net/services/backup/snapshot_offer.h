@@ -8,6 +8,7 @@
 //   READ     the next bytes, perhaps none; null after the last
 //   DROP     ends the offer
 //   PERSIST  for a restore: makes the node's data durable; 1 when it is, 0 to be asked again
+//   SETTINGS the shared users and options (engine/shared_config/settings_script.h)
 //
 //   O1  The data does not change from HOLD's reply to the cut. The client sends no CUT before all nodes have answered HOLD, so there
 //       is a moment at which every node had the data of its cut.
@@ -51,6 +52,7 @@ class SnapshotOffer final : public Service, public BackupControl {
   Answer Step(std::string_view verb, ClientId client);
   Answer MakeOffer(ClientId client);
   Answer Persist(ClientId client);
+  Answer Settings();
 
   Node& node_;
   Replication& replication_;

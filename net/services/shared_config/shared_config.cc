@@ -8,6 +8,7 @@
 #include "engine/base/check.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/script_home.h"
+#include "engine/shared_config/settings_script.h"
 #include "net/services/shared_config/shared_config_hook.h"
 #include "net/wire/zero.h"
 
@@ -106,6 +107,10 @@ void SharedConfig::Forget() {
   if (!started_) return;
   catch_up_.Lapse();
   store_.Forget(exchange_.self());
+}
+
+std::string SharedConfig::ExportSettings() {
+  return shared_config::SettingsScript(store_.state(), *node_.state(0).users);
 }
 
 std::string SharedConfig::Info() {

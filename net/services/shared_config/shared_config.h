@@ -35,6 +35,7 @@ class SharedConfig final : public Service, public SharedConfigControl {
   void CacheScript(std::string_view body) override;
   absl::StatusOr<std::string> Answer(std::string_view node, std::string_view request) override;
   void Forget() override;
+  std::string ExportSettings() override;
   std::string Info() override;
   bool IsBehind() override;
   bool MayLackUsers() override;

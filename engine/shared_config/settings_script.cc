@@ -1,0 +1,62 @@
+#include "engine/shared_config/settings_script.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/words.h"
+#include "engine/config/words.h"
+
+namespace norn::shared_config {
+namespace {
+
+std::string ScriptLine(const std::vector<std::string>& args) {
+  std::string line;
+  for (const std::string& arg : args) line += (line.empty() ? "" : " ") + norn::QuoteWord(arg);
+  return line + '\n';
+}
+
+std::string SetUserLine(const std::string& name, std::string_view rules) {
+  std::vector<std::string> args = {"ACL", "SETUSER", name, "reset"};
+  for (std::string& rule : config::SplitAtBlanks(rules)) args.push_back(std::move(rule));
+  return ScriptLine(args);
+}
+
+// The controller's options describe the machines of one cluster, and would resize or pause another.
+bool IsOfDeployment(std::string_view option) { return option.starts_with("elastic-"); }
+
+}  // namespace
+
+std::string SettingsScript(const State& state, const acl::Users& users) {
+  std::string script;
+  for (const auto& [name, record] : state.table(Kind::kOption).records) {
+    if (!record.value || IsOfDeployment(name)) continue;
+    script += ScriptLine({"CONFIG", "SET", name, *record.value});
+  }
+  std::string default_user;
+  for (const auto& [name, record] : state.table(Kind::kUser).records) {
+    if (!record.value) continue;
+    if (name != acl::kDefaultUser) {
+      script += SetUserLine(name, *record.value);
+      continue;
+    }
+    const size_t rules_at = std::string_view("user  ").size() + name.size();
+    default_user = SetUserLine(name, acl::Find(users, name)->Line().substr(rules_at));
+  }
+  return script + default_user;
+}
+
+std::optional<std::vector<std::vector<std::string>>> ParseSettingsScript(std::string_view script) {
+  std::vector<std::vector<std::string>> commands;
+  while (!script.empty()) {
+    const size_t end = std::min(script.find('\n'), script.size());
+    std::vector<std::string>& args = commands.emplace_back();
+    if (!norn::SplitWords(script.substr(0, end), &args) || args.size() < 4) return std::nullopt;
+    const bool is_known =
+        (args[0] == "CONFIG" && args[1] == "SET") || (args[0] == "ACL" && args[1] == "SETUSER");
+    if (!is_known) return std::nullopt;
+    script.remove_prefix(std::min(end + 1, script.size()));
+  }
+  return commands;
+}
+
+}  // namespace norn::shared_config

@@ -1,0 +1,230 @@
+#include "net/services/archive/archiver.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "engine/base/status.h"
+#include "engine/command/shared_config_control.h"
+#include "engine/fiber/spawn.h"
+#include "net/archive/retention.h"
+#include "net/archive/sealed_store.h"
+#include "net/store/location.h"
+#include "net/store/utc_time.h"
+#include "net/wire/zero.h"
+
+namespace norn::net::archive {
+namespace {
+
+constexpr int64_t kAutomaticHoldMs = 10;
+constexpr Duration kNamedMarkPatience = Duration::Seconds(5);
+constexpr Duration kNamedMarkPause = Duration::Millis(50);
+constexpr Duration kArchiveUpkeepPeriod = Duration::Seconds(1);
+constexpr Duration kRetentionPeriodMax = Duration::Seconds(3600);
+constexpr Duration kFirstRetentionAfter = Duration::Seconds(60);
+constexpr Duration kLastUploadWithin = Duration::Seconds(1);
+
+std::string WithoutLineBreaks(std::string text) {
+  std::ranges::replace_if(
+      text, [](unsigned char c) { return c < ' '; }, ' ');
+  return text;
+}
+
+}  // namespace
+
+std::unique_ptr<Service> Archiver::Make(const ServiceContext& context) {
+  if (context.node.state(0).options().archive_url.empty()) return nullptr;
+  return std::make_unique<Archiver>(context);
+}
+
+absl::Status Archiver::CheckOptions(const config::Options& options) {
+  if (options.archive_url.empty()) return absl::OkStatus();
+  const absl::Status status = store::CheckLocation(options.archive_url, options);
+  if (status.ok()) return status;
+  return absl::InvalidArgumentError(fmt::format("archive-url: {}", MessageOf(status)));
+}
+
+Archiver::Archiver(const ServiceContext& context)
+    : tracker_(context),
+      log_(tracker_),
+      bases_(tracker_),
+      responder_(tracker_, log_),
+      mark_worker_(context.node.env()),
+      retention_worker_(context.node.env()),
+      coordinator_(context, tracker_, responder_, mark_worker_) {
+  context.node.parts().archive = this;
+}
+
+// A store that is down does not stop the start, but a key that cannot be read does.
+absl::Status Archiver::Prepare() {
+  return KeyRing::Read(tracker_.node().env().disk(), tracker_.options().archive_key_file).status();
+}
+
+absl::Status Archiver::Start() {
+  tracker_.Start();
+  log_.Start();
+  bases_.Start();
+  mark_worker_.Start(tracker_.options());
+  retention_worker_.Start(tracker_.options());
+  SpawnFiber(executor(), [this] { RunMarks(); });
+  if (tracker_.options().archive_keep_s > 0) SpawnFiber(executor(), [this] { RunRetention(); });
+  started_ = true;
+  return absl::OkStatus();
+}
+
+void Archiver::Flush() {
+  OnFiberAtZero(executor(), [this] {
+    if (!started_) return;
+    tracker_.node().journal().Settle();
+    tracker_.SampleNow();
+    const std::shared_ptr<LiveHistory> history = tracker_.history();
+    if (history == nullptr) return;
+    history->wanted = tracker_.replication().stream().offset();
+    tracker_.Notify();
+    const Instant deadline = tracker_.Now() + kLastUploadWithin;
+    const auto is_behind = [&] {
+      return !history->is_stored || history->uploaded < history->wanted;
+    };
+    while (is_behind() && !history->ended && tracker_.Now() < deadline) tracker_.AwaitChange();
+    if (is_behind())
+      tracker_.log().Warning("The archive lacks the last writes before the shutdown");
+  });
+}
+
+void Archiver::Sleep(Duration span) {
+  for (const Instant until = tracker_.Now() + span; tracker_.Now() < until;) executor().Park(until);
+}
+
+bool Archiver::LeadsArchive() {
+  const std::optional<ShardPosition> position = tracker_.SampleNow();
+  return position && SetOfRanges(position->ownership.owned).Contains(SlotId{0});
+}
+
+// ---- marks ----
+
+absl::StatusOr<std::string> Archiver::Mark(std::string_view name) {
+  if (!IsMarkLabel(name)) {
+    return absl::InvalidArgumentError(
+        "ERR A mark's name has up to 64 letters, digits and ._-, begins with a letter, and is not "
+        "'latest'");
+  }
+  absl::StatusOr<MarkName> mark = absl::UnavailableError("this node is starting");
+  OnFiberAtZero(executor(), [&] {
+    if (started_) mark = MakeNamedMark(std::string(name));
+  });
+  if (mark.ok()) return store::IsoTime(mark->unix_ms);
+  return absl::UnavailableError(
+      WithoutLineBreaks(fmt::format("TRYAGAIN No mark was stored: {}", MessageOf(mark.status()))));
+}
+
+absl::StatusOr<MarkName> Archiver::MakeNamedMark(const std::string& label) {
+  const Instant give_up_at = tracker_.Now() + kNamedMarkPatience;
+  stored_settings_.reset();  // their usual writer may be a second behind
+  for (int64_t hold_ms = kAutomaticHoldMs;; Sleep(kNamedMarkPause)) {
+    absl::StatusOr<MarkName> mark = absl::UnknownError("");
+    if (const absl::Status stored = StoreSettings(); stored.ok()) {
+      mark = coordinator_.Attempt(label, hold_ms);
+    } else {
+      mark = stored;
+    }
+    if (mark.ok() || tracker_.Now() >= give_up_at) return mark;
+    if (absl::IsAborted(mark.status())) hold_ms = std::min(hold_ms * 4, kMarkHoldMaxMs);
+  }
+}
+
+void Archiver::RunMarks() {
+  for (Instant marked_at = tracker_.Now();;) {
+    const Duration period = Duration::Millis(tracker_.options().archive_mark_interval_ms);
+    Sleep(period.ns == 0 ? kArchiveUpkeepPeriod : std::min(period, kArchiveUpkeepPeriod));
+    if (!LeadsArchive()) {
+      stored_settings_.reset();
+      continue;
+    }
+    if (!log_.failing()) StoreSettings().IgnoreError();  // it is counted, and tried again
+    if (period.ns == 0 || tracker_.Now() - marked_at < period) continue;
+    marked_at = tracker_.Now();
+    const absl::StatusOr<MarkName> mark = coordinator_.Attempt("", kAutomaticHoldMs);
+    if (mark.ok()) continue;
+    ++tracker_.counters().marks_missed;
+    tracker_.log().Verbose("Skipped a mark in the archive: {}", MessageOf(mark.status()));
+  }
+}
+
+absl::StatusOr<std::string> Archiver::Answer(std::string_view /*node*/, std::string_view request) {
+  const std::optional<MarkRequest> decoded = DecodeMarkRequest(request);
+  if (!decoded) return absl::InvalidArgumentError("ERR the request is not understood");
+  MarkResponse response{.refusal = "is starting"};
+  OnFiberAtZero(executor(), [&] {
+    if (started_) response = responder_.Respond(*decoded);
+  });
+  return EncodeMarkResponse(response);
+}
+
+// ---- the whole archive ----
+
+absl::Status Archiver::StoreSettings() {
+  SharedConfigControl* const shared = tracker_.node().shared_config();
+  if (shared == nullptr || shared->MayLackUsers()) return absl::OkStatus();
+  std::string script = shared->ExportSettings();
+  if (script == stored_settings_) return absl::OkStatus();
+  const std::string path = SettingsPath(tracker_.WallMs());
+  absl::Status status =
+      mark_worker_.Run([&](store::ObjectStore& store) { return store.Put(path, script); });
+  if (status.ok()) stored_settings_ = std::move(script);
+  if (!status.ok()) tracker_.NoteError(status);
+  return status;
+}
+
+void Archiver::RunRetention() {
+  const Duration keep = Duration::Seconds(tracker_.options().archive_keep_s);
+  const Duration period = std::min(keep / 4, kRetentionPeriodMax);
+  for (Sleep(std::min(period, kFirstRetentionAfter));; Sleep(period)) {
+    // A node that cannot archive removes nothing.
+    if (!LeadsArchive() || !tracker_.history()->base) continue;
+    const RetentionWindow window{.now_unix_ms = tracker_.WallMs(), .keep_ms = keep.millis()};
+    absl::StatusOr<uint64_t> removed;
+    const absl::Status status = retention_worker_.Run([&](store::ObjectStore& store) {
+      removed = RemoveExpired(store, window);
+      return removed.status();
+    });
+    if (!status.ok()) {
+      tracker_.NoteError(status);
+    } else if (*removed > 0) {
+      tracker_.log().Notice("Removed {} expired objects from the archive", *removed);
+    }
+  }
+}
+
+// ---- INFO ----
+
+std::string Archiver::Info() {
+  std::string info;
+  AtZero(executor(), [&] { info = InfoHere(); });
+  return info;
+}
+
+std::string_view Archiver::StateName() const {
+  const LiveHistory* const history = tracker_.history().get();
+  if (history == nullptr) return "standby";
+  if (log_.failing()) return "failing";
+  return history->CanRestore(history->uploaded) ? "ok" : "starting";
+}
+
+std::string Archiver::InfoHere() {
+  const LiveHistory* const history = tracker_.history().get();
+  const ArchiveCounters& counters = tracker_.counters();
+  const StreamOffset end = tracker_.replication().stream().offset();
+  return fmt::format(
+      "archive_state:{}\r\narchive_active:{:d}\r\narchive_history:{}\r\n"
+      "archive_lag_milliseconds:{}\r\narchive_pending_bytes:{}\r\narchive_uploaded_bytes:{}\r\n"
+      "archive_bases:{}\r\narchive_gaps:{}\r\narchive_marks:{}\r\narchive_marks_missed:{}\r\n"
+      "archive_errors:{}\r\narchive_last_error:{}\r\n",
+      StateName(), history != nullptr, history == nullptr ? "" : history->id,
+      tracker_.Lag().millis(), history == nullptr ? 0 : end - history->uploaded,
+      counters.uploaded_bytes, counters.bases, counters.gaps, counters.marks, counters.marks_missed,
+      counters.errors, WithoutLineBreaks(counters.last_error));
+}
+
+}  // namespace norn::net::archive

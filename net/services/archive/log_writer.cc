@@ -1,0 +1,201 @@
+#include "net/services/archive/log_writer.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "engine/fiber/spawn.h"
+#include "net/archive/catalog.h"
+#include "net/archive/sealed_store.h"
+
+namespace norn::net::archive {
+namespace {
+
+constexpr int64_t kHeartbeatMinMs = 10'000;
+// A heartbeat may be late by an upload.
+constexpr int64_t kHeartbeatSlackMs = 2000;
+constexpr Duration kUploadPauseMin = Duration::Millis(50);
+constexpr Duration kUploadPauseMax = Duration::Seconds(2);
+constexpr size_t kCopiedAtOnceBytes = size_t{256} * 1024;
+
+struct ParentLink {
+  std::string history = {};  // empty: there is none
+  StreamOffset fork = 0;
+  int64_t unix_ms = 0;  // of its last sample
+};
+
+absl::Status FindParent(store::ObjectStore& store, const std::vector<Ancestor>& ancestors,
+                        StreamOffset backlog_begin, ParentLink* link) {
+  absl::StatusOr<Catalog> catalog = Catalog::LoadHeads(store);
+  if (!catalog.ok()) return catalog.status();
+  for (const Ancestor& ancestor : ancestors) {
+    for (const auto& [id, history] : catalog->histories()) {
+      if (!id.starts_with(ancestor.replication_id)) continue;
+      if (absl::Status s = catalog->LoadLog(store, id, backlog_begin); !s.ok()) return s;
+      for (const ArchivedHistory::Run& run : history.runs) {
+        const StreamOffset fork = std::min(run.last.end, ancestor.end);
+        if (fork < std::max(run.first.start, backlog_begin)) continue;
+        *link = {id, fork, history.runs.back().last.unix_ms};
+      }
+    }
+    if (!link->history.empty()) break;
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+void LogWriter::Start() {
+  worker_.Start(tracker_.options());
+  SpawnFiber(tracker_.node().env().executor(), [this] {
+    for (;;) {
+      while (tracker_.history() == nullptr) tracker_.AwaitChange();
+      const std::shared_ptr<LiveHistory> history = tracker_.history();
+      Write(*history);
+    }
+  });
+}
+
+void LogWriter::Write(LiveHistory& history) {
+  const std::optional<int64_t> parent_ms = StoreRecord(history);
+  if (!parent_ms) return;
+  Instant due = Instant::Past();
+  for (int64_t sequence = 0;; ++sequence) {
+    SegmentHeader header = AwaitSegment(history, due);
+    if (history.ended) return;
+    due = tracker_.Now() + Duration::Millis(tracker_.options().archive_interval_ms);
+    if (sequence == 0 && history.has_parent) header.begins_unix_ms = *parent_ms;
+    header.silence_max_ms = HeartbeatMs() + kHeartbeatSlackMs;
+    const bool has_no_slots = header.ownerships == std::vector<Ownership>(1);
+    if (!Upload(history, std::move(header), sequence)) return;
+    if (has_no_slots && !history.ended) tracker_.EndIfUnneeded();
+  }
+}
+
+std::optional<int64_t> LogWriter::StoreRecord(LiveHistory& history) {
+  const Backlog& backlog = tracker_.replication().stream().backlog();
+  const std::vector<Ancestor> ancestors = history.ancestors;
+  const StreamOffset backlog_begin = backlog.begin();
+  ParentLink link;
+  const auto find = [&](store::ObjectStore& store) {
+    return FindParent(store, ancestors, backlog_begin, &link);
+  };
+  if (!ancestors.empty() && !Insist(history, find)) return std::nullopt;
+  HistoryName name{.id = history.id, .unix_ms = tracker_.WallMs()};
+  history.has_parent = !link.history.empty() && backlog.Contains(link.fork);
+  if (history.has_parent) {
+    name.parent = link.history;
+    name.fork = history.uploaded = history.sealed = link.fork;
+    history.samples.RaiseTimesTo(link.unix_ms + 1);  // the parent's clock may have been ahead
+  }
+  const std::string reason = history.reason;
+  const auto put = [&](store::ObjectStore& store) { return store.Put(name.Path(), reason); };
+  if (!Insist(history, put)) return std::nullopt;
+  history.is_stored = true;
+  tracker_.Notify();
+  if (!history.has_parent) {
+    tracker_.log().Notice("Archiving as history {}, which begins with a base: {}", name.id, reason);
+    return 0;
+  }
+  tracker_.log().Notice("Archiving as history {}, which continues {} at offset {}", name.id,
+                        name.parent, name.fork);
+  return link.unix_ms;
+}
+
+int64_t LogWriter::HeartbeatMs() const {
+  return std::max(kHeartbeatMinMs, tracker_.options().archive_interval_ms);
+}
+
+// L2. What follows the last write, such as PING, needs no commit.
+StreamOffset LogWriter::CommittedEnd() const {
+  SyncReplication& sync = tracker_.replication().sync();
+  const CommitGate& gate = sync.gate();
+  const bool waits = sync.enabled() && gate.mode() != CommitGate::Mode::kPasses &&
+                     gate.committed() < gate.latest();
+  return waits ? gate.committed() : INT64_MAX;
+}
+
+// The header is empty if the history has ended.
+SegmentHeader LogWriter::AwaitSegment(LiveHistory& history, Instant due) {
+  for (; !history.ended; tracker_.AwaitChange()) {
+    const StreamOffset full_at =
+        history.uploaded + static_cast<StreamOffset>(tracker_.object_bytes());
+    const bool is_urgent =
+        history.wanted > history.uploaded || tracker_.replication().stream().offset() >= full_at;
+    const bool is_due = history.samples.HasNews()
+                            ? is_urgent || tracker_.Now() >= due
+                            : history.samples.waiting_ms() >= HeartbeatMs();  // L3
+    if (!is_due) continue;
+    // Samples without new bytes would make a segment at every tick while a caller waits for a commit.
+    const StreamOffset end_max = CommittedEnd();
+    if (end_max <= history.uploaded && tracker_.Now() < due) continue;
+    if (auto header = history.samples.Take({full_at, end_max})) return *std::move(header);
+  }
+  return {};
+}
+
+std::optional<std::string> LogWriter::CopyStream(const LiveHistory& history, StreamOffset end) {
+  constexpr size_t kRoomForHeaderBytes = 4096;
+  const Backlog& backlog = tracker_.replication().stream().backlog();
+  std::string bytes;
+  bytes.reserve(static_cast<size_t>(end - history.uploaded) + kRoomForHeaderBytes);
+  for (StreamOffset at = history.uploaded; at < end;) {
+    // The tracker then sees every reason why the backlog may no longer have these bytes.
+    tracker_.SampleNow();
+    if (history.ended) return std::nullopt;
+    const size_t turn_end = bytes.size() + kCopiedAtOnceBytes;
+    while (at < end && bytes.size() < turn_end) {
+      const std::string_view piece = backlog.Piece(at).substr(0, static_cast<size_t>(end - at));
+      bytes += piece;
+      at += static_cast<StreamOffset>(piece.size());
+    }
+    if (at < end) tracker_.node().env().executor().Yield();
+  }
+  return bytes;
+}
+
+bool LogWriter::Upload(LiveHistory& history, SegmentHeader header, int64_t sequence) {
+  SegmentName name{.start = history.uploaded,
+                   .end = header.samples.back().offset,
+                   .sequence = sequence,
+                   .unix_ms = header.samples.back().unix_ms,
+                   .changes_slots = header.ownerships.size() > 1};
+  history.sealed = name.end;
+  std::optional<std::string> stream = CopyStream(history, name.end);
+  if (!stream) return false;
+  const std::string id = history.id;
+  env::Executor& executor = tracker_.node().env().executor();
+  std::string object;
+  const bool stored = Insist(history, [&](store::ObjectStore& store) {
+    if (object.empty()) {  // L1
+      WorkPace pace = YieldingPace(executor);
+      header.flushes = FindFlushes(*stream, name.start, pace);
+      name.has_flush = !header.flushes.empty();
+      object = EncodeSegment({std::move(header), *std::move(stream)});
+    }
+    return store.Put(name.Path(id), object);
+  });
+  if (!stored) return false;
+  history.uploaded = name.end;
+  tracker_.counters().uploaded_bytes += static_cast<uint64_t>(name.end - name.start);
+  tracker_.Notify();
+  return true;
+}
+
+bool LogWriter::Insist(const LiveHistory& history, StoreWorker::Job job) {
+  for (Duration pause = kUploadPauseMin; !history.ended;) {
+    const absl::Status status = worker_.Run(job);
+    if (std::exchange(failing_, !status.ok()) && status.ok()) {
+      tracker_.log().Notice("The archive takes uploads again");
+    }
+    if (status.ok()) return !history.ended;
+    tracker_.NoteError(status);
+    for (const Instant until = tracker_.Now() + pause; tracker_.Now() < until;) {
+      tracker_.AwaitChange();
+    }
+    pause = std::min(pause * 2, kUploadPauseMax);
+  }
+  return false;
+}
+
+}  // namespace norn::net::archive

@@ -1,0 +1,128 @@
+#pragma once
+// ShardTracker: samples the stream and the slots of a primary every kSamplePeriod, and decides where its histories begin and end.
+//
+// A history begins when the node leads a shard that owns or imports slots. It ends when the stream no longer continues it: the node
+// follows another, its data has changed outside the stream, or bytes have left the backlog before their upload (a gap).
+//
+//   T1  A sample's time advances only while no other node can lead the shard. So a deposed primary never seems later than its successor.
+//
+// It also holds what the writers share. Executor 0; only the functions that say so park.
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "engine/base/line_pace.h"
+#include "engine/fiber/wait_queue.h"
+#include "net/archive/object_names.h"
+#include "net/replication/replication.h"
+#include "net/services/archive/sample_queue.h"
+#include "net/services/service.h"
+
+namespace norn::net::archive {
+
+// This node's stream agrees with that of `replication_id` up to `end`.
+struct Ancestor {
+  std::string replication_id;
+  StreamOffset end = 0;
+};
+
+struct LiveHistory {
+  bool CanRestore(StreamOffset offset) const {
+    return is_stored && offset >= restorable_from && offset <= uploaded;
+  }
+
+  std::string id = {};
+  std::string reason = {};               // why it has begun
+  std::vector<Ancestor> ancestors = {};  // that it may continue, the nearest first
+  bool is_stored = false;                // its record is in the archive
+  bool has_parent = false;
+  bool ended = false;
+  StreamOffset uploaded = 0;  // where its next segment starts
+  StreamOffset sealed = 0;    // the end of the segment that is on its way, or `uploaded`
+  StreamOffset wanted = -1;   // a caller waits until it is uploaded so far
+  StreamOffset restorable_from = INT64_MAX;  // the lowest offset that is known to have a chain
+  std::optional<BaseName> base = {};         // the newest of that chain
+  SampleQueue samples = {};
+};
+
+struct ArchiveCounters {
+  uint64_t uploaded_bytes = 0;
+  uint64_t bases = 0;
+  uint64_t gaps = 0;
+  uint64_t errors = 0;
+  uint64_t marks = 0;
+  uint64_t marks_missed = 0;
+  std::string last_error = {};
+};
+
+class ShardTracker {
+ public:
+  static constexpr Duration kSamplePeriod = Duration::Millis(10);
+
+  explicit ShardTracker(const ServiceContext& context);
+
+  // Switches the stream on, and begins to sample. Parks.
+  void Start();
+
+  // Null: the node archives nothing now.
+  const std::shared_ptr<LiveHistory>& history() const { return history_; }
+  // Takes a sample at once. Returns nullopt unless the node has a history and leads its shard.
+  std::optional<ShardPosition> SampleNow();
+  // The next sample begins another, whose record will have this reason.
+  void EndHistory(std::string next_reason);
+  // Ends the history if its node has no more use for one.
+  void EndIfUnneeded();
+  // Parks until the history can restore that offset, and has it uploaded without delay. False: it has ended, or the deadline has passed.
+  bool AwaitRestorable(const std::string& history, StreamOffset offset, Instant deadline);
+  // Parks until the next sample, or Notify.
+  void AwaitChange() { changed_.Wait(Instant::Never()); }
+  void Notify() { changed_.WakeAll(); }
+
+  // Returns the ids of the nodes to which keys are moving one by one.
+  std::vector<std::string> MigrationTargets() const;
+  size_t buffer_bytes() const;
+  // The most that a segment or a part of a base should hold.
+  size_t object_bytes() const;
+  // Returns the age of the oldest write that the archive cannot restore.
+  Duration Lag() const;
+
+  // Counts and logs a failure of the store.
+  void NoteError(const absl::Status& error);
+  ArchiveCounters& counters() { return counters_; }
+
+  Node& node() const { return node_; }
+  Replication& replication() const { return replication_; }
+  const config::Options& options() const { return node_.state(0).options(); }
+  env::Logger& log() const { return node_.state(0).log; }
+  Instant Now() const { return node_.env().clock().Now(); }
+  int64_t WallMs() const;
+
+ private:
+  bool Leads() const;
+  Ownership OwnershipNow() const;
+  bool NeedsHistory() const;
+  void NoteLineage();
+  void EndIfBroken();
+  void BeginHistory();
+
+  Node& node_;
+  Replication& replication_;
+  PrimaryStream& stream_;
+  ClusterView* const cluster_;
+  std::shared_ptr<LiveHistory> history_;
+  std::string replication_id_;       // as last seen
+  std::vector<Ancestor> ancestors_;  // of that id
+  std::string linked_id_;            // only the first history of an id continues an ancestor
+  uint64_t divergences_ = 0;         // of the stream, when the history began
+  uint32_t runs_ = 0;
+  std::string next_reason_ = "the node has started";
+  Instant behind_since_ = Instant::Never();
+  ArchiveCounters counters_;
+  LinePace error_pace_;
+  WaitQueue changed_;
+};
+
+}  // namespace norn::net::archive
