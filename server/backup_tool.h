@@ -1,24 +1,30 @@
 #pragma once
-// norn-server --backup and --restore, in place of serving.
+// norn-server --backup, --restore and --list, in place of serving.
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "engine/config/config.h"
+#include "net/tools/backup/restore.h"
+#include "net/tools/backup/stored/archive_restore.h"
 
 namespace norn::server {
 
 struct BackupRequest {
-  bool restore = false;
-  std::string address;
-  std::string folder;
-  bool partial = false;
+  enum class Mode : uint8_t { kBackup, kRestore, kList };
+
+  Mode mode = Mode::kBackup;
+  std::string address = {};
+  std::vector<std::string> places = {};  // a directory or a URL; or snapshots to restore
+  net::backup::ArchiveMoment moment = {};
+  net::backup::RestoreOptions restore = {};
 };
 
-// Takes the first three of `args` where they are --backup or --restore, an address and a folder, and any --partial; the others give the login and TLS.
-// nullopt: neither is asked for. An error says how to ask.
+// Takes the mode with its arguments from the front of `args`, and its flags from anywhere; the others give the login, TLS and S3.
+// nullopt: none of these modes is asked for. An error says how to ask.
 absl::StatusOr<std::optional<BackupRequest>> TakeBackupRequest(std::vector<std::string>* args);
 
 // Prints progress, and returns the exit code: 0 done, 1 not.

@@ -8,13 +8,18 @@
 #include "engine/node/file_check.h"
 #include "net/tools/backup/manifest.h"
 #include "net/tools/backup/shard_file.h"
+#include "net/tools/backup/stored/archive_report.h"
+#include "net/tools/backup/stored/bucket_backup.h"
+#include "server/signals.h"
+#include "server/stored_source.h"
 #include "server/tool_node.h"
 
 namespace norn::server {
 namespace {
 
-FileCheck::Result CheckBackup(env::Disk& disk, const FileCheckRequest& request) {
-  const auto backup = net::backup::VerifyBackup(disk, request.path, PrintLine);
+FileCheck::Result CheckBackup(env::Disk& disk, const std::string& folder,
+                              const FileCheckRequest& request) {
+  const auto backup = net::backup::VerifyBackup(disk, folder, PrintLine);
   if (backup.ok()) {
     const absl::Status complete = net::backup::CheckAllSlots(backup->manifest, request.path);
     if (!complete.ok() && !request.partial) {
@@ -31,6 +36,29 @@ FileCheck::Result CheckBackup(env::Disk& disk, const FileCheckRequest& request) 
     PrintLine("A backup is not repaired as a whole; each of its snapshots can be.");
   return absl::IsDataLoss(backup.status()) ? FileCheck::Result::kDamaged
                                            : FileCheck::Result::kFailed;
+}
+
+FileCheck::Result ResultOfError(const absl::Status& status) {
+  PrintLine(std::string(MessageOf(status)));
+  return absl::IsDataLoss(status) ? FileCheck::Result::kDamaged : FileCheck::Result::kFailed;
+}
+
+FileCheck::Result CheckStored(Node& node, const FileCheckRequest& request) {
+  if (request.repair) {
+    return ResultOfError(absl::InvalidArgumentError("Archives and buckets cannot be repaired."));
+  }
+  const absl::StatusOr<StoredSource> source = OpenStoredSource(node, request.path);
+  if (!source.ok()) return ResultOfError(source.status());
+  if (source->kind == StoredSource::Kind::kBackup) {
+    const absl::StatusOr<ScratchDirectory> scratch = ScratchDirectory::Make();
+    if (!scratch.ok()) return ResultOfError(scratch.status());
+    const absl::Status status =
+        net::backup::DownloadBackup(*source->store, node.env().disk(), scratch->path());
+    if (!status.ok()) return ResultOfError(status);
+    return CheckBackup(node.env().disk(), scratch->path(), request);
+  }
+  const absl::Status status = net::backup::CheckArchive(*source->store, request.partial, PrintLine);
+  return status.ok() ? FileCheck::Result::kWhole : ResultOfError(status);
 }
 
 }  // namespace
@@ -52,10 +80,13 @@ std::optional<FileCheckRequest> TakeFileCheck(std::vector<std::string>* args) {
 }
 
 int RunFileCheck(const FileCheckRequest& request, const config::Config& config) {
+  IgnoreNuisanceSignals();
   return RunWithIdleNode(config, [&](Node& node) {
     if (net::backup::LooksLikeBackup(node.env().disk(), request.path)) {
-      return static_cast<int>(CheckBackup(node.env().disk(), request));
+      return static_cast<int>(CheckBackup(node.env().disk(), request.path, request));
     }
+    if (IsStoredSource(node.env(), request.path))
+      return static_cast<int>(CheckStored(node, request));
     const FileCheck::Result result =
         FileCheck(node.states(), PrintLine).Run(request.path, request.repair);
     if (result == FileCheck::Result::kDamaged && !request.repair) {

@@ -39,11 +39,12 @@ void KeepWorse(absl::Status* status, const absl::Status& other) {
 
 absl::Status KeySender::Add(const persist::RdbEntry& entry, std::string_view payload) {
   const Int64Text deadline(entry.deadline_ms == kNoDeadline ? 0 : entry.deadline_ms);
-  ByteBuffer command;
-  AppendCommand(&command,
-                CommandWords{"RESTORE", entry.key, deadline.view(), payload, "REPLACE", "ABSTTL"});
-  items_.push_back({entry.db.value, KeySlot(entry.key), std::string(command.view())});
-  bytes_ += command.size();
+  const std::string_view args[] = {"RESTORE", entry.key, deadline.view(),
+                                   payload,   "ABSTTL",  "REPLACE"};
+  command_.Clear();
+  AppendCommand(&command_, std::span(args).first(std::size(args) - (replaces_ ? 0 : 1)));
+  items_.push_back({entry.db.value, KeySlot(entry.key), std::string(command_.view())});
+  bytes_ += command_.size();
   const bool full = items_.size() >= kPendingKeysMax || bytes_ >= kPendingBytesMax;
   return full ? Flush() : absl::OkStatus();
 }
@@ -99,6 +100,10 @@ absl::Status KeySender::Collect(const std::string& address, const Batch& batch,
   for (Item* const item : batch.replies) {
     const absl::StatusOr<Reply> reply = primaries_.Receive(address);
     if (reply.ok() && !reply->IsError()) continue;
+    if (reply.ok() && reply->text.starts_with("BUSYKEY")) {
+      ++kept_;
+      continue;
+    }
     if (reply.ok() && item == nullptr) {
       // Keys may be in the wrong database now.
       return absl::FailedPreconditionError(fmt::format("{}: {}", address, reply->text));

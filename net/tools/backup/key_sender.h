@@ -17,12 +17,15 @@ namespace norn::net::backup {
 class KeySender {
  public:
   // The arguments must outlive this object. Requires that `primaries` has been refreshed.
-  KeySender(env::Env& env, Primaries& primaries, const Tell& tell)
-      : env_(env), primaries_(primaries), tell_(tell) {}
+  // Without `replaces`, a key that exists stays as it is.
+  KeySender(env::Env& env, Primaries& primaries, const Tell& tell, bool replaces)
+      : env_(env), primaries_(primaries), tell_(tell), replaces_(replaces) {}
 
-  // Both may park. Of two copies of a key, the later is guaranteed to win only if Flush was called in between.
+  // Both may park. Two copies of a key are guaranteed to arrive in order only if Flush was called in between.
   absl::Status Add(const persist::RdbEntry& entry, std::string_view payload);
   absl::Status Flush();
+  // The keys that existed. One that was sent twice counts too.
+  uint64_t kept() const { return kept_; }
 
  private:
   struct Item {
@@ -44,6 +47,9 @@ class KeySender {
   env::Env& env_;
   Primaries& primaries_;
   const Tell& tell_;
+  const bool replaces_;
+  uint64_t kept_ = 0;
+  ByteBuffer command_;
   std::vector<Item> items_;
   size_t bytes_ = 0;
 };

@@ -114,4 +114,14 @@ std::string Manifest::Format() const {
   return fmt::format("{}end {}\n", text, Sha256Hex(text));
 }
 
+std::string SettingsFile(std::string_view script) {
+  return fmt::format("norn-settings 1 {}\n{}", Sha256Hex(script), script);
+}
+
+std::optional<std::string> ParseSettingsFile(std::string_view text) {
+  const std::string_view script = text.substr(text.find('\n') + 1);
+  if (SettingsFile(script) != text) return std::nullopt;
+  return std::string(script);
+}
+
 }  // namespace norn::net::backup

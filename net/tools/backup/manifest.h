@@ -10,6 +10,7 @@
 // key by key. Other keys in a file are left over from moves, and are not restored.
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,6 +22,8 @@ namespace norn::net::backup {
 
 inline constexpr std::string_view kManifestName = "backup.manifest";
 inline constexpr uint64_t kManifestBytesMax = uint64_t{16} * 1024 * 1024;
+inline constexpr std::string_view kSettingsName = "backup.settings";
+inline constexpr uint64_t kSettingsBytesMax = uint64_t{128} * 1024 * 1024;
 
 struct ShardEntry {
   bool operator==(const ShardEntry&) const = default;
@@ -44,5 +47,10 @@ struct Manifest {
   std::string version = {};  // of the program that took it
   std::vector<ShardEntry> shards = {};
 };
+
+// The shared users and options have a file with a checksum of its own. The manifest does not name it, so that 0.4.0 can restore the rest.
+std::string SettingsFile(std::string_view script);
+// Returns the script; nullopt: the file is damaged.
+std::optional<std::string> ParseSettingsFile(std::string_view text);
 
 }  // namespace norn::net::backup

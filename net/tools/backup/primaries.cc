@@ -175,6 +175,13 @@ absl::StatusOr<std::vector<Primary>> Primaries::SourcesAt(const std::string& add
     std::string at = ip.empty() ? fmt::format("{}:{}", address.substr(0, address.rfind(':')), *port)
                                 : AddressText(ip, *port);
     if (reached == "node" && source.elements[5].text == "1") at = address;
+    const bool has_other_port = source.elements[access_.tls ? 2 : 3].text != "0";
+    if (at != address && *port == 0 && has_other_port) {
+      return absl::FailedPreconditionError(
+          access_.tls ? "the nodes do not speak TLS. If only their endpoint does, give "
+                        "--endpoint-tls yes in place of --tls-cluster yes."
+                      : "the nodes speak only TLS: give --tls-cluster yes.");
+    }
     list.push_back({source.elements[0].text, std::move(at), *slots});
   }
   if (list.empty()) {

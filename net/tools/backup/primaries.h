@@ -25,7 +25,7 @@ namespace norn::net::backup {
 struct Access {
   std::string address;  // of any node or endpoint
   Credentials credentials = {};
-  bool tls = false;                           // `connect` uses TLS
+  bool tls = false;                           // `connect` uses TLS for the nodes
   bool partial = false;                       // a backup may leave out slots that have no owner
   Duration patience = Duration::Seconds(60);  // for transient errors; ten times as long for BUSY
   std::function<absl::StatusOr<std::unique_ptr<env::Stream>>(std::string_view address, Instant)>

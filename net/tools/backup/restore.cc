@@ -1,5 +1,6 @@
 #include "net/tools/backup/restore.h"
 
+#include <absl/container/flat_hash_set.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -8,10 +9,13 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/hash.h"
 #include "engine/base/number.h"
 #include "engine/base/status.h"
 #include "engine/base/words.h"
+#include "engine/shared_config/settings_script.h"
 #include "net/tools/backup/key_sender.h"
+#include "net/tools/backup/target_memory.h"
 
 namespace norn::net::backup {
 namespace {
@@ -35,29 +39,35 @@ uint64_t KeysInInfo(std::string_view info) {
 
 class BackupRestorer {
  public:
-  BackupRestorer(env::Env& env, const Access& access, const Tell& tell)
-      : env_(env), tell_(tell), primaries_(env, access) {}
+  BackupRestorer(env::Env& env, const Access& access, const Backup& backup, const Tell& tell,
+                 const RestoreOptions& options)
+      : env_(env),
+        tell_(tell),
+        backup_(backup),
+        options_(options),
+        is_live_(options.existing != RestoreOptions::Existing::kRefuse),
+        primaries_(env, access),
+        memory_(env, primaries_, tell),
+        sender_(env, primaries_, tell, options.existing != RestoreOptions::Existing::kKeep) {}
 
-  absl::Status Run(const std::string& folder) {
-    absl::StatusOr<Backup> verified = VerifyBackup(env_.disk(), folder, tell_);
-    if (!verified.ok()) return verified.status();
-    backup_ = *std::move(verified);
+  absl::Status Run() {
     if (absl::Status status = Insist([this] { return CheckTarget(); }); !status.ok()) return status;
     absl::Status status = Insist([this] { return LoadLibraries(); });
     if (status.ok()) status = DefineIndexes();
     if (status.ok()) status = SendKeys();
-    if (status.ok()) status = CheckCount();
+    if (status.ok() && !is_live_) status = CheckCount();
     if (!status.ok()) {
-      tell_("The target may have a part of the backup. Empty it before another attempt.");
+      tell_(is_live_
+                ? "The target may have a part of the backup. The restore can be repeated."
+                : "The target may have a part of the backup. Empty it before another attempt.");
       return status;
     }
     if (status = Insist([this] { return Persist(); }); !status.ok()) {
       tell_("The target has all keys, but not on its disk. Keep the backup until SAVE succeeds.");
       return status;
     }
-    tell_(fmt::format("Restored {} keys, {} into {} shards", sent_, backup_.definitions.Describe(),
-                      primaries_.list().size()));
-    return status;
+    TellResult();
+    return options_.with_settings ? LoadSettings() : status;
   }
 
  private:
@@ -90,9 +100,11 @@ class BackupRestorer {
     }
     uint64_t keys = 0;
     if (absl::Status status = CountKeys(&keys); !status.ok()) return status;
-    if (keys > 0) {
+    if (keys > 0 && !is_live_) {
       return absl::FailedPreconditionError(
-          fmt::format("the target has {} keys: a backup is restored only into an empty one", keys));
+          fmt::format("the target has {} keys: a backup is restored only into an empty one, unless "
+                      "you give --keep-existing or --replace",
+                      keys));
     }
     const Int64Text last_db(backup_.definitions.last_db);
     absl::Status status =
@@ -102,8 +114,10 @@ class BackupRestorer {
           fmt::format("the backup uses database {}: raise databases or cluster-databases ({})",
                       last_db.view(), MessageOf(status)));
     }
-    if (status.ok()) status = CheckIndexNames();
-    return status.ok() ? CheckValueLimit() : status;
+    if (status.ok() && !is_live_) status = CheckIndexNames();
+    if (status.ok()) status = CheckValueLimit();
+    if (status.ok()) status = memory_.CheckFit(backup_.definitions.bytes_by_slot);
+    return status.ok() ? CheckSettings() : status;
   }
 
   absl::StatusOr<Reply> AskIn(DbIndex db, const std::vector<std::string_view>& command) {
@@ -148,8 +162,13 @@ class BackupRestorer {
     const std::vector<std::string> addresses =
         endpoint.empty() ? primaries_.Addresses() : std::vector<std::string>{endpoint};
     for (const std::string& code : backup_.definitions.libraries) {
-      const auto loaded = primaries_.AskEach(addresses, {"FUNCTION", "LOAD", "REPLACE", code});
-      if (!loaded.ok()) return loaded.status();
+      std::vector<std::string_view> load = {"FUNCTION", "LOAD", "REPLACE", code};
+      if (is_live_) load.erase(load.begin() + 2);
+      for (const std::string& address : addresses) {
+        const absl::Status loaded = primaries_.Ask(address, load).status();
+        const bool stays = is_live_ && MessageOf(loaded).ends_with(" already exists");
+        if (!loaded.ok() && !stays) return loaded;
+      }
     }
     return absl::OkStatus();
   }
@@ -162,7 +181,7 @@ class BackupRestorer {
         const absl::Status sent =
             AskIn(command.db, {command.args.begin(), command.args.end()}).status();
         // An earlier attempt may have run although its reply was lost.
-        const bool repeats = std::exchange(was_sent, true);
+        const bool repeats = std::exchange(was_sent, true) || is_live_;
         return repeats && MessageOf(sent).ends_with(" already exists") ? absl::OkStatus() : sent;
       });
       if (!status.ok()) {
@@ -174,29 +193,97 @@ class BackupRestorer {
   }
 
   absl::Status SendKeys() {
-    KeySender sender(env_, primaries_, tell_);
-    Progress progress(env_, tell_);
-    const int64_t began_ms = env_.clock().Wall().unix_ms();
-    for (const bool of_owner : {false, true}) {  // R2
-      const KeyVisit send = [&](const persist::RdbEntry& entry, std::string_view payload) {
-        const bool lasts = entry.deadline_ms == kNoDeadline;
-        if (!lasts && entry.deadline_ms <= began_ms) return absl::OkStatus();
-        const int64_t far = began_ms / kMinuteMs + kFarMinutes;
-        if (of_owner)
-          ++by_minute_[lasts ? INT64_MAX : std::min(entry.deadline_ms / kMinuteMs, far)];
-        progress.Note("keys", ++sent_);
-        return sender.Add(entry, payload);
+    began_ms_ = env_.clock().Wall().unix_ms();
+    SlotSet seen;
+    for (const ShardEntry& shard : backup_.manifest.shards) {
+      files_overlap_ |= seen.Intersects(shard.slots);
+      seen |= shard.slots;
+    }
+    const bool first_wins = options_.existing == RestoreOptions::Existing::kKeep;
+    for (const bool of_owner : {first_wins, !first_wins}) {  // R2
+      const KeyVisit send = [this, of_owner](const persist::RdbEntry& entry,
+                                             std::string_view payload) {
+        return SendKey(entry, payload, of_owner);
       };
       for (const ShardEntry& shard : backup_.manifest.shards) {
         const SlotSet& slots = of_owner ? shard.slots : shard.importing;
         if (slots.empty()) continue;
         Definitions again;
-        const auto read =
-            ReadShardFile(env_.disk(), backup_.PathOf(shard.name), slots, send, &again);
+        const auto read = ReadShardFile(env_.disk(), backup_.PathOf(shard.name),
+                                        {slots, {options_.pattern}, send}, &again);
         if (!read.ok()) return read.status();
+        if (absl::Status status = sender_.Flush(); !status.ok()) return status;
       }
-      if (absl::Status status = sender.Flush(); !status.ok()) return status;
     }
+    return absl::OkStatus();
+  }
+
+  absl::Status SendKey(persist::RdbEntry entry, std::string_view payload, bool of_owner) {
+    const bool lasts = entry.deadline_ms == kNoDeadline;
+    if (!lasts && options_.shifts_expiry) {
+      const int64_t age_ms = began_ms_ - static_cast<int64_t>(backup_.manifest.taken_unix_ms);
+      entry.deadline_ms +=
+          std::clamp<int64_t>(age_ms, 0, INT64_MAX - 1 - std::max<int64_t>(entry.deadline_ms, 0));
+    }
+    if (!lasts && entry.deadline_ms <= began_ms_) {
+      ++expired_;
+      return absl::OkStatus();
+    }
+    const int64_t far = began_ms_ / kMinuteMs + kFarMinutes;
+    const int64_t minute = lasts ? INT64_MAX : std::min(entry.deadline_ms / kMinuteMs, far);
+    if (files_overlap_ && !names_.insert(HashBytes(entry.key, entry.db.value)).second) {
+      ++repeated_;
+    } else if (of_owner) {
+      ++by_minute_[minute];
+    }
+    progress_.Note("keys", ++sent_);
+    absl::Status status = sender_.Add(entry, payload);
+    if (!status.ok() || !memory_.IsDueAfter(entry.key.size() + payload.size())) return status;
+    status = sender_.Flush();
+    return status.ok() ? memory_.AwaitRoom() : status;
+  }
+
+  void TellResult() const {
+    for (const std::string& module : backup_.definitions.skipped_modules) {
+      tell_(fmt::format("Warning: what the module {} keeps beside its keys is left out",
+                        QuoteWord(module)));
+    }
+    if (repeated_ > 0) tell_(fmt::format("Warning: {} keys are in several files", repeated_));
+    if (expired_ > 0) tell_(fmt::format("Left out {} keys that have expired", expired_));
+    if (sender_.kept() > 0) tell_(fmt::format("Kept {} keys of the target", sender_.kept()));
+    tell_(fmt::format("Restored {} keys, {} into {} shards", sent_ - sender_.kept(),
+                      backup_.definitions.Describe(), primaries_.list().size()));
+  }
+
+  absl::Status CheckSettings() const {
+    if (!options_.with_settings) return absl::OkStatus();
+    if (backup_.settings.empty()) {
+      return absl::FailedPreconditionError("the backup has no shared users or options");
+    }
+    if (!shared_config::ParseSettingsScript(backup_.settings)) {
+      return absl::DataLossError("the shared users and options are malformed");
+    }
+    if (!primaries_.endpoint().empty() || primaries_.list().front().id.empty()) {
+      return absl::OkStatus();
+    }
+    return absl::FailedPreconditionError(
+        "users and options reach all nodes only through an endpoint: give its address");
+  }
+
+  absl::Status LoadSettings() {
+    const auto commands = shared_config::ParseSettingsScript(backup_.settings)
+                              .value_or(std::vector<std::vector<std::string>>());
+    for (const std::vector<std::string>& args : commands) {
+      const absl::Status status = Insist([&] {
+        const std::string& endpoint = primaries_.endpoint();
+        const std::string address = endpoint.empty() ? primaries_.list().front().address : endpoint;
+        return primaries_.Ask(address, {args.begin(), args.end()}).status();
+      });
+      if (status.ok()) continue;
+      return {status.code(),
+              fmt::format("{} {} {}: {}", args[0], args[1], QuoteWord(args[2]), MessageOf(status))};
+    }
+    tell_(fmt::format("Restored {} users and options", commands.size()));
     return absl::OkStatus();
   }
 
@@ -241,17 +328,52 @@ class BackupRestorer {
 
   env::Env& env_;
   const Tell& tell_;
+  const Backup& backup_;
+  const RestoreOptions& options_;
+  const bool is_live_;  // the target may have keys
   Primaries primaries_;
-  Backup backup_;
+  TargetMemory memory_;
+  KeySender sender_;
+  Progress progress_{env_, tell_};
+  int64_t began_ms_ = 0;
   uint64_t sent_ = 0;
+  uint64_t expired_ = 0;
+  uint64_t repeated_ = 0;
   std::map<int64_t, uint64_t> by_minute_;  // keys that were sent, by when they expire
+  bool files_overlap_ = false;
+  absl::flat_hash_set<uint64_t> names_;  // if so: hashes of the keys that were sent
 };
 
 }  // namespace
 
+absl::Status RestoreVerified(env::Env& env, const Access& access, const Backup& backup,
+                             const Tell& tell, const RestoreOptions& options) {
+  return BackupRestorer(env, access, backup, tell, options).Run();
+}
+
 absl::Status RestoreBackup(env::Env& env, const Access& access, const std::string& folder,
-                           const Tell& tell) {
-  return BackupRestorer(env, access, tell).Run(folder);
+                           const Tell& tell, const RestoreOptions& options) {
+  const absl::StatusOr<Backup> backup =
+      VerifyBackup(env.disk(), folder, tell, options.SelectionAt(env.clock().Wall()));
+  return backup.ok() ? RestoreVerified(env, access, *backup, tell, options) : backup.status();
+}
+
+absl::Status RestoreSnapshots(env::Env& env, const Access& access,
+                              const std::vector<std::string>& paths, const Tell& tell,
+                              const RestoreOptions& options) {
+  Backup backup{.folder = ""};
+  for (const std::string& path : paths) {
+    backup.manifest.shards.push_back({.name = path, .slots = SlotSet::All()});
+  }
+  const absl::Status status =
+      SurveyFiles(env.disk(), options.SelectionAt(env.clock().Wall()), &backup);
+  if (!status.ok()) return status;
+  const auto created_s = static_cast<uint64_t>(backup.definitions.created_unix_s);
+  if (options.shifts_expiry && (created_s == 0 || created_s > UINT32_MAX)) {
+    return absl::FailedPreconditionError("no TTL can be shifted: the files do not tell their age");
+  }
+  backup.manifest.taken_unix_ms = created_s * 1000;
+  return RestoreVerified(env, access, backup, tell, options);
 }
 
 }  // namespace norn::net::backup

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/base/glob.h"
+#include "engine/base/number.h"
 #include "engine/base/sha256.h"
 #include "engine/base/status.h"
 #include "engine/node/index_records.h"
@@ -20,14 +22,14 @@ namespace {
 // Hashes the bytes that are read, and buffers them until they are released.
 class KeepingSource final : public persist::ByteSource {
  public:
-  explicit KeepingSource(env::File& file) : file_(file) {}
+  KeepingSource(env::File& file, bool hashes) : file_(file), hashes_(hashes) {}
 
   absl::StatusOr<size_t> Read(std::span<char> buf) override {
     absl::StatusOr<size_t> count = file_.Read(buf);
     if (!count.ok()) return count;
     const std::string_view bytes(buf.data(), *count);
     kept_.Append(bytes);
-    hash_.Add(bytes);
+    if (hashes_) hash_.Add(bytes);
     return count;
   }
 
@@ -37,10 +39,11 @@ class KeepingSource final : public persist::ByteSource {
     return kept_.view().substr(begin - first_, end - begin);
   }
   void ForgetBefore(uint64_t offset) { kept_.Consume(offset - std::exchange(first_, offset)); }
-  std::string Digest() { return hash_.FinishHex(); }
+  std::string Digest() { return hashes_ ? hash_.FinishHex() : ""; }
 
  private:
   persist::FileSource file_;
+  const bool hashes_;
   Sha256 hash_;
   ByteBuffer kept_;
   uint64_t first_ = 0;
@@ -48,12 +51,11 @@ class KeepingSource final : public persist::ByteSource {
 
 class ShardReader final : public persist::RdbVisitor {
  public:
-  ShardReader(env::File& file, const std::string& path, const SlotSet& slots, const KeyVisit& visit,
-              Definitions& found)
-      : source_(file),
+  ShardReader(env::File& file, const std::string& path, const ShardRead& read, Definitions& found)
+      : source_(file, /*hashes=*/!read.visit),
         reader_(source_, {.name = path, .rules = {}}),
-        slots_(slots),
-        visit_(visit),
+        read_(read),
+        slots_(read.slots),
         found_(found) {}
 
   absl::StatusOr<ShardEntry> Read() {
@@ -64,6 +66,11 @@ class ShardReader final : public persist::RdbVisitor {
   absl::Status OnAux(std::string_view key, std::string_view value) override {
     source_.ForgetBefore(reader_.consumed_bytes());
     if (key == persist::kValueNoteName) note_ = value;
+    if (const int64_t created_s = key == "ctime" ? ParseInt64(value).value_or(0) : 0;
+        created_s > 0) {
+      int64_t& earliest_s = found_.created_unix_s;
+      earliest_s = earliest_s == 0 ? created_s : std::min(earliest_s, created_s);
+    }
     if (key != kIndexRecordName) return absl::OkStatus();
     absl::StatusOr<IndexService::Command> command = ParseIndexRecord(value);
     if (!command.ok()) return absl::DataLossError(command.status().message());
@@ -83,19 +90,41 @@ class ShardReader final : public persist::RdbVisitor {
   absl::Status OnEntry(const persist::RdbEntry& entry, DetachedValue /*value*/) override {
     const uint64_t end = reader_.consumed_bytes();
     absl::Status status;
-    if (slots_.Contains(KeySlot(entry.key))) {
+    if (const SlotId slot = KeySlot(entry.key); slots_.Contains(slot)) {
       ++keys_;
-      found_.last_db = std::max(found_.last_db, entry.db.value);
-      const uint64_t bytes = end - entry.offset + note_.size() + persist::kDumpFooterBytes;
-      found_.largest_payload_bytes = std::max(found_.largest_payload_bytes, bytes);
-      if (visit_) status = visit_(entry, PayloadOf(source_.Between(entry.offset, end)));
+      const std::string& pattern = read_.selection.pattern;
+      if (pattern == "*" || GlobMatch(pattern, entry.key)) status = Select(entry, slot, end);
     }
     note_.clear();
     source_.ForgetBefore(end);
     return status;
   }
 
+  // The server that the slots were coming from has all their keys.
+  absl::Status OnSlotImport(SlotId first, SlotId last) override {
+    if (first <= last && last.value < kSlotCount) slots_ -= SlotSet::OfRange({first, last});
+    return absl::OkStatus();
+  }
+
+  absl::Status OnModuleAux(std::string_view module) override {
+    found_.skipped_modules.emplace(module);
+    return absl::OkStatus();
+  }
+
  private:
+  absl::Status Select(const persist::RdbEntry& entry, SlotId slot, uint64_t end) {
+    constexpr uint64_t kKeyOverheadBytesMin = 16;
+    found_.last_db = std::max(found_.last_db, entry.db.value);
+    const uint64_t bytes = end - entry.offset + note_.size() + persist::kDumpFooterBytes;
+    found_.largest_payload_bytes = std::max(found_.largest_payload_bytes, bytes);
+    if (entry.deadline_ms == kNoDeadline || entry.deadline_ms > read_.selection.expired_unix_ms) {
+      found_.bytes_by_slot.resize(kSlotCount);
+      found_.bytes_by_slot[slot.value] += end - entry.offset + kKeyOverheadBytesMin;
+    }
+    if (!read_.visit) return absl::OkStatus();
+    return read_.visit(entry, PayloadOf(source_.Between(entry.offset, end)));
+  }
+
   // `entry`: type, key and value.
   std::string_view PayloadOf(std::string_view entry) {
     persist::RdbInput in(entry, "entry");
@@ -112,15 +141,16 @@ class ShardReader final : public persist::RdbVisitor {
 
   KeepingSource source_;
   persist::RdbReader reader_;
-  const SlotSet& slots_;
-  const KeyVisit& visit_;
+  const ShardRead& read_;
+  SlotSet slots_;
   Definitions& found_;
   ByteBuffer payload_;
   std::string note_;  // of the next entry
   uint64_t keys_ = 0;
 };
 
-absl::Status VerifyShard(env::Disk& disk, const ShardEntry& shard, Backup* backup) {
+absl::Status VerifyShard(env::Disk& disk, const ShardEntry& shard, const KeySelection& selection,
+                         Backup* backup) {
   const std::string path = backup->PathOf(shard.name);
   const absl::StatusOr<uint64_t> bytes = persist::FileSize(disk, path);
   if (absl::IsNotFound(bytes.status())) return absl::DataLossError(path + ": the file is missing");
@@ -130,7 +160,7 @@ absl::Status VerifyShard(env::Disk& disk, const ShardEntry& shard, Backup* backu
         fmt::format("{}: it has {} bytes, and the manifest says {}", path, *bytes, shard.bytes));
   }
   const absl::StatusOr<ShardEntry> read =
-      ReadShardFile(disk, path, shard.slots | shard.importing, {}, &backup->definitions);
+      ReadShardFile(disk, path, {shard.slots | shard.importing, selection}, &backup->definitions);
   if (!read.ok()) return read.status();
   if (read->sha256 == shard.sha256 && read->keys == shard.keys) return absl::OkStatus();
   return absl::DataLossError(path + ": it is not the file that the manifest describes");
@@ -139,11 +169,10 @@ absl::Status VerifyShard(env::Disk& disk, const ShardEntry& shard, Backup* backu
 }  // namespace
 
 absl::StatusOr<ShardEntry> ReadShardFile(env::Disk& disk, const std::string& path,
-                                         const SlotSet& slots, const KeyVisit& visit,
-                                         Definitions* found) {
+                                         const ShardRead& read, Definitions* found) {
   const auto file = disk.Open(path, env::OpenMode::kRead);
   if (!file.ok()) return file.status();
-  return ShardReader(**file, path, slots, visit, *found).Read();
+  return ShardReader(**file, path, read, *found).Read();
 }
 
 std::string Definitions::Describe() const {
@@ -195,16 +224,37 @@ absl::Status CheckAllSlots(const Manifest& manifest, const std::string& folder) 
                   folder, kSlotCount - slots.count(), first->value));
 }
 
-absl::StatusOr<Backup> VerifyBackup(env::Disk& disk, const std::string& folder, const Tell& tell) {
+absl::StatusOr<Backup> VerifyBackup(env::Disk& disk, const std::string& folder, const Tell& tell,
+                                    const KeySelection& selection) {
   absl::StatusOr<Manifest> manifest = ReadManifest(disk, folder);
   if (!manifest.ok()) return manifest.status();
   Backup backup{.folder = folder, .manifest = *std::move(manifest)};
   for (const ShardEntry& shard : backup.manifest.shards) {
-    if (absl::Status status = VerifyShard(disk, shard, &backup); !status.ok()) return status;
+    if (absl::Status s = VerifyShard(disk, shard, selection, &backup); !s.ok()) return s;
     tell(fmt::format("{}: whole: {} bytes, {} keys of {} slots", backup.PathOf(shard.name),
                      shard.bytes, shard.keys, shard.slots.count()));
   }
+  const std::string path = backup.PathOf(kSettingsName);
+  const absl::StatusOr<std::string> text = persist::ReadWhole(disk, path, kSettingsBytesMax);
+  if (absl::IsNotFound(text.status())) return backup;
+  if (!text.ok()) return text.status();
+  std::optional<std::string> settings = ParseSettingsFile(*text);
+  if (!settings) return absl::DataLossError(path + ": it was cut off or changed");
+  backup.settings = *std::move(settings);
   return backup;
+}
+
+absl::Status SurveyFiles(env::Disk& disk, const KeySelection& selection, Backup* backup) {
+  for (ShardEntry& shard : backup->manifest.shards) {
+    const auto read =
+        ReadShardFile(disk, backup->PathOf(shard.name), {shard.slots | shard.importing, selection},
+                      &backup->definitions);
+    if (!read.ok()) return read.status();
+    shard.bytes = read->bytes;
+    shard.sha256 = read->sha256;
+    shard.keys = read->keys;
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace norn::net::backup

@@ -27,6 +27,10 @@ struct Definitions {
   std::vector<IndexService::Command> indexes = {};  // FT.CREATE and FT.ALIASADD, once for each name
   uint32_t last_db = 0;
   uint64_t largest_payload_bytes = 0;
+  std::vector<uint64_t> bytes_by_slot =
+      {};  // the least memory that the selected keys need; empty: there are none
+  std::set<std::string> skipped_modules = {};
+  int64_t created_unix_s = 0;  // the earliest that a file states; 0: none does
 
   // Returns "2 function libraries and 1 search indexes".
   std::string Describe() const;
@@ -36,18 +40,33 @@ struct Definitions {
 using KeyVisit =
     std::function<absl::Status(const persist::RdbEntry& entry, std::string_view payload)>;
 
-// Reads the whole file, and calls `visit`, which may be empty, for the keys of `slots`. Adds to `found`. Returns the entry's
-// `bytes`, `sha256` and `keys` as found in the file. DataLoss: the file is damaged.
+// The keys that a restore wants.
+struct KeySelection {
+  std::string pattern = "*";
+  int64_t expired_unix_ms = 0;  // keys that expire up to then need no memory
+};
+
+struct ShardRead {
+  SlotSet slots;
+  KeySelection selection = {};
+  KeyVisit visit =
+      {};  // gets the keys of `slots` that match the pattern; with it, no SHA-256 is computed
+};
+
+// Reads the whole file, and adds to `found`. Returns the entry's `bytes`, `sha256` and `keys` as found in the file, whatever the
+// selection. DataLoss: the file is damaged.
 absl::StatusOr<ShardEntry> ReadShardFile(env::Disk& disk, const std::string& path,
-                                         const SlotSet& slots, const KeyVisit& visit,
-                                         Definitions* found);
+                                         const ShardRead& read, Definitions* found);
 
 struct Backup {
-  std::string folder;
+  std::string folder;  // empty: the names of its files are paths
   Manifest manifest = {};
   Definitions definitions = {};
+  std::string settings = {};  // engine/shared_config/settings_script.h
 
-  std::string PathOf(std::string_view name) const { return folder + "/" + std::string(name); }
+  std::string PathOf(std::string_view name) const {
+    return folder.empty() ? std::string(name) : folder + "/" + std::string(name);
+  }
   uint64_t keys() const;
 };
 
@@ -60,7 +79,10 @@ absl::StatusOr<Manifest> ReadManifest(env::Disk& disk, const std::string& folder
 absl::Status CheckAllSlots(const Manifest& manifest, const std::string& folder);
 
 // Reads every byte. DataLoss: it is not a backup, or is damaged. Other errors: it could not be read.
-absl::StatusOr<Backup> VerifyBackup(env::Disk& disk, const std::string& folder, const Tell& tell);
+absl::StatusOr<Backup> VerifyBackup(env::Disk& disk, const std::string& folder, const Tell& tell,
+                                    const KeySelection& selection = {});
+// Reads the files of a backup whose entries have only their names and slots, and fills in the rest.
+absl::Status SurveyFiles(env::Disk& disk, const KeySelection& selection, Backup* backup);
 
 std::string ShardFileName(size_t index);
 

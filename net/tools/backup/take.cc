@@ -55,7 +55,8 @@ class BackupTaker {
     if (absl::Status status = primaries_.JoinViews(); !status.ok()) return status;
     if (absl::Status status = CheckCoverage(); !status.ok()) return status;
     addresses_ = primaries_.Addresses();
-    absl::Status status = Cut();
+    absl::Status status = FetchSettings();
+    if (status.ok()) status = Cut();
     if (status.ok()) status = Fetch();
     if (status.ok()) return status;
     primaries_.AskEach(addresses_, {"SNAPSHOT", "DROP"}).IgnoreError();
@@ -84,6 +85,20 @@ class BackupTaker {
     if (now - unowned_since_ < kUnownedPatience) return absl::UnavailableError(gap);
     if (partial_) return absl::OkStatus();
     return absl::FailedPreconditionError(gap + ". To save the others, give --partial.");
+  }
+
+  // Every node that has caught up has the same.
+  absl::Status FetchSettings() {
+    const absl::StatusOr<Reply> reply =
+        primaries_.Ask(addresses_.front(), {"SNAPSHOT", "SETTINGS"});
+    backup_.settings = reply.ok() ? reply->text : "";
+    if (!absl::IsFailedPrecondition(reply.status())) return reply.status();
+    // The user may not see them, or the node is older than 0.5.0.
+    if (!primaries_.list().front().id.empty()) {
+      tell_(fmt::format("Warning: shared users and options are left out: {}",
+                        MessageOf(reply.status())));
+    }
+    return absl::OkStatus();
   }
 
   // A MIGRATE that has begun ends only while its target takes writes, so sources are held first.
@@ -186,18 +201,15 @@ class BackupTaker {
 
   // The manifest describes the files as read back from disk.
   absl::Status Seal() {
-    for (size_t i = 0; i < files_.size(); ++i) {
-      if (absl::Status status = files_[i]->Commit(); !status.ok()) return status;
-      ShardEntry& shard = backup_.manifest.shards[i];
-      const auto read = ReadShardFile(env_.disk(), backup_.PathOf(shard.name),
-                                      shard.slots | shard.importing, {}, &backup_.definitions);
-      if (!read.ok()) return read.status();
-      shard.bytes = read->bytes;
-      shard.sha256 = read->sha256;
-      shard.keys = read->keys;
+    for (const auto& file : files_) {
+      if (absl::Status status = file->Commit(); !status.ok()) return status;
+    }
+    absl::Status status = SurveyFiles(env_.disk(), {}, &backup_);
+    if (status.ok() && !backup_.settings.empty()) {
+      status = env_.disk().Replace(backup_.PathOf(kSettingsName), SettingsFile(backup_.settings));
     }
     const std::string text = backup_.manifest.Format();
-    absl::Status status = env_.disk().Replace(backup_.PathOf(kManifestName), text);
+    if (status.ok()) status = env_.disk().Replace(backup_.PathOf(kManifestName), text);
     if (status.ok()) status = env_.disk().SyncDir(backup_.PathOf(".."));
     if (!status.ok()) return status;
     tell_(fmt::format("{}: backup of {} keys, {}", backup_.folder, backup_.keys(),

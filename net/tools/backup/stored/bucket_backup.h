@@ -1,0 +1,23 @@
+#pragma once
+// A backup in an object store: the files of its directory, each in parts.
+//
+//   backup/FILE.NUMBER
+//   backup/index           the names of the files and their numbers of parts; written last, so without it there is no backup
+//
+// All park.
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "engine/env/disk.h"
+#include "net/store/object_store.h"
+
+namespace norn::net::backup {
+
+inline constexpr char kBucketBackupDirectory[] = "backup";
+
+absl::Status UploadBackup(env::Disk& disk, const std::string& folder, store::ObjectStore& store);
+// `folder` exists and is empty. DataLoss: the backup is unfinished or damaged.
+absl::Status DownloadBackup(store::ObjectStore& store, env::Disk& disk, const std::string& folder);
+
+}  // namespace norn::net::backup

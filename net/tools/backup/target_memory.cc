@@ -1,0 +1,109 @@
+#include "net/tools/backup/target_memory.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <numeric>
+#include <string>
+
+#include "engine/base/number.h"
+
+namespace norn::net::backup {
+namespace {
+
+// Above the highest elastic-grow-memory, and two steps below full.
+constexpr uint64_t kNearlyFullPercent = 92;
+constexpr uint64_t kStepsInMemory = 64;
+
+std::string_view FieldOfInfo(std::string_view info, std::string_view name) {
+  const std::string start = fmt::format("\n{}:", name);
+  const size_t at = info.find(start);
+  if (at == std::string_view::npos) return {};
+  info.remove_prefix(at + start.size());
+  return info.substr(0, info.find('\r'));
+}
+
+uint64_t NumberOfInfo(std::string_view info, std::string_view name) {
+  return ParseUint64(FieldOfInfo(info, name)).value_or(0);
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<TargetMemory::Usage>> TargetMemory::AskUsage() {
+  const auto infos = primaries_.AskEach(primaries_.Addresses(), {"INFO", "memory"});
+  if (!infos.ok()) return infos.status();
+  std::vector<Usage> usage;
+  for (const Reply& info : *infos) {
+    usage.push_back(
+        {NumberOfInfo(info.text, "used_memory_dataset"), NumberOfInfo(info.text, "maxmemory")});
+  }
+  return usage;
+}
+
+TargetMemory::Growth TargetMemory::AskGrowth() {
+  const Primary& first = primaries_.list().front();
+  if (first.id.empty()) return {};
+  const auto status = primaries_.Ask(first.address, {"CLUSTER", "ELASTIC", "STATUS"});
+  if (!status.ok()) return {};
+  const uint64_t shards_max = NumberOfInfo(status->text, "shards_most");
+  return {shards_max, NumberOfInfo(status->text, "shards") < shards_max ||
+                          NumberOfInfo(status->text, "slots_moving") > 0};
+}
+
+absl::Status TargetMemory::CheckFit(const std::vector<uint64_t>& bytes_by_slot) {
+  if (bytes_by_slot.empty()) return absl::OkStatus();
+  const absl::StatusOr<std::vector<Usage>> usage = AskUsage();
+  if (!usage.ok()) return usage.status();
+  const uint64_t largest_bytes = std::ranges::max(*usage, {}, &Usage::max_bytes).max_bytes;
+  if (largest_bytes == 0) return absl::OkStatus();
+  if (const uint64_t shards_max = AskGrowth().shards_max; shards_max > 0) {
+    step_bytes_ = largest_bytes / kStepsInMemory;
+    const uint64_t needed =
+        std::accumulate(bytes_by_slot.begin(), bytes_by_slot.end(), uint64_t{0});
+    if (needed / shards_max <= largest_bytes) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        fmt::format("the keys need at least {} bytes, and {} shards have {} each: raise maxmemory "
+                    "or elastic-shards",
+                    needed, shards_max, largest_bytes));
+  }
+  for (size_t i = 0; i < usage->size(); ++i) {
+    const Primary& primary = primaries_.list()[i];
+    uint64_t needed = 0;
+    for (const SlotId slot : primary.slots) needed += bytes_by_slot[slot.value];
+    const uint64_t max_bytes = (*usage)[i].max_bytes;
+    if (max_bytes == 0 || needed <= max_bytes) continue;
+    return absl::FailedPreconditionError(
+        fmt::format("the keys of {} need at least {} bytes, and its maxmemory is {}",
+                    primary.address, needed, max_bytes));
+  }
+  return absl::OkStatus();
+}
+
+bool TargetMemory::IsDueAfter(size_t bytes) {
+  constexpr uint64_t kKeyOverheadBytes = 64;
+  unchecked_bytes_ += bytes + kKeyOverheadBytes;
+  return unchecked_bytes_ >= step_bytes_;
+}
+
+absl::Status TargetMemory::CheckRoom() {
+  if (absl::Status status = primaries_.Refresh(); !status.ok()) return status;
+  const absl::StatusOr<std::vector<Usage>> usage = AskUsage();
+  if (!usage.ok()) return usage.status();
+  const bool is_nearly_full = std::ranges::any_of(*usage, [](const Usage& shard) {
+    return shard.max_bytes > 0 && shard.used_bytes > shard.max_bytes / 100 * kNearlyFullPercent;
+  });
+  if (!is_nearly_full) return absl::OkStatus();
+  const Growth growth = AskGrowth();
+  if (growth.shards_max > 0 && !growth.can_make_room) return absl::OkStatus();
+  return absl::ResourceExhaustedError("a shard is nearly full, and the cluster has not grown yet");
+}
+
+absl::Status TargetMemory::AwaitRoom() {
+  unchecked_bytes_ = 0;
+  Patience patience(env_, primaries_, tell_);
+  absl::Status status = CheckRoom();
+  while (!status.ok() && patience.TriesAgain(status)) status = CheckRoom();
+  return status;
+}
+
+}  // namespace norn::net::backup
