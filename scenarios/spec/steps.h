@@ -171,13 +171,14 @@ enum class Watcher : uint8_t {
   kShared,
   kRestore,
   kInitial,
-  kMoving
+  kMoving,
+  kArchive
 };
 // By Watcher.
 inline constexpr auto kWatcherNames = std::to_array<std::string_view>(
-    {"commits", "documents", "jobs", "status", "backups", "prometheus", "endpoints", "pipelines",
-     "caches", "rights", "scans", "sessions", "channels", "sentinels", "replies", "shared",
-     "restore", "initial", "moving"});
+    {"commits",   "documents", "jobs",    "status",  "backups",  "prometheus", "endpoints",
+     "pipelines", "caches",    "rights",  "scans",   "sessions", "channels",   "sentinels",
+     "replies",   "shared",    "restore", "initial", "moving",   "archive"});
 absl::StatusOr<Watcher> ParseWatcher(std::string_view line);
 std::string WatcherNames();
 

@@ -12,7 +12,7 @@ namespace {
 // Beginnings of kinds.
 constexpr auto kPeriodicKinds = std::to_array<std::string_view>(
     {"bus ping", "bus pong", "bus light-beat", "bus lease-", "bus publish", "ping", "replconf",
-     "auth", "nodeusage", "pubsub.", "cluster elastic peer"});
+     "auth", "nodearchive", "nodeusage", "pubsub.", "cluster elastic peer"});
 constexpr auto kOperatorKinds = std::to_array<std::string_view>(
     {"cluster setslot", "cluster getkeysinslot", "cluster migrateslots", "cluster failover",
      "cluster meet", "cluster replicate", "cluster forget", "config set", "migrate", "snapshot",

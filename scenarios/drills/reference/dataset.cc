@@ -82,6 +82,23 @@ Dataset ReadReferenceDataset(Site& site, ReferenceServer& server) {
   return dataset;
 }
 
+std::string WhatIsNotRestored(const Dataset& before, const Dataset& restored,
+                              const Dataset& after) {
+  const auto value = [](const Dataset& dataset, const std::string& name) {
+    const auto found = dataset.find(name);
+    return found == dataset.end() ? "nothing" : "[" + found->second + "]";
+  };
+  for (const Dataset* const names : {&before, &restored}) {
+    for (const auto& [name, ignored] : *names) {
+      const std::string expected = value(before, name);
+      if (expected != value(after, name) || expected == value(restored, name)) continue;
+      return fmt::format("backup: for the {} it restores {}, and the cluster has {}", name,
+                         value(restored, name), expected);
+    }
+  }
+  return "";
+}
+
 net::backup::Access AccessToNode(Site& site, size_t node, Duration patience) {
   net::backup::Access access =
       AccessToAddress(site, fmt::format("{}:{}", site.host(node).node()->ip(), kServerPort));

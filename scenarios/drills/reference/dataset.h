@@ -18,6 +18,9 @@ using Dataset = std::map<std::string, std::string>;
 std::optional<Dataset> ReadClusterDataset(Site& site);
 Dataset ReadReferenceDataset(Site& site, ReferenceServer& server);
 
+// Returns the first difference, or "". Only what was the same before and after the backup is compared: a fleet's load goes on.
+std::string WhatIsNotRestored(const Dataset& before, const Dataset& restored, const Dataset& after);
+
 // Returns how the backup tool reaches that node, or the single server.
 net::backup::Access AccessToNode(Site& site, size_t node, Duration patience);
 net::backup::Access AccessToReference(Site& site, const ReferenceServer& server);

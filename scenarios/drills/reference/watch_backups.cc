@@ -117,24 +117,6 @@ class BackupRound {
   const int round_;
 };
 
-// Only what was the same before and after the backup is compared: a fleet's load goes on.
-std::string WhatIsNotRestored(const Dataset& before, const Dataset& restored,
-                              const Dataset& after) {
-  const auto value = [](const Dataset& dataset, const std::string& name) {
-    const auto found = dataset.find(name);
-    return found == dataset.end() ? "nothing" : "[" + found->second + "]";
-  };
-  for (const Dataset* const names : {&before, &restored}) {
-    for (const auto& [name, ignored] : *names) {
-      const std::string expected = value(before, name);
-      if (expected != value(after, name) || expected == value(restored, name)) continue;
-      return fmt::format("backup: for the {} it restores {}, and the cluster has {}", name,
-                         value(restored, name), expected);
-    }
-  }
-  return "";
-}
-
 }  // namespace
 
 void WatchBackups(Stage& stage) {

@@ -92,6 +92,7 @@ constexpr auto kUndrawnGroups = std::to_array<UndrawnGroup>({
     {config::Group::kNetwork, "the drill's clients know each node by one address"},
     {config::Group::kTls, "a story speaks TLS throughout, or not at all"},
     {config::Group::kSecurity, "a story has users throughout, or not at all"},
+    {config::Group::kArchive, "a story has an archive throughout, or not at all"},
     {config::Group::kProcess, "a simulated node is no process"},
     {config::Group::kLog, "the judge reads no log"},
     {config::Group::kDebug, "they are for tests, and break promises on purpose"},

@@ -185,6 +185,8 @@ class ScriptDrill {
         return WatchSharedConfig(stage_);
       case Watcher::kRestore:
         return WatchRestore(stage_);
+      case Watcher::kArchive:
+        return WatchArchive(stage_);
       case Watcher::kMoving:
         return WatchMovingSlots(stage_);
       case Watcher::kInitial:
@@ -319,6 +321,7 @@ class ScriptDrill {
     }
     site_.Await(CheckId::kCopiesEqual, kHealWithin, [this] { return SharedConfigDiffers(stage_); });
     if (HasWatcher(site_, Watcher::kBackups)) CheckFinalBackup(stage_);
+    if (HasWatcher(site_, Watcher::kArchive)) CheckFinalArchive(stage_);
     stage_.writes.Settle();
     Seeker seeker(site_, kOrderTimeout);
     for (size_t tag = 0; tag < kScriptTags; ++tag) {

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "scenarios/drills/script/stage.h"
 #include "scenarios/spec/steps.h"
@@ -49,6 +51,23 @@ void CheckFinalBackup(Stage& stage);
 void WatchRestore(Stage& stage);
 // Waits until that restore has found the cluster empty. Other clients may write from then on.
 void AwaitRestoredKeys(Stage& stage);
+
+// These two are in scenarios/drills/archive.
+
+// What the nodes need for them. Every node has nodes.conf, and the simulated token service takes any token.
+inline constexpr std::pair<std::string_view, std::string_view> kArchiveOptions[] = {
+    {"archive-url", "s3://bucket"},
+    {"archive-interval", "200"},
+    {"archive-mark-interval", "700"},
+    {"archive-keep", "3"},
+    {"s3-endpoint", "http://10.9.0.1:9000"},
+    {"s3-token-service", "http://10.9.0.1:9000"},
+    {"s3-role", "archiver"},
+    {"s3-web-identity-file", "nodes.conf"}};
+// Every mark in the archive restores to the state that clients saw.
+void WatchArchive(Stage& stage);
+// The archive restores all that the cluster holds. Call when the other clients have ended.
+void CheckFinalArchive(Stage& stage);
 
 // The rest use another port than the normal one, and do nothing where that is not open. They are in scenarios/drills/endpoint.
 

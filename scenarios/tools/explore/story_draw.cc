@@ -13,6 +13,7 @@
 #include "scenarios/drills/script/fault_costs.h"
 #include "scenarios/drills/script/orders.h"
 #include "scenarios/drills/script/stage.h"
+#include "scenarios/drills/script/watchers.h"
 #include "scenarios/nodes/layout.h"
 #include "scenarios/nodes/server.h"
 #include "scenarios/spec/steps.h"
@@ -142,6 +143,7 @@ class StoryDrawer {
     DrawMemoryLimit();
     DrawSteps();
     if (!mixed_) AddWatchersOfSteps();
+    DrawArchive();
     return std::move(story_);
   }
 
@@ -341,6 +343,15 @@ class StoryDrawer {
     }
     if (DrawWatcher(Watcher::kReplies, 3) && !prng_.OneIn(4)) SetOption("cluster-databases", "8");
     if (prng_.OneIn(4)) SetOption("notify-keyspace-events", "KEA");
+  }
+
+  void DrawArchive() {
+    const bool can_archive = own_engine_ && !mixed_ && !tls_ && layout_.shards > 0;
+    if (!can_archive || !prng_.OneIn(2) || !DrawWatcher(Watcher::kArchive, 1)) return;
+    for (const auto& [name, value] : drills::kArchiveOptions) {
+      SetOption(std::string(name), std::string(value));
+    }
+    if (prng_.OneIn(3)) SetOption("archive-buffer", "16kb");
   }
 
   void DrawEndpoints() {
