@@ -114,6 +114,20 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} answers search queries late or in part"}
+      - alert: NornArchiveBehind
+        expr: norn_archive_lag_seconds > 60
+        for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} has writes that its archive cannot restore: see archive_last_error in INFO"}
+      - alert: NornArchiveGap
+        expr: increase(norn_archive_gaps_total[1h]) > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} has left a gap in its archive: the store is too slow for archive-buffer"}
+      - alert: NornArchiveFailing
+        expr: increase(norn_archive_errors_total[15m]) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} keeps getting errors from its archive's store"}
       - alert: NornSearchIndexingFailures
         expr: increase(norn_search_indexing_failures_total[15m]) > 0
         labels: {severity: warning}

@@ -23,6 +23,9 @@ _REFUSED = (("architecture=sharded", "architecture"), ("auth.pasword=x", "paswor
             ("architecture=cluster,serviceAccount.create=false", "a service account of its own"),
             ("witness.enabled=true", "needs architecture replication"), ("service.nodePorts.redis=30000", "need service.type"),
             ("architecture=cluster,persistence.existingClaim=x", "architecture standalone"),
+            ("archive.url=s3://b", "need archive.s3.endpoint"), ("restore.at=deploy", "need restore.url"),
+            ("archive.url=s3://b,archive.s3.endpoint=https://s3.example", "give archive.s3.credentialsSecret"),
+            ("archive.url=s3://b,restore.url=s3://b/,archive.s3.endpoint=https://s3.example,archive.s3.credentialsSecret=x", "must differ"),
             ("service.announceHost=x", "need architecture replication"),
             ("service.type=NodePort,service.nodePorts.sentinel=30000", "needs sentinel.enabled"),
             ("auth.existingSecret=x,auth.previousPassword=y", "goes with auth.password"))
@@ -33,6 +36,8 @@ _UNUSUAL: Object = {
     "nodeSelector": {"a": "b"}, "tolerations": [{"operator": "Exists"}], "priorityClassName": "system-cluster-critical", "zoneSpread": "DoNotSchedule",
     "service": {"type": "LoadBalancer", "annotations": {"a": "b"}, "loadBalancerSourceRanges": ["192.0.2.0/24"],
                 "nodePorts": {"redis": 30079}, "externalTrafficPolicy": "Local", "headlessAnnotations": {"a": "b"}},
+    "archive": {"url": "s3://b/new", "keySecret": "own", "s3": {"endpoint": "https://s3.example", "credentialsSecret": "own"}},
+    "restore": {"url": "s3://b/old", "at": "deploy"},
     "extraEnv": [{"name": "A", "value": "b"}], "extraConfig": "hz 20\nloglevel verbose", "metrics": {"dashboard": {"enabled": True}},
     "extraVolumes": [{"name": "more", "emptyDir": {}}], "extraVolumeMounts": [{"name": "more", "mountPath": "/more"}],
     "networkPolicy": {"enabled": True, "clients": [{"namespaceSelector": {}}], "metrics": [{"podSelector": {}}]}, "commonAnnotations": {"a": "1"}}

@@ -114,6 +114,30 @@ persistence:
   # With another value, a shard whose pods all crash at once waits for an operator.
   appendfsync: always
 
+# The continuous backup, and the store that `restore` reads too.
+archive:
+  url: ""  # s3://BUCKET/PREFIX, which no other release may use; empty: none
+  keepSeconds: 604800
+  keySecret: ""  # a Secret with the keys that encrypt it
+  keySecretKey: keys
+  s3:
+    endpoint: ""  # https://HOST[:PORT]
+    region: ""
+    pathStyle: true
+    # A Secret with a file in the format of ~/.aws/credentials. Or a token service, for the web identity that an annotation of the
+    # service account gives the pods.
+    credentialsSecret: ""
+    credentialsSecretKey: credentials
+    tokenService: ""
+
+# Fills a new release from an archive or a backup, by a Job that `helm install` waits for. Upgrades ignore it.
+restore:
+  url: ""
+  at: ""  # a time or a mark; empty: the latest moment
+  beforeFlush: false
+  withSettings: false
+  resources: {}  # the Job needs the memory of the largest shard, and ephemeral storage for all
+
 service:
   type: ClusterIP
   port: 6379

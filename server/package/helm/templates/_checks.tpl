@@ -72,6 +72,20 @@
 {{- if and $cluster $v.rbac.create (eq (include "norn.serviceAccount" .) "default") }}
 {{- fail "architecture cluster needs a service account of its own: every pod with the default one could scale it" }}
 {{- end }}
+{{- if or ($v.archive).url ($v.restore).url }}
+{{- if not $v.archive.s3.endpoint }}
+{{- fail "archive.url and restore.url need archive.s3.endpoint" }}
+{{- end }}
+{{- if eq (empty $v.archive.s3.credentialsSecret) (empty $v.archive.s3.tokenService) }}
+{{- fail "give archive.s3.credentialsSecret or archive.s3.tokenService" }}
+{{- end }}
+{{- if eq (trimSuffix "/" $v.archive.url) (trimSuffix "/" (($v.restore).url | default "")) }}
+{{- fail "archive.url must differ from restore.url: the new, empty release would become its latest moment" }}
+{{- end }}
+{{- end }}
+{{- if and (not ($v.restore).url) (or ($v.restore).at ($v.restore).beforeFlush ($v.restore).withSettings) }}
+{{- fail "restore.at, restore.beforeFlush and restore.withSettings need restore.url" }}
+{{- end }}
 {{- if and $v.metrics.prometheusRule.enabled (not $v.metrics.serviceMonitor.enabled) }}
 {{- fail "metrics.prometheusRule needs metrics.serviceMonitor, which sets the labels that the alerts select" }}
 {{- end }}

@@ -66,6 +66,13 @@ elastic-grow-memory {{ int $v.cluster.growMemory }}
 elastic-grow-busy {{ int $v.cluster.growBusy }}
 elastic-shrink-after {{ int $v.cluster.shrinkAfter }}
 {{- end }}
+{{- if ($v.archive).url }}
+archive-url {{ $v.archive.url }}
+archive-keep {{ int $v.archive.keepSeconds }}
+{{- range $name, $value := include "norn.storeOptions" . | fromJson }}
+{{ $name }} {{ $value }}
+{{- end }}
+{{- end }}
 {{- with $v.extraConfig }}
 {{ . }}
 {{- end }}

@@ -273,6 +273,9 @@ template:
           {{- if $v.tls.enabled }}
           - {name: tls, mountPath: /etc/norn-tls, readOnly: true}
           {{- end }}
+          {{- if and ($v.archive).url (include "norn.storeVolume" $root) }}
+          - {name: store, mountPath: /etc/norn-store, readOnly: true}
+          {{- end }}
           {{- with $v.extraVolumeMounts }}
           {{- toYaml . | nindent 10 }}
           {{- end }}
@@ -315,6 +318,9 @@ template:
       {{- end }}
       {{- if $v.tls.enabled }}
       {{- include "norn.tlsVolume" $root | nindent 6 }}
+      {{- end }}
+      {{- with and ($v.archive).url (include "norn.storeVolume" $root) }}
+      - {{ . }}
       {{- end }}
       {{- with $v.extraVolumes }}
       {{- toYaml . | nindent 6 }}
