@@ -1,9 +1,10 @@
-"""The rows of ci/bench about long values in a pipeline, and about writes that go to the append-only log and to a replica."""
+"""The rows of ci/bench about long values in a pipeline, and about writes that go to the append-only log, a replica or an archive."""
 
 import contextlib
 import os
 import shutil
 import signal
+import statistics
 import subprocess
 import tempfile
 import time
@@ -14,10 +15,10 @@ import bench_types
 from bench_server import Server
 
 KEYS = 200_000
-LONG_TARGET, LOGGED_TARGET, SERIAL_TARGET = 0.95, 0.85, 1 / 16
+LONG_TARGET, LOGGED_TARGET, SERIAL_TARGET, ARCHIVED_TARGET = 0.95, 0.85, 1 / 16, 1.10
 # Name -> (test, bytes of a value, keys, clients, requests of a turn), all through a pipeline of 16.
 LONG = {"set-64k-p16": ("set", 65536, 200, 50, 4800), "get-1m-p16": ("get", 1 << 20, 10, 4, 320)}
-ROWS = [*LONG, "installed-set-logged", "set-p16-replicated", "executor-0-share"]
+ROWS = [*LONG, "installed-set-logged", "set-p16-replicated", "executor-0-share", "set-archived"]
 LOGGED = {"appendonly": "yes", "auto-aof-rewrite-percentage": "0"}
 # A sample of the first thread with one of these on its stack is work that no other thread can do: all that was posted to it, the
 # log's writer and syncer, and the reading of the backlog.
@@ -54,6 +55,19 @@ def _replicated(bench: Any, turns: int, cores: set[int]) -> None:
         for kind, server in servers.items():
             running.enter_context(Server(bench.contestants[kind], kind, cores)).follow(server)
         bench_types.compare_cpu(bench, "set-p16-replicated", servers, LOGGED_TARGET, turns, "set", 200_000, 16, KEYS, cores)
+
+
+def _archived(bench: Any, turns: int, server_cores: set[int], load_cores: set[int]) -> None:
+    path, requests = bench.contestants["norn"], 200_000
+    with tempfile.TemporaryDirectory(prefix="norn-bench-") as folder, Server(path, "norn", server_cores) as plain, \
+            Server(path, "norn", server_cores, flags={"archive-url": folder}) as archived:
+        for server in (plain, archived):
+            server.load(0, KEYS)
+        spent = [[server.benchmark(["-t", "set", "-d", "100"], requests, 1, KEYS, load_cores)[0] for server in (plain, archived)]
+                 for _ in range(turns)]
+    bench.add("set-archived", "ns a SET of 100 bytes with archive-url; the ratio is to one without",
+              {"norn": statistics.median(on for _, on in spent)}, statistics.median(on / off for off, on in spent), ARCHIVED_TARGET,
+              {"without_ns": statistics.median(off for off, _ in spent)})
 
 
 def _profile(pid: int, work: Callable[[], float]) -> tuple[float, list[str]]:
@@ -100,5 +114,7 @@ def run(bench: Any, wanted: set[str], server_cores: set[int], load_cores: set[in
         _logged(bench, turns, server_cores | load_cores)
     if "set-p16-replicated" in wanted:
         _replicated(bench, turns, server_cores | load_cores)
+    if "set-archived" in wanted:
+        _archived(bench, turns, server_cores, load_cores)
     if "executor-0-share" in wanted:
         _serial_share(bench, server_cores | load_cores)

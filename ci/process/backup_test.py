@@ -181,7 +181,12 @@ class Backup(EndpointCase):
             full.ask("SET", number, os.urandom(100_000))
         self.succeeds("--backup", address(full), self.path("backup"))
         small = self.server("small", {"maxmemory": "8mb", "maxmemory-policy": "allkeys-random"})
-        self.fails("evicted", "--restore", address(small), self.path("backup"))
+        self.fails("its maxmemory is 8388608", "--restore", address(small), self.path("backup"))
+        self.assertEqual(small.ask("DBSIZE"), 0)
+        for number in range(100):
+            full.ask("SET", number, b"x" * 100_000)  # which a snapshot compresses, so that they seem to fit
+        self.succeeds("--backup", address(full), self.path("compressed"))
+        self.fails("evicted", "--restore", address(small), self.path("compressed"))
 
     def test_a_client_that_leaves_holds_no_write_for_long(self):
         server = self.server("server")

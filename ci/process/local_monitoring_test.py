@@ -14,7 +14,8 @@ from metrics_test import get, samples
 class LocalMonitoring(LocalCase):
     def test_every_alert_has_its_metrics_and_a_failed_save_is_not_steady(self):
         port = free_port()
-        parent = self.start({"elastic-shards": "1..1", "target-sync-replicas": "1", "metrics-port": str(port), "save": "3600 1"})
+        parent = self.start({"elastic-shards": "1..1", "target-sync-replicas": "1", "metrics-port": str(port), "save": "3600 1",
+                             "archive-url": "archive"})
         parent.await_rest(1)
         with open(os.path.join(ROOT, "server/package/norn.alerts.yaml"), encoding="utf-8") as file:
             asked = set(re.findall(r"\bnorn_[a-z_]+", file.read()))

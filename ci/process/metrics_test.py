@@ -73,7 +73,8 @@ class OneNode(unittest.TestCase):
 class DashboardAndAlerts(ClusterCase):
     def test_they_ask_for_metrics_that_nodes_have(self):
         ports = [free_port() for _ in range(4)]
-        flags = {"appendonly": "yes", "target-sync-replicas": "1", "elastic-shards": "3..3", "elastic-paused": "yes"}
+        flags = {"appendonly": "yes", "target-sync-replicas": "1", "elastic-shards": "3..3", "elastic-paused": "yes",
+                 "archive-url": self.path("archive")}
         servers = [self.node(flags={"metrics-port": str(port), **flags}) for port in ports]
         self.create(servers[:3], 0)
         self.assertEqual(servers[3].ask("CLUSTER", "MEET", HOST, str(servers[0].port)), "OK")

@@ -1,4 +1,4 @@
-"""The servers from conda-forge that norn is compared with. Their versions are pinned, since tests list what is meant to differ."""
+"""The servers from conda-forge that norn is compared or tested with. Their versions are pinned, since tests list what is meant to differ."""
 
 import os
 
@@ -6,7 +6,8 @@ import steps
 
 # (title, package, program, the variable that names it to ci/process)
 PEERS = (("Valkey 9.1", "valkey-server=9.1.0", "valkey-server", "NORN_VALKEY_9"),
-         ("Redis 8.8", "redis-server=8.8.0", "redis-server", "NORN_REDIS_8"))
+         ("Redis 8.8", "redis-server=8.8.0", "redis-server", "NORN_REDIS_8"),
+         ("MinIO", "minio-server=2025.01.20.14.49.07", "minio", "NORN_MINIO"))
 
 
 def environment(run: steps.Run) -> dict[str, str]:

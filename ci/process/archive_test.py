@@ -1,0 +1,255 @@
+"""The continuous backup in a directory, and what --restore takes besides a backup."""
+
+import os
+import re
+import shutil
+import subprocess
+import time
+import unittest
+from datetime import datetime, timezone
+from pathlib import Path
+
+from archives import WITHIN_S, ArchiveCase, address, digest
+from cluster import me, slot_of
+from harness import HOST, NORN, ROOT, Server, free_port, wait_for
+from holdings import assert_same
+from local_cluster import LocalCase
+from peer import REDIS_8, VALKEY_9
+from replication import linked, offset
+from wire import ErrorReply
+
+
+def now() -> str:
+    """A time that no sample of an earlier or later write has."""
+    time.sleep(0.05)
+    text = datetime.now(timezone.utc).isoformat(timespec="milliseconds")
+    time.sleep(0.05)
+    return text
+
+
+class OneServer(ArchiveCase):
+    def test_marks_times_and_flushes_restore_what_the_server_had(self) -> None:
+        server = self.server(self.archiving())
+        self.fill(server, 1)
+        self.mark(server, "first")
+        first = digest(server)
+        self.assertGreater(len(first), 20)
+        self.fill(server, 2)
+        self.await_archived(server)
+        second, then = digest(server), now()
+        server.ask("SET", "last", "before the flush")
+        third = digest(server)
+        with server.wire() as wire:
+            for command in (["MULTI"], ["SET", "in", "the transaction"], ["flushall"], ["SET", "after", "1"], ["EXEC"]):
+                wire.run(*command)
+        self.await_archived(server)
+        self.assertEqual(digest(self.restored("--at", "first")), first)
+        self.assertEqual(digest(self.restored("--at", then)), second)
+        self.assertEqual(digest(self.restored("--before-flush")), third)
+        self.assertEqual(digest(self.restored()), digest(server))
+        self.assertRegex(self.tool("--list", self.url), r"(?s)restorable .* FLUSHALL of 16384 slots\n.*Z first\nlatest: 16384 slots")
+        for at, why in (("second", "no mark of that name"), ("2020-01-01T00:00:00Z", "no base from then"), ("12:00", "with its zone"),
+                        ("2099-01-01T00:00:00Z", "the last earlier state")):
+            self.assertIn(why, self.tool("--restore", address(server), self.url, "--at", at, code=1))
+        self.assertEqual([name for name in os.listdir(self.folder) if name.startswith("norn-")], [])
+
+    def test_nothing_expires_during_the_replay(self) -> None:
+        server = self.server(self.archiving())
+        self.mark(server, "empty")
+        server.ask("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+        with server.wire() as wire:
+            for command in (["MULTI"], ["SET", "kept", "1", "PX", 100], ["PERSIST", "kept"], ["EXEC"]):
+                wire.run(*command)
+        server.ask("SET", "short", "1", "PX", 1)
+        server.ask("SET", "long", "1", "EX", 1000)
+        self.mark(server, "then")
+        time.sleep(0.2)
+        self.assertEqual(sorted(self.restored().ask("KEYS", "*")), [b"kept", b"long"])
+        self.assertGreater(self.restored("--shift-deadlines").ask("PEXPIRETIME", "long"), server.ask("PEXPIRETIME", "long") + 100)
+
+    def test_a_live_target_keeps_or_loses_only_the_keys_that_match(self) -> None:
+        server = self.server(self.archiving())
+        server.ask("MSET", "cart:1", "old", "cart:2", "old", "user", "old")
+        self.mark(server, "good")
+        server.ask("MSET", "cart:1", "new", "user", "new")
+        server.ask("DEL", "cart:2")
+        restore = ("--restore", address(server), self.url, "--at", "good", "--match", "cart:*")
+        self.assertIn("--keep-existing or --replace", self.tool(*restore, code=1))
+        self.assertIn("Kept 1 keys", self.tool(*restore, "--keep-existing"))
+        self.assertEqual(server.ask("MGET", "cart:1", "cart:2", "user"), [b"new", b"old", b"new"])
+        self.tool(*restore, "--replace")
+        self.assertEqual(server.ask("MGET", "cart:1", "cart:2", "user"), [b"old", b"old", b"new"])
+
+    def test_a_clean_restart_and_a_promotion_need_no_base(self) -> None:
+        slow = self.archiving({"archive-interval": "3600000"})
+        server = self.server(slow, name="restarted")
+        self.mark(server, "start")
+        server.ask("SET", "before", "the restart")
+        server.ask("SAVE")
+        self.assertEqual(server.stop(), 0)
+        server = self.server(slow, name="restarted")
+        replica = self.server({**slow, "replicaof": f"{HOST} {server.port}"})
+        wait_for(lambda: linked(replica), "the replica is linked", WITHIN_S)
+        self.mark(server, "linked")
+        self.assertEqual(server.info("persistence")["archive_bases"], "0")
+        server.ask("SET", "tail", "which only the replica can upload")
+        wait_for(lambda: offset(replica) == offset(server), "the replica has it", WITHIN_S)
+        server.kill()
+        replica.ask("REPLICAOF", "NO", "ONE")
+        self.mark(replica, "promoted")
+        self.assertEqual(replica.info("persistence")["archive_bases"], "0")
+        self.assertEqual(sorted(self.restored().ask("KEYS", "*")), [b"before", b"tail"])
+
+    def test_a_failing_store_leaves_a_gap_and_then_a_base(self) -> None:
+        server = self.server(self.archiving({"archive-buffer": "16kb", "repl-backlog-size": "16kb"}))
+        server.ask("SET", "early", "1")
+        self.mark(server, "early")
+        os.rename(self.url, self.path("away"))
+        Path(self.url).touch()
+        for number in range(100):
+            self.assertEqual(server.ask("SET", number, "x" * 1000), "OK")
+        wait_for(lambda: server.info("persistence")["archive_state"] == "failing", "it fails", WITHIN_S)
+        wait_for(lambda: int(server.info("persistence")["archive_gaps"]) > 0, "it counts the gap", WITHIN_S)
+        self.assertGreater(int(server.info("persistence")["archive_lag_milliseconds"]), 0)
+        os.remove(self.url)
+        os.rename(self.path("away"), self.url)
+        self.mark(server, "late")
+        self.assertIn("begins anew: archive-buffer was full", self.tool("--list", self.url))
+        self.assertEqual(digest(self.restored()), digest(server))
+        self.assertEqual(self.restored("--at", "early").ask("KEYS", "*"), [b"early"])
+
+    def test_retention_removes_old_moments_and_keeps_the_latest(self) -> None:
+        server = self.server(self.archiving({"archive-keep": "1"}))
+        self.mark(server, "old")
+        first = os.listdir(Path(self.url, "base"))[0]
+        wait_for(lambda: server.ask("INCR", "n") and first not in os.listdir(Path(self.url, "base")), "the first base is gone", WITHIN_S)
+        self.await_archived(server)
+        expected = digest(server)
+        server.kill()
+        self.assertIn("no mark of that name", self.tool("--restore", address(self.server()), self.url, "--at", "old", code=1))
+        self.assertEqual(digest(self.restored()), expected)
+
+    def test_keys_encrypt_and_can_change_and_damage_is_found(self) -> None:
+        old, new, keys = os.urandom(32).hex(), os.urandom(32).hex(), Path(self.path("keys"))
+        keys.write_text(old + "\n", encoding="ascii")
+        self.store = {"archive-key-file": str(keys)}
+        server = self.server(self.archiving())
+        secret = os.urandom(64)  # which no compression would hide
+        server.ask("SET", "first", secret)
+        self.mark(server, "first")
+        Path(self.path("both")).write_text(f"{new}\n{old}\n", encoding="ascii")
+        os.rename(self.path("both"), keys)
+        server.ask("SET", "second", secret)
+        self.mark(server, "second")
+        server.kill()
+        self.assertFalse(any(secret in path.read_bytes() for path in Path(self.url).rglob("*") if path.is_file()))
+        self.assertEqual(self.restored().ask("MGET", "first", "second"), [secret, secret])
+        self.tool("--check", self.url)
+        part = next(Path(self.url, "part").iterdir())
+        whole = part.read_bytes()
+        part.write_bytes(whole[:-20] + bytes([whole[-20] ^ 1]) + whole[-19:])
+        self.assertIn(f"{part.name} is damaged", self.tool("--check", self.url, code=1))
+        part.unlink()
+        self.assertIn(f"{part.name} is missing", self.tool("--check", self.url, code=1))
+        keys.write_text(new, encoding="ascii")
+        self.assertIn("a key that archive-key-file does not have", self.tool("--check", self.url, code=2))
+
+    def test_options_that_cannot_work_stop_the_start(self) -> None:
+        for flags, why in ((["--archive-url", "s3://bucket"], "needs s3-endpoint"), (["--archive-url", "gs://bucket"], "is neither"),
+                           (["--archive-url", "s3://bucket", "--s3-endpoint", f"http://{HOST}:{free_port()}"], "exactly one of"),
+                           (["--archive-url", self.url, "--archive-key-file", self.path("none")], "archive-key-file")):
+            self.assertIn(why, self.tool("--port", str(free_port()), "--bind", HOST, "--dir", self.folder, *flags, code=1))
+        self.assertIn("no archive-url", str(self.server().ask("ARCHIVE", "MARK", "a")))
+        self.assertIsInstance(self.server(self.archiving()).ask("ARCHIVE", "MARK", "../a"), ErrorReply)
+
+    def test_the_manual(self) -> None:
+        lines = Path(ROOT, "server/manual/archive.md").read_text(encoding="utf-8").split("```")[0].splitlines()
+        ports = {"7001": str(free_port()), "7002": str(free_port())}
+        script = re.sub(r"\b700[12]\b", lambda port: ports[port[0]], "\n".join(line for line in lines if line.startswith("    ")))
+        prelude = f"trap 'kill $(jobs -p) 2>/dev/null || true' EXIT; norn-server() {{ exec {NORN} \"$@\" --bind {HOST} --threads 2; }}\n"
+        script = re.sub(r"(?m)^ +(norn-server --(list|restore|check).*)$", r"(\1)", script)
+        done = subprocess.run(["bash", "-ec", prelude + script], cwd=self.folder, capture_output=True, text=True, timeout=WITHIN_S, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        for said in ("apples\npears\n\n", "Restored 2 keys", "The archive is whole"):
+            self.assertIn(said, done.stdout)
+
+
+class Cluster(ArchiveCase):
+    def test_it_grows_fails_over_is_flushed_and_is_restored_into_another_size(self) -> None:
+        self.grow_fail_over_flush_and_restore()
+
+    def test_a_slot_that_stays_open_is_restored_from_both_ends(self) -> None:
+        target, source = (self.member(self.archiving()) for _ in range(2))
+        self.form([target, source])
+        source.ask("MSET", "{a}moved", "1", "{a}stays", "1")
+        target.ask("CLUSTER", "SETSLOT", slot_of("a"), "IMPORTING", me(source).id)
+        source.ask("CLUSTER", "SETSLOT", slot_of("a"), "MIGRATING", me(target).id)
+        self.assertEqual(source.ask("MIGRATE", HOST, target.port, "{a}moved", 0, 60000), "OK")
+        self.assertEqual([self.connect(source).run("INCR", key) for key in ("{a}moved", "{a}stays")], [2, 2])
+        self.mark(target, "open")
+        self.assertEqual(self.restored("--at", "open").ask("MGET", "{a}moved", "{a}stays"), [b"2", b"2"])
+        time.sleep(1.1)  # the source is cut a second before the target
+        for server, key in ((target, "b"), (source, "{foo}")):
+            server.ask("SET", key, "1")
+        self.await_archived(target, source)
+        self.assertEqual(self.restored().ask("MGET", "{a}moved", "{a}stays"), [b"2", b"2"])
+
+
+class Snapshots(ArchiveCase):
+    def snapshot_of(self, server: Server, name: str) -> str:
+        self.assertEqual(server.ask("SAVE"), "OK")
+        return str(shutil.copy(os.path.join(server.folder, "dump.rdb"), self.path(name)))
+
+    def test_those_of_redis_and_valkey_are_imported(self) -> None:
+        for path in filter(None, ("redis-server", VALKEY_9, REDIS_8)):
+            with self.subTest(path):
+                peer, target = self.server(path=path), self.server()
+                self.fill(peer, 3)
+                self.tool("--restore", address(target), self.snapshot_of(peer, "peer.rdb"))
+                assert_same(target, peer)
+
+    def test_of_a_key_in_several_files_the_last_wins(self) -> None:
+        source, files = self.server(), []
+        for name in ("a", "b"):
+            source.ask("FLUSHALL")
+            source.ask("MSET", name, "1", "both", name)
+            files.append(self.snapshot_of(source, name + ".rdb"))
+        nodes = [self.member() for _ in range(2)]
+        self.form(nodes)
+        Path(self.path("cut.rdb")).write_bytes(Path(files[1]).read_bytes()[:-12])
+        self.assertIn("cut.rdb", self.tool("--restore", address(nodes[0]), files[0], self.path("cut.rdb"), code=1))
+        self.assertIn("1 keys are in several files", self.tool("--restore", address(nodes[0]), *files))
+        self.assertEqual(self.connect(nodes[0]).run("MGET", "a", "b", "both"), [b"1", b"1", b"b"])
+
+    def test_a_backup_has_shared_users_only_for_a_user_who_may_list_them(self) -> None:
+        node = self.member()
+        self.form([node])
+        self.assertEqual(self.connect(node).run("ACL", "SETUSER", "narrow", "on", ">word", "%R~*", "+snapshot"), "OK")
+        self.assertEqual(self.connect(node).run("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu"), "OK")
+        self.assertIn("are left out", self.tool("--backup", address(node), self.path("narrow"), "--primaryuser", "narrow", "--primaryauth", "word"))
+        self.tool("--backup", address(node), self.path("whole"))
+        target = self.server()
+        self.assertIn("has no shared users", self.tool("--restore", address(target), self.path("narrow"), "--with-settings", code=1))
+        self.tool("--restore", address(target), self.path("whole"))
+        self.assertEqual(target.ask("ACL", "USERS"), [b"default"])
+        self.tool("--restore", address(target), self.path("whole"), "--with-settings")
+        self.assertEqual(target.ask("ACL", "GETUSER", "narrow"), node.ask("ACL", "GETUSER", "narrow"))
+        self.assertEqual(target.ask("CONFIG", "GET", "maxmemory-policy")[1], b"allkeys-lfu")
+
+
+class ElasticTarget(LocalCase):
+    def test_a_restore_waits_until_a_cache_has_grown(self) -> None:
+        with Server({"save": ""}) as source:
+            for number in range(1200):
+                source.ask("SET", number, os.urandom(10_000))
+            source.ask("SAVE")
+            snapshot = shutil.copy(os.path.join(source.folder, "dump.rdb"), self.folder)
+        parent = self.start({"elastic-shards": "1..4", "elastic-replicas": "0", "maxmemory": "10mb", "maxmemory-policy": "allkeys-lru"})
+        parent.await_rest(1)
+        done = subprocess.run([NORN, "--restore", address(parent), snapshot], capture_output=True, text=True, timeout=600, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        wait_for(lambda: parent.ask("DBSIZE") == 1200, "no key was evicted", WITHIN_S)
+
+
+if __name__ == "__main__":
+    unittest.main()
