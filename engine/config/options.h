@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/config/archive_options.h"
 #include "engine/config/option_values.h"
 
 namespace norn::config {
@@ -22,7 +23,7 @@ struct DerivedValue {
   bool operator==(const DerivedValue& /*other*/) const { return true; }
 };
 
-struct Options {
+struct Options : ArchiveOptions {
   // All at the defaults of table.cc.
   Options();
   bool operator==(const Options&) const = default;
@@ -246,25 +247,6 @@ struct Options {
   bool aof_use_rdb_preamble = false;
   bool aof_timestamp_enabled = false;
   bool aof_rewrite_incremental_fsync = false;
-
-  // Archive
-  std::string archive_url;  // empty: this node archives nothing
-  int64_t archive_interval_ms = 0;
-  int64_t archive_mark_interval_ms = 0;  // 0: no automatic marks
-  int64_t archive_keep_s = 0;            // 0: nothing is removed
-  int64_t archive_buffer_bytes = 0;
-  std::string archive_key_file;
-  std::string s3_endpoint;
-  std::string s3_region;
-  bool s3_path_style = false;
-  std::string s3_ca_cert_file;
-  std::string s3_access_key;
-  std::string s3_secret_key;
-  std::string s3_session_token;
-  std::string s3_credentials_file;
-  std::string s3_web_identity_file;
-  std::string s3_role;
-  std::string s3_token_service;
 
   // Replication
   ReplicaOf replicaof;
