@@ -37,6 +37,7 @@ def accepts(port: int) -> bool:
         return probe.connect_ex((HOST, port)) == 0
 
 
+# reason: MinIO comes from conda-forge, which may be out of reach; owner: ci
 @unittest.skipUnless(MINIO, "NORN_MINIO does not name minio")
 class InMinio(ArchiveCase):
     def start_minio(self, scheme: str = "http") -> None:
@@ -84,6 +85,7 @@ class InMinio(ArchiveCase):
         Path(self.path("token")).write_text("a+b/c\n", encoding="ascii")
         self.tool("--check", self.url, variables=identity)
 
+    # reason: openssl makes the certificates; owner: ci
     @unittest.skipUnless(shutil.which("openssl"), "it needs openssl")
     def test_tls_needs_a_trusted_certificate(self) -> None:
         os.makedirs(self.path("certs"))
