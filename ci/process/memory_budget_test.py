@@ -131,6 +131,24 @@ class Clients(ReplicationCase):
             server.ask("DEL", "to")
             wait_for(lambda: server.ask("SET", "to", "kept") == "OK", "the node has room")
 
+    def test_migrate_is_refused_for_keys_that_do_not_fit(self) -> None:
+        server, target = self.full_with_large_collections(), self.serve()
+        self.assertRegex(str(server.ask("MIGRATE", HOST, target.port, "list", 0, 5000)), "^OOM ")
+        self.assertEqual((server.ask("LLEN", "list"), target.ask("DBSIZE")), (1500, 0))
+        server.ask("SET", "small", VALUE * 20)
+        self.assertEqual(server.ask("MIGRATE", HOST, target.port, "small", 0, 5000), "OK")
+
+    def test_results_of_many_threads_share_the_margin(self) -> None:
+        """Each of 16 results fits by itself, and together they would take 640 MB."""
+        server = self.serve({"memory-limit": "204mb", "maxmemory": "140mb", "threads": 16})
+        with contextlib.ExitStack() as stack:
+            wires = [stack.enter_context(server.wire()) for _ in range(16)]
+            for key, wire in enumerate(wires):
+                wire.send(encode(["SETRANGE", f"{{{key}}}copy", 40 * MB, "x"]))
+            replies = [wire.read_raw()[:4] for wire in wires]
+        self.assertLessEqual(set(replies), {b":419", b"-OOM"})
+        self.assertIn(replies.count(b":419"), (1, 2, 3))
+
     def test_too_little_room_for_the_program_is_logged(self) -> None:
         small, enough = (self.serve({"memory-limit": limit, "maxmemory": "75%"}) for limit in ("96mb", "192mb"))
         if small.info("memory")["mem_allocator"] != "jemalloc":
@@ -141,6 +159,8 @@ class Clients(ReplicationCase):
         self.assertNotIn("Leave at least", enough.log())
         none = self.serve({"memory-limit": "256mb", "maxmemory": "1gb"})
         wait_for(lambda: "Only 0 bytes lie between" in none.log(), "a node without any room warns")
+        enough.ask("CONFIG", "SET", "maxmemory", "191mb")
+        wait_for(lambda: f"Only {MB} bytes lie between" in enough.log(), "a node that has lost its budget warns")
 
     def test_a_small_result_of_large_keys_is_stored(self) -> None:
         server = self.full_with_large_collections()
@@ -224,6 +244,21 @@ class Replicas(ReplicationCase):
         replica.ask("REPLICAOF", HOST, primary.port)
         wait_for(lambda: "does not fit this node's memory limit" in replica.log(), "the refusal")
         self.assertEqual(replica.ask("GET", "old"), b"kept")
+
+    def test_a_filter_that_cannot_expand_refuses_items_here_and_at_the_replica(self) -> None:
+        primary = self.serve(LIMITED)
+        replica = self.serve({"replicaof": f"{HOST} {primary.port}"})
+        wait_for(lambda: linked(replica), "the replica is linked")
+        primary.ask("BF.RESERVE", "bloom", 0.01, 2000, "EXPANSION", 30000)
+        primary.ask("CF.RESERVE", "cuckoo", 2048, "EXPANSION", 32768)
+        for command in (["BF.MADD", "bloom"], ["CF.INSERT", "cuckoo", "ITEMS"]):
+            replies = primary.ask(*command, *range(3000))
+            self.assertEqual(replies[0], 1)
+            self.assertRegex(str(replies[-1]), "^OOM ", command)
+        self.assertEqual(primary.ask("WAIT", 1, 0), 1)
+        for command in (["BF.INFO", "bloom"], ["CF.INFO", "cuckoo"]):
+            wait_for(lambda command=command: replica.ask(*command) == primary.ask(*command), "the replica has the same filter")
+        self.assertLess(number(replica, "memory", "used_memory"), 20 * MB)
 
     def test_a_writable_replica_expires_its_own_keys_only(self):
         primary, replica = self.pair({"replica-read-only": "no"})

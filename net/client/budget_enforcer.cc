@@ -67,7 +67,6 @@ void BudgetEnforcer::Start() {
   account().recount = [this] { Recount(); };
   account().on_shortage = [this] { OnShortage(); };
   node_.journal().Listen(this);
-  if (config::BufferBudget(state().options()) == 0) LogPlan();  // then nothing calls Recount
   env::Allocator* const allocator = env::Allocator::Of(node_.env());
   if (allocator == nullptr || allocator->ResidentBytes() == 0) return;
   SpawnFiber(node_.env().executor(), [this, allocator] { WatchResidentMemory(*allocator); });
@@ -107,16 +106,6 @@ void BudgetEnforcer::LogPlan() {
   if (budget == logged_budget_bytes_ && backlog == logged_backlog_bytes_) return;
   logged_budget_bytes_ = budget;
   logged_backlog_bytes_ = backlog;
-  const uint64_t room =
-      std::max(config::MemoryLimit(options), options.maxmemory) - options.maxmemory;
-  env::Allocator* const allocator = env::Allocator::Of(node_.env());
-  const bool is_measured = allocator != nullptr && allocator->ResidentBytes() != 0;
-  if (is_measured && options.maxmemory != 0 && !options.cluster_witness && room < kRoomBytesMin) {
-    state().log.Warning(
-        "Only {} bytes lie between maxmemory and the memory limit: under heavy load the process "
-        "may exceed the limit. Leave at least {} MiB, by a lower maxmemory or a higher limit.",
-        room, kRoomBytesMin >> 20);
-  }
   if (budget == 0) return;
   if (config::HasTightBudget(options)) {
     state().log.Notice(
@@ -180,9 +169,22 @@ void BudgetEnforcer::Relieve() {
 
 void BudgetEnforcer::WatchResidentMemory(env::Allocator& allocator) {
   for (;;) {
+    WarnOfTooLittleRoom();
     const Duration period = CheckResidentMemory(allocator);
     node_.env().executor().Park(node_.env().clock().Now() + period);
   }
+}
+
+void BudgetEnforcer::WarnOfTooLittleRoom() {
+  const config::Options& options = state().options();
+  const bool applies = options.maxmemory != 0 && !options.cluster_witness;
+  const uint64_t limit = std::max(config::MemoryLimit(options), options.maxmemory);
+  const uint64_t room = applies ? limit - options.maxmemory : UINT64_MAX;
+  if (std::exchange(checked_room_bytes_, room) == room || room >= kRoomBytesMin) return;
+  state().log.Warning(
+      "Only {} bytes lie between maxmemory and the memory limit: under heavy load the process "
+      "may exceed the limit. Leave at least {} MiB, by a lower maxmemory or a higher limit.",
+      room, kRoomBytesMin >> 20);
 }
 
 // Fragmentation can take more than the reserve for a while, as when large values replace small ones.

@@ -33,6 +33,7 @@ class BudgetEnforcer final : private JournalListener {
   // Disconnects holders, the largest first, until the others fit. Parks.
   void Relieve();
   void WatchResidentMemory(env::Allocator& allocator);
+  void WarnOfTooLittleRoom();
   // Returns the time until the next check.
   Duration CheckResidentMemory(env::Allocator& allocator);
   ExecutorState& state() { return node_.state(0); }
@@ -43,6 +44,7 @@ class BudgetEnforcer final : private JournalListener {
   uint64_t uncounted_effect_bytes_ = 0;
   uint64_t logged_budget_bytes_ = 0;
   uint64_t logged_backlog_bytes_ = 0;
+  uint64_t checked_room_bytes_ = UINT64_MAX;
   bool relieving_ = false;
   bool exhausted_ = false;
   Instant next_exhausted_line_ = Instant::Past();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 #include <cstring>
 #include <string>
 #include <system_error>
@@ -12,6 +13,7 @@
 #include "engine/command/command_budget.h"
 #include "engine/command/module_replies.h"
 #include "engine/command/replies.h"
+#include "engine/command/result_growth.h"
 
 namespace norn {
 namespace {
@@ -36,11 +38,31 @@ struct Added {
   ErrorText error = kNoError;
 };
 
-Added AddItems(BloomValue& filter, std::span<const BloomHash> items, uint64_t bytes_max) {
+// Returns about how much the filter grows by with its next new item. 0 also if that is more than `bytes_max`, which Add refuses.
+uint64_t BytesForNextItem(const BloomValue& filter, uint64_t bytes_max) {
+  if (filter.Items() < filter.Capacity()) return 0;
+  const BloomPart last = filter.PartAt(filter.CountBitmaps() - 1);
+  const BloomSettings& settings = filter.settings();
+  // The bits for an item are in proportion to the logarithm of the error rate.
+  const double bytes = static_cast<double>(last.bytes) * settings.expansion *
+                       (1 + std::log(settings.tightening) / std::log(last.error_rate));
+  return bytes < static_cast<double>(bytes_max) ? static_cast<uint64_t>(bytes) : 0;
+}
+
+// `counted_bytes`: the part of the filter that the node's memory counts already.
+Added AddItems(const CommandContext& c, BloomValue& filter, std::span<const BloomHash> items,
+               uint64_t counted_bytes) {
+  const uint64_t bytes_max = BloomBytesMax(c);
+  GrowthCheck growth = GrowthCheckOf(c);
+  const auto add = [&](BloomHash item) {
+    const uint64_t more = BytesForNextItem(filter, bytes_max);
+    const bool fits = more == 0 || growth.Allows(filter.UsedBytes() - counted_bytes + more);
+    return fits ? filter.Add(item, bytes_max) : kNoRoomInProcess;
+  };
   Added added;
   for (const BloomHash item : items) {
     const bool is_new = !filter.Contains(item);
-    if (is_new) added.error = filter.Add(item, bytes_max);
+    if (is_new) added.error = add(item);
     if (added.error != kNoError) return added;
     added.is_new.push_back(is_new);
     added.count += is_new;
@@ -180,7 +202,7 @@ void AddToBloomFilter(CommandContext& c, const Key& key, EntryRef found, BloomIt
         hashes.size());  // a snapshot need not save the filter before nothing happens to it
   } else {
     kBloomFilters.ChangeValue(c, key, found, [&](BloomValue& changed) {
-      added = AddItems(changed, hashes, BloomBytesMax(c));
+      added = AddItems(c, changed, hashes, changed.UsedBytes());
     });
   }
   if (added.count > 0) {
@@ -201,7 +223,7 @@ void CreateBloomFilter(CommandContext& c, const Key& key, const BloomSettings& s
   if (RefusesGrowth(c, filter->UsedBytes())) return;
   std::string header;  // of the empty filter
   if (settings.for_redis) header = static_cast<const RedisBloomFilter&>(*filter).Header();
-  const Added added = AddItems(*filter, HashesOf(c, *filter, items.first), BloomBytesMax(c));
+  const Added added = AddItems(c, *filter, HashesOf(c, *filter, items.first), 0);
   const auto done = c.words.subspan(items.first, added.is_new.size());
   settings.for_redis ? RepeatCreation(c, key, header, done)
                      : RepeatCreation(c, key, settings, done);

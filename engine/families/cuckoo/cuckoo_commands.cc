@@ -10,6 +10,7 @@
 #include "engine/base/words.h"
 #include "engine/command/arguments.h"
 #include "engine/command/command_budget.h"
+#include "engine/command/result_growth.h"
 #include "engine/families/cuckoo/cuckoo_handlers.h"
 #include "engine/families/cuckoo/cuckoo_words.h"
 
@@ -50,14 +51,25 @@ void ReplyOne(CommandContext& c, const Addition& how, int added) {
   c.reply.Integer(added);
 }
 
-// Replies for each item; returns how many were added.
-size_t AddEach(CommandContext& c, const Addition& how, CuckooFilter& filter) {
+// Replies for each item; returns how many were added. `counted_bytes`: the part of the filter that the node's memory counts already.
+size_t AddEach(CommandContext& c, const Addition& how, CuckooFilter& filter,
+               uint64_t counted_bytes) {
   if (!how.single) c.reply.Array(c.count() - how.first);
+  GrowthCheck growth = GrowthCheckOf(c);
   size_t changes = 0;
   for (size_t i = how.first; i < c.count(); ++i) {
     const uint64_t hash = CuckooFilter::HashOf(c.word(i));
     const bool is_there = how.only_new && filter.CountOf(hash) > 0;
-    const bool is_added = !is_there && filter.Add(hash);
+    bool is_added = !is_there && filter.AddInPlace(hash);
+    if (const uint64_t more = is_there || is_added ? 0 : filter.NextTableBytes(); more != 0) {
+      if (!growth.Allows(filter.UsedBytes() - counted_bytes + more)) {
+        for (size_t rest = i; rest < c.count(); ++rest) c.reply.Error(kNoRoomInProcess);
+        // A replica would add the refused items.
+        if (changes > 0) c.effect.Instead(c.words.first(i));
+        break;
+      }
+      is_added = filter.Add(hash);
+    }
     changes += is_added;
     ReplyOne(c, how, is_added ? 1 : is_there ? 0 : -1);
   }
@@ -71,7 +83,7 @@ void AddItems(CommandContext& c, const Addition& how) {
     std::unique_ptr<CuckooFilter> filter = CuckooFilter::Make(how.capacity, {});
     if (filter == nullptr) return c.reply.Error("ERR Insufficient memory to create filter");
     if (RefusesGrowth(c, filter->UsedBytes())) return;
-    AddEach(c, how, *filter);
+    AddEach(c, how, *filter, 0);
     return kCuckooFilters.Store(c, key, {}, std::move(filter));
   }
   const CuckooFilter* filter = kCuckooFilters.Need(c, found);
@@ -80,8 +92,9 @@ void AddItems(CommandContext& c, const Addition& how) {
     return c.reply.Error("Maximum expansions reached");
   }
   size_t changes = 0;
-  kCuckooFilters.ChangeValue(c, key, found,
-                             [&](CuckooFilter& changed) { changes = AddEach(c, how, changed); });
+  kCuckooFilters.ChangeValue(c, key, found, [&](CuckooFilter& changed) {
+    changes = AddEach(c, how, changed, changed.UsedBytes());
+  });
   if (changes > 0) c.DbFor(key).NoteChanges(key, changes);
 }
 

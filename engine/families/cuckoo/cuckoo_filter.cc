@@ -94,21 +94,29 @@ uint8_t* CuckooFilter::FindFree(Table& table, uint8_t byte, uint64_t hash) const
 }
 
 bool CuckooFilter::Add(uint64_t hash) {
-  const uint8_t byte = ByteOf(hash);
   do {
-    for (auto table = tables_.rbegin(); table != tables_.rend(); ++table) {
-      uint8_t* free = FindFree(*table, byte, hash);
-      if (free == nullptr) continue;
-      *free = byte;
-      ++items_;
-      return true;
-    }
-    if (MoveOthersFor(byte, hash)) {
-      ++items_;
-      return true;
-    }
-  } while (shape_.expansion != 0 && tables_.size() < UINT16_MAX && Grow());
+    if (AddInPlace(hash)) return true;
+  } while (NextTableBytes() != 0 && Grow());
   return false;
+}
+
+bool CuckooFilter::AddInPlace(uint64_t hash) {
+  const uint8_t byte = ByteOf(hash);
+  for (auto table = tables_.rbegin(); table != tables_.rend(); ++table) {
+    uint8_t* free = FindFree(*table, byte, hash);
+    if (free == nullptr) continue;
+    *free = byte;
+    ++items_;
+    return true;
+  }
+  if (!MoveOthersFor(byte, hash)) return false;
+  ++items_;
+  return true;
+}
+
+uint64_t CuckooFilter::NextTableBytes() const {
+  if (shape_.expansion == 0 || tables_.size() >= UINT16_MAX) return 0;
+  return BucketsOf(tables_.size()).value_or(0) * shape_.bucket_size;
 }
 
 // In the last table. Where it leads nowhere, all goes back the way it came.

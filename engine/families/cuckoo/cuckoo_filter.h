@@ -39,6 +39,10 @@ class CuckooFilter final : public NamedObject {
 
   // False: the filter is full, or there is no memory for a further table.
   bool Add(uint64_t hash);
+  // The same without a further table. False: nothing has changed.
+  bool AddInPlace(uint64_t hash);
+  // What a further table would take; 0: there can be none.
+  uint64_t NextTableBytes() const;
   bool Remove(uint64_t hash);
   // How often it was added, or what looks like it.
   uint64_t CountOf(uint64_t hash) const;

@@ -345,12 +345,16 @@ void Migrate(CommandContext& c) {
   if (!options) return;
   MigrationRequest& request = options->request;
   const persist::RdbEncodeOptions encode = persist::RdbEncodeOptionsOf(c.options, c.moment.now_ms);
+  constexpr uint64_t kCopies = 3;  // the payload, the command, and the connection's buffer
+  uint64_t payload_bytes = 0;
   for (const std::string_view word : options->keys) {
     const Key key = c.keys.MakeKey(word);
     const EntryRef found = c.DbFor(key).FindForWrite(key, c.moment);
     if (!found) continue;
+    if (RefusesGrowth(c, kCopies * (payload_bytes + found->OutsideBytes()))) return;
     ByteBuffer payload;
     persist::AppendDumpPayload(*found, encode, payload);
+    payload_bytes += payload.view().size();
     const int64_t deadline_ms = found->deadline_ms();
     const int64_t ttl_ms =
         deadline_ms == kNoDeadline ? 0 : std::max<int64_t>(deadline_ms - c.moment.now_ms, 1);

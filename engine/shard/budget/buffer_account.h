@@ -43,6 +43,7 @@ struct BufferAccount {
 
   std::array<Sum, kBufferKinds> sums;
   Sum exhausted;  // 1 while resident memory is close to the limit
+  Sum reserved;   // of all executors' reserved_bytes
 
   // ---- executor 0's own; nothing here parks ----
   // Each adds what it holds. A `release` is valid until the caller parks.
@@ -74,6 +75,8 @@ struct BudgetView {
   // The executor's net_input_bytes when it last read the sums, and when executor 0 last had all its effects.
   uint64_t refreshed_at = 0;
   uint64_t journaled_at = 0;
+  // What BudgetAllowsGrowth has granted to the running command, which no other sum counts yet.
+  uint64_t reserved_bytes = 0;
 };
 
 }  // namespace norn

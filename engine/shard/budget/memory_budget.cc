@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/request_budget.h"
 #include "engine/config/budget_plan.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/gather.h"
@@ -57,6 +58,13 @@ void ReportClients(ExecutorState& state) {
   state.memory->buffers().sum(BufferKind::kClients).Add(state.env.executor(), change);
 }
 
+// Replaces the executor's reservation, and returns the sum of all.
+uint64_t SetReservation(ExecutorState& state, uint64_t bytes) {
+  const auto change = static_cast<int64_t>(bytes - state.budget.reserved_bytes);
+  state.budget.reserved_bytes = bytes;
+  return state.memory->buffers().reserved.Add(state.env.executor(), change);
+}
+
 }  // namespace
 
 void RefreshBudget(ExecutorState& state) {
@@ -65,7 +73,7 @@ void RefreshBudget(ExecutorState& state) {
   ReportClients(state);
   const uint64_t budget = config::BufferBudget(options);
   if (budget == 0) {
-    view = BudgetView();
+    view = BudgetView{.reserved_bytes = view.reserved_bytes};
     return;
   }
   env::Executor& executor = state.env.executor();
@@ -137,9 +145,20 @@ size_t BusSendBytesMax(const ExecutorState& state) {
 bool BudgetAllowsGrowth(ExecutorState& state, uint64_t bytes) {
   const BudgetView& view = state.budget;
   if (!view.on()) return true;
+  env::Executor& executor = state.env.executor();
   const uint64_t capacity = state.options().maxmemory + view.budget_bytes / 4;
-  return !view.exhausted &&
-         bytes <= SaturatingSub(capacity, state.memory->NodeBytes(state.env.executor()));
+  const auto room = [&] { return SaturatingSub(capacity, state.memory->NodeBytes(executor)); };
+  if (view.exhausted || bytes > room()) return false;
+  if (bytes <= kSmallRequestBytes.value()) return true;
+  // The task runs once the command has ended or parks. By then a key or a reply counts for the result, or the command asks again.
+  if (view.reserved_bytes == 0) {
+    PostCall(executor, state.index, [&state] { SetReservation(state, 0); });
+  }
+  // Reads the room again: another command may have stored its result and released its reservation since.
+  const uint64_t reserved = SetReservation(state, bytes);
+  if (reserved <= room()) return true;
+  SetReservation(state, 0);
+  return false;
 }
 
 bool MayCacheScript(ExecutorState& state, std::string_view body) {

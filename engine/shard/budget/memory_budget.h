@@ -43,7 +43,8 @@ uint64_t RequestInputBytesMax(const ExecutorState& state);
 // Returns cluster-link-sendbuf-limit, or what follows from the budget if that is not set. 0: no limit.
 size_t BusSendBytesMax(const ExecutorState& state);
 
-// Tells whether the data may grow by so much in one step. maxmemory is checked only before a command, so it cannot say.
+// Tells whether the data may grow by so much in one step. maxmemory is checked only before a command, so it cannot say. More than
+// kSmallRequestBytes stay reserved against other executors until the caller parks or asks again.
 bool BudgetAllowsGrowth(ExecutorState& state, uint64_t bytes);
 
 // Tells whether EVAL may keep that script. Short ones are bounded by their number.
