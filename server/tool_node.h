@@ -1,5 +1,5 @@
 #pragma once
-// What the tools of norn-server (--check, --repair, --backup, --restore, --compare) run in.
+// What the tools of norn-server (--check, --repair, --backup, --restore, --compare, --claim-pod-count) run in.
 
 #include <cstdio>
 #include <functional>

@@ -27,6 +27,7 @@
 #include "engine/node/log_lock.h"
 #include "net/node_host.h"
 #include "server/backup_tool.h"
+#include "server/claim_tool.h"
 #include "server/compare_tool.h"
 #include "server/container.h"
 #include "server/crash_report.h"
@@ -380,18 +381,9 @@ absl::Status EnterDir(const config::Options& options) {
   return LogInUseError(names);
 }
 
-int Main(int argc, char** argv) {
-  const config::Variables variables = config::VariablesOf(environ);
-  absl::StatusOr<std::vector<std::string>> given = ServerArgs(argc, argv, variables);
-  if (!given.ok()) return Fail(std::string(MessageOf(given.status())));
-  std::vector<std::string> args = *std::move(given);
-  const std::optional<FileCheckRequest> file_check = TakeFileCheck(&args);
-  const auto backup = TakeBackupRequest(&args);
-  if (!backup.ok()) return Fail(std::string(MessageOf(backup.status())));
-  const auto comparison = TakeCompareRequest(&args);
-  if (!comparison.ok()) return Fail(std::string(MessageOf(comparison.status())));
-  const config::CommandLine command_line = config::ParseCommandLine(args);
-  switch (command_line.action) {
+// Carries out an action that needs no configuration, and returns its exit code.
+std::optional<int> PrintOnly(config::Action action) {
+  switch (action) {
     case config::Action::kHelp:
       std::fputs(config::HelpText().c_str(), stdout);
       return 0;
@@ -410,6 +402,22 @@ int Main(int argc, char** argv) {
     case config::Action::kServe:
       break;
   }
+  return std::nullopt;
+}
+
+int Main(int argc, char** argv) {
+  const config::Variables variables = config::VariablesOf(environ);
+  absl::StatusOr<std::vector<std::string>> given = ServerArgs(argc, argv, variables);
+  if (!given.ok()) return Fail(std::string(MessageOf(given.status())));
+  std::vector<std::string> args = *std::move(given);
+  const std::optional<FileCheckRequest> file_check = TakeFileCheck(&args);
+  const auto backup = TakeBackupRequest(&args);
+  if (!backup.ok()) return Fail(std::string(MessageOf(backup.status())));
+  const auto comparison = TakeCompareRequest(&args);
+  if (!comparison.ok()) return Fail(std::string(MessageOf(comparison.status())));
+  const bool claims = TakeClaimRequest(&args);
+  const config::CommandLine command_line = config::ParseCommandLine(args);
+  if (const std::optional<int> code = PrintOnly(command_line.action)) return *code;
   const config::FileAccess files{ReadFile, Glob, WorkingDirectory()};
   auto config = config::Load(command_line, command_line.from_stdin ? ReadStandardInput() : "",
                              files, variables);
@@ -424,6 +432,7 @@ int Main(int argc, char** argv) {
   if (file_check) return RunFileCheck(*file_check, *config);
   if (*backup) return RunBackupTool(**backup, *config);
   if (*comparison) return RunCompareTool(**comparison, *config);
+  if (claims) return RunClaimTool(*config);
   config::Options& options = config->options;
   const auto nodes = local::IsParent(options) ? local::LocalCluster::Prepare(&*config)
                                               : std::unique_ptr<local::LocalCluster>();

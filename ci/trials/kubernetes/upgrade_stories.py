@@ -4,7 +4,7 @@ import json
 
 import release_steps as steps
 from control_plane import Object, until
-from helm_release import Release, Site
+from helm_release import CHART, Release, Site
 from kubelet import Pod, http_get
 from ledger import Client
 from release_steps import ELASTIC, MAXMEMORY, SMALL, Install, Steps
@@ -170,14 +170,37 @@ def client_side_upgrades(site: Site, install: Install) -> Steps:
     _keep_pods(release, {"cluster": {"namePodCount": False}})
 
 
+def _stateful_set_keeps_its_size(release: Release, verb: str, *arguments: str) -> None:
+    """The controller soon raises a number that Helm has set back, but that takes one more change of the spec."""
+    before = release.stateful_set()
+    release.helm(verb, *arguments)
+    after = release.stateful_set()
+    assert (after["spec"]["replicas"], after["metadata"]["generation"]) == (before["spec"]["replicas"], before["metadata"]["generation"] + 1)
+
+
+def first_upgrades(site: Site, install: Install) -> Steps:
+    """an elastic cluster of the last release, whose pods do not claim their number"""
+    yield "helm install of the last release"
+    release = install("shop", ELASTIC, chart=site.old_chart)
+    yield "an upgrade whose pods cannot start is rolled back"
+    _stateful_set_keeps_its_size(release, "upgrade", CHART, "--reuse-values", "--set=extraEnv[0].name=NORN_THREADS,extraEnv[0].value=many")
+    _stateful_set_keeps_its_size(release, "rollback", "1")
+    release.uninstall()
+    yield "the first upgrade of another release is forced"
+    release = install("other", ELASTIC, chart=site.old_chart)
+    old = release.uids()
+    _stateful_set_keeps_its_size(release, "upgrade", CHART, "--reuse-values", "--server-side=false", "--force-replace")
+    release.await_pods(old)
+    release.await_rest()
+
+
 def cluster_upgrades(site: Site, install: Install) -> Steps:
     """an elastic cluster: replaced objects, larger volumes, endpoint pods"""
     yield "helm install of the last release"
     release = install("shop", ELASTIC, "--set=global.storageClass=ignored-so-far", chart=site.old_chart)
     yield from steps.grow(release, 2)
     yield from _from_last_release(release)
-    yield "the next upgrade names the number of pods"
-    _keep_pods(release, {})
+    assert "norn/names-pod-count" in release.stateful_set()["metadata"]["annotations"]
     revision = _revision(release)
     yield from steps.grow(release, 3)
     yield "a rollback to another number of pods fails, and ends none"
@@ -185,15 +208,16 @@ def cluster_upgrades(site: Site, install: Install) -> Steps:
     assert 'conflict with "norn"' in site.plane.run("helm", "rollback", release.name, revision).stderr
     release.await_rest(range(3, 500))
     assert release.uids() == before, "it has ended pods"
-    yield "a rollback to a revision without a number keeps the pods"
-    _keep_pods(release, {})
-    release.helm("rollback", "2")
-    release.await_rest(range(3, 500))
-    assert release.uids() == before, "it has ended pods"
     yield "cluster.namePodCount=false removes the number, and keeps the pods"
     _keep_pods(release, {})
     _keep_pods(release, {"cluster": {"namePodCount": False}})
     assert "norn/names-pod-count" not in release.stateful_set()["metadata"]["annotations"]
+    revision = _revision(release)
+    yield "a rollback to a revision without a number keeps the pods"
+    _keep_pods(release, {"cluster": {"namePodCount": "auto"}})
+    release.helm("rollback", revision)
+    release.await_rest(range(3, 500))
+    assert release.uids() == before, "it has ended pods"
     yield "helm upgrade --force-replace"
     _keep_pods(release, {"cluster": {"namePodCount": "auto"}}, "--server-side=false", "--force-replace")
     yield "larger volumes are refused, and taken by a new StatefulSet"

@@ -76,7 +76,8 @@ With one replica, the third pod is a witness.
 norn sets the number of pods. A StatefulSet that is replaced or made again has one pod, unless its manifest names the present number.
 But a rollback brings an old manifest back, with another number, or with none, which means one pod. Helm's server-side apply does neither
 while norn owns the field too, which each pod sees to at its start. Elsewhere the user must choose. The pods of 0.4.0 do not claim the
-field: the upgrade from there names no number, so that it can be rolled back.
+field, so a hook does that before the upgrade from there (claim.yaml). An upgrade that keeps their image can run no such hook: it names no
+number, so that it can be rolled back.
 */}}
 {{- define "norn.countClusterPods" -}}
 {{- $s := .Values.state }}
@@ -91,9 +92,15 @@ field: the upgrade from there names no number, so that it can be rolled back.
 {{- end }}
 {{- end }}
 {{- $serverSide := and $helm.Apply (not $helm.Update) }}
-{{- $guarded := and $serverSide $claimed }}
-{{- $named := dig "metadata" "annotations" "norn/names-pod-count" "" $s.set }}
 {{- $oldChart := dig "metadata" "labels" "helm.sh/chart" "" $s.set | hasSuffix "-0.4.0" }}
+{{- $images := list }}
+{{- range dig "spec" "template" "spec" "containers" list $s.set }}
+{{- $images = append $images .image }}
+{{- end }}
+{{- $hasNewImage := not (has (include "norn.image" .) $images) }}
+{{- $_ := set $s "claimsFirst" (and $serverSide (not $claimed) (eq $choice "auto") $hasNewImage) }}
+{{- $guarded := and $serverSide (or $claimed $s.claimsFirst) }}
+{{- $named := dig "metadata" "annotations" "norn/names-pod-count" "" $s.set }}
 {{- if or (not $s.set) (and $named (not $guarded)) (eq $choice "true") (and $guarded (eq $choice "auto")) }}
 {{- if or $s.set $s.serverCount }}
 {{- $_ := set $s "replicas" $s.serverCount }}
