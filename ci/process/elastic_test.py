@@ -2,7 +2,7 @@
 
 import unittest
 
-from cluster import ClusterCase, me
+from cluster import ClusterCase, me, slot_of
 from harness import HOST, Server, free_port, info_fields, wait_for
 from metrics_test import get
 
@@ -74,6 +74,20 @@ class Elastic(ClusterCase):
         wait_for(lambda: get(metrics, "/in-step")[0] == 200, "it is in step")
         self.assertEqual(first.ask("CONFIG", "SET", "elastic-replicas", 2), "OK")
         wait_for(lambda: "waiting for a role" in get(metrics, "/in-step")[2], "it waits for its role")
+
+    def test_a_slot_counts_with_its_search_indexes(self):
+        node = self.node(flags={**flags_of(0), "elastic-shards": "1..4", "elastic-replicas": "0", "elastic-grow-memory": "20"})
+        self.assertEqual(node.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383), "OK")
+        wait_for(lambda: node.ask("SET", "key", "value") == "OK", "the primary takes a write")
+        schema = ("SCHEMA", "v", "VECTOR", "FLAT", 6, "TYPE", "FLOAT32", "DIM", 1024, "DISTANCE_METRIC", "L2")
+        with node.wire() as wire:
+            for number in range(8):
+                self.assertEqual(wire.run("FT.CREATE", f"index{number}", "PREFIX", 1, "{doc}", *schema), "OK")
+            for number in range(500):  # 2 MB, and 16 MB in the indexes
+                wire.run("HSET", f"{{doc}}{number}", "v", b"%04d" % number * 1024)
+            for number in range(2000):
+                wire.run("SET", f"plain:{number}", "x" * 4000)
+        await_status(node, hot_slot=str(slot_of("doc")))
 
     def test_wrong_orders_are_refused(self):
         server = self.node(flags={"cluster-single-shard": "yes"})

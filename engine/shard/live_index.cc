@@ -142,11 +142,14 @@ void LiveIndex::CatchUp() {
   if (removals != 0) removals_.Add(executor_, -removals);  // after the memory was counted
 }
 
+uint64_t LiveIndex::BytesPerDocument() {
+  const uint64_t documents = Documents();
+  return documents == 0 ? 0 : LoadWord(executor_, &bytes_) / documents;
+}
+
 uint64_t LiveIndex::BytesToBeFreed() {
   const uint64_t removals = removals_.Load(executor_);
-  const uint64_t documents = removals == 0 ? 0 : Documents();
-  if (documents == 0) return 0;
-  return LoadWord(executor_, &bytes_) / documents * std::min(removals, documents);
+  return removals == 0 ? 0 : BytesPerDocument() * std::min(removals, Documents());
 }
 
 // Readers that come while the first one waits must not queue for the token: each would then wait for the whole read before it.

@@ -106,6 +106,7 @@ class LiveIndex {
   // As of the last batch that was applied. Never park.
   uint64_t Documents() { return LoadWord(executor_, &documents_); }
   uint64_t Failures() { return LoadWord(executor_, &failures_); }
+  uint64_t BytesPerDocument();
   // Estimates what the queued removals will free, from the average size of a document. Never parks.
   uint64_t BytesToBeFreed();
 

@@ -2,12 +2,17 @@
 
 #include <algorithm>
 #include <cmath>
+#include <memory>
+#include <span>
 #include <utility>
 
 #include "engine/cluster/view/topology.h"
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/access.h"
+#include "engine/search/catalog.h"
 #include "engine/shard/gather.h"
+#include "engine/shard/index_service.h"
+#include "engine/shard/live_index.h"
 
 namespace norn::net::elastic {
 namespace {
@@ -37,21 +42,55 @@ void ForEachUsedDb(const Keyspace& keyspace, Visit visit) {
   }
 }
 
+// What a search index takes for each key that it covers.
+struct IndexShare {
+  DbIndex db;
+  std::shared_ptr<const search::Definition> definition;
+  uint64_t bytes = 0;
+};
+
+// Parks.
+std::vector<IndexShare> IndexSharesOf(const ExecutorState& state) {
+  std::vector<IndexShare> shares;
+  if (state.indexes == nullptr) return shares;
+  const auto catalog = state.indexes->CurrentCatalog(HeldTokens::kNone);
+  if (catalog == nullptr) return shares;
+  for (const search::CatalogEntry& entry : catalog->entries) {
+    if (entry.live != nullptr) {
+      shares.push_back({entry.db, entry.definition, entry.live->BytesPerDocument()});
+    }
+  }
+  return shares;
+}
+
+struct SlotEstimate {
+  uint64_t data_bytes = 0;
+  uint64_t index_bytes = 0;
+};
+
 // Adds the keys that it has looked at to `seen`.
-uint64_t EstimateSlot(const Keyspace& keyspace, SlotId slot, size_t sample, size_t& seen) {
-  uint64_t estimate = 0;
-  ForEachUsedDb(keyspace, [&](const Db& db) {
-    const size_t count = db.CountInSlot(slot);
-    if (count == 0) return;
-    uint64_t bytes = 0;
+SlotEstimate EstimateSlot(const Keyspace& keyspace, std::span<const IndexShare> indexes,
+                          SlotId slot, size_t sample, size_t& seen) {
+  SlotEstimate estimate;
+  for (uint32_t i = 0; i < keyspace.databases_used(); ++i) {
+    const Db* const db = keyspace.FindDb(DbIndex{i});
+    const size_t count = db == nullptr ? 0 : db->CountInSlot(slot);
+    if (count == 0) continue;
+    SlotEstimate sum;
     size_t looked = 0;
-    db.VisitSlot(slot, sample, [&](const Entry& entry) {
-      bytes += db.UsedBytesOf(entry);
+    db->VisitSlot(slot, sample, [&](const Entry& entry) {
+      sum.data_bytes += db->UsedBytesOf(entry);
+      for (const IndexShare& index : indexes) {
+        if (index.db.value == i && index.definition->Covers(entry.key())) {
+          sum.index_bytes += index.bytes;
+        }
+      }
       ++looked;
     });
-    estimate += bytes / std::max<size_t>(looked, 1) * count;
+    estimate.data_bytes += sum.data_bytes / std::max<size_t>(looked, 1) * count;
+    estimate.index_bytes += sum.index_bytes / std::max<size_t>(looked, 1) * count;
     seen += looked;
-  });
+  }
   return estimate;
 }
 
@@ -140,6 +179,7 @@ std::vector<uint64_t> SlotScale::EstimateBytes(const std::vector<SlotId>& slots)
 void SlotScale::EstimateShard(uint32_t shard, const std::vector<SlotId>& slots,
                               std::vector<uint64_t>& bytes) {
   Shard& own = *context_.node.state(0).shards[shard];
+  const std::vector<IndexShare> indexes = IndexSharesOf(context_.node.state(0));
   for (size_t sample = kSampleKeysMin; sample <= kSampleKeysMax; sample *= kSampleGrowth) {
     double estimate = 0;
     double truth = 0;
@@ -148,8 +188,9 @@ void SlotScale::EstimateShard(uint32_t shard, const std::vector<SlotId>& slots,
     for (size_t next = 0; next < slots.size(); context_.executor().Yield()) {
       own.token().Visit(context_.executor(), [&] {
         for (const size_t end = seen + kKeysAtOnce; next < slots.size() && seen < end; ++next) {
-          bytes[slots[next].value] = EstimateSlot(own.keyspace(), slots[next], sample, seen);
-          estimate += static_cast<double>(bytes[slots[next].value]);
+          const SlotEstimate one = EstimateSlot(own.keyspace(), indexes, slots[next], sample, seen);
+          bytes[slots[next].value] = one.data_bytes + one.index_bytes;
+          estimate += static_cast<double>(one.data_bytes);
         }
         truth = 0;
         ForEachUsedDb(own.keyspace(),

@@ -1,7 +1,7 @@
 #pragma once
 // SlotScale: measures the size and load of this node's slots, only when the controller asks. Writes keep no sums by slot, so bytes are
-// estimated from a sample of each slot's keys; the sample grows until the estimates add up to what the databases hold. Load is the
-// difference between two readings of the slots' counters.
+// estimated from a sample of each slot's keys; the sample grows until the estimates add up to what the databases hold. A key also
+// counts for an average document of each search index that covers it. Load is the difference between two readings of the slots' counters.
 //
 // Executor 0.
 
