@@ -111,7 +111,7 @@ class Backup(EndpointCase):
         with first.wire() as wire:
             for words in [("FUNCTION", "LOAD", LIBRARY), ("FT.CREATE", "idx", "PREFIX", 1, "doc:", "SCHEMA", "tag", "TAG"),
                           ("FT.ALIASADD", "alias", "idx"), *[("HSET", f"doc:{n}", "tag", "red") for n in range(50)],
-                          ("SET", "large", os.urandom(3 << 20)), ("HSET", "timed", "f", 1), ("HEXPIRE", "timed", 9000, "FIELDS", 1, "f"),
+                          ("SET", "large", os.urandom(5 << 20)), ("HSET", "timed", "f", 1), ("HEXPIRE", "timed", 9000, "FIELDS", 1, "f"),
                           ("SELECT", 3), ("SET", "k" * 200, "v", "EX", 9000), ("SET", 12345, 6), ("JSON.SET", "json", "$", '{"a":[1]}'),
                           ("XADD", "stream", "1-1", "a", "b"), ("TS.ADD", "series", 1, 2), ("BF.ADD", "filter", "x"), ("ZADD", "z", 1, "m")]:
                 self.assertNotIsInstance(wire.run(*words), ErrorReply, words[0])

@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "engine/keyspace/effect_log.h"
 #include "net/wire/address_text.h"
@@ -15,6 +16,8 @@ namespace {
 
 constexpr size_t kPendingKeysMax = 4096;
 constexpr size_t kPendingBytesMax = size_t{4} * 1024 * 1024;
+
+constexpr std::string_view kAfterPayload = "\r\n$7\r\nREPLACE\r\n$6\r\nABSTTL\r\n";
 
 using CommandWords = std::vector<std::string_view>;
 
@@ -39,11 +42,21 @@ void KeepWorse(absl::Status* status, const absl::Status& other) {
 
 absl::Status KeySender::Add(const persist::RdbEntry& entry, std::string_view payload) {
   const Int64Text deadline(entry.deadline_ms == kNoDeadline ? 0 : entry.deadline_ms);
-  ByteBuffer command;
-  AppendCommand(&command,
-                CommandWords{"RESTORE", entry.key, deadline.view(), payload, "REPLACE", "ABSTTL"});
-  items_.push_back({entry.db.value, KeySlot(entry.key), std::string(command.view())});
-  bytes_ += command.size();
+  Item item{.db = entry.db.value, .slot = KeySlot(entry.key)};
+  item.command =
+      fmt::format("*6\r\n$7\r\nRESTORE\r\n${}\r\n{}\r\n${}\r\n{}\r\n${}\r\n", entry.key.size(),
+                  entry.key, deadline.view().size(), deadline.view(), payload.size());
+  if (payload.size() >= kPendingBytesMax) {  // not copied: it is sent before this returns
+    if (absl::Status status = Flush(); !status.ok()) return status;
+    item.payload = payload;
+    items_.push_back(std::move(item));
+    absl::Status status = Flush();
+    items_.clear();
+    return status;
+  }
+  item.command.append(payload).append(kAfterPayload);
+  bytes_ += item.command.size();
+  items_.push_back(std::move(item));
   const bool full = items_.size() >= kPendingKeysMax || bytes_ >= kPendingBytesMax;
   return full ? Flush() : absl::OkStatus();
 }
@@ -82,15 +95,22 @@ absl::Status KeySender::SendOnce() {
       AppendCommand(&batch.bytes, CommandWords{"ASKING"});
       batch.replies.push_back(nullptr);
     }
+    CHECK(item.payload.empty() || items_.size() == 1);
     batch.bytes.Append(item.command);
+    batch.payload = item.payload;
     batch.replies.push_back(&item);
   }
-  for (const auto& [address, batch] : batches) {
-    KeepWorse(&status, primaries_.Send(address, batch.bytes.view()));
-  }
+  for (const auto& [address, batch] : batches) KeepWorse(&status, Send(address, batch));
   for (const auto& [address, batch] : batches) KeepWorse(&status, Collect(address, batch, &left));
   items_ = std::move(left);
   return status;
+}
+
+absl::Status KeySender::Send(const std::string& address, const Batch& batch) {
+  absl::Status status = primaries_.Send(address, batch.bytes.view());
+  if (batch.payload.empty()) return status;
+  if (status.ok()) status = primaries_.Send(address, batch.payload);
+  return status.ok() ? primaries_.Send(address, kAfterPayload) : status;
 }
 
 absl::Status KeySender::Collect(const std::string& address, const Batch& batch,

@@ -28,17 +28,20 @@ class KeySender {
   struct Item {
     uint32_t db = 0;
     SlotId slot = {};
-    std::string command = {};
-    std::string asked_at = {};  // the address of the last -ASK
+    std::string command = {};       // up to the payload's bytes, if these are apart
+    std::string_view payload = {};  // a large one, of an item that is sent alone
+    std::string asked_at = {};      // the address of the last -ASK
   };
   // The items for one node, and which of its replies is theirs.
   struct Batch {
     ByteBuffer bytes;
     std::vector<Item*> replies;  // null: of SELECT or ASKING
     std::optional<uint32_t> db;
+    std::string_view payload;  // follows `bytes`, with the end of its command
   };
 
   absl::Status SendOnce();
+  absl::Status Send(const std::string& address, const Batch& batch);
   absl::Status Collect(const std::string& address, const Batch& batch, std::vector<Item>* left);
 
   env::Env& env_;
