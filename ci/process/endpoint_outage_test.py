@@ -36,6 +36,13 @@ class Outages(EndpointCase):
         self.again(servers[2], PATIENT)
         wait_for(lambda: wire.run("SET", HIGH, "again") == "OK", "the shard serves again")
 
+    def test_a_failure_that_no_quorum_can_confirm_is_logged(self):
+        servers = [self.member(PATIENT) for _ in range(2)]
+        self.form(servers)
+        dead = me(servers[1]).id
+        servers[1].kill()
+        wait_for(lambda: f"NODE {dead} possibly failing." in servers[0].log(), "the other node logs it")
+
     def test_a_proxy_that_alone_cannot_reach_an_owner_is_not_ready(self):
         port, metrics = free_port(), free_port()
         link = Link(port)

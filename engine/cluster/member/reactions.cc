@@ -18,6 +18,14 @@ namespace {
 // So many pings before one is sent, its memory is asked for.
 constexpr size_t kAhead = 4;
 
+bool HearsQuorum(const Topology& view) {
+  uint32_t votes = 0;
+  for (const auto& [id, node] : view.nodes()) {
+    if (node.health == Health::kUp) votes += view.voters().VotesOf(node);
+  }
+  return votes >= view.voters().electorate().quorum();
+}
+
 // Of a replica, whose primary has claimed the slots. Returns true if there were any.
 bool EndClaimedImports(const Topology& view, OpenSlots& open) {
   const size_t before = open.importing().size();
@@ -106,8 +114,11 @@ std::string Reactions::SilenceText(const NodeId& id, Instant now) const {
 }
 
 void Reactions::Apply(const DetectorActions& detected, Instant now) {
+  // Without a quorum no node is marked as failing, so no other line would tell of the outage.
+  const bool is_unconfirmed = !detected.suspected.empty() && !HearsQuorum(*context_.view);
   for (const NodeId& id : detected.suspected) {
-    context_.Note(Log::Level::kVerbose, fmt::format("NODE {} possibly failing.", id.view()));
+    context_.Note(is_unconfirmed ? Log::Level::kNotice : Log::Level::kVerbose,
+                  fmt::format("NODE {} possibly failing.", id.view()));
     news_.OnSuspected(id);
   }
   for (const NodeId& id : detected.declared) {
