@@ -37,7 +37,8 @@ STORIES: dict[str, Story] = {story.__name__: story for story in
                              (chart_checks.chart, stories.quick, stories.server, stories.shard, stories.cluster, stories.endpoints,
                               stories.cache, stories.hosts, stories.extras, stories.limits,
                               upgrade_stories.server_upgrades, upgrade_stories.shard_upgrades, upgrade_stories.cluster_upgrades,
-                              upgrade_stories.client_side_upgrades, upgrade_stories.first_upgrades)}
+                              upgrade_stories.client_side_upgrades, upgrade_stories.failed_first_upgrades,
+                              upgrade_stories.forced_first_upgrades)}
 _UNSHARE = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
 
 

@@ -175,19 +175,24 @@ def _stateful_set_keeps_its_size(release: Release, verb: str, *arguments: str) -
     before = release.stateful_set()
     release.helm(verb, *arguments)
     after = release.stateful_set()
-    assert (after["spec"]["replicas"], after["metadata"]["generation"]) == (before["spec"]["replicas"], before["metadata"]["generation"] + 1)
+    assert after["spec"]["replicas"] == before["spec"]["replicas"]
+    assert after["metadata"]["generation"] == before["metadata"]["generation"] + 1
 
 
-def first_upgrades(site: Site, install: Install) -> Steps:
-    """an elastic cluster of the last release, whose pods do not claim their number"""
+def failed_first_upgrades(site: Site, install: Install) -> Steps:
+    """an elastic cluster of the last release, whose pods do not claim their number: a rollback before any new pod has started"""
     yield "helm install of the last release"
     release = install("shop", ELASTIC, chart=site.old_chart)
     yield "an upgrade whose pods cannot start is rolled back"
     _stateful_set_keeps_its_size(release, "upgrade", CHART, "--reuse-values", "--set=extraEnv[0].name=NORN_THREADS,extraEnv[0].value=many")
     _stateful_set_keeps_its_size(release, "rollback", "1")
-    release.uninstall()
-    yield "the first upgrade of another release is forced"
-    release = install("other", ELASTIC, chart=site.old_chart)
+
+
+def forced_first_upgrades(site: Site, install: Install) -> Steps:
+    """the same cluster: its first upgrade is forced"""
+    yield "helm install of the last release"
+    release = install("shop", ELASTIC, chart=site.old_chart)
+    yield "helm upgrade --force-replace to this chart and image"
     old = release.uids()
     _stateful_set_keeps_its_size(release, "upgrade", CHART, "--reuse-values", "--server-side=false", "--force-replace")
     release.await_pods(old)
