@@ -140,7 +140,7 @@ class Clients(ReplicationCase):
 
     def test_results_of_many_threads_share_the_margin(self) -> None:
         """Each of 16 results fits by itself, and together they would take 640 MB."""
-        server = self.serve({"memory-limit": "204mb", "maxmemory": "140mb", "threads": "16"})
+        server = self.serve({"memory-limit": "204mb", "maxmemory": "140mb", "threads": "16", "io-threads-always-active": "yes"})
         with contextlib.ExitStack() as stack:
             wires = [stack.enter_context(server.wire()) for _ in range(16)]
             for key, wire in enumerate(wires):

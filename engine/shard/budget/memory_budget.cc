@@ -148,15 +148,17 @@ bool BudgetAllowsGrowth(ExecutorState& state, uint64_t bytes) {
   env::Executor& executor = state.env.executor();
   const uint64_t capacity = state.options().maxmemory + view.budget_bytes / 4;
   const auto room = [&] { return SaturatingSub(capacity, state.memory->NodeBytes(executor)); };
-  if (view.exhausted || bytes > room()) return false;
-  if (bytes <= kSmallRequestBytes.value()) return true;
-  // The task runs once the command has ended or parks. By then a key or a reply counts for the result, or the command asks again.
-  if (view.reserved_bytes == 0) {
-    PostCall(executor, state.index, [&state] { SetReservation(state, 0); });
+  const bool fits_alone = !view.exhausted && bytes <= room();
+  if (bytes <= kSmallRequestBytes.value()) return fits_alone;
+  if (fits_alone) {
+    // The task runs once the command has ended or parks. By then a key or a reply counts for the result, or the command asks again.
+    if (view.reserved_bytes == 0) {
+      PostCall(executor, state.index, [&state] { SetReservation(state, 0); });
+    }
+    // The room is read again: another command may have stored its result and released its reservation since.
+    const uint64_t reserved = SetReservation(state, bytes);
+    if (reserved <= room()) return true;
   }
-  // Reads the room again: another command may have stored its result and released its reservation since.
-  const uint64_t reserved = SetReservation(state, bytes);
-  if (reserved <= room()) return true;
   SetReservation(state, 0);
   return false;
 }
