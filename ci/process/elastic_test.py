@@ -81,9 +81,9 @@ class Elastic(ClusterCase):
         wait_for(lambda: node.ask("SET", "key", "value") == "OK", "the primary takes a write")
         schema = ("SCHEMA", "v", "VECTOR", "FLAT", 6, "TYPE", "FLOAT32", "DIM", 1024, "DISTANCE_METRIC", "L2")
         with node.wire() as wire:
-            for number in range(8):
+            for number in range(32):
                 self.assertEqual(wire.run("FT.CREATE", f"index{number}", "PREFIX", 1, "{doc}", *schema), "OK")
-            for number in range(500):  # 2 MB, and 16 MB in the indexes
+            for number in range(500):  # 2 MB, and 20 MB in the indexes
                 wire.run("HSET", f"{{doc}}{number}", "v", b"%04d" % number * 1024)
             for number in range(2000):
                 wire.run("SET", f"plain:{number}", "x" * 4000)
