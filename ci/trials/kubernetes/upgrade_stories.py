@@ -183,8 +183,8 @@ def failed_first_upgrades(site: Site, install: Install) -> Steps:
     """an elastic cluster of the last release, whose pods do not claim their number: a rollback before any new pod has started"""
     yield "helm install of the last release"
     release = install("shop", ELASTIC, chart=site.old_chart)
-    yield "an upgrade whose pods cannot start is rolled back"
-    _stateful_set_keeps_its_size(release, "upgrade", CHART, "--reuse-values", "--set=extraEnv[0].name=NORN_THREADS,extraEnv[0].value=many")
+    yield "an upgrade whose pods fit no host is rolled back"
+    _stateful_set_keeps_its_size(release, "upgrade", CHART, "--reuse-values", "--set-string=resources.requests.cpu=1000,resources.limits.cpu=1000")
     _stateful_set_keeps_its_size(release, "rollback", "1")
 
 
